@@ -12,7 +12,9 @@ spec:
   policyTypes: [Ingress]
   ingress:
     - ports:
+        - { port: 10899 }
         - { port: 10901 }
+        - { port: 10909 }
         - { port: 10911 }
         - { port: 5557 }
     - ports:
@@ -64,6 +66,8 @@ spec:
   selector: { app: ringledger }
   ports:
     - { name: group, port: 10901, targetPort: group }
+    # The VIP channel, which Java clients up to 4.4.0 use.
+    - { name: vip, port: 10899 }
 ---
 apiVersion: v1
 kind: Service

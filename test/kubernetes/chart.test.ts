@@ -98,6 +98,20 @@ describe('the chart', { skip: missingTools('helm') }, () => {
     assert.equal(spec.ports.find(({ name }) => name === endpoints[0].port).port, 5557)
   })
 
+  test('serves the VIP channel beside each client port', () => {
+    const find = render({
+      external: { enabled: true },
+      brokerGroups: { 'broker-a': { externalHost: 'a.example.com' } },
+    })
+    const portsOf = ({ ports }) => ports.map(({ port }) => port)
+    for (const name of ['mq-group', 'mq-external']) {
+      assert.deepEqual(portsOf(find('Service', name).spec), [10901, 10899])
+    }
+    assert.deepEqual(portsOf(find('Service', 'mq-namesrv-external').spec), [9876])
+    const [clients] = find('NetworkPolicy', 'mq').spec.ingress
+    assert.deepEqual(portsOf(clients), [10899, 10901, 10909, 10911, 5557])
+  })
+
   test('gives the bucket to brokers and to the maintenance pod', () => {
     const objectStore = {
       bucket: 'b',

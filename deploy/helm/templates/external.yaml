@@ -26,5 +26,8 @@ spec:
   selector: { app: {{ .app }} }
   ports:
     - { name: clients, port: {{ .port }} }
+    {{- if eq .port 10901 }}
+    - { name: vip, port: 10899 }
+    {{- end }}
 {{- end }}
 {{- end }}
