@@ -96,6 +96,28 @@ describe('the console in a browser', { skip: missingTools('chromium') }, () => {
     assert.deepEqual(JSON.parse(stdout).attributes, { 'retention.time': '6h' })
   })
 
+  test('a change keeps the queues that it does not name, and warns of stranded messages', async () => {
+    await admin('updateTopic', '-c', 'TestCluster', '-t', 'shrinking', '-r', '4', '-w', '2')
+    await admin('sendMessage', '-t', 'shrinking', '-b', 'TestGroup', '-i', '1', '-p', 'unread')
+    await page.goto(`${running.url}/#/topics/shrinking`)
+    const change = async (label: string, value: string) => {
+      await page.getByRole('button', { name: 'Change' }).click()
+      await page.getByLabel(label).fill(value)
+      await page.getByRole('dialog').getByRole('button', { name: 'Change' }).click()
+      await page.getByRole('dialog', { name: 'Change shrinking' }).waitFor({ state: 'detached' })
+    }
+    await change('Attributes', 'retention.time=6h')
+    await page.getByText('retention.time=6h', { exact: true }).waitFor()
+    const { stdout } = await admin('topicRoute', '-t', 'shrinking', '--json')
+    const [{ readQueueNums, writeQueueNums }] = JSON.parse(stdout).queueDatas
+    assert.deepEqual([readQueueNums, writeQueueNums], [4, 2])
+    await change('Queues on each broker', '1')
+    const warning = page.getByRole('dialog', { name: 'Warning' })
+    await warning.getByText(/with 1 stored message\. To undo this: .* -r 4/).waitFor()
+    await warning.getByRole('button', { name: 'Close' }).click()
+    await warning.waitFor({ state: 'detached' })
+  })
+
   test('messages of all queues come page by page, and the address has the search', async () => {
     await cluster.createTopic('many', 3)
     for (let at = 0; at < 3; at++) {

@@ -2,7 +2,7 @@
 
 import type { ComponentChild } from 'preact'
 import { deadLettersLink } from './dead-letters-view.ts'
-import { confirmChange, type Field } from './dialogs.ts'
+import { changedValues, confirmChange, type Field } from './dialogs.ts'
 import { html } from './html.ts'
 import { t } from './language.ts'
 import { type Column, failure, keyMetrics, renderResponse, table } from './parts.ts'
@@ -123,8 +123,11 @@ function settingFields(config?: ConsumerGroupConfig): readonly Field[] {
 
 function settings(values: Record<string, string>): Record<string, string | boolean> {
   const { order, consumeEnable, ...rest } = values
-  const isOrdered = order === IN_ORDER
-  return { ...rest, consumeMessageOrderly: isOrdered, consumeEnable: consumeEnable !== 'no' }
+  return {
+    ...rest,
+    ...(order !== undefined && { consumeMessageOrderly: order === IN_ORDER }),
+    ...(consumeEnable !== undefined && { consumeEnable: consumeEnable !== 'no' }),
+  }
 }
 
 function create(clusters: readonly string[], done: () => void): void {
@@ -330,7 +333,10 @@ function settingButtons(
     },
   }
   const onChange = (): void =>
-    confirmChange('updateSubGroup', change, (values) => ({ ...place, ...settings(values) }))
+    confirmChange('updateSubGroup', change, (values) => ({
+      ...place,
+      ...settings(changedValues(change.fields, values)),
+    }))
   const onDelete = (): void =>
     confirmChange('deleteSubGroup', drop, () => ({ ...place, removeOffset: true }))
   return html`

@@ -30,6 +30,8 @@ export interface DialogSpec {
   /** The label of the submit button. */
   readonly action: string
   readonly isDanger?: boolean
+  /** There is nothing to cancel. */
+  readonly isNotice?: boolean
   act(values: Record<string, string>, progress: Progress): Promise<unknown>
   /** Called after the action has succeeded, or has stopped because it was cancelled. */
   done(): void
@@ -46,13 +48,37 @@ export function showDialog(question: DialogSpec): void {
   render(html`<${Dialog} question=${question} close=${close} />`, place)
 }
 
-/** Runs a command that changes the cluster, after the user has confirmed it. */
+/** Runs a command that changes the cluster, after the user has confirmed it. Shows its warnings. */
 export function confirmChange(
   command: string,
   question: Omit<DialogSpec, 'act'>,
   options: (values: Record<string, string>) => Options,
 ): void {
-  showDialog({ ...question, act: (values) => change(command, options(values)) })
+  const act = async (values: Record<string, string>): Promise<void> => {
+    const result = (await change(command, options(values))) as { warnings?: string[] } | null
+    const text = result?.warnings?.join(' ')
+    if (text)
+      showDialog({
+        title: t('Warning'),
+        text,
+        action: t('Close'),
+        isNotice: true,
+        act: async () => {},
+        done() {},
+      })
+  }
+  showDialog({ ...question, act })
+}
+
+/** The values that the user has changed. The others may differ between broker groups. */
+export function changedValues(
+  fields: readonly Field[],
+  values: Record<string, string>,
+): Record<string, string> {
+  const isChanged = ([name, value]: [string, string]): boolean => {
+    return value !== String(fields.find((field) => field.name === name)?.value)
+  }
+  return Object.fromEntries(Object.entries(values).filter(isChanged))
 }
 
 function Dialog({ question, close }: { question: DialogSpec; close(): void }): ComponentChild {
@@ -82,7 +108,7 @@ function Dialog({ question, close }: { question: DialogSpec; close(): void }): C
       setBusy(false)
     }
   }
-  const { title, text, fields = [], action, isDanger } = question
+  const { title, text, fields = [], action, isDanger, isNotice } = question
   return html`<dialog ref=${dialog} onClose=${close} aria-label=${title}>
     <form onSubmit=${submit}>
       <h2>${title}</h2>
@@ -91,7 +117,7 @@ function Dialog({ question, close }: { question: DialogSpec; close(): void }): C
       ${reported && html`<p><progress value=${reported.share} />${reported.text}</p>`}
       ${error && html`<div role="alert">${error}</div>`}
       <div class="row">
-        <button type="button" onClick=${close}>${t('Cancel')}</button>
+        ${!isNotice && html`<button type="button" onClick=${close}>${t('Cancel')}</button>`}
         <button class=${isDanger ? 'danger' : 'main'} disabled=${isBusy}>${action}</button>
       </div>
     </form>

@@ -4,7 +4,7 @@ import type { ComponentChild } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
 import { Rejection, change as runChange } from './cluster-client.ts'
 import { Readers } from './consumer-groups-view.ts'
-import { confirmChange, type Field, showDialog } from './dialogs.ts'
+import { changedValues, confirmChange, type Field, showDialog } from './dialogs.ts'
 import { html } from './html.ts'
 import { t } from './language.ts'
 import { type Column, keyMetrics, renderResponse, table } from './parts.ts'
@@ -92,11 +92,14 @@ function create(clusters: readonly string[], done: () => void): void {
 }
 
 function settings(values: Record<string, string>, before: Attributes = {}): Record<string, string> {
-  const { queues = '8', perm: chosen, attributes = '', ...rest } = values
-  const counts = { readQueueNums: queues, writeQueueNums: queues }
-  const [perm = 6] = [...PERMISSIONS].find(([, text]) => text === chosen) ?? []
-  const change = attributeChange(before, attributes)
-  return { ...rest, ...counts, perm: String(perm), attributes: change }
+  const { queues, perm: chosen, attributes, ...rest } = values
+  const [perm] = [...PERMISSIONS].find(([, text]) => text === chosen) ?? []
+  return {
+    ...rest,
+    ...(queues !== undefined && { readQueueNums: queues, writeQueueNums: queues }),
+    ...(perm !== undefined && { perm: String(perm) }),
+    ...(attributes !== undefined && { attributes: attributeChange(before, attributes) }),
+  }
 }
 
 export interface TopicStatus {
@@ -246,7 +249,7 @@ function topicButtons(
     confirmChange('updateTopic', resize, (values) => ({
       topic,
       clusterName,
-      ...settings(values, attributes),
+      ...settings(changedValues(fields, values), attributes),
     }))
   const emptying = {
     title: t('Purge {name}?', { name: topic }),

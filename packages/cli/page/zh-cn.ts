@@ -28,6 +28,7 @@ export const CHINESE = {
   'by time': '按时间',
   Cancel: '取消',
   Close: '关闭',
+  Warning: '警告',
   'Certificate expires': '证书即将过期',
   Change: '修改',
   'Change {name}': '修改 {name}',

@@ -117,7 +117,7 @@ function retryPolicy(text: string): unknown {
 }
 
 /** The consumer group's settings on the broker, or RocketMQ's defaults if it does not exist. */
-async function currentConfig(
+export async function currentConfig(
   admin: Admin,
   address: string,
   group: string,

@@ -1,13 +1,31 @@
 /**
  * updateTopicList and updateSubGroupList: create or update the topics or consumer groups that a
- * JSON file lists.
+ * JSON file lists. An entry keeps the settings that it does not name.
  */
 import { readFileSync } from 'node:fs'
 import { decodeUtf8, decodeUtf16 } from '@ringledger/base/internal'
-import { asJsonObject, jsonBody, parseLenientJson, RequestCode } from '@ringledger/protocol'
+import {
+  asJsonObject,
+  type JsonObject,
+  jsonBody,
+  memberOf,
+  parseLenientJson,
+  RequestCode,
+} from '@ringledger/protocol'
+import type { Admin } from '../admin.ts'
 import { type AdminCommand, ON_BROKERS } from '../command.ts'
-import { UsageError } from '../errors.ts'
+import { RejectedError, UsageError } from '../errors.ts'
+import { inParallel } from '../parallel.ts'
 import { leadersOf } from '../queries.ts'
+import {
+  settingsIn,
+  strandingWarnings,
+  topicSettingsAt,
+  warningSections,
+} from '../topic-settings.ts'
+import { currentConfig } from './consumer-group-change.ts'
+
+const MAX_CONCURRENT_REQUESTS = 16
 
 interface Options {
   readonly filename: string
@@ -22,6 +40,7 @@ export const updateTopicList: AdminCommand<Options> = fromFile({
   list: 'topicConfigList',
   nameField: 'topicName',
   fields: '[{"topicName":"T1","readQueueNums":8,"writeQueueNums":8,"perm":6}]',
+  complete: completeTopic,
 })
 
 export const updateSubGroupList: AdminCommand<Options> = fromFile({
@@ -31,6 +50,7 @@ export const updateSubGroupList: AdminCommand<Options> = fromFile({
   list: 'groupConfigList',
   nameField: 'groupName',
   fields: '[{"groupName":"G1","retryMaxTimes":16}]',
+  complete: completeConsumerGroup,
 })
 
 interface Kind {
@@ -40,9 +60,60 @@ interface Kind {
   readonly list: string
   readonly nameField: string
   readonly fields: string
+  complete(admin: Admin, address: string, entry: JsonObject): Promise<Completed>
 }
 
-function fromFile({ name, what, code, list, nameField, fields }: Kind): AdminCommand<Options> {
+interface Completed {
+  /** With the current settings where the file has none. */
+  readonly entry: JsonObject
+  readonly warnings: readonly string[]
+}
+
+async function completeTopic(admin: Admin, address: string, given: JsonObject): Promise<Completed> {
+  const topic = String(given.topicName)
+  const before = await topicSettingsAt(admin, address, topic)
+  if (before === undefined) return { entry: given, warnings: [] }
+  const entry = completed(given, before)
+  return {
+    entry,
+    warnings: await strandingWarnings(admin, address, topic, before, settingsIn(entry)),
+  }
+}
+
+async function completeConsumerGroup(
+  admin: Admin,
+  address: string,
+  given: JsonObject,
+): Promise<Completed> {
+  try {
+    // The broker keeps the attributes that are not listed.
+    const { attributes: _, ...current } = await currentConfig(
+      admin,
+      address,
+      String(given.groupName),
+    )
+    return { entry: completed(given, current), warnings: [] }
+  } catch (error) {
+    if (!(error instanceof RejectedError)) throw error
+    const warning = `the settings that the file omits for ${given.groupName} get their defaults: ${error.message}`
+    return { entry: given, warnings: [warning] }
+  }
+}
+
+function completed(given: JsonObject, current: object): JsonObject {
+  const omitted = Object.entries(current).filter(([name]) => memberOf(given, name) === undefined)
+  return { ...given, ...Object.fromEntries(omitted) }
+}
+
+function fromFile({
+  name,
+  what,
+  code,
+  list,
+  nameField,
+  fields,
+  complete,
+}: Kind): AdminCommand<Options> {
   return {
     name,
     summary: `Create or update the ${what} that a file lists: ${fields}`,
@@ -54,11 +125,23 @@ function fromFile({ name, what, code, list, nameField, fields }: Kind): AdminCom
     async run(admin, options) {
       const entries = entriesIn(options.filename, nameField)
       const brokers = await leadersOf(admin, options)
-      const body = jsonBody({ [list]: entries })
-      for (const broker of brokers) await admin.invokeBroker(broker, { code, body })
+      const warnings: string[] = []
+      for (const broker of brokers) {
+        const all = await inParallel(entries, MAX_CONCURRENT_REQUESTS, (entry) =>
+          complete(admin, broker, entry),
+        )
+        await admin.invokeBroker(broker, {
+          code,
+          body: jsonBody({ [list]: all.map(({ entry }) => entry) }),
+        })
+        warnings.push(...all.flatMap((one) => one.warnings))
+      }
       const names = entries.map((entry) => String(entry[nameField]))
       const text = `${names.length} ${what} at ${brokers.join(', ')}: ${names.join(', ')}`
-      return { json: { names, brokers }, sections: [{ kind: 'text', text }] }
+      return {
+        json: { names, brokers, warnings },
+        sections: [{ kind: 'text', text }, ...warningSections(warnings)],
+      }
     },
   }
 }

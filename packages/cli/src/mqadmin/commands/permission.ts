@@ -3,10 +3,16 @@
  * broker groups.
  */
 import { shellWord } from '@ringledger/base/internal'
-import { RequestCode, SystemTopic } from '@ringledger/protocol'
+import { RequestCode } from '@ringledger/protocol'
 import { type AdminCommand, brokerOrCluster, ON_BROKERS, OPTION, oneOf } from '../command.ts'
 import { AdminError } from '../errors.ts'
 import { leaderOf, routeOf } from '../queries.ts'
+import {
+  putTopicSettings,
+  strandingWarnings,
+  topicSettingsAt,
+  warningSections,
+} from '../topic-settings.ts'
 import { columns } from '../view.ts'
 
 interface TopicOptions {
@@ -18,7 +24,7 @@ interface TopicOptions {
 
 export const updateTopicPerm: AdminCommand<TopicOptions> = {
   name: 'updateTopicPerm',
-  summary: 'Change the read and write permission of a topic. Its queues are unchanged.',
+  summary: 'Change the read and write permission of a topic. Its other settings are unchanged.',
   options: [
     OPTION.topic,
     ...ON_BROKERS,
@@ -33,7 +39,7 @@ export const updateTopicPerm: AdminCommand<TopicOptions> = {
   async run(admin, options) {
     brokerOrCluster(options)
     const { topic, perm, brokerAddr, clusterName } = options
-    const { brokers, queues } = await routeOf(admin, topic)
+    const { brokers } = await routeOf(admin, topic)
     const chosen = brokers.filter((broker) =>
       brokerAddr === undefined ? broker.cluster === clusterName : leaderOf(broker) === brokerAddr,
     )
@@ -43,22 +49,18 @@ export const updateTopicPerm: AdminCommand<TopicOptions> = {
       throw new AdminError(`no leader ${where} has the topic ${topic}`, hint)
     }
     const changes = []
+    const warnings: string[] = []
     for (const broker of chosen) {
       const address = leaderOf(broker)
-      const queue = queues.find(({ brokerName }) => brokerName === broker.name)
-      if (queue === undefined) continue
-      const { readQueueNums, writeQueueNums, topicSysFlag, perm: before } = queue
-      const sizes = { readQueueNums, writeQueueNums, topicSysFlag, topicFilterType: 'SINGLE_TAG' }
-      const ext = { topic, defaultTopic: SystemTopic.AUTO_CREATE_TOPIC_KEY, perm, ...sizes }
-      const question = { ...ext, order: false, force: false }
-      await admin.invokeBroker(address, {
-        code: RequestCode.UPDATE_AND_CREATE_TOPIC,
-        ext: question,
-      })
-      changes.push({ broker: broker.name, address, before, after: Number(perm) })
+      const before = await topicSettingsAt(admin, address, topic)
+      if (before === undefined) continue
+      const after = { ...before, perm: Number(perm) }
+      warnings.push(...(await strandingWarnings(admin, address, topic, before, after)))
+      await putTopicSettings(admin, address, topic, after)
+      changes.push({ broker: broker.name, address, before: before.perm, after: after.perm })
     }
     return {
-      json: { topic, changes },
+      json: { topic, changes, warnings },
       sections: [
         {
           kind: 'table',
@@ -71,6 +73,7 @@ export const updateTopicPerm: AdminCommand<TopicOptions> = {
           ]),
           empty: 'no broker was changed',
         },
+        ...warningSections(warnings),
       ],
     }
   },

@@ -1,16 +1,16 @@
 /** updateTopic and deleteTopic: change topics. */
-import { RequestCode, SystemTopic, TopicSysFlag } from '@ringledger/protocol'
+import { RequestCode, ResponseCode, TopicSysFlag } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
+import { type AdminCommand, count, ON_BROKERS, OPTION, oneOf, trueOrFalse } from '../command.ts'
+import { clusterBrokers, leaderOf, leadersOf } from '../queries.ts'
 import {
-  type AdminCommand,
-  brokerOrCluster,
-  count,
-  ON_BROKERS,
-  OPTION,
-  oneOf,
-  trueOrFalse,
-} from '../command.ts'
-import { type Broker, clusterBrokers, leaderOf } from '../queries.ts'
+  NEW_TOPIC,
+  putTopicSettings,
+  strandingWarnings,
+  type TopicSettings,
+  topicSettingsAt,
+  warningSections,
+} from '../topic-settings.ts'
 import { columns } from '../view.ts'
 import { ORDER_NAMESPACE } from './name-server-settings.ts'
 
@@ -27,28 +27,25 @@ interface UpdateOptions {
   readonly attributes?: string
 }
 
-const DEFAULT_QUEUES = 8
-const DEFAULT_PERMISSION = '6'
-
 export const updateTopic: AdminCommand<UpdateOptions> = {
   name: 'updateTopic',
-  summary: 'Create or update a topic.',
+  summary: 'Create or update a topic. Settings without an option are unchanged.',
   options: [
     OPTION.topic,
     ...ON_BROKERS,
     {
       flags: '-r, --readQueueNums <count>',
-      description: 'number of read queues (default: 8)',
+      description: 'number of read queues (new topic: 8)',
       parse: count(1),
     },
     {
       flags: '-w, --writeQueueNums <count>',
-      description: 'number of write queues (default: 8)',
-      parse: count(1),
+      description: 'number of write queues (new topic: 8)',
+      parse: count(0),
     },
     {
       flags: '-p, --perm <permission>',
-      description: '2 write, 4 read, 6 both (default: 6)',
+      description: '2 write, 4 read, 6 both (new topic: 6)',
       parse: oneOf('2', '4', '6'),
     },
     {
@@ -66,73 +63,80 @@ export const updateTopic: AdminCommand<UpdateOptions> = {
   ],
   example: 'updateTopic -c RaftCluster -t TopicTest -r 8 -w 8',
   async run(admin, options) {
-    brokerOrCluster(options)
-    const { targets, brokers } = await targetsOf(admin, options)
-    const ext = topicHeader(options)
-    for (const address of targets) {
-      await admin.invokeBroker(address, { code: RequestCode.UPDATE_AND_CREATE_TOPIC, ext })
+    const { topic, attributes = '' } = options
+    const targets = await leadersOf(admin, options)
+    const current = await Promise.all(targets.map((one) => topicSettingsAt(admin, one, topic)))
+    // A broker group that lacks the topic gets the settings of the others.
+    const template = current.find((settings) => settings !== undefined) ?? NEW_TOPIC
+    const written = new Map<string, TopicSettings>()
+    const warnings: string[] = []
+    for (const [at, address] of targets.entries()) {
+      const settings = changed(current[at] ?? template, options)
+      warnings.push(...(await strandingWarnings(admin, address, topic, current[at], settings)))
+      await putTopicSettings(admin, address, topic, settings, attributes)
+      written.set(address, settings)
     }
-    if (options.order === true) await putOrderList(admin, options, brokers)
-    const { topic, readQueueNums, writeQueueNums, perm, attributes } = ext
+    await updateOrderList(admin, options, written)
+    const [{ readQueueNums, writeQueueNums, perm } = changed(template, options)] = written.values()
     return {
-      json: {
-        topic,
-        readQueueNums,
-        writeQueueNums,
-        perm: Number(perm),
-        attributes,
-        brokers: targets,
-      },
+      json: { topic, readQueueNums, writeQueueNums, perm, attributes, brokers: targets, warnings },
       sections: [
         {
           kind: 'table',
           columns: columns('Topic', 'Broker address', '>Read', '>Write', '>Permission'),
-          rows: targets.map((address) => [topic, address, readQueueNums, writeQueueNums, perm]),
+          rows: Array.from(written, ([address, own]) => {
+            return [topic, address, own.readQueueNums, own.writeQueueNums, String(own.perm)]
+          }),
           empty: 'the cluster has no broker',
         },
+        ...warningSections(warnings),
       ],
     }
   },
 }
 
-async function targetsOf(
-  admin: Admin,
-  { brokerAddr, clusterName, order }: UpdateOptions,
-): Promise<{ targets: string[]; brokers: Broker[] }> {
-  if (brokerAddr === undefined) {
-    const brokers = await clusterBrokers(admin, clusterName)
-    return { brokers, targets: brokers.map(leaderOf) }
+function changed(settings: TopicSettings, options: UpdateOptions): TopicSettings {
+  const withFlag = (flags: number, bit: number, isSet: boolean | undefined): number => {
+    if (isSet === undefined) return flags
+    return isSet ? flags | bit : flags & ~bit
   }
-  const all = order === true ? await clusterBrokers(admin) : []
-  const brokers = all.filter((broker) => [...broker.addresses.values()].includes(brokerAddr))
-  return { brokers, targets: [brokerAddr] }
-}
-
-function topicHeader(options: UpdateOptions) {
-  const unit = options.unit === true ? TopicSysFlag.UNIT : 0
-  const unitSubscription = options.hasUnitSub === true ? TopicSysFlag.UNIT_SUBSCRIPTION : 0
+  const flags = withFlag(settings.topicSysFlag, TopicSysFlag.UNIT, options.unit)
   return {
-    topic: options.topic,
-    defaultTopic: SystemTopic.AUTO_CREATE_TOPIC_KEY,
-    readQueueNums: options.readQueueNums ?? DEFAULT_QUEUES,
-    writeQueueNums: options.writeQueueNums ?? DEFAULT_QUEUES,
-    perm: options.perm ?? DEFAULT_PERMISSION,
-    topicFilterType: 'SINGLE_TAG',
-    topicSysFlag: unit | unitSubscription,
-    order: options.order ?? false,
-    attributes: options.attributes ?? '',
-    force: false,
+    ...settings,
+    readQueueNums: options.readQueueNums ?? settings.readQueueNums,
+    writeQueueNums: options.writeQueueNums ?? settings.writeQueueNums,
+    perm: Number(options.perm ?? settings.perm),
+    topicSysFlag: withFlag(flags, TopicSysFlag.UNIT_SUBSCRIPTION, options.hasUnitSub),
+    order: options.order ?? settings.order,
   }
 }
 
-async function putOrderList(
+/** Producers of an ordered topic take their queues from this list of the name servers. */
+async function updateOrderList(
   admin: Admin,
-  { topic, writeQueueNums }: UpdateOptions,
-  brokers: readonly Broker[],
+  { topic, order, writeQueueNums, clusterName }: UpdateOptions,
+  written: ReadonlyMap<string, TopicSettings>,
 ): Promise<void> {
-  const value = brokers.map(({ name }) => `${name}:${writeQueueNums ?? DEFAULT_QUEUES}`).join(';')
-  const ext = { namespace: ORDER_NAMESPACE, key: topic, value }
-  await admin.updateAllNameServers({ code: RequestCode.PUT_KV_CONFIG, ext })
+  const isOrdered = written.values().some((settings) => settings.order)
+  if (order !== true && !(isOrdered && writeQueueNums !== undefined)) return
+  const ext = { namespace: ORDER_NAMESPACE, key: topic }
+  const question = { code: RequestCode.GET_KV_CONFIG, ext, accept: [ResponseCode.QUERY_NOT_FOUND] }
+  const isWhole = order === true && clusterName !== undefined
+  const before = isWhole ? '' : ((await admin.invokeNameServer(question)).ext.value ?? '')
+  const entries = new Map(
+    before
+      .split(';')
+      .filter(Boolean)
+      .map((entry) => [entry.split(':')[0], entry]),
+  )
+  for (const { name, addresses } of await clusterBrokers(admin, clusterName)) {
+    const settings = [...addresses.values()].map((one) => written.get(one)).find(Boolean)
+    if (settings === undefined || (order !== true && !entries.has(name))) continue
+    entries.set(name, `${name}:${settings.writeQueueNums}`)
+  }
+  const value = [...entries.values()].join(';')
+  if (value === before) return
+  await admin.updateAllNameServers({ code: RequestCode.PUT_KV_CONFIG, ext: { ...ext, value } })
 }
 
 export const deleteTopic: AdminCommand<{ topic: string; clusterName: string }> = {
