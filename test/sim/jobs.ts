@@ -1,4 +1,5 @@
 /** Runs ranges of seeds on several threads and hands the ranges out in order. */
+import { setFlagsFromString } from 'node:v8'
 import { Worker } from 'node:worker_threads'
 import type { SeedRange, SimWorkerData, WorkerReport } from './seed-range.ts'
 
@@ -13,6 +14,17 @@ interface Ranges<Report> {
 }
 
 export type JobOptions = Ranges<WorkerReport> & SimWorkerData
+
+/**
+ * Each simulated process has large buffers, so by default V8 collects the whole heap many times
+ * per seed. Call this before a thread starts. Other versions of V8 may reject the flags.
+ */
+export function enlargeHeaps(): void {
+  if (!process.versions.v8.startsWith('14.')) return
+  setFlagsFromString('--external-memory-accounted-in-global-limit')
+  setFlagsFromString('--initial-old-space-size=512')
+  setFlagsFromString('--min-semi-space-size=32')
+}
 
 /** Runs seeds of the log's simulation. */
 export function runJobs(options: JobOptions): Promise<void> {

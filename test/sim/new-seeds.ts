@@ -9,6 +9,7 @@ import { parseArgs } from 'node:util'
 import { Worker } from 'node:worker_threads'
 import type { RunResult } from './broker/world.ts'
 import { FAMILIES, type Family } from './families.ts'
+import { enlargeHeaps } from './jobs.ts'
 import { DEFAULT_TICKS, wholeNumber } from './options.ts'
 import { SeedPositions } from './seed-positions.ts'
 import type { SeedRange, SimWorkerData, WorkerReport } from './seed-range.ts'
@@ -129,6 +130,7 @@ async function main(): Promise<boolean> {
   return shares.every(({ failed }) => failed === 0)
 }
 
+enlargeHeaps()
 try {
   process.exitCode = (await main()) ? 0 : 1
 } catch (error) {

@@ -5,6 +5,7 @@
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { checkCoverage } from './coverage.ts'
+import { enlargeHeaps } from './jobs.ts'
 import { checkMutations } from './mutation-check.ts'
 import { DEFAULT_TICKS, wholeNumber } from './options.ts'
 import { replay, runSeeds, type SimArguments } from './seeds.ts'
@@ -63,6 +64,7 @@ async function main(): Promise<boolean> {
   return runSeeds(options)
 }
 
+enlargeHeaps()
 try {
   process.exitCode = (await main()) ? 0 : 1
 } catch (error) {

@@ -4,7 +4,7 @@
  */
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
-import { runRanges } from '../jobs.ts'
+import { enlargeHeaps, runRanges } from '../jobs.ts'
 import { wholeNumber } from '../options.ts'
 import { checkCoverage } from './coverage.ts'
 import type { HuntResult } from './hunt.ts'
@@ -133,6 +133,7 @@ async function main(): Promise<boolean> {
   return Object.hasOwn(HUNTS, values.mutate) ? huntAll(options) : runSeeds(options)
 }
 
+enlargeHeaps()
 try {
   process.exitCode = (await main()) ? 0 : 1
 } catch (error) {
