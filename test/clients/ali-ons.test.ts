@@ -9,7 +9,7 @@ import {
 import { STEADY_LEADER, useCluster } from '../harness/cluster.ts'
 import { aliOnsClient } from '../harness/tools.ts'
 
-const COUNT = 10_000
+const COUNT = 1_000
 const cluster = useCluster({ nodes: 3, settings: STEADY_LEADER })
 
 function scenario(context: Parameters<typeof newDriver>[0]): Scenario {

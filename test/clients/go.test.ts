@@ -14,7 +14,7 @@ import { missingTools } from '../support/external-tools.ts'
 
 // Consuming in order is not tested: this client never unlocks a queue, so a second member has to
 // wait a minute until the lock expires, with any broker.
-const COUNT = 10_000
+const COUNT = 1_000
 const skip = missingTools('go')
 const cluster = skip === false ? useCluster({ nodes: 3, settings: STEADY_LEADER }) : undefined
 

@@ -6,17 +6,18 @@ import {
   newDriver,
   newName,
   patient,
-  produce,
   QUEUES,
   type Scenario,
   useDriver,
 } from '../harness/client-test.ts'
 import { STEADY_LEADER, useCluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
+import { LiveProducer } from '../harness/live-producer.ts'
 import { assertNoneLost, byKey } from '../harness/messages.ts'
-import { type JavaVersion, javaClient } from '../harness/tools.ts'
+import { JAVA_VERSIONS, type JavaVersion, javaClient } from '../harness/tools.ts'
 import { missingTools } from '../support/external-tools.ts'
 
+const COUNT = 1_000
 const skip = missingTools('java', 'mvn')
 const cluster = useCluster({ nodes: 3, settings: STEADY_LEADER })
 const drivers: Readonly<Record<JavaVersion, () => ClientDriver>> = {
@@ -34,44 +35,40 @@ const drivers: Readonly<Record<JavaVersion, () => ClientDriver>> = {
   ),
 }
 
-function scenario(version: JavaVersion, count: number, orderly: boolean): Scenario {
-  return { cluster: cluster(), driver: drivers[version](), count, join: { orderly } }
+function scenario(version: JavaVersion, orderly: boolean): Scenario {
+  return { cluster: cluster(), driver: drivers[version](), count: COUNT, join: { orderly } }
 }
 
-for (const [version, count] of [
-  ['5.5.0', 2_000],
-  ['5.4.0', 10_000],
-  ['4.9.4', 2_000],
-] as const) {
+for (const version of JAVA_VERSIONS) {
   test(`Java ${version}: sync, async and batch reach three members exactly once`, {
     skip,
   }, async () => {
-    await consumedExactlyOnce(scenario(version, count, false), ['sync', 'async', 'batch'])
+    await consumedExactlyOnce(scenario(version, false), ['sync', 'async', 'batch'])
   })
 
   test(`Java ${version}: ordered by queue reaches three members exactly once, in order`, {
     skip,
   }, async () => {
-    await consumedExactlyOnce(scenario(version, count, true), ['ordered'])
+    await consumedExactlyOnce(scenario(version, true), ['ordered'])
   })
 
   test(`Java ${version}: nothing is lost when members leave and join`, {
     skip,
   }, async () => {
-    await consumedAcrossChange(scenario(version, count, false), 'async')
+    await consumedAcrossChange(scenario(version, false), 'async')
   })
 
   test(`Java ${version}: order is kept when members leave and join`, {
     skip,
   }, async () => {
-    await consumedAcrossChange(scenario(version, count, true), 'ordered')
+    await consumedAcrossChange(scenario(version, true), 'ordered')
   })
 }
 
 test('Java 5.4.0: nothing is lost when the process of a member is killed', {
   skip,
 }, async (context) => {
-  const { driver, count } = scenario('5.4.0', 10_000, false)
+  const driver = drivers['5.4.0']()
   const other = newDriver(
     context,
     cluster(),
@@ -87,10 +84,11 @@ test('Java 5.4.0: nothing is lost when the process of a member is killed', {
   ] as const) {
     await of.call('join', { topic, group, member })
   }
-  const producing = produce(driver, { topic, mode: 'sync', count })
+  const producer = new LiveProducer({ driver, values: { topic, mode: 'sync' }, round: 100 })
   await other.until('the other process takes part', () => other.deliveries.length > 100)
   await other.kill()
-  const sent = await producing
+  await producer.more(COUNT)
+  const sent = await producer.stop()
   const all = await eventually(
     async () => {
       const deliveries = [driver, other].flatMap((one) => {

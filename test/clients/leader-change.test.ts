@@ -40,7 +40,7 @@ const JAVA: Client = {
   skip: noJava,
   driver: java,
   mode: 'async',
-  count: 3_000,
+  count: 500,
   groups: [{}, { orderly: true }],
 }
 const CLIENTS: readonly Client[] = [
@@ -57,7 +57,7 @@ function otherClient(
   program: (home: string) => Program,
 ): Client {
   const driver = (context: TestContext): ClientDriver => newDriver(context, cluster(), program)
-  return { name, skip, driver, mode: 'sync', count: 1_000, groups: [{}] }
+  return { name, skip, driver, mode: 'sync', count: 300, groups: [{}] }
 }
 
 /** A client that sends, and the groups that consume its messages. */

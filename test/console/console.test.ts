@@ -5,9 +5,9 @@ import { RequestCode } from '@ringledger/protocol'
 import type { Page } from 'playwright-core'
 import { Admin } from '../../packages/cli/src/mqadmin/admin.ts'
 import { Cluster, STEADY_LEADER } from '../harness/cluster.ts'
+import { runMqadmin } from '../harness/mqadmin.ts'
 import { ask } from '../harness/name-server.ts'
 import { missingTools } from '../support/external-tools.ts'
-import { runCommand } from '../support/run-command.ts'
 import { type RunningConsole, startConsole } from './browser.ts'
 import { addDeadLetters, messagesAt } from './dead-letter-scene.ts'
 
@@ -36,7 +36,7 @@ describe('the console in a browser', { skip: missingTools('chromium') }, () => {
   })
 
   function admin(...args: string[]) {
-    return runCommand('bin/mqadmin', [...args, '-n', cluster.nameServer])
+    return runMqadmin([...args, '-n', cluster.nameServer])
   }
 
   const messageCount = (count: string) =>

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import type { Owner } from '../harness/client-test.ts'
 import { eventually } from '../harness/eventually.ts'
 import { OwnProcess } from '../harness/line-process.ts'
+import { programPath } from '../harness/programs.ts'
 import { ROOT, runCommand } from '../support/run-command.ts'
 import { Network, type Server } from './namespaces.ts'
 import { ServerProcess } from './server-process.ts'
@@ -105,8 +106,8 @@ export class Deployment {
   }
 
   async #admin(nameServers: string, ...args: string[]): Promise<string> {
-    const admin = join(ROOT, 'bin/mqadmin')
-    const line = [...this.network.on(CLIENT.name), admin, ...args, '-n', nameServers]
+    const admin = [process.execPath, programPath('mqadmin')]
+    const line = [...this.network.on(CLIENT.name), ...admin, ...args, '-n', nameServers]
     const { code, stdout, stderr } = await runCommand('ip', line)
     assert.equal(code, 0, stderr)
     return stdout
@@ -142,7 +143,7 @@ export class Deployment {
 
   #run(name: string, command: string, file: string): ServerProcess {
     const config = join(this.#directory, name, file)
-    return this.#spawn(name, command, [join(ROOT, 'bin', command), '-c', config])
+    return this.#spawn(name, command, [process.execPath, programPath(command), '-c', config])
   }
 
   #startKeepalived(name: string): void {

@@ -128,12 +128,15 @@ export async function consumedAcrossChange(
   await members.got(before)
   await members.committed()
 
-  const producing = produce(driver, { topic, mode, count })
-  await members.gotCount(before.length + count * 0.2)
-  await members.leave('m1')
-  await members.gotCount(before.length + count * 0.5)
-  await members.join('m4')
-  const during = await producing
+  // A burst for each change, so that a few messages are enough to overlap with it.
+  const during: Sent[] = []
+  for (const change of [() => members.leave('m1'), () => members.join('m4')]) {
+    const seen = members.deliveries.length
+    const producing = produce(driver, { topic, mode, count: count / 2 })
+    await members.gotCount(seen + 1)
+    await change()
+    during.push(...(await producing))
+  }
   await members.got(during)
   await members.settled()
 

@@ -3,7 +3,8 @@
  * only ends a test that has failed.
  */
 
-const PAUSE_MS = 25
+/** Each question costs both sides CPU time, so a long wait asks less often. */
+const PAUSE = { minMs: 25, maxMs: 250, shareOfWait: 0.1 }
 /** Long enough for a machine that is several times slower than a developer's. */
 const LIMIT_MS = 120_000
 
@@ -11,7 +12,7 @@ export interface Until {
   /** What is waited for; part of the error message. */
   readonly what: string
   readonly limitMs?: number
-  /** Between two questions. A long run asks less often. */
+  /** Between two questions. Default: it grows with the wait. */
   readonly pauseMs?: number
 }
 
@@ -22,9 +23,14 @@ export interface Until {
  */
 export function eventually<T>(
   look: () => Promise<T | undefined>,
-  { what, limitMs = LIMIT_MS, pauseMs = PAUSE_MS }: Until,
+  { what, limitMs = LIMIT_MS, pauseMs }: Until,
 ): Promise<T> {
-  const endMs = performance.now() + limitMs
+  const startMs = performance.now()
+  const endMs = startMs + limitMs
+  const growingMs = (): number => {
+    const shareMs = (performance.now() - startMs) * PAUSE.shareOfWait
+    return Math.min(PAUSE.maxMs, Math.max(PAUSE.minMs, shareMs))
+  }
   return new Promise((resolve, reject) => {
     const again = async (): Promise<void> => {
       let last: unknown
@@ -35,7 +41,7 @@ export function eventually<T>(
       if (response !== undefined) resolve(response)
       else if (performance.now() > endMs) {
         reject(new Error(`${what}: not after ${limitMs} ms`, { cause: last }))
-      } else setTimeout(again, pauseMs)
+      } else setTimeout(again, pauseMs ?? growingMs())
     }
     void again()
   })

@@ -23,7 +23,7 @@ const OPENED_PACKAGES: readonly string[] = ['java.nio', 'sun.nio.ch'].map((name)
 })
 const QUICK_START: readonly string[] = ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1']
 const JVM_OPTIONS: readonly string[] = [...QUICK_START, ...OPENED_PACKAGES]
-const SMALL_JVM: readonly string[] = ['-Xmx384m', ...QUICK_START]
+const SMALL_JVM: readonly string[] = ['-Xmx384m', ...QUICK_START, '-Dtls.server.mode=disabled']
 
 export class RocketMqProxy {
   /** `host:port` for clients that speak gRPC. */

@@ -7,6 +7,8 @@ import { once } from 'node:events'
 import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
+import { IS_BUILT } from '../harness/programs.ts'
+import { ROOT } from '../support/run-command.ts'
 
 const CHECKOUT = '/opt/ringledger'
 const COMPILE_CACHE = '/var/cache/node'
@@ -51,7 +53,10 @@ export function makeImage(root: string, checkout: string, etc: string): void {
   for (const path of ['/usr', '/bin', '/lib', '/lib64'].filter(fs.existsSync)) bind(path, path)
   bind('/dev', '/dev', 'rw')
   bind(etc, '/etc')
-  for (const name of fs.readdirSync(checkout).filter((one) => !one.startsWith('.'))) {
+  // Without the lock file, `bin` runs the built package, as in the real image.
+  const isLeftOut = (name: string): boolean =>
+    name.startsWith('.') || (name === 'pnpm-lock.yaml' && IS_BUILT && checkout === ROOT)
+  for (const name of fs.readdirSync(checkout).filter((one) => !isLeftOut(one))) {
     bind(join(checkout, name), join(CHECKOUT, name))
   }
 }

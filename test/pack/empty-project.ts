@@ -6,6 +6,8 @@
 import assert from 'node:assert/strict'
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
 import { basename, delimiter, dirname, join } from 'node:path'
+import type { TestContext } from 'node:test'
+import { NEEDS_EVERYTHING } from '../support/external-tools.ts'
 import { ProgramCache } from '../support/program-cache.ts'
 import { type CommandResult, ROOT, runCommand } from '../support/run-command.ts'
 
@@ -18,8 +20,8 @@ export interface Packed {
   readonly tarballs: readonly string[]
 }
 
-/** Makes a git repository from the files of this checkout, and packs everything there. */
-export async function packAll(root: string): Promise<Packed> {
+/** Makes a git repository from the files of this checkout, and returns its path. */
+export async function newRepository(root: string): Promise<string> {
   const checkout = join(root, 'checkout')
   cpSync(ROOT, checkout, {
     recursive: true,
@@ -31,6 +33,12 @@ export async function packAll(root: string): Promise<Packed> {
     const done = await runCommand('git', args, { cwd: checkout })
     assert.equal(done.code, 0, done.stderr)
   }
+  return checkout
+}
+
+/** Packs everything in a new repository. */
+export async function packAll(root: string): Promise<Packed> {
+  const checkout = await newRepository(root)
   const tarballs = join(root, 'tarballs')
   const pack = ['run', '--silent', 'pack:all', '--', tarballs]
   const packed = await runCommand('npm', pack, { cwd: checkout })
@@ -50,6 +58,17 @@ export function fetchNodes(): string {
   })
 }
 
+/** Like fetchNodes, for one test. Skips it without the registry, unless the run needs everything. */
+export function nodesFor(context: TestContext): string | undefined {
+  try {
+    return fetchNodes()
+  } catch (error) {
+    if (NEEDS_EVERYTHING) throw error
+    context.skip(`no Node.js from the npm registry: ${error}`)
+    return undefined
+  }
+}
+
 export class EmptyProject {
   readonly directory: string
   readonly #nodes: string
@@ -65,7 +84,7 @@ export class EmptyProject {
 
   /** Runs a plain `npm install`, as users do. */
   async install(...packages: readonly string[]): Promise<void> {
-    const done = await this.type('npm', ['install', '--prefer-offline', ...packages])
+    const done = await this.type('npm', ['install', '--prefer-offline', '--no-audit', ...packages])
     assert.equal(done.code, 0, done.stdout + done.stderr)
   }
 

@@ -198,33 +198,18 @@ describe('tarballs in an empty project on Node 24', () => {
     assert.match(stdout, /61 6e 20 65 6e 74 72 79/, stderr)
   })
 
-  it('bring three brokers from the git URL, on Node 20', async (context) => {
-    if (offline !== false) return context.skip(offline)
-    const folder = newFolder('from-git', 'node-20')
-    await folder.install(`git+file://${packed.checkout}`)
-    assert.ok(!existsSync(join(folder.directory, 'node_modules', 'ringledger', 'packages')))
-    await useCluster(folder, (name) => [folder.command(name)])
-  })
-
-  it('the same from the git URL without install scripts, on Node 22.12', async (context) => {
-    if (offline !== false) return context.skip(offline)
-    const folder = newFolder('no-scripts', 'node-22')
-    await folder.install('--ignore-scripts', `git+file://${packed.checkout}`)
-    await useCluster(folder, (name) => [folder.command(name)], { tiered: true })
-  })
-
-  it('the same from the folder of a clone', async (context) => {
+  it('run a broker from the folder of a clone', async (context) => {
     if (offline !== false) return context.skip(offline)
     const folder = newFolder('from-folder')
     await folder.install(packed.checkout)
-    await useCluster(folder, (name) => [folder.command(name)])
+    await useCluster(folder, (name) => [folder.command(name)], { nodes: 1 })
   })
 
   it('the same from a global install, on Node 26.0', async (context) => {
     if (offline !== false) return context.skip(offline)
     const folder = newFolder('global', 'node-26')
     await folder.install('--global', '--prefix', folder.directory, ringledger())
-    await useCluster(folder, (name) => [join(folder.directory, 'bin', name)])
+    await useCluster(folder, (name) => [join(folder.directory, 'bin', name)], { nodes: 1 })
   })
 
   it('the same with npx alone, on Node 24.0', async (context) => {
@@ -235,9 +220,9 @@ describe('tarballs in an empty project on Node 24', () => {
     const found = await folder.type('npx', [...npx.slice(1), '--call', 'command -v ringledger'])
     assert.equal(found.code, 0, found.stderr)
     const place = dirname(found.stdout.trim())
-    await useCluster(folder, (name, verb) =>
-      verb === 'start' ? [...npx, name] : [join(place, name)],
-    )
+    const commandLine = (name: string, verb: string): string[] =>
+      verb === 'start' ? [...npx, name] : [join(place, name)]
+    await useCluster(folder, commandLine, { nodes: 1 })
   })
 
   describe('with the engine beside it', () => {

@@ -7,18 +7,12 @@ import { test } from 'node:test'
 import { buildRingledger } from '../../scripts/build-ringledger.mjs'
 import { packRingledger } from '../../scripts/pack.mjs'
 import { IS_BUILT } from '../harness/programs.ts'
-import { NEEDS_EVERYTHING } from '../support/external-tools.ts'
-import { EmptyProject, fetchNodes } from './empty-project.ts'
+import { EmptyProject, nodesFor } from './empty-project.ts'
 import { useCluster } from './use-cluster.ts'
 
 test('the tarball brings three brokers that outlive their leader', async (context) => {
-  let nodes: string
-  try {
-    nodes = fetchNodes()
-  } catch (error) {
-    if (NEEDS_EVERYTHING) throw error
-    return context.skip(`no Node 24 from the npm registry: ${error}`)
-  }
+  const nodes = nodesFor(context)
+  if (nodes === undefined) return
   const root = mkdtempSync(join(tmpdir(), 'ringledger-tarball-'))
   context.after(() => rmSync(root, { recursive: true, force: true }))
   if (!IS_BUILT) await buildRingledger()

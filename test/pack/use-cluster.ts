@@ -9,14 +9,14 @@ import type { EmptyProject } from './empty-project.ts'
 export const COMMANDS = ['ringledger', 'mqnamesrv', 'mqbroker', 'mqadmin', 'ledger'] as const
 
 /**
- * Starts three brokers, sends a message, kills the leader, sends another, and reads both.
+ * Starts the brokers, sends a message, kills the leader of three, sends another, and reads both.
  * `commandLine` gives the words with which a command begins, for its name and first argument.
  * `tiered`: the topic also has a history, whose packs need a worker pool and WebAssembly.
  */
 export async function useCluster(
   folder: EmptyProject,
   commandLine: (name: string, verb: string) => string[],
-  { tiered = false } = {},
+  { tiered = false, nodes = 3 } = {},
 ): Promise<void> {
   const run = async (name: string, verb: string, ...args: readonly string[]): Promise<string> => {
     const [program = '', ...before] = commandLine(name, verb)
@@ -31,6 +31,8 @@ export async function useCluster(
     await run(
       'ringledger',
       'start',
+      '--nodes',
+      String(nodes),
       '--base-port',
       String(port),
       ...cluster,
@@ -40,7 +42,7 @@ export async function useCluster(
     const history = ['-c', 'RaftCluster', '-a', '+tiered.retention.time=1s']
     if (tiered) await run('mqadmin', 'updateTopic', ...topic, ...history)
     await run('mqadmin', 'sendMessage', ...topic, '-p', 'before')
-    await run('ringledger', 'kill', 'leader', ...cluster)
+    if (nodes > 1) await run('ringledger', 'kill', 'leader', ...cluster)
     await run('mqadmin', 'sendMessage', ...topic, '-p', 'after')
     assert.match(
       await run('mqadmin', 'consumeMessage', ...topic),

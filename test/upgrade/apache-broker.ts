@@ -31,6 +31,8 @@ export const JVM_OPTIONS: readonly string[] = [
   '-XX:MaxDirectMemorySize=512m',
   '-XX:+UseSerialGC',
   QUICK_JIT,
+  // Generating the keys of self-signed certificates is more than half of a start.
+  '-Dtls.server.mode=disabled',
   '--add-exports=java.base/jdk.internal.ref=ALL-UNNAMED',
   ...['java.nio', 'sun.nio.ch', 'java.lang', 'java.util'].map(
     (name) => `--add-opens=java.base/${name}=ALL-UNNAMED`,

@@ -14,8 +14,8 @@ import { eventually } from '../harness/eventually.ts'
 import {
   ApacheBroker,
   type ApacheVersion,
-  type Settings,
   RARE_TIMER_FLUSH,
+  type Settings,
 } from './apache-broker.ts'
 import { type BrokerContent, ContentReader } from './broker-content.ts'
 import { type StoreName, writeFeatures } from './features.ts'

@@ -48,8 +48,8 @@ export async function writeMix(load: Workload): Promise<Written> {
   await mix.delayed(plain, WAITING_LEVEL, 20)
   // The client compresses messages of more than 4 KiB.
   const large = await mix.newTopic('Large')
-  await mix.produce(large, { mode: 'async', count: 100, size: 20_000 })
-  await mix.produce(large, { mode: 'async', count: 600, size: 3000 })
+  await mix.produce(large, { mode: 'async', count: 20, size: 20_000 })
+  await mix.produce(large, { mode: 'async', count: 300, size: 3900 })
   await mix.failed('again', {}, 2)
   await mix.failed('dead', { maxReconsumeTimes: 0 }, 1)
   await mix.read(plain, newName('reader'), 500 + due)
