@@ -6,6 +6,7 @@
  */
 import { spawnSync } from 'node:child_process'
 import {
+  chmodSync,
   cpSync,
   existsSync,
   mkdirSync,
@@ -155,6 +156,8 @@ export async function buildRingledger(options = {}) {
     writeFileSync(join(out, 'commit.txt'), commit())
     rmSync(DIST, { recursive: true, force: true })
     cpSync(out, DIST, { recursive: true })
+    // It has the mode of the temporary directory, which only its owner can read.
+    chmodSync(DIST, 0o755)
   } finally {
     rmSync(out, { recursive: true, force: true })
   }
