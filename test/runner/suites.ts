@@ -148,7 +148,10 @@ export const SUITES: readonly Suite[] = [
   {
     name: 'mutants',
     files: ['test/linear/mutations.test.ts'],
-    programs: [`${LOG_SIM} --mutate all`, `${BROKER_SIM} --mutate all`],
+    programs: [
+      `${LOG_SIM} --mutate all`,
+      ...['local', 'backup', 'history'].map((part) => `${BROKER_SIM} --mutate ${part}`),
+    ],
     paths: ['test/sim', 'test/linear', 'test/support/planted-bugs.ts'],
   },
   {

@@ -615,12 +615,16 @@ const IN_BACKUP: readonly BrokerMutation[] = [
   ),
 ].map((one) => ({ ...one, from: FIRST_BACKUP_SEED }))
 
-export const BROKER_MUTATIONS: readonly BrokerMutation[] = [
+const WITHOUT_BUCKET: readonly BrokerMutation[] = [
   ...FORMER_DEFECTS,
   ...IN_DELIVERY,
   ...IN_STORE_AND_LEADERSHIP,
   ...IN_READS,
   ...IN_ROLLING_RESTARTS,
+]
+
+export const BROKER_MUTATIONS: readonly BrokerMutation[] = [
+  ...WITHOUT_BUCKET,
   ...IN_BACKUP,
   ...HISTORY_MUTATIONS,
 ]
@@ -630,6 +634,7 @@ const ALL_MUTATIONS: readonly BrokerMutation[] = [...BROKER_MUTATIONS, ...CLUSTE
 /** What `--mutate` can hunt for as a whole. */
 export const HUNTS: Readonly<Record<string, readonly BrokerMutation[]>> = {
   all: BROKER_MUTATIONS,
+  local: WITHOUT_BUCKET,
   backup: IN_BACKUP,
   history: HISTORY_MUTATIONS,
   cluster: CLUSTER_MUTATIONS,
