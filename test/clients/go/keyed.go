@@ -25,10 +25,10 @@ func keyedLoad(nameServer, topic string) {
 		m := primitive.NewMessage(topic, []byte(name)).WithShardingKey(strconv.Itoa(number % 12))
 		result, err := p.SendSync(context.Background(), m)
 		if err == nil && result.Status == primitive.SendOK {
-			say("ack", name, "")
+			report("ack", name, "")
 			number++
 		} else {
-			say("fail", name, strings.Split(fmt.Sprint(err), "\n")[0])
+			report("fail", name, strings.Split(fmt.Sprint(err), "\n")[0])
 			time.Sleep(500 * time.Millisecond)
 		}
 	}

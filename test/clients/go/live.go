@@ -37,7 +37,7 @@ func must(err error) {
 	}
 }
 
-func say(event, message string, detail interface{}) {
+func report(event, message string, detail interface{}) {
 	fmt.Println(event, message, time.Now().UnixMilli(), detail)
 }
 
@@ -51,7 +51,7 @@ func liveConsumer(resolver primitive.NsResolver, topic string) {
 			if strings.HasPrefix(string(m.Body), "go-retried") && m.ReconsumeTimes == 0 {
 				return consumer.ConsumeRetryLater, nil
 			}
-			say("got", string(m.Body), "")
+			report("got", string(m.Body), "")
 		}
 		return consumer.ConsumeSuccess, nil
 	}))
@@ -79,11 +79,11 @@ func liveLoad(nameServer string) {
 			m.WithShardingKey(strconv.Itoa(number % 8))
 			began := time.Now()
 			if result, err := send(m); err != nil {
-				say("fail", name, strings.Split(err.Error(), "\n")[0])
+				report("fail", name, strings.Split(err.Error(), "\n")[0])
 			} else if result.Status != primitive.SendOK {
-				say("fail", name, fmt.Sprint("status ", result.Status))
+				report("fail", name, fmt.Sprint("status ", result.Status))
 			} else {
-				say("ack", name, time.Since(began).Milliseconds())
+				report("ack", name, time.Since(began).Milliseconds())
 			}
 			time.Sleep(pauseMs * time.Millisecond)
 		}
