@@ -18,6 +18,10 @@ export const CLIENT: Server = { name: 'client', address: '10.0.0.21' }
 export const NAME_SERVERS = '10.0.0.11:9876;10.0.0.12:9876;10.0.0.13:9876'
 /** The floating IP, or the host of the load balancer. */
 export const GROUP_HOST = '10.0.0.10'
+/** Runs a command with a hosts file of its own; `ip netns exec` has made its mounts private. */
+const WITH_HOSTS = 'mount --bind "$0" /etc/hosts && exec "$@"'
+/** Runs a command on a host of this name, from which a replica knows its id. */
+const NAMED = ['unshare', '--uts', 'sh', '-c', 'hostname "$0" && exec "$@"']
 
 /** What provides the group address. */
 export type Front = 'keepalived' | 'haproxy'
@@ -28,6 +32,8 @@ export class Deployment {
   readonly network: Network = new Network()
   readonly #directory: string = mkdtempSync(join(tmpdir(), 'three-servers-'))
   readonly #front: Front | undefined
+  /** By server: the address of its host name. Empty if the files have addresses. */
+  readonly #names = new Map<string, string>()
   /** By server and command. */
   readonly #processes = new Map<string, ServerProcess>()
 
@@ -38,9 +44,11 @@ export class Deployment {
   }
 
   /** Resolves when all three brokers serve. Everything ends with the owner. */
-  static async start(owner: Owner, front?: Front): Promise<Deployment> {
+  static async start(owner: Owner, front?: Front, { usesNames = false } = {}): Promise<Deployment> {
     const deployment = new Deployment(front)
     owner.after(() => deployment.#end())
+    if (usesNames)
+      for (const { name, address } of deployment.servers) deployment.#resolve(name, address)
     const names = deployment.servers.map(({ name }) => name)
     await Promise.all(names.map((name) => deployment.#configure(name)))
     await Promise.all(
@@ -54,6 +62,12 @@ export class Deployment {
 
   async startBroker(name: string): Promise<void> {
     await this.#run(name, 'mqbroker', 'broker.conf').reached('serving')
+  }
+
+  /** With `usesNames`: a running server gets another address, and its name follows. */
+  move(name: string, address: string): void {
+    this.network.move(name, address)
+    this.#resolve(name, address)
   }
 
   async killBroker(name: string): Promise<void> {
@@ -127,12 +141,28 @@ export class Deployment {
     return this.client(context, CLIENT.name, 'load', NAME_SERVERS, topic)
   }
 
+  /** In place: the servers have this very file mounted. */
+  #resolve(name: string, address: string): void {
+    const lines = Array.from(this.#names.set(name, address), ([one, at]) => `${at} ${one}.test\n`)
+    writeFileSync(join(this.#directory, 'hosts'), `127.0.0.1 localhost\n${lines.join('')}`)
+  }
+
+  /** The arguments of `ip` that run a command on a server. */
+  #on(name: string): string[] {
+    const hosts =
+      this.#names.size === 0
+        ? []
+        : ['sh', '-c', WITH_HOSTS, join(this.#directory, 'hosts'), ...NAMED, name]
+    return [...this.network.on(name), ...hosts]
+  }
+
   /** The files of a server, with another data directory. */
   async #configure(name: string): Promise<void> {
     const own = join(this.#directory, name)
     const front = this.#front === undefined ? [] : [FRONT_OPTIONS[this.#front], GROUP_HOST]
-    const words = ['configure', ...ADDRESSES, ...front, '--open', '--dir', own]
-    const line = [...this.network.on(name), join(ROOT, 'bin/ringledger'), ...words]
+    const hosts = this.#names.size === 0 ? ADDRESSES : this.servers.map((one) => `${one.name}.test`)
+    const words = ['configure', ...hosts, ...front, '--open', '--dir', own]
+    const line = [...this.#on(name), join(ROOT, 'bin/ringledger'), ...words]
     const { code, stderr } = await runCommand('ip', line)
     assert.equal(code, 0, stderr)
     for (const file of readdirSync(own)) {
@@ -143,7 +173,14 @@ export class Deployment {
 
   #run(name: string, command: string, file: string): ServerProcess {
     const config = join(this.#directory, name, file)
-    return this.#spawn(name, command, [process.execPath, programPath(command), '-c', config])
+    const own = command === 'mqbroker' && this.#names.size > 0 ? [`brokerIP1=${name}.test`] : []
+    return this.#spawn(name, command, [
+      process.execPath,
+      programPath(command),
+      '-c',
+      config,
+      ...own,
+    ])
   }
 
   #startKeepalived(name: string): void {
@@ -159,7 +196,7 @@ export class Deployment {
   }
 
   #spawn(name: string, command: string, line: readonly string[]): ServerProcess {
-    const started = new ServerProcess('ip', [...this.network.on(name), ...line])
+    const started = new ServerProcess('ip', [...this.#on(name), ...line])
     this.#processes.set(`${name} ${command}`, started)
     return started
   }

@@ -109,22 +109,23 @@ async function brokerGroup(release: Release): Promise<void> {
   assert.deepEqual(await release.uids(SERVERS), before)
 }
 
+async function membersOf(release: Release): Promise<number | undefined> {
+  const text = await release.admin('mqadmin doctor --wait 240 >&2 && mqadmin clusterList')
+  return text.match(/broker-a +\d/g)?.length
+}
+
 async function replicas(release: Release): Promise<void> {
   const heading = 'Changing the number of replicas'
-  const members = async () => {
-    const text = await release.admin('mqadmin doctor --wait 240 >&2 && mqadmin clusterList')
-    return text.match(/broker-a +\d/g)?.length
-  }
   const three = release.values
   release.setValuesOf(heading)
   await assert.rejects(release.follow('Updates'), /confirmReplicas=5/)
   await release.follow(heading, 0)
   await release.settled()
-  assert.equal(await members(), 5)
+  assert.equal(await membersOf(release), 5)
   release.values = three
   await release.follow(heading, 1)
   await release.settled()
-  assert.equal(await members(), 3)
+  assert.equal(await membersOf(release), 3)
 }
 
 /** What was acknowledged from `first` on and until the end of `action` may be lost. */
@@ -193,6 +194,26 @@ async function installManifest(release: Release): Promise<void> {
   await release.startTraffic({ user: 'admin', secret })
 }
 
+async function manifestReplicas(release: Release): Promise<void> {
+  const { cluster, traffic } = release
+  const [grow = '', shrink = ''] = commandsOf('containers.md', 'Changing the number of replicas')
+  await cluster.sh(grow)
+  await release.settled()
+  assert.equal(await membersOf(release), 5)
+  await traffic.verify()
+  const claim = 'data-ringledger-1'
+  const before = (await release.uids('pvc'))[claim]
+  await cluster.sh(`kubectl delete pvc ${claim} --wait=false; kubectl delete pod ringledger-1`)
+  await cluster.until('a new volume', async () => {
+    return ![undefined, before].includes((await release.uids('pvc'))[claim]) || undefined
+  })
+  await cluster.sh('kubectl wait --for=condition=Ready --timeout=300s pod/ringledger-1')
+  assert.equal(await membersOf(release), 5)
+  await cluster.sh(shrink)
+  await release.settled()
+  assert.equal(await membersOf(release), 3)
+}
+
 async function manifestRestore(release: Release): Promise<void> {
   const [backup = '', restoring = ''] = commandsOf('containers.md', 'Backup and restore')
   const first = release.traffic.sent.length
@@ -227,6 +248,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   replicas: { run: replicas },
   'broker-group': { run: brokerGroup },
   upgrade: { install: installOlderRelease, run: upgrade },
+  'manifest-replicas': { install: installManifest, run: manifestReplicas },
   'manifest-restore': { install: installManifest, run: manifestRestore },
   'external-tls': { install: installExternal, run: rollingUpdate },
 }
