@@ -116,6 +116,7 @@ describe('the console in a browser', { skip: missingTools('chromium') }, () => {
     await warning.getByText(/with 1 stored message\. To undo this: .* -r 4/).waitFor()
     await warning.getByRole('button', { name: 'Close' }).click()
     await warning.waitFor({ state: 'detached' })
+    await admin('deleteTopic', '-c', 'TestCluster', '-t', 'shrinking')
   })
 
   test('messages of all queues come page by page, and the address has the search', async () => {

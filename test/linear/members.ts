@@ -130,6 +130,8 @@ export class Members {
     const path = join(directory, `${id}.conf`)
     const lines = Object.entries(settings).map((pair) => pair.join('='))
     writeFileSync(path, `${lines.join('\n')}\n`)
-    return [programPath('mqbroker'), '-c', path]
+    // A deliberate bug is planted in the sources.
+    const sources = join(ROOT, 'packages/cli/bin/mqbroker.mjs')
+    return [this.#options.mutation === undefined ? programPath('mqbroker') : sources, '-c', path]
   }
 }

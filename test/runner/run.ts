@@ -49,7 +49,7 @@ class Run {
       this.#runner.close()
     }
     if (this.#runner.isInterrupted) this.#fail('the run was interrupted')
-    else if (this.#total.passed === 0) this.#fail('no test has passed')
+    else if (this.#total.passed + this.#total.failed === 0) this.#fail('no test has passed')
     if (this.#plan.mode === 'record') {
       const programs = [GATE, ...SUITES].flatMap((suite) => suite.programs)
       recordCosts(this.#measured, new Set([...allTestFiles(), ...programs, ...QUICK_PROGRAMS]))
