@@ -44,7 +44,11 @@ export class Deployment {
   }
 
   /** Resolves when all three brokers serve. Everything ends with the owner. */
-  static async start(owner: Owner, front?: Front, { usesNames = false } = {}): Promise<Deployment> {
+  static async start(
+    owner: Owner,
+    front?: Front,
+    { usesNames = false }: { usesNames?: boolean } = {},
+  ): Promise<Deployment> {
     const deployment = new Deployment(front)
     owner.after(() => deployment.#end())
     if (usesNames)
