@@ -64,6 +64,7 @@ export class JobRunner {
     const options = JSON.stringify({
       timeoutMs: TEST_LIMIT_MINUTES * MINUTE_MS,
       isUnit,
+      hasBuiltThreads: kind === 'integration' && Boolean(this.#environment.RINGLEDGER_PROGRAMS),
       resultPath,
     })
     const words =

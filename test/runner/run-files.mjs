@@ -1,8 +1,8 @@
 /**
  * Runs test files in one process, which loads what they have in common once. The first argument has
  * the options as JSON: `timeoutMs` for each test, `isUnit` to forbid sockets, threads and
- * processes, and `resultPath` for the counts, the failures and the costs of files that share the
- * process.
+ * processes, `hasBuiltThreads`, and `resultPath` for the counts, the failures and the costs of
+ * files that share the process.
  */
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -18,7 +18,7 @@ const UNIT_HEAP = [
 ]
 
 const [json, ...names] = process.argv.slice(2)
-const { timeoutMs, isUnit = false, resultPath } = JSON.parse(json)
+const { timeoutMs, isUnit = false, hasBuiltThreads = false, resultPath } = JSON.parse(json)
 const files = names.map((name) => resolve(name))
 const scratch = mkdtempSync(join(tmpdir(), 'ringledger-group-'))
 const costsPath = join(scratch, 'costs.json')
@@ -38,6 +38,7 @@ const execArgv = [
   '--test-force-exit',
   ...preload('output.mjs'),
   ...(isUnit ? [...UNIT_HEAP, ...preload('unit-guard.mjs')] : preload('lane.mjs')),
+  ...(hasBuiltThreads ? preload('built-threads.mjs') : []),
 ]
 const report = new Report(entry, files)
 for await (const event of run({ timeout: timeoutMs, files: [entry], execArgv })) {

@@ -18,6 +18,9 @@ const LANES = Math.min(4, Math.max(2, availableParallelism()))
 const SLOWEST = 10
 const BUILD = 'node scripts/build-ringledger.mjs --always'
 
+/** By kind: what its jobs wait for. */
+type Prepared = Partial<Record<Job['kind'], Promise<void>>>
+
 class Run {
   readonly #plan: Plan
   readonly #runner: JobRunner
@@ -44,7 +47,7 @@ class Run {
     const prepared = this.#prepare()
     try {
       for (const stage of this.#plan.stages) await this.#runStage(stage, prepared)
-      await prepared
+      await prepared.process
     } finally {
       this.#runner.close()
     }
@@ -63,19 +66,20 @@ class Run {
   }
 
   /** The build and the downloads take their time beside the jobs that need neither. */
-  async #prepare(): Promise<void> {
+  #prepare(): Prepared {
     const { hasSuites, tools } = this.#plan
-    const lines = [
-      ...(hasSuites ? [BUILD] : []),
-      ...(tools ? [`node test/fetch-tools.ts ${tools}`] : []),
-    ]
-    for (const line of lines) {
+    const runIf = async (isNeeded: boolean, line: string): Promise<void> => {
       const job: Job = { names: [line], kind: 'program', seconds: 0 }
-      if (this.#mayStart()) this.#onOutcome(job, await this.#runner.run(job), '')
+      if (isNeeded && this.#mayStart()) this.#onOutcome(job, await this.#runner.run(job), '')
     }
+    const built = runIf(hasSuites, BUILD)
+    const fetched = built.then(() =>
+      runIf(tools !== undefined, `node test/fetch-tools.ts ${tools}`),
+    )
+    return { integration: built, process: fetched }
   }
 
-  async #runStage({ name, files, programs, isOptional }: Stage, prepared: Promise<void>) {
+  async #runStage({ name, files, programs, isOptional }: Stage, prepared: Prepared) {
     const jobs = jobsOf(files, programs, this.#recorded)
     const [startSeconds, startCpuSeconds, failedBefore] = [
       process.uptime(),
@@ -88,7 +92,7 @@ class Run {
     const left = await runQueue({
       jobs,
       lanes: LANES,
-      whenReady: ({ kind }) => (kind === 'process' ? prepared : undefined),
+      whenReady: ({ kind }) => prepared[kind],
       mayStart: () => this.#mayStart(),
       run: async (job) => {
         const outcome = await this.#runner.run(job)
