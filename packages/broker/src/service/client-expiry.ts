@@ -31,8 +31,7 @@ export class ClientExpiry implements BrokerService {
     const { groups, popConsumers, producers, port, settings } = this.#context
     popConsumers.expire(nowMs)
     const beforeMs = nowMs - settings.channelExpiredTimeout
-    this.#context.groups.declared.expire(beforeMs)
-    const silent = new Set([...groups.silentSince(beforeMs), ...producers.silentSince(beforeMs)])
+    const silent = new Set([...groups.expire(beforeMs), ...producers.silentSince(beforeMs)])
     // `onClosed` follows for each.
     for (const connectionId of silent) port.close(connectionId)
     return silent.size > 0
@@ -51,12 +50,11 @@ export class ClientExpiry implements BrokerService {
   }
 
   onRecord(record: StateRecord): void {
-    if (record.kind === 'deleteGroup') this.#context.groups.declared.onGroupDeleted(record.group)
+    if (record.kind === 'deleteGroup') this.#context.groups.history.forgetGroup(record.group)
   }
 
   onClosed(connectionId: number): void {
     const { groups, popConsumers, producers, rebalanceNotifier } = this.#context
-    this.#context.groups.declared.dropConnection(connectionId)
     popConsumers.dropConnection(connectionId)
     producers.dropConnection(connectionId)
     for (const group of groups.dropConnection(connectionId))

@@ -28,7 +28,7 @@ import type { BrokerReport } from './context/report.ts'
 import type { RoleView } from './context/role.ts'
 import { StateChanges } from './context/state-changes.ts'
 import type { StoreView } from './context/store-view.ts'
-import { ConsumerRegistry } from './groups/declared-subscriptions.ts'
+import { ConsumerGroups } from './groups/consumer-groups.ts'
 import { QueueLocks } from './groups/locks.ts'
 import { ConsumerOffsets } from './groups/offsets.ts'
 import { PopConsumers } from './groups/pop-consumers.ts'
@@ -103,7 +103,12 @@ export function createContext(
   const { topics, deduplicator } = createTopics(dependencies, changes)
   const table = store.state.groups
   const subscriptionGroups = new SubscriptionGroups({ table, changes, settings, role })
-  const groups = new ConsumerRegistry(clock, store.state)
+  const groups = new ConsumerGroups(clock)
+  groups.history.offsetsOf = (group, topic) => {
+    const offsets = new Map<number, number>()
+    store.state.forEachOffset(topic, group, (queueId, offset) => offsets.set(queueId, offset))
+    return offsets
+  }
   const connections = new Connections()
   const calls = new ClientCalls({ port, clock, connections })
   const stats = new BrokerStats()

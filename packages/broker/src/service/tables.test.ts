@@ -38,7 +38,11 @@ test('a subscription passes its tags by their hashes, or every message', () => {
 })
 
 test('groups are bounded and forget closed connections', () => {
-  const groups = new ConsumerGroups({ maxGroups: 2, maxMembers: 3, maxSubscriptionsPerGroup: 1 })
+  const groups = new ConsumerGroups(new FakeClock(), {
+    maxGroups: 2,
+    maxMembers: 3,
+    maxSubscriptionsPerGroup: 1,
+  })
   const beat = (name: string, topics: string[] = []) => ({
     ...BEAT,
     name,
@@ -51,7 +55,7 @@ test('groups are bounded and forget closed connections', () => {
   assert.equal(groups.register(member(2), beat('A', ['T'])), 'changed')
   assert.equal(groups.register(member(3), beat('A', ['T'])), 'full')
   assert.equal(groups.register(member(2, 50), beat('A', ['T'])), 'unchanged')
-  assert.deepEqual(groups.silentSince(10), [1])
+  assert.deepEqual(groups.expire(10), [1])
   assert.deepEqual(groups.dropConnection(1), ['A', 'B'])
   assert.deepEqual(groups.dropConnection(1), [])
   assert.equal(groups.size, 1)
@@ -59,7 +63,7 @@ test('groups are bounded and forget closed connections', () => {
 })
 
 test('only a newer subscription replaces a stored one', () => {
-  const groups = new ConsumerGroups()
+  const groups = new ConsumerGroups(new FakeClock())
   const beat = (text: string, version: number) => ({
     ...BEAT,
     name: 'A',

@@ -11,7 +11,7 @@ import type { NodeSettings } from '../../settings/node-settings.ts'
 import type { CorePort } from '../../shared/core-port-api.ts'
 import type { RequestGate } from '../access/access-gate.ts'
 import type { SendGrants } from '../access/send-grants.ts'
-import type { ConsumerRegistry } from '../groups/declared-subscriptions.ts'
+import type { ConsumerGroups } from '../groups/consumer-groups.ts'
 import type { QueueLocks } from '../groups/locks.ts'
 import type { ConsumerOffsets } from '../groups/offsets.ts'
 import type { PopConsumers } from '../groups/pop-consumers.ts'
@@ -77,7 +77,7 @@ export interface BrokerContext {
   readonly topics: Topics
   readonly clusterRoutes: ClusterRoutes
   readonly subscriptionGroups: SubscriptionGroups
-  readonly groups: ConsumerRegistry
+  readonly groups: ConsumerGroups
   readonly popConsumers: PopConsumers
   readonly producers: Producers
   readonly lightQueues: LightQueues

@@ -5,14 +5,10 @@
 import { ResponseCode } from '@ringledger/protocol'
 import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
-import { BROADCASTING } from './consumer-groups.ts'
 
 /** @throws RequestError */
 export function requireOffsetsOnBroker({ groups }: Needs<'groups'>, group: string): void {
-  const { declared, reported } = groups
-  // Until the first heartbeat, only the report that a pull has asked for shows the model.
-  const isReported = groups.get(group) === undefined && reported.hasModel(group, BROADCASTING)
-  if (!isReported && !declared.isBroadcasting(group)) return
+  if (!groups.isBroadcasting(group)) return
   // With CONSUMER_NOT_ONLINE, RocketMQ's tools would write the offsets themselves.
   throw new RequestError(
     ResponseCode.SYSTEM_ERROR,

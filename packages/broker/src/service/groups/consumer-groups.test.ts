@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { FakeClock } from '@ringledger/base'
 import { ConsumerGroups } from './consumer-groups.ts'
 import { tagSubscription } from './subscription.ts'
 
 test('the filter of a consumer whose clock was ahead ends when that consumer leaves', () => {
-  const groups = new ConsumerGroups()
+  const groups = new ConsumerGroups(new FakeClock())
   const heartbeat = (connectionId, tag, subVersion) => {
     const member = { connectionId, clientId: tag, language: 'JAVA', version: 0, lastUpdateMs: 0 }
     const subscriptions = [tagSubscription('T', tag, subVersion)]

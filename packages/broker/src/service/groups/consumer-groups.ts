@@ -1,10 +1,10 @@
 /**
- * The consumers and subscriptions of each consumer group, from heartbeats. The table is local to
- * this replica and not persisted. Invariants: a connection is in a consumer group at most once, and
- * a closed connection is in none; consumers and subscriptions are bounded.
+ * One record per consumer, and the consumer groups that follow from them. The table is local to
+ * this replica and not persisted. Invariants: a closed connection has no record; consumers that
+ * agree share one declaration; consumers, subscriptions and waiting pulls are bounded.
  */
-import { ReportedSubscriptions } from './reported-subscriptions.ts'
-import type { Subscription } from './subscription.ts'
+import type { Clock } from '@ringledger/base'
+import { filterKey, type Subscription } from './subscription.ts'
 import { SubscriptionHistory } from './subscription-history.ts'
 
 export interface Member {
@@ -13,9 +13,44 @@ export interface Member {
   language: string
   version: number
   lastUpdateMs: number
-  /** The time of the first heartbeat on this connection; set by `ConsumerGroups`. */
-  joinedMs?: number
 }
+
+export interface Consumer extends Member {
+  readonly group: string
+  /** gRPC clients may share a connection, so their ids tell them apart. Empty for remoting. */
+  readonly grpcId: string
+  /** The time of its first heartbeat. Until then it is in no consumer group. */
+  joinedMs?: number
+  /** From its last heartbeat with subscriptions, unless the memory for them is used up. */
+  declaration?: Declaration | undefined
+  /** Until its next heartbeat with subscriptions. */
+  report?: SubscriptionReport | undefined
+  /** The pulls that wait for its report. */
+  waiting?: (() => void)[] | undefined
+}
+
+export interface Declaration {
+  readonly key: string
+  /** By topic. */
+  readonly subscriptions: ReadonlyMap<string, Subscription>
+  readonly isBroadcasting: boolean
+  /** False for gRPC consumers, which pop from all queues. */
+  readonly dividesQueues: boolean
+  readonly consumers: Set<Consumer>
+}
+
+/**
+ * What a Java consumer reports on request. Its pulls carry no subscription, and its next heartbeat
+ * may be 30 s away when this replica has restarted or has missed one.
+ */
+export interface SubscriptionReport {
+  readonly messageModel: string | undefined
+  /** By topic. */
+  readonly subscriptions: ReadonlyMap<string, Subscription>
+}
+
+/** Undefined: the client has not responded, or not usefully. */
+export type OnReport = (report: SubscriptionReport | undefined) => void
 
 export interface ConsumerGroup {
   readonly name: string
@@ -24,10 +59,12 @@ export interface ConsumerGroup {
   /** CLUSTERING or BROADCASTING. */
   messageModel: string
   consumeFromWhere: string
-  /** By connection. */
-  readonly members: Map<number, Member>
-  /** By topic. */
+  /** By connection: the consumer with the last heartbeat on it. */
+  readonly members: Map<number, Consumer>
+  /** One per topic, as in RocketMQ, which hides consumers that disagree. */
   readonly subscriptions: Map<string, Subscription>
+  /** By key. */
+  readonly declarations: Map<string, Declaration>
   /** From the newest V2 heartbeat; 0 before the first. */
   fingerprint: number
 }
@@ -55,18 +92,28 @@ export const DEFAULT_CONSUMER_GROUP_LIMITS: ConsumerGroupLimits = {
   maxSubscriptionsPerGroup: 5_000,
 }
 
+const MAX_BYTES = 128 * 1024 * 1024
+/** A subscription, besides its texts. */
+const ENTRY_BYTES = 400
+const MAX_WAITING_PULLS = 100_000
+
 /** `changed`: the consumers must rebalance. `full`: a limit is reached. */
 export type HeartbeatOutcome = 'unchanged' | 'changed' | 'full'
 
 export class ConsumerGroups {
   readonly history: SubscriptionHistory = new SubscriptionHistory()
-  readonly reported: ReportedSubscriptions = new ReportedSubscriptions()
+  readonly #clock: Clock
   readonly #limits: ConsumerGroupLimits
+  /** By connection, then by `keyOf`. */
+  readonly #consumers = new Map<number, Map<string, Consumer>>()
   readonly #groups = new Map<string, ConsumerGroup>()
-  readonly #groupsOfConnection = new Map<number, Set<string>>()
-  #memberCount = 0
+  #consumerCount = 0
+  #waitingCount = 0
+  /** Of declarations and reports. */
+  #sizeBytes = 0
 
-  constructor(limits: ConsumerGroupLimits = DEFAULT_CONSUMER_GROUP_LIMITS) {
+  constructor(clock: Clock, limits: ConsumerGroupLimits = DEFAULT_CONSUMER_GROUP_LIMITS) {
+    this.#clock = clock
     this.#limits = limits
   }
 
@@ -82,55 +129,72 @@ export class ConsumerGroups {
     return this.#groups.values()
   }
 
-  register(member: Member, heartbeat: ConsumerGroupHeartbeat): HeartbeatOutcome {
-    let group = this.#groups.get(heartbeat.name)
-    const isNew = group === undefined || !group.members.has(member.connectionId)
-    if (isNew && this.#memberCount >= this.#limits.maxMembers) return 'full'
-    const subscriptionCount = heartbeat.subscriptions?.length ?? 0
-    if (subscriptionCount > this.#limits.maxSubscriptionsPerGroup) return 'full'
-    if (group === undefined) {
-      if (this.#groups.size >= this.#limits.maxGroups) return 'full'
-      group = newGroup(heartbeat)
-      this.#groups.set(heartbeat.name, group)
-    }
+  /** The different subscriptions that its consumers have sent in heartbeats. */
+  declarationsOf(name: string): Declaration[] {
+    return [...(this.#groups.get(name)?.declarations.values() ?? [])]
+  }
+
+  /** Also after its consumers have stopped, as far as this process has seen them. */
+  isBroadcasting(name: string): boolean {
+    const isDeclared = this.declarationsOf(name).some((one) => one.isBroadcasting)
+    return isDeclared || this.history.wasBroadcasting(name)
+  }
+
+  register(member: Member, heartbeat: ConsumerGroupHeartbeat, isGrpc = false): HeartbeatOutcome {
+    const { connectionId, lastUpdateMs } = member
+    const { name, subscriptions } = heartbeat
+    if ((subscriptions?.length ?? 0) > this.#limits.maxSubscriptionsPerGroup) return 'full'
+    if (!this.#groups.has(name) && this.#groups.size >= this.#limits.maxGroups) return 'full'
+    const consumer = this.#findOrAdd(connectionId, name, isGrpc ? member.clientId : '')
+    if (consumer === undefined) return 'full'
+    Object.assign(consumer, member)
+    consumer.joinedMs ??= lastUpdateMs
+    const group = this.#groups.get(name) ?? newGroup(heartbeat)
+    this.#groups.set(name, group)
     group.consumeType = heartbeat.consumeType
     group.messageModel = heartbeat.messageModel
     group.consumeFromWhere = heartbeat.consumeFromWhere
-    this.#putMember(group, member)
-    if (heartbeat.subscriptions !== undefined) this.reported.forget(member.connectionId, group.name)
-    for (const subscription of heartbeat.subscriptions ?? []) {
-      this.history.note(group.name, subscription, member.lastUpdateMs)
-    }
-    const subscribed = updateSubscriptions(group, heartbeat.subscriptions, member.connectionId)
-    return isNew || subscribed ? 'changed' : 'unchanged'
+    const isNew = !group.members.has(connectionId)
+    group.members.set(connectionId, consumer)
+    this.history.noteModel(name, group.messageModel === BROADCASTING)
+    if (subscriptions === undefined) return isNew ? 'changed' : 'unchanged'
+    for (const subscription of subscriptions) this.history.note(name, subscription, lastUpdateMs)
+    this.#setReport(consumer, undefined)
+    this.#declare(consumer, group, subscriptions)
+    return updateSubscriptions(group, subscriptions, connectionId) || isNew
+      ? 'changed'
+      : 'unchanged'
   }
 
-  /** Removes the connection from one consumer group; false if it was not in it. */
-  unregister(connectionId: number, name: string): boolean {
-    this.reported.forget(connectionId, name)
-    const group = this.#groups.get(name)
-    if (!group?.members.delete(connectionId)) return false
-    this.#memberCount -= 1
-    if (group.members.size === 0) this.#groups.delete(name)
-    const names = this.#groupsOfConnection.get(connectionId)
-    if (names?.delete(name) && names.size === 0) this.#groupsOfConnection.delete(connectionId)
-    return true
+  /** Removes one consumer. True if its connection has left the consumer group. */
+  unregister(connectionId: number, name: string, grpcId = ''): boolean {
+    const consumers = this.#consumers.get(connectionId)
+    const consumer = consumers?.get(keyOf(name, grpcId))
+    if (consumers === undefined || consumer === undefined) return false
+    consumers.delete(keyOf(name, grpcId))
+    if (consumers.size === 0) this.#consumers.delete(connectionId)
+    return this.#release(consumer)
   }
 
   /** Removes a closed connection from its consumer groups and returns their names. */
   dropConnection(connectionId: number): string[] {
-    this.reported.dropConnection(connectionId)
-    const names = [...(this.#groupsOfConnection.get(connectionId) ?? [])]
-    for (const name of names) this.unregister(connectionId, name)
-    return names
+    const consumers = [...(this.#consumers.get(connectionId)?.values() ?? [])]
+    this.#consumers.delete(connectionId)
+    return consumers.filter((consumer) => this.#release(consumer)).map(({ group }) => group)
   }
 
-  /** Connections without a heartbeat since `beforeMs` for one of their consumer groups. */
-  silentSince(beforeMs: number): number[] {
+  /**
+   * Returns the connections without a heartbeat since `beforeMs` for one of their consumer groups.
+   * That of a load balancer outlives its gRPC clients, so the silent ones on it are removed.
+   */
+  expire(beforeMs: number): number[] {
     const silent = new Set<number>()
-    for (const group of this.#groups.values()) {
-      for (const member of group.members.values()) {
-        if (member.lastUpdateMs < beforeMs) silent.add(member.connectionId)
+    for (const [connectionId, consumers] of this.#consumers) {
+      for (const consumer of consumers.values()) {
+        const { group, grpcId, joinedMs, lastUpdateMs } = consumer
+        if (joinedMs === undefined || lastUpdateMs >= beforeMs) continue
+        if (this.get(group)?.members.get(connectionId) === consumer) silent.add(connectionId)
+        else this.unregister(connectionId, group, grpcId)
       }
     }
     return [...silent]
@@ -143,19 +207,128 @@ export class ConsumerGroups {
     return [...new Set([...group.members.values()].map((member) => member.clientId))].sort()
   }
 
-  #putMember(group: ConsumerGroup, member: Member): void {
-    const known = group.members.get(member.connectionId)
-    if (known !== undefined) {
-      Object.assign(known, member)
-      return
-    }
-    group.members.set(member.connectionId, { ...member, joinedMs: member.lastUpdateMs })
-    this.#memberCount += 1
-    const names = this.#groupsOfConnection.get(member.connectionId)
-    if (names === undefined)
-      this.#groupsOfConnection.set(member.connectionId, new Set([group.name]))
-    else names.add(group.name)
+  reportOf(connectionId: number, name: string): SubscriptionReport | undefined {
+    return this.#consumers.get(connectionId)?.get(keyOf(name, ''))?.report
   }
+
+  /**
+   * Calls `onEnd` once, with or without a new report. The pulls of one consumer share a request.
+   * False: the client cannot be asked.
+   */
+  requestReport(
+    connectionId: number,
+    name: string,
+    ask: (onReport: OnReport) => boolean,
+    onEnd: () => void,
+  ): boolean {
+    if (this.#waitingCount >= MAX_WAITING_PULLS) return false
+    const consumer = this.#findOrAdd(connectionId, name, '')
+    if (consumer === undefined) return false
+    const waiting = consumer.waiting ?? []
+    consumer.waiting = waiting
+    this.#waitingCount += 1
+    if (waiting.push(onEnd) > 1) return true
+    const endWait = (report: SubscriptionReport | undefined): void => {
+      consumer.waiting = undefined
+      this.#waitingCount -= waiting.length
+      if (this.#consumers.get(connectionId)?.get(keyOf(name, '')) !== consumer) return
+      if (report !== undefined) this.#setReport(consumer, report)
+      if (consumer.joinedMs === undefined && !consumer.report) this.unregister(connectionId, name)
+    }
+    const isSent = ask((report) => {
+      endWait(report)
+      for (const resume of waiting) resume()
+    })
+    if (!isSent) endWait(undefined)
+    return isSent
+  }
+
+  /** Undefined: there are too many consumers. */
+  #findOrAdd(connectionId: number, group: string, grpcId: string): Consumer | undefined {
+    const consumers = this.#consumers.get(connectionId) ?? new Map<string, Consumer>()
+    const known = consumers.get(keyOf(group, grpcId))
+    if (known !== undefined || this.#consumerCount >= this.#limits.maxMembers) return known
+    const added = {
+      connectionId,
+      group,
+      grpcId,
+      clientId: '',
+      language: '',
+      version: 0,
+      lastUpdateMs: 0,
+    }
+    this.#consumers.set(connectionId, consumers.set(keyOf(group, grpcId), added))
+    this.#consumerCount += 1
+    return added
+  }
+
+  /** For a consumer that was removed. True if its connection has left the consumer group. */
+  #release(consumer: Consumer): boolean {
+    const { connectionId, group: name, grpcId } = consumer
+    this.#consumerCount -= 1
+    this.#setReport(consumer, undefined)
+    this.#undeclare(consumer)
+    const members = this.get(name)?.members
+    if (members?.get(connectionId) !== consumer) return false
+    const others = grpcId === '' ? undefined : this.#consumers.get(connectionId)?.values()
+    const heir = others?.find((one) => one.group === name && one.joinedMs !== undefined)
+    if (heir === undefined) members.delete(connectionId)
+    else members.set(connectionId, heir)
+    if (members.size === 0) this.#groups.delete(name)
+    return heir === undefined
+  }
+
+  #declare(consumer: Consumer, group: ConsumerGroup, listed: readonly Subscription[]): void {
+    const isBroadcasting = group.messageModel === BROADCASTING
+    const dividesQueues = consumer.grpcId === ''
+    const filters = listed.map((one) => `${one.topic} ${filterKey(one)}`).sort()
+    const key = JSON.stringify([isBroadcasting, dividesQueues, filters])
+    if (consumer.declaration?.key === key) return
+    this.#undeclare(consumer)
+    let declaration = group.declarations.get(key)
+    if (declaration === undefined) {
+      if (this.#sizeBytes >= MAX_BYTES) return
+      const subscriptions = new Map(listed.map((one) => [one.topic, one]))
+      declaration = { key, subscriptions, isBroadcasting, dividesQueues, consumers: new Set() }
+      group.declarations.set(key, declaration)
+      this.#sizeBytes += bytesOf(declaration)
+    }
+    declaration.consumers.add(consumer)
+    consumer.declaration = declaration
+  }
+
+  #undeclare(consumer: Consumer): void {
+    const { declaration, group } = consumer
+    consumer.declaration = undefined
+    if (!declaration?.consumers.delete(consumer) || declaration.consumers.size > 0) return
+    this.get(group)?.declarations.delete(declaration.key)
+    this.#sizeBytes -= bytesOf(declaration)
+    for (const subscription of declaration.subscriptions.values()) {
+      this.history.noteUsedUntil(group, subscription, this.#clock.monotonicMs())
+    }
+  }
+
+  #setReport(consumer: Consumer, report: SubscriptionReport | undefined): void {
+    this.#sizeBytes -= bytesOf(consumer.report)
+    consumer.report = this.#sizeBytes < MAX_BYTES ? report : undefined
+    this.#sizeBytes += bytesOf(consumer.report)
+    if (report?.messageModel === undefined || this.#groups.has(consumer.group)) return
+    this.history.noteModel(consumer.group, report.messageModel === BROADCASTING)
+  }
+}
+
+function keyOf(group: string, grpcId: string): string {
+  return `${group} ${grpcId}`
+}
+
+/** The parsed form of an expression is a few times larger than its text. */
+function bytesOf(held: Declaration | SubscriptionReport | undefined): number {
+  if (held === undefined) return 0
+  let sizeBytes = 2 * ('key' in held ? held.key : (held.messageModel ?? '')).length
+  for (const { topic, subString, expressionType } of held.subscriptions.values()) {
+    sizeBytes += ENTRY_BYTES + topic.length + expressionType.length + 8 * subString.length
+  }
+  return sizeBytes
 }
 
 function newGroup(heartbeat: ConsumerGroupHeartbeat): ConsumerGroup {
@@ -166,6 +339,7 @@ function newGroup(heartbeat: ConsumerGroupHeartbeat): ConsumerGroup {
     consumeFromWhere: heartbeat.consumeFromWhere,
     members: new Map(),
     subscriptions: new Map(),
+    declarations: new Map(),
     fingerprint: 0,
   }
 }
@@ -176,10 +350,9 @@ const sources = new WeakMap<Subscription, number>()
 /** True when a topic was added or removed; a newer subscription of a known one changes no queue. */
 function updateSubscriptions(
   group: ConsumerGroup,
-  subscriptions: readonly Subscription[] | undefined,
+  subscriptions: readonly Subscription[],
   connectionId: number,
 ): boolean {
-  if (subscriptions === undefined) return false
   let changed = false
   const topics = new Set<string>()
   for (const subscription of subscriptions) {

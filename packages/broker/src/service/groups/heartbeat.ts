@@ -26,7 +26,7 @@ import type { RequestOrigin } from '../context/authorize.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { failureResponse, filtersDisabled } from '../context/failures.ts'
 import { bodyObject, RequestError, type Response, SUCCESS } from '../context/request.ts'
-import type { ConsumerGroupHeartbeat, HeartbeatOutcome, Member } from './consumer-groups.ts'
+import type { ConsumerGroupHeartbeat, Member } from './consumer-groups.ts'
 import { retryTopicConfig } from './retry-topics.ts'
 import {
   EXPRESSION_TAG,
@@ -131,21 +131,20 @@ function registerConsumer(
   fingerprint: number,
   context: Needs<'calls' | 'clock' | 'groups' | 'rebalanceNotifier' | 'stats'>,
 ): boolean {
-  const outcome: HeartbeatOutcome = context.groups.register(member, heartbeat)
+  const isGrpc = context.calls.speaksGrpc(member.connectionId)
+  const outcome = context.groups.register(member, heartbeat, isGrpc)
   if (outcome === 'full') {
     context.stats.limitHits.note(heartbeat.name, 'consumers', context.clock.monotonicMs())
     throw busy()
   }
   if (outcome === 'changed') context.rebalanceNotifier.onMembersChanged(heartbeat.name)
-  const dividesQueues = !context.calls.speaksGrpc(member.connectionId)
-  const isDeclared = context.groups.declared.note(member, heartbeat, dividesQueues)
   if (fingerprint === 0) return false
   const group = context.groups.get(heartbeat.name)
   if (group === undefined) return false
   const differs = group.fingerprint !== 0 && group.fingerprint !== fingerprint
   group.fingerprint = fingerprint
   // This replica may be new to the client, for example after a failover.
-  return differs || !isDeclared
+  return differs || group.members.get(member.connectionId)?.declaration === undefined
 }
 
 /** Responds once the topics exist. A failed creation is retried at the next heartbeat. */
@@ -232,16 +231,12 @@ export const handleUnregisterClient: Handler<
   const { producerGroup, consumerGroup } = ext
   if (consumerGroup !== undefined) {
     context.locks.releaseAll(consumerGroup, clientId, ticket.connectionId)
-    context.groups.declared.remove(ticket.connectionId, consumerGroup, clientId)
+    if (context.groups.unregister(ticket.connectionId, consumerGroup)) {
+      context.rebalanceNotifier.onMembersChanged(consumerGroup)
+    }
   }
   if (producerGroup !== undefined) {
     context.producers.unregister(ticket.connectionId, producerGroup)
-  }
-  if (
-    consumerGroup !== undefined &&
-    context.groups.unregister(ticket.connectionId, consumerGroup)
-  ) {
-    context.rebalanceNotifier.onMembersChanged(consumerGroup)
   }
   return { code: ResponseCode.SUCCESS, ext: {} }
 }

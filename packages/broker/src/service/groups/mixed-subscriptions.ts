@@ -4,8 +4,8 @@
  */
 import { isRetryTopic } from '@ringledger/protocol'
 import type { Needs } from '../context/context.ts'
-import { type Declaration, filterKey } from './declared-subscriptions.ts'
-import type { Subscription } from './subscription.ts'
+import type { Declaration } from './consumer-groups.ts'
+import { filterKey, type Subscription } from './subscription.ts'
 
 const MAX_COMPARED = 32
 const MAX_TOPICS = 10
@@ -51,7 +51,7 @@ export function groupsWithConsumers(context: Needs<'groups' | 'popConsumers'>): 
 }
 
 function partiesOf({ clock, groups, popConsumers }: MixedContext, group: string): Party[] {
-  const declarations = groups.declared.of(group)
+  const declarations = groups.declarationsOf(group)
   const popping = popConsumers.each(group, clock.monotonicMs())
   if (declarations.length + popping.length < 2) return []
   // A consumer that assigns queues to itself declares no topic.

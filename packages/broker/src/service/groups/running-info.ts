@@ -10,8 +10,8 @@ import {
 } from '@ringledger/protocol'
 import { bodyObject, RequestError } from '../context/request.ts'
 import type { ClientCalls, ClientResponse } from '../port/client-calls.ts'
+import type { OnReport, SubscriptionReport } from './consumer-groups.ts'
 import { readSubscription } from './heartbeat.ts'
-import type { OnReport, SubscriptionReport } from './reported-subscriptions.ts'
 
 const TIMEOUT_MS = 3_000
 const MAX_SUBSCRIPTIONS = 5_000

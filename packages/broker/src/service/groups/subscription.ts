@@ -23,6 +23,8 @@ export const EXPRESSION_TAG = 'TAG'
 const SUBSCRIBE_ALL = '*'
 /** An expression with more tags is rejected. */
 const MAX_TAGS = 1_000
+const SQL_TOKEN = /'[^']*'|[\w.]+|\S/g
+const SQL_KEYWORD = /^(and|or|not|in|is|null|between|true|false)$/i
 
 /** Undefined when the text names too many tags. */
 export function tagSubscription(
@@ -70,6 +72,14 @@ export function passesTags(subscription: Subscription, tagsCode: number): boolea
 
 export function isTagExpression(expressionType: string | undefined): boolean {
   return expressionType === undefined || expressionType === '' || expressionType === EXPRESSION_TAG
+}
+
+/** Equal for expressions that differ only in spacing, the order of tags or the case of keywords. */
+export function filterKey({ filter, tags, subString, expressionType }: Subscription): string {
+  if (filter === undefined) return `TAG ${[...new Set(tags)].sort().join('||')}`
+  const tokens = subString.match(SQL_TOKEN) ?? []
+  const words = tokens.map((token) => (SQL_KEYWORD.test(token) ? token.toUpperCase() : token))
+  return `${expressionType} ${words.join(' ')}`
 }
 
 function parseTags(text: string): string[] {

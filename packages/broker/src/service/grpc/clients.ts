@@ -98,9 +98,9 @@ export class GrpcClients {
         }
       }
       const name = membership.consumer?.name
-      if (name !== undefined) call.context.groups.declared.remove(connectionId, name, client.id)
-      if (name === undefined || others.some(({ consumer }) => consumer?.name === name)) continue
-      if (groups.unregister(connectionId, name)) rebalanceNotifier.onMembersChanged(name)
+      if (name !== undefined && groups.unregister(connectionId, name, client.id)) {
+        rebalanceNotifier.onMembersChanged(name)
+      }
     }
     call.reply(OK)
   }

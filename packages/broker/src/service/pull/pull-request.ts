@@ -206,7 +206,7 @@ function registeredSubscription(
   const isCurrent = (registered?.subscriptions.get(pull.topic)?.subVersion ?? -1) >= pull.subVersion
   const group = isCurrent
     ? registered
-    : (context.groups.reported.get(connectionId, pull.group) ?? registered)
+    : (context.groups.reportOf(connectionId, pull.group) ?? registered)
   if (group === undefined) {
     throw new RequestError(
       ResponseCode.SUBSCRIPTION_NOT_EXIST,

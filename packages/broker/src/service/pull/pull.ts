@@ -13,7 +13,7 @@ import type { BrokerContext, Handler, Needs } from '../context/context.ts'
 import { failureResponse, respondLater } from '../context/failures.ts'
 import { RequestError, type Response, type Ticket } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'
-import type { OnReport } from '../groups/reported-subscriptions.ts'
+import type { OnReport } from '../groups/consumer-groups.ts'
 import { askForReport } from '../groups/running-info.ts'
 import { findMessages } from '../scan/find-messages.ts'
 import { type PullLimits, PullScan } from '../scan/pull-scan.ts'
@@ -110,7 +110,7 @@ function askForSubscription(request: PullCall, context: BrokerContext): boolean 
   if (context.role.isDraining) return false
   const ask = (onReport: OnReport): boolean =>
     askForReport(context.calls, ticket.connectionId, pull.group, onReport)
-  return context.groups.reported.request(ticket.connectionId, pull.group, ask, () =>
+  return context.groups.requestReport(ticket.connectionId, pull.group, ask, () =>
     proceed(context, ticket, () => beginPull(request, context, false)),
   )
 }

@@ -110,7 +110,7 @@ export function consumedTopics(
 ): Set<string> {
   const { state } = context.store
   const topics = new Set(
-    context.groups.declared.of(group).flatMap((one) => [...one.subscriptions.keys()]),
+    context.groups.declarationsOf(group).flatMap((one) => [...one.subscriptions.keys()]),
   )
   topics.delete(boundTopicOf(state.groups.get(group)) ?? '')
   state.forEachTopicOfGroup(group, (topic) => {
@@ -129,7 +129,7 @@ export function consumedTopics(
  */
 export function isConsumed(context: SubscriptionContext, topic: string, group: string): boolean {
   if (topic === boundTopicOf(context.store.state.groups.get(group))) return false
-  const declarations = context.groups.declared.of(group)
+  const declarations = context.groups.declarationsOf(group)
   const parent = namesIn(topic)?.parent ?? topic
   return (
     declarations.length === 0 ||

@@ -125,7 +125,7 @@ function isWanted(
   const storedAtMs = nowMs - Math.max(0, clock.wallMs() - copy.storeTimestampMs)
   const subscriptions = [
     ...groups.history.since(group, topic, storedAtMs),
-    ...groups.declared.of(group).map((one) => one.subscriptions.get(topic)),
+    ...groups.declarationsOf(group).map((one) => one.subscriptions.get(topic)),
     groups.get(group)?.subscriptions.get(topic),
     popConsumers.of(group, nowMs)?.subscriptions.get(topic),
   ]
