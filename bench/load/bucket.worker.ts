@@ -115,8 +115,9 @@ function respond(socket: Socket, request: Request): void {
       packs.set(key, request)
     }
     const crc = headerOf(head, CRC_HEADER)
-    send('200 OK', needsMd5 || crc === undefined ? [] : [`${CRC_HEADER}: ${crc}`])
-  } else if (method !== 'GET') send('200 OK', [])
+    const md5 = Buffer.from(headerOf(head, 'content-md5') ?? '', 'base64').toString('hex')
+    send('200 OK', [needsMd5 || crc === undefined ? `etag: "${md5}"` : `${CRC_HEADER}: ${crc}`])
+  } else if (method !== 'GET') send('204 No Content', [])
   else if (head.includes('list-type=')) send('200 OK', [], Buffer.from(EMPTY_LISTING))
   else if (pack?.fileAt === undefined) send('404 Not Found', [], Buffer.from(NO_SUCH_KEY))
   else {

@@ -18,7 +18,7 @@ const READER = 'service/history/history-reader.ts'
 const REDELIVERY = 'service/pop/redelivery.ts'
 const COPIES = 'service/timeline/copies.ts'
 const PUT = 'store.put(packKey(groupId, classId, nextPack, term), bytes)'
-const RETRIED_PUT = `retried(() => ${PUT}, onFailure)`
+const RETRIED_PUT = 'upload(store, packKey(groupId, classId, nextPack, term), bytes, onFailure)'
 
 function bug(
   name: string,

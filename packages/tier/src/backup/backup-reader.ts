@@ -21,6 +21,7 @@ import {
   startKey,
   startsOf,
 } from './keys.ts'
+import { listNewest, newestFirst } from './newest-objects.ts'
 
 const GROUP_DIRECTORY = /^[0-9a-f]{16}\/$/
 /** A quiet broker group leaves many small objects, whose latency would add up. */
@@ -67,8 +68,8 @@ export async function findBackup(
     const start = startsOf(await listAll(store, directory + START_DIRECTORY)).at(-1)
     if (start === undefined) continue
     const { clusterName, brokerName } = await readSource(store, directory, start)
-    const page = await retried(() => store.list(directory + LOG_DIRECTORY))
-    const lastAt = timeOf(logObjectsOf(page.names)[0]?.storedMs ?? start.atMs)
+    const { newest } = await listNewest(store, directory + LOG_DIRECTORY)
+    const lastAt = timeOf(newest[0]?.storedMs ?? start.atMs)
     const url = `${store.location}/${directory.slice(0, -1)}`
     lines.push(`\n  ${url}  ${brokerName} of ${clusterName}, last entry at ${lastAt}`)
     if (clusterName === wanted.clusterName && brokerName === wanted.brokerName) {
@@ -101,7 +102,7 @@ export async function planRestore(
   const last = objects.findIndex(({ to, storedMs }) => to > start.completeAt && storedMs > untilMs)
   if (last >= 0) objects.length = last + 1
   const { to } = objects.at(-1) as LogObject
-  const newest = all[0] as LogObject
+  const newest = newestFirst(all)[0] as LogObject
   return {
     directory,
     source: await readSource(store, directory, start),

@@ -6,7 +6,7 @@
  */
 import { LedgerError } from '@ringledger/base'
 import { type FailureReason, type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
-import { listAll, type OnFailure, retried } from '../objects/retries.ts'
+import { listAll, type OnFailure, remove, retried, upload } from '../objects/retries.ts'
 import type { BackupStatus, LogProgress } from './backup-status.ts'
 import { Catalog, garbageOf, isBelow } from './catalog.ts'
 import { CommitTimes } from './commit-times.ts'
@@ -24,6 +24,7 @@ import {
   startsOf,
 } from './keys.ts'
 import { type LocalLog, migrationObstacle, readUpload, type Upload } from './local-log.ts'
+import { listNewest, newestFirst } from './newest-objects.ts'
 
 /** One connection to S3 carries less than a broker can write. */
 const PARALLEL_UPLOADS = 4
@@ -209,9 +210,9 @@ class TermBackup {
     }
     try {
       for (let from = this.#uploadPosition; from < limit && puts.length < count; ) {
-        const upload = await readUpload(log, from, limit, this.#freeBuffers)
-        puts.push(this.#putLog(upload).catch(noteFailure))
-        from = this.#catalog?.endFrom(upload.object.to) ?? limit
+        const read = await readUpload(log, from, limit, this.#freeBuffers)
+        puts.push(this.#putLog(read).catch(noteFailure))
+        from = this.#catalog?.endFrom(read.object.to) ?? limit
       }
     } catch (error) {
       noteFailure(error)
@@ -234,7 +235,7 @@ class TermBackup {
 
   async #put(key: string, bytes: Buffer, crc?: number): Promise<void> {
     const { store } = this.#dependencies
-    await retried(() => store.put(this.#directory + key, bytes, crc), this.#onFailure)
+    await upload(store, this.#directory + key, bytes, this.#onFailure, crc)
     this.#totals.uploadedBytes += bytes.length
   }
 
@@ -295,7 +296,7 @@ class TermBackup {
     void this.#run('upload')
     for (const key of garbageOf(found, objects, this.#progress.wallMs - rewindMs)) {
       if (this.#hasEnded) return
-      await retried(() => store.delete(this.#directory + key), this.#onFailure)
+      await remove(store, this.#directory + key, this.#onFailure)
       if (!key.startsWith(START_DIRECTORY)) continue
       found.starts = found.starts.filter((start) => startKey(start) !== key)
     }
@@ -304,16 +305,18 @@ class TermBackup {
   async #listLog(found: Catalog): Promise<LogObject[]> {
     const { store } = this.#dependencies
     const directory = this.#directory + LOG_DIRECTORY
-    const { names, next } = await retried(() => store.list(directory), this.#onFailure)
-    const newest = logObjectsOf(names)
+    const { newest, next } = await listNewest(store, directory, this.#onFailure)
     if (newest[0] !== undefined) await this.#requireSameLog(newest[0])
     found.add(newest)
     if (next === undefined) return newest
-    this.#catalog ??= newest.length > 0 ? found : undefined
+    this.#catalog ??= found
     void this.#run('upload')
     const older = logObjectsOf(await listAll(store, directory, this.#onFailure, next))
+    const all = newestFirst(newest.concat(older))
+    // Only the first pages were in order.
+    if (all[0] !== newest[0]) await this.#requireSameLog(all[0] as LogObject)
     found.add(older)
-    return newest.concat(older)
+    return all
   }
 
   /** A broker group keeps its id if all of its disks are copied or rolled back together. */

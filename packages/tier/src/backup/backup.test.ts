@@ -129,6 +129,23 @@ test('a broker group whose disks were rolled back adds nothing to the backup of 
   assert.deepEqual(await restored(store), part(0, 6))
 })
 
+test('a rollback is also noticed in a listing without order, or with empty pages', async () => {
+  let count = 0
+  const emptyPages = (operation) =>
+    operation === 'list' && count++ % 2 === 0 ? 'emptyPage' : undefined
+  for (const options of [{ isSorted: false }, { faultOf: emptyPages }]) {
+    const store = new FakeObjectStore({ pageSize: 3, ...options })
+    const original = await leader(store)
+    for (let end = 1; end <= 16; end++) await original(0, end)
+    const keys = [...store.objects.keys()]
+    assert.match((await (await leader(store))(0, 15)).problem, /has entries that this log does not/)
+    const diverged = await leader(store, { bytes: entries(2) })
+    assert.match((await diverged(0, 18)).problem, /has entries that this log does not/)
+    assert.deepEqual([...store.objects.keys()], keys)
+    assert.deepEqual(await restored(store), part(0, 16))
+  }
+})
+
 test('a migrated store has no backup until retention has deleted what Apache wrote', async () => {
   for (const options of [{ raftFirstPosition: SEGMENT_BYTES }, { bytes: entries(1, false) }]) {
     const store = new FakeObjectStore()

@@ -19,7 +19,8 @@ export class Catalog {
   }
 
   add(objects: readonly LogObject[]): void {
-    for (const object of objects) {
+    // In another order, there could be about as many runs as objects.
+    for (const object of objects.toSorted((one, other) => one.from - other.from)) {
       let joined: Run = object
       const apart: Run[] = []
       for (const run of this.#runs) {

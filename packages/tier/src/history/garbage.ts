@@ -6,7 +6,7 @@
  */
 import { LOG_DIRECTORY, logObjectsOf, START_DIRECTORY, startsOf } from '../backup/keys.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
-import { listAll, type OnFailure, retried } from '../objects/retries.ts'
+import { listAll, type OnFailure, remove, retried } from '../objects/retries.ts'
 import { classDirectory, type PackWriter, packOfName, packRunsOf } from './contract.ts'
 import type { HistoryRows } from './uploader-messages.ts'
 
@@ -81,7 +81,7 @@ async function sweep(
     const page = await retried(() => store.list(directory, next), onFailure)
     for (const name of page.names.filter(isGarbage)) {
       if (hasEnded()) return
-      await retried(() => store.delete(directory + name), onFailure)
+      await remove(store, directory + name, onFailure)
     }
     next = page.next
   } while (next !== undefined)

@@ -8,7 +8,7 @@
 import { assert, LedgerError } from '@ringledger/base'
 import type { LocalLog } from '../backup/local-log.ts'
 import { type FailureReason, type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
-import { type OnFailure, retried } from '../objects/retries.ts'
+import { type OnFailure, retried, upload } from '../objects/retries.ts'
 import { type OpenPack, type Packs, packKey, packRunsOf } from './contract.ts'
 import { ExpirySchedule, findExpiry, paceMsOf } from './expiry.ts'
 import { collectGarbage, writerOf } from './garbage.ts'
@@ -300,7 +300,7 @@ class TermUploader {
     if (this.#hasEnded) return
     const bytes = closed.content
     const { groupId, term } = this.#progress
-    await retried(() => store.put(packKey(groupId, classId, nextPack, term), bytes), onFailure)
+    await upload(store, packKey(groupId, classId, nextPack, term), bytes, onFailure)
     onUploaded(bytes.length)
     report()
     const pack = { firstPack: nextPack, groupId, term }
@@ -323,7 +323,10 @@ class TermUploader {
       try {
         await retried(() => store.get(key, { offset: 0, sizeBytes: 1 }), onFailure)
       } catch (error) {
-        if (!(error instanceof ObjectStoreError) || error.code !== 'missing') throw error
+        if (!(error instanceof ObjectStoreError)) throw error
+        // Even a truncated pack identifies the bucket.
+        if (error.code === 'corrupt') continue
+        if (error.code !== 'missing') throw error
         throw new LedgerError(
           'CONFLICT',
           `${store.location} lacks the pack ${key}. Set the bucket and the prefix that have the ` +

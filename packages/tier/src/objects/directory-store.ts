@@ -33,7 +33,7 @@ export class DirectoryStore implements ObjectStore {
     this.#root = join(this.#bucket, settings.prefix)
   }
 
-  put(key: string, bytes: Buffer): Promise<void> {
+  put(key: string, bytes: Buffer): Promise<boolean> {
     return this.#request('PUT', key, async (path) => {
       const directory = dirname(path)
       // The objects contain the secret keys of users.
@@ -50,6 +50,7 @@ export class DirectoryStore implements ObjectStore {
         const handle = await open(at, 'r')
         await handle.sync().finally(() => handle.close())
       }
+      return true
     })
   }
 
@@ -58,8 +59,9 @@ export class DirectoryStore implements ObjectStore {
       if (range === undefined) return await readFile(path)
       const { offset: start, sizeBytes } = range
       const bytes = await buffer(createReadStream(path, { start, end: start + sizeBytes - 1 }))
-      if (bytes.length < sizeBytes) throw new Error(`${path} ends before the requested range`)
-      return bytes
+      if (bytes.length === sizeBytes) return bytes
+      const cause = `${path} ends before the requested range`
+      throw new ObjectStoreError('corrupt', `GET ${this.location}/${key}`, cause)
     })
   }
 
@@ -75,8 +77,8 @@ export class DirectoryStore implements ObjectStore {
     })
   }
 
-  delete(key: string): Promise<void> {
-    return this.#request('DELETE', key, (path) => rm(path, { force: true }))
+  delete(key: string): Promise<boolean> {
+    return this.#request('DELETE', key, (path) => rm(path, { force: true }).then(() => true))
   }
 
   async #request<Result>(
@@ -90,6 +92,7 @@ export class DirectoryStore implements ObjectStore {
         return await work(join(this.#root, key))
       }
     } catch (error) {
+      if (error instanceof ObjectStoreError) throw error
       const { code, message } = error as NodeJS.ErrnoException
       const reason = code === 'ENOENT' ? 'missing' : code === 'EACCES' ? 'denied' : 'other'
       throw new ObjectStoreError(reason, request, message)

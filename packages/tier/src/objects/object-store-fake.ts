@@ -1,4 +1,5 @@
 /** An `ObjectStore` in memory, with the faults of a real one. Several may share their objects. */
+import { crc32 } from 'node:zlib'
 import { type Random, randomBetween } from '@ringledger/base'
 import {
   type ByteRange,
@@ -12,14 +13,28 @@ import {
  * - `loseResponse`: it fails after its effect.
  * - `late`: it fails, and takes effect later, even if its sender has died.
  * - `flip`, `truncate`: a `get` returns a wrong bit, or its response breaks off.
+ * - `page`: a proxy responds with the status 200, and the request has no effect.
+ * - `unconfirmed`: a `put` or `delete` takes effect, but its response does not prove that.
+ * - `emptyPage`: a page of a listing has no names, although more follow.
  */
-export type StoreFault = 'throttle' | 'hang' | 'loseResponse' | 'late' | 'flip' | 'truncate'
+export type StoreFault =
+  | 'throttle'
+  | 'hang'
+  | 'loseResponse'
+  | 'late'
+  | 'flip'
+  | 'truncate'
+  | 'page'
+  | 'unconfirmed'
+  | 'emptyPage'
 export type Operation = 'put' | 'get' | 'list' | 'delete'
 
 export interface FakeStoreOptions {
   readonly objects: Map<string, Buffer>
   readonly random: Random
   readonly pageSize: number
+  /** False: as in S3's directory buckets. */
+  readonly isSorted: boolean
   faultOf(operation: Operation, key: string): StoreFault | undefined
   /** Lets the sender wait for the network, or for its time limit. */
   wait(isTimeout: boolean): Promise<void>
@@ -39,6 +54,7 @@ export class FakeObjectStore implements ObjectStore {
       objects: new Map(),
       random: () => 0.5,
       pageSize: 1_000,
+      isSorted: true,
       faultOf: () => undefined,
       wait: async () => {},
       later: (effect) => effect(),
@@ -48,11 +64,13 @@ export class FakeObjectStore implements ObjectStore {
     this.objects = this.#options.objects
   }
 
-  put(key: string, bytes: Buffer): Promise<void> {
+  put(key: string, bytes: Buffer): Promise<boolean> {
     const copy = Buffer.from(bytes)
-    return this.#request('put', key, () => {
+    return this.#request('put', key, (fault) => {
+      if (fault === 'page') return false
       this.#options.onChange(key, copy)
       this.objects.set(key, copy)
+      return fault !== 'unconfirmed'
     })
   }
 
@@ -73,19 +91,24 @@ export class FakeObjectStore implements ObjectStore {
   }
 
   list(directory: string, after = ''): Promise<ListPage> {
-    return this.#request('list', directory, () => {
+    return this.#request('list', directory, (fault) => {
+      if (fault === 'emptyPage') return { names: [], next: after }
       const keys = [...this.objects.keys()].filter((key) => key.startsWith(directory))
       const all = new Set(keys.map((key) => key.slice(directory.length).replace(/\/.*/, '/')))
-      const rest = [...all].filter((name) => name > after).sort()
-      const names = rest.slice(0, this.#options.pageSize)
-      return { names, next: names.length < rest.length ? names.at(-1) : undefined }
+      const { isSorted, pageSize } = this.#options
+      const ranks = Array.from(all, (name) => `${isSorted ? '' : crc32(name)} ${name}`)
+      const rest = ranks.filter((rank) => rank > after).sort()
+      const names = rest.slice(0, pageSize).map((rank) => rank.slice(rank.indexOf(' ') + 1))
+      return { names, next: rest.length > pageSize ? rest[pageSize - 1] : undefined }
     })
   }
 
-  delete(key: string): Promise<void> {
-    return this.#request('delete', key, () => {
+  delete(key: string): Promise<boolean> {
+    return this.#request('delete', key, (fault) => {
+      if (fault === 'page') return false
       this.#options.onChange(key, undefined)
       this.objects.delete(key)
+      return fault !== 'unconfirmed'
     })
   }
 
@@ -101,6 +124,9 @@ export class FakeObjectStore implements ObjectStore {
     await wait(fault === 'hang')
     if (fault === 'throttle') throw new ObjectStoreError('throttled', request, 'SlowDown')
     if (fault === 'hang' || fault === 'late') throw new ObjectStoreError('timeout', request, fault)
+    if (fault === 'page' && (operation === 'get' || operation === 'list')) {
+      throw new ObjectStoreError('other', request, 'the response is not from S3')
+    }
     const result = effect(fault)
     await wait(false)
     if (fault === 'loseResponse') throw new ObjectStoreError('unreachable', request, 'reset')

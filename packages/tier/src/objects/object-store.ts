@@ -23,7 +23,10 @@ export interface ByteRange {
 }
 
 export interface ListPage {
-  /** Without the directory. Those of subdirectories end with a slash. Objects are in byte order. */
+  /**
+   * Without the directory. Those of subdirectories end with a slash. S3 promises no order for all
+   * kinds of bucket, and any page may be empty.
+   */
   readonly names: readonly string[]
   /** Requests the next page; undefined on the last one. */
   readonly next: string | undefined
@@ -33,14 +36,17 @@ export interface ListPage {
 export interface ObjectStore {
   /** The bucket and the prefix as a URL without a final slash, for messages. */
   readonly location: string
-  /** `crc`: the CRC-32 of `bytes`, if it is known. They may change once the call has ended. */
-  put(key: string, bytes: Buffer, crc?: number): Promise<void>
-  /** Exactly the bytes of `range`, or the whole object. */
+  /**
+   * `crc`: the CRC-32 of `bytes`, if it is known. They may change once the call has ended. False:
+   * the response does not prove that the object was stored, so use `upload` of `retries.ts`.
+   */
+  put(key: string, bytes: Buffer, crc?: number): Promise<boolean>
+  /** Exactly the bytes of `range`, or the whole object. One that is too short is `corrupt`. */
   get(key: string, range?: ByteRange): Promise<Buffer>
   /** `directory` is empty or ends with a slash. */
   list(directory: string, next?: string): Promise<ListPage>
-  /** Succeeds also if the object does not exist. */
-  delete(key: string): Promise<void>
+  /** Succeeds also if the object does not exist. False: as for `put`, so use `remove`. */
+  delete(key: string): Promise<boolean>
 }
 
 /** An immediate retry does not help with these. */

@@ -1,4 +1,7 @@
-/** Retries requests above `ObjectStore`, so that every store and the simulation share the rule. */
+/**
+ * Retries and verifies requests above `ObjectStore`, so that every store and the simulation share
+ * the rules. Invariant: an upload or a deletion counts once it is confirmed, or was read back.
+ */
 import { setTimeout as pause } from 'node:timers/promises'
 import { type ObjectStore, ObjectStoreError } from './object-store.ts'
 
@@ -23,6 +26,42 @@ export async function retried<Result>(
       if (pauseMs > 0) await pause(pauseMs)
     }
   }
+}
+
+/** `crc`: as for `put`. */
+export function upload(
+  store: ObjectStore,
+  key: string,
+  bytes: Buffer,
+  onFailure?: OnFailure,
+  crc?: number,
+): Promise<void> {
+  return retried(async () => {
+    if (await store.put(key, bytes, crc)) return
+    const stored = await store.get(key, { offset: 0, sizeBytes: bytes.length }).catch(asFailure)
+    if (!(stored instanceof ObjectStoreError) && stored.equals(bytes)) return
+    const found = stored instanceof ObjectStoreError ? stored.message : 'the object differs'
+    throw unconfirmed(`PUT ${store.location}/${key}`, found)
+  }, onFailure)
+}
+
+export function remove(store: ObjectStore, key: string, onFailure?: OnFailure): Promise<void> {
+  return retried(async () => {
+    if (await store.delete(key)) return
+    const stored = await store.get(key, { offset: 0, sizeBytes: 1 }).catch(asFailure)
+    if (stored instanceof ObjectStoreError && stored.code === 'missing') return
+    const found = stored instanceof ObjectStoreError ? stored.message : 'the object still exists'
+    throw unconfirmed(`DELETE ${store.location}/${key}`, found)
+  }, onFailure)
+}
+
+function asFailure(error: unknown): ObjectStoreError {
+  if (error instanceof ObjectStoreError) return error
+  throw error
+}
+
+function unconfirmed(request: string, found: string): ObjectStoreError {
+  return new ObjectStoreError('other', request, `the response does not confirm it, and ${found}`)
 }
 
 /** The names in `directory`, from the page `next` on. */

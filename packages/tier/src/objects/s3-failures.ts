@@ -20,6 +20,7 @@ export function explainS3Failure(
   const known = knownCause(error, settings)
   const [text = ''] = message.split('\n')
   if (known !== undefined) return [known[0], `${known[1]} (${name})`]
+  if (status === 416) return ['corrupt', `the object ends before the requested range (${name})`]
   if (status === 503 || status === 429) return ['throttled', `the service is overloaded (${name})`]
   if (status !== undefined) return ['other', `${text} (${name}, HTTP ${status})`]
   if (code === undefined) return ['other', text]

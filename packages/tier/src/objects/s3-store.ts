@@ -1,6 +1,7 @@
 /**
- * `ObjectStore` on S3 and compatible services, with the AWS SDK. Invariant: every request ends
- * within its time limit, including the search for credentials and a stalled response body.
+ * `ObjectStore` on S3 and compatible services, with the AWS SDK. Invariants: every request ends
+ * within its time limit, including the search for credentials and a stalled response body; the
+ * status 200 proves nothing, because a proxy may send it with a page of its own.
  */
 import { createHash } from 'node:crypto'
 import { crc32 } from 'node:zlib'
@@ -18,6 +19,7 @@ import { explainS3Failure } from './s3-failures.ts'
 /** A request may take this long, plus the time for its bytes at the lowest throughput. */
 const BASE_TIMEOUT_MS = 10_000
 const MIN_BYTES_PER_MS = 256
+const NOT_S3 = 'the response is not from S3; check objectStoreEndpoint, and any proxy before it'
 
 type Checksums = Pick<Sdk.PutObjectCommandInput, 'ContentMD5' | 'ChecksumCRC32'>
 type Options = { readonly abortSignal: AbortSignal }
@@ -28,7 +30,7 @@ export class S3Store implements ObjectStore {
   readonly #client: Sdk.S3Client
   readonly #settings: ObjectStoreSettings
   readonly #baseTimeoutMs: number
-  /** Undefined until the first upload has shown it. */
+  /** Undefined until a confirmed upload has shown it. */
   #verifiesCrc: boolean | undefined
 
   constructor(
@@ -59,20 +61,31 @@ export class S3Store implements ObjectStore {
    * The service verifies every upload. MD5 is portable, but costs more CPU time than all other work
    * on an object. So the first upload has a CRC-32 too, which is enough while responses have it.
    */
-  put(key: string, bytes: Buffer, crc?: number): Promise<void> {
+  put(key: string, bytes: Buffer, crc?: number): Promise<boolean> {
     return this.#request('PUT', key, bytes.length, async (options) => {
       const send = (checksums: Checksums) => this.#put(key, bytes, checksums, options)
-      if (this.#verifiesCrc === false) return void (await send({ ContentMD5: md5Of(bytes) }))
-      const ChecksumCRC32 = base64Of(crc ?? crc32(bytes))
-      if (this.#verifiesCrc && (await send({ ChecksumCRC32 })).ChecksumCRC32 === ChecksumCRC32)
-        return
-      this.#verifiesCrc = undefined
-      const md5 = { ContentMD5: md5Of(bytes) }
+      const ChecksumCRC32 = this.#verifiesCrc === false ? '' : base64Of(crc ?? crc32(bytes))
+      if (this.#verifiesCrc) {
+        if ((await send({ ChecksumCRC32 })).ChecksumCRC32 === ChecksumCRC32) return true
+        this.#verifiesCrc = undefined
+      }
+      const digest = createHash('md5').update(bytes).digest()
+      const md5 = { ContentMD5: digest.toString('base64') }
+      // With some kinds of encryption, an ETag is no MD5.
+      const hasMd5 = ({ ETag = '' }: Sdk.PutObjectCommandOutput): boolean =>
+        ETag.toLowerCase().includes(digest.toString('hex'))
+      if (ChecksumCRC32 === '') return hasMd5(await send(md5))
+      let isCrcRejected = false
       const response = await send({ ...md5, ChecksumCRC32 }).catch((error) => {
         if (!mayBeUnknownHeader(error) || options.abortSignal.aborted) throw error
+        isCrcRejected = true
         return send(md5)
       })
-      this.#verifiesCrc = response.ChecksumCRC32 === ChecksumCRC32
+      const hasCrc = response.ChecksumCRC32 === ChecksumCRC32
+      const isConfirmed = hasCrc || hasMd5(response)
+      // A proxy's page says nothing about the service.
+      if (isConfirmed || (isCrcRejected && response.ETag)) this.#verifiesCrc = hasCrc
+      return isConfirmed
     })
   }
 
@@ -100,21 +113,24 @@ export class S3Store implements ObjectStore {
     const Range = span && `bytes=${span}`
     const command = new this.#sdk.GetObjectCommand({ ...this.#place(key), Range })
     return this.#request('GET', key, range?.sizeBytes ?? 0, async (options) => {
-      const { Body, ContentRange = '' } = await this.#client.send(command, options)
+      const response = await this.#client.send(command, options)
+      const { Body, ContentRange, ContentType = '', ETag } = response
       if (range === undefined) {
         const bytes = (await Body?.transformToByteArray()) ?? new Uint8Array()
+        if (ContentType.startsWith('text/html')) throw new Error(NOT_S3)
         return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
       }
       // The SDK would copy the body twice.
       const bytes = Buffer.allocUnsafeSlow(range.sizeBytes)
-      let sizeBytes = 0
-      for await (const chunk of Body as AsyncIterable<Buffer>) {
-        chunk.copy(bytes, sizeBytes)
-        sizeBytes += chunk.length
-        // Some services send the whole object for a range that they cannot satisfy.
-        if (sizeBytes > bytes.length) break
-      }
-      if (ContentRange.startsWith(`bytes ${span}/`) && sizeBytes === bytes.length) return bytes
+      // HTTP allows a server to send the whole object instead of a range.
+      const from = ContentRange === undefined ? range.offset : 0
+      const sizeBytes = await copyBody(Body, from, bytes)
+      const isExact = sizeBytes === from + bytes.length
+      if (ContentRange === undefined) {
+        const isObject = ETag !== undefined || (isExact && from === 0)
+        if (!isObject || ContentType.startsWith('text/html')) throw new Error(NOT_S3)
+        if (sizeBytes >= from + bytes.length) return bytes
+      } else if (isExact && ContentRange.startsWith(`bytes ${span}/`)) return bytes
       const cause = `the response is not the range ${span}`
       throw new ObjectStoreError('corrupt', `GET ${this.location}/${key}`, cause)
     })
@@ -136,12 +152,14 @@ export class S3Store implements ObjectStore {
     })
   }
 
-  delete(key: string): Promise<void> {
+  delete(key: string): Promise<boolean> {
     return this.#request('DELETE', key, 0, async (options) => {
       try {
-        await this.#client.send(new this.#sdk.DeleteObjectCommand(this.#place(key)), options)
+        const command = new this.#sdk.DeleteObjectCommand(this.#place(key))
+        return (await this.#client.send(command, options)).$metadata.httpStatusCode === 204
       } catch (error) {
         if ((error as Error).name !== 'NoSuchKey') throw error
+        return true
       }
     })
   }
@@ -184,8 +202,15 @@ function mayBeUnknownHeader({ $metadata }: Partial<Sdk.S3ServiceException>): boo
   return status === undefined || status === 501 || (status < 500 && status !== 429)
 }
 
-function md5Of(bytes: Buffer): string {
-  return createHash('md5').update(bytes).digest('base64')
+/** Fills `target` from the offset `from` of `body`. Returns the body's size, as far as it was read. */
+async function copyBody(body: unknown, from: number, target: Buffer): Promise<number> {
+  let at = 0
+  for await (const chunk of body as AsyncIterable<Buffer>) {
+    if (at + chunk.length > from) chunk.copy(target, Math.max(0, at - from), Math.max(0, from - at))
+    at += chunk.length
+    if (at > from + target.length) break
+  }
+  return at
 }
 
 function base64Of(crc: number): string {

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import * as sdk from '@aws-sdk/client-s3'
 import { openObjectStore } from './open-store.ts'
-import { listAll } from './retries.ts'
+import { listAll, remove, upload } from './retries.ts'
 import { S3Store } from './s3-store.ts'
 
 process.env.AWS_EC2_METADATA_DISABLED = 'true'
@@ -19,6 +19,8 @@ const SETTINGS = {
   secretKey: 'secret',
   isPathStyle: true,
 }
+const DIGITS = Buffer.from('123456789')
+const MD5_ETAG = '"25f9e794323b453885f5181f1b624d0b"'
 
 async function s3(t, respond, baseTimeoutMs = 600_000) {
   const server = createServer(respond).listen(0, '127.0.0.1')
@@ -41,7 +43,7 @@ test('a directory stores private objects, but only in a bucket that exists', asy
   assert.equal(statSync(join(directory, 'b/p/q/d/1')).mode & 0o777, 0o600)
   assert.deepEqual(await listAll(store, 'd/'), ['1', '2', 'sub/'])
   assert.equal(String(await store.get('d/2', { offset: 3, sizeBytes: 3 })), 'ect')
-  await assert.rejects(store.get('d/2', { offset: 3, sizeBytes: 30 }), /ends before/)
+  await assert.rejects(store.get('d/2', { offset: 3, sizeBytes: 30 }), { code: 'corrupt' })
   await store.delete('d/1')
   await store.delete('d/1')
   await assert.rejects(store.get('d/1'), { code: 'missing' })
@@ -53,6 +55,7 @@ test("the errors of Amazon's API name their cause", async (t) => {
     [400, 'AuthorizationHeaderMalformed', 'region', /not in the region us-east-1/],
     [403, 'RequestTimeTooSkewed', 'clock', /the clock of this host/],
     [403, 'AccessDenied', 'denied', /access is denied/],
+    [416, 'InvalidRange', 'corrupt', /ends before the requested range/],
     [503, 'SlowDown', 'throttled', /overloaded/],
     [500, 'InternalError', 'other', /InternalError, HTTP 500/],
   ]) {
@@ -75,7 +78,7 @@ test('a listing follows its pages, and another response is no empty bucket', asy
   assert.deepEqual(await listAll(store, 'd/'), ['1', '2'])
   const page = await s3(t, (_request, response) => response.end('<html>a proxy</html>'))
   await assert.rejects(page.list(''), /not a listing of S3/)
-  await assert.rejects(page.get('d/1', { offset: 0, sizeBytes: 20 }), { code: 'corrupt' })
+  await assert.rejects(page.get('d/1', { offset: 0, sizeBytes: 9 }), /not from S3/)
 })
 
 test('a range is returned only if the response has exactly its bytes', async (t) => {
@@ -88,6 +91,52 @@ test('a range is returned only if the response has exactly its bytes', async (t)
   }
   assert.equal(await get('2345'), '2345')
   for (const body of ['', '234', '23456']) await assert.rejects(get(body), { code: 'corrupt' })
+})
+
+test('the whole object is accepted in place of a range', async (t) => {
+  const get = async (offset, sizeBytes, headers = { etag: MD5_ETAG }) => {
+    const store = await s3(t, (_request, response) => {
+      response.writeHead(200, headers).write('123')
+      response.end('456789')
+    })
+    return String(await store.get('d/1', { offset, sizeBytes }))
+  }
+  assert.equal(await get(0, 9, {}), '123456789')
+  assert.deepEqual([await get(0, 2), await get(2, 4), await get(5, 4)], ['12', '3456', '6789'])
+  await assert.rejects(get(5, 5), { code: 'corrupt' })
+  await assert.rejects(get(0, 1, {}), /not from S3/)
+})
+
+test("a proxy's page with the status 200 is no upload, deletion or object", async (t) => {
+  const store = await s3(t, (_request, response) => {
+    response.writeHead(200, { 'content-type': 'text/html', etag: '"5f-2a"' }).end('Back soon')
+  })
+  const failure = { code: 'other', message: /not from S3/ }
+  await Promise.all([
+    assert.rejects(upload(store, 'd/1', DIGITS), failure),
+    assert.rejects(remove(store, 'd/1'), failure),
+    assert.rejects(store.get('d/1'), failure),
+    assert.rejects(store.get('d/1', { offset: 0, sizeBytes: 9 }), failure),
+  ])
+})
+
+test('only an upload or a deletion that its response does not confirm is read back', async (t) => {
+  for (const [etag, deleted, wanted] of [
+    [MD5_ETAG, 204, 'PUT DELETE'],
+    ['"encrypted"', 200, 'PUT GET DELETE GET'],
+  ]) {
+    const methods = []
+    const store = await s3(t, ({ method }, response) => {
+      methods.push(method)
+      if (method === 'PUT') response.writeHead(200, { etag }).end()
+      else if (method === 'DELETE') response.writeHead(deleted).end()
+      else if (!methods.includes('DELETE')) response.end(DIGITS)
+      else response.writeHead(404).end('<Error><Code>NoSuchKey</Code></Error>')
+    })
+    await upload(store, 'd/1', DIGITS)
+    await remove(store, 'd/1')
+    assert.equal(methods.join(' '), wanted)
+  }
 })
 
 test('a response whose body stalls ends at the time limit', async (t) => {
@@ -110,10 +159,11 @@ test('uploads omit MD5 only for a service that has confirmed a CRC-32', async (t
       sent.push([...md5, ...(headers[CRC] === 'y/Q5Jg==' ? ['crc'] : [])].join(' '))
       if (service === 'closes' && headers[CRC]) return response.destroy()
       const confirms = service === 'confirms' || (service === 'forgets' && sent.length === 1)
+      response.setHeader('etag', MD5_ETAG)
       if (confirms) response.setHeader(CRC, headers[CRC])
       response.writeHead(service === 'rejects' && headers[CRC] ? 501 : 200).end()
     })
-    for (const key of ['1', '2']) await store.put(key, Buffer.from('123456789'))
+    for (const key of ['1', '2']) assert.ok(await store.put(key, DIGITS))
     assert.deepEqual(sent, wanted, service)
   }
 })
