@@ -50,6 +50,10 @@ const NOTES: ReadonlyMap<number, string> = new Map<number, string>([
   [RequestCode.ADOPT_HISTORY, "RingLedger only: takes over a predecessor's packs"],
   [RequestCode.GET_TOPIC_SUMMARIES, 'RingLedger only: size, throughput and lag of all topics'],
   [RequestCode.GET_CONSUMER_GROUP_SUMMARIES, 'RingLedger only: the lag of all consumer groups'],
+  [
+    RequestCode.GET_MESSAGE_ACCOUNTING,
+    'RingLedger only: the waiting, stranded, expired and skipped messages of a consumer group',
+  ],
 ])
 const BEGIN = (name: string) => `<!-- ${name}: made by npm run docs -->\n`
 const END = (name: string) => `<!-- end of ${name} -->`

@@ -33,6 +33,7 @@ import { ContinuousBackup } from './retention/continuous-backup.ts'
 import { SnapshotWriter } from './retention/snapshot-writer.ts'
 import { TopicRetention } from './retention/topic-retention.ts'
 import { DelayedRetries } from './stats/delayed-retries.ts'
+import { ExpiredPops } from './stats/expired-pops.ts'
 import { StatsSampler } from './stats/stats-sampler.ts'
 import { HistoryKeeper } from './tier/history-keeper.ts'
 import { TimelineService } from './timeline/timeline-service.ts'
@@ -119,6 +120,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     new LockService(context),
     new StatsSampler(context),
     delayedRetries,
+    new ExpiredPops(context),
     new ClientExpiry(context),
     context.rebalanceNotifier,
     orderTopics,

@@ -186,6 +186,8 @@ export const RequestCode = {
   /** RingLedger extensions: size, throughput and lag of all topics or consumer groups. */
   GET_TOPIC_SUMMARIES: 900_014,
   GET_CONSUMER_GROUP_SUMMARIES: 900_015,
+  /** RingLedger extension: a consumer group's waiting, stranded, expired and skipped messages. */
+  GET_MESSAGE_ACCOUNTING: 900_016,
   /** RingLedger extensions: a message's timeline, and timer, delayed and half messages by key. */
   QUERY_MESSAGE_TIMELINE: 900_020,
   QUERY_HELD_MESSAGES: 900_021,

@@ -4,6 +4,7 @@
  * group, so neither lookup scans all pairs.
  */
 import { assert } from '@ringledger/base'
+import { CountRow, isCountRow } from './count-rows.ts'
 import { OffsetGaps } from './offset-gaps.ts'
 
 export interface PairOffsets {
@@ -11,11 +12,19 @@ export interface PairOffsets {
   readonly group: string
   readonly offsets: Map<number, number>
   readonly gaps: OffsetGaps
+  /** Apart from the offsets, and outside their limit: a queue has only a few. */
+  countRows?: Map<number, number>
+}
+
+/** The pair as it is stored: its offsets, and then its count rows. */
+export function rowsOf({ offsets, countRows }: PairOffsets): ReadonlyMap<number, number> {
+  return countRows === undefined ? offsets : new Map([...offsets, ...countRows])
 }
 
 /** The pairs of one moment. Later changes of the table do not show in it. */
 export interface FrozenOffsets {
   readonly pairs: readonly PairOffsets[]
+  /** With the count rows. */
   offsetsOf(pair: PairOffsets): ReadonlyMap<number, number>
   /** Ends the copying of pairs that change. */
   release(): void
@@ -37,7 +46,8 @@ export class OffsetTable {
   }
 
   get(topic: string, group: string, queueId: number): number {
-    return this.pair(topic, group)?.offsets.get(queueId) ?? -1
+    const pair = this.pair(topic, group)
+    return (isCountRow(queueId) ? pair?.countRows : pair?.offsets)?.get(queueId) ?? -1
   }
 
   has(topic: string, group: string, queueId: number): boolean {
@@ -48,7 +58,15 @@ export class OffsetTable {
     const pair =
       this.pair(topic, group) ??
       this.#add({ topic, group, offsets: new Map(), gaps: new OffsetGaps() })
-    if (this.#former?.has(pair) === false) this.#former.set(pair, new Map(pair.offsets))
+    if (this.#former?.has(pair) === false) this.#former.set(pair, new Map(rowsOf(pair)))
+    if (isCountRow(queueId)) {
+      pair.countRows = (pair.countRows ?? new Map()).set(queueId, offset)
+      return
+    }
+    const countedTo = pair.countRows?.get(CountRow.COUNTED_TO + queueId)
+    if (countedTo !== undefined && countedTo <= offset) {
+      pair.countRows?.delete(CountRow.COUNTED_TO + queueId)
+    }
     if (!pair.offsets.has(queueId)) {
       this.#entryCount++
       pair.gaps.noteFirst(queueId, offset)
@@ -59,7 +77,7 @@ export class OffsetTable {
   reset(topic: string, group: string, queueId: number, offset: number): void {
     const before = Math.max(0, this.get(topic, group, queueId))
     this.set(topic, group, queueId, offset)
-    this.pair(topic, group)?.gaps.noteReset(queueId, before, offset)
+    if (!isCountRow(queueId)) this.pair(topic, group)?.gaps.noteReset(queueId, before, offset)
   }
 
   pair(topic: string, group: string): PairOffsets | undefined {
@@ -85,7 +103,7 @@ export class OffsetTable {
     this.#former = former
     return {
       pairs: [...this.#pairs],
-      offsetsOf: (pair) => former.get(pair) ?? pair.offsets,
+      offsetsOf: (pair) => former.get(pair) ?? rowsOf(pair),
       release: () => {
         this.#former = undefined
       },

@@ -8,10 +8,11 @@ import { LedgerError } from '@ringledger/base'
 import { groupNameProblem, isRetryTopic, topicNameProblem } from '@ringledger/protocol'
 import { AccessTables, isAccessRecord } from './access-tables.ts'
 import type { ConsumerGroupConfig, DataVersion, TopicConfig } from './configs.ts'
+import { isCountRow } from './count-rows.ts'
 import { historyRows, isHistoryRecord } from './history-rows.ts'
 import { HistoryTable } from './history-table.ts'
 import type { OffsetGap } from './offset-gaps.ts'
-import { type FrozenOffsets, OffsetTable, type PairOffsets } from './offset-table.ts'
+import { type FrozenOffsets, OffsetTable, type PairOffsets, rowsOf } from './offset-table.ts'
 import { readRecord, type StateRecord } from './records.ts'
 import { noteRestored, type RestorePoint, restorePointIn } from './restore-point.ts'
 import { type SnapshotPart, SnapshotTracker } from './snapshot.ts'
@@ -130,6 +131,10 @@ export class ReplicatedState {
   /** The next queue offset to consume; -1 when none was ever committed. */
   offset(topic: string, group: string, queueId: number): number {
     return this.#offsets.get(topic, group, queueId)
+  }
+
+  hasOffsets(topic: string, group: string): boolean {
+    return (this.#offsets.pair(topic, group)?.offsets.size ?? 0) > 0
   }
 
   /** Why the consumer offset may have passed this queue offset without a consumer. */
@@ -384,7 +389,8 @@ export class ReplicatedState {
       }
       case 'offsets': {
         const added = known.entries.filter(
-          ([topic, group, queueId]) => !this.#offsets.has(topic, group, queueId),
+          ([topic, group, queueId]) =>
+            !isCountRow(queueId) && !this.#offsets.has(topic, group, queueId),
         )
         return this.#offsets.entryCount + added.length > offsets
           ? `the limit of ${offsets} consumer offsets is reached`
@@ -400,8 +406,8 @@ export class ReplicatedState {
   }
 
   *#allOffsets(): Generator<[string, string, number, number]> {
-    for (const { topic, group, offsets } of this.#offsets.pairs()) {
-      for (const [queueId, offset] of offsets) yield [topic, group, queueId, offset]
+    for (const pair of this.#offsets.pairs()) {
+      for (const [queueId, offset] of rowsOf(pair)) yield [pair.topic, pair.group, queueId, offset]
     }
   }
 

@@ -295,6 +295,7 @@ const OF_TOPICS_AND_GROUPS: readonly (readonly [number, Rule])[] = [
   [Code.GET_SUBSCRIPTIONGROUP_CONFIG, metadata(fields({ group: 'group' }, 'Get'))],
   [Code.UPDATE_AND_GET_GROUP_FORBIDDEN, fields(named, 'Update')],
   [Code.GET_CONSUMER_CONNECTION_LIST, metadata(fields(byGroup, 'Get'))],
+  [Code.GET_MESSAGE_ACCOUNTING, metadata(fields(byGroup, 'Get'))],
   [Code.GET_CONSUME_STATS, metadata(consumeStats)],
   [Code.INVOKE_BROKER_TO_RESET_OFFSET, fields(named, 'Update')],
   [Code.INVOKE_BROKER_TO_GET_CONSUMER_STATUS, metadata(fields(named, 'Get'))],

@@ -71,13 +71,17 @@ function reset(
   )
   const remark = broadcastingDoubt(context, group, topic)
   const body = jsonBody({ offsetTable: table })
-  const response = { code: ResponseCode.SUCCESS, body, ...(remark !== undefined && { remark }) }
-  const rejection = context.offsets.reset(topic, group, entries, (failure) => {
+  let skipped = 0
+  for (const entry of entries) skipped += context.offsets.missed.skippedBy(topic, group, ...entry)
+  const ext = { skipped: String(skipped) }
+  const response = { ...SUCCESS, ext, body, ...(remark !== undefined && { remark }) }
+  const onDone = (failure: ChangeFailure): void => {
     context.respond(
       ticket,
       failure === undefined ? response : failureResponse(context, changeError(failure)),
     )
-  })
+  }
+  const rejection = context.offsets.reset(topic, group, entries, onDone, true)
   if (rejection !== undefined) throw changeError(rejection)
   return undefined
 }
@@ -139,11 +143,18 @@ export const handleCloneOffsets: SlicedHandler<
   else context.store.state.forEachTopicOfGroup(source, (topic) => topics.push(topic))
   const { clock, offsets } = context
   const { term } = context.role
+  let total = 0
   for (const topic of topics) {
     if (topicToRead(context, topic) !== undefined) {
+      // The first offsets of a consumer group are its start, and skip nothing.
+      const isCounting = offsets.missed.isCounting(topic, target)
       offsets.forEach(topic, source, (queueId, offset) => {
-        const isAccepted = offsets.update(topic, target, queueId, offset, clock.monotonicMs())
+        const skips = isCounting && !offsets.hasPendingReset(topic, target, queueId)
+        const skipped = skips ? offsets.missed.skippedBy(topic, target, queueId, offset) : 0
+        const nowMs = clock.monotonicMs()
+        const isAccepted = offsets.update(topic, target, queueId, offset, nowMs, skipped)
         if (!isAccepted) throw appendFailure('BUSY')
+        total += skipped
       })
     }
     yield
@@ -153,7 +164,7 @@ export const handleCloneOffsets: SlicedHandler<
   }
   const failure = yield* callback<ChangeFailure>((done) => offsets.sync(done, clock.monotonicMs()))
   if (failure !== undefined) throw changeError(failure)
-  return SUCCESS
+  return { ...SUCCESS, ext: { skipped: String(total) } }
 }
 
 export const handleAllOffsets: SlicedHandler<'store'> = function* (_request, { store: { state } }) {

@@ -1,5 +1,6 @@
 /** The handlers for requests that only administrators and their tools send. */
 import type { AnyHandler } from '../context/sliced-requests.ts'
+import { ADMIN_ACCOUNTING_HANDLERS } from './admin-accounting.ts'
 import { ADMIN_CLIENT_CALL_HANDLERS } from './admin-client-calls.ts'
 import { ADMIN_CLIENT_HANDLERS } from './admin-clients.ts'
 import { ADMIN_COLD_READ_HANDLERS } from './admin-cold-reads.ts'
@@ -16,6 +17,7 @@ import { MESSAGE_REMOVAL_HANDLERS } from './message-removal.ts'
 import { SUMMARY_HANDLERS } from './summaries.ts'
 
 export const ADMIN_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map<number, AnyHandler>([
+  ...ADMIN_ACCOUNTING_HANDLERS,
   ...ADMIN_CLIENT_CALL_HANDLERS,
   ...ADMIN_CLIENT_HANDLERS,
   ...ADMIN_COLD_READ_HANDLERS,

@@ -19,6 +19,7 @@ import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import type { AnyHandler, SlicedHandler, Steps } from '../context/sliced-requests.ts'
 import type { QueueView } from '../context/store-view.ts'
+import { readersOf } from '../stats/message-accounting.ts'
 import { isLiteParent } from '../topics/lite-names.ts'
 import { checkTopicName } from './admin-topic.ts'
 
@@ -65,7 +66,7 @@ function missingTopic(topic: string): RequestError {
 }
 
 const handlePurgeTopic: SlicedHandler<
-  'changes' | 'delayLevelsMs' | 'role' | 'settings' | 'store' | 'topics'
+  'changes' | 'clock' | 'delayLevelsMs' | 'offsets' | 'role' | 'settings' | 'store' | 'topics'
 > = function* ({ ext }, context) {
   const topic = requireExt(ext, 'topic')
   requireServing(context)
@@ -78,6 +79,7 @@ const handlePurgeTopic: SlicedHandler<
   }
   const queues: QueueView[] = []
   context.store.queues.forEachQueueOf(topic, (queue) => queues.push(queue))
+  yield* storeExpiredCounts(topic, queues, context)
   const removal = new Map<QueueView, OffsetRange[]>()
   for (const queue of queues) {
     // The first use of `keptMinOffset` reads from disk, so each queue takes a step.
@@ -86,6 +88,23 @@ const handlePurgeTopic: SlicedHandler<
   }
   const count = yield* remove(topic, removal, context)
   return { code: ResponseCode.SUCCESS, body: jsonBody({ count }) }
+}
+
+/** Keeps the messages that have expired so far from counting as purged. */
+function* storeExpiredCounts(
+  topic: string,
+  queues: readonly QueueView[],
+  context: Needs<'clock' | 'offsets' | 'role' | 'store'>,
+): Steps {
+  const { clock, offsets } = context
+  for (const group of readersOf(context, topic)) {
+    for (const queue of queues) {
+      requireServing(context)
+      const rows = queue.deleted ? [] : offsets.missed.rowsForPurge(queue, group)
+      offsets.updateCounts(topic, group, rows, clock.monotonicMs())
+      yield
+    }
+  }
 }
 
 export const MESSAGE_REMOVAL_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map([

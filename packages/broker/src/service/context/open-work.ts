@@ -13,15 +13,22 @@ export interface OpenCheckpoint {
   /** Monotonic time of the redelivery. */
   readonly deadlineMs: number
   readonly openMask: number
+  /** Defined for an ordered pop, whose open messages the consumer offset has not passed. */
+  readonly order: object | undefined
   bitOf(offset: number): number
 }
 
+export interface GroupQueue {
+  readonly topic: string
+  readonly group: string
+  readonly queueId: number
+}
+
 export interface OpenCheckpoints {
+  /** The queues that have unordered checkpoints. It may be read across duties. */
+  queues(): Iterable<GroupQueue>
   /** Visits the checkpoints, ordered or not, that may have unacknowledged messages of a queue. */
-  forEach(
-    queue: { readonly topic: string; readonly group: string; readonly queueId: number },
-    visit: (checkpoint: OpenCheckpoint) => void,
-  ): void
+  forEach(queue: GroupQueue, visit: (checkpoint: OpenCheckpoint) => void): void
 }
 
 /** How far the leader's continuous backup is behind. */
@@ -72,5 +79,7 @@ export interface OpenWork {
     refresh(): boolean
     /** Messages that were sent back and are not yet due in this queue of a retry topic. */
     countOf(topic: string, queueId: number): number
+    /** The same for all of its queues, also removed ones. */
+    totalOf(topic: string): number
   }
 }

@@ -11,6 +11,7 @@ const FAILED: ChangeFailure = { code: 'BUSY', message: 'no' }
 /** A log of state records that applies them when told. */
 class RecordLog {
   readonly state = new ReplicatedState()
+  readonly queues = { find: () => undefined, forEachQueueOf: () => {} }
   readonly records: StateRecord[] = []
   rejects = false
   readonly #waiting: { record: StateRecord; onDone: OnChange }[] = []

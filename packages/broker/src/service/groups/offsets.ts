@@ -4,10 +4,12 @@
  * is applied; only the leader has an overlay; after an administrator's reset, a queue keeps that
  * offset until its consumer has received it.
  */
+import { isCountRow } from '@ringledger/store/count-rows'
 import { MAX_OFFSETS_PER_RECORD, type StateRecord } from '@ringledger/store/records'
 import type { ReplicatedState } from '@ringledger/store/replicated-state'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { ChangeFailure, OnChange, StateChanges } from '../context/state-changes.ts'
+import { MissedMessages, type Row } from './missed-messages.ts'
 import { StaleOffsets, type StaleOffsetsEnvironment } from './stale-offsets.ts'
 
 /** Changed offsets are written after this time, many in one record. */
@@ -37,13 +39,17 @@ interface PendingReset {
   readonly offset: number
 }
 
-type StoredOffsets = Pick<ReplicatedState, 'offset' | 'forEachOffset' | 'noteFirstOffset'>
+type StoredOffsets = Pick<
+  ReplicatedState,
+  'offset' | 'hasOffsets' | 'forEachOffset' | 'noteFirstOffset'
+>
 
 export class ConsumerOffsets implements BrokerService {
   readonly runsOn = 'leader'
   /** A migration has yet to record the offsets of this consumer group, so they must not move. */
   pinnedGroup: string | undefined
   readonly stale: StaleOffsets
+  readonly missed: MissedMessages
   readonly #state: StoredOffsets
   readonly #changes: StateChanges
   readonly #overlay = new Map<string, PendingOffset>()
@@ -66,6 +72,7 @@ export class ConsumerOffsets implements BrokerService {
 
   constructor(state: StoredOffsets, changes: StateChanges, environment: StaleOffsetsEnvironment) {
     this.stale = new StaleOffsets(environment, this)
+    this.missed = new MissedMessages(environment.store, this)
     this.#state = state
     this.#changes = changes
   }
@@ -74,6 +81,15 @@ export class ConsumerOffsets implements BrokerService {
   query(topic: string, group: string, queueId: number): number {
     const pending = this.#overlay.get(keyOf(topic, group, queueId))
     return pending?.offset ?? this.#state.offset(topic, group, queueId)
+  }
+
+  hasAny(topic: string, group: string): boolean {
+    return this.#state.hasOffsets(topic, group) || this.#unstored.has(`${topic}@${group}`)
+  }
+
+  /** The pairs with a first offset that is not in the log yet. */
+  *unstoredPairs(): Generator<{ readonly topic: string; readonly group: string }> {
+    for (const [first] of this.#unstored.values()) if (first !== undefined) yield first
   }
 
   /** Visits the newest offset of every queue for which the consumer group has one. */
@@ -90,28 +106,57 @@ export class ConsumerOffsets implements BrokerService {
 
   /**
    * Leader only. False: too many offsets are unwritten, or the consumer group is pinned. Ignored
-   * while a reset is pending.
+   * while a reset is pending. `skipped`: the messages that an operator skips with this offset.
    */
-  update(topic: string, group: string, queueId: number, offset: number, nowMs: number): boolean {
+  update(
+    topic: string,
+    group: string,
+    queueId: number,
+    offset: number,
+    nowMs: number,
+    skipped = 0,
+  ): boolean {
     const key = keyOf(topic, group, queueId)
     if (this.#resets.has(key) || this.#resetting.has(key)) return true
+    const pending = this.#overlay.get(key)
+    const before = pending?.offset ?? this.#state.offset(topic, group, queueId)
+    if (before === offset) return true
+    const isFull = this.#overlay.size >= MAX_DIRTY || group === this.pinnedGroup
+    if (pending === undefined && isFull) return false
+    const rows = this.missed.rowsForMove(topic, group, queueId, offset, skipped)
+    if (before < 0) this.#putRows(topic, group, this.missed.firstRows(topic, group))
+    this.#putRows(topic, group, rows)
+    // It must follow its counts in the log.
+    if (rows.length > 0 && pending !== undefined) this.#dirty.delete(pending)
+    this.#put(key, topic, group, queueId, offset)
+    this.#writeLater(nowMs)
+    return true
+  }
+
+  /** Leader only. Writes count rows in the next duty, unless a reset in flight has written them. */
+  updateCounts(topic: string, group: string, rows: readonly Row[], nowMs: number): void {
+    if (rows.length === 0 || rows.some(([id]) => this.#resetting.has(keyOf(topic, group, id))))
+      return
+    this.#putRows(topic, group, rows)
+    this.#flushAtMs = nowMs
+  }
+
+  #putRows(topic: string, group: string, rows: readonly Row[]): void {
+    for (const [id, value] of rows) this.#put(keyOf(topic, group, id), topic, group, id, value)
+  }
+
+  #put(key: string, topic: string, group: string, queueId: number, offset: number): void {
     let pending = this.#overlay.get(key)
     if (pending === undefined) {
-      const stored = this.#state.offset(topic, group, queueId)
-      if (stored === offset) return true
-      if (this.#overlay.size >= MAX_DIRTY || group === this.pinnedGroup) return false
-      const firstOffset = stored < 0 ? offset : -1
+      const isFirst = !isCountRow(queueId) && this.#state.offset(topic, group, queueId) < 0
+      const firstOffset = isFirst ? offset : -1
       pending = { topic, group, queueId, offset, firstOffset, dirty: true, recordsInFlight: 0 }
       this.#overlay.set(key, pending)
-      if (stored < 0) this.#noteUnstored(pending)
-    } else if (pending.offset === offset) {
-      return true
+      if (isFirst) this.#noteUnstored(pending)
     }
     pending.offset = offset
     pending.dirty = true
     this.#dirty.add(pending)
-    this.#writeLater(nowMs)
-    return true
   }
 
   /** Remembers where a pull ended, for a bounded number of queues. */
@@ -160,14 +205,25 @@ export class ConsumerOffsets implements BrokerService {
 
   /**
    * Sets offsets for an administrator; the next pull of each queue gets the new one. Returns a
-   * failure when nothing was written; `onDone` is called otherwise.
+   * failure when nothing was written; `onDone` is called otherwise. `isByOperator`: the messages
+   * that it passes count as skipped.
    */
   reset(
     topic: string,
     group: string,
-    entries: [queueId: number, offset: number][],
+    offsets: [queueId: number, offset: number][],
     onDone: OnChange,
+    isByOperator = false,
   ): ChangeFailure {
+    const { missed } = this
+    const rows = offsets.flatMap(([queueId, offset]) => {
+      const skipped = isByOperator ? missed.skippedBy(topic, group, queueId, offset) : 0
+      return missed.rowsForMove(topic, group, queueId, offset, skipped)
+    })
+    rows.unshift(...missed.firstRows(topic, group))
+    // The counts share the record with the offsets, unless the topic has over 1,000 queues.
+    const later = rows.splice(Math.max(0, MAX_OFFSETS_PER_RECORD - offsets.length))
+    const entries = [...rows, ...offsets]
     const keys = entries.map(([queueId]) => keyOf(topic, group, queueId))
     const failure = this.#changes.propose(
       { kind: 'resetOffset', topic, group, entries },
@@ -181,6 +237,8 @@ export class ConsumerOffsets implements BrokerService {
       this.#resetting.add(key)
       this.#forget(key)
     }
+    this.#putRows(topic, group, later)
+    if (later.length > 0) this.#flushAtMs = this.#lastMs
     return undefined
   }
 
@@ -217,6 +275,7 @@ export class ConsumerOffsets implements BrokerService {
       }
     } else if (record.kind === 'resetOffset') {
       for (const [queueId, offset] of record.entries) {
+        if (isCountRow(queueId)) continue
         const key = keyOf(record.topic, record.group, queueId)
         this.#forget(key)
         this.#resets.set(key, { topic: record.topic, group: record.group, offset })

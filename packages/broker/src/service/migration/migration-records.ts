@@ -17,6 +17,7 @@ import {
   TAKEN_OVER_FILE,
 } from '@ringledger/plain-log/readers'
 import { ENTRY_HEADER_BYTES, entryChainCrc, SystemTopic } from '@ringledger/protocol'
+import { isCountRow } from '@ringledger/store/count-rows'
 import { tableRecords } from '@ringledger/store/joined-tables'
 import type { LogFiles } from '@ringledger/store/log-files'
 import { encodeStateMessage, readRecord, type StateRecord } from '@ringledger/store/records'
@@ -198,7 +199,7 @@ export class MigrationRecords {
       }
       if (record.kind !== 'offsets') continue
       for (const [topic, group, queueId, offset] of record.entries) {
-        if (!topics.has(topic) && !isLightTopic(topic)) continue
+        if (isCountRow(queueId) || !(topics.has(topic) || isLightTopic(topic))) continue
         yield [topic, queueId, group === REVIVE_GROUP ? offset + 1 : offset]
       }
     }

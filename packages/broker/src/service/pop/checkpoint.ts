@@ -221,6 +221,10 @@ export class CheckpointTable {
     return found
   }
 
+  queues(): Iterable<PoppedQueue> {
+    return this.#queues.values()
+  }
+
   forEachOf(queue: PoppedQueue, visit: (checkpoint: Checkpoint) => void): void {
     for (const first of this.#queues.get(keyOf(queue))?.checkpoints.values() ?? []) {
       for (let one: Checkpoint | undefined = first; one !== undefined; one = one.next) visit(one)

@@ -164,6 +164,7 @@ export class PopService implements BrokerService {
     const leading = this.#leading
     if (!leading?.log.isRead) return undefined
     return {
+      queues: () => leading.log.table.queues(),
       forEach: (queue, visit) => {
         leading.log.table.forEachOf(queue, visit)
         const ordered = leading.ordered.openIn(queue)

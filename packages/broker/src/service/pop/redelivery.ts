@@ -26,6 +26,7 @@ import { CorruptLogError } from '@ringledger/store/log-files'
 import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import type { OnChange } from '../context/state-changes.ts'
+import { storeExpiredPops } from '../stats/expired-pops.ts'
 import { StatName } from '../stats/stats.ts'
 import { hasOtherUser, pairsNamed, popRetryTarget } from '../topics/retry-owners.ts'
 import { bitAt, type Checkpoint, MAX_MESSAGES_PER_POP } from './checkpoint.ts'
@@ -53,7 +54,16 @@ const STRUCTURE_ONLY = { verifyBodyCrc: false }
 const NOTHING = Buffer.alloc(0)
 
 type RedeliveryContext = Needs<
-  'clock' | 'openWork' | 'log' | 'port' | 'settings' | 'stats' | 'store' | 'storeHost' | 'topics'
+  | 'clock'
+  | 'offsets'
+  | 'openWork'
+  | 'log'
+  | 'port'
+  | 'settings'
+  | 'stats'
+  | 'store'
+  | 'storeHost'
+  | 'topics'
 >
 
 /** `in history`: it needs the bucket, but may not use it. `unavailable`: the bucket has failed. */
@@ -157,6 +167,7 @@ export class Redelivery {
       waiting += 1
       this.#write(checkpoint, retryTopic, bytes, copies.copiedMask, onDone)
     }
+    if (copies.goneMask !== 0) storeExpiredPops(this.#context, checkpoint.queue)
     this.#finish(checkpoint, copies.goneMask)
     onDone()
   }

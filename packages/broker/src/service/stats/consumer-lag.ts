@@ -91,13 +91,13 @@ export function queueLag(
 }
 
 /** Open messages at or after the consumer offset are ordered ones, or the offset was reset. */
-function openMaskBelow(checkpoint: OpenCheckpoint, offset: number): number {
+export function openMaskBelow(checkpoint: OpenCheckpoint, offset: number): number {
   if (checkpoint.startOffset >= offset) return 0
   const bit = checkpoint.bitOf(offset)
   return bit === 0 ? checkpoint.openMask : checkpoint.openMask & (bit - 1)
 }
 
-function bitCount(mask: number): number {
+export function bitCount(mask: number): number {
   const pairs = mask - ((mask >>> 1) & 0x55555555)
   const nibbles = (pairs & 0x33333333) + ((pairs >>> 2) & 0x33333333)
   return Math.imul((nibbles + (nibbles >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24

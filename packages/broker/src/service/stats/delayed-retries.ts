@@ -42,6 +42,8 @@ export class DelayedRetries implements BrokerService {
   readonly runsOn = 'every node'
   readonly #context: DelayedRetriesContext
   readonly #counters = new Map<string, Counter>()
+  /** By retry topic. */
+  readonly #totals = new Map<string, number>()
   readonly #wait: ReadWait
   #levels: Level[] = []
   /** By offset in the timer topic. */
@@ -64,6 +66,10 @@ export class DelayedRetries implements BrokerService {
     return this.#counters.size === 0 ? 0 : (this.#counters.get(`${topic}@${queueId}`)?.count ?? 0)
   }
 
+  totalOf(topic: string): number {
+    return this.#totals.get(topic) ?? 0
+  }
+
   get nextMs(): number {
     return this.#isCounting && !this.#wait.isWaiting ? 0 : Number.POSITIVE_INFINITY
   }
@@ -75,6 +81,7 @@ export class DelayedRetries implements BrokerService {
 
   onReplaced(): void {
     this.#counters.clear()
+    this.#totals.clear()
     this.#carried.clear()
     this.#timersAt = 0
     this.#unread = []
@@ -179,13 +186,21 @@ export class DelayedRetries implements BrokerService {
   #acquire(key: string): Counter {
     const counter = this.#counters.get(key) ?? { key, count: 0 }
     if (counter.count++ === 0) this.#counters.set(key, counter)
-    this.#tracked += 1
+    this.#addToTotal(counter, 1)
     return counter
   }
 
   #release(counter: Counter): void {
     if (--counter.count === 0) this.#counters.delete(counter.key)
-    this.#tracked -= 1
+    this.#addToTotal(counter, -1)
+  }
+
+  #addToTotal({ key }: Counter, change: 1 | -1): void {
+    const topic = key.slice(0, key.indexOf('@'))
+    const total = this.totalOf(topic) + change
+    if (total === 0) this.#totals.delete(topic)
+    else this.#totals.set(topic, total)
+    this.#tracked += change
   }
 
   /** False if some remain. */

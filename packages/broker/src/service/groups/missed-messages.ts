@@ -1,0 +1,140 @@
+/**
+ * Counts the messages that a consumer group missed: retention deleted them, or an operator skipped
+ * them. While a consumer offset is below its queue's first message, the gap shows them, so nothing
+ * is written. When the offset moves, the gap is added to the queue's count rows. Invariants: a gap
+ * is counted once; a count reaches the log no later than the offset that closes its gap.
+ */
+import { isSystemGroup, retryTopicOf } from '@ringledger/protocol'
+import { CountRow } from '@ringledger/store/count-rows'
+import type { QueueView, StoreView } from '../context/store-view.ts'
+import { poppedTopicOf } from '../topics/pop-retry-topics.ts'
+import { hasOtherUser } from '../topics/retry-owners.ts'
+
+export interface Missed {
+  expired: number
+  skipped: number
+}
+
+export type Row = [id: number, value: number]
+
+interface Offsets {
+  /** Also for count rows; -1 if there is none. */
+  query(topic: string, group: string, queueId: number): number
+  hasAny(topic: string, group: string): boolean
+}
+
+const NO_ROWS: readonly Row[] = []
+
+export class MissedMessages {
+  readonly #store: StoreView
+  readonly #offsets: Offsets
+
+  constructor(store: StoreView, offsets: Offsets) {
+    this.#store = store
+    this.#offsets = offsets
+  }
+
+  /** Counting begins with the first consumer offset in a topic, or the first retry. */
+  isCounting(topic: string, group: string): boolean {
+    if (isSystemGroup(group)) return false
+    if (this.#offsets.hasAny(topic, group)) return true
+    const isOwn = topic === retryTopicOf(group) || poppedTopicOf(topic, group) !== topic
+    return isOwn && !hasOtherUser({ store: this.#store }, topic, group)
+  }
+
+  /** The stored counts plus the current gap. */
+  of(queue: QueueView, group: string): Missed {
+    const { expired, skipped } = this.#gapBelow(queue, group, queue.minOffset)
+    return {
+      expired: expired + this.#row(queue, group, CountRow.EXPIRED),
+      skipped: skipped + this.#row(queue, group, CountRow.SKIPPED),
+    }
+  }
+
+  /** The stored messages that the consumer group would miss if an operator set this offset. */
+  skippedBy(topic: string, group: string, queueId: number, offset: number): number {
+    const queue = this.#store.queues.find(topic, queueId)
+    if (queue === undefined || !this.isCounting(topic, group)) return 0
+    const next = Math.max(this.#offsets.query(topic, group, queueId), this.#minOffsetOf(queue))
+    return Math.max(0, Math.min(offset, queue.maxOffset) - next)
+  }
+
+  /** Before a consumer group's first offset in a topic: what the topic lacks is not its loss. */
+  firstRows(topic: string, group: string): readonly Row[] {
+    if (isSystemGroup(group) || this.isCounting(topic, group)) return NO_ROWS
+    const rows: Row[] = []
+    this.#store.queues.forEachQueueOf(topic, (queue) => {
+      const minOffset = this.#minOffsetOf(queue)
+      if (minOffset > 0) rows.push([CountRow.COUNTED_TO + queue.queueId, minOffset])
+    })
+    return rows
+  }
+
+  /** The rows that change when the consumer offset moves. `skipped`: the result of `skippedBy`. */
+  rowsForMove(
+    topic: string,
+    group: string,
+    queueId: number,
+    offset: number,
+    skipped: number,
+  ): readonly Row[] {
+    const queue = this.#store.queues.find(topic, queueId)
+    if (queue === undefined || isSystemGroup(group)) return NO_ROWS
+    const minOffset = this.#minOffsetOf(queue)
+    if (minOffset === 0 && skipped === 0) return NO_ROWS
+    const gap = this.#gapBelow(queue, group, Math.min(offset, minOffset))
+    const rows = this.#added(queue, group, gap.expired, gap.skipped + skipped)
+    // A late commit may move the offset back over deleted messages.
+    const countedTo = Math.max(offset, Math.min(this.#countedTo(queue, group), minOffset))
+    if (countedTo > offset || this.#row(queue, group, CountRow.COUNTED_TO) > offset) {
+      rows.push([CountRow.COUNTED_TO + queueId, countedTo])
+    }
+    return rows
+  }
+
+  /** Stores the gap. After a purge it would no longer show which messages had expired before. */
+  rowsForPurge(queue: QueueView, group: string): readonly Row[] {
+    const minOffset = this.#minOffsetOf(queue)
+    const { expired, skipped } = this.#gapBelow(queue, group, minOffset)
+    if (expired === 0) return NO_ROWS
+    const rows = this.#added(queue, group, expired, skipped)
+    return [...rows, [CountRow.COUNTED_TO + queue.queueId, minOffset]]
+  }
+
+  #gapBelow(queue: QueueView, group: string, to: number): Missed {
+    const from = this.#countedTo(queue, group)
+    const skipped = Math.max(0, Math.min(to, queue.removedOffset) - from)
+    return { expired: Math.max(0, to - from - skipped), skipped }
+  }
+
+  /** The messages below it were consumed or counted, or are older than the consumer group. */
+  #countedTo(queue: QueueView, group: string): number {
+    const { topic, queueId } = queue
+    const offset = this.#offsets.query(topic, group, queueId)
+    if (offset < 0 && !this.isCounting(topic, group)) return this.#minOffsetOf(queue)
+    return Math.max(offset, this.#row(queue, group, CountRow.COUNTED_TO))
+  }
+
+  #added(queue: QueueView, group: string, expired: number, skipped: number): Row[] {
+    const rows: Row[] = []
+    if (expired > 0) rows.push(this.#raised(queue, group, CountRow.EXPIRED, expired))
+    if (skipped > 0) rows.push(this.#raised(queue, group, CountRow.SKIPPED, skipped))
+    return rows
+  }
+
+  #raised(queue: QueueView, group: string, kind: number, count: number): Row {
+    return [kind + queue.queueId, this.#row(queue, group, kind) + count]
+  }
+
+  #row({ topic, queueId }: QueueView, group: string, kind: number): number {
+    return Math.max(0, this.#offsets.query(topic, group, kind + queueId))
+  }
+
+  /** A commit cannot be aborted and repeated. Only the first use after a deletion reads the disk. */
+  #minOffsetOf(queue: QueueView): number {
+    const { reads } = this.#store
+    return reads.isAttempting
+      ? reads.blocking('first offset', () => queue.minOffset)
+      : queue.minOffset
+  }
+}

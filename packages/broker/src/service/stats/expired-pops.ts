@@ -1,0 +1,90 @@
+/**
+ * Counts the messages that retention deletes between a pop and its acknowledgement. The consumer
+ * offset has passed them, so only their checkpoints show them, and a failover loses those that were
+ * deleted too. Invariant: such a message is counted once, before its checkpoint ends.
+ */
+import { CountRow } from '@ringledger/store/count-rows'
+import type { BrokerService } from '../context/broker-service.ts'
+import type { Needs } from '../context/context.ts'
+import type { GroupQueue } from '../context/open-work.ts'
+import { bitCount, openMaskBelow } from './consumer-lag.ts'
+
+type Context = Needs<'clock' | 'offsets' | 'openWork' | 'store'>
+
+const SLICE_MS = 1
+const QUEUES_PER_DUTY = 250
+
+/** The unacknowledged messages from offset `from` up to `to` that the consumer offset has passed. */
+export function openPopsIn(context: Context, queue: GroupQueue, from: number, to: number): number {
+  const end = Math.min(to, context.offsets.query(queue.topic, queue.group, queue.queueId))
+  let count = 0
+  if (from >= end) return count
+  context.openWork().pop.checkpoints?.forEach(queue, (checkpoint) => {
+    if (checkpoint.order !== undefined) return
+    count += bitCount(openMaskBelow(checkpoint, end) & ~openMaskBelow(checkpoint, from))
+  })
+  return count
+}
+
+/** The stored count plus the messages that it does not cover yet. */
+export function expiredPopsOf(context: Context, queue: GroupQueue): number {
+  const keptFrom = context.store.queues.keptMinOffset(queue.topic, queue.queueId)
+  const uncounted = openPopsIn(context, queue, rowOf(context, queue, 'POPS_COUNTED_TO'), keptFrom)
+  return rowOf(context, queue, 'EXPIRED_POPS') + uncounted
+}
+
+export function storeExpiredPops(context: Context, queue: GroupQueue): void {
+  const { topic, group, queueId } = queue
+  const count = expiredPopsOf(context, queue)
+  if (count === rowOf(context, queue, 'EXPIRED_POPS')) return
+  const rows: [number, number][] = [
+    [CountRow.EXPIRED_POPS + queueId, count],
+    [CountRow.POPS_COUNTED_TO + queueId, context.store.queues.keptMinOffset(topic, queueId)],
+  ]
+  context.offsets.updateCounts(topic, group, rows, context.clock.monotonicMs())
+}
+
+function rowOf({ offsets }: Context, queue: GroupQueue, kind: keyof typeof CountRow): number {
+  return Math.max(0, offsets.query(queue.topic, queue.group, CountRow[kind] + queue.queueId))
+}
+
+/** Stores the counts after each deletion from the log. */
+export class ExpiredPops implements BrokerService {
+  readonly runsOn = 'leader'
+  readonly #context: Context
+  #checkedPosition = 0
+  #unchecked: Iterator<GroupQueue> | undefined
+
+  constructor(context: Context) {
+    this.#context = context
+  }
+
+  start(): void {
+    this.#checkedPosition = 0
+    this.#unchecked = undefined
+  }
+
+  get nextMs(): number {
+    return this.#unchecked === undefined ? Number.POSITIVE_INFINITY : 0
+  }
+
+  duty(nowMs: number): boolean {
+    const { clock, openWork, store } = this.#context
+    if (this.#unchecked === undefined) {
+      if (store.logFirstPosition === this.#checkedPosition) return false
+      this.#unchecked = openWork().pop.checkpoints?.queues()[Symbol.iterator]()
+      if (this.#unchecked === undefined) return false
+      this.#checkedPosition = store.logFirstPosition
+    }
+    for (let count = 0; count < QUEUES_PER_DUTY; count++) {
+      const next = this.#unchecked.next()
+      if (next.done === true) {
+        this.#unchecked = undefined
+        break
+      }
+      storeExpiredPops(this.#context, next.value)
+      if (clock.monotonicMs() - nowMs >= SLICE_MS) break
+    }
+    return true
+  }
+}

@@ -1,0 +1,207 @@
+/**
+ * Explains the messages that a consumer group has not consumed: they are waiting, stranded, expired
+ * or skipped (docs/concepts/delivery.md). Like the lag, all of it follows from offsets and tables.
+ * Invariant: an unconsumed message that is stored is either waiting or stranded, for one reason.
+ */
+import { isReadable, isRetryTopic, RETRY_TOPIC_PREFIX, retryTopicOf } from '@ringledger/protocol'
+import type { StrandedReason, TopicAccounting } from '@ringledger/protocol/internal'
+import type { Needs } from '../context/context.ts'
+import type { QueueView } from '../context/store-view.ts'
+import { boundTopicOf, namesIn } from '../topics/lite-names.ts'
+import { poppedTopicOf, popRetryTopicsOf } from '../topics/pop-retry-topics.ts'
+import { hasOtherUser, isForeignRetryTopic, usersOf } from '../topics/retry-owners.ts'
+import { isConsumed, type LagContext } from './consumer-lag.ts'
+import { expiredPopsOf, openPopsIn } from './expired-pops.ts'
+
+export type AccountingContext = LagContext & Needs<'settings'>
+
+/** The queues that one step visits. */
+const STEP_QUEUES = 16
+
+/** The first message of a queue that the consumer offset has not passed. */
+export interface NextMessage {
+  readonly queue: QueueView
+  readonly offset: number
+}
+
+export interface Account {
+  readonly totals: TopicAccounting
+  readonly nextMessages: NextMessage[]
+}
+
+/**
+ * One account for each topic of the consumer group, and one for its pull retry topic. Broadcasting
+ * consumers keep their offsets themselves, so they have none. Call `refreshLag` first.
+ */
+export function* accountsOf(
+  context: AccountingContext,
+  group: string,
+): Generator<undefined, Account[]> {
+  if (context.groups.get(group)?.messageModel === 'BROADCASTING') return []
+  const { state } = context.store
+  const names = new Set(
+    context.groups.declarationsOf(group).flatMap((one) => [...one.subscriptions.keys()]),
+  )
+  state.forEachTopicOfGroup(group, (topic) => names.add(topic))
+  for (const pair of context.offsets.unstoredPairs())
+    if (pair.group === group) names.add(pair.topic)
+  if (state.topics.has(retryTopicOf(group))) names.add(retryTopicOf(group))
+  const sources = new Map<string, Set<string>>()
+  for (const name of names) {
+    const topic = accountedTopicOf(context, name, group)
+    sources.set(topic, (sources.get(topic) ?? new Set([topic])).add(name))
+    yield
+  }
+  const accounts: Account[] = []
+  for (const [topic, known] of sources)
+    accounts.push(yield* accountOf(context, group, topic, known))
+  return accounts.filter(({ totals: { topic } }) => exists(context, topic))
+}
+
+/** The consumer groups that have offsets in the topic, or their retries. */
+export function readersOf(context: Needs<'offsets' | 'store'>, topic: string): Set<string> {
+  const groups = new Set(isRetryTopic(topic) ? usersOf(context, topic) : [])
+  const v2 = isRetryTopic(topic) ? topic.indexOf('+') : -1
+  if (v2 > 0) groups.add(topic.slice(RETRY_TOPIC_PREFIX.length, v2))
+  context.store.state.forEachGroupOfTopic(topic, (group) => groups.add(group))
+  for (const pair of context.offsets.unstoredPairs())
+    if (pair.topic === topic) groups.add(pair.group)
+  return groups
+}
+
+function exists({ store }: Needs<'store'>, topic: string): boolean {
+  return store.state.topics.has(topic) || store.queues.find(topic, 0) !== undefined
+}
+
+/** The topic in whose account the messages of a POP retry topic or a lite topic are. */
+export function accountedTopicOf({ store }: Needs<'store'>, name: string, group: string): string {
+  const topic = namesIn(name)?.parent ?? poppedTopicOf(name, group)
+  return store.state.topics.has(topic) ? topic : name
+}
+
+/** `known`: the topic, and those of its lite and retry topics that have consumer offsets. */
+export function* accountOf(
+  context: AccountingContext,
+  group: string,
+  topic: string,
+  known: Iterable<string> = [topic],
+): Generator<undefined, Account> {
+  const { store } = context
+  const names = new Set([...known, ...popRetryTopicsOf(topic, group)])
+  const isLite = topic === boundTopicOf(store.state.groups.get(group))
+  const totals: TopicAccounting = {
+    ...{ topic, waiting: 0, stranded: [], expired: 0, skipped: 0 },
+    isUpperBound: !isLite && mayFilter(context, group, topic),
+    isSubscribed: isLite || topic === retryTopicOf(group) || isConsumed(context, topic, group),
+  }
+  const account: Account = { totals, nextMessages: [] }
+  for (const name of names) {
+    // A lite consumer group never reads the parent's own queues.
+    if (!exists(context, name) || (isLite && name === topic)) continue
+    const isShared = isRetryTopic(name) && hasOtherUser(context, name, group)
+    const isForeign = isShared && isForeignRetryTopic(context, name, group)
+    if (isForeign && !context.offsets.hasAny(name, group)) continue
+    totals.isUpperBound ||= isShared
+    const queues: QueueView[] = []
+    store.queues.forEachQueueOf(name, (queue) => queues.push(queue))
+    for (const [at, queue] of queues.entries()) {
+      if (!queue.deleted && !isForeign) addUnconsumed(context, group, queue, account)
+      if (!queue.deleted) addMissed(context, group, queue, totals)
+      if (at % STEP_QUEUES === STEP_QUEUES - 1) yield
+    }
+    const delayed = name === topic ? context.openWork().delayedRetries.totalOf(name) : 0
+    // The broker writes them to a readable queue, if there is one.
+    add(totals, delayed, obstacleOf(context, group, topic, 0), 0)
+  }
+  yield
+  return account
+}
+
+function addUnconsumed(
+  context: AccountingContext,
+  group: string,
+  queue: QueueView,
+  { totals, nextMessages }: Account,
+): void {
+  const { topic: name, queueId, maxOffset } = queue
+  const committed = context.offsets.query(name, group, queueId)
+  const offset = Math.max(committed, queue.minOffset)
+  const backlog = Math.max(0, maxOffset - offset)
+  const popped = openPopsIn(
+    context,
+    { topic: name, group, queueId },
+    queue.keptMinOffset,
+    maxOffset,
+  )
+  if (backlog + popped === 0) return
+  if (backlog > 0) nextMessages.push({ queue, offset })
+  // The consumer group may yet start at the end of the queue.
+  totals.isUpperBound ||= committed < 0 && !isRetryTopic(name)
+  const { topic } = totals
+  // Pops read retries through their topic, whatever the configuration of the retry topic is.
+  const retryObstacle =
+    obstacleOf(context, group, topic, 0) ??
+    (context.store.state.groups.get(group)?.consumeMessageOrderly
+      ? 'RETRIES_OF_ORDERLY_GROUP'
+      : undefined)
+  if (name === topic) add(totals, backlog, obstacleOf(context, group, topic, queueId), queueId)
+  else if (isRetryTopic(name)) add(totals, backlog, retryObstacle, 0)
+  else add(totals, backlog, obstacleOf(context, group, topic, -1), 0)
+  add(totals, popped, obstacleOf(context, group, topic, 0), 0)
+}
+
+function addMissed(
+  context: AccountingContext,
+  group: string,
+  queue: QueueView,
+  totals: TopicAccounting,
+): void {
+  const { expired, skipped } = context.offsets.missed.of(queue, group)
+  const { topic, queueId } = queue
+  totals.expired += expired + expiredPopsOf(context, { topic, group, queueId })
+  totals.skipped += skipped
+}
+
+function add(
+  totals: TopicAccounting,
+  messages: number,
+  reason: StrandedReason | undefined,
+  queueId: number,
+): void {
+  if (reason === undefined) totals.waiting += messages
+  if (reason === undefined || messages === 0) return
+  const known = totals.stranded.find((one) => one.reason === reason)
+  const stranded = known ?? { reason, messages: 0 }
+  if (known === undefined) totals.stranded.push(stranded)
+  stranded.messages += messages
+  if (reason !== 'QUEUE_NOT_READABLE') return
+  stranded.readQueueNums = Math.max(stranded.readQueueNums ?? 0, queueId + 1)
+}
+
+/** Why the broker rejects the consumer group's pulls and pops of this queue. */
+function obstacleOf(
+  { settings, store }: Needs<'settings' | 'store'>,
+  group: string,
+  topic: string,
+  queueId: number,
+): StrandedReason | undefined {
+  if (!isReadable(settings.brokerPermission)) return 'BROKER_NOT_READABLE'
+  if (store.state.groups.get(group)?.consumeEnable === false) return 'CONSUMPTION_DISABLED'
+  // A light queue has no configuration.
+  const config = store.state.topics.get(topic)
+  if (config === undefined) return undefined
+  if (!isReadable(config.perm)) return 'TOPIC_NOT_READABLE'
+  return queueId < config.readQueueNums ? undefined : 'QUEUE_NOT_READABLE'
+}
+
+/** The log does not record filters, so a consumer group that this replica never saw may have one. */
+function mayFilter(context: AccountingContext, group: string, topic: string): boolean {
+  if (topic === retryTopicOf(group)) return false
+  const popped = context.popConsumers
+    .of(group, context.clock.monotonicMs())
+    ?.subscriptions.get(topic)
+  const seen = [...context.groups.history.since(group, topic, 0), ...(popped ? [popped] : [])]
+  return (
+    seen.length === 0 || seen.some(({ filter, tags }) => filter !== undefined || tags.length > 0)
+  )
+}

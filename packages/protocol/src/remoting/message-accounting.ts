@@ -1,0 +1,43 @@
+/** The response to GET_MESSAGE_ACCOUNTING, as "Message accounting" in the manual defines it. */
+
+/** In the order of precedence. */
+export type StrandedReason =
+  | 'BROKER_NOT_READABLE'
+  | 'CONSUMPTION_DISABLED'
+  | 'TOPIC_NOT_READABLE'
+  | 'QUEUE_NOT_READABLE'
+  | 'RETRIES_OF_ORDERLY_GROUP'
+
+export interface StrandedMessages {
+  readonly reason: StrandedReason
+  messages: number
+  /** For `QUEUE_NOT_READABLE`: the number of read queues that reaches all of them. */
+  readQueueNums?: number
+}
+
+export interface Expiry {
+  /** Until retention may delete the message; 0 if it may already. */
+  readonly leftMs: number
+  readonly retentionMs: number
+}
+
+/** One consumer group in one topic, with its POP retries and lite topics. */
+export interface TopicAccounting {
+  readonly topic: string
+  waiting: number
+  readonly stranded: StrandedMessages[]
+  expired: number
+  skipped: number
+  /** The numbers may include messages that the consumer group would not have received. */
+  isUpperBound: boolean
+  /** False: the consumer group is running, and only has offsets left in this topic. */
+  readonly isSubscribed: boolean
+  /** Of the first message to expire among those that no consumer offset has passed. */
+  expiry?: Expiry
+}
+
+export interface MessageAccounting {
+  /** False: open pops or delayed retries are missing, as on a follower or a new leader. */
+  readonly isComplete: boolean
+  readonly topics: readonly TopicAccounting[]
+}
