@@ -128,7 +128,7 @@ function modeOf(group: string, topic: string | undefined, context: BrokerContext
 function popRetryTopic(group: string, topic: string | undefined, context: BrokerContext): string {
   const config = context.subscriptionGroups.get(group)
   if (config?.consumeMessageOrderly === true || (config && boundTopicOf(config)) !== undefined) {
-    throw invalid(`${group} pops in order and reads no retry topic, so nothing can be resent to it`)
+    throw invalid(`${group} pops in order, and a resent dead letter would arrive out of order`)
   }
   if (topic === undefined || context.topics.get(topic) === undefined) {
     throw invalid(`the topic of a dead letter does not exist: ${topic ?? 'it names none'}`)

@@ -75,6 +75,8 @@ export const handleUpdateOffset: Handler = ({ ext, ticket }, context) => {
   // RocketMQ's tools also reset offsets with this request, and only while no consumer is online.
   if (context.groups.get(group) === undefined) requireOffsetsOnBroker(context, group)
   if (offset < 0) throw new RequestError(ResponseCode.INVALID_PARAMETER, 'the offset is negative')
+  const nowMs = context.clock.monotonicMs()
+  context.offsets.readers.notePull(topic, group, queueId, nowMs)
   if (context.offsets.hasPendingReset(topic, group, queueId)) {
     return { ...SUCCESS, remark: 'Offset has been previously reset' }
   }
@@ -87,7 +89,6 @@ export const handleUpdateOffset: Handler = ({ ext, ticket }, context) => {
         `${correction}, or move the offset with "mqadmin resetOffsetByTime"`,
     )
   }
-  const nowMs = context.clock.monotonicMs()
   if (!context.offsets.update(topic, group, queueId, offset, nowMs)) throw appendFailure('BUSY')
   if (ticket.oneWay) return undefined
   context.offsets.sync((failure) => {

@@ -10,6 +10,7 @@ import type { ReplicatedState } from '@ringledger/store/replicated-state'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { ChangeFailure, OnChange, StateChanges } from '../context/state-changes.ts'
 import { MissedMessages, type Row } from './missed-messages.ts'
+import { RecentReaders } from './recent-readers.ts'
 import { StaleOffsets, type StaleOffsetsEnvironment } from './stale-offsets.ts'
 
 /** Changed offsets are written after this time, many in one record. */
@@ -50,6 +51,7 @@ export class ConsumerOffsets implements BrokerService {
   pinnedGroup: string | undefined
   readonly stale: StaleOffsets
   readonly missed: MissedMessages
+  readonly readers: RecentReaders
   readonly #state: StoredOffsets
   readonly #changes: StateChanges
   readonly #overlay = new Map<string, PendingOffset>()
@@ -73,6 +75,7 @@ export class ConsumerOffsets implements BrokerService {
   constructor(state: StoredOffsets, changes: StateChanges, environment: StaleOffsetsEnvironment) {
     this.stale = new StaleOffsets(environment, this)
     this.missed = new MissedMessages(environment.store, this)
+    this.readers = new RecentReaders(environment.role)
     this.#state = state
     this.#changes = changes
   }
@@ -259,6 +262,7 @@ export class ConsumerOffsets implements BrokerService {
   }
 
   onRecord(record: StateRecord): void {
+    this.readers.onRecord(record)
     if (record.kind === 'deleteTopic' || record.kind === 'deleteGroup') {
       this.#pulledTo.clear()
       this.#pulledCount = 0
@@ -290,6 +294,7 @@ export class ConsumerOffsets implements BrokerService {
 
   /** Discards unwritten offsets. */
   stop(): void {
+    this.readers.clear()
     this.#overlay.clear()
     this.#unstored.clear()
     this.#dirty.clear()

@@ -4,6 +4,7 @@
  */
 import {
   isReadable,
+  isRetryTopic,
   MessageSysFlag,
   msgReconsumeTimes,
   msgSysFlag,
@@ -170,7 +171,9 @@ function receivedMessagesOf(
       }
       const body = isFull ? undefined : decompressed(bytes, start)
       decompressedBytes += body?.length ?? 0
-      const attempt = (counts?.[at] ?? msgReconsumeTimes(bytes, start)) + 1
+      // An ordered queue counts its own deliveries, and a retry brings the earlier ones.
+      const earlier = counts && !isRetryTopic(topic) ? 0 : msgReconsumeTimes(bytes, start)
+      const attempt = earlier + (counts?.[at] ?? 0) + 1
       found.push({
         topic,
         group,

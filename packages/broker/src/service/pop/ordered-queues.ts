@@ -14,6 +14,7 @@ import { Checkpoint, type OrderState, type PoppedQueue, type PopQuota } from './
 import type { CheckpointLog } from './checkpoint-log.ts'
 import type { PopRequest } from './pop-request.ts'
 import type { ScannedQueue, ScanPositions } from './pop-scan.ts'
+import { poppedTopicOf } from './receipt.ts'
 
 type OrderedQueuesContext = Needs<'clock' | 'liteClients' | 'offsets' | 'popLongPolls'>
 
@@ -41,7 +42,19 @@ export class OrderedQueues implements ScanPositions {
         this.skipTo(topic, group, queueId, nextOffset)
       }
       if (!checkpoint.isDone) this.#put(checkpoint)
+      this.dropPassed(topic, group, queueId)
     }
+  }
+
+  /** Pull consumers have consumed its messages since, so nobody will pop or acknowledge them. */
+  dropPassed(topic: string, group: string, queueId: number): void {
+    if (this.#open.size === 0) return
+    const key = keyOf(topic, group, queueId)
+    const open = this.#open.get(key)
+    if (open === undefined || open.id < 0) return
+    if (this.next(topic, group, queueId) <= (open.offsets.at(-1) as number)) return
+    this.#drop(key)
+    this.#wake(open)
   }
 
   /** Monotonic time at which the next blocked queue's invisible time expires. */
@@ -76,10 +89,9 @@ export class OrderedQueues implements ScanPositions {
     offsets.update(topic, group, queueId, nextOffset, clock.monotonicMs())
   }
 
-  isClosed({ topic, group, attemptId }: PopRequest, queueId: number): boolean {
-    const { topicName } = topic
-    const key = keyOf(topicName, group, queueId)
-    if (this.#context.offsets.takeReset(topicName, group, queueId) !== undefined) this.#drop(key)
+  isClosed({ group, attemptId }: PopRequest, topic: string, queueId: number): boolean {
+    const key = keyOf(topic, group, queueId)
+    if (this.#context.offsets.takeReset(topic, group, queueId) !== undefined) this.#drop(key)
     const last = this.#open.get(key)
     if (last === undefined) return this.quota.isFull(group)
     const isSamePop = attemptId !== undefined && last.order?.attemptId === attemptId
@@ -131,7 +143,7 @@ export class OrderedQueues implements ScanPositions {
       } else last?.finish()
       onWritten(result, counts)
       // Other long polls have found the queue blocked.
-      if (wasRetried) this.#context.popLongPolls.wakeGroup(topic, group)
+      if (wasRetried) this.#context.popLongPolls.wakeGroup(pop.topic.topicName, group)
       if (wasRetried || !result.ok) this.#wake(checkpoint)
     }
     if (!this.#log.write(checkpoint, { messages, doneMask: 0, order }, onDone)) {
@@ -221,8 +233,10 @@ export class OrderedQueues implements ScanPositions {
 
   #wake({ queue: { topic, group, queueId } }: Checkpoint): void {
     const { popLongPolls, liteClients } = this.#context
+    const popped = poppedTopicOf(topic, group)
     if (isLiteQueue(topic)) liteClients.wake(topic, group)
-    else popLongPolls.wakeOne(topic, group, queueId)
+    // The pop of any queue also reads the retry topics.
+    else popLongPolls.wakeOne(popped, group, popped === topic ? queueId : -1)
   }
 
   #put(checkpoint: Checkpoint): void {

@@ -17,6 +17,7 @@ import {
   PropertyName,
   ResponseCode,
 } from '@ringledger/protocol'
+import type { TopicConfig } from '@ringledger/store/configs'
 import { PENDING } from '@ringledger/store/reads'
 import type { Needs } from '../context/context.ts'
 import type { Response } from '../context/request.ts'
@@ -29,7 +30,8 @@ import { readsByPriority } from '../pull/priority-order.ts'
 import { findMessages } from '../scan/find-messages.ts'
 import { type PullLimits, PullScan } from '../scan/pull-scan.ts'
 import { isLightTopic } from '../topics/light-topics.ts'
-import type { PoppedQueue } from './checkpoint.ts'
+import { isLiteQueue } from '../topics/lite-names.ts'
+import { MAX_MESSAGES_PER_POP, type PoppedQueue } from './checkpoint.ts'
 import type { PopOffsetRecovery, ReadPosition } from './checkpoint-log.ts'
 import type { PopParameters, PopRequest } from './pop-request.ts'
 import { popRetryTopicsOf, type Receipt, receiptText, topicMark } from './receipt.ts'
@@ -77,7 +79,7 @@ export interface ScanOrder {
 
 /** A consumer group's next offset in each queue, and which queues are blocked for it. */
 export interface ScanPositions extends Pick<PopPositions, 'next' | 'skipTo'> {
-  isClosed?(pop: PopRequest, queueId: number): boolean
+  isClosed?(pop: PopRequest, topic: string, queueId: number): boolean
 }
 
 type PopScanContext = Needs<
@@ -129,6 +131,38 @@ export class PopScan {
 
   /** Runs as an attempt. Without `mayWait` it never aborts, and takes only what is in memory. */
   run(pop: PopRequest, { retryDice, queueDice }: ScanOrder, mayWait = true): PopScanResult {
+    const { topics, settings } = this.#context
+    const byPriority = !pop.isOrdered && readsByPriority(pop, this.#context)
+    this.#begin(mayWait, byPriority)
+    const retryFirst = byPriority
+      ? settings.popFromRetryProbabilityForPriority
+      : settings.popFromRetryProbability
+    // An ordered pop finds retries only from before its consumer group was ordered: the oldest ones.
+    const isRetryFirst = pop.isOrdered || retryDice * 100 < retryFirst
+    const retryTopics = isLiteQueue(pop.topic.topicName)
+      ? []
+      : popRetryTopicsOf(pop.topic.topicName, pop.group).filter((name) => topics.get(name))
+    if (isRetryFirst) for (const topic of retryTopics) this.#take(pop, topic, 0)
+    if (pop.queueId >= 0) this.#take(pop, pop.topic.topicName, pop.queueId)
+    else if (byPriority) this.#takeByPriority(pop)
+    else this.#takeAny(pop, queueDice)
+    if (!isRetryFirst) for (const topic of retryTopics) this.#take(pop, topic, 0)
+    return this.#finish()
+  }
+
+  /** The consumer group's next messages in one queue, without a filter. Runs as an attempt. */
+  runQueue(group: string, topic: TopicConfig, queueId: number): PopScanResult {
+    const pop = {
+      ...{ group, topic, queueId, subscription: this.#everything, fromFirst: true },
+      ...{ maxMessages: MAX_MESSAGES_PER_POP, invisibleMs: 0, deadlineMs: 0 },
+      ...{ isOrdered: false, attemptId: undefined },
+    }
+    this.#begin(true, false)
+    this.#take(pop, topic.topicName, queueId)
+    return this.#finish()
+  }
+
+  #begin(mayWait: boolean, byPriority: boolean): void {
     this.#delayMs = 0
     this.#mayWait = mayWait
     this.#isCut = false
@@ -137,22 +171,11 @@ export class PopScan {
     this.#sizeBytes = 0
     this.#restCount = 0
     this.#hasUnread = false
-    const { topics, settings } = this.#context
-    const byPriority = !pop.isOrdered && readsByPriority(pop, this.#context)
     this.#byPriority = byPriority
     if (this.#unfetched.length > 0) this.#unfetched = []
-    const retryFirst = byPriority
-      ? settings.popFromRetryProbabilityForPriority
-      : settings.popFromRetryProbability
-    const isRetryFirst = retryDice * 100 < retryFirst
-    const retryTopics = pop.isOrdered
-      ? []
-      : popRetryTopicsOf(pop.topic.topicName, pop.group).filter((name) => topics.get(name))
-    if (isRetryFirst) for (const topic of retryTopics) this.#take(pop, topic, 0)
-    if (pop.queueId >= 0) this.#take(pop, pop.topic.topicName, pop.queueId)
-    else if (byPriority) this.#takeByPriority(pop)
-    else this.#takeAny(pop, queueDice)
-    if (!isRetryFirst) for (const topic of retryTopics) this.#take(pop, topic, 0)
+  }
+
+  #finish(): PopScanResult {
     if (this.#unfetched.length > 0) this.#fetchHistory()
     return {
       queues: this.#found,
@@ -193,7 +216,7 @@ export class PopScan {
       this.#beginEmpty(pop, topic, queueId)
       return
     }
-    if (this.#positions.isClosed?.(pop, queueId)) return
+    if (this.#positions.isClosed?.(pop, topic, queueId)) return
     let offset = this.#positions.next(topic, pop.group, queueId)
     const { reads } = this.#context.store
     if (offset < 0) offset = reads.blocking('first offset', () => this.#firstOffset(pop, queue))
@@ -579,12 +602,12 @@ export class PopResponses {
 
   /** Adds redelivered messages under the requested topic's name, each with its receipt. */
   #addRedelivered(
-    { topic, queueId, offsets, bytes }: ScannedQueue,
+    { topic, queueId, offsets, bytes, counts }: DeliveredQueue,
     requestedTopic: Buffer,
     of: Receipt,
   ): void {
     let at = 0
-    for (const offset of offsets) {
+    for (const [index, offset] of offsets.entries()) {
       const text = receiptText(of, topic, this.#brokerName, queueId, offset)
       const property = Buffer.from(`${PropertyName.POP_CK}\u0001${text}\u0002`)
       const end = at + msgTotalSize(bytes, at)
@@ -595,6 +618,8 @@ export class PopResponses {
         parts.topicStart = 0
         parts.topicEnd = requestedTopic.length
         parts.brokerProperties = property
+        // Clients ignore `orderCountInfo` for a message that brings its receipt.
+        parts.reconsumeTimes += counts?.[index] ?? 0
         this.#ensureCapacity(messageSize(parts))
         this.#bodyBytes += encodeMessage(this.#body, this.#bodyBytes, parts)
       } else {

@@ -60,6 +60,7 @@ import {
 } from './pop-scan.ts'
 import { ORDERED_QUEUE_ID, popRetryTopicsOf } from './receipt.ts'
 import { Redelivery } from './redelivery.ts'
+import { RetryMover } from './retry-mover.ts'
 
 /** All checkpoints are in queue 0 of the revive topic. */
 const REVIVE_QUEUE_ID = 0
@@ -75,6 +76,7 @@ interface LeaderState {
   readonly fastAcks: FastAcks
   readonly peeks: PeekHandler
   readonly revive: Redelivery
+  readonly mover: RetryMover
   readonly waiting: DeferredRequests
 }
 
@@ -114,6 +116,7 @@ export class PopService implements BrokerService {
       fastAcks: new FastAcks(context, log),
       peeks: new PeekHandler(context, positions, ordered),
       revive: new Redelivery(context, log),
+      mover: new RetryMover(context, positions),
       waiting: new DeferredRequests(context),
     }
   }
@@ -122,6 +125,7 @@ export class PopService implements BrokerService {
     const leading = this.#leading
     this.#leading = undefined
     leading?.positions.close()
+    leading?.mover.close()
     leading?.log.close()
     leading?.early.end('LEADERSHIP_LOST')
     leading?.waiting.proceed()
@@ -130,7 +134,7 @@ export class PopService implements BrokerService {
   duty(nowMs: number): boolean {
     const leading = this.#leading
     if (leading === undefined) return false
-    const { log, positions, ordered, revive, waiting } = leading
+    const { log, positions, ordered, revive, mover, waiting } = leading
     const wasRead = log.isRead
     const hasRead = log.duty(nowMs)
     if (!log.isRead) return hasRead
@@ -142,15 +146,16 @@ export class PopService implements BrokerService {
     }
     ordered.duty(nowMs)
     waiting.proceed()
-    return revive.duty(nowMs) || hasRead
+    const hasMoves = mover.duty(nowMs)
+    return revive.duty(nowMs) || hasMoves || hasRead
   }
 
   get nextMs(): number {
     const leading = this.#leading
     if (leading === undefined) return Number.POSITIVE_INFINITY
-    const { log, ordered, revive, waiting } = leading
+    const { log, ordered, revive, mover, waiting } = leading
     if (!log.isRead) return log.nextMs
-    return waiting.size > 0 ? 0 : Math.min(log.nextMs, ordered.nextMs, revive.nextMs)
+    return waiting.size > 0 ? 0 : Math.min(log.nextMs, ordered.nextMs, revive.nextMs, mover.nextMs)
   }
 
   get openPops(): number {
@@ -206,6 +211,9 @@ export class PopService implements BrokerService {
     } else if (record.kind === 'resetOffset') {
       const { group, topic, entries } = record
       log.noteMoved({ group, topic, queueIds: entries.map(([queueId]) => queueId) })
+    } else if (record.kind === 'offsets') {
+      for (const [topic, group, queueId] of record.entries)
+        ordered.dropPassed(topic, group, queueId)
     }
   }
 
@@ -379,8 +387,9 @@ export class PopDelivery {
   /** Responds immediately or after a long poll. */
   pop(pop: Pop, ticket: Ticket): void {
     if (ticket.oneWay) return
-    const { connections, popLongPolls, topics } = this.#context
+    const { clock, connections, offsets, popLongPolls, topics } = this.#context
     const { topicName } = pop.topic
+    offsets.readers.notePop(topicName, pop.group, clock.monotonicMs())
     const scan = this.#scanOf(pop)
     const order = scan.drawOrder()
     const read = (): PopScanResult | undefined => {
@@ -601,7 +610,8 @@ export class PeekHandler {
   }
 
   #notify(wanted: Notification, ticket: Ticket): void {
-    const { clock, role, respond: response } = this.#context
+    const { clock, offsets, role, respond: response } = this.#context
+    offsets.readers.notePop(wanted.topic.topicName, wanted.group, clock.monotonicMs())
     if (this.#hasMessage(wanted)) {
       response(ticket, noticeResponse(true, false))
       return
@@ -624,13 +634,11 @@ export class PeekHandler {
     const { topicName, readQueueNums } = topic
     const first = queueId < 0 ? 0 : queueId
     const end = queueId < 0 ? readQueueNums : queueId + 1
-    for (let id = first; id < end; id++) {
-      const isBlocked =
-        isOrdered && this.#ordered.isBlockedByOthers(topicName, group, id, attemptId)
-      if (!isBlocked && this.#isBehind(topicName, group, id)) return true
-    }
-    if (isOrdered) return false
-    return popRetryTopicsOf(topicName, group).some((name) => this.#isBehind(name, group, 0))
+    const hasIn = (name: string, id: number): boolean =>
+      !(isOrdered && this.#ordered.isBlockedByOthers(name, group, id, attemptId)) &&
+      this.#isBehind(name, group, id)
+    for (let id = first; id < end; id++) if (hasIn(topicName, id)) return true
+    return popRetryTopicsOf(topicName, group).some((name) => hasIn(name, 0))
   }
 
   #isBehind(topic: string, group: string, queueId: number): boolean {

@@ -213,6 +213,7 @@ function servePull(
 ): Response | undefined {
   const { pull } = checked
   const startMs = context.clock.monotonicMs()
+  context.offsets.readers.notePull(pull.topic, pull.group, pull.queueId, startMs)
   const read = (): number | undefined => {
     if (!context.connections.has(ticket.connectionId)) return undefined
     // It may have been deleted while the pull waited.

@@ -23,7 +23,7 @@ export interface ConsumerLag {
 }
 
 type QueueLagContext = Needs<'clock' | 'offsets' | 'openWork' | 'store'>
-export type SubscriptionContext = Needs<'clock' | 'groups' | 'popConsumers' | 'store'>
+export type SubscriptionContext = Needs<'clock' | 'groups' | 'openWork' | 'popConsumers' | 'store'>
 export type LagContext = QueueLagContext & SubscriptionContext & Needs<'groups'>
 
 /**
@@ -125,7 +125,8 @@ export function consumedTopics(
 
 /**
  * A running consumer group does not lag on a topic that none of its consumers subscribes to. A lite
- * one reads lite topics, and never their parent's own queues, even if it has offsets there.
+ * one reads lite topics, and never their parent's own queues, even if it has offsets there. Retries
+ * count without a subscription to their topic, because they follow a change to POP.
  */
 export function isConsumed(context: SubscriptionContext, topic: string, group: string): boolean {
   if (topic === boundTopicOf(context.store.state.groups.get(group))) return false
@@ -133,12 +134,23 @@ export function isConsumed(context: SubscriptionContext, topic: string, group: s
   const parent = namesIn(topic)?.parent ?? topic
   return (
     declarations.length === 0 ||
+    (topic === retryTopicOf(group) && hasHadRetries(context, topic)) ||
     declarations.some(({ subscriptions }) => {
       return subscriptions.size === 0 || subscriptions.has(topic) || subscriptions.has(parent)
     }) ||
     // Consumers behind a proxy or a follower send no heartbeats to this replica.
     context.popConsumers.of(group, context.clock.monotonicMs())?.subscriptions.has(parent) === true
   )
+}
+
+function hasHadRetries({ openWork, store }: Needs<'openWork' | 'store'>, topic: string): boolean {
+  const queueCount = store.state.topics.get(topic)?.readQueueNums ?? 0
+  for (let id = 0; id < queueCount; id++) {
+    if (store.queues.maxOffset(topic, id) + openWork().delayedRetries.countOf(topic, id) > 0) {
+      return true
+    }
+  }
+  return false
 }
 
 /**
