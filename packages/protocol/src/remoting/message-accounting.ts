@@ -6,7 +6,6 @@ export type StrandedReason =
   | 'CONSUMPTION_DISABLED'
   | 'TOPIC_NOT_READABLE'
   | 'QUEUE_NOT_READABLE'
-  | 'RETRIES_OF_ORDERLY_GROUP'
 
 export interface StrandedMessages {
   readonly reason: StrandedReason

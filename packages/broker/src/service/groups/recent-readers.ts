@@ -4,10 +4,9 @@
  * and which consumers behind a proxy never send. Invariants: the two directions never hold for the
  * same retry queue at once; time without requests changes no conclusion; memory is bounded.
  */
-import { isRetryTopic, retryTopicOf } from '@ringledger/protocol'
+import { isRetryTopic, LIGHT_TOPIC_PREFIX, retryTopicOf } from '@ringledger/protocol'
 import type { StateRecord } from '@ringledger/store/records'
 import type { RoleView } from '../context/role.ts'
-import { isLightTopic } from '../topics/light-topics.ts'
 
 /** A remoting consumer commits the offsets of its queues every 5 s, even while it does not pull. */
 export const SWITCHED_AFTER_MS = 15_000
@@ -148,7 +147,8 @@ export class RecentReaders {
   /** There may be millions of light queues, and a pulled one's retries name another topic. */
   #readsOf({ topics, sinceMs }: GroupReads, topic: string): Reads | undefined {
     let reads = topics.get(topic)
-    if (reads !== undefined || isRetryTopic(topic) || isLightTopic(topic)) return reads
+    if (reads !== undefined) return reads
+    if (isRetryTopic(topic) || topic.startsWith(LIGHT_TOPIC_PREFIX)) return undefined
     reads = { pulledMs: sinceMs, poppedMs: sinceMs }
     topics.set(topic, reads)
     this.#entryCount += 1

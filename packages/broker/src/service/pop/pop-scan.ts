@@ -137,7 +137,7 @@ export class PopScan {
     const retryFirst = byPriority
       ? settings.popFromRetryProbabilityForPriority
       : settings.popFromRetryProbability
-    // An ordered pop finds retries only from before its consumer group was ordered: the oldest ones.
+    // The retries of an ordered pop are from before its consumer group was ordered: the oldest.
     const isRetryFirst = pop.isOrdered || retryDice * 100 < retryFirst
     const retryTopics = isLiteQueue(pop.topic.topicName)
       ? []

@@ -1,9 +1,9 @@
 /**
  * Moves retries when a consumer group changes between pull and POP. Pull consumers read only
  * `%RETRY%group`, and POP consumers only the POP retry topic of their topic. The mover consumes the
- * retry queue that was left, and writes each retry where the present consumers read. Delayed retries
- * and open pops follow when they are due. Invariant: a consumer offset passes a retry only after
- * its copy has committed, so a failover or a wrong conclusion can duplicate it, but not lose it.
+ * retry queue that was left, and writes each retry where the present consumers read. Delayed
+ * retries and open pops follow when they are due. Invariant: a consumer offset passes a retry only
+ * after its copy has committed, so a failover can duplicate it, but not lose it.
  */
 import {
   decodeMessage,

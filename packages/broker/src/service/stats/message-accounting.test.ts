@@ -106,16 +106,18 @@ test('an open pop of a removed queue still waits, because it returns as a retry'
   assertCounts(broker, { stranded })
 })
 
-test('POP retries are stranded with their topic, and by a change to orderly consumption', (t) => {
+test('POP retries are stranded with their topic, but not by a change to orderly consumption', (t) => {
   const broker = leader(t)
   send(broker, 2)
   pop(broker)
   broker.advance(11_000)
   setGroup(broker, { consumeMessageOrderly: true })
-  assert.deepEqual(pop(broker, { order: 'true' }), [])
-  assertCounts(broker, { stranded: [{ reason: 'RETRIES_OF_ORDERLY_GROUP', messages: 2 }] })
+  assertCounts(broker, { waiting: 2 })
   setTopic(broker, { perm: 2 })
   assertCounts(broker, { stranded: [{ reason: 'TOPIC_NOT_READABLE', messages: 2 }] })
+  setTopic(broker, { perm: 6 })
+  for (const popped of pop(broker, { order: 'true' })) assert.equal(ack(broker, popped), 0)
+  assertCounts(broker, {})
 })
 
 test('a retry that was sent back is stranded in a closed retry topic, also before it is due', (t) => {

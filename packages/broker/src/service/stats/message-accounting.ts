@@ -139,11 +139,7 @@ function addUnconsumed(
   totals.isUpperBound ||= committed < 0 && !isRetryTopic(name)
   const { topic } = totals
   // Pops read retries through their topic, whatever the configuration of the retry topic is.
-  const retryObstacle =
-    obstacleOf(context, group, topic, 0) ??
-    (context.store.state.groups.get(group)?.consumeMessageOrderly
-      ? 'RETRIES_OF_ORDERLY_GROUP'
-      : undefined)
+  const retryObstacle = obstacleOf(context, group, topic, 0)
   if (name === topic) add(totals, backlog, obstacleOf(context, group, topic, queueId), queueId)
   else if (isRetryTopic(name)) add(totals, backlog, retryObstacle, 0)
   else add(totals, backlog, obstacleOf(context, group, topic, -1), 0)
