@@ -213,6 +213,20 @@ const IN_LOCAL_CODE: readonly BrokerMutation[] = [
     ['service/pop/checkpoint-log.ts', 'store.state.history.topics.size === 0', 'true'],
   ),
   bug(
+    'pop-retry-without-history',
+    'the retry of a pop is deleted with the local log, although its message has a history',
+    /is in the history, but never reaches/,
+    OVERTAKEN,
+    [REDELIVERY, 'const source = poppedTopicOf(topic, group)', 'const source = undefined'],
+  ),
+  bug(
+    'sent-back-retry-without-history',
+    'the same for a message that a consumer has sent back',
+    /but its retry is gone/,
+    OVERTAKEN,
+    ['service/send/send-back.ts', 'source: dead ?', 'source: true ?'],
+  ),
+  bug(
     'history-not-acknowledged',
     'the acknowledgement of a message below the log is rejected',
     /cannot be acknowledged/,

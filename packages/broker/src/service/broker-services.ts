@@ -43,6 +43,7 @@ import { TimerMigration } from './timers/timer-migration.ts'
 import { TimerMover } from './timers/timer-mover.ts'
 import { OrderTopics } from './topics/order-topics.ts'
 import { RemovedMessages } from './topics/removed-messages.ts'
+import { RetryHistoryKeeper } from './topics/retry-history-keeper.ts'
 import { SystemTopicWriter } from './topics/system-topic-writer.ts'
 import { FollowerCheckBack } from './transactions/follower-check-back.ts'
 import { Transactions } from './transactions/transactions.ts'
@@ -114,8 +115,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     context.retention,
     backup,
     history,
-    new TopicRetention(context),
-    new RemovedMessages(context),
+    ...topicLifetimes(context),
     context.locks,
     new LockService(context),
     new StatsSampler(context),
@@ -129,6 +129,15 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
   ]
   const openWork = { pop, transactions, delayedRetries, backup, history, historyReader }
   return { ...openWork, all, sliced, orderTopics, failoverAlias }
+}
+
+/** How long the messages of single topics stay readable. */
+function topicLifetimes(context: BrokerContext): BrokerService[] {
+  return [
+    new RetryHistoryKeeper(context),
+    new TopicRetention(context),
+    new RemovedMessages(context),
+  ]
 }
 
 function timerMigration(context: BrokerContext, pop: PopService): TimerMigration {

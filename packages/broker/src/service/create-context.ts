@@ -7,7 +7,13 @@ import {
   LogRateLimiter,
   type Random,
 } from '@ringledger/base'
-import { decodeCommand, encodeCommand, requestName, UniqueIds } from '@ringledger/protocol'
+import {
+  decodeCommand,
+  encodeCommand,
+  isRetryTopic,
+  requestName,
+  UniqueIds,
+} from '@ringledger/protocol'
 import { isAccessRecord } from '@ringledger/store/access-tables'
 import { HISTORY_RETENTION, historyRetentionMs } from '@ringledger/store/configs'
 import { parseDelayLevels } from '@ringledger/store/delay-levels'
@@ -237,8 +243,9 @@ function checkChange(record: StateRecord, dependencies: AgentDependencies): void
     throw new LedgerError('BAD_REQUEST', `users can be created ${condition} that supports them`)
   }
   const hasHistory = record.kind === 'topic' && historyRetentionMs(record.config) !== undefined
-  // A leader that lacks the bucket must still be able to change a topic that has a history.
-  if (hasHistory && !history.topics.has(record.config.topicName)) checkCanPack(dependencies)
+  // A leader that lacks the bucket must still change such a topic, and write its retries.
+  const isNew = hasHistory && !history.topics.has(record.config.topicName)
+  if (isNew && !isRetryTopic(record.config.topicName)) checkCanPack(dependencies)
   if (hasHistory && !history.isEnabled && !everyMemberKeepsHistory()) {
     const reason = `${HISTORY_RETENTION} can be set ${condition} that supports it`
     throw new LedgerError('BAD_REQUEST', reason)

@@ -76,6 +76,14 @@ export function historyRetentionMs({
   return parseRetention(attributes[HISTORY_RETENTION] ?? '')
 }
 
+/** Hidden, in a retry topic with a history: the topics whose retries it keeps, with commas. */
+export const RETRY_HISTORY_SOURCES = 'tiered.retry.sources'
+
+export function withoutHistory(config: TopicConfig): TopicConfig {
+  const { [HISTORY_RETENTION]: _, [RETRY_HISTORY_SOURCES]: __, ...attributes } = config.attributes
+  return { ...config, attributes }
+}
+
 export function defaultConsumerGroupConfig(groupName: string): ConsumerGroupConfig {
   return {
     groupName,

@@ -4,7 +4,7 @@
  */
 import type { TableTexts } from '@ringledger/plain-log'
 import { parseLenientJson } from '@ringledger/protocol'
-import { HISTORY_RETENTION, isObject, type TopicConfig } from './configs.ts'
+import { isObject, withoutHistory } from './configs.ts'
 import { MAX_OFFSETS_PER_RECORD, type StateRecord } from './records.ts'
 import type { StateContent } from './state-content.ts'
 import { readTables, type TableContent } from './state-files.ts'
@@ -21,6 +21,7 @@ export function recordsOf(members: readonly TableTexts[]): StateRecord[] {
   for (const [level, offset] of contents.flatMap((content) => content.delayOffsets)) {
     delayOffsets.set(level, Math.max(offset, delayOffsets.get(level) ?? 0))
   }
+  // A rollback to RocketMQ keeps the attribute, but leaves the history behind.
   const topics = new Map(
     newestLast(contents, 'topicsVersion').flatMap(({ topics: all }) =>
       all.map((config) => [config.topicName, withoutHistory(config)] as const),
@@ -47,12 +48,6 @@ export function tableRecords(
     { kind: 'delay', entries: [...delayOffsets] },
     { kind: 'takeOver', step: 'end' },
   ]
-}
-
-/** A rollback to RocketMQ keeps the attribute, but leaves the history behind. */
-function withoutHistory(config: TopicConfig): TopicConfig {
-  const { [HISTORY_RETENTION]: _, ...attributes } = config.attributes
-  return { ...config, attributes }
 }
 
 function readMember(texts: TableTexts): TableContent {

@@ -162,8 +162,8 @@ export class Deliveries implements Model {
     if (reached.has(reader)) return false
     return this.#groups.every(({ history, scenario }, at) => {
       if (history.abandoned.has(name) && mayAbandon(scenario)) return false
-      // Retry topics and half messages have no history.
-      const needsLog = UNORDERED_READERS.includes(reader) || kind === 'commit'
+      // Half messages have no history.
+      const needsLog = kind === 'commit'
       if (scenario.tiering && WITH_HISTORY.includes(message.topic) && !needsLog) return true
       return history.deletedBelow <= (floors[at] as number)
     })

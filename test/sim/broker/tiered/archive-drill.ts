@@ -1,11 +1,10 @@
 /**
  * Lets retention overtake work that is in progress, which random runs rarely do. Owns the promises
- * that open pops, deliveries, dead letters, timelines, first offsets and scrapes stay right when
- * their messages leave the local log, and that a purged or deleted topic stays away.
+ * that open pops, retries, deliveries, dead letters, timelines, first offsets and scrapes stay
+ * right when their messages leave the local log, and that a purged or deleted topic stays away.
  */
-import { RequestCode, ResponseCode } from '@ringledger/protocol'
+import { decodeMessage, RequestCode, ResponseCode, retryTopicOf } from '@ringledger/protocol'
 import * as pop from '../../../../packages/broker/src/service/pop/pop-client-fake.ts'
-import { popRetryTopicsOf } from '../../../../packages/broker/src/service/topics/pop-retry-topics.ts'
 import { ensure } from '../../failure.ts'
 import type { SimClient } from '../client.ts'
 import { nameOf, QUEUE_IDS } from '../history.ts'
@@ -28,6 +27,7 @@ const OPEN_INVISIBLE_MS = 8_000
 const STALL_MS = 3_000
 const SCRAPE_INTERVAL_MS = 400
 const QUIET_SCRAPES = 5
+const RETRIES = retryTopicOf(Group.DRILL)
 
 /** Returns when all that the log has now is below the log of every replica. */
 export async function archive({ world, operator }: DrillParts): Promise<void> {
@@ -55,6 +55,7 @@ export async function overtake(parts: DrillParts): Promise<void> {
   }
   await deleteDuringDelivery(parts, reader)
   await popSome(world, client, { maxMsgNums: '2', invisibleTime: `${OPEN_INVISIBLE_MS}` })
+  const retried = await leaveRetries(parts, client)
   await archive(parts)
   for (const letter of letters) await reader.timeline(world.anyNode(), letter)
   // Open pops must come from their records, and no cache may hide a lookup.
@@ -64,7 +65,42 @@ export async function overtake(parts: DrillParts): Promise<void> {
   await askForFirstOffsets(world, client)
   await discardOne(parts, client)
   await purgeAndDelete(world, reader)
+  await pullRetry(world, client, retried)
   await popAll(world, client, owed)
+}
+
+/** Lets a pop time out, and sends a message back. Returns that one when its retry is due. */
+async function leaveRetries({ world, operator }: DrillParts, client: SimClient): Promise<Stored> {
+  const { kept } = world.topics
+  await popSome(world, client, { maxMsgNums: '2', invisibleTime: '100' })
+  const from = world.group.history.appliedPosition
+  await insist(world, 'a send fails without a fault', async () => {
+    await operator.sendSome(1, kept)
+    return newestOf(world, kept).position >= from
+  })
+  const newest = newestOf(world, kept)
+  const ext = { offset: newest.position, group: Group.DRILL, delayLevel: 1 }
+  await client.insist({ code: RequestCode.CONSUMER_SEND_MSG_BACK, ext })
+  await insist(world, `${newest.name} was sent back, but is never due`, async () => {
+    return messagesOf(world, RETRIES).some(({ name }) => name === newest.name)
+  })
+  return newest
+}
+
+async function pullRetry(world: TieredWorld, client: SimClient, { name }: Stored): Promise<void> {
+  const { queueId, queueOffset } = messagesOf(world, RETRIES).find(
+    (one) => one.name === name,
+  )!.message
+  const ext = {
+    ...{ consumerGroup: Group.DRILL, topic: RETRIES, queueId, queueOffset, maxMsgNums: 1 },
+    ...{ sysFlag: 4, commitOffset: 0, suspendTimeoutMillis: 0, subscription: '*', subVersion: 0 },
+  }
+  await insist(world, `${name} is in the history, but its retry is gone`, async () => {
+    const request = { code: RequestCode.PULL_MESSAGE, ext, timeoutMs: TIMEOUT_MS }
+    const response = await client.ask(request, name)
+    const isFound = response?.code === ResponseCode.SUCCESS
+    return isFound && nameOf(decodeMessage(response.body, 0)) === name
+  })
 }
 
 /** The thread that owns the socket stalls, and then finds the delivery's memory reused. */
@@ -153,14 +189,8 @@ async function purgeAndDelete(world: TieredWorld, { client }: HistoryReader): Pr
 /** Includes the messages of the pop that has been open since before the restart. */
 async function popAll(world: TieredWorld, client: SimClient, owed: Stored[]): Promise<void> {
   const { kept } = world.topics
-  const lostRetries = popRetryTopicsOf(kept, Group.DRILL)
-    .flatMap((topic) => messagesOf(world, topic))
-    .filter((stored) => world.isBelowLog(stored))
-  const namesOf = (all: Stored[]) => new Set(all.map(({ name }) => name))
-  // Retention has meanwhile deleted those in a gap.
-  const missing = namesOf(owed.filter((stored) => world.log.isOwed(stored))).difference(
-    namesOf(lostRetries),
-  )
+  const stillOwed = owed.filter((stored) => world.log.isOwedTo(stored, Group.DRILL))
+  const missing = new Set(stillOwed.map(({ name }) => name))
   const problem = () => `${[...missing][0]} is in the history, but never reaches ${Group.DRILL}`
   await insist(world, problem, async () => {
     const acks = (await popSome(world, client)).map(async (popped) => {

@@ -20,6 +20,7 @@ import {
   SystemTopic,
 } from '@ringledger/protocol'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
+import { popRetryTopicsOf } from '../../../../packages/broker/src/service/topics/pop-retry-topics.ts'
 import {
   historyRetentionMs,
   type TopicConfig,
@@ -109,6 +110,16 @@ export class CommittedLog implements LogFollower {
     if (isRemoved || this.discarded.has(`${message.topic} ${message.queueOffset}`)) return false
     if (periodMs === 0 || isSkipped) return !this.#world.history.isDeleted(stored)
     return !this.#mayHaveExpired(stored)
+  }
+
+  /** Whether it must still reach a consumer group that pops, also through a retry. */
+  isOwedTo(stored: Stored, group: string): boolean {
+    const retries = popRetryTopicsOf(stored.message.topic, group)
+      .flatMap((topic) => this.queueOf(topic, 0))
+      .filter(({ name }) => name === stored.name)
+    // docs/operate/history.md: "Consumers skip the gap, and lose the retries in it."
+    const isInGap = retries.some((retry) => retry.isSkipped && !this.isOwed(retry))
+    return this.isOwed(stored) && !isInGap
   }
 
   /** After a backward step of the clock, queries by time may miss it (docs/guarantees.md). */

@@ -2,7 +2,7 @@
  * Consumer groups that fall behind the local log: one pulls, one pops, one speaks gRPC. Owns the
  * promises that each gets every message of a topic with a history, and can acknowledge it.
  */
-import { isRetryTopic, RequestCode, ResponseCode } from '@ringledger/protocol'
+import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import * as pop from '../../../../packages/broker/src/service/pop/pop-client-fake.ts'
 import { popRetryTopicsOf } from '../../../../packages/broker/src/service/topics/pop-retry-topics.ts'
 import { framed } from '../../../../packages/broker/src/shared/grpc/schema.ts'
@@ -12,7 +12,6 @@ import type { SimClient } from '../client.ts'
 import { ClientType, SimGrpcClient } from '../cluster/grpc-client.ts'
 import { nameOf, QUEUE_IDS } from '../history.ts'
 import { pick } from '../settings.ts'
-import type { Stored } from './committed-log.ts'
 import { Group, HISTORY_USER } from './names.ts'
 import { HistoryReader, TIMEOUT_MS } from './reader.ts'
 import type { TieredWorld } from './world.ts'
@@ -150,21 +149,13 @@ export class LaggingConsumers {
 
   /** Returns the set for the names of the messages that the consumer group has processed. */
   #expectAll(group: string): Set<string> {
-    const world = this.#world
-    const { log, topics } = world
+    const { log, topics } = this.#world
     const consumed = new Set<string>()
-    // A retry topic has no history.
-    const hasLostRetry = ({ name }: Stored): boolean =>
-      log.byPosition.values().some((copy) => {
-        const { topic } = copy.message
-        const isRetry = copy.name === name && isRetryTopic(topic) && topic.includes(group)
-        return isRetry && world.isBelowLog(copy)
-      })
     this.#problems.push(() => {
       const lost = log
         .lifeOf(topics.kept)
         .queues.flat()
-        .find((stored) => !consumed.has(stored.name) && log.isOwed(stored) && !hasLostRetry(stored))
+        .find((stored) => !consumed.has(stored.name) && log.isOwedTo(stored, group))
       return lost && `${lost.name} is in the history, but never reaches ${group}`
     })
     return consumed

@@ -50,7 +50,12 @@ import { attributeChangeOf, changedAttributes } from './admin-topic-attributes.t
 import { listInBody } from './body-list.ts'
 import { checkHistory } from './history-attribute.ts'
 import { requestedTopicConfig } from './requested-configs.ts'
-import { shownAttributes, shownTopic, storedAttributes } from './shown-attributes.ts'
+import {
+  onlyRetryHistory,
+  shownAttributes,
+  shownTopic,
+  storedAttributes,
+} from './shown-attributes.ts'
 import { mappingOf } from './static-mapping.ts'
 
 const MAX_TOPICS_PER_REQUEST = 10_000
@@ -100,9 +105,10 @@ export function topicChange(
   const latest = context.changes.latestTopic(config.topicName, known)
   const removed = onlyRemovedRanges(latest?.attributes ?? {})
   const attributes = { ...storedAttributes(shown, known?.attributes), ...removed, ...own }
-  const changed: TopicConfig = { ...config, attributes }
+  const retryHistory = onlyRetryHistory(latest?.attributes ?? {})
+  const changed: TopicConfig = { ...config, attributes: { ...retryHistory, ...attributes } }
   if (known !== undefined && sameTopic(known, changed)) return undefined
-  checkHistory(changed, known, context)
+  checkHistory({ ...config, attributes }, known, context)
   return { kind: 'topic', config: changed }
 }
 

@@ -24,6 +24,8 @@ export interface ResentCopy {
   /** The retry topic, which may not exist yet. */
   readonly target: TopicConfig
   readonly bytes: Buffer
+  /** The topic of its original, if it names one. */
+  readonly source: string | undefined
   /** For POP: the topic under whose name consumers receive the copy. */
   readonly poppedTopic: string | undefined
 }
@@ -77,6 +79,7 @@ export function resentCopy(
   return {
     target: defaultTopicConfig(name, 1, TopicPerm.READ_WRITE),
     bytes: encodeAgain(context, { ...copy, reconsumeTimes: 0, properties }),
+    source: topic,
     poppedTopic: mode === 'POP' ? topic : undefined,
   }
 }

@@ -14,7 +14,7 @@ import {
   ResponseCode,
   requireExt,
 } from '@ringledger/protocol'
-import { isCount, type TopicConfig } from '@ringledger/store/configs'
+import { isCount } from '@ringledger/store/configs'
 import {
   lengthOf,
   type OffsetRange,
@@ -41,6 +41,7 @@ import { unitOf } from '../context/store-view.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import { ALWAYS_WAIT, readOrRepair } from '../messages/read-or-repair.ts'
 import { remainingIn } from '../topics/removed-messages.ts'
+import { isTopicReady, prepareTopic, type RetryHistoryContext } from '../topics/retry-history.ts'
 import { type ResentCopy, resentCopy } from './dead-letter-copy.ts'
 import { afterRemoval, remove } from './message-removal.ts'
 
@@ -207,7 +208,7 @@ const handleResend: SlicedHandler = function* (request, context) {
 function* append(copies: readonly ResentCopy[], context: BrokerContext): Steps {
   const byTopic = Map.groupBy(copies, ({ target }) => target.topicName)
   for (const [topic, ofTopic] of byTopic) {
-    yield* create(ofTopic[0]!.target, context)
+    for (const copy of ofTopic) yield* prepare(copy, context)
     requireServing(context)
     const slot = context.topics.slotOf(topic, 0)
     const bytes = Buffer.concat(ofTopic.map((copy) => copy.bytes))
@@ -219,10 +220,10 @@ function* append(copies: readonly ResentCopy[], context: BrokerContext): Steps {
   }
 }
 
-function* create(config: TopicConfig, { topics }: Needs<'topics'>): Steps {
-  if (topics.get(config.topicName) !== undefined) return
+function* prepare({ target, source }: ResentCopy, context: RetryHistoryContext): Steps {
+  if (isTopicReady(context, target, source)) return
   const failure = yield* callback<ChangeFailure>((done) => {
-    const rejection = topics.create(config, done)
+    const rejection = prepareTopic(context, target, source, done)
     if (rejection !== undefined) done(rejection)
   })
   if (failure !== undefined) throw changeError(failure)

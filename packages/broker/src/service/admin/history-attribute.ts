@@ -32,7 +32,9 @@ function topicProblem(config: TopicConfig): string | undefined {
   if (config.attributes['retention.time'] !== undefined) {
     return `a topic cannot have both ${HISTORY_RETENTION} and retention.time, which hides older messages`
   }
-  if (isRetryTopic(config.topicName)) return 'a retry topic cannot have a history'
+  if (isRetryTopic(config.topicName)) {
+    return 'a retry topic gets its history from the topics whose retries it holds'
+  }
   if (isLiteParent(config) || isLightTopic(config.topicName)) {
     return 'lite topics and light queues cannot have a history'
   }

@@ -2,7 +2,11 @@
  * Converts topic attributes between their stored form and the form that clients see. Some are
  * stored under names that RocketMQ does not have. Invariant: no client sees such a name.
  */
-import type { TopicConfig } from '@ringledger/store/configs'
+import {
+  HISTORY_RETENTION,
+  RETRY_HISTORY_SOURCES,
+  type TopicConfig,
+} from '@ringledger/store/configs'
 import { withoutRemovedRanges } from '@ringledger/store/removed-ranges'
 import { STATIC_EPOCH, STATIC_QUEUES } from '@ringledger/store/static-queues'
 
@@ -22,9 +26,19 @@ export function shownAttributes(stored: Attributes): Attributes {
     [STATIC_EPOCH]: epoch,
     [STATIC_QUEUES]: share,
     [WANTED_QUEUE_TYPE]: wanted,
+    [RETRY_HISTORY_SOURCES]: sources,
     ...attributes
   } = withoutRemovedRanges(stored)
+  // The broker has set it, and would reject it from a tool that copies the topic.
+  if (sources !== undefined) delete attributes[HISTORY_RETENTION]
   return wanted === undefined ? attributes : { ...attributes, [QUEUE_TYPE]: wanted }
+}
+
+/** The attributes that the broker has given a retry topic for its history. */
+export function onlyRetryHistory(stored: Attributes): Attributes {
+  const { [RETRY_HISTORY_SOURCES]: sources, [HISTORY_RETENTION]: period } = stored
+  if (sources === undefined || period === undefined) return {}
+  return { [RETRY_HISTORY_SOURCES]: sources, [HISTORY_RETENTION]: period }
 }
 
 export function shownTopic(config: TopicConfig): TopicConfig {

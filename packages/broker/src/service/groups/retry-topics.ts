@@ -59,7 +59,9 @@ export class RetryTopics implements BrokerService {
     }
     for (const group of this.#missing.values().take(AT_ONCE - this.#inFlight)) {
       const config = subscriptionGroups.get(group)
-      const topic = config && retryTopicConfig(config)
+      // A second record would undo what has happened to the topic since.
+      const isMissing = config !== undefined && topics.get(retryTopicOf(group)) === undefined
+      const topic = isMissing ? retryTopicConfig(config) : undefined
       if (topic !== undefined && topics.create(topic, onDone) !== undefined) {
         this.#againMs = nowMs + AGAIN_MS
         return true

@@ -142,6 +142,10 @@ test('retention keeps the record of an open pop, which is rewritten so that the 
   deleteAll()
   assert.ok(broker.store.logFirstPosition < poppedAt)
   assert.equal(broker.agent.context.retention.obstacle, 'pops')
+  broker.diskFull = true
+  broker.advance(10_000)
+  assert.ok(broker.store.logFirstPosition < poppedAt, 'a full disk deletes the record')
+  broker.diskFull = false
   sendNumbers(broker, 100, 160, 1)
   deleteAll()
   assert.equal(broker.store.logFirstPosition, poppedAt)

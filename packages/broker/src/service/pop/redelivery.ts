@@ -21,13 +21,14 @@ import {
   parseProperties,
   TopicPerm,
 } from '@ringledger/protocol'
-import { defaultTopicConfig } from '@ringledger/store/configs'
+import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/configs'
 import { CorruptLogError } from '@ringledger/store/log-files'
 import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import type { OnChange } from '../context/state-changes.ts'
 import { storeExpiredPops } from '../stats/expired-pops.ts'
 import { StatName } from '../stats/stats.ts'
+import { isTopicReady, prepareTopic } from '../topics/retry-history.ts'
 import { hasOtherUser, pairsNamed, popRetryTarget } from '../topics/retry-owners.ts'
 import { bitAt, type Checkpoint, MAX_MESSAGES_PER_POP } from './checkpoint.ts'
 import type { CheckpointLog } from './checkpoint-log.ts'
@@ -54,8 +55,9 @@ const STRUCTURE_ONLY = { verifyBodyCrc: false }
 const NOTHING = Buffer.alloc(0)
 
 type RedeliveryContext = Needs<
-  | 'clock'
   | 'offsets'
+  | 'changes'
+  | 'clock'
   | 'openWork'
   | 'log'
   | 'port'
@@ -128,8 +130,10 @@ export class Redelivery {
     checkpoint.deadlineMs = nowMs + RETRY_MS
     const { topic, group } = checkpoint.queue
     const retryTopic = this.#retryTopicOf(topic, group)
-    if (this.#context.topics.get(retryTopic) === undefined) {
-      this.#create(retryTopic, (isThere) => {
+    const fresh = defaultTopicConfig(retryTopic, 1, TopicPerm.READ_WRITE)
+    const source = poppedTopicOf(topic, group)
+    if (!isTopicReady(this.#context, fresh, source)) {
+      this.#prepare(fresh, source, (isThere) => {
         if (isThere) checkpoint.deadlineMs = nowMs
         this.#log.table.add(checkpoint)
       })
@@ -182,8 +186,9 @@ export class Redelivery {
       : topic
   }
 
-  #create(retryTopic: string, onDone: (isThere: boolean) => void): void {
-    const { topics, log } = this.#context
+  #prepare(fresh: TopicConfig, source: string, onDone: (isThere: boolean) => void): void {
+    const { log } = this.#context
+    const retryTopic = fresh.topicName
     const onCreated: OnChange = (failure) => {
       if (failure !== undefined)
         log(
@@ -193,8 +198,7 @@ export class Redelivery {
         )
       onDone(failure === undefined)
     }
-    const config = defaultTopicConfig(retryTopic, 1, TopicPerm.READ_WRITE)
-    const failure = topics.create(config, onCreated)
+    const failure = prepareTopic(this.#context, fresh, source, onCreated)
     if (failure !== undefined) onCreated(failure)
   }
 

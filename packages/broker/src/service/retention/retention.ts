@@ -179,11 +179,10 @@ export class Retention implements BrokerService {
     const openPosition = diskFull() ? Number.POSITIVE_INFINITY : openTransactionPosition()
     const ends = batch.filter((end) => end <= openPosition)
     if (ends.length < batch.length) this.#abandonPosition = batch.at(-1) as number
+    // Also on a full disk: the leader keeps these records within about a segment of the log's end.
     const popPosition = ends.length === 0 ? 0 : this.#dependencies.openPopPosition()
     this.#ends = ends.filter((end) => end <= popPosition)
     this.#isHeldByPop = this.#ends.length < ends.length
-    // Nor can the record of a pop be rewritten.
-    if (this.#ends.length === 0 && diskFull()) this.#ends = ends.slice(0, 1)
   }
 
   /** The end positions of the oldest segments that are due for deletion by age or disk usage. */

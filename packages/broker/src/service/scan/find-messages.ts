@@ -8,7 +8,7 @@ import { QueueReaders } from '@ringledger/store/queue-readers'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { passesTags, type Subscription } from '../groups/subscription.ts'
-import { isForeignAt, mayBeShared } from '../topics/retry-owners.ts'
+import { isForeign, isForeignAt, mayBeShared } from '../topics/retry-owners.ts'
 import { scanHistory } from './history-scan.ts'
 import { type ReadQueue, runFiltered } from './pull-filter.ts'
 import type { PullLimits, PullScan } from './pull-scan.ts'
@@ -83,9 +83,11 @@ function findInHistory(
   queue: QueueView,
   { pull: { group, queueOffset: offset }, subscription }: WantedMessages,
   limits: PullLimits,
-  { openWork, random, store: { coldReads, reads } }: Needs<'openWork' | 'random' | 'store'>,
+  context: Needs<'openWork' | 'random' | 'store'>,
   mayWait: boolean,
 ): number {
+  const { openWork, random } = context
+  const { coldReads, reads } = context.store
   const delayMs = coldReads.delayMs(group)
   if (delayMs > 0) {
     scan.clear(queue)
@@ -95,6 +97,7 @@ function findInHistory(
   const run = history.runAt(queue, offset)
   if (mayWait) reads.awaitTurn()
   coldReads.add(group, scanHistory(scan, queue, { run, offset }, subscription, limits))
+  if (mayBeShared(context, queue.topic, group)) dropForeignRetries(scan, queue, group, context)
   // Not for a reader that only looks at a few messages.
   const isWellInto = 8 * (scan.nextBeginOffset - run.fromOffset) >= run.endOffset - run.fromOffset
   if (isWellInto) history.prefetch(queue, run.endOffset, run)
@@ -112,10 +115,12 @@ function dropForeignRetries(
   if (count === 0) return
   scan.count = scan.unitCount = scan.totalBytes = 0
   for (let at = 0; at < count; at++) {
-    const position = physicalOffsets[at] as number
-    if (!isForeignAt(context, queue, queueOffsets[at] as number, position, group)) {
-      scan.keep(scan, at)
-    }
+    const offset = queueOffsets[at] as number
+    const fetched = scan.history?.messageAt(offset)
+    const isOfOther = fetched
+      ? isForeign(context, fetched, group)
+      : isForeignAt(context, queue, offset, physicalOffsets[at] as number, group)
+    if (!isOfOther) scan.keep(scan, at)
   }
   context.store.reads.abortIfMissed()
   if (scan.count > 0) return

@@ -32,6 +32,7 @@ import {
 } from '../messages/put-message.ts'
 import { readKeptMessage } from '../messages/read-message.ts'
 import { StatName } from '../stats/stats.ts'
+import { poppedTopicOf } from '../topics/pop-retry-topics.ts'
 import { deadLetterTopic, withTopic } from './send-retry.ts'
 
 /** Delay level of the first retry; each further one waits a level longer. */
@@ -129,6 +130,7 @@ function sendBackRead(
   withTopic(target, original.totalSize, context, {
     ticket,
     body: message.body,
+    source: dead ? undefined : poppedTopicOf(originalTopic(original, group), group),
     onError: (error) => failureResponse(context, error),
     proceed: (_, body) =>
       append(

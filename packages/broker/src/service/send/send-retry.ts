@@ -14,12 +14,15 @@ import type { Needs } from '../context/context.ts'
 import { changeError } from '../context/failures.ts'
 import { RequestError, type Response, type Ticket } from '../context/request.ts'
 import { appendFailure } from '../messages/put-message.ts'
+import { isTopicReady, prepareTopic, type RetryHistoryContext } from '../topics/retry-history.ts'
 import type { PendingSend } from './send-request.ts'
 
 export interface Continuation {
   readonly ticket: Ticket
   /** The request's body; `proceed` gets a copy if the topic has to be created first. */
   readonly body: Buffer
+  /** For a retry: the topic of its original. */
+  readonly source?: string | undefined
   /** Called once the topic exists. Returns a response, or sends one later. */
   proceed(config: TopicConfig, body: Buffer): Response | undefined
   onError(error: unknown): Response
@@ -29,17 +32,16 @@ export interface Continuation {
 export function withTopic(
   config: TopicConfig,
   bodyBytes: number,
-  context: Needs<'respond' | 'deferred' | 'topics'>,
+  context: Needs<'respond' | 'deferred'> & RetryHistoryContext,
   continuation: Continuation,
 ): void {
-  const known = context.topics.get(config.topicName)
-  if (known !== undefined) {
-    proceed(known, continuation.body, context, continuation)
+  if (isTopicReady(context, config, continuation.source)) {
+    proceed(config, continuation.body, context, continuation)
     return
   }
   if (!context.deferred.reserve(bodyBytes)) throw appendFailure('BUSY')
   const body = Buffer.from(continuation.body)
-  const failure = context.topics.create(config, (outcome) => {
+  const failure = prepareTopic(context, config, continuation.source, (outcome) => {
     context.deferred.release(bodyBytes)
     if (outcome === undefined) proceed(config, body, context, continuation)
     else context.respond(continuation.ticket, continuation.onError(changeError(outcome)))

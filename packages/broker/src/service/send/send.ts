@@ -41,6 +41,7 @@ import {
   routeTimer,
 } from '../timers/timer-message.ts'
 import { isLightTopic } from '../topics/light-topics.ts'
+import { isTopicReady } from '../topics/retry-history.ts'
 import { toHalfMessage } from '../transactions/half-message.ts'
 import { withoutInherited } from './inherited-properties.ts'
 import { authorizeProperties } from './named-resources.ts'
@@ -82,7 +83,11 @@ export function sendMessage(
   authorizeProperties(origin, pending, context)
   checkKind(pending, context)
   const config = context.topics.get(send.topic)
-  if (config !== undefined) return sendTo(config, pending, context)
+  if (config !== undefined) {
+    const source = retrySourceOf(pending)
+    const isReady = source === undefined || isTopicReady(context, config, source)
+    return isReady ? sendTo(config, pending, context) : sendAfterCreation(config, pending, context)
+  }
   const created = context.topics.fromDefaultTopic(
     send.topic,
     send.defaultTopic,
@@ -182,6 +187,11 @@ function checkHalf({ send }: PendingSend, context: Needs<'settings'>): void {
   }
 }
 
+/** A consumer whose send-back has failed sends the retry itself, and names its topic. */
+function retrySourceOf({ send, properties }: PendingSend): string | undefined {
+  return isRetryTopic(send.topic) ? properties.get(PropertyName.RETRY_TOPIC) : undefined
+}
+
 /** Keeps a copy of the message, and resumes the send when the topic's record is applied. */
 function sendAfterCreation(
   config: TopicConfig,
@@ -194,6 +204,7 @@ function sendAfterCreation(
     ticket: pending.ticket,
     onError: (error) => sendResponse(context, failureResponse(context, error)),
     body: pending.body,
+    source: retrySourceOf(pending),
     proceed: (created, body) => sendTo(created, { ...pending, body }, context),
   })
 }

@@ -151,6 +151,11 @@ function messageAt({ store: { reader } }: Context, position: number): StoredMess
   })
 }
 
+/** For a retry from the history. */
+export function isForeign(context: Context, bytes: Buffer, reader: string): boolean {
+  return orWhenCorrupt(false, () => !isOwnRetry(context, decodeMessage(bytes, 0), reader))
+}
+
 /** False for a message that is unreadable or misplaced, so that its reader has it repaired. */
 export function isForeignAt(
   context: Context,
@@ -165,15 +170,23 @@ export function isForeignAt(
   return orWhenCorrupt(false, () => !isOwnRetry(context, retry, reader))
 }
 
-/** By queue and consumer group: offsets that hold only foreign retries. `to` is excluded. */
-const searched = new WeakMap<QueueView, Map<string, { from: number; to: number }>>()
+/** Offsets that hold only foreign retries. `to` is excluded. */
+interface ForeignRange {
+  readonly from: number
+  to: number
+  /** The history has an own retry at `to`. Otherwise each scrape would fetch it again. */
+  endsAtOwn?: boolean
+}
+
+/** By queue and consumer group. */
+const searched = new WeakMap<QueueView, Map<string, ForeignRange>>()
 
 /**
  * Whether the consumer group has a retry in queue 0 from this offset on. Undefined: not known yet,
  * and the next call continues the search. Never waits for the disk.
  */
 export function hasOwnRetries(
-  context: Context,
+  context: Needs<'openWork' | 'store'>,
   name: string,
   reader: string,
   fromOffset: number,
@@ -181,23 +194,42 @@ export function hasOwnRetries(
   const queue = context.store.queues.find(name, 0)
   if (queue === undefined) return false
   const from = Math.max(fromOffset, queue.minOffset)
-  const ranges = searched.get(queue) ?? new Map<string, { from: number; to: number }>()
+  const ranges = searched.get(queue) ?? new Map<string, ForeignRange>()
   const known = ranges.get(reader)
   const isValid = known && known.from <= from && from <= known.to && known.to <= queue.maxOffset
-  const range = isValid ? known : { from, to: from }
+  const range: ForeignRange = isValid ? known : { from, to: from }
   searched.set(queue, ranges.set(reader, range))
+  if (range.endsAtOwn) return true
   const found = context.store.reads.prefetch(() => {
-    const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
     for (const end = range.to + READS_PER_SEARCH; range.to < queue.maxOffset; range.to++) {
       if (range.to === end) return undefined
-      const isThere = queue.unitAt(range.to, unit)
-      const isOwn = isThere && !isForeignAt(context, queue, range.to, unit.physicalOffset, reader)
+      const isOwn = isOwnAt(context, queue, range.to, reader)
       context.store.reads.abortIfMissed()
-      if (isOwn) return true
+      if (isOwn && queue.isInHistory(range.to)) range.endsAtOwn = true
+      if (isOwn !== false) return isOwn
     }
     return false
   })
   return found === PENDING ? undefined : found
+}
+
+/** Undefined: the message has not been fetched from the history yet. */
+function isOwnAt(
+  context: Needs<'openWork' | 'store'>,
+  queue: QueueView,
+  offset: number,
+  reader: string,
+): boolean | undefined {
+  if (!queue.isInHistory(offset)) {
+    const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
+    const isThere = queue.unitAt(offset, unit)
+    return isThere && !isForeignAt(context, queue, offset, unit.physicalOffset, reader)
+  }
+  const history = context.openWork().historyReader
+  history.prefetch(queue, offset)
+  if (!history.hasRunAt(queue, offset)) return undefined
+  const bytes = history.messageAt(queue, offset)
+  return bytes !== undefined && !isForeign(context, bytes, reader)
 }
 
 /** Whether the consumer group has retries there that it has not acknowledged; undefined: maybe. */

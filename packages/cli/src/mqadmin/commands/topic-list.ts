@@ -139,7 +139,8 @@ export const topicStatus: AdminCommand<{ topic: string; cluster?: string }> = {
       const own = await attributesOf(admin, address, topic)
       queues.push(...stats.queues)
       if (stats.history !== undefined) {
-        const period = String(own[HISTORY_RETENTION])
+        // That of a retry topic is hidden.
+        const period = String(own[HISTORY_RETENTION] ?? periodText(stats.history.retentionMs))
         history.push({ broker: broker.name, period, ...stats.history })
       }
       for (const group of await consumerGroupsOfTopic(admin, address, topic)) groups.add(group)
@@ -148,7 +149,8 @@ export const topicStatus: AdminCommand<{ topic: string; cluster?: string }> = {
     const json = { topic, queues, groups: [...groups].sort(compare), attributes }
     if (history.length === 0) return { json, sections: [queueTable(queues, false)] }
     const without = brokersOf(queues).difference(brokersOf(history))
-    const lines = without.values().map((name) => `no history on ${name}: it lacks the attribute`)
+    const cause = isRetryTopic(topic) ? 'none of its retries needs one' : 'it lacks the attribute'
+    const lines = without.values().map((name) => `no history on ${name}: ${cause}`)
     const text = [...history.map(historyText), ...lines].join('\n')
     return {
       json: { ...json, history },
@@ -181,6 +183,12 @@ function queueTable(queues: readonly QueueStatus[], hasHistory: boolean): Sectio
     ]),
     empty: 'the topic has no queue',
   }
+}
+
+function periodText(periodMs: number): string {
+  const units = Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000 })
+  const [unit, unitMs] = units.find(([, ms]) => periodMs % ms === 0) ?? ['s', 1_000]
+  return `${periodMs / unitMs}${unit}`
 }
 
 function historyText({ broker, period, messageCount, sizeBytes, hasGap }: HistoryStatus): string {

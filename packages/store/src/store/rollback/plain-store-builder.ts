@@ -18,7 +18,7 @@ import {
   withFile,
 } from '@ringledger/io/readers'
 import { CQ_FILLER_SIZE, MessageSysFlag, SystemTopic, setInt64 } from '@ringledger/protocol'
-import { HISTORY_RETENTION, isBatchTopic } from '../../state/configs.ts'
+import { HISTORY_RETENTION, isBatchTopic, withoutHistory } from '../../state/configs.ts'
 import {
   DEFAULT_DELAY_LEVELS_MS,
   levelOfMark,
@@ -318,10 +318,7 @@ export class PlainStoreBuilder {
   #dropHistories(): void {
     const topics = [...this.#state.topics.values()]
     const kept = topics.filter(({ attributes }) => HISTORY_RETENTION in attributes)
-    for (const config of kept) {
-      const { [HISTORY_RETENTION]: _, ...attributes } = config.attributes
-      this.#state.change({ kind: 'topic', config: { ...config, attributes } })
-    }
+    for (const config of kept) this.#state.change({ kind: 'topic', config: withoutHistory(config) })
     if (kept.length > 0) this.#stateFiles.save(this.#state)
   }
 
