@@ -15,8 +15,8 @@ after(() => rmSync(directory, { recursive: true }))
 const deployed = (path) => readFileSync(join(ROOT, 'deploy', path), 'utf8')
 
 /** Returns a function that finds an object by kind and name. */
-function render(values) {
-  const args = ['template', 'mq', join(ROOT, 'deploy/helm'), '-f', '-']
+function render(values, ...flags) {
+  const args = ['template', 'mq', join(ROOT, 'deploy/helm'), '-f', '-', ...flags]
   const input = JSON.stringify(values)
   const { status, stdout, stderr } = spawnSync('helm', args, { input, encoding: 'utf8' })
   if (status !== 0) throw new Error(stderr)
@@ -60,6 +60,17 @@ describe('the chart', { skip: missingTools('helm') }, () => {
       assert.match(stdout, setting)
     }
     assert.equal(find('PodDisruptionBudget', 'mq-broker-b').spec.minAvailable, 3)
+  })
+
+  test('lets a full disk reject sends in a new release, unless the values say otherwise', () => {
+    const ruleOf = (settings, ...flags) => {
+      const { data } = render({ broker: { settings } }, ...flags)('Secret', 'mq')
+      return /^cleanFileForciblyEnable=(.*)$/m.exec(atob(data['broker.conf']))?.[1]
+    }
+    assert.equal(ruleOf({}), 'false')
+    assert.equal(ruleOf({ cleanFileForciblyEnable: true }), 'true')
+    assert.equal(ruleOf({}, '--is-upgrade'), undefined)
+    assert.equal(ruleOf({ cleanFileForciblyEnable: false }, '--is-upgrade'), 'false')
   })
 
   test('restarts a broker group for its own settings, and not for another broker group', () => {

@@ -49,4 +49,16 @@ describe('the chart on a control plane', { skip: noCluster() }, () => {
     await cluster.sh(`${five} --set confirmReplicas=5`)
     assert.equal((await cluster.get('statefulset mq-b')).spec.replicas, 5)
   })
+
+  test('an upgrade keeps the rule for a full disk that the release was installed with', async () => {
+    const helm = 'helm upgrade --install disk deploy/helm --no-hooks'
+    const rejectsAfter = async (command) => {
+      await cluster.sh(command)
+      const { data } = await cluster.get('secret disk')
+      return atob(data['broker.conf']).includes('cleanFileForciblyEnable=false')
+    }
+    assert.equal(await rejectsAfter(`${helm}; ${helm}`), true)
+    const asOlderChart = 'kubectl annotate secret disk ringledger/full-disk-'
+    assert.equal(await rejectsAfter(`${asOlderChart}; ${helm}; ${helm}`), false)
+  })
 })

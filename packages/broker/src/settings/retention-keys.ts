@@ -30,7 +30,7 @@ export class RetentionSchema {
     isLive: true,
   })
   readonly diskSpaceCleanForciblyRatio: Setting<number> = integerSetting({
-    doc: 'Above this disk usage, the oldest segments are deleted even if they are neither expired nor consumed. A replica whose disk was full accepts sends again at this value.',
+    doc: 'Above this disk usage, the oldest segments are deleted even if they are neither expired nor consumed, unless cleanFileForciblyEnable is false. A replica whose disk was full accepts sends again at this value.',
     unit: 'percent',
     defaultValue: 85,
     min: 30,
@@ -46,7 +46,7 @@ export class RetentionSchema {
     takesNearest: true,
   })
   readonly cleanFileForciblyEnable: Setting<boolean> = booleanSetting({
-    doc: 'false: only expired segments are deleted, however full the disk is.',
+    doc: 'false: only expired segments are deleted, and a full disk rejects sends instead. `ringledger configure` and a new Helm release write false.',
     defaultValue: true,
     isLive: true,
   })

@@ -4,9 +4,10 @@
  */
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { parseJsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
+import { ENTRY_HEADER_BYTES, parseJsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import { TestBroker } from '../broker-agent-fake.ts'
+import { unitOf } from '../context/store-view.ts'
 
 const SEGMENT_BYTES = 64 * 1024
 const HOUR_MS = 3_600_000
@@ -126,6 +127,31 @@ test('unless cleanFileForciblyEnable is off', (t) => {
   const broker = started(t, { cleanFileForciblyEnable: false })
   broker.usedRatios = { log: 0.95, rest: 0.95 }
   assert.deepEqual(deleted(broker), [])
+  assert.equal(broker.agent.context.retention.obstacle, 'unexpired')
+})
+
+test('a full disk then deletes expired messages also from files that were copied later', (t) => {
+  const broker = started(t, { cleanFileForciblyEnable: false, fileReservedTime: 1 })
+  const { queues, reader } = broker.store
+  // Unlike those of the fake, real segments begin with an entry.
+  const starts = [30, 60, 90, 120].map((offset) => {
+    const { physicalOffset, sizeBytes } = unitOf(queues.find('T', 0), offset)
+    const storedMs = reader.storeTimestampAt(physicalOffset, sizeBytes)
+    return { position: physicalOffset - ENTRY_HEADER_BYTES, storedMs }
+  })
+  const modifiedMs = broker.clock.wallMs()
+  broker.segments = starts.map(({ position }) => ({ endPosition: position, modifiedMs }))
+  broker.usedRatios = { log: 0.95, rest: 0.95 }
+  const deletedAt = (wallMs: number): number[] => {
+    broker.advance(wallMs - broker.clock.wallMs())
+    for (let n = 0; n < 5; n++) broker.advance(100)
+    return [...broker.port.trims]
+  }
+  assert.deepEqual(deletedAt(starts[0].storedMs + HOUR_MS - 20_000), [])
+  assert.deepEqual(deletedAt(starts[1].storedMs + HOUR_MS), [
+    starts[0].position,
+    starts[1].position,
+  ])
 })
 
 test('a round deletes no more than deleteFileBatchMax', (t) => {

@@ -9,7 +9,7 @@
 import type { Clock, EventLog } from '@ringledger/base'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import type { BrokerService } from '../context/broker-service.ts'
-import type { StoreView } from '../context/store-view.ts'
+import { entryStoreTime, type StoreView } from '../context/store-view.ts'
 import type { LogSegment, LogSegments } from './log-segments.ts'
 import { QueueCleaner } from './queue-cleaner.ts'
 
@@ -134,18 +134,17 @@ export class Retention implements BrokerService {
     this.awaitedPackPosition = 0
     const { log, rest } = this.#dependencies.usedRatios()
     const usedRatio = Math.max(log, rest)
-    const atOnce =
-      settings.cleanFileForciblyEnable && usedRatio > settings.diskSpaceCleanForciblyRatio / 100
-    const lacksSpace = usedRatio < 0 || usedRatio > settings.diskMaxUsedSpaceRatio / 100
+    const isUrgent = usedRatio > settings.diskSpaceCleanForciblyRatio / 100
+    const lacksSpace = isUrgent || usedRatio < 0 || usedRatio > settings.diskMaxUsedSpaceRatio / 100
     const hour = new Date(clock.wallMs()).getHours()
     const isManual = this.#manualRounds > 0
     if (isManual) this.#manualRounds -= 1
-    if (lacksSpace || atOnce) this.#why = `disk usage is ${Math.round(usedRatio * 100)}%`
+    if (lacksSpace) this.#why = `disk usage is ${Math.round(usedRatio * 100)}%`
     else if (isManual) this.#why = 'requested by an administrator'
     else if (isHour(settings.deleteWhen, hour)) this.#why = `deleteWhen hour ${hour}`
     else return
-    this.#choose(atOnce)
-    if (this.#ends.length > 0 || !(lacksSpace || atOnce)) return
+    this.#choose(isUrgent)
+    if (this.#ends.length > 0 || !lacksSpace) return
     this.obstacle = this.#findObstacle()
     this.#logStuck()
   }
@@ -162,9 +161,9 @@ export class Retention implements BrokerService {
   }
 
   /** Oldest first, up to the first segment that must stay. */
-  #choose(atOnce: boolean): void {
+  #choose(isUrgent: boolean): void {
     const { settings, store, diskFull, openTransactionPosition } = this.#dependencies
-    const due = this.#expiredEnds(atOnce)
+    const due = this.#expiredEnds(isUrgent)
     // Moving timer messages out of the other segments would only fill the disk.
     const expired = due.filter((end) => end <= store.state.history.packedTo)
     if (expired.length < due.length) this.awaitedPackPosition = due.at(-1) as number
@@ -173,7 +172,7 @@ export class Retention implements BrokerService {
     if (batch.length < Math.min(expired.length, settings.deleteFileBatchMax)) {
       store.syncSoon()
       const fromPosition = batch.at(-1) ?? store.logFirstPosition
-      this.#blocked = { fromPosition, endPositions: expired.slice(batch.length), isUrgent: atOnce }
+      this.#blocked = { fromPosition, endPositions: expired.slice(batch.length), isUrgent }
     }
     // A half message cannot be copied on a full disk, so waiting for the copy would never end.
     const openPosition = diskFull() ? Number.POSITIVE_INFINITY : openTransactionPosition()
@@ -186,17 +185,26 @@ export class Retention implements BrokerService {
   }
 
   /** The end positions of the oldest segments that are due for deletion by age or disk usage. */
-  #expiredEnds(atOnce: boolean): number[] {
+  #expiredEnds(isUrgent: boolean): number[] {
     const { settings, store, segments, clock } = this.#dependencies
     const wallMs = clock.wallMs()
     const expiredMs = wallMs - settings.fileReservedTime * HOUR_MS
+    const atOnce = isUrgent && settings.cleanFileForciblyEnable
     const ends: number[] = []
     for (const { endPosition, modifiedMs } of withPastTimes(segments.list(), wallMs).slice(0, -1)) {
       if (endPosition <= store.logFirstPosition) {
         // An earlier request to delete it is still pending, or was rejected.
         segments.removeBelow(endPosition)
-      } else if (atOnce || modifiedMs <= expiredMs) ends.push(endPosition)
-      else break
+        continue
+      }
+      const from = ends.at(-1) ?? store.logFirstPosition
+      const mayRead = isUrgent && ends.length < settings.deleteFileBatchMax
+      const isDue =
+        atOnce ||
+        modifiedMs <= expiredMs ||
+        (mayRead && isStoredBy(store, from, endPosition, expiredMs))
+      if (!isDue) break
+      ends.push(endPosition)
     }
     return ends
   }
@@ -254,6 +262,15 @@ function withPastTimes(segments: readonly LogSegment[], wallMs: number): LogSegm
       return { endPosition, modifiedMs: laterMs }
     })
     .reverse()
+}
+
+/**
+ * A replica that has copied its log has old messages in new files, which would keep its disk full.
+ * Both ends count, so that one entry from a wrong clock deletes nothing.
+ */
+function isStoredBy(store: StoreView, from: number, to: number, timeMs: number): boolean {
+  const lastMs = entryStoreTime(store, to)
+  return lastMs > 0 && lastMs <= timeMs && entryStoreTime(store, from) <= timeMs
 }
 
 /** `deleteWhen`: hours of the day, separated by ";". */

@@ -45,6 +45,7 @@ test('every server finds itself in the same files, which need no remark', (conte
     const { settings, warnings } = loadBrokerConfig(join(dir, 'broker.conf'), {}, here)
     assert.deepEqual(warnings, [])
     assert.equal(settings.brokerIP1, address)
+    assert.equal(settings.cleanFileForciblyEnable, false, 'a full disk deletes unexpired messages')
     return settings.dLegerSelfId
   })
   assert.deepEqual(ids, ['n0', 'n1', 'n2'])

@@ -104,6 +104,7 @@ function serverFiles(
       ['namesrvAddr', nameServers],
       ['dLegerPeers', peersOf(servers, group)],
       ['foundingWaitMs', '-1'],
+      ['cleanFileForciblyEnable', 'false'],
       ['storePathRootDir', join(DATA, isOnly ? 'store' : `store-${group.name}`)],
       ...portSettings(group, isOnly),
       ...users,
