@@ -85,6 +85,8 @@ export class Applications implements Model {
 
   startPulling(group: string, name: string): void {
     const client = new SimClient(this.#world, name)
+    // docs/concepts/delivery.md: "Otherwise the client's `consumeFromWhere` decides, by default for
+    // the end of the queue"
     const recipient = this.#add(group, name, group === Reader.LATE ? Number.POSITIVE_INFINITY : 0)
     const queues = QUEUE_IDS.map((queueId) => ({ topic: ORDERS, queueId }))
     if (group === Reader.PUSH) queues.push({ topic: retryTopicOf(group), queueId: 0 })
@@ -97,6 +99,8 @@ export class Applications implements Model {
 
   /** A consumer group that the restore has forgotten is owed only what follows. */
   onRestored(): void {
+    // docs/operate/disaster-recovery.md: "if the store has no such offset | the first new message,
+    // or earlier"
     const late = this.#recipients.find(({ group }) => group === Reader.LATE)
     if (late !== undefined) late.sinceMs = this.#world.loop.nowMs
   }

@@ -27,6 +27,7 @@ export function checkSameState(stores: ReadonlyMap<string, BrokerStore>): void {
 /** Returns the check that a restored store has all that `original` has now. */
 export function checkRestoredState(original: BrokerStore): (restored: BrokerStore) => void {
   // The broker's own topics and consumer groups continue, and lite topics expire.
+  // docs/operate/grpc.md: "A lite topic whose messages retention has deleted also expires"
   const lines = linesOf(original).filter((line) => !/RMQ_SYS|rmq_sys|%LMQ%/.test(line))
   return (restored) => {
     const [line] = new Set(lines).difference(new Set(linesOf(restored)))
@@ -57,6 +58,8 @@ export function unrepairedIn(
 export function checkIndex(name: string, store: BrokerStore, history: History): void {
   for (const topic of Object.values(Topic)) {
     for (const { position, sent } of QUEUE_IDS.flatMap((id) => history.unitsOf(topic, id))) {
+      // docs/concepts/overview.md: "segments expire after `fileReservedTime` (72 hours), consumed
+      // or not"
       if (position < store.logFirstPosition) continue
       for (const key of [sent?.properties.UNIQ_KEY, sent?.properties.KEYS]) {
         if (key === undefined) continue

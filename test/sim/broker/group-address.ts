@@ -76,6 +76,9 @@ function checkSends(exchanges: readonly Exchange[], scenario: Scenario): void {
     const wasQuiet = askedMs - (lastSendMs.get(client) ?? 0) >= DRAIN_TIMES.quietMs - CROSSING_MS
     lastSendMs.set(client, askedMs)
     if (response === undefined) {
+      // docs/design/group-address.md: "A further send can cross that reset."
+      // docs/design/group-address.md: "Any connection without a send for 500 ms is reset, with the
+      // same race."
       const mayCross = wasQuiet || !clientsReconnect
       ensure(mayCross && endedMs - askedMs <= CROSSING_MS, failureOf(exchange))
     } else if (broker.followersTakeSends && !awaitsRepair(exchange, scenario)) {
@@ -87,6 +90,7 @@ function checkSends(exchanges: readonly Exchange[], scenario: Scenario): void {
 
 /** Deduplication must read the earlier copy, whose corruption nobody may have noticed until now. */
 function awaitsRepair({ about, response }: Exchange, { faults }: Scenario): boolean {
+  // No sentence of the manual allows this: a send that fails until its earlier copy is repaired.
   const isCorrupt = response?.remark?.includes('the log is corrupt') === true
   return isCorrupt && about.startsWith('once-') && faults.rot > 0
 }
@@ -97,6 +101,10 @@ function checkLongPolls(exchanges: readonly Exchange[]): void {
     const { request, askedMs, endedMs, response } = exchange
     if (response !== undefined || !LONG_POLLS.has(request.code)) continue
     const waitedMs = endedMs - askedMs
+    // docs/design/group-address.md: "Any connection without a send for 500 ms is reset, with the
+    // same race."
+    // No sentence of the manual allows this: a long poll that a new leader responds to after its
+    // client's timeout.
     ensure(waitedMs <= CROSSING_MS || waitedMs > timeoutOf(request) - SLOT_MS, failureOf(exchange))
   }
 }

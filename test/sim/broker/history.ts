@@ -150,6 +150,11 @@ export class History {
   }
 
   isDeleted({ position }: { readonly position: number }): boolean {
+    // Every exemption for a deleted message rests on these two.
+    // docs/concepts/overview.md: "segments expire after `fileReservedTime` (72 hours), consumed or
+    // not"
+    // docs/guarantees.md: "Above 85% the oldest messages are deleted, even if they are neither
+    // expired nor consumed"
     return position < this.deletedBelow
   }
 
@@ -158,6 +163,9 @@ export class History {
    * ahead. It is due by that clock (docs/guarantees.md), which is after the run.
    */
   isPostponed({ name }: Sent, topic: string): boolean {
+    // docs/guarantees.md: "Once moved by retention, as timer messages"
+    // docs/guarantees.md: "are due at a time of day, fixed by the leader's clock when they were
+    // sent"
     return (this.#postponed.get(`${name} ${topic}`) ?? 0) > this.#loop.wallMs()
   }
 
@@ -196,12 +204,16 @@ export class History {
     ensure(!isRepeated, `${name} is stored twice despite store.once`)
     copies.push(unit)
     this.checkCount(sent)
+    // docs/guarantees.md: "early by up to the step"
     const earlyMs = sent.dueMs - this.#loop.nowMs - this.#clocks.spreadMs(sent.sentMs)
     ensure(earlyMs <= TOLERANCE_MS, `${name} is delivered ${Math.round(earlyMs)} ms early`)
   }
 
   /** A batch is compared as a whole, by the key of its first message. */
   #mustBeRemembered(sent: Sent): boolean {
+    // docs/operate/topics.md: "At least the last 1,000,000 messages to such topics of one broker
+    // group, as long as the log has them."
+    // docs/operate/topics.md: "A batch is dropped only if all of its messages are duplicates."
     const isKept = ({ copies }: Sent): boolean => copies.some((copy) => !this.isDeleted(copy))
     if (sent !== sent.batch[0] || !sent.batch.every(isKept)) return false
     const since = [...this.sent.values()].filter((other) => {
@@ -211,6 +223,7 @@ export class History {
   }
 
   checkCount({ name, copies, attempts }: Sent): void {
+    // docs/concepts/delivery.md: "a producer retries a send whose response was lost"
     if (copies.length <= attempts) return
     ensure(false, `${name} is stored ${copies.length} times after ${attempts} accepted sends`)
   }
@@ -275,7 +288,8 @@ export class QueueReader {
       return found.push({ queueId, queueOffset, position, sizeBytes, tagsCode }) > 0
     })
     const where = (): string => `offset ${next} of ${topic}/${queueId} on ${this.#name}`
-    // The offset of a rejected send stays empty in a light queue, if a later send was in flight.
+    // No sentence of the manual allows this: the offset of a rejected send stays empty in a light
+    // queue, if a later send was in flight.
     const mayHaveGaps = topic.startsWith(LIGHT_TOPIC_PREFIX)
     const isShort = found.length < maxOffset - next
     if (isShort && !mayHaveGaps) ensure(false, `units are missing from ${where()}`)
@@ -292,6 +306,8 @@ export class QueueReader {
         known.position === unit.position &&
         known.sizeBytes === unit.sizeBytes &&
         known.tagsCode === unit.tagsCode
+      // docs/design/damage.md: "Until the scrub has repaired it, a corrupt unit can hide its
+      // message"
       if (!isSame && !this.#corruptUnits.has(known)) {
         ensure(false, `${where()} is the message at ${unit.position}, and was ${known.position}`)
       }

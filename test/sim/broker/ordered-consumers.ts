@@ -64,6 +64,8 @@ export class OrderedConsumers implements Model {
 
   /** Undefined stands for an empty offset of a lite topic. */
   #isOpen(unit: Unit | undefined): boolean {
+    // docs/concepts/delivery.md: "reaches every subscribed consumer group within the retention
+    // period"
     return unit !== undefined && !this.#consumed.has(unit) && !this.#world.history.isDeleted(unit)
   }
 
@@ -105,6 +107,7 @@ export class OrderedConsumers implements Model {
     if (other !== undefined && hold.askedMs < other.receivedMs) return
     this.#holds.set(queue, hold)
     if (other === undefined || !other.units.some((unit) => this.#isOpen(unit))) return
+    // docs/guarantees.md: "after a failover they may be redelivered early"
     const untilMs = other.askedMs + scenario.invisibleMs - clocks.spreadMs(other.askedMs)
     ensure(loop.nowMs + TOLERANCE_MS >= untilMs, `${name} is popped while its queue is held`)
   }
@@ -192,6 +195,9 @@ export class LockingConsumers implements Model {
       await client.pause(400)
       const { appliedPosition } = history
       if (!isGranted(await client.ask({ code: RequestCode.LOCK_BATCH_MQ, body }))) continue
+      // docs/reference/remoting.md: "A leader with a full disk also grants new ones"
+      // docs/reference/remoting.md: "The next leader knows only the locks with a record from the
+      // last 33 s that retention has not deleted."
       const mayLackRecord = history.hasFilledDisk || history.deletedBelow > this.#grantedFrom
       const holder = mayLackRecord ? client : (this.#holder ?? client)
       ensure(holder === client, `${client.name} gets the lock that ${holder.name} holds`)

@@ -57,6 +57,8 @@ export class PopConsumers implements Model {
 
   missing(): string | undefined {
     const { history } = this.#world
+    // docs/concepts/delivery.md: "reaches every subscribed consumer group within the retention
+    // period"
     const lost = QUEUE_IDS.flatMap((queueId) => history.unitsOf(Topic.MIXED, queueId)).find(
       (unit) => !this.#consumed.has(unit.sent as Sent) && !history.isDeleted(unit),
     )
@@ -135,9 +137,11 @@ export class PopConsumers implements Model {
     this.#world.say(client.name, `pops ${sent.name}: ${receipt}`)
     if (earlier !== undefined) {
       ensure(!earlier.isSettled, `${sent.name} returns after a timely acknowledgement`)
+      // docs/guarantees.md: "after a failover they may be redelivered early"
       const earlyMs = earlier.hiddenUntilMs - loop.nowMs - clocks.spreadMs(earlier.askedMs)
       ensure(earlyMs <= TOLERANCE_MS, `${sent.name} returns ${Math.round(earlyMs)} ms early`)
     }
+    // docs/design/pop.md: "A leader failure in between redelivers the message twice."
     if (this.#leases.has(sent)) {
       this.#world.count('redelivered')
       this.#leases.set(sent, undefined)
@@ -183,6 +187,8 @@ export class PopConsumers implements Model {
   /** No broker can think that its time is over. */
   #holds({ askedMs, hiddenUntilMs }: Lease): boolean {
     const { loop, clocks } = this.#world
+    // docs/concepts/delivery.md: "the invisibility timeout of a popped message expires"
+    // docs/guarantees.md: "after a failover they may be redelivered early"
     return loop.nowMs + clocks.spreadMs(askedMs) + TOLERANCE_MS < hiddenUntilMs
   }
 }

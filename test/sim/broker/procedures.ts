@@ -149,6 +149,8 @@ export class Procedures implements Model {
     this.#world.committedLog?.forgetFrom(keptTo)
     if (this.#bucket !== undefined) this.#bucket.keepsPacks = false
     this.#applications.onRestored()
+    // docs/operate/disaster-recovery.md: "Acknowledged messages that the survivor lacks are lost"
+    // docs/operate/disaster-recovery.md: "everything after the backup"
     // A response that is on its way may still acknowledge such a message.
     this.#excuseLater(500, ({ askedMs, position }) => askedMs <= nowMs && position >= keptTo)
     this.#world.say('administrator', `${kind}: keeps the log of ${node.name} up to ${keptTo}`)
@@ -188,6 +190,9 @@ export class Procedures implements Model {
     const response = await this.#client.ask(request, group)
     const doubtMs = response?.code === ResponseCode.SUCCESS ? 0 : MAX_STALL_MS
     const untilMs = this.#world.loop.nowMs + doubtMs
+    // docs/concepts/delivery.md: "To replay or skip messages, reset the offsets"
+    // docs/operate/dead-letters.md: "No consumer group receives the messages that were stored until
+    // then."
     this.#excuseLater(doubtMs + 1_000, ({ askedMs }) => askedMs <= untilMs, group)
   }
 

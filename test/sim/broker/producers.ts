@@ -109,12 +109,20 @@ export class Producers implements Model {
     }
     if (copies.length > 0 || kind === 'far') return undefined
     if (kind === 'rollback' && this.#ended.has(sent)) return undefined
+    // docs/concepts/delivery.md: "a producer can cancel (recall) a scheduled message"
     if (this.#recalled.has(sent)) return undefined
+    // docs/guarantees.md: "are due at a time of day, fixed by the leader's clock when they were
+    // sent"
     if (kind === 'delayed' && history.isPostponed(sent, sent.topic)) return undefined
     const isDeleted = receipts.some((receipt) => history.isDeleted(receipt))
     if (isTransaction(sent) && !this.#committed.has(sent)) {
       const isAbandoned = sent.alsoIn.includes(SystemTopic.TRANS_CHECK_MAX_TIME)
+      // docs/concepts/delivery.md: "After 15 checks (`transactionCheckMax`) the message moves to
+      // `TRANS_CHECK_MAX_TIME_TOPIC`"
+      // docs/operate/troubleshooting.md: "open transactions are abandoned or rolled back"
       if (isAbandoned && mayAbandon(scenario)) return undefined
+      // docs/design/retention.md: "It deletes the segments anyway, and the transactions are rolled
+      // back if it ever leads."
       if (isDeleted && history.hasFilledDisk) return undefined
     }
     return kind === 'rollback' ? 'is never checked back' : 'never reaches its queue'
@@ -305,7 +313,8 @@ export class Producers implements Model {
     const ext = { producerGroup: 'P', topic: sent.topic, recallHandle }
     const response = await client.ask({ code: RequestCode.RECALL_MESSAGE, ext }, sent.name)
     if (response?.code !== ResponseCode.SUCCESS) return
-    // A broker cannot know about a delivery that retention has deleted.
+    // No sentence of the manual allows this: a broker cannot know about a delivery that retention
+    // has deleted.
     const isKnown = sent.copies.some((copy) => !history.isDeleted(copy))
     ensure(!isKnown, `the recall of ${sent.name} is acknowledged after its delivery`)
     sent.forbidden = 'was recalled'
@@ -333,6 +342,7 @@ export class Producers implements Model {
 
 /** The failures of a send after which docs/reference/remoting.md says "perhaps". */
 export function mayBeStored({ code, remark = '' }: RemotingCommand): boolean {
+  // docs/concepts/delivery.md: "`SYSTEM_ERROR` (1), or the remark `LEADERSHIP_LOST` | unknown"
   if (code === ResponseCode.SERVICE_NOT_AVAILABLE) return remark.includes('LEADERSHIP_LOST')
   return code === ResponseCode.SYSTEM_ERROR
 }

@@ -75,7 +75,11 @@ export class PullConsumer implements Model {
       return `${this.#client.name} stays at offset ${this.#offset} of ${this.#units.length}`
     }
     const lost = this.#sentBack.find((unit) => {
+      // docs/guarantees.md: "are due at a time of day, fixed by the leader's clock when they were
+      // sent"
       if (history.isPostponed(unit.sent as Sent, '%RETRY%Pull')) return false
+      // docs/concepts/delivery.md: "reaches every subscribed consumer group within the retention
+      // period"
       return !history.isDeleted(unit) && !unit.sent?.alsoIn.some((topic) => topic.endsWith('%Pull'))
     })
     return lost && `${lost.sent?.name} was sent back, but never reaches the retry topic`
@@ -152,12 +156,15 @@ export class PullConsumer implements Model {
       got.push(unit)
     }
     // A leader that was deposed without knowing it may be behind, and sends the consumer back.
+    // docs/guarantees.md: "a deposed leader may be stale"
     const mayGoBack = code === ResponseCode.PULL_OFFSET_MOVED
     ensure(next >= this.#offset || mayGoBack, `${name} is sent back to offset ${next}`)
     for (let offset = this.#offset; offset < next; offset++) {
       const unit = this.#units[offset]
       ensure(unit?.sent !== undefined, `${name} is sent beyond the end of its queue`)
       const isSkipped = !got.includes(unit) && this.#filter.passes(unit.sent)
+      // docs/concepts/delivery.md: "reaches every subscribed consumer group within the retention
+      // period"
       ensure(!isSkipped || history.isDeleted(unit), `${name} misses ${unit.sent.name}`)
     }
     this.#offset = next

@@ -125,6 +125,7 @@ export class Timelines {
     this.#world.count('timelines')
     // This read may be the first to find a corrupt entry, and says so instead of a status.
     const isUnreadable = groups.some(({ reason }) => reason === 'UNREADABLE')
+    // docs/operate/message-timeline.md: "a part of the log or the key index is corrupt or missing"
     if (isUnreadable && this.#world.scenario.faults.rot > 0) return
     const kept = sent.copies.filter(({ position }) => position >= firstPosition)
     const stored = timeline.events.filter(({ kind }) => kind === 'STORED')
@@ -157,11 +158,15 @@ export class Timelines {
         return receipts.every(({ position }) => kind !== 'far' && position < firstPosition)
       case 'TIMER_PENDING':
       case 'DELAY_PENDING':
+        // docs/guarantees.md: "are due at a time of day, fixed by the leader's clock when they were
+        // sent"
         if (history.isPostponed(sent, sent.topic)) return copies.length === 0
         return copies.length === 0 && (kind === 'far' || receipts.length === 0) && sent.dueMs > 0
       case 'RECALLED':
         return copies.length === 0 && this.#all(name, 'recall').length > 0
       case 'ROLLED_BACK':
+        // docs/design/retention.md: "It deletes the segments anyway, and the transactions are
+        // rolled back if it ever leads."
         if (copies.length === 0 && isDeleted && history.hasFilledDisk) return true
         return kind === 'rollback' && this.#all(name, 'end').length > 0
       case 'ABANDONED':
@@ -176,6 +181,7 @@ export class Timelines {
    * abandoned transaction, whose commit may still be on its way.
    */
   #mayFollowConsumers({ name, dueMs, receipts, alsoIn }: Sent, group: string): boolean {
+    // docs/operate/message-timeline.md: "`WAITING` | the consumer offset has not reached it"
     const isUncertain = receipts.length === 0 || this.#all(name, 'recall').length > 0
     const isAbandoned = alsoIn.some((topic) => topic.startsWith('TRANS_CHECK'))
     const mayBeLate = (dueMs > 0 && isUncertain) || isAbandoned
@@ -184,6 +190,8 @@ export class Timelines {
 
   /** Another replica may have deleted more than the leader, and let consumers skip that. */
   #isPartlyDeleted({ copies }: Sent): boolean {
+    // docs/operate/message-timeline.md: "skipped the message on a follower that had deleted it"
+    // docs/operate/message-timeline.md: "retention or the deletion of a topic removed the evidence"
     return copies.some((copy) => this.#world.history.isDeleted(copy))
   }
 
@@ -200,6 +208,7 @@ export class Timelines {
     if (status === 'CONSUMED') return wasReceived || !isIntact
     if (status === 'FILTERED') return !wasReceived
     // The consumers of the two queues may have different filters.
+    // docs/operate/message-timeline.md: "Where the evidence is missing, the status is `UNKNOWN`"
     return reason === 'BEFORE_KNOWN_OFFSETS' || reason === 'FILTER_CHANGED'
   }
 

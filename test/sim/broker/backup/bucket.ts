@@ -118,6 +118,7 @@ export class Bucket implements BucketAccess {
     const end = this.#model.restorableEnd(sender.groupId())
     ensure(position <= end, `the backup is reported to reach ${position}, but ends at ${end}`)
     // Before its own term, a leader has only the store times, which are as wrong as the clocks.
+    // docs/guarantees.md: "store timestamps | follow the clock"
     const errorMs = monotonicMs < sender.termStartMs() ? this.#world.clocks.spreadMs(0) : 0
     const committed = sender.committedAt(monotonicMs - errorMs)
     ensure(committed <= end, `the backup ends at ${end}, but its age includes ${committed}`)
@@ -210,6 +211,7 @@ export class Bucket implements BucketAccess {
     }
     if (operation !== 'delete' || !this.#model.objects.has(key)) return
     const { loop, clocks } = this.#world
+    // No sentence of the manual allows this: a clock step may shorten `backupRewindHours`.
     const fromMs = loop.wallMs() + clocks.aheadMs(0) - this.#rewindMs
     ensure(this.#model.unneeded(groupId, fromMs).includes(key), `${key} is deleted, but needed`)
   }

@@ -121,9 +121,15 @@ export class Deliveries implements Model {
     message.reached.add(reader)
     this.#world.say(reader, `gets ${name} from ${brokerName}`)
     this.#world.count('routedDeliveries')
+    // docs/concepts/delivery.md: "While a broker group has no leader, remoting producers leave it
+    // out and move keys"
+    // docs/operate/grow.md: "or for a producer that does not refresh its route within 30 s"
     if (message.hadBadRoute) return
+    // No sentence of the manual allows this: a send without a response may be stored after the
+    // drain.
     const isLate = this.drained.has(brokerName) && !message.isUncertain
     ensure(!isLate, `${reader} gets ${name} from ${brokerName}, which drain has called empty`)
+    // docs/concepts/delivery.md: "The consumer is orderly"
     if (UNORDERED_READERS.includes(reader)) return
     if (message.previous !== undefined) this.#world.count('orderChecks')
     message.queue = `${brokerName}/${queueId}`
@@ -152,19 +158,29 @@ export class Deliveries implements Model {
     // A key must return to its queue after the messages that had a bad route.
     while (previous !== undefined && previous.queue === undefined) previous = previous.previous
     if (previous === undefined || previous.switches !== this.switches) return
+    // docs/operate/grow.md: "`--ordered` moves the ordered ones"
     const mayMove = this.switches % 2 === 1
     ensure(mayMove || previous.queue === queue, `${name} moves from ${previous.queue} to ${queue}`)
   }
 
   #isOwed(message: Message, reader: string): boolean {
     const { name, isAcknowledged, kind, reached, floors, recall, isPostponed } = message
+    // docs/concepts/delivery.md: "a producer can cancel (recall) a scheduled message"
+    // docs/guarantees.md: "are due at a time of day, fixed by the leader's clock when they were
+    // sent"
     if (!isAcknowledged || kind === 'rollback' || recall || isPostponed) return false
     if (reached.has(reader)) return false
     return this.#groups.every(({ history, scenario }, at) => {
+      // docs/concepts/delivery.md: "After 15 checks (`transactionCheckMax`) the message moves to
+      // `TRANS_CHECK_MAX_TIME_TOPIC`"
+      // docs/operate/troubleshooting.md: "open transactions are abandoned or rolled back"
       if (history.abandoned.has(name) && mayAbandon(scenario)) return false
-      // Half messages have no history.
+      // docs/operate/history.md: "Pending delayed messages, open transactions and retries that are
+      // not due yet must fit the local disk."
       const needsLog = kind === 'commit'
       if (scenario.tiering && WITH_HISTORY.includes(message.topic) && !needsLog) return true
+      // docs/concepts/delivery.md: "reaches every subscribed consumer group within the retention
+      // period"
       return history.deletedBelow <= (floors[at] as number)
     })
   }

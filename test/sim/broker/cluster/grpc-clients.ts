@@ -89,7 +89,10 @@ export function startPlain(world: Outside, topic: string, kinds: readonly string
       'Response',
       message.name,
     )
-    // Another attempt has its own handle, and a clock that ran ahead may have delivered this one.
+    // Another attempt has its own handle.
+    // docs/concepts/delivery.md: "retry, and expect a duplicate"
+    // No sentence of the manual allows this: a recall that succeeds although a clock that ran ahead
+    // has delivered the message.
     const mayStepClock = world.groups.some(({ scenario }) => scenario.faults.clockStep > 0)
     if (message.isUncertain || (mayStepClock && !world.scenario.scales)) return
     if (response?.status.code !== GrpcCode.OK) return

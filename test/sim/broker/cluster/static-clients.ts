@@ -183,6 +183,9 @@ class QueueConsumer {
     if (granted === undefined || this.#world.phase === 'idle') return false
     const isSame = granted.brokerName === LOGICAL_BROKER && granted.queueId === this.#queueId
     ensure(isSame, `${client.name} does not recognize the lock of ${JSON.stringify(granted)}`)
+    // docs/reference/remoting.md: "A leader with a full disk also grants new ones"
+    // docs/reference/remoting.md: "The next leader knows only the locks with a record from the last
+    // 33 s that retention has not deleted."
     const mayLackRecord = history.hasFilledDisk || history.deletedBelow > progress.grantedFrom
     const holder = mayLackRecord ? client : (progress.holder ?? client)
     ensure(holder === client, `${client.name} gets the lock that ${holder.name} holds`)
@@ -208,6 +211,8 @@ class QueueConsumer {
     const isNew = response?.code === ResponseCode.QUERY_NOT_FOUND
     if (!isNew && response?.code !== ResponseCode.SUCCESS) return
     const offset = isNew ? 0 : Number(response.ext.offset)
+    // docs/concepts/delivery.md: "reaches every subscribed consumer group within the retention
+    // period"
     const isConsumed = offset <= progress.consumedOffset || this.#group.history.deletedBelow > 0
     ensure(isConsumed, `nobody has consumed ${STATIC_TOPIC}/${this.#queueId} up to ${offset}`)
     progress.storedOffset = offset

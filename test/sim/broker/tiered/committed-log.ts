@@ -107,7 +107,13 @@ export class CommittedLog implements LogFollower {
   /** Whether every replica that has applied it must still serve it. */
   isOwed(stored: Stored): boolean {
     const { message, periodMs, isRemoved, isSkipped } = stored
+    // docs/operate/dead-letters.md: "No consumer group receives the messages that were stored until
+    // then."
+    // docs/operate/history.md: "or `deleteTopic` | discards the history"
+    // docs/concepts/delivery.md: "You can resend or discard them"
     if (isRemoved || this.discarded.has(`${message.topic} ${message.queueOffset}`)) return false
+    // docs/operate/history.md: "The history begins with the next message."
+    // docs/operate/history.md: "accept a permanent gap in the history of all topics that wait"
     if (periodMs === 0 || isSkipped) return !this.#world.history.isDeleted(stored)
     return !this.#mayHaveExpired(stored)
   }
@@ -124,6 +130,8 @@ export class CommittedLog implements LogFollower {
 
   /** After a backward step of the clock, queries by time may miss it (docs/guarantees.md). */
   isInTimeOrder({ message, position }: Stored): boolean {
+    // docs/guarantees.md: "Queries by time assume sorted store timestamps, so they can miss
+    // messages that were stored around a backward step."
     return this.#entries.every((entry) => {
       const laterMs = entry.message.storeTimestampMs - message.storeTimestampMs
       return entry.position < position ? laterMs <= 0 : laterMs >= 0
@@ -162,6 +170,9 @@ export class CommittedLog implements LogFollower {
 
   #mayHaveExpired({ message, periodMs }: Stored): boolean {
     const { loop, clocks } = this.#world
+    // docs/operate/history.md: "older messages expire at once, and do not return if you lengthen it
+    // again"
+    // docs/guarantees.md: "segments expire early and are deleted"
     return message.storeTimestampMs + periodMs <= loop.wallMs() + clocks.aheadMs(0)
   }
 

@@ -76,6 +76,7 @@ async function outage(parts: DrillParts): Promise<void> {
     return (await popOne(local, 100)).some(({ message }) => message.reconsumeTimes > 0)
   })
   // After a clock step, the times of the log do not tell what the bucket has.
+  // docs/guarantees.md: "Queries by time assume sorted store timestamps"
   if (world.scenario.faults.clockStep === 0) {
     await demand('a query for a new message', async () => {
       await operator.sendSome(1, kept)

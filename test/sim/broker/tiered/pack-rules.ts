@@ -39,12 +39,15 @@ export class PackRules {
       return
     }
     // A restored broker group's own backup begins late, and adoption ends its predecessor's.
+    // docs/operate/history.md: "let the new broker group delete the old backup, and the old packs
+    // as they expire"
     if (dropped.end <= this.#model.earliestEnd(groupId)) return
     const { loop, clocks } = this.#world
     const end = this.#model.restorableEnd(groupId)
     ensure(dropped.end <= end, `${key} is deleted, but the backup, which ends at ${end}, needs it`)
     const early = this.#model.starts(groupId).find(({ completeAt }) => completeAt < dropped.end)
     ensure(!early, `${key} is deleted, but a restore from ${early?.key} needs it`)
+    // No sentence of the manual allows this: a clock step may shorten `backupRewindHours`.
     const ageMs = loop.nowMs + clocks.spreadMs(0) - dropped.seenMs
     ensure(ageMs >= this.#rewindMs, `${key} is deleted, but a restore to an earlier time needs it`)
   }

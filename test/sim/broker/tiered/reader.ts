@@ -220,6 +220,7 @@ export class HistoryReader {
 
   /** Undefined if the response may be about a deleted topic of that name. */
   #queueOf({ applied }: Reply, topic: string, queueId: number): readonly Stored[] | undefined {
+    // docs/guarantees.md: "a deposed leader may be stale"
     return this.#log.lifeOf(topic).from <= applied ? this.#log.queueOf(topic, queueId) : undefined
   }
 
@@ -233,6 +234,7 @@ export class HistoryReader {
   }
 
   #checkPresence({ applied, firstPosition }: Reply, stored: Stored, counter: string): void {
+    // docs/operate/history.md: "stay readable as long as the local log has them"
     if (stored.position >= firstPosition) return
     ensure(stored.goneAt > applied, `${stored.name} is served after it has left the history`)
     this.#world.count(counter)
@@ -245,6 +247,7 @@ export class HistoryReader {
   }
 
   #checkAbsence({ applied }: Reply, stored: Stored | undefined, what: string): void {
+    // docs/guarantees.md: "a pull right after `SEND_OK` may miss the message"
     if (stored === undefined || stored.position >= applied) return
     // Local reads have their own checks, which allow for corrupt files.
     const isOwed = this.#world.isBelowLog(stored) && this.#log.isOwed(stored)
@@ -255,7 +258,8 @@ export class HistoryReader {
     const { topic, queueId, storeTimestampMs } = wanted.message
     const queue = this.#queueOf(reply, topic, queueId) ?? []
     const timesMs = queue.map(({ message }) => message.storeTimestampMs)
-    // A clock step has disordered them, so there is no right result.
+    // docs/guarantees.md: "Queries by time assume sorted store timestamps, so they can miss
+    // messages that were stored around a backward step."
     if (timesMs.some((timeMs, at) => timeMs < (timesMs[at - 1] ?? 0))) return
     if (!this.#log.isInTimeOrder(wanted)) return
     const [wrong] = queue.filter((stored, at) => {
