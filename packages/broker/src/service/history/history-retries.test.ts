@@ -80,6 +80,21 @@ for (const [how, retry] of Object.entries(RETRIED)) {
   })
 }
 
+test('a retry moves out of the history when its consumer group begins to pop, and keeps one', (t) => {
+  const { broker, history } = kept(t, 1)
+  assert.equal(ack(broker, pop(broker)[0]), 0)
+  broker.request(sendBackRequest(broker, 'T'))
+  broker.advance(2_000)
+  archive(history, RETRIES)
+  for (let second = 0; second < 30 && !broker.store.queues.maxOffset(POP_RETRIES, 0); second++) {
+    assert.deepEqual(pop(broker), [])
+    broker.advance(1_000)
+    history.respond()
+  }
+  archive(history, POP_RETRIES)
+  assert.deepEqual(texts(poppedIn(history.request(popRequest()))), ['0'])
+})
+
 test('retries of a topic without a history stay out of the bucket', (t) => {
   const { broker } = kept(t)
   update(broker, 'Local', '')

@@ -17,6 +17,7 @@ import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/configs'
 import type { BrokerContext } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import { StatName } from '../stats/stats.ts'
+import { isTopicReady, prepareTopic } from '../topics/retry-history.ts'
 import { isForeignRetryTopic } from '../topics/retry-owners.ts'
 import { type MovedRetry, retryForPop, retryForPull } from './moved-retry.ts'
 import { type PopPositions, PopScan, type PopScanResult, type ScannedQueue } from './pop-scan.ts'
@@ -158,20 +159,20 @@ export class RetryMover {
   }
 
   #copy(move: Move, queue: ScannedQueue, convert: Convert): void {
-    const { topics } = this.#context
+    const context = this.#context
     const copies: MovedRetry[] = []
     for (let at = 0; at < queue.bytes.length; at += msgTotalSize(queue.bytes, at)) {
       copies.push(convert(decodeMessage(queue.bytes, at)))
     }
     this.#scan.release([queue])
-    const early = copies.find((copy) => topics.get(copy.topic) === undefined)
+    const early = copies.find((copy) => !isTopicReady(context, newTopicOf(copy), copy.source))
     if (early === undefined) {
       this.#append(move, queue, copies)
       return
     }
     // The messages are read again afterwards, because anything may have changed by then.
     const onDone = (failure: unknown): void => this.#end(move, failure === undefined)
-    const failure = topics.create(newTopicOf(early), onDone)
+    const failure = prepareTopic(context, newTopicOf(early), early.source, onDone)
     if (failure !== undefined) onDone(failure)
   }
 
