@@ -18,6 +18,7 @@ import * as client from '../../packages/broker/src/service/timeline/timeline-cli
 import {
   defaultConsumerGroupConfig,
   defaultTopicConfig,
+  type TopicConfig,
 } from '../../packages/store/src/state/configs.ts'
 import type { Context } from '../suite/scenario.ts'
 
@@ -111,9 +112,13 @@ function runDuties(duties: Duty[]): void {
   }
 }
 
+function isWanted(name: string): boolean {
+  return context.parameters.only?.split(',').some((part) => name.includes(part)) === true
+}
+
 /** `start` returns the opaque of its request, if it sends one. */
 async function measure(name: string, start: () => number | undefined): Promise<void> {
-  if (!context.parameters.only?.split(',').some((part) => name.includes(part))) return
+  if (!isWanted(name)) return
   const duties: Duty[] = []
   const opaque = start()
   runDuties(duties)
@@ -171,6 +176,35 @@ const BY_TOPIC: readonly number[] = [
   Code.GET_CONSUMER_GROUP_SUMMARIES,
 ]
 
+/** Every consumer group has expired messages in `T`, and then skipped and stranded ones. */
+async function measureAccounting(): Promise<void> {
+  const setTopic = (fields: object): undefined => {
+    const config = { ...(broker.store.state.topics.get('T') as TopicConfig), ...fields }
+    broker.agent.context.changes.propose({ kind: 'topic', config }, () => {})
+    runDuties([])
+  }
+  const send = (): void => void client.produce(broker, 'later')
+  if (!isWanted('accounting: ')) return
+  setTopic({ attributes: { 'retention.time': '1m' } })
+  broker.clock.advance(61_000)
+  runDuties([])
+  send()
+  const purge = { code: Code.PURGE_TOPIC, ext: { topic: 'T' } }
+  await measure('accounting: purge after an expiry', () => broker.post(purge))
+  send()
+  setTopic({ perm: 2, attributes: {} })
+  await measure('accounting: metrics', () => void broker.agent.metrics.request(100_000))
+  const code = Code.GET_CONSUMER_GROUP_SUMMARIES
+  for (const [name, request] of Object.entries({
+    'all consumer groups': { code, ext: { withAccounting: 'true' } },
+    'one topic': { code, ext: { withAccounting: 'true', topic: 'T' } },
+    'one consumer group': { code: Code.GET_MESSAGE_ACCOUNTING, ext: { consumerGroup: 'Wide' } },
+  })) {
+    await measure(`accounting: ${name}`, () => broker.post(request))
+  }
+  setTopic({ perm: 6 })
+}
+
 async function measureAll(): Promise<void> {
   const message = client.produce(broker, 'first')
   for (let at = 0; at < COUNT; at++) {
@@ -183,6 +217,7 @@ async function measureAll(): Promise<void> {
   await measure('periodic: tables, queues, statistics', () => void broker.clock.advance(61_000))
   await measure('periodic: metrics', () => void broker.agent.metrics.request(100_000))
   await measureRequest({ code: Code.QUERY_MESSAGE_TIMELINE, ext: client.timelineFields(message) })
+  await measureAccounting()
   for (const code of [...ADMIN_HANDLERS.keys(), Code.GET_BROKER_LITE_INFO]) {
     if (SEPARATE.includes(code)) continue
     await measureRequest({ code, ext: { ...FIELDS, topic: 'T' }, body: '{"groupName":"G8"}' })

@@ -253,6 +253,23 @@ describe('the console in a browser', { skip: missingTools('chromium') }, () => {
     await messageCount('0').waitFor()
   })
 
+  test('stranded messages are shown with their remedy, and a deletion counts them', async () => {
+    const place = ['-b', cluster.addressOf(await cluster.leader())]
+    await admin('updateTopic', ...place, '-t', 'unread', '-r', '1', '-w', '2')
+    await admin('updateSubGroup', ...place, '-g', 'reader')
+    const offset = { consumerGroup: 'reader', topic: 'unread', queueId: 0, commitOffset: 0 }
+    await ask(place[1], { code: RequestCode.UPDATE_CONSUMER_OFFSET, ext: offset })
+    const ext = { a: 'P', b: 'unread', c: 'TBW102', d: 2, e: 1, f: 0, g: 1, h: 0 }
+    await ask(place[1], { code: RequestCode.SEND_MESSAGE_V2, ext, body: Buffer.from('x') })
+    assert.match((await admin('doctor')).stdout, /reader cannot receive up to 1 message of unread/)
+    await page.goto(`${running.url}/#/groups/reader`)
+    await page.getByText(/^Stranded in unread: up to 1 .* -t unread -r 2$/).waitFor()
+    await page.getByRole('button', { name: 'Delete' }).click()
+    await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click()
+    await page.getByText('skipped unconsumed messages: up to 1 for reader').waitFor()
+    await page.getByRole('button', { name: 'Close' }).click()
+  })
+
   test('a replica that is being added is joining', async () => {
     const leader = cluster.addressOf(await cluster.leader())
     const change = (ext) => ask(leader, { code: RequestCode.CHANGE_MEMBERS, ext })

@@ -142,6 +142,50 @@ tests:
               summary: Consumers of g have different subscriptions to T, and miss messages
               description: "NONE: c. TAG paid: a,b. Give each application its own consumer group."
 
+  - name: stranded messages that expire, and a failover afterwards
+    interval: 1m
+    input_series:
+      - series: ringledger_consumer_stranded_messages{cluster="C", node_id="a", member="n0", consumer_group="g", topic="T", reason="QUEUE_NOT_READABLE"}
+        values: 30x39 stale
+      - series: ringledger_consumer_retention_left_seconds{cluster="C", node_id="a", member="n0", consumer_group="g", topic="T"}
+        values: 2400-60x39 stale
+      - series: ringledger_consumer_retention_seconds{cluster="C", node_id="a", member="n0", consumer_group="g", topic="T"}
+        values: 2400x39 stale
+      - series: ringledger_consumer_expired_messages{cluster="C", node_id="a", member="n0", consumer_group="g", topic="T"}
+        values: _x40 30x39 stale
+      - series: ringledger_consumer_expired_messages{cluster="C", node_id="a", member="n1", consumer_group="g", topic="T"}
+        values: _x82 30x38 35x9
+    alert_rule_test:
+      - { alertname: StrandedMessages, eval_time: 9m }
+      - alertname: StrandedMessages
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: C, consumer_group: g, topic: T, reason: QUEUE_NOT_READABLE }
+            exp_annotations:
+              summary: "g cannot receive up to 30 messages of T: QUEUE_NOT_READABLE"
+              description: mqadmin doctor prints the remedy.
+      - { alertname: MessagesExpireSoon, eval_time: 30m }
+      - alertname: MessagesExpireSoon
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: C, consumer_group: g, topic: T }
+            exp_annotations:
+              summary: Unconsumed messages of g in T may expire in 5m 0s
+      - alertname: MessagesExpired
+        eval_time: 41m
+        exp_alerts:
+          - exp_labels: { severity: critical, cluster: C, node_id: a, consumer_group: g, topic: T }
+            exp_annotations:
+              summary: Up to 30 messages of T expired before g consumed them
+      - { alertname: MessagesExpired, eval_time: 85m }
+      - { alertname: MessagesExpired, eval_time: 111m }
+      - alertname: MessagesExpired
+        eval_time: 125m
+        exp_alerts:
+          - exp_labels: { severity: critical, cluster: C, node_id: a, consumer_group: g, topic: T }
+            exp_annotations:
+              summary: Up to 5 messages of T expired before g consumed them
+
   - name: lag that only a follower reports
     interval: 1m
     input_series:

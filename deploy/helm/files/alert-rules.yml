@@ -164,6 +164,29 @@ groups:
             {{ range printf "max by (subscription, clients) (ringledger_mixed_subscriptions{cluster=%q, consumer_group=%q, topic=%q})"
             $labels.cluster $labels.consumer_group $labels.topic | query | sortByLabel "subscription"
             }}{{ .Labels.subscription }}: {{ .Labels.clients }}. {{ end }}Give each application its own consumer group.
+      - alert: StrandedMessages
+        expr: sum by (cluster, consumer_group, topic, reason) (ringledger_consumer_stranded_messages) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.consumer_group }} cannot receive up to {{ $value }} messages of {{ $labels.topic }}: {{ $labels.reason }}"
+          description: mqadmin doctor prints the remedy.
+      - alert: MessagesExpireSoon
+        expr: >-
+          min by (cluster, consumer_group, topic)
+          (ringledger_consumer_retention_left_seconds < ringledger_consumer_retention_seconds / 4)
+        labels: { severity: warning }
+        annotations:
+          summary: "Unconsumed messages of {{ $labels.consumer_group }} in {{ $labels.topic }} may expire in {{ $value | humanizeDuration }}"
+      - alert: MessagesExpired
+        # The total moves to another replica in a failover, and the first loss starts a series.
+        expr: >-
+          max by (cluster, node_id, consumer_group, topic) (ringledger_consumer_expired_messages)
+          - (max by (cluster, node_id, consumer_group, topic) (max_over_time(ringledger_consumer_expired_messages[1h] offset 30m))
+          or 0 * max by (cluster, node_id, consumer_group, topic) (ringledger_consumer_expired_messages)) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "Up to {{ $value }} messages of {{ $labels.topic }} expired before {{ $labels.consumer_group }} consumed them"
       - alert: DeadLetters
         # The first dead letters of a consumer group start a series, whose increase() is 0.
         expr: >-

@@ -1,6 +1,7 @@
 /** The consumer group pages: lag, consumers, settings and dead letters. */
 
 import type { ComponentChild } from 'preact'
+import { type Account, accounting } from './accounting-view.ts'
 import { deadLettersLink } from './dead-letters-view.ts'
 import { changedValues, confirmChange, type Field } from './dialogs.ts'
 import { html } from './html.ts'
@@ -29,6 +30,7 @@ interface Progress {
   readonly consumeTps: number
   readonly diffTotal: number
   readonly isLowerBound?: boolean
+  readonly accounting?: readonly Account[]
   readonly queues: readonly {
     readonly topic: string
     readonly broker: string
@@ -220,7 +222,8 @@ export function ConsumerGroupView({
     <section class="card"><h2>${t('Consumers')}</h2>
       ${renderResponse(connections, members)}</section>
     <section class="card"><h2>${t('Queue details')}</h2>
-      ${renderResponse(progress, waiting)}</section>`
+      ${renderResponse(progress, waiting)}</section>
+    ${accounting(progress.value?.accounting)}`
 }
 
 function metricsOf({ diffTotal, consumeTps, isLowerBound, queues }: Progress): ComponentChild {

@@ -55,19 +55,17 @@ export function confirmChange(
   options: (values: Record<string, string>) => Options,
 ): void {
   const act = async (values: Record<string, string>): Promise<void> => {
-    const result = (await change(command, options(values))) as { warnings?: string[] } | null
-    const text = result?.warnings?.join(' ')
-    if (text)
-      showDialog({
-        title: t('Warning'),
-        text,
-        action: t('Close'),
-        isNotice: true,
-        act: async () => {},
-        done() {},
-      })
+    showWarnings(await change(command, options(values)))
   }
   showDialog({ ...question, act })
+}
+
+/** Shows the warnings in the result of a command, if it has any. */
+export function showWarnings(result: unknown): void {
+  const text = (result as { warnings?: string[] } | null)?.warnings?.join(' ')
+  if (!text) return
+  const notice = { title: t('Warning'), text, action: t('Close'), isNotice: true }
+  showDialog({ ...notice, act: async () => {}, done() {} })
 }
 
 /** The values that the user has changed. The others may differ between broker groups. */

@@ -43,6 +43,9 @@ const HEADINGS: Readonly<Record<string, Text>> = {
   memberBehind: 'Replica lagging',
   memberDown: 'Replica down',
   memberJoining: 'Replica joining',
+  messagesExpired: 'Messages expired',
+  messagesExpireSoon: 'Messages expire soon',
+  messagesStranded: 'Stranded messages',
   mixedSubscriptions: 'Subscriptions differ',
   nameServerDown: 'Name server down',
   noBroker: 'No broker',
@@ -93,12 +96,13 @@ function remedy({ kind, advice, group }: Finding): ComponentChild {
   if (kind === 'deadLetters' && group !== undefined) {
     return html`<a href=${deadLettersLink(group)}>${t('Resend or discard them')}</a>`
   }
-  if (kind === 'popLimit' || kind === 'consumerLimit') return advice
+  if (['popLimit', 'consumerLimit', 'messagesStranded', 'messagesExpireSoon'].includes(kind))
+    return advice
   if (group === undefined) return advice.replace(/\. If it was removed permanently.*/s, '.')
   const place = `#/groups/${encodeURIComponent(group)}`
   if (kind === 'mixedSubscriptions')
     return html`<a href=${place}>${t('Compare the subscriptions')}</a>`
-  return kind === 'nobodyConsumes'
+  return kind === 'nobodyConsumes' || kind === 'messagesExpired'
     ? html`<a href=${place}>${t('Start its consumers, or delete the consumer group')}</a>`
     : html`<a href=${place}>${t('Show the lag per queue')}</a>`
 }

@@ -4,7 +4,7 @@ import type { ComponentChild } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
 import { Rejection, change as runChange } from './cluster-client.ts'
 import { Readers } from './consumer-groups-view.ts'
-import { changedValues, confirmChange, type Field, showDialog } from './dialogs.ts'
+import { changedValues, confirmChange, type Field, showDialog, showWarnings } from './dialogs.ts'
 import { html } from './html.ts'
 import { t } from './language.ts'
 import { type Column, keyMetrics, renderResponse, table } from './parts.ts'
@@ -271,6 +271,7 @@ function topicButtons(
 
 async function purgeAll(topic: string): Promise<void> {
   const result = await runChange('purgeTopic', { topic, yes: true })
+  showWarnings(result)
   const names = (result as { unreachable: string[] }).unreachable.join(', ')
   if (names !== '') throw new Rejection(t('Not included, because it is down: {names}', { names }))
 }

@@ -8,3 +8,4 @@ export type {
   StrandedReason,
   TopicAccounting,
 } from './remoting/message-accounting.ts'
+export { isExpiringSoon } from './remoting/message-accounting.ts'

@@ -325,6 +325,32 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
     'On the leader: 1 while the consumer group has reached its limit of open pops and its POP requests are rejected.',
     'consumer_group',
   ),
+  ringledger_consumer_stranded_messages: gauge(
+    'On the leader: stored messages that the configuration keeps from the consumer group. Like the next two, an upper bound with a filter, and absent while 0.',
+    'consumer_group',
+    'topic',
+    'reason',
+  ),
+  ringledger_consumer_expired_messages: gauge(
+    'On the leader: the total of messages that retention removed unconsumed. It survives a failover.',
+    'consumer_group',
+    'topic',
+  ),
+  ringledger_consumer_skipped_messages: gauge(
+    'On the leader: the total of unconsumed messages that operators skipped. It survives a failover.',
+    'consumer_group',
+    'topic',
+  ),
+  ringledger_consumer_retention_left_seconds: gauge(
+    'On the leader: the time until retention may remove the oldest unconsumed message.',
+    'consumer_group',
+    'topic',
+  ),
+  ringledger_consumer_retention_seconds: gauge(
+    'On the leader: the retention period of that message.',
+    'consumer_group',
+    'topic',
+  ),
   ringledger_denied_requests_total: counter(
     'Requests rejected by authentication or authorization.',
   ),

@@ -46,16 +46,24 @@ export interface ConsumerGroupProgress {
 }
 
 /** A consumer group's offsets on these brokers. Brokers without the topic are skipped. */
-export async function consumerGroupProgress(
+export function consumerGroupProgress(
   admin: Admin,
   brokers: readonly Broker[],
   consumerGroup: string,
   topic?: string,
 ): Promise<ConsumerGroupProgress> {
+  const addresses = brokers.flatMap((broker) => respondingAddress(broker) ?? [])
+  return progressAt(admin, addresses, consumerGroup, topic)
+}
+
+export async function progressAt(
+  admin: Admin,
+  addresses: readonly string[],
+  consumerGroup: string,
+  topic?: string,
+): Promise<ConsumerGroupProgress> {
   const progress: ConsumerGroupProgress = { consumeTps: 0, queues: [] }
-  for (const broker of brokers) {
-    const address = respondingAddress(broker)
-    if (address === undefined) continue
+  for (const address of addresses) {
     const response = await admin.invokeBroker(address, {
       code: RequestCode.GET_CONSUME_STATS,
       ext: { consumerGroup, topic, withLag: true },

@@ -17,9 +17,9 @@ import {
   SystemTopic,
 } from '@ringledger/protocol'
 import type { Admin } from './admin.ts'
+import { progressAt } from './consumer-groups.ts'
 import { RejectedError } from './errors.ts'
 import { findRoute } from './queries.ts'
-import { queueEntries } from './queue-keys.ts'
 import { consumerGroupsOfTopic } from './topic-consumer-groups.ts'
 import { topicStatsAt } from './topic-stats.ts'
 
@@ -162,7 +162,9 @@ async function unconsumed(
     if (groups.length === 0) return `${stored} stored ${stored === 1 ? 'message' : 'messages'}`
     const counts: string[] = []
     for (const group of groups) {
-      const count = countAfter(await offsetsOf(admin, address, topic, group))
+      const progress = await progressAt(admin, [address], group, topic)
+      const own = progress.queues.filter((queue) => queue.topic === topic)
+      const count = countAfter(new Map(own.map((queue) => [queue.queueId, queue.consumerOffset])))
       if (count > 0) counts.push(`${count} for ${group}`)
     }
     // A filter may reject some of them.
@@ -171,23 +173,6 @@ async function unconsumed(
     if (error instanceof RejectedError) return `messages that cannot be counted (${error.reason})`
     throw error
   }
-}
-
-async function offsetsOf(
-  admin: Admin,
-  address: string,
-  topic: string,
-  consumerGroup: string,
-): Promise<Map<number, number>> {
-  const question = { code: RequestCode.GET_CONSUME_STATS, ext: { consumerGroup, topic } }
-  const { body } = await admin.invokeBroker(address, question)
-  const own = queueEntries(body, 'offsetTable').filter(([queue]) => queue.topic === topic)
-  return new Map(
-    own.map(([{ queueId }, value]) => [
-      queueId,
-      Number(asJsonObject(value, 'a queue').consumerOffset ?? 0),
-    ]),
-  )
 }
 
 /** For the output of a command. */

@@ -20,12 +20,19 @@ export interface Expiry {
   readonly retentionMs: number
 }
 
+/** In the last quarter of the retention period, like the alert `MessagesExpireSoon`. */
+export function isExpiringSoon(expiry: Expiry | undefined): boolean {
+  return expiry !== undefined && expiry.leftMs < expiry.retentionMs / 4
+}
+
 /** One consumer group in one topic, with its POP retries and lite topics. */
 export interface TopicAccounting {
   readonly topic: string
   waiting: number
   readonly stranded: StrandedMessages[]
   expired: number
+  /** Those of them in readable queues that the consumer offset has not passed yet. */
+  newlyExpired: number
   skipped: number
   /** The numbers may include messages that the consumer group would not have received. */
   isUpperBound: boolean

@@ -16,6 +16,9 @@ export const CountRow = {
   EXPIRED_POPS: 4_000_000,
   /** That count covers the queue below this offset. */
   POPS_COUNTED_TO: 5_000_000,
+  /** Of the whole topic: messages that none of its queues shows, such as those of deleted ones. */
+  OTHER_EXPIRED: 6_000_000,
+  OTHER_SKIPPED: 7_000_000,
 } as const
 
 export function isCountRow(queueId: number): boolean {

@@ -1,6 +1,6 @@
 /** GET_MESSAGE_ACCOUNTING: what became of the messages that a consumer group has not consumed. */
 import { RequestCode, requireExt } from '@ringledger/protocol'
-import type { Expiry, TopicAccounting } from '@ringledger/protocol/internal'
+import { type Expiry, isExpiringSoon, type TopicAccounting } from '@ringledger/protocol/internal'
 import type { BrokerContext } from '../context/context.ts'
 import { jsonResponse, Lazy } from '../context/sliced-json.ts'
 import {
@@ -11,8 +11,9 @@ import {
 } from '../context/sliced-requests.ts'
 import { refreshLag } from '../stats/consumer-lag.ts'
 import { earlierExpiry } from '../stats/expiry.ts'
-import { type Account, accountsOf } from '../stats/message-accounting.ts'
+import { type Account, accountOf, accountsOf } from '../stats/message-accounting.ts'
 import { keptStoreTimeAt } from '../stats/store-time.ts'
+import { boundTopicOf, namesIn } from '../topics/lite-names.ts'
 
 /** Their store times are fetched together. */
 const QUEUES_PER_READ = 16
@@ -25,6 +26,54 @@ const handleMessageAccounting: SlicedHandler = function* ({ ext }, context) {
     topics.push(yield* withExpiry(account, context))
   }
   return yield* jsonResponse({ isComplete, topics: Lazy.array(topics) })
+}
+
+export const ACCOUNTING_COLUMNS: readonly string[] = [
+  ...['waiting', 'stranded', 'expired', 'newlyExpired', 'skipped'],
+  ...['backlog', 'expiringTopics', 'upperBoundTopics'],
+]
+
+/**
+ * A consumer group's sums over its subscribed topics, or for one topic. `backlog` is what a purge
+ * would skip.
+ */
+export function* accountingRow(
+  context: BrokerContext,
+  group: string,
+  topic: string | undefined,
+): Steps<number[]> {
+  const accounts =
+    topic === undefined
+      ? (yield* accountsOf(context, group)).filter(({ totals }) => totals.isSubscribed)
+      : [yield* accountOf(context, group, topic, liteTopicsOf(context, group, topic))]
+  let row = ACCOUNTING_COLUMNS.map(() => 0)
+  for (const account of accounts) {
+    const one = yield* withExpiry(account, context)
+    const stranded = one.stranded.reduce((sum, { messages }) => sum + messages, 0)
+    const backlog = account.nextMessages
+      .filter(({ queue }) => queue.topic === one.topic)
+      .reduce((sum, { queue, offset }) => sum + queue.maxOffset - offset, 0)
+    const own = [
+      ...[one.waiting, stranded, one.expired, one.newlyExpired, one.skipped],
+      ...[backlog, Number(isExpiringSoon(one.expiry)), Number(one.isUpperBound)],
+    ]
+    row = row.map((sum, at) => sum + (own[at] as number))
+    yield
+  }
+  return row
+}
+
+function liteTopicsOf(
+  { store: { state } }: BrokerContext,
+  group: string,
+  parent: string,
+): string[] {
+  const names = [parent]
+  if (boundTopicOf(state.groups.get(group)) !== parent) return names
+  state.forEachTopicOfGroup(group, (name) => {
+    if (namesIn(name)?.parent === parent) names.push(name)
+  })
+  return names
 }
 
 function* withExpiry(

@@ -24,6 +24,7 @@ import { type AnyHandler, callback, type SlicedHandler } from '../context/sliced
 import type { ChangeFailure } from '../context/state-changes.ts'
 import { broadcastingDoubt, requireOffsetsOnBroker } from '../groups/broadcasting.ts'
 import { appendFailure } from '../messages/put-message.ts'
+import { mayFilter } from '../stats/message-accounting.ts'
 import { topicToRead } from '../topics/light-topics.ts'
 
 /** Queue id or offset of a request that names none. */
@@ -73,7 +74,7 @@ function reset(
   const body = jsonBody({ offsetTable: table })
   let skipped = 0
   for (const entry of entries) skipped += context.offsets.missed.skippedBy(topic, group, ...entry)
-  const ext = { skipped: String(skipped) }
+  const ext = { skipped: String(skipped), isUpperBound: String(mayFilter(context, group, topic)) }
   const response = { ...SUCCESS, ext, body, ...(remark !== undefined && { remark }) }
   const onDone = (failure: ChangeFailure): void => {
     context.respond(
@@ -131,7 +132,7 @@ function offsetAt(
 
 /** Without a topic, offsets of all topics are copied. */
 export const handleCloneOffsets: SlicedHandler<
-  'clock' | 'groups' | 'lightQueues' | 'offsets' | 'role' | 'store' | 'topics'
+  'clock' | 'groups' | 'lightQueues' | 'offsets' | 'popConsumers' | 'role' | 'store' | 'topics'
 > = function* ({ ext }, context) {
   requireServing(context)
   const source = requireExt(ext, 'srcGroup')
@@ -164,7 +165,8 @@ export const handleCloneOffsets: SlicedHandler<
   }
   const failure = yield* callback<ChangeFailure>((done) => offsets.sync(done, clock.monotonicMs()))
   if (failure !== undefined) throw changeError(failure)
-  return { ...SUCCESS, ext: { skipped: String(total) } }
+  const isUpperBound = topics.some((topic) => mayFilter(context, target, topic))
+  return { ...SUCCESS, ext: { skipped: String(total), isUpperBound: String(isUpperBound) } }
 }
 
 export const handleAllOffsets: SlicedHandler<'store'> = function* (_request, { store: { state } }) {

@@ -32,6 +32,7 @@ import { jsonResponse, Lazy } from '../context/sliced-json.ts'
 import type { AnyHandler, SlicedHandler } from '../context/sliced-requests.ts'
 import { loaded } from '../context/sliced-requests.ts'
 import { queuesBelow } from '../lite/lite-admin.ts'
+import { carryCounts } from '../stats/message-accounting.ts'
 import { StatName } from '../stats/stats.ts'
 import { keptStoreTimeAt } from '../stats/store-time.ts'
 import { isLightTopic, topicToRead } from '../topics/light-topics.ts'
@@ -218,7 +219,9 @@ export const handleDeleteTopic: SlicedHandler = function* ({ ext }, context) {
   // The deletion removes the offsets that tell its consumer groups.
   const groups: string[] = []
   context.store.state.forEachGroupOfTopic(topic, (group) => groups.push(group))
+  const keepCounts = carryCounts(context, topic, 'skipped')
   yield* applied([topic], deletionOf, context)
+  keepCounts()
   const firstRetriesOf = (group: string): StateRecord | undefined => {
     const [name] = popRetryTopicsOf(topic, group)
     if (!hasOtherUser(context, name, group)) return deletionOf(name)

@@ -28,8 +28,10 @@ import {
   topicLag,
   withRetryTopics,
 } from '../stats/consumer-lag.ts'
+import { readersOf } from '../stats/message-accounting.ts'
 import { StatName } from '../stats/stats.ts'
 import { remainingIn } from '../topics/removed-messages.ts'
+import { ACCOUNTING_COLUMNS, accountingRow } from './admin-accounting.ts'
 import { consumersOfGroup } from './admin-clients.ts'
 
 type Need = ReturnType<typeof topicNeed>
@@ -68,13 +70,18 @@ const handleTopicSummaries: SlicedHandler = function* (request, context) {
   return yield* jsonResponse({ isLagComplete, columns, rows: Lazy.array(topics) })
 }
 
-/** With `topic`: only the consumer groups that have offsets on it, and only their lag there. */
+/**
+ * With `topic`: only the consumer groups that have offsets on it, and only their lag there.
+ * `withAccounting` adds the columns of the message accounting.
+ */
 const handleConsumerGroupSummaries: SlicedHandler = function* (request, context) {
   const { topic: wanted } = request.ext
   const { store, subscriptionGroups } = context
   if (wanted !== undefined) authorize(request, metadataNeed(topicNeed(wanted, ['Get'])), context)
+  const withAccounting = extBool(request.ext, 'withAccounting', false)
   const names: string[] = []
   if (wanted === undefined) for (const one of subscriptionGroups.all()) names.push(one.groupName)
+  else if (withAccounting) names.push(...readersOf(context, wanted))
   else store.state.forEachGroupOfTopic(wanted, (group) => names.push(group))
   const isLagComplete = refreshLag(context)
   // GET_BROKER_CONSUME_STATS shows such a user every consumer group, too.
@@ -92,9 +99,11 @@ const handleConsumerGroupSummaries: SlicedHandler = function* (request, context)
     const { outTps, lag } = yield* progressOf(group, topics, context)
     const letters = context.topics.get(dlqTopicOf(group))
     const deadLetters = letters === undefined ? 0 : yield* messagesIn(letters, context)
-    groups.push([group, consumersOfGroup(group, context).length, outTps, lag, deadLetters])
+    const row = [group, consumersOfGroup(group, context).length, outTps, lag, deadLetters]
+    groups.push(withAccounting ? [...row, ...(yield* accountingRow(context, group, wanted))] : row)
   }
   const columns = ['group', 'consumers', 'outTps', 'lag', 'deadLetters']
+  if (withAccounting) columns.push(...ACCOUNTING_COLUMNS)
   return yield* jsonResponse({ isLagComplete, columns, rows: Lazy.array(groups) })
 }
 

@@ -3,7 +3,8 @@
  *
  * 1. A queue added after the consumer group subscribed: at its first message. Paused consumers
  * would otherwise skip messages, so the offset is written when the queue is added. If the topic is
- * new to this broker group, other brokers are queried for its consumer groups.
+ * new to this broker group, other brokers are queried for its consumer groups. The same holds for
+ * a queue that becomes readable, whose stranded messages must arrive.
  * 2. A queue that never had a message, or whose first one is recent: at its first message.
  * 3. Any other queue: where the client chooses, usually at the end.
  *
@@ -68,6 +69,8 @@ function firstPositionOf(
 /** Queues that were added to a topic. */
 interface Growth {
   readonly firstQueueId: number
+  /** The queues from this id on have become readable, whatever messages they had. */
+  readonly firstOpenedId: number
   /** The log position that all their messages follow. */
   readonly position: number
   readonly sinceMs: number
@@ -84,7 +87,7 @@ export class InitialOffsets implements BrokerService {
   readonly runsOn = 'leader'
   readonly #context: Context
   readonly #ask: BrokerReport['askCluster']
-  readonly #queueCounts = new Map<string, number>()
+  readonly #configs = new Map<string, TopicConfig>()
   /** By topic, oldest first. Every replica tracks them, because it may be the next leader. */
   readonly #growths = new Map<string, Growth>()
   /** Those of them with offsets to write. */
@@ -104,15 +107,15 @@ export class InitialOffsets implements BrokerService {
   }
 
   onReplaced(): void {
-    this.#queueCounts.clear()
+    this.#configs.clear()
     for (const config of this.#context.topics.all()) {
-      this.#queueCounts.set(config.topicName, queueCountOf(config))
+      this.#configs.set(config.topicName, config)
     }
   }
 
   onRecord(record: StateRecord): void {
     if (record.kind === 'deleteTopic') {
-      this.#queueCounts.delete(record.topic)
+      this.#configs.delete(record.topic)
       this.#forget(record.topic)
     }
     if (record.kind === 'deleteGroup' && record.cleanOffset) {
@@ -120,13 +123,16 @@ export class InitialOffsets implements BrokerService {
     }
     if (record.kind !== 'topic') return
     const { topicName } = record.config
-    const before = this.#queueCounts.get(topicName) ?? 0
-    const queueCount = queueCountOf(record.config)
-    this.#queueCounts.set(topicName, queueCount)
-    if (queueCount > before && !this.#isInternal(topicName)) this.#remember(topicName, before)
+    const before = this.#configs.get(topicName)
+    this.#configs.set(topicName, record.config)
+    const opens = before !== undefined && record.config.readQueueNums > before.readQueueNums
+    const grows = queueCountOf(record.config) > queueCountOf(before)
+    if (!(opens || grows) || this.#isInternal(topicName)) return
+    const firstOpenedId = opens ? before.readQueueNums : Number.POSITIVE_INFINITY
+    this.#remember(topicName, queueCountOf(before), firstOpenedId)
   }
 
-  #remember(topic: string, firstQueueId: number): void {
+  #remember(topic: string, firstQueueId: number, openedId: number): void {
     const { clock, settings, store } = this.#context
     const sinceMs = clock.monotonicMs()
     for (const [old, growth] of this.#growths) {
@@ -136,7 +142,9 @@ export class InitialOffsets implements BrokerService {
     if (firstQueueId === 0 && settings.nameServers.length > 0) this.#unasked.add(topic)
     // If a topic grows twice within minutes, the first growth still applies.
     const first = { firstQueueId, position: store.dispatchedPosition, groups: new Set<string>() }
-    const growth = { ...(this.#growths.get(topic) ?? first), sinceMs, isListed: false }
+    const known = this.#growths.get(topic)
+    const firstOpenedId = Math.min(openedId, known?.firstOpenedId ?? openedId)
+    const growth = { ...(known ?? first), firstOpenedId, sinceMs, isListed: false }
     this.#growths.delete(topic)
     this.#growths.set(topic, growth)
     this.#unfinished.set(topic, growth)
@@ -231,19 +239,20 @@ export class InitialOffsets implements BrokerService {
     return true
   }
 
-  /** Excludes queues that already had messages, as in a migrated store. */
-  #newQueues(topic: string, { firstQueueId, position }: Growth): number[] {
+  /** Excludes added queues that already had messages, as in a migrated store. */
+  #newQueues(topic: string, { firstQueueId, firstOpenedId, position }: Growth): number[] {
     const { store } = this.#context
     const queueIds: number[] = []
-    for (let id = firstQueueId; id < (this.#queueCounts.get(topic) ?? 0); id++) {
+    const queueCount = queueCountOf(this.#configs.get(topic))
+    for (let id = Math.min(firstQueueId, firstOpenedId); id < queueCount; id++) {
       const isEmpty = store.queues.maxOffset(topic, id) === 0
       const firstPosition = firstPositionOf(topic, id, this.#context) ?? Number.NEGATIVE_INFINITY
-      if (isEmpty || firstPosition >= position) queueIds.push(id)
+      if (isEmpty || id >= firstOpenedId || firstPosition >= position) queueIds.push(id)
     }
     return queueIds
   }
 }
 
-function queueCountOf({ readQueueNums, writeQueueNums }: TopicConfig): number {
-  return Math.max(readQueueNums, writeQueueNums)
+function queueCountOf(config: TopicConfig | undefined): number {
+  return Math.max(config?.readQueueNums ?? 0, config?.writeQueueNums ?? 0)
 }

@@ -51,6 +51,11 @@ export class MissedMessages {
     }
   }
 
+  /** The part of the expired messages that the consumer offset has not passed. */
+  newlyExpired(queue: QueueView, group: string): number {
+    return this.#gapBelow(queue, group, queue.minOffset).expired
+  }
+
   /** The stored messages that the consumer group would miss if an operator set this offset. */
   skippedBy(topic: string, group: string, queueId: number, offset: number): number {
     const queue = this.#store.queues.find(topic, queueId)

@@ -8,6 +8,7 @@ import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { entryStoreTime } from '../context/store-view.ts'
+import { carryCounts } from '../stats/message-accounting.ts'
 import { storeTimeAt } from '../stats/store-time.ts'
 import { isLiteParent, namesIn } from '../topics/lite-names.ts'
 
@@ -20,7 +21,9 @@ const MINUTE_MS = 60_000
 /** None is deleted sooner: RocketMQ's `minLiteTTl`. */
 const SHORTEST_MS = 15 * MINUTE_MS
 
-type LiteExpiryContext = Needs<'changes' | 'clock' | 'lightQueues' | 'log' | 'store' | 'topics'>
+type LiteExpiryContext = Needs<
+  'changes' | 'clock' | 'lightQueues' | 'log' | 'offsets' | 'openWork' | 'role' | 'store' | 'topics'
+>
 
 export class LiteExpiry implements BrokerService {
   readonly runsOn = 'leader'
@@ -86,10 +89,13 @@ export class LiteExpiry implements BrokerService {
 
   #delete(queueName: string): void {
     const { changes, log } = this.#context
+    const keepCounts = carryCounts(this.#context, queueName, 'expired')
     // One that cannot be deleted now is found again at the next check.
     const rejection = changes.propose({ kind: 'deleteTopic', topic: queueName }, (failure) => {
       this.#deleting -= 1
-      if (failure === undefined) log(`deleted the expired lite topic ${queueName}`)
+      if (failure !== undefined) return
+      keepCounts()
+      log(`deleted the expired lite topic ${queueName}`)
     })
     if (rejection === undefined) this.#deleting += 1
   }

@@ -31,6 +31,7 @@ import {
   routeDelayed,
 } from '../messages/put-message.ts'
 import { readKeptMessage } from '../messages/read-message.ts'
+import { accountedTopicOf, addOtherMissed } from '../stats/message-accounting.ts'
 import { StatName } from '../stats/stats.ts'
 import { poppedTopicOf } from '../topics/pop-retry-topics.ts'
 import { deadLetterTopic, withTopic } from './send-retry.ts'
@@ -77,6 +78,14 @@ export function sendBack(
   return afterReads(context, ticket, read, (bytes) => sendBackRead(back, bytes, ticket, context))
 }
 
+/** As in RocketMQ, a consumer group without retry queues loses the messages that it sends back. */
+function discard(group: string, bytes: Buffer | undefined, context: BrokerContext): Response {
+  if (bytes === undefined) return SUCCESS
+  const topic = accountedTopicOf(context, decodeMessage(bytes, 0).topic, group)
+  addOtherMissed(context, topic, group, { expired: 0, skipped: 1 })
+  return SUCCESS
+}
+
 function sendBackRead(
   { offset, messageId, group, delayLevel: wantedLevel, maxRetries }: SendBack,
   bytes: Buffer | undefined,
@@ -93,7 +102,7 @@ function sendBackRead(
   }
   const { brokerPermission, brokerIP1 } = context.settings
   if (!isWriteable(brokerPermission)) throw forbidden(`the broker[${brokerIP1}]`)
-  if (config.retryQueueNums <= 0) return SUCCESS
+  if (config.retryQueueNums <= 0) return discard(group, bytes, context)
   const retryTopic = context.topics.get(retryTopicOf(group))
   if (retryTopic !== undefined && !isWriteable(retryTopic.perm)) {
     throw forbidden(`the topic[${retryTopic.topicName}]`)

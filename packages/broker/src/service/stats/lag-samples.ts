@@ -15,7 +15,7 @@ import { PENDING, type Reads, type ReadWait } from '@ringledger/store/reads'
 import { STATE_TOPIC } from '@ringledger/store/records'
 import type { MetricSamples } from '../../metrics/samples.ts'
 import type { Needs } from '../context/context.ts'
-import { entryStoreTime } from '../context/store-view.ts'
+import { entryStoreTime, type QueueView } from '../context/store-view.ts'
 import { namesIn } from '../topics/lite-names.ts'
 import { isForeignRetryTopic } from '../topics/retry-owners.ts'
 import { consumedTopics, queueLag, withRetryTopics } from './consumer-lag.ts'
@@ -258,18 +258,8 @@ function lagOf(
     const next = Math.max(offsets.query(topic, group, queueId), queue.minOffset)
     if (next >= queue.maxOffset) continue
     const pulled = Math.min(offsets.pullOffset(topic, group, queueId), queue.maxOffset)
-    const storedAt = (offset: number, which: string): number | undefined => {
-      const key = `${topic}@${group}@${queueId}@${which}`
-      if (!queue.isInHistory(offset)) {
-        return times.get(key, offset, () => storeTimeAt(context, queue, offset))
-      }
-      // A scrape never waits for the bucket. The message is at least as old as the log's first.
-      const { logFirstPosition } = store
-      return (
-        context.openWork().historyReader.storeTimeIfKnown(queue, offset, false) ??
-        times.get('log', logFirstPosition, () => entryStoreTime(store, logFirstPosition))
-      )
-    }
+    const storedAt = (offset: number, which: string): number | undefined =>
+      storedAtMs(context, times, queue, `${group}@${which}`, offset)
     lag.oldestMs = older(lag.oldestMs, storedAt(next, 'next'))
     if (pulled <= next) lag.oldestReadyMs = older(lag.oldestReadyMs, storedAt(next, 'next'))
     else if (pulled < queue.maxOffset) {
@@ -277,6 +267,27 @@ function lagOf(
     }
   }
   return lag
+}
+
+/** The cached store time of one reader's message; undefined if the read budget is used up. */
+export function storedAtMs(
+  context: Needs<'openWork' | 'store'>,
+  times: StoreTimes,
+  queue: QueueView,
+  reader: string,
+  offset: number,
+): number | undefined {
+  if (!queue.isInHistory(offset)) {
+    const key = `${queue.topic}@${queue.queueId}@${reader}`
+    return times.get(key, offset, () => storeTimeAt(context, queue, offset))
+  }
+  // A scrape never waits for the bucket. The message is at least as old as the log's first.
+  const { store } = context
+  const { logFirstPosition } = store
+  return (
+    context.openWork().historyReader.storeTimeIfKnown(queue, offset, false) ??
+    times.get('log', logFirstPosition, () => entryStoreTime(store, logFirstPosition))
+  )
 }
 
 /** A message that is no longer there has no time. */

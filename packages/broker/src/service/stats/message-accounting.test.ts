@@ -2,7 +2,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RequestCode as Code } from '@ringledger/protocol'
 import { defaultConsumerGroupConfig, defaultTopicConfig } from '@ringledger/store/configs'
+import { exposition } from '../../metrics/exposition.ts'
+import { joinPieces } from '../../metrics/samples.ts'
 import type { TestBroker } from '../broker-agent-fake.ts'
+import * as lite from '../lite/lite-client-fake.ts'
 import { ack, pop, popLeader } from '../pop/pop-client-fake.ts'
 import { commit, must, produce, subscribe } from '../timeline/timeline-client-fake.ts'
 
@@ -283,4 +286,95 @@ test('the time left is that of the oldest unconsumed message, stranded or not', 
   assert.deepEqual(accountOf(broker).expiry, { leftMs: 7 * HOUR_MS, retentionMs: 10 * HOUR_MS })
   setTopic(broker, { attributes: { 'retention.time': '4h' } })
   assert.deepEqual(accountOf(broker).expiry, { leftMs: HOUR_MS, retentionMs: 4 * HOUR_MS })
+})
+
+test('a queue that becomes readable delivers its stranded messages, however old they are', (t) => {
+  const broker = popLeader(t)
+  setTopic(broker, { writeQueueNums: 3 })
+  send(broker, 1, 2)
+  deleteLog(broker)
+  setGroup(broker, {})
+  commit(broker, 'G', 0)
+  send(broker, 1, 2)
+  deleteLog(broker)
+  send(broker, 3, 2)
+  // No consumer could end a finding about them.
+  assert.equal(accountOf(broker).newlyExpired, 0)
+  setTopic(broker, { readQueueNums: 3 })
+  assertCounts(broker, { waiting: 3, expired: 1 })
+  assert.equal(accountOf(broker).newlyExpired, 1)
+  assert.equal(pop(broker, { initMode: '1' }).length, 3)
+  assertCounts(broker, { waiting: 3, expired: 1 })
+  assert.equal(accountOf(broker).newlyExpired, 0)
+})
+
+test('a deleted POP retry topic leaves its counts and its retries to its topic', (t) => {
+  const broker = leader(t)
+  for (const count of [1, 3]) {
+    deleteLog(broker)
+    send(broker, count)
+    pop(broker)
+    broker.advance(11_000)
+  }
+  pop(broker, { maxMsgNums: '1' })
+  assertCounts(broker, { waiting: 3, expired: 1 })
+  must(broker, Code.DELETE_TOPIC_IN_BROKER, { topic: '%RETRY%G_T' })
+  assertCounts(broker, { expired: 1, skipped: 3 })
+})
+
+test('a lite topic counts under its parent, also after it has expired', (t) => {
+  const broker = lite.leader(t, { topic: ',+lite.topic.expiration=15' })
+  lite.subscribe(broker, 'c1', ['x'])
+  lite.send(broker, 'x', 'first')
+  assert.equal(lite.ack(broker, lite.pop(broker)[0]), 0)
+  for (const body of ['a', 'b']) lite.send(broker, 'x', body)
+  assertCounts(broker, { waiting: 2 }, 'P')
+  for (let minutes = 0; minutes < 20; minutes++) broker.advance(60_000)
+  assertCounts(broker, { expired: 2 }, 'P')
+})
+
+test('a consumer group without retry queues skips what it sends back', (t) => {
+  const broker = leader(t)
+  setGroup(broker, { retryQueueNums: 0 })
+  const [{ physicalOffset: offset }] = send(broker, 1)
+  must(broker, Code.CONSUMER_SEND_MSG_BACK, { offset, group: 'G', delayLevel: 0 })
+  commit(broker, 'G', 1)
+  assertCounts(broker, { skipped: 1 })
+})
+
+test('the summaries and the metrics of the leader have the same numbers', (t) => {
+  const broker = leader(t, { fileReservedTime: 10 })
+  send(broker, 2)
+  deleteLog(broker)
+  send(broker, 3)
+  reset(broker)
+  send(broker, 4, 1)
+  send(broker, 1)
+  setTopic(broker, { readQueueNums: 1 })
+  broker.advance(8 * HOUR_MS)
+  for (const more of [{}, { topic: 'T' }]) {
+    const ext = { withAccounting: 'true', ...more }
+    const { body } = must(broker, Code.GET_CONSUMER_GROUP_SUMMARIES, ext)
+    const { columns, rows } = JSON.parse(String(body))
+    const row = Object.fromEntries(columns.map((name, at) => [name, rows[0][at]]).slice(5))
+    const counts = { waiting: 1, stranded: 4, expired: 2, newlyExpired: 0, skipped: 3, backlog: 5 }
+    assert.deepEqual(row, { ...counts, expiringTopics: 1, upperBoundTopics: 1 })
+  }
+  const scrape = (): string[] => {
+    broker.metricPieces.length = 0
+    broker.agent.metrics.request(100)
+    broker.run()
+    const text = [...exposition(joinPieces(broker.metricPieces), {})].join('')
+    return (text.match(/(?<=^ringledger_consumer_).*/gm) ?? []).sort()
+  }
+  const labels = 'consumer_group="G",topic="T"'
+  assert.deepEqual(scrape(), [
+    `expired_messages{${labels}} 2`,
+    `retention_left_seconds{${labels}} 7200`,
+    `retention_seconds{${labels}} 36000`,
+    `skipped_messages{${labels}} 3`,
+    `stranded_messages{${labels},reason="QUEUE_NOT_READABLE"} 4`,
+  ])
+  broker.follow(2)
+  assert.deepEqual(scrape(), [])
 })

@@ -5,15 +5,18 @@
  */
 import { isReadable, isRetryTopic, RETRY_TOPIC_PREFIX, retryTopicOf } from '@ringledger/protocol'
 import type { StrandedReason, TopicAccounting } from '@ringledger/protocol/internal'
+import { CountRow } from '@ringledger/store/count-rows'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
-import { boundTopicOf, namesIn } from '../topics/lite-names.ts'
+import { boundTopicOf, isLiteParent, namesIn } from '../topics/lite-names.ts'
 import { poppedTopicOf, popRetryTopicsOf } from '../topics/pop-retry-topics.ts'
 import { hasOtherUser, isForeignRetryTopic, usersOf } from '../topics/retry-owners.ts'
 import { isConsumed, type LagContext } from './consumer-lag.ts'
 import { expiredPopsOf, openPopsIn } from './expired-pops.ts'
 
 export type AccountingContext = LagContext & Needs<'settings'>
+
+type Missed = Pick<TopicAccounting, 'expired' | 'skipped'>
 
 /** The queues that one step visits. */
 const STEP_QUEUES = 16
@@ -66,6 +69,11 @@ export function readersOf(context: Needs<'offsets' | 'store'>, topic: string): S
   context.store.state.forEachGroupOfTopic(topic, (group) => groups.add(group))
   for (const pair of context.offsets.unstoredPairs())
     if (pair.topic === topic) groups.add(pair.group)
+  if (isLiteParent(context.store.state.topics.get(topic))) {
+    for (const config of context.store.state.groups.values()) {
+      if (boundTopicOf(config) === topic) groups.add(config.groupName)
+    }
+  }
   return groups
 }
 
@@ -90,10 +98,11 @@ export function* accountOf(
   const names = new Set([...known, ...popRetryTopicsOf(topic, group)])
   const isLite = topic === boundTopicOf(store.state.groups.get(group))
   const totals: TopicAccounting = {
-    ...{ topic, waiting: 0, stranded: [], expired: 0, skipped: 0 },
+    ...{ topic, waiting: 0, stranded: [], expired: 0, newlyExpired: 0, skipped: 0 },
     isUpperBound: !isLite && mayFilter(context, group, topic),
     isSubscribed: isLite || topic === retryTopicOf(group) || isConsumed(context, topic, group),
   }
+  Object.assign(totals, otherMissed(context, topic, group))
   const account: Account = { totals, nextMessages: [] }
   for (const name of names) {
     // A lite consumer group never reads the parent's own queues.
@@ -156,6 +165,62 @@ function addMissed(
   const { topic, queueId } = queue
   totals.expired += expired + expiredPopsOf(context, { topic, group, queueId })
   totals.skipped += skipped
+  // No consumer can move the offset of the others.
+  const isOpen =
+    obstacleOf(context, group, totals.topic, topic === totals.topic ? queueId : -1) === undefined
+  if (expired > 0 && isOpen)
+    totals.newlyExpired += context.offsets.missed.newlyExpired(queue, group)
+}
+
+function otherMissed({ offsets }: Needs<'offsets'>, topic: string, group: string): Missed {
+  return {
+    expired: Math.max(0, offsets.query(topic, group, CountRow.OTHER_EXPIRED)),
+    skipped: Math.max(0, offsets.query(topic, group, CountRow.OTHER_SKIPPED)),
+  }
+}
+
+/** Leader only. Adds messages to a topic's account that none of its queues shows. */
+export function addOtherMissed(
+  context: Needs<'clock' | 'offsets' | 'role' | 'store'>,
+  topic: string,
+  group: string,
+  { expired, skipped }: Missed,
+): void {
+  const { topics, groups } = context.store.state
+  if (!context.role.serving || !topics.has(topic) || !groups.has(group)) return
+  const known = otherMissed(context, topic, group)
+  const rows: [number, number][] = []
+  if (expired > 0) rows.push([CountRow.OTHER_EXPIRED, known.expired + expired])
+  if (skipped > 0) rows.push([CountRow.OTHER_SKIPPED, known.skipped + skipped])
+  context.offsets.updateCounts(topic, group, rows, context.clock.monotonicMs())
+}
+
+/**
+ * Call it before the deletion of a lite topic or a POP retry topic, and its result afterwards. That
+ * keeps the deleted topic's counts in the account of its topic, with its unconsumed messages.
+ */
+export function carryCounts(
+  context: Needs<'clock' | 'offsets' | 'openWork' | 'role' | 'store'>,
+  name: string,
+  cause: keyof Missed,
+): () => void {
+  const { offsets, store } = context
+  const isPart = isRetryTopic(name) || namesIn(name) !== undefined
+  const queue = isPart ? store.queues.find(name, 0) : undefined
+  const carried: [topic: string, group: string, missed: Missed][] = []
+  for (const group of queue === undefined ? [] : readersOf(context, name)) {
+    const topic = accountedTopicOf(context, name, group)
+    if (queue === undefined || topic === name || !offsets.missed.isCounting(name, group)) continue
+    const place = { topic: name, group, queueId: 0 }
+    const missed = offsets.missed.of(queue, group)
+    missed.expired += expiredPopsOf(context, place)
+    missed[cause] += offsets.missed.skippedBy(name, group, 0, queue.maxOffset)
+    missed[cause] += openPopsIn(context, place, queue.keptMinOffset, queue.maxOffset)
+    carried.push([topic, group, missed])
+  }
+  return () => {
+    for (const one of carried) addOtherMissed(context, ...one)
+  }
 }
 
 function add(
@@ -191,7 +256,11 @@ function obstacleOf(
 }
 
 /** The log does not record filters, so a consumer group that this replica never saw may have one. */
-function mayFilter(context: AccountingContext, group: string, topic: string): boolean {
+export function mayFilter(
+  context: Needs<'clock' | 'groups' | 'popConsumers'>,
+  group: string,
+  topic: string,
+): boolean {
   if (topic === retryTopicOf(group)) return false
   const popped = context.popConsumers
     .of(group, context.clock.monotonicMs())

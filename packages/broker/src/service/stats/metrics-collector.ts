@@ -8,6 +8,7 @@ import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { oncePerClient } from '../context/once-per-client.ts'
 import { entryStoreTime } from '../context/store-view.ts'
+import { accountingSamples } from './accounting-samples.ts'
 import { lagSamples, StoreTimes } from './lag-samples.ts'
 import { addReadSamples } from './read-samples.ts'
 import { STEP_ITEMS, versionText } from './sample-labels.ts'
@@ -90,6 +91,7 @@ export class MetricsCollector implements BrokerService {
     yield* this.#clients(samples)
     for (const service of this.#services) yield* service.measureInSteps?.(samples) ?? []
     yield* lagSamples(context, this.#storeTimes, samples)
+    yield* accountingSamples(context, this.#storeTimes, samples)
   }
 
   *#addTotals(samples: MetricSamples): Generator<void> {

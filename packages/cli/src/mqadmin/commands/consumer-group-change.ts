@@ -9,6 +9,7 @@ import {
   ResponseCode,
   type SubscriptionGroupConfig,
 } from '@ringledger/protocol'
+import { skippedIn, skippedView } from '../accounting.ts'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, count, ON_BROKERS, OPTION, trueOrFalse } from '../command.ts'
 import { settingsSection } from '../consumer-groups.ts'
@@ -203,16 +204,25 @@ export const resetOffsetByTime: AdminCommand<ResetOptions> = {
     }
     const queues = []
     const remarks = new Set<string>()
+    const responses = []
     for (const address of broker === undefined ? brokers.map(leaderOf) : [broker]) {
       const question = { code: RequestCode.INVOKE_BROKER_TO_RESET_OFFSET, ext }
       const response = await admin.invokeBroker(address, question)
+      responses.push(response)
       if (response.remark) remarks.add(response.remark)
       for (const [{ brokerName, queueId }, to] of queueEntries(response.body, 'offsetTable')) {
         queues.push({ broker: brokerName, queueId, offset: Number(to) })
       }
     }
+    const skipped = skippedView([skippedIn(group, responses)], topic)
     return {
-      json: { group, topic, queues, ...(remarks.size > 0 && { notes: [...remarks] }) },
+      json: {
+        group,
+        topic,
+        queues,
+        ...skipped.json,
+        ...(remarks.size > 0 && { notes: [...remarks] }),
+      },
       sections: [
         {
           kind: 'table',
@@ -220,6 +230,7 @@ export const resetOffsetByTime: AdminCommand<ResetOptions> = {
           rows: queues.map((moved) => [moved.broker, moved.queueId, moved.offset]),
           empty: 'no offset was reset',
         },
+        ...skipped.sections,
         ...Array.from(remarks, (remark) => ({ kind: 'text', text: `note: ${remark}` }) as const),
       ],
     }

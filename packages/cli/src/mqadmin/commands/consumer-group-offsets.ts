@@ -3,6 +3,7 @@
  * mode and POP mode.
  */
 import { jsonBody, RequestCode } from '@ringledger/protocol'
+import { skippedIn, skippedView } from '../accounting.ts'
 import { type AdminCommand, count, ON_BROKERS, OPTION, oneOf, trueOrFalse } from '../command.ts'
 import { leaderOf, leadersOf, routeOf } from '../queries.ts'
 
@@ -26,11 +27,18 @@ export const cloneGroupOffset: AdminCommand<CloneOptions> = {
   async run(admin, { srcGroup, destGroup, topic, offline }) {
     const brokers = (await routeOf(admin, topic)).brokers.map(leaderOf)
     const ext = { srcGroup, destGroup, topic, offline: offline ?? false }
+    const responses = []
     for (const address of brokers) {
-      await admin.invokeBroker(address, { code: RequestCode.CLONE_GROUP_OFFSET, ext })
+      responses.push(
+        await admin.invokeBroker(address, { code: RequestCode.CLONE_GROUP_OFFSET, ext }),
+      )
     }
+    const skipped = skippedView([skippedIn(destGroup, responses)], topic)
     const text = `copied the offsets in ${topic} from ${srcGroup} to ${destGroup} (${brokers.join(', ')})`
-    return { json: { ...ext, brokers }, sections: [{ kind: 'text', text }] }
+    return {
+      json: { ...ext, brokers, ...skipped.json },
+      sections: [{ kind: 'text', text }, ...skipped.sections],
+    }
   },
 }
 

@@ -1,5 +1,14 @@
 /** deleteSubGroup and skipAccumulatedMessage: delete a consumer group, or skip its backlog. */
 import { dlqTopicOf, RequestCode, retryTopicOf } from '@ringledger/protocol'
+import {
+  type Account,
+  accountsAt,
+  type Skipped,
+  skippedView,
+  totalsOf,
+  unlessFailed,
+} from '../accounting.ts'
+import type { Admin } from '../admin.ts'
 import { type AdminCommand, ON_BROKERS, OPTION, trueOrFalse } from '../command.ts'
 import { findRoute, leadersOf } from '../queries.ts'
 import { resetOffsetByTime } from './consumer-group-change.ts'
@@ -28,6 +37,7 @@ export const deleteSubGroup: AdminCommand<DeleteOptions> = {
   async run(admin, options) {
     const { groupName, clusterName, removeOffset = false } = options
     const targets = await leadersOf(admin, options)
+    const skipped = skippedView([await unconsumedOf(admin, targets, options)], undefined)
     for (const address of targets) {
       // RocketMQ 4 uses a different field name.
       const ext = { groupName, cleanOffset: removeOffset, removeOffset }
@@ -49,8 +59,29 @@ export const deleteSubGroup: AdminCommand<DeleteOptions> = {
     }
     const also = topics.length === 0 ? '' : `, and ${topics.join(' and ')}`
     const text = `deleted the consumer group ${groupName} (${targets.join(', ')})${also}${kept}`
-    return { json: { groupName, brokers: targets, topics }, sections: [{ kind: 'text', text }] }
+    return {
+      json: { groupName, brokers: targets, topics, ...skipped.json },
+      sections: [{ kind: 'text', text }, ...skipped.sections],
+    }
   },
+}
+
+/** With its offsets kept, a consumer group of that name resumes, and loses only its retry topic. */
+async function unconsumedOf(
+  admin: Admin,
+  addresses: readonly string[],
+  { groupName: group, clusterName, removeOffset }: DeleteOptions,
+): Promise<Skipped> {
+  const lost: Account[] = []
+  for (const address of addresses) {
+    const accounts = await unlessFailed(accountsAt(admin, { broker: address, address }, group))
+    for (const one of accounts ?? []) {
+      const isDeleted = clusterName !== undefined && one.topic === retryTopicOf(group)
+      if (isDeleted || (removeOffset === true && one.isSubscribed)) lost.push(one)
+    }
+  }
+  const { stranded, isUpperBound } = totalsOf(lost)
+  return { group, messages: lost.reduce((sum, one) => sum + one.waiting, stranded), isUpperBound }
 }
 
 interface SkipOptions {

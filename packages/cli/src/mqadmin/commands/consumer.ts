@@ -3,6 +3,16 @@
  */
 import { visible } from '@ringledger/base'
 import { asJsonObject, parseJsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
+import {
+  type Account,
+  accountSections,
+  accountsOf,
+  countText,
+  hasMissed,
+  type Totals,
+  timeLeftText,
+  totalsOf,
+} from '../accounting.ts'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, separated, trueOrFalse } from '../command.ts'
 import {
@@ -38,7 +48,8 @@ interface ProgressOptions {
 
 export const consumerProgress: AdminCommand<ProgressOptions> = {
   name: 'consumerProgress',
-  summary: 'Show the consumer lag (backlog) of each consumer group, or of one per queue.',
+  summary:
+    'Show the lag (backlog) and the missed messages of each consumer group, or of one per queue.',
   options: [
     { flags: '-g, --groupName <group>', description: 'show this consumer group per queue' },
     {
@@ -68,6 +79,7 @@ async function oneGroup(admin: Admin, group: string, options: ProgressOptions): 
       ? await brokersOfGroup(admin, group)
       : await clusterBrokers(admin, options.cluster)
   const progress = await consumerGroupProgress(admin, brokers, group, options.topicName)
+  const accounting = await accountsOf(admin, brokers, group, options.topicName)
   const owners =
     options.showClientIP === true ? await queueOwners(admin, brokers, group) : undefined
   const queues = progress.queues.map((queue) => ({
@@ -78,7 +90,14 @@ async function oneGroup(admin: Admin, group: string, options: ProgressOptions): 
   const { isLowerBound } = progress
   const heads = ['Topic', 'Broker', '>Queue', '>Broker offset', '>Consumer offset']
   return {
-    json: { group, consumeTps: progress.consumeTps, diffTotal: waiting, isLowerBound, queues },
+    json: {
+      group,
+      consumeTps: progress.consumeTps,
+      diffTotal: waiting,
+      isLowerBound,
+      queues,
+      accounting,
+    },
     sections: [
       {
         kind: 'table',
@@ -108,12 +127,22 @@ async function oneGroup(admin: Admin, group: string, options: ProgressOptions): 
         kind: 'fields',
         fields: [
           ['Consumed per second', progress.consumeTps.toFixed(2)],
+          ...expiryFields(accounting ?? []),
           ['Total lag', waiting],
         ],
       },
+      ...accountSections(accounting ?? []),
       ...(isLowerBound ? [LOWER_BOUND] : []),
     ],
   }
+}
+
+function expiryFields(accounts: readonly Account[]): [string, string][] {
+  const times = accounts.flatMap(({ expiry }) => expiry?.leftMs ?? [])
+  if (times.length === 0) return []
+  return [
+    ['Oldest message expires', timeLeftText(times.reduce((left, right) => Math.min(left, right)))],
+  ]
 }
 
 function queueKey({ topic, broker, queueId }: QueueProgress): string {
@@ -152,6 +181,7 @@ async function manyGroups(admin: Admin, options: ProgressOptions): Promise<View>
       const brokers = await brokersOfGroup(admin, group)
       const progress = await consumerGroupProgress(admin, brokers, group, options.topicName)
       const connections = await consumerGroupConnections(admin, respondingAddresses(brokers), group)
+      const accounts = await accountsOf(admin, brokers, group, options.topicName)
       return {
         group,
         members: connections?.members.length ?? 0,
@@ -161,9 +191,11 @@ async function manyGroups(admin: Admin, options: ProgressOptions): Promise<View>
         consumeTps: progress.consumeTps,
         diffTotal: totalDiff(progress),
         isLowerBound: progress.isLowerBound,
+        missed: accounts && totalsOf(accounts),
       }
     },
   )
+  const showsMissed = groups.some(({ missed }) => missed && hasMissed(missed))
   return {
     json: groups,
     sections: [
@@ -177,6 +209,7 @@ async function manyGroups(admin: Admin, options: ProgressOptions): Promise<View>
           'Model',
           '>Per second',
           '>Lag',
+          ...(showsMissed ? ['>Stranded', '>Expired', '>Skipped'] : []),
         ),
         rows: groups.map((group) => [
           group.group,
@@ -186,12 +219,18 @@ async function manyGroups(admin: Admin, options: ProgressOptions): Promise<View>
           group.messageModel,
           group.consumeTps.toFixed(2),
           group.diffTotal,
+          ...(showsMissed ? missedCells(group.missed) : []),
         ]),
         empty: 'there is no consumer group',
       },
       ...(groups.some(({ isLowerBound }) => isLowerBound) ? [LOWER_BOUND] : []),
     ],
   }
+}
+
+function missedCells(totals: Totals | undefined): (string | undefined)[] {
+  const kinds = ['stranded', 'expired', 'skipped'] as const
+  return kinds.map((kind) => totals && countText(totals[kind], totals.isUpperBound))
 }
 
 interface ConnectionOptions {

@@ -2,6 +2,12 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, count, separated } from '../command.ts'
+import {
+  findExpiredMessages,
+  findExpiringMessages,
+  findStrandedMessages,
+  missedHint,
+} from '../doctor/accounting-findings.ts'
 import { aliasHint } from '../doctor/alias-hint.ts'
 import { findBackupProblems } from '../doctor/backup-findings.ts'
 import {
@@ -59,6 +65,9 @@ const CHECKS: readonly Check[] = [
   findOutdatedPeers,
   findDifferentSettings,
   findDifferentAclFiles,
+  findExpiredMessages,
+  findExpiringMessages,
+  findStrandedMessages,
   findMixedSubscriptions,
   findPopLimits,
   findConsumerLimits,
@@ -113,7 +122,8 @@ export const doctor: AdminCommand<Options> = {
     if (options.wait !== undefined && progress !== undefined) {
       return await waitForServers(admin, options, progress)
     }
-    const { findings, summary } = await check(admin, options, CHECKS)
+    const { findings, summary, hint } = await check(admin, options, CHECKS)
+    if (hint) progress?.write(hint)
     // An unreachable name server would cost another timeout.
     if (!findings.some(({ kind }) => kind === 'nameServerDown')) {
       progress?.write(await aliasHint(admin))
@@ -126,6 +136,7 @@ interface CheckResult {
   readonly findings: readonly Finding[]
   /** `3 brokers respond` */
   readonly summary: string
+  readonly hint?: string
 }
 
 async function check(
@@ -138,6 +149,7 @@ async function check(
     const responding = facts.nodes.filter(({ runtime }) => runtime !== undefined).length
     return {
       findings: checks.flatMap((find) => find(facts)),
+      hint: missedHint(facts),
       summary: responding === 1 ? '1 broker responds' : `${responding} brokers respond`,
     }
   } catch (error) {

@@ -1,5 +1,6 @@
 /** updateTopic and deleteTopic: change topics. */
 import { RequestCode, ResponseCode, TopicSysFlag } from '@ringledger/protocol'
+import { countsByGroup, skippedView } from '../accounting.ts'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, count, ON_BROKERS, OPTION, oneOf, trueOrFalse } from '../command.ts'
 import { clusterBrokers, leaderOf, leadersOf } from '../queries.ts'
@@ -150,6 +151,13 @@ export const deleteTopic: AdminCommand<{ topic: string; clusterName: string }> =
   async run(admin, { topic, clusterName }) {
     const brokers = await clusterBrokers(admin, clusterName)
     const leaders = brokers.map(leaderOf)
+    const counts = await countsByGroup(
+      admin,
+      leaders,
+      topic,
+      ({ waiting = 0, stranded = 0 }) => waiting + stranded,
+    )
+    const skipped = skippedView(counts, topic)
     for (const address of leaders) {
       await admin.invokeBroker(address, {
         code: RequestCode.DELETE_TOPIC_IN_BROKER,
@@ -162,8 +170,8 @@ export const deleteTopic: AdminCommand<{ topic: string; clusterName: string }> =
     await admin.updateAllNameServers({ code: RequestCode.DELETE_KV_CONFIG, ext: order })
     const text = `deleted the topic ${topic} from ${clusterName} (${leaders.join(', ')})`
     return {
-      json: { topic, cluster: clusterName, brokers: leaders },
-      sections: [{ kind: 'text', text }],
+      json: { topic, cluster: clusterName, brokers: leaders, ...skipped.json },
+      sections: [{ kind: 'text', text }, ...skipped.sections],
     }
   },
 }

@@ -1,10 +1,11 @@
 /** purgeTopic: removes the messages that a topic has now, for all of its consumer groups. */
 import { asJsonObject, parseJsonBody, RequestCode } from '@ringledger/protocol'
+import { countsByGroup, type Skipped, skippedView } from '../accounting.ts'
 import { Leaders } from '../at-leader.ts'
 import { type AdminCommand, OPTION } from '../command.ts'
 import { amount } from '../doctor/facts.ts'
 import { AdminError, ExitCode } from '../errors.ts'
-import { clusterBrokers, missingBrokers, routeOf } from '../queries.ts'
+import { clusterBrokers, missingBrokers, respondingAddresses, routeOf } from '../queries.ts'
 import type { View } from '../view.ts'
 import { downNote } from './dead-letters-bulk.ts'
 import { topicStatus } from './topic-list.ts'
@@ -18,8 +19,15 @@ export const purgeTopic: AdminCommand<{ topic: string; yes?: boolean }> = {
   ],
   example: 'purgeTopic -t TopicTest --yes',
   async run(admin, { topic, yes }) {
-    if (yes !== true) return preview(topic, (await topicStatus.run(admin, { topic })).json)
     const { brokers } = await routeOf(admin, topic)
+    const addresses = respondingAddresses(brokers)
+    if (yes !== true) {
+      const backlogs = await countsByGroup(admin, addresses, topic, ({ backlog = 0 }) => backlog)
+      return preview(topic, (await topicStatus.run(admin, { topic })).json, backlogs)
+    }
+    const skippedSoFar = (): Promise<Skipped[]> =>
+      countsByGroup(admin, addresses, topic, ({ skipped = 0 }) => skipped)
+    const before = new Map((await skippedSoFar()).map((one) => [one.group, one.messages]))
     const leaders = new Leaders(admin)
     const purged: string[] = []
     let messages = 0
@@ -32,23 +40,29 @@ export const purgeTopic: AdminCommand<{ topic: string; yes?: boolean }> = {
       messages += Number(asJsonObject(parseJsonBody(body), 'the response').count)
       purged.push(name)
     }
+    const added = (await skippedSoFar()).map((one) => ({
+      ...one,
+      messages: one.messages - (before.get(one.group) ?? 0),
+    }))
+    const skipped = skippedView(added, topic)
     const unreachable = await missingBrokers(admin, await clusterBrokers(admin))
     const text = `purged ${amount(messages, 'message', 'messages')} of ${topic} (${purged.join(', ')})`
     return {
-      json: { topic, messages, changed: true, brokers: purged, unreachable },
-      sections: [{ kind: 'text', text }, ...downNote(unreachable)],
+      json: { topic, messages, changed: true, brokers: purged, unreachable, ...skipped.json },
+      sections: [{ kind: 'text', text }, ...skipped.sections, ...downNote(unreachable)],
       exitCode: unreachable.length === 0 ? ExitCode.OK : ExitCode.FAILURE,
     }
   },
 }
 
-function preview(topic: string, status: unknown): View {
+function preview(topic: string, status: unknown, backlogs: readonly Skipped[]): View {
+  const skipped = skippedView(backlogs, topic, 'this would skip')
   const { queues } = status as { queues: { minOffset: number; maxOffset: number }[] }
   const messages = queues.reduce((sum, queue) => sum + queue.maxOffset - queue.minOffset, 0)
   const text = `${amount(messages, 'message', 'messages')} of ${topic} would be purged; confirm with --yes`
   return {
-    json: { topic, messages, changed: false },
-    sections: [{ kind: 'text', text }],
+    json: { topic, messages, changed: false, ...skipped.json },
+    sections: [{ kind: 'text', text }, ...skipped.sections],
     exitCode: ExitCode.FAILURE,
   }
 }

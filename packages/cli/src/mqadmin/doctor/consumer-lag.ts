@@ -9,12 +9,13 @@ import {
   parseLenientJson,
   RequestCode,
 } from '@ringledger/protocol'
+import { accountsAt } from '../accounting.ts'
 import type { Admin } from '../admin.ts'
 import { consumerGroupConnections } from '../consumer-groups.ts'
 import { inParallel } from '../parallel.ts'
 import { pull } from '../pulls.ts'
-import { summariesAt } from '../summaries.ts'
-import type { ConsumerGroupFacts, NodeFacts } from './facts.ts'
+import { type Metrics, summariesAt } from '../summaries.ts'
+import type { ClusterFacts, ConsumerGroupFacts, NodeFacts } from './facts.ts'
 import { orNothing } from './or-nothing.ts'
 
 const MAX_CONCURRENT_REQUESTS = 16
@@ -40,19 +41,32 @@ interface WaitingGroup {
 /** Keyed by broker and consumer group; only consumer groups with a backlog. */
 type Waiting = ReadonlyMap<string, WaitingGroup>
 
+interface Accounted {
+  readonly node: NodeFacts
+  readonly group: string
+  readonly row: Metrics
+}
+
 export interface Backlogs {
   readonly waiting: Waiting
   /** Pending dead letters by consumer group, except those on `withoutSummaries`. */
   readonly deadLetters: ReadonlyMap<string, number>
+  /** The consumer groups with any missed, stranded or soon expiring messages. */
+  readonly accounted: readonly Accounted[]
   /** Leaders that run Apache RocketMQ or an earlier release. */
   readonly withoutSummaries: readonly NodeFacts[]
 }
 
-export async function backlogsOf(admin: Admin, leaders: readonly NodeFacts[]): Promise<Backlogs> {
+export async function backlogsOf(
+  admin: Admin,
+  leaders: readonly NodeFacts[],
+  withAccounting = false,
+): Promise<Backlogs> {
+  const accounted: Accounted[] = []
   const found: WaitingGroup[][] = []
   const deadLetters = new Map<string, number>()
   const withoutSummaries: NodeFacts[] = []
-  const request = { code: RequestCode.GET_CONSUMER_GROUP_SUMMARIES }
+  const request = { code: RequestCode.GET_CONSUMER_GROUP_SUMMARIES, ext: { withAccounting } }
   const responses = await inParallel(leaders, MAX_CONCURRENT_REQUESTS, async (node) => {
     return { node, summaries: await orNothing(summariesAt(admin, node.address, request)) }
   })
@@ -65,13 +79,40 @@ export async function backlogsOf(admin: Admin, leaders: readonly NodeFacts[]): P
     found.push(
       Array.from(summaries.rows, ([group, { lag = 0 }]) => ({ node, group, messages: lag })),
     )
-    for (const [group, { deadLetters: count = 0 }] of summaries.rows) {
+    for (const [group, row] of summaries.rows) {
+      const { deadLetters: count = 0, expired = 0, skipped = 0 } = row
+      if (expired + skipped + urgencyOf(row) > 0) accounted.push({ node, group, row })
       if (count > 0) deadLetters.set(group, (deadLetters.get(group) ?? 0) + count)
     }
   }
   const behind = found.flat().filter(({ messages }) => messages > 0)
   const waiting = new Map(behind.map((one) => [`${one.node.broker}@${one.group}`, one]))
-  return { waiting, deadLetters, withoutSummaries }
+  return { waiting, deadLetters, accounted, withoutSummaries }
+}
+
+function urgencyOf({ stranded = 0, newlyExpired = 0, expiringTopics = 0 }: Metrics): number {
+  return stranded + newlyExpired + expiringTopics
+}
+
+export async function accountingFacts(
+  admin: Admin,
+  { accounted }: Backlogs,
+): Promise<Required<Pick<ClusterFacts, 'accounts' | 'missed'>>> {
+  const urgent = accounted
+    .filter(({ row }) => urgencyOf(row) > 0)
+    .sort((left, right) => urgencyOf(right.row) - urgencyOf(left.row))
+    .slice(0, MAX_GROUPS)
+  const accounts = await inParallel(urgent, MAX_CONCURRENT_REQUESTS, async ({ node, group }) => {
+    const own = (await orNothing(accountsAt(admin, node, group))) ?? []
+    return own.filter(({ isSubscribed }) => isSubscribed).map((one) => ({ ...one, group }))
+  })
+  const missed = accounted
+    .map(({ node: { broker }, group, row: { expired = 0, skipped = 0, upperBoundTopics = 0 } }) => {
+      return { broker, group, expired, skipped, isUpperBound: upperBoundTopics > 0 }
+    })
+    .filter(({ expired, skipped }) => expired + skipped > 0)
+    .sort((left, right) => right.expired - left.expired || right.skipped - left.skipped)
+  return { accounts: accounts.flat(), missed }
 }
 
 async function backlogsPerQueue(admin: Admin, node: NodeFacts): Promise<WaitingGroup[]> {

@@ -14,7 +14,7 @@ import { type Broker, compare, readBrokers } from '../queries.ts'
 import { queueEntries } from '../queue-keys.ts'
 import { NOT_LISTED, runtimeInfo } from '../replica-states.ts'
 import { withoutRemovedReplicas } from './broker-group-findings.ts'
-import { type Backlogs, backlogsOf, consumerGroupFacts } from './consumer-lag.ts'
+import { accountingFacts, type Backlogs, backlogsOf, consumerGroupFacts } from './consumer-lag.ts'
 import { byBroker, type ClusterFacts, type NodeFacts } from './facts.ts'
 import { groupAddressesOf, tryGroupAddresses } from './group-addresses.ts'
 import { orNothing } from './or-nothing.ts'
@@ -59,7 +59,7 @@ export async function examine(
     later: node.runtime && (await orNothing(runtimeInfo(admin, node.address))),
   }))
   const lookMs = performance.now() - startedMs
-  const second = await backlogsOf(admin, leaders)
+  const second = await backlogsOf(admin, leaders, true)
   const groups = await consumerGroupFacts(admin, leaders, first.waiting, second.waiting)
   const mixed = await mixedSubscriptionsOf(admin, leaders)
   const groupAddresses = await tryGroupAddresses(admin, suspects)
@@ -72,6 +72,7 @@ export async function examine(
     lookMs,
     groups,
     mixed,
+    ...(await accountingFacts(admin, second)),
     deadLetters,
   }
 }

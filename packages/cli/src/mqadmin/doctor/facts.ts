@@ -1,4 +1,5 @@
 /** The cluster state that `mqadmin doctor` checks, and helpers that format its findings. */
+import type { Account } from '../accounting.ts'
 import type { SubscriptionVariant } from '../consumer-groups.ts'
 import type { Joining } from '../joining-replicas.ts'
 import type { KnownBrokers } from '../known-brokers.ts'
@@ -40,6 +41,14 @@ export interface ConsumerGroupFacts {
   readonly members: number
 }
 
+export interface MissedFacts {
+  readonly broker: string
+  readonly group: string
+  readonly expired: number
+  readonly skipped: number
+  readonly isUpperBound: boolean
+}
+
 export interface GroupAddressFailure {
   readonly broker: string
   readonly address: string
@@ -66,6 +75,10 @@ export interface ClusterFacts {
   readonly groups: readonly ConsumerGroupFacts[]
   /** By consumer group. */
   readonly mixed?: ReadonlyMap<string, readonly SubscriptionVariant[]>
+  /** Of the consumer groups with stranded, newly expired or soon expiring messages. */
+  readonly accounts?: readonly (Account & { readonly group: string })[]
+  /** The totals of expired and skipped messages, the largest first. */
+  readonly missed?: readonly MissedFacts[]
   readonly deadLetters: readonly { readonly group: string; readonly messages: number }[]
 }
 

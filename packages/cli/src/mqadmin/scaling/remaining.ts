@@ -10,6 +10,7 @@ import {
   ResponseCode,
   retryTopicOf,
 } from '@ringledger/protocol'
+import { accountsOf } from '../accounting.ts'
 import type { Admin } from '../admin.ts'
 import { isUnsupported } from '../at-leader.ts'
 import { consumerGroupConnections, consumerGroupProgress, totalDiff } from '../consumer-groups.ts'
@@ -130,7 +131,11 @@ async function backlogAt(
     const isBound = typeof parent === 'string' && counts(parent, group)
     const unread = isBound ? await unreadLiteMessages(admin, address, group) : 0
     const counted = queues.filter(({ topic }) => counts(topic, group))
-    return [group, unread + totalDiff({ consumeTps: 0, queues: counted })] as const
+    // The lag covers only the read queues.
+    const stranded = ((await accountsOf(admin, [broker], group)) ?? [])
+      .flatMap((one) => (counts(one.topic, group) ? one.stranded : []))
+      .reduce((sum, one) => sum + (one.reason === 'QUEUE_NOT_READABLE' ? one.messages : 0), 0)
+    return [group, unread + stranded + totalDiff({ consumeTps: 0, queues: counted })] as const
   })
   const behind = lags.filter(([, count]) => count > 0)
   const members = await inParallel(behind, GROUPS_AT_ONCE, ([group]) => {

@@ -1,0 +1,252 @@
+/**
+ * Queries and words the message accounting: stranded, expired and skipped messages. Invariant: a
+ * number that may be too high is printed with "up to". Apache's brokers and releases before 0.4.0
+ * report none of it.
+ */
+import { shellWord } from '@ringledger/base/internal'
+import { asJsonObject, parseJsonBody, RequestCode } from '@ringledger/protocol'
+import type { StrandedMessages, TopicAccounting } from '@ringledger/protocol/internal'
+import type { Admin } from './admin.ts'
+import { isUnsupported } from './at-leader.ts'
+import { amount, durationText, numberText } from './doctor/facts.ts'
+import { AdminError } from './errors.ts'
+import { type Broker, compare, respondingAddress } from './queries.ts'
+import { type Metrics, summariesAt } from './summaries.ts'
+import { columns, type Section } from './view.ts'
+
+/** The consumer groups that a text names. */
+const MAX_NAMED = 20
+
+export interface Stranded extends StrandedMessages {
+  readonly cause: string
+  readonly remedy: string
+}
+
+/** One consumer group in one topic on one broker group. */
+export interface Account extends TopicAccounting {
+  readonly broker: string
+  readonly stranded: Stranded[]
+}
+
+/** Undefined if the broker does not support the request. */
+export async function accountsAt(
+  admin: Admin,
+  { broker, address }: { readonly broker: string; readonly address: string },
+  consumerGroup: string,
+): Promise<Account[] | undefined> {
+  const request = { code: RequestCode.GET_MESSAGE_ACCOUNTING, ext: { consumerGroup } }
+  const response = await admin.invokeBroker(address, request).catch((error: unknown) => {
+    if (!isUnsupported(error)) throw error
+  })
+  if (response === undefined) return undefined
+  const { topics } = asJsonObject(parseJsonBody(response.body), 'the accounting')
+  return objectsIn(topics).map((one) => {
+    const topic = String(one.topic)
+    const expiry = one.expiry === undefined ? undefined : asJsonObject(one.expiry, 'the expiry')
+    return {
+      topic,
+      broker,
+      waiting: Number(one.waiting),
+      stranded: objectsIn(one.stranded).map(({ reason, messages, readQueueNums }) => {
+        const stranded = {
+          reason: String(reason) as Stranded['reason'],
+          messages: Number(messages),
+          ...(readQueueNums !== undefined && { readQueueNums: Number(readQueueNums) }),
+        }
+        return { ...stranded, ...explain(stranded, address, topic, consumerGroup) }
+      }),
+      expired: Number(one.expired),
+      newlyExpired: Number(one.newlyExpired),
+      skipped: Number(one.skipped),
+      isUpperBound: one.isUpperBound === true,
+      isSubscribed: one.isSubscribed === true,
+      ...(expiry && {
+        expiry: { leftMs: Number(expiry.leftMs), retentionMs: Number(expiry.retentionMs) },
+      }),
+    }
+  })
+}
+
+function objectsIn(list: unknown): Record<string, unknown>[] {
+  if (!Array.isArray(list)) throw new AdminError('a broker sent a malformed message accounting')
+  return list.map((one) => asJsonObject(one, 'an entry of the accounting'))
+}
+
+function explain(
+  { reason, readQueueNums = 1 }: StrandedMessages,
+  address: string,
+  topic: string,
+  group: string,
+): Pick<Stranded, 'cause' | 'remedy'> {
+  const updateTopic = `mqadmin updateTopic -b ${shellWord(address)} -t ${shellWord(topic)}`
+  const updateGroup = `mqadmin updateSubGroup -b ${shellWord(address)} -g ${shellWord(group)}`
+  switch (reason) {
+    case 'BROKER_NOT_READABLE':
+      return { cause: 'the broker forbids reads', remedy: 'restart it with brokerPermission=6' }
+    case 'CONSUMPTION_DISABLED':
+      return { cause: 'consumption is disabled', remedy: `${updateGroup} -s true` }
+    case 'TOPIC_NOT_READABLE':
+      return { cause: 'the topic forbids reads', remedy: `${updateTopic} -p 6` }
+    case 'QUEUE_NOT_READABLE':
+      return {
+        cause: 'their queues are not read queues',
+        remedy: `${updateTopic} -r ${shellWord(readQueueNums)}`,
+      }
+    case 'RETRIES_OF_ORDERLY_GROUP':
+      return {
+        cause: 'an orderly consumer group reads no POP retries',
+        remedy: `${updateGroup} -o false`,
+      }
+    default:
+      return { cause: String(reason), remedy: "see the manual of the broker's release" }
+  }
+}
+
+/** Of the topics that the consumer group consumes, or of `topic`. Undefined: no broker has them. */
+export async function accountsOf(
+  admin: Admin,
+  brokers: readonly Broker[],
+  group: string,
+  topic?: string,
+): Promise<Account[] | undefined> {
+  let all: Account[] | undefined
+  for (const broker of brokers) {
+    const address = respondingAddress(broker)
+    const own = address && (await accountsAt(admin, { broker: broker.name, address }, group))
+    if (own) all = [...(all ?? []), ...own]
+  }
+  return all?.filter((one) => (topic === undefined ? one.isSubscribed : one.topic === topic))
+}
+
+export interface Totals {
+  readonly stranded: number
+  readonly expired: number
+  readonly skipped: number
+  readonly isUpperBound: boolean
+}
+
+export function totalsOf(accounts: readonly Account[]): Totals {
+  const sumOf = (count: (one: Account) => number): number =>
+    accounts.reduce((sum, one) => sum + count(one), 0)
+  return {
+    stranded: sumOf(({ stranded }) => stranded.reduce((sum, one) => sum + one.messages, 0)),
+    expired: sumOf(({ expired }) => expired),
+    skipped: sumOf(({ skipped }) => skipped),
+    isUpperBound: accounts.some(({ isUpperBound }) => isUpperBound),
+  }
+}
+
+export function hasMissed({ stranded, expired, skipped }: Totals): boolean {
+  return stranded + expired + skipped > 0
+}
+
+export function countText(count: number, isUpperBound: boolean): string {
+  return `${isUpperBound && count > 0 ? 'up to ' : ''}${numberText(count)}`
+}
+
+export function messagesText(count: number, isUpperBound: boolean, kind = ''): string {
+  return `${isUpperBound ? 'up to ' : ''}${amount(count, `${kind}message`, `${kind}messages`)}`
+}
+
+export function timeLeftText(leftMs: number): string {
+  return leftMs > 0 ? `in ${durationText(leftMs / 1_000)}` : 'at any time'
+}
+
+/** For `consumerProgress`; none while all messages are consumed or waiting. */
+export function accountSections(accounts: readonly Account[]): Section[] {
+  const shown = accounts.filter((one) => hasMissed(totalsOf([one])))
+  if (shown.length === 0) return []
+  const table: Section = {
+    kind: 'table',
+    columns: columns('Topic', 'Broker', '>Waiting', '>Stranded', '>Expired', '>Skipped'),
+    rows: shown.map((one) => {
+      const counts = [one.waiting, totalsOf([one]).stranded, one.expired, one.skipped]
+      return [one.topic, one.broker, ...counts.map((count) => countText(count, one.isUpperBound))]
+    }),
+    empty: '',
+  }
+  const lines = shown.flatMap(({ topic, broker, stranded, isUpperBound }) =>
+    stranded.map(({ messages, cause, remedy }) => {
+      const count = messagesText(messages, isUpperBound, 'stranded ')
+      return `${count} of ${topic} on ${broker}: ${cause}. To deliver them: ${remedy}`
+    }),
+  )
+  return lines.length === 0 ? [table] : [table, { kind: 'text', text: lines.join('\n') }]
+}
+
+/** The unconsumed messages of one consumer group that a change removes. */
+export interface Skipped {
+  readonly group: string
+  readonly messages: number
+  readonly isUpperBound: boolean
+}
+
+/**
+ * One number of a topic's accounting for each of its consumer groups, summed over these brokers.
+ * A change must not fail for lack of it, so brokers that reject the request are left out.
+ */
+export async function countsByGroup(
+  admin: Admin,
+  addresses: readonly string[],
+  topic: string,
+  countOf: (row: Metrics) => number,
+): Promise<Skipped[]> {
+  const ext = { topic, withAccounting: true }
+  const request = { code: RequestCode.GET_CONSUMER_GROUP_SUMMARIES, ext }
+  const counts = new Map<string, Skipped>()
+  for (const address of addresses) {
+    const summaries = await unlessFailed(summariesAt(admin, address, request))
+    for (const [group, row] of summaries?.rows ?? []) {
+      const known = counts.get(group)
+      const messages = (known?.messages ?? 0) + countOf(row)
+      const isUpperBound = known?.isUpperBound === true || (row.upperBoundTopics ?? 0) > 0
+      if (messages > 0) counts.set(group, { group, messages, isUpperBound })
+    }
+  }
+  return [...counts.values()].sort(
+    (left, right) => right.messages - left.messages || compare(left.group, right.group),
+  )
+}
+
+export async function unlessFailed<T>(response: Promise<T>): Promise<T | undefined> {
+  try {
+    return await response
+  } catch (error) {
+    if (error instanceof AdminError) return undefined
+    throw error
+  }
+}
+
+/** The fields for `--json`, of which the console shows `warnings`, and the text. */
+export function skippedView(
+  skipped: readonly Skipped[],
+  topic: string | undefined,
+  verb = 'skipped',
+): {
+  readonly json: { skipped?: readonly Skipped[]; warnings?: string[] }
+  readonly sections: Section[]
+} {
+  const some = skipped.filter(({ messages }) => messages > 0)
+  if (some.length === 0) return { json: {}, sections: [] }
+  const parts = some
+    .slice(0, MAX_NAMED)
+    .map(({ group, messages, isUpperBound }) => `${countText(messages, isUpperBound)} for ${group}`)
+  if (some.length > MAX_NAMED)
+    parts.push(
+      `and those of ${amount(some.length - MAX_NAMED, 'other consumer group', 'other consumer groups')}`,
+    )
+  const text = `${verb} unconsumed messages${topic === undefined ? '' : ` of ${topic}`}: ${parts.join(', ')}`
+  return { json: { skipped: some, warnings: [text] }, sections: [{ kind: 'text', text }] }
+}
+
+/** Adds up what the responses to a reset or a clone report; other brokers report nothing. */
+export function skippedIn(
+  group: string,
+  responses: readonly { readonly ext: Readonly<Record<string, string>> }[],
+): Skipped {
+  return {
+    group,
+    messages: responses.reduce((sum, { ext }) => sum + Number(ext.skipped ?? 0), 0),
+    isUpperBound: responses.some(({ ext }) => ext.isUpperBound === 'true'),
+  }
+}

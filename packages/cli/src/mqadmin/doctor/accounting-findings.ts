@@ -1,0 +1,62 @@
+/**
+ * Findings about messages that a consumer group cannot receive, or loses to retention. Invariant:
+ * each has a remedy that ends it, so the totals of the past are only a hint.
+ */
+import { shellWord } from '@ringledger/base/internal'
+import { isExpiringSoon } from '@ringledger/protocol/internal'
+import { countText, messagesText, timeLeftText } from '../accounting.ts'
+import { amount, type ClusterFacts, type Finding } from './facts.ts'
+
+const MAX_HINTED = 5
+
+export function findStrandedMessages({ accounts = [] }: ClusterFacts): Finding[] {
+  return accounts.flatMap(({ group, topic, broker, stranded, isUpperBound }) =>
+    stranded.map(({ messages, cause, remedy }) => ({
+      kind: 'messagesStranded',
+      problem: `${group} cannot receive ${messagesText(messages, isUpperBound)} of ${topic} on ${broker}: ${cause}`,
+      advice: `to deliver them: ${remedy}`,
+      topic,
+      group,
+    })),
+  )
+}
+
+export function findExpiredMessages({ accounts = [] }: ClusterFacts): Finding[] {
+  return accounts
+    .filter(({ newlyExpired }) => newlyExpired > 0)
+    .map(({ group, topic, broker, newlyExpired, isUpperBound }) => ({
+      kind: 'messagesExpired',
+      problem: `${messagesText(newlyExpired, isUpperBound)} of ${topic} on ${broker} expired before ${group} consumed them`,
+      advice: `start its consumers, or delete the consumer group with: mqadmin deleteSubGroup -g ${shellWord(group)}`,
+      topic,
+      group,
+    }))
+}
+
+export function findExpiringMessages({ accounts = [] }: ClusterFacts): Finding[] {
+  return accounts
+    .filter(({ expiry }) => isExpiringSoon(expiry))
+    .map(({ group, topic, broker, expiry }) => ({
+      kind: 'messagesExpireSoon',
+      problem: `the oldest message of ${topic} on ${broker} that ${group} has not consumed expires ${timeLeftText(expiry?.leftMs ?? 0)}`,
+      advice:
+        "let the consumer group catch up, or raise fileReservedTime or the topic's retention period",
+      topic,
+      group,
+    }))
+}
+
+/** Empty if no consumer group has missed a message. */
+export function missedHint({ missed = [] }: ClusterFacts): string {
+  if (missed.length === 0) return ''
+  const parts = missed
+    .slice(0, MAX_HINTED)
+    .map(({ group, broker, expired, skipped, isUpperBound }) => {
+      return `${group} on ${broker} (${countText(expired, isUpperBound)} expired, ${countText(skipped, isUpperBound)} skipped)`
+    })
+  const more =
+    missed.length > MAX_HINTED
+      ? ` and ${amount(missed.length - MAX_HINTED, 'other', 'others')}`
+      : ''
+  return `hint: messages were never consumed by ${parts.join(', ')}${more}\n  mqadmin consumerProgress lists them\n`
+}
