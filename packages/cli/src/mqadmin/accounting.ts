@@ -92,11 +92,6 @@ function explain(
         cause: 'their queues are not read queues',
         remedy: `${updateTopic} -r ${shellWord(readQueueNums)}`,
       }
-    case 'RETRIES_OF_ORDERLY_GROUP':
-      return {
-        cause: 'an orderly consumer group reads no POP retries',
-        remedy: `${updateGroup} -o false`,
-      }
     default:
       return { cause: String(reason), remedy: "see the manual of the broker's release" }
   }

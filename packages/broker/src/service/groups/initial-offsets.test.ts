@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { encodeMessage, messageParts, messageSize } from '@ringledger/protocol'
 import { TestBroker } from '../broker-agent-fake.ts'
 import { pop, texts } from '../pop/pop-client-fake.ts'
 
@@ -99,6 +100,20 @@ test('the next leader gives groups their initial offsets, if the last one could 
 })
 
 test('queues that had messages before their topic came get no initial offsets', (t) => {
+  const broker = new TestBroker({ ...NOTHING_RECENT, nameServers: [] })
+  t.after(() => broker.close())
+  const { storeHost } = broker
+  const parts = messageParts({ topic: 'T', body: 'migrated', bornHost: storeHost, storeHost })
+  const message = Buffer.alloc(messageSize(parts))
+  encodeMessage(message, 0, parts)
+  broker.port.write(-1, message)
+  broker.lead()
+  subscribe(broker)
+  setQueues(broker, 2)
+  assert.deepEqual([beginning(broker, 0), beginning(broker, 1)], [undefined, '0'])
+})
+
+test('a removed queue that returns begins at its first message, which was stranded', (t) => {
   const broker = leader(t)
   setQueues(broker, 2)
   for (const queueId of [0, 1]) send(broker, queueId)
@@ -108,7 +123,7 @@ test('queues that had messages before their topic came get no initial offsets', 
   subscribe(broker)
   commit(broker, 0, 1)
   setQueues(broker, 2)
-  assert.equal(beginning(broker, 1), undefined)
+  assert.equal(beginning(broker, 1), '0')
 })
 
 test('a broker that joined the cluster asks the others who consumes the topic', (t) => {

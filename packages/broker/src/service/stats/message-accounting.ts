@@ -152,7 +152,7 @@ function addUnconsumed(
   if (name === topic) add(totals, backlog, obstacleOf(context, group, topic, queueId), queueId)
   else if (isRetryTopic(name)) add(totals, backlog, retryObstacle, 0)
   else add(totals, backlog, obstacleOf(context, group, topic, -1), 0)
-  add(totals, popped, obstacleOf(context, group, topic, 0), 0)
+  add(totals, popped, retryObstacle, 0)
 }
 
 function addMissed(
