@@ -160,7 +160,14 @@ tests:
       - alertname: StrandedMessages
         eval_time: 11m
         exp_alerts:
-          - exp_labels: { severity: warning, cluster: C, consumer_group: g, topic: T, reason: QUEUE_NOT_READABLE }
+          - exp_labels:
+              {
+                severity: warning,
+                cluster: C,
+                consumer_group: g,
+                topic: T,
+                reason: QUEUE_NOT_READABLE,
+              }
             exp_annotations:
               summary: "g cannot receive up to 30 messages of T: QUEUE_NOT_READABLE"
               description: mqadmin doctor prints the remedy.

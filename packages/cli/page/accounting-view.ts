@@ -43,8 +43,8 @@ export function accounting(accounts: readonly Account[] = []): ComponentChild {
   const reasons = shown.flatMap((one) =>
     one.stranded.map(({ messages, cause, remedy }) => {
       const words = { count: countText(messages, one), topic: one.topic, cause }
-      return html`<p class="bad">${t('Stranded in {topic}: {count} ({cause}). To deliver them:', words)}${' '}
-        <code>${remedy}</code></p>`
+      const text = t('Stranded in {topic}: {count} ({cause}). To deliver them:', words)
+      return html`<p class="bad">${text} <code>${remedy}</code></p>`
     }),
   )
   return html`<section class="card"><h2>${t('Message accounting')}</h2>

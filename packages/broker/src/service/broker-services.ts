@@ -118,9 +118,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     ...topicLifetimes(context),
     context.locks,
     new LockService(context),
-    new StatsSampler(context),
-    delayedRetries,
-    new ExpiredPops(context),
+    ...statistics(context, delayedRetries),
     new ClientExpiry(context),
     context.rebalanceNotifier,
     orderTopics,
@@ -138,6 +136,10 @@ function topicLifetimes(context: BrokerContext): BrokerService[] {
     new TopicRetention(context),
     new RemovedMessages(context),
   ]
+}
+
+function statistics(context: BrokerContext, delayedRetries: DelayedRetries): BrokerService[] {
+  return [new StatsSampler(context), delayedRetries, new ExpiredPops(context)]
 }
 
 function timerMigration(context: BrokerContext, pop: PopService): TimerMigration {

@@ -5,9 +5,10 @@
  */
 import { shellWord } from '@ringledger/base/internal'
 import { asJsonObject, parseJsonBody, RequestCode } from '@ringledger/protocol'
-import type { StrandedMessages, TopicAccounting } from '@ringledger/protocol/internal'
+import type { StrandedMessages } from '@ringledger/protocol/internal'
 import type { Admin } from './admin.ts'
 import { isUnsupported } from './at-leader.ts'
+import type { Account, Stranded } from './consumer-groups.ts'
 import { amount, durationText, numberText } from './doctor/facts.ts'
 import { AdminError } from './errors.ts'
 import { type Broker, compare, respondingAddress } from './queries.ts'
@@ -16,17 +17,6 @@ import { columns, type Section } from './view.ts'
 
 /** The consumer groups that a text names. */
 const MAX_NAMED = 20
-
-export interface Stranded extends StrandedMessages {
-  readonly cause: string
-  readonly remedy: string
-}
-
-/** One consumer group in one topic on one broker group. */
-export interface Account extends TopicAccounting {
-  readonly broker: string
-  readonly stranded: Stranded[]
-}
 
 /** Undefined if the broker does not support the request. */
 export async function accountsAt(

@@ -9,6 +9,7 @@ import {
   RocketMqVersion,
   versionName,
 } from '@ringledger/protocol'
+import type { StrandedMessages, TopicAccounting } from '@ringledger/protocol/internal'
 import type { Admin } from './admin.ts'
 import { type Broker, respondingAddress } from './queries.ts'
 import { queueEntries } from './queue-keys.ts'
@@ -107,6 +108,17 @@ function readProgress(
 /** The sum over all queues. */
 export function totalDiff({ queues }: ConsumerGroupProgress): number {
   return queues.reduce((sum, queue) => sum + queue.diff, 0)
+}
+
+export interface Stranded extends StrandedMessages {
+  readonly cause: string
+  readonly remedy: string
+}
+
+/** One consumer group in one topic on one broker group. */
+export interface Account extends TopicAccounting {
+  readonly broker: string
+  readonly stranded: Stranded[]
 }
 
 export interface ConnectedClient {

@@ -8,7 +8,7 @@ import { isSystemGroup, retryTopicOf } from '@ringledger/protocol'
 import { CountRow } from '@ringledger/store/count-rows'
 import type { QueueView, StoreView } from '../context/store-view.ts'
 import { poppedTopicOf } from '../topics/pop-retry-topics.ts'
-import { hasOtherUser } from '../topics/retry-owners.ts'
+import { hasOtherUser } from '../topics/retry-users.ts'
 
 export interface Missed {
   expired: number

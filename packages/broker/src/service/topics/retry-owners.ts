@@ -18,6 +18,9 @@ import { PENDING } from '@ringledger/store/reads'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { popRetryTopicsOf } from './pop-retry-topics.ts'
+import { hasOtherUser, pairsNamed, type RetryPair } from './retry-users.ts'
+
+export { hasOtherUser, pairsNamed, usersOf } from './retry-users.ts'
 
 type Context = Needs<'store'>
 type Retry = Pick<StoredMessage, 'topic' | 'properties' | 'reconsumeTimes' | 'bornTimestampMs'>
@@ -25,35 +28,6 @@ type Retry = Pick<StoredMessage, 'topic' | 'properties' | 'reconsumeTimes' | 'bo
 /** Messages that one call of `hasOwnRetries` reads. */
 const READS_PER_SEARCH = 1_024
 const MAX_ORPHANED = 1_024
-
-export interface RetryPair {
-  readonly group: string
-  readonly topic: string
-}
-
-/** The pairs that have this V1 name, whether they exist or not. */
-export function pairsNamed(name: string): RetryPair[] {
-  if (!isRetryTopic(name) || name.includes('+')) return []
-  const joined = name.slice(RETRY_TOPIC_PREFIX.length)
-  const pairs: RetryPair[] = []
-  for (let at = joined.indexOf('_', 1); at > 0; at = joined.indexOf('_', at + 1)) {
-    pairs.push({ group: joined.slice(0, at), topic: joined.slice(at + 1) })
-  }
-  return pairs
-}
-
-/** The existing consumer groups that may have retries in a topic of this name. */
-export function usersOf({ store: { state } }: Context, name: string): string[] {
-  const users = pairsNamed(name)
-    .filter(({ group, topic }) => state.groups.has(group) && state.topics.has(topic))
-    .map(({ group }) => group)
-  const puller = name.slice(RETRY_TOPIC_PREFIX.length)
-  return state.groups.has(puller) ? [...users, puller] : users
-}
-
-export function hasOtherUser(context: Context, name: string, group: string): boolean {
-  return usersOf(context, name).some((user) => user !== group)
-}
 
 /** By store: the retry topics of the consumer groups that this leader last deleted. */
 const orphaned = new WeakMap<object, string[]>()

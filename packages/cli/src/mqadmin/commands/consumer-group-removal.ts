@@ -1,15 +1,9 @@
 /** deleteSubGroup and skipAccumulatedMessage: delete a consumer group, or skip its backlog. */
 import { dlqTopicOf, RequestCode, retryTopicOf } from '@ringledger/protocol'
-import {
-  type Account,
-  accountsAt,
-  type Skipped,
-  skippedView,
-  totalsOf,
-  unlessFailed,
-} from '../accounting.ts'
+import { accountsAt, type Skipped, skippedView, totalsOf, unlessFailed } from '../accounting.ts'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, ON_BROKERS, OPTION, trueOrFalse } from '../command.ts'
+import type { Account } from '../consumer-groups.ts'
 import { findRoute, leadersOf } from '../queries.ts'
 import { resetOffsetByTime } from './consumer-group-change.ts'
 import { deleteTopic } from './topic-change.ts'

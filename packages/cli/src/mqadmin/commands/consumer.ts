@@ -4,7 +4,6 @@
 import { visible } from '@ringledger/base'
 import { asJsonObject, parseJsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
 import {
-  type Account,
   accountSections,
   accountsOf,
   countText,
@@ -16,6 +15,7 @@ import {
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, separated, trueOrFalse } from '../command.ts'
 import {
+  type Account,
   type ConsumerGroupConnections,
   consumerGroupConnections,
   consumerGroupProgress,

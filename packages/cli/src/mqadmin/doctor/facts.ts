@@ -1,6 +1,5 @@
 /** The cluster state that `mqadmin doctor` checks, and helpers that format its findings. */
-import type { Account } from '../accounting.ts'
-import type { SubscriptionVariant } from '../consumer-groups.ts'
+import type { Account, SubscriptionVariant } from '../consumer-groups.ts'
 import type { Joining } from '../joining-replicas.ts'
 import type { KnownBrokers } from '../known-brokers.ts'
 import type { Broker } from '../queries.ts'
