@@ -80,13 +80,15 @@ export class MissedMessages {
     topic: string,
     group: string,
     queueId: number,
+    before: number,
     offset: number,
     skipped: number,
   ): readonly Row[] {
     const queue = this.#store.queues.find(topic, queueId)
     if (queue === undefined || isSystemGroup(group)) return NO_ROWS
     const minOffset = this.#minOffsetOf(queue)
-    if (minOffset === 0 && skipped === 0) return NO_ROWS
+    // Nearly every commit.
+    if (skipped === 0 && Math.min(before, offset) >= minOffset) return NO_ROWS
     const gap = this.#gapBelow(queue, group, Math.min(offset, minOffset))
     const rows = this.#added(queue, group, gap.expired, gap.skipped + skipped)
     // A late commit may move the offset back over deleted messages.

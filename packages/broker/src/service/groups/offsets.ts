@@ -126,7 +126,7 @@ export class ConsumerOffsets implements BrokerService {
     if (before === offset) return true
     const isFull = this.#overlay.size >= MAX_DIRTY || group === this.pinnedGroup
     if (pending === undefined && isFull) return false
-    const rows = this.missed.rowsForMove(topic, group, queueId, offset, skipped)
+    const rows = this.missed.rowsForMove(topic, group, queueId, before, offset, skipped)
     if (before < 0) this.#putRows(topic, group, this.missed.firstRows(topic, group))
     this.#putRows(topic, group, rows)
     // It must follow its counts in the log.
@@ -221,7 +221,8 @@ export class ConsumerOffsets implements BrokerService {
     const { missed } = this
     const rows = offsets.flatMap(([queueId, offset]) => {
       const skipped = isByOperator ? missed.skippedBy(topic, group, queueId, offset) : 0
-      return missed.rowsForMove(topic, group, queueId, offset, skipped)
+      const before = this.query(topic, group, queueId)
+      return missed.rowsForMove(topic, group, queueId, before, offset, skipped)
     })
     rows.unshift(...missed.firstRows(topic, group))
     // The counts share the record with the offsets, unless the topic has over 1,000 queues.
