@@ -249,7 +249,7 @@ test('a route names each broker group by its group address alone', (t) => {
         .match(/10\.0\.\d\.\d/g)
         .join(),
     )
-  assert.deepEqual(hosts, ['10.0.0.9', '10.0.0.9', '10.0.1.9', '10.0.1.9'])
+  assert.deepEqual(hosts, ['10.0.0.9', '10.0.1.9', '10.0.0.9', '10.0.1.9'])
 })
 
 test('calls that are wrong or unknown say so', (t) => {

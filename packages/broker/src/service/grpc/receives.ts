@@ -43,6 +43,7 @@ import {
 } from './acknowledgements.ts'
 import { withBrokerGroups } from './broker-groups.ts'
 import type { GrpcCall } from './grpc-call.ts'
+import { receivesBetweenVisits } from './queue-rotation.ts'
 
 const ANY_QUEUE = -1
 const MAX_POLL_MS = 20_000
@@ -80,8 +81,9 @@ export function receiveMessage(call: GrpcCall): void {
   call.authorizeConsumer(code, wanted.group.name, topic.name)
   const isHere =
     (broker.name || settings.brokerName) === settings.brokerName && topics.get(topic.name)
-  if (isHere || !call.mayForward) {
-    pop(call, wanted, code)
+  const staysHere = isHere || !call.mayForward
+  if (staysHere && wanted.autoRenew) {
+    pop(call, wanted, code, 1)
     return
   }
   withBrokerGroups(call, topic.name, (groups) => {
@@ -91,19 +93,21 @@ export function receiveMessage(call: GrpcCall): void {
       readable.find(({ name }) => name === broker.name) ??
       readable.find(({ isOwn }) => isOwn) ??
       readable[0]
-    if (owner === undefined || owner.isOwn) pop(call, wanted, code)
-    else call.forward({ groups: [owner.members] })
+    if (staysHere || owner === undefined || owner.isOwn) {
+      pop(call, wanted, code, wanted.autoRenew ? 1 : receivesBetweenVisits(groups))
+    } else call.forward({ groups: [owner.members] })
   })
 }
 
-function pop(call: GrpcCall, wanted: ReceiveRequest, code: number): void {
+/** `shares`: the number of receives that divide the client's wait among them. */
+function pop(call: GrpcCall, wanted: ReceiveRequest, code: number, shares: number): void {
   const { autoRenew, messageQueue, filterExpression } = wanted
   const { clientId, operations, request } = call
   const [group, topic] = [wanted.group.name, messageQueue.topic.name]
   const invisibleMs = autoRenew ? UNRENEWED_MS : checkInvisibleDuration(wanted.invisibleDuration, 1)
   const maxMessages = Math.max(1, Math.min(wanted.batchSize, MAX_MESSAGES_PER_POP))
   const attemptId = checkId('the attempt id', wanted.attemptId || undefined)
-  const waitMs = pollTimeOf(call, wanted)
+  const waitMs = Math.ceil(pollTimeOf(call, wanted) / shares)
   const origin = call.origin(code, (response) => {
     const isEmpty = response.code === ResponseCode.POLLING_TIMEOUT
     call.reply(isEmpty ? emptyStatus(call, wanted) : statusOf(response))

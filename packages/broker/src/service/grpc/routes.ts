@@ -11,6 +11,7 @@ import { type BrokerGroup, withBrokerGroups } from './broker-groups.ts'
 import { NODE_JS } from './client-settings.ts'
 import { type Address, addressesFor, addressOf, endpointsOf, forNodeJs } from './endpoints.ts'
 import { checkTopicName, type GrpcCall } from './grpc-call.ts'
+import { interleavedQueues } from './queue-rotation.ts'
 
 const ANY_QUEUE = -1
 /** Each queue of the route may repeat them. */
@@ -30,13 +31,11 @@ export function queryRoute(call: GrpcCall): void {
     metadataNeed(topicNeed(request.topic.name, ['Pub', 'Sub', 'Get'])),
   )
   withBrokers(call, request, (brokers) => {
-    const messageQueues = brokers.flatMap(({ queue, perm, readQueueNums, writeQueueNums }) =>
-      Array.from({ length: Math.max(readQueueNums, writeQueueNums) }, (_, id) => {
-        const mayRead = isReadable(perm) && id < readQueueNums
-        const mayWrite = isWriteable(perm) && id < writeQueueNums
-        return { ...queue, id, permission: permissionOf(mayRead, mayWrite) }
-      }),
-    )
+    const messageQueues = interleavedQueues(brokers).map(({ group, id }) => {
+      const mayRead = isReadable(group.perm) && id < group.readQueueNums
+      const mayWrite = isWriteable(group.perm) && id < group.writeQueueNums
+      return { ...group.queue, id, permission: permissionOf(mayRead, mayWrite) }
+    })
     call.respond(framed('QueryRouteResponse', { status: OK, messageQueues }))
   })
 }

@@ -29,7 +29,7 @@ test('a message group has one queue in the cluster, wherever its messages enter'
   // Guava's Hashing.consistentHash(group.hashCode(), 4), as in RocketMQ's proxy.
   assert.deepEqual(chosen, [0, 3, 1])
   const names = async (app) => (await app.route()).map(({ broker }) => broker.name)
-  assert.deepEqual(await names(atB), ['group-a', 'group-a', 'group-b', 'group-b'])
+  assert.deepEqual(await names(atB), ['group-a', 'group-b', 'group-a', 'group-b'])
   assert.deepEqual(await names(atA), await names(atB))
 })
 
@@ -77,6 +77,30 @@ test('a forwarded poll waits for messages, and takes none once it is cancelled',
   await atB.send('m')
   const attempts = messagesOf(waiting).map((one) => one.systemProperties.deliveryAttempt)
   assert.deepEqual([messagesOf(cancelled), attempts], [[], [1]])
+})
+
+test('an idle simple consumer returns to each broker group within one wait', async (t) => {
+  const { cluster, a, atA } = setUp(t)
+  for (const [queues, receives] of [
+    [2, 1],
+    [8, 4],
+  ]) {
+    a.createTopic('T', '', queues)
+    await cluster.pass(16_000)
+    const route = (await atA.route()).map(({ broker }) => broker.name)
+    assert.deepEqual(route.slice(1, 3 + receives), [
+      'group-b',
+      ...Array(receives).fill('group-a'),
+      'group-b',
+    ])
+    for (const broker of ['group-a', 'group-b']) {
+      const poll = await atA.poll({ broker, longPollingTimeout: 4_000 })
+      await cluster.pass(4_000 / receives - 1)
+      assert.equal(poll.code, undefined)
+      await cluster.pass(1)
+      assert.equal(poll.code, GrpcCode.MESSAGE_NOT_FOUND)
+    }
+  }
 })
 
 test('a delayed message is recalled through another broker group', async (t) => {
@@ -144,7 +168,7 @@ test('a broker group whose writes are turned off at the name servers gets no mes
   a.permission = READ_ONLY
   const [READ, READ_WRITE] = [2, 4]
   const permissions = (await atA.route()).map(({ permission }) => permission)
-  assert.deepEqual(permissions, [READ, READ, READ_WRITE, READ_WRITE])
+  assert.deepEqual(permissions, [READ, READ_WRITE, READ, READ_WRITE])
   await atA.send('plain')
   await atA.send('keyed', { messageGroup: 'a' })
   assert.deepEqual(a.stored('T'), [0, 0])
