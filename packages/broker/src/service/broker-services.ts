@@ -15,6 +15,7 @@ import type { BrokerContext, Needs } from './context/context.ts'
 import type { OpenWork } from './context/open-work.ts'
 import type { BrokerReport } from './context/report.ts'
 import { type AnyHandler, SlicedRequests } from './context/sliced-requests.ts'
+import { DeletedNames } from './deleted-names.ts'
 import { FailoverAlias } from './failover-alias/failover-alias.ts'
 import { InitialOffsets } from './groups/initial-offsets.ts'
 import { RetryTopics } from './groups/retry-topics.ts'
@@ -120,6 +121,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     new LockService(context),
     ...statistics(context, delayedRetries),
     new ClientExpiry(context),
+    new DeletedNames(context),
     context.rebalanceNotifier,
     orderTopics,
     context.clusterRoutes,

@@ -4,7 +4,6 @@
  * heartbeats loses its connection.
  */
 
-import type { StateRecord } from '@ringledger/store/records'
 import type { MetricSamples } from '../metrics/samples.ts'
 import type { BrokerService } from './context/broker-service.ts'
 import type { Needs } from './context/context.ts'
@@ -47,10 +46,6 @@ export class ClientExpiry implements BrokerService {
       }
       yield
     }
-  }
-
-  onRecord(record: StateRecord): void {
-    if (record.kind === 'deleteGroup') this.#context.groups.history.forgetGroup(record.group)
   }
 
   onClosed(connectionId: number): void {

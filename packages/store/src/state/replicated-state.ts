@@ -17,6 +17,7 @@ import { readRecord, type StateRecord } from './records.ts'
 import { noteRestored, type RestorePoint, restorePointIn } from './restore-point.ts'
 import { type SnapshotPart, SnapshotTracker } from './snapshot.ts'
 import type { StateContent } from './state-content.ts'
+import { TopicDeletions } from './topic-deletions.ts'
 
 export interface StateLimits {
   topics: number
@@ -31,11 +32,12 @@ export const DEFAULT_STATE_LIMITS: StateLimits = {
   offsets: 2_000_000,
 }
 
-type TableName = 'topics' | 'groups' | 'offsets' | 'delayOffsets'
+type TableName = 'topics' | 'groups' | 'offsets' | 'delayOffsets' | 'deletions'
 
 export class ReplicatedState {
   readonly access: AccessTables = new AccessTables()
   readonly history: HistoryTable = new HistoryTable()
+  readonly deletions: TopicDeletions = new TopicDeletions()
   readonly #topics = new Map<string, TopicConfig>()
   readonly #groups = new Map<string, ConsumerGroupConfig>()
   readonly #offsets = new OffsetTable()
@@ -204,6 +206,7 @@ export class ReplicatedState {
     if (record.kind === 'topic' || record.kind === 'deleteTopic' || isHistoryRecord(record)) {
       this.history.apply(record, position, endPosition)
     }
+    if (record.kind === 'deleteTopic') this.deletions.note(record.topic, position)
     const restored = record.kind === 'barrier' ? record.restored : undefined
     if (restored !== undefined && noteRestored(this.#offsets, restored, position)) {
       this.#offsetsVersion = this.#next(this.#offsetsVersion)
@@ -225,6 +228,7 @@ export class ReplicatedState {
     this.#delayOffsets.clear()
     this.access.clear()
     this.history.clear()
+    this.deletions.clear()
     this.#appliedPosition = position
   }
 
@@ -236,7 +240,7 @@ export class ReplicatedState {
       this.#leaderAddress = part.address
     }
     this.history.takeRows(history ?? [])
-    this.#takeRows({ topics, groups, offsets, delayOffsets: delay })
+    this.#takeRows({ topics, groups, offsets, delayOffsets: delay, deletions: part.deletions })
     if (users !== undefined || acls !== undefined) this.access.add(users ?? [], acls ?? [])
     this.#topicsVersion = versions.topics
     this.#groupsVersion = versions.groups
@@ -260,6 +264,7 @@ export class ReplicatedState {
       groups: this.#groups.values(),
       offsets: this.#allOffsets(),
       delayOffsets: this.#delayOffsets.entries(),
+      deletions: this.deletions.rows(),
       accessVersion: this.access.version,
       users: this.access.users.values(),
       acls: this.access.acls.values(),
@@ -293,6 +298,7 @@ export class ReplicatedState {
       this.#offsets.set(topic, group, queueId, offset)
     }
     for (const [level, offset] of content.delayOffsets ?? []) this.#delayOffsets.set(level, offset)
+    for (const row of content.deletions ?? []) this.deletions.note(...row)
   }
 
   #change(record: StateRecord): void {
@@ -356,6 +362,7 @@ export class ReplicatedState {
 
   /** Drops the content of this replica's own files, because the merged tables follow. */
   #empty(): void {
+    this.deletions.clear()
     this.access.clear()
     this.#topics.clear()
     this.#groups.clear()

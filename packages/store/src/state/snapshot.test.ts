@@ -55,9 +55,9 @@ class Records {
 }
 
 function tablesOf(state: ReplicatedState): unknown {
-  const { topics, groups, offsets, delayOffsets, users, acls } = state.content()
+  const { topics, groups, offsets, delayOffsets, users, acls, deletions } = state.content()
   const sorted = (rows: Iterable<unknown>) => [...rows].map((row) => JSON.stringify(row)).sort()
-  return [topics, groups, offsets, delayOffsets, users, acls].map(sorted)
+  return [topics, groups, offsets, delayOffsets, users, acls, deletions].map(sorted)
 }
 
 /** The tables of a member that lacks everything below `position`. */

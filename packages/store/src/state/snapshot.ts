@@ -16,6 +16,7 @@ import {
 } from './configs.ts'
 import { type HistoryRow, readHistoryRow } from './history-rows.ts'
 import type { OpenSnapshot, StateContent } from './state-content.ts'
+import type { DeletionRow } from './topic-deletions.ts'
 
 export type OffsetRow = [topic: string, group: string, queueId: number, offset: number]
 export type QueueRow = [topic: string, queueId: number, nextOffset: number]
@@ -33,6 +34,8 @@ export interface SnapshotRows {
   readonly acls: AclRow[]
   /** As of the snapshot's position. Present only once a topic has had a history. */
   readonly history: HistoryRow[]
+  /** Releases before 0.4.0 ignore them. */
+  readonly deletions: DeletionRow[]
 }
 
 export interface SnapshotVersions {
@@ -106,6 +109,7 @@ function* allRows(
   for (const row of content.users) yield ['users', row]
   for (const row of content.acls) yield ['acls', row]
   for (const row of content.history) yield ['history', row]
+  for (const row of content.deletions ?? []) yield ['deletions', row]
 }
 
 /** Follows the parts of snapshots in log order. */
@@ -162,6 +166,7 @@ const READERS: Readonly<Record<keyof SnapshotRows, (row: unknown) => unknown>> =
   users: readUser,
   acls: readAcl,
   history: readHistoryRow,
+  deletions: (row) => rowOf(row, ['name', 'count']),
 }
 
 function readRows(rows: unknown, read: (row: unknown) => unknown): unknown[] | string {

@@ -2,6 +2,7 @@
 import type { AccessContent } from './access-tables.ts'
 import type { ConsumerGroupConfig, DataVersion, TopicConfig } from './configs.ts'
 import type { HistoryRow } from './history-rows.ts'
+import type { DeletionRow } from './topic-deletions.ts'
 
 export type OpenSnapshot = readonly [position: number, term: number, nextPart: number]
 
@@ -26,6 +27,7 @@ export interface StateContent extends AccessContent {
   groups: Iterable<ConsumerGroupConfig>
   offsets: Iterable<[topic: string, group: string, queueId: number, offset: number]>
   delayOffsets: Iterable<[level: number, offset: number]>
+  deletions?: readonly DeletionRow[]
   /** The migrated brokers' tables are in the log. */
   takenOver: boolean
 }

@@ -24,6 +24,7 @@ import { type HistoryRow, readHistoryRow } from './history-rows.ts'
 import type { FrozenOffsets } from './offset-table.ts'
 import type { ReplicatedState } from './replicated-state.ts'
 import type { OpenSnapshot, StateContent } from './state-content.ts'
+import type { DeletionRow } from './topic-deletions.ts'
 
 const TOPICS = 'topics.json'
 const GROUPS = 'subscriptionGroup.json'
@@ -109,6 +110,7 @@ export class StateFiles {
       leaderAddress: isWhole && typeof ours?.leaderAddress === 'string' ? ours.leaderAddress : '',
       snapshotPosition: isWhole ? countOf(ours?.snapshotPosition) : 0,
       ...(isWhole && isOpenSnapshot(ours?.openSnapshot) && { openSnapshot: ours.openSnapshot }),
+      deletions: isWhole && Array.isArray(ours?.deletions) ? ours.deletions.filter(isDeletion) : [],
       takenOver: isWhole && ours?.takenOver === true,
       // Versions continue from the recorded ones, so that records which are applied again lead to
       // the same versions again.
@@ -169,8 +171,9 @@ export class StateFiles {
       [this.#hasHistory(content) ? APPLIED_WITH_HISTORY : APPLIED]: appliedPosition,
     }
     const progress = { ...applied, term, leaderAddress, snapshotPosition, takenOver }
-    const { openSnapshot } = content
-    const note = { ...progress, ...(openSnapshot && { openSnapshot }), ...versions }
+    const { openSnapshot, deletions = [] } = content
+    const optional = { ...(openSnapshot && { openSnapshot }), ...(deletions[0] && { deletions }) }
+    const note = { ...progress, ...optional, ...versions }
     yield* this.#write(TABLES_NOTE, [opened(note)])
     this.#saved = versions
     this.#savedPosition = appliedPosition
@@ -383,6 +386,10 @@ function* numberPairs(file: string, table: unknown): Generator<[number, number]>
     }
     yield [number, offset]
   }
+}
+
+function isDeletion(row: unknown): row is DeletionRow {
+  return Array.isArray(row) && row.length === 2 && typeof row[0] === 'string' && isCount(row[1])
 }
 
 function isOpenSnapshot(value: unknown): value is OpenSnapshot {

@@ -310,7 +310,8 @@ export class BrokerStore {
     endMs: number = Number.MAX_SAFE_INTEGER,
   ): IndexedMessage[] {
     const offsets = this.index.query(topic, key, maxCount, beginMs, endMs)
-    return offsets.map((offset) => this.reader.indexed(offset))
+    const current = offsets.filter((offset) => !this.state.deletions.covers(topic, offset))
+    return current.map((offset) => this.reader.indexed(offset))
   }
 
   /**

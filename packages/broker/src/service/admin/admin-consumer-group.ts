@@ -20,7 +20,8 @@ import { bodyObject, RequestError, SUCCESS } from '../context/request.ts'
 import { jsonResponse, Lazy } from '../context/sliced-json.ts'
 import type { AnyHandler, SlicedHandler } from '../context/sliced-requests.ts'
 import { copiedModesIn, requestModesIn } from '../groups/request-mode.ts'
-import { noteGroupDeletion } from '../topics/retry-owners.ts'
+import { poppedTopicOf, popRetryTopicsOf } from '../topics/pop-retry-topics.ts'
+import { hasOtherUser, noteGroupDeletion } from '../topics/retry-owners.ts'
 import { pageOf } from './admin-page.ts'
 import { attributeChangeOf, changedAttributes, GROUP_RULES } from './admin-topic-attributes.ts'
 import { listInBody } from './body-list.ts'
@@ -61,16 +62,28 @@ export const handleUpdateConsumerGroupList: SlicedHandler<
 }
 
 /** Deleting an unknown consumer group succeeds. Version 4 tools name the flag `removeOffset`. */
-export const handleDeleteConsumerGroup: Handler<
-  'respond' | 'changes' | 'log' | 'role' | 'store' | 'subscriptionGroups'
-> = ({ ext, ticket }, context) => {
+export const handleDeleteConsumerGroup: SlicedHandler<
+  'changes' | 'role' | 'store' | 'subscriptionGroups'
+> = function* ({ ext }, context) {
   requireServing(context)
   const group = requireExt(ext, 'groupName')
   noteGroupDeletion(context, group)
   const cleanOffset = extBool(ext, 'cleanOffset', extBool(ext, 'removeOffset', false))
-  const isKnown = context.subscriptionGroups.get(group) !== undefined
-  const record: StateRecord = { kind: 'deleteGroup', group, cleanOffset }
-  return respondWhenApplied(ticket, context, isKnown || cleanOffset ? [record] : [])
+  if (!cleanOffset && context.subscriptionGroups.get(group) === undefined) return SUCCESS
+  // Without its offsets, a new consumer group would get all POP retries of this one. The tools
+  // delete only its pull retry topic.
+  const { state } = context.store
+  const retryTopics = new Set<string>()
+  state.forEachTopicOfGroup(group, (topic) => {
+    for (const name of popRetryTopicsOf(poppedTopicOf(topic, group), group)) retryTopics.add(name)
+  })
+  yield* applied([group], () => ({ kind: 'deleteGroup', group, cleanOffset }), context)
+  const deletionOf = (topic: string): StateRecord | undefined =>
+    state.topics.has(topic) && !hasOtherUser(context, topic, group)
+      ? { kind: 'deleteTopic', topic }
+      : undefined
+  if (cleanOffset) yield* applied(retryTopics, deletionOf, context)
+  return SUCCESS
 }
 
 /**

@@ -31,6 +31,7 @@ import { RequestError, type Response, SUCCESS } from '../context/request.ts'
 import { jsonResponse, Lazy } from '../context/sliced-json.ts'
 import type { AnyHandler, SlicedHandler } from '../context/sliced-requests.ts'
 import { loaded } from '../context/sliced-requests.ts'
+import { PULL, requestModeOf, withRequestMode } from '../groups/request-mode.ts'
 import { queuesBelow } from '../lite/lite-admin.ts'
 import { carryCounts } from '../stats/message-accounting.ts'
 import { StatName } from '../stats/stats.ts'
@@ -233,6 +234,12 @@ export const handleDeleteTopic: SlicedHandler = function* ({ ext }, context) {
   yield* applied(groups, firstRetriesOf, context)
   yield* applied(groups, (group) => deletionOf(popRetryTopicsOf(topic, group)[1]), context)
   yield* applied(lite, deletionOf, context)
+  const withoutMode = (name: string): StateRecord | undefined => {
+    const group = context.subscriptionGroups.get(name)
+    if (group === undefined || requestModeOf(group, topic).mode === 'PULL') return undefined
+    return { kind: 'group', config: withRequestMode(group, topic, PULL) }
+  }
+  yield* applied([...context.store.state.groups.keys()], withoutMode, context)
   return SUCCESS
 }
 

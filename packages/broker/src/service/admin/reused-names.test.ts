@@ -1,9 +1,13 @@
-/** A topic or consumer group that is deleted and created again has no offsets of the former one. */
+/** A topic or consumer group that is deleted and created again has nothing of the former one. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
+import { defaultTopicConfig } from '@ringledger/store/configs'
 import { TestBroker } from '../broker-agent-fake.ts'
 import { OFFSETS_FLUSH_MS } from '../groups/offsets.ts'
+import { requestModeOf } from '../groups/request-mode.ts'
+import { pop, texts } from '../pop/pop-client-fake.ts'
+import { send, stored } from '../timers/timer-world-fake.ts'
 
 const QUEUE = { topic: 'T', consumerGroup: 'G', queueId: '0' }
 const RESET = {
@@ -76,3 +80,134 @@ for (const [what, deletion] of Object.entries(DELETIONS)) {
     assert.equal(broker.store.state.offset('Other', 'H', 0), 7)
   })
 }
+
+function failover(broker) {
+  const term = broker.store.state.term + 1
+  broker.follow(term)
+  broker.lead(term)
+}
+
+function restart(broker) {
+  broker.restart(true)
+  broker.lead(broker.store.state.term + 1)
+}
+
+function lockedBy(broker, clientId) {
+  const mqSet = [{ topic: 'T', brokerName: 'broker-a', queueId: 0 }]
+  const body = JSON.stringify({ consumerGroup: 'G', clientId, mqSet })
+  return JSON.parse(broker.request({ code: RequestCode.LOCK_BATCH_MQ, body }).body).lockOKMQSet
+}
+
+for (const [what, deletion] of Object.entries(DELETIONS)) {
+  for (const change of [function nothing() {}, failover]) {
+    test(`queue locks end with their ${what}, and ${change.name} follows`, (t) => {
+      const broker = leader(t)
+      assert.equal(lockedBy(broker, 'old').length, 1)
+      succeeds(broker, deletion)
+      createAndSend(broker)
+      change(broker)
+      assert.equal(lockedBy(broker, 'new').length, 1)
+    })
+
+    test(`open pops and POP retries end with their ${what}, and ${change.name} follows`, (t) => {
+      const broker = leader(t)
+      pop(broker, { maxMsgNums: '1' })
+      broker.advance(11_000)
+      assert.equal(broker.store.queues.maxOffset('%RETRY%G_T', 0), 1)
+      pop(broker)
+      succeeds(broker, deletion)
+      createAndSend(broker)
+      change(broker)
+      assert.equal(broker.agent.context.openWork().pop.openPops, 0)
+      broker.advance(11_000)
+      assert.equal(broker.store.state.topics.has('%RETRY%G_T'), false)
+    })
+  }
+
+  test(`statistics, filters and request modes end with their ${what}`, (t) => {
+    const broker = leader(t)
+    const { groups, stats, subscriptionGroups } = broker.agent.context
+    const mode = JSON.stringify({ topic: 'T', consumerGroup: 'G', mode: 'POP' })
+    succeeds(broker, { code: RequestCode.SET_MESSAGE_REQUEST_MODE, body: mode })
+    pop(broker)
+    pop(broker, { consumerGroup: 'GG' })
+    const consumer = { groupName: 'G', subscriptionDataSet: [{ topic: 'T', subString: 'A' }] }
+    const body = JSON.stringify({ clientID: 'c', consumerDataSet: [consumer] })
+    broker.connect(2)
+    succeeds(broker, { code: RequestCode.HEART_BEAT, body, connectionId: 2 })
+    broker.disconnect(2)
+    const traces = () => [
+      stats.total('GROUP_GET_NUMS', 'T@G'),
+      groups.history.since('G', 'T', 0).length,
+      requestModeOf(subscriptionGroups.get('G'), 'T').mode,
+    ]
+    assert.deepEqual(traces(), [3, 1, 'POP'])
+    succeeds(broker, deletion)
+    createAndSend(broker)
+    assert.deepEqual(traces(), [0, 0, 'PULL'])
+    assert.equal(stats.total('GROUP_GET_NUMS', 'T@GG'), what === 'topic' ? 0 : 3)
+  })
+}
+
+test('a consumer group that is deleted without its offsets keeps its open pops', (t) => {
+  const broker = leader(t)
+  pop(broker)
+  succeeds(broker, { code: RequestCode.DELETE_SUBSCRIPTIONGROUP, ext: { groupName: 'G' } })
+  broker.advance(11_000)
+  assert.deepEqual(texts(pop(broker)), ['a', 'b', 'c'])
+})
+
+for (const change of [failover, restart]) {
+  test(`delayed messages do not reach a new topic of the same name after a ${change.name}`, (t) => {
+    const broker = leader(t)
+    const sendBoth = (body) => {
+      for (const delay of [{ DELAY: 2 }, { TIMER_DELAY_SEC: 5 }]) {
+        assert.equal(send(broker, body, delay, 'T', 0).code, ResponseCode.SUCCESS)
+      }
+    }
+    sendBoth('old')
+    succeeds(broker, DELETIONS.topic)
+    createAndSend(broker)
+    sendBoth('new')
+    change(broker)
+    broker.advance(7_000)
+    const bodies = stored(broker, 'T', 0).map(({ body }) => body.toString())
+    assert.deepEqual(bodies, ['a', 'b', 'c', 'new', 'new'])
+  })
+}
+
+test('a delayed retry neither counts for nor reaches a new retry topic of the same name', (t) => {
+  const broker = leader(t)
+  const { topics, openWork } = broker.agent.context
+  const { delayedRetries } = openWork()
+  const create = () => topics.create(defaultTopicConfig('%RETRY%G', 1), () => {})
+  const waiting = () => {
+    while (!delayedRetries.refresh()) broker.run()
+    return delayedRetries.countOf('%RETRY%G', 0)
+  }
+  create()
+  broker.run()
+  send(broker, 'again', { DELAY: 2 }, '%RETRY%G', 0)
+  assert.equal(waiting(), 1)
+  succeeds(broker, { ...DELETIONS.topic, ext: { topic: '%RETRY%G' } })
+  create()
+  broker.run()
+  assert.equal(waiting(), 0)
+  broker.advance(7_000)
+  assert.deepEqual(stored(broker, '%RETRY%G', 0), [])
+})
+
+test("a deleted topic's keys are not found, and make no message of a new one a duplicate", (t) => {
+  const broker = leader(t)
+  const config = { ...defaultTopicConfig('T', 1), attributes: { 'store.once': 'true' } }
+  const found = []
+  for (let round = 0; round < 2; round++) {
+    succeeds(broker, DELETIONS.topic)
+    broker.agent.context.topics.create(config, () => {})
+    broker.run()
+    found.push(broker.store.findByKey('T', 'U-same', 9).length)
+    for (let copy = 0; copy < 2; copy++) send(broker, 'same', {}, 'T', 0)
+    found.push(stored(broker, 'T', 0).length)
+  }
+  assert.deepEqual(found, [0, 1, 0, 1])
+})

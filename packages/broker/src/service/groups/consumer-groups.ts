@@ -207,6 +207,23 @@ export class ConsumerGroups {
     return [...new Set([...group.members.values()].map((member) => member.clientId))].sort()
   }
 
+  /** The consumer group was deleted. Its history begins again with the connected consumers. */
+  forgetGroup(name: string): void {
+    this.history.forgetGroup(name)
+    for (const subscription of this.get(name)?.subscriptions.values() ?? []) {
+      this.history.note(name, subscription, this.#clock.monotonicMs())
+    }
+  }
+
+  /** The same for a topic. */
+  forgetTopic(topic: string): void {
+    this.history.forgetTopic(topic)
+    for (const { name, subscriptions } of this.all()) {
+      const subscription = subscriptions.get(topic)
+      if (subscription) this.history.note(name, subscription, this.#clock.monotonicMs())
+    }
+  }
+
   reportOf(connectionId: number, name: string): SubscriptionReport | undefined {
     return this.#consumers.get(connectionId)?.get(keyOf(name, ''))?.report
   }

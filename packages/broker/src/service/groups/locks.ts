@@ -40,7 +40,7 @@ export class QueueLocks implements BrokerService {
   readonly #groups = new Map<string, Map<string, Lock>>()
   #count = 0
   nextMs = 0
-  /** Called with the queues that `releaseAll` has freed. */
+  /** Called with the queues that were freed without an unlock request. */
   onReleased: (group: string, clientId: string, queues: LockedQueue[]) => void = () => {}
 
   get size(): number {
@@ -124,6 +124,18 @@ export class QueueLocks implements BrokerService {
     )
     const queues = own.map(({ queue }) => queue)
     if (queues.length > 0) this.onReleased(group, clientId, this.unlock(group, clientId, queues))
+  }
+
+  /** Frees the locks of a deleted consumer group, or those on the queues of a deleted topic. */
+  releaseDeleted({ group, topic }: { group?: string; topic?: string }): void {
+    for (const name of group === undefined ? this.#groups.keys() : [group]) {
+      const all = this.#groups.get(name)?.values() ?? []
+      const locks = [...all].filter(({ queue }) => topic === undefined || queue.topic === topic)
+      for (const [clientId, own] of Map.groupBy(locks, (lock) => lock.clientId)) {
+        const queues = own.map(({ queue }) => queue)
+        this.onReleased(name, clientId, this.unlock(name, clientId, queues))
+      }
+    }
   }
 
   #heldBy(group: string, clientId: string, queue: LockedQueue): Lock | undefined {

@@ -13,7 +13,7 @@ export interface RequestMode {
 }
 
 const PREFIX = 'message.request.mode.'
-const PULL: RequestMode = { mode: 'PULL', shareCount: 0 }
+export const PULL: RequestMode = { mode: 'PULL', shareCount: 0 }
 
 export function requestModeOf(group: ConsumerGroupConfig | undefined, topic: string): RequestMode {
   const [mode, shareCount] = group?.attributes[PREFIX + topic]?.split(',') ?? []

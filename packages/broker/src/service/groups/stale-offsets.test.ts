@@ -179,3 +179,14 @@ test('a send-back from before the restore does not hit the message that has its 
   }
   assert.equal(messagesOf(broker, '%DLQ%G').length, 2)
 })
+
+test('what was pulled from a deleted topic makes no offset of a new one valid', (t) => {
+  const broker = restored(t)
+  assert.deepEqual(pull(broker, 2), [SUCCESS, 5])
+  broker.request({ code: RequestCode.DELETE_TOPIC_IN_BROKER, ext: { topic: 'T' } })
+  broker.agent.context.topics.create(defaultTopicConfig('T', 2), () => {})
+  broker.run()
+  send(broker, 8)
+  join(broker, 1, 'G', 'CLUSTERING')
+  assert.deepEqual(pull(broker, 5), [PULL_OFFSET_MOVED, 0])
+})

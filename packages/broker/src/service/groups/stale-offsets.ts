@@ -60,6 +60,11 @@ export class StaleOffsets implements BrokerService {
 
   onRecord(record: StateRecord): void {
     if (record.kind === 'barrier') this.onReplaced()
+    if (record.kind === 'deleteTopic') {
+      forget(this.#pulledTo, 0, record.topic)
+      forget(this.#lookedUp, 1, record.topic)
+    }
+    if (record.kind === 'deleteGroup' && record.cleanOffset) forget(this.#pulledTo, 2, record.group)
   }
 
   onReplaced(): void {
@@ -154,6 +159,13 @@ export class StaleOffsets implements BrokerService {
       this.#firstNewOffsets.set(queue, offset)
     }
     return Math.max(offset, queue.minOffset)
+  }
+}
+
+/** Removes the positions whose key has the name as this word. */
+function forget(positions: Map<string, number>, word: number, name: string): void {
+  for (const key of positions.keys()) {
+    if (key.includes(name) && key.split(' ')[word] === name) positions.delete(key)
   }
 }
 

@@ -81,6 +81,13 @@ export class SubscriptionHistory {
     if (this.#groups.delete(group)) this.#sizeBytes -= ENTRY_BYTES
   }
 
+  forgetTopic(topic: string): void {
+    for (const { topics } of this.#groups.values()) {
+      this.#sizeBytes -= bytesOf(topics.get(topic))
+      topics.delete(topic)
+    }
+  }
+
   #change(group: string, change: (past: GroupPast) => void): void {
     const past = this.#groups.get(group) ?? { topics: new Map(), isBroadcasting: false }
     if (!this.#groups.delete(group)) this.#sizeBytes += ENTRY_BYTES

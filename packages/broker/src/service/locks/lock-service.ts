@@ -13,6 +13,7 @@ import {
   ResponseCode,
   textMember,
 } from '@ringledger/protocol'
+import type { StateRecord } from '@ringledger/store/records'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext, Handler } from '../context/context.ts'
 import { failureResponse } from '../context/failures.ts'
@@ -21,6 +22,7 @@ import type { QueueName } from '../groups/locks.ts'
 import { DeferredRequests } from '../messages/deferred-requests.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import { topicToRead } from '../topics/light-topics.ts'
+import { isLiteQueue } from '../topics/lite-names.ts'
 import { LockLog } from './lock-log.ts'
 
 const MAX_QUEUES_PER_REQUEST = 100_000
@@ -43,6 +45,8 @@ export class LockService implements BrokerService {
   readonly #context: BrokerContext
   readonly #log: LockLog
   readonly #later: DeferredRequests
+  /** Deletions wait for the restore too, and precede the requests that waited for it. */
+  readonly #deleted: { group?: string; topic?: string }[] = []
 
   constructor(context: BrokerContext) {
     this.#context = context
@@ -63,13 +67,29 @@ export class LockService implements BrokerService {
 
   stop(): void {
     this.#log.stop()
+    this.#deleted.length = 0
     this.#later.proceed()
   }
 
   duty(nowMs: number): boolean {
     const hasRead = this.#log.duty(nowMs)
-    if (!this.#log.isRestoring) this.#later.proceed()
+    if (this.#log.isRestoring) return hasRead
+    this.#releaseDeleted()
+    this.#later.proceed()
     return hasRead
+  }
+
+  onRecord(record: StateRecord): void {
+    if (record.kind === 'deleteGroup') this.#deleted.push({ group: record.group })
+    // Lite topics expire in large numbers, and are only popped.
+    if (record.kind === 'deleteTopic' && !isLiteQueue(record.topic)) {
+      this.#deleted.push({ topic: record.topic })
+    }
+    if (!this.#log.isRestoring) this.#releaseDeleted()
+  }
+
+  #releaseDeleted(): void {
+    while (this.#deleted.length > 0) this.#context.locks.releaseDeleted(this.#deleted.pop()!)
   }
 
   #take(request: BrokerRequest, run: (read: LockRequest) => void): undefined {

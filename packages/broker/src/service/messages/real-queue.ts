@@ -11,6 +11,14 @@ export interface RealQueue {
   readonly slot: number
 }
 
+/** Whether its topic was deleted while it waited. A new topic of that name must not get it. */
+export function isOfDeletedTopic(
+  { properties, physicalOffset }: StoredMessage,
+  { store }: Needs<'store'>,
+): boolean {
+  return store.state.deletions.covers(properties.get(PropertyName.REAL_TOPIC) ?? '', physicalOffset)
+}
+
 /**
  * The message's real queue, or another if consumers no longer read that, or are about to stop: an
  * operator removes write queues first. Undefined if the topic is gone.

@@ -99,6 +99,8 @@ export class CheckpointLog {
   readonly recovery: PopOffsetRecovery
   /** Offset resets that happened during replay. */
   #moved: OffsetReset[] = []
+  /** Deletions that happened during replay. */
+  readonly #deleted: ((queue: PoppedQueue) => boolean)[] = []
   #saveAtMs = Number.POSITIVE_INFINITY
   #writeAgainAtMs = 0
 
@@ -150,6 +152,14 @@ export class CheckpointLog {
   noteMoved(moved: OffsetReset): void {
     if (!this.isRead) this.#moved.push(moved)
     this.#append(encodeMoved(this.#context, moved), () => {})
+  }
+
+  /** Ends the open pops of a deleted topic or consumer group without a redelivery. */
+  abandon(isDeleted: (queue: PoppedQueue) => boolean): void {
+    if (!this.isRead) this.#deleted.push(isDeleted)
+    for (const checkpoint of this.table.matching(isDeleted)) {
+      if (!checkpoint.isDone) this.timedOut(checkpoint, checkpoint.openMask)
+    }
   }
 
   /**
@@ -406,6 +416,7 @@ export class CheckpointLog {
       if (!checkpoint.isDone && checkpoint.order === undefined) this.table.add(checkpoint)
     }
     this.#byId.clear()
+    for (const isDeleted of this.#deleted.splice(0)) this.abandon(isDeleted)
     this.#saveAtMs = this.#context.clock.monotonicMs()
   }
 }

@@ -231,6 +231,15 @@ export class CheckpointTable {
     }
   }
 
+  /** Of all queues that match. */
+  matching(isMeant: (queue: PoppedQueue) => boolean): Checkpoint[] {
+    const found: Checkpoint[] = []
+    for (const queue of this.#queues.values()) {
+      if (isMeant(queue)) this.forEachOf(queue, (checkpoint) => found.push(checkpoint))
+    }
+    return found
+  }
+
   /** The checkpoint that has this message now, following a change of its invisible time. */
   findNewest(queue: PoppedQueue, receipt: FormerReceipt, offset: number): Checkpoint | undefined {
     const { startOffset, popTimeMs } = receipt

@@ -204,10 +204,13 @@ export class PopService implements BrokerService {
     if (record.kind === 'deleteTopic') {
       ordered.forget(({ queue }) => queue.topic === record.topic)
       positions.forget(({ topic }) => topic === record.topic)
+      log.abandon(({ topic }) => topic === record.topic)
     } else if (record.kind === 'deleteGroup') {
       ordered.forget(({ queue }) => queue.group === record.group)
       positions.forget(({ group }) => group === record.group)
-      if (record.cleanOffset) log.noteMoved({ group: record.group })
+      if (!record.cleanOffset) return
+      log.noteMoved({ group: record.group })
+      log.abandon(({ group }) => group === record.group)
     } else if (record.kind === 'resetOffset') {
       const { group, topic, entries } = record
       log.noteMoved({ group, topic, queueIds: entries.map(([queueId]) => queueId) })

@@ -60,6 +60,23 @@ export class PriorityOrder {
     this.#read.set(`${reader}@${queueId}`, { offset, atMs: nowMs })
   }
 
+  forgetTopic(topic: string): void {
+    this.#forget(0, topic)
+  }
+
+  forgetGroup(group: string): void {
+    this.#forget(1, group)
+  }
+
+  /** Keys begin with `topic@group`. */
+  #forget(part: 0 | 1, name: string): void {
+    for (const table of [this.#read, this.#begun]) {
+      for (const key of table.keys()) {
+        if (key.includes(name) && key.split('@')[part] === name) table.delete(key)
+      }
+    }
+  }
+
   /** Whether the consumer group has unread messages of a higher priority than this queue's. */
   isBefore(
     { topic, group }: Reader,

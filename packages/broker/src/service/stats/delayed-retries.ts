@@ -8,9 +8,11 @@
 import { decodeMessage, isRetryTopic, PropertyName, SystemTopic } from '@ringledger/protocol'
 import { carriedMarkOf } from '@ringledger/store/carried-delays'
 import type { ReadWait } from '@ringledger/store/reads'
+import type { StateRecord } from '@ringledger/store/records'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
 import { readQueued } from '../messages/read-or-repair.ts'
+import { isOfDeletedTopic } from '../messages/real-queue.ts'
 
 const STEP_MS = 1
 const READS_PER_STEP = 256
@@ -79,7 +81,12 @@ export class DelayedRetries implements BrokerService {
     return this.nextMs === 0
   }
 
+  onRecord(record: StateRecord): void {
+    if (record.kind === 'deleteTopic' && isRetryTopic(record.topic)) this.onReplaced()
+  }
+
   onReplaced(): void {
+    this.#unchecked = undefined
     this.#counters.clear()
     this.#totals.clear()
     this.#carried.clear()
@@ -171,10 +178,11 @@ export class DelayedRetries implements BrokerService {
   #retryQueueAt(waitsIn: string, queueId: number, queueOffset: number): string | undefined {
     const bytes = readQueued(this.#context, { topic: waitsIn, queueId, queueOffset }, 'lag report')
     if (typeof bytes === 'string') return undefined
-    const { properties } = decodeMessage(bytes, 0)
+    const message = decodeMessage(bytes, 0)
+    const { properties } = message
     if (waitsIn === SystemTopic.TIMER && carriedMarkOf(properties) === 0) return undefined
     const topic = properties.get(PropertyName.REAL_TOPIC) ?? ''
-    if (!isRetryTopic(topic)) return undefined
+    if (!isRetryTopic(topic) || isOfDeletedTopic(message, this.#context)) return undefined
     return `${topic}@${properties.get(PropertyName.REAL_QUEUE_ID)}`
   }
 

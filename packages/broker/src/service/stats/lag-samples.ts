@@ -82,6 +82,11 @@ export class StoreTimes {
     if (this.#known.size > MAX_KEPT) this.#known.clear()
   }
 
+  /** Offsets begin again in a new topic of the same name. */
+  forget(topic: string): void {
+    for (const key of this.#known.keys()) if (key.startsWith(`${topic}@`)) this.#known.delete(key)
+  }
+
   /** Undefined: the read budget is used up, and a later scrape will have the value. */
   get(key: string, offset: number, read: () => number): number | undefined {
     const known = this.#known.get(key)

@@ -16,6 +16,10 @@ export class LimitHits {
     if (this.#atMs.size > MAX_HITS) this.#atMs.delete(this.#atMs.keys().next().value ?? '')
   }
 
+  forget(group: string): void {
+    for (const key of this.#atMs.keys()) if (key.startsWith(`${group}:`)) this.#atMs.delete(key)
+  }
+
   /** As `group:limit`. */
   recent(nowMs: number): string[] {
     return [...this.#atMs].flatMap(([key, atMs]) => (nowMs - atMs < REMEMBERED_MS ? [key] : []))

@@ -3,11 +3,13 @@
  * about 1 ms, so that a scrape never blocks clients.
  */
 import { isDlqTopic, isRetryTopic, isSystemGroup, isSystemTopic } from '@ringledger/protocol'
+import type { StateRecord } from '@ringledger/store/records'
 import { MetricSamples, type SamplePiece } from '../../metrics/samples.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { oncePerClient } from '../context/once-per-client.ts'
 import { entryStoreTime } from '../context/store-view.ts'
+import { isLiteQueue } from '../topics/lite-names.ts'
 import { accountingSamples } from './accounting-samples.ts'
 import { lagSamples, StoreTimes } from './lag-samples.ts'
 import { addReadSamples } from './read-samples.ts'
@@ -53,6 +55,11 @@ export class MetricsCollector implements BrokerService {
 
   get nextMs(): number {
     return this.#steps === undefined || this.#storeTimes.isWaiting ? Number.POSITIVE_INFINITY : 0
+  }
+
+  onRecord(record: StateRecord): void {
+    if (record.kind === 'deleteTopic' && !isLiteQueue(record.topic))
+      this.#storeTimes.forget(record.topic)
   }
 
   /** Ignored while an earlier collection is in progress. */

@@ -166,6 +166,20 @@ export class BrokerStats {
     return Math.max(...this.#readTimesMs)
   }
 
+  /** Keys are `topic` or `topic@group`. */
+  forgetTopic(topic: string): void {
+    const prefix = `${topic}@`
+    this.#dropAll((key) => key === topic || key.startsWith(prefix))
+    this.messageSizes.forget(topic)
+    this.transactionTimes.forget(topic)
+  }
+
+  forgetGroup(group: string): void {
+    const suffix = `@${group}`
+    this.#dropAll((key) => key.endsWith(suffix))
+    this.limitHits.forget(group)
+  }
+
   /** Total of a counter since start. */
   total(name: StatName, key: string): number {
     return this.#counters.get(`${name}:${key}`)?.value ?? 0
@@ -236,6 +250,10 @@ export class BrokerStats {
       }
     }
     return this.#unsampled !== undefined
+  }
+
+  #dropAll(isMeant: (key: string) => boolean): void {
+    for (const [full, { key }] of this.#counters) if (isMeant(key)) this.#drop(full)
   }
 
   #drop(key: string): void {

@@ -24,7 +24,7 @@ import type { QueueView } from '../context/store-view.ts'
 import { MessageAges } from '../messages/message-ages.ts'
 import { encodeAgain, encodeStored } from '../messages/put-message.ts'
 import { ALWAYS_WAIT, readOrRepair, readWaiting } from '../messages/read-or-repair.ts'
-import { type RealQueue, realQueueOf } from '../messages/real-queue.ts'
+import { isOfDeletedTopic, type RealQueue, realQueueOf } from '../messages/real-queue.ts'
 import { carriedCopy } from './timer-copy.ts'
 
 /** A message that is due sooner is not carried forward, unless the disk is full. */
@@ -265,8 +265,8 @@ export class DelaySchedule implements BrokerService {
       return false
     }
     const target = delayed === 'gone' ? undefined : realQueueOf(delayed, this.#context)
-    if (delayed === 'gone' || target === undefined) {
-      this.#skip(level, 'its topic does not exist, or it cannot be read')
+    if (delayed === 'gone' || target === undefined || isOfDeletedTopic(delayed, this.#context)) {
+      this.#skip(level, 'its topic was deleted, or it cannot be read')
       return false
     }
     if (isCarried) return this.#carry(level, delayed, nowMs)

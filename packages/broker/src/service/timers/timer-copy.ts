@@ -15,7 +15,7 @@ import { RequestError } from '../context/request.ts'
 import type { LightOffsets } from '../messages/light-queues.ts'
 import { encodeAgain, encodeStored } from '../messages/put-message.ts'
 import { type Missing, readWaiting } from '../messages/read-or-repair.ts'
-import { realQueueOf } from '../messages/real-queue.ts'
+import { isOfDeletedTopic, realQueueOf } from '../messages/real-queue.ts'
 import { dropTimerProperties } from './timer-message.ts'
 
 /** Flags that the delivered copy does not have; it is one message with one queue offset. */
@@ -27,6 +27,8 @@ export interface TimerCopy {
   readonly bytes: Buffer
   /** Its offsets in light queues. If set, append the copy before preparing another message. */
   readonly lightOffsets?: LightOffsets | undefined
+  /** The physical offset of the timer message that it delivers. */
+  readonly waitedAt?: number
 }
 
 /** Also returns `gone` for a message that is not a pending timer message. */
@@ -41,12 +43,12 @@ export function readTimer(
 
 /** The message for its real topic; undefined when it cannot be stored there. */
 export function deliveredCopy(
-  context: Needs<'lightQueues' | 'storeHost' | 'topics'>,
+  context: Needs<'lightQueues' | 'store' | 'storeHost' | 'topics'>,
   waiting: StoredMessage,
   deliveredMs: number,
 ): TimerCopy | undefined {
   const target = realQueueOf(waiting, context)
-  if (target === undefined) return undefined
+  if (target === undefined || isOfDeletedTopic(waiting, context)) return undefined
   const { topic, queueId } = target
   const properties = new Map(waiting.properties)
   if (carriedMarkOf(properties) > 0) {
@@ -74,7 +76,7 @@ export function deliveredCopy(
       reconsumeTimes: waiting.reconsumeTimes,
       preparedTransactionOffset: timerMark(false, waiting.queueOffset),
     })
-    return { topic, queueId, bytes, lightOffsets }
+    return { topic, queueId, bytes, lightOffsets, waitedAt: waiting.physicalOffset }
   } catch (error) {
     if (error instanceof RequestError) return undefined
     throw error

@@ -220,7 +220,8 @@ export class TimerDelivery implements BrokerService {
       this.#tryAgain(queueOffset)
       return true
     }
-    if (ready !== undefined && this.#write(queueOffset, ready)) return true
+    const isValid = ready && !store.state.deletions.covers(ready.topic, ready.waitedAt ?? 0)
+    if (isValid && this.#write(queueOffset, ready)) return true
     const read = (): StoredMessage | Missing => readTimer(this.#context, queueOffset)
     const waiting = store.reads.attempt(this.#messageWait, read)
     if (waiting !== PENDING) this.#deliverRead(queueOffset, waiting, nowMs)

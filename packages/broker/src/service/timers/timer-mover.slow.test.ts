@@ -71,6 +71,18 @@ test('a delayed message outlives its segment, and arrives unchanged when it is d
   )
 })
 
+test('the waiting messages of a deleted topic are not moved to a new one', (t) => {
+  const broker = fullDisk(t, (writing) => {
+    send(writing, 'old timer', { TIMER_DELAY_SEC: 3600 })
+    send(writing, 'old delay', TWO_HOURS)
+    assert.equal(writing.request({ code: 215, ext: { topic: 'T' } })?.code, 0)
+    send(writing, 'new', { TIMER_DELAY_SEC: 3600 })
+  })
+  assert.ok(broker.store.logFirstPosition >= 3 * SEGMENT_BYTES)
+  broker.advance(2 * HOUR_MS)
+  assert.deepEqual(delivered(broker), ['new'])
+})
+
 test('a retry that was carried forward counts as lag until it is delivered', (t) => {
   const broker = fullDisk(t, (writing) => {
     assert.equal(send(writing, 'retry', TWO_HOURS, '%RETRY%G', 0)?.code, 0)

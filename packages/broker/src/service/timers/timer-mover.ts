@@ -11,8 +11,9 @@ import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext, Needs } from '../context/context.ts'
 import { encodeAgain } from '../messages/put-message.ts'
 import { type Missing, prefetchQueued } from '../messages/read-or-repair.ts'
+import { isOfDeletedTopic } from '../messages/real-queue.ts'
 import type { DelaySchedule } from './schedule.ts'
-import { readTimer } from './timer-copy.ts'
+import { readTimer, timerTombstoneOf } from './timer-copy.ts'
 
 /** Pending messages are moved if they take at most 1/SHARE of the space that becomes deletable. */
 const SHARE = 4
@@ -217,13 +218,16 @@ export class TimerMover implements BrokerService {
     if (isSoon && !this.#context.diskFull()) return
     const times = Number(properties.get(PropertyName.TIMER_ROLL_TIMES) ?? 0)
     properties.set(PropertyName.TIMER_ROLL_TIMES, String(times + 1))
-    const bytes = encodeAgain(this.#context, {
-      ...waiting,
-      topic: SystemTopic.TIMER,
-      queueId: 0,
-      properties,
-      preparedTransactionOffset: timerMark(true, queueOffset),
-    })
+    // A copy would follow the deletion in the log, and so belong to a new topic of that name.
+    const bytes = isOfDeletedTopic(waiting, this.#context)
+      ? timerTombstoneOf(this.#context, waiting).bytes
+      : encodeAgain(this.#context, {
+          ...waiting,
+          topic: SystemTopic.TIMER,
+          queueId: 0,
+          properties,
+          preparedTransactionOffset: timerMark(true, queueOffset),
+        })
     const epoch = this.#epoch
     const slot = topics.slotOf(SystemTopic.TIMER, 0)
     const isAccepted = port.appendForRetention(slot, bytes, ({ ok }) => {

@@ -1,0 +1,35 @@
+/**
+ * Clears the tables that have no service of their own when a topic or consumer group is deleted.
+ * Invariant: on every replica, they hold nothing for a new one of that name but its connected clients.
+ */
+import type { StateRecord } from '@ringledger/store/records'
+import type { BrokerService } from './context/broker-service.ts'
+import type { Needs } from './context/context.ts'
+import { isLiteQueue } from './topics/lite-names.ts'
+
+type Context = Needs<'groups' | 'priorityOrder' | 'stats'>
+
+export class DeletedNames implements BrokerService {
+  readonly runsOn = 'every node'
+  readonly nextMs: number = Number.POSITIVE_INFINITY
+  readonly #context: Context
+
+  constructor(context: Context) {
+    this.#context = context
+  }
+
+  duty(): boolean {
+    return false
+  }
+
+  onRecord(record: StateRecord): void {
+    const { groups, priorityOrder, stats } = this.#context
+    if (record.kind === 'deleteGroup') {
+      for (const table of [groups, priorityOrder, stats]) table.forgetGroup(record.group)
+    }
+    // Lite topics expire in large numbers, and these tables know them only by their parent.
+    if (record.kind === 'deleteTopic' && !isLiteQueue(record.topic)) {
+      for (const table of [groups, priorityOrder, stats]) table.forgetTopic(record.topic)
+    }
+  }
+}
