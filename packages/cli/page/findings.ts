@@ -56,6 +56,7 @@ const HEADINGS: Readonly<Record<string, Text>> = {
   peersOutdated: 'Outdated membership',
   popLimit: 'Limit reached',
   consumerLimit: 'Limit reached',
+  sameClientId: 'Same client id',
   settingsDiffer: 'Settings differ',
 }
 /** The most urgent come first. Hundreds of others must not push the replicas off the screen. */
@@ -96,8 +97,14 @@ function remedy({ kind, advice, group }: Finding): ComponentChild {
   if (kind === 'deadLetters' && group !== undefined) {
     return html`<a href=${deadLettersLink(group)}>${t('Resend or discard them')}</a>`
   }
-  if (['popLimit', 'consumerLimit', 'messagesStranded', 'messagesExpireSoon'].includes(kind))
-    return advice
+  const plain = [
+    'popLimit',
+    'consumerLimit',
+    'messagesStranded',
+    'messagesExpireSoon',
+    'sameClientId',
+  ]
+  if (plain.includes(kind)) return advice
   if (group === undefined) return advice.replace(/\. If it was removed permanently.*/s, '.')
   const place = `#/groups/${encodeURIComponent(group)}`
   if (kind === 'mixedSubscriptions')

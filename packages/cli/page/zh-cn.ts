@@ -160,6 +160,7 @@ export const CHINESE = {
   'Messages expire soon': '消息即将过期',
   'Messages expired': '消息已过期',
   'No broker': '没有 Broker',
+  'Same client id': '客户端ID重复',
   'Subscriptions differ': '订阅关系不一致',
   'Compare the subscriptions': '对比订阅关系',
   Subscription: '订阅',

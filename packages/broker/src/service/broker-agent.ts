@@ -104,8 +104,8 @@ export class BrokerAgent {
         this.#router.onFrame(connectionId, frame.subarray(start, end))
       },
       onDeliveryReturned: (delivery) => onDeliveryReturned(delivery, this.context),
-      onConnected: (id, remoteAddress, remoteHost) =>
-        connections.add({ id, remoteAddress, remoteHost }),
+      onConnected: (id, remoteAddress, remoteHost, isForGroup) =>
+        connections.add({ id, remoteAddress, remoteHost, isForGroup }),
       onClosed: (id) => {
         connections.remove(id)
         for (const service of this.#services) service.onClosed?.(id)

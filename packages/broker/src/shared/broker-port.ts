@@ -160,9 +160,19 @@ export class BrokerPort {
   }
 
   /** False: the ring is full. The caller then closes the connection without calling `closed`. */
-  connected(connectionId: number, remoteAddress: string, remoteHost: Buffer): boolean {
+  connected(
+    connectionId: number,
+    remoteAddress: string,
+    remoteHost: Buffer,
+    isForGroup = false,
+  ): boolean {
     if (this.#out.freeBytes < RESERVED_BYTES) return false
-    this.#write(ToBroker.CONNECTED, { connectionId, address: remoteAddress, host: remoteHost })
+    this.#write(ToBroker.CONNECTED, {
+      connectionId,
+      address: remoteAddress,
+      host: remoteHost,
+      isForGroup,
+    })
     return true
   }
 

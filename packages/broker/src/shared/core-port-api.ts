@@ -42,7 +42,12 @@ export interface CoreEvents {
   /** The client has received nothing for it. */
   onDeliveryReturned(delivery: Delivery): void
   /** `remoteHost`: 4 or 16 bytes of address, then the port as int32. */
-  onConnected(connectionId: number, remoteAddress: string, remoteHost: Buffer): void
+  onConnected(
+    connectionId: number,
+    remoteAddress: string,
+    remoteHost: Buffer,
+    isForGroup: boolean,
+  ): void
   onClosed(connectionId: number): void
   /** The connection is about to be reset, so its long polls must get a response now. */
   onEndLongPolls(connectionId: number): void

@@ -8,6 +8,8 @@ export interface ClientConnection {
   readonly remoteAddress: string
   /** Address and port in the format of stored messages. */
   readonly remoteHost: Buffer
+  /** The client has connected to the group address. */
+  readonly isForGroup?: boolean
   readonly outbox: Pick<Outbox, 'bytes' | 'claim' | 'commit' | 'write'>
   /** Its socket is closed, but requests are still made in its name. */
   readonly lingers?: boolean

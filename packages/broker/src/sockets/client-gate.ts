@@ -50,8 +50,8 @@ export class ClientGate implements ClientCommands, DeclinedFrames {
   }
 
   onOpen(connection: ClientConnection): void {
-    const { id, remoteAddress, remoteHost } = connection
-    if (!this.#dependencies.brokerPort.connected(id, remoteAddress, remoteHost)) {
+    const { id, remoteAddress, remoteHost, isForGroup } = connection
+    if (!this.#dependencies.brokerPort.connected(id, remoteAddress, remoteHost, isForGroup)) {
       const reason = 'the request queue is full'
       this.#lines.log(`closed the connection of ${remoteAddress}: ${reason}`, 'broker.overloaded', {
         client: remoteAddress,

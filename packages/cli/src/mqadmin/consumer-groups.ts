@@ -209,9 +209,8 @@ export async function consumerGroupConnections(
 
 /** A consumer is connected to every broker of its topics, but is listed once. */
 function addMembers(to: ConsumerGroupConnections, members: readonly ConnectedClient[]): void {
-  for (const member of members) {
-    if (!to.members.some(({ clientId }) => clientId === member.clientId)) to.members.push(member)
-  }
+  const known = new Set(to.members.map(({ clientId }) => clientId))
+  for (const member of members) if (!known.has(member.clientId)) to.members.push(member)
 }
 
 function readConnections(body: Record<string, unknown>): ConsumerGroupConnections {

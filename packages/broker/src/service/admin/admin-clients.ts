@@ -55,12 +55,12 @@ const POPPED_ONLY = {
  */
 export function consumersOfGroup(
   name: string,
-  context: Needs<'clock' | 'connections' | 'groups' | 'popConsumers' | 'settings'>,
+  context: Needs<'calls' | 'clock' | 'connections' | 'groups' | 'popConsumers'>,
 ): Member[] {
   const group = context.groups.get(name)
   const popped = context.popConsumers.of(name, context.clock.monotonicMs())
   if (group === undefined && popped === undefined) return []
-  const members = oncePerClient(group?.members.values() ?? [], context.settings)
+  const members = oncePerClient(group?.members.values() ?? [], context)
   const known = new Set(members.map(({ clientId }) => clientId))
   const others = (popped?.members ?? [])
     .filter(({ connectionId, clientId }) => {
@@ -74,7 +74,7 @@ export function consumersOfGroup(
 }
 
 export const handleConsumerConnections: Handler<
-  'clock' | 'connections' | 'groups' | 'popConsumers' | 'settings'
+  'calls' | 'clock' | 'connections' | 'groups' | 'popConsumers'
 > = ({ ext }, context) => {
   const name = requireExt(ext, 'consumerGroup')
   const group = context.groups.get(name)
@@ -105,7 +105,7 @@ export const handleConsumerConnections: Handler<
   }
 }
 
-export const handleProducerConnections: Handler<'connections' | 'producers' | 'settings'> = (
+export const handleProducerConnections: Handler<'calls' | 'connections' | 'producers'> = (
   { ext },
   context,
 ) => {
@@ -114,18 +114,18 @@ export const handleProducerConnections: Handler<'connections' | 'producers' | 's
   if (producers === undefined) {
     throw new RequestError(ResponseCode.SYSTEM_ERROR, `the producer group[${group}] not exist`)
   }
-  const clients = oncePerClient(producers.values(), context.settings)
+  const clients = oncePerClient(producers.values(), context)
   return {
     code: ResponseCode.SUCCESS,
     body: jsonBody({ connectionSet: connectionsOf(clients, context) }),
   }
 }
 
-export const handleAllProducers: SlicedHandler<'clock' | 'connections' | 'producers' | 'settings'> =
+export const handleAllProducers: SlicedHandler<'calls' | 'clock' | 'connections' | 'producers'> =
   function* (_request, context) {
     const wallBehindMs = context.clock.wallMs() - context.clock.monotonicMs()
     const data = Lazy.object([...context.producers.all()], ([group, producers]) => {
-      const clients = oncePerClient(producers.values(), context.settings).map((producer) => ({
+      const clients = oncePerClient(producers.values(), context).map((producer) => ({
         clientId: producer.clientId,
         language: producer.language,
         lastUpdateTimestamp: Math.round(producer.lastUpdateMs + wallBehindMs),

@@ -24,6 +24,7 @@ import type { Needs } from '../context/context.ts'
 import type { AnyHandler, SlicedHandler, Steps } from '../context/sliced-requests.ts'
 import { loaded } from '../context/sliced-requests.ts'
 import { groupsWithConsumers, mixedSubscriptions } from '../groups/mixed-subscriptions.ts'
+import { type SameClientId, sameClientIdIn } from '../groups/same-client-ids.ts'
 import { StatName, WHOLE_BROKER } from '../stats/stats.ts'
 
 type Table = Record<string, string>
@@ -31,21 +32,26 @@ type Table = Record<string, string>
 /** Time spans of the rates in `putTps` and its like. */
 const RATE_SPANS_MS = [10_000, 60_000, 600_000]
 const MAX_MIXED_GROUPS = 200
+const MAX_SAME_IDS = 50
 const DAY_SECONDS = 86_400
 const MAX_LOOKED_AT = 200_000
 
 export const handleRuntimeInfo: SlicedHandler = function* ({ ext }, context) {
   yield* context.putCounts.refresh()
   const mixed: string[] = []
+  const sameIds: SameClientId[] = []
   for (const group of groupsWithConsumers(context)) {
-    if (mixedSubscriptions(context, group).length > 0) mixed.push(group)
-    if (mixed.length === MAX_MIXED_GROUPS) break
+    if (mixed.length < MAX_MIXED_GROUPS && mixedSubscriptions(context, group).length > 0)
+      mixed.push(group)
+    const same = sameIds.length < MAX_SAME_IDS ? sameClientIdIn(context, group) : undefined
+    if (same !== undefined) sameIds.push(same)
     yield
   }
   const keyed = ext.withKeyedTopics === 'true' ? yield* keyedTopics(context) : {}
   const table = yield* loaded(context, () => ({
     ...keyed,
     mixedSubscriptionGroups: mixed.join(','),
+    sameClientIds: JSON.stringify(sameIds),
     ...identity(context),
     ...messageTotals(context),
     ...logState(context),

@@ -21,6 +21,8 @@ export interface Consumer extends Member {
   readonly grpcId: string
   /** The time of its first heartbeat. Until then it is in no consumer group. */
   joinedMs?: number
+  /** When it last asked for the consumer list, which all do as soon as another one joins. */
+  askedMs?: number
   /** From its last heartbeat with subscriptions, unless the memory for them is used up. */
   declaration?: Declaration | undefined
   /** Until its next heartbeat with subscriptions. */

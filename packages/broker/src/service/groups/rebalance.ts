@@ -21,8 +21,13 @@ import { withRequestMode } from './request-mode.ts'
 /** In the order of Apache's enum. */
 const REQUEST_MODES = ['PULL', 'POP'] as const
 
-export const handleConsumerList: Handler<'groups' | 'rebalanceNotifier'> = ({ ext }, context) => {
+export const handleConsumerList: Handler<'clock' | 'groups' | 'rebalanceNotifier'> = (
+  { ext, ticket },
+  context,
+) => {
   const group = requireExt(ext, 'consumerGroup')
+  const consumer = context.groups.get(group)?.members.get(ticket.connectionId)
+  if (consumer !== undefined) consumer.askedMs = context.clock.monotonicMs()
   // Without the list, clients keep their queues.
   if (context.rebalanceNotifier.isSuspendedFor(group)) {
     const reason =

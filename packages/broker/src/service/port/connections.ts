@@ -5,6 +5,8 @@ export interface ConnectionInfo {
   readonly remoteAddress: string
   /** 4 or 16 address bytes and an int32 port, as in a message's born host. */
   readonly remoteHost: Buffer
+  /** The client has connected to the group address. */
+  readonly isForGroup: boolean
 }
 
 const UNKNOWN_HOST = Buffer.alloc(8)
@@ -30,6 +32,10 @@ export class Connections {
 
   addressOf(id: number): string {
     return this.#byId.get(id)?.remoteAddress ?? 'unknown'
+  }
+
+  isForGroup(id: number): boolean {
+    return this.#byId.get(id)?.isForGroup === true
   }
 
   hostOf(id: number): Buffer {

@@ -62,8 +62,12 @@ export class PortReader {
         events.onDeliveryReturned(readDelivery(ring.bytes.subarray(offset, offset + sizeBytes)))
         return
       case ToBroker.CONNECTED.type: {
-        const { connectionId, address, host } = readFrame(ring, ToBroker.CONNECTED, offset)
-        events.onConnected(connectionId, address, host)
+        const { connectionId, address, host, isForGroup } = readFrame(
+          ring,
+          ToBroker.CONNECTED,
+          offset,
+        )
+        events.onConnected(connectionId, address, host, isForGroup)
         return
       }
       case ToBroker.CLOSED.type:

@@ -196,7 +196,7 @@ export class MetricsCollector implements BrokerService {
   *#clients(samples: MetricSamples): Generator<void> {
     const producers = new Map<string, number>()
     for (const [, members] of this.#context.producers.all()) {
-      for (const member of oncePerClient(members.values(), this.#context.settings))
+      for (const member of oncePerClient(members.values(), this.#context))
         count(producers, this.#labelsOf(member))
       yield
     }
@@ -205,7 +205,7 @@ export class MetricsCollector implements BrokerService {
     }
     for (const { name, consumeType, members } of this.#context.groups.all()) {
       const consumers = new Map<string, number>()
-      for (const member of oncePerClient(members.values(), this.#context.settings))
+      for (const member of oncePerClient(members.values(), this.#context))
         count(consumers, this.#labelsOf(member))
       const mode = CONSUME_MODES[consumeType] ?? 'unknown'
       for (const [key, connections] of consumers) {

@@ -27,6 +27,7 @@ import {
   findLaggingConsumerGroups,
   findMixedSubscriptions,
   findPopLimits,
+  findSameClientIds,
 } from '../doctor/consumer-findings.ts'
 import { findDeadBrokerGroups, findMissingLeaders, findNoBroker } from '../doctor/down-findings.ts'
 import { examine } from '../doctor/examine.ts'
@@ -70,6 +71,7 @@ const CHECKS: readonly Check[] = [
   findStrandedMessages,
   findMixedSubscriptions,
   findPopLimits,
+  findSameClientIds,
   findConsumerLimits,
   findIdleConsumerGroups,
   findLaggingConsumerGroups,

@@ -1,7 +1,7 @@
 /** Findings about consumer groups: no consumers, lag, limits, and dead letters. */
 import { visible } from '@ringledger/base'
 import { shellWord } from '@ringledger/base/internal'
-import { dlqTopicOf, isSystemGroup } from '@ringledger/protocol'
+import { asJsonObject, dlqTopicOf, isSystemGroup } from '@ringledger/protocol'
 import { variantText } from '../consumer-groups.ts'
 import {
   amount,
@@ -49,6 +49,37 @@ export function findMixedSubscriptions({ mixed }: ClusterFacts): Finding[] {
       group,
     }
   })
+}
+
+/** One finding per consumer group, although every replica with its heartbeats reports it. */
+export function findSameClientIds({ nodes }: ClusterFacts): Finding[] {
+  const findings = new Map<string, Finding>()
+  for (const { runtime } of nodes) {
+    for (const entry of listIn(runtime?.sameClientIds)) {
+      const { group: name, clientId, consumers, addresses } = asJsonObject(entry, 'a client id')
+      const group = String(name)
+      const where = Array.isArray(addresses) ? addresses.join(', ') : ''
+      findings.set(group, {
+        kind: 'sameClientId',
+        problem: visible(
+          `${group} has ${consumers} consumers with the client id ${clientId} (${where}): each of them consumes the same messages`,
+        ),
+        advice: 'give each consumer its own instanceName',
+        group,
+      })
+    }
+  }
+  return [...findings.values()]
+}
+
+/** Empty for a broker that reports no such list. */
+function listIn(json: string | undefined): unknown[] {
+  try {
+    const list: unknown = JSON.parse(json ?? '[]')
+    return Array.isArray(list) ? list : []
+  } catch {
+    return []
+  }
 }
 
 export function findPopLimits({ nodes }: ClusterFacts): Finding[] {

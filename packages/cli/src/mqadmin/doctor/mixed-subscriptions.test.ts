@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { findDeadLetters, findMixedSubscriptions } from './consumer-findings.ts'
+import { findDeadLetters, findMixedSubscriptions, findSameClientIds } from './consumer-findings.ts'
 
 test('the finding names the consumer group, the clients and the difference', () => {
   const variants = [
@@ -15,4 +15,16 @@ test('the finding names the consumer group, the clients and the difference', () 
 test('a suggested command quotes the consumer group', () => {
   const [{ advice }] = findDeadLetters({ deadLetters: [{ group: 'billing|old', messages: 1 }] })
   assert.match(advice, /deadLetterList -g 'billing\|old',/)
+})
+
+test('consumers with one client id are named once, whichever replicas report them', () => {
+  const same = { group: 'billing', clientId: 'host@1', consumers: 2, addresses: ['a:1', 'b:2'] }
+  const runtime = { sameClientIds: JSON.stringify([same]) }
+  const nodes = [{ runtime }, { runtime }, { runtime: {} }, { runtime: { sameClientIds: '{' } }, {}]
+  assert.deepEqual(
+    findSameClientIds({ nodes }).map(({ problem }) => problem),
+    [
+      'billing has 2 consumers with the client id host@1 (a:1, b:2): each of them consumes the same messages',
+    ],
+  )
 })
