@@ -143,8 +143,12 @@ function isForCore(name: usize, nameEnd: usize): bool {
       return word !== 0x455059545f47534d && word !== 0x494745525f47534d
     case 0x50: // POP_CK
       return (word & SIX_BYTES) !== 0x4b435f504f50
-    case 0x52: // REAL_, RETRY_TO(PIC)
-      return (word & 0xffffffffff) !== 0x5f4c414552 && word !== 0x4f545f5952544552
+    case 0x52: // REAL_, RETRY_TO(PIC), REPLY_TO(_CLIENT)
+      return (
+        (word & 0xffffffffff) !== 0x5f4c414552 &&
+        word !== 0x4f545f5952544552 &&
+        word !== 0x4f545f594c504552
+      )
     case 0x54: // TIMER_, TRAN_MSG, TRACE_ON
       return (
         (word & SIX_BYTES) !== 0x5f52454d4954 &&

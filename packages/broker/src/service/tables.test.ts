@@ -76,6 +76,16 @@ test('only a newer subscription replaces a stored one', () => {
   assert.equal(groups.get('A')?.subscriptions.get('T')?.subString, 'new')
 })
 
+test('a request does not take a client id that is reserved for another user', () => {
+  const producers = new Producers()
+  producers.register('P', { ...member(1), caller: { username: 'owner' } })
+  producers.dropConnection(1)
+  producers.noteRequester(2, 'c1', { username: 'other' }, 1)
+  assert.equal(producers.connectionOf('c1'), undefined)
+  producers.noteRequester(3, 'c1', { username: 'owner' }, 1)
+  assert.equal(producers.connectionOf('c1'), 3)
+})
+
 test('a producer is found by its client id until its connection closes', () => {
   const producers = new Producers()
   producers.register('P', member(1))

@@ -132,6 +132,18 @@ for (const [when, times, send] of [
   })
 }
 
+test('a request that awaits a reply is not handled, and the reset follows the others', async (t) => {
+  const { ask, client, respond, closed, handled } = await draining(t)
+  const i = 'REPLY_TO_CLIENT\u0001caller\u0002'
+  await ask({ ...SEND, opaque: 1, ext: { i: `${i}CLUSTER\u0001c\u0002` } })
+  client.write(encodeCommand({ ...SEND, opaque: 2, ext: { i } }))
+  await ask({ code: RequestCode.HEART_BEAT, opaque: 3 })
+  await respond(1)
+  await respond(3)
+  await closed
+  assert.deepEqual(handled, [1, 3])
+})
+
 test('a one-way send is handled before the reset', async (t) => {
   const { ask, closed, handled } = await draining(t)
   await ask({ ...SEND, version: RocketMqVersion.V5_4_0, opaque: 1, flag: ONEWAY_FLAG })

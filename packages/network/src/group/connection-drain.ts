@@ -3,13 +3,17 @@
  * clients after 5.3.1 and gRPC clients are asked to reconnect. Other clients only notice a reset,
  * which fails a request in flight, so it comes when the next send is least likely: directly behind
  * the response to the last one, or after a silence. Long polls get an error first, because Java
- * waits 30 s for those on a connection that it has already replaced. Invariants: a send that
- * gets GO_AWAY is not stored; the connection is reset within `limitMs`.
+ * waits 30 s for those on a connection that it has already replaced. A caller waits for its
+ * reply without reconnecting, so its request gets the reset in place of a response, and is sent
+ * again. Invariants: such a request, and a send that gets GO_AWAY, are not stored; the connection is
+ * reset within `limitMs`.
  */
 import {
   encodeCommand,
   isOneway,
   isResponse,
+  PropertyName,
+  parseProperties,
   RESPONSE_FLAG,
   type RemotingCommand,
   RequestCode,
@@ -60,6 +64,7 @@ export class ConnectionDrain implements FrameObserver {
   #askedMs: number | undefined
   /** Since when long polls get an error. */
   #pollsEndedMs: number | undefined
+  #hasDroppedRequest = false
 
   constructor(connection: Connection, reason: string, times: DrainTimes, server: DrainedServer) {
     this.#connection = connection
@@ -90,6 +95,10 @@ export class ConnectionDrain implements FrameObserver {
       this.#askedMs = this.#lastSendMs
       this.#reject(opaque, ResponseCode.GO_AWAY)
       this.#endLongPolls()
+      return false
+    }
+    if (isSend && awaitsReply(request)) {
+      this.#hasDroppedRequest = true
       return false
     }
     if (this.#pending.size < MAX_TRACKED) this.#pending.set(opaque, isSend)
@@ -148,13 +157,20 @@ export class ConnectionDrain implements FrameObserver {
     else if (!isHttp2 && (isQuiet || leftMs <= settleMs)) {
       const endedMs = this.#endLongPolls()
       if (isQuiet && nowMs - endedMs >= settleMs) this.#end()
-    }
+    } else if (this.#hasDroppedRequest) this.#afterSend()
   }
 
   #end(): void {
     clearInterval(this.#timer)
     this.#connection.reset(this.#reason)
   }
+}
+
+/** A request of request-reply. One with a broker's stamp is only being sent on by a consumer. */
+function awaitsReply({ code, ext }: RemotingCommand): boolean {
+  if (code !== RequestCode.SEND_MESSAGE && code !== RequestCode.SEND_MESSAGE_V2) return false
+  const properties = parseProperties(ext.i ?? ext.properties ?? '')
+  return properties.has(PropertyName.REPLY_TO_CLIENT) && !properties.has(PropertyName.CLUSTER)
 }
 
 /** Earlier versions repeat the request without some of its fields, or not at all. */

@@ -36,6 +36,9 @@ export class Producers {
   readonly #connectionOfClient = new Map<string, number>()
   /** By the hash of a client id, which may be long. The first one expires first. */
   readonly #reservations = new Map<string, Reservation>()
+  /** By client id: the connection of a client that has sent a request before its first heartbeat. */
+  readonly #requesters = new Map<string, number>()
+  readonly #requesterAt = new Map<number, string>()
   #count = 0
 
   get size(): number {
@@ -79,6 +82,7 @@ export class Producers {
   }
 
   dropConnection(connectionId: number): void {
+    this.#forgetRequester(connectionId)
     for (const group of [...(this.#clients.get(connectionId)?.groups ?? [])]) {
       this.unregister(connectionId, group)
     }
@@ -97,7 +101,34 @@ export class Producers {
 
   /** The connection of the client with this id. */
   connectionOf(clientId: string): number | undefined {
-    return this.#connectionOfClient.get(clientId)
+    return this.#connectionOfClient.get(clientId) ?? this.#requesters.get(clientId)
+  }
+
+  /**
+   * A request names its sender, whose next heartbeat may be 30 s away after a failover. That counts
+   * only until a heartbeat names the connection or the id, and not against a reservation.
+   */
+  noteRequester(
+    connectionId: number,
+    clientId: string,
+    caller: Caller | undefined,
+    nowMs: number,
+  ): void {
+    if (this.#clients.has(connectionId) || this.#requesterAt.has(connectionId)) return
+    if (this.connectionOf(clientId) !== undefined) return
+    const reserved = this.#reservations.get(hash('sha256', clientId, 'base64'))
+    if (reserved && reserved.untilMs > nowMs && reserved.username !== caller?.username) return
+    // A copy: a piece of the properties' text would keep all of it.
+    const id = Buffer.from(clientId).toString()
+    this.#requesters.set(id, connectionId)
+    this.#requesterAt.set(connectionId, id)
+  }
+
+  #forgetRequester(connectionId: number | undefined): void {
+    const id = connectionId === undefined ? undefined : this.#requesterAt.get(connectionId)
+    if (connectionId === undefined || id === undefined) return
+    this.#requesterAt.delete(connectionId)
+    this.#requesters.delete(id)
   }
 
   #joinClient(group: string, { connectionId, clientId, caller, lastUpdateMs }: Producer): void {
@@ -111,11 +142,13 @@ export class Producers {
       client.id = clientId
       client.username = username
     }
+    this.#forgetRequester(connectionId)
     // Replies are addressed by client id, which every consumer of the request can read.
     const holder = this.#connectionOfClient.get(clientId)
     if (holder !== undefined && this.#clients.get(holder)?.username !== username) return
     if (username !== undefined && !this.#reserve(clientId, username, lastUpdateMs)) return
     this.#connectionOfClient.set(clientId, connectionId)
+    this.#forgetRequester(this.#requesters.get(clientId))
   }
 
   /** False: the id is reserved for another user. */

@@ -171,3 +171,29 @@ test('wrong replies are rejected and reach nobody', (t) => {
   assert.equal(codeOf({}, 'x'.repeat(1_001)), 13)
   assert.deepEqual(broker.frames(), [])
 })
+
+function sendRequest(broker, connectionId, more = '') {
+  if (!broker.agent.context.connections.has(connectionId)) broker.connect(connectionId)
+  const ext = { a: 'P', b: 'T', c: 'TBW102', d: '1', e: '0', f: '0', g: '1', h: '0' }
+  const i = `REPLY_TO_CLIENT\u0001${ASKER}\u0002${more}`
+  assert.equal(broker.request({ code: 310, ext: { ...ext, i }, body: 'x', connectionId })?.code, 0)
+}
+
+test('a new leader finds a client by its request, until a heartbeat names it', (t) => {
+  const broker = new TestBroker().lead()
+  t.after(() => broker.close())
+  const { producers } = broker.agent.context
+  sendRequest(broker, 3, 'CLUSTER\u0001DefaultCluster\u0002')
+  sendRequest(broker, 2)
+  sendRequest(broker, 3)
+  replay(broker, ASKED)
+  assert.equal(pushed(broker).connectionId, 2)
+  broker.disconnect(2)
+  assert.equal(producers.connectionOf(ASKER), undefined)
+  sendRequest(broker, 3)
+  broker.connect(4)
+  joinProducer(broker, 4)
+  assert.equal(producers.connectionOf(ASKER), 4)
+  broker.disconnect(4)
+  assert.equal(producers.connectionOf(ASKER), undefined)
+})

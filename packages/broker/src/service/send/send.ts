@@ -21,7 +21,7 @@ import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { RequestOrigin } from '../context/authorize.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'
 import { failureResponse, topicText } from '../context/failures.ts'
-import { RequestError, type Ticket } from '../context/request.ts'
+import { type BrokerRequest, RequestError, type Ticket } from '../context/request.ts'
 import { nameLiteQueue } from '../lite/lite-sends.ts'
 import type { OutgoingMessage } from '../messages/put-message.ts'
 import {
@@ -60,6 +60,7 @@ export const handleSend: Handler = (request, context) => {
     const { ticket, version, body } = request
     const send = readSendRequest(request)
     const properties = parseProperties(send.properties)
+    noteRequester(request, properties, context)
     const onStored = (stored: StoredSend): void => {
       context.respond(ticket, storedResponse(context, stored))
     }
@@ -69,6 +70,19 @@ export const handleSend: Handler = (request, context) => {
   } catch (error) {
     return sendResponse(context, failureResponse(context, error))
   }
+}
+
+/** The reply to a request must find its sender. The fast path leaves requests to this thread. */
+function noteRequester(
+  { ticket: { connectionId }, isForwarded, caller }: BrokerRequest,
+  properties: ReadonlyMap<string, string>,
+  { calls, clock, producers }: Needs<'calls' | 'clock' | 'producers'>,
+): void {
+  const clientId = properties.get(PropertyName.REPLY_TO_CLIENT)
+  if (clientId === undefined || isForwarded || calls.speaksGrpc(connectionId)) return
+  // A consumer that sends a received request on is not its requester.
+  if (properties.has(PropertyName.CLUSTER)) return
+  producers.noteRequester(connectionId, clientId, caller, clock.monotonicMs())
 }
 
 /** Stores a message of any protocol; the caller has authorized its topic. @throws RequestError */
