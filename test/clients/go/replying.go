@@ -57,7 +57,7 @@ func ask(nameServer string, args arguments) error {
 		return err
 	}
 	// A new producer sends its first heartbeat after 30 s, or when it asks in an unknown topic. Until
-	// then no broker knows where its replies go.
+	// then Apache's broker does not know where its replies go.
 	first := primitive.NewMessage(args["prefix"]+"-first", []byte("heartbeat"))
 	_, _ = asks.Request(context.Background(), heartbeatTimeout, first)
 	for i := 0; i < args.number("count", 1); i++ {

@@ -103,8 +103,8 @@ test('sends that a worker forwards give the log and the responses of sockets of 
 })
 
 /** A send for the broker thread. */
-function delayed(opaque: number): Buffer {
-  const properties = 'UNIQ_KEY\u0001K\u0002DELAY\u00013\u0002'
+function delayed(opaque: number, name = 'DELAY'): Buffer {
+  const properties = `UNIQ_KEY\u0001K\u0002${name}\u00013\u0002`
   const ext = { a: 'group', b: 'orders', c: 'TBW102', d: '4', e: '0', f: '0', g: '1', h: '0' }
   return encodeCommand({ code: 310, opaque, ext: { ...ext, i: properties, j: '0' } })
 }
@@ -113,6 +113,13 @@ function plain(opaque: number): Buffer {
   const ext = { a: 'group', b: 'orders', c: 'TBW102', d: '4', e: '0', f: '0', g: '1', h: '0' }
   return encodeCommand({ code: 310, opaque, ext: { ...ext, i: 'UNIQ_KEY\u0001K\u0002', j: '0' } })
 }
+
+test('the broker thread sees who sends a request that awaits a reply', () => {
+  const pair = new Pair()
+  pair.receive(1, Buffer.concat([delayed(1, 'REPLY_TO_CLIENT'), delayed(2, 'REPLY')]))
+  pair.turn()
+  assert.deepEqual(pair.passed, [delayed(1, 'REPLY_TO_CLIENT')])
+})
 
 test('requests for the broker thread are returned, and the others get responses', () => {
   const pair = new Pair()

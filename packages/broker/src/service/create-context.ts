@@ -109,12 +109,7 @@ export function createContext(
   const { topics, deduplicator } = createTopics(dependencies, changes)
   const table = store.state.groups
   const subscriptionGroups = new SubscriptionGroups({ table, changes, settings, role })
-  const groups = new ConsumerGroups(clock)
-  groups.history.offsetsOf = (group, topic) => {
-    const offsets = new Map<number, number>()
-    store.state.forEachOffset(topic, group, (queueId, offset) => offsets.set(queueId, offset))
-    return offsets
-  }
+  const groups = createGroups(dependencies)
   const connections = new Connections()
   const calls = new ClientCalls({ port, clock, connections })
   const stats = new BrokerStats()
@@ -169,6 +164,16 @@ export function createContext(
     respond: createResponder({ port, connections, stats, requestTimes, log }),
     log,
   }
+}
+
+function createGroups({ clock, store }: AgentDependencies): ConsumerGroups {
+  const groups = new ConsumerGroups(clock)
+  groups.history.offsetsOf = (group, topic) => {
+    const offsets = new Map<number, number>()
+    store.state.forEachOffset(topic, group, (queueId, offset) => offsets.set(queueId, offset))
+    return offsets
+  }
+  return groups
 }
 
 function createChanges(dependencies: AgentDependencies, storeHost: Buffer): StateChanges {

@@ -1,6 +1,6 @@
 /**
  * Clears the tables that have no service of their own when a topic or consumer group is deleted.
- * Invariant: on every replica, they hold nothing for a new one of that name but its connected clients.
+ * Invariant: on every replica, a new one of that name inherits only the connected clients.
  */
 import type { StateRecord } from '@ringledger/store/records'
 import type { BrokerService } from './context/broker-service.ts'

@@ -3,10 +3,10 @@
  * clients after 5.3.1 and gRPC clients are asked to reconnect. Other clients only notice a reset,
  * which fails a request in flight, so it comes when the next send is least likely: directly behind
  * the response to the last one, or after a silence. Long polls get an error first, because Java
- * waits 30 s for those on a connection that it has already replaced. A caller waits for its
- * reply without reconnecting, so its request gets the reset in place of a response, and is sent
- * again. Invariants: such a request, and a send that gets GO_AWAY, are not stored; the connection is
- * reset within `limitMs`.
+ * waits 30 s for those on a connection that it has already replaced. A caller does not reconnect
+ * while it waits for a reply, so its request gets the reset in place of a response. Invariants:
+ * such a request, and a send that gets GO_AWAY, are not stored; the connection is reset within
+ * `limitMs`.
  */
 import {
   encodeCommand,

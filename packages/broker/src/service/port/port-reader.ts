@@ -62,12 +62,8 @@ export class PortReader {
         events.onDeliveryReturned(readDelivery(ring.bytes.subarray(offset, offset + sizeBytes)))
         return
       case ToBroker.CONNECTED.type: {
-        const { connectionId, address, host, isForGroup } = readFrame(
-          ring,
-          ToBroker.CONNECTED,
-          offset,
-        )
-        events.onConnected(connectionId, address, host, isForGroup)
+        const opened = readFrame(ring, ToBroker.CONNECTED, offset)
+        events.onConnected(opened.connectionId, opened.address, opened.host, opened.isForGroup)
         return
       }
       case ToBroker.CLOSED.type:
