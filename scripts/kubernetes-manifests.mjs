@@ -14,8 +14,10 @@ function render(head, ...options) {
   const text = execFileSync('helm', ['template', 'ringledger', CHART, ...values], {
     encoding: 'utf8',
   })
+  // The checksum would not follow the edits of a copy, and Helm trusts it after taking over.
+  const editable = text.replace(/( +annotations:\n)? +checksum\/template: .*\n/g, '')
   // Versions of Helm differ in their empty lines.
-  const lines = text.split('\n').filter((line) => line !== '' && !line.startsWith('# Source: '))
+  const lines = editable.split('\n').filter((line) => line !== '' && !line.startsWith('# Source: '))
   return [GENERATED, ...head, ...lines.slice(1), ''].join('\n')
 }
 

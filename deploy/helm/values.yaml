@@ -23,6 +23,10 @@ brokerGroups:
 # the Raft membership has to be changed too.
 confirmReplicas: 0
 
+# An upgrade is rejected if it would restart a pod that is needed because others are down. The
+# error names the revision of the release. Repeat it here to accept the outage, once.
+confirmOutage: 0
+
 broker:
   # Lines of broker.conf, such as fileReservedTime: 48.
   settings: {}

@@ -144,7 +144,8 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: ringledger
-  annotations: { ringledger/replicas: "3" }
+  annotations:
+    ringledger/replicas: "3"
 spec:
   serviceName: ringledger
   replicas: 3

@@ -1,6 +1,7 @@
 /** The chart on Kubernetes' API server and controllers. The node is cordoned, so no pod runs. */
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
+import { lacksRelease, releasedCheckout } from '../harness/released.ts'
 import { Cluster, noCluster } from './cluster.ts'
 
 const EVERYTHING = {
@@ -60,5 +61,60 @@ describe('the chart on a control plane', { skip: noCluster() }, () => {
     assert.equal(await rejectsAfter(`${helm}; ${helm}`), true)
     const asOlderChart = 'kubectl annotate secret disk ringledger/full-disk-'
     assert.equal(await rejectsAfter(`${asOlderChart}; ${helm}; ${helm}`), false)
+  })
+
+  describe('an upgrade of the last release while pods are down', { skip: lacksRelease() }, () => {
+    const upgrade = (options: string) => cluster.sh(`helm upgrade up deploy/helm ${options}`)
+    const hours = (count: number) => `--set broker.settings.fileReservedTime=${count}`
+    const generation = async () => (await cluster.get('statefulset up')).metadata.generation
+
+    /** Stands in for the kubelet. */
+    async function report(pods: Record<string, boolean>): Promise<void> {
+      const commands = Object.entries(pods).map(([name, isReady]) => {
+        const conditions = [{ type: 'Ready', status: isReady ? 'True' : 'False' }]
+        const patch = JSON.stringify({ status: { phase: 'Running', conditions } })
+        return `kubectl patch pod ${name} --subresource=status -p '${patch}'`
+      })
+      await cluster.until('the pods', () => cluster.sh(commands.join('\n')))
+    }
+
+    before(() => cluster.sh(`helm install up ${releasedCheckout()}/deploy/helm`))
+
+    test('is rejected if it would stop the majority or the last name server', async () => {
+      await report({ 'up-0': false, 'up-1': true, 'up-2': true })
+      const before = await generation()
+      await assert.rejects(upgrade(hours(1)), /restart up-1 .* majority. Not ready: up-0\./)
+      await report({ 'up-0': true, 'up-1': false })
+      await assert.rejects(upgrade(hours(1)), /restart up-2 .* majority. Not ready: up-1\./)
+      await report({ 'up-1': true, 'up-namesrv-0': false, 'up-namesrv-1': true })
+      const nameServers = '--set nameServer.podAnnotations.update=yes'
+      await assert.rejects(upgrade(nameServers), /restart up-namesrv-1 and leave no name server/)
+      assert.equal(await generation(), before)
+    })
+
+    test('proceeds if the pod that is down restarts first, or if no pod restarts', async () => {
+      await report({ 'up-2': false, 'up-namesrv-0': true })
+      const before = await generation()
+      await upgrade(hours(1))
+      assert.ok((await generation()) > before)
+      await report({ 'up-0': false })
+      await upgrade(`${hours(1)} --set console.enabled=false`)
+    })
+
+    test('proceeds once if the outage is confirmed, and for maintenance', async () => {
+      await assert.rejects(upgrade(hours(2)), /--set confirmOutage=4/)
+      await upgrade(`${hours(2)} --set confirmOutage=4`)
+      await assert.rejects(upgrade(`${hours(3)} --reuse-values`), /--set confirmOutage=5/)
+      await upgrade(`${hours(3)} --set maintenance=up-1`)
+    })
+
+    test('proceeds with one of five replicas down, but not with two', async () => {
+      const five = 'helm upgrade -i five deploy/helm --set brokerGroups.broker-a.replicas=5'
+      await cluster.sh(five)
+      await report({ 'five-2': true, 'five-3': true, 'five-4': true })
+      await assert.rejects(cluster.sh(`${five} ${hours(1)}`), /Not ready: five-0, five-1\./)
+      await report({ 'five-1': true })
+      await cluster.sh(`${five} ${hours(1)}`)
+    })
   })
 })

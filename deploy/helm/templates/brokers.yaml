@@ -1,6 +1,96 @@
-{{- $role := list . "broker" }}
+{{- /* The pod template of a broker group. Takes a list of the root and the broker group. */}}
+{{- define "ringledger.brokerTemplate" }}
+{{- $root := first . }}
+{{- $role := list $root "broker" }}
+{{- $values := $root.Values.broker }}
+{{- with last . }}
+    metadata:
+      labels: { app: {{ .set }} }
+      annotations:
+        {{- $annotations := dict "prometheus.io/scrape" "true" "prometheus.io/port" "5557" }}
+        {{- if not $root.Values.existingSecret }}
+        {{- $inputs := list .settings $root.Values.clusterName $root.Values.auth $root.Values.nameServer.replicas }}
+        {{- $_ := set $annotations "checksum/settings" (toJson $inputs | sha256sum) }}
+        {{- end }}
+        {{- mergeOverwrite $annotations $values.podAnnotations | toYaml | nindent 8 }}
+    spec:
+      {{- include "ringledger.pod" (list $root $values) | nindent 6 }}
+      {{- with ($root.Values.objectStore).serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
+      # The preStop hook, 15 s, and stopGraceMs.
+      terminationGracePeriodSeconds: {{ add 60 (div (.settings.stopGraceMs | default 0 | int) 1000) }}
+      affinity:
+        podAntiAffinity:
+          {{- if $values.requireSpread }}
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: {{ $values.topologyKey }}
+              labelSelector:
+                matchLabels: { app: {{ .set }} }
+          {{- else }}
+          # Two replicas on one node fail together, but a pod that cannot be scheduled has failed already.
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: {{ $values.topologyKey }}
+                labelSelector:
+                  matchLabels: { app: {{ .set }} }
+          {{- end }}
+      containers:
+        - name: broker
+          {{- include "ringledger.container" (list $root $values) | nindent 10 }}
+          # A replica finds itself in dLegerPeers by the name of its pod.
+          command:
+            - mqbroker
+            - -c
+            - /etc/ringledger/broker.conf
+            - storePathRootDir=/data
+            - metricsPromExporterHost=0.0.0.0
+            - metricsPromExporterPort=5557
+            - groupAddress={{ .externalHost | default (printf "%s-group.$(POD_NAMESPACE).svc" .set) }}:10901
+          env:
+            {{- include "ringledger.env" $role | nindent 12 }}
+          {{- with ($root.Values.objectStore).existingSecret }}
+          envFrom: [{ secretRef: { name: {{ quote . }} } }]
+          {{- end }}
+          ports:
+            - { name: clients, containerPort: 10911 }
+            - { name: group, containerPort: 10901 }
+            - { name: members, containerPort: 40911 }
+            - { name: metrics, containerPort: 5557 }
+          # The Service sends new connections to a terminating pod until every node has seen the change.
+          lifecycle:
+            preStop:
+              exec: { command: [sleep, "3"] }
+          # The process is alive. It responds from the start, also while it recovers a large store.
+          livenessProbe:
+            httpGet: { path: /-/healthy, port: metrics }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          # /-/writable succeeds only on the leader, so as a readiness probe it would block a rolling update.
+          readinessProbe:
+            httpGet: { path: /-/ready, port: metrics }
+            # A replica without a leader leaves the group address after 3 s, which outlasts an election.
+            periodSeconds: 1
+            failureThreshold: 3
+            timeoutSeconds: 5
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: settings, mountPath: /etc/ringledger, readOnly: true }
+            {{- include "ringledger.mounts" $role | nindent 12 }}
+      volumes:
+        {{- include "ringledger.settings" (list $root .file) | nindent 8 }}
+        {{- include "ringledger.volumes" $role | nindent 8 }}
+{{- end }}
+{{- end }}
+
 {{- $values := .Values.broker }}
 {{- range include "ringledger.groups" . | fromJsonArray }}
+{{- $template := include "ringledger.brokerTemplate" (list $ .) }}
+{{- if not .inMaintenance }}
+{{- include "ringledger.checkRestart" (dict "root" $ "set" .set "template" $template "replicas" .replicas "needsMajority" true) }}
+{{- end }}
 ---
 apiVersion: v1
 kind: Service
@@ -33,7 +123,9 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ .set }}
-  annotations: { ringledger/replicas: "{{ .replicas }}" }
+  annotations:
+    ringledger/replicas: "{{ .replicas }}"
+    checksum/template: "{{ sha256sum $template }}"
 spec:
   serviceName: {{ .set }}
   replicas: {{ ternary 0 .replicas .inMaintenance }}
@@ -42,84 +134,7 @@ spec:
   selector:
     matchLabels: { app: {{ .set }} }
   template:
-    metadata:
-      labels: { app: {{ .set }} }
-      annotations:
-        {{- $annotations := dict "prometheus.io/scrape" "true" "prometheus.io/port" "5557" }}
-        {{- if not $.Values.existingSecret }}
-        {{- $inputs := list .settings $.Values.clusterName $.Values.auth $.Values.nameServer.replicas }}
-        {{- $_ := set $annotations "checksum/settings" (toJson $inputs | sha256sum) }}
-        {{- end }}
-        {{- mergeOverwrite $annotations $values.podAnnotations | toYaml | nindent 8 }}
-    spec:
-      {{- include "ringledger.pod" (list $ $values) | nindent 6 }}
-      {{- with ($.Values.objectStore).serviceAccountName }}
-      serviceAccountName: {{ quote . }}
-      {{- end }}
-      # The preStop hook, 15 s, and stopGraceMs.
-      terminationGracePeriodSeconds: {{ add 60 (div (.settings.stopGraceMs | default 0 | int) 1000) }}
-      affinity:
-        podAntiAffinity:
-          {{- if $values.requireSpread }}
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: {{ $values.topologyKey }}
-              labelSelector:
-                matchLabels: { app: {{ .set }} }
-          {{- else }}
-          # Two replicas on one node fail together, but a pod that cannot be scheduled has failed already.
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: {{ $values.topologyKey }}
-                labelSelector:
-                  matchLabels: { app: {{ .set }} }
-          {{- end }}
-      containers:
-        - name: broker
-          {{- include "ringledger.container" (list $ $values) | nindent 10 }}
-          # A replica finds itself in dLegerPeers by the name of its pod.
-          command:
-            - mqbroker
-            - -c
-            - /etc/ringledger/broker.conf
-            - storePathRootDir=/data
-            - metricsPromExporterHost=0.0.0.0
-            - metricsPromExporterPort=5557
-            - groupAddress={{ .externalHost | default (printf "%s-group.$(POD_NAMESPACE).svc" .set) }}:10901
-          env:
-            {{- include "ringledger.env" $role | nindent 12 }}
-          {{- with ($.Values.objectStore).existingSecret }}
-          envFrom: [{ secretRef: { name: {{ quote . }} } }]
-          {{- end }}
-          ports:
-            - { name: clients, containerPort: 10911 }
-            - { name: group, containerPort: 10901 }
-            - { name: members, containerPort: 40911 }
-            - { name: metrics, containerPort: 5557 }
-          # The Service sends new connections to a terminating pod until every node has seen the change.
-          lifecycle:
-            preStop:
-              exec: { command: [sleep, "3"] }
-          # The process is alive. It responds from the start, also while it recovers a large store.
-          livenessProbe:
-            httpGet: { path: /-/healthy, port: metrics }
-            periodSeconds: 10
-            timeoutSeconds: 5
-            failureThreshold: 6
-          # /-/writable succeeds only on the leader, so as a readiness probe it would block a rolling update.
-          readinessProbe:
-            httpGet: { path: /-/ready, port: metrics }
-            # A replica without a leader leaves the group address after 3 s, which outlasts an election.
-            periodSeconds: 1
-            failureThreshold: 3
-            timeoutSeconds: 5
-          volumeMounts:
-            - { name: data, mountPath: /data }
-            - { name: settings, mountPath: /etc/ringledger, readOnly: true }
-            {{- include "ringledger.mounts" $role | nindent 12 }}
-      volumes:
-        {{- include "ringledger.settings" (list $ .file) | nindent 8 }}
-        {{- include "ringledger.volumes" $role | nindent 8 }}
+    {{- $template }}
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:

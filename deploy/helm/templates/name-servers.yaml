@@ -1,28 +1,8 @@
+{{- /* The pod template of the name servers. */}}
+{{- define "ringledger.nameServerTemplate" }}
 {{- $name := printf "%s-namesrv" .Release.Name }}
 {{- $role := list . "namesrv" }}
-{{- $values := .Values.nameServer -}}
-apiVersion: v1
-kind: Service
-metadata:
-  name: {{ $name }}
-spec:
-  clusterIP: None
-  publishNotReadyAddresses: true
-  selector: { app: {{ $name }} }
-  ports:
-    - { name: clients, port: 9876 }
----
-apiVersion: apps/v1
-kind: StatefulSet
-metadata:
-  name: {{ $name }}
-spec:
-  serviceName: {{ $name }}
-  replicas: {{ $values.replicas }}
-  podManagementPolicy: Parallel
-  selector:
-    matchLabels: { app: {{ $name }} }
-  template:
+{{- $values := .Values.nameServer }}
     metadata:
       labels: { app: {{ $name }} }
       {{- $annotations := deepCopy $values.podAnnotations }}
@@ -63,6 +43,37 @@ spec:
       volumes:
         {{- include "ringledger.settings" (list . "broker.conf") | nindent 8 }}
         {{- include "ringledger.volumes" $role | nindent 8 }}
+{{- end }}
+
+{{- $name := printf "%s-namesrv" .Release.Name }}
+{{- $values := .Values.nameServer }}
+{{- $template := include "ringledger.nameServerTemplate" . }}
+{{- include "ringledger.checkRestart" (dict "root" . "set" $name "template" $template "replicas" $values.replicas "needsMajority" false) -}}
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app: {{ $name }} }
+  ports:
+    - { name: clients, port: 9876 }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  annotations:
+    checksum/template: "{{ sha256sum $template }}"
+spec:
+  serviceName: {{ $name }}
+  replicas: {{ $values.replicas }}
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: { app: {{ $name }} }
+  template:
+    {{- $template }}
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:
