@@ -11,7 +11,14 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
 import { seededRandom } from '@ringledger/base'
-import { encodeCommand, RequestCode, signed } from '@ringledger/protocol'
+import {
+  decodeMessage,
+  encodeCommand,
+  hostText,
+  parseOffsetMessageId,
+  RequestCode,
+  signed,
+} from '@ringledger/protocol'
 import { CLUSTER_NAME, Cluster, type ClusterOptions } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { startLoadBalancer } from '../harness/load-balancer.ts'
@@ -67,6 +74,19 @@ function hasRoute(cluster: Cluster, wanted: Record<string, string>): Promise<tru
   const isWanted = async () =>
     isDeepStrictEqual(await routeOf(cluster.nameServer, TOPIC, cluster.name), wanted) || undefined
   return eventually(isWanted, { what: `the route ${JSON.stringify(wanted)}` })
+}
+
+/** Apache's tools show a message as consumed only if its store host is the master of the routes. */
+function storesAs(master: string): Promise<true> {
+  const hasMaster = async () => {
+    const { ext } = await ask(master, sendRequest(TOPIC, 0, Buffer.from('x')))
+    const { address, port, physicalOffset } = parseOffsetMessageId(ext.msgId ?? '')
+    const view = { topic: TOPIC, offset: String(physicalOffset) }
+    const { body } = await ask(master, { code: RequestCode.VIEW_MESSAGE_BY_ID, ext: view })
+    const hosts = [`${address}:${port}`, hostText(decodeMessage(body, 0).storeHost)]
+    return hosts.every((host) => host === master) || undefined
+  }
+  return eventually(hasMaster, { what: `the store host ${master}` })
 }
 
 function ownAddresses(cluster: Cluster, ids: readonly string[]): Record<string, string> {
@@ -172,14 +192,17 @@ test('paused replicas block neither the group address nor the clients of the oth
   await cluster.createTopic(TOPIC, KEYED_QUEUES)
   const whole = { 0: cluster.groupAddress, ...ownAddresses(cluster, cluster.ids) }
   const paused = await cluster.leader()
+  await storesAs(cluster.groupAddress)
   await cluster.kill(paused, 'SIGSTOP')
   const hasOwnAddress = async () => {
     const route = await routeOf(cluster.nameServer, TOPIC, cluster.name)
     return route[0] === cluster.addressOf(await cluster.leader()) || undefined
   }
   await eventually(hasOwnAddress, { what: "a route with the new leader's own address" })
+  await storesAs(cluster.addressOf(await cluster.leader()))
   await cluster.kill(paused, 'SIGCONT')
   await hasRoute(cluster, whole)
+  await storesAs(cluster.groupAddress)
 
   // To this follower, paused peers are a partition in which the name server keeps the leader.
   const leader = await cluster.leader()

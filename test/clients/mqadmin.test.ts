@@ -16,7 +16,7 @@ const GROUP = 'admin-group'
 const PRODUCERS = 'admin-producers'
 const QUEUES = 4
 const COUNT = 40
-const cluster = useCluster({ nodes: 3, settings: STEADY_LEADER }, prepare)
+const cluster = useCluster({ nodes: 3, groupAddress: 'shared', settings: STEADY_LEADER }, prepare)
 
 /** Drivers end with the file instead of with a test. */
 const ends: (() => Promise<void>)[] = []
@@ -104,10 +104,10 @@ async function tables(nodes: number, driver = admin): Promise<void> {
   assert.equal(brokers.length, nodes)
   assert.deepEqual(
     brokers.filter(([id]) => id === '0').map(([, address]) => address),
-    [await leaderAddress()],
+    [cluster().groupAddress],
   )
   const route = await real('topicRoute', '-t', TOPIC)
-  assert.match(route, new RegExp(`0:"${await leaderAddress()}"`))
+  assert.match(route, new RegExp(`0:"${cluster().groupAddress}"`))
   assert.match(route, /"perm":6,\s+"readQueueNums":4,/)
   assert.match(await real('topicRoute', '-t', TOPIC, '-l'), /^Total: +\d +4 +4 /m)
   const queues = rows(await real('topicStatus', '-t', TOPIC), /^TestGroup +(\d) +0 +(\d+) /gm)
@@ -322,6 +322,10 @@ test('the next leader reports the same', { skip }, async () => {
   await cluster().kill(leader, 'SIGKILL')
   await cluster().whole()
   await tables(2)
+  const byId = ['queryMsgById', '-t', TOPIC, '-i', one().offsetMessageId]
+  await eventually(async () => /trackType=CONSUMED\b/.exec(await real(...byId)) ?? undefined, {
+    what: 'the consumed message, while the replica that stored it is down',
+  })
   await cluster().restart(leader)
   await tables(3)
   // It still asks the old leader for messages. Members return to it automatically.

@@ -6,6 +6,7 @@ import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
 import { isPlain, type NodeSettings } from '../settings/node-settings.ts'
 import { grantKey } from '../shared/core-port-api.ts'
 import { ownHost } from '../shared/own-host.ts'
+import { storeHostOf } from '../shared/store-host.ts'
 import { ACCESS_CHANGES_WORD_AT } from '../shared/wiring.ts'
 import { GrantedSends, type GrantMirror } from './granted-sends.ts'
 import type { TopicMirror } from './topic-table.ts'
@@ -16,7 +17,7 @@ export function makeSendWork(
   module: WorkModule,
   arena: LogArena,
 ): SendWork | undefined {
-  const storeHost = ownHost(settings)
+  const storeHost = storeHostOf(settings)
   return SendWork.open(module, {
     storeHost,
     maxMessageBytes: settings.maxMessageSize,
@@ -26,7 +27,7 @@ export function makeSendWork(
     isPlain: isPlain(settings),
     brokerProperties: brokerProperties(settings),
     answerTail: sendExtConstants(settings.regionId, settings.traceOn).last,
-    uniqueIds: new UniqueIds(storeHost.subarray(0, 4), process.pid),
+    uniqueIds: new UniqueIds(ownHost(settings).subarray(0, 4), process.pid),
   })
 }
 

@@ -8,6 +8,7 @@ import { followerBrokerId, isAlone, isPlain, type NodeSettings } from '../settin
 import type { BrokerCommand, BrokerNote } from '../shared/wiring.ts'
 import type { NodeState } from './node-state.ts'
 import { type RegisteredAddresses, Registrar } from './registrar.ts'
+import { StoreHostChoice } from './store-host-choice.ts'
 
 /**
  * How long a deposed leader waits before it registers as a follower. A new leader needs far less to
@@ -30,6 +31,7 @@ export class BrokerRegistration {
   readonly registrar: Registrar
   readonly #dependencies: RegistrationDependencies
   readonly #followerId: number
+  readonly #storeHost: StoreHostChoice
   #registeredAsLeader = false
   /** Set on a deposed leader: registers it as a follower when it fires. */
   #succession: NodeJS.Timeout | undefined
@@ -41,6 +43,7 @@ export class BrokerRegistration {
     const { settings, log, tellBroker, onOtherLeader } = dependencies
     this.#dependencies = dependencies
     this.#followerId = followerBrokerId(settings.dLegerSelfId)
+    this.#storeHost = new StoreHostChoice(settings, log)
     const withAlias = new Set<string>()
     this.registrar = new Registrar({
       nameServers: settings.nameServers,
@@ -51,6 +54,7 @@ export class BrokerRegistration {
       groupAddress: settings.groupAddress,
       followerId: this.#followerId,
       onOtherLeader,
+      onRegistered: (isRouted) => void this.#storeHost.onRegistered(isRouted),
       zoneName: settings.zoneName,
       takesSends: !isAlone(settings) && settings.followersTakeSends,
       credentials: settings.access?.innerCredentials,
@@ -125,6 +129,7 @@ export class BrokerRegistration {
   }
 
   moveTo(address: string): void {
+    this.#storeHost.update()
     this.registrar.moveTo(addressesAt(this.#dependencies.settings, address))
   }
 

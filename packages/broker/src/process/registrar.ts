@@ -30,6 +30,8 @@ export interface RegistrarOptions extends RegisteredAddresses {
   isLeaderless?: boolean
   /** A name server knows a leader, at this address, while this replica is leaderless. */
   onOtherLeader?(address: string): void
+  /** A name server has accepted a registration. */
+  onRegistered?(isGroupAddressRouted: boolean): void
   zoneName?: string | undefined
   /** The replica forwards sends while it is a follower. */
   takesSends?: boolean
@@ -204,6 +206,8 @@ class NameServerLink {
       if (response.code !== 0) throw new Error(`code ${response.code} ${response.remark ?? ''}`)
       this.#options.onStandIns?.(this.#address, response.ext.standIns === 'true')
       this.#isPlainServer = response.ext.replicaRouting !== 'true'
+      const isUnused = !this.#options.groupAddress || response.ext.groupAddressUnused === 'true'
+      this.#options.onRegistered?.(!isUnused)
       master = response.ext.masterAddr
       this.#ordered = orderTopicsIn(response.body)
       if (this.#ordered.length > 0) this.#options.onOrderTopics?.(this.#ordered)
@@ -220,7 +224,7 @@ class NameServerLink {
 
   #registerGroupAddress(): void {
     const last = this.#last
-    const { groupAddress, followerId: _, ...options } = this.#options
+    const { groupAddress, followerId: _, onRegistered: __, ...options } = this.#options
     if (this.#isPlainServer && groupAddress && last?.brokerId === 0) {
       const asMaster = { ...options, brokerAddress: groupAddress, isLeaderless: false }
       this.#groupLink ??= new NameServerLink(this.#address, asMaster, this.#bodies)

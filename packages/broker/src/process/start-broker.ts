@@ -28,6 +28,7 @@ import { isAlone, type NodeSettings } from '../settings/node-settings.ts'
 import type { BrokerGroupChange, ChangeBrokerGroups } from '../shared/broker-group-changes.ts'
 import { updateOwnHost, withSharedHost } from '../shared/own-host.ts'
 import type { TellProgress } from '../shared/start-progress.ts'
+import { withSharedStoreHost } from '../shared/store-host.ts'
 import {
   type BrokerCommand,
   type BrokerNote,
@@ -180,7 +181,7 @@ class BrokerProcess implements RunningBroker {
     this.#isMember = !settings.joinsGroup
     const isForwardedTo = settings.groupAddress !== '' || settings.migrationPort !== 0
     this.#settings = {
-      ...withSharedLevel(withSharedHost(settings)),
+      ...withSharedLevel(withSharedStoreHost(withSharedHost(settings))),
       memberCount: new SharedArrayBuffer(4),
       ...(isForwardedTo && { forwardingKey: randomBytes(32).toString('hex') }),
     }

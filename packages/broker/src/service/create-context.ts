@@ -27,6 +27,7 @@ import type { CorePort } from '../shared/core-port-api.ts'
 import { RETURNED_FLAG } from '../shared/leader-requests.ts'
 import { ownHost } from '../shared/own-host.ts'
 import { type Response, type Ticket, writeResponse } from '../shared/response-frames.ts'
+import { storeHostOf } from '../shared/store-host.ts'
 import { createAccess } from './access/create-access.ts'
 import { type BrokerContext, ByteBudget } from './context/context.ts'
 import type { OpenWork } from './context/open-work.ts'
@@ -104,7 +105,7 @@ export function createContext(
   openWork: () => OpenWork,
 ): BrokerContext {
   const { settings, clock, random, port, store, report } = dependencies
-  const storeHost = ownHost(settings)
+  const storeHost = storeHostOf(settings)
   const changes = createChanges(dependencies, storeHost)
   const { topics, deduplicator } = createTopics(dependencies, changes)
   const table = store.state.groups
@@ -156,7 +157,7 @@ export function createContext(
       log: eventLogOf(report.log),
     }),
     deferred: new ByteBudget(MAX_DEFERRED_BYTES),
-    uniqueIds: new UniqueIds(storeHost.subarray(0, 4), dependencies.processId, random),
+    uniqueIds: new UniqueIds(ownHost(settings).subarray(0, 4), dependencies.processId, random),
     delayLevelsMs: parseDelayLevels(settings.messageDelayLevel),
     startedAtMs: clock.wallMs(),
     diskFull: dependencies.diskFull,

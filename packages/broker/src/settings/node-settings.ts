@@ -48,6 +48,8 @@ export interface NodeSettings
   readonly zoneName?: string
   /** `brokerIP1` and `listenPort` as bytes, shared by all threads (own-host.ts). */
   readonly ownHost?: SharedArrayBuffer
+  /** The address in new messages, shared by all threads (store-host.ts). */
+  readonly storeHost?: SharedArrayBuffer
   /** The current number of replicas, shared by all threads; 0: the length of `peers`. */
   readonly memberCount?: SharedArrayBuffer
   /** The index of the current log level, shared by all threads (log-level.ts). */

@@ -1,5 +1,5 @@
 /**
- * The advertised address, as stored in messages and message ids. It changes at run time when
+ * The address that this replica advertises for itself. It changes at run time when
  * `brokerIP1` is a host name that resolves to a new address: the main thread writes it, and all
  * other threads read it in place.
  */

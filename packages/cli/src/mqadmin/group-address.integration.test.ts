@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { RequestCode } from '@ringledger/protocol'
-import { FakeBroker, FakeCluster } from './cluster-fake.ts'
+import { offsetMessageId, RequestCode } from '@ringledger/protocol'
+import { captured, FakeBroker, FakeCluster } from './cluster-fake.ts'
 
-const { SEND_MESSAGE_V2, GET_BROKER_CONFIG, GET_BROKER_RUNTIME_INFO } = RequestCode
+const { SEND_MESSAGE_V2, GET_BROKER_CONFIG, GET_BROKER_RUNTIME_INFO, VIEW_MESSAGE_BY_ID } =
+  RequestCode
 
 function handlers(brokerName: string) {
   return [
+    [VIEW_MESSAGE_BY_ID, () => captured('messageById')],
     [SEND_MESSAGE_V2, () => ({ code: 0, ext: { queueId: 0, queueOffset: 0, msgId: 'A' } })],
     [GET_BROKER_CONFIG, () => ({ code: 0, body: Buffer.from(`brokerName=${brokerName}`) })],
     [GET_BROKER_RUNTIME_INFO, () => ({ code: 0, body: Buffer.from('{"table":{}}') })],
@@ -43,6 +45,13 @@ test("sendMessage and doctor take the clients' path, and clusterList shows it", 
   const waited = await cluster.run('doctor', '--wait', '0')
   assert.equal(waited.code, 1)
   assert.match(waited.out, /group address .* does not reach a .*nothing is listening there/)
+})
+
+test('queryMsgById asks the replicas behind the group address in an id', async (t) => {
+  const { cluster, front } = await start(t, 'a')
+  const id = offsetMessageId(Uint8Array.of(127, 0, 0, 1), Number(front.address.split(':')[1]), 0)
+  assert.equal((await cluster.json('queryMsgById', '-t', 'T', '-i', id)).body, 'hello normal')
+  assert.deepEqual(front.asked(VIEW_MESSAGE_BY_ID), [])
 })
 
 test('doctor reports a group address that leads to another broker group', async (t) => {

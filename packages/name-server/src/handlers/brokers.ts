@@ -50,9 +50,13 @@ export const registerBroker: Handler = (request, context, requester) => {
     orderTopicTable(context),
     registration.replica !== undefined,
   )
-  return context.settings.current.standInEnable
-    ? { ...reply, ext: { ...reply.ext, standIns: 'true' } }
-    : reply
+  const ext = { ...reply.ext }
+  if (context.settings.current.standInEnable) ext.standIns = 'true'
+  const broker = context.routes.brokers.get(brokerName)
+  if (registration.replica?.groupAddress && broker && !context.routes.groupAddressOf(broker)) {
+    ext.groupAddressUnused = 'true'
+  }
+  return { ...reply, ext }
 }
 
 function orderTopicTable({ kv, settings }: Parameters<Handler>[1]): Buffer | undefined {

@@ -70,7 +70,7 @@ export interface BrokerContext {
   readonly port: CorePort
   /** This replica's Raft role. Client writes require `serving`. */
   readonly role: RoleView
-  /** 4 address bytes and the port to which clients connect; part of every offset message id. */
+  /** The group address, or else this replica's own, as bytes; part of every offset message id. */
   readonly storeHost: Buffer
   readonly store: StoreView
   readonly changes: StateChanges

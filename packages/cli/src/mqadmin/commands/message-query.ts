@@ -106,10 +106,12 @@ function offsetIdParts(msgId: string): ReturnType<typeof parseOffsetMessageId> {
 
 /**
  * The replica in the id, then the others of its broker group, which store the message at the same
- * offset.
+ * offset. A group address comes after its replicas, because it may be down while they run.
  */
 async function candidateAddresses(admin: Admin, home: string, topic: string): Promise<string[]> {
   const route = await findRoute(admin, topic)
+  const behind = route?.brokers.find(({ groupAddress }) => groupAddress === home)
+  if (behind !== undefined) return [...behind.addresses.values(), home]
   const siblings = route?.brokers.find((broker) => [...broker.addresses.values()].includes(home))
   const only = route?.brokers.length === 1 ? route.brokers[0] : undefined
   return [...new Set([home, ...((siblings ?? only)?.addresses.values() ?? [])])]
