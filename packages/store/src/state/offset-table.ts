@@ -96,6 +96,15 @@ export class OffsetTable {
     return this.#byGroup.get(group)?.values() ?? []
   }
 
+  /** A copy of the index's keys, which is many times faster than visiting the pairs. */
+  groupsOf(topic: string): string[] {
+    return [...(this.#byTopic.get(topic)?.keys() ?? [])]
+  }
+
+  topicsOf(group: string): string[] {
+    return [...(this.#byGroup.get(group)?.keys() ?? [])]
+  }
+
   /** Copies only the list of pairs; a pair's offsets are copied before their first change. */
   freeze(): FrozenOffsets {
     assert(this.#former === undefined, 'the offsets are frozen for one reader at a time')

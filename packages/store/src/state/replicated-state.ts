@@ -177,12 +177,12 @@ export class ReplicatedState {
 
   /** Visits the topics on which the consumer group has committed offsets. */
   forEachTopicOfGroup(group: string, visit: (topic: string) => void): void {
-    for (const pair of this.#offsets.ofGroup(group)) visit(pair.topic)
+    for (const topic of this.#offsets.topicsOf(group)) visit(topic)
   }
 
   /** Visits the consumer groups that have committed offsets on the topic. */
   forEachGroupOfTopic(topic: string, visit: (group: string) => void): void {
-    for (const pair of this.#offsets.ofTopic(topic)) visit(pair.group)
+    for (const group of this.#offsets.groupsOf(topic)) visit(group)
   }
 
   /** The next offset to deliver in the level's queue of the schedule topic; initially 0. */

@@ -24,6 +24,7 @@ const handleMessageAccounting: SlicedHandler = function* ({ ext }, context) {
   const topics: TopicAccounting[] = []
   for (const account of yield* accountsOf(context, group)) {
     topics.push(yield* withExpiry(account, context))
+    yield
   }
   return yield* jsonResponse({ isComplete, topics: Lazy.array(topics) })
 }
@@ -44,10 +45,11 @@ export function* accountingRow(
 ): Steps<number[]> {
   const accounts =
     topic === undefined
-      ? (yield* accountsOf(context, group)).filter(({ totals }) => totals.isSubscribed)
+      ? yield* accountsOf(context, group)
       : [yield* accountOf(context, group, topic, liteTopicsOf(context, group, topic))]
   let row = ACCOUNTING_COLUMNS.map(() => 0)
   for (const account of accounts) {
+    if (topic === undefined && !account.totals.isSubscribed) continue
     const one = yield* withExpiry(account, context)
     const stranded = one.stranded.reduce((sum, { messages }) => sum + messages, 0)
     const backlog = account.nextMessages

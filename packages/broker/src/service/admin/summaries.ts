@@ -81,14 +81,13 @@ const handleConsumerGroupSummaries: SlicedHandler = function* (request, context)
   const withAccounting = extBool(request.ext, 'withAccounting', false)
   const names: string[] = []
   if (wanted === undefined) for (const one of subscriptionGroups.all()) names.push(one.groupName)
-  else if (withAccounting) names.push(...readersOf(context, wanted))
-  else store.state.forEachGroupOfTopic(wanted, (group) => names.push(group))
+  else if (!withAccounting) store.state.forEachGroupOfTopic(wanted, (group) => names.push(group))
   const isLagComplete = refreshLag(context)
   // GET_BROKER_CONSUME_STATS shows such a user every consumer group, too.
   const name = context.settings.brokerClusterName
   const seesAll = mayGet(request, { type: 'Cluster', name, actions: ['Get'] }, context)
   const groups = []
-  for (const group of names) {
+  for (const group of wanted !== undefined && withAccounting ? readersOf(context, wanted) : names) {
     yield
     const isShown = seesAll || mayGet(request, consumerGroupNeed(group, ['Get']), context)
     if (isSystemGroup(group) || !isShown) continue

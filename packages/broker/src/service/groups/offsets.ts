@@ -67,6 +67,8 @@ export class ConsumerOffsets implements BrokerService {
   readonly #resetting = new Set<string>()
   /** Called back with the next record. */
   #nextSync: OnChange[] = []
+  /** In the overlay, which seldom has any. Reports read several for each queue. */
+  #countRows = 0
   #recordsInFlight = 0
   #recordsOfFlush = 0
   #flushAtMs = Number.POSITIVE_INFINITY
@@ -82,6 +84,8 @@ export class ConsumerOffsets implements BrokerService {
 
   /** The next offset to consume; -1 if the consumer group never committed one. */
   query(topic: string, group: string, queueId: number): number {
+    if (isCountRow(queueId) && this.#countRows === 0)
+      return this.#state.offset(topic, group, queueId)
     const pending = this.#overlay.get(keyOf(topic, group, queueId))
     return pending?.offset ?? this.#state.offset(topic, group, queueId)
   }
@@ -156,6 +160,7 @@ export class ConsumerOffsets implements BrokerService {
       pending = { topic, group, queueId, offset, firstOffset, dirty: true, recordsInFlight: 0 }
       this.#overlay.set(key, pending)
       if (isFirst) this.#noteUnstored(pending)
+      if (isCountRow(queueId)) this.#countRows += 1
     }
     pending.offset = offset
     pending.dirty = true
@@ -297,6 +302,7 @@ export class ConsumerOffsets implements BrokerService {
   stop(): void {
     this.readers.clear()
     this.#overlay.clear()
+    this.#countRows = 0
     this.#unstored.clear()
     this.#dirty.clear()
     this.#flushAtMs = Number.POSITIVE_INFINITY
@@ -387,6 +393,7 @@ export class ConsumerOffsets implements BrokerService {
     const pending = this.#overlay.get(key)
     if (pending === undefined) return
     this.#overlay.delete(key)
+    if (isCountRow(pending.queueId)) this.#countRows -= 1
     this.#dirty.delete(pending)
     if (this.#unstored.size === 0) return
     const pair = `${pending.topic}@${pending.group}`

@@ -42,13 +42,12 @@ export function* accountsOf(
 ): Generator<undefined, Account[]> {
   if (context.groups.get(group)?.messageModel === 'BROADCASTING') return []
   const { state } = context.store
-  const names = new Set(
-    context.groups.declarationsOf(group).flatMap((one) => [...one.subscriptions.keys()]),
-  )
-  state.forEachTopicOfGroup(group, (topic) => names.add(topic))
+  // A list with repetitions, because 10,000 additions to a set would be too long for one step.
+  const names = context.groups.declarationsOf(group).flatMap((one) => [...one.subscriptions.keys()])
+  state.forEachTopicOfGroup(group, (topic) => names.push(topic))
   for (const pair of context.offsets.unstoredPairs())
-    if (pair.group === group) names.add(pair.topic)
-  if (state.topics.has(retryTopicOf(group))) names.add(retryTopicOf(group))
+    if (pair.group === group) names.push(pair.topic)
+  names.push(retryTopicOf(group))
   const sources = new Map<string, Set<string>>()
   for (const name of names) {
     const topic = accountedTopicOf(context, name, group)
@@ -56,25 +55,27 @@ export function* accountsOf(
     yield
   }
   const accounts: Account[] = []
-  for (const [topic, known] of sources)
-    accounts.push(yield* accountOf(context, group, topic, known))
-  return accounts.filter(({ totals: { topic } }) => exists(context, topic))
+  for (const [topic, known] of sources) {
+    if (exists(context, topic)) accounts.push(yield* accountOf(context, group, topic, known))
+    else yield
+  }
+  return accounts
 }
 
 /** The consumer groups that have offsets in the topic, or their retries. */
-export function readersOf(context: Needs<'offsets' | 'store'>, topic: string): Set<string> {
-  const groups = new Set(isRetryTopic(topic) ? usersOf(context, topic) : [])
+export function* readersOf(context: Needs<'offsets' | 'store'>, topic: string): Generator<string> {
+  const { state } = context.store
+  const groups = isRetryTopic(topic) ? usersOf(context, topic) : []
   const v2 = isRetryTopic(topic) ? topic.indexOf('+') : -1
-  if (v2 > 0) groups.add(topic.slice(RETRY_TOPIC_PREFIX.length, v2))
-  context.store.state.forEachGroupOfTopic(topic, (group) => groups.add(group))
+  if (v2 > 0) groups.push(topic.slice(RETRY_TOPIC_PREFIX.length, v2))
+  state.forEachGroupOfTopic(topic, (group) => groups.push(group))
   for (const pair of context.offsets.unstoredPairs())
-    if (pair.topic === topic) groups.add(pair.group)
-  if (isLiteParent(context.store.state.topics.get(topic))) {
-    for (const config of context.store.state.groups.values()) {
-      if (boundTopicOf(config) === topic) groups.add(config.groupName)
-    }
+    if (pair.topic === topic) groups.push(pair.group)
+  for (const config of isLiteParent(state.topics.get(topic)) ? state.groups.values() : []) {
+    if (boundTopicOf(config) === topic) groups.push(config.groupName)
   }
-  return groups
+  const seen = new Set<string>()
+  for (const group of groups) if (seen.size < seen.add(group).size) yield group
 }
 
 function exists({ store }: Needs<'store'>, topic: string): boolean {
