@@ -217,14 +217,27 @@ const IN_LOCAL_CODE: readonly BrokerMutation[] = [
     'the retry of a pop is deleted with the local log, although its message has a history',
     /is in the history, but never reaches/,
     OVERTAKEN,
-    [REDELIVERY, 'const source = poppedTopicOf(topic, group)', 'const source = undefined'],
+    [
+      REDELIVERY,
+      'isTopicReady(this.#context, fresh, source)',
+      'isTopicReady(this.#context, fresh)',
+    ],
+    [
+      REDELIVERY,
+      'prepareTopic(this.#context, fresh, source, onCreated)',
+      'prepareTopic(this.#context, fresh, undefined, onCreated)',
+    ],
   ),
   bug(
     'sent-back-retry-without-history',
     'the same for a message that a consumer has sent back',
     /but its retry is gone/,
     OVERTAKEN,
-    ['service/send/send-back.ts', 'source: dead ?', 'source: true ?'],
+    [
+      'service/send/send-back.ts',
+      'poppedTopicOf(originalTopic(original, group), group)',
+      'undefined',
+    ],
   ),
   bug(
     'history-not-acknowledged',
