@@ -26,6 +26,8 @@ import { popRetryTopicsOf } from './receipt.ts'
 /** Also the pause after a failure. */
 const SWEEP_MS = 1_000
 const CHECKS_PER_DUTY = 256
+/** Between the duties of one sweep, which bounds its CPU time with many consumer groups. */
+const PAUSE_MS = 50
 /** Retry queues that are moved at once, each with the messages of one pop in flight. */
 const MAX_MOVES = 8
 
@@ -65,8 +67,8 @@ export class RetryMover {
   get nextMs(): number {
     if (this.#ready.length > 0) return 0
     if (this.#moving.size >= MAX_MOVES) return Number.POSITIVE_INFINITY
-    if (this.#sweep !== undefined) return 0
-    return this.#context.offsets.readers.hasActive ? this.#sweepAtMs : Number.POSITIVE_INFINITY
+    const hasChecks = this.#sweep !== undefined || this.#context.offsets.readers.hasActive
+    return hasChecks ? this.#sweepAtMs : Number.POSITIVE_INFINITY
   }
 
   duty(nowMs: number): boolean {
@@ -79,6 +81,7 @@ export class RetryMover {
 
   #continueSweep(nowMs: number): void {
     this.#sweep ??= this.#backlogs(nowMs)
+    this.#sweepAtMs = nowMs + PAUSE_MS
     for (let count = 0; count < CHECKS_PER_DUTY && this.#moving.size < MAX_MOVES; count++) {
       const { done, value: move } = this.#sweep.next()
       if (done) {
