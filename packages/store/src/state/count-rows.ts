@@ -19,6 +19,8 @@ export const CountRow = {
   /** Of the whole topic: messages that none of its queues shows, such as those of deleted ones. */
   OTHER_EXPIRED: 6_000_000,
   OTHER_SKIPPED: 7_000_000,
+  /** No count: the offset of a reset that no commit has followed. The table keeps it itself. */
+  RESET_TO: 8_000_000,
 } as const
 
 export function isCountRow(queueId: number): boolean {

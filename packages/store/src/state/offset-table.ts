@@ -63,6 +63,7 @@ export class OffsetTable {
       pair.countRows = (pair.countRows ?? new Map()).set(queueId, offset)
       return
     }
+    pair.countRows?.delete(CountRow.RESET_TO + queueId)
     const countedTo = pair.countRows?.get(CountRow.COUNTED_TO + queueId)
     if (countedTo !== undefined && countedTo <= offset) {
       pair.countRows?.delete(CountRow.COUNTED_TO + queueId)
@@ -77,7 +78,9 @@ export class OffsetTable {
   reset(topic: string, group: string, queueId: number, offset: number): void {
     const before = Math.max(0, this.get(topic, group, queueId))
     this.set(topic, group, queueId, offset)
-    if (!isCountRow(queueId)) this.pair(topic, group)?.gaps.noteReset(queueId, before, offset)
+    if (isCountRow(queueId)) return
+    this.set(topic, group, CountRow.RESET_TO + queueId, offset)
+    this.pair(topic, group)?.gaps.noteReset(queueId, before, offset)
   }
 
   pair(topic: string, group: string): PairOffsets | undefined {

@@ -150,8 +150,9 @@ export const handleCloneOffsets: SlicedHandler<
       // The first offsets of a consumer group are its start, and skip nothing.
       const isCounting = offsets.missed.isCounting(topic, target)
       offsets.forEach(topic, source, (queueId, offset) => {
-        const skips = isCounting && !offsets.hasPendingReset(topic, target, queueId)
-        const skipped = skips ? offsets.missed.skippedBy(topic, target, queueId, offset) : 0
+        // An earlier reset would make `update` ignore this offset.
+        offsets.takeReset(topic, target, queueId)
+        const skipped = isCounting ? offsets.missed.skippedBy(topic, target, queueId, offset) : 0
         const nowMs = clock.monotonicMs()
         const isAccepted = offsets.update(topic, target, queueId, offset, nowMs, skipped)
         if (!isAccepted) throw appendFailure('BUSY')

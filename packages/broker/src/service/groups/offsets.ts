@@ -4,7 +4,7 @@
  * is applied; only the leader has an overlay; after an administrator's reset, a queue keeps that
  * offset until its consumer has received it.
  */
-import { isCountRow } from '@ringledger/store/count-rows'
+import { CountRow, isCountRow } from '@ringledger/store/count-rows'
 import { MAX_OFFSETS_PER_RECORD, type StateRecord } from '@ringledger/store/records'
 import type { ReplicatedState } from '@ringledger/store/replicated-state'
 import type { BrokerService } from '../context/broker-service.ts'
@@ -42,7 +42,7 @@ interface PendingReset {
 
 type StoredOffsets = Pick<
   ReplicatedState,
-  'offset' | 'hasOffsets' | 'forEachOffset' | 'noteFirstOffset'
+  'offset' | 'hasOffsets' | 'forEachOffset' | 'noteFirstOffset' | 'offsetPairs'
 >
 
 export class ConsumerOffsets implements BrokerService {
@@ -80,6 +80,7 @@ export class ConsumerOffsets implements BrokerService {
     this.readers = new RecentReaders(environment.role)
     this.#state = state
     this.#changes = changes
+    this.onReplaced()
   }
 
   /** The next offset to consume; -1 if the consumer group never committed one. */
@@ -293,9 +294,17 @@ export class ConsumerOffsets implements BrokerService {
     }
   }
 
-  /** The skipped records may have deleted the topic, or shown that the consumer got its reset. */
+  /** A consumer that outlives a restart of the broker would otherwise commit over its reset. */
   onReplaced(): void {
     this.#resets.clear()
+    for (const { topic, group, offsets, countRows } of this.#state.offsetPairs()) {
+      for (const [id, offset] of countRows ?? []) {
+        const queueId = id - CountRow.RESET_TO
+        // A release before 0.4.0 leaves the row when it applies a commit.
+        if (offsets.get(queueId) !== offset) continue
+        this.#resets.set(keyOf(topic, group, queueId), { topic, group, offset })
+      }
+    }
   }
 
   /** Discards unwritten offsets. */

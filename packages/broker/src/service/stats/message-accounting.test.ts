@@ -263,6 +263,9 @@ test('resets and clones count what they pass, and a rewind does not undo that', 
   assertCounts(broker, { waiting: 3, skipped: 7 })
   assert.equal(reset(broker, { timestamp: 0 }), '0')
   assertCounts(broker, { waiting: 10, skipped: 7 })
+  // No consumer has got that reset yet.
+  must(broker, Code.CLONE_GROUP_OFFSET, { srcGroup: 'Ahead', destGroup: 'G' })
+  assertCounts(broker, { waiting: 6, skipped: 11 })
 })
 
 test('the numbers are exact only for a known subscription without a filter', (t) => {
