@@ -176,6 +176,21 @@ for (const change of [failover, restart]) {
   })
 }
 
+test('delayed messages that become due during a deletion do not reach a new topic', (t) => {
+  const broker = leader(t)
+  for (const delay of [{ DELAY: 2 }, { TIMER_DELAY_SEC: 5 }]) send(broker, 'old', delay, 'T', 0)
+  broker.port.autoCommit = false
+  broker.request(DELETIONS.topic)
+  broker.advance(6_000)
+  broker.port.autoCommit = true
+  broker.port.commit()
+  broker.run()
+  createAndSend(broker)
+  broker.advance(6_000)
+  const bodies = stored(broker, 'T', 0).map(({ body }) => body.toString())
+  assert.deepEqual(bodies, ['a', 'b', 'c'])
+})
+
 test('a delayed retry neither counts for nor reaches a new retry topic of the same name', (t) => {
   const broker = leader(t)
   const { topics, openWork } = broker.agent.context

@@ -66,7 +66,7 @@ export class StateChanges implements BrokerService {
 
   /** Topics whose deletion is in flight or not applied here yet. */
   topicsBeingDeleted(): Set<string> {
-    return new Set(this.#ofTopics.keys().filter((topic) => this.#isBeingDeleted(topic)))
+    return new Set(this.#ofTopics.keys().filter((topic) => this.isBeingDeleted(topic)))
   }
 
   /** The topic's configuration after the changes in flight, if it is `applied` now. */
@@ -108,12 +108,13 @@ export class StateChanges implements BrokerService {
     return undefined
   }
 
-  #isBeingDeleted(topic: string): boolean {
+  /** What is appended to it now follows the deletion, and so belongs to a new topic of that name. */
+  isBeingDeleted(topic: string): boolean {
     return this.#ofTopics.get(topic)?.some(({ kind }) => kind === 'deleteTopic') === true
   }
 
   #losesOffsets(topic: string, group: string): boolean {
-    return this.#isBeingDeleted(topic) || this.#groupDeletions.has(group)
+    return this.isBeingDeleted(topic) || this.#groupDeletions.has(group)
   }
 
   #deleteGroup(record: StateRecord & { kind: 'deleteGroup' }, onDone: OnChange): ChangeFailure {

@@ -271,6 +271,10 @@ export class DelaySchedule implements BrokerService {
     }
     if (isCarried) return this.#carry(level, delayed, nowMs)
     const { topic } = target
+    if (this.#context.changes.isBeingDeleted(topic)) {
+      level.retryAtMs = nowMs + RETRY_MS
+      return false
+    }
     const lightOffsets = this.#context.lightQueues.place({ topic, properties: delayed.properties })
     const bytes = this.#encode(level, delayed, target, lightOffsets !== undefined)
     if (bytes === undefined) {

@@ -261,17 +261,20 @@ export class TimerDelivery implements BrokerService {
     if (slot < 0) return false
     const epoch = this.#epoch
     const sizeBytes = bytes.length
-    const isAccepted = this.#context.port.append(slot, bytes, (result) => {
-      lightOffsets?.settle(result.ok)
-      if (epoch !== this.#epoch) return
-      this.#inFlight -= 1
-      this.#inFlightBytes -= sizeBytes
-      this.#context.recalls.release(queueOffset, result.ok)
-      if (result.ok) {
-        this.#context.store.timers.add(queueOffset)
-        this.#context.stats.add(StatName.TIMED_NUMS, topic, 1)
-      } else this.#tryAgain(queueOffset)
-    })
+    const { changes, port } = this.#context
+    const isAccepted =
+      !changes.isBeingDeleted(topic) &&
+      port.append(slot, bytes, (result) => {
+        lightOffsets?.settle(result.ok)
+        if (epoch !== this.#epoch) return
+        this.#inFlight -= 1
+        this.#inFlightBytes -= sizeBytes
+        this.#context.recalls.release(queueOffset, result.ok)
+        if (result.ok) {
+          this.#context.store.timers.add(queueOffset)
+          this.#context.stats.add(StatName.TIMED_NUMS, topic, 1)
+        } else this.#tryAgain(queueOffset)
+      })
     if (isAccepted) {
       lightOffsets?.take()
       this.#context.recalls.hold(queueOffset)
