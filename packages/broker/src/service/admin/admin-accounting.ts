@@ -13,7 +13,6 @@ import { refreshLag } from '../stats/consumer-lag.ts'
 import { earlierExpiry } from '../stats/expiry.ts'
 import { type Account, accountOf, accountsOf } from '../stats/message-accounting.ts'
 import { keptStoreTimeAt } from '../stats/store-time.ts'
-import { boundTopicOf, namesIn } from '../topics/lite-names.ts'
 
 /** Their store times are fetched together. */
 const QUEUES_PER_READ = 16
@@ -46,7 +45,7 @@ export function* accountingRow(
   const accounts =
     topic === undefined
       ? yield* accountsOf(context, group)
-      : [yield* accountOf(context, group, topic, liteTopicsOf(context, group, topic))]
+      : [yield* accountOf(context, group, topic)]
   let row = ACCOUNTING_COLUMNS.map(() => 0)
   for (const account of accounts) {
     if (topic === undefined && !account.totals.isSubscribed) continue
@@ -63,19 +62,6 @@ export function* accountingRow(
     yield
   }
   return row
-}
-
-function liteTopicsOf(
-  { store: { state } }: BrokerContext,
-  group: string,
-  parent: string,
-): string[] {
-  const names = [parent]
-  if (boundTopicOf(state.groups.get(group)) !== parent) return names
-  state.forEachTopicOfGroup(group, (name) => {
-    if (namesIn(name)?.parent === parent) names.push(name)
-  })
-  return names
 }
 
 function* withExpiry(

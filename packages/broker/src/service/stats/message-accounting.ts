@@ -8,13 +8,13 @@ import type { StrandedReason, TopicAccounting } from '@ringledger/protocol/inter
 import { CountRow } from '@ringledger/store/count-rows'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
-import { boundTopicOf, isLiteParent, namesIn } from '../topics/lite-names.ts'
+import { boundTopicOf, isLiteParent, namesIn, takesWholeParent } from '../topics/lite-names.ts'
 import { poppedTopicOf, popRetryTopicsOf } from '../topics/pop-retry-topics.ts'
 import { hasOtherUser, isForeignRetryTopic, usersOf } from '../topics/retry-owners.ts'
 import { isConsumed, type LagContext } from './consumer-lag.ts'
 import { expiredPopsOf, openPopsIn } from './expired-pops.ts'
 
-export type AccountingContext = LagContext & Needs<'settings'>
+export type AccountingContext = LagContext & Needs<'liteClients' | 'settings'>
 
 type Missed = Pick<TopicAccounting, 'expired' | 'skipped'>
 
@@ -47,7 +47,7 @@ export function* accountsOf(
   state.forEachTopicOfGroup(group, (topic) => names.push(topic))
   for (const pair of context.offsets.unstoredPairs())
     if (pair.group === group) names.push(pair.topic)
-  names.push(retryTopicOf(group))
+  names.push(retryTopicOf(group), boundTopicOf(state.groups.get(group)) ?? '')
   const sources = new Map<string, Set<string>>()
   for (const name of names) {
     const topic = accountedTopicOf(context, name, group)
@@ -98,6 +98,7 @@ export function* accountOf(
   const { store } = context
   const names = new Set([...known, ...popRetryTopicsOf(topic, group)])
   const isLite = topic === boundTopicOf(store.state.groups.get(group))
+  if (isLite) for (const name of liteTopicsOf(context, group, topic)) names.add(name)
   const totals: TopicAccounting = {
     ...{ topic, waiting: 0, stranded: [], expired: 0, newlyExpired: 0, skipped: 0 },
     isUpperBound: !isLite && mayFilter(context, group, topic),
@@ -125,6 +126,19 @@ export function* accountOf(
   }
   yield
   return account
+}
+
+/** A subscribed one has no consumer offset before its first pop. */
+function liteTopicsOf(context: AccountingContext, group: string, parent: string): string[] {
+  const { liteClients, offsets, store } = context
+  const takesAll = takesWholeParent(store.state.groups.get(group))
+  const names: string[] = []
+  store.queues.forEachEnd((name) => {
+    if (namesIn(name)?.parent !== parent) return
+    const isSubscribed = [...liteClients.subscribersOf(name)].some((one) => one.group === group)
+    if (takesAll || isSubscribed || offsets.hasAny(name, group)) names.push(name)
+  })
+  return names
 }
 
 function addUnconsumed(
