@@ -35,9 +35,12 @@ export async function mqadminMain(
   environment: Environment = process.env,
 ): Promise<number> {
   let exitCode: number = ExitCode.OK
-  const program = mqadminProgram(io, environment, (code) => {
+  const exitWith = (code: number): void => {
     exitCode = code
-  })
+  }
+  const named = commands.find(({ name }) => name === argv[0])
+  const program = named ? newProgram(io) : mqadminProgram(io, environment, exitWith)
+  if (named) addCommand(program, named, { ...io, exitWith }, environment)
   if (argv.length === 0) {
     io.stderr.write(program.helpInformation())
     return ExitCode.USAGE
