@@ -16,6 +16,7 @@ export interface Suite {
 
 const LOG_SIM = 'node test/sim/run.ts --jobs 1'
 const BROKER_SIM = 'node test/sim/broker/run.ts --jobs 1'
+const MODEL = 'node test/sim/model/run.ts --jobs 1'
 
 function seeds(simulation: string, from: number, count: number): string {
   return `${simulation} --from ${from} --seeds ${count}`
@@ -63,6 +64,7 @@ export const GATE: Suite = {
     seeds(BROKER_SIM, 75_000, 2),
     seeds(BROKER_SIM, 500_000, 2),
     seeds(BROKER_SIM, 1_000_000, 2),
+    `${seeds(MODEL, 1, 200)} --coverage`,
   ],
   paths: [],
 }
@@ -150,6 +152,7 @@ export const SUITES: readonly Suite[] = [
     files: ['test/linear/mutations.test.ts'],
     programs: [
       `${LOG_SIM} --mutate all`,
+      `${MODEL} --mutate all`,
       ...['local', 'backup', 'history'].map((part) => `${BROKER_SIM} --mutate ${part}`),
     ],
     paths: ['test/sim', 'test/linear', 'test/support/planted-bugs.ts'],

@@ -1,11 +1,11 @@
 /**
  * The kinds of worlds that the simulations make, and the seeds that belong to each. Invariant: no
- * family has a seed that another one has, or that a suite runs.
+ * family has a seed that another one of its simulation has, or that a suite runs.
  */
 
 export interface Family {
   readonly name: string
-  readonly script: 'sim' | 'sim:broker'
+  readonly script: 'sim' | 'sim:broker' | 'sim:model'
   /** Its seed at this position; undefined when all are used. */
   seedAt(position: number): number | undefined
 }
@@ -39,6 +39,7 @@ function brokerFamily(
 
 export const FAMILIES: readonly Family[] = [
   { name: 'log', script: 'sim', seedAt: (position) => MILLION + position },
+  { name: 'model', script: 'sim:model', seedAt: (position) => MILLION + position },
   ...[false, true].flatMap((isCluster) =>
     [false, true].flatMap((hasGroupAddress) =>
       BUCKETS.map((bucket) => brokerFamily(isCluster, hasGroupAddress, bucket)),

@@ -28,7 +28,7 @@ test('each family has seeds of its own, with the features that its name says', (
       seen.add(seed)
     }
   }
-  assert.equal(new Set(FAMILIES.map(({ name }) => name)).size, 13)
+  assert.equal(new Set(FAMILIES.map(({ name }) => name)).size, 14)
 })
 
 test('a run repeats the seeds that have not passed, and then continues after the last', (context) => {

@@ -14,7 +14,7 @@ import { DEFAULT_TICKS, wholeNumber } from './options.ts'
 import { SeedPositions } from './seed-positions.ts'
 import type { SeedRange, SimWorkerData, WorkerReport } from './seed-range.ts'
 
-const HELP = `npm run sim:new -- [options]: seeds of both simulations that have not run before
+const HELP = `npm run sim:new -- [options]: seeds of all simulations that have not run before
 
   --minutes M       begins no more seeds after this time (10)
   --family PATTERN  only the families that match this regular expression (all)
@@ -30,6 +30,7 @@ const LOG_DATA: SimWorkerData = { mutation: '', ticks: DEFAULT_TICKS, members: u
 const WORKERS = {
   sim: { file: './sim.worker.ts', workerData: LOG_DATA },
   'sim:broker': { file: './broker/broker-sim.worker.ts', workerData: '' },
+  'sim:model': { file: './model/model.worker.ts', workerData: '' },
 }
 
 interface Share {
@@ -41,7 +42,7 @@ interface Share {
   isUsedUp: boolean
 }
 
-/** One seed at a time, of either simulation. */
+/** One seed at a time, of any simulation. */
 class Lane {
   readonly #workers = new Map<Family['script'], Worker>()
 

@@ -46,15 +46,22 @@ export interface Replica {
   readonly disk: FakeDisk
 }
 
-/** The world as one broker group and its own clients see it. */
-export interface Environment extends ClientEnvironment {
-  readonly names: readonly string[]
+/** The world as a replica sees it. */
+export interface ReplicaEnvironment extends Shared {
   readonly network: SimNetwork
-  readonly clocks: Clocks
+  /** Undefined if nothing compares the queues of the replicas. */
+  readonly history: History | undefined
   /** Undefined without a continuous backup. */
   readonly bucket: BucketAccess | undefined
   /** Undefined if no topic has a history. */
   readonly committedLog: LogFollower | undefined
+}
+
+/** The world as one broker group and its own clients see it. */
+export interface Environment extends ClientEnvironment, ReplicaEnvironment {
+  readonly names: readonly string[]
+  readonly history: History
+  readonly clocks: Clocks
 }
 
 /** A part of the workload, with its own promises. */

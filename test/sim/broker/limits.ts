@@ -107,6 +107,12 @@ export const HISTORY_LIMITS: readonly Limit[] = [
   limit('../../tier/src/history/uploader-scan.ts', 'CHUNK_BYTES', 2 * KIB, 64 * KIB),
 ]
 
+/** Only the sequences of the model draw these. */
+export const MODEL_LIMITS: readonly Limit[] = [
+  limit('service/groups/recent-readers.ts', 'SWITCHED_AFTER_MS', 1_500),
+]
+const OPTIONAL_LIMITS = [...HISTORY_LIMITS, ...MODEL_LIMITS]
+
 /** Periods of routing, scaling and gRPC, and the backup's limits, which every seed shortens alike. */
 export const ROUTE_INTERVAL_MS = 3_500
 const PERIODS: readonly Limit[] = [
@@ -134,7 +140,7 @@ export function offerLimit(key: string, shipped: number, set: (value: number) =>
 
 /** The source with its limits as variables. Offsets stay, which the coverage report relies on. */
 export function withLimits(path: string, source: string): string {
-  const own = [...LIMITS, ...HISTORY_LIMITS, ...PERIODS].filter(
+  const own = [...LIMITS, ...OPTIONAL_LIMITS, ...PERIODS].filter(
     (one) => sourcePath(one.file) === path,
   )
   if (own.length === 0) return source
@@ -160,7 +166,7 @@ export function drawLimits(random: Random, limits: readonly Limit[] = LIMITS): L
 
 export function setLimits(values: LimitValues): void {
   const periods = PERIODS.map(({ file, name, values }) => [`${file} ${name}`, values[0]!] as const)
-  const shipped = HISTORY_LIMITS.map(({ file, name }) => [`${file} ${name}`, undefined] as const)
+  const shipped = OPTIONAL_LIMITS.map(({ file, name }) => [`${file} ${name}`, undefined] as const)
   for (const [limit, value] of [...shipped, ...Object.entries(values), ...periods]) {
     const set = setters.get(limit)
     if (set === undefined) throw new Error(`${limit} was loaded before the simulation's loader`)

@@ -8,7 +8,7 @@ import type { NodeSettings } from '../../../packages/broker/src/settings/node-se
 import type { BrokerStore } from '../../../packages/store/src/store/broker-store.ts'
 import { Ending } from '../ending.ts'
 import { ensure } from '../failure.ts'
-import type { Environment } from './environment.ts'
+import type { ReplicaEnvironment } from './environment.ts'
 import { Host } from './event-loop.ts'
 import type { Unit } from './history.ts'
 import { type ProcessHost, SimProcess } from './process.ts'
@@ -18,7 +18,7 @@ import { addressOf, nodeSettingsOf } from './settings.ts'
 const REBUILD = /and key index from the log: (?!the log starts after the dispatch checkpoint)/
 
 export class SimNode implements ProcessHost {
-  readonly world: Environment
+  readonly world: ReplicaEnvironment
   readonly number: number
   readonly name: string
   readonly host: Host
@@ -40,7 +40,7 @@ export class SimNode implements ProcessHost {
   #changesLeft = Number.POSITIVE_INFINITY
   #ending: Ending = Ending.kill
 
-  constructor(world: Environment, number: number) {
+  constructor(world: ReplicaEnvironment, number: number) {
     this.world = world
     this.number = number
     this.name = `n${number}`

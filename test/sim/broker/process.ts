@@ -30,7 +30,7 @@ import { ensure } from '../failure.ts'
 import { SLOT_MS } from '../scheduler.ts'
 import { startTier } from './backup/tier.ts'
 import { SimBell } from './bell.ts'
-import type { Environment } from './environment.ts'
+import type { ReplicaEnvironment } from './environment.ts'
 import { type Host, Thread } from './event-loop.ts'
 import { QueueReader, type Unit } from './history.ts'
 import { EAGER_QUEUES, SHIPPED_WINDOW, WINDOW } from './limits.ts'
@@ -43,7 +43,7 @@ const BULK_FILES = /^\/store\/(dledger-[^/]+\/data|consumequeue|index)\//
 
 /** What a process uses of its node, and what it reports to it. */
 export interface ProcessHost {
-  readonly world: Environment
+  readonly world: ReplicaEnvironment
   readonly number: number
   readonly name: string
   readonly host: Host
@@ -281,10 +281,11 @@ export class SimProcess {
         note: (note) => this.#onNote(note),
       },
     )
-    const reader = new QueueReader(name, broker.store, world.history, this.#node.corruptUnits)
+    const { history } = world
+    const reader = history && new QueueReader(name, broker.store, history, this.#node.corruptUnits)
     const narrowWindow = this.#windowNarrower()
     const arena = new LogArena(this.#shared.arena)
-    if (world.scenario.limits[EAGER_QUEUES] !== 1_000) reader.skipKnown()
+    if (world.scenario.limits[EAGER_QUEUES] !== 1_000) reader?.skipKnown()
     this.broker = broker
     overwriteDeliveries(broker.port, world)
     bell.repeat(() => {
@@ -300,7 +301,7 @@ export class SimProcess {
       this.#stepWithoutBlocking(broker)
       const { dispatchedPosition, logFirstPosition } = broker.store
       world.committedLog?.follow(this.#node, arena, dispatchedPosition, logFirstPosition)
-      reader.readNew()
+      reader?.readNew()
     })
   }
 

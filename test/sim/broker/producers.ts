@@ -356,11 +356,11 @@ function isTransaction({ kind }: Sent): boolean {
   return kind === 'commit' || kind === 'rollback'
 }
 
-function propertiesOf({ properties }: Sent): string {
+export function propertiesOf({ properties }: Pick<Sent, 'properties'>): string {
   return formatProperties(new Map(Object.entries(properties)))
 }
 
-function batchEntryOf(sent: Sent): Buffer {
+export function batchEntryOf(sent: Pick<Sent, 'body' | 'properties'>): Buffer {
   const properties = propertiesOf(sent)
   const entry = Buffer.alloc(22 + sent.body.length + properties.length)
   entry.writeInt32BE(entry.length, 0)

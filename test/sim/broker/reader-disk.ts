@@ -3,11 +3,11 @@
  * fail on request. Each takes its bytes at a random moment of that time, so it may miss a write.
  */
 import { type Disk, DiskError, type DiskFile } from '@ringledger/io'
-import type { Environment } from './environment.ts'
+import type { ReplicaEnvironment } from './environment.ts'
 import type { Thread } from './event-loop.ts'
 
 export interface ReaderHost {
-  readonly world: Environment
+  readonly world: ReplicaEnvironment
   readonly disk: Disk
   /** The share of reads that fail. */
   readonly readFailureRate: number

@@ -86,7 +86,7 @@ export class SimGrpcClient {
     let timeout: Task | undefined
     await new Promise<void>((onEnd) => {
       const listener = { onMessage: (bytes: Buffer) => void messages.push(bytes), onEnd }
-      const cancel = channel.open(this.#headersOf(method), request, false, listener)
+      const cancel = channel.open(headersOf(method, this.process), request, false, listener)
       timeout = loop.plan(loop.current, timeoutMs, cancel)
     })
     timeout?.cancel()
@@ -136,7 +136,7 @@ export class SimGrpcClient {
     }
     while (this.#world.phase !== 'idle') {
       const address = pick(this.#world.random, this.#endpoints)
-      const headers = this.#headersOf('Telemetry')
+      const headers = headersOf('Telemetry', this.process)
       const cancel = this.channelTo(address).open(headers, request, true, listener)
       for (let beat = 0; beat < 3; beat++) {
         await this.process.pause(HEARTBEAT_MS)
@@ -155,19 +155,21 @@ export class SimGrpcClient {
     if (this.#channels.get(address)?.isClosed) this.#channels.delete(address)
     return this.#channels.getOrInsertComputed(address, () => new GrpcChannel(address))
   }
+}
 
-  #headersOf(method: string): Record<string, string> {
-    const { name, credentials } = this.process
-    const headers = {
-      ':method': 'POST',
-      ':scheme': 'http',
-      ':path': `/apache.rocketmq.v2.MessagingService/${method}`,
-      'content-type': 'application/grpc',
-      'x-mq-client-id': name,
-    }
-    if (credentials === undefined) return headers
-    const signature = createHmac('sha1', credentials.secretKey).update('now').digest('hex')
-    const fields = `Credential=${credentials.accessKey}, SignedHeaders=x, Signature=${signature}`
-    return { ...headers, 'x-mq-date-time': 'now', authorization: `MQv2-HMAC-SHA1 ${fields}` }
+export function headersOf(
+  method: string,
+  { name, credentials }: Pick<SimClient, 'name' | 'credentials'>,
+): Record<string, string> {
+  const headers = {
+    ':method': 'POST',
+    ':scheme': 'http',
+    ':path': `/apache.rocketmq.v2.MessagingService/${method}`,
+    'content-type': 'application/grpc',
+    'x-mq-client-id': name,
   }
+  if (credentials === undefined) return headers
+  const signature = createHmac('sha1', credentials.secretKey).update('now').digest('hex')
+  const fields = `Credential=${credentials.accessKey}, SignedHeaders=x, Signature=${signature}`
+  return { ...headers, 'x-mq-date-time': 'now', authorization: `MQv2-HMAC-SHA1 ${fields}` }
 }

@@ -86,7 +86,7 @@ export function runConfigure(servers: readonly string[], options: ConfigureOptio
 }
 
 /** The text of each file by its name. */
-function serverFiles(
+export function serverFiles(
   servers: readonly string[],
   groups: readonly BrokerGroupPlan[],
   options: ConfigureOptions,

@@ -1,0 +1,110 @@
+/** A client process of a script, which speaks remoting and gRPC. It makes one request at a time. */
+import { RemotingClient } from '@ringledger/network'
+import {
+  type Credentials,
+  parseLenientJson,
+  type RemotingCommand,
+  RequestCode,
+  ResponseCode,
+  requestName,
+  signed,
+} from '@ringledger/protocol'
+import {
+  type MessageName,
+  type Proto,
+  proto,
+} from '../../../packages/broker/src/shared/grpc/schema.ts'
+import type { Request, Route } from '../broker/client.ts'
+import { GrpcChannel } from '../broker/cluster/grpc-channel.ts'
+import { headersOf } from '../broker/cluster/grpc-client.ts'
+import type { Broker, Cluster } from './cluster.ts'
+
+const VERSION = 493
+const TIMEOUT_MS = 20_000
+const READ = 4
+const WRITE = 2
+
+export class Client {
+  readonly name: string
+  readonly credentials: Credentials | undefined
+  /** Gets the requests of brokers. */
+  onRequest: (command: RemotingCommand, address: string) => void = () => {}
+  readonly #cluster: Cluster
+  readonly #links = new Map<string, Promise<RemotingClient>>()
+  readonly #channels = new Map<string, GrpcChannel>()
+
+  constructor(cluster: Cluster, name: string, credentials: Credentials) {
+    this.#cluster = cluster
+    this.name = name
+    this.credentials = cluster.hasUsers ? credentials : undefined
+  }
+
+  async ask(address: string, { code, ext = {}, body = '' }: Request): Promise<RemotingCommand> {
+    const link = await this.#links.getOrInsertComputed(address, () => this.#connect(address))
+    const fields = Object.fromEntries(Object.entries(ext).map(([name, text]) => [name, `${text}`]))
+    const isRaw = typeof body === 'string' || Buffer.isBuffer(body)
+    const bytes = Buffer.from(isRaw ? body : JSON.stringify(body))
+    const request = signed({ code, ext: fields, body: bytes, version: VERSION }, this.credentials)
+    const response = await link.request(request, TIMEOUT_MS)
+    const about = Object.values(ext).join(' ').slice(0, 70)
+    const result = `${response.code} ${response.remark ?? ''}`
+    this.#cluster.say(this.name, `${address} ${requestName(code)} ${about}: ${result}`)
+    return response
+  }
+
+  /** The body of a successful response. */
+  async read<Body>(address: string, request: Request): Promise<Body | undefined> {
+    const { code, body } = await this.ask(address, request)
+    return code === ResponseCode.SUCCESS ? (parseLenientJson(`${body}`) as Body) : undefined
+  }
+
+  /** How many queues of the broker group the topic's route offers. Undefined: it has no route. */
+  async queuesOf(
+    broker: Broker,
+    topic: string,
+  ): Promise<{ readable: number; writable: number } | undefined> {
+    const request = { code: RequestCode.GET_ROUTEINFO_BY_TOPIC, ext: { topic } }
+    const route = await this.read<Route>(this.#cluster.nameServers.addresses[0] as string, request)
+    if (route === undefined) return undefined
+    const own = route.queueDatas.find(({ brokerName }) => brokerName === broker.name)
+    return {
+      readable: own && own.perm & READ ? own.readQueueNums : 0,
+      writable: own && own.perm & WRITE ? own.writeQueueNums : 0,
+    }
+  }
+
+  async call<Name extends MessageName>(
+    address: string,
+    method: string,
+    request: Buffer,
+    response: Name,
+  ): Promise<Proto<Name>[]> {
+    if (this.#channels.get(address)?.isClosed) this.#channels.delete(address)
+    const channel = this.#channels.getOrInsertComputed(address, () => new GrpcChannel(address))
+    const messages: Buffer[] = []
+    await new Promise<void>((onEnd) => {
+      const onMessage = (bytes: Buffer): void => void messages.push(bytes)
+      channel.open(headersOf(method, this), request, false, { onMessage, onEnd })
+    })
+    const statuses = messages.flatMap((bytes) => proto.decode('Response', bytes).status.text || [])
+    this.#cluster.say(this.name, `${address} ${method}: ${statuses[0]}`)
+    return messages.map((bytes) => proto.decode(response, bytes))
+  }
+
+  async close(): Promise<void> {
+    for (const channel of this.#channels.values()) channel.close()
+    for (const link of [...this.#links.values()]) await (await link).close()
+    this.#links.clear()
+  }
+
+  async #connect(address: string): Promise<RemotingClient> {
+    const link = new RemotingClient({ connectTimeoutMs: 500 })
+    link.onClose = () => this.#links.delete(address)
+    link.onRequest = (command, reply) => {
+      reply({ code: ResponseCode.SUCCESS })
+      this.onRequest(command, address)
+    }
+    await link.connect(address)
+    return link
+  }
+}

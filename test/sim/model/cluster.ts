@@ -1,0 +1,161 @@
+/**
+ * Whole brokers and a name server in virtual time, on disks and networks without faults. Scripts
+ * reach them only as users do: through sockets, `mqadmin`, signals, clocks and disk space.
+ */
+import { type Random, seededRandom } from '@ringledger/base'
+import { mqadminMain } from '../../../packages/cli/src/mqadmin/main.ts'
+import { FakeObjectStore } from '../../../packages/tier/src/objects/object-store-fake.ts'
+import type { BucketAccess } from '../broker/backup/access.ts'
+import { awaitNoProblem, type ReplicaEnvironment, type Shared } from '../broker/environment.ts'
+import { EventLoop } from '../broker/event-loop.ts'
+import { setLimits } from '../broker/limits.ts'
+import { NameServers } from '../broker/name-servers.ts'
+import { SimNode } from '../broker/node.ts'
+import { Peers } from '../broker/peers.ts'
+import { ADMIN, brokerNameOf, nameServersOf, type Scenario } from '../broker/settings.ts'
+import { Wires } from '../broker/sockets.ts'
+import { Ending } from '../ending.ts'
+import type { SimNetwork } from '../network.ts'
+import { Scheduler } from '../scheduler.ts'
+
+/** Until a change has reached the name server and the followers. */
+export const PROPAGATION_MS = 30
+/** "The leader fails before it replicates a consumer offset, which it does every 200 ms." */
+const OFFSETS_MS = 300
+
+const scheduler = new Scheduler()
+
+export class Broker implements ReplicaEnvironment {
+  readonly name: string
+  readonly scenario: Scenario
+  readonly random: Random
+  readonly loop: EventLoop
+  readonly wires: Wires
+  readonly nameServers: NameServers
+  readonly network: SimNetwork
+  readonly bucket: BucketAccess | undefined
+  readonly nodes: readonly SimNode[]
+  readonly history: undefined
+  readonly committedLog: undefined
+  readonly say: Shared['say']
+  readonly count: Shared['count']
+
+  constructor(cluster: Cluster, scenario: Scenario, peers: Peers) {
+    const objects = new Map<string, Buffer>()
+    const wait = (): Promise<void> => cluster.loop.pass(0)
+    this.name = brokerNameOf(scenario)
+    this.scenario = scenario
+    this.random = cluster.random
+    this.loop = cluster.loop
+    this.wires = cluster.wires
+    this.nameServers = cluster.nameServers
+    this.say = (who, text) => cluster.say(`${this.name} ${who}`, text)
+    this.count = () => {}
+    this.bucket = scenario.backup && {
+      connect: () => new FakeObjectStore({ objects, wait }),
+      checkStatus: () => {},
+    }
+    this.network = peers.connect(scenario, (at) => this.nodes[at] as SimNode)
+    this.nodes = Array.from({ length: scenario.nodes }, (_, at) => new SimNode(this, at))
+  }
+
+  get leader(): SimNode | undefined {
+    return this.nodes.find(({ isServing }) => isServing)
+  }
+
+  get address(): string {
+    return `${this.leader?.host.address}:10911`
+  }
+
+  async settle(): Promise<void> {
+    await awaitNoProblem(this.loop, () => {
+      if (this.nodes.filter(({ isServing }) => isServing).length !== 1) return 'no replica leads'
+      const late = this.nodes.find(({ process }) => {
+        return !process?.isStarted || process.isClosing || !process.registration?.isAdmitted
+      })
+      return late && `${late.name} is not admitted`
+    })
+    await this.loop.pass(PROPAGATION_MS)
+  }
+
+  /** Ends the leader, or all replicas. A single replica just restarts. */
+  async failOver(how: string): Promise<void> {
+    await this.loop.pass(OFFSETS_MS)
+    const leader = this.leader as SimNode
+    const { process } = leader
+    if (how === 'stop') leader.stopInOrder()
+    else if (how === 'kill') leader.stop(Ending.kill, 20)
+    else for (const node of this.nodes) node.stop(Ending.power, 20)
+    await awaitNoProblem(this.loop, () => (leader.process === process ? 'it stays' : undefined))
+    await this.settle()
+  }
+}
+
+export interface CommandResult {
+  readonly exitCode: number
+  readonly output: string
+}
+
+export class Cluster {
+  readonly random: Random
+  readonly loop: EventLoop
+  readonly wires: Wires
+  readonly nameServers: NameServers
+  readonly brokers: readonly Broker[]
+  readonly hasUsers: boolean
+  readonly #print: ((line: string) => void) | undefined
+
+  constructor(scenarios: readonly Scenario[], print?: (line: string) => void) {
+    const first = scenarios[0] as Scenario
+    scheduler.reset()
+    setLimits(first.limits)
+    process.env.RINGLEDGER_WASM = first.usesWebAssembly ? 'on' : 'off'
+    this.#print = print
+    this.hasUsers = first.hasUsers
+    this.random = seededRandom(Math.imul(first.seed, 0x9e3779b1) ^ 0x30de1)
+    this.loop = new EventLoop(scheduler, this.random)
+    this.wires = new Wires(this.loop, () => false)
+    this.nameServers = new NameServers(this.wires, nameServersOf(first))
+    const peers = new Peers(scheduler, this.loop)
+    this.brokers = scenarios.map((scenario) => new Broker(this, scenario, peers))
+  }
+
+  say(who: string, text: string): void {
+    this.#print?.(`${(this.loop.nowMs / 1000).toFixed(3).padStart(8)} ${who} ${text}`)
+  }
+
+  async start(): Promise<void> {
+    this.nameServers.start()
+    for (const { nodes, network } of this.brokers) {
+      for (const node of nodes) node.start()
+      network.start()
+    }
+    await this.settle()
+  }
+
+  async settle(): Promise<void> {
+    await Promise.all(this.brokers.map((broker) => broker.settle()))
+  }
+
+  /** Steps all wall clocks, because hours of virtual time would take too long. */
+  age(byMs: number): void {
+    const hosts = this.brokers.flatMap(({ nodes }) => nodes.map(({ host }) => host))
+    for (const host of [this.loop.director.host, ...hosts]) host.offsetMs += byMs
+  }
+
+  async mqadmin(words: readonly string[]): Promise<CommandResult> {
+    let output = ''
+    const sink = { isTTY: false, write: (text: string): void => void (output += text) }
+    const environment = {
+      NAMESRV_ADDR: this.nameServers.addresses.join(';'),
+      ...(this.hasUsers && {
+        ROCKETMQ_ACCESS_KEY: ADMIN.accessKey,
+        ROCKETMQ_SECRET_KEY: ADMIN.secretKey,
+      }),
+    }
+    const exitCode = await mqadminMain(words, { stdout: sink, stderr: sink }, environment)
+    this.say('mqadmin', `${words.join(' ')}: exit code ${exitCode}\n${output.trimEnd()}`)
+    await this.loop.pass(PROPAGATION_MS)
+    return { exitCode, output }
+  }
+}

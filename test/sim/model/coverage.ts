@@ -1,0 +1,48 @@
+/**
+ * Keeps later features in the model: every request and `mqadmin` command must be generated, be
+ * named like one that only reads, or be excluded here with a reason.
+ */
+import { readFileSync } from 'node:fs'
+
+const READ_ONLY_REQUEST =
+  /(^|_)(GET|QUERY|VIEW|SEARCH|PEEK)_|^(AUTH_LIST|CHECK_CLIENT|POLLING_INFO)/
+const READ_ONLY_COMMAND = /^(get|query|list|print|export)|(List|Status|Summary|Stats|Connection)$/
+
+const EXCLUDED: Readonly<Record<string, string>> = {
+  'only reads':
+    'NOTIFICATION doctor statsAll topicRoute allocateMQ consumerProgress producer messageTimeline ' +
+    'consumeMessage completion',
+  'changes no state of a broker group':
+    'CONSUME_MESSAGE_DIRECTLY TRIGGER_LITE_DISPATCH triggerLiteDispatch context',
+  'only a name server of RocketMQ 5 gets it': 'BROKER_HEARTBEAT',
+  'internal to a broker: gRPC steps cause it': 'GRPC_CALL GRPC_CALL_FOR_LEADER',
+  'sends bodies that the model cannot tell apart': 'clusterRT checkMsgSendRT',
+  'replies reach a producer, not a consumer group': 'SEND_REPLY_MESSAGE SEND_REPLY_MESSAGE_V2',
+  'needs an abandoned transaction': 'RESUME_CHECK_HALF_MESSAGE',
+  'is an ordinary send to the retry topic, as with does=resend': 'resendDeadLetter',
+  'is made of generated requests': 'copyUser copyAcl importAcl',
+  'starts or ends processes, or works on their files':
+    'ADD_BROKER REMOVE_BROKER addBroker removeBroker migrate upgrade store UPDATE_NAMESRV_CONFIG ' +
+    'updateNamesrvConfig',
+  'sim:broker changes the membership': 'CHANGE_MEMBERS addMember removeMember replaceMember',
+  'sim:broker adds and removes broker groups':
+    'SETTLE_ROUTES spread drain forgetBroker UPDATE_AND_CREATE_STATIC_TOPIC',
+  'sim:broker has outages and restores of the bucket': 'SKIP_HISTORY ADOPT_HISTORY tier',
+}
+
+/** `seen`: the names of the requests and commands that sequences have used. */
+export function uncovered(seen: ReadonlySet<string>): string[] {
+  const excluded = new Set(Object.values(EXCLUDED).join(' ').split(' '))
+  // House tests keep both pages equal to the product's tables.
+  const requests = namesIn('requests', /^\| \d+ \| `(\w+)`/gm)
+  const commands = namesIn('mqadmin', /^### (\w+)$/gm)
+  return [
+    ...requests.filter((name) => !READ_ONLY_REQUEST.test(name)),
+    ...commands.filter((name) => !READ_ONLY_COMMAND.test(name) || name.startsWith('update')),
+  ].filter((name) => !seen.has(name) && !excluded.has(name))
+}
+
+function namesIn(page: string, pattern: RegExp): string[] {
+  const text = readFileSync(new URL(`../../../docs/reference/${page}.md`, import.meta.url), 'utf8')
+  return [...text.matchAll(pattern)].map(([, name]) => name as string)
+}

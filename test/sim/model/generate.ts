@@ -1,0 +1,123 @@
+/**
+ * Draws a script from a seed, without looking at any state. Few names make steps meet each other.
+ * Each script favours some kinds of steps, so that these repeat.
+ */
+import { type Random, randomBetween, seededRandom } from '@ringledger/base'
+import { CLUSTER, LITE_GROUP } from './script.ts'
+
+const C = `-c ${CLUSTER}`
+const SEND = 'send $T {plain|plain|v1|batch|grpc|mqadmin} count={1|3|4} queue={0|1|3} broker={0|1}'
+const ACL = '-s User:guest -r Topic:Other -a Pub -d Allow'
+
+/**
+ * Weights and templates. `{a|b}` is one of its parts; `$T`, `$G` and `$H` are a topic and two
+ * consumer groups, and `$Q` is a number of queues.
+ */
+const STEPS: readonly (readonly [weight: number, template: string])[] = [
+  [10, SEND],
+  [5, 'send $T {delayed|timer} {late|} count={1|4} queue={0|3} broker={0|1}'],
+  [3, 'send $T {commit|rollback|open|recalled} count={1|4} queue={0|3} broker={0|1}'],
+  [1, 'commit'],
+  [5, 'consume $G topic=$T {|as=$K} {|briefly}'],
+  [
+    8,
+    'consume $G topic=$T {|as=$K} does={fail|fail|postpone|resend|reject|crash|crash} {||briefly}',
+  ],
+  [2, 'consume $G as=$K does=crash briefly'],
+  [1, 'consume Broadcast topic=$T {|briefly}'],
+  [1, 'stop $G'],
+  [3, 'wait {300|1200}'],
+  [2, 'age {1|3}'],
+  [3, 'age {30|80|80} busy'],
+  [1, 'fillDisk broker={0|1}'],
+  [3, 'failover {kill|stop|power} broker={0|1}'],
+  [2, 'check'],
+  [3, `mqadmin updateTopic ${C} -t $T {-r $Q|-w $Q|-w 0|-r 1 -w 1|-r 2 -w 2|-r 4 -w 4}`],
+  [1, `mqadmin updateTopicList ${C} -t $T {-r $Q|-w $Q|-p 6}`],
+  [1, `mqadmin {updateTopic|updateTopicPerm} ${C} -t $T -p {2|4|6|6}`],
+  [2, `mqadmin updateTopic ${C} -t $T -a {+retention.time=2h|-retention.time|+store.once=true}`],
+  [1, `mqadmin updateTopic ${C} -t $T -a {+tiered.retention.time={5|90}d|-tiered.retention.time}`],
+  [2, `mqadmin {updateSubGroup|updateSubGroupList} ${C} -g $G {-s $B|-o $B|-q {0|1|2}|-r {1|16}}`],
+  [4, 'mqadmin resetOffsetByTime -g $G -t $T -s {now|0}'],
+  [2, 'mqadmin skipAccumulatedMessage -g $G -t $T'],
+  [1, `mqadmin updateTopicPerm ${C} -t %RETRY%$G -p {2|4|6}`],
+  [1, 'mqadmin cloneGroupOffset -s $G -d $H -t $T'],
+  [1, 'mqadmin purgeTopic -t $T --yes'],
+  [5, `mqadmin deleteTopic ${C} -t $T`],
+  [2, `mqadmin deleteSubGroup ${C} -g $G -r {true|true|false}`],
+  [2, 'mqadmin {resendDeadLetters -g $G {|-m PULL|-m POP}|discardDeadLetters -g $G} --yes'],
+  [1, `mqadmin setConsumeMode ${C} -t $T -g $G -m {PULL|POP}`],
+  [1, 'mqadmin electMaster --brokerName broker-a -b {1|2|3}'],
+  [1, 'mqadmin {wipeWritePerm|addWritePerm} -b broker-a'],
+  [1, `mqadmin {deleteExpiredCommitLog|cleanExpiredCQ|cleanUnusedTopic} ${C}`],
+  [1, `mqadmin updateBrokerConfig ${C} -k fileReservedTime -v {24|100}`],
+  [
+    1,
+    `mqadmin {updateColdDataFlowCtrGroupConfig -v 99999999|removeColdDataFlowCtrGroupConfig} ${C} -g $G`,
+  ],
+  [1, 'mqadmin {updateKvConfig -s n -k k -v v|deleteKvConfig -s n -k k}'],
+  [1, 'mqadmin updateOrderConf -t $T -m {put -v broker-a:2|delete}'],
+  [
+    1,
+    `mqadmin {createUser -u guest -p secret|updateUser -u guest -p other|deleteUser -u guest} ${C}`,
+  ],
+  [1, `mqadmin {createAcl ${ACL}|updateAcl ${ACL}|deleteAcl -s User:guest} ${C}`],
+]
+
+const LITE_PARENT = `mqadmin updateTopic ${C} -t L -r 2 -w 2 -a +message.type=LITE`
+
+/** Only some scripts have a parent of lite topics. */
+const LITE_STEPS: typeof STEPS = [
+  [10, 'send L lite count={1|4} broker={0|1}'],
+  [10, 'consume Lite topic=L {||does=crash} {|briefly}'],
+  [2, `mqadmin updateTopicPerm ${C} -t L -p {2|6}`],
+  [2, `mqadmin updateSubGroup ${C} -g Lite -s $B`],
+  [2, `mqadmin {deleteTopic -t L|deleteSubGroup -g Lite -r true} ${C}`],
+  [4, `{${LITE_PARENT}|${LITE_GROUP}}`],
+]
+
+export function scriptOf(seed: number): string[] {
+  const random = seededRandom(Math.imul(seed, 0x2c1b3c6d) ^ 0x5c21b7)
+  const names = {
+    T: one(random, ['T', 'T', '{T|U}']),
+    G: one(random, ['G', 'G', '{G|H}', '{G|Tagged}', '{G|Queried}']),
+    H: '{H|G}',
+    K: '{pull|pull|grpc|grpc|pop|litePull|orderly}',
+    Q: '{1|2|3|4}',
+    B: '{true|false}',
+  }
+  const fill = (template: string): string => expand(random, template, names)
+  const setup = fill(
+    `cluster seed=${seed} {|||replicas=3} {|||||brokers=2} {||||users} {||bucket} {|configured}`,
+  )
+  const history = setup.includes('bucket')
+    ? '{|-a +tiered.retention.time=90d|-a +tiered.retention.time=90d}'
+    : ''
+  const lines = [setup, fill(`mqadmin updateTopic ${C} -t T -r {2|4|4} -w {2|4|4} ${history}`)]
+  const hasLite = random() < 0.1
+  const all = [...STEPS, ...(hasLite ? LITE_STEPS : [])].flatMap(([weight, template]) => {
+    return Array<string>(weight).fill(template)
+  })
+  const favourites = Array.from({ length: one(random, [3, 5, 8]) }, () => one(random, all))
+  if (hasLite) lines.push(LITE_PARENT, LITE_GROUP)
+  if (random() < 0.7) lines.push(fill('consume $G topic=T as=$K'), fill(SEND))
+  for (let left = randomBetween(random, 6, 20); left > 0; left--) {
+    lines.push(fill(one(random, random() < 0.5 ? favourites : all)))
+  }
+  // The consumers return at once or days later, and new messages must arrive whatever came before.
+  if (random() < 0.3) lines.push('age 80 busy')
+  if (random() < 0.7) lines.push(fill(SEND))
+  return lines
+}
+
+function one<Value>(random: Random, values: readonly Value[]): Value {
+  return values[randomBetween(random, 0, values.length)] as Value
+}
+
+function expand(random: Random, template: string, names: Record<string, string>): string {
+  let text = template.replace(/\$([A-Z])/g, (_, name) => names[name] as string)
+  while (text.includes('{')) {
+    text = text.replace(/\{([^{}]*)\}/, (_, parts) => one(random, parts.split('|')))
+  }
+  return text.replace(/ +/g, ' ').trim()
+}

@@ -1,0 +1,141 @@
+/**
+ * The step `mqadmin`: runs the command, tells the models what the manual says that it does, and
+ * checks that an update has changed exactly what it named.
+ */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
+import { ensure } from '../failure.ts'
+import type { Cluster, CommandResult } from './cluster.ts'
+import { Exemptions } from './manual.ts'
+import type { Step } from './script.ts'
+import type { Service } from './service.ts'
+import { HOUR_MS } from './setup.ts'
+import type { Site } from './site.ts'
+
+type Fields = Record<string, unknown>
+
+const USAGE_EXIT_CODE = 64
+const TOPIC_FLAGS = { '-r': 'readQueueNums', '-w': 'writeQueueNums', '-p': 'perm', '-o': 'order' }
+const GROUP_FLAGS = {
+  '-s': 'consumeEnable',
+  '-o': 'consumeMessageOrderly',
+  '-q': 'retryQueueNums',
+  '-r': 'retryMaxTimes',
+}
+
+export class Operator {
+  readonly #cluster: Cluster
+  readonly #sites: readonly Site[]
+  readonly #services: ReadonlyMap<string, Service>
+
+  constructor(cluster: Cluster, sites: readonly Site[], services: ReadonlyMap<string, Service>) {
+    this.#cluster = cluster
+    this.#sites = sites
+    this.#services = services
+  }
+
+  /** The commands that read a file take the flags of their siblings, from which it is written. */
+  async run(step: Step): Promise<void> {
+    const command = step.word(0)
+    if (command.startsWith('updateTopic')) return await this.#update(step, true)
+    if (command.startsWith('updateSubGroup')) return await this.#update(step, false)
+    // The manual asks for that before a clone. A running consumer would undo a deletion.
+    const stopped = command === 'deleteSubGroup' ? step.flag('-g') : step.flag('-d')
+    await this.#services.get(stopped ?? '')?.stop(this.#sites)
+    const { exitCode } = await this.#mqadmin(step.words)
+    await this.#cluster.settle()
+    for (const site of this.#sites) {
+      site.model.advance(this.#cluster.loop.wallMs(), command !== 'electMaster')
+      await this.#tell(site, step, exitCode === 0)
+    }
+  }
+
+  async #tell(site: Site, step: Step, hasSucceeded: boolean): Promise<void> {
+    const { model } = site
+    const [topic, group] = [step.flag('-t') ?? '', step.flag('-g') ?? step.flag('-d') ?? '']
+    const command = step.word(0)
+    if (command === 'updateBrokerConfig' && step.flag('-k') === 'fileReservedTime') {
+      model.logRetentionMs = Math.min(model.logRetentionMs, Number(step.flag('-v')) * HOUR_MS)
+    } else if (command === 'resetOffsetByTime' || command === 'skipAccumulatedMessage') {
+      if (!model.topics.has(topic) || (await site.readGroup(group)) === undefined) return
+      if (step.flag('-s') !== '0') model.skip(group, topic, Exemptions.reset)
+      else if (hasSucceeded || this.#sites.length > 1) model.replay(group, topic)
+    } else if (command === 'resendDeadLetters' && !hasSucceeded) {
+      // Another broker group may have resent its own.
+      const known = model.groups.get(group)
+      if (known !== undefined && this.#sites.length > 1) known.isExact = false
+    }
+    if (!hasSucceeded) return
+    if (command === 'cloneGroupOffset') {
+      const source = model.groups.get(step.flag('-s') ?? '')?.topics.get(topic)
+      if (source !== undefined) model.skip(group, topic, Exemptions.clone)
+    } else if (command === 'purgeTopic') model.purge(topic)
+    else if (command === 'resendDeadLetters') model.resendDeadLetters(group)
+    else if (command === 'discardDeadLetters') model.discardDeadLetters(group)
+    else if (command === 'deleteSubGroup') {
+      model.deleteGroup(group, step.flag('-r') !== 'true')
+      site.deadLetterOffsets.delete(group)
+    } else if (command === 'deleteTopic') {
+      model.deleteTopic(topic)
+      for (const service of this.#services.values()) service.forget(topic)
+    }
+  }
+
+  async #update(step: Step, isTopic: boolean): Promise<void> {
+    const name = step.flag(isTopic ? '-t' : '-g') as string
+    const read = async (site: Site): Promise<Fields | undefined> => {
+      return (await (isTopic ? site.readTopic(name) : site.readGroup(name))) as Fields | undefined
+    }
+    const named: Fields = {}
+    for (const [flag, field] of Object.entries(isTopic ? TOPIC_FLAGS : GROUP_FLAGS)) {
+      if (step.has(flag)) named[field] = JSON.parse(step.flag(flag) as string)
+    }
+    const before = await Promise.all(this.#sites.map(read))
+    const { exitCode } = await (step.word(0).endsWith('List')
+      ? this.#withFile(step, { [isTopic ? 'topicName' : 'groupName']: name, ...named })
+      : this.#mqadmin(step.words))
+    for (const [at, site] of this.#sites.entries()) {
+      site.model.advance(this.#cluster.loop.wallMs())
+      const old = before[at]
+      const now = await read(site)
+      const wanted = { ...(old ?? now), ...named }
+      if (isTopic) wanted.attributes = changed(old?.attributes as Fields, step.flag('-a'))
+      else if (step.has('--attributes')) {
+        wanted.attributes = changed(old?.attributes as Fields, step.flag('--attributes'))
+      }
+      const isKept = exitCode !== 0 && isDeepStrictEqual(now, old)
+      const isOnOthers = old === undefined && now === undefined && step.word(0).endsWith('Perm')
+      ensure(
+        isKept || isOnOthers || isDeepStrictEqual({ ...now }, wanted),
+        `an update of ${name} gives ${JSON.stringify(now)} instead of ${JSON.stringify(wanted)}`,
+      )
+    }
+  }
+
+  async #withFile(step: Step, entry: Fields): Promise<CommandResult> {
+    const directory = mkdtempSync(join(tmpdir(), 'model-'))
+    const path = join(directory, 'list.json')
+    try {
+      writeFileSync(path, JSON.stringify([entry]))
+      return await this.#mqadmin([step.word(0), '-c', step.flag('-c') as string, '-f', path])
+    } finally {
+      rmSync(directory, { recursive: true })
+    }
+  }
+
+  async #mqadmin(words: readonly string[]): Promise<CommandResult> {
+    const result = await this.#cluster.mqadmin(words)
+    ensure(result.exitCode !== USAGE_EXIT_CODE, `invalid command line: ${result.output}`)
+    return result
+  }
+}
+
+function changed(attributes: Fields | undefined, change = ''): Fields {
+  const [name = '', value] = change.slice(1).split('=')
+  const result = { ...attributes }
+  if (change.startsWith('+')) result[name] = value
+  else delete result[name]
+  return result
+}

@@ -1,0 +1,172 @@
+/** The step `send`: every kind of message, through remoting, gRPC and `mqadmin`. */
+import { type RemotingCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
+import { framed } from '../../../packages/broker/src/shared/grpc/schema.ts'
+import { GrpcCode } from '../../../packages/broker/src/shared/grpc/status.ts'
+import type { Request } from '../broker/client.ts'
+import { batchEntryOf, LITE_TOPICS, propertiesOf } from '../broker/producers.ts'
+import { APPLICATION } from '../broker/settings.ts'
+import { ensure } from '../failure.ts'
+import { Client } from './client.ts'
+import type { Cluster } from './cluster.ts'
+import type { Message } from './model.ts'
+import type { Step } from './script.ts'
+import { DELAY_LEVELS_MS, HOUR_MS } from './setup.ts'
+import type { Site } from './site.ts'
+
+const COMMIT = 8
+const ROLLBACK = 12
+const PREPARED_FLAG = 4
+/** Of a topic that a send creates. */
+const DEFAULT_QUEUES = 4
+const TRANSACTIONS = ['commit', 'rollback', 'open']
+
+interface Draft {
+  readonly body: string
+  readonly properties: Record<string, string>
+  readonly dueMs: number
+}
+
+interface OpenTransaction {
+  readonly site: Site
+  readonly message: Message
+  readonly half: NonNullable<Request['ext']>
+}
+
+export class Producer {
+  readonly #cluster: Cluster
+  readonly #client: Client
+  readonly #open: OpenTransaction[] = []
+  #count = 0
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster
+    this.#client = new Client(cluster, 'producer', APPLICATION)
+  }
+
+  /** `send TOPIC KIND [late] count=N queue=FIRST`: to one queue after another of the route. */
+  async send(site: Site, step: Step): Promise<void> {
+    const [topic, kind] = [step.word(0), step.word(1) || 'plain']
+    for (let at = 0; at < step.number('count', 1); at++) {
+      const queues = await this.#client.queuesOf(site.broker, topic)
+      const writable = queues?.writable ?? (kind === 'lite' ? 0 : DEFAULT_QUEUES)
+      if (writable === 0) return
+      const queueId = (step.number('queue', 0) + at) % writable
+      const draft = (): Draft => this.#draft(kind, step.has('late'))
+      if (kind === 'grpc') await this.#sendGrpc(site, topic, writable, draft())
+      else if (kind === 'mqadmin') await this.#sendByCommand(site, topic, queueId, draft())
+      else {
+        const drafts = kind === 'batch' ? [draft(), draft()] : [draft()]
+        await this.#sendRemoting(site, topic, queueId, kind, drafts)
+      }
+    }
+  }
+
+  /** Commits the open transactions. */
+  async commitAll(): Promise<void> {
+    for (const transaction of this.#open.splice(0)) await this.#end(transaction, COMMIT)
+  }
+
+  #draft(kind: string, isLate: boolean): Draft {
+    const body = `m${++this.#count}`
+    const properties: Record<string, string> = { UNIQ_KEY: body, TAGS: this.#count % 3 ? 'A' : 'B' }
+    let dueMs = this.#cluster.loop.wallMs()
+    if (kind === 'lite') properties.__LITE_TOPIC = LITE_TOPICS[this.#count % 3] as string
+    else if (kind === 'delayed') {
+      properties.DELAY = isLate ? '1' : '2'
+      dueMs += DELAY_LEVELS_MS[isLate ? 0 : 1] as number
+    } else if (kind === 'timer' || kind === 'recalled') {
+      dueMs += isLate || kind === 'recalled' ? HOUR_MS : 700
+      properties.TIMER_DELIVER_MS = `${dueMs}`
+    } else if (TRANSACTIONS.includes(kind)) {
+      Object.assign(properties, { TRAN_MSG: 'true', PGROUP: 'P' })
+      dueMs = Number.POSITIVE_INFINITY
+    }
+    return { body, properties, dueMs }
+  }
+
+  async #sendRemoting(site: Site, topic: string, queueId: number, kind: string, drafts: Draft[]) {
+    const [first] = drafts as [Draft]
+    const isBatch = drafts.length > 1
+    const isHalf = TRANSACTIONS.includes(kind)
+    const ext = {
+      ...{ a: 'P', b: topic, c: 'TBW102', d: DEFAULT_QUEUES, e: queueId, h: 0, m: isBatch },
+      f: isHalf ? PREPARED_FLAG : 0,
+      g: this.#cluster.loop.wallMs(),
+      i: isBatch ? '' : propertiesOf(first),
+    }
+    const response = await this.#client.ask(site.broker.address, {
+      code: isBatch ? RequestCode.SEND_BATCH_MESSAGE : RequestCode.SEND_MESSAGE_V2,
+      ...(kind === 'v1' && { code: RequestCode.SEND_MESSAGE }),
+      ext: kind === 'v1' ? withLongNames(ext) : ext,
+      body: isBatch ? Buffer.concat(drafts.map(batchEntryOf)) : first.body,
+    })
+    ensure(response.code !== ResponseCode.SYSTEM_ERROR, `a send fails: ${response.remark}`)
+    if (response.code !== ResponseCode.SUCCESS) return
+    const isDirect = ['plain', 'v1', 'batch', 'lite'].includes(kind)
+    for (const draft of drafts) {
+      const queuesBound = isDirect ? Number(response.ext.queueId) + 1 : 0
+      const message = await this.#acknowledge(site, topic, draft, queuesBound)
+      if (kind === 'recalled') await this.#recall(site, message, response)
+      if (!isHalf) continue
+      const commitLogOffset = Number.parseInt(response.ext.msgId?.slice(-16) ?? '', 16)
+      const half = { tranStateTableOffset: response.ext.queueOffset as string, commitLogOffset }
+      if (kind === 'open') this.#open.push({ site, message, half })
+      else await this.#end({ site, message, half }, kind === 'commit' ? COMMIT : ROLLBACK)
+    }
+  }
+
+  /** The broker chooses one of the writable queues. */
+  async #sendGrpc(site: Site, topic: string, writable: number, draft: Draft): Promise<void> {
+    // Another broker group would substitute for one without the topic.
+    if (!site.model.topics.has(topic)) return
+    const systemProperties = { messageId: draft.body, tag: draft.properties.TAGS }
+    const body = Buffer.from(draft.body)
+    const messages = [{ topic: { name: topic }, systemProperties, body }]
+    const request = framed('SendMessageRequest', { messages })
+    const { address } = site.broker
+    const [response] = await this.#client.call(address, 'SendMessage', request, 'Response')
+    if (response?.status.code === GrpcCode.OK) await this.#acknowledge(site, topic, draft, writable)
+  }
+
+  async #sendByCommand(site: Site, topic: string, queueId: number, draft: Draft): Promise<void> {
+    const message = ['-t', topic, '-p', draft.body, '-c', draft.properties.TAGS as string]
+    const queue = ['-b', site.broker.name, '-i', `${queueId}`]
+    const { exitCode } = await this.#cluster.mqadmin(['sendMessage', ...message, ...queue])
+    if (exitCode === 0) await this.#acknowledge(site, topic, draft, queueId + 1)
+  }
+
+  /** `queuesBound`: 0 if it reaches its queue later. */
+  async #acknowledge(site: Site, topic: string, draft: Draft, queuesBound: number) {
+    if (!site.model.topics.has(topic)) await site.readTopic(topic)
+    const message: Message = {
+      ...{ name: draft.body, topic, tag: draft.properties.TAGS as string, dueMs: draft.dueMs },
+      ...{ hasArrived: queuesBound > 0, queuesBound },
+    }
+    site.model.onAcknowledged(message)
+    return message
+  }
+
+  async #recall(site: Site, message: Message, { ext: { recallHandle = '' } }: RemotingCommand) {
+    const ext = { producerGroup: 'P', topic: message.topic, recallHandle }
+    const request = { code: RequestCode.RECALL_MESSAGE, ext }
+    const { code } = await this.#client.ask(site.broker.address, request)
+    if (code === ResponseCode.SUCCESS) site.model.cancel(message, 'was recalled')
+  }
+
+  async #end({ site, message, half }: OpenTransaction, commitOrRollback: number): Promise<void> {
+    const ext = { producerGroup: 'P', msgId: message.name, commitOrRollback, ...half }
+    const request = { code: RequestCode.END_TRANSACTION, ext }
+    const dueMs = this.#cluster.loop.wallMs()
+    const { code } = await this.#client.ask(site.broker.address, request)
+    const isCommitted = code === ResponseCode.SUCCESS && commitOrRollback === COMMIT
+    if (isCommitted && site.model.topics.has(message.topic)) message.dueMs = dueMs
+    else site.model.cancel(message, 'was not committed to a topic')
+  }
+}
+
+function withLongNames({ a, b, c, d, e, f, g, h, i }: Record<string, string | number | boolean>) {
+  return {
+    ...{ producerGroup: a, topic: b, defaultTopic: c, defaultTopicQueueNums: d, queueId: e },
+    ...{ sysFlag: f, bornTimestamp: g, flag: h, properties: i },
+  } as NonNullable<Request['ext']>
+}

@@ -1,0 +1,19 @@
+/** Scripts with which the model has found defects. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { loadModel } from './loader.ts'
+
+const { runScript } = await loadModel('')
+const LITE =
+  'mqadmin updateTopic -c C -t L -a +message.type=LITE; ' +
+  'mqadmin updateSubGroup -c C -g Lite --attributes +lite.bind.topic=L'
+const SCRIPTS = {
+  'an offset reset outlives a restart of the broker': `cluster; send T plain; consume G topic=T;
+    mqadmin resetOffsetByTime -g G -t T -s 0; failover kill`,
+  'a lite topic is stranded before its first pop': `cluster; ${LITE}; consume Lite topic=L;
+    send L lite; mqadmin updateTopicPerm -c C -t L -p 2`,
+}
+
+for (const [name, script] of Object.entries(SCRIPTS)) {
+  test(name, async () => assert.equal(await runScript(script.split(';')), ''))
+}

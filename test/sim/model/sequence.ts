@@ -1,0 +1,157 @@
+/** Runs one script against the real brokers, and then the audit. */
+import { RequestCode } from '@ringledger/protocol'
+import { UsedRatio } from '../broker/nemesis.ts'
+import { APPLICATION } from '../broker/settings.ts'
+import { ensure, SimFailure } from '../failure.ts'
+import { Audit } from './audit.ts'
+import { Cluster } from './cluster.ts'
+import { Operator } from './operator.ts'
+import { Producer } from './producer.ts'
+import { CLUSTER, LITE_GROUP, Step } from './script.ts'
+import { type Conduct, FIXED_KINDS, type Kind, Service } from './service.ts'
+import { CLEAN_INTERVAL_MS, HOUR_MS, SEGMENT_BYTES, scenariosOf } from './setup.ts'
+import { Site } from './site.ts'
+
+const FILLER_BYTES = 3_500
+/** Retention's first round follows a start by so long. */
+const FIRST_ROUND_MS = 6 * CLEAN_INTERVAL_MS
+
+/** Resolves with the broken promise, or with ''. */
+export async function runScript(
+  lines: readonly string[],
+  print?: (line: string) => void,
+): Promise<string> {
+  const [setup, ...steps] = lines.map((line) => new Step(line))
+  const cluster = new Cluster(scenariosOf(setup as Step), print)
+  let failure = ''
+  const onRejection = (error: unknown): void => {
+    failure ||= error instanceof SimFailure ? error.message : `${(error as Error).stack ?? error}`
+  }
+  process.on('unhandledRejection', onRejection)
+  await cluster.loop.run(() => new Sequence(cluster, setup as Step).run(steps)).catch(onRejection)
+  // Node.js reports rejections that nobody handles only when its own event loop turns.
+  await new Promise(setImmediate)
+  process.off('unhandledRejection', onRejection)
+  return failure
+}
+
+class Sequence {
+  readonly #cluster: Cluster
+  readonly #sites: readonly Site[]
+  readonly #services = new Map<string, Service>()
+  readonly #producer: Producer
+  readonly #operator: Operator
+  readonly #audit: Audit
+  readonly #isConfigured: boolean
+
+  constructor(cluster: Cluster, setup: Step) {
+    this.#isConfigured = setup.has('configured')
+    this.#cluster = cluster
+    this.#sites = cluster.brokers.map((broker) => new Site(cluster, broker))
+    this.#producer = new Producer(cluster)
+    this.#operator = new Operator(cluster, this.#sites, this.#services)
+    this.#audit = new Audit(this.#sites, this.#services, (line) => this.#step(new Step(line)))
+  }
+
+  async run(steps: readonly Step[]): Promise<void> {
+    await this.#cluster.start()
+    if (this.#cluster.hasUsers) await this.#admitApplications()
+    for (const step of steps) await this.#step(step)
+    await this.#audit.finish()
+  }
+
+  async #admitApplications(): Promise<void> {
+    const { accessKey, secretKey } = APPLICATION
+    for (const command of [
+      `createUser -u ${accessKey} -p ${secretKey}`,
+      `createAcl -s User:${accessKey} -r Topic:*,Group:* -a All -d Allow`,
+    ]) {
+      const { exitCode, output } = await this.#cluster.mqadmin(
+        `${command} -c ${CLUSTER}`.split(' '),
+      )
+      ensure(exitCode === 0, output)
+    }
+  }
+
+  async #step(step: Step): Promise<void> {
+    const { loop } = this.#cluster
+    this.#cluster.say('>>>', [step.verb, ...step.words].join(' '))
+    for (const site of this.#sites) {
+      site.model.advance(loop.wallMs())
+      if (step.verb !== 'send' && step.verb !== 'wait') await site.readDeadLetters()
+    }
+    await this.#perform(step)
+    const wasCalm = !['failover', 'age', 'fillDisk'].includes(step.verb)
+    for (const { model } of this.#sites) model.advance(loop.wallMs(), wasCalm)
+  }
+
+  #perform(step: Step): Promise<void> {
+    const site = this.#sites[step.number('broker', 0) % this.#sites.length] as Site
+    const verbs: Record<string, () => Promise<void>> = {
+      send: () => this.#producer.send(site, step),
+      commit: () => this.#producer.commitAll(),
+      consume: () => this.#consume(step),
+      stop: async () => await this.#services.get(step.word(0))?.stop(this.#sites, true),
+      mqadmin: () => this.#operator.run(step),
+      wait: () => this.#cluster.loop.pass(Number(step.word(0))),
+      age: () => this.#age(step),
+      failover: () => site.broker.failOver(step.word(0)),
+      fillDisk: () => this.#fillDisk(site),
+      check: () => this.#audit.check(),
+    }
+    return (verbs[step.verb] ?? (() => Promise.reject(new Error(`no step ${step.verb}`))))()
+  }
+
+  /** `consume GROUP [topic=T] [as=KIND] [does=CONDUCT] [briefly]` */
+  async #consume(step: Step): Promise<void> {
+    const group = step.word(0)
+    const service = this.#services.getOrInsertComputed(
+      group,
+      () => new Service(this.#cluster, group),
+    )
+    const kind = FIXED_KINDS[group] ?? (step.option('as', service.kind) as Kind)
+    if (kind !== service.kind) await service.stop(this.#sites)
+    service.kind = kind
+    const config = this.#sites[0]?.model.groupConfigs.get(group)
+    if (kind === 'lite' && !config?.attributes['lite.bind.topic'])
+      await this.#step(new Step(LITE_GROUP))
+    if (step.option('topic') !== '') service.topics.add(step.option('topic'))
+    for (const site of this.#sites) {
+      for (const topic of site.model.groups.get(group)?.topics.keys() ?? [])
+        service.topics.add(topic)
+    }
+    for (const site of service.topics.size > 0 ? this.#sites : []) {
+      await service.consume(site, step.option('does', 'ack') as Conduct, step.has('briefly'))
+    }
+  }
+
+  /** `age HOURS [busy]`: with other traffic, which lets retention delete whole segments. */
+  async #age(step: Step): Promise<void> {
+    const hours = Number(step.word(0))
+    if (hours > 1) await this.#producer.commitAll()
+    if (step.has('busy')) for (const site of this.#sites) await this.#roll(site)
+    this.#cluster.age(hours * HOUR_MS)
+    if (step.has('busy')) await this.#cluster.loop.pass(FIRST_ROUND_MS + 2 * CLEAN_INTERVAL_MS)
+  }
+
+  /** Another program fills the disks for a moment. */
+  async #fillDisk(site: Site): Promise<void> {
+    const { nodes } = site.broker
+    await this.#producer.commitAll()
+    await this.#roll(site)
+    for (const { disk } of nodes) disk.shownUsedRatio = UsedRatio.FORCED
+    await this.#cluster.loop.pass(FIRST_ROUND_MS + 2 * CLEAN_INTERVAL_MS)
+    for (const { disk } of nodes) disk.shownUsedRatio = 0
+    await this.#cluster.loop.pass(2 * CLEAN_INTERVAL_MS)
+    site.model.advance(this.#cluster.loop.wallMs())
+    if (!this.#isConfigured) site.model.forceDeletion()
+  }
+
+  async #roll({ admin, broker }: Site): Promise<void> {
+    const ext = { a: 'P', b: 'Filler', c: 'TBW102', d: 1, e: 0, f: 0, g: 1, h: 0, i: '' }
+    const request = { code: RequestCode.SEND_MESSAGE_V2, ext, body: 'x'.repeat(FILLER_BYTES) }
+    for (let sentBytes = 0; sentBytes < 2 * SEGMENT_BYTES; sentBytes += FILLER_BYTES) {
+      await admin.ask(broker.address, request)
+    }
+  }
+}

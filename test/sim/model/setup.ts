@@ -1,0 +1,55 @@
+/** The broker groups that the first line of a script describes. The seed draws the rest. */
+import { seededRandom } from '@ringledger/base'
+import { planBrokerGroups } from '../../../packages/cli/src/commands/configure/broker-group-plan.ts'
+import { serverFiles } from '../../../packages/cli/src/commands/configure/configure.ts'
+import { drawLimits, HISTORY_LIMITS, MODEL_LIMITS } from '../broker/limits.ts'
+import { FIRST_HISTORY_SEED, type Scenario, scenarioOf } from '../broker/settings.ts'
+import { CLUSTER, type Step } from './script.ts'
+
+export const HOUR_MS = 3_600_000
+/** Retries begin at the third. The first one outlasts many steps. */
+export const DELAY_LEVELS_MS: readonly number[] = [HOUR_MS, 1_000, 1_000]
+export const SEGMENT_BYTES: number = 16 * 1024
+export const CLEAN_INTERVAL_MS = 250
+
+/** What `ringledger configure` writes about full disks. Other clusters have the default. */
+function configuredSettings(): Scenario['broker'] {
+  const servers = ['10.0.0.1']
+  const options = { dir: '', cluster: CLUSTER, group: 'broker-a', open: true }
+  const text = serverFiles(servers, planBrokerGroups(servers, options), options).get('broker.conf')
+  return { cleanFileForciblyEnable: !text?.includes('cleanFileForciblyEnable=false') }
+}
+
+export function scenariosOf(step: Step): Scenario[] {
+  const seed = step.number('seed', 1)
+  const drawn = scenarioOf(FIRST_HISTORY_SEED + (seed % 25_000))
+  const members = step.number('replicas', 1)
+  const groups = step.number('brokers', 1)
+  const hasBucket = step.has('bucket')
+  const { threads, enableRetryTopicV2, followersTakeSends, maxHashSlotNum } = drawn.broker
+  const broker = {
+    ...{ threads, enableRetryTopicV2, followersTakeSends, maxHashSlotNum, networkThreads: 1 },
+    ...(step.has('configured') && configuredSettings()),
+    brokerClusterName: CLUSTER,
+    mappedFileSizeCommitLog: SEGMENT_BYTES,
+    mappedFileSizeConsumeQueue: 400,
+    maxIndexNum: 1_024,
+    readCacheSizeBytes: 96 * 1024,
+    messageDelayLevel: DELAY_LEVELS_MS.map((delayMs) => `${delayMs / 1000}s`).join(' '),
+    transactionCheckMax: 1_000,
+    cleanResourceInterval: CLEAN_INTERVAL_MS,
+    deleteWhen: Array.from({ length: 24 }, (_, hour) => hour).join(';'),
+  } as Scenario['broker']
+  const limits = {
+    ...drawn.limits,
+    ...drawLimits(seededRandom(seed), [...HISTORY_LIMITS, ...MODEL_LIMITS]),
+  }
+  return Array.from({ length: groups }, (_, group) => ({
+    ...drawn,
+    ...{ seed, group, groups, members, nodes: members, broker, limits },
+    ...{ rawNetwork: false, lossRate: 0, duplicateRate: 0, maxDelaySlots: 0, maxReadMs: 0 },
+    hasUsers: step.has('users'),
+    backup: hasBucket ? drawn.backup : undefined,
+    tiering: hasBucket ? drawn.tiering : undefined,
+  }))
+}

@@ -1,0 +1,87 @@
+/** One broker group together with its model, as the actors of a script use them. */
+import { decodeMessage, RequestCode, type StoredMessage } from '@ringledger/protocol'
+import { ADMIN } from '../broker/settings.ts'
+import { Client } from './client.ts'
+import type { Broker, Cluster } from './cluster.ts'
+import { type GroupConfig, Model, type TopicConfig } from './model.ts'
+
+interface Filter {
+  readonly expression: string
+  readonly type: 'TAG' | 'SQL92'
+}
+
+const ALL: Filter = { expression: '*', type: 'TAG' }
+/** Both let tag A pass. */
+const FILTERS: Readonly<Record<string, Filter>> = {
+  Tagged: { expression: 'A || Z', type: 'TAG' },
+  Queried: { expression: "TAGS = 'A'", type: 'SQL92' },
+}
+
+export function filterOf(group: string): Filter {
+  return FILTERS[group] ?? ALL
+}
+
+export function hasFilter(group: string): boolean {
+  return group in FILTERS
+}
+
+export function messagesIn(body: Buffer): StoredMessage[] {
+  const messages: StoredMessage[] = []
+  for (let at = 0; at < body.length; at += body.readInt32BE(at)) {
+    messages.push(decodeMessage(body, at))
+  }
+  return messages
+}
+
+export class Site {
+  readonly broker: Broker
+  readonly model: Model = new Model((group, tag) => !hasFilter(group) || tag === 'A')
+  readonly admin: Client
+  /** By consumer group: how far its dead letters have been read. */
+  readonly deadLetterOffsets: Map<string, number> = new Map()
+
+  constructor(cluster: Cluster, broker: Broker) {
+    this.broker = broker
+    this.admin = new Client(cluster, 'admin', ADMIN)
+  }
+
+  /** Tells the model the configuration, which the operator checks against its commands. */
+  async readTopic(topic: string): Promise<TopicConfig | undefined> {
+    const request = { code: RequestCode.GET_TOPIC_CONFIG, ext: { topic } }
+    const config = await this.admin.read<TopicConfig>(this.broker.address, request)
+    if (config !== undefined) this.model.topics.set(topic, config)
+    return config
+  }
+
+  async readGroup(group: string): Promise<GroupConfig | undefined> {
+    // The request for a single consumer group would create it.
+    const request = { code: RequestCode.GET_ALL_SUBSCRIPTIONGROUP_CONFIG }
+    type Table = { subscriptionGroupTable: Record<string, GroupConfig> }
+    const table = await this.admin.read<Table>(this.broker.address, request)
+    const config = table?.subscriptionGroupTable[group]
+    if (config !== undefined) this.model.groupConfigs.set(group, config)
+    return config
+  }
+
+  async readDeadLetters(): Promise<void> {
+    for (const { name, debts } of this.model.groups.values()) {
+      if (!debts.values().some(({ failures }) => failures > 0)) continue
+      while (await this.#readSomeDeadLetters(name));
+    }
+  }
+
+  async #readSomeDeadLetters(group: string): Promise<boolean> {
+    const queueOffset = this.deadLetterOffsets.get(group) ?? 0
+    const ext = {
+      ...{ consumerGroup: 'TOOLS_CONSUMER', topic: `%DLQ%${group}`, queueId: 0, queueOffset },
+      ...{ maxMsgNums: 32, sysFlag: 4, commitOffset: 0, suspendTimeoutMillis: 0 },
+      ...{ subscription: '*', subVersion: 0 },
+    }
+    const request = { code: RequestCode.PULL_MESSAGE, ext }
+    const { ext: next, body } = await this.admin.ask(this.broker.address, request)
+    for (const message of messagesIn(body)) this.model.onDeadLetter(group, `${message.body}`)
+    const nextOffset = Number(next.nextBeginOffset ?? queueOffset)
+    this.deadLetterOffsets.set(group, nextOffset)
+    return nextOffset > queueOffset
+  }
+}
