@@ -267,7 +267,10 @@ export class RemotingClient {
 }
 
 function parseAddress(address: string): { host: string; port: number } {
-  const match = /^(?:\[([^\]]+)\]|([^:]+)):(\d{1,5})$/.exec(address.trim())
+  // RocketMQ's brokers register an IPv6 address without brackets if brokerIP1 has none.
+  const match = /^(?:\[([^\]]+)\]|([^:]+|[\da-f]*:[\da-f]*:[\da-f:.]*)):(\d{1,5})$/i.exec(
+    address.trim(),
+  )
   const port = Number(match?.[3])
   if (!match || port < 1 || port > 65_535) {
     throw new LedgerError('BAD_REQUEST', `${address} is not host:port`)

@@ -21,6 +21,8 @@ import {
 
 export const DEFAULT_NAME_SERVER = '127.0.0.1:9876'
 const DEFAULT_TIMEOUT_MS = 5_000
+/** A name server responds from memory, so this is mostly for connecting to it. */
+const NAME_SERVER_LATE_MS = 250
 
 export interface AdminRequest {
   readonly code: number
@@ -70,6 +72,11 @@ export interface AdminOptions {
   readonly signal?: AbortSignal | undefined
 }
 
+interface NameServerResponse {
+  readonly address: string
+  readonly response: RemotingCommand
+}
+
 export class Admin {
   readonly #nameServers: NameServers
   readonly #timeoutMs: number
@@ -77,6 +84,9 @@ export class Admin {
   readonly #tls: TlsClientSettings | undefined
   readonly #signal: AbortSignal | undefined
   readonly #clients = new Map<string, Promise<RemotingClient>>()
+  readonly #dialing = new Set<RemotingClient>()
+  /** The name server that responded first to the last query. It is asked first. */
+  #preferredNameServer: string | undefined
 
   constructor(nameServers: NameServers, options: AdminOptions = {}) {
     this.#nameServers = nameServers
@@ -87,20 +97,38 @@ export class Admin {
   }
 
   /**
-   * Sends the request to the first name server that responds.
+   * Sends a query to the name servers in turn, and resolves with the first response. The next one
+   * is asked when one has failed or is late, so that a hanging name server costs no timeout.
    * @throws AdminError when none responds, RejectedError when the request is rejected.
    */
   async invokeNameServer(request: AdminRequest): Promise<RemotingCommand> {
-    const failures: string[] = []
-    for (const address of this.#nameServers.addresses) {
-      try {
-        return this.#accepted(await this.#invoke(address, request), address, request, 'name server')
-      } catch (error) {
-        if (!(error instanceof LedgerError)) throw error
-        failures.push(reasonOf(error))
-      }
+    const rank = (address: string): number => (address === this.#preferredNameServer ? 0 : 1)
+    const asked = new Map<string, Promise<NameServerResponse>>()
+    const { addresses } = this.#nameServers
+    for (const address of addresses.toSorted((a, b) => rank(a) - rank(b))) {
+      const latest = this.#query(address, request)
+      asked.set(address, latest)
+      const next = Promise.race([latest, Promise.any(asked.values())])
+      if ((await unlessLate(next)) !== undefined) break
     }
-    throw this.#noNameServer(failures)
+    const { address, response } = await this.#firstOf(
+      addresses.flatMap((one) => asked.get(one) ?? []),
+    )
+    this.#preferredNameServer = address
+    return this.#accepted(response, address, request, 'name server')
+  }
+
+  /**
+   * Sends a query to every name server. Resolves with the first response, and with those that are
+   * not late after it.
+   * @throws AdminError when none responds, RejectedError when the request is rejected.
+   */
+  async invokePromptNameServers(request: AdminRequest): Promise<RemotingCommand[]> {
+    const asked = this.#nameServers.addresses.map((address) => this.#query(address, request))
+    await this.#firstOf(asked)
+    return (await Promise.all(asked.map(unlessLate)))
+      .filter((one) => one !== undefined)
+      .map(({ address, response }) => this.#accepted(response, address, request, 'name server'))
   }
 
   /**
@@ -173,9 +201,21 @@ export class Admin {
   }
 
   async close(): Promise<void> {
+    await Promise.all([...this.#dialing].map((client) => client.close()))
     const clients = await Promise.allSettled(this.#clients.values())
     this.#clients.clear()
     for (const client of clients) if (client.status === 'fulfilled') await client.value.close()
+  }
+
+  async #query(address: string, request: AdminRequest): Promise<NameServerResponse> {
+    return { address, response: await this.#invoke(address, request) }
+  }
+
+  #firstOf(asked: readonly Promise<NameServerResponse>[]): Promise<NameServerResponse> {
+    return Promise.any(asked).catch(({ errors }: AggregateError) => {
+      const other = errors.find((error) => !(error instanceof LedgerError))
+      throw other ?? this.#noNameServer(errors.map(reasonOf))
+    })
   }
 
   async #invoke(address: string, request: AdminRequest): Promise<RemotingCommand> {
@@ -190,11 +230,18 @@ export class Admin {
   #connected(address: string, timeoutMs: number): Promise<RemotingClient> {
     let connected = this.#clients.get(address)
     if (connected === undefined) {
-      connected = dial(address, timeoutMs, this.#tls)
+      connected = this.#dial(address, timeoutMs)
       this.#clients.set(address, connected)
       this.#redialAfterFailure(address, connected)
     }
     return connected
+  }
+
+  async #dial(address: string, connectTimeoutMs: number): Promise<RemotingClient> {
+    const client = new RemotingClient({ connectTimeoutMs, tls: this.#tls })
+    this.#dialing.add(client)
+    await client.connect(address).finally(() => this.#dialing.delete(client))
+    return client
   }
 
   /**
@@ -252,14 +299,12 @@ export class Admin {
   }
 }
 
-async function dial(
-  address: string,
-  connectTimeoutMs: number,
-  tls: TlsClientSettings | undefined,
-): Promise<RemotingClient> {
-  const client = new RemotingClient({ connectTimeoutMs, tls })
-  await client.connect(address)
-  return client
+/** Undefined if the query fails or is late. It continues in that case. */
+function unlessLate(query: Promise<NameServerResponse>): Promise<NameServerResponse | undefined> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(() => resolve(undefined), NAME_SERVER_LATE_MS)
+    query.then(resolve, () => resolve(undefined)).finally(() => clearTimeout(timer))
+  })
 }
 
 const SIGN =

@@ -7,6 +7,7 @@ import {
   type KnownBroker,
   parseJsonBody,
   parseKnownBroker,
+  type RemotingCommand,
   RequestCode,
   ResponseCode,
 } from '@ringledger/protocol'
@@ -24,9 +25,22 @@ const REQUEST: AdminRequest = {
 
 /** The merged records of all name servers. */
 export async function knownBrokers(admin: Admin, cluster?: string): Promise<KnownBrokers> {
+  const each = await admin.invokeEachNameServer(REQUEST)
+  return merged(
+    each.flatMap(({ response }) => response ?? []),
+    cluster,
+  )
+}
+
+/** The same without waiting for a late name server, for notes on which no change depends. */
+export async function promptlyKnownBrokers(admin: Admin, cluster?: string): Promise<KnownBrokers> {
+  return merged(await admin.invokePromptNameServers(REQUEST), cluster)
+}
+
+function merged(responses: readonly RemotingCommand[], cluster: string | undefined): KnownBrokers {
   const known = new Map<string, KnownBroker>()
-  for (const { response } of await admin.invokeEachNameServer(REQUEST)) {
-    if (response === undefined || response.body.length === 0) continue
+  for (const response of responses) {
+    if (response.body.length === 0) continue
     const { table } = asJsonObject(parseJsonBody(response.body), 'the known brokers')
     for (const [name, text] of Object.entries(asJsonObject(table ?? {}, 'table'))) {
       const broker = parseKnownBroker(String(text))

@@ -15,7 +15,7 @@ import {
 import type { Admin } from './admin.ts'
 import { brokerOrCluster } from './command.ts'
 import { AdminError } from './errors.ts'
-import { knownBrokers } from './known-brokers.ts'
+import { promptlyKnownBrokers } from './known-brokers.ts'
 
 export interface Broker {
   readonly cluster: string
@@ -140,7 +140,7 @@ export async function routeOf(admin: Admin, topic: string, asRegistered = true):
 
 /** The broker groups that name servers have a record of, but that are not registered. */
 export async function missingBrokers(admin: Admin, listed: readonly Broker[]): Promise<string[]> {
-  const known = [...(await knownBrokers(admin)).keys()]
+  const known = [...(await promptlyKnownBrokers(admin)).keys()]
   return known.filter((broker) => !listed.some(({ name }) => name === broker)).sort(compare)
 }
 

@@ -2,7 +2,7 @@
 
 import type { Cell } from '@ringledger/base'
 import type { AdminCommand } from '../command.ts'
-import { knownBrokers } from '../known-brokers.ts'
+import { promptlyKnownBrokers } from '../known-brokers.ts'
 import { compare, listedBrokers } from '../queries.ts'
 import { isLearner, replicaName } from '../replica-names.ts'
 import {
@@ -41,7 +41,7 @@ export const clusterList: AdminCommand<Options> = {
   ],
   example: 'clusterList -n 127.0.0.1:9876',
   async run(admin, { clusterName, moreStats, missing, ownAddresses }) {
-    const known = missing === true ? await knownBrokers(admin, clusterName) : new Map()
+    const known = missing === true ? await promptlyKnownBrokers(admin, clusterName) : new Map()
     const brokers = await listedBrokers(admin, clusterName)
     const listed = await listedReplicas(admin, brokers, known)
     // Missing credentials must not be reported as an outage.
