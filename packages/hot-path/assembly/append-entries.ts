@@ -3,6 +3,7 @@
  * position during a call. An entry that does not fit into the current segment starts the next one,
  * after padding. JavaScript has reserved the arena space beforehand.
  */
+
 import {
   ARENA,
   ARENA_BYTES,
@@ -26,11 +27,10 @@ import {
 import { cell, copyOver, setCell, writeInt32, writeInt64 } from './bytes'
 import { combineCrc, continueCrc, copyWithCrc, crc32 } from './crc32'
 import { chainedCrc, ENTRY_HEADER_BYTES } from './entry'
+import { BORN_HOST_IS_IPV6, STORE_HOST_IS_IPV6 } from './hosts'
 
 const MESSAGE_MAGIC: u32 = 0xdaa320a7
 const IPV4_HOST_BYTES: u32 = 8
-const BORN_HOST_IS_IPV6 = 0x10
-const STORE_HOST_IS_IPV6 = 0x20
 const VALUE_END = 2
 /** Magic and size; in plain mode they stand the other way round, and the magic is another one. */
 const BLANK_HEADER_BYTES: u32 = 8

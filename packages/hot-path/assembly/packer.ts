@@ -3,6 +3,7 @@
  * overwritten during the copy, so nothing is trusted. It accepts nothing that the broker's
  * `copyMessages` rejects, and leaves entries without a checksum to it.
  */
+
 import {
   PACK_ENTRIES,
   PACK_MESSAGE_BYTES,
@@ -13,14 +14,12 @@ import {
 import { areEqual, cell, readInt32, readInt64 } from './bytes'
 import { copyWithCrc } from './crc32'
 import { ENTRY_HEADER_BYTES } from './entry'
+import { hostsExtraBytes } from './hosts'
 
 export { initializeCrc } from './crc32'
 
 const MAGIC_V1: u32 = 0xdaa320a7
 const MAGIC_V2: u32 = 0xdaa320ab
-const BORN_HOST_V6: u32 = 0x10
-const STORE_HOST_V6: u32 = 0x20
-const V6_EXTRA_BYTES: u32 = 12
 const BODY_LENGTH_AT: u32 = 84
 
 /**
@@ -53,10 +52,7 @@ export function packMessages(count: u32, queueId: u32, topicBytes: u32): u32 {
 function hasTopic(message: usize, sizeBytes: u32, topicBytes: u32): bool {
   const magic = readInt32(message + 4)
   if (magic !== MAGIC_V1 && magic !== MAGIC_V2) return false
-  const sysFlag = readInt32(message + 36)
-  let lengthAt = BODY_LENGTH_AT
-  if (sysFlag & BORN_HOST_V6) lengthAt += V6_EXTRA_BYTES
-  if (sysFlag & STORE_HOST_V6) lengthAt += V6_EXTRA_BYTES
+  const lengthAt = BODY_LENGTH_AT + hostsExtraBytes(readInt32(message + 36))
   const bodyBytes = readInt32(message + lengthAt)
   if (bodyBytes > sizeBytes) return false
   const lengthBytes: u32 = magic === MAGIC_V1 ? 1 : 2

@@ -5,6 +5,7 @@
  * every length is bounds-checked, and the caller verifies afterwards that the entries were still
  * there.
  */
+
 import {
   MAX_PLAN_KEYS,
   PLAN_BYTES,
@@ -14,14 +15,16 @@ import {
   PLANS,
 } from '../src/layout'
 import { cell, readInt32, readInt64, setCell } from './bytes'
+import { BORN_HOST_IS_IPV6, bornHostExtraBytes, hostsExtraBytes, STORE_HOST_IS_IPV6 } from './hosts'
 import { beginHashes, continueHash, isAscii, nonNegative } from './java-hash'
 import { findTopic } from './topics'
 
 const ENTRY_HEADER_BYTES: u32 = 48
 const MESSAGE_MAGIC: u32 = 0xdaa320a7
+/** With IPv4 hosts. */
 const BODY_AT: u32 = 88
-/** Transactions, IPv6 hosts, inner batches. */
-const UNUSUAL_SYS_FLAGS: u32 = 0xfc
+/** Transactions, inner batches. */
+const UNUSUAL_SYS_FLAGS: u32 = 0xcc
 
 const TAGS: u32 = 0x53474154
 const KEYS: u32 = 0x5359454b
@@ -73,13 +76,24 @@ export function planEntries(
 
 function planMessage(message: usize, messageBytes: u32, physicalOffset: u64, plan: usize): bool {
   if (readInt32(message) !== messageBytes || readInt32(message + 4) !== MESSAGE_MAGIC) return false
-  if (readInt32(message + 36) & UNUSUAL_SYS_FLAGS) return false
+  const sysFlag = readInt32(message + 36)
+  let extraBytes: u32 = 0
+  let storeTimestampAt = message + 56
+  // One test for both, so that an ordinary message with IPv4 hosts pays nothing for IPv6.
+  if (sysFlag & (UNUSUAL_SYS_FLAGS | BORN_HOST_IS_IPV6 | STORE_HOST_IS_IPV6)) {
+    extraBytes = hostsExtraBytes(sysFlag)
+    storeTimestampAt += bornHostExtraBytes(sysFlag)
+    if (sysFlag & UNUSUAL_SYS_FLAGS || messageBytes < BODY_AT + extraBytes + 3) return false
+  }
+  setCell(plan + 16, readInt64(storeTimestampAt))
+  const bodyAt = BODY_AT + extraBytes
+  const moved = message + extraBytes
   // The last: where a delayed message came from.
-  if (readInt64(message + 28) !== physicalOffset || load<u64>(message, 76) !== 0) return false
+  if (readInt64(message + 28) !== physicalOffset || load<u64>(moved, 76) !== 0) return false
   const end = message + messageBytes
-  const bodyBytes = readInt32(message + 84)
-  if (bodyBytes > messageBytes - BODY_AT - 3) return false
-  const topicAt = message + BODY_AT + bodyBytes
+  const bodyBytes = readInt32(moved + 84)
+  if (bodyBytes > messageBytes - bodyAt - 3) return false
+  const topicAt = message + bodyAt + bodyBytes
   const topicBytes = <u32>load<u8>(topicAt)
   const properties = topicAt + 1 + topicBytes + 2
   if (topicBytes > 127 || properties > end) return false
@@ -96,7 +110,6 @@ function planMessage(message: usize, messageBytes: u32, physicalOffset: u64, pla
   if (!isAscii || <i32>keyCount > MAX_PLAN_KEYS) return false
   setCell(plan, readInt64(message + 20))
   setCell(plan + 8, physicalOffset)
-  setCell(plan + 16, readInt64(message + 56))
   store<u32>(plan, messageBytes, 24)
   store<i32>(plan, tagsCode, 28)
   store<u32>(plan, readInt32(message + 12), 32)

@@ -17,10 +17,10 @@ import { areEqual, readInt32, readInt64 } from '../bytes'
 import { combineCrc, continueCrc, crc32 } from '../crc32'
 import { ENTRY_HEADER_BYTES } from '../entry'
 import { evaluate } from './evaluate'
-import { BODY_AT, findParts, findProperties, propertiesAt, topicAt, topicBytes } from './parts'
+import { bodyAt, findParts, findProperties, propertiesAt, topicAt, topicBytes } from './parts'
 
-/** IPv6 hosts, inner batches. */
-const UNUSUAL_SYS_FLAGS: u32 = 0xf0
+/** Inner batches. */
+const UNUSUAL_SYS_FLAGS: u32 = 0xc0
 
 /**
  * The checksum of a shorter body is computed faster than joined to those of the parts around it.
@@ -74,10 +74,10 @@ function isRight(message: usize, messageBytes: u32, physicalOffset: u64): bool {
   if (readInt32(entry) !== 1 || readInt32(entry + 44) !== messageBytes) return false
   if (readInt64(entry + 24) !== physicalOffset - ENTRY_HEADER_BYTES) return false
   const end = message + messageBytes
-  const bodyBytes = <u32>(topicAt - message) - BODY_AT
+  const bodyBytes = <u32>(topicAt - bodyAt)
   const entryCrc = readInt32(entry + 40)
   if (bodyBytes < MIN_SKIPPED_BYTES) return crc32(message, end, 0) === entryCrc
-  const head = ~continueCrc(message, message + BODY_AT, ~0)
+  const head = ~continueCrc(message, bodyAt, ~0)
   const upToBody = combineCrc(head, readInt32(message + 8), bodyBytes)
   const difference = crc32(topicAt, end, upToBody) ^ entryCrc
   // Messages keep 31 bits of their body's checksum. The second number is what the last bit adds.

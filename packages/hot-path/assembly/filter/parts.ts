@@ -4,18 +4,21 @@
  * caller verifies afterwards that the message was still there. `../plan.ts` has a separate loop for
  * its three fixed names, because a name table costs a third more per stored message.
  */
+
 import { PROPERTIES_AT, PROPERTY_BYTES } from '../../src/filter-kinds'
 import { FILTER } from '../../src/layout'
 import { areEqual, readInt32, readInt64 } from '../bytes'
+import { hostsExtraBytes } from '../hosts'
 
-export const BODY_AT: u32 = 88
-/** A message without body, topic and properties. */
+/** With IPv4 hosts: where the body is, and a message without body, topic and properties. */
+const BODY_AT: u32 = 88
 const FIXED_BYTES: u32 = 91
 const MAGIC: u32 = 0xdaa320a7
 const NAME_END: u8 = 1
 const VALUE_END: u8 = 2
 
 /** Of the message that `findParts` was called for last. */
+export let bodyAt: usize = 0
 export let topicAt: usize = 0
 export let topicBytes: u32 = 0
 /** They end where the message does. */
@@ -33,10 +36,13 @@ export function findParts(
 ): bool {
   if (messageBytes < FIXED_BYTES || readInt32(message) !== messageBytes) return false
   if (readInt32(message + 4) !== MAGIC || readInt64(message + 28) !== physicalOffset) return false
-  if (readInt32(message + 36) & unusualSysFlags) return false
-  const bodyBytes = readInt32(message + 84)
-  if (bodyBytes > messageBytes - FIXED_BYTES) return false
-  topicAt = message + BODY_AT + bodyBytes
+  const sysFlag = readInt32(message + 36)
+  const extraBytes = hostsExtraBytes(sysFlag)
+  if (sysFlag & unusualSysFlags || messageBytes < FIXED_BYTES + extraBytes) return false
+  bodyAt = message + BODY_AT + extraBytes
+  const bodyBytes = readInt32(bodyAt - 4)
+  if (bodyBytes > messageBytes - FIXED_BYTES - extraBytes) return false
+  topicAt = bodyAt + bodyBytes
   topicBytes = <u32>load<u8>(topicAt)
   propertiesAt = topicAt + 1 + topicBytes + 2
   const end = message + messageBytes

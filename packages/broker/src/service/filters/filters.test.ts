@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { MessageFilterWork } from '@ringledger/hot-path'
+import { encodeHost } from '@ringledger/protocol'
 import { MessageReader } from '@ringledger/store/message-reader'
 import fc from 'fast-check'
 import { FakeLog } from '../../../../store/src/store/log/log-fake.ts'
@@ -241,6 +242,7 @@ test('filters that would take long are rejected; those at the limits work', () =
 /** Stored messages, and what the WebAssembly module says of them. */
 const TOPIC = 'Orders'
 const QUEUE = { topic: TOPIC, queueId: 3 }
+const HOSTS = [encodeHost('10.0.0.1', 1), encodeHost('fd00::1', 1)]
 const SIZES = { arenaBytes: 64 * 1024, withModule: true }
 
 /** Values that Java reads in its own way, beside ordinary ones. */
@@ -284,7 +286,8 @@ function stored(all: readonly Properties[], log = written): Stored {
     const text = pairs.map(([name, value]) => `${name}\u0001${value}`).join('\u0002')
     const body = Buffer.alloc(at * 40, at)
     const message = { ...QUEUE, queueOffset: queueOffsets[at]!, body, properties: text }
-    physicalOffsets[at] = log.append(message)
+    const hosts = { bornHost: HOSTS[at % 2]!, storeHost: HOSTS[(at >> 1) % 2]! }
+    physicalOffsets[at] = log.append({ ...message, ...hosts })
     sizesBytes[at] = log.end - physicalOffsets[at]!
   }
   return { log, physicalOffsets, sizesBytes, queueOffsets, count }

@@ -8,13 +8,15 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
 import { EntryPlans } from '@ringledger/hot-path'
-import { decodeMessage } from '@ringledger/protocol'
+import { decodeMessage, encodeHost } from '@ringledger/protocol'
 import fc from 'fast-check'
 import { KeyIndex } from '../index/key-index.ts'
 import { FakeLog } from '../log/log-fake.ts'
 import { MessageReader } from '../log/message-reader.ts'
 import { ConsumeQueues } from '../queues/consume-queues.ts'
 import { Dispatcher } from './dispatcher.ts'
+
+const HOSTS = [encodeHost('10.0.0.1', 1), encodeHost('fd00::1', 1)]
 
 interface Parts {
   log: FakeLog
@@ -43,6 +45,8 @@ function withParts(withModule: boolean, use: (parts: Parts) => void): void {
   const send = (number: number, bodyBytes: number): number =>
     log.append({
       topic: 'T',
+      bornHost: HOSTS[number % 2]!,
+      storeHost: HOSTS[(number >> 1) % 2]!,
       queueOffset: number,
       storeTimestampMs: 1000 + number,
       body: Buffer.alloc(bodyBytes, number),
@@ -129,3 +133,21 @@ for (const withModule of [true, false]) {
     })
   })
 }
+
+test('the module plans messages alike, whichever of their hosts are IPv6', () => {
+  withParts(true, ({ log, send }) => {
+    const numbers = [0, 1, 2, 3]
+    const sent = numbers.map((number) => send(number, 10))
+    const plans = new EntryPlans(log.work!)
+    plans.topics.set('T', [0, 0])
+    assert.equal(plans.plan(log.arena.offsetOf(0), 0, log.end, log.end, 10), 4)
+    assert.deepEqual(
+      numbers.map((at) => [
+        plans.physicalOffset(at),
+        plans.storeTimestampMs(at),
+        plans.keyCount(at),
+      ]),
+      numbers.map((at) => [sent[at], 1000 + at, 1]),
+    )
+  })
+})
