@@ -100,6 +100,9 @@ external:
   annotations: {}
   sourceRanges: []
 
+# true if the primary address of a pod is IPv6. Pods without an IPv4 address do not need it.
+ipv6: false
+
 networkPolicy:
   enabled: true
 

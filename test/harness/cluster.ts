@@ -17,7 +17,6 @@ import { layoutOfFile } from './thread-layout.ts'
 
 export const CLUSTER_NAME = 'TestCluster'
 export const BROKER_NAME = 'TestGroup'
-const HOST = '127.0.0.1'
 /** A broker also listens on listenPort - 2, so ports are ten apart. */
 const BROKER_PORT_STEP = 10
 /** Of a broker's port for the other members from that for clients. */
@@ -39,6 +38,8 @@ export const STEADY_LEADER: Readonly<Record<string, string>> = { electionTimeout
 export interface ClusterOptions {
   /** Those with which the group begins. */
   readonly nodes: 1 | 3
+  /** The loopback address of all servers. Default: 127.0.0.1. */
+  readonly ip?: '::1'
   /** Further nodes that the test starts and adds to the group. */
   readonly joining?: number
   /**
@@ -83,6 +84,9 @@ export class Cluster {
   readonly name: string
   /** In use only with the option `groupAddress`. */
   readonly groupAddress: string
+  readonly #ip: string
+  /** As it stands before a port. */
+  readonly #host: string
   readonly #hasNameServer: boolean
   /** The setting `threads`. */
   readonly #threads: string
@@ -97,6 +101,8 @@ export class Cluster {
   private constructor(directory: string, basePorts: readonly number[], options: ClusterOptions) {
     const [basePort = 0] = basePorts
     this.directory = directory
+    this.#ip = options.ip ?? '127.0.0.1'
+    this.#host = options.ip === undefined ? this.#ip : `[${this.#ip}]`
     this.#threads = options.settings?.threads ?? layoutOfFile() ?? 'auto'
     this.#environment = options.environment
     this.#checkout = options.checkout ?? (() => ROOT)
@@ -104,12 +110,12 @@ export class Cluster {
     process.once('exit', this.#removeData)
     this.name = options.beside?.name ?? BROKER_NAME
     this.#hasNameServer = options.beside === undefined
-    this.nameServer = options.beside?.cluster.nameServer ?? `${HOST}:${basePort}`
-    this.groupAddress = `${HOST}:${basePort + GROUP_PORT_OFFSET}`
+    this.nameServer = options.beside?.cluster.nameServer ?? `${this.#host}:${basePort}`
+    this.groupAddress = `${this.#host}:${basePort + GROUP_PORT_OFFSET}`
     const { nodes, joining = 0, together = [] } = options
     this.#nodes = Array.from({ length: nodes + joining }, (_, index) => ({
       id: `n${index}`,
-      address: `${HOST}:${basePort + (index + 1) * BROKER_PORT_STEP}`,
+      address: `${this.#host}:${basePort + (index + 1) * BROKER_PORT_STEP}`,
       configPaths: ['', ...together].map((name) => join(directory, `n${index}${name}.conf`)),
       process: undefined,
       out: index >= nodes || options.later?.includes(`n${index}`) === true,
@@ -119,7 +125,7 @@ export class Cluster {
     }
     for (const [index, { configPaths, address }] of this.#nodes.entries()) {
       writeConfig(configPaths[0] ?? '', {
-        ...this.#common(address.slice(HOST.length + 1)),
+        ...this.#common(portIn(address)),
         ...this.#membership(index, nodes),
         storePathRootDir: join(directory, `n${index}`),
         dLegerSelfId: `n${index}`,
@@ -176,12 +182,12 @@ export class Cluster {
 
   /** The address where the other members connect. */
   peerAddressOf(id: string): string {
-    return `${HOST}:${Number(this.addressOf(id).slice(HOST.length + 1)) + PEER_PORT_OFFSET}`
+    return `${this.#host}:${Number(portIn(this.addressOf(id))) + PEER_PORT_OFFSET}`
   }
 
   /** Where a replica listens for the group address, if that is `balanced`. */
   groupPortOf(id: string): number {
-    return Number(this.addressOf(id).slice(HOST.length + 1)) + GROUP_LISTEN_OFFSET
+    return Number(portIn(this.addressOf(id))) + GROUP_LISTEN_OFFSET
   }
 
   /** @throws Error when it does not run. */
@@ -305,12 +311,12 @@ export class Cluster {
     const portOf = (index: number): number => basePort + (index + 1) * BROKER_PORT_STEP
     const peers = this.#nodes
       .slice(0, nodes)
-      .map(({ id }, index) => `${id}-${HOST}:${portOf(index) + PEER_PORT_OFFSET}`)
+      .map(({ id }, index) => `${id}-${this.#host}:${portOf(index) + PEER_PORT_OFFSET}`)
     for (const [index, { id, configPaths }] of this.#nodes.entries()) {
       writeConfig(configPaths[at] ?? '', {
         ...this.#common(String(portOf(index))),
         ...(groupAddress === 'shared' && {
-          groupAddress: `${HOST}:${basePort + GROUP_PORT_OFFSET}`,
+          groupAddress: `${this.#host}:${basePort + GROUP_PORT_OFFSET}`,
         }),
         brokerName: name,
         dLegerGroup: name,
@@ -325,8 +331,8 @@ export class Cluster {
   async #start({ nameServerSettings }: ClusterOptions): Promise<void> {
     if (this.#hasNameServer) {
       writeConfig(join(this.directory, 'namesrv.conf'), {
-        listenPort: this.nameServer.slice(HOST.length + 1),
-        bindAddress: HOST,
+        listenPort: portIn(this.nameServer),
+        bindAddress: this.#ip,
         kvConfigPath: join(this.directory, 'kvConfig.json'),
         ...nameServerSettings,
       })
@@ -399,8 +405,8 @@ export class Cluster {
     return {
       brokerClusterName: CLUSTER_NAME,
       brokerName: this.name,
-      brokerIP1: HOST,
-      bindAddress: HOST,
+      brokerIP1: this.#ip,
+      bindAddress: this.#ip,
       listenPort,
       namesrvAddr: this.nameServer,
       enableDLegerCommitLog: 'true',
@@ -455,6 +461,10 @@ function portOffsets(nodes: number): number[] {
   const ofClients = ofBrokers.flatMap((port) => [port + GROUP_LISTEN_OFFSET, port])
   const withVipPorts = [GROUP_PORT_OFFSET, ...ofClients].flatMap((port) => [port - 2, port])
   return [0, ...withVipPorts, ...ofBrokers.map((port) => port + PEER_PORT_OFFSET)]
+}
+
+function portIn(address: string): string {
+  return address.slice(address.lastIndexOf(':') + 1)
 }
 
 function writeConfig(path: string, settings: Readonly<Record<string, string>>): void {

@@ -73,6 +73,23 @@ describe('the chart', { skip: missingTools('helm') }, () => {
     assert.equal(ruleOf({ cleanFileForciblyEnable: false }, '--is-upgrade'), 'false')
   })
 
+  test('listens on and advertises IPv6', () => {
+    const find = render({
+      ipv6: true,
+      external: { enabled: true },
+      brokerGroups: { 'broker-a': { externalHost: 'fd00::' } },
+    })
+    const containerOf = (kind, name) => find(kind, name).spec.template.spec.containers[0]
+    const { command, env } = containerOf('StatefulSet', 'mq')
+    assert.ok(command.includes('groupAddress=[fd00::]:10901'))
+    assert.ok(command.includes('brokerIP1=$(POD_IP)'))
+    const podIp = env.find(({ name }) => name === 'POD_IP')
+    assert.equal(podIp.valueFrom.fieldRef.fieldPath, 'status.podIP')
+    assert.ok(containerOf('StatefulSet', 'mq-namesrv').command.includes('bindAddress=::'))
+    assert.ok(containerOf('Deployment', 'mq-console').command.includes('--host=::'))
+    assert.equal(find('Service', 'mq-external').spec.loadBalancerIP, 'fd00::')
+  })
+
   test('restarts a broker group for its own settings, and not for another broker group', () => {
     const podOf = (values) => render(values)('StatefulSet', 'mq').spec.template
     assert.deepEqual(podOf({ brokerGroups: { b: { settings: { deleteWhen: '05' } } } }), podOf({}))

@@ -47,9 +47,17 @@
             - storePathRootDir=/data
             - metricsPromExporterHost=0.0.0.0
             - metricsPromExporterPort=5557
-            - groupAddress={{ .externalHost | default (printf "%s-group.$(POD_NAMESPACE).svc" .set) }}:10901
+            {{- $host := .externalHost | default (printf "%s-group.$(POD_NAMESPACE).svc" .set) }}
+            - groupAddress={{ contains ":" $host | ternary (printf "[%s]" $host) $host }}:10901
+            {{- if $root.Values.ipv6 }}
+            - brokerIP1=$(POD_IP)
+            {{- end }}
           env:
             {{- include "ringledger.env" $role | nindent 12 }}
+            {{- if $root.Values.ipv6 }}
+            - name: POD_IP
+              valueFrom: { fieldRef: { fieldPath: status.podIP } }
+            {{- end }}
           {{- with ($root.Values.objectStore).existingSecret }}
           envFrom: [{ secretRef: { name: {{ quote . }} } }]
           {{- end }}

@@ -24,7 +24,7 @@ spec:
           command:
             - ringledger
             - console
-            - --host=0.0.0.0
+            - {{ if .Values.ipv6 }}"--host=::"{{ else }}--host=0.0.0.0{{ end }}
             {{- range prepend $values.hosts $name }}
             - --name={{ . }}
             {{- end }}

@@ -4,7 +4,7 @@
 {{- $services = append $services (dict "app" .set "host" .externalHost "port" 10901) }}
 {{- end }}
 {{- range $services }}
-{{- $isAddress := regexMatch "^[0-9.]+$" .host }}
+{{- $isAddress := regexMatch "^[0-9.]+$|:" .host }}
 {{- $annotations := deepCopy $.Values.external.annotations }}
 {{- if and .host (not $isAddress) }}
 {{- $_ := set $annotations "external-dns.alpha.kubernetes.io/hostname" .host }}
@@ -18,7 +18,7 @@ metadata:
 spec:
   type: LoadBalancer
   {{- if $isAddress }}
-  loadBalancerIP: {{ .host }}
+  loadBalancerIP: {{ quote .host }}
   {{- end }}
   {{- with $.Values.external.sourceRanges }}
   loadBalancerSourceRanges: {{ toJson . }}

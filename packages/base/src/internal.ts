@@ -3,13 +3,16 @@
  * access the disk, imports only index.ts.
  */
 export {
+  canonicalHost,
   checkAddressList,
   checkAdvertised,
   checkBindAddress,
   checkSeparators,
   formatHostPort,
   type HostPort,
+  listenAddressFor,
   parseHostPort,
+  parseReportedAddress,
   splitList,
 } from './config/addresses.ts'
 export { type ConfigLine, configLines } from './config/config-lines.ts'

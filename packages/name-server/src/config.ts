@@ -84,7 +84,7 @@ class StartSchema {
     max: 65535,
   })
   readonly bindAddress: Setting<string> = textSetting({
-    doc: 'Local address that the port is bound to.',
+    doc: 'Local address of the port. 0.0.0.0 means all, including those of IPv6 on a host without IPv4; :: always includes them.',
     defaultValue: '0.0.0.0',
     check: checkBindAddress,
   })

@@ -38,6 +38,37 @@ export function formatHostPort({ host, port }: HostPort): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
 }
 
+/**
+ * Reads an address that a server reports. RocketMQ and the membership configuration join host and
+ * port without brackets, so the last colon separates them.
+ */
+export function parseReportedAddress(text: string): HostPort | string {
+  const [, host = '', port] = /^(.*):(\d+)$/.exec(text) ?? []
+  return parseHostPort(isIP(host) === 6 ? `[${host}]:${port}` : text)
+}
+
+/**
+ * The one spelling of an IPv6 address by which hosts are compared: that of RFC 5952, without
+ * brackets. An IPv4 address that is mapped into IPv6 loses its prefix. Other hosts are unchanged.
+ */
+export function canonicalHost(text: string): string {
+  const host = text.replace(/^\[(.*)\]$/, '$1')
+  if (isIP(host) !== 6 || host.includes('%')) return text
+  const shortest = new URL(`http://[${host}]`).hostname.slice(1, -1)
+  const [, high, low = ''] = /^::ffff:(\w+):(\w+)$/.exec(shortest) ?? []
+  if (high === undefined) return shortest
+  return Buffer.from(high.padStart(4, '0') + low.padStart(4, '0'), 'hex').join('.')
+}
+
+/**
+ * The address to listen on, for a server that is reached at `hosts`. As in RocketMQ, 0.0.0.0 means
+ * all addresses. It includes IPv6 only where that is in use, because the firewall of an IPv4
+ * deployment may not cover IPv6.
+ */
+export function listenAddressFor(bindAddress: string, hosts: readonly string[]): string {
+  return bindAddress === '0.0.0.0' && hosts.some((host) => isIP(host) === 6) ? '::' : bindAddress
+}
+
 /** Commas, spaces and their Chinese forms, which are common mistakes for ";". */
 const OTHER_SEPARATOR = /[,，；、]|\s+(?=\S)/
 
@@ -63,10 +94,13 @@ export function checkAddressList(text: string): string | undefined {
 
 /** An address that clients can connect to. */
 export function checkAdvertised(text: string): string | undefined {
-  if (isIP(text) !== 4 && (!HOST_NAME.test(text) || looksLikeBrokenIpv4(text))) {
-    return 'must be an IPv4 address or a host name; clients get it from the name server'
+  const host = canonicalHost(text)
+  if (isIP(host) === 0 && (!HOST_NAME.test(host) || looksLikeBrokenIpv4(host))) {
+    return 'must be an IP address or a host name; clients get it from the name server'
   }
-  return text === '0.0.0.0' ? 'must be an address that clients can reach, not 0.0.0.0' : undefined
+  if (host.includes('%')) return 'must be an address without a zone, which only this host knows'
+  const isEvery = host === '0.0.0.0' || host === '::'
+  return isEvery ? `must be an address that clients can reach, not ${host}` : undefined
 }
 
 export function checkBindAddress(text: string): string | undefined {

@@ -5,7 +5,7 @@ import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
 import { isPlain, type NodeSettings } from '../settings/node-settings.ts'
 import { grantKey } from '../shared/core-port-api.ts'
-import { ownHost } from '../shared/own-host.ts'
+import { addressTail, ownHost } from '../shared/own-host.ts'
 import { storeHostOf } from '../shared/store-host.ts'
 import { ACCESS_CHANGES_WORD_AT } from '../shared/wiring.ts'
 import { GrantedSends, type GrantMirror } from './granted-sends.ts'
@@ -27,7 +27,7 @@ export function makeSendWork(
     isPlain: isPlain(settings),
     brokerProperties: brokerProperties(settings),
     answerTail: sendExtConstants(settings.regionId, settings.traceOn).last,
-    uniqueIds: new UniqueIds(ownHost(settings).subarray(0, 4), process.pid),
+    uniqueIds: new UniqueIds(addressTail(ownHost(settings)), process.pid),
   })
 }
 

@@ -2,7 +2,9 @@
  * Serves scrapes and health checks on the main thread. Invariants: concurrent scrapes share one
  * request to the broker thread, and a scrape waits for it only for a bounded time.
  */
+
 import { eventLogOf, type LogSink } from '@ringledger/base'
+import { formatHostPort } from '@ringledger/base/internal'
 import { exposition } from '../metrics/exposition.ts'
 import { MetricsServer } from '../metrics/metrics-server.ts'
 import { joinPieces, MetricSamples, type SamplePiece } from '../metrics/samples.ts'
@@ -60,7 +62,8 @@ export class BrokerMetrics {
   async listen(): Promise<void> {
     const { metrics, log } = this.#dependencies
     const port = await this.#server.listen(metrics, eventLogOf(log))
-    if (port > 0) log('info', `serving metrics at http://${metrics.host}:${port}/metrics`)
+    const address = formatHostPort({ host: metrics.host, port })
+    if (port > 0) log('info', `serving metrics at http://${address}/metrics`)
   }
 
   /** Call when the other threads start. */

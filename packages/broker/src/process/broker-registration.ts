@@ -2,7 +2,9 @@
  * Decides when this replica registers with the name servers, and with which broker id. Invariant:
  * it takes broker id 0 only while it serves as the leader.
  */
+
 import type { LogSink } from '@ringledger/base'
+import { formatHostPort } from '@ringledger/base/internal'
 import type { Registration } from '@ringledger/store/registration'
 import { followerBrokerId, isAlone, isPlain, type NodeSettings } from '../settings/node-settings.ts'
 import type { BrokerCommand, BrokerNote } from '../shared/wiring.ts'
@@ -157,9 +159,9 @@ export class BrokerRegistration {
 }
 
 /** Where clients and, in RocketMQ, Slaves connect. */
-function addressesAt({ listenPort }: NodeSettings, address: string): RegisteredAddresses {
+function addressesAt({ listenPort }: NodeSettings, host: string): RegisteredAddresses {
   return {
-    brokerAddress: `${address}:${listenPort}`,
-    haServerAddress: `${address}:${listenPort + 1}`,
+    brokerAddress: formatHostPort({ host, port: listenPort }),
+    haServerAddress: formatHostPort({ host, port: listenPort + 1 }),
   }
 }

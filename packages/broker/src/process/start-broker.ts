@@ -4,6 +4,7 @@
  * reported as a fatal failure. Invariant: the main thread does no work per message; it registers
  * the broker and tracks its role.
  */
+
 import { randomBytes } from 'node:crypto'
 import { flushCompileCache } from 'node:module'
 import type { Worker } from 'node:worker_threads'
@@ -23,6 +24,7 @@ import { ResponseCode } from '@ringledger/protocol'
 import { Doorbell } from 'sharedarraybuffer-ringbuffer'
 import { ownThreadMs } from '../metrics/thread-times.ts'
 import { groupListenPortOf } from '../settings/group-address.ts'
+import { withListenAddresses } from '../settings/listen-addresses.ts'
 import { currentLevel, withSharedLevel } from '../settings/log-level.ts'
 import { isAlone, type NodeSettings } from '../settings/node-settings.ts'
 import type { BrokerGroupChange, ChangeBrokerGroups } from '../shared/broker-group-changes.ts'
@@ -80,7 +82,7 @@ export interface RunningBroker {
    */
   readonly whenFailed: Promise<never>
   status(): BrokerStatus
-  /** Changes the IPv4 address of `brokerIP1`, for name servers and new messages. */
+  /** Changes the address of `brokerIP1` within its IP version, for name servers and new messages. */
   moveTo(address: string): void
   /** Changes `preferredLeaderId`. */
   preferLeader(id: string): void
@@ -181,7 +183,7 @@ class BrokerProcess implements RunningBroker {
     this.#isMember = !settings.joinsGroup
     const isForwardedTo = settings.groupAddress !== '' || settings.migrationPort !== 0
     this.#settings = {
-      ...withSharedLevel(withSharedStoreHost(withSharedHost(settings))),
+      ...withSharedLevel(withSharedStoreHost(withSharedHost(withListenAddresses(settings)))),
       memberCount: new SharedArrayBuffer(4),
       ...(isForwardedTo && { forwardingKey: randomBytes(32).toString('hex') }),
     }

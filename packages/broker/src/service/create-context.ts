@@ -25,7 +25,7 @@ import { isPlain, type NodeSettings } from '../settings/node-settings.ts'
 import { hasBackup } from '../settings/object-store-keys.ts'
 import type { CorePort } from '../shared/core-port-api.ts'
 import { RETURNED_FLAG } from '../shared/leader-requests.ts'
-import { ownHost } from '../shared/own-host.ts'
+import { addressTail, ownHost } from '../shared/own-host.ts'
 import { type Response, type Ticket, writeResponse } from '../shared/response-frames.ts'
 import { storeHostOf } from '../shared/store-host.ts'
 import { createAccess } from './access/create-access.ts'
@@ -157,7 +157,7 @@ export function createContext(
       log: eventLogOf(report.log),
     }),
     deferred: new ByteBudget(MAX_DEFERRED_BYTES),
-    uniqueIds: new UniqueIds(ownHost(settings).subarray(0, 4), dependencies.processId, random),
+    uniqueIds: new UniqueIds(addressTail(ownHost(settings)), dependencies.processId, random),
     delayLevelsMs: parseDelayLevels(settings.messageDelayLevel),
     startedAtMs: clock.wallMs(),
     diskFull: dependencies.diskFull,

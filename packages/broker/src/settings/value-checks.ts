@@ -1,5 +1,7 @@
 /** Validators of single values. Each returns an error message, or undefined. */
+
 import { isIP } from 'node:net'
+import { canonicalHost } from '@ringledger/base/internal'
 
 /** Names of brokers, clusters and Raft groups become parts of topic names and file names. */
 export function checkName(text: string): string | undefined {
@@ -28,6 +30,7 @@ export function checkHours(text: string): string | undefined {
   return areHours ? undefined : 'must be hours of the day, 0 to 23: 04, or 04;16'
 }
 
-export function isLoopback(host: string): boolean {
+export function isLoopback(text: string): boolean {
+  const host = canonicalHost(text)
   return host === 'localhost' || host === '::1' || (isIP(host) === 4 && host.startsWith('127.'))
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Logger } from '../log.ts'
-import { AdvertisedHost, lookUpIpv4 } from './advertised-host.ts'
+import { AdvertisedHost, lookUpAll } from './advertised-host.ts'
 
 function host(name: string, responses: (string[] | Error)[]) {
   const lines: string[] = []
@@ -17,7 +17,7 @@ function host(name: string, responses: (string[] | Error)[]) {
 
 test('an address is taken as it is, and localhost is known everywhere', async () => {
   assert.equal(await host('10.0.0.1', []).found.find(), '10.0.0.1')
-  assert.deepEqual(new Set(await lookUpIpv4('localhost')), new Set(['127.0.0.1']))
+  assert.equal((await lookUpAll('localhost'))[0], '127.0.0.1')
 })
 
 test('a name is followed to its new address, and keeps one of several', async () => {
@@ -50,4 +50,14 @@ test('a name that only this machine can use is reported', async () => {
   const { found, lines } = host('vm', [['127.0.1.1']])
   assert.equal(await found.find(), '127.0.1.1')
   assert.match(lines[0]!, /is a loopback address, unreachable from other hosts/)
+})
+
+test('a name keeps the IP version of its first address', async () => {
+  const { found, lines } = host('mq', [['fd00::1'], ['10.0.0.1', 'fd00::2'], ['10.0.0.1']])
+  assert.equal(await found.find(), 'fd00::1')
+  assert.equal(await found.find(), 'fd00::2')
+  assert.equal(await found.find(), 'fd00::2')
+  assert.deepEqual(lines, [
+    'brokerIP1=mq has no IPv6 address; a restart uses 10.0.0.1; advertising fd00::2',
+  ])
 })

@@ -1,6 +1,7 @@
 /** The lifecycle of one broker group's replica in this process: start, status and shutdown. */
 
 import { sinkOf } from '@ringledger/base'
+import { formatHostPort } from '@ringledger/base/internal'
 import type { ChangeBrokerGroups, NodeSettings, RunningBroker } from '@ringledger/broker'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { withPreferredLeader } from '../config/broker-group-configs.ts'
@@ -60,7 +61,7 @@ export class BrokerGroup {
     this.#broker = broker
     if (this.config.settings !== settings) this.shareProcess()
     this.#stopFollowing = host.follow((address) => broker.moveTo(address))
-    const address = `${brokerIP1}:${settings.listenPort}`
+    const address = formatHostPort({ host: brokerIP1, port: settings.listenPort })
     const id = settings.dLegerSelfId
     this.#log.info({ id, address }, `broker ${settings.brokerName} is listening`)
     if (settings.tls !== undefined) this.#log.info({}, describeTls(settings.tls.server))

@@ -1,9 +1,12 @@
 /** `console`: serves the web console for monitoring and managing a cluster. */
+
 import type { AddressInfo } from 'node:net'
 import type { serve as Serve } from '@hono/node-server'
 import { LedgerError } from '@ringledger/base'
+import { formatHostPort, listenAddressFor } from '@ringledger/base/internal'
 import { limitHttpConnections } from '@ringledger/network/internal'
 import { type Command, InvalidArgumentError } from 'commander'
+import { firstAddress } from '../config/environment.ts'
 import { prepareFiles } from '../console/page-files.ts'
 import { DEFAULT_NAME_SERVER, nameServersFrom } from '../mqadmin/admin.ts'
 import { credentialsFrom, tlsFrom } from '../mqadmin/credentials.ts'
@@ -73,9 +76,10 @@ async function listen(
 ): Promise<number> {
   const { serve } = await import('@hono/node-server')
   return await new Promise((resolve, reject) => {
-    const server = serve({ fetch, port, hostname: host }, (address: AddressInfo) => {
+    const hostname = listenAddressFor(host, [firstAddress()])
+    const server = serve({ fetch, port, hostname }, (address: AddressInfo) => {
       const shown = host === '0.0.0.0' || host === '::' ? 'localhost' : host
-      const url = `http://${shown.includes(':') ? `[${shown}]` : shown}:${address.port}`
+      const url = `http://${formatHostPort({ host: shown, port: address.port })}`
       process.stdout.write(`The console of ${cluster} is at ${url} (Ctrl-C stops it)\n`)
       announce('listening')
       setImmediate(prepareFiles)

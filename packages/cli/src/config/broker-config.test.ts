@@ -273,7 +273,7 @@ test('clients may be told a host name, which stays in the configuration', () => 
     const { settings, effective } = read(`brokerIP1=${name}`)
     assert.deepEqual([settings.brokerIP1, effective.get('brokerIP1')], [name, name])
   }
-  for (const wrong of ['0.0.0.0', '10.0.0.256', 'YOUR HOST IP', 'fd00::1', 'a:1']) {
+  for (const wrong of ['0.0.0.0', '10.0.0.256', 'YOUR HOST IP', 'fd00::g', 'a:1']) {
     assert.match(problems(`brokerIP1=${wrong}`)[0]!, /:1: brokerIP1=".*": must be an /, wrong)
   }
 })
@@ -388,3 +388,21 @@ function problemsOrNone(text: string): string[] {
     return error.message.split('\n')
   }
 }
+
+test('brokerIP1 takes an IPv6 address in any spelling, if clients can use it', () => {
+  for (const text of ['fd00::1', '[fd00::1]', 'FD00:0:0:0:0:0:0:1']) {
+    assert.equal(read(`brokerIP1=${text}`).settings.brokerIP1, 'fd00::1')
+  }
+  assert.equal(read('groupAddress=[FD00:0::9]:10901').settings.groupAddress, '[fd00::9]:10901')
+  assert.equal(read('brokerIP1=::ffff:10.0.0.1').settings.brokerIP1, '10.0.0.1')
+  assert.match(problems('brokerIP1=0::0')[0], /that clients can reach, not ::/)
+  assert.match(problems('brokerIP1=fe80::1%eth0')[0], /without a zone/)
+  assert.match(problems('brokerIP1=[::1]:10911')[0], /must be an IP address or a host name/)
+})
+
+test('replicas that use IPv6 only among themselves advertise IPv4', () => {
+  const file = 'dLegerPeers=n0-[fd00::1]:40911;n1-[FD00::2]:40911\nnamesrvAddr=ns:9876'
+  const on = (address) => read(file, { address, addresses: [address, 'fd00::2'] }).settings
+  assert.equal(on('10.1.2.3').brokerIP1, '10.1.2.3')
+  assert.equal(on('fd01::9').brokerIP1, 'fd00::2')
+})

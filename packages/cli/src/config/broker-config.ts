@@ -7,8 +7,11 @@ import { join } from 'node:path'
 import { type ConfigRemarks, formatSettings, readSettings } from '@ringledger/base'
 import {
   type ConfigOrigin,
+  canonicalHost,
   checkAddressList,
+  formatHostPort,
   meantValue,
+  parseHostPort,
   splitList,
 } from '@ringledger/base/internal'
 import type { NodeSettings } from '@ringledger/broker'
@@ -112,7 +115,11 @@ export function readBrokerConfig(
 function fillIn(values: BrokerKeys, environment: ConfigEnvironment): BrokerKeys {
   const keys = { ...values }
   keys.brokerName ||= environment.hostName.replace(/[^a-zA-Z0-9_.-]/g, '_') || 'DEFAULT_BROKER'
-  keys.brokerIP1 ||= environment.address
+  keys.brokerIP1 = canonicalHost(keys.brokerIP1 || environment.address)
+  const group = parseHostPort(keys.groupAddress)
+  if (typeof group !== 'string') {
+    keys.groupAddress = formatHostPort({ ...group, host: canonicalHost(group.host) })
+  }
   keys.rocketmqHome ||= environment.variables.ROCKETMQ_HOME ?? ''
   keys.dLegerGroup ||= keys.brokerName
   keys.dLegerPeers ||= `n0-127.0.0.1:${SINGLE_NODE_PORT}`

@@ -8,6 +8,8 @@ import {
   totalmem,
 } from 'node:os'
 
+const LINK_LOCAL = /^(169\.254\.|fe[89ab][\da-f]:)/i
+
 export interface ConfigEnvironment {
   readonly variables: Readonly<Record<string, string | undefined>>
   readonly homeDirectory: string
@@ -35,12 +37,20 @@ export function systemEnvironment(): ConfigEnvironment {
   }
 }
 
-/** The address of this machine that others can most likely reach. */
-export function firstAddress(): string {
-  return (
-    allInterfaces().find(({ family, internal }) => family === 'IPv4' && !internal)?.address ??
-    '127.0.0.1'
-  )
+/**
+ * The address of this machine that others can most likely reach. Some IPv6 networks add a
+ * link-local IPv4 address for outgoing connections, so that kind comes last.
+ */
+export function firstAddress(
+  interfaces: readonly Pick<
+    NetworkInterfaceInfo,
+    'address' | 'family' | 'internal'
+  >[] = allInterfaces(),
+): string {
+  const external = interfaces.filter(({ internal }) => !internal)
+  const routable = external.filter(({ address }) => !LINK_LOCAL.test(address))
+  const isIpv4 = ({ family }: { family: string }): boolean => family === 'IPv4'
+  return (routable.find(isIpv4) ?? routable[0] ?? external.find(isIpv4))?.address ?? '127.0.0.1'
 }
 
 function allInterfaces(): NetworkInterfaceInfo[] {

@@ -7,6 +7,7 @@ import {
   type SettingValues,
   textSetting,
 } from '@ringledger/base'
+import { listenAddressFor } from '@ringledger/base/internal'
 import { SignerSchema, usersIn } from '@ringledger/broker/settings'
 import { liveSchema, type NameServerOptions, startSchema } from '@ringledger/name-server'
 import { type ConfigEnvironment, systemEnvironment } from './environment.ts'
@@ -82,7 +83,7 @@ export function loadNameServerConfig(
   if (remarks.problems.length > 0) reject(source, remarks.problems)
   return {
     options: {
-      ...toOptions(keys),
+      ...toOptions(keys, environment),
       ...(configFile !== undefined && { configStorePath: configFile }),
       commandLineKeys,
       tls: tls.server,
@@ -92,7 +93,10 @@ export function loadNameServerConfig(
   }
 }
 
-function toOptions(keys: NameServerKeys): NameServerConfig['options'] {
+function toOptions(
+  keys: NameServerKeys,
+  { address }: ConfigEnvironment,
+): NameServerConfig['options'] {
   const { listenPort, bindAddress, serverChannelMaxIdleTimeSeconds, ...rest } = keys
   const { kvConfigPath, configStorePath: _file, rocketmqHome: _home, ...others } = rest
   const {
@@ -103,7 +107,7 @@ function toOptions(keys: NameServerKeys): NameServerConfig['options'] {
   } = others
   return {
     listenPort,
-    host: bindAddress,
+    host: listenAddressFor(bindAddress, [address]),
     idleTimeoutMs: serverChannelMaxIdleTimeSeconds * 1_000,
     kvConfigPath,
     settings,

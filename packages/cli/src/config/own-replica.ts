@@ -2,7 +2,9 @@
  * Finds this host in `dLegerPeers`, so that one configuration file serves all replicas. The match
  * must be unique: replicas that share a host need an explicit `dLegerSelfId`.
  */
-import { isIPv4 } from 'node:net'
+
+import { isIP } from 'node:net'
+import { canonicalHost } from '@ringledger/base/internal'
 import { parsePeers } from '@ringledger/broker/settings'
 import type { ConfigEnvironment } from './environment.ts'
 
@@ -10,6 +12,7 @@ interface MemberKeys {
   readonly dLegerPeers: string
   readonly dLegerSelfId: string
   readonly brokerIP1: string
+  readonly namesrvAddr: string
 }
 
 /**
@@ -26,11 +29,16 @@ export function asOwnReplica<Keys extends MemberKeys>(
     typeof peers === 'string' ? [] : peers.filter(({ host }) => isHere(host, environment))
   const [own] = here
   if (own === undefined || here.length > 1) return keys
-  const brokerIP1 = keys.brokerIP1 || (isIPv4(own.host) ? own.host : '')
+  // On a host with both versions, IPv6 may be for replication only. The name servers show that.
+  const clientsUseIpv6 = isIP(environment.address) === 6 || keys.namesrvAddr.includes('[')
+  const isForClients = isIP(own.host) === 4 || (isIP(own.host) === 6 && clientsUseIpv6)
+  const brokerIP1 = keys.brokerIP1 || (isForClients ? own.host : '')
   return { ...keys, dLegerSelfId: own.id, brokerIP1 }
 }
 
 /** A pod's host name is the first part of its name in the cluster. */
 function isHere(host: string, { addresses, hostName }: ConfigEnvironment): boolean {
-  return addresses.includes(host) || host === hostName || host.startsWith(`${hostName}.`)
+  return (
+    addresses.includes(canonicalHost(host)) || host === hostName || host.startsWith(`${hostName}.`)
+  )
 }

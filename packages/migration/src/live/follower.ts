@@ -4,7 +4,7 @@
  * the very process that was fenced.
  */
 import { type EventLog, LedgerError } from '@ringledger/base'
-import { parseHostPort } from '@ringledger/base/internal'
+import { parseReportedAddress } from '@ringledger/base/internal'
 import { DLedgerStream } from '../copy/dledger-stream.ts'
 import { HaStream } from '../copy/ha-stream.ts'
 import type { LogCopy } from '../copy/log-copy.ts'
@@ -170,7 +170,7 @@ export class Follower {
       const fileBytes = Number(master.settings.mappedFileSizeCommitLog)
       return new DLedgerStream({ ...common, peer: ledgerPeerOf(master), fileBytes })
     }
-    const address = parseHostPort(master.haAddress)
+    const address = parseReportedAddress(master.haAddress)
     if (typeof address === 'string') throw new Error(`the master's HA address ${address}`)
     return new HaStream({ ...common, address, isControllerMode: master.mode === 'controller mode' })
   }

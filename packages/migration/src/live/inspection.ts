@@ -6,7 +6,7 @@
 import { statfsSync } from 'node:fs'
 import { connect } from 'node:net'
 import { makeDirectory } from '@ringledger/base'
-import { parseHostPort } from '@ringledger/base/internal'
+import { parseReportedAddress } from '@ringledger/base/internal'
 import { RequestCode } from '@ringledger/protocol'
 import { DLedgerClient } from '../copy/dledger-stream.ts'
 import type { MigrationSettings } from '../settings.ts'
@@ -285,7 +285,7 @@ async function epochProblems(remote: Remote, master: string, range: LogRange): P
 }
 
 function haProblems({ haAddress }: Master): Promise<string[]> {
-  const address = parseHostPort(haAddress)
+  const address = parseReportedAddress(haAddress)
   if (typeof address === 'string') return Promise.resolve([`the master's HA address ${address}`])
   return new Promise((resolve) => {
     const socket = connect({ ...address, timeout: CONNECT_TIMEOUT_MS })

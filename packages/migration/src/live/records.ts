@@ -5,7 +5,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { LedgerError, makeDirectory } from '@ringledger/base'
-import { parseHostPort, replaceFile } from '@ringledger/base/internal'
+import { parseReportedAddress, replaceFile } from '@ringledger/base/internal'
 import { formatChecksummed, verifyChecksummed } from '@ringledger/store/checksummed-json'
 import { isCount, isObject } from '@ringledger/store/configs'
 import { STANDBY_NOTE } from '../settings.ts'
@@ -56,7 +56,7 @@ const isText: Check = (value) => typeof value === 'string'
 const isNumber: Check = (value) => isCount(value)
 const isPositive: Check = (value) => isCount(value) && value > 0
 const isAddress: Check = (value) =>
-  typeof value === 'string' && typeof parseHostPort(value) !== 'string'
+  typeof value === 'string' && typeof parseReportedAddress(value) !== 'string'
 const isAddressList: Check = (value) => Array.isArray(value) && value.every(isAddress)
 
 function shaped(fields: Readonly<Record<string, Check>>): Check {

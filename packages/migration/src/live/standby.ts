@@ -5,7 +5,7 @@
  */
 import type { Worker } from 'node:worker_threads'
 import { type EventLog, eventLogOf, LedgerError, type LogSink } from '@ringledger/base'
-import { formatHostPort, parseHostPort } from '@ringledger/base/internal'
+import { formatHostPort, parseReportedAddress } from '@ringledger/base/internal'
 import { type GroupRouting, type RequestInit, RequestRelay } from '@ringledger/network'
 import type { LegacyLog } from '@ringledger/plain-log'
 import {
@@ -293,7 +293,7 @@ export class Standby {
   }
 
   #useMaster(address: string): void {
-    const target = parseHostPort(address)
+    const target = parseReportedAddress(address)
     const isSealed = this.#isApplied || this.#running?.switchover.attempt?.phase === 'sealed'
     if (typeof target === 'string' || isSealed) return
     this.#master = address

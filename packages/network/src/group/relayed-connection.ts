@@ -3,6 +3,7 @@
  * requests and moved to another broker without the client noticing. Invariants: requests reach a
  * broker in the client's order; only a long poll is ever sent twice.
  */
+
 import type { Socket } from 'node:net'
 import {
   encodeCommand,
@@ -16,6 +17,7 @@ import {
 import type { RequestInit } from '../client.ts'
 import { remotingFrameLength } from '../connection.ts'
 import { FrameReader, type ReadBudget } from '../frame-reader.ts'
+import { hostText } from '../remote-host.ts'
 import { reset } from '../reset-on-kill.ts'
 import { TLS_HANDSHAKE } from '../tls/acceptor.ts'
 import { ForwardedConnection, type ForwardTarget } from './forwarded-connection.ts'
@@ -74,7 +76,7 @@ export class RelayedConnection {
   constructor(client: Socket, owner: RelayOwner) {
     this.#client = client
     this.#owner = owner
-    this.address = `${client.remoteAddress}:${client.remotePort}`
+    this.address = hostText(client.remoteAddress ?? '?', client.remotePort ?? 0)
     // 'close' follows.
     client.on('error', () => {}).once('close', () => this.#onClosed())
     client.on('drain', () => this.#broker?.resume())

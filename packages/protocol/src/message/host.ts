@@ -50,10 +50,24 @@ export function encodeHost(address: string, port: number): Buffer {
   return host
 }
 
+/** An IPv6 address has the spelling of RFC 5952, in which brokers also register it. */
 export function hostAddress(host: Buffer): string {
   if (host.length === HOST_V4_BYTES) return host.subarray(0, 4).join('.')
-  const groups = Array.from({ length: 8 }, (_, at) => host.readUInt16BE(at * 2).toString(16))
-  return groups.join(':')
+  const groups: string[] = []
+  let zeros = 0
+  let mostZeros = 1
+  let zerosEnd = 0
+  for (let at = 0; at < 8; at++) {
+    const group = host.readUInt16BE(at * 2)
+    groups.push(group.toString(16))
+    zeros = group === 0 ? zeros + 1 : 0
+    if (zeros > mostZeros) {
+      mostZeros = zeros
+      zerosEnd = at + 1
+    }
+  }
+  if (zerosEnd === 0) return groups.join(':')
+  return `${groups.slice(0, zerosEnd - mostZeros).join(':')}::${groups.slice(zerosEnd).join(':')}`
 }
 
 export function hostPort(host: Buffer): number {

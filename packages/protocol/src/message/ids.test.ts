@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { canonicalHost } from '@ringledger/base/internal'
 import fc from 'fast-check'
 import { encodeHost, hostAddress, hostPort, hostText } from './host.ts'
 import { offsetMessageId, offsetMessageIdOfHost, parseOffsetMessageId, UniqueIds } from './ids.ts'
@@ -47,10 +48,10 @@ test('a text that is not an offset id is a bad request', () => {
 test('hosts are formatted as text', () => {
   assert.equal(hostText(encodeHost('10.1.2.3', 10911)), '10.1.2.3:10911')
   assert.equal(hostText(encodeHost('::ffff:10.1.2.3', 1)), '10.1.2.3:1')
-  assert.equal(hostText(encodeHost('2001:db8::1', 5)), '[2001:db8:0:0:0:0:0:1]:5')
-  assert.equal(hostAddress(encodeHost('64:ff9b::1.2.3.4', 5)), '64:ff9b:0:0:0:0:102:304')
-  assert.equal(hostAddress(encodeHost('::', 5)), '0:0:0:0:0:0:0:0')
-  assert.equal(hostAddress(encodeHost('fe80::1%eth0', 5)), 'fe80:0:0:0:0:0:0:1')
+  assert.equal(hostText(encodeHost('2001:db8::1', 5)), '[2001:db8::1]:5')
+  assert.equal(hostAddress(encodeHost('64:ff9b::1.2.3.4', 5)), '64:ff9b::102:304')
+  assert.equal(hostAddress(encodeHost('::', 5)), '::')
+  assert.equal(hostAddress(encodeHost('fe80::1%eth0', 5)), 'fe80::1')
   assert.throws(() => encodeHost('localhost', 1), BAD)
   fc.assert(
     fc.property(fc.ipV6(), port, (address, portNumber) => {
@@ -87,4 +88,11 @@ test("tag codes equal Java's String.hashCode", () => {
       assert.equal(javaHashCodeOfUtf8(bytes, 1, bytes.length - 1), javaHashCode(text))
     }),
   )
+})
+
+test('an IPv6 host is spelled as in settings, wherever its zeros are', () => {
+  for (let zeros = 0; zeros < 256; zeros++) {
+    const full = Array.from({ length: 8 }, (_, at) => ((zeros >> at) & 1 ? '0' : '0A0')).join(':')
+    assert.equal(hostAddress(encodeHost(full, 5)), canonicalHost(full))
+  }
 })

@@ -9,7 +9,14 @@ import { GrpcCode, GrpcError, OK } from '../../shared/grpc/status.ts'
 import { metadataNeed, topicNeed } from '../context/authorize.ts'
 import { type BrokerGroup, withBrokerGroups } from './broker-groups.ts'
 import { NODE_JS } from './client-settings.ts'
-import { type Address, addressesFor, addressOf, endpointsOf, forNodeJs } from './endpoints.ts'
+import {
+  type Address,
+  addressesFor,
+  addressOf,
+  canonicalAddress,
+  endpointsOf,
+  forNodeJs,
+} from './endpoints.ts'
 import { checkTopicName, type GrpcCall } from './grpc-call.ts'
 import { interleavedQueues } from './queue-rotation.ts'
 
@@ -68,7 +75,7 @@ function withBrokers(
   { topic: { name: topic }, endpoints }: Proto<'QueryRouteRequest'>,
   proceed: (brokers: readonly Broker[]) => void,
 ): void {
-  const asked = endpoints.addresses.slice(0, MAX_ADDRESSES)
+  const asked = endpoints.addresses.slice(0, MAX_ADDRESSES).map(canonicalAddress)
   const isKept = call.context.settings.grpcKeepClientEndpoints && asked.length > 0
   const isNodeJs = call.request.ext.language === NODE_JS
   withBrokerGroups(call, topic, (groups) => {

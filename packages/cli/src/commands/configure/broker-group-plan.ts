@@ -3,7 +3,7 @@
  * Invariants: all generated files agree on them, and every option is validated before it is
  * written.
  */
-import { isIPv4 } from 'node:net'
+import { isIP } from 'node:net'
 import { LedgerError } from '@ringledger/base'
 
 export const MAX_GROUPS = 9
@@ -77,7 +77,7 @@ function checkFloatingIps(
   groups: number,
 ): void {
   for (const ip of ips) {
-    if (!isIPv4(ip)) reject(`--floating-ip "${ip}" is not an IPv4 address`)
+    if (isIP(ip) === 0) reject(`--floating-ip "${ip}" is not an IP address`)
     if (servers.includes(ip))
       reject(`--floating-ip ${ip} belongs to a broker host; use an unused address`)
   }
@@ -90,8 +90,12 @@ function checkFloatingIps(
 }
 
 function checkLoadBalancer(host: string, servers: readonly string[]): void {
-  if (!isIPv4(host) && !HOST_NAME.test(host)) {
-    reject(`--load-balancer "${host}" is neither an IPv4 address nor a host name; omit the port`)
+  if (isIP(host) === 0 && !HOST_NAME.test(host)) {
+    reject(`--load-balancer "${host}" is neither an IP address nor a host name; omit the port`)
+  }
+  const other = servers.find((server) => isIP(server) !== 0 && isIP(server) !== isIP(host))
+  if (isIP(host) !== 0 && other !== undefined) {
+    reject(`--load-balancer ${host} cannot connect to ${other}: use one IP version for both`)
   }
   if (servers.includes(host)) {
     reject(

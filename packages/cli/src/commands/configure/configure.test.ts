@@ -166,7 +166,7 @@ test('options that cannot work are rejected before anything is written', (contex
     [{ groups: Number.NaN }, /from 1 to 9/],
     [{ group: '../a', groups: 2 }, /use letters/],
     [{ floatingIp: ['10.0.0.10'], loadBalancer: '10.0.0.9' }, /not both/],
-    [{ floatingIp: ['10.0.0.10/24'] }, /not an IPv4 address/],
+    [{ floatingIp: ['10.0.0.10/24'] }, /not an IP address/],
     [{ floatingIp: [SERVERS[1]] }, /belongs to a broker host/],
     [{ floatingIp: ['10.0.0.10'], groups: 3 }, /specify 3 different ones/],
     [{ floatingIp: ['10.0.0.10'], interface: 'a b' }, /not a valid network interface name/],
@@ -179,4 +179,24 @@ test('options that cannot work are rejected before anything is written', (contex
     assert.match(write.mock.calls.at(-1).arguments[0], reason)
     assert.equal(existsSync(dir), false)
   }
+})
+
+test('IPv6 addresses, in any spelling, give a cluster on IPv6', (context) => {
+  const servers = ['fd00::11', '[fd00::12]', 'FD00:0::13']
+  const balanced = configure(context, servers, { loadBalancer: 'fd00::10' }).dir
+  const here = { ...systemEnvironment(), address: '172.17.0.1', addresses: ['fd00::13'] }
+  const { settings, warnings } = loadBrokerConfig(join(balanced, 'broker.conf'), {}, here)
+  assert.deepEqual(warnings, [])
+  assert.deepEqual(
+    [settings.dLegerSelfId, settings.brokerIP1, settings.groupAddress, settings.nameServers[1]],
+    ['n2', 'fd00::13', '[fd00::10]:10901', '[fd00::12]:9876'],
+  )
+  assert.deepEqual(settings.tls.server.loadBalancers, ['fd00::10'])
+  assert.equal(loadNameServerConfig(join(balanced, 'namesrv.conf'), {}, here).options.host, '::')
+  const haproxy = readFileSync(join(balanced, 'haproxy.cfg'), 'utf8')
+  assert.match(haproxy, /^ {2}bind \[::\]:10901 v4v6$/m)
+  assert.match(haproxy, /^ {2}server n2 \[fd00::13\]:10901 /m)
+  const floating = configure(context, servers, { floatingIp: ['fd00::110'], interface: 'eth0' }).dir
+  const keepalived = readFileSync(join(floating, 'keepalived.conf'), 'utf8')
+  assert.match(keepalived, /virtual_router_id 16\n[^}]*fd00::110\n/)
 })

@@ -5,10 +5,10 @@
  */
 import { randomBytes } from 'node:crypto'
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
-import { isIP, isIPv4 } from 'node:net'
+import { isIP, isIPv6 } from 'node:net'
 import { join, resolve } from 'node:path'
 import { LedgerError } from '@ringledger/base'
-import { formatProperties } from '@ringledger/base/internal'
+import { canonicalHost, formatHostPort, formatProperties } from '@ringledger/base/internal'
 import { parsePeers } from '@ringledger/broker/settings'
 import type { Command } from 'commander'
 import { CONFIG_PATHS_KEY } from '../../config/broker-group-configs.ts'
@@ -66,7 +66,9 @@ export function configureCommand(command: Command): Command {
 }
 
 /** Returns the exit code. */
-export function runConfigure(servers: readonly string[], options: ConfigureOptions): number {
+export function runConfigure(hosts: readonly string[], given: ConfigureOptions): number {
+  const servers = hosts.map(canonicalHost)
+  const options = withCanonicalHosts(given)
   try {
     const groups = planBrokerGroups(servers, options)
     const files = new Map([
@@ -85,6 +87,16 @@ export function runConfigure(servers: readonly string[], options: ConfigureOptio
   }
 }
 
+function withCanonicalHosts(options: ConfigureOptions): ConfigureOptions {
+  const { nameServers, floatingIp, loadBalancer } = options
+  return {
+    ...options,
+    ...(nameServers && { nameServers: nameServers.map(canonicalHost) }),
+    ...(floatingIp && { floatingIp: floatingIp.map(canonicalHost) }),
+    ...(loadBalancer && { loadBalancer: canonicalHost(loadBalancer) }),
+  }
+}
+
 /** The text of each file by its name. */
 export function serverFiles(
   servers: readonly string[],
@@ -92,7 +104,9 @@ export function serverFiles(
   options: ConfigureOptions,
 ): Map<string, string> {
   const { cluster, nameServers: hosts = servers, open = false } = options
-  const nameServers = hosts.map((host) => `${host}:${NAME_SERVER_PORT}`).join(';')
+  const nameServers = hosts
+    .map((host) => formatHostPort({ host, port: NAME_SERVER_PORT }))
+    .join(';')
   const admin = { name: 'admin', secret: newSecret() }
   const users = open ? [] : userSettings(admin)
   const isOnly = groups.length === 1
@@ -121,6 +135,7 @@ export function serverFiles(
   }
   const nameServer = formatProperties([
     ['listenPort', String(NAME_SERVER_PORT)],
+    ...(hosts.some(isIPv6) ? [['bindAddress', '::'] as const] : []),
     ['kvConfigPath', join(DATA, 'namesrv/kvConfig.json')],
     ...users,
   ])
@@ -134,7 +149,9 @@ export function serverFiles(
 }
 
 function peersOf(servers: readonly string[], { peerPort }: BrokerGroupPlan): string {
-  const peers = servers.map((server, at) => `n${at}-${server}:${peerPort}`).join(';')
+  const peers = servers
+    .map((host, at) => `n${at}-${formatHostPort({ host, port: peerPort })}`)
+    .join(';')
   const read = parsePeers(peers)
   if (typeof read === 'string') throw new LedgerError('BAD_CONFIG', read)
   return peers
@@ -145,7 +162,7 @@ function portSettings(group: BrokerGroupPlan, isOnly: boolean): Settings {
   if (group.groupHost === undefined) return settings
   return [
     ...settings,
-    ['groupAddress', `${group.groupHost}:${group.groupPort}`],
+    ['groupAddress', formatHostPort({ host: group.groupHost, port: group.groupPort })],
     // Left at its default, the port would move away from the probes when it is taken.
     ['metricsPromExporterPort', String(group.probePort)],
   ]
@@ -154,7 +171,7 @@ function portSettings(group: BrokerGroupPlan, isOnly: boolean): Settings {
 function loadBalancerSettings(host: string | undefined): string {
   if (host === undefined) return ''
   const probes = '# The load balancer probes /-/leader.\nmetricsPromExporterHost=0.0.0.0\n'
-  if (!isIPv4(host)) return probes
+  if (isIP(host) === 0) return probes
   const warning = '# Remove this if it sends no PROXY header: clients could then forge one.\n'
   return `${probes}${warning}proxyProtocolFrom=${host}\n`
 }
@@ -167,7 +184,7 @@ function groupAddressFiles(
   if (floatingIp !== undefined) return [['keepalived.conf', keepalivedConfig(groups, device)]]
   if (device !== undefined) throw new LedgerError('BAD_CONFIG', '--interface needs --floating-ip')
   if (loadBalancer === undefined) return []
-  const proxyFrom = isIPv4(loadBalancer) ? loadBalancer : undefined
+  const proxyFrom = isIP(loadBalancer) === 0 ? undefined : loadBalancer
   return [['haproxy.cfg', haproxyConfig(groups, servers, proxyFrom)]]
 }
 
@@ -190,7 +207,7 @@ function failoverAdvice(
     const dns = servers.some((host) => isIP(host) === 0)
       ? 'HAProxy needs the host names in DNS exactly as given: it reads neither /etc/hosts nor search domains.\n'
       : ''
-    return `Clients need the load balancer: run HAProxy with haproxy.cfg on ${loadBalancer} (${page}).\n${isIPv4(loadBalancer) ? '' : hidden}${dns}`
+    return `Clients need the load balancer: run HAProxy with haproxy.cfg on ${loadBalancer} (${page}).\n${isIP(loadBalancer) === 0 ? hidden : ''}${dns}`
   }
   if (servers.length === 1) return ''
   const several = groups.length > 1

@@ -1,5 +1,7 @@
 /** Generates the haproxy.cfg that routes each broker group's connections to its leader. */
-import { isIP } from 'node:net'
+
+import { isIP, isIPv6 } from 'node:net'
+import { formatHostPort } from '@ringledger/base/internal'
 import { VIP_PORT_DISTANCE } from '../../config/broker-group-conflicts.ts'
 import type { BrokerGroupPlan } from './broker-group-plan.ts'
 
@@ -36,19 +38,23 @@ export function haproxyConfig(
 ): string {
   const resolverOf = (host: string): string =>
     isIP(host) === 0 ? ' resolvers hosts init-addr libc,none' : ''
+  const isIpv6 = [...servers, proxyFrom ?? ''].some(isIPv6)
+  const bind = (port: number): string => (isIpv6 ? `bind [::]:${port} v4v6` : `bind :${port}`)
+  const source = proxyFrom !== undefined && isIPv6(proxyFrom) ? `[${proxyFrom}]` : proxyFrom
   const sections = groups.map(({ name, groupPort, probePort }) => {
     const options = `port ${probePort}${proxyFrom === undefined ? '' : ' send-proxy-v2'}`
     const lines = [
       `listen ${name}`,
-      `bind :${groupPort}`,
+      bind(groupPort),
       '# For Java clients up to 4.4.0.',
-      `bind :${groupPort - VIP_PORT_DISTANCE}`,
-      ...(proxyFrom === undefined ? [] : [`source ${proxyFrom}`]),
+      bind(groupPort - VIP_PORT_DISTANCE),
+      ...(source === undefined ? [] : [`source ${source}`]),
       '# A follower gets no new connections, but keeps those that it forwards to the leader.',
       'option httpchk GET /-/leader?follower=404',
       'http-check disable-on-404',
       ...servers.map(
-        (host, at) => `server n${at} ${host}:${groupPort} ${options}${resolverOf(host)}`,
+        (host, at) =>
+          `server n${at} ${formatHostPort({ host, port: groupPort })} ${options}${resolverOf(host)}`,
       ),
     ]
     return `\n${lines.join('\n  ')}\n`

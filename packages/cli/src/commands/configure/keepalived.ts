@@ -2,7 +2,7 @@
  * The keepalived.conf that keeps each floating IP on the host of its broker group's leader. It is
  * the same on all hosts: probes alone set the priorities.
  */
-import { BlockList } from 'node:net'
+import { BlockList, isIPv6 } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { LedgerError } from '@ringledger/base'
 import type { BrokerGroupPlan } from './broker-group-plan.ts'
@@ -27,7 +27,7 @@ export function keepalivedConfig(
   const instances = groups.map((group) => {
     const ip = group.groupHost ?? ''
     // Clusters that share a subnet differ in this byte, so their VRRP routers do not collide.
-    let routerId = Number(ip.split('.')[3]) || MAX_ROUTER_ID
+    let routerId = lastByteOf(ip) || MAX_ROUTER_ID
     while (routerIds.has(routerId)) routerId = (routerId % MAX_ROUTER_ID) + 1
     routerIds.add(routerId)
     return instance(group, device ?? deviceFor(ip), routerId)
@@ -39,6 +39,12 @@ global_defs {
   script_user nobody
 }
 ${instances.join('')}`
+}
+
+function lastByteOf(ip: string): number {
+  return isIPv6(ip)
+    ? Number.parseInt(ip.slice(ip.lastIndexOf(':') + 1), 16) % 256
+    : Number(ip.split('.')[3])
 }
 
 function instance(group: BrokerGroupPlan, device: string, routerId: number): string {
@@ -80,12 +86,13 @@ vrrp_instance ${name} {
 }
 
 function deviceFor(ip: string): string {
+  const wanted = isIPv6(ip) ? 'ipv6' : 'ipv4'
   for (const [device, addresses = []] of Object.entries(networkInterfaces())) {
     for (const { family, address, cidr, internal } of addresses) {
-      if (family !== 'IPv4' || cidr === null || internal) continue
+      if (family.toLowerCase() !== wanted || cidr === null || internal) continue
       const subnet = new BlockList()
-      subnet.addSubnet(address, Number(cidr.split('/')[1]))
-      if (subnet.check(ip)) return device
+      subnet.addSubnet(address, Number(cidr.split('/')[1]), wanted)
+      if (subnet.check(ip, wanted)) return device
     }
   }
   throw new LedgerError(

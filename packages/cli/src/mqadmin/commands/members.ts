@@ -2,7 +2,9 @@
  * addMember, removeMember and replaceMember: change the membership of a running broker group. Each
  * can be interrupted at any time, and resumes when it is run again.
  */
+
 import { LedgerError } from '@ringledger/base'
+import { parseReportedAddress } from '@ringledger/base/internal'
 import {
   type MembershipGoal,
   type MembershipStep,
@@ -42,8 +44,8 @@ const ADDRESS: OptionSpec = {
   description: 'replication address of the new replica, host:port as in dLegerPeers',
   required: true,
   parse: (text) => {
-    // The membership configuration has IPv6 addresses without brackets.
-    if (/^(\[[^\]]+\]|[^:\s]+):\d{1,5}$/.test(text)) return text.replace(/[[\]]/g, '')
+    // The membership configuration has IPv6 addresses without brackets, and so do its messages.
+    if (typeof parseReportedAddress(text) !== 'string') return text.replace(/[[\]]/g, '')
     throw new UsageError(`'${text}' is not host:port`)
   },
 }
