@@ -29,10 +29,15 @@ export function realQueueOf(
 ): RealQueue | undefined {
   const topic = properties.get(PropertyName.REAL_TOPIC)
   if (topic === undefined || topic === waitsIn) return undefined
-  const { readQueueNums = 0, writeQueueNums = 0 } = topics.get(topic) ?? {}
-  const queues = Math.min(readQueueNums, writeQueueNums) || readQueueNums || 1
+  const queues = openQueuesOf(topic, topics)
   const wanted = Number(properties.get(PropertyName.REAL_QUEUE_ID))
   const queueId = Number.isSafeInteger(wanted) && wanted > 0 ? wanted % queues : 0
   const slot = topics.slotOf(topic, queueId)
   return slot < 0 ? undefined : { topic, queueId, slot }
+}
+
+/** How many of the topic's queues take a message that has waited. */
+export function openQueuesOf(topic: string, topics: Needs<'topics'>['topics']): number {
+  const { readQueueNums = 0, writeQueueNums = 0 } = topics.get(topic) ?? {}
+  return Math.min(readQueueNums, writeQueueNums) || readQueueNums || 1
 }

@@ -4,6 +4,7 @@
  * repeats it. Invariants: nothing is delivered early; a failed write is retried; the number of
  * writes in flight is bounded.
  */
+
 import { type StoredMessage, SystemTopic } from '@ringledger/protocol'
 import { PENDING, type ReadWait } from '@ringledger/store/reads'
 import { timerDueMs } from '@ringledger/store/timer-due'
@@ -12,6 +13,7 @@ import { isAlone } from '../../settings/node-settings.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { type Missing, prefetchQueued } from '../messages/read-or-repair.ts'
+import { openQueuesOf } from '../messages/real-queue.ts'
 import { StatName } from '../stats/stats.ts'
 import { READY_AHEAD_MS, type ReadyTimer, ReadyTimers } from './ready-timers.ts'
 import {
@@ -214,13 +216,17 @@ export class TimerDelivery implements BrokerService {
 
   /** False: the message must be read first, and nothing was done. */
   #deliver(queueOffset: number, nowMs: number, ready?: TimerCopy): boolean {
-    const { store, recalls } = this.#context
+    const { store, recalls, topics } = this.#context
     if (store.timers.isDone(queueOffset)) return true
     if (recalls.isInFlight(queueOffset)) {
       this.#tryAgain(queueOffset)
       return true
     }
-    const isValid = ready && !store.state.deletions.covers(ready.topic, ready.waitedAt ?? 0)
+    // The topic may have changed since the copy was prepared.
+    const isValid =
+      ready &&
+      ready.queueId < openQueuesOf(ready.topic, topics) &&
+      !store.state.deletions.covers(ready.topic, ready.waitedAt ?? 0)
     if (isValid && this.#write(queueOffset, ready)) return true
     const read = (): StoredMessage | Missing => readTimer(this.#context, queueOffset)
     const waiting = store.reads.attempt(this.#messageWait, read)
