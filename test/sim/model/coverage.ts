@@ -14,7 +14,7 @@ const EXCLUDED: Readonly<Record<string, string>> = {
     'consumeMessage completion',
   'changes no state of a broker group':
     'CONSUME_MESSAGE_DIRECTLY TRIGGER_LITE_DISPATCH triggerLiteDispatch context',
-  'only a name server of RocketMQ 5 gets it': 'BROKER_HEARTBEAT',
+  'brokers send it by themselves': 'BROKER_HEARTBEAT REGISTER_TOPIC_IN_NAMESRV',
   'internal to a broker: gRPC steps cause it': 'GRPC_CALL GRPC_CALL_FOR_LEADER',
   'sends bodies that the model cannot tell apart': 'clusterRT checkMsgSendRT',
   'replies reach a producer, not a consumer group': 'SEND_REPLY_MESSAGE SEND_REPLY_MESSAGE_V2',

@@ -7,6 +7,7 @@ import { CLUSTER, LITE_GROUP } from './script.ts'
 
 const C = `-c ${CLUSTER}`
 const SEND = 'send $T {plain|plain|v1|batch|grpc|mqadmin} count={1|3|4} queue={0|1|3} broker={0|1}'
+const RESEND = 'resendDeadLetters {|-m PULL|-m POP}'
 const ACL = '-s User:guest -r Topic:Other -a Pub -d Allow'
 
 /**
@@ -45,7 +46,10 @@ const STEPS: readonly (readonly [weight: number, template: string])[] = [
   [1, 'mqadmin purgeTopic -t $T --yes'],
   [5, `mqadmin deleteTopic ${C} -t $T`],
   [2, `mqadmin deleteSubGroup ${C} -g $G -r {true|true|false}`],
-  [2, 'mqadmin {resendDeadLetters -g $G {|-m PULL|-m POP}|discardDeadLetters -g $G} --yes'],
+  [
+    3,
+    `{|consume G topic=T does=reject;} mqadmin {${RESEND}|${RESEND}|discardDeadLetters} -g G --yes`,
+  ],
   [1, `mqadmin setConsumeMode ${C} -t $T -g $G -m {PULL|POP}`],
   [1, 'mqadmin electMaster --brokerName broker-a -b {1|2|3}'],
   [1, 'mqadmin {wipeWritePerm|addWritePerm} -b broker-a'],
@@ -102,7 +106,7 @@ export function scriptOf(seed: number): string[] {
   if (hasLite) lines.push(LITE_PARENT, LITE_GROUP)
   if (random() < 0.7) lines.push(fill('consume $G topic=T as=$K'), fill(SEND))
   for (let left = randomBetween(random, 6, 20); left > 0; left--) {
-    lines.push(fill(one(random, random() < 0.5 ? favourites : all)))
+    lines.push(...fill(one(random, random() < 0.5 ? favourites : all)).split('; '))
   }
   // The consumers return at once or days later, and new messages must arrive whatever came before.
   if (random() < 0.3) lines.push('age 80 busy')

@@ -1,8 +1,8 @@
 /** Runs the script of a seed, and notes which requests and commands it has used. */
 import { RemotingClient } from '@ringledger/network'
 import { requestName } from '@ringledger/protocol'
+import { Cluster } from './cluster.ts'
 import { scriptOf } from './generate.ts'
-import { Step } from './script.ts'
 import { runScript } from './sequence.ts'
 import { shrink } from './shrink.ts'
 
@@ -16,21 +16,22 @@ export interface SeedResult {
   readonly used: readonly string[]
 }
 
-const codes = new Set<number>()
+const used = new Set<string>()
 const { request } = RemotingClient.prototype
+const { mqadmin } = Cluster.prototype
 RemotingClient.prototype.request = function (this: RemotingClient, ...values) {
-  codes.add(values[0].code)
+  used.add(requestName(values[0].code).split(' ')[0] as string)
   return request.apply(this, values)
+}
+Cluster.prototype.mqadmin = function (this: Cluster, words) {
+  used.add(words[0] as string)
+  return mqadmin.call(this, words)
 }
 
 export async function runSeed(seed: number): Promise<SeedResult> {
-  const whole = scriptOf(seed)
-  codes.clear()
-  const found = { script: whole, failure: await runScript(whole) }
-  const commands = whole.map((line) => new Step(line)).filter(({ verb }) => verb === 'mqadmin')
-  const used = [
-    ...codes.values().map((code) => requestName(code).split(' ')[0] as string),
-    ...commands.map((step) => step.word(0)),
-  ]
-  return { seed, used, ...(found.failure === '' ? found : await shrink(found, runScript)) }
+  const script = scriptOf(seed)
+  used.clear()
+  const found = { script, failure: await runScript(script) }
+  const result = { seed, used: [...used] }
+  return { ...result, ...(found.failure === '' ? found : await shrink(found, runScript)) }
 }

@@ -8,7 +8,7 @@ import { Cluster } from './cluster.ts'
 import { Operator } from './operator.ts'
 import { Producer } from './producer.ts'
 import { CLUSTER, LITE_GROUP, Step } from './script.ts'
-import { type Conduct, FIXED_KINDS, type Kind, Service } from './service.ts'
+import { type Conduct, FIXED_KINDS, INVISIBLE_MS, type Kind, Service } from './service.ts'
 import { CLEAN_INTERVAL_MS, HOUR_MS, SEGMENT_BYTES, scenariosOf } from './setup.ts'
 import { Site } from './site.ts'
 
@@ -129,7 +129,10 @@ class Sequence {
   async #age(step: Step): Promise<void> {
     const hours = Number(step.word(0))
     if (hours > 1) await this.#producer.commitAll()
-    if (step.has('busy')) for (const site of this.#sites) await this.#roll(site)
+    if (step.has('busy')) {
+      await this.#cluster.loop.pass(INVISIBLE_MS)
+      for (const site of this.#sites) await this.#roll(site)
+    }
     this.#cluster.age(hours * HOUR_MS)
     if (step.has('busy')) await this.#cluster.loop.pass(FIRST_ROUND_MS + 2 * CLEAN_INTERVAL_MS)
   }
