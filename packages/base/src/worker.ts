@@ -78,16 +78,20 @@ export function releaseStartMemory(): void {
 
 /** Releases the startup memory of a thread without an event loop, once, when it has been idle. */
 export class StartMemory {
-  /** Infinity after the release. */
-  #busyAtMs = performance.now()
+  /** Undefined while the thread is busy, and Infinity after the release. */
+  #idleSinceMs: number | undefined
 
   /** Called after each duty cycle. */
   releaseIfIdle(wasBusy: boolean): void {
-    if (this.#busyAtMs === Number.POSITIVE_INFINITY) return
+    if (this.#idleSinceMs === Number.POSITIVE_INFINITY) return
+    if (wasBusy) {
+      this.#idleSinceMs = undefined
+      return
+    }
     const nowMs = performance.now()
-    if (wasBusy) this.#busyAtMs = nowMs
-    if (nowMs - this.#busyAtMs <= IDLE_MS) return
-    this.#busyAtMs = Number.POSITIVE_INFINITY
+    this.#idleSinceMs ??= nowMs
+    if (nowMs - this.#idleSinceMs <= IDLE_MS) return
+    this.#idleSinceMs = Number.POSITIVE_INFINITY
     releaseStartMemory()
   }
 }
