@@ -17,8 +17,9 @@ import type { MetricSamples } from '../../metrics/samples.ts'
 import type { Needs } from '../context/context.ts'
 import { entryStoreTime, type QueueView } from '../context/store-view.ts'
 import { namesIn } from '../topics/lite-names.ts'
+import { poppedTopicOf } from '../topics/pop-retry-topics.ts'
 import { isForeignRetryTopic } from '../topics/retry-owners.ts'
-import { consumedTopics, queueLag, withRetryTopics } from './consumer-lag.ts'
+import { isConsumed, queueLag, withRetryTopics } from './consumer-lag.ts'
 import { STEP_ITEMS } from './sample-labels.ts'
 import { storeTimeAt } from './store-time.ts'
 
@@ -124,12 +125,11 @@ export function* lagSamples(
     yield
   }
   const liteLags = new LiteLags()
-  const isReported = reportedTopics(context)
   let items = 0
   for (const { topic, group, queueIds } of consumedQueues(context)) {
     const parent = namesIn(topic)?.parent
     if (isDlqTopic(topic) || !context.store.state.topics.has(parent ?? topic)) continue
-    if (!isReported(topic, group)) continue
+    if (!isReported(context, topic, group)) continue
     const readsBefore = times.reads
     const lag = yield* times.load(() => lagOf(context, times, topic, group, queueIds))
     if (parent === undefined) addLag(samples, topic, group, lag, context)
@@ -143,15 +143,10 @@ export function* lagSamples(
 }
 
 /** A running consumer group lags only on the topics that `mqadmin consumerProgress` lists. */
-function reportedTopics(context: LagContext): (topic: string, group: string) => boolean {
-  const byGroup = new Map<string, ReadonlySet<string>>()
-  return (topic, group) => {
-    if (context.groups.get(group) === undefined) return true
-    const topics =
-      byGroup.get(group) ?? new Set(withRetryTopics(context, group, consumedTopics(context, group)))
-    byGroup.set(group, topics)
-    return topics.has(topic)
-  }
+function isReported(context: LagContext, topic: string, group: string): boolean {
+  if (context.groups.get(group) === undefined || isConsumed(context, topic, group)) return true
+  const source = poppedTopicOf(topic, group)
+  return source !== topic && isConsumed(context, source, group)
 }
 
 /** The queues with consumer offsets, and retry queues that have messages before their first one. */
