@@ -75,7 +75,9 @@ export class Audit {
     const before = new Map(
       [...this.#figures].map(([group, one]) => [group, progressOf(group, one)]),
     )
-    const stranded = new Map([...this.#figures].map(([group, one]) => [group, one.stranded]))
+    const stranded = new Map(
+      [...this.#figures].map(([group, one]) => [group, one.stranded + one.waiting]),
+    )
     for (const group of before.keys()) {
       // The broker cannot count for a subscription that it does not know.
       if (group.topics.values().some((state) => state === 'wanted')) before.delete(group)
@@ -130,6 +132,8 @@ export class Audit {
     const missing = owed(group).filter((debt) => !mayStrand || !model.mayBeStranded(group, debt))
     const { waiting = 0, stranded = 0 } = this.#figures.get(group) ?? {}
     if (missing.length > 0) return `${group.name} never gets ${namesOf(missing)}`
+    // Retries of the other kind "also wait while `%RETRY%<consumer group>` is not readable".
+    if (mayStrand && model.holdsRetries(group)) return undefined
     if (waiting > 0) return `${waiting} messages wait for ${group.name}, which gets none`
     if (stranded > 0 && !mayStrand) return `${stranded} messages of ${group.name} stay stranded`
     return undefined

@@ -290,14 +290,17 @@ export class Model {
     }
   }
 
+  holdsRetries({ name }: Group): boolean {
+    return !((this.topics.get(`%RETRY%${name}`)?.perm ?? READ) & READ)
+  }
+
   /** Whether the present configuration may keep it from the consumer group. */
   mayBeStranded(group: Group, { message, place }: Debt): boolean {
     const topic = this.topics.get(message.topic)
     const config = this.groupConfigs.get(group.name)
     if (topic === undefined || config?.consumeEnable === false || !(topic.perm & READ)) return true
 
-    const retryPerm = this.topics.get(`%RETRY%${group.name}`)?.perm ?? READ
-    if (place !== 'queue' && !(retryPerm & READ)) return true
+    if (place !== 'queue' && this.holdsRetries(group)) return true
     return place !== 'retry' && message.queuesBound > topic.readQueueNums
   }
 
