@@ -30,7 +30,7 @@ function shown(broker) {
   return [
     ask(RequestCode.GET_CONSUMER_CONNECTION_LIST).connectionSet.length,
     ask(RequestCode.GET_PRODUCER_CONNECTION_LIST).connectionSet.length,
-    JSON.parse(ask(RequestCode.GET_BROKER_RUNTIME_INFO).table.sameClientIds),
+    JSON.parse(ask(RequestCode.GET_BROKER_RUNTIME_INFO).table.sameClientIds || '[]'),
   ]
 }
 
