@@ -144,6 +144,14 @@ test('a request that awaits a reply is not handled, and the reset follows the ot
   assert.deepEqual(handled, [1, 3])
 })
 
+test('the long polls of an older Java client end before the reset that follows its send', async (t) => {
+  const { ask, respond, closed, connection, pollsEnded } = await draining(t)
+  await ask({ ...SEND, opaque: 1, language: 'JAVA' })
+  assert.equal(await pollsEnded, connection)
+  await respond(1)
+  await closed
+})
+
 test('a one-way send is handled before the reset', async (t) => {
   const { ask, closed, handled } = await draining(t)
   await ask({ ...SEND, version: RocketMqVersion.V5_4_0, opaque: 1, flag: ONEWAY_FLAG })

@@ -97,6 +97,9 @@ export class ConnectionDrain implements FrameObserver {
       this.#endLongPolls()
       return false
     }
+    // The reset follows this send. Java 4.x overlooks one that meets a write, like a FIN, and then
+    // waits 30 s for its long polls.
+    if (isSend && request.language === 'JAVA') this.#endLongPolls()
     if (isSend && awaitsReply(request)) {
       this.#hasDroppedRequest = true
       return false
