@@ -75,7 +75,7 @@ export function findSameClientIds({ nodes }: ClusterFacts): Finding[] {
 /** Empty for a broker that reports no such list. */
 function listIn(json: string | undefined): unknown[] {
   try {
-    const list: unknown = JSON.parse(json ?? '[]')
+    const list: unknown = JSON.parse(json || '[]')
     return Array.isArray(list) ? list : []
   } catch {
     return []
