@@ -112,6 +112,15 @@ export class Model {
     }
   }
 
+  /** Retries that are being written or moved at that moment "may arrive twice". */
+  onFailover(): void {
+    for (const group of this.groups.values()) {
+      const debts = group.debts.values()
+      if (debts.some(({ state, place }) => state === 'waiting' && place !== 'queue'))
+        group.isExact = false
+    }
+  }
+
   onAcknowledged(message: Message): void {
     const attributes = this.topics.get(message.topic)?.attributes
     message.hasHistory = attributes?.['tiered.retention.time'] !== undefined

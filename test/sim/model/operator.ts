@@ -72,6 +72,7 @@ export class Operator {
       const source = model.groups.get(step.flag('-s') ?? '')?.topics.get(topic)
       if (source !== undefined) model.skip(group, topic, Exemptions.clone)
     } else if (command === 'purgeTopic') model.purge(topic)
+    else if (command === 'electMaster') model.onFailover()
     else if (command === 'resendDeadLetters') model.resendDeadLetters(group)
     else if (command === 'discardDeadLetters') model.discardDeadLetters(group)
     else if (command === 'deleteSubGroup') {

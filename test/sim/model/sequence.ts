@@ -95,7 +95,7 @@ class Sequence {
       mqadmin: () => this.#operator.run(step),
       wait: () => this.#cluster.loop.pass(Number(step.word(0))),
       age: () => this.#age(step),
-      failover: () => site.broker.failOver(step.word(0)),
+      failover: () => site.broker.failOver(step.word(0)).then(() => site.model.onFailover()),
       fillDisk: () => this.#fillDisk(site),
       check: () => this.#audit.check(),
     }
