@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { decodeMessage, parseJsonBody, RequestCode } from '@ringledger/protocol'
 import { defaultConsumerGroupConfig } from '@ringledger/store/configs'
 import { ack, pop, popLeader, poppedIn, popRequest, texts } from '../pop/pop-client-fake.ts'
-import { hasOwnRetries } from '../topics/retry-owners.ts'
+import { isForeignRetryTopic } from '../topics/retry-owners.ts'
 import { BUCKET, FakeHistory, numbersIn, pullRequest, sendNumbers } from './history-fake.ts'
 
 const POP_RETRIES = '%RETRY%G_T'
@@ -170,10 +170,10 @@ test('consumer groups that share a retry topic get only their own retries from i
   history.record({ kind: 'group', config: defaultConsumerGroupConfig('G_T') })
   send(broker, POP_RETRIES, '7', 'RETRY_TOPIC\u0001T\u0002')
   archive(history, POP_RETRIES)
-  const hasOwn = (offset) => hasOwnRetries(broker.agent.context, POP_RETRIES, 'G', offset)
-  assert.equal(hasOwn(0), undefined)
-  history.respond()
-  assert.deepEqual([hasOwn(0), hasOwn(1)], [true, false])
+  assert.equal(isForeignRetryTopic(broker.agent.context, POP_RETRIES, 'G'), false)
+  assert.deepEqual(broker.lookups, [], 'lag reads the bucket')
+  const deletion = { code: RequestCode.DELETE_TOPIC_IN_BROKER, ext: { topic: POP_RETRIES } }
+  assert.match(broker.request(deletion).remark, /may hold POP retries/)
   const pull = pullRequest(0, { topic: POP_RETRIES, consumerGroup: 'G_T' })
   assert.deepEqual(numbersIn(history.request(pull)), [7])
   assert.deepEqual(texts(poppedIn(history.request(popRequest()))), ['0'])

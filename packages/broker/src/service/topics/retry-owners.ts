@@ -144,23 +144,16 @@ export function isForeignAt(
   return orWhenCorrupt(false, () => !isOwnRetry(context, retry, reader))
 }
 
-/** Offsets that hold only foreign retries. `to` is excluded. */
-interface ForeignRange {
-  readonly from: number
-  to: number
-  /** The history has an own retry at `to`. Otherwise each scrape would fetch it again. */
-  endsAtOwn?: boolean
-}
-
-/** By queue and consumer group. */
-const searched = new WeakMap<QueueView, Map<string, ForeignRange>>()
+/** By queue and consumer group: offsets that hold only foreign retries. `to` is excluded. */
+const searched = new WeakMap<QueueView, Map<string, { from: number; to: number }>>()
 
 /**
  * Whether the consumer group has a retry in queue 0 from this offset on. Undefined: not known yet,
- * and the next call continues the search. Never waits for the disk.
+ * and the next call continues the search. Never waits for the disk, and never reads the history,
+ * because each scrape calls it.
  */
 export function hasOwnRetries(
-  context: Needs<'openWork' | 'store'>,
+  context: Context,
   name: string,
   reader: string,
   fromOffset: number,
@@ -168,42 +161,24 @@ export function hasOwnRetries(
   const queue = context.store.queues.find(name, 0)
   if (queue === undefined) return false
   const from = Math.max(fromOffset, queue.minOffset)
-  const ranges = searched.get(queue) ?? new Map<string, ForeignRange>()
+  const ranges = searched.get(queue) ?? new Map<string, { from: number; to: number }>()
   const known = ranges.get(reader)
   const isValid = known && known.from <= from && from <= known.to && known.to <= queue.maxOffset
-  const range: ForeignRange = isValid ? known : { from, to: from }
+  const range = isValid ? known : { from, to: from }
   searched.set(queue, ranges.set(reader, range))
-  if (range.endsAtOwn) return true
+  if (queue.isInHistory(range.to)) return undefined
   const found = context.store.reads.prefetch(() => {
+    const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
     for (const end = range.to + READS_PER_SEARCH; range.to < queue.maxOffset; range.to++) {
       if (range.to === end) return undefined
-      const isOwn = isOwnAt(context, queue, range.to, reader)
+      const isThere = queue.unitAt(range.to, unit)
+      const isOwn = isThere && !isForeignAt(context, queue, range.to, unit.physicalOffset, reader)
       context.store.reads.abortIfMissed()
-      if (isOwn && queue.isInHistory(range.to)) range.endsAtOwn = true
-      if (isOwn !== false) return isOwn
+      if (isOwn) return true
     }
     return false
   })
   return found === PENDING ? undefined : found
-}
-
-/** Undefined: the message has not been fetched from the history yet. */
-function isOwnAt(
-  context: Needs<'openWork' | 'store'>,
-  queue: QueueView,
-  offset: number,
-  reader: string,
-): boolean | undefined {
-  if (!queue.isInHistory(offset)) {
-    const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
-    const isThere = queue.unitAt(offset, unit)
-    return isThere && !isForeignAt(context, queue, offset, unit.physicalOffset, reader)
-  }
-  const history = context.openWork().historyReader
-  history.prefetch(queue, offset)
-  if (!history.hasRunAt(queue, offset)) return undefined
-  const bytes = history.messageAt(queue, offset)
-  return bytes !== undefined && !isForeign(context, bytes, reader)
 }
 
 /** Whether the consumer group has retries there that it has not acknowledged; undefined: maybe. */
@@ -231,5 +206,8 @@ export function isForeignRetryTopic(
   const hasOffset = context.store.state.offset(name, group, 0) >= 0
   const isShared = hasOtherUser(context, name, group)
   if (hasOffset && !isShared) return false
-  return !(hasOpenRetries(context, name, group) ?? (hasOffset || !isShared))
+  // No later call would find out whose the retries in the history are.
+  const queue = context.store.queues.find(name, 0)
+  const hasUnknown = queue?.isInHistory(queue.minOffset) === true
+  return !(hasOpenRetries(context, name, group) ?? (hasOffset || !isShared || hasUnknown))
 }
