@@ -180,6 +180,7 @@ export class Model {
     const debt = group.debts.get(message)
     ensure(debt !== undefined, `${what}, which ${message.forbidden ?? 'it is not subscribed to'}`)
     ensure(debt.state === 'waiting' || !group.isExact, `${what} again, which was ${debt.state}`)
+    if (!message.hasArrived) this.advance(wallMs)
     message.hasArrived = true
     group.deliveries++
     if (this.groupConfigs.get(name)?.consumeMessageOrderly) group.wasOrderly = true
