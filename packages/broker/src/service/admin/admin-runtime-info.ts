@@ -51,7 +51,7 @@ export const handleRuntimeInfo: SlicedHandler = function* ({ ext }, context) {
   const table = yield* loaded(context, () => ({
     ...keyed,
     mixedSubscriptionGroups: mixed.join(','),
-    sameClientIds: sameIds.length === 0 ? '' : sameIds.length === 0 ? '' : JSON.stringify(sameIds),
+    sameClientIds: sameIds.length === 0 ? '' : JSON.stringify(sameIds),
     ...identity(context),
     ...messageTotals(context),
     ...logState(context),
