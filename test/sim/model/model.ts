@@ -12,6 +12,7 @@ const READ = 4
 
 export interface TopicConfig {
   readonly readQueueNums: number
+  readonly writeQueueNums: number
   readonly perm: number
   readonly attributes?: Readonly<Record<string, string>>
 }

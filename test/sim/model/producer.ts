@@ -52,7 +52,7 @@ export class Producer {
       if (writable === 0) return
       const queueId = (step.number('queue', 0) + at) % writable
       const draft = (): Draft => this.#draft(kind, step.has('late'))
-      if (kind === 'grpc') await this.#sendGrpc(site, topic, writable, draft())
+      if (kind === 'grpc') await this.#sendGrpc(site, topic, draft())
       else if (kind === 'mqadmin') await this.#sendByCommand(site, topic, queueId, draft())
       else {
         const drafts = kind === 'batch' ? [draft(), draft()] : [draft()]
@@ -115,17 +115,19 @@ export class Producer {
     }
   }
 
-  /** The broker chooses one of the writable queues. */
-  async #sendGrpc(site: Site, topic: string, writable: number, draft: Draft): Promise<void> {
+  /** The broker chooses the queue, like a client from a route that may be some seconds old. */
+  async #sendGrpc(site: Site, topic: string, draft: Draft): Promise<void> {
     // Another broker group would substitute for one without the topic.
-    if (!site.model.topics.has(topic)) return
+    const config = site.model.topics.get(topic)
+    if (config === undefined) return
+    const queues = Math.max(config.readQueueNums, config.writeQueueNums)
     const systemProperties = { messageId: draft.body, tag: draft.properties.TAGS }
     const body = Buffer.from(draft.body)
     const messages = [{ topic: { name: topic }, systemProperties, body }]
     const request = framed('SendMessageRequest', { messages })
     const { address } = site.broker
     const [response] = await this.#client.call(address, 'SendMessage', request, 'Response')
-    if (response?.status.code === GrpcCode.OK) await this.#acknowledge(site, topic, draft, writable)
+    if (response?.status.code === GrpcCode.OK) await this.#acknowledge(site, topic, draft, queues)
   }
 
   async #sendByCommand(site: Site, topic: string, queueId: number, draft: Draft): Promise<void> {
