@@ -181,8 +181,13 @@ async function returnsToTime() {
   await Promise.all(cluster.ids.map((id) => cluster.kill(id, 'SIGKILL')))
   const { stderr } = await operator.restore('n0', URL, '--replace')
   assert.match(stderr, new RegExp(`has 2 backups .*${URL}/${raftGroupId} `, 's'))
+  const leaders = cluster.ids.map((id) => cluster.addressOf(id)).join('|')
+  assert.match(stderr, new RegExp(`${raftGroupId} .*, stored by (${leaders})`))
   const own = `${URL}/${raftGroupId}`
   assert.match((await operator.restore('n0', own)).stderr, /the store is not empty/)
+  const clone = await operator.restore('n0', own, '--dry-run', 'objectStorePrefix=staging')
+  assert.match(clone.stderr, new RegExp(`warning: ${URL} has the history of topics`))
+  assert.match(clone.stdout, /Nothing was changed/)
   await operator.loseDisks(['n1', 'n2'])
   const restored = await operator.restore('n0', own, '--replace', '--until', beforeAccident)
   assert.equal(restored.code, 0, restored.stderr)

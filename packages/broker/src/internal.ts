@@ -11,7 +11,11 @@ export {
   type PlainStoreBuilderOptions,
 } from '@ringledger/store/plain-store-builder'
 export { StoppedQueues } from '@ringledger/store/stopped-queues'
-export { restoreBrokerFromBucket } from './process/bucket-restore.ts'
+export {
+  type BucketRestorePlan,
+  bucketArgumentsOf,
+  restoreBrokerFromBucket,
+} from './process/bucket-restore.ts'
 export {
   backupBroker,
   confirmBrokerMoved,

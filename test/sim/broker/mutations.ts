@@ -520,6 +520,7 @@ const IN_ROLLING_RESTARTS: readonly BrokerMutation[] = [
 ].map((one) => ({ ...one, from: FIRST_GROUP_ADDRESS_SEED }))
 
 const WRITER = '../../tier/src/backup/backup-writer.ts'
+const PLAN = '../../tier/src/backup/restore-plan.ts'
 const CATALOG = '../../tier/src/backup/catalog.ts'
 const BACKED_UP: Suits = ({ backup, nodes }) => backup?.hasOutage === false && nodes === 3
 const ALONE_BACKED_UP: Suits = ({ backup, nodes }) => backup?.hasOutage === false && nodes === 1
@@ -544,6 +545,14 @@ const IN_BACKUP: readonly BrokerMutation[] = [
     WRITER,
     'this.#put(logKey(object), bytes, object.crc)',
     'void this.#put(logKey(object), bytes, object.crc).catch(() => {})',
+    ALONE_BACKED_UP,
+  ),
+  bug(
+    'upload-not-confirmed',
+    "a proxy's page with the status 200 counts as an upload",
+    '../../tier/src/objects/retries.ts',
+    'await store.put(key, bytes, crc)',
+    '(await store.put(key, bytes, crc)) || true',
     ALONE_BACKED_UP,
   ),
   bug(
@@ -608,11 +617,22 @@ const IN_BACKUP: readonly BrokerMutation[] = [
   bug(
     'restore-passes-until',
     'a restore repeats the accident before which it should stop',
-    '../../tier/src/backup/backup-reader.ts',
-    'entryMs > untilMs',
-    'false',
+    PLAN,
+    'storedMs <= untilMs',
+    'true',
     ALONE_BACKED_UP,
   ),
+  {
+    ...bug(
+      'restore-ends-early',
+      'a restore to a time that the backup does not reach succeeds',
+      PLAN,
+      '!isReached',
+      'false',
+      ALONE_BACKED_UP,
+    ),
+    failure: /ends before its time/,
+  },
 ].map((one) => ({ ...one, from: FIRST_BACKUP_SEED }))
 
 const WITHOUT_BUCKET: readonly BrokerMutation[] = [

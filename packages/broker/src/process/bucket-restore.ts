@@ -1,29 +1,55 @@
-/** Restores a broker's store from the continuous backup in a bucket, as a new broker group. */
+/**
+ * Restores a broker's store from the continuous backup in a bucket, as a new broker group.
+ * Invariant: the caller learns the outcome before an existing store is changed.
+ */
+import { existsSync, readdirSync } from 'node:fs'
+import { basename, dirname, join, relative, resolve } from 'node:path'
+import { fileURLToPath, pathToFileURL } from 'node:url'
 import { LedgerError } from '@ringledger/base'
 import type { BackupInfo, TransferOptions } from '@ringledger/io'
 import { restoreFromLog } from '@ringledger/io/internal'
-import { findBackup, openObjectStore, planRestore, readBackup } from '@ringledger/tier'
+import {
+  findBackup,
+  GROUP_DIRECTORY,
+  hasPacks,
+  type LogPoint,
+  type ObjectStoreSettings,
+  openObjectStore,
+  planRestore,
+  type RestoreLimit,
+  readBackup,
+} from '@ringledger/tier'
 import type { NodeSettings } from '../settings/node-settings.ts'
 import { objectStoreOf, parseBucketUrl } from '../settings/object-store-keys.ts'
 import { restoreTargetOf } from './disaster-recovery.ts'
 
-export interface BucketRestoreRequest extends TransferOptions {
+export interface BucketRestoreRequest extends TransferOptions, RestoreLimit {
   /** `s3://BUCKET[/PREFIX]`. The endpoint and the credentials are those of the settings. */
   readonly from: string
-  /** Entries that were stored later are left out. */
-  readonly untilMs?: number | undefined
   readonly replace?: boolean | undefined
+  /** Reads and verifies the backup, but leaves the store alone. */
+  readonly isDryRun?: boolean | undefined
+  /** Called before the download. It may throw. */
+  onPlan(plan: BucketRestorePlan): void
+  /** The first entry that is restored although its store time is after `untilMs`. */
+  onLaterEntry(entry: LogPoint): void
 }
 
-export interface BucketRestore
-  extends Pick<BackupInfo, 'brokerName' | 'firstIndex' | 'lastIndex' | 'sizeBytes'> {
+export interface BucketRestorePlan
+  extends Pick<BackupInfo, 'brokerName' | 'endPosition' | 'sizeBytes'> {
   /** The URL of the broker group's backup. */
   readonly from: string
   /** The store time of the last restored entry. */
   readonly lastStoredMs: number
   /** The bucket has entries up to this store time that a gap makes unusable; 0: it has none. */
   readonly unusableToMs: number
+  /** The URL of a history that the settings do not lead to; empty if there is none. */
+  readonly historyElsewhere: string
 }
+
+/** A dry run has no indexes. */
+export type BucketRestore = BucketRestorePlan &
+  Partial<Pick<BackupInfo, 'firstIndex' | 'lastIndex'>>
 
 /** @throws LedgerError as `restoreBroker`, ObjectStoreError */
 export async function restoreBrokerFromBucket(
@@ -35,29 +61,74 @@ export async function restoreBrokerFromBucket(
     throw new LedgerError('BAD_REQUEST', `${request.from} is not s3://BUCKET[/PREFIX]`)
   }
   const { config, broker } = restoreTargetOf(settings)
-  const store = await openObjectStore(objectStoreOf({ ...settings, ...place }))
+  const origin = objectStoreOf({ ...settings, ...place })
+  const store = await openObjectStore(origin)
   const wanted = { clusterName: settings.brokerClusterName, brokerName: settings.brokerName }
-  const plan = await planRestore(store, await findBackup(store, wanted), request.untilMs)
-  const { source, unusableToMs } = plan
+  const plan = await planRestore(store, await findBackup(store, wanted), request)
+  const { source, start, end } = plan
   const from = `${store.location}/${plan.directory}`.slice(0, -1)
   if (source.segmentBytes !== settings.mappedFileSizeCommitLog) {
     const configured = `mappedFileSizeCommitLog is ${settings.mappedFileSizeCommitLog}`
     throw new LedgerError('BAD_CONFIG', `${configured}, but ${from} needs ${source.segmentBytes}`)
   }
-  let lastStoredMs = 0
-  const { firstIndex, end } = await restoreFromLog(config, {
-    ...request,
+  const sizeBytes = end.position - start.position
+  const outcome: BucketRestorePlan = {
     from,
-    broker,
-    sizeBytes: plan.sizeBytes,
-    read: async function* () {
-      for await (const piece of readBackup(store, plan)) {
-        lastStoredMs = piece.storedMs
-        yield piece
-      }
-    },
-  })
-  const entries = { firstIndex, lastIndex: end.index, lastStoredMs }
-  const sizeBytes = end.position - plan.start.position
-  return { from, brokerName: source.brokerName, ...entries, sizeBytes, unusableToMs }
+    brokerName: source.brokerName,
+    lastStoredMs: end.storedMs,
+    endPosition: end.position,
+    sizeBytes,
+    unusableToMs: plan.unusableToMs,
+    historyElsewhere: await findHistoryElsewhere(origin, plan.directory, objectStoreOf(settings)),
+  }
+  request.onPlan(outcome)
+  let later: LogPoint | undefined
+  async function* read(): ReturnType<typeof readBackup> {
+    for await (const piece of readBackup(store, plan)) {
+      if (later === undefined && piece.later !== undefined) request.onLaterEntry(piece.later)
+      later ??= piece.later
+      yield piece
+    }
+  }
+  if (request.isDryRun) {
+    for await (const { position, bytes } of read()) {
+      request.onProgress?.(position + bytes.length - start.position, sizeBytes)
+    }
+    return outcome
+  }
+  const log = await restoreFromLog(config, { ...request, from, broker, sizeBytes, read })
+  return { ...outcome, firstIndex: log.firstIndex, lastIndex: log.end.index }
+}
+
+async function findHistoryElsewhere(
+  origin: ObjectStoreSettings,
+  directory: string,
+  own: ObjectStoreSettings,
+): Promise<string> {
+  const parts = origin.prefix.split('/')
+  if (directory === '' && GROUP_DIRECTORY.test(`${parts.at(-1)}/`)) parts.pop()
+  const prefix = parts.join('/')
+  if (origin.bucket === own.bucket && prefix === own.prefix) return ''
+  const store = await openObjectStore({ ...origin, prefix })
+  return (await hasPacks(store)) ? store.location : ''
+}
+
+/** The arguments that restore a continuous backup in or below a directory; undefined without one. */
+export function bucketArgumentsOf(settings: NodeSettings, directory: string): string | undefined {
+  const { endpoint, prefix } = objectStoreOf(settings)
+  const path = [resolve(directory), resolve(directory, prefix)].find(hasContinuousBackup)
+  if (path === undefined) return undefined
+  const below = endpoint.startsWith('file:') ? relative(fileURLToPath(endpoint), path) : ''
+  if (below !== '' && !below.startsWith('..')) return `--from s3://${below}`
+  return `--from s3://${basename(path)} objectStoreEndpoint=${pathToFileURL(dirname(path))}`
+}
+
+function hasContinuousBackup(path: string): boolean {
+  try {
+    const groups = readdirSync(path).filter((name) => GROUP_DIRECTORY.test(`${name}/`))
+    return ['', ...groups].some((name) => existsSync(join(path, name, 'start')))
+  } catch {
+    // The restore from this directory names the cause.
+    return false
+  }
 }

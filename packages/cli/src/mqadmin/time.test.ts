@@ -1,13 +1,23 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { UsageError } from './errors.ts'
-import { formatTime, parseTime } from './time.ts'
+import { formatTime, formatZonedTime, parseTime } from './time.ts'
 
 test('times are milliseconds or a local calendar time', () => {
   assert.equal(parseTime('1795407443151'), 1795407443151)
   const calendar = parseTime('2026-11-23#06:15:09:007')
   assert.equal(calendar, new Date(2026, 10, 23, 6, 15, 9, 7).getTime())
   assert.equal(formatTime(calendar), '2026-11-23 06:15:09.007')
+})
+
+test('a time is accepted as RocketMQ, ISO 8601 and our own output spell it', () => {
+  const timeMs = new Date(2026, 10, 23, 6, 15, 9).getTime()
+  const own = [formatTime(timeMs), formatZonedTime(timeMs), new Date(timeMs).toISOString()]
+  for (const text of [...own, '20261123061509', '2026-11-23 06:15:09,000', '2026-11-23T06:15:09']) {
+    assert.equal(parseTime(text), timeMs, text)
+  }
+  assert.equal(parseTime('2026-11-23T14:15+08:00'), Date.UTC(2026, 10, 23, 6, 15))
+  assert.match(formatZonedTime(timeMs), /^2026-11-23 06:15:09\.000[+-]\d\d:\d\d$/)
 })
 
 test('an invalid time is rejected', () => {
@@ -19,6 +29,9 @@ test('an invalid time is rejected', () => {
     '2026-11-23',
     '2026-13-01#00:00:00:000',
     '2026-02-30#00:00:00:000',
+    '2026-02-03#00:61:00:000',
+    '20261301000000',
+    '2026-02-03T00:00:00+25:00',
   ]
   for (const text of wrong) assert.throws(() => parseTime(text), UsageError, text)
 })

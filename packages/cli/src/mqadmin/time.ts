@@ -1,22 +1,26 @@
 /** Reads and formats times, in local time as in Apache's tools. */
 import { UsageError } from './errors.ts'
 
-const CALENDAR = /^(\d{4})-(\d{2})-(\d{2})#(\d{2}):(\d{2}):(\d{2}):(\d{3})$/
+/** Apache's option and output, ISO 8601, and our output. */
+const CALENDAR =
+  /^(\d{4})-(\d\d)-(\d\d)[#T ](\d\d):(\d\d)(?::(\d\d)(?:[:.,](\d{3}))?)? ?(Z|[+-]\d\d:?\d\d)?$/
+/** RocketMQ's `consumeTimestamp`. As milliseconds, it would be centuries away. */
+const COMPACT = /^(20\d\d)(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)$/
+const SPELLINGS = 'milliseconds, yyyy-MM-dd#HH:mm:ss:SSS, yyyyMMddHHmmss or ISO 8601'
 
 /**
- * Reads a time given as milliseconds since the epoch or as `yyyy-MM-dd#HH:mm:ss:SSS`.
+ * Reads a time in one of the `SPELLINGS`. Without a zone, it is local time.
  * @throws UsageError
  */
 export function parseTime(text: string): number {
-  if (/^\d{1,16}$/.test(text)) return Number(text)
-  const parts = CALENDAR.exec(text)?.slice(1).map(Number)
-  const [year = 0, month = 0, day = 0, hours = 0, minutes = 0, seconds = 0, ms = 0] = parts ?? []
-  const date = new Date(year, month - 1, day, hours, minutes, seconds, ms)
-  const exists = date.getMonth() === month - 1 && date.getDate() === day && hours < 24
-  if (parts === undefined || !exists) {
-    throw new UsageError(`'${text}' is not a time: use milliseconds or yyyy-MM-dd#HH:mm:ss:SSS`)
-  }
-  return date.getTime()
+  const parts = CALENDAR.exec(text) ?? COMPACT.exec(text)
+  if (parts === null && /^\d{1,16}$/.test(text)) return Number(text)
+  const [, year, month, day, hours, minutes, seconds = '00', ms = '000', zone = ''] = parts ?? []
+  const fields = `${year}-${month}-${day}T${hours}:${minutes}:${seconds}.${ms}`
+  const timeMs = Date.parse(fields + zone)
+  // `Date` would take February 30 for a day in March.
+  if (new Date(`${fields}Z`).toJSON() === `${fields}Z` && !Number.isNaN(timeMs)) return timeMs
+  throw new UsageError(`'${text}' is not a time: use ${SPELLINGS}`)
 }
 
 /**
@@ -31,4 +35,13 @@ export function formatTime(timestampMs: number): string | undefined {
   const day = `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())}`
   const time = `${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}`
   return `${day} ${time}.${String(date.getMilliseconds()).padStart(3, '0')}`
+}
+
+/** `formatTime` with the zone, such as `+08:00`, for a time that may be used on another host. */
+export function formatZonedTime(timestampMs: number): string {
+  const time = formatTime(timestampMs)
+  if (time === undefined) return 'an unknown time'
+  const minutes = -new Date(timestampMs).getTimezoneOffset()
+  const offset = new Date(Math.abs(minutes) * 60_000).toISOString().slice(11, 16)
+  return `${time}${minutes < 0 ? '-' : '+'}${offset}`
 }

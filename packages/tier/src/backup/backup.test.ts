@@ -2,13 +2,15 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { seededRandom } from '@ringledger/base'
 import { FakeDisk, LogFileReader } from '@ringledger/io'
-import { sealEntry, writeEntryHeader } from '@ringledger/protocol'
+import { sealEntry, storeTimestampAt, writeEntryHeader } from '@ringledger/protocol'
 import { writeNewGroup } from '../../../io/src/backup/restore-log.ts'
 import { ObjectStoreError } from '../objects/object-store.ts'
 import { FakeObjectStore } from '../objects/object-store-fake.ts'
-import { findBackup, planRestore, readBackup } from './backup-reader.ts'
+import { readBackup } from './backup-reader.ts'
 import { BackupWriter } from './backup-writer.ts'
 import { CommitTimes } from './commit-times.ts'
+import { findBackup } from './find-backup.ts'
+import { planRestore } from './restore-plan.ts'
 
 const ENTRY_BYTES = 1_024
 const SEGMENT_BYTES = 4 * ENTRY_BYTES
@@ -22,12 +24,14 @@ const SOURCE = { clusterName: 'C', brokerName: 'a', segmentBytes: SEGMENT_BYTES 
 const GROUP_ID = '0123456789abcdef'
 const DIRECTORY = `${GROUP_ID}/`
 
-function entries(fill: number, areSealed = true): Buffer {
+/** By default, the store time of an entry is its number, from 1 on. */
+function entries(fill: number, areSealed = true, timesMs: number[] = []): Buffer {
   const bytes = Buffer.alloc(20 * ENTRY_BYTES)
   const view = new DataView(bytes.buffer)
   for (let index = 0, chainCrc = 0; index < 20; index++) {
     const position = index * ENTRY_BYTES
     bytes.fill(fill, position + 200, position + ENTRY_BYTES)
+    view.setBigInt64(position + 48 + storeTimestampAt(0), BigInt(timesMs[index] ?? index + 1))
     writeEntryHeader(view, position, { index, term: 1, position, bodyBytes: ENTRY_BYTES - 48 })
     if (areSealed) chainCrc = sealEntry(bytes, view, position, chainCrc)
   }
@@ -62,8 +66,8 @@ async function leader(store, { bytes = entries(1), raftFirstPosition = 0 } = {})
   return Object.assign(report, { writer })
 }
 
-async function restored(store, untilMs?) {
-  const plan = await planRestore(store, await findBackup(store, SOURCE), untilMs)
+async function restored(store, limit?) {
+  const plan = await planRestore(store, await findBackup(store, SOURCE), limit)
   const pieces = await Array.fromAsync(readBackup(store, plan))
   return Buffer.concat(pieces.map(({ bytes }) => bytes))
 }
@@ -83,6 +87,39 @@ test('after retention has overtaken the upload, the status and a restore stay be
   // A leader that has kept more of the log closes the gap.
   assert.equal((await (await leader(store))(0, 13)).restorable.position, 13 * ENTRY_BYTES)
   assert.deepEqual(await restored(store), part(0, 13))
+})
+
+test('a restore to a time in a gap or after the end fails, and names what can be restored', async () => {
+  const store = new FakeObjectStore()
+  await (await leader(store))(0, 2)
+  await (await leader(store))(8, 12)
+  const gap = /gap after .*00\.002Z\. Use --until-position 2048 .* a time from .*00\.012Z on$/
+  for (const untilMs of [3, 11]) await assert.rejects(restored(store, { untilMs }), gap)
+  await assert.rejects(restored(store, { untilPosition: 2_049 }), gap)
+  assert.deepEqual(await restored(store, { untilPosition: 2_048 }), part(0, 2))
+  assert.deepEqual(await restored(store, { untilMs: 2 }), part(0, 2))
+  assert.deepEqual(await restored(store, { untilMs: 12 }), part(8, 12))
+  await assert.rejects(restored(store, { untilMs: 13 }), /ends with the entry stored at .*\.012Z/)
+  await assert.rejects(restored(store, { untilPosition: 9 }), /to a position before 2048$/)
+})
+
+test('a clock that was ahead cuts nothing off, wherever the objects end', async () => {
+  const bytes = entries(1, true, [1, 2, 3, 7_000, 7_001])
+  for (const ends of [[10], [4, 10], [4, 5, 10], [5, 7, 10], [3, 6, 8, 10]]) {
+    const store = new FakeObjectStore()
+    const report = await leader(store, { bytes })
+    for (const end of [2, ...ends]) await report(0, end)
+    const plan = await planRestore(store, DIRECTORY, { untilMs: 8 })
+    assert.deepEqual(plan.end, { position: 8 * ENTRY_BYTES, storedMs: 8 })
+    const pieces = await Array.fromAsync(readBackup(store, plan))
+    assert.deepEqual(
+      Buffer.concat(pieces.map((one) => one.bytes)),
+      bytes.subarray(0, 8 * ENTRY_BYTES),
+    )
+    const { later } = pieces.find((one) => one.later)
+    assert.deepEqual(later, { position: 3 * ENTRY_BYTES, storedMs: 7_000 })
+    assert.deepEqual(await restored(store, { untilPosition: later.position }), part(0, 3))
+  }
 })
 
 test("a predecessor's clock that was ahead does not make a lagging backup look new", () => {
@@ -109,12 +146,12 @@ test('garbage goes, and unknown keys and other broker groups stay', async () => 
   const report = await leader(store)
   await report(0, 4)
   await report(4, 8)
-  assert.deepEqual(await restored(store, 5), part(0, 8))
+  assert.deepEqual(await restored(store, { untilMs: 5 }), part(0, 5))
   await report(4, 8, 3_700_000)
   assert.equal(store.objects.size, kept.length + 2)
   assert.ok(kept.every((key) => store.objects.has(key)))
   assert.deepEqual(await restored(store), part(4, 8))
-  await assert.rejects(restored(store, 5), /cannot be restored to a time before 1970/)
+  await assert.rejects(restored(store, { untilMs: 5 }), /cannot be restored to a time before 1970/)
 })
 
 test('a broker group whose disks were rolled back adds nothing to the backup of its other past', async () => {
@@ -176,9 +213,9 @@ test('sealed packs get a further start, and restores stop reaching them with the
   const report = await leader(store)
   await report(0, 2)
   assert.equal((await report(0, 6)).earliestPosition, 2 * ENTRY_BYTES)
-  await assert.doesNotReject(restored(store, 3))
+  await assert.doesNotReject(restored(store, { untilMs: 3 }))
   assert.equal((await report(0, 8, 8, 7 * ENTRY_BYTES)).earliestPosition, 2 * ENTRY_BYTES)
   assert.equal((await report(0, 9, 9, 7 * ENTRY_BYTES)).earliestPosition, 8 * ENTRY_BYTES)
-  await assert.rejects(restored(store, 3), /cannot be restored to a time before/)
+  await assert.rejects(restored(store, { untilMs: 3 }), /cannot be restored to a time before/)
   assert.deepEqual(await restored(store), part(0, 9))
 })

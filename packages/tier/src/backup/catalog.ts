@@ -43,11 +43,15 @@ export class Catalog {
     return this.runAt(position)?.to ?? position
   }
 
-  /** The highest usable start among those from before `untilMs`. */
-  newestStart(untilMs: number = Number.POSITIVE_INFINITY): Start | undefined {
+  /** The highest usable start among those from before `untilMs` and `untilPosition`. */
+  newestStart(
+    untilMs: number = Number.POSITIVE_INFINITY,
+    untilPosition: number = Number.POSITIVE_INFINITY,
+  ): Start | undefined {
     let newest: Start | undefined
     for (const start of this.starts) {
-      const isUsable = this.endFrom(start.position) >= start.completeAt && start.atMs <= untilMs
+      const end = Math.min(this.endFrom(start.position), untilPosition)
+      const isUsable = end >= start.completeAt && start.atMs <= untilMs
       if (isUsable && (newest === undefined || isBelow(newest, start))) newest = start
     }
     return newest

@@ -15,3 +15,8 @@ export function storedMsOf(view: DataView, offset: number): number {
   const storedMs = getInt64(view, message + storeTimestampAt(view.getInt32(message + SYS_FLAG_AT)))
   return Number.isSafeInteger(storedMs) ? Math.max(0, storedMs) : 0
 }
+
+/** For messages: with its zone, and as `--until` accepts it. */
+export function timeOf(wallMs: number): string {
+  return new Date(wallMs).toJSON() ?? `${wallMs}`
+}

@@ -4,6 +4,7 @@
  */
 import { crc32 } from '@ringledger/protocol'
 
+export const GROUP_DIRECTORY: RegExp = /^[0-9a-f]{16}\/$/
 export const LOG_DIRECTORY = 'log/'
 export const START_DIRECTORY = 'start/'
 const FORMAT = 1

@@ -49,6 +49,14 @@ export class BucketModel {
     return end
   }
 
+  /** The end of the newest object whose last entry was stored at `untilMs` or earlier. */
+  endOfEarlier(groupId: string, untilMs: number): number {
+    const earlier = this.#keysOf(groupId).log.filter(({ key }) => {
+      return this.objects.has(key) && fieldsOf(key).numbers[3]! <= untilMs
+    })
+    return Math.max(0, ...earlier.map(({ to }) => to))
+  }
+
   /** The starts that a restore can use, by position. */
   starts(groupId: string): StartKey[] {
     return this.#keysOf(groupId).starts.filter(({ key, position, completeAt }) => {

@@ -4,6 +4,7 @@
  * restore is an unbroken part of the committed log that reaches as far as was reported.
  */
 import { LedgerError, type Random, seededRandom } from '@ringledger/base'
+import { ENTRY_HEADER_BYTES, entrySize, msgStoreTimestamp } from '@ringledger/protocol'
 import { ledgerSettingsOf } from '../../../../packages/broker/src/settings/ledger-settings.ts'
 import { writeNewGroup } from '../../../../packages/io/src/backup/restore-log.ts'
 import { checkEntries } from '../../../../packages/io/src/entries/check-entries.ts'
@@ -31,12 +32,22 @@ const FAULTS: readonly StoreFault[] = [
   'late',
   'flip',
   'truncate',
+  'page',
+  'unconfirmed',
+  'emptyPage',
 ]
 const TIMEOUT_MS = 1_500
 /** Longer than local readers may be held up. */
 const OUTAGE_TIMEOUT_MS = 4_000
 const MAX_LATE_MS = 4_000
 const HOUR_MS = 3_600_000
+
+function lastStoredMsOf(bytes: Buffer): number {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+  let last = 0
+  for (let at = 0; at < bytes.length; at += entrySize(view, at)) last = at
+  return msgStoreTimestamp(bytes, last + ENTRY_HEADER_BYTES)
+}
 
 export class Bucket implements BucketAccess {
   /** Faults also occur outside of the fault phase. */
@@ -87,6 +98,7 @@ export class Bucket implements BucketAccess {
       objects: this.#model.objects,
       random,
       pageSize: this.#scenario.pageSize,
+      isSorted: this.#world.scenario.seed % 3 !== 0,
       faultOf: (operation, key) => {
         if (sender !== undefined) this.#guard(() => this.#checkRequest(sender, operation, key))
         const isHeld = this.keepsPacks && operation === 'delete' && isAboutPacks(key)
@@ -187,7 +199,7 @@ export class Bucket implements BucketAccess {
     const { phase } = this.#world
     if (this.trouble === 'outage') return 'hang'
     if (phase === 'trouble' && this.#scenario.hasOutage)
-      return pick(this.#random, ['throttle', 'hang'])
+      return pick(this.#random, ['throttle', 'hang', 'page'])
     const isFaulty = phase === 'trouble' || this.isTroubled
     if (!isFaulty || this.#random() >= this.#scenario.faultRate) return undefined
     this.#world.count('bucketFaults')
@@ -241,24 +253,33 @@ export class Bucket implements BucketAccess {
     const groupId = this.#groupId
     const { deletions } = model
     const promisedEnd = untilMs === undefined ? model.restorableEnd(groupId) : -1
+    const earlierEnd = model.endOfEarlier(groupId, untilMs ?? -1)
+    let last: { position: number; bytes: Buffer } | undefined
     const store = this.connect(world.loop.current)
     const disk = node.newDisk()
     const { beforeChange } = disk
     // The faults of the node's process do not apply to it.
     disk.beforeChange = () => {}
     try {
-      const plan = await planRestore(store, `${groupId}/`, untilMs)
+      const plan = await planRestore(store, `${groupId}/`, { untilMs })
       const checked = async function* () {
         for await (const piece of readBackup(store, plan)) {
           model.checkBytes(groupId, piece.position, piece.bytes, 'a restore')
-          const isLate = piece.position + piece.bytes.length > plan.start.completeAt
-          ensure(!isLate || piece.storedMs <= plan.untilMs, 'a restore passes its time')
+          last = piece
           yield piece
         }
       }
       const { end } = await writeNewGroup(ledgerSettingsOf(node.settings).store, checked(), disk)
       const neededEnd = Math.max(promisedEnd, plan.start.completeAt)
       ensure(end.position >= neededEnd, `a restore ends at ${end.position}, before ${neededEnd}`)
+      if (untilMs !== undefined && end.position > plan.start.completeAt) {
+        const storedMs = lastStoredMsOf(last!.bytes)
+        ensure(storedMs <= untilMs, 'a restore passes its time')
+        const isReached =
+          storedMs === untilMs || model.endFrom(groupId, end.position) > end.position
+        const isWhole = isReached && end.position >= earlierEnd
+        ensure(isWhole || model.deletions > deletions, 'a restore ends before its time')
+      }
       world.count('bucketRestores')
       disk.beforeChange = beforeChange
       return { disk, committedPosition: end.position }

@@ -37,3 +37,19 @@ for (const command of [
 test('an argument that is no setting is rejected', async () => {
   assert.match(await failure('confirm-moved', '/data'), /neither an option nor a setting/)
 })
+
+test('a directory with a continuous backup is not taken for a broken backup', async () => {
+  mkdirSync(join(directory, 'bucket/mq/0123456789abcdef/start'), { recursive: true })
+  const restore = (from, ...settings) =>
+    failure('restore', '--as', 'new-group', '--from', join(directory, from), ...settings)
+  assert.match(
+    await restore('bucket/mq'),
+    /--from s3:\/\/mq objectStoreEndpoint=file:\S+\/bucket$/m,
+  )
+  const place = [
+    `objectStoreEndpoint=file://${directory}`,
+    'objectStoreBucket=bucket',
+    'objectStorePrefix=mq',
+  ]
+  assert.match(await restore('bucket', ...place), /--from s3:\/\/bucket\/mq$/m)
+})

@@ -5,10 +5,10 @@ import type { NodeSettings } from '@ringledger/broker'
 import {
   type BackupInfo,
   backupBroker,
+  bucketArgumentsOf,
   confirmBrokerMoved,
   forceBroker,
   restoreBroker,
-  restoreBrokerFromBucket,
   type SurvivorReport,
   topicsWithHistory,
 } from '@ringledger/broker/internal'
@@ -18,10 +18,10 @@ import { readOverrides } from '../../commands/server-arguments.ts'
 import { loadBrokerGroupConfigs } from '../../config/broker-group-configs.ts'
 import { AdminError, UsageError } from '../errors.ts'
 import { listed } from '../scaling/progress.ts'
-import { formatTime, parseTime } from '../time.ts'
 import { asAdminError } from '../upgrade/failures.ts'
-import { Progress } from '../upgrade/progress.ts'
 import { type AdminIo, type Section, show, type View } from '../view.ts'
+import { type BucketArguments, restoreFromBucket } from './bucket-restore.ts'
+import { withProgress } from './with-progress.ts'
 
 interface StoreArguments {
   readonly config: string
@@ -33,11 +33,8 @@ interface BackupArguments extends StoreArguments {
   readonly to: string
 }
 
-interface RestoreArguments extends StoreArguments {
-  readonly from: string
+interface RestoreArguments extends StoreArguments, BucketArguments {
   readonly as: 'replica' | 'new-group'
-  readonly replace?: boolean
-  readonly until?: string
 }
 
 interface ForceArguments extends StoreArguments {
@@ -119,7 +116,15 @@ export function addStore(program: Command, io: AdminIo): void {
     )
     .option(
       '--until <time>',
-      'from a bucket: omit what was stored later (ms or yyyy-MM-dd#HH:mm:ss:SSS)',
+      'from a bucket: omit what was stored later (ms, ISO 8601 or yyyy-MM-dd#HH:mm:ss:SSS)',
+    )
+    .option(
+      '--until-position <position>',
+      'from a bucket: omit the log from this physical offset on',
+    )
+    .option(
+      '--dry-run',
+      'from a bucket: show and verify what would be restored, and change nothing',
     )
     .option('--replace', 'delete the existing store, after the backup has been verified')
   add('force-new-group', FORCE_HELP, force)
@@ -149,19 +154,6 @@ function requireStore({ storePathRootDir }: NodeSettings): void {
   )
 }
 
-async function withProgress<Result>(
-  what: string,
-  io: AdminIo,
-  work: (onProgress: (doneBytes: number, totalBytes: number) => void) => Promise<Result>,
-): Promise<Result> {
-  const progress = new Progress(what, io.stderr)
-  try {
-    return await work((doneBytes, totalBytes) => progress.report(doneBytes, totalBytes))
-  } finally {
-    progress.end()
-  }
-}
-
 async function backup(settings: NodeSettings, { to }: BackupArguments, io: AdminIo): Promise<View> {
   const info = await withProgress(to, io, (onProgress) =>
     backupBroker(settings, { to, onProgress }),
@@ -181,9 +173,21 @@ async function restore(
   options: RestoreArguments,
   io: AdminIo,
 ): Promise<View> {
-  const { from, as, replace, until } = options
-  if (from.startsWith('s3:')) return await restoreFromBucket(settings, options, io)
-  if (until !== undefined) throw new UsageError('--until needs --from s3://BUCKET[/PREFIX]')
+  const { from, as, replace } = options
+  if (from.startsWith('s3:')) {
+    if (as === 'new-group')
+      return await restoreFromBucket(settings, options, io, nextStepOf(settings, as))
+    throw new UsageError(
+      'a bucket is restored --as new-group; to replace one replica, start it with an empty store',
+    )
+  }
+  const asBucket = bucketArgumentsOf(settings, from)
+  if (asBucket !== undefined) {
+    throw new AdminError(`${from} has a continuous backup`, `restore it as a bucket: ${asBucket}`)
+  }
+  if ((options.until ?? options.untilPosition ?? options.dryRun) !== undefined) {
+    throw new UsageError('--until, --until-position and --dry-run need --from s3://BUCKET[/PREFIX]')
+  }
   const info = await withProgress(from, io, (onProgress) => {
     return restoreBroker(settings, { from, as, replace, onProgress })
   })
@@ -195,38 +199,6 @@ async function restore(
     )
   }
   return { json: info, sections: [fieldsOf(info), nextStepOf(settings, as)] }
-}
-
-async function restoreFromBucket(
-  settings: NodeSettings,
-  { from, as, replace, until }: RestoreArguments,
-  io: AdminIo,
-): Promise<View> {
-  if (as !== 'new-group') {
-    throw new UsageError(
-      'a bucket is restored --as new-group; to replace one replica, start it with an empty store',
-    )
-  }
-  const untilMs = until === undefined ? undefined : parseTime(until)
-  const info = await withProgress(from, io, (onProgress) => {
-    return restoreBrokerFromBucket(settings, { from, untilMs, replace, onProgress })
-  })
-  if (info.unusableToMs > 0) {
-    io.stderr.write(
-      `mqadmin: warning: the backup has a gap. Its entries after the gap, stored until ` +
-        `${formatTime(info.unusableToMs)}, were not restored\n`,
-    )
-  }
-  const fields: Section = {
-    kind: 'fields',
-    fields: [
-      ['Taken from', `${info.brokerName}, ${info.from}`],
-      ['Last entry stored at', formatTime(info.lastStoredMs)],
-      ['Entries', `${info.firstIndex} to ${info.lastIndex}`],
-      ['Bytes', info.sizeBytes],
-    ],
-  }
-  return { json: info, sections: [fields, nextStepOf(settings, as)] }
 }
 
 function nextStepOf(settings: NodeSettings, as: RestoreArguments['as']): Section {
