@@ -11,7 +11,7 @@ export interface Bucket {
   /** What a broker group needs to use this bucket. */
   readonly access: Pick<GroupOptions, 'settings' | 'environment'>
   counts(): Promise<BucketCounts>
-  /** From now on, it accepts connections and requests but never responds. */
+  /** From now on, it accepts connections and requests but responds only to probes. */
   hang(): Promise<unknown>
 }
 

@@ -57,11 +57,16 @@ function headerOf(head: string, name: string): string | undefined {
   return new RegExp(`\r\n${name}: *([^\r]*)`, 'i').exec(head)?.[1]
 }
 
+/** A leader reads this object back, like a pack, before it accepts a history. */
+function isProbe(key: string): boolean {
+  return key.includes('/probe-')
+}
+
 function requestOf(head: string): Request {
   const [method = '', url = ''] = head.split(' ', 2)
   const [key = ''] = url.split('?')
   const sizeBytes = Number(headerOf(head, 'content-length') ?? 0)
-  const fileAt = key.endsWith('.pack') ? fileBytes : undefined
+  const fileAt = key.endsWith('.pack') || isProbe(key) ? fileBytes : undefined
   if (fileAt !== undefined) fileBytes += sizeBytes
   return { head, method, key, sizeBytes, fileAt, receivedBytes: 0 }
 }
@@ -85,7 +90,8 @@ function serve(accepted: Socket): void {
       writeSync(file, READ_BUFFER, at, sizeBytes - at, fileAt + receivedBytes)
     request.receivedBytes += sizeBytes - at
     if (request.receivedBytes < request.sizeBytes) return true
-    if (hangs) counts.hanging++
+    // Each round creates a topic with a history, which needs the probe.
+    if (hangs && !isProbe(request.key)) counts.hanging++
     else setTimeout(respond, delayMs, socket, request)
     request = undefined
     return true
@@ -108,10 +114,11 @@ function respond(socket: Socket, request: Request): void {
   }
   const { head, method, key, sizeBytes, fileAt } = request
   const pack = packs.get(key)
+  const counted = isProbe(key) ? { ...counts } : counts
   if (method === 'PUT') {
-    counts[fileAt === undefined ? 'backupPuts' : 'packPuts']++
+    counted[fileAt === undefined ? 'backupPuts' : 'packPuts']++
     if (fileAt !== undefined) {
-      counts.packBytes += sizeBytes
+      counted.packBytes += sizeBytes
       packs.set(key, request)
     }
     const crc = headerOf(head, CRC_HEADER)
@@ -124,8 +131,8 @@ function respond(socket: Socket, request: Request): void {
     const range = headerOf(head, 'range')?.slice('bytes='.length) ?? ''
     const [first = 0, last = 0] = range.split('-').map(Number)
     const bytes = Buffer.allocUnsafe(Math.min(last + 1, pack.sizeBytes) - first)
-    counts.gets++
-    counts.readBytes += readSync(file, bytes, 0, bytes.length, pack.fileAt + first)
+    counted.gets++
+    counted.readBytes += readSync(file, bytes, 0, bytes.length, pack.fileAt + first)
     send('206 Partial Content', [`content-range: bytes ${range}/${pack.sizeBytes}`], bytes)
   }
 }

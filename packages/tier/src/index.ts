@@ -20,3 +20,4 @@ export type {
 } from './history/uploader-messages.ts'
 export type { ObjectStore, ObjectStoreSettings } from './objects/object-store.ts'
 export { openObjectStore } from './objects/open-store.ts'
+export { probeBucket } from './objects/probe.ts'

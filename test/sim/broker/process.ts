@@ -367,6 +367,7 @@ export class SimProcess {
     if (note.kind === 'startReader') this.#startReader()
     if (note.kind === 'backup' || note.kind === 'history' || note.kind === 'lookup')
       this.#tellTier?.(note)
+    if (note.kind === 'probeBucket') this.#tellTier?.(note)
     if (note.kind === 'lookup') this.lookupCount++
     if (note.kind === 'serving') node.world.count('leaders')
     node.world.loop.plan(this.threads.main, 0, () => {

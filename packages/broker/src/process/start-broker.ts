@@ -506,6 +506,7 @@ class BrokerProcess implements RunningBroker {
       case 'backup':
       case 'history':
       case 'lookup':
+      case 'probeBucket':
         this.#tier?.postMessage(note)
         break
       case 'startReader':

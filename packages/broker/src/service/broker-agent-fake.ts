@@ -67,6 +67,8 @@ export class TestBroker {
   readonly groupChanges: { id: number; change: BrokerGroupChange }[] = []
   readonly lookups: { id: number; request: LookupRequest }[] = []
   diskFull = false
+  /** The result of a probe of the bucket. Undefined: it hangs. */
+  bucketProblem: string | undefined = ''
   everyMemberReadsUsers = true
   everyMemberKeepsHistory = true
   segments: LogSegment[] = []
@@ -156,6 +158,7 @@ export class TestBroker {
         askCluster: (questions) => this.clusterQuestions.push(questions),
         changeGroups: (id, change) => this.groupChanges.push({ id, change }),
         lookUp: (id, request) => this.lookups.push({ id, request }),
+        probeBucket: () => this.#probeBucket(),
         metrics: (piece, isLast) => {
           this.metricPieces.push(piece)
           if (isLast) this.metricsDone += 1
@@ -165,6 +168,11 @@ export class TestBroker {
       },
     })
     return { store, agent }
+  }
+
+  #probeBucket(): void {
+    if (this.bucketProblem === undefined) return
+    this.agent.services.bucketProbe.onProbed(this.bucketProblem)
   }
 
   /** The fake arena never fills, so it also replaces the segment files. */

@@ -36,6 +36,7 @@ import { TopicRetention } from './retention/topic-retention.ts'
 import { DelayedRetries } from './stats/delayed-retries.ts'
 import { ExpiredPops } from './stats/expired-pops.ts'
 import { StatsSampler } from './stats/stats-sampler.ts'
+import { BucketProbe } from './tier/bucket-probe.ts'
 import { HistoryKeeper } from './tier/history-keeper.ts'
 import { TimelineService } from './timeline/timeline-service.ts'
 import { DelaySchedule } from './timers/schedule.ts'
@@ -58,6 +59,7 @@ export interface BrokerServices extends OpenWork {
   readonly orderTopics: OrderTopics
   readonly failoverAlias: FailoverAlias
   readonly backup: ContinuousBackup
+  readonly bucketProbe: BucketProbe
   readonly history: HistoryKeeper
 }
 
@@ -72,14 +74,12 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
   const delayedRetries = new DelayedRetries(context)
   const orderTopics = new OrderTopics(context)
   const failoverAlias = new FailoverAlias(context)
-  const backup = new ContinuousBackup(context, report)
-  const history = new HistoryKeeper(context, report, backup)
-  const historyReader = historyReaderOf(context, report)
+  const bucket = bucketServices(context, report)
   const all = [
     ...(context.access === undefined ? [] : [context.access.grants]),
     context.changes,
-    historyReader.lookups,
-    historyReader,
+    bucket.historyReader.lookups,
+    bucket.historyReader,
     new TimelineService(context),
     sliced,
     new FirstUsers(context),
@@ -114,8 +114,9 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     new TimerMover(context, schedule),
     ...snapshotWriter(context),
     context.retention,
-    backup,
-    history,
+    bucket.backup,
+    bucket.bucketProbe,
+    bucket.history,
     ...topicLifetimes(context),
     context.locks,
     new LockService(context),
@@ -127,8 +128,20 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     context.clusterRoutes,
     context.topics,
   ]
-  const openWork = { pop, transactions, delayedRetries, backup, history, historyReader }
-  return { ...openWork, all, sliced, orderTopics, failoverAlias }
+  return { ...bucket, pop, transactions, delayedRetries, all, sliced, orderTopics, failoverAlias }
+}
+
+function bucketServices(
+  context: BrokerContext,
+  report: BrokerReport,
+): Pick<BrokerServices, 'backup' | 'bucketProbe' | 'history' | 'historyReader'> {
+  const backup = new ContinuousBackup(context, report)
+  return {
+    backup,
+    bucketProbe: new BucketProbe(context, report),
+    history: new HistoryKeeper(context, report, backup),
+    historyReader: historyReaderOf(context, report),
+  }
 }
 
 /** How long the messages of single topics stay readable. */

@@ -149,6 +149,7 @@ export class BrokerThread {
     if (command?.kind === 'cluster') agent?.onClusterResponses(command.responses)
     if (command?.kind === 'groupsChanged') agent?.onGroupsChanged(command.id, command.result)
     if (command?.kind === 'backupStatus') agent?.services.backup.onStatus(command.status)
+    if (command?.kind === 'bucketProbed') agent?.services.bucketProbe.onProbed(command.problem)
     if (command?.kind === 'historyStatus') agent?.services.history.onStatus(command.status)
     if (command?.kind === 'historyChange')
       agent?.services.history.onChange(command.term, command.id, command.change)
@@ -314,6 +315,7 @@ export class BrokerThread {
         changeGroups: (id, change) => note({ kind: 'changeGroups', id, change }),
         backup: (progress) => note({ kind: 'backup', progress }),
         history: (progress) => note({ kind: 'history', progress }),
+        probeBucket: () => note({ kind: 'probeBucket' }),
         lookUp: (id, request) => note({ kind: 'lookup', id, request }),
         metrics: (piece, isLast, workMs) => note({ kind: 'metrics', piece, isLast, workMs }),
         log: (level, line, event) => this.#log(level, line, event),

@@ -96,6 +96,7 @@ export type TierRequest =
   | { kind: 'backup'; progress: LogProgress | undefined }
   | { kind: 'history'; progress: HistoryProgress | undefined }
   | { kind: 'lookup'; id: number; request: LookupRequest }
+  | { kind: 'probeBucket' }
 
 /** Tier thread to broker thread, through the main thread. */
 export type TierReport =
@@ -103,6 +104,7 @@ export type TierReport =
   | { kind: 'historyStatus'; status: HistoryStatus }
   | { kind: 'historyChange'; term: number; id: number; change: UploaderChange }
   | { kind: 'lookedUp'; id: number; result: LookupResult }
+  | { kind: 'bucketProbed'; problem: string }
 
 /** The messages that a lookup has found pass two threads without a copy. */
 export function transferListOf(report: TierReport): ArrayBuffer[] {

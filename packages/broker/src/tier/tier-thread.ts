@@ -7,6 +7,7 @@ import {
   type ObjectStore,
   type PackLimits,
   type PackWorkers,
+  probeBucket,
 } from '@ringledger/tier'
 import { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
@@ -29,6 +30,7 @@ export class TierThread {
   readonly #backup: BackupWriter
   readonly #packs: BucketPacks
   readonly #uploader: HistoryUploader
+  readonly #probe: () => Promise<string>
 
   constructor(
     { settings, shared, raftFirstPosition }: TierWorkerData,
@@ -45,6 +47,7 @@ export class TierThread {
     })
     this.#note = note
     this.#arena = arena
+    this.#probe = () => probeBucket(store, settings.brokerName)
     this.#backup = new BackupWriter({
       store,
       log: openLog(),
@@ -75,7 +78,9 @@ export class TierThread {
   onRequest(message: TierRequest): void {
     if (message.kind === 'backup') this.#backup.onProgress(message.progress)
     else if (message.kind === 'history') this.#uploader.onProgress(message.progress)
-    else {
+    else if (message.kind === 'probeBucket') {
+      void this.#probe().then((problem) => this.#note({ kind: 'bucketProbed', problem }))
+    } else {
       const { id, request } = message
       void this.#packs
         .lookup(request)

@@ -42,6 +42,10 @@ const OUTAGE_TIMEOUT_MS = 4_000
 const MAX_LATE_MS = 4_000
 const HOUR_MS = 3_600_000
 
+function isProbe(key: string): boolean {
+  return key.startsWith('probe-')
+}
+
 function lastStoredMsOf(bytes: Buffer): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   let last = 0
@@ -207,6 +211,7 @@ export class Bucket implements BucketAccess {
   }
 
   #checkRequest(sender: Sender, operation: Operation, key: string): void {
+    if (isProbe(key)) return
     if (this.#packs !== undefined && isAboutPacks(key)) {
       this.#packs.checkRequest(sender.groupId(), operation, key)
       return
@@ -232,6 +237,7 @@ export class Bucket implements BucketAccess {
     const world = this.#world
     const { kind, numbers } = fieldsOf(key)
     world.say('bucket', `${bytes === undefined ? 'loses' : 'gets'} ${key}`)
+    if (isProbe(key)) return
     if (isAboutPacks(key)) {
       if (bytes === undefined) this.#packs?.checkDeletion(key)
       else this.#packs?.onUploaded(key)

@@ -27,10 +27,11 @@ import {
   respondWhenApplied,
 } from '../context/change-responses.ts'
 import type { Handler, Needs } from '../context/context.ts'
+import { failureResponse } from '../context/failures.ts'
 import { RequestError, type Response, SUCCESS } from '../context/request.ts'
 import { jsonResponse, Lazy } from '../context/sliced-json.ts'
 import type { AnyHandler, SlicedHandler } from '../context/sliced-requests.ts'
-import { loaded } from '../context/sliced-requests.ts'
+import { callback, loaded } from '../context/sliced-requests.ts'
 import { PULL, requestModeOf, withRequestMode } from '../groups/request-mode.ts'
 import { queuesBelow } from '../lite/lite-admin.ts'
 import { carryCounts } from '../stats/message-accounting.ts'
@@ -50,7 +51,7 @@ import { systemTopics } from '../topics/system-topics.ts'
 import { pageOf } from './admin-page.ts'
 import { attributeChangeOf, changedAttributes } from './admin-topic-attributes.ts'
 import { listInBody } from './body-list.ts'
-import { checkHistory } from './history-attribute.ts'
+import { beginsHistory, checkHistory, requireProbed } from './history-attribute.ts'
 import { requestedTopicConfig } from './requested-configs.ts'
 import {
   onlyRetryHistory,
@@ -183,9 +184,25 @@ export const handleUpdateTopic: Handler<TopicChangeNeeds | 'respond' | 'log' | '
   { ext, ticket },
   context,
 ) => {
-  requireServing(context)
-  const change = topicChange(topicInHeader(ext), ext.attributes ?? '', context)
-  return respondWhenApplied(ticket, context, change === undefined ? [] : [change])
+  const changes = (): StateRecord[] => {
+    requireServing(context)
+    const change = topicChange(topicInHeader(ext), ext.attributes ?? '', context)
+    return change === undefined ? [] : [change]
+  }
+  const records = changes()
+  if (!beginsHistory(records[0], context)) return respondWhenApplied(ticket, context, records)
+  context.openWork().bucketProbe.check((problem) => {
+    let response: Response | undefined
+    try {
+      requireProbed(problem)
+      // The topic may have changed meanwhile.
+      response = respondWhenApplied(ticket, context, changes())
+    } catch (error) {
+      response = failureResponse(context, error)
+    }
+    if (response !== undefined) context.respond(ticket, response)
+  })
+  return undefined
 }
 
 export const handleUpdateTopicList: SlicedHandler<TopicChangeNeeds | 'role'> = function* (
@@ -200,7 +217,12 @@ export const handleUpdateTopicList: SlicedHandler<TopicChangeNeeds | 'role'> = f
     return topicChange(config, attributeChangeOf(config.attributes), context)
   }
   // An invalid entry rejects the whole list.
-  for (const data of listed) yield void changeOf(data)
+  for (const data of listed) {
+    if (beginsHistory(changeOf(data), context)) {
+      requireProbed(yield* callback<string>((done) => context.openWork().bucketProbe.check(done)))
+    }
+    yield
+  }
   yield* applied(listed, changeOf, context)
   return SUCCESS
 }

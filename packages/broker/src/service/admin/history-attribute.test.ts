@@ -57,6 +57,35 @@ test('a new history is rejected while the leader has never reached the bucket', 
   assert.equal(update('U', HISTORY).code, ResponseCode.SUCCESS)
 })
 
+test('a new history needs a write, a read and a deletion in the bucket', (t) => {
+  const { broker, update, assertRejected, history } = leader(t)
+  broker.bucketProblem = 'PUT failed: access is denied'
+  assertRejected('T', HISTORY, /cannot use the bucket: PUT failed: access is denied$/)
+  const topicConfigList = [{ topicName: 'T', attributes: { '+tiered.retention.time': '1d' } }]
+  const body = Buffer.from(JSON.stringify({ topicConfigList }))
+  const { remark } = broker.request({ code: RequestCode.UPDATE_AND_CREATE_TOPIC_LIST, body })
+  assert.match(remark, /access is denied$/)
+  assert.equal(history.isEnabled, false)
+  assert.equal(update('T', '').code, ResponseCode.SUCCESS)
+  broker.bucketProblem = ''
+  assert.equal(update('T', HISTORY).code, ResponseCode.SUCCESS)
+
+  broker.bucketProblem = 'PUT failed: access is denied'
+  broker.advance(60_000)
+  assertRejected('U', HISTORY, /access is denied$/)
+  assert.equal(update('T', '+tiered.retention.time=7d').code, ResponseCode.SUCCESS)
+})
+
+test('a probe that hangs fails its request in time, and its late success counts', (t) => {
+  const { broker, update } = leader(t)
+  broker.bucketProblem = undefined
+  assert.equal(update('T', HISTORY), undefined)
+  broker.advance(4_000)
+  assert.match(broker.frames()[0].command.remark, /have not ended within 4 s/)
+  broker.agent.services.bucketProbe.onProbed('')
+  assert.equal(update('T', HISTORY).code, ResponseCode.SUCCESS)
+})
+
 test('only the first history waits for every replica', (t) => {
   const { broker, update, assertRejected } = leader(t)
   broker.everyMemberKeepsHistory = false

@@ -1,10 +1,13 @@
 /** Decides which topics can have a history (docs/design/history.md). */
 import { isRetryTopic, ResponseCode } from '@ringledger/protocol'
 import { HISTORY_RETENTION, isBatchTopic, type TopicConfig } from '@ringledger/store/configs'
+import type { StateRecord } from '@ringledger/store/records'
 import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import { isLightTopic } from '../topics/light-topics.ts'
 import { isLiteParent } from '../topics/lite-names.ts'
+
+const UNUSABLE = 'the leader cannot use the bucket'
 
 /** `known`: the topic before the change. @throws RequestError INVALID_PARAMETER */
 export function checkHistory(
@@ -21,11 +24,27 @@ export function checkHistory(
   throw new RequestError(ResponseCode.INVALID_PARAMETER, `${subject} is rejected: ${problem}`)
 }
 
+/** Such a record is proposed only after `requireProbed`. */
+export function beginsHistory(
+  record: StateRecord | undefined,
+  { topics }: Needs<'topics'>,
+): boolean {
+  if (record?.kind !== 'topic' || !(HISTORY_RETENTION in record.config.attributes)) return false
+  return topics.get(record.config.topicName)?.attributes[HISTORY_RETENTION] === undefined
+}
+
+/** `problem`: the result of `bucketProbe.check`. @throws RequestError INVALID_PARAMETER */
+export function requireProbed(problem: string): void {
+  if (problem === '') return
+  const remark = `the attribute ${HISTORY_RETENTION} is rejected: ${UNUSABLE}: ${problem}`
+  throw new RequestError(ResponseCode.INVALID_PARAMETER, remark)
+}
+
 /** A history that cannot be uploaded would hold back retention until the disks are full. */
 function bucketProblem({ openWork }: Needs<'openWork'>): string | undefined {
   const { state, problem = '' } = openWork().backup.view ?? {}
   if (state !== 'unknown' || problem === '') return undefined
-  return `the leader cannot use the bucket: ${problem}`
+  return `${UNUSABLE}: ${problem}`
 }
 
 function topicProblem(config: TopicConfig): string | undefined {

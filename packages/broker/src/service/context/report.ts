@@ -28,6 +28,8 @@ export interface BrokerReport {
   history?(progress: HistoryProgress | undefined): void
   /** The result comes to `BrokerService.onLookedUp`, unless the broker has no bucket. */
   lookUp?(id: number, request: LookupRequest): void
+  /** The result comes to `BucketProbe.onProbed`, unless the broker has no bucket. */
+  probeBucket?(): void
   log: LogSink
   /** Absent: no debug output. */
   debugLog?: DebugSink

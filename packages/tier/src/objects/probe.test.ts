@@ -1,0 +1,16 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { ObjectStoreError } from './object-store.ts'
+import { FakeObjectStore } from './object-store-fake.ts'
+import { probeBucket } from './probe.ts'
+
+test('a probe needs a write, a read and a deletion, and leaves nothing behind', async () => {
+  const store = new FakeObjectStore()
+  assert.equal(await probeBucket(store, 'a'), '')
+  assert.equal(store.objects.size, 0)
+  for (const operation of ['put', 'get', 'delete']) {
+    store[operation] = () => Promise.reject(new ObjectStoreError('denied', operation, 'denied'))
+    assert.equal(await probeBucket(store, 'a'), `${operation} failed: denied`)
+    delete store[operation]
+  }
+})
