@@ -46,7 +46,7 @@ export const Exemptions = {
   },
   noRetryQueue: {
     page: DELIVERY,
-    sentence: 'with `retryQueueNums=0` a message that is sent back is skipped',
+    sentence: 'with `retryQueueNums=0` a message that is sent back for a retry is skipped',
     countedAs: 'skipped',
   },
   startOffset: {

@@ -102,7 +102,8 @@ function sendBackRead(
   }
   const { brokerPermission, brokerIP1 } = context.settings
   if (!isWriteable(brokerPermission)) throw forbidden(`the broker[${brokerIP1}]`)
-  if (config.retryQueueNums <= 0) return discard(group, bytes, context)
+  // A dead letter needs no retry queue.
+  if (config.retryQueueNums <= 0 && wantedLevel >= 0) return discard(group, bytes, context)
   const retryTopic = context.topics.get(retryTopicOf(group))
   if (retryTopic !== undefined && !isWriteable(retryTopic.perm)) {
     throw forbidden(`the topic[${retryTopic.topicName}]`)
