@@ -166,7 +166,7 @@ const TABLE: Readonly<Record<string, readonly number[]>> = {
   'Topic:* Get|List': [21],
   'Group:G Sub': [35],
   'Group:G Sub|Get': [38],
-  'Group:G Get': [203, 307, 343, 352, 200_078],
+  'Group:G Get': [203, 307, 343, 352, 200_078, 900_016],
   'Group:G Update': [200_079],
   'Group:G Delete': [207],
   'Group:G Create|Update': [200, 225],

@@ -97,7 +97,7 @@ function* storeExpiredCounts(
   context: Needs<'clock' | 'offsets' | 'role' | 'store'>,
 ): Steps {
   const { clock, offsets } = context
-  for (const group of readersOf(context, topic)) {
+  for (const group of queues.length === 0 ? [] : readersOf(context, topic)) {
     for (const queue of queues) {
       requireServing(context)
       const rows = queue.deleted ? [] : offsets.missed.rowsForPurge(queue, group)
