@@ -4,7 +4,7 @@ import { after, before, describe, test } from 'node:test'
 import { RequestCode } from '@ringledger/protocol'
 import { START_DIRECTORY, startsOf } from '../../packages/tier/src/backup/keys.ts'
 import { openObjectStore } from '../../packages/tier/src/index.ts'
-import { listAll } from '../../packages/tier/src/objects/retries.ts'
+import { listAll, retried } from '../../packages/tier/src/objects/retries.ts'
 import { CLUSTER_NAME, Cluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { pullRequest } from '../harness/pull-request.ts'
@@ -94,7 +94,10 @@ describe('a continuous backup in SeaweedFS', { skip: missingTools('weed') }, () 
 
 async function storesObjects() {
   const store = await openObjectStore({ ...server.settings, prefix: 'operations' })
-  for (const key of ['d/2', 'd/1', 'd/sub/3']) await store.put(key, Buffer.from(`object ${key}`))
+  for (const key of ['d/2', 'd/1', 'd/sub/3']) {
+    // On a busy host, a new server can exceed the time limit of a single request.
+    assert.equal(await retried(() => store.put(key, Buffer.from(`object ${key}`))), true)
+  }
   assert.equal(String(await store.get('d/1')), 'object d/1')
   assert.equal(String(await store.get('d/2', { offset: 3, sizeBytes: 3 })), 'ect')
   await assert.rejects(store.get('d/2', { offset: 3, sizeBytes: 30 }), { code: 'corrupt' })
