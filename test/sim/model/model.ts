@@ -242,8 +242,7 @@ export class Model {
     for (const { message, state, place } of [...group.debts.values()]) {
       const isReached = message.hasArrived && message.queuesBound <= readable
       if (message.topic !== topic || !isReached || mayHaveLeft(message)) continue
-      if (state !== 'dead' && place === 'queue') this.#owe(group, message)
-      else if (state === 'consumed') this.#owe(group, message)
+      if (state === 'consumed' || (state !== 'dead' && place === 'queue')) this.#owe(group, message)
     }
   }
 
