@@ -7,7 +7,7 @@ const SERVICE = 'packages/broker/src/service'
 export const BUGS: Readonly<Record<string, SourceEdit>> = {
   'reset-outlives-topic': {
     file: `${SERVICE}/groups/offsets.ts`,
-    find: 'if (isDeleted(reset)) this.#resets.delete(key)',
+    find: 'if (isDeleted(reset)) this.#resets.delete(reset.topic, reset.group, reset.queueId)',
     replace: ';',
   },
   'update-shrinks-topic': {

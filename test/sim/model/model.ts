@@ -55,12 +55,15 @@ export interface Debt {
   readonly exemptions: Set<Exemption>
   /** It may have been out of reach before it was owed, so the accounting need not count it. */
   isDoubtful: boolean
+  /** It was purged before its first delivery. */
+  isPurged?: boolean
 }
 
 export interface Group {
   readonly name: string
   readonly topics: Map<string, 'wanted' | 'subscribed'>
   readonly debts: Map<Message, Debt>
+  readonly received: Set<Message>
   /** False once a message may have several copies on their way, which the accounting all counts. */
   isExact: boolean
   wasOrderly?: boolean
@@ -141,7 +144,14 @@ export class Model {
   want(name: string, topic: string): Group {
     const group = this.groups.getOrInsertComputed(name, () => {
       const counts = { deliveries: 0, deadLetters: 0, atMost: { expired: 0, skipped: 0 } }
-      return { name, topics: new Map(), debts: new Map(), isExact: true, ...counts }
+      return {
+        name,
+        topics: new Map(),
+        debts: new Map(),
+        received: new Set(),
+        isExact: true,
+        ...counts,
+      }
     })
     if (group.topics.has(topic)) return group
     group.topics.set(topic, 'wanted')
@@ -181,6 +191,8 @@ export class Model {
     const debt = group.debts.get(message)
     ensure(debt !== undefined, `${what}, which ${message.forbidden ?? 'it is not subscribed to'}`)
     ensure(debt.state === 'waiting' || !group.isExact, `${what} again, which was ${debt.state}`)
+    ensure(!debt.isPurged, `${what}, which was purged`)
+    group.received.add(message)
     if (!message.hasArrived) this.advance(wallMs)
     message.hasArrived = true
     group.deliveries++
@@ -253,7 +265,9 @@ export class Model {
       if (message.hasArrived) message.forbidden ??= 'was purged'
       for (const group of this.groups.values()) {
         const debt = group.debts.get(message)
-        if (debt && this.#isInQueue(group, debt)) exempt(group, debt, Exemptions.purge)
+        if (debt === undefined || !this.#isInQueue(group, debt)) continue
+        exempt(group, debt, Exemptions.purge)
+        if (message.hasArrived && !group.received.has(message)) debt.isPurged = true
       }
     }
   }

@@ -4,11 +4,13 @@
  * the records below `appliedPosition`; reapplying one of those has no effect; no table exceeds its
  * limit (`check` rejects such records).
  */
+
 import { LedgerError } from '@ringledger/base'
 import { groupNameProblem, isRetryTopic, topicNameProblem } from '@ringledger/protocol'
 import { AccessTables, isAccessRecord } from './access-tables.ts'
 import type { ConsumerGroupConfig, DataVersion, TopicConfig } from './configs.ts'
 import { isCountRow } from './count-rows.ts'
+import { GroupTopics } from './group-topics.ts'
 import { historyRows, isHistoryRecord } from './history-rows.ts'
 import { HistoryTable } from './history-table.ts'
 import type { OffsetGap } from './offset-gaps.ts'
@@ -38,6 +40,7 @@ export class ReplicatedState {
   readonly access: AccessTables = new AccessTables()
   readonly history: HistoryTable = new HistoryTable()
   readonly deletions: TopicDeletions = new TopicDeletions()
+  readonly groupTopics: GroupTopics = new GroupTopics()
   readonly #topics = new Map<string, TopicConfig>()
   readonly #groups = new Map<string, ConsumerGroupConfig>()
   readonly #offsets = new OffsetTable()
@@ -223,6 +226,7 @@ export class ReplicatedState {
   /** Clears the tables before loading the snapshot of `position` and the records after it. */
   resetTo(position: number): void {
     this.#topics.clear()
+    this.groupTopics.clear()
     this.#groups.clear()
     this.#offsets.clear()
     this.#delayOffsets.clear()
@@ -292,13 +296,18 @@ export class ReplicatedState {
   }
 
   #takeRows(content: { [K in TableName]?: StateContent[K] | undefined }): void {
-    for (const config of content.topics ?? []) this.#topics.set(config.topicName, config)
+    for (const config of content.topics ?? []) this.#setTopic(config)
     for (const config of content.groups ?? []) this.#groups.set(config.groupName, config)
     for (const [topic, group, queueId, offset] of content.offsets ?? []) {
       this.#offsets.set(topic, group, queueId, offset)
     }
     for (const [level, offset] of content.delayOffsets ?? []) this.#delayOffsets.set(level, offset)
     for (const row of content.deletions ?? []) this.deletions.note(...row)
+  }
+
+  #setTopic(config: TopicConfig): void {
+    if (!this.#topics.has(config.topicName)) this.groupTopics.count(config.topicName, 1)
+    this.#topics.set(config.topicName, config)
   }
 
   #change(record: StateRecord): void {
@@ -312,11 +321,11 @@ export class ReplicatedState {
         this.#leaderAddress = record.address ?? ''
         return
       case 'topic':
-        this.#topics.set(record.config.topicName, record.config)
+        this.#setTopic(record.config)
         this.#topicsVersion = this.#next(this.#topicsVersion)
         return
       case 'deleteTopic':
-        this.#topics.delete(record.topic)
+        if (this.#topics.delete(record.topic)) this.groupTopics.count(record.topic, -1)
         this.#topicsVersion = this.#next(this.#topicsVersion)
         this.#offsets.removeTopic(record.topic)
         this.#offsetsVersion = this.#next(this.#offsetsVersion)
@@ -365,6 +374,7 @@ export class ReplicatedState {
     this.deletions.clear()
     this.access.clear()
     this.#topics.clear()
+    this.groupTopics.clear()
     this.#groups.clear()
     this.#offsets.clear()
     this.#delayOffsets.clear()

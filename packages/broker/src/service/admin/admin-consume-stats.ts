@@ -20,7 +20,12 @@ import { messageQueue } from '../context/change-responses.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import { jsonResponse, Lazy } from '../context/sliced-json.ts'
-import { type AnyHandler, loaded, type SlicedHandler } from '../context/sliced-requests.ts'
+import {
+  type AnyHandler,
+  loaded,
+  type SlicedHandler,
+  type Steps,
+} from '../context/sliced-requests.ts'
 import {
   type ConsumerLag,
   consumedTopics,
@@ -65,15 +70,15 @@ function consumeTps(topic: string, group: string, context: Needs<'clock' | 'stat
   return view?.minute.tps ?? 0
 }
 
-function requestedTopics(
+function* requestedTopics(
   ext: Readonly<Record<string, string>>,
   group: string,
   context: SubscriptionContext & Needs<'openWork' | 'store'>,
-): Set<string> {
+): Steps<Set<string>> {
   const asked = [ext.topic ?? '', ...(ext.topicList ?? '').split(';')]
     .map((topic) => topic.trim())
     .filter((topic) => topic !== '')
-  if (asked.length === 0) return consumedTopics(context, group)
+  if (asked.length === 0) return yield* consumedTopics(context, group)
   return new Set(asked.filter((topic) => isConsumed(context, topic, group)))
 }
 
@@ -85,7 +90,7 @@ export const handleConsumeStats: SlicedHandler = function* ({ ext }, context) {
   const group = requireExt(ext, 'consumerGroup')
   const withLag = extBool(ext, 'withLag', false)
   const completeness = withLag && { isLagComplete: refreshLag(context) }
-  const topics = requestedTopics(ext, group, context)
+  const topics = yield* requestedTopics(ext, group, context)
   const entries: QueueProgress[] = []
   let tps = 0
   for (const topic of withLag ? withRetryTopics(context, group, topics) : topics) {

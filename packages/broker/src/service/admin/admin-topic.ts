@@ -33,12 +33,12 @@ import { jsonResponse, Lazy } from '../context/sliced-json.ts'
 import type { AnyHandler, SlicedHandler } from '../context/sliced-requests.ts'
 import { callback, loaded } from '../context/sliced-requests.ts'
 import { PULL, requestModeOf, withRequestMode } from '../groups/request-mode.ts'
-import { queuesBelow } from '../lite/lite-admin.ts'
 import { carryCounts } from '../stats/message-accounting.ts'
 import { StatName } from '../stats/stats.ts'
 import { keptStoreTimeAt } from '../stats/store-time.ts'
 import { isLightTopic, topicToRead } from '../topics/light-topics.ts'
 import { isLiteParent } from '../topics/lite-names.ts'
+import { queuesBelow } from '../topics/lite-queues.ts'
 import { popRetryTopicsOf } from '../topics/pop-retry-topics.ts'
 import {
   hasOpenRetries,

@@ -93,10 +93,11 @@ const handleConsumerGroupSummaries: SlicedHandler = function* (request, context)
     if (isSystemGroup(group) || !isShown) continue
     const topics =
       wanted === undefined
-        ? consumedTopics(context, group)
+        ? yield* consumedTopics(context, group)
         : [wanted].filter((topic) => isConsumed(context, topic, group))
     const { outTps, lag } = yield* progressOf(group, topics, context)
-    const letters = context.topics.get(dlqTopicOf(group))
+    const hasLetters = store.state.groupTopics.hasDeadLetterQueue(group)
+    const letters = hasLetters ? context.topics.get(dlqTopicOf(group)) : undefined
     const deadLetters = letters === undefined ? 0 : yield* messagesIn(letters, context)
     const row = [group, consumersOfGroup(group, context).length, outTps, lag, deadLetters]
     groups.push(withAccounting ? [...row, ...(yield* accountingRow(context, group, wanted))] : row)
@@ -127,7 +128,7 @@ function* messagesIn(config: TopicConfig, { store }: Needs<'store'>): Steps<numb
   return count
 }
 
-/** `consumerGroupLag` for some topics, in steps. */
+/** Broadcasting consumers keep their offsets themselves, so they have no lag. */
 function* progressOf(
   group: string,
   topics: Iterable<string>,
@@ -136,7 +137,8 @@ function* progressOf(
   const isBroadcast = context.groups.get(group)?.messageModel === 'BROADCASTING'
   let [outTps, lag] = [0, 0]
   for (const topic of withRetryTopics(context, group, topics)) {
-    outTps += tpsOf(StatName.GROUP_GET_NUMS, `${topic}@${group}`, context)
+    if (context.stats.hasPulled(topic, group))
+      outTps += tpsOf(StatName.GROUP_GET_NUMS, `${topic}@${group}`, context)
     if (!isBroadcast) lag += topicLag(context, topic, group).messages
     yield
   }

@@ -8,6 +8,7 @@ import { CountRow, isCountRow } from '@ringledger/store/count-rows'
 import { MAX_OFFSETS_PER_RECORD, type StateRecord } from '@ringledger/store/records'
 import type { ReplicatedState } from '@ringledger/store/replicated-state'
 import type { BrokerService } from '../context/broker-service.ts'
+import { QueueMap } from '../context/queue-map.ts'
 import type { ChangeFailure, OnChange, StateChanges } from '../context/state-changes.ts'
 import { MissedMessages, type Row } from './missed-messages.ts'
 import { RecentReaders } from './recent-readers.ts'
@@ -37,6 +38,7 @@ interface PendingOffset {
 interface PendingReset {
   readonly topic: string
   readonly group: string
+  readonly queueId: number
   readonly offset: number
 }
 
@@ -54,21 +56,18 @@ export class ConsumerOffsets implements BrokerService {
   readonly readers: RecentReaders
   readonly #state: StoredOffsets
   readonly #changes: StateChanges
-  readonly #overlay = new Map<string, PendingOffset>()
+  readonly #overlay = new QueueMap<PendingOffset>()
   readonly #dirty = new Set<PendingOffset>()
-  /** By topic and consumer group: the overlay's entries that began without a stored offset. */
-  readonly #unstored = new Map<string, Set<PendingOffset>>()
-  /** By topic, consumer group and queue id: where the last pull ended, for statistics only. */
-  readonly #pulledTo = new Map<string, Map<string, Map<number, number>>>()
-  #pulledCount = 0
+  /** The overlay's entries that began without a stored offset. */
+  readonly #unstored = new QueueMap<PendingOffset>()
+  /** Where the last pull ended, for statistics only. */
+  readonly #pulledTo = new QueueMap<number>()
   /** Reset offsets that the consumer has not got yet. */
-  readonly #resets = new Map<string, PendingReset>()
+  readonly #resets = new QueueMap<PendingReset>()
   /** Queues with a reset in flight; no other offset may be written for them. */
-  readonly #resetting = new Set<string>()
+  readonly #resetting = new QueueMap<true>()
   /** Called back with the next record. */
   #nextSync: OnChange[] = []
-  /** In the overlay, which seldom has any. Reports read several for each queue. */
-  #countRows = 0
   #recordsInFlight = 0
   #recordsOfFlush = 0
   #flushAtMs = Number.POSITIVE_INFINITY
@@ -85,19 +84,17 @@ export class ConsumerOffsets implements BrokerService {
 
   /** The next offset to consume; -1 if the consumer group never committed one. */
   query(topic: string, group: string, queueId: number): number {
-    if (isCountRow(queueId) && this.#countRows === 0)
-      return this.#state.offset(topic, group, queueId)
-    const pending = this.#overlay.get(keyOf(topic, group, queueId))
+    const pending = this.#overlay.get(topic, group, queueId)
     return pending?.offset ?? this.#state.offset(topic, group, queueId)
   }
 
   hasAny(topic: string, group: string): boolean {
-    return this.#state.hasOffsets(topic, group) || this.#unstored.has(`${topic}@${group}`)
+    return this.#state.hasOffsets(topic, group) || this.#unstored.ofPair(topic, group) !== undefined
   }
 
-  /** The pairs with a first offset that is not in the log yet. */
-  *unstoredPairs(): Generator<{ readonly topic: string; readonly group: string }> {
-    for (const [first] of this.#unstored.values()) if (first !== undefined) yield first
+  /** The pair of each first offset that is not in the log yet. */
+  unstoredPairs(): Iterable<{ readonly topic: string; readonly group: string }> {
+    return this.#unstored.values()
   }
 
   /** Visits the newest offset of every queue for which the consumer group has one. */
@@ -107,7 +104,7 @@ export class ConsumerOffsets implements BrokerService {
       seen.add(queueId)
       visit(queueId, this.query(topic, group, queueId))
     })
-    for (const pending of this.#unstored.get(`${topic}@${group}`) ?? []) {
+    for (const pending of this.#unstored.ofPair(topic, group)?.values() ?? []) {
       if (!seen.has(pending.queueId)) visit(pending.queueId, pending.offset)
     }
   }
@@ -124,9 +121,8 @@ export class ConsumerOffsets implements BrokerService {
     nowMs: number,
     skipped = 0,
   ): boolean {
-    const key = keyOf(topic, group, queueId)
-    if (this.#resets.has(key) || this.#resetting.has(key)) return true
-    const pending = this.#overlay.get(key)
+    if (this.hasPendingReset(topic, group, queueId)) return true
+    const pending = this.#overlay.get(topic, group, queueId)
     const before = pending?.offset ?? this.#state.offset(topic, group, queueId)
     if (before === offset) return true
     const isFull = this.#overlay.size >= MAX_DIRTY || group === this.pinnedGroup
@@ -136,32 +132,30 @@ export class ConsumerOffsets implements BrokerService {
     this.#putRows(topic, group, rows)
     // It must follow its counts in the log.
     if (rows.length > 0 && pending !== undefined) this.#dirty.delete(pending)
-    this.#put(key, topic, group, queueId, offset)
+    this.#put(topic, group, queueId, offset)
     this.#writeLater(nowMs)
     return true
   }
 
   /** Leader only. Writes count rows in the next duty, unless a reset in flight has written them. */
   updateCounts(topic: string, group: string, rows: readonly Row[], nowMs: number): void {
-    if (rows.length === 0 || rows.some(([id]) => this.#resetting.has(keyOf(topic, group, id))))
-      return
+    if (rows.length === 0 || rows.some(([id]) => this.#resetting.has(topic, group, id))) return
     this.#putRows(topic, group, rows)
     this.#flushAtMs = nowMs
   }
 
   #putRows(topic: string, group: string, rows: readonly Row[]): void {
-    for (const [id, value] of rows) this.#put(keyOf(topic, group, id), topic, group, id, value)
+    for (const [id, value] of rows) this.#put(topic, group, id, value)
   }
 
-  #put(key: string, topic: string, group: string, queueId: number, offset: number): void {
-    let pending = this.#overlay.get(key)
+  #put(topic: string, group: string, queueId: number, offset: number): void {
+    let pending = this.#overlay.get(topic, group, queueId)
     if (pending === undefined) {
       const isFirst = !isCountRow(queueId) && this.#state.offset(topic, group, queueId) < 0
       const firstOffset = isFirst ? offset : -1
       pending = { topic, group, queueId, offset, firstOffset, dirty: true, recordsInFlight: 0 }
-      this.#overlay.set(key, pending)
-      if (isFirst) this.#noteUnstored(pending)
-      if (isCountRow(queueId)) this.#countRows += 1
+      this.#overlay.set(topic, group, queueId, pending)
+      if (isFirst) this.#unstored.set(topic, group, queueId, pending)
     }
     pending.offset = offset
     pending.dirty = true
@@ -170,19 +164,13 @@ export class ConsumerOffsets implements BrokerService {
 
   /** Remembers where a pull ended, for a bounded number of queues. */
   notePull(topic: string, group: string, queueId: number, nextOffset: number): void {
-    let queues = this.#pulledTo.get(topic)?.get(group)
-    if (!queues?.has(queueId)) {
-      if (this.#pulledCount >= MAX_PULLED) return
-      this.#pulledCount += 1
-      queues ??= new Map()
-      this.#pulledTo.set(topic, (this.#pulledTo.get(topic) ?? new Map()).set(group, queues))
-    }
-    queues.set(queueId, nextOffset)
+    const isFull = this.#pulledTo.size >= MAX_PULLED && !this.#pulledTo.has(topic, group, queueId)
+    if (!isFull) this.#pulledTo.set(topic, group, queueId, nextOffset)
   }
 
   /** The larger of the committed offset and the end of the last pull; -1 when there is neither. */
   pullOffset(topic: string, group: string, queueId: number): number {
-    const pulledTo = this.#pulledTo.get(topic)?.get(group)?.get(queueId) ?? -1
+    const pulledTo = this.#pulledTo.get(topic, group, queueId) ?? -1
     return Math.max(pulledTo, this.query(topic, group, queueId))
   }
 
@@ -234,18 +222,17 @@ export class ConsumerOffsets implements BrokerService {
     // The counts share the record with the offsets, unless the topic has over 1,000 queues.
     const later = rows.splice(Math.max(0, MAX_OFFSETS_PER_RECORD - offsets.length))
     const entries = [...rows, ...offsets]
-    const keys = entries.map(([queueId]) => keyOf(topic, group, queueId))
     const failure = this.#changes.propose(
       { kind: 'resetOffset', topic, group, entries },
       (outcome) => {
-        for (const key of keys) this.#resetting.delete(key)
+        for (const [queueId] of entries) this.#resetting.delete(topic, group, queueId)
         onDone(outcome)
       },
     )
     if (failure !== undefined) return failure
-    for (const key of keys) {
-      this.#resetting.add(key)
-      this.#forget(key)
+    for (const [queueId] of entries) {
+      this.#resetting.set(topic, group, queueId, true)
+      this.#forget(topic, group, queueId)
     }
     this.#putRows(topic, group, later)
     if (later.length > 0) this.#flushAtMs = this.#lastMs
@@ -254,25 +241,20 @@ export class ConsumerOffsets implements BrokerService {
 
   /** The offset to which the queue was reset. Only the first call after a reset returns it. */
   takeReset(topic: string, group: string, queueId: number): number | undefined {
-    if (this.#resets.size === 0) return undefined
-    const key = keyOf(topic, group, queueId)
-    const offset = this.#resets.get(key)?.offset
-    if (offset !== undefined) this.#resets.delete(key)
+    const offset = this.#resets.get(topic, group, queueId)?.offset
+    if (offset !== undefined) this.#resets.delete(topic, group, queueId)
     return offset
   }
 
   /** The consumer has not got the reset offset yet, so its commits do not count. */
   hasPendingReset(topic: string, group: string, queueId: number): boolean {
-    if (this.#resets.size === 0 && this.#resetting.size === 0) return false
-    const key = keyOf(topic, group, queueId)
-    return this.#resets.has(key) || this.#resetting.has(key)
+    return this.#resets.has(topic, group, queueId) || this.#resetting.has(topic, group, queueId)
   }
 
   onRecord(record: StateRecord): void {
     this.readers.onRecord(record)
     if (record.kind === 'deleteTopic' || record.kind === 'deleteGroup') {
       this.#pulledTo.clear()
-      this.#pulledCount = 0
     }
     if (record.kind === 'deleteTopic') this.#forgetAll(({ topic }) => topic === record.topic)
     if (record.kind === 'deleteGroup' && record.cleanOffset) {
@@ -282,14 +264,14 @@ export class ConsumerOffsets implements BrokerService {
       if (this.#resets.size === 0) return
       // A new commit means that the consumer received the reset from the leader at that time.
       for (const [topic, group, queueId] of record.entries) {
-        this.#resets.delete(keyOf(topic, group, queueId))
+        this.#resets.delete(topic, group, queueId)
       }
     } else if (record.kind === 'resetOffset') {
+      const { topic, group } = record
       for (const [queueId, offset] of record.entries) {
         if (isCountRow(queueId)) continue
-        const key = keyOf(record.topic, record.group, queueId)
-        this.#forget(key)
-        this.#resets.set(key, { topic: record.topic, group: record.group, offset })
+        this.#forget(topic, group, queueId)
+        this.#resets.set(topic, group, queueId, { topic, group, queueId, offset })
       }
     }
   }
@@ -302,7 +284,7 @@ export class ConsumerOffsets implements BrokerService {
         const queueId = id - CountRow.RESET_TO
         // A release before 0.4.0 leaves the row when it applies a commit.
         if (offsets.get(queueId) !== offset) continue
-        this.#resets.set(keyOf(topic, group, queueId), { topic, group, offset })
+        this.#resets.set(topic, group, queueId, { topic, group, queueId, offset })
       }
     }
   }
@@ -311,7 +293,6 @@ export class ConsumerOffsets implements BrokerService {
   stop(): void {
     this.readers.clear()
     this.#overlay.clear()
-    this.#countRows = 0
     this.#unstored.clear()
     this.#dirty.clear()
     this.#flushAtMs = Number.POSITIVE_INFINITY
@@ -375,11 +356,10 @@ export class ConsumerOffsets implements BrokerService {
   #onRecordDone(entries: readonly PendingOffset[], failure: ChangeFailure): void {
     for (const pending of entries) {
       pending.recordsInFlight -= 1
-      const key = keyOf(pending.topic, pending.group, pending.queueId)
-      if (this.#overlay.get(key) !== pending) continue
+      const { topic, group, queueId } = pending
+      if (this.#overlay.get(topic, group, queueId) !== pending) continue
       if (failure === undefined && pending.firstOffset >= 0) {
-        const { topic, group, queueId, firstOffset } = pending
-        this.#state.noteFirstOffset(topic, group, queueId, firstOffset)
+        this.#state.noteFirstOffset(topic, group, queueId, pending.firstOffset)
         pending.firstOffset = -1
       }
       if (failure !== undefined) {
@@ -387,35 +367,26 @@ export class ConsumerOffsets implements BrokerService {
         this.#dirty.add(pending)
         this.#writeLater(this.#lastMs)
       } else if (!pending.dirty && pending.recordsInFlight === 0) {
-        this.#forget(key)
+        this.#forget(topic, group, queueId)
       }
     }
   }
 
   /** These offsets would otherwise apply to a new topic or consumer group of the same name. */
   #forgetAll(isDeleted: (pair: Pick<PendingOffset, 'topic' | 'group'>) => boolean): void {
-    for (const [key, pending] of this.#overlay) if (isDeleted(pending)) this.#forget(key)
-    for (const [key, reset] of this.#resets) if (isDeleted(reset)) this.#resets.delete(key)
+    for (const pending of this.#overlay.values()) {
+      if (isDeleted(pending)) this.#forget(pending.topic, pending.group, pending.queueId)
+    }
+    for (const reset of this.#resets.values()) {
+      if (isDeleted(reset)) this.#resets.delete(reset.topic, reset.group, reset.queueId)
+    }
   }
 
-  #forget(key: string): void {
-    const pending = this.#overlay.get(key)
+  #forget(topic: string, group: string, queueId: number): void {
+    const pending = this.#overlay.get(topic, group, queueId)
     if (pending === undefined) return
-    this.#overlay.delete(key)
-    if (isCountRow(pending.queueId)) this.#countRows -= 1
+    this.#overlay.delete(topic, group, queueId)
     this.#dirty.delete(pending)
-    if (this.#unstored.size === 0) return
-    const pair = `${pending.topic}@${pending.group}`
-    const unstored = this.#unstored.get(pair)
-    if (unstored?.delete(pending) && unstored.size === 0) this.#unstored.delete(pair)
+    this.#unstored.delete(topic, group, queueId)
   }
-
-  #noteUnstored(pending: PendingOffset): void {
-    const pair = `${pending.topic}@${pending.group}`
-    this.#unstored.set(pair, (this.#unstored.get(pair) ?? new Set<PendingOffset>()).add(pending))
-  }
-}
-
-function keyOf(topic: string, group: string, queueId: number): string {
-  return `${topic}@${group}@${queueId}`
 }

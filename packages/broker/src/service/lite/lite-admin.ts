@@ -20,6 +20,7 @@ import {
   namesIn,
   takesWholeParent,
 } from '../topics/lite-names.ts'
+import { isSubscribedTo, queuesBelow } from '../topics/lite-queues.ts'
 
 const MAX_RETURNED = 10_000
 /** Each timestamp needs a read from the log. */
@@ -183,14 +184,12 @@ const handleGroup: Handler<
 function unreadBy(
   group: string,
   parent: string,
-  context: Needs<'liteClients' | 'offsets' | 'store' | 'subscriptionGroups'>,
+  context: Needs<'liteClients' | 'offsets' | 'store'>,
 ): number {
-  const takesAll = takesWholeParent(context.subscriptionGroups.get(group))
   let count = 0
   for (const { topic, minOffset, maxOffset } of queuesBelow(parent, context)) {
     if (context.offsets.query(topic, group, 0) >= 0) continue
-    const subscribers = [...context.liteClients.subscribersOf(topic)]
-    if (takesAll || subscribers.some((one) => one.group === group)) count += maxOffset - minOffset
+    if (isSubscribedTo(context, group, topic)) count += maxOffset - minOffset
   }
   return count
 }
@@ -238,16 +237,6 @@ function lagOf(queue: QueueView, group: string, { offsets }: Needs<'offsets'>): 
   const next = committed < 0 ? queue.maxOffset : Math.max(committed, queue.minOffset)
   const { liteTopic = '' } = namesIn(queue.topic) ?? {}
   return { liteTopic, lagCount: queue.maxOffset - next, queue, next }
-}
-
-/** The lite topics that have messages. */
-export function queuesBelow(parent: string, { store }: Needs<'store'>): QueueView[] {
-  const queues: QueueView[] = []
-  store.queues.forEachEnd((topic, queueId, maxOffset) => {
-    if (maxOffset > 0 && namesIn(topic)?.parent === parent)
-      queues.push(store.queues.obtain(topic, queueId))
-  })
-  return queues
 }
 
 function expirationOf({ topics }: Needs<'topics'>, parent: string): number {

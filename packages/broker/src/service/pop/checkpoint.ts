@@ -4,8 +4,10 @@
  * deadline; `PopQuota` limits their number per consumer group. Invariants: a checkpoint in the
  * deadline heap is also in the table; every checkpoint in the table counts against its quota.
  */
+
 import { type Deadlined, DeadlineHeap } from '../../shared/deadline-heap.ts'
 import type { Needs } from '../context/context.ts'
+import { QueueMap } from '../context/queue-map.ts'
 
 /** A bit for each message. RocketMQ allows no more in one pop. */
 export const MAX_MESSAGES_PER_POP = 32
@@ -171,7 +173,7 @@ interface OpenQueue extends PoppedQueue {
 }
 
 export class CheckpointTable {
-  readonly #queues = new Map<string, OpenQueue>()
+  readonly #queues = new QueueMap<OpenQueue>()
   /** Keyed by the former receipt and the offset of the checkpoint's only message. */
   readonly #byFormerReceipt = new Map<string, Checkpoint>()
   readonly #deadlines = new DeadlineHeap<Checkpoint>()
@@ -216,7 +218,9 @@ export class CheckpointTable {
   }
 
   find(queue: PoppedQueue, startOffset: number, popTimeMs: number): Checkpoint | undefined {
-    let found = this.#queues.get(keyOf(queue))?.checkpoints.get(startOffset)
+    let found = this.#queues
+      .get(queue.topic, queue.group, queue.queueId)
+      ?.checkpoints.get(startOffset)
     while (found !== undefined && found.popTimeMs !== popTimeMs) found = found.next
     return found
   }
@@ -226,7 +230,9 @@ export class CheckpointTable {
   }
 
   forEachOf(queue: PoppedQueue, visit: (checkpoint: Checkpoint) => void): void {
-    for (const first of this.#queues.get(keyOf(queue))?.checkpoints.values() ?? []) {
+    for (const first of this.#queues
+      .get(queue.topic, queue.group, queue.queueId)
+      ?.checkpoints.values() ?? []) {
       for (let one: Checkpoint | undefined = first; one !== undefined; one = one.next) visit(one)
     }
   }
@@ -268,7 +274,7 @@ export class CheckpointTable {
 
   #unlink(checkpoint: Checkpoint): void {
     const { queue, startOffset, next } = checkpoint
-    const checkpoints = this.#queues.get(keyOf(queue))?.checkpoints
+    const checkpoints = this.#queues.get(queue.topic, queue.group, queue.queueId)?.checkpoints
     const first = checkpoints?.get(startOffset)
     if (checkpoints === undefined || first === undefined) return
     let before = first
@@ -282,15 +288,14 @@ export class CheckpointTable {
     checkpoint.next = undefined
     this.#size -= 1
     this.#quota.remove(queue.group)
-    if (checkpoints.size === 0) this.#queues.delete(keyOf(queue))
+    if (checkpoints.size === 0) this.#queues.delete(queue.topic, queue.group, queue.queueId)
   }
 
   #obtain({ topic, group, queueId }: PoppedQueue): OpenQueue {
-    const key = keyOf({ topic, group, queueId })
-    const known = this.#queues.get(key)
+    const known = this.#queues.get(topic, group, queueId)
     if (known !== undefined) return known
     const queue = { topic, group, queueId, checkpoints: new Map<number, Checkpoint>() }
-    this.#queues.set(key, queue)
+    this.#queues.set(topic, group, queueId, queue)
     return queue
   }
 }

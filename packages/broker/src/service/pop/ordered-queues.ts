@@ -8,6 +8,7 @@
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import { DeadlineHeap } from '../../shared/deadline-heap.ts'
 import type { Needs } from '../context/context.ts'
+import { QueueMap } from '../context/queue-map.ts'
 import type { OnWritten } from '../messages/revive-queue.ts'
 import { isLiteQueue } from '../topics/lite-names.ts'
 import { Checkpoint, type OrderState, type PoppedQueue, type PopQuota } from './checkpoint.ts'
@@ -21,7 +22,7 @@ type OrderedQueuesContext = Needs<'clock' | 'liteClients' | 'offsets' | 'popLong
 export class OrderedQueues implements ScanPositions {
   readonly #context: OrderedQueuesContext
   readonly #log: CheckpointLog
-  readonly #open = new Map<string, Checkpoint>()
+  readonly #open = new QueueMap<Checkpoint>()
   readonly #closedUntil = new DeadlineHeap<Checkpoint>()
   /** Uncommitted checkpoints whose clients have already retried the pop. */
   readonly #retried = new Set<Checkpoint>()
@@ -49,11 +50,10 @@ export class OrderedQueues implements ScanPositions {
   /** Pull consumers have consumed its messages since, so nobody will pop or acknowledge them. */
   dropPassed(topic: string, group: string, queueId: number): void {
     if (this.#open.size === 0) return
-    const key = keyOf(topic, group, queueId)
-    const open = this.#open.get(key)
+    const open = this.#open.get(topic, group, queueId)
     if (open === undefined || open.id < 0) return
     if (this.next(topic, group, queueId) <= (open.offsets.at(-1) as number)) return
-    this.#drop(key)
+    this.#drop({ topic, group, queueId })
     this.#wake(open)
   }
 
@@ -77,7 +77,7 @@ export class OrderedQueues implements ScanPositions {
 
   /** Whether a pop would need another checkpoint beyond the consumer group's quota. */
   exceedsQuota(topic: string, group: string, queueId: number): boolean {
-    return this.quota.isFull(group) && !this.#open.has(keyOf(topic, group, queueId))
+    return this.quota.isFull(group) && !this.#open.has(topic, group, queueId)
   }
 
   next(topic: string, group: string, queueId: number): number {
@@ -90,9 +90,9 @@ export class OrderedQueues implements ScanPositions {
   }
 
   isClosed({ group, attemptId }: PopRequest, topic: string, queueId: number): boolean {
-    const key = keyOf(topic, group, queueId)
-    if (this.#context.offsets.takeReset(topic, group, queueId) !== undefined) this.#drop(key)
-    const last = this.#open.get(key)
+    if (this.#context.offsets.takeReset(topic, group, queueId) !== undefined)
+      this.#drop({ topic, group, queueId })
+    const last = this.#open.get(topic, group, queueId)
     if (last === undefined) return this.quota.isFull(group)
     const isSamePop = attemptId !== undefined && last.order?.attemptId === attemptId
     if (last.id < 0) {
@@ -110,7 +110,7 @@ export class OrderedQueues implements ScanPositions {
     queueId: number,
     attemptId: string | undefined,
   ): boolean {
-    const last = this.#open.get(keyOf(topic, group, queueId))
+    const last = this.#open.get(topic, group, queueId)
     if (last === undefined || this.#context.offsets.hasPendingReset(topic, group, queueId))
       return false
     const isSamePop = attemptId !== undefined && last.order?.attemptId === attemptId
@@ -125,8 +125,7 @@ export class OrderedQueues implements ScanPositions {
     onWritten: (result: AppendResult, counts: readonly number[]) => void,
   ): void {
     const { group, invisibleMs, attemptId } = pop
-    const key = keyOf(topic, group, queueId)
-    const last = this.#open.get(key)
+    const last = this.#open.get(topic, group, queueId)
     const counts = offsets.map((offset) => countOf(last, offset, attemptId))
     const messages = { topic, group, queueId, offsets, popTimeMs, invisibleMs }
     const checkpoint = new Checkpoint(messages, this.#context.clock.monotonicMs())
@@ -137,8 +136,8 @@ export class OrderedQueues implements ScanPositions {
     const onDone: OnWritten = (result) => {
       const wasRetried = this.#retried.delete(checkpoint)
       if (result.ok) last?.finish()
-      else if (this.#open.get(key) === checkpoint) {
-        this.#drop(key)
+      else if (this.#open.get(topic, group, queueId) === checkpoint) {
+        this.#drop({ topic, group, queueId })
         if (last !== undefined) this.#put(last)
       } else last?.finish()
       onWritten(result, counts)
@@ -153,22 +152,21 @@ export class OrderedQueues implements ScanPositions {
 
   /** The checkpoint that has this message; undefined when it was popped again since. */
   find(topic: string, group: string, queueId: number, popTimeMs: number): Checkpoint | undefined {
-    const open = this.#open.get(keyOf(topic, group, queueId))
+    const open = this.#open.get(topic, group, queueId)
     return open?.popTimeMs === popTimeMs ? open : undefined
   }
 
   openIn({ topic, group, queueId }: PoppedQueue): Checkpoint | undefined {
-    return this.#open.get(keyOf(topic, group, queueId))
+    return this.#open.get(topic, group, queueId)
   }
 
   /** Called once an acknowledgement of one of its messages has committed. */
   onDone(checkpoint: Checkpoint): void {
     const { topic, group, queueId } = checkpoint.queue
-    const key = keyOf(topic, group, queueId)
-    if (this.#open.get(key) !== checkpoint) return
+    if (this.#open.get(topic, group, queueId) !== checkpoint) return
     this.skipTo(topic, group, queueId, nextOf(checkpoint))
     if (checkpoint.isDone) {
-      this.#drop(key)
+      this.#drop({ topic, group, queueId })
       this.#wake(checkpoint)
     } else this.#close(checkpoint)
   }
@@ -215,8 +213,7 @@ export class OrderedQueues implements ScanPositions {
     const isAccepted = this.#log.write(checkpoint, { messages, id, doneMask, order }, (result) => {
       if (result.ok) {
         checkpoint.order = order
-        const key = keyOf(messages.topic, messages.group, messages.queueId)
-        if (this.#open.get(key) === checkpoint) this.#close(checkpoint)
+        if (this.openIn(messages) === checkpoint) this.#close(checkpoint)
       }
       onWritten(result)
     })
@@ -226,8 +223,8 @@ export class OrderedQueues implements ScanPositions {
 
   /** Drops the checkpoints of a deleted topic or consumer group. */
   forget(isGone: (checkpoint: Checkpoint) => boolean): void {
-    for (const [key, checkpoint] of this.#open) {
-      if (isGone(checkpoint)) this.#drop(key)
+    for (const checkpoint of this.#open.values()) {
+      if (isGone(checkpoint)) this.#drop(checkpoint.queue)
     }
   }
 
@@ -241,11 +238,10 @@ export class OrderedQueues implements ScanPositions {
 
   #put(checkpoint: Checkpoint): void {
     const { topic, group, queueId } = checkpoint.queue
-    const key = keyOf(topic, group, queueId)
-    const last = this.#open.get(key)
+    const last = this.#open.get(topic, group, queueId)
     if (last === undefined) this.quota.add(group)
     else this.#closedUntil.remove(last)
-    this.#open.set(key, checkpoint)
+    this.#open.set(topic, group, queueId, checkpoint)
     this.#close(checkpoint)
   }
 
@@ -262,10 +258,10 @@ export class OrderedQueues implements ScanPositions {
     this.#closedUntil.add(checkpoint)
   }
 
-  #drop(key: string): void {
-    const checkpoint = this.#open.get(key)
+  #drop({ topic, group, queueId }: PoppedQueue): void {
+    const checkpoint = this.#open.get(topic, group, queueId)
     if (checkpoint === undefined) return
-    this.#open.delete(key)
+    this.#open.delete(topic, group, queueId)
     this.quota.remove(checkpoint.queue.group)
     this.#closedUntil.remove(checkpoint)
     checkpoint.finish()
@@ -288,8 +284,4 @@ function countOf(
   const count = last.order?.counts[at] ?? 0
   const isSamePop = attemptId !== undefined && last.order?.attemptId === attemptId
   return isSamePop || last.order?.isSuspended ? count : count + 1
-}
-
-function keyOf(topic: string, group: string, queueId: number): string {
-  return `${topic}@${group}@${queueId}`
 }

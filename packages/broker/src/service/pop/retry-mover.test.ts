@@ -5,7 +5,8 @@ import { defaultConsumerGroupConfig, defaultTopicConfig } from '@ringledger/stor
 import { OFFSETS_FLUSH_MS } from '../groups/offsets.ts'
 import { SWITCHED_AFTER_MS } from '../groups/recent-readers.ts'
 import { acknowledging, at, call, receiving } from '../grpc/grpc-client-fake.ts'
-import { consumerGroupLag, refreshLag } from '../stats/consumer-lag.ts'
+import { refreshLag } from '../stats/consumer-lag.ts'
+import { consumerGroupLag } from '../stats/consumer-lag-fake.ts'
 import { commit, must, produce, statusOf } from '../timeline/timeline-client-fake.ts'
 import { ack, pop, popLeader, poppedIn, popRequest, texts } from './pop-client-fake.ts'
 

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { decodeMessage, formatProperties } from '@ringledger/protocol'
 import { defaultConsumerGroupConfig, defaultTopicConfig } from '@ringledger/store/configs'
 import { encodeAgain } from '../messages/put-message.ts'
-import { consumerGroupLag } from '../stats/consumer-lag.ts'
+import { consumerGroupLag } from '../stats/consumer-lag-fake.ts'
 import { ackRequest, pop, popLeader, texts } from './pop-client-fake.ts'
 
 const SHARED = '%RETRY%a_b_c'

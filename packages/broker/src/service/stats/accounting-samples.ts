@@ -66,7 +66,7 @@ function* expiryOf(
   let expiry: Expiry | undefined
   for (const { queue, offset } of nextMessages) {
     const storedMs = yield* times.load(() =>
-      queue.deleted ? -1 : storedAtMs(context, times, queue, `${group}@next`, offset),
+      queue.deleted ? -1 : storedAtMs(context, times, queue, group, 'next', offset),
     )
     if (storedMs === undefined) return undefined
     expiry = earlierExpiry(context, expiry, queue, storedMs)

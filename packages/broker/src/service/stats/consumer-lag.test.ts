@@ -5,7 +5,8 @@ import { exposition } from '../../metrics/exposition.ts'
 import { joinPieces } from '../../metrics/samples.ts'
 import type { TestBroker } from '../broker-agent-fake.ts'
 import { ack, pop, popLeader, send } from '../pop/pop-client-fake.ts'
-import { consumerGroupLag, refreshLag } from './consumer-lag.ts'
+import { refreshLag } from './consumer-lag.ts'
+import { consumerGroupLag } from './consumer-lag-fake.ts'
 
 /** Ready, in flight and in retry. The metrics and the consume statistics must agree. */
 function lagOf(broker: TestBroker): number[] {

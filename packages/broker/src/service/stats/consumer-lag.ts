@@ -8,7 +8,7 @@ import { isRetryTopic, retryTopicOf } from '@ringledger/protocol'
 import type { Needs } from '../context/context.ts'
 import type { OpenCheckpoint } from '../context/open-work.ts'
 import { boundTopicOf, namesIn } from '../topics/lite-names.ts'
-import { popRetryTopicsOf } from '../topics/pop-retry-topics.ts'
+import { existingPopRetryTopics } from '../topics/pop-retry-topics.ts'
 import { isForeignRetryTopic } from '../topics/retry-owners.ts'
 
 /** `messages` is the sum of the other three. */
@@ -32,19 +32,6 @@ export type LagContext = QueueLagContext & SubscriptionContext & Needs<'groups'>
  */
 export function refreshLag({ openWork }: Needs<'openWork'>): boolean {
   return openWork().delayedRetries.refresh() && openWork().pop.checkpoints !== undefined
-}
-
-/**
- * The lag of a consumer group in all of its topics and retry topics. Broadcasting consumers keep
- * their offsets themselves, so they have none here.
- */
-export function consumerGroupLag(context: LagContext, group: string): ConsumerLag {
-  const lag = noLag()
-  if (context.groups.get(group)?.messageModel === 'BROADCASTING') return lag
-  for (const topic of withRetryTopics(context, group, consumedTopics(context, group))) {
-    addLag(lag, topicLag(context, topic, group))
-  }
-  return lag
 }
 
 /** The lag in one topic, without its retry topics. */
@@ -104,19 +91,25 @@ export function bitCount(mask: number): number {
 }
 
 /** The topics that the consumer group subscribes to, or has consumer offsets in. */
-export function consumedTopics(
+export function* consumedTopics(
   context: SubscriptionContext & Needs<'openWork' | 'store'>,
   group: string,
-): Set<string> {
+): Generator<undefined, Set<string>> {
   const { state } = context.store
   const topics = new Set(
     context.groups.declarationsOf(group).flatMap((one) => [...one.subscriptions.keys()]),
   )
   topics.delete(boundTopicOf(state.groups.get(group)) ?? '')
-  state.forEachTopicOfGroup(group, (topic) => {
+  const committed: string[] = []
+  state.forEachTopicOfGroup(group, (topic) => committed.push(topic))
+  for (const topic of committed) {
     if (isConsumed(context, topic, group)) topics.add(topic)
-  })
-  for (const topic of topics) if (isForeignRetryTopic(context, topic, group)) topics.delete(topic)
+    yield
+  }
+  for (const topic of topics) {
+    if (isForeignRetryTopic(context, topic, group)) topics.delete(topic)
+    yield
+  }
   const retryTopic = retryTopicOf(group)
   const hasRetries = state.topics.has(retryTopic) && isConsumed(context, retryTopic, group)
   if (topics.size > 0 && hasRetries) topics.add(retryTopic)
@@ -165,10 +158,7 @@ export function* withRetryTopics(
   const { store } = context
   const seen = new Set<string>()
   for (const topic of topics) {
-    const retryTopics = popRetryTopicsOf(topic, group).filter((name) =>
-      store.state.topics.has(name),
-    )
-    for (const name of [topic, ...retryTopics]) {
+    for (const name of [topic, ...existingPopRetryTopics(store.state, topic, group)]) {
       if (seen.size < seen.add(name).size && !isForeignRetryTopic(context, name, group)) yield name
     }
   }

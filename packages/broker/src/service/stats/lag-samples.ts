@@ -15,6 +15,7 @@ import { PENDING, type Reads, type ReadWait } from '@ringledger/store/reads'
 import { STATE_TOPIC } from '@ringledger/store/records'
 import type { MetricSamples } from '../../metrics/samples.ts'
 import type { Needs } from '../context/context.ts'
+import { QueueMap } from '../context/queue-map.ts'
 import { entryStoreTime, type QueueView } from '../context/store-view.ts'
 import { namesIn } from '../topics/lite-names.ts'
 import { poppedTopicOf } from '../topics/pop-retry-topics.ts'
@@ -33,14 +34,21 @@ const READ_ITEMS = 20
 const MAX_COUNT_STEPS = 50
 const MAX_KEPT = 100_000
 const LAG_LATENCY = 'rocketmq_consumer_lag_latency_milliseconds'
+const WHOLE_LOG = { topic: '', queueId: 0 }
 /** There is no such message. */
 const NONE: number = Number.POSITIVE_INFINITY
 
 type LagContext = Needs<'clock' | 'groups' | 'offsets' | 'openWork' | 'popConsumers' | 'store'>
 
+/** The first message that a consumer group has not committed, or not pulled. */
+type Place = 'next' | 'pulled'
+
 /** Caches the store time of a consumer group's next message in each queue. */
 export class StoreTimes {
-  readonly #known = new Map<string, readonly [offset: number, storedMs: number]>()
+  readonly #known: Record<Place, QueueMap<readonly [offset: number, storedMs: number]>> = {
+    next: new QueueMap(),
+    pulled: new QueueMap(),
+  }
   readonly #clock: Clock
   readonly #store: Reads
   readonly #wait: ReadWait
@@ -80,17 +88,23 @@ export class StoreTimes {
   begin(): void {
     this.#reads = 0
     this.#readMs = 0
-    if (this.#known.size > MAX_KEPT) this.#known.clear()
+    for (const known of Object.values(this.#known)) if (known.size > MAX_KEPT) known.clear()
   }
 
   /** Offsets begin again in a new topic of the same name. */
   forget(topic: string): void {
-    for (const key of this.#known.keys()) if (key.startsWith(`${topic}@`)) this.#known.delete(key)
+    for (const known of Object.values(this.#known)) known.deleteTopic(topic)
   }
 
   /** Undefined: the read budget is used up, and a later scrape will have the value. */
-  get(key: string, offset: number, read: () => number): number | undefined {
-    const known = this.#known.get(key)
+  get(
+    { topic, queueId }: Pick<QueueView, 'topic' | 'queueId'>,
+    group: string,
+    place: Place,
+    offset: number,
+    read: () => number,
+  ): number | undefined {
+    const known = this.#known[place].get(topic, group, queueId)
     if (known?.[0] === offset) return known[1]
     if (this.#reads >= MAX_READS || this.#readMs >= MAX_READ_MS) return undefined
     const startedMs = this.#clock.monotonicMs()
@@ -99,7 +113,7 @@ export class StoreTimes {
     if (this.#store.hasMissed) return undefined
     this.#reads += 1
     this.#readMs += this.#clock.monotonicMs() - startedMs
-    this.#known.set(key, [offset, storedMs])
+    this.#known[place].set(topic, group, queueId, [offset, storedMs])
     return storedMs
   }
 }
@@ -154,17 +168,17 @@ function* consumedQueues(
   context: LagContext,
 ): Generator<{ topic: string; group: string; queueIds: number[] }> {
   const { openWork, store } = context
-  const added = new Set<string>()
+  const added = new QueueMap<true>()
   for (const { topic, group, offsets } of store.state.offsetPairs()) {
     if (topic === STATE_TOPIC) continue
     if (isForeignRetryTopic(context, topic, group)) continue
     yield { topic, group, queueIds: [...offsets.keys()] }
     for (const name of withRetryTopics(context, group, [retryTopicOf(group), topic])) {
-      const key = `${name}@${group}`
-      if (name === topic || store.state.offset(name, group, 0) >= 0 || added.has(key)) continue
+      if (name === topic || store.state.offset(name, group, 0) >= 0 || added.has(name, group, 0))
+        continue
       if (store.queues.maxOffset(name, 0) + openWork().delayedRetries.countOf(name, 0) === 0)
         continue
-      added.add(key)
+      added.set(name, group, 0, true)
       yield { topic: name, group, queueIds: [0] }
     }
   }
@@ -258,8 +272,8 @@ function lagOf(
     const next = Math.max(offsets.query(topic, group, queueId), queue.minOffset)
     if (next >= queue.maxOffset) continue
     const pulled = Math.min(offsets.pullOffset(topic, group, queueId), queue.maxOffset)
-    const storedAt = (offset: number, which: string): number | undefined =>
-      storedAtMs(context, times, queue, `${group}@${which}`, offset)
+    const storedAt = (offset: number, place: Place): number | undefined =>
+      storedAtMs(context, times, queue, group, place, offset)
     lag.oldestMs = older(lag.oldestMs, storedAt(next, 'next'))
     if (pulled <= next) lag.oldestReadyMs = older(lag.oldestReadyMs, storedAt(next, 'next'))
     else if (pulled < queue.maxOffset) {
@@ -274,19 +288,21 @@ export function storedAtMs(
   context: Needs<'openWork' | 'store'>,
   times: StoreTimes,
   queue: QueueView,
-  reader: string,
+  group: string,
+  place: Place,
   offset: number,
 ): number | undefined {
   if (!queue.isInHistory(offset)) {
-    const key = `${queue.topic}@${queue.queueId}@${reader}`
-    return times.get(key, offset, () => storeTimeAt(context, queue, offset))
+    return times.get(queue, group, place, offset, () => storeTimeAt(context, queue, offset))
   }
   // A scrape never waits for the bucket. The message is at least as old as the log's first.
   const { store } = context
   const { logFirstPosition } = store
   return (
     context.openWork().historyReader.storeTimeIfKnown(queue, offset, false) ??
-    times.get('log', logFirstPosition, () => entryStoreTime(store, logFirstPosition))
+    times.get(WHOLE_LOG, '', 'next', logFirstPosition, () =>
+      entryStoreTime(store, logFirstPosition),
+    )
   )
 }
 

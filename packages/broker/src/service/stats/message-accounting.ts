@@ -8,8 +8,9 @@ import type { StrandedReason, TopicAccounting } from '@ringledger/protocol/inter
 import { CountRow } from '@ringledger/store/count-rows'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
-import { boundTopicOf, isLiteParent, namesIn, takesWholeParent } from '../topics/lite-names.ts'
-import { poppedTopicOf, popRetryTopicsOf } from '../topics/pop-retry-topics.ts'
+import { boundTopicOf, isLiteParent, namesIn } from '../topics/lite-names.ts'
+import { isSubscribedTo, queuesBelow } from '../topics/lite-queues.ts'
+import { existingPopRetryTopics, poppedTopicOf } from '../topics/pop-retry-topics.ts'
 import { hasOtherUser, isForeignRetryTopic, usersOf } from '../topics/retry-owners.ts'
 import { isConsumed, type LagContext } from './consumer-lag.ts'
 import { expiredPopsOf, openPopsIn } from './expired-pops.ts'
@@ -96,9 +97,13 @@ export function* accountOf(
   known: Iterable<string> = [topic],
 ): Generator<undefined, Account> {
   const { store } = context
-  const names = new Set([...known, ...popRetryTopicsOf(topic, group)])
+  const names = new Set([...known, ...existingPopRetryTopics(store.state, topic, group)])
   const isLite = topic === boundTopicOf(store.state.groups.get(group))
-  if (isLite) for (const name of liteTopicsOf(context, group, topic)) names.add(name)
+  // A subscribed one has no consumer offset before its first pop.
+  for (const { topic: name } of isLite ? queuesBelow(topic, context) : []) {
+    if (isSubscribedTo(context, group, name) || context.offsets.hasAny(name, group)) names.add(name)
+    yield
+  }
   const totals: TopicAccounting = {
     ...{ topic, waiting: 0, stranded: [], expired: 0, newlyExpired: 0, skipped: 0 },
     isUpperBound: !isLite && mayFilter(context, group, topic),
@@ -126,19 +131,6 @@ export function* accountOf(
   }
   yield
   return account
-}
-
-/** A subscribed one has no consumer offset before its first pop. */
-function liteTopicsOf(context: AccountingContext, group: string, parent: string): string[] {
-  const { liteClients, offsets, store } = context
-  const takesAll = takesWholeParent(store.state.groups.get(group))
-  const names: string[] = []
-  store.queues.forEachEnd((name) => {
-    if (namesIn(name)?.parent !== parent) return
-    const isSubscribed = [...liteClients.subscribersOf(name)].some((one) => one.group === group)
-    if (takesAll || isSubscribed || offsets.hasAny(name, group)) names.push(name)
-  })
-  return names
 }
 
 function addUnconsumed(

@@ -130,7 +130,7 @@ test('a slow disk holds up no scrape: what it did not read follows at the next o
   const clock = new FakeClock(0)
   const times = new StoreTimes(clock, new Reads(clock))
   const read = (offset: number): number | undefined =>
-    times.get(`queue-${offset}`, offset, () => {
+    times.get({ topic: `queue-${offset}`, queueId: 0 }, 'G', 'next', offset, () => {
       clock.advance(20)
       return 1_000 + offset
     })

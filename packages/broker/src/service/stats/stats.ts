@@ -155,6 +155,10 @@ export class BrokerStats {
     this.add(StatName.BROKER_GET_NUMS, WHOLE_BROKER, count)
   }
 
+  hasPulled(topic: string, group: string): boolean {
+    return this.#pulled.get(topic)?.has(group) === true
+  }
+
   /** Records the time that one pull took to find and copy its messages. */
   readTook(timeMs: number): void {
     const newest = this.#readTimesMs.length - 1
@@ -257,9 +261,13 @@ export class BrokerStats {
   }
 
   #drop(key: string): void {
+    const { name, key: pair } = this.#counters.get(key) as Counter
     this.#counters.delete(key)
     this.#totals.clear()
-    this.#pulled.clear()
+    if (name !== StatName.GROUP_GET_NUMS) return
+    const [topic = '', group = ''] = pair.split('@')
+    const ofTopic = this.#pulled.get(topic)
+    if (ofTopic?.delete(group) && ofTopic.size === 0) this.#pulled.delete(topic)
   }
 
   #addTo(counter: Counter | undefined, value: number, times: number): void {

@@ -9,7 +9,8 @@ import { decodeMessage, encodeBatch, RequestCode } from '@ringledger/protocol'
 import { TestBroker } from '../broker-agent-fake.ts'
 import * as lite from '../lite/lite-client-fake.ts'
 import { ackRequest, changeTimeRequest, poppedIn, popRequest } from '../pop/pop-client-fake.ts'
-import { consumerGroupLag, refreshLag } from '../stats/consumer-lag.ts'
+import { refreshLag } from '../stats/consumer-lag.ts'
+import { consumerGroupLag } from '../stats/consumer-lag-fake.ts'
 import {
   commit,
   must,

@@ -1,5 +1,6 @@
 /** The names of POP's retry topics. */
 import { retryTopicOf } from '@ringledger/protocol'
+import type { StoreView } from '../context/store-view.ts'
 
 /** The retry topic's V1 name. */
 export function popRetryTopicOf(topic: string, group: string): string {
@@ -12,6 +13,17 @@ export function popRetryTopicOf(topic: string, group: string): string {
  */
 export function popRetryTopicsOf(topic: string, group: string): readonly [string, string] {
   return [popRetryTopicOf(topic, group), `${retryTopicOf(group)}+${topic}`]
+}
+
+/** Those of `popRetryTopicsOf` that exist. */
+export function existingPopRetryTopics(
+  { groupTopics, topics }: StoreView['state'],
+  topic: string,
+  group: string,
+): string[] {
+  return popRetryTopicsOf(topic, group).filter(
+    (name, at) => groupTopics.mayHavePopRetries(group, at === 0 ? '_' : '+') && topics.has(name),
+  )
 }
 
 /** The original topic of a POP retry topic; any other topic is returned unchanged. */
