@@ -150,9 +150,11 @@ export class Audit {
         const queues = isHidden ? `-r ${MAX_QUEUES}` : ''
         lines.add(`mqadmin updateTopic -c ${CLUSTER} -t ${topic} -p ${READ_WRITE} ${queues}`)
       }
-      for (const [group, { consumeEnable }] of model.groupConfigs) {
-        if (consumeEnable) continue
-        lines.add(`mqadmin updateSubGroup -c ${CLUSTER} -g ${group} -s true`)
+      for (const [group, { consumeEnable, retryQueueNums }] of model.groupConfigs) {
+        if (consumeEnable && retryQueueNums > 0) continue
+        lines.add(
+          `mqadmin updateSubGroup -c ${CLUSTER} -g ${group} -s true -q ${retryQueueNums || 1}`,
+        )
       }
     }
     return lines

@@ -243,7 +243,16 @@ export class Model {
       // They are "counted from the consumer group's first offset in the topic".
       if (isNew) debt.isDoubtful = true
     }
-    if (reason === Exemptions.clone) group.isExact = false
+  }
+
+  clone(source: string, target: string, topic: string): void {
+    const states = [source, target].map((name) => this.groups.get(name)?.topics.get(topic))
+    if (states[0] === undefined) return
+    this.skip(target, topic, Exemptions.clone)
+    const group = this.groups.get(target) as Group
+    group.isExact = false
+    // There may have been no offsets to copy.
+    if (!states.includes('subscribed')) group.topics.set(topic, 'wanted')
   }
 
   /** A reset to the first message. */
@@ -314,7 +323,9 @@ export class Model {
     }
   }
 
+  /** "They also wait while `%RETRY%<consumer group>` is not readable or does not exist". */
   holdsRetries({ name }: Group): boolean {
+    if (this.groupConfigs.get(name)?.retryQueueNums === 0) return true
     return !((this.topics.get(`%RETRY%${name}`)?.perm ?? READ) & READ)
   }
 

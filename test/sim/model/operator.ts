@@ -69,8 +69,7 @@ export class Operator {
     }
     if (!hasSucceeded) return
     if (command === 'cloneGroupOffset') {
-      const source = model.groups.get(step.flag('-s') ?? '')?.topics.get(topic)
-      if (source !== undefined) model.skip(group, topic, Exemptions.clone)
+      model.clone(step.flag('-s') ?? '', group, topic)
     } else if (command === 'purgeTopic') model.purge(topic)
     else if (command === 'electMaster') model.onFailover()
     else if (command === 'resendDeadLetters') model.resendDeadLetters(group)

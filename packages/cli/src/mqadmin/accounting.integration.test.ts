@@ -73,6 +73,8 @@ test('resets, purges and deletions say how many unconsumed messages they skip', 
     const { out, err } = await cluster.run(...command.split(' '))
     return (out + err).trimEnd().split('\n').at(-1)
   }
+  const { out } = await cluster.run(...'cloneGroupOffset -s absent -d billing -t orders'.split(' '))
+  assert.match(out, /^copied nothing: absent has no offsets in orders /)
   const skipped = 'skipped unconsumed messages'
   for (const [command, line] of Object.entries({
     'skipAccumulatedMessage -g billing -t orders': `${skipped} of orders: 5 for billing`,

@@ -144,7 +144,7 @@ export const handleCloneOffsets: SlicedHandler<
   else context.store.state.forEachTopicOfGroup(source, (topic) => topics.push(topic))
   const { clock, offsets } = context
   const { term } = context.role
-  let total = 0
+  let [total, copied] = [0, 0]
   for (const topic of topics) {
     if (topicToRead(context, topic) !== undefined) {
       // The first offsets of a consumer group are its start, and skip nothing.
@@ -157,6 +157,7 @@ export const handleCloneOffsets: SlicedHandler<
         const isAccepted = offsets.update(topic, target, queueId, offset, nowMs, skipped)
         if (!isAccepted) throw appendFailure('BUSY')
         total += skipped
+        copied += 1
       })
     }
     yield
@@ -167,7 +168,8 @@ export const handleCloneOffsets: SlicedHandler<
   const failure = yield* callback<ChangeFailure>((done) => offsets.sync(done, clock.monotonicMs()))
   if (failure !== undefined) throw changeError(failure)
   const isUpperBound = topics.some((topic) => mayFilter(context, target, topic))
-  return { ...SUCCESS, ext: { skipped: String(total), isUpperBound: String(isUpperBound) } }
+  const counts = { copied: String(copied), skipped: String(total) }
+  return { ...SUCCESS, ext: { ...counts, isUpperBound: String(isUpperBound) } }
 }
 
 export const handleAllOffsets: SlicedHandler<'store'> = function* (_request, { store: { state } }) {

@@ -17,7 +17,12 @@ import {
 import { applied, requireServing } from '../context/change-responses.ts'
 import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
-import type { AnyHandler, SlicedHandler, Steps } from '../context/sliced-requests.ts'
+import {
+  type AnyHandler,
+  callback,
+  type SlicedHandler,
+  type Steps,
+} from '../context/sliced-requests.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { readersOf } from '../stats/message-accounting.ts'
 import { isLiteParent } from '../topics/lite-names.ts'
@@ -25,6 +30,9 @@ import { checkTopicName } from './admin-topic.ts'
 
 export type Removal = ReadonlyMap<QueueView, readonly OffsetRange[]>
 type RemovalContext = Needs<'changes' | 'role' | 'topics'>
+
+/** Records that commit together are applied in one duty. */
+const ROWS_PER_SYNC = 250
 
 /** Returns the number of messages that had not been removed before. */
 export function* remove(topic: string, removal: Removal, context: RemovalContext): Steps<number> {
@@ -97,12 +105,17 @@ function* storeExpiredCounts(
   context: Needs<'clock' | 'offsets' | 'role' | 'store'>,
 ): Steps {
   const { clock, offsets } = context
+  let unsynced = 0
   for (const group of queues.length === 0 ? [] : readersOf(context, topic)) {
     for (const queue of queues) {
       requireServing(context)
       const rows = queue.deleted ? [] : offsets.missed.rowsForPurge(queue, group)
       offsets.updateCounts(topic, group, rows, clock.monotonicMs())
+      unsynced += rows.length
       yield
+      if (unsynced < ROWS_PER_SYNC) continue
+      unsynced = 0
+      yield* callback((done) => offsets.sync(done, clock.monotonicMs()))
     }
   }
 }

@@ -138,9 +138,11 @@ export class RecentReaders {
       this.#groups.set(group, reads)
       this.#entryCount += 1
     }
-    reads.lastMs = nowMs
     if (reads.activeSinceMs === undefined) this.#active.set(group, reads)
-    reads.activeSinceMs ??= nowMs
+    // After a pause, the first request alone would make it look like a change.
+    const starts = reads.activeSinceMs === undefined || nowMs - reads.lastMs >= SWITCHED_AFTER_MS
+    if (starts) reads.activeSinceMs = nowMs
+    reads.lastMs = nowMs
     return reads
   }
 

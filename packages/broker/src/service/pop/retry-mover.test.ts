@@ -165,6 +165,18 @@ test('nothing moves while both kinds read, or after both have stopped', (t) => {
   assert.deepEqual(push(broker), ['pulled T 1'])
 })
 
+test('nothing moves when a consumer of both kinds pops first after a pause', (t) => {
+  const broker = leader(t)
+  fail(broker, 'pulled')
+  during(broker, 20_000, () => [])
+  broker.advance(900)
+  for (let step = 0; step < 9; step++) {
+    assert.deepEqual(pop(broker), [])
+    broker.advance(100)
+  }
+  assert.deepEqual(push(broker), ['pulled T 1'])
+})
+
 test('a long poll gets a backlog that is larger than one move', (t) => {
   const broker = leader(t)
   for (let count = 0; count < 100; count++) fail(broker, `${count}`, 'T', 6)

@@ -34,7 +34,10 @@ export const cloneGroupOffset: AdminCommand<CloneOptions> = {
       )
     }
     const skipped = skippedView([skippedIn(destGroup, responses)], topic)
-    const text = `copied the offsets in ${topic} from ${srcGroup} to ${destGroup} (${brokers.join(', ')})`
+    const outcome = responses.every((response) => response.ext.copied === '0')
+      ? `copied nothing: ${srcGroup} has no offsets in ${topic}`
+      : `copied the offsets in ${topic} from ${srcGroup} to ${destGroup}`
+    const text = `${outcome} (${brokers.join(', ')})`
     return {
       json: { ...ext, brokers, ...skipped.json },
       sections: [{ kind: 'text', text }, ...skipped.sections],
