@@ -90,7 +90,8 @@ function checkSends(exchanges: readonly Exchange[], scenario: Scenario): void {
 
 /** Deduplication must read the earlier copy, whose corruption nobody may have noticed until now. */
 function awaitsRepair({ about, response }: Exchange, { faults }: Scenario): boolean {
-  // No sentence of the manual allows this: a send that fails until its earlier copy is repaired.
+  // docs/operate/topics.md: "While the earlier copy is corrupt, the retry fails until it is
+  // repaired."
   const isCorrupt = response?.remark?.includes('the log is corrupt') === true
   return isCorrupt && about.startsWith('once-') && faults.rot > 0
 }
@@ -103,8 +104,7 @@ function checkLongPolls(exchanges: readonly Exchange[]): void {
     const waitedMs = endedMs - askedMs
     // docs/design/group-address.md: "Any connection without a send for 500 ms is reset, with the
     // same race."
-    // No sentence of the manual allows this: a long poll that a new leader responds to after its
-    // client's timeout.
+    // docs/design/group-address.md: "the response may come after the client's timeout"
     ensure(waitedMs <= CROSSING_MS || waitedMs > timeoutOf(request) - SLOT_MS, failureOf(exchange))
   }
 }

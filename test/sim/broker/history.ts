@@ -288,8 +288,8 @@ export class QueueReader {
       return found.push({ queueId, queueOffset, position, sizeBytes, tagsCode }) > 0
     })
     const where = (): string => `offset ${next} of ${topic}/${queueId} on ${this.#name}`
-    // No sentence of the manual allows this: the offset of a rejected send stays empty in a light
-    // queue, if a later send was in flight.
+    // docs/guarantees.md: "A light queue or lite topic has a gap where a send was rejected while a
+    // later one was in flight."
     const mayHaveGaps = topic.startsWith(LIGHT_TOPIC_PREFIX)
     const isShort = found.length < maxOffset - next
     if (isShort && !mayHaveGaps) ensure(false, `units are missing from ${where()}`)

@@ -17,7 +17,8 @@ const SCRIPTS = {
   'a lite topic is stranded before its first pop': `cluster; ${LITE}; consume Lite topic=L;
     send L lite; mqadmin updateTopicPerm -c C -t L -p 2`,
   'a POP retry reaches pull consumers once they have a retry queue': `cluster; send T plain;
-    mqadmin updateSubGroup -c C -g G -q 0; consume G topic=T as=grpc does=postpone; consume G as=pull`,
+    mqadmin updateSubGroup -c C -g G -q 0; consume G topic=T as=grpc does=postpone;
+    consume G as=pull`,
 }
 
 for (const [name, script] of Object.entries(SCRIPTS)) {

@@ -46,7 +46,13 @@ async function started(t) {
         Code.INVOKE_BROKER_TO_RESET_OFFSET,
         () => ({ ...captured('resetOffset'), ext: { skipped: '5' } }),
       ],
-      [Code.CLONE_GROUP_OFFSET, () => ({ code: 0, ext: { skipped: '4', isUpperBound: 'true' } })],
+      [
+        Code.CLONE_GROUP_OFFSET,
+        ({ ext }) => ({
+          code: 0,
+          ext: { copied: ext.srcGroup === 'old' ? '8' : '0', skipped: '4', isUpperBound: 'true' },
+        }),
+      ],
       [Code.DELETE_TOPIC_IN_BROKER, done],
       [Code.DELETE_SUBSCRIPTIONGROUP, done],
     ],

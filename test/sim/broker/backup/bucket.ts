@@ -228,7 +228,7 @@ export class Bucket implements BucketAccess {
     }
     if (operation !== 'delete' || !this.#model.objects.has(key)) return
     const { loop, clocks } = this.#world
-    // No sentence of the manual allows this: a clock step may shorten `backupRewindHours`.
+    // docs/guarantees.md: "`backupRewindHours` is shorter by the step"
     const fromMs = loop.wallMs() + clocks.aheadMs(0) - this.#rewindMs
     ensure(this.#model.unneeded(groupId, fromMs).includes(key), `${key} is deleted, but needed`)
   }

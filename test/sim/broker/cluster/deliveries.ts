@@ -125,8 +125,8 @@ export class Deliveries implements Model {
     // out and move keys"
     // docs/operate/grow.md: "or for a producer that does not refresh its route within 30 s"
     if (message.hadBadRoute) return
-    // No sentence of the manual allows this: a send without a response may be stored after the
-    // drain.
+    // docs/concepts/delivery.md: "timeout, connection reset, `SYSTEM_ERROR` (1), or the remark
+    // `LEADERSHIP_LOST` | unknown"
     const isLate = this.drained.has(brokerName) && !message.isUncertain
     ensure(!isLate, `${reader} gets ${name} from ${brokerName}, which drain has called empty`)
     // docs/concepts/delivery.md: "The consumer is orderly"

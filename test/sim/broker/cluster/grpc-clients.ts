@@ -91,10 +91,12 @@ export function startPlain(world: Outside, topic: string, kinds: readonly string
     )
     // Another attempt has its own handle.
     // docs/concepts/delivery.md: "retry, and expect a duplicate"
-    // No sentence of the manual allows this: a recall that succeeds although a clock that ran ahead
-    // has delivered the message.
-    const mayStepClock = world.groups.some(({ scenario }) => scenario.faults.clockStep > 0)
-    if (message.isUncertain || (mayStepClock && !world.scenario.scales)) return
+    // docs/guarantees.md: "a recall fails if its message was delivered early, unless retention has
+    // deleted it since"
+    const mayBeDeleted = world.groups.some(({ scenario, history }) => {
+      return scenario.faults.clockStep > 0 && history.deletedBelow > 0
+    })
+    if (message.isUncertain || (mayBeDeleted && message.reached.size > 0)) return
     if (response?.status.code !== GrpcCode.OK) return
     ensure(message.reached.size === 0, `${message.name} is recalled after its delivery`)
     message.recall = 'done'

@@ -47,7 +47,7 @@ export class PackRules {
     ensure(dropped.end <= end, `${key} is deleted, but the backup, which ends at ${end}, needs it`)
     const early = this.#model.starts(groupId).find(({ completeAt }) => completeAt < dropped.end)
     ensure(!early, `${key} is deleted, but a restore from ${early?.key} needs it`)
-    // No sentence of the manual allows this: a clock step may shorten `backupRewindHours`.
+    // docs/guarantees.md: "`backupRewindHours` is shorter by the step"
     const ageMs = loop.nowMs + clocks.spreadMs(0) - dropped.seenMs
     ensure(ageMs >= this.#rewindMs, `${key} is deleted, but a restore to an earlier time needs it`)
   }

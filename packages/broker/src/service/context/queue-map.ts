@@ -1,6 +1,6 @@
 /**
- * A map by topic, consumer group and queue id. V8 adds every string key that a `Map` is asked for to
- * its string table, so a joined key costs 0.7 µs, and many of them stop the thread while it grows.
+ * A map by topic, consumer group and queue id. V8 adds every string key that a `Map` is asked for
+ * to its string table, so a joined key is slow, and many of them stop the thread while it grows.
  */
 export class QueueMap<Value> {
   readonly #topics = new Map<string, Map<string, Map<number, Value>>>()

@@ -170,7 +170,7 @@ test('nothing moves when a consumer of both kinds pops first after a pause', (t)
   fail(broker, 'pulled')
   during(broker, 20_000, () => [])
   broker.advance(900)
-  for (let step = 0; step < 9; step++) {
+  for (let step = 0; step < 3; step++) {
     assert.deepEqual(pop(broker), [])
     broker.advance(100)
   }

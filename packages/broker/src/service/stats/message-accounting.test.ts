@@ -217,7 +217,7 @@ test('a new consumer group has not missed what was gone before its first offset'
   assertCounts(broker, { waiting: 2 }, 'T', 'New')
   assert.equal(reset(broker, {}, 'Reset'), '0')
   const clone = must(broker, Code.CLONE_GROUP_OFFSET, { srcGroup: 'Reset', destGroup: 'Clone' })
-  assert.equal(clone.ext.skipped, '0')
+  assert.deepEqual([clone.ext.skipped, clone.ext.copied], ['0', '2'])
   deleteLog(broker)
   assertCounts(broker, { expired: 2 }, 'T', 'New')
   for (const group of ['Reset', 'Clone']) assertCounts(broker, {}, 'T', group)
