@@ -12,6 +12,8 @@ const SCRIPTS = {
     mqadmin resetOffsetByTime -g G -t T -s 0; failover kill`,
   'a timer message that is about to be due avoids a removed queue': `cluster; consume G topic=T;
     send T timer queue=3; wait 300; mqadmin updateTopic -c C -t T -r 1 -w 1`,
+  'first offsets survive a leadership transfer': `cluster replicas=3; mqadmin updateTopic -c C -t T;
+    consume G topic=T as=grpc; send T plain; mqadmin electMaster --brokerName broker-a -b 3; check`,
   'a dead letter needs no retry queue': `cluster; mqadmin updateSubGroup -c C -g G -q 0;
     send T plain; consume G topic=T as=grpc does=reject`,
   'a lite topic is stranded before its first pop': `cluster; ${LITE}; consume Lite topic=L;

@@ -141,7 +141,7 @@ export class ConsumerOffsets implements BrokerService {
   updateCounts(topic: string, group: string, rows: readonly Row[], nowMs: number): void {
     if (rows.length === 0 || rows.some(([id]) => this.#resetting.has(topic, group, id))) return
     this.#putRows(topic, group, rows)
-    this.#flushAtMs = nowMs
+ this.flushSoon(nowMs)
   }
 
   #putRows(topic: string, group: string, rows: readonly Row[]): void {
@@ -172,6 +172,11 @@ export class ConsumerOffsets implements BrokerService {
   pullOffset(topic: string, group: string, queueId: number): number {
     const pulledTo = this.#pulledTo.get(topic, group, queueId) ?? -1
     return Math.max(pulledTo, this.query(topic, group, queueId))
+  }
+
+  /** Writes the updates in the next duty, instead of after `OFFSETS_FLUSH_MS`. */
+  flushSoon(nowMs: number): void {
+    this.#flushAtMs = nowMs
   }
 
   /** Calls back when all updates until now are in the log and applied. */

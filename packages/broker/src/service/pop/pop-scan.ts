@@ -249,7 +249,14 @@ export class PopScan {
   /** Stores offset 0, because the first messages may arrive while the consumer group is idle. */
   #beginEmpty({ group, topic: { topicName } }: PopRequest, topic: string, queueId: number): void {
     const isNew = topic === topicName && this.#positions.next(topic, group, queueId) < 0
-    if (isNew) this.#positions.skipTo(topic, group, queueId, 0)
+    if (isNew) this.#startAt(topic, group, queueId, 0)
+  }
+
+  /** A pop without messages has no checkpoint, and the next leader might choose a later start. */
+  #startAt(topic: string, group: string, queueId: number, offset: number): void {
+    const { clock, offsets } = this.#context
+    this.#positions.skipTo(topic, group, queueId, offset)
+    offsets.flushSoon(clock.monotonicMs())
   }
 
   /** The initial offset of a consumer group that has never read this queue. */
@@ -261,8 +268,8 @@ export class PopScan {
     const restored = this.#context.offsets.stale.startOffsetOf(queue.topic, queue.queueId)
     const last = restored >= 0 ? restored : Math.max(0, queue.maxOffset - 1)
     const offset = isFromFirst ? queue.minOffset : last
-    this.#positions.skipTo(queue.topic, group, queue.queueId, offset)
-    return offset
+    this.#startAt(queue.topic, group, queue.queueId, offset)
+ return offset
   }
 
   /** Returns the consumer group's next offset. */
