@@ -57,6 +57,13 @@ export const BANS: readonly Ban[] = [
     instead: "the store's Disk, Clock and Random: simulated faults reach nothing else",
   },
   {
+    name: 'repair outside of the read interface',
+    pattern: /\.repairUnit\(/g,
+    where: (path) =>
+      /^packages\/broker\/src\/service\/(?!messages|scan)/.test(path) && !isTest(path),
+    instead: 'readOrRepair, checkedUnit or recover, so that all readers treat corruption alike',
+  },
+  {
     name: 'sleep in a test',
     pattern: /\bsetTimeout\(\s*(resolve|done|r|res|ok)\b|timers\/promises|\bsleep\(|\bdelay\(/g,
     view: 'uncommented',

@@ -85,6 +85,7 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
       'service/lite',
       'service/pop',
       'service/groups',
+      'service/messages',
       'service/topics',
       'service/port',
       'service/context',
@@ -117,9 +118,8 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
       'service/stats',
       'service/context',
     ],
-    'service/history': ['service/context'],
     'service/scan': [
-      'service/history',
+      'service/tier',
       'service/groups',
       'service/filters',
       'service/messages',

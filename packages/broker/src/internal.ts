@@ -9,8 +9,8 @@ export {
   type BuiltStore,
   PlainStoreBuilder,
   type PlainStoreBuilderOptions,
-} from '@ringledger/store/plain-store-builder'
-export { StoppedQueues } from '@ringledger/store/stopped-queues'
+  StoppedQueues,
+} from '@ringledger/store/offline'
 export {
   type BucketRestorePlan,
   bucketArgumentsOf,

@@ -14,7 +14,7 @@ type Edit = readonly [path: string, find: string, replace: string]
 const SEEDS = 40
 const UPLOADER = '../../tier/src/history/uploader.ts'
 const GARBAGE = '../../tier/src/history/garbage.ts'
-const READER = 'service/history/history-reader.ts'
+const READER = 'service/tier/history-reader.ts'
 const REDELIVERY = 'service/pop/redelivery.ts'
 const COPIES = 'service/timeline/copies.ts'
 const PUT = 'store.put(packKey(groupId, classId, nextPack, term), bytes)'
@@ -167,9 +167,9 @@ const IN_LOCAL_CODE: readonly BrokerMutation[] = [
     /a pull of .* skips/,
     (seed) => OVERTAKEN(seed) && seed.broker.threads === 'separate' && seed.usesWebAssembly,
     [
-      'service/pull/pull-response.ts',
-      'offsetAfterDeleted(context, queue, missing, messages.physicalOffsets[0] as number)',
-      'messages.physicalOffsets[0] < context.store.queues.logMinPosition ? missing + 1 : -1',
+      'service/scan/found-messages.ts',
+      'offsetAfterDeleted(context, queue, queueOffset, physicalOffset)',
+      'physicalOffset < store.queues.logMinPosition ? queueOffset + 1 : -1',
     ],
   ),
   bug(
@@ -188,7 +188,7 @@ const IN_LOCAL_CODE: readonly BrokerMutation[] = [
     'a popped message below the log is never redelivered',
     /is in the history, but never reaches/,
     OVERTAKEN,
-    [REDELIVERY, '!store.state.history.topics.has(topic)', 'true'],
+    [REDELIVERY, "bytes === 'gone'", "bytes === 'gone' || queue.isInHistory(offset)"],
   ),
   bug(
     'hanging-fetches-stop-redelivery',
@@ -271,7 +271,7 @@ const IN_LOCAL_CODE: readonly BrokerMutation[] = [
       COPIES,
       'this.#context.store.findByKey(topic, uniqueKey, MAX_COPIES)',
       `this.#context.store.findByKey(topic, uniqueKey, MAX_COPIES).concat(
-        this.#context.openWork().historyReader
+        this.#context.store.history
           .messagesWithKey({ topic, key: uniqueKey, beginMs: 0, endMs: 2 ** 48,
             maxCount: 1, maxBytes: 1 })
           .map((bytes) => {

@@ -68,8 +68,8 @@ export const FORMER_DEFECTS: readonly BrokerMutation[] = [
     'pop-identity-by-time',
     'a message that was stored while the clock was ahead is never redelivered',
     'service/pop/redelivery.ts',
-    'physicalOffset < recordPosition',
-    'store.reader.storeTimestampAt(physicalOffset, sizeBytes) <= arguments[0].popTimeMs + 60_000',
+    'msgPhysicalOffset(bytes, 0) < recordPosition',
+    'this.#rewriter.read(bytes, 0).storeTimestampMs <= checkpoint.popTimeMs + 60_000',
     CLOCK_STEPS,
   ),
   bug(

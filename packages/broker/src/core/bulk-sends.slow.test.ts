@@ -13,7 +13,7 @@ import {
   ResponseCode,
   type StoredMessage,
 } from '@ringledger/protocol'
-import { topicPrefixHash } from '@ringledger/store/key-hash'
+import { topicPrefixHash } from '@ringledger/store/shared'
 import { BrokerThreadPath, type BrokerThreadPathOptions } from './broker-thread-path-fake.ts'
 import { SEGMENT_BYTES, SendWorld, TOPICS, topicOf, UNIQUE_ID } from './bulk-world-fake.ts'
 import { NOW_MS, randomBatch, randomSend, send } from './sends-fake.ts'

@@ -5,7 +5,7 @@
  */
 
 import { WRITE_TIME_BOUNDS_MS } from '@ringledger/io/readers'
-import { MESSAGE_SIZE_BOUNDS, READ_TIME_BOUNDS_MS } from '@ringledger/store/constants'
+import { MESSAGE_SIZE_BOUNDS, READ_TIME_BOUNDS_MS } from '@ringledger/store/shared'
 import {
   CREATION_TIME_BOUNDS_MS,
   REQUEST_TIME_BOUNDS_MS,

@@ -5,7 +5,7 @@
 
 import type { LogSink } from '@ringledger/base'
 import { formatHostPort } from '@ringledger/base/internal'
-import type { Registration } from '@ringledger/store/registration'
+import type { Registration } from '@ringledger/store/state'
 import { followerBrokerId, isAlone, isPlain, type NodeSettings } from '../settings/node-settings.ts'
 import type { BrokerCommand, BrokerNote } from '../shared/wiring.ts'
 import type { NodeState } from './node-state.ts'

@@ -18,8 +18,8 @@ import {
   type StoreConfig,
 } from '@ringledger/io'
 import { rejectHalfAdopted } from '@ringledger/migration/start'
-import { DISPATCH_NOTE, QUEUE_LIST } from '@ringledger/store/constants'
-import { readTableSnapshot, topicsWithHistoryIn } from '@ringledger/store/table-snapshot'
+import { DISPATCH_NOTE, QUEUE_LIST } from '@ringledger/store/shared'
+import { readTableSnapshot, topicsWithHistoryIn } from '@ringledger/store/state'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
 import { isPlain, type NodeSettings } from '../settings/node-settings.ts'
 import type { PeerAddress } from '../settings/peers.ts'

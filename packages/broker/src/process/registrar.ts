@@ -7,7 +7,7 @@
 import { type LogSink, logEvent } from '@ringledger/base'
 import { RemotingClient, type RequestInit, type TlsClientSettings } from '@ringledger/network'
 import { type Credentials, parseLenientJson, RequestCode, signed } from '@ringledger/protocol'
-import { mappingIn, type Registration, RegistrationBodies } from '@ringledger/store/registration'
+import { mappingIn, type Registration, RegistrationBodies } from '@ringledger/store/state'
 
 export interface RegisteredAddresses {
   /** For clients. */

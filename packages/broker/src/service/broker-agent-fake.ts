@@ -2,6 +2,7 @@
  * A complete broker agent for tests: the real agent and store, a fake core thread and a manual
  * clock. Nothing runs automatically; `run()` performs duties until the agent is idle.
  */
+
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -13,11 +14,10 @@ import {
   type Language,
   type RemotingCommand,
 } from '@ringledger/protocol'
-import { BrokerStore } from '@ringledger/store/broker-store'
-import { parseDelayLevels } from '@ringledger/store/delay-levels'
-import type { RangeRead } from '@ringledger/store/range-reader'
+import { BrokerStore } from '@ringledger/store'
 import { FakeRangeReader } from '@ringledger/store/range-reader-fake'
-import { encodeStateMessage, type StateRecord } from '@ringledger/store/records'
+import type { RangeRead } from '@ringledger/store/shared'
+import { encodeStateMessage, parseDelayLevels, type StateRecord } from '@ringledger/store/state'
 import type { HistoryProgress } from '@ringledger/tier'
 import type { LookupRequest } from '@ringledger/tier/history'
 import { Histogram } from 'sharedarraybuffer-ringbuffer'
@@ -30,6 +30,7 @@ import type { ClusterQuestions } from '../shared/cluster-questions.ts'
 import { FORWARDED_FLAG } from '../shared/leader-requests.ts'
 import { scannedPull } from '../shared/pull-header-fake.ts'
 import { BrokerAgent } from './broker-agent.ts'
+import type { StoreView } from './context/store-view.ts'
 import { FakeCorePort, type SentFrame } from './port/core-port-fake.ts'
 import type { LogSegment } from './retention/log-segments.ts'
 
@@ -54,7 +55,7 @@ export class TestBroker {
   readonly settings: NodeSettings
   readonly logLines: string[] = []
   readonly port: FakeCorePort
-  store: BrokerStore
+  store: BrokerStore & StoreView
   agent: BrokerAgent
   /** Pause it to keep reads from disk in flight. */
   disk!: FakeRangeReader
@@ -101,7 +102,7 @@ export class TestBroker {
     this.run()
   }
 
-  #open(): { store: BrokerStore; agent: BrokerAgent } {
+  #open(): { store: BrokerStore & StoreView; agent: BrokerAgent } {
     const { arena } = this.port
     let agent: BrokerAgent | undefined
     this.disk = new FakeRangeReader(
@@ -167,7 +168,7 @@ export class TestBroker {
         log: (_level, line) => this.logLines.push(line),
       },
     })
-    return { store, agent }
+    return { store: store as BrokerStore & StoreView, agent }
   }
 
   #probeBucket(): void {

@@ -5,7 +5,7 @@
  */
 import type { ReplicaView } from '@ringledger/engine/internal'
 import { ResponseCode } from '@ringledger/protocol'
-import type { StateRecord } from '@ringledger/store/records'
+import type { StateRecord } from '@ringledger/store/state'
 import type { LookupResult } from '@ringledger/tier/history'
 import { isPlain } from '../settings/node-settings.ts'
 import type { BrokerGroupChanged } from '../shared/broker-group-changes.ts'
@@ -70,7 +70,7 @@ export class BrokerAgent {
       port: dependencies.port,
       clock: dependencies.clock,
       storeHost: this.context.storeHost,
-      store: dependencies.store,
+      store: this.context.store,
     })
     const services = brokerServices(this.context, dependencies.report)
     this.services = services

@@ -5,7 +5,6 @@
  */
 
 import { isPlain } from '../settings/node-settings.ts'
-import { hasBackup } from '../settings/object-store-keys.ts'
 import { AclFileGate } from './access/files/acl-file-gate.ts'
 import { FirstUsers } from './access/first-users.ts'
 import { BrokerContainerRequests } from './admin/broker-container-requests.ts'
@@ -20,7 +19,6 @@ import { FailoverAlias } from './failover-alias/failover-alias.ts'
 import { InitialOffsets } from './groups/initial-offsets.ts'
 import { RetryTopics } from './groups/retry-topics.ts'
 import { GrpcService } from './grpc/grpc-service.ts'
-import { HistoryReader } from './history/history-reader.ts'
 import { ForwardingTarget } from './leadership/forwarding-target.ts'
 import { LeaderTransfer } from './leadership/leader-transfer.ts'
 import { MembershipRequests } from './leadership/membership-requests.ts'
@@ -30,13 +28,13 @@ import { LiteService } from './lite/lite-service.ts'
 import { LockService } from './locks/lock-service.ts'
 import { PopMigration } from './pop/pop-migration.ts'
 import { PopService } from './pop/pop-service.ts'
-import { ContinuousBackup } from './retention/continuous-backup.ts'
 import { SnapshotWriter } from './retention/snapshot-writer.ts'
 import { TopicRetention } from './retention/topic-retention.ts'
 import { DelayedRetries } from './stats/delayed-retries.ts'
 import { ExpiredPops } from './stats/expired-pops.ts'
 import { StatsSampler } from './stats/stats-sampler.ts'
 import { BucketProbe } from './tier/bucket-probe.ts'
+import { ContinuousBackup } from './tier/continuous-backup.ts'
 import { HistoryKeeper } from './tier/history-keeper.ts'
 import { TimelineService } from './timeline/timeline-service.ts'
 import { DelaySchedule } from './timers/schedule.ts'
@@ -78,8 +76,8 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
   const all = [
     ...(context.access === undefined ? [] : [context.access.grants]),
     context.changes,
-    bucket.historyReader.lookups,
-    bucket.historyReader,
+    context.store.history.lookups,
+    context.store.history,
     new TimelineService(context),
     sliced,
     new FirstUsers(context),
@@ -134,13 +132,12 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
 function bucketServices(
   context: BrokerContext,
   report: BrokerReport,
-): Pick<BrokerServices, 'backup' | 'bucketProbe' | 'history' | 'historyReader'> {
+): Pick<BrokerServices, 'backup' | 'bucketProbe' | 'history'> {
   const backup = new ContinuousBackup(context, report)
   return {
     backup,
     bucketProbe: new BucketProbe(context, report),
     history: new HistoryKeeper(context, report, backup),
-    historyReader: historyReaderOf(context, report),
   }
 }
 
@@ -163,14 +160,6 @@ function timerMigration(context: BrokerContext, pop: PopService): TimerMigration
     () => new PopMigration(context, pop.checkpointLog, pop.earlyReceipts),
     () => pop.earlyReceipts.end(),
   )
-}
-
-function historyReaderOf(
-  { clock, log, role, settings, store }: BrokerContext,
-  report: BrokerReport,
-): HistoryReader {
-  const lookUp = hasBackup(settings) ? report.lookUp?.bind(report) : undefined
-  return new HistoryReader({ clock, log, role, store, lookUp })
 }
 
 /** A plain log has no state records, so no snapshots of them either. */

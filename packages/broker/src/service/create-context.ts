@@ -2,6 +2,7 @@
 import {
   type Clock,
   DebugLog,
+  type EventLog,
   eventLogOf,
   LedgerError,
   LogRateLimiter,
@@ -14,10 +15,13 @@ import {
   requestName,
   UniqueIds,
 } from '@ringledger/protocol'
-import { isAccessRecord } from '@ringledger/store/access-tables'
-import { HISTORY_RETENTION, historyRetentionMs } from '@ringledger/store/configs'
-import { parseDelayLevels } from '@ringledger/store/delay-levels'
-import type { StateRecord } from '@ringledger/store/records'
+import {
+  HISTORY_RETENTION,
+  historyRetentionMs,
+  isAccessRecord,
+  parseDelayLevels,
+  type StateRecord,
+} from '@ringledger/store/state'
 import type { Histogram } from 'sharedarraybuffer-ringbuffer'
 import { LiveSettings } from '../settings/live-settings.ts'
 import { debugSwitch } from '../settings/log-level.ts'
@@ -34,7 +38,7 @@ import type { OpenWork } from './context/open-work.ts'
 import type { BrokerReport } from './context/report.ts'
 import type { RoleView } from './context/role.ts'
 import { StateChanges } from './context/state-changes.ts'
-import type { StoreView } from './context/store-view.ts'
+import type { LocalStore, StoreView } from './context/store-view.ts'
 import { ConsumerGroups } from './groups/consumer-groups.ts'
 import { QueueLocks } from './groups/locks.ts'
 import { ConsumerOffsets } from './groups/offsets.ts'
@@ -58,6 +62,7 @@ import { Retention } from './retention/retention.ts'
 import { PutCounts } from './stats/put-counts.ts'
 import { RequestTimes } from './stats/request-times.ts'
 import { BrokerStats, StatName, WHOLE_BROKER } from './stats/stats.ts'
+import { HistoryReader } from './tier/history-reader.ts'
 import { TimerRecalls } from './timers/timer-recalls.ts'
 import { ClusterRoutes } from './topics/cluster-routes.ts'
 import { Topics } from './topics/topics.ts'
@@ -78,7 +83,7 @@ export interface AgentDependencies {
   readonly clock: Clock
   readonly random: Random
   readonly port: CorePort
-  readonly store: StoreView
+  readonly store: LocalStore
   readonly report: BrokerReport
   /** What the broker group migrates from earlier brokers, if any. */
   readonly migrated?: MigratedState
@@ -100,11 +105,14 @@ export interface AgentDependencies {
 }
 
 export function createContext(
-  dependencies: AgentDependencies,
+  local: AgentDependencies,
   role: RoleView,
   openWork: () => OpenWork,
 ): BrokerContext {
-  const { settings, clock, random, port, store, report } = dependencies
+  const { settings, clock, random, port, report } = local
+  const { log } = new LogRateLimiter(eventLogOf(report.log), { clock })
+  const store = withHistory(local, role, log)
+  const dependencies = { ...local, store }
   const storeHost = storeHostOf(settings)
   const changes = createChanges(dependencies, storeHost)
   const { topics, deduplicator } = createTopics(dependencies, changes)
@@ -115,12 +123,12 @@ export function createContext(
   const calls = new ClientCalls({ port, clock, connections })
   const stats = new BrokerStats()
   const requestTimes = new RequestTimes(clock, dependencies.fastSendTimes)
-  const { log } = new LogRateLimiter(eventLogOf(report.log), { clock })
+
   requestTimes.logTo(debugLogOf(dependencies), connections)
   return {
     settings,
     liveSettings: new LiveSettings(settings, clock),
-    access: createAccess({ settings, store, openWork, clock, connections, report, port }),
+    access: createAccess({ settings, store, clock, connections, report, port }),
     clock,
     random,
     port,
@@ -167,6 +175,15 @@ export function createContext(
   }
 }
 
+function withHistory(
+  { clock, report, settings, store }: AgentDependencies,
+  role: RoleView,
+  log: EventLog,
+): StoreView {
+  const lookUp = hasBackup(settings) ? report.lookUp?.bind(report) : undefined
+  return Object.assign(store, { history: new HistoryReader({ clock, log, role, store, lookUp }) })
+}
+
 function createGroups({ clock, store }: AgentDependencies): ConsumerGroups {
   const groups = new ConsumerGroups(clock)
   groups.history.offsetsOf = (group, topic) => {
@@ -195,7 +212,7 @@ function debugLogOf({ report, settings, clock }: AgentDependencies): DebugLog {
 
 /** Each of the two asks the other. */
 function createTopics(
-  { clock, store, port, settings, report }: AgentDependencies,
+  { clock, store, port, settings, report }: AgentDependencies & { readonly store: StoreView },
   changes: StateChanges,
 ): Pick<BrokerContext, 'topics' | 'deduplicator'> {
   const log = eventLogOf(report.log)

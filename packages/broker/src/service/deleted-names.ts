@@ -2,7 +2,7 @@
  * Clears the tables that have no service of their own when a topic or consumer group is deleted.
  * Invariant: on every replica, a new one of that name inherits only the connected clients.
  */
-import type { StateRecord } from '@ringledger/store/records'
+import type { StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from './context/broker-service.ts'
 import type { Needs } from './context/context.ts'
 import { isLiteQueue } from './topics/lite-names.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeCommand, decodeMessage } from '@ringledger/protocol'
-import { defaultTopicConfig } from '@ringledger/store/configs'
+import { defaultTopicConfig } from '@ringledger/store/state'
 import { TestBroker } from './broker-agent-fake.ts'
 import { recorded, replay, replayAndCompare } from './recorded-frames-fake.ts'
 

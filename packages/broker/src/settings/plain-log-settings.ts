@@ -1,6 +1,6 @@
 /** Derives the settings of `@ringledger/plain-log` from the broker's. */
 import type { LogPaths, PlainIoConfig } from '@ringledger/plain-log'
-import { DISPATCH_NOTE, TABLES_NOTE, TIMERS_NOTE } from '@ringledger/store/constants'
+import { DISPATCH_NOTE, TABLES_NOTE, TIMERS_NOTE } from '@ringledger/store/shared'
 import type { NodeSettings } from './node-settings.ts'
 
 export function logPathsOf(settings: NodeSettings): LogPaths {

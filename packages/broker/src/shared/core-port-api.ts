@@ -6,7 +6,7 @@
 import type { ErrorCode } from '@ringledger/base'
 import type { MembershipChange } from '@ringledger/consensus'
 import type { RaftGroupView } from '@ringledger/engine/internal'
-import type { Pieces } from '@ringledger/store/pieces'
+import type { Pieces } from '@ringledger/store/shared'
 import type { Delivery } from './delivery.ts'
 import type { ForwardedKinds } from './leader-requests.ts'
 import type { ScannedPull } from './pull-header.ts'

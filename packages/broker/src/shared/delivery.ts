@@ -11,7 +11,7 @@
  * then the names of the topic and of the consumer group, in UTF-8
  * ```
  */
-import type { FoundMessages, Pieces } from '@ringledger/store/pieces'
+import type { FoundMessages, Pieces } from '@ringledger/store/shared'
 
 /** By `Source`. */
 export type DeliverySources = readonly [arena: Buffer, recent: Buffer, cache: Buffer]

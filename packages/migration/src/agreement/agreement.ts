@@ -17,7 +17,7 @@ import {
   TAKEN_OVER_FILE,
   writeTableText,
 } from '@ringledger/plain-log/state'
-import { recordsOf } from '@ringledger/store/joined-tables'
+import { recordsOf } from '@ringledger/store/state'
 import type { MigrationBroker, MigrationSettings } from '../settings.ts'
 import { completeCopy, removeIncoming } from './completion.ts'
 import { type CopyState, LegacyLogCopy, parseCopyState, parseTables } from './copy.ts'

@@ -1,6 +1,6 @@
 /** The main thread's end of `standby-port.ts`: each command gets one reply. */
 import { LedgerError } from '@ringledger/base'
-import type { StateRecord } from '@ringledger/store/records'
+import type { StateRecord } from '@ringledger/store/state'
 import type { Attempt } from './records.ts'
 import type {
   QueueEnd,

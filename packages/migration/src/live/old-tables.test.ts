@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { removedRangesOf } from '@ringledger/store/removed-ranges'
+import { removedRangesOf } from '@ringledger/store/state'
 import { ApacheFake } from './apache-fake.ts'
 import { verifyQueues, withoutDeletedMessages } from './old-tables.ts'
 import type { Remote } from './remote.ts'

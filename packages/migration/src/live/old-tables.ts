@@ -12,10 +12,13 @@ import {
   ResponseCode,
   stringifyJson,
 } from '@ringledger/protocol'
-import { readAcl, readUser } from '@ringledger/store/access-rows'
-import { recordsOf } from '@ringledger/store/joined-tables'
-import type { StateRecord } from '@ringledger/store/records'
-import { withQueuesHidden } from '@ringledger/store/removed-ranges'
+import {
+  readAcl,
+  readUser,
+  recordsOf,
+  type StateRecord,
+  withQueuesHidden,
+} from '@ringledger/store/state'
 import type { Master } from './old-brokers.ts'
 import { bodyOf, type Remote, type Table, type Timers, tableIn, tableOf } from './remote.ts'
 import type { QueueEnd } from './standby-port.ts'

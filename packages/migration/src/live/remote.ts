@@ -9,7 +9,7 @@ import {
   requestName,
   signed,
 } from '@ringledger/protocol'
-import { isObject } from '@ringledger/store/configs'
+import { isObject } from '@ringledger/store/state'
 
 export type Table = Readonly<Record<string, unknown>>
 export type Result = Pick<RemotingCommand, 'code' | 'remark' | 'body'> &

@@ -5,7 +5,7 @@
  */
 import { LedgerError } from '@ringledger/base'
 import { RequestCode, stringifyJson, TopicPerm } from '@ringledger/protocol'
-import { RegistrationBodies } from '@ringledger/store/registration'
+import { RegistrationBodies } from '@ringledger/store/state'
 import type { Master } from './old-brokers.ts'
 import { bodyOf, type Remote, type Table, type Timers, tableIn, tableOf } from './remote.ts'
 

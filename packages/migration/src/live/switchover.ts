@@ -7,7 +7,7 @@
  */
 import { type EventLog, LedgerError } from '@ringledger/base'
 import { RequestCode } from '@ringledger/protocol'
-import type { StateRecord } from '@ringledger/store/records'
+import type { StateRecord } from '@ringledger/store/state'
 import type { Confirmation, SwitchOptions } from './control.ts'
 import { type Master, type OldBrokers, stampOf, TUNING_MS } from './old-brokers.ts'
 import {

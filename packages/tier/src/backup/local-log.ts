@@ -5,9 +5,8 @@
 import { LedgerError } from '@ringledger/base'
 import { BLOCKS_AROUND_BYTES, type LogFileReader } from '@ringledger/io/readers'
 import { ENTRY_HEADER_BYTES, entryChainCrc, entrySize } from '@ringledger/protocol'
-import { crcOfEntries } from './entries-crc.ts'
 import { storedMsOf } from './entry-time.ts'
-import type { LogObject } from './keys.ts'
+import { crcOf, type LogObject } from './keys.ts'
 
 /** Each interval ends with a smaller one, so that a busy log needs up to 32 PUTs per GiB. */
 const OBJECT_BYTES: number = 64 * 1024 ** 2
@@ -53,7 +52,7 @@ export async function readUpload(
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   let last = 0
   for (let at = 0; at < bytes.length; at += entrySize(view, at)) last = at
-  const object = { from, to, storedMs: storedMsOf(view, last), crc: crcOfEntries(bytes, view) }
+  const object = { from, to, storedMs: storedMsOf(view, last), crc: crcOf(bytes) }
   return { object, bytes, reusable }
 }
 

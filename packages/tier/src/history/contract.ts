@@ -119,10 +119,12 @@ export interface Packs {
 }
 
 /** The part of the replicated rows from which requests are made. */
-interface SpanRow {
+export interface SpanRow {
   readonly fromPosition: number
+  readonly toPosition?: number
   readonly classId: number
   readonly firstPack: number
+  /** Absent while the class's next pack may still have messages of the span. */
   readonly endPack?: number
 }
 type TopicRow = { readonly spans: readonly SpanRow[] }
@@ -146,6 +148,10 @@ export function packRunsOf(topics: Iterable<TopicRow>, classes: ClassRows): Pack
     else if (last.endPack < run.endPack) runs[runs.length - 1] = { ...last, endPack: run.endPack }
   }
   return runs
+}
+
+export function writerOf(writers: readonly PackWriter[], pack: number): PackWriter | undefined {
+  return writers.findLast(({ firstPack }) => firstPack <= pack)
 }
 
 const DIGITS = 16

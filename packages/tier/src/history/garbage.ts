@@ -7,7 +7,7 @@
 import { LOG_DIRECTORY, logObjectsOf, START_DIRECTORY, startsOf } from '../backup/keys.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import { listAll, type OnFailure, remove, retried } from '../objects/retries.ts'
-import { classDirectory, type PackWriter, packOfName, packRunsOf } from './contract.ts'
+import { classDirectory, packOfName, packRunsOf, writerOf } from './contract.ts'
 import type { HistoryRows } from './uploader-messages.ts'
 
 export interface Leader {
@@ -18,10 +18,6 @@ export interface Leader {
 export interface PackId extends Leader {
   readonly classId: number
   readonly pack: number
-}
-
-export function writerOf(writers: readonly PackWriter[], pack: number): PackWriter | undefined {
-  return writers.findLast(({ firstPack }) => firstPack <= pack)
 }
 
 /** For packs below the leader's own id, or below an adopted one. */

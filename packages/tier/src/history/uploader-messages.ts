@@ -1,22 +1,13 @@
 /** The messages between a leader's broker thread and its uploader. All of it is plain data. */
 import type { BackupStatus } from '../backup/backup-status.ts'
 import type { FailureReason } from '../objects/object-store.ts'
-import type { Expiry, PackWriter } from './contract.ts'
+import type { Expiry, PackWriter, SpanRow } from './contract.ts'
 
 export interface ClassRow {
   readonly id: number
   readonly cursor: number
   readonly nextPack: number
   readonly writers: readonly PackWriter[]
-}
-
-export interface SpanRow {
-  readonly fromPosition: number
-  readonly toPosition?: number
-  readonly classId: number
-  readonly firstPack: number
-  /** Absent while the class's next pack may still have messages of the span. */
-  readonly endPack?: number
 }
 
 export interface TopicRow {

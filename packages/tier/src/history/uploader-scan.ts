@@ -17,8 +17,8 @@ import {
   transactionType,
 } from '@ringledger/protocol'
 import type { LocalLog } from '../backup/local-log.ts'
-import type { OpenPack } from './contract.ts'
-import type { HistoryRows, SpanRow } from './uploader-messages.ts'
+import type { OpenPack, SpanRow } from './contract.ts'
+import type { HistoryRows } from './uploader-messages.ts'
 
 /** Lookups wait while one is searched. */
 const CHUNK_BYTES: number = 4 * 1024 ** 2

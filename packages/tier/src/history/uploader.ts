@@ -9,14 +9,20 @@ import { assert, LedgerError } from '@ringledger/base'
 import type { LocalLog } from '../backup/local-log.ts'
 import { type FailureReason, type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import { type OnFailure, retried, upload } from '../objects/retries.ts'
-import { type OpenPack, type Packs, packKey, packRunsOf } from './contract.ts'
+import {
+  type OpenPack,
+  type Packs,
+  packKey,
+  packRunsOf,
+  type SpanRow,
+  writerOf,
+} from './contract.ts'
 import { ExpirySchedule, findExpiry, paceMsOf } from './expiry.ts'
-import { collectGarbage, writerOf } from './garbage.ts'
+import { collectGarbage } from './garbage.ts'
 import type {
   HistoryProgress,
   HistoryRows,
   HistoryStatus,
-  SpanRow,
   SpanSize,
   TopicExpiry,
   UploaderChange,

@@ -10,7 +10,7 @@ import {
   RequestCode,
   ResponseCode,
 } from '@ringledger/protocol'
-import { subjectOf, type UserRow } from '@ringledger/store/access-rows'
+import { subjectOf, type UserRow } from '@ringledger/store/state'
 import type { AccessSettings } from '../../settings/access-keys.ts'
 import type { Authorizer, RequestOrigin } from '../context/authorize.ts'
 import { type BrokerRequest, type Caller, RequestError } from '../context/request.ts'

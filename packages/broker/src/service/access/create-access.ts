@@ -3,7 +3,7 @@ import { type Clock, eventLogOf } from '@ringledger/base'
 import { decodeMessage, isSystemTopic, PropertyName } from '@ringledger/protocol'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import type { CorePort } from '../../shared/core-port-api.ts'
-import type { Access, BrokerContext } from '../context/context.ts'
+import type { Access } from '../context/context.ts'
 import type { BrokerReport } from '../context/report.ts'
 import type { StoreView } from '../context/store-view.ts'
 import { unitOf } from '../context/store-view.ts'
@@ -17,7 +17,6 @@ import { Users } from './users.ts'
 interface Dependencies {
   readonly settings: NodeSettings
   readonly store: StoreView
-  readonly openWork: BrokerContext['openWork']
   readonly clock: Clock
   readonly connections: Connections
   readonly port: CorePort
@@ -54,8 +53,8 @@ export function createAccess(dependencies: Dependencies): Access | undefined {
  * consume queue proves that a message starts at the offset: a producer can forge one inside a body,
  * with a length that covers other users' messages.
  */
-function topicAt({ store, openWork }: Dependencies, physicalOffset: number): string | undefined {
-  const bytes = readKeptMessage({ store, openWork }, physicalOffset)
+function topicAt({ store }: Dependencies, physicalOffset: number): string | undefined {
+  const bytes = readKeptMessage({ store }, physicalOffset)
   if (bytes === undefined) return undefined
   const { topic, queueId, queueOffset, properties } = decodeMessage(bytes, 0)
   // A pack lists where its messages start, and has none of a system topic.

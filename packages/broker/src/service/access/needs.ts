@@ -18,7 +18,7 @@ import {
   replyTopicOf,
   SYSTEM_TOPIC_PREFIX,
 } from '@ringledger/protocol'
-import type { Action, ResourceType } from '@ringledger/store/access-rows'
+import type { Action, ResourceType } from '@ringledger/store/state'
 import { consumerGroupNeed, metadataNeed, topicNeed } from '../context/authorize.ts'
 import { type BrokerRequest, bodyObject, RequestError } from '../context/request.ts'
 import { poppedTopicOf } from '../pop/receipt.ts'

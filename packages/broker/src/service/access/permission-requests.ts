@@ -5,13 +5,13 @@
 import { jsonBody, parseJsonBody, RequestCode } from '@ringledger/protocol'
 import {
   type AclRow,
+  isObject,
   type Policy,
   readAcl,
   readResource,
   subjectOf,
   usernameOf,
-} from '@ringledger/store/access-rows'
-import { isObject } from '@ringledger/store/configs'
+} from '@ringledger/store/state'
 import { respondWhenApplied } from '../context/change-responses.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { type BrokerRequest, SUCCESS } from '../context/request.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { seededRandom } from '@ringledger/base'
-import { ACTIONS, type Policy, type PolicyEntry, readAcl } from '@ringledger/store/access-rows'
+import { ACTIONS, type Policy, type PolicyEntry, readAcl } from '@ringledger/store/state'
 import { type Need, Permissions, type Verdict } from './permissions.ts'
 
 const random = seededRandom(20)

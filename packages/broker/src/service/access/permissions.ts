@@ -10,7 +10,7 @@ import {
   addressesIn,
   type PolicyEntry,
   type ResourceType,
-} from '@ringledger/store/access-rows'
+} from '@ringledger/store/state'
 
 /** A permission that a request needs. Any one of the actions is sufficient. */
 export interface Need {

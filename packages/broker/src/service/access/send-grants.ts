@@ -5,9 +5,7 @@
  */
 import { MAX_GRANTS } from '@ringledger/hot-path'
 import { RequestCode } from '@ringledger/protocol'
-import type { UserRow } from '@ringledger/store/access-rows'
-import type { AccessTables } from '@ringledger/store/access-tables'
-import type { DataVersion } from '@ringledger/store/configs'
+import type { AccessTables, DataVersion, UserRow } from '@ringledger/store/state'
 import type { AccessSettings } from '../../settings/access-keys.ts'
 import { type CorePort, grantKey, hostDigits } from '../../shared/core-port-api.ts'
 import { isSend } from '../../shared/leader-requests.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type RemotingCommand, signed } from '@ringledger/protocol'
-import { defaultTopicConfig } from '@ringledger/store/configs'
+import { defaultTopicConfig } from '@ringledger/store/state'
 import type { AccessSettings } from '../../settings/access-keys.ts'
 import { TestBroker } from '../broker-agent-fake.ts'
 

@@ -13,7 +13,7 @@ import {
   RequestCode,
   ResponseCode,
 } from '@ringledger/protocol'
-import { readUser, type UserRow } from '@ringledger/store/access-rows'
+import { readUser, type UserRow } from '@ringledger/store/state'
 import type { AccessSettings } from '../../settings/access-keys.ts'
 import { respondWhenApplied } from '../context/change-responses.ts'
 import type { Handler, Needs } from '../context/context.ts'

@@ -3,9 +3,12 @@
  * users apply only while the user table is empty, and a change takes effect with the next request.
  */
 
-import { subjectOf, type UserRow } from '@ringledger/store/access-rows'
-import type { AccessTables } from '@ringledger/store/access-tables'
-import type { DataVersion } from '@ringledger/store/configs'
+import {
+  type AccessTables,
+  type DataVersion,
+  subjectOf,
+  type UserRow,
+} from '@ringledger/store/state'
 import type { AccessSettings } from '../../settings/access-keys.ts'
 import { Permissions } from './permissions.ts'
 

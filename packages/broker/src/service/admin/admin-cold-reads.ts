@@ -3,8 +3,7 @@
  * threshold is an attribute of its consumer group, so it is replicated and survives a failover.
  */
 import { jsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
-import { COLD_READ_THRESHOLD, coldReadThresholdOf } from '@ringledger/store/configs'
-import type { StateRecord } from '@ringledger/store/records'
+import { COLD_READ_THRESHOLD, coldReadThresholdOf, type StateRecord } from '@ringledger/store/state'
 import { requireServing, respondWhenApplied } from '../context/change-responses.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'

@@ -14,7 +14,7 @@ import {
   requireExt,
   retryTopicOf,
 } from '@ringledger/protocol'
-import type { TopicConfig } from '@ringledger/store/configs'
+import type { TopicConfig } from '@ringledger/store/state'
 import { ownAddress } from '../../shared/own-host.ts'
 import { messageQueue } from '../context/change-responses.ts'
 import type { Handler, Needs } from '../context/context.ts'

@@ -13,7 +13,7 @@ import {
   requireExt,
   type SubscriptionGroupConfig,
 } from '@ringledger/protocol'
-import type { StateRecord } from '@ringledger/store/records'
+import type { StateRecord } from '@ringledger/store/state'
 import { applied, requireServing, respondWhenApplied } from '../context/change-responses.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { bodyObject, RequestError, SUCCESS } from '../context/request.ts'

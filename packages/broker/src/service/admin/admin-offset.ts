@@ -12,7 +12,7 @@ import {
   ResponseCode,
   requireExt,
 } from '@ringledger/protocol'
-import { orWhenPending } from '@ringledger/store/reads'
+import { orWhenPending } from '@ringledger/store'
 import { afterReads } from '../context/after-reads.ts'
 import { messageQueue, requireServing } from '../context/change-responses.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'
@@ -91,7 +91,7 @@ function resetEntries(
   ext: Readonly<Record<string, string>>,
   topic: string,
   queueCount: number,
-  context: Needs<'openWork' | 'store'>,
+  context: Needs<'store'>,
 ): Entries {
   const queueId = extInt(ext, 'queueId', NOT_GIVEN)
   const offset = extLong(ext, 'offset', NOT_GIVEN)
@@ -122,12 +122,12 @@ function offsetAt(
   topic: string,
   queueId: number,
   timestampMs: number,
-  context: Needs<'openWork' | 'store'>,
+  context: Needs<'store'>,
 ): number {
   const queue = context.store.queues.find(topic, queueId)
   if (queue === undefined) return 0
   if (timestampMs < 0) return queue.maxOffset
-  return context.openWork().historyReader.offsetByTime(queue, timestampMs, 'lower')
+  return context.store.history.offsetByTime(queue, timestampMs, 'lower')
 }
 
 /** Without a topic, offsets of all topics are copied. */

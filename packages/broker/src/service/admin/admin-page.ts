@@ -5,7 +5,7 @@
 
 import { LedgerError } from '@ringledger/base'
 import { asJsonObject, type DataVersion, extInt, parseLenientJson } from '@ringledger/protocol'
-import { readDataVersion } from '@ringledger/store/configs'
+import { readDataVersion } from '@ringledger/store/state'
 import { type Steps, sorted } from '../context/sliced-requests.ts'
 
 const MAX_PAGE_ENTRIES = 2_000

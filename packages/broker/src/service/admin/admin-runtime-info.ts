@@ -15,7 +15,7 @@ import {
   ResponseCode,
   SystemTopic,
 } from '@ringledger/protocol'
-import { STATIC_EPOCH } from '@ringledger/store/static-queues'
+import { STATIC_EPOCH } from '@ringledger/store/state'
 import { regrouped, SEND_TIME_BOUNDS_MS } from '../../metrics/bounds.ts'
 import { isPlain } from '../../settings/node-settings.ts'
 import { formatPeers } from '../../settings/peers.ts'
@@ -103,14 +103,13 @@ function backupState({ openWork }: Needs<'openWork'>): Table {
 }
 
 function historyState({ openWork, store }: Needs<'openWork' | 'store'>): Table {
-  const { history, historyReader } = openWork()
   const { topics } = store.state.history
   if (topics.size === 0) return {}
-  const { view } = history
+  const { view } = openWork().history
   return {
     historyTopics: String(topics.size),
     historyBytes: String(topics.values().reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)),
-    historyReadProblem: historyReader.lookups.recentFailure,
+    historyReadProblem: store.history.lookups.recentFailure,
     ...(view && {
       historyLagBytes: String(view.lagBytes),
       historyAwaitedMs: String(Math.floor(view.awaitedMs)),

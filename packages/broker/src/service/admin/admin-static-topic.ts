@@ -14,12 +14,14 @@ import {
   ResponseCode,
   textMember,
 } from '@ringledger/protocol'
-import { isCount, MAX_QUEUES_PER_TOPIC, type TopicConfig } from '@ringledger/store/configs'
 import {
+  isCount,
+  MAX_QUEUES_PER_TOPIC,
   type StaticQueues,
   staticAttributes,
   staticQueuesOf,
-} from '@ringledger/store/static-queues'
+  type TopicConfig,
+} from '@ringledger/store/state'
 import { requireServing, respondWhenApplied } from '../context/change-responses.ts'
 import type { Handler } from '../context/context.ts'
 import { bodyObject, RequestError } from '../context/request.ts'

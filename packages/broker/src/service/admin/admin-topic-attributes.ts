@@ -4,7 +4,7 @@
  */
 import { ResponseCode, topicNameProblem } from '@ringledger/protocol'
 import { SENDS_PAUSED } from '@ringledger/protocol/internal'
-import { COLD_READ_THRESHOLD, HISTORY_RETENTION, parseRetention } from '@ringledger/store/configs'
+import { COLD_READ_THRESHOLD, HISTORY_RETENTION, parseRetention } from '@ringledger/store/state'
 import { RequestError } from '../context/request.ts'
 import { BATCH_QUEUE } from './shown-attributes.ts'
 

@@ -16,10 +16,14 @@ import {
   type TopicFilterType,
   topicNameProblem,
 } from '@ringledger/protocol'
-import { retentionMs, type TopicConfig } from '@ringledger/store/configs'
-import type { StateRecord } from '@ringledger/store/records'
-import { onlyRemovedRanges } from '@ringledger/store/removed-ranges'
-import { isSharedStatic, STATIC_EPOCH } from '@ringledger/store/static-queues'
+import {
+  isSharedStatic,
+  onlyRemovedRanges,
+  retentionMs,
+  STATIC_EPOCH,
+  type StateRecord,
+  type TopicConfig,
+} from '@ringledger/store/state'
 import {
   applied,
   messageQueue,

@@ -5,7 +5,7 @@ import {
   defaultConsumerGroupConfig,
   defaultTopicConfig,
   isBatchTopic,
-} from '@ringledger/store/configs'
+} from '@ringledger/store/state'
 import { TestBroker } from '../broker-agent-fake.ts'
 import {
   jsonIn,

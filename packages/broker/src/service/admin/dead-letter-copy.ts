@@ -11,8 +11,8 @@ import {
   type StoredMessage,
   TopicPerm,
 } from '@ringledger/protocol'
-import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/configs'
-import { messagesWithKey } from '@ringledger/store/messages-with-key'
+import { messagesWithKey } from '@ringledger/store'
+import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/state'
 import type { BrokerContext } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import { encodeAgain } from '../messages/put-message.ts'

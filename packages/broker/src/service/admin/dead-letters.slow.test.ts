@@ -9,13 +9,13 @@ import {
   parseOffsetMessageId,
   ResponseCode,
 } from '@ringledger/protocol'
-import { defaultConsumerGroupConfig } from '@ringledger/store/configs'
 import {
+  defaultConsumerGroupConfig,
   MAX_RANGES,
   removedRangesOf,
   withoutRemovedRanges,
   withRemovedRanges,
-} from '@ringledger/store/removed-ranges'
+} from '@ringledger/store/state'
 import { ack, pop, popLeader, send, texts } from '../pop/pop-client-fake.ts'
 
 const DLQ = '%DLQ%G'

@@ -14,14 +14,14 @@ import {
   ResponseCode,
   requireExt,
 } from '@ringledger/protocol'
-import { isCount } from '@ringledger/store/configs'
 import {
+  isCount,
   lengthOf,
   type OffsetRange,
   remainderOf,
   removedRangesOf,
   unionOf,
-} from '@ringledger/store/removed-ranges'
+} from '@ringledger/store/state'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import { authorize, topicNeed } from '../context/authorize.ts'
 import { requireServing } from '../context/change-responses.ts'
@@ -37,9 +37,8 @@ import {
 } from '../context/sliced-requests.ts'
 import type { ChangeFailure } from '../context/state-changes.ts'
 import type { QueueView } from '../context/store-view.ts'
-import { unitOf } from '../context/store-view.ts'
 import { appendFailure } from '../messages/put-message.ts'
-import { ALWAYS_WAIT, readOrRepair } from '../messages/read-or-repair.ts'
+import { readKept } from '../messages/read-or-repair.ts'
 import { remainingIn } from '../topics/removed-messages.ts'
 import { isTopicReady, prepareTopic, type RetryHistoryContext } from '../topics/retry-history.ts'
 import { type ResentCopy, resentCopy } from './dead-letter-copy.ts'
@@ -53,18 +52,20 @@ const BATCH_BYTES = 1024 * 1024
 const resending = new WeakSet<QueueView>()
 
 /** Without `queueId`: how many dead letters are pending in each queue, and between which offsets. */
-const handleGetDeadLetters: SlicedHandler<'openWork' | 'log' | 'role' | 'store' | 'topics'> =
-  function* ({ ext }, context) {
-    requireServing(context)
-    const topic = dlqTopicOf(requireExt(ext, 'group'))
-    if (ext.queueId === undefined) return yield* pendingQueues(topic, context)
-    const queue = context.store.queues.find(topic, extInt(ext, 'queueId'))
-    const to = extLong(ext, 'toOffset')
-    const range: OffsetRange = [extLong(ext, 'fromOffset'), to]
-    const { letters, next } = yield* readBatch(queue, [range], context)
-    const body = Buffer.concat(letters.map(({ bytes }) => bytes))
-    return { code: ResponseCode.SUCCESS, ext: { nextOffset: String(next ?? to) }, body }
-  }
+const handleGetDeadLetters: SlicedHandler<'log' | 'role' | 'store' | 'topics'> = function* (
+  { ext },
+  context,
+) {
+  requireServing(context)
+  const topic = dlqTopicOf(requireExt(ext, 'group'))
+  if (ext.queueId === undefined) return yield* pendingQueues(topic, context)
+  const queue = context.store.queues.find(topic, extInt(ext, 'queueId'))
+  const to = extLong(ext, 'toOffset')
+  const range: OffsetRange = [extLong(ext, 'fromOffset'), to]
+  const { letters, next } = yield* readBatch(queue, [range], context)
+  const body = Buffer.concat(letters.map(({ bytes }) => bytes))
+  return { code: ResponseCode.SUCCESS, ext: { nextOffset: String(next ?? to) }, body }
+}
 
 function* pendingQueues(topic: string, context: Needs<'store' | 'topics'>): Steps<Response> {
   const config = context.topics.get(topic)
@@ -90,7 +91,7 @@ interface Batch {
 function* readBatch(
   queue: QueueView | undefined,
   ranges: readonly OffsetRange[],
-  context: Needs<'openWork' | 'log' | 'store' | 'topics'>,
+  context: Needs<'log' | 'store' | 'topics'>,
 ): Steps<Batch> {
   const letters: { offset: number; bytes: Buffer }[] = []
   if (queue === undefined) return { letters, next: undefined }
@@ -122,18 +123,12 @@ function existing(ranges: readonly OffsetRange[], queue: QueueView): OffsetRange
 function letterAt(
   queue: QueueView,
   offset: number,
-  context: Needs<'openWork' | 'log' | 'store'>,
+  context: Needs<'log' | 'store'>,
 ): Buffer | undefined {
   if (offset < queue.minOffset) return undefined
-  // A copy, because a batch would otherwise keep whole runs in memory.
-  const older = queue.isInHistory(offset)
-    ? context.openWork().historyReader.messageAt(queue, offset)
-    : null
-  if (older !== null) return older && Buffer.from(older)
-  if (unitOf(queue, offset) === undefined) return undefined
-  const { topic, queueId } = queue
-  const bytes = readOrRepair(context, { topic, queueId, queueOffset: offset }, ALWAYS_WAIT)
-  if (typeof bytes !== 'string') return bytes
+  const bytes = readKept(context, queue, offset)
+  // A copy, because a batch would otherwise keep whole runs of the history in memory.
+  if (bytes !== 'unreadable') return bytes === 'gone' ? undefined : Buffer.from(bytes)
   const reason = `the dead letter at offset ${offset} of ${queue.topic} cannot be read now`
   throw new RequestError(ResponseCode.SYSTEM_ERROR, reason)
 }

@@ -1,7 +1,11 @@
 /** Decides which topics can have a history (docs/design/history.md). */
 import { isRetryTopic, ResponseCode } from '@ringledger/protocol'
-import { HISTORY_RETENTION, isBatchTopic, type TopicConfig } from '@ringledger/store/configs'
-import type { StateRecord } from '@ringledger/store/records'
+import {
+  HISTORY_RETENTION,
+  isBatchTopic,
+  type StateRecord,
+  type TopicConfig,
+} from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import { isLightTopic } from '../topics/light-topics.ts'

@@ -4,16 +4,16 @@
  * a concurrent change both take effect.
  */
 import { jsonBody, RequestCode, ResponseCode, requireExt } from '@ringledger/protocol'
-import type { TopicConfig } from '@ringledger/store/configs'
 import {
   lengthOf,
   MAX_RANGES,
   type OffsetRange,
   remainderOf,
   removedRangesOf,
+  type TopicConfig,
   unionOf,
   withRemovedRanges,
-} from '@ringledger/store/removed-ranges'
+} from '@ringledger/store/state'
 import { applied, requireServing } from '../context/change-responses.ts'
 import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'

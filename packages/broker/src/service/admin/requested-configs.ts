@@ -20,7 +20,7 @@ import {
   readConsumerGroupConfig,
   readTopicConfig,
   type TopicConfig,
-} from '@ringledger/store/configs'
+} from '@ringledger/store/state'
 
 /** Both in the order of Apache's enums. */
 const FILTER_TYPES = ['SINGLE_TAG', 'MULTI_TAG'] as const

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
-import { defaultTopicConfig } from '@ringledger/store/configs'
+import { defaultTopicConfig } from '@ringledger/store/state'
 import { TestBroker } from '../broker-agent-fake.ts'
 import { OFFSETS_FLUSH_MS } from '../groups/offsets.ts'
 import { requestModeOf } from '../groups/request-mode.ts'

@@ -5,10 +5,11 @@
 import {
   HISTORY_RETENTION,
   RETRY_HISTORY_SOURCES,
+  STATIC_EPOCH,
+  STATIC_QUEUES,
   type TopicConfig,
-} from '@ringledger/store/configs'
-import { withoutRemovedRanges } from '@ringledger/store/removed-ranges'
-import { STATIC_EPOCH, STATIC_QUEUES } from '@ringledger/store/static-queues'
+  withoutRemovedRanges,
+} from '@ringledger/store/state'
 
 type Attributes = Readonly<Record<string, string>>
 

@@ -1,6 +1,5 @@
 /** How RocketMQ's tools see the mapping of a static topic: each queue is mapped to its own id. */
-import type { TopicConfig } from '@ringledger/store/configs'
-import { mappingInfoOf } from '@ringledger/store/static-queues'
+import { mappingInfoOf, type TopicConfig } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
 
 /** Undefined for an ordinary topic. */

@@ -13,7 +13,7 @@ import {
   RequestCode,
   type TopicConfig,
 } from '@ringledger/protocol'
-import { lengthOf } from '@ringledger/store/removed-ranges'
+import { lengthOf } from '@ringledger/store/state'
 import { authorize, consumerGroupNeed, metadataNeed, topicNeed } from '../context/authorize.ts'
 import type { Needs } from '../context/context.ts'
 import type { BrokerRequest } from '../context/request.ts'

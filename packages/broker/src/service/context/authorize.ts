@@ -4,7 +4,7 @@
  * such a resource checks it, before it changes or reveals anything.
  */
 import { groupOfRetryOrDlqTopic, isRetryTopic } from '@ringledger/protocol'
-import type { Action } from '@ringledger/store/access-rows'
+import type { Action } from '@ringledger/store/state'
 import type { Need } from '../access/permissions.ts'
 import type { BrokerRequest } from './request.ts'
 

@@ -3,7 +3,7 @@
  * `broker-services.ts` lists all of them.
  */
 import type { RaftGroupView } from '@ringledger/engine/internal'
-import type { StateRecord } from '@ringledger/store/records'
+import type { StateRecord } from '@ringledger/store/state'
 import type { LookupResult } from '@ringledger/tier/history'
 import type { MetricSamples } from '../../metrics/samples.ts'
 import type { BrokerGroupChanged } from '../../shared/broker-group-changes.ts'

@@ -4,7 +4,7 @@
  */
 
 import { type MessageQueue, ResponseCode } from '@ringledger/protocol'
-import type { StateRecord } from '@ringledger/store/records'
+import type { StateRecord } from '@ringledger/store/state'
 import type { Needs } from './context.ts'
 import { changeError, failureResponse } from './failures.ts'
 import { RequestError, type Response, SUCCESS, type Ticket } from './request.ts'

@@ -1,7 +1,7 @@
 /** Converts errors to responses, for all handlers. */
 import { LedgerError } from '@ringledger/base'
 import { ResponseCode } from '@ringledger/protocol'
-import type { TopicConfig } from '@ringledger/store/configs'
+import type { TopicConfig } from '@ringledger/store/state'
 import type { Needs } from './context.ts'
 import { RequestError, type Response, type Ticket } from './request.ts'
 import type { ChangeFailure } from './state-changes.ts'

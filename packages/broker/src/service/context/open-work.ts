@@ -3,7 +3,6 @@
  * services count it; followers report none.
  */
 import type { BackupStatus } from '@ringledger/tier'
-import type { HistoryReader } from '../history/history-reader.ts'
 
 /** The read-only part of a POP `Checkpoint`. */
 export interface OpenCheckpoint {
@@ -76,8 +75,7 @@ export interface OpenWork {
     check(done: (problem: string) => void): void
   }
   readonly history: { readonly view: HistoryView | undefined }
-  /** On every replica: reads the messages that have left the log. */
-  readonly historyReader: HistoryReader
+
   readonly delayedRetries: {
     /** Updates the counts by one bounded step. False: counting continues in the background. */
     refresh(): boolean

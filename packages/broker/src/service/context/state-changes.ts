@@ -5,9 +5,12 @@
  */
 
 import { type Clock, type ErrorCode, LedgerError } from '@ringledger/base'
-import type { TopicConfig } from '@ringledger/store/configs'
-import { isHistoryRecord } from '@ringledger/store/history-rows'
-import { encodeStateMessage, type StateRecord } from '@ringledger/store/records'
+import {
+  encodeStateMessage,
+  isHistoryRecord,
+  type StateRecord,
+  type TopicConfig,
+} from '@ringledger/store/state'
 import type { AppendResult, CorePort } from '../../shared/core-port-api.ts'
 import type { BrokerService } from './broker-service.ts'
 

@@ -1,20 +1,25 @@
-/** The part of the store that the services of the broker thread use; `BrokerStore` has it. */
+/**
+ * The part of the store that the services of the broker thread use. They read messages through
+ * `messages/` and `scan/`, which alone know where one lives and how it is repaired.
+ */
 
 import { type ConsumeQueueUnit, ResponseCode } from '@ringledger/protocol'
-import type { AddedMessages } from '@ringledger/store/added-messages'
-import type { ColdReads } from '@ringledger/store/cold-reads'
-import type { ConsumeQueue } from '@ringledger/store/consume-queue'
-import type { DelayProgress } from '@ringledger/store/delay-progress'
-import type { KeyIndex } from '@ringledger/store/key-index'
-import { orWhenCorrupt } from '@ringledger/store/log-files'
-import type { IndexedMessage, MessageReader } from '@ringledger/store/message-reader'
-import type { ReadAhead } from '@ringledger/store/read-ahead'
-import type { Reads } from '@ringledger/store/reads'
-import type { RecentLog } from '@ringledger/store/recent-log'
-import type { StateRecord } from '@ringledger/store/records'
-import type { ReplicatedState } from '@ringledger/store/replicated-state'
-import type { SeenKeys } from '@ringledger/store/seen-keys'
-import type { WaitingTimers } from '@ringledger/store/waiting-timers'
+import {
+  type AddedMessages,
+  type ColdReads,
+  type ConsumeQueue,
+  type IndexedMessage,
+  type KeyIndex,
+  type MessageReader,
+  orWhenCorrupt,
+  type ReadAhead,
+  type Reads,
+  type RecentLog,
+  type SeenKeys,
+  type WaitingTimers,
+} from '@ringledger/store'
+import type { DelayProgress, ReplicatedState, StateRecord } from '@ringledger/store/state'
+import type { HistoryReader } from '../tier/history-reader.ts'
 import { RequestError } from './request.ts'
 
 /** The public members of a class, so that a fake needs no private ones. */
@@ -51,7 +56,12 @@ export interface QueuesView {
   takeAdded(limit: number, visit: (added: AddedMessages) => void): boolean
 }
 
-export interface StoreView {
+export interface StoreView extends LocalStore {
+  readonly history: HistoryReader
+}
+
+/** `BrokerStore` has it. */
+export interface LocalStore {
   readonly queues: QueuesView
   readonly index: IndexView
   readonly reader: ReaderView
@@ -109,7 +119,7 @@ export function unitOf(queue: QueueView | undefined, offset: number): ConsumeQue
 }
 
 /** When the message of the entry at `position` was stored; -1 if it cannot be read. */
-export function entryStoreTime({ reader }: StoreView, position: number): number {
+export function entryStoreTime({ reader }: LocalStore, position: number): number {
   const first = reader.messageOffsetAt(position)
   return orWhenCorrupt(-1, () => reader.storeTimestampAt(first, reader.sizeAt(first)))
 }
@@ -118,7 +128,7 @@ export function entryStoreTime({ reader }: StoreView, position: number): number 
  * After a start, queues and index have messages that cannot be read until a leader has confirmed
  * their commit. They must not count as missing. @throws RequestError
  */
-export function requireKnownCommit(store: StoreView, physicalOffset: number): void {
+export function requireKnownCommit(store: LocalStore, physicalOffset: number): void {
   if (physicalOffset < store.committedPosition || physicalOffset >= store.dispatchedPosition) return
   const remark = 'this replica has just started, and cannot read its log until it has a leader'
   throw new RequestError(ResponseCode.SERVICE_NOT_AVAILABLE, remark)

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { defaultTopicConfig } from '@ringledger/store/configs'
+import { defaultTopicConfig } from '@ringledger/store/state'
 import { TestBroker } from '../broker-agent-fake.ts'
 
 /** A follower with a Java and a Go consumer, which then becomes the leader. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
-import { defaultTopicConfig } from '@ringledger/store/configs'
+import { defaultTopicConfig } from '@ringledger/store/state'
 import { TestBroker } from '../broker-agent-fake.ts'
 
 test('a client that asks the leader and a follower for a key gets each message once', (t) => {

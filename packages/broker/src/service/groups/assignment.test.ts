@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { defaultTopicConfig } from '@ringledger/store/configs'
+import { defaultTopicConfig } from '@ringledger/store/state'
 import { TestBroker } from '../broker-agent-fake.ts'
 
 const NAME_SERVERS = ['127.0.0.1:1']

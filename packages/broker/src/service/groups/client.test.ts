@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { defaultConsumerGroupConfig, defaultTopicConfig } from '@ringledger/store/configs'
+import { defaultConsumerGroupConfig, defaultTopicConfig } from '@ringledger/store/state'
 import { TestBroker } from '../broker-agent-fake.ts'
 import { share } from './assignment.ts'
 

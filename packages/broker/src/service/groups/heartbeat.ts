@@ -21,7 +21,7 @@ import {
   requireExt,
   textMember,
 } from '@ringledger/protocol'
-import type { TopicConfig } from '@ringledger/store/configs'
+import type { TopicConfig } from '@ringledger/store/state'
 import type { RequestOrigin } from '../context/authorize.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { failureResponse, filtersDisabled } from '../context/failures.ts'

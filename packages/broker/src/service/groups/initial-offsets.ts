@@ -12,8 +12,7 @@
  */
 import { totalmem } from 'node:os'
 import { isDlqTopic, isRetryTopic, isSystemTopic, topicsOfNames } from '@ringledger/protocol'
-import type { TopicConfig } from '@ringledger/store/configs'
-import type { StateRecord } from '@ringledger/store/records'
+import type { StateRecord, TopicConfig } from '@ringledger/store/state'
 import type { ClusterResponses } from '../../shared/cluster-questions.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'

@@ -5,7 +5,7 @@
  * is counted once; a count reaches the log no later than the offset that closes its gap.
  */
 import { isSystemGroup, retryTopicOf } from '@ringledger/protocol'
-import { CountRow } from '@ringledger/store/count-rows'
+import { CountRow } from '@ringledger/store/state'
 import type { QueueView, StoreView } from '../context/store-view.ts'
 import { poppedTopicOf } from '../topics/pop-retry-topics.ts'
 import { hasOtherUser } from '../topics/retry-users.ts'

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { randomBetween, seededRandom } from '@ringledger/base'
-import type { StateRecord } from '@ringledger/store/records'
-import { ReplicatedState } from '@ringledger/store/replicated-state'
+import { ReplicatedState, type StateRecord } from '@ringledger/store/state'
 import type { ChangeFailure, OnChange, StateChanges } from '../context/state-changes.ts'
 import { ConsumerOffsets, OFFSETS_FLUSH_MS } from './offsets.ts'
 

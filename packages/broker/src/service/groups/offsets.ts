@@ -4,9 +4,13 @@
  * is applied; only the leader has an overlay; after an administrator's reset, a queue keeps that
  * offset until its consumer has received it.
  */
-import { CountRow, isCountRow } from '@ringledger/store/count-rows'
-import { MAX_OFFSETS_PER_RECORD, type StateRecord } from '@ringledger/store/records'
-import type { ReplicatedState } from '@ringledger/store/replicated-state'
+import {
+  CountRow,
+  isCountRow,
+  MAX_OFFSETS_PER_RECORD,
+  type ReplicatedState,
+  type StateRecord,
+} from '@ringledger/store/state'
 import type { BrokerService } from '../context/broker-service.ts'
 import { QueueMap } from '../context/queue-map.ts'
 import type { ChangeFailure, OnChange, StateChanges } from '../context/state-changes.ts'
@@ -141,7 +145,7 @@ export class ConsumerOffsets implements BrokerService {
   updateCounts(topic: string, group: string, rows: readonly Row[], nowMs: number): void {
     if (rows.length === 0 || rows.some(([id]) => this.#resetting.has(topic, group, id))) return
     this.#putRows(topic, group, rows)
- this.flushSoon(nowMs)
+    this.flushSoon(nowMs)
   }
 
   #putRows(topic: string, group: string, rows: readonly Row[]): void {

@@ -5,7 +5,7 @@
  * same retry queue at once; time without requests changes no conclusion; memory is bounded.
  */
 import { isRetryTopic, LIGHT_TOPIC_PREFIX, retryTopicOf } from '@ringledger/protocol'
-import type { StateRecord } from '@ringledger/store/records'
+import type { StateRecord } from '@ringledger/store/state'
 import type { RoleView } from '../context/role.ts'
 
 /** A remoting consumer commits the offsets of its queues every 5 s, even while it does not pull. */

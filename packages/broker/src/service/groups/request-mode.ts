@@ -4,7 +4,7 @@
  * read.
  */
 import { topicNameProblem } from '@ringledger/protocol'
-import type { ConsumerGroupConfig } from '@ringledger/store/configs'
+import type { ConsumerGroupConfig } from '@ringledger/store/state'
 
 export interface RequestMode {
   readonly mode: 'PULL' | 'POP'

@@ -7,9 +7,9 @@ import { isSystemGroup, retryTopicOf, TopicPerm } from '@ringledger/protocol'
 import {
   type ConsumerGroupConfig,
   defaultTopicConfig,
+  type StateRecord,
   type TopicConfig,
-} from '@ringledger/store/configs'
-import type { StateRecord } from '@ringledger/store/records'
+} from '@ringledger/store/state'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
 

@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { offsetMessageIdOfHost, RequestCode, ResponseCode } from '@ringledger/protocol'
-import { defaultConsumerGroupConfig, defaultTopicConfig } from '@ringledger/store/configs'
-import { restoredGroupOf } from '@ringledger/store/restore-point'
+import {
+  defaultConsumerGroupConfig,
+  defaultTopicConfig,
+  restoredGroupOf,
+} from '@ringledger/store/state'
 import { TestBroker } from '../broker-agent-fake.ts'
 import { poppedIn, popRequest } from '../pop/pop-client-fake.ts'
 import { messagesOf } from '../transactions/transactions-fake.ts'

@@ -6,8 +6,8 @@
  */
 import type { Clock } from '@ringledger/base'
 import { isSystemGroup } from '@ringledger/protocol'
-import { findOldestReadable } from '@ringledger/store/queue-search'
-import type { StateRecord } from '@ringledger/store/records'
+import { findOldestReadable } from '@ringledger/store'
+import type { StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { RoleView } from '../context/role.ts'
 import type { QueueView, StoreView } from '../context/store-view.ts'

@@ -3,7 +3,7 @@
  * creation, at most one per consumer group is in flight, and requests never wait for it.
  */
 import { groupNameProblem, isSystemGroup, LIGHT_TOPIC_PREFIX } from '@ringledger/protocol'
-import { type ConsumerGroupConfig, defaultConsumerGroupConfig } from '@ringledger/store/configs'
+import { type ConsumerGroupConfig, defaultConsumerGroupConfig } from '@ringledger/store/state'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import type { RoleView } from '../context/role.ts'
 import type { StateChanges } from '../context/state-changes.ts'

@@ -2,8 +2,9 @@
  * AckMessage, ChangeInvisibleDuration and ForwardMessageToDeadLetterQueue. Invariant: a consumer
  * gets an error if its message has become visible to other consumers again.
  */
+
 import { Fields, MessageWriter } from '@ringledger/grpc'
-import { msgPhysicalOffset, RequestCode, ResponseCode } from '@ringledger/protocol'
+import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { Hop, RENEWED_MS } from '../../shared/grpc/call-header.ts'
 import { nameIn } from '../../shared/grpc/fields.ts'
 import { framed, proto } from '../../shared/grpc/schema.ts'
@@ -19,7 +20,7 @@ import {
 } from '../../shared/grpc/status.ts'
 import { afterReads } from '../context/after-reads.ts'
 import { respondLater } from '../context/failures.ts'
-import { unitOf } from '../context/store-view.ts'
+import { physicalOffsetAt } from '../messages/read-message.ts'
 import {
   checkPopped,
   inLiteTopic,
@@ -280,9 +281,7 @@ export function forwardToDeadLetters(
   // The queue is authorized, so take the message's position from it and not from the handle.
   const read = (): number | undefined => {
     const queue = context.store.queues.find(topic, queueId)
-    if (!queue?.isInHistory(offset)) return unitOf(queue, offset)?.physicalOffset
-    const bytes = context.openWork().historyReader.messageAt(queue, offset)
-    return bytes && msgPhysicalOffset(bytes, 0)
+    return queue && physicalOffsetAt(context, queue, offset)
   }
   respondLater(context, ticket, () => {
     const response = afterReads(context, ticket, read, (position) => {

@@ -4,7 +4,7 @@
  * leader that has never seen the client.
  */
 
-import { type ConsumerGroupConfig, defaultConsumerGroupConfig } from '@ringledger/store/configs'
+import { type ConsumerGroupConfig, defaultConsumerGroupConfig } from '@ringledger/store/state'
 import type { Proto, ProtoDraft } from '../../shared/grpc/schema.ts'
 import { MAX_MESSAGES_PER_POP } from '../pop/checkpoint.ts'
 import { boundTopicOf } from '../topics/lite-names.ts'

@@ -4,7 +4,7 @@
  * this one has failed.
  */
 import { PropertyName, RequestCode, SystemTopic } from '@ringledger/protocol'
-import { isSharedStatic } from '@ringledger/store/static-queues'
+import { isSharedStatic } from '@ringledger/store/state'
 import { framed, type ProtoDraft } from '../../shared/grpc/schema.ts'
 import { readMessage, type SentMessage } from '../../shared/grpc/sent-messages.ts'
 import {

@@ -7,7 +7,7 @@
  */
 import type { Clock } from '@ringledger/base'
 import type { RaftGroupView } from '@ringledger/engine/internal'
-import type { StateRecord } from '@ringledger/store/records'
+import type { StateRecord } from '@ringledger/store/state'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import type { ClusterResponses } from '../../shared/cluster-questions.ts'
 import { type CorePort, MEMBERS_CHANGED, type RoleName } from '../../shared/core-port-api.ts'

@@ -4,7 +4,7 @@
  * client's set, or in neither; the numbers of subscriptions and long polls are bounded.
  */
 import type { Clock } from '@ringledger/base'
-import type { StateRecord } from '@ringledger/store/records'
+import type { StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Ticket } from '../context/request.ts'
 import type { StoreView } from '../context/store-view.ts'

@@ -5,7 +5,7 @@
  */
 import type { ErrorCode } from '@ringledger/base'
 import { ResponseCode } from '@ringledger/protocol'
-import { defaultTopicConfig } from '@ringledger/store/configs'
+import { defaultTopicConfig } from '@ringledger/store/state'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import { afterReads } from '../context/after-reads.ts'
 import type { BrokerContext } from '../context/context.ts'

@@ -3,7 +3,7 @@
  * `lite.topic.expiration` (minutes). Checks a few per duty, because each check may read the disk.
  */
 
-import { PENDING, type ReadWait } from '@ringledger/store/reads'
+import { PENDING, type ReadWait } from '@ringledger/store'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'

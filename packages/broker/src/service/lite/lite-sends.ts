@@ -1,6 +1,6 @@
 /** Routes a message that names a lite topic to its light queue. */
 import { PropertyName, ResponseCode } from '@ringledger/protocol'
-import type { TopicConfig } from '@ringledger/store/configs'
+import type { TopicConfig } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import { isLiteName, isLiteParent, liteQueueOf } from '../topics/lite-names.ts'

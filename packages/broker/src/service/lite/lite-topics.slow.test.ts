@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { defaultTopicConfig } from '@ringledger/store/configs'
+import { defaultTopicConfig } from '@ringledger/store/state'
 import type { TestBroker } from '../broker-agent-fake.ts'
 import { encodeReviveRecord, reviveTopicOf } from '../messages/revive-queue.ts'
 import {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { randomBetween, seededRandom } from '@ringledger/base'
-import { defaultTopicConfig } from '@ringledger/store/configs'
+import { defaultTopicConfig } from '@ringledger/store/state'
 import { TestBroker } from '../broker-agent-fake.ts'
 import { LOCK_EXPIRY_MS, RESTORED_LOCK_EXPIRY_MS } from '../groups/locks.ts'
 import { reviveTopicOf } from '../messages/revive-queue.ts'

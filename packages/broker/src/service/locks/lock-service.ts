@@ -13,7 +13,7 @@ import {
   ResponseCode,
   textMember,
 } from '@ringledger/protocol'
-import type { StateRecord } from '@ringledger/store/records'
+import type { StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext, Handler } from '../context/context.ts'
 import { failureResponse } from '../context/failures.ts'

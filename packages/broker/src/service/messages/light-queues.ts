@@ -11,8 +11,7 @@ import {
   ResponseCode,
   SystemTopic,
 } from '@ringledger/protocol'
-import type { StateRecord } from '@ringledger/store/records'
-import { LIGHT_MARK } from '@ringledger/store/timer-marks'
+import { LIGHT_MARK, type StateRecord } from '@ringledger/store/state'
 import { hasLightQueues, type NodeSettings } from '../../settings/node-settings.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import { RequestError } from '../context/request.ts'

@@ -2,6 +2,7 @@
 import {
   ByteRange,
   MessageSysFlag,
+  msgPhysicalOffset,
   msgQueueId,
   msgQueueOffset,
   msgQueueOffsets,
@@ -9,9 +10,9 @@ import {
   msgTopicRange,
   SystemTopic,
 } from '@ringledger/protocol'
-import { rethrowIfPending } from '@ringledger/store/reads'
+import { rethrowIfPending } from '@ringledger/store'
 import type { Needs } from '../context/context.ts'
-import { type QueueView, requireKnownCommit } from '../context/store-view.ts'
+import { type QueueView, requireKnownCommit, unitOf } from '../context/store-view.ts'
 import { isLightTopic } from '../topics/light-topics.ts'
 
 const STATE_TOPIC = Buffer.from(SystemTopic.STATE)
@@ -36,17 +37,27 @@ export function readStoredMessage(
 
 /** Like `readStoredMessage`, but an attempt also reads the history. @throws RequestError */
 export function readKeptMessage(
-  context: Needs<'openWork' | 'store'>,
+  context: Needs<'store'>,
   physicalOffset: number,
 ): Buffer | undefined {
   const { logFirstPosition, reads } = context.store
   const isBelowLog = Number.isSafeInteger(physicalOffset) && physicalOffset < logFirstPosition
   const isAttempt = reads.isAttempting || reads.blockingReason === 'oversized'
-  if (isBelowLog && isAttempt)
-    return context.openWork().historyReader.messageAtPosition(physicalOffset)
+  if (isBelowLog && isAttempt) return context.store.history.messageAtPosition(physicalOffset)
   const bytes = readStoredMessage(context, physicalOffset)
   if (bytes === undefined) requireKnownCommit(context.store, physicalOffset)
   return bytes
+}
+
+/** Of a queue's message, wherever it lives. @throws RequestError */
+export function physicalOffsetAt(
+  { store }: Needs<'store'>,
+  queue: QueueView,
+  offset: number,
+): number | undefined {
+  if (!queue.isInHistory(offset)) return unitOf(queue, offset)?.physicalOffset
+  const bytes = store.history.messageAt(queue, offset)
+  return bytes && msgPhysicalOffset(bytes, 0)
 }
 
 /**

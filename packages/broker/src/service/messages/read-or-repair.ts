@@ -4,12 +4,11 @@
  * Invariant: a message that is in the log counts as gone only if the policy has given up on it.
  */
 import type { Clock } from '@ringledger/base'
-import { decodeMessage, type StoredMessage } from '@ringledger/protocol'
-import { orWhenCorrupt } from '@ringledger/store/log-files'
-import { rethrowIfPending } from '@ringledger/store/reads'
+import { type ConsumeQueueUnit, decodeMessage, type StoredMessage } from '@ringledger/protocol'
+import { orWhenCorrupt, rethrowIfPending } from '@ringledger/store'
 import { isAlone } from '../../settings/node-settings.ts'
 import type { Needs } from '../context/context.ts'
-import { unitOf } from '../context/store-view.ts'
+import { type QueueView, unitOf } from '../context/store-view.ts'
 import { isOfQueue } from './read-message.ts'
 
 /** A corrupt unit may name any size. */
@@ -114,6 +113,34 @@ export function readOrRepair(
     context.log(line, 'store.read_failed', { topic, queueId, queueOffset })
   }
   return policy.awaits(at) ? 'unreadable' : 'gone'
+}
+
+/** The same wherever it lives. The bytes must not be modified. @throws RequestError */
+export function readKept(
+  context: Needs<'log' | 'store'>,
+  queue: QueueView,
+  queueOffset: number,
+  readAhead: string | false = '',
+): Buffer | Missing {
+  const { topic, queueId } = queue
+  const { history, logFirstPosition } = context.store
+  if (queue.isInHistory(queueOffset)) return history.messageAt(queue, queueOffset) ?? 'gone'
+  if (queueOffset < queue.loggedMinOffset) return 'gone'
+  checkedUnit(context, queue, queueOffset, (unit) => unit.physicalOffset >= logFirstPosition)
+  return readOrRepair(context, { topic, queueId, queueOffset }, ALWAYS_WAIT, readAhead)
+}
+
+/** The unit at this offset, after an attempt to repair it if it is not plausible. */
+export function checkedUnit(
+  { store }: Needs<'store'>,
+  queue: QueueView,
+  offset: number,
+  isPlausible: (unit: ConsumeQueueUnit) => boolean,
+): ConsumeQueueUnit | undefined {
+  const unit = unitOf(queue, offset)
+  if (unit === undefined || isPlausible(unit)) return unit
+  store.reads.abortIfMissed()
+  return store.repairUnit(queue.topic, queue.queueId, offset) ? unitOf(queue, offset) : unit
 }
 
 /** Starts to fetch a message that will be read soon, or at least its unit. */

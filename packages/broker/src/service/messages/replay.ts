@@ -2,7 +2,7 @@
  * Reads stored messages in bounded steps, to rebuild state after a start or a failover. Invariant:
  * it stays at an unreadable message for as long as its policy waits for the repair.
  */
-import { PENDING, type ReadWait } from '@ringledger/store/reads'
+import { PENDING, type ReadWait } from '@ringledger/store'
 import type { Needs } from '../context/context.ts'
 import { type QueuePosition, type RepairPolicy, readOrRepair } from './read-or-repair.ts'
 

@@ -4,7 +4,7 @@
  * in RocketMQ, that position is saved as a consumer offset.
  */
 import { PropertyName } from '@ringledger/protocol'
-import { orWhenCorrupt } from '@ringledger/store/log-files'
+import { orWhenCorrupt } from '@ringledger/store'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { Needs } from '../context/context.ts'
 import { unitOf } from '../context/store-view.ts'

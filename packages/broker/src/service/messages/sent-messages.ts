@@ -1,6 +1,6 @@
 /** The store lookups with which `Deduplicator` finds previously sent messages. */
 import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
-import { messagesWithKey } from '@ringledger/store/messages-with-key'
+import { messagesWithKey } from '@ringledger/store'
 import type { DeduplicatorDependencies, MessageKey } from './deduplicator.ts'
 import { appendFailure } from './put-message.ts'
 import { isOfDeletedTopic } from './real-queue.ts'

@@ -5,7 +5,7 @@
  */
 import { SEEN_KEYS_LIMIT } from '@ringledger/hot-path'
 import { decodeMessage, keyIndexHash, keyIndexKey, PropertyName } from '@ringledger/protocol'
-import { isDeduplicated } from '@ringledger/store/configs'
+import { isDeduplicated } from '@ringledger/store/state'
 import { type QueueView, type StoreView, unitOf } from '../context/store-view.ts'
 import { type QueuePosition, waitAtMost } from './read-or-repair.ts'
 import { Replay, type ReplayContext, type ReplayCursor } from './replay.ts'

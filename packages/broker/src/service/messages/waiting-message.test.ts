@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { SystemTopic } from '@ringledger/protocol'
-import { CorruptLogError } from '@ringledger/store/log-files'
+import { CorruptLogError } from '@ringledger/store'
 import { delivered, leader, send, stored, TIMER_TOPIC } from '../timers/timer-world-fake.ts'
 import {
   COMMIT,

@@ -5,8 +5,7 @@
  */
 import type { QueueListing } from '@ringledger/plain-log/readers'
 import { isSystemTopic } from '@ringledger/protocol'
-import type { StateRecord } from '@ringledger/store/records'
-import { withQueuesHidden } from '@ringledger/store/removed-ranges'
+import { type StateRecord, withQueuesHidden } from '@ringledger/store/state'
 import type { StoreView } from '../context/store-view.ts'
 import { isLightTopic } from '../topics/light-topics.ts'
 

@@ -17,11 +17,16 @@ import {
   TAKEN_OVER_FILE,
 } from '@ringledger/plain-log/readers'
 import { ENTRY_HEADER_BYTES, entryChainCrc, SystemTopic } from '@ringledger/protocol'
-import { isCountRow } from '@ringledger/store/count-rows'
-import { tableRecords } from '@ringledger/store/joined-tables'
-import type { LogFiles } from '@ringledger/store/log-files'
-import { encodeStateMessage, readRecord, type StateRecord } from '@ringledger/store/records'
-import { type QueueRow, snapshotParts } from '@ringledger/store/snapshot'
+import type { LogFiles } from '@ringledger/store'
+import {
+  encodeStateMessage,
+  isCountRow,
+  type QueueRow,
+  readRecord,
+  type StateRecord,
+  snapshotParts,
+  tableRecords,
+} from '@ringledger/store/state'
 import type { CorePort } from '../../shared/core-port-api.ts'
 import type { StoreView } from '../context/store-view.ts'
 import { isLightTopic } from '../topics/light-topics.ts'

@@ -11,11 +11,15 @@ import {
   type StandbyNote,
   StandbyWords,
 } from '@ringledger/migration/standby-port'
-import type { BrokerStore } from '@ringledger/store/broker-store'
-import { EntryPlan, PlanKind } from '@ringledger/store/entry-plan'
-import { type LogFiles, orWhenCorrupt } from '@ringledger/store/log-files'
-import { LogWalk } from '@ringledger/store/log-walk'
-import { encodeStateMessage, type StateRecord } from '@ringledger/store/records'
+import {
+  type BrokerStore,
+  EntryPlan,
+  type LogFiles,
+  LogWalk,
+  orWhenCorrupt,
+  PlanKind,
+} from '@ringledger/store'
+import { encodeStateMessage, type StateRecord } from '@ringledger/store/state'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import type { Needs } from '../context/context.ts'
 import { MigrationRecords } from './migration-records.ts'

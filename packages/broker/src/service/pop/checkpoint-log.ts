@@ -6,11 +6,13 @@
  * a message is acknowledged once its record has committed; a new leader replays a bounded number of
  * records.
  */
+
 import { decodeMessage } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { Needs } from '../context/context.ts'
 import { unitOf } from '../context/store-view.ts'
 import { isApacheRecord, REVIVE_GROUP } from '../messages/migrated-pops.ts'
+import { checkedUnit } from '../messages/read-or-repair.ts'
 import { type OnWritten, ReviveQueue, reviveTopicOf } from '../messages/revive-queue.ts'
 import {
   Checkpoint,
@@ -609,10 +611,9 @@ export class PopOffsetRecovery {
   #hadMessage({ topic, queueId }: PoppedQueue, offset: number, notedAt: number): boolean {
     const queue = this.#context.store.queues.find(topic, queueId)
     if (queue === undefined || queue.maxOffset <= offset) return false
-    const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
+    const unit = checkedUnit(this.#context, queue, offset, (one) => one.physicalOffset < notedAt)
     // Retention may have deleted the unit.
-    const isOlder = (): boolean => !queue.unitAt(offset, unit) || unit.physicalOffset < notedAt
-    return isOlder() || (this.#context.store.repairUnit(topic, queueId, offset) && isOlder())
+    return unit === undefined || unit.physicalOffset < notedAt
   }
 }
 

@@ -158,7 +158,7 @@ export class Checkpoint implements Deadlined {
 }
 
 /** The bit of the message `offsets[index]`. */
-export function bitAt(index: number): number {
+function bitAt(index: number): number {
   return (1 << index) >>> 0
 }
 

@@ -4,7 +4,7 @@
  * in one watch, the deadline heap and its connection's set, or in none of them; a watch counts once
  * in the `waiters` of its queues; the number of suspended pops is bounded.
  */
-import type { StateRecord } from '@ringledger/store/records'
+import type { StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Ticket } from '../context/request.ts'
 import { passesTags, type Subscription } from '../groups/subscription.ts'

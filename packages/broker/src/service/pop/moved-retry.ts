@@ -11,7 +11,7 @@ import {
   retryTopicOf,
   type StoredMessage,
 } from '@ringledger/protocol'
-import { isBatchTopic } from '@ringledger/store/configs'
+import { isBatchTopic } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import { encodeAgain } from '../messages/put-message.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { defaultTopicConfig } from '@ringledger/store/configs'
+import { defaultTopicConfig } from '@ringledger/store/state'
 import type { TestBroker } from '../broker-agent-fake.ts'
 import { ack, pop, popLeader, poppedIn, popRequest, send, texts } from './pop-client-fake.ts'
 

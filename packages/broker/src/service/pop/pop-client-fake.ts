@@ -1,6 +1,6 @@
 /** A POP consumer for tests with a `TestBroker`. Builds receipts as the Java client does. */
 import { decodeMessage, type RemotingCommand, type StoredMessage } from '@ringledger/protocol'
-import { defaultTopicConfig } from '@ringledger/store/configs'
+import { defaultTopicConfig } from '@ringledger/store/state'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import { TestBroker, type TestRequest } from '../broker-agent-fake.ts'
 import { topicMark } from './receipt.ts'

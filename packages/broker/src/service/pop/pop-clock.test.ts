@@ -1,7 +1,7 @@
 /** Invisible times and redelivery while the wall clock steps. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { defaultTopicConfig } from '@ringledger/store/configs'
+import { defaultTopicConfig } from '@ringledger/store/state'
 import type { TestBroker } from '../broker-agent-fake.ts'
 import { reviveTopicOf } from '../messages/revive-queue.ts'
 import { changeTime, pop, popLeader, send, texts } from './pop-client-fake.ts'

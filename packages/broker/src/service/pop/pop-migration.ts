@@ -6,8 +6,8 @@
  * already migrated.
  */
 import { PropertyName, type StoredMessage } from '@ringledger/protocol'
-import { isCount, isObject } from '@ringledger/store/configs'
-import { messagesWithKey } from '@ringledger/store/messages-with-key'
+import { messagesWithKey } from '@ringledger/store'
+import { isCount, isObject } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
 import {
   isApacheRecord,

@@ -9,7 +9,7 @@ import {
   ResponseCode,
   requireExt,
 } from '@ringledger/protocol'
-import { isBatchTopic, type TopicConfig } from '@ringledger/store/configs'
+import { isBatchTopic, type TopicConfig } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
 import { type BrokerRequest, RequestError } from '../context/request.ts'
 import type { PopClient } from '../groups/pop-consumers.ts'

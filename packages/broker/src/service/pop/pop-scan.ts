@@ -5,6 +5,7 @@
  * from which clients build receipts. Invariants: only messages that this replica could read are
  * delivered; a consumer offset never passes a message whose checkpoint has not committed.
  */
+
 import {
   ByteRange,
   encodeMessage,
@@ -17,19 +18,19 @@ import {
   PropertyName,
   ResponseCode,
 } from '@ringledger/protocol'
-import type { TopicConfig } from '@ringledger/store/configs'
-import { PENDING } from '@ringledger/store/reads'
+import { PENDING } from '@ringledger/store'
+import type { TopicConfig } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
 import type { Response } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { beginsAtFirst } from '../groups/initial-offsets.ts'
 import { type Subscription, tagSubscription } from '../groups/subscription.ts'
 import { ReadBuffers } from '../messages/read-buffers.ts'
-import { isBatchOf, isOfQueue, offsetAfterDeleted, readInto } from '../messages/read-message.ts'
+import { isBatchOf } from '../messages/read-message.ts'
 import { readsByPriority } from '../pull/priority-order.ts'
 import { findMessages } from '../scan/find-messages.ts'
+import { copyFound, isCopiedAtOnce, recover } from '../scan/found-messages.ts'
 import { type PullLimits, PullScan } from '../scan/pull-scan.ts'
-import { isLightTopic } from '../topics/light-topics.ts'
 import { isLiteQueue } from '../topics/lite-names.ts'
 import { MAX_MESSAGES_PER_POP, type PoppedQueue } from './checkpoint.ts'
 import type { PopOffsetRecovery, ReadPosition } from './checkpoint-log.ts'
@@ -84,7 +85,6 @@ export interface ScanPositions extends Pick<PopPositions, 'next' | 'skipTo'> {
 
 type PopScanContext = Needs<
   | 'clock'
-  | 'openWork'
   | 'log'
   | 'port'
   | 'random'
@@ -187,7 +187,7 @@ export class PopScan {
 
   /** Only a pop without messages waits for the bucket, so an outage stops no other queue. */
   #fetchHistory(): void {
-    const history = this.#context.openWork().historyReader
+    const { history } = this.#context.store
     const wanted = this.#unfetched.slice(0, MAX_FETCHED_QUEUES)
     for (const { queue, offset } of wanted) history.prefetch(queue, offset)
     const [first] = wanted
@@ -269,7 +269,7 @@ export class PopScan {
     const last = restored >= 0 ? restored : Math.max(0, queue.maxOffset - 1)
     const offset = isFromFirst ? queue.minOffset : last
     this.#startAt(queue.topic, group, queue.queueId, offset)
- return offset
+    return offset
   }
 
   /** Returns the consumer group's next offset. */
@@ -297,11 +297,9 @@ export class PopScan {
       if (scan.code !== ResponseCode.PULL_OFFSET_MOVED) break
       queueOffset = scan.nextBeginOffset
     }
-    if (
-      scan.corruptOffset >= 0 &&
-      this.#context.store.repairUnit(topic, queueId, scan.corruptOffset)
-    ) {
-      this.#hasUnread = true
+    if (scan.corruptOffset >= 0) {
+      const place = { topic, queueId, queueOffset: scan.corruptOffset }
+      if (recover(this.#context, place) === 'repaired') this.#hasUnread = true
     }
     if (scan.code === ResponseCode.SUCCESS) return this.#readFound(pop, queue, from, subscription)
     if (scan.nextBeginOffset !== from) {
@@ -312,9 +310,9 @@ export class PopScan {
   }
 
   #mustFetch({ group }: PopRequest, queue: QueueView, from: number): boolean {
-    const { openWork, store } = this.#context
+    const { store } = this.#context
     const offset = Math.max(from, queue.minOffset)
-    if (!queue.isInHistory(offset) || openWork().historyReader.hasRunAt(queue, offset)) return false
+    if (!store.history.mustFetch(queue, offset)) return false
     const delayMs = store.coldReads.delayMs(group)
     if (delayMs > 0) {
       this.#delayMs = delayMs
@@ -338,25 +336,16 @@ export class PopScan {
     let capacityBytes = 0
     for (let at = 0; at < scan.count; at++) capacityBytes += scan.sizesBytes[at] as number
     const buffer = this.#buffers.take(capacityBytes)
-    const { port, store } = this.#context
+    const { reader } = this.#context.store
     let isCopied =
-      port.takesDeliveries &&
-      scan.history === undefined &&
-      scan.unitCount === scan.count &&
-      !isLightTopic(topic) &&
-      store.reader.readAll(scan, topic, queueId, buffer)
+      isCopiedAtOnce(scan, topic, this.#context) && reader.readAll(scan, topic, queueId, buffer)
     let sizeBytes = 0
     let nextOffset = scan.nextBeginOffset
     for (let at = 0; at < scan.count && (scan.queueOffsets[at] as number) < nextOffset; at++) {
       const physicalOffset = scan.physicalOffsets[at] as number
       const queueOffset = scan.queueOffsets[at] as number
       const messageBytes = scan.sizesBytes[at] as number
-      const isThere =
-        isCopied ||
-        scan.history?.copy(queueOffset, buffer, sizeBytes) ||
-        (readInto(physicalOffset, messageBytes, buffer, sizeBytes, this.#context) &&
-          isOfQueue(buffer, sizeBytes, queue, queueOffset))
-      if (!isThere) {
+      if (!isCopied && !copyFound(this.#context, queue, scan, at, buffer, sizeBytes)) {
         nextOffset = this.#offsetAfterMissing(queue, queueOffset, physicalOffset)
         break
       }
@@ -390,12 +379,11 @@ export class PopScan {
 
   /** Skips a message that is gone. For a corrupt one, the consumer group waits for the repair. */
   #offsetAfterMissing(queue: QueueView, queueOffset: number, physicalOffset: number): number {
-    const { store, log } = this.#context
-    const next = offsetAfterDeleted(this.#context, queue, queueOffset, physicalOffset)
-    if (next >= 0) return next
     const { topic, queueId } = queue
-    if (!store.repairUnit(topic, queueId, queueOffset)) {
-      log(
+    const next = recover(this.#context, { topic, queueId, queueOffset }, physicalOffset)
+    if (typeof next === 'number') return next
+    if (next === 'corrupt') {
+      this.#context.log(
         `pop of ${topic}, queue ${queueId}, offset ${queueOffset} failed: the message is unreadable; retrying`,
         'store.read_failed',
         { topic, queueId, queueOffset },

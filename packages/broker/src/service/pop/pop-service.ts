@@ -7,7 +7,7 @@
  */
 import { assert, type ErrorCode } from '@ringledger/base'
 import { extBool, extInt, RequestCode, ResponseCode, requireExt } from '@ringledger/protocol'
-import type { StateRecord } from '@ringledger/store/records'
+import type { StateRecord } from '@ringledger/store/state'
 import type { MetricSamples } from '../../metrics/samples.ts'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import { afterReads } from '../context/after-reads.ts'

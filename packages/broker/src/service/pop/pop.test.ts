@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { defaultTopicConfig } from '@ringledger/store/configs'
-import { encodeStateMessage } from '@ringledger/store/records'
+import { defaultTopicConfig, encodeStateMessage } from '@ringledger/store/state'
 import { OFFSETS_FLUSH_MS } from '../groups/offsets.ts'
 import { encodeStored } from '../messages/put-message.ts'
 import { reviveTopicOf } from '../messages/revive-queue.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeCommand } from '@ringledger/protocol'
-import { defaultTopicConfig } from '@ringledger/store/configs'
+import { defaultTopicConfig } from '@ringledger/store/state'
 import { compareResponses, recorded, replay, replayAndCompare } from '../recorded-frames-fake.ts'
 import { popLeader } from './pop-client-fake.ts'
 

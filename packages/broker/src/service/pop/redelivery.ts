@@ -3,13 +3,13 @@
  * consumer group's retry topic, and `RedeliveryCopies` builds the copies, with one more attempt
  * counted. Invariant: a message is marked as done only after its copy has committed.
  */
+
 import {
   checkMessage,
   encodeMessage,
   findProperty,
   formatProperties,
   isRetryTopic,
-  MAX_FRAME_BYTES,
   MAX_PROPERTIES_BYTES,
   type MessageParts,
   MessageRewriter,
@@ -21,16 +21,17 @@ import {
   parseProperties,
   TopicPerm,
 } from '@ringledger/protocol'
-import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/configs'
-import { CorruptLogError } from '@ringledger/store/log-files'
+import { orWhenPending } from '@ringledger/store'
+import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import type { OnChange } from '../context/state-changes.ts'
+import { type Missing, readKept } from '../messages/read-or-repair.ts'
 import { storeExpiredPops } from '../stats/expired-pops.ts'
 import { StatName } from '../stats/stats.ts'
 import { isTopicReady, prepareTopic } from '../topics/retry-history.ts'
 import { hasOtherUser, pairsNamed, popRetryTarget } from '../topics/retry-owners.ts'
-import { bitAt, type Checkpoint, MAX_MESSAGES_PER_POP } from './checkpoint.ts'
+import type { Checkpoint } from './checkpoint.ts'
 import type { CheckpointLog } from './checkpoint-log.ts'
 import { poppedTopicOf } from './receipt.ts'
 
@@ -55,10 +56,10 @@ const STRUCTURE_ONLY = { verifyBodyCrc: false }
 const NOTHING = Buffer.alloc(0)
 
 type RedeliveryContext = Needs<
+  | 'openWork'
   | 'offsets'
   | 'changes'
   | 'clock'
-  | 'openWork'
   | 'log'
   | 'port'
   | 'settings'
@@ -256,27 +257,20 @@ export class RedeliveryCopies {
   goneMask = 0
   /** The bits of the copies that `next` returned last. */
   copiedMask = 0
-  readonly #context: Needs<'openWork' | 'log' | 'store' | 'storeHost'>
+  readonly #context: Needs<'log' | 'store' | 'storeHost'>
   readonly #rewriter = new MessageRewriter()
-  #kept: { readonly read: Buffer; readonly written: Buffer } | undefined
+  #written: Buffer | undefined
   #topic: Buffer = NOTHING
   #firstPopTime: Buffer = NOTHING
   /** The consumer group, if the name of the retry topic does not tell it. */
   #originGroup: string | undefined
   /** The number of attempts that this pop counts as. */
   #attempts = 1
-  /** The messages found, by ascending offset. */
-  readonly #physicalOffsets = new Float64Array(MAX_MESSAGES_PER_POP)
-  readonly #sizesBytes = new Int32Array(MAX_MESSAGES_PER_POP)
-  readonly #bits = new Uint32Array(MAX_MESSAGES_PER_POP)
-  readonly #queueOffsets = new Float64Array(MAX_MESSAGES_PER_POP)
-  /** The first of them, which come from the history. */
-  #fetched: Buffer[] = []
-  #queue: Checkpoint['queue'] | undefined
-  #count = 0
+  /** By ascending offset, with their bits in the checkpoint. */
+  #messages: { readonly bit: number; readonly bytes: Buffer }[] = []
   #at = 0
 
-  constructor(context: Needs<'openWork' | 'log' | 'store' | 'storeHost'>) {
+  constructor(context: Needs<'log' | 'store' | 'storeHost'>) {
     this.#context = context
   }
 
@@ -294,146 +288,64 @@ export class RedeliveryCopies {
     this.#attempts = isSuspended ? 0 : 1
     this.#topic = Buffer.from(retryTopic)
     this.#firstPopTime = Buffer.from(`${PropertyName.FIRST_POP_TIME}\u0001${popTimeMs}\u0002`)
-    this.#queue = checkpoint.queue
     const { group } = checkpoint.queue
     const isAmbiguous = pairsNamed(retryTopic).some((pair) => pair.group !== group)
     this.#originGroup = isAmbiguous ? group : undefined
-    const older = this.#fetch(checkpoint, recordPosition, mayFetch)
-    if (typeof older === 'string') return older
-    const find = (): number[] => this.#find(checkpoint, recordPosition, older)
-    if (find().filter((at) => this.#repairUnit(at)).length > 0) find()
-    const ranges = { physicalOffsets: this.#physicalOffsets, sizesBytes: this.#sizesBytes }
-    this.#context.store.reader.require({ ...ranges, count: this.#count })
-    return 'found'
-  }
-
-  /** The open messages that only the history has, by their index in the checkpoint. */
-  #fetch(
-    { queue: { topic, queueId }, offsets, openMask }: Checkpoint,
-    recordPosition: number,
-    mayFetch: boolean,
-  ): [number, Buffer][] | Exclude<Outcome, 'found'> {
-    const { openWork, store } = this.#context
-    const older: [number, Buffer][] = []
-    const queue = store.queues.find(topic, queueId)
-    if (queue === undefined || !store.state.history.topics.has(topic)) return older
-    const history = openWork().historyReader
     try {
-      for (const [index, offset] of offsets.entries()) {
-        if ((openMask & bitAt(index)) === 0 || !queue.isInHistory(offset)) continue
-        if (!mayFetch && !history.hasRunAt(queue, offset)) return 'in history'
-        const bytes = history.messageAt(queue, offset)
-        if (bytes && msgPhysicalOffset(bytes, 0) < recordPosition) older.push([index, bytes])
-      }
+      return this.#read(checkpoint, recordPosition, mayFetch)
     } catch (error) {
       if (error instanceof RequestError) return 'unavailable'
       throw error
     }
-    return older
   }
 
-  /**
-   * As many copies as fit into the reused buffer, valid until the next call; undefined at the end.
-   * Omits messages that cannot be read now.
-   */
+  /** A message that cannot be read now stays open, for a later attempt. */
+  #read(checkpoint: Checkpoint, recordPosition: number, mayFetch: boolean): Outcome {
+    const { history, queues } = this.#context.store
+    const queue = queues.find(checkpoint.queue.topic, checkpoint.queue.queueId)
+    this.goneMask = checkpoint.openMask
+    this.#messages = []
+    this.#at = 0
+    if (queue === undefined) return 'found'
+    for (const offset of checkpoint.openOffsets()) {
+      const isRemote = history.mustFetch(queue, offset)
+      if (isRemote && !mayFetch) return 'in history'
+      const read = (): Buffer | Missing => readKept(this.#context, queue, offset, false)
+      // Reads from the disk are started together, but one lookup has the following messages too.
+      const bytes = isRemote ? read() : orWhenPending('unreadable', read)
+      if (bytes === 'gone') continue
+      const bit = checkpoint.bitOf(offset)
+      if (bytes !== 'unreadable') {
+        const isPopped = msgPhysicalOffset(bytes, 0) < recordPosition
+        if (!isPopped || checkMessage(bytes, 0, bytes.length, STRUCTURE_ONLY) !== 'ok') continue
+        this.#messages.push({ bit, bytes })
+      }
+      this.goneMask &= ~bit
+    }
+    return 'found'
+  }
+
+  /** As many copies as fit into the reused buffer, until the next call; undefined at the end. */
   next(): Buffer | undefined {
     // Allocated lazily, because most replicas never redeliver.
-    this.#kept ??= {
-      read: Buffer.allocUnsafeSlow(KEPT_BYTES),
-      written: Buffer.allocUnsafeSlow(KEPT_BYTES),
-    }
-    const { written } = this.#kept
+    this.#written ??= Buffer.allocUnsafeSlow(KEPT_BYTES)
+    const written = this.#written
     this.copiedMask = 0
     let end = 0
-    for (; this.#at < this.#count; this.#at++) {
-      const copy = this.#copyOf(this.#at)
-      if (copy === undefined) continue
+    for (; this.#at < this.#messages.length; this.#at++) {
+      const { bit, bytes } = this.#messages[this.#at]!
+      const copy = this.#changed(this.#rewriter.read(bytes, 0))
       const sizeBytes = messageSize(copy)
       const isTooLong = end + sizeBytes > KEPT_BYTES
       if (isTooLong && end > 0) break
       const target = isTooLong ? Buffer.allocUnsafe(sizeBytes) : written
       end += encodeMessage(target, end, copy)
-      this.copiedMask |= this.#bits[this.#at] as number
+      this.copiedMask |= bit
       if (!isTooLong) continue
       this.#at += 1
       return target
     }
     return end === 0 ? undefined : written.subarray(0, end)
-  }
-
-  /** Returns the offsets of open messages that count as gone, unless their unit is corrupt. */
-  #find(
-    { queue: { topic, queueId }, offsets, openMask }: Checkpoint,
-    recordPosition: number,
-    older: readonly [index: number, bytes: Buffer][],
-  ): number[] {
-    const { store } = this.#context
-    const queue = store.queues.find(topic, queueId)
-    const doubted: number[] = []
-    this.goneMask = openMask
-    this.#count = 0
-    this.#at = 0
-    this.#fetched = older.map(([, bytes]) => bytes)
-    for (const [index, bytes] of older) {
-      this.#add(bitAt(index), offsets[index] as number, msgPhysicalOffset(bytes, 0), bytes.length)
-    }
-    for (let start = 0, end = 1; start < offsets.length; start = end++) {
-      const first = offsets[start] as number
-      while (end < offsets.length && offsets[end] === first + end - start) end++
-      queue?.read(first, end - start, (offset, physicalOffset, sizeBytes) => {
-        const index = start + offset - first
-        if (index >= end) return false
-        const bit = bitAt(index)
-        const isThere = physicalOffset >= store.logFirstPosition && physicalOffset < recordPosition
-        if ((this.goneMask & bit) === 0) return true
-        if (isThere) this.#add(bit, offset, physicalOffset, sizeBytes)
-        else doubted.push(offset)
-        return true
-      })
-    }
-    return doubted.filter((offset) => offset >= (queue?.loggedMinOffset ?? 0))
-  }
-
-  #repairUnit(queueOffset: number): boolean {
-    const { topic, queueId } = this.#queue as Checkpoint['queue']
-    return this.#context.store.repairUnit(topic, queueId, queueOffset)
-  }
-
-  #add(bit: number, queueOffset: number, physicalOffset: number, sizeBytes: number): void {
-    const at = this.#count++
-    this.goneMask &= ~bit
-    this.#bits[at] = bit
-    this.#queueOffsets[at] = queueOffset
-    this.#physicalOffsets[at] = physicalOffset
-    this.#sizesBytes[at] = sizeBytes
-  }
-
-  #copyOf(at: number): MessageParts | undefined {
-    const fetched = this.#fetched[at]
-    if (fetched !== undefined) return this.#changed(this.#rewriter.read(fetched, 0))
-    const sizeBytes = this.#sizesBytes[at] as number
-    const kept = (this.#kept as { read: Buffer }).read
-    const isLong = sizeBytes > KEPT_BYTES && sizeBytes <= MAX_FRAME_BYTES
-    const bytes = isLong ? Buffer.allocUnsafe(sizeBytes) : kept
-    if (!this.#read(this.#physicalOffsets[at] as number, sizeBytes, bytes)) {
-      this.#repairUnit(this.#queueOffsets[at] as number)
-      return undefined
-    }
-    if (checkMessage(bytes, 0, sizeBytes, STRUCTURE_ONLY) !== 'ok') {
-      this.goneMask |= this.#bits[at] as number
-      return undefined
-    }
-    return this.#changed(this.#rewriter.read(bytes, 0))
-  }
-
-  #read(physicalOffset: number, sizeBytes: number, target: Buffer): boolean {
-    try {
-      return this.#context.store.reader.read(physicalOffset, sizeBytes, target, 0)
-    } catch (error) {
-      // The broker group repairs that part of the log.
-      if (error instanceof CorruptLogError) return false
-      throw error
-    }
   }
 
   #changed(copy: MessageParts): MessageParts {

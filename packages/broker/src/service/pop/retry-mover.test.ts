@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeMessage, RequestCode } from '@ringledger/protocol'
-import { defaultConsumerGroupConfig, defaultTopicConfig } from '@ringledger/store/configs'
+import { defaultConsumerGroupConfig, defaultTopicConfig } from '@ringledger/store/state'
 import { OFFSETS_FLUSH_MS } from '../groups/offsets.ts'
 import { SWITCHED_AFTER_MS } from '../groups/recent-readers.ts'
 import { acknowledging, at, call, receiving } from '../grpc/grpc-client-fake.ts'

@@ -13,7 +13,7 @@ import {
   type StoredMessage,
   TopicPerm,
 } from '@ringledger/protocol'
-import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/configs'
+import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/state'
 import type { BrokerContext } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import { StatName } from '../stats/stats.ts'

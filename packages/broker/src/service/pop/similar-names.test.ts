@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeMessage, formatProperties } from '@ringledger/protocol'
-import { defaultConsumerGroupConfig, defaultTopicConfig } from '@ringledger/store/configs'
+import { defaultConsumerGroupConfig, defaultTopicConfig } from '@ringledger/store/state'
 import { encodeAgain } from '../messages/put-message.ts'
 import { consumerGroupLag } from '../stats/consumer-lag-fake.ts'
 import { ackRequest, pop, popLeader, texts } from './pop-client-fake.ts'

@@ -14,7 +14,7 @@ import {
   sealEntry,
   writeEntryHeader,
 } from '@ringledger/protocol'
-import type { Pieces } from '@ringledger/store/pieces'
+import type { Pieces } from '@ringledger/store/shared'
 import { LogArena } from 'sharedarraybuffer-ringbuffer'
 import type {
   AppendResult,

@@ -5,7 +5,7 @@
  */
 import { assert, LedgerError } from '@ringledger/base'
 import type { MembershipChange } from '@ringledger/consensus'
-import type { Pieces } from '@ringledger/store/pieces'
+import type { Pieces } from '@ringledger/store/shared'
 import type { Doorbell, SpscRing } from 'sharedarraybuffer-ringbuffer'
 import type {
   AppendResult,

@@ -1,7 +1,7 @@
 /** The broker thread's end of the rings to the reader thread, which starts when needed. */
 import { assert } from '@ringledger/base'
 import { DiskError } from '@ringledger/io/readers'
-import type { OnRangeRead, RangeRead, RangeReader } from '@ringledger/store/range-reader'
+import type { OnRangeRead, RangeRead, RangeReader } from '@ringledger/store/shared'
 import { Doorbell, regionBuffer, SpscRing } from 'sharedarraybuffer-ringbuffer'
 import {
   Completion,

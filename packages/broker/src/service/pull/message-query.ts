@@ -12,8 +12,8 @@ import {
   requireExt,
   type StoredMessage,
 } from '@ringledger/protocol'
-import { retentionMs } from '@ringledger/store/configs'
-import { orWhenPending } from '@ringledger/store/reads'
+import { orWhenPending } from '@ringledger/store'
+import { retentionMs } from '@ringledger/store/state'
 import { afterReads } from '../context/after-reads.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { type BrokerRequest, RequestError, type Response } from '../context/request.ts'
@@ -28,7 +28,7 @@ const BY_TAG = 'T'
 /** Size limit of a response with more than one message. */
 const MAX_RESULT_BYTES = 4 * 1024 * 1024
 
-export const handleViewMessage: Handler<'clock' | 'openWork' | 'store'> = (request, context) => {
+export const handleViewMessage: Handler<'clock' | 'store'> = (request, context) => {
   const offset = extLong(request.ext, 'offset')
   const body = readKeptMessage(context, offset)
   if (body === undefined || isExpired(decodeMessage(body, 0), context)) {
@@ -45,10 +45,7 @@ export const handleQueryMessage: Handler = (request, context) => {
   return afterReads(context, request.ticket, read, (response) => response)
 }
 
-function query(
-  ext: BrokerRequest['ext'],
-  context: Needs<'clock' | 'openWork' | 'store' | 'topics'>,
-): Response {
+function query(ext: BrokerRequest['ext'], context: Needs<'clock' | 'store' | 'topics'>): Response {
   const topic = requireExt(ext, 'topic')
   const key = requireExt(ext, 'key')
   const byUniqueKey = extBool(ext, '_UNIQUE_KEY_QUERY', false)
@@ -74,9 +71,7 @@ function query(
   if (!isTag && found.length < (byUniqueKey ? 1 : maxNum)) {
     context.store.reads.abortIfMissed()
     const limits = { maxCount: maxNum - found.length, maxBytes: MAX_RESULT_BYTES }
-    const older = context
-      .openWork()
-      .historyReader.messagesWithKey({ topic, key, beginMs, endMs, ...limits })
+    const older = context.store.history.messagesWithKey({ topic, key, beginMs, endMs, ...limits })
     const all = [...found, ...older].map((bytes) => ({ read: () => bytes }))
     if (older.length > 0) found = readMatching(context, all, matches)
   }

@@ -4,7 +4,7 @@
  * priorities are suspended. Invariant: no queue waits for one that its consumer group does not
  * read.
  */
-import type { ConsumerGroupConfig, TopicConfig } from '@ringledger/store/configs'
+import type { ConsumerGroupConfig, TopicConfig } from '@ringledger/store/state'
 import type { StoreView } from '../context/store-view.ts'
 
 /** A client that has buffered enough messages of a queue pulls again only after consuming them. */

@@ -9,7 +9,7 @@ import {
   messageSize,
   type RemotingCommand,
 } from '@ringledger/protocol'
-import { defaultTopicConfig } from '@ringledger/store/configs'
+import { defaultTopicConfig } from '@ringledger/store/state'
 import fc from 'fast-check'
 import { batchBody, INNER_BATCH_FLAGS } from '../../../../store/src/store/store-world-fake.ts'
 import { TestBroker } from '../broker-agent-fake.ts'

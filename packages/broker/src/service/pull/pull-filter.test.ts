@@ -6,7 +6,7 @@ import {
   msgTotalSize,
   type RemotingCommand,
 } from '@ringledger/protocol'
-import { defaultTopicConfig } from '@ringledger/store/configs'
+import { defaultTopicConfig } from '@ringledger/store/state'
 import { TestBroker } from '../broker-agent-fake.ts'
 
 const TOPIC = 'T'

@@ -3,7 +3,7 @@
  * connection's set, and one queue's set or that of the delayed pulls, or in none of them; a queue's
  * `waiters` is the size of its set; the number of suspended pulls is bounded.
  */
-import type { StateRecord } from '@ringledger/store/records'
+import type { StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Ticket } from '../context/request.ts'
 import { passesTags, type Subscription } from '../groups/subscription.ts'

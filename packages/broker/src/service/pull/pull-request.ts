@@ -8,7 +8,7 @@ import {
   ResponseCode,
   requireExt,
 } from '@ringledger/protocol'
-import type { ConsumerGroupConfig, TopicConfig } from '@ringledger/store/configs'
+import type { ConsumerGroupConfig, TopicConfig } from '@ringledger/store/state'
 import { INT_MAX, type PullRequest } from '../../shared/pull-header.ts'
 import type { BrokerContext, Needs } from '../context/context.ts'
 import { filtersDisabled } from '../context/failures.ts'

@@ -3,17 +3,18 @@
  * delivery to the thread that owns the socket. `copyMessages` is the reference implementation. It
  * takes everything unusual, and every delivery that comes back.
  */
+
 import { ResponseCode } from '@ringledger/protocol'
-import { Pieces } from '@ringledger/store/pieces'
+import { Pieces } from '@ringledger/store/shared'
 import type { Delivery, PullHeader } from '../../shared/delivery.ts'
 import { BodyResponse } from '../../shared/response-frames.ts'
 import { afterReads } from '../context/after-reads.ts'
 import type { Needs } from '../context/context.ts'
 import { respondLater } from '../context/failures.ts'
 import type { Response, Ticket } from '../context/request.ts'
-import { isBatchOf, isOfQueue, offsetAfterDeleted, readInto } from '../messages/read-message.ts'
+import { isBatchOf } from '../messages/read-message.ts'
+import { copyFound, isCopiedAtOnce, recover } from '../scan/found-messages.ts'
 import type { PullScan } from '../scan/pull-scan.ts'
-import { isLightTopic } from '../topics/light-topics.ts'
 
 /** A queue with entries that are corrupt, or have no checksum, would return each delivery. */
 const COPY_AFTER_DOUBT_MS = 5_000
@@ -47,11 +48,7 @@ export function sendFound(
   const { topic, group, queueId, messages } = delivery
   const { port, store, stats, offsets } = context
   const mayDeliver =
-    port.takesDeliveries &&
-    messages.history === undefined &&
-    messages.unitCount === messages.count &&
-    nowMs >= (messages.queue?.copiesUntilMs ?? 0) &&
-    !isLightTopic(topic)
+    isCopiedAtOnce(messages, topic, context) && nowMs >= (messages.queue?.copiesUntilMs ?? 0)
   if (mayDeliver && store.reader.locate(messages, pieces)) {
     port.sendDelivery(delivery, pieces)
     offsets.notePull(topic, group, queueId, messages.nextBeginOffset)
@@ -93,18 +90,14 @@ function copyMessages(
   for (let at = 0; at < messages.count; at++) {
     const messageBytes = messages.sizesBytes[at] as number
     const queueOffset = messages.queueOffsets[at] as number
-    const physicalOffset = messages.physicalOffsets[at] as number
     const target = response.bodyOffset + sizeBytes
-    const isThere =
-      scan?.history?.copy(queueOffset, response.bytes, target) ??
-      (readInto(physicalOffset, messageBytes, response.bytes, target, context) &&
-        isOfQueue(response.bytes, target, delivery, queueOffset))
-    if (!isThere) {
-      const shortened = found(queueOffset)
-      response.commitShortened(
-        at > 0 ? shortened : unreadableResponse(delivery, context),
-        sizeBytes,
-      )
+    if (!copyFound(context, delivery, messages, at, response.bytes, target)) {
+      const first = { ...header, nextBeginOffset: queueOffset }
+      const shortened =
+        at > 0
+          ? found(queueOffset)
+          : unreadableResponse(delivery, first, context, messages.physicalOffsets[0])
+      response.commitShortened(shortened, sizeBytes)
       return { count: at, sizeBytes }
     }
     sizeBytes += messageBytes
@@ -118,32 +111,22 @@ function copyMessages(
   return { count: messages.count, sizeBytes }
 }
 
-/** The first message cannot be read. */
-function unreadableResponse(delivery: Delivery, context: Needs<'store'>): Response {
-  const { topic, queueId, header, messages } = delivery
-  const missing = messages.queueOffsets[0] as number
-  const queue = context.store.queues.find(topic, queueId)
-  const next = offsetAfterDeleted(context, queue, missing, messages.physicalOffsets[0] as number)
-  if (next >= 0) {
-    const after = { ...header, nextBeginOffset: next }
-    return pullResponse(ResponseCode.PULL_RETRY_IMMEDIATELY, 'MESSAGE_WAS_REMOVING', after)
-  }
-  return corruptResponse(delivery, { ...header, nextBeginOffset: missing }, context)
-}
-
 /**
  * A corrupt unit or message on this replica never makes a consumer skip the message. It is the one
  * at the header's `nextBeginOffset`.
  */
-export function corruptResponse(
+export function unreadableResponse(
   { topic, queueId }: Pick<Delivery, 'topic' | 'queueId'>,
   header: PullHeader,
   context: Needs<'store'>,
+  physicalOffset?: number,
 ): Response {
+  const { PULL_RETRY_IMMEDIATELY: code } = ResponseCode
   const queueOffset = header.nextBeginOffset
-  if (context.store.repairUnit(topic, queueId, queueOffset)) {
-    return pullResponse(ResponseCode.PULL_RETRY_IMMEDIATELY, 'UNIT_REPAIRED', header)
-  }
+  const next = recover(context, { topic, queueId, queueOffset }, physicalOffset)
+  if (next === 'repaired') return pullResponse(code, 'UNIT_REPAIRED', header)
+  if (next !== 'corrupt')
+    return pullResponse(code, 'MESSAGE_WAS_REMOVING', { ...header, nextBeginOffset: next })
   return {
     code: ResponseCode.SYSTEM_ERROR,
     remark:

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { RemotingCommand } from '@ringledger/protocol'
-import { defaultConsumerGroupConfig, defaultTopicConfig } from '@ringledger/store/configs'
+import { defaultConsumerGroupConfig, defaultTopicConfig } from '@ringledger/store/state'
 import { TestBroker } from '../broker-agent-fake.ts'
 import { messagesIn } from '../recorded-frames-fake.ts'
 

@@ -4,7 +4,7 @@
  * because a follower may simply be lagging.
  */
 import { PullSysFlag, ResponseCode } from '@ringledger/protocol'
-import type { TopicConfig } from '@ringledger/store/configs'
+import type { TopicConfig } from '@ringledger/store/state'
 import { isAlone } from '../../settings/node-settings.ts'
 import type { PullHeader } from '../../shared/delivery.ts'
 import type { PullRequest } from '../../shared/pull-header.ts'
@@ -29,7 +29,7 @@ import {
   readPullRequest,
   topicMissing,
 } from './pull-request.ts'
-import { corruptResponse, pullResponse, sendFound } from './pull-response.ts'
+import { pullResponse, sendFound, unreadableResponse } from './pull-response.ts'
 import {
   brokerIdWhenDraining,
   brokerIdWhenLeaderless,
@@ -298,7 +298,7 @@ function respondToScan(
   }
   context.stats.add(StatName.BROKER_GET_MISSES, WHOLE_BROKER, 1)
   if (scan.corruptOffset >= 0) {
-    return corruptResponse(pull, headerOf(context, checked, scan.corruptOffset), context)
+    return unreadableResponse(pull, headerOf(context, checked, scan.corruptOffset), context)
   }
   if (scan.code === ResponseCode.PULL_OFFSET_MOVED && !context.role.serving) {
     return responseTo(

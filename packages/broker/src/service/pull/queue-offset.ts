@@ -6,7 +6,6 @@ import { extInt, extLong, RequestCode, ResponseCode, requireExt } from '@ringled
 import type { Handler, Needs } from '../context/context.ts'
 import type { BrokerRequest, Response } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'
-import { unitOf } from '../context/store-view.ts'
 
 function queueOf({ ext }: BrokerRequest, context: Needs<'store'>): QueueView | undefined {
   const topic = requireExt(ext, 'topic')
@@ -32,41 +31,29 @@ function lookupResponse(
 export const handleMaxOffset: Handler<'offsets' | 'store'> = (request, context) =>
   lookupResponse(queueOf(request, context)?.maxOffset ?? 0, request, context)
 
-export const handleMinOffset: Handler<'openWork' | 'store'> = (request, context) => {
-  context.openWork().historyReader.requireTables()
+export const handleMinOffset: Handler<'store'> = (request, context) => {
+  context.store.history.requireTables()
   return offsetResponse(queueOf(request, context)?.minOffset ?? 0)
 }
 
-export const handleSearchOffset: Handler<'openWork' | 'offsets' | 'store'> = (request, context) => {
-  context.openWork().historyReader.requireTables()
+export const handleSearchOffset: Handler<'offsets' | 'store'> = (request, context) => {
+  context.store.history.requireTables()
   const queue = queueOf(request, context)
   const timestampMs = extLong(request.ext, 'timestamp')
   if (queue === undefined) return offsetResponse(0)
   const boundary = request.ext.boundaryType?.toLowerCase() === 'upper' ? 'upper' : 'lower'
   return lookupResponse(
-    context.openWork().historyReader.offsetByTime(queue, timestampMs, boundary),
+    context.store.history.offsetByTime(queue, timestampMs, boundary),
     request,
     context,
   )
 }
 
-export const handleEarliestStoreTime: Handler<'openWork' | 'store'> = (request, context) => {
-  context.openWork().historyReader.requireTables()
+export const handleEarliestStoreTime: Handler<'store'> = (request, context) => {
+  context.store.history.requireTables()
   const queue = queueOf(request, context)
-  const timestampMs = queue === undefined ? -1 : earliestStoreTime(queue, context)
+  const timestampMs = queue === undefined ? -1 : context.store.history.earliestStoreTime(queue)
   return { code: ResponseCode.SUCCESS, ext: { timestamp: String(timestampMs) } }
-}
-
-function earliestStoreTime(
-  queue: QueueView,
-  { openWork, store }: Needs<'openWork' | 'store'>,
-): number {
-  const { minOffset } = queue
-  const history = openWork().historyReader
-  const storedMs = queue.isInHistory(minOffset) ? history.storeTimeFrom(queue, minOffset) : -1
-  if (storedMs >= 0) return storedMs
-  const first = unitOf(queue, queue.localMinOffset)
-  return first ? store.reader.storeTimestampAt(first.physicalOffset, first.sizeBytes) : -1
 }
 
 export const QUEUE_OFFSET_HANDLERS: ReadonlyMap<number, Handler> = new Map<number, Handler>([

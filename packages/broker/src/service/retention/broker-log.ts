@@ -8,7 +8,7 @@ import { type Disk, damageReporter, LogFileReader, NodeDisk } from '@ringledger/
 import { StandbyWords } from '@ringledger/migration/standby-port'
 import { JoinedLog, PlainLogReader } from '@ringledger/plain-log/readers'
 import { fileNameOfOffset } from '@ringledger/protocol'
-import type { LocateLog, LogFiles } from '@ringledger/store/log-files'
+import type { LocateLog, LogFiles } from '@ringledger/store'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { ledgerSettingsOf } from '../../settings/ledger-settings.ts'
 import { isPlain } from '../../settings/node-settings.ts'

@@ -6,8 +6,12 @@
  * with its former end offset.
  */
 import type { Clock } from '@ringledger/base'
-import type { StateRecord } from '@ringledger/store/records'
-import { type QueueRow, type SnapshotPart, snapshotParts } from '@ringledger/store/snapshot'
+import {
+  type QueueRow,
+  type SnapshotPart,
+  type StateRecord,
+  snapshotParts,
+} from '@ringledger/store/state'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { RoleView } from '../context/role.ts'
 import type { StateChanges } from '../context/state-changes.ts'

@@ -3,10 +3,9 @@
  * because all topics share the log. Each replica uses its own clock. Invariant: a temporarily
  * unreadable message never causes others to be hidden.
  */
-import { retentionMs } from '@ringledger/store/configs'
-import { orWhenCorrupt } from '@ringledger/store/log-files'
-import { PENDING, type ReadWait } from '@ringledger/store/reads'
-import type { StateRecord } from '@ringledger/store/records'
+
+import { orWhenCorrupt, PENDING, type ReadWait } from '@ringledger/store'
+import { retentionMs, type StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'

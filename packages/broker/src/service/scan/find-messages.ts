@@ -4,7 +4,7 @@
  * consumer group's flow control, and followed by read-ahead.
  */
 import { ResponseCode } from '@ringledger/protocol'
-import { QueueReaders } from '@ringledger/store/queue-readers'
+import { QueueReaders } from '@ringledger/store'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { passesTags, type Subscription } from '../groups/subscription.ts'
@@ -38,7 +38,7 @@ export function findMessages(
   queue: QueueView | undefined,
   wanted: WantedMessages,
   limits: PullLimits,
-  context: Needs<'clock' | 'openWork' | 'log' | 'random' | 'store'>,
+  context: Needs<'clock' | 'log' | 'random' | 'store'>,
   mayWait = true,
 ): number {
   const { pull, subscription } = wanted
@@ -83,17 +83,15 @@ function findInHistory(
   queue: QueueView,
   { pull: { group, queueOffset: offset }, subscription }: WantedMessages,
   limits: PullLimits,
-  context: Needs<'openWork' | 'random' | 'store'>,
+  context: Needs<'random' | 'store'>,
   mayWait: boolean,
 ): number {
-  const { openWork, random } = context
-  const { coldReads, reads } = context.store
+  const { coldReads, history, reads } = context.store
   const delayMs = coldReads.delayMs(group)
   if (delayMs > 0) {
     scan.clear(queue)
-    return delayMs + random() * MAX_JITTER_MS
+    return delayMs + context.random() * MAX_JITTER_MS
   }
-  const history = openWork().historyReader
   const run = history.runAt(queue, offset)
   if (mayWait) reads.awaitTurn()
   coldReads.add(group, scanHistory(scan, queue, { run, offset }, subscription, limits))

@@ -3,11 +3,11 @@
  * `PullScan`. Runs as an attempt. Invariant: the next offset passes only messages that were read.
  */
 import { javaHashCodeOfUtf8, msgPhysicalOffset, ResponseCode } from '@ringledger/protocol'
-import { MessageScan } from '@ringledger/store/message-scan'
+import { MessageScan } from '@ringledger/store'
 import type { QueueView } from '../context/store-view.ts'
 import { passesFilter } from '../filters/message-filter.ts'
 import { passesTags, type Subscription } from '../groups/subscription.ts'
-import type { HistoryRun } from '../history/history-run.ts'
+import type { HistoryRun } from '../tier/history-run.ts'
 import type { PullLimits, PullScan } from './pull-scan.ts'
 
 /** One pull scans a bounded number of messages, so other clients are served in between. */

@@ -13,7 +13,7 @@ import {
 } from '@ringledger/protocol'
 import type { QueueView } from '../context/store-view.ts'
 import { passesTags, type Subscription } from '../groups/subscription.ts'
-import type { HistoryRun } from '../history/history-run.ts'
+import type { HistoryRun } from '../tier/history-run.ts'
 
 /** Units scanned per pull, unless it requests more messages than that. */
 const MIN_SCANNED_UNITS = 800

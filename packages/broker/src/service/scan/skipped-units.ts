@@ -3,7 +3,7 @@
  * for them. Runs as an attempt. Invariant: a corrupt unit never makes a filter skip its message.
  */
 import { javaHashCodeOfUtf8, SystemTopic } from '@ringledger/protocol'
-import { MessageScan } from '@ringledger/store/message-scan'
+import { MessageScan } from '@ringledger/store'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { isOfQueue, readInto } from '../messages/read-message.ts'

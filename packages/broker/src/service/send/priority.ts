@@ -3,7 +3,7 @@
  * queue its producer chose, and pops of a topic with priorities read the highest queue first.
  */
 import { PropertyName } from '@ringledger/protocol'
-import type { TopicConfig } from '@ringledger/store/configs'
+import type { TopicConfig } from '@ringledger/store/state'
 import { isTimerMessage } from '../timers/timer-message.ts'
 
 /** As Java reads an int. */

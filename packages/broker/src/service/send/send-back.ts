@@ -18,7 +18,7 @@ import {
   type StoredMessage,
   TopicPerm,
 } from '@ringledger/protocol'
-import { type ConsumerGroupConfig, defaultTopicConfig } from '@ringledger/store/configs'
+import { type ConsumerGroupConfig, defaultTopicConfig } from '@ringledger/store/state'
 import { afterReads } from '../context/after-reads.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'
 import { failureResponse } from '../context/failures.ts'

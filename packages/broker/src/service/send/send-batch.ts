@@ -15,7 +15,7 @@ import {
   parseProperties,
   ResponseCode,
 } from '@ringledger/protocol'
-import type { TopicConfig } from '@ringledger/store/configs'
+import type { TopicConfig } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
 import { failureResponse } from '../context/failures.ts'
 import { RequestError } from '../context/request.ts'

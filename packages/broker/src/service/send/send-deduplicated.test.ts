@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { randomBetween, seededRandom } from '@ringledger/base'
 import { decodeMessage, encodeBatch } from '@ringledger/protocol'
-import { BrokerStore } from '@ringledger/store/broker-store'
+import { BrokerStore } from '@ringledger/store'
 import { TestBroker } from '../broker-agent-fake.ts'
 import { StoredKeys } from '../messages/stored-keys.ts'
 

@@ -9,7 +9,7 @@ import {
   parseProperties,
   type StoredMessage,
 } from '@ringledger/protocol'
-import type { TopicConfig } from '@ringledger/store/configs'
+import type { TopicConfig } from '@ringledger/store/state'
 import type { BrokerContext, Needs } from '../context/context.ts'
 import { failureResponse } from '../context/failures.ts'
 import type { Response, Ticket } from '../context/request.ts'

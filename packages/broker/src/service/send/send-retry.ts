@@ -9,7 +9,7 @@ import {
   RocketMqVersion,
   TopicPerm,
 } from '@ringledger/protocol'
-import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/configs'
+import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
 import { changeError } from '../context/failures.ts'
 import { RequestError, type Response, type Ticket } from '../context/request.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeMessage, encodeBatch, ResponseCode, type StoredMessage } from '@ringledger/protocol'
-import { defaultConsumerGroupConfig, defaultTopicConfig } from '@ringledger/store/configs'
+import { defaultConsumerGroupConfig, defaultTopicConfig } from '@ringledger/store/state'
 import { TestBroker, type TestRequest } from '../broker-agent-fake.ts'
 
 interface Send {

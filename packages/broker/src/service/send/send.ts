@@ -15,8 +15,13 @@ import {
   topicNameProblem,
   transactionType,
 } from '@ringledger/protocol'
-import { isDeduplicated, isPaused, type TopicConfig } from '@ringledger/store/configs'
-import { isSharedStatic, ownQueuesOf } from '@ringledger/store/static-queues'
+import {
+  isDeduplicated,
+  isPaused,
+  isSharedStatic,
+  ownQueuesOf,
+  type TopicConfig,
+} from '@ringledger/store/state'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { RequestOrigin } from '../context/authorize.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'

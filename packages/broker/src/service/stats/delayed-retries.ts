@@ -6,9 +6,8 @@
  * takes about a millisecond; memory is bounded.
  */
 import { decodeMessage, isRetryTopic, PropertyName, SystemTopic } from '@ringledger/protocol'
-import { carriedMarkOf } from '@ringledger/store/carried-delays'
-import type { ReadWait } from '@ringledger/store/reads'
-import type { StateRecord } from '@ringledger/store/records'
+import type { ReadWait } from '@ringledger/store'
+import { carriedMarkOf, type StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
 import { readQueued } from '../messages/read-or-repair.ts'

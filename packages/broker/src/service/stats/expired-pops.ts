@@ -3,7 +3,7 @@
  * offset has passed them, so only their checkpoints show them, and a failover loses those that were
  * deleted too. Invariant: such a message is counted once, before its checkpoint ends.
  */
-import { CountRow } from '@ringledger/store/count-rows'
+import { CountRow } from '@ringledger/store/state'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
 import type { GroupQueue } from '../context/open-work.ts'

@@ -1,6 +1,6 @@
 /** How long retention still keeps a consumer group's unconsumed messages. */
 import type { Expiry } from '@ringledger/protocol/internal'
-import { historyRetentionMs, retentionMs } from '@ringledger/store/configs'
+import { historyRetentionMs, retentionMs } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
 

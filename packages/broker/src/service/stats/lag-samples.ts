@@ -11,8 +11,8 @@ import {
   isSystemTopic,
   retryTopicOf,
 } from '@ringledger/protocol'
-import { PENDING, type Reads, type ReadWait } from '@ringledger/store/reads'
-import { STATE_TOPIC } from '@ringledger/store/records'
+import { PENDING, type Reads, type ReadWait } from '@ringledger/store'
+import { STATE_TOPIC } from '@ringledger/store/state'
 import type { MetricSamples } from '../../metrics/samples.ts'
 import type { Needs } from '../context/context.ts'
 import { QueueMap } from '../context/queue-map.ts'
@@ -299,7 +299,7 @@ export function storedAtMs(
   const { store } = context
   const { logFirstPosition } = store
   return (
-    context.openWork().historyReader.storeTimeIfKnown(queue, offset, false) ??
+    context.store.history.storeTimeIfKnown(queue, offset, false) ??
     times.get(WHOLE_LOG, '', 'next', logFirstPosition, () =>
       entryStoreTime(store, logFirstPosition),
     )

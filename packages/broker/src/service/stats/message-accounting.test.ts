@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RequestCode as Code } from '@ringledger/protocol'
-import { defaultConsumerGroupConfig, defaultTopicConfig } from '@ringledger/store/configs'
+import { defaultConsumerGroupConfig, defaultTopicConfig } from '@ringledger/store/state'
 import { exposition } from '../../metrics/exposition.ts'
 import { joinPieces } from '../../metrics/samples.ts'
 import type { TestBroker } from '../broker-agent-fake.ts'

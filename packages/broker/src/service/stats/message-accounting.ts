@@ -5,7 +5,7 @@
  */
 import { isReadable, isRetryTopic, RETRY_TOPIC_PREFIX, retryTopicOf } from '@ringledger/protocol'
 import type { StrandedReason, TopicAccounting } from '@ringledger/protocol/internal'
-import { CountRow } from '@ringledger/store/count-rows'
+import { CountRow } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { boundTopicOf, isLiteParent, namesIn } from '../topics/lite-names.ts'

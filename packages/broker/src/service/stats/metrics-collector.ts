@@ -3,7 +3,7 @@
  * about 1 ms, so that a scrape never blocks clients.
  */
 import { isDlqTopic, isRetryTopic, isSystemGroup, isSystemTopic } from '@ringledger/protocol'
-import type { StateRecord } from '@ringledger/store/records'
+import type { StateRecord } from '@ringledger/store/state'
 import { MetricSamples, type SamplePiece } from '../../metrics/samples.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'

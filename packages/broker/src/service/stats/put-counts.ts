@@ -3,7 +3,7 @@
  * counts, so that the sum over a broker group's replicas is correct.
  */
 
-import type { AddedMessages } from '@ringledger/store/added-messages'
+import type { AddedMessages } from '@ringledger/store'
 import type { RoleView } from '../context/role.ts'
 import type { QueuesView } from '../context/store-view.ts'
 import { type BrokerStats, StatName, WHOLE_BROKER } from './stats.ts'

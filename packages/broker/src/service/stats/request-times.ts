@@ -5,7 +5,7 @@
  */
 import type { Clock, DebugLog } from '@ringledger/base'
 import { RequestCode, ResponseCode, requestName } from '@ringledger/protocol'
-import { bucketOf } from '@ringledger/store/constants'
+import { bucketOf } from '@ringledger/store/shared'
 import { Histogram } from 'sharedarraybuffer-ringbuffer'
 import {
   CREATION_TIME_BOUNDS_MS,

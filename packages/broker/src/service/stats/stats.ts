@@ -4,7 +4,7 @@
  * count only in the broker's totals), and a counter that is unchanged for a day is dropped.
  */
 
-import { MESSAGE_SIZE_BOUNDS } from '@ringledger/store/constants'
+import { MESSAGE_SIZE_BOUNDS } from '@ringledger/store/shared'
 import { TRANSACTION_TIME_BOUNDS } from '../../metrics/bounds.ts'
 import { DayTotals } from './day-totals.ts'
 import { LimitHits } from './limit-hits.ts'

@@ -1,7 +1,6 @@
 /** Looks up the store timestamp of a queue offset, for statistics and admin queries. */
 
-import { orWhenCorrupt } from '@ringledger/store/log-files'
-import { orWhenPending } from '@ringledger/store/reads'
+import { orWhenCorrupt, orWhenPending } from '@ringledger/store'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
 
@@ -23,12 +22,12 @@ export function storeTimeAt(
 
 /** Also for a topic's history. While the bucket fails, its times are unknown, not an error. */
 export function keptStoreTimeAt(
-  context: Needs<'openWork' | 'store'>,
+  context: Needs<'store'>,
   queue: QueueView | undefined,
   queueOffset: number,
 ): number {
   return orWhenPending(-1, () => {
     if (!queue?.isInHistory(queueOffset)) return storeTimeAt(context, queue, queueOffset)
-    return context.openWork().historyReader.storeTimeIfKnown(queue, queueOffset, true) ?? -1
+    return context.store.history.storeTimeIfKnown(queue, queueOffset, true) ?? -1
   })
 }

@@ -1,5 +1,5 @@
 /** Per-topic histograms with fixed bounds, since this replica started. */
-import { bucketOf } from '@ringledger/store/constants'
+import { bucketOf } from '@ringledger/store/shared'
 
 /** Further topics are not counted. */
 const MAX_TOPICS = 100_000

@@ -4,9 +4,9 @@
  * passes a record that the uploader's rows lack, nor a topic whose first offsets are not recorded;
  * packs are released only when no restore can end at a state that needs them.
  */
-import type { DataVersion } from '@ringledger/store/configs'
-import type { ReadWait } from '@ringledger/store/reads'
-import type { StateRecord } from '@ringledger/store/records'
+
+import type { ReadWait } from '@ringledger/store'
+import type { DataVersion, StateRecord } from '@ringledger/store/state'
 import type { BackupStatus, HistoryRows, HistoryStatus, UploaderChange } from '@ringledger/tier'
 import type { MetricSamples } from '../../metrics/samples.ts'
 import { hasBackup } from '../../settings/object-store-keys.ts'

@@ -2,8 +2,7 @@
  * Proposes series of records of the history table, for one term of a leader. Invariant: a record is
  * proposed only after the earlier ones of its series are applied, and again until it is applied.
  */
-import { historyRetentionMs } from '@ringledger/store/configs'
-import { type HistoryRecord, piecesOf } from '@ringledger/store/history-rows'
+import { type HistoryRecord, historyRetentionMs, piecesOf } from '@ringledger/store/state'
 import type { TopicExpiry, UploaderChange } from '@ringledger/tier'
 import type { Needs } from '../context/context.ts'
 

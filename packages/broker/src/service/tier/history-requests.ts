@@ -3,7 +3,7 @@
  * Invariant: without `confirm=true` they report what they would do, and change nothing.
  */
 import { jsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
-import type { HistoryRecord } from '@ringledger/store/history-rows'
+import type { HistoryRecord } from '@ringledger/store/state'
 import { applied, requireServing } from '../context/change-responses.ts'
 import { RequestError } from '../context/request.ts'
 import type { AnyHandler, SlicedHandler } from '../context/sliced-requests.ts'

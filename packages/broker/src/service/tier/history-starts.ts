@@ -3,10 +3,9 @@
  * Invariant: that is the first message after the record that set the attribute, which the log still
  * has, because no cursor passes the record until then.
  */
-import type { HistoryTopic } from '@ringledger/store/history-rows'
-import { orWhenCorrupt } from '@ringledger/store/log-files'
-import { findOldestReadable } from '@ringledger/store/queue-search'
-import { PENDING, type ReadWait } from '@ringledger/store/reads'
+
+import { findOldestReadable, orWhenCorrupt, PENDING, type ReadWait } from '@ringledger/store'
+import type { HistoryTopic } from '@ringledger/store/state'
 import type { QueueView, StoreView } from '../context/store-view.ts'
 import { type HistoryRecords, topicRecords } from './history-records.ts'
 

@@ -5,7 +5,7 @@ import { parseJsonBody, RequestCode } from '@ringledger/protocol'
 import { exposition } from '../../metrics/exposition.ts'
 import { joinPieces } from '../../metrics/samples.ts'
 import { TestBroker } from '../broker-agent-fake.ts'
-import { BUCKET, FakeHistory, OUTAGE, pullRequest, sendNumbers } from '../history/history-fake.ts'
+import { BUCKET, FakeHistory, OUTAGE, pullRequest, sendNumbers } from '../tier/history-fake.ts'
 
 /** Three messages of `T` are only in the bucket, and two only in the log. */
 function archived(t) {

@@ -4,7 +4,7 @@
  * message is reported as consumed only if each of those is ruled out.
  */
 import { PropertyName, SystemTopic } from '@ringledger/protocol'
-import { isCarried } from '@ringledger/store/carried-delays'
+import { isCarried } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
 import { passes } from '../filters/evaluate.ts'
 import { BROADCASTING } from '../groups/consumer-groups.ts'

@@ -13,9 +13,8 @@ import {
   type StoredMessage,
   SystemTopic,
 } from '@ringledger/protocol'
-import { isCarried } from '@ringledger/store/carried-delays'
-import { orWhenCorrupt } from '@ringledger/store/log-files'
-import type { IndexedMessage } from '@ringledger/store/message-reader'
+import { type IndexedMessage, orWhenCorrupt } from '@ringledger/store'
+import { isCarried } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
 import { loaded, type Steps } from '../context/sliced-requests.ts'
 import type { QueueView } from '../context/store-view.ts'

@@ -4,9 +4,7 @@
  * search was complete.
  */
 import { MessageSysFlag, PropertyName, SystemTopic, transactionType } from '@ringledger/protocol'
-import { isCarried } from '@ringledger/store/carried-delays'
-import { isDeduplicated } from '@ringledger/store/configs'
-import { doneOffsetOfMark, isWaitingMark } from '@ringledger/store/timer-marks'
+import { doneOffsetOfMark, isCarried, isDeduplicated, isWaitingMark } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
 import { type Copies, type Copy, isRecall } from './copies.ts'
 import type { MessageStatus, Outcome, TimelineEvent, UnknownReason } from './timeline-types.ts'

@@ -13,7 +13,7 @@ import {
   ResponseCode,
   requireExt,
 } from '@ringledger/protocol'
-import type { IndexedMessage } from '@ringledger/store/message-reader'
+import type { IndexedMessage } from '@ringledger/store'
 import { consumerGroupNeed, metadataNeed } from '../context/authorize.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'

@@ -112,7 +112,7 @@ test('a pop whose message an earlier leader had deleted at its timeout is not ac
   const [, second] = pop(broker)
   ack(broker, second)
   const queue = broker.store.queues.find('T', 0)
-  const read = t.mock.method(queue, 'read', () => {})
+  const read = t.mock.method(queue, 'unitAt', () => false)
   broker.advance(11_000)
   read.mock.restore()
   assert.equal(statusOf(broker, lost, 'G'), 'REMOVED')

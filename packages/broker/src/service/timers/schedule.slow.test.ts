@@ -2,13 +2,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { randomBetween, seededRandom } from '@ringledger/base'
 import { decodeMessage } from '@ringledger/protocol'
-import { defaultTopicConfig } from '@ringledger/store/configs'
 import {
+  defaultTopicConfig,
   delayMark,
   levelOfMark,
   parseDelayLevels,
   queueOffsetOfMark,
-} from '@ringledger/store/delay-levels'
+} from '@ringledger/store/state'
 import { TestBroker } from '../broker-agent-fake.ts'
 
 const LEVELS = '1s 5s 10s'

@@ -14,8 +14,8 @@ import {
   type StoredMessage,
   SystemTopic,
 } from '@ringledger/protocol'
-import { delayMark } from '@ringledger/store/delay-levels'
-import { PENDING, type ReadWait } from '@ringledger/store/reads'
+import { PENDING, type ReadWait } from '@ringledger/store'
+import { delayMark } from '@ringledger/store/state'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'
@@ -23,7 +23,7 @@ import { RequestError } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { MessageAges } from '../messages/message-ages.ts'
 import { encodeAgain, encodeStored } from '../messages/put-message.ts'
-import { ALWAYS_WAIT, readOrRepair, readWaiting } from '../messages/read-or-repair.ts'
+import { ALWAYS_WAIT, checkedUnit, readOrRepair, readWaiting } from '../messages/read-or-repair.ts'
 import { isOfDeletedTopic, type RealQueue, realQueueOf } from '../messages/real-queue.ts'
 import { carriedCopy } from './timer-copy.ts'
 
@@ -237,10 +237,11 @@ export class DelaySchedule implements BrokerService {
     const { topic, queueId } = queue
     const bytes = readOrRepair(this.#context, { topic, queueId, queueOffset: next }, ALWAYS_WAIT)
     if (typeof bytes === 'string') return
-    if (msgStoreTimestamp(bytes, 0) + delayMs !== this.#unit.tagsCode) {
-      this.#context.store.repairUnit(topic, queueId, next)
-    }
-    queue.unitAt(next, this.#unit)
+    const dueMs = msgStoreTimestamp(bytes, 0) + delayMs
+    Object.assign(
+      this.#unit,
+      checkedUnit(this.#context, queue, next, (one) => one.tagsCode === dueMs),
+    )
   }
 
   /** A full disk accepts no delivery, so there even a due message is carried forward. */

@@ -6,10 +6,14 @@ import {
   type StoredMessage,
   SystemTopic,
 } from '@ringledger/protocol'
-import { CARRIED_DELAY, carriedMarkOf } from '@ringledger/store/carried-delays'
-import { delayMark } from '@ringledger/store/delay-levels'
-import { TIMER_STEP_MS } from '@ringledger/store/timer-due'
-import { isWaitingMark, timerMark } from '@ringledger/store/timer-marks'
+import { TIMER_STEP_MS } from '@ringledger/store'
+import {
+  CARRIED_DELAY,
+  carriedMarkOf,
+  delayMark,
+  isWaitingMark,
+  timerMark,
+} from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import type { LightOffsets } from '../messages/light-queues.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { randomBetween, seededRandom } from '@ringledger/base'
-import { defaultTopicConfig } from '@ringledger/store/configs'
+import { defaultTopicConfig } from '@ringledger/store/state'
 import { delivered, leader, send, stored, TIMER_TOPIC } from './timer-world-fake.ts'
 
 const DAY_MS = 86_400_000

@@ -6,8 +6,7 @@
  */
 
 import { type StoredMessage, SystemTopic } from '@ringledger/protocol'
-import { PENDING, type ReadWait } from '@ringledger/store/reads'
-import { timerDueMs } from '@ringledger/store/timer-due'
+import { PENDING, type ReadWait, timerDueMs } from '@ringledger/store'
 import type { MetricSamples } from '../../metrics/samples.ts'
 import { isAlone } from '../../settings/node-settings.ts'
 import type { BrokerService } from '../context/broker-service.ts'

@@ -3,8 +3,8 @@
  * topic, and the recall handle. Remarks and properties match RocketMQ's.
  */
 import { isRetryTopic, PropertyName, ResponseCode, SystemTopic } from '@ringledger/protocol'
-import { TIMER_STEP_MS } from '@ringledger/store/timer-due'
-import { timerMark } from '@ringledger/store/timer-marks'
+import { TIMER_STEP_MS } from '@ringledger/store'
+import { timerMark } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import type { OutgoingMessage } from '../messages/put-message.ts'

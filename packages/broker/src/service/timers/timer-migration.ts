@@ -12,11 +12,8 @@ import {
   type StoredMessage,
   SystemTopic,
 } from '@ringledger/protocol'
-import { isCount } from '@ringledger/store/configs'
-import { orWhenCorrupt } from '@ringledger/store/log-files'
-import { messagesWithKey } from '@ringledger/store/messages-with-key'
-import { PENDING, type ReadWait } from '@ringledger/store/reads'
-import { timerMark } from '@ringledger/store/timer-marks'
+import { messagesWithKey, orWhenCorrupt, PENDING, type ReadWait } from '@ringledger/store'
+import { isCount, timerMark } from '@ringledger/store/state'
 import { isAlone } from '../../settings/node-settings.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'

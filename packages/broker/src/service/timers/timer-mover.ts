@@ -5,8 +5,8 @@
  * space. Messages with a delay level count too; `DelaySchedule` carries them forward.
  */
 import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
-import { PENDING, type ReadWait } from '@ringledger/store/reads'
-import { timerMark } from '@ringledger/store/timer-marks'
+import { PENDING, type ReadWait } from '@ringledger/store'
+import { timerMark } from '@ringledger/store/state'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext, Needs } from '../context/context.ts'
 import { encodeAgain } from '../messages/put-message.ts'

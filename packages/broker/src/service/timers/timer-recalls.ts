@@ -3,11 +3,8 @@
  * Invariant: a message whose recall was confirmed is never delivered.
  */
 import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
-import { carriedMarkOf } from '@ringledger/store/carried-delays'
-import { orWhenCorrupt } from '@ringledger/store/log-files'
-import { messagesWithKey } from '@ringledger/store/messages-with-key'
-import { PENDING, type ReadWait } from '@ringledger/store/reads'
-import { doneOffsetOfMark, isWaitingMark, timerMark } from '@ringledger/store/timer-marks'
+import { messagesWithKey, orWhenCorrupt, PENDING, type ReadWait } from '@ringledger/store'
+import { carriedMarkOf, doneOffsetOfMark, isWaitingMark, timerMark } from '@ringledger/store/state'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { StoreView } from '../context/store-view.ts'

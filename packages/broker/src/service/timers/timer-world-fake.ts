@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
 import { decodeMessage, type RemotingCommand, type StoredMessage } from '@ringledger/protocol'
-import { defaultTopicConfig } from '@ringledger/store/configs'
+import { defaultTopicConfig } from '@ringledger/store/state'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import { TestBroker } from '../broker-agent-fake.ts'
 

@@ -6,7 +6,7 @@
 import type { Clock } from '@ringledger/base'
 import { isWriteable } from '@ringledger/protocol'
 import type { AbsentBrokers } from '@ringledger/protocol/internal'
-import type { StateRecord } from '@ringledger/store/records'
+import type { StateRecord } from '@ringledger/store/state'
 import type { ClusterResponses, TopicRoute } from '../../shared/cluster-questions.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerReport } from '../context/report.ts'

@@ -4,7 +4,7 @@
  * `enableLmq` also before its first message.
  */
 import { LIGHT_TOPIC_PREFIX } from '@ringledger/protocol'
-import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/configs'
+import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
 
 const READ_ONLY = 4

@@ -4,7 +4,7 @@
  * POP.
  */
 import { LIGHT_TOPIC_PREFIX } from '@ringledger/protocol'
-import type { ConsumerGroupConfig, TopicConfig } from '@ringledger/store/configs'
+import type { ConsumerGroupConfig, TopicConfig } from '@ringledger/store/state'
 
 /** No name of an ordinary topic has it. */
 const SEPARATOR = '$'

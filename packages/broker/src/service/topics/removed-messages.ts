@@ -3,14 +3,14 @@
  * their queues. Nothing is deleted, because all topics share the log. Invariant: a queue begins
  * behind its first removed range if that range starts at offset 0.
  */
-import type { TopicConfig } from '@ringledger/store/configs'
-import type { StateRecord } from '@ringledger/store/records'
 import {
   hasRemovedRanges,
   type OffsetRange,
   remainderOf,
   removedRangesOf,
-} from '@ringledger/store/removed-ranges'
+  type StateRecord,
+  type TopicConfig,
+} from '@ringledger/store/state'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'

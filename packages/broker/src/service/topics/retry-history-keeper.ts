@@ -3,7 +3,7 @@
  * changes or removes. Invariant: it never creates a topic, nor undoes a change in flight.
  */
 import { isRetryTopic } from '@ringledger/protocol'
-import type { StateRecord } from '@ringledger/store/records'
+import type { StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
 import type { ChangeFailure } from '../context/state-changes.ts'

@@ -13,7 +13,7 @@ import {
   retentionMs,
   type TopicConfig,
   withoutHistory,
-} from '@ringledger/store/configs'
+} from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
 import type { ChangeFailure, OnChange } from '../context/state-changes.ts'
 

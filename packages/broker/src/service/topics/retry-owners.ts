@@ -12,9 +12,7 @@ import {
   RETRY_TOPIC_PREFIX,
   type StoredMessage,
 } from '@ringledger/protocol'
-import { orWhenCorrupt } from '@ringledger/store/log-files'
-import { messagesWithKey } from '@ringledger/store/messages-with-key'
-import { PENDING } from '@ringledger/store/reads'
+import { messagesWithKey, orWhenCorrupt, PENDING } from '@ringledger/store'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { popRetryTopicsOf } from './pop-retry-topics.ts'

@@ -3,7 +3,7 @@
  * some, above all of those with the names of the cluster and the broker.
  */
 import { replyTopicOf, SystemTopic, TopicPerm } from '@ringledger/protocol'
-import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/configs'
+import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/state'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 
 const BENCHMARK_QUEUES = 1_024

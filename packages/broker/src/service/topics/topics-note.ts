@@ -1,8 +1,7 @@
 /** Builds the message to the main thread with the topics to register at the name servers. */
 
 import { TopicPerm } from '@ringledger/protocol'
-import { withoutRemovedRanges } from '@ringledger/store/removed-ranges'
-import type { ReplicatedState } from '@ringledger/store/replicated-state'
+import { type ReplicatedState, withoutRemovedRanges } from '@ringledger/store/state'
 import type { BrokerNote } from '../../shared/wiring.ts'
 
 /** The broker's read and write permission masks that of every topic. */

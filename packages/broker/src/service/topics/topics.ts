@@ -11,15 +11,15 @@ import {
   TopicPerm,
   topicNameProblem,
 } from '@ringledger/protocol'
+import { topicPrefixHash } from '@ringledger/store/shared'
 import {
   defaultTopicConfig,
   isDeduplicated,
   isPaused,
+  isSharedStatic,
+  type StateRecord,
   type TopicConfig,
-} from '@ringledger/store/configs'
-import { topicPrefixHash } from '@ringledger/store/key-hash'
-import type { StateRecord } from '@ringledger/store/records'
-import { isSharedStatic } from '@ringledger/store/static-queues'
+} from '@ringledger/store/state'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import type { CorePort } from '../../shared/core-port-api.ts'
 import type { BrokerService } from '../context/broker-service.ts'

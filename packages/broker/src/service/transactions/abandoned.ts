@@ -12,8 +12,8 @@ import {
   SystemTopic,
   TopicPerm,
 } from '@ringledger/protocol'
-import { defaultTopicConfig } from '@ringledger/store/configs'
-import { messagesWithKey } from '@ringledger/store/messages-with-key'
+import { messagesWithKey } from '@ringledger/store'
+import { defaultTopicConfig } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
 import { failureResponse } from '../context/failures.ts'
 import { type BrokerRequest, RequestError, type Response, SUCCESS } from '../context/request.ts'

@@ -4,8 +4,7 @@
  * transaction is checked, and when it is abandoned.
  */
 import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
-import { CorruptLogError } from '@ringledger/store/log-files'
-import { PENDING, type ReadWait } from '@ringledger/store/reads'
+import { CorruptLogError, PENDING, type ReadWait } from '@ringledger/store'
 import type { BrokerContext } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'

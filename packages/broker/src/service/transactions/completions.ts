@@ -4,8 +4,8 @@
  * message is written only after the message itself has committed.
  */
 import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
-import { isDeduplicated } from '@ringledger/store/configs'
-import { orWhenCorrupt } from '@ringledger/store/log-files'
+import { orWhenCorrupt } from '@ringledger/store'
+import { isDeduplicated } from '@ringledger/store/state'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { Needs } from '../context/context.ts'
 import {

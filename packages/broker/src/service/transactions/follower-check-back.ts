@@ -4,9 +4,8 @@
  * Invariant: a follower writes nothing.
  */
 import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
-import { CorruptLogError } from '@ringledger/store/log-files'
-import { PENDING, type ReadWait } from '@ringledger/store/reads'
-import type { StateRecord } from '@ringledger/store/records'
+import { CorruptLogError, PENDING, type ReadWait } from '@ringledger/store'
+import type { StateRecord } from '@ringledger/store/state'
 import { followerBrokerId } from '../../settings/node-settings.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'

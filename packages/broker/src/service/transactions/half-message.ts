@@ -10,7 +10,7 @@ import {
   SystemTopic,
   transactionType,
 } from '@ringledger/protocol'
-import { messagesWithKey } from '@ringledger/store/messages-with-key'
+import { messagesWithKey } from '@ringledger/store'
 import type { Needs } from '../context/context.ts'
 import { unitOf } from '../context/store-view.ts'
 import type { OutgoingMessage } from '../messages/put-message.ts'

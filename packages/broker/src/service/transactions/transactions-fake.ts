@@ -1,6 +1,6 @@
 /** A producer of transactions and a reader of their topic, on a `TestBroker`. */
 import { decodeMessage, type StoredMessage } from '@ringledger/protocol'
-import { defaultTopicConfig } from '@ringledger/store/configs'
+import { defaultTopicConfig } from '@ringledger/store/state'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import { TestBroker } from '../broker-agent-fake.ts'
 

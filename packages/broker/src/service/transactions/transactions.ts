@@ -15,7 +15,7 @@ import {
   type StoredMessage,
   SystemTopic,
 } from '@ringledger/protocol'
-import type { StateRecord } from '@ringledger/store/records'
+import type { StateRecord } from '@ringledger/store/state'
 import type { MetricSamples } from '../../metrics/samples.ts'
 import { afterReads } from '../context/after-reads.ts'
 import { authorize, type RequestOrigin, topicNeed } from '../context/authorize.ts'

@@ -4,6 +4,7 @@
  * its slot during its read, and until the end of the round in which somebody has found it.
  */
 
+import { assert } from '@ringledger/base'
 import { PAGE_BYTES, type PageWaiter } from './page-cache.ts'
 import { passRange, type ReadTarget, Source } from './pieces.ts'
 import type { ReadsInFlight } from './reads-in-flight.ts'
@@ -160,7 +161,11 @@ export class ExtentCache {
   /** What a failed or short read has left out is read as pages, which report the error. */
   #onRead(extents: readonly Extent[], endPosition: number): void {
     for (const extent of extents) {
-      const { waiters = [] } = extent
+      const { waiters } = extent
+      assert(
+        waiters !== undefined && extent.offset >= 0,
+        'an extent keeps its slot during its read',
+      )
       extent.waiters = undefined
       if (extent.position + extent.sizeBytes > endPosition) this.#unmap(extent)
       for (const waiter of waiters) waiter.onPage()

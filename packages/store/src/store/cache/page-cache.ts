@@ -263,6 +263,7 @@ export class PageCache {
   }
 
   #fill(page: Page, sizeBytes: number, error: Error | undefined): void {
+    assert(page.state === 'loading' && this.#slots[page.slot] === page, 'a read keeps its slot')
     page.error = error
     page.isShort = sizeBytes < page.to
     page.to = Math.min(page.to, sizeBytes)
@@ -332,6 +333,10 @@ export class PageCache {
   }
 
   #place(page: Page, slot: number): void {
+    assert(
+      this.#slots[slot] === undefined && page.slot < 0,
+      'a slot has one page, and a page one slot',
+    )
     page.slot = slot
     this.#slots[slot] = page
   }
@@ -346,6 +351,7 @@ export class PageCache {
       this.#files.set(path, file)
     }
     const page = this.#spare.pop() ?? new Page()
+    assert(page.pins === 0 && page.waiters === undefined, 'nobody refers to a page that is reused')
     page.file = file
     page.number = number
     page.slot = -1

@@ -11,7 +11,9 @@ import { bucketOf, READ_TIME_BOUNDS_MS } from '../../constants.ts'
 import { type Extent, ExtentCache } from './extent-cache.ts'
 import { MISSING, PAGE_BYTES, type Page, PageCache, Priority } from './page-cache.ts'
 import type { RangeReader } from './range-reader.ts'
+import { ReadTurns, ReadWait } from './read-turns.ts'
 import { ReadsInFlight } from './reads-in-flight.ts'
+import { MAX_REMOTE_STEPS, RemoteWaits } from './remote-waits.ts'
 
 /** The result of an attempt that has to run again. */
 export const PENDING: unique symbol = Symbol('pending')
@@ -40,10 +42,6 @@ const DEMAND_SHARE = 3 / 8
 const URGENT_SHARE = 1 / 2
 /** Every step of a search repeats all earlier ones, so a long search is cheaper in one go. */
 const MAX_STEPS = 512
-/** Beyond this, the results of its earlier steps are evicted before a reader has them all. */
-const MAX_REMOTE_STEPS = 64
-/** Requests with a backlog per round of the broker thread. Between rounds the tail is served. */
-const TURNS_PER_ROUND = 4
 
 /** For a `catch` that handles all errors: the abort of an attempt is none. */
 export function rethrowIfPending(error: unknown): void {
@@ -60,38 +58,6 @@ export function orWhenPending<T>(placeholder: T, read: () => T): T {
   } catch (error) {
     if (error === ABORT) return placeholder
     throw error
-  }
-}
-
-/** One reader that waits: a request, or a service across its duties. */
-export class ReadWait {
-  /** `ready`: it runs again in this round or the next. `queued`: the cache has no space for it. */
-  state: 'idle' | 'loading' | 'queued' | 'ready' = 'idle'
-  pages: readonly Page[] = []
-  missingPages = 0
-  /** The most pages that one of its attempts has touched, and how often that number has grown. */
-  neededPages = 0
-  steps = 0
-  /** How often it has waited for the bucket, and why one of those reads has failed. */
-  remoteSteps = 0
-  remoteFailure: Error | undefined
-  readonly isUrgent: boolean
-  readonly resume: (() => void) | undefined
-  readonly #onLoaded: (wait: ReadWait) => void
-
-  constructor(onLoaded: (wait: ReadWait) => void, isUrgent: boolean, resume?: () => void) {
-    this.#onLoaded = onLoaded
-    this.isUrgent = isUrgent
-    this.resume = resume
-  }
-
-  /** Another attempt is useless now. When that changes, the broker thread does a round. */
-  get isWaiting(): boolean {
-    return this.state === 'loading' || this.state === 'queued'
-  }
-
-  onPage(): void {
-    if (--this.missingPages === 0) this.#onLoaded(this)
   }
 }
 
@@ -132,9 +98,12 @@ const RANGE_FIELDS = 3
 
 export class Reads {
   readonly stats: ReadStats = new ReadStats()
+  /** `waitingCount` leaves these out. */
+  readonly remote: RemoteWaits = new RemoteWaits()
   /** Undefined: all reads block, as in tools. */
   readonly cache: PageCache | undefined
   readonly extents: ExtentCache | undefined
+  readonly #turns = new ReadTurns()
   readonly #reader: RangeReader | undefined
   readonly #flights: ReadsInFlight | undefined
   #reason: BlockingReason | undefined
@@ -147,24 +116,14 @@ export class Reads {
   readonly #ranges: number[] = []
   /** The running attempt needs it, and it is being read. */
   #awaited: Extent | undefined
-  /** The waiters of the reads from the bucket that the running attempts have missed. */
-  readonly #remotes: ReadWait[][] = []
   #attempted: ReadWait | undefined
-  #remoteWaitingCount = 0
   #mark = 0
-  #turnsLeft = TURNS_PER_ROUND
-  #isResuming = false
   /** `awaitTurn` has aborted the running attempt. */
   #onlyLacksTurn = false
   /** Those whose last attempt has missed, the oldest first. */
   readonly #waits = new Set<ReadWait>()
   readonly #waitingByConnection = new Map<number, number>()
   readonly #queued = new Set<ReadWait>()
-  /** Ready, with a `resume` and without. */
-  readonly #resumable = new Set<ReadWait>()
-  #readyDuties: ReadWait[] = []
-  /** They have their turn in this round. */
-  #running: ReadWait[] = []
   #discards: [path: string, position: number, sizeBytes: number][] = []
 
   constructor(clock: Clock, reader?: RangeReader) {
@@ -201,7 +160,7 @@ export class Reads {
 
   /** After `beginRound`: a service has got what it waited for. */
   get hasReadyServices(): boolean {
-    return this.#running.length > 0
+    return this.#turns.hasRunning
   }
 
   /** Why a read may block at the moment. */
@@ -232,8 +191,7 @@ export class Reads {
    * miss.
    */
   awaitTurn(): void {
-    if (!this.#isAttempting || this.#isResuming) return
-    if (this.#resumable.size === 0 && this.#turnsLeft-- > 0) return
+    if (!this.#isAttempting || this.#turns.take()) return
     this.#hasMissed = this.#onlyLacksTurn = true
     throw ABORT
   }
@@ -244,24 +202,12 @@ export class Reads {
     this.#awaited = extent
   }
 
-  /**
-   * Aborts the attempt until `endRemote` is called with these waiters. The bucket may hang, so this
-   * wait pins no page and never counts as the oldest. The caller owns its deadline.
-   */
+  /** Aborts the attempt until `remote.end` is called with these waiters. */
   awaitRemote(waiters: ReadWait[]): never {
     assert(this.#isAttempting, 'only an attempt reads from the bucket')
     this.#hasMissed = true
-    if (this.#attempted !== undefined) this.#remotes.push(waiters)
+    if (this.#attempted !== undefined) this.remote.missed.push(waiters)
     throw ABORT
-  }
-
-  /** The next attempts of these readers see `failure` as `remoteFailure`. Empties the list. */
-  endRemote(waiters: ReadWait[], failure: Error | undefined): void {
-    for (const wait of waiters.splice(0)) {
-      wait.remoteFailure ??= failure
-      if (wait.missingPages === 1) this.#remoteWaitingCount -= 1
-      wait.onPage()
-    }
   }
 
   /** A read from the bucket has failed while the running attempt waited for it. */
@@ -273,14 +219,9 @@ export class Reads {
     return (this.#attempted?.remoteSteps ?? 0) < MAX_REMOTE_STEPS
   }
 
-  /** Readers that wait for the bucket. `waitingCount` leaves them out. */
-  get remoteWaitingCount(): number {
-    return this.#remoteWaitingCount
-  }
-
   /** For a service, which repeats its attempt in a later duty. It need not do so. */
   newWait(): ReadWait {
-    return new ReadWait(this.#onLoaded, true)
+    return new ReadWait(this.#turns.onReady, true)
   }
 
   /** `read` must be safe to abort at any read and to repeat. */
@@ -289,14 +230,19 @@ export class Reads {
     const start = this.#paths.length
     const outer = this.#awaited
     const outerWait = this.#attempted
-    const remoteStart = this.#remotes.length
+    const remoteStart = this.remote.missed.length
     try {
       this.#attempted = wait
       this.#awaited = undefined
       this.#onlyLacksTurn = false
       const value = this.#run(read)
       if (value !== PENDING) this.#onSuccess(wait)
-      else if (this.#remotes.length > remoteStart) return this.#admitRemote(wait, remoteStart)
+      else if (this.remote.missed.length > remoteStart) {
+        this.#unpin(wait, this.cache as PageCache)
+        this.#waits.delete(wait)
+        this.remote.admit(wait, remoteStart)
+        return PENDING
+      }
       if (value !== PENDING || this.#admit(wait, start)) return value
     } finally {
       this.#attempted = outerWait
@@ -319,7 +265,7 @@ export class Reads {
       else load.use(value)
       return value !== PENDING
     }
-    const wait: ReadWait = new ReadWait(this.#onLoaded, load.isUrgent ?? false, () => {
+    const wait: ReadWait = new ReadWait(this.#turns.onReady, load.isUrgent ?? false, () => {
       this.#countWaiting(load, -1)
       try {
         run()
@@ -441,20 +387,16 @@ export class Reads {
   /** Call it before the services' duties. */
   beginRound(): void {
     this.#wasOversized = false
-    this.#turnsLeft = TURNS_PER_ROUND
     this.#flights?.poll()
-    if (this.#readyDuties.length > 0) this.#running.push(...this.#readyDuties.splice(0))
+    this.#turns.beginRound()
   }
 
   /** Resumes requests and starts reads. True: another round is due at once. */
   endRound(): boolean {
     const { cache } = this
     if (cache === undefined) return false
-    const hasResumed = this.#resumable.size > 0
-    if (hasResumed) this.#resume()
-    if (this.#running.length > 0) {
-      for (const wait of this.#running.splice(0)) this.#finish(wait, cache)
-    }
+    assert(!this.#isAttempting && this.#paths.length === 0, 'no attempt outlasts its round')
+    const hasResumed = this.#turns.endRound(this.#finish)
     if (this.#discards.length > 0) {
       for (const range of this.#discards.splice(0)) cache.discard(...range)
     }
@@ -462,7 +404,9 @@ export class Reads {
     cache.startReads(cache.slotCount * DEMAND_SHARE)
     this.extents?.startReads()
     this.#flights?.flush()
-    return hasResumed || this.#resumable.size + this.#readyDuties.length > 0
+    assert(cache.pinnedCount <= cache.slotCount, 'the pinned pages fit the cache')
+    assert(this.#queued.size <= this.#waits.size, 'a queued reader keeps its age')
+    return hasResumed || this.#turns.hasReady
   }
 
   #run<T>(read: () => T): T | typeof PENDING {
@@ -506,7 +450,7 @@ export class Reads {
     const cache = this.cache as PageCache
     if (this.#onlyLacksTurn) {
       this.#waits.add(wait)
-      this.#onLoaded(wait)
+      this.#turns.onReady(wait)
       return true
     }
     const { pages, added, missesLog } = this.#pinTouched(cache, start)
@@ -544,20 +488,6 @@ export class Reads {
     return true
   }
 
-  /** Pages that the attempt has missed as well are fetched after its next run. */
-  #admitRemote(wait: ReadWait, start: number): typeof PENDING {
-    const remotes = this.#remotes.splice(start)
-    this.#unpin(wait, this.cache as PageCache)
-    this.#waits.delete(wait)
-    this.#remoteWaitingCount += 1
-    wait.state = 'loading'
-    wait.neededPages = 0
-    wait.remoteSteps += 1
-    wait.missingPages = remotes.length
-    for (const waiters of remotes) waiters.push(wait)
-    return PENDING
-  }
-
   #pinTouched(
     cache: PageCache,
     start: number,
@@ -593,29 +523,8 @@ export class Reads {
     return slotCount * (isUrgent ? URGENT_SHARE : DEMAND_SHARE)
   }
 
-  readonly #onLoaded = (wait: ReadWait): void => {
-    wait.state = 'ready'
-    if (wait.resume === undefined) this.#readyDuties.push(wait)
-    else this.#resumable.add(wait)
-  }
-
-  #resume(): void {
-    let left = TURNS_PER_ROUND
-    this.#isResuming = true
-    for (const wait of this.#resumable) {
-      this.#resumable.delete(wait)
-      this.#running.push(wait)
-      wait.resume?.()
-      if (--left <= 0) break
-    }
-    this.#isResuming = false
-  }
-
-  /** It has had its turn. Unless it waits again, it is done. */
-  #finish(wait: ReadWait, cache: PageCache): void {
-    const isDueAgain = this.#resumable.has(wait) || this.#readyDuties.includes(wait)
-    if (wait.state !== 'ready' || isDueAgain) return
-    this.#unpin(wait, cache)
+  readonly #finish = (wait: ReadWait): void => {
+    this.#unpin(wait, this.cache as PageCache)
     this.#onSuccess(wait)
     wait.state = 'idle'
   }
@@ -637,13 +546,14 @@ export class Reads {
 
   /** The oldest, and then the others in their order, as far as the cache has space. */
   #wakeQueued(cache: PageCache): void {
-    if (this.#resumable.size + this.#readyDuties.length > 0) return
+    if (this.#turns.hasReady) return
     let pinned = cache.pinnedCount
     const wakes = (wait: ReadWait): boolean => {
+      assert(wait.state === 'queued' && wait.pages.length === 0, 'a queued reader pins no page')
       if (pinned + wait.neededPages > this.#limitOf(wait, wait.isUrgent, cache)) return false
       pinned += wait.neededPages
       this.#queued.delete(wait)
-      this.#onLoaded(wait)
+      this.#turns.onReady(wait)
       return true
     }
     const oldest = this.#waits.values().next().value as ReadWait

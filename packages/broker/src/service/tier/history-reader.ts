@@ -6,7 +6,7 @@
 import type { Clock, EventLog } from '@ringledger/base'
 import { LruCache } from '@ringledger/base/internal'
 import { decodeMessage, type StoredMessage } from '@ringledger/protocol'
-import type { HistoryTopic } from '@ringledger/store/history-rows'
+import type { HistoryTopic } from '@ringledger/store/state'
 import { packRunsOf, type SpanRun, spanRunsOf } from '@ringledger/tier/history'
 import type { MetricSamples } from '../../metrics/samples.ts'
 import type { BrokerService } from '../context/broker-service.ts'
@@ -14,9 +14,10 @@ import type { BrokerReport } from '../context/report.ts'
 import type { RoleView } from '../context/role.ts'
 import {
   entryStoreTime,
+  type LocalStore,
   type QueueView,
   requireKnownCommit,
-  type StoreView,
+  unitOf,
 } from '../context/store-view.ts'
 import { HistoryRun, startsOf } from './history-run.ts'
 import { type Found, historyUnavailable, type Lookup, Lookups } from './lookups.ts'
@@ -42,7 +43,7 @@ export interface HistoryDependencies {
   readonly clock: Clock
   readonly log: EventLog
   readonly role: RoleView
-  readonly store: StoreView
+  readonly store: LocalStore
   /** Undefined: this replica has no bucket. */
   readonly lookUp: BrokerReport['lookUp']
 }
@@ -66,7 +67,7 @@ export class HistoryReader implements BrokerService {
   readonly runsOn = 'every node'
   readonly lookups: Lookups
   readonly #dependencies: HistoryDependencies
-  readonly #store: StoreView
+  readonly #store: LocalStore
   readonly #runsByQueue = new Map<string, Set<CachedRun>>()
   readonly #messages = new LruCache<CachedRun | Buffer[]>(MESSAGE_CACHE_BYTES, (dropped) => {
     if (Array.isArray(dropped)) return
@@ -99,7 +100,7 @@ export class HistoryReader implements BrokerService {
   measure(samples: MetricSamples): void {
     if (this.#dependencies.lookUp === undefined && !this.#store.state.history.isEnabled) return
     samples.add('ringledger_history_failed_reads_total', this.lookups.failedCount)
-    samples.add('ringledger_history_waiting_readers', this.#store.reads.remoteWaitingCount)
+    samples.add('ringledger_history_waiting_readers', this.#store.reads.remote.waitingCount)
   }
 
   /** @throws RequestError if this replica cannot know which topics have a history */
@@ -116,14 +117,14 @@ export class HistoryReader implements BrokerService {
     return run ?? this.lookups.await(this.#runLookup(queue, offset, FIRST_RUN_BYTES))
   }
 
-  /** Whether `runAt` would succeed at once. */
-  hasRunAt(queue: QueueView, offset: number): boolean {
-    return this.#cachedRun(queue, offset) !== undefined
+  /** Whether a reader of this offset would have to wait for the bucket. */
+  mustFetch(queue: QueueView, offset: number): boolean {
+    return queue.isInHistory(offset) && this.#cachedRun(queue, offset) === undefined
   }
 
   /** Starts to fetch a run. `previous`: the one from which its reader comes. */
   prefetch(queue: QueueView, offset: number, previous?: HistoryRun): void {
-    if (!queue.isInHistory(offset) || this.hasRunAt(queue, offset)) return
+    if (!this.mustFetch(queue, offset)) return
     const wantedBytes = Math.max(FIRST_RUN_BYTES, 4 * (previous?.bytes.length ?? 0))
     this.lookups.prefetch(this.#runLookup(queue, offset, wantedBytes))
   }
@@ -173,11 +174,15 @@ export class HistoryReader implements BrokerService {
     return Math.max(queue.minOffset, this.#firstOffsetFrom(queue, timeMs + 1) - 1)
   }
 
-  /** Of the first message in the history from `offset` on; -1 if there is none. */
-  storeTimeFrom(queue: QueueView, offset: number): number {
-    const lookup = this.#timeLookup(queue, 0, offset, WAIT_MS)
-    const found = this.#times.get(lookup.key) ?? this.lookups.await(lookup)
-    return found.offset < 0 ? -1 : found.storedMs
+  /** Of the queue's first message; -1 if there is none. */
+  earliestStoreTime(queue: QueueView): number {
+    if (queue.isInHistory(queue.minOffset)) {
+      const lookup = this.#timeLookup(queue, 0, queue.minOffset, WAIT_MS)
+      const found = this.#times.get(lookup.key) ?? this.lookups.await(lookup)
+      if (found.offset >= 0) return found.storedMs
+    }
+    const first = unitOf(queue, queue.localMinOffset)
+    return first ? this.#store.reader.storeTimestampAt(first.physicalOffset, first.sizeBytes) : -1
   }
 
   /**

@@ -3,7 +3,7 @@
  * log, and responds to the broker's lookups when a test says so.
  */
 import { decodeMessage, PropertyName, RequestCode, type StoredMessage } from '@ringledger/protocol'
-import type { StateRecord } from '@ringledger/store/records'
+import type { StateRecord } from '@ringledger/store/state'
 import type { LookupRequest, LookupResult } from '@ringledger/tier/history'
 import type { TestBroker, TestRequest } from '../broker-agent-fake.ts'
 import { readQueued } from '../messages/read-or-repair.ts'

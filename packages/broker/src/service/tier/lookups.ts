@@ -5,7 +5,7 @@
  */
 import type { Clock, EventLog } from '@ringledger/base'
 import { ResponseCode } from '@ringledger/protocol'
-import type { Reads, ReadWait } from '@ringledger/store/reads'
+import type { Reads, ReadWait } from '@ringledger/store'
 import type {
   LookupFailure,
   LookupKind,
@@ -125,7 +125,7 @@ export class Lookups implements BrokerService {
       this.prefetch(lookup)
       return historyUnavailable('the request reads too much at once')
     }
-    const isBusy = this.#flights.size >= MAX_LOOKUPS || reads.remoteWaitingCount >= MAX_WAITING
+    const isBusy = this.#flights.size >= MAX_LOOKUPS || reads.remote.waitingCount >= MAX_WAITING
     if (isBusy || !reads.mayAwaitRemote) return historyUnavailable('too many reads are in progress')
     const flight = this.#flights.get(lookup.key) ?? this.#add(lookup)
     return flight.failure ?? reads.awaitRemote(flight.waiters)
@@ -226,7 +226,7 @@ export class Lookups implements BrokerService {
     this.#isTroubled = true
     flight.deadlineMs = nowMs + waitMs
     if (this.#queued.delete(flight)) this.#end(flight, error)
-    else reads.endRemote(flight.waiters, error)
+    else reads.remote.end(flight.waiters, error)
   }
 
   #end(flight: Flight, error: Error | undefined): void {
@@ -235,7 +235,7 @@ export class Lookups implements BrokerService {
     flight.failure = error
     this.#isTroubled = error !== undefined
     this.#flights.delete(key)
-    reads.endRemote(flight.waiters, error)
+    reads.remote.end(flight.waiters, error)
     if (error === undefined) return
     const nowMs = clock.monotonicMs()
     for (const [old, { untilMs }] of this.#failures) {

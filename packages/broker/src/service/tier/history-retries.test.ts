@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeMessage, parseJsonBody, RequestCode } from '@ringledger/protocol'
-import { defaultConsumerGroupConfig } from '@ringledger/store/configs'
+import { defaultConsumerGroupConfig } from '@ringledger/store/state'
 import { ack, pop, popLeader, poppedIn, popRequest, texts } from '../pop/pop-client-fake.ts'
 import { isForeignRetryTopic } from '../topics/retry-owners.ts'
 import { BUCKET, FakeHistory, numbersIn, pullRequest, sendNumbers } from './history-fake.ts'

@@ -131,7 +131,7 @@ test('a hanging bucket delays only readers of history, and those until a deadlin
   const opaques = range(0, 200).map((at) => broker.post(pullRequest(at % 20)))
   broker.run()
   const { reads } = broker.store
-  assert.deepEqual([reads.waitingCount, reads.remoteWaitingCount], [0, 200])
+  assert.deepEqual([reads.waitingCount, reads.remote.waitingCount], [0, 200])
   assert.equal(reads.cache.pinnedCount, 0)
   assert.equal(broker.lookups.length, 20)
   assert.deepEqual(numbersIn(broker.request(pullRequest(20))), range(20, 25))
@@ -139,7 +139,7 @@ test('a hanging bucket delays only readers of history, and those until a deadlin
   assert.deepEqual(broker.frames(), [])
   broker.advance(1)
   for (const opaque of opaques) assert.equal(broker.responseFor(opaque).code, SERVICE_NOT_AVAILABLE)
-  assert.equal(reads.remoteWaitingCount, 0)
+  assert.equal(reads.remote.waitingCount, 0)
   // A slow bucket still makes progress.
   history.respond()
   assert.deepEqual(numbersIn(broker.request(pullRequest(0))), range(0, 20))
@@ -198,7 +198,7 @@ test('a message that leaves the log during its delivery is not skipped', (t) => 
 test('cached messages are freed when nobody reads', (t) => {
   const { broker, history } = archived(t)
   history.request(pullRequest(0))
-  assert.ok(broker.agent.context.openWork().historyReader.usedBytes > 0)
+  assert.ok(broker.agent.context.store.history.usedBytes > 0)
   broker.advance(60_000)
-  assert.equal(broker.agent.context.openWork().historyReader.usedBytes, 0)
+  assert.equal(broker.agent.context.store.history.usedBytes, 0)
 })

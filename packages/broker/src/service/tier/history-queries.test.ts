@@ -88,9 +88,9 @@ test('a replica without its tables does not take a missing queue for an empty on
 
 test('a read that cannot wait for the bucket succeeds when it is repeated', (t) => {
   const { broker, history, timeOf } = archived(t)
-  const { historyReader } = broker.agent.context.openWork()
+
   const search = () =>
-    historyReader.offsetByTime(broker.store.queues.find('T', 0), timeOf(3), 'lower')
+    broker.store.history.offsetByTime(broker.store.queues.find('T', 0), timeOf(3), 'lower')
   assert.throws(search, /reads too much at once/)
   history.respond()
   assert.equal(search(), 3)
