@@ -67,6 +67,7 @@ export interface Group {
   /** False once a message may have several copies on their way, which the accounting all counts. */
   isExact: boolean
   wasOrderly?: boolean
+  wasReset?: boolean
   deliveries: number
   deadLetters: number
   /** Upper bounds of the accounting's figures. */
@@ -122,6 +123,8 @@ export class Model {
       const debts = group.debts.values()
       if (debts.some(({ state, place }) => state === 'waiting' && place !== 'queue'))
         group.isExact = false
+      // A reset applies again if "the leader fails before it replicates a consumer offset".
+      if (group.wasReset) group.isExact = false
     }
   }
 
@@ -243,6 +246,7 @@ export class Model {
       // They are "counted from the consumer group's first offset in the topic".
       if (isNew) debt.isDoubtful = true
     }
+    group.wasReset = true
   }
 
   clone(source: string, target: string, topic: string): void {
