@@ -48,6 +48,11 @@ const NOTES: ReadonlyMap<number, string> = new Map<number, string>([
   [RequestCode.PURGE_TOPIC, 'RingLedger only: removes all messages of a topic'],
   [RequestCode.SKIP_HISTORY, 'RingLedger only: accepts a gap in the history of topics'],
   [RequestCode.ADOPT_HISTORY, "RingLedger only: takes over a predecessor's packs"],
+  [RequestCode.VERIFY_BUCKET, 'RingLedger only: checks the backup and the packs'],
+  [
+    RequestCode.ACCEPT_LOST_PACKS,
+    'RingLedger only: lists the messages of lost packs, and accepts their loss',
+  ],
   [RequestCode.GET_TOPIC_SUMMARIES, 'RingLedger only: size, throughput and lag of all topics'],
   [RequestCode.GET_CONSUMER_GROUP_SUMMARIES, 'RingLedger only: the lag of all consumer groups'],
   [

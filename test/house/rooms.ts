@@ -161,7 +161,7 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
     'service/stats': ['service/messages', 'service/topics', 'service/context'],
     'service/topics': ['service/context'],
     'service/leadership': ['service/context'],
-    'service/tier': ['service/context'],
+    'service/tier': ['service/stats', 'service/context'],
     'service/retention': ['service/context'],
     'service/port': ['service/context'],
     'service/filters': [],

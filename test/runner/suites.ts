@@ -122,7 +122,14 @@ export const SUITES: readonly Suite[] = [
   },
   {
     name: 'faults',
-    files: ['test/chaos/', 'test/ledger/', 'test/linear/', 'test/load/', 'test/power/'],
+    files: [
+      'test/chaos/',
+      'test/ledger/',
+      'test/linear/',
+      'test/load/',
+      'test/power/',
+      'test/tier/',
+    ],
     programs: [
       ...[101, 351].map((from) => seeds(LOG_SIM, from, 250)),
       seeds(BROKER_SIM, 13, 28),

@@ -27,6 +27,7 @@ export type ExternalTool =
   | 'kube-proxy'
   | 'etcd'
   | 'weed'
+  | 'minio'
 
 /** Set by test/runner/run.ts: whatever a test needs must be there. */
 export const NEEDS_EVERYTHING: boolean = process.env.RINGLEDGER_TESTS_NEED === 'everything'
@@ -53,6 +54,7 @@ const HOW: Readonly<Record<ExternalTool, { args: string[]; install: string }>> =
   'kube-proxy': { args: ['--version'], install: "conda-forge's kubernetes-node" },
   etcd: { args: ['--version'], install: 'etcd' },
   weed: { args: ['version'], install: "conda-forge's seaweedfs" },
+  minio: { args: ['--version'], install: "conda-forge's minio-server" },
 }
 
 /** `.ci/run` installs these only where micromamba exists, and says so in this variable. */

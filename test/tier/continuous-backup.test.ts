@@ -1,4 +1,4 @@
-/** The backup of three replicas with a history in SeaweedFS, and the errors of a wrong setup. */
+/** The backup of three replicas with a history in an S3 server, and the errors of a wrong setup. */
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { RequestCode } from '@ringledger/protocol'
@@ -8,7 +8,7 @@ import { listAll, retried } from '../../packages/tier/src/objects/retries.ts'
 import { CLUSTER_NAME, Cluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { pullRequest } from '../harness/pull-request.ts'
-import { type S3Server, startSeaweedFs } from '../harness/seaweedfs.ts'
+import { S3_PROGRAM, type S3Server, startS3Server } from '../harness/s3-servers.ts'
 import { missingTools } from '../support/external-tools.ts'
 import { Operator, SETTINGS, until } from './operator.ts'
 import { GROUP, namesIn, QUEUE, Shop, sendRequest } from './shop.ts'
@@ -70,9 +70,9 @@ async function storedNames() {
   return new Set(names)
 }
 
-describe('a continuous backup in SeaweedFS', { skip: missingTools('weed') }, () => {
+describe(`a continuous backup in ${S3_PROGRAM}`, { skip: missingTools(S3_PROGRAM) }, () => {
   before(async () => {
-    server = await startSeaweedFs()
+    server = await startS3Server()
     cluster = await startCluster()
     operator = new Operator(cluster)
   })

@@ -1,5 +1,5 @@
 /**
- * The history of a topic in SeaweedFS, read by real clients of a user. The cases share three
+ * The history of a topic in an S3 server, read by real clients of a user. The cases share three
  * replicas, and each continues where the previous one has ended.
  */
 import assert from 'node:assert/strict'
@@ -11,7 +11,7 @@ import { eventually } from '../harness/eventually.ts'
 import type { Sent } from '../harness/messages.ts'
 import { ask, topicRequest } from '../harness/name-server.ts'
 import { pullRequest } from '../harness/pull-request.ts'
-import { type S3Server, startSeaweedFs } from '../harness/seaweedfs.ts'
+import { S3_PROGRAM, type S3Server, startS3Server } from '../harness/s3-servers.ts'
 import { cannotMount, SmallDisks } from '../harness/small-disk.ts'
 import { missingTools } from '../support/external-tools.ts'
 import { Applications, factsOf, type Path, Reader, SHOP, UNLIMITED } from './applications.ts'
@@ -28,7 +28,7 @@ const PATHS = ['pull', 'pop', 'grpc'] as const
 const UNAVAILABLE = /14\b.*the history in object storage cannot be read now/
 const ON_CLUSTER = ['-c', CLUSTER_NAME]
 
-const skip = missingTools('weed', 'java', 'mvn')
+const skip = missingTools(S3_PROGRAM, 'java', 'mvn')
 const withoutSmallDisks = skip || cannotMount()
 const disks = new SmallDisks(DISK_BYTES)
 const ends: (() => Promise<unknown>)[] = []
@@ -43,7 +43,7 @@ let history: Sent[]
 /** Of each message of `TOPIC`, by key. */
 let storeTimes: Map<string, number>
 
-describe('a history in SeaweedFS', { skip }, () => {
+describe(`a history in ${S3_PROGRAM}`, { skip }, () => {
   before(start)
   // Later cases would only wait for what a failed one has left undone.
   beforeEach(() => assert.ok(!hasFailed, 'an earlier case has failed'))
@@ -70,7 +70,7 @@ describe('a history in SeaweedFS', { skip }, () => {
 })
 
 async function start() {
-  server = await startSeaweedFs()
+  server = await startS3Server()
   ends.push(() => server.stop())
   cluster = await Cluster.start({
     nodes: 3,

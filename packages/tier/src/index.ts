@@ -18,6 +18,7 @@ export type {
   TopicExpiry,
   UploaderChange,
 } from './history/uploader-messages.ts'
-export type { ObjectStore, ObjectStoreSettings } from './objects/object-store.ts'
+export { Verifications } from './history/verification.ts'
+export type { AccessKeys, ObjectStore, ObjectStoreSettings } from './objects/object-store.ts'
 export { openObjectStore } from './objects/open-store.ts'
 export { probeBucket } from './objects/probe.ts'

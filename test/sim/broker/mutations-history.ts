@@ -13,6 +13,7 @@ type Edit = readonly [path: string, find: string, replace: string]
 
 const SEEDS = 40
 const UPLOADER = '../../tier/src/history/uploader.ts'
+const FIND_PACKS = '../../tier/src/history/find-packs.ts'
 const GARBAGE = '../../tier/src/history/garbage.ts'
 const READER = 'service/tier/history-reader.ts'
 const REDELIVERY = 'service/pop/redelivery.ts'
@@ -102,7 +103,7 @@ const AGAINST_INVARIANTS: readonly BrokerMutation[] = [
     'deletion follows the backup: a restore refers to a deleted pack',
     /is deleted, but (the backup|a restore)/,
     alone(({ backup }) => backup?.rewindHours === 24),
-    ['service/tier/history-keeper.ts', 'earliestPosition < sealed.position', 'false'],
+    ['service/tier/history-keeper.ts', 'this.#mayBeRestored(sealed)', 'false'],
   ),
   bug(
     'predecessor-swept-unasked',
@@ -125,7 +126,10 @@ const AGAINST_INVARIANTS: readonly BrokerMutation[] = [
       'cached ?? this.lookups.await({ key, waitMs, request, keep })',
       `cached ?? (() => {
         try { this.lookups.await({ key, waitMs, request, keep }) }
-        catch (error) { if (error.constructor.name === 'RequestError') return []; throw error }
+        catch (error) {
+          if (error.constructor.name === 'RequestError') return { messages: [] }
+          throw error
+        }
       })()`,
     ],
   ),
@@ -149,7 +153,47 @@ const AGAINST_INVARIANTS: readonly BrokerMutation[] = [
     'one bucket: a leader with a wrong bucket in its settings splits the history',
     /goes to another bucket/,
     inDrill('wrongBucket'),
-    [UPLOADER, 'run.firstPack < run.endPack', 'false'],
+    [FIND_PACKS, 'missing === undefined', 'true'],
+  ),
+]
+
+const LOSES = inDrill('lostPack')
+
+const WITH_LOST_PACKS: readonly BrokerMutation[] = [
+  bug(
+    'lost-pack-stops-uploads',
+    'a lost pack costs only its own messages: a leader takes its bucket for another one',
+    /retention does not pass the packed log/,
+    LOSES,
+    [FIND_PACKS, "found.code !== 'missing'", 'true'],
+  ),
+  bug(
+    'lost-pack-stops-expiry',
+    'the same: no message after it expires',
+    /a lost pack keeps .* from expiring/,
+    (seed) => inDrill('lostExpired')(seed) && seed.faults.clockStep === 0,
+    ['../../tier/src/history/pack-search.ts', 'result.isLoss', 'false'],
+  ),
+  bug(
+    'lost-pack-stops-searches',
+    'the same: a search for a later time fails',
+    /a lost pack fails the search/,
+    LOSES,
+    ['../../tier/src/history/pack-search.ts', 'summary.minStoredMs < timeMs', 'false'],
+  ),
+  bug(
+    'accepted-loss-stops-readers',
+    'advice works when followed: readers still fail after mqadmin tier lost',
+    /in the history fails without a fault/,
+    LOSES,
+    ['service/tier/verify-requests.ts', 'hasGap = true', 'hasGap = false'],
+  ),
+  bug(
+    'history-without-probe',
+    'a history is enabled although the bucket stores nothing',
+    /enabled without a working bucket/,
+    inDrill('unwritable'),
+    ['service/tier/bucket-probe.ts', 'nowMs < this.#validToMs', 'true'],
   ),
 ]
 
@@ -274,7 +318,7 @@ const IN_LOCAL_CODE: readonly BrokerMutation[] = [
         this.#context.store.history
           .messagesWithKey({ topic, key: uniqueKey, beginMs: 0, endMs: 2 ** 48,
             maxCount: 1, maxBytes: 1 })
-          .map((bytes) => {
+          .messages.map((bytes) => {
             return { ...decodeMessage(bytes, 0), read: Object.assign(() => bytes, { bytes }) }
           }))`,
     ],
@@ -347,5 +391,6 @@ const IN_LOCAL_CODE: readonly BrokerMutation[] = [
 
 export const HISTORY_MUTATIONS: readonly BrokerMutation[] = [
   ...AGAINST_INVARIANTS,
+  ...WITH_LOST_PACKS,
   ...IN_LOCAL_CODE,
 ]

@@ -580,6 +580,14 @@ const IN_BACKUP: readonly BrokerMutation[] = [
     NO_REWIND,
   ),
   bug(
+    'backup-deletes-unmerged',
+    'an object is deleted although the merged one has only a part of it, or nothing',
+    '../../tier/src/backup/merge.ts',
+    'object.to > outer.to',
+    'object.from > outer.to',
+    ALONE_BACKED_UP,
+  ),
+  bug(
     'backup-forgets-rewind',
     'a restore to a time before the last deletion of a segment is impossible',
     WRITER,

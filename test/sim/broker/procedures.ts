@@ -111,10 +111,9 @@ export class Procedures implements Model {
   }
 
   async #download(bucket: Bucket, startMs: number): Promise<Copy> {
-    const { clocks, loop, nodes, random, scenario } = this.#world
+    const { loop, nodes, random, scenario } = this.#world
     const node = pick(random, nodes)
-    // Such a restore would end at an earlier entry whose clock was ahead.
-    const rewinds = scenario.tiering !== undefined && clocks.aheadMs(0) === 0 && random() < 0.7
+    const rewinds = scenario.tiering !== undefined && random() < 0.7
     const untilMs = rewinds ? startMs + random() * (loop.wallMs() - startMs) : undefined
     return { node, ...(await bucket.restore(node, untilMs)) }
   }

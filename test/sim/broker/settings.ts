@@ -63,7 +63,17 @@ const FAVOURITE_KINDS = ['', '', '', 'once', 'once', 'lite', 'commit', 'delayed'
 const WORKLOADS = ['plain', 'marked', 'listed', 'fifo', 'lite', 'static'] as const
 export type Workload = (typeof WORKLOADS)[number]
 
-const DRILLS = ['none', 'none', 'outage', 'fullDisk', 'skip', 'wrongBucket', 'overtake'] as const
+const DRILLS = [
+  'none',
+  'outage',
+  'fullDisk',
+  'skip',
+  'wrongBucket',
+  'overtake',
+  'lostPack',
+  'lostExpired',
+  'unwritable',
+] as const
 
 export interface BackupScenario {
   readonly intervalMs: number

@@ -27,7 +27,8 @@ const EXCLUDED: Readonly<Record<string, string>> = {
   'sim:broker changes the membership': 'CHANGE_MEMBERS addMember removeMember replaceMember',
   'sim:broker adds and removes broker groups':
     'SETTLE_ROUTES spread drain forgetBroker UPDATE_AND_CREATE_STATIC_TOPIC',
-  'sim:broker has outages and restores of the bucket': 'SKIP_HISTORY ADOPT_HISTORY tier',
+  'sim:broker has outages and restores of the bucket':
+    'SKIP_HISTORY ADOPT_HISTORY VERIFY_BUCKET ACCEPT_LOST_PACKS tier',
 }
 
 /** `seen`: the names of the requests and commands that sequences have used. */

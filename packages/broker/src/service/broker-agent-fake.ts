@@ -30,7 +30,7 @@ import type { ClusterQuestions } from '../shared/cluster-questions.ts'
 import { FORWARDED_FLAG } from '../shared/leader-requests.ts'
 import { scannedPull } from '../shared/pull-header-fake.ts'
 import { BrokerAgent } from './broker-agent.ts'
-import type { StoreView } from './context/store-view.ts'
+import type { StoreWithHistory } from './context/context.ts'
 import { FakeCorePort, type SentFrame } from './port/core-port-fake.ts'
 import type { LogSegment } from './retention/log-segments.ts'
 
@@ -55,7 +55,7 @@ export class TestBroker {
   readonly settings: NodeSettings
   readonly logLines: string[] = []
   readonly port: FakeCorePort
-  store: BrokerStore & StoreView
+  store: BrokerStore & StoreWithHistory
   agent: BrokerAgent
   /** Pause it to keep reads from disk in flight. */
   disk!: FakeRangeReader
@@ -102,7 +102,7 @@ export class TestBroker {
     this.run()
   }
 
-  #open(): { store: BrokerStore & StoreView; agent: BrokerAgent } {
+  #open(): { store: BrokerStore & StoreWithHistory; agent: BrokerAgent } {
     const { arena } = this.port
     let agent: BrokerAgent | undefined
     this.disk = new FakeRangeReader(
@@ -168,7 +168,7 @@ export class TestBroker {
         log: (_level, line) => this.logLines.push(line),
       },
     })
-    return { store: store as BrokerStore & StoreView, agent }
+    return { store: store as BrokerStore & StoreWithHistory, agent }
   }
 
   #probeBucket(): void {

@@ -72,7 +72,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
   const delayedRetries = new DelayedRetries(context)
   const orderTopics = new OrderTopics(context)
   const failoverAlias = new FailoverAlias(context)
-  const bucket = bucketServices(context, report)
+  const bucket = bucketServices(context, report, sliced)
   const all = [
     ...(context.access === undefined ? [] : [context.access.grants]),
     context.changes,
@@ -132,12 +132,13 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
 function bucketServices(
   context: BrokerContext,
   report: BrokerReport,
+  sliced: SlicedRequests,
 ): Pick<BrokerServices, 'backup' | 'bucketProbe' | 'history'> {
   const backup = new ContinuousBackup(context, report)
   return {
     backup,
     bucketProbe: new BucketProbe(context, report),
-    history: new HistoryKeeper(context, report, backup),
+    history: new HistoryKeeper(context, report, backup, sliced),
   }
 }
 

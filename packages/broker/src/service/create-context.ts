@@ -33,12 +33,12 @@ import { addressTail, ownHost } from '../shared/own-host.ts'
 import { type Response, type Ticket, writeResponse } from '../shared/response-frames.ts'
 import { storeHostOf } from '../shared/store-host.ts'
 import { createAccess } from './access/create-access.ts'
-import { type BrokerContext, ByteBudget } from './context/context.ts'
+import { type BrokerContext, ByteBudget, type StoreWithHistory } from './context/context.ts'
 import type { OpenWork } from './context/open-work.ts'
 import type { BrokerReport } from './context/report.ts'
 import type { RoleView } from './context/role.ts'
 import { StateChanges } from './context/state-changes.ts'
-import type { LocalStore, StoreView } from './context/store-view.ts'
+import type { StoreView } from './context/store-view.ts'
 import { ConsumerGroups } from './groups/consumer-groups.ts'
 import { QueueLocks } from './groups/locks.ts'
 import { ConsumerOffsets } from './groups/offsets.ts'
@@ -83,7 +83,7 @@ export interface AgentDependencies {
   readonly clock: Clock
   readonly random: Random
   readonly port: CorePort
-  readonly store: LocalStore
+  readonly store: StoreView
   readonly report: BrokerReport
   /** What the broker group migrates from earlier brokers, if any. */
   readonly migrated?: MigratedState
@@ -179,7 +179,7 @@ function withHistory(
   { clock, report, settings, store }: AgentDependencies,
   role: RoleView,
   log: EventLog,
-): StoreView {
+): StoreWithHistory {
   const lookUp = hasBackup(settings) ? report.lookUp?.bind(report) : undefined
   return Object.assign(store, { history: new HistoryReader({ clock, log, role, store, lookUp }) })
 }
@@ -212,7 +212,13 @@ function debugLogOf({ report, settings, clock }: AgentDependencies): DebugLog {
 
 /** Each of the two asks the other. */
 function createTopics(
-  { clock, store, port, settings, report }: AgentDependencies & { readonly store: StoreView },
+  {
+    clock,
+    store,
+    port,
+    settings,
+    report,
+  }: AgentDependencies & { readonly store: StoreWithHistory },
   changes: StateChanges,
 ): Pick<BrokerContext, 'topics' | 'deduplicator'> {
   const log = eventLogOf(report.log)

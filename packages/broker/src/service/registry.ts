@@ -14,6 +14,7 @@ import { CONSUMER_GROUP_HANDLERS } from './groups/handlers.ts'
 import { PULL_HANDLERS } from './pull/handlers.ts'
 import { SEND_HANDLERS } from './send/handlers.ts'
 import { HISTORY_HANDLERS } from './tier/history-requests.ts'
+import { VERIFY_HANDLERS } from './tier/verify-requests.ts'
 import { RECALL_HANDLERS } from './timers/recall.ts'
 
 /** Their handlers read the store and change nothing, so they are repeated after a miss. */
@@ -38,6 +39,7 @@ export function requestHandlers(services: BrokerServices): ReadonlyMap<number, H
     CONSUMER_GROUP_HANDLERS,
     RECALL_HANDLERS,
     HISTORY_HANDLERS,
+    VERIFY_HANDLERS,
     ACCESS_HANDLERS,
     ADMIN_HANDLERS,
   ]

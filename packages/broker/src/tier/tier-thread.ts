@@ -1,4 +1,5 @@
 /** Wires up the tier thread, which alone talks to object storage. A simulation runs it too. */
+
 import { type Disk, damageReporter, LogFileReader } from '@ringledger/io/readers'
 import {
   BackupWriter,
@@ -8,7 +9,9 @@ import {
   type PackLimits,
   type PackWorkers,
   probeBucket,
+  Verifications,
 } from '@ringledger/tier'
+import type { LookupResult, PackLookupKind } from '@ringledger/tier/history'
 import { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
 import type { TierReport, TierRequest, TierWorkerData } from '../shared/wiring.ts'
@@ -30,6 +33,7 @@ export class TierThread {
   readonly #backup: BackupWriter
   readonly #packs: BucketPacks
   readonly #uploader: HistoryUploader
+  readonly #verifications: Verifications
   readonly #probe: () => Promise<string>
 
   constructor(
@@ -47,6 +51,7 @@ export class TierThread {
     })
     this.#note = note
     this.#arena = arena
+    this.#verifications = new Verifications(store, limits)
     this.#probe = () => probeBucket(store, settings.brokerName)
     this.#backup = new BackupWriter({
       store,
@@ -82,9 +87,9 @@ export class TierThread {
       void this.#probe().then((problem) => this.#note({ kind: 'bucketProbed', problem }))
     } else {
       const { id, request } = message
-      void this.#packs
-        .lookup(request)
-        .then((result) => this.#note({ kind: 'lookedUp', id, result }))
+      const respond = (result: LookupResult): void => this.#note({ kind: 'lookedUp', id, result })
+      if (request.kind === 'verify') respond(this.#verifications.poll(request))
+      else void this.#packs.lookup<PackLookupKind>(request).then(respond)
     }
   }
 

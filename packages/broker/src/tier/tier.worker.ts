@@ -1,14 +1,19 @@
 /** Entry of the tier thread. The main thread terminates it, on a leader after a last upload. */
+
 import { parentPort, workerData } from 'node:worker_threads'
 import { NodeDisk } from '@ringledger/io/readers'
 import { openObjectStore, poolWorkers } from '@ringledger/tier'
 import { objectStoreOf } from '../settings/object-store-keys.ts'
 import { type TierRequest, type TierWorkerData, transferListOf } from '../shared/wiring.ts'
+import { keysInFile } from './current-keys.ts'
 import { TierThread } from './tier-thread.ts'
 
 const data = workerData as TierWorkerData
 const thread = new TierThread(data, {
-  store: await openObjectStore(objectStoreOf(data.settings)),
+  store: await openObjectStore({
+    ...objectStoreOf(data.settings),
+    currentKeys: () => keysInFile(data.settings),
+  }),
   disk: new NodeDisk(),
   workers: await poolWorkers(),
   note: (report) => parentPort?.postMessage(report, transferListOf(report)),

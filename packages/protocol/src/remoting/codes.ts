@@ -196,6 +196,9 @@ export const RequestCode = {
   /** RingLedger extensions: accept a gap in a history, and take over a predecessor's packs. */
   SKIP_HISTORY: 900_040,
   ADOPT_HISTORY: 900_041,
+  /** RingLedger extensions: check the backup and the packs, and give up the lost ones. */
+  VERIFY_BUCKET: 900_042,
+  ACCEPT_LOST_PACKS: 900_043,
   BATCH_ACK_MESSAGE: 200_151,
 } as const
 

@@ -18,6 +18,8 @@ export interface HistoryClass {
   readonly cursor: number
   readonly nextPack: number
   readonly writers: readonly PackWriter[]
+  /** The packs [first, end) whose loss an operator has accepted. 0.3.0 ignores it. */
+  readonly lost?: Pairs
 }
 
 /** A topic's messages between two log positions, which are in the packs of one class. */
@@ -44,7 +46,7 @@ export interface HistoryTopic {
   readonly trimmedRetentionMs: number
   /** By queue id; 0 for a queue that is missing. */
   readonly firstOffsets: ReadonlyMap<number, number>
-  /** `mqadmin tier skip` has left messages out. */
+  /** `mqadmin tier skip` or `tier lost` has left messages out. */
   readonly hasGap: boolean
   /** Of its messages in packs, uncompressed. Expired ones are deducted with the mean size. */
   readonly messageCount: number
@@ -87,7 +89,7 @@ export type HistoryRecord =
   /** Changes nothing. Releases without history halt at it. */
   | { kind: 'tier' }
   /** `pack`: the class's next pack is uploaded, and has its messages up to `cursor`. */
-  | { kind: 'tierClass'; classId: number; cursor: number; pack?: PackWriter }
+  | { kind: 'tierClass'; classId: number; cursor: number; pack?: PackWriter; lost?: Pairs[number] }
   /** Raises first offsets, by queue id, and first packs, by the `fromPosition` of their span. */
   | {
       kind: 'tierTopic'
@@ -96,6 +98,7 @@ export type HistoryRecord =
       firstOffsets: Pairs
       firstPacks: Pairs
       trimmedRetentionMs?: number
+      hasGap?: true
     }
   /** A pack has added this number of messages and bytes to each span, by its `fromPosition`. */
   | { kind: 'tierSize'; sizes: readonly (readonly [number, number, number])[] }
@@ -147,13 +150,19 @@ const span = objectOf({
 
 const RECORDS: Readonly<Record<HistoryRecord['kind'], Shape>> = {
   tier: {},
-  tierClass: { classId: count, cursor: count, pack: optional(writer) },
+  tierClass: {
+    classId: count,
+    cursor: count,
+    pack: optional(writer),
+    lost: optional((pair) => pairs([pair])),
+  },
   tierTopic: {
     topic: text,
     id: count,
     firstOffsets: pairs,
     firstPacks: pairs,
     trimmedRetentionMs: optional(count),
+    hasGap: optional((value) => value === true),
   },
   tierSize: { sizes: tuples(3) },
   tierSkip: { position: count },
@@ -169,7 +178,13 @@ const ROWS: Readonly<Record<HistoryRow['row'], Shape>> = {
     adopterId: text,
     adoptedIds: listOf(groupId),
   },
-  class: { id: count, cursor: count, nextPack: count, writers: listOf(writer) },
+  class: {
+    id: count,
+    cursor: count,
+    nextPack: count,
+    writers: listOf(writer),
+    lost: optional(pairs),
+  },
   topic: {
     name: text,
     id: count,

@@ -195,7 +195,7 @@ export class HistoryTable {
     return true
   }
 
-  #advance({ classId, cursor, pack }: RecordOf<'tierClass'>): boolean {
+  #advance({ classId, cursor, pack, lost }: RecordOf<'tierClass'>): boolean {
     let row = this.#classes.get(classId)
     // The cursor of any other pack would pass messages that are in no recorded one.
     if (row === undefined || (pack !== undefined && pack.firstPack !== row.nextPack)) return false
@@ -204,6 +204,12 @@ export class HistoryTable {
       const isSame = last?.groupId === pack.groupId && last.term === pack.term
       const writers = isSame ? row.writers : [...row.writers, pack]
       row = { ...row, nextPack: row.nextPack + 1, writers }
+    }
+    if (lost !== undefined) {
+      const spans = [...this.#topics.values()].flatMap((topic) => topic.spans)
+      const isInSpan = ([, endPack]: typeof lost): boolean =>
+        spans.some((span) => span.classId === classId && span.firstPack < endPack)
+      row = { ...row, lost: [...(row.lost ?? []), lost].filter(isInSpan) }
     }
     this.#classes.set(classId, { ...row, cursor: Math.max(row.cursor, cursor) })
     this.#finishSpans()
@@ -264,6 +270,7 @@ export class HistoryTable {
         ...topic,
         ...sizeAfter(topic, firstOffsets),
         trimmedRetentionMs,
+        hasGap: topic.hasGap || record.hasGap === true,
         spans: spans.filter(isNeeded),
       },
       firstOffsets,

@@ -2,17 +2,21 @@
  * Reads a broker group's log back from a bucket. Invariants: the result is one unbroken chain of
  * entries from a usable start; an object that cannot be read is an error, never the end of the log.
  */
+
 import { LedgerError } from '@ringledger/base'
 import { checkEntry, EntryChain } from '@ringledger/protocol'
 import { type ByteRange, type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
-import { retried } from '../objects/retries.ts'
+import { listAll, retried } from '../objects/retries.ts'
+import { chainFrom } from './catalog.ts'
 import { storedMsOf } from './entry-time.ts'
 import {
   type BackupSource,
   crcOf,
   decodeSource,
+  LOG_DIRECTORY,
   type LogObject,
   logKey,
+  logObjectsOf,
   type Start,
   startKey,
 } from './keys.ts'
@@ -54,7 +58,7 @@ export async function* readBackup(store: ObjectStore, plan: RestorePlan): AsyncG
   const { directory, start, end, untilMs } = plan
   const chain = new EntryChain(plan.source.segmentBytes)
   chain.startAt(start.position)
-  for await (const [object, bytes] of download(store, plan)) {
+  for await (const [object, bytes] of downloadAll(store, plan)) {
     const { position } = chain
     let later: LogPoint | undefined
     const url = `${store.location}/${directory}${logKey(object)}`
@@ -98,9 +102,36 @@ export function readLogObject(
   return readChecked(store, directory + logKey(object), object.crc, range)
 }
 
+/** A leader that is still running may meanwhile have merged small objects into a large one. */
+async function* downloadAll(
+  store: ObjectStore,
+  plan: RestorePlan,
+): AsyncGenerator<[LogObject, Buffer]> {
+  const { directory, end } = plan
+  let { objects } = plan
+  for (let { position } = plan.start; position < end.position; ) {
+    try {
+      for await (const piece of download(store, directory, objects)) {
+        yield piece
+        position = piece[0].to
+        if (position >= end.position) return
+      }
+      return
+    } catch (error) {
+      if (!(error instanceof ObjectStoreError) || error.code !== 'missing') throw error
+      const missing = logKey(objects.find(({ to }) => to > position) as LogObject)
+      objects = chainFrom(position, logObjectsOf(await listAll(store, directory + LOG_DIRECTORY)))
+      const isReplaced =
+        (objects.at(-1)?.to ?? 0) >= end.position && logKey(objects[0]!) !== missing
+      if (!isReplaced) throw error
+    }
+  }
+}
+
 async function* download(
   store: ObjectStore,
-  { directory, objects }: RestorePlan,
+  directory: string,
+  objects: readonly LogObject[],
 ): AsyncGenerator<[LogObject, Buffer]> {
   const reads: Promise<Buffer>[] = []
   let next = 0

@@ -4,6 +4,7 @@
  * starts the work that is due. Invariants: the status never claims more than a restore would get;
  * nothing is added to a backup whose newest bytes differ from this log.
  */
+
 import { LedgerError } from '@ringledger/base'
 import { type FailureReason, type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import { listAll, type OnFailure, remove, retried, upload } from '../objects/retries.ts'
@@ -24,6 +25,7 @@ import {
   startsOf,
 } from './keys.ts'
 import { type LocalLog, migrationObstacle, readUpload, type Upload } from './local-log.ts'
+import { mergeableRuns, Replacements } from './merge.ts'
 import { listNewest, newestFirst } from './newest-objects.ts'
 
 /** One connection to S3 carries less than a broker can write. */
@@ -86,7 +88,8 @@ class TermBackup {
   readonly #times: CommitTimes
   readonly #running = new Map<Task, Promise<void>>()
   readonly #problems: Record<Task, string> = { upload: '', survey: '' }
-  /** At most `PARALLEL_UPLOADS`. */
+  readonly #replacements = new Replacements()
+  /** At most `PARALLEL_UPLOADS`, and one for a merge. */
   readonly #freeBuffers: Buffer[] = []
   #progress: LogProgress
   /** Undefined until the bucket is known to hold this log. */
@@ -280,7 +283,7 @@ class TermBackup {
     this.#nextStart = undefined
   }
 
-  /** Lists the bucket, which also finds objects that somebody has deleted, and deletes garbage. */
+  /** Lists the bucket, which finds objects that somebody has deleted, and then tidies it. */
   async #survey(): Promise<void> {
     const { store, rewindMs } = this.#dependencies
     const found = new Catalog()
@@ -294,11 +297,32 @@ class TermBackup {
     this.#surveyAtMs = this.#progress.monotonicMs + SURVEY_INTERVAL_MS
     this.#problems.survey = ''
     void this.#run('upload')
-    for (const key of garbageOf(found, objects, this.#progress.wallMs - rewindMs)) {
+    const garbage = garbageOf(found, objects, this.#progress.wallMs - rewindMs)
+    const replaced = this.#replacements.replacedIn(objects, this.#progress.monotonicMs)
+    for (const key of new Set(garbage.concat(replaced))) {
       if (this.#hasEnded) return
       await remove(store, this.#directory + key, this.#onFailure)
       if (!key.startsWith(START_DIRECTORY)) continue
       found.starts = found.starts.filter((start) => startKey(start) !== key)
+    }
+    await this.#merge(objects)
+  }
+
+  async #merge(objects: readonly LogObject[]): Promise<void> {
+    const { log } = this.#dependencies
+    const firstPosition = Math.max(this.#progress.firstPosition, log.raftFirstPosition)
+    try {
+      for (let { from, to } of mergeableRuns(objects, firstPosition)) {
+        while (from < to && to <= this.#limit && !this.#hasEnded) {
+          const read = await readUpload(log, from, to, this.#freeBuffers)
+          await this.#putLog(read)
+          this.#replacements.add(read.object, this.#progress.monotonicMs)
+          from = read.object.to
+        }
+      }
+    } catch (error) {
+      // Retention or a repair has come between, and the small objects serve as well.
+      if (!(error instanceof LedgerError)) throw error
     }
   }
 
@@ -328,8 +352,8 @@ class TermBackup {
     throw new LedgerError(
       'CONFLICT',
       `${this.#dependencies.store.location}/${this.#directory} has entries that this log does ` +
-        'not have. If the disks of the broker group were copied or rolled back, set another ' +
-        'objectStorePrefix',
+        'not have. If the disks of the broker group were copied or rolled back, stop its replicas, ' +
+        'and give it a new id with mqadmin store force-new-group. Keep objectStorePrefix',
     )
   }
 
@@ -345,7 +369,18 @@ class TermBackup {
     await log.files.readAsync(from, to, own)
     const range = { offset: from - object.from, sizeBytes: own.length }
     const get = (): Promise<Buffer> => store.get(this.#directory + logKey(object), range)
-    return own.equals(await retried(get, this.#onFailure))
+    try {
+      return own.equals(await retried(get, this.#onFailure))
+    } catch (error) {
+      const isTruncated = error instanceof ObjectStoreError && error.code === 'corrupt'
+      if (!isTruncated || object.from < this.#progress.firstPosition) throw error
+      // The checksum in its key still tells whether it had this log.
+      const whole = Buffer.alloc(to - object.from)
+      await log.files.readAsync(object.from, to, whole)
+      if (crcOf(whole) !== object.crc) return false
+      await this.#put(logKey(object), whole, object.crc)
+      return true
+    }
   }
 
   /** Without a start, nothing can be restored before the next one, which is complete later. */

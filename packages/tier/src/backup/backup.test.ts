@@ -10,6 +10,7 @@ import { readBackup } from './backup-reader.ts'
 import { BackupWriter } from './backup-writer.ts'
 import { CommitTimes } from './commit-times.ts'
 import { findBackup } from './find-backup.ts'
+import { logKey } from './keys.ts'
 import { planRestore } from './restore-plan.ts'
 
 const ENTRY_BYTES = 1_024
@@ -25,10 +26,10 @@ const GROUP_ID = '0123456789abcdef'
 const DIRECTORY = `${GROUP_ID}/`
 
 /** By default, the store time of an entry is its number, from 1 on. */
-function entries(fill: number, areSealed = true, timesMs: number[] = []): Buffer {
-  const bytes = Buffer.alloc(20 * ENTRY_BYTES)
+function entries(fill: number, areSealed = true, timesMs: number[] = [], count = 20): Buffer {
+  const bytes = Buffer.alloc(count * ENTRY_BYTES)
   const view = new DataView(bytes.buffer)
-  for (let index = 0, chainCrc = 0; index < 20; index++) {
+  for (let index = 0, chainCrc = 0; index < count; index++) {
     const position = index * ENTRY_BYTES
     bytes.fill(fill, position + 200, position + ENTRY_BYTES)
     view.setBigInt64(position + 48 + storeTimestampAt(0), BigInt(timesMs[index] ?? index + 1))
@@ -219,3 +220,50 @@ test('sealed packs get a further start, and restores stop reaching them with the
   await assert.rejects(restored(store, { untilMs: 3 }), /cannot be restored to a time before/)
   assert.deepEqual(await restored(store), part(0, 9))
 })
+
+test('small objects are merged, also while a restore reads them', async () => {
+  const store = new FakeObjectStore()
+  const bytes = entries(1, true, [], 1_000)
+  const report = await leader(store, { bytes })
+  const counts = []
+  let plan = {}
+  // 100 uploads per hour.
+  for (let end = 1; end <= 1_000; end++) {
+    await report(0, end, end * 36_000)
+    counts.push(store.objects.size)
+    if (end === 90) plan = await planRestore(store, DIRECTORY)
+  }
+  assert.ok(Math.max(...counts) < 450, `${Math.max(...counts)} objects`)
+  assert.ok((await restored(store)).equals(bytes))
+  assert.ok(
+    (await restored(store, { untilPosition: 51 * ENTRY_BYTES })).equals(
+      bytes.subarray(0, 51 * ENTRY_BYTES),
+    ),
+  )
+  assert.ok(!store.objects.has(DIRECTORY + logKey(plan.objects[1])))
+  const pieces = await Array.fromAsync(readBackup(store, plan))
+  assert.ok(
+    Buffer.concat(pieces.map((one) => one.bytes)).equals(bytes.subarray(0, 90 * ENTRY_BYTES)),
+  )
+})
+
+test('a new leader repairs a truncated newest object, unless it is of another log', async () => {
+  for (const fill of [1, 2]) {
+    const store = new FakeObjectStore()
+    await (await leader(store))(0, 2)
+    const key = store.objects.keys().find((one) => one.includes('/log/'))
+    store.objects.set(key, store.objects.get(key).subarray(0, 10))
+    const report = await leader(store, { bytes: entries(fill) })
+    const { problem } = await eventuallyListed(report)
+    if (fill === 2) assert.match(problem, /store force-new-group/)
+    else assert.deepEqual(await restored(store), part(0, 3))
+  }
+})
+
+/** The retries of a request have pauses. */
+async function eventuallyListed(report) {
+  for (;;) {
+    const status = await report(0, 3)
+    if (status.problem !== '' || status.restorable?.position === 3 * ENTRY_BYTES) return status
+  }
+}

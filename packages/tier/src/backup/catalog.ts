@@ -78,3 +78,16 @@ export function garbageOf(
     ...objects.filter(({ to }) => to <= kept.position).map(logKey),
   ]
 }
+
+/** Objects overlap where two leaders, two attempts or a merge have uploaded the same entries. */
+export function chainFrom(position: number, all: readonly LogObject[]): LogObject[] {
+  const chain: LogObject[] = []
+  let end = position
+  for (const object of all.toSorted((one, other) => one.from - other.from || other.to - one.to)) {
+    if (object.from > end) break
+    if (object.to <= end) continue
+    chain.push(object)
+    end = object.to
+  }
+  return chain
+}

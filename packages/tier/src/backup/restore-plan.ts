@@ -13,7 +13,7 @@ import {
   readLogObject,
   readSource,
 } from './backup-reader.ts'
-import { Catalog } from './catalog.ts'
+import { Catalog, chainFrom } from './catalog.ts'
 import { timeOf } from './entry-time.ts'
 import {
   LOG_DIRECTORY,
@@ -47,7 +47,11 @@ export async function planRestore(
   const catalog = new Catalog()
   // Starts first: each was written after the log that it needs.
   catalog.starts = startsOf(await listAll(store, directory + START_DIRECTORY))
-  const all = newestFirst(logObjectsOf(await listAll(store, directory + LOG_DIRECTORY)))
+  const all = await listLog(
+    store,
+    directory,
+    Math.min(...catalog.starts.map((one) => one.position)),
+  )
   catalog.add(all)
   const start = catalog.newestStart(untilMs, untilPosition)
   if (start === undefined) throw noStart(url, catalog, untilPosition < NO_LIMIT)
@@ -66,6 +70,20 @@ export async function planRestore(
   const objects = chain.slice(0, chain.findIndex(({ to }) => to >= end.position) + 1)
   const unusableToMs = isLimited ? 0 : (afterGap[0]?.storedMs ?? 0)
   return { directory, source, start, end, objects, untilMs, unusableToMs }
+}
+
+/** The newest first. A listing can miss both the objects that a leader merges and their merge. */
+async function listLog(
+  store: ObjectStore,
+  directory: string,
+  fromPosition: number,
+): Promise<LogObject[]> {
+  const names = await listAll(store, directory + LOG_DIRECTORY)
+  const all = newestFirst(logObjectsOf(names))
+  if (chainFrom(fromPosition, all).at(-1)?.to === all[0]?.to || fromPosition === NO_LIMIT)
+    return all
+  const again = await listAll(store, directory + LOG_DIRECTORY)
+  return newestFirst(logObjectsOf([...new Set(names.concat(again))]))
 }
 
 /** After the last wanted entry, so that a clock which was ahead for a while cuts nothing off. */
@@ -119,17 +137,4 @@ function notReached(url: string, catalog: Catalog, last: LogObject, hasGap: bool
   const later = next === undefined ? '' : `, or a time from ${timeOf(next.atMs)} on`
   const text = `the backup does not reach the requested point, and nothing was changed: ${url}`
   return new LedgerError('BAD_REQUEST', `${text} ${found}${later}`)
-}
-
-/** Objects overlap where two leaders, or two attempts, have uploaded the same entries. */
-function chainFrom(position: number, all: readonly LogObject[]): LogObject[] {
-  const chain: LogObject[] = []
-  let end = position
-  for (const object of all.toSorted((one, other) => one.from - other.from || other.to - one.to)) {
-    if (object.from > end) break
-    if (object.to <= end) continue
-    chain.push(object)
-    end = object.to
-  }
-  return chain
 }

@@ -12,11 +12,14 @@ export interface PackWriter {
   readonly term: number
 }
 
-/** The recorded packs [firstPack, endPack) of one class, all of which are in the bucket. */
-export interface PackRun {
+/** The recorded packs [firstPack, endPack) of one class. */
+export interface PackRange {
   readonly classId: number
   readonly firstPack: number
   readonly endPack: number
+}
+
+export interface PackRun extends PackRange {
   readonly writers: readonly PackWriter[]
 }
 
@@ -50,6 +53,41 @@ export interface LookupRequests {
     readonly maxCount: number
     readonly maxBytes: number
   }
+  /** Where the queue ends in some packs, and begins in later ones. */
+  edges: {
+    readonly before: readonly SpanRun[]
+    readonly after: readonly SpanRun[]
+    readonly queueId: number
+  }
+  /** The first request with an id starts a verification, and later ones ask for its progress. */
+  verify: {
+    readonly id: string
+    readonly isDeep: boolean
+    readonly runs: readonly PackRun[]
+    /** A restore of this broker group must reach the position. */
+    readonly backup: { readonly groupId: string; readonly position: number } | undefined
+  }
+}
+
+export interface LostPacks extends PackRange {
+  endPack: number
+  /** Of the first one. */
+  readonly cause: string
+  /** The store times of the intact packs around them. */
+  readonly afterMs: number | undefined
+  beforeMs?: number
+}
+
+export interface Verified {
+  isDone: boolean
+  /** Why it has ended early, or a restore would fail; empty if neither. */
+  problem: string
+  readonly packCount: number
+  checkedPacks: number
+  logBytes: number
+  checkedLogBytes: number
+  restoreEnd?: { readonly position: number; readonly storedMs: number }
+  readonly lost: LostPacks[]
 }
 
 /** `bytes` are stored messages, one after another, in a buffer that may be transferred. */
@@ -63,19 +101,29 @@ export interface LookupResults {
   time: { readonly offset: number; readonly storedMs: number }
   /** Empty if no pack has it. The caller checks the topic's id and the queue's first offset. */
   position: { readonly bytes: Uint8Array }
-  /** The newest first. The caller checks the queues' first offsets. */
-  key: { readonly count: number; readonly bytes: Uint8Array }
+  /**
+   * The newest first. The caller checks the queues' first offsets. `loss`: why a pack that may have
+   * further ones cannot be read.
+   */
+  key: { readonly count: number; readonly bytes: Uint8Array; readonly loss?: string }
+  /** Without a message there, 0 and Infinity. Undefined: a lost pack may have the first one. */
+  edges: { readonly endOffset: number; readonly firstOffset: number | undefined }
+  verify: Verified
 }
 
 export type LookupKind = keyof LookupRequests
+export type PackLookupKind = Exclude<LookupKind, 'verify'>
 export type LookupRequest<Kind extends LookupKind = LookupKind> = {
   [One in Kind]: { readonly kind: One } & LookupRequests[One]
 }[Kind]
 
 export interface LookupFailure {
   readonly kind: 'failed'
-  /** `busy`: too many lookups are in progress. `tooWide`: only a narrower time range helps. */
-  readonly reason: FailureReason | 'busy' | 'tooWide'
+  /**
+   * `busy`, `tooMany`: too many lookups or verifications are in progress. `tooWide`: only a
+   * narrower time range helps.
+   */
+  readonly reason: FailureReason | 'busy' | 'tooMany' | 'tooWide'
   readonly message: string
 }
 
@@ -99,6 +147,8 @@ export interface Expiry {
   readonly firstOffsets: [number, number][]
   /** By span id; only those that rise. */
   readonly firstPacks: [number, number][]
+  /** One of them is lost, so `firstOffsets` may lack queues, or be too low. */
+  readonly hasLostPack?: boolean
 }
 
 /** The tier thread's access to packs. Except in `lookup`, a failure is an `ObjectStoreError`. */
@@ -110,12 +160,12 @@ export interface Packs {
    * of the earlier ones, which are read for it. `open` is used up unless the call fails.
    */
   seal(open: OpenPack, earlier: PackRun, spanIds: readonly number[]): Promise<Buffer>
-  /** The newest store time in the first pack of `spans`; undefined if they have no pack. */
+  /** No message of the first pack of `spans` is later; undefined if no pack tells that. */
   firstPackStoredMs(spans: readonly SpanRun[]): Promise<number | undefined>
   /** Covers a bounded number of packs, so a later call may get further. */
   expiry(spans: readonly SpanRun[], beforeMs: number): Promise<Expiry>
   /** Settles within a deadline, and rejects only because of a bug. */
-  lookup<Kind extends LookupKind>(request: LookupRequest<Kind>): Promise<LookupResult<Kind>>
+  lookup<Kind extends PackLookupKind>(request: LookupRequest<Kind>): Promise<LookupResult<Kind>>
 }
 
 /** The part of the replicated rows from which requests are made. */
@@ -128,7 +178,14 @@ export interface SpanRow {
   readonly endPack?: number
 }
 type TopicRow = { readonly spans: readonly SpanRow[] }
-type ClassRows = ReadonlyMap<number, { nextPack: number; writers: readonly PackWriter[] }>
+type ClassRows = ReadonlyMap<number, ClassRow>
+
+export interface ClassRow {
+  readonly nextPack: number
+  readonly writers: readonly PackWriter[]
+  /** The packs [first, end) whose loss an operator has accepted. */
+  readonly lost?: readonly (readonly [number, number])[]
+}
 
 export function spanRunsOf({ spans }: TopicRow, classes: ClassRows): SpanRun[] {
   return spans.map(({ fromPosition, classId, firstPack, endPack }) => {
@@ -148,6 +205,31 @@ export function packRunsOf(topics: Iterable<TopicRow>, classes: ClassRows): Pack
     else if (last.endPack < run.endPack) runs[runs.length - 1] = { ...last, endPack: run.endPack }
   }
   return runs
+}
+
+/** Splits runs around other packs, and leaves out empty ones. */
+export function withoutPacks<Run extends PackRun>(
+  runs: readonly Run[],
+  others: readonly PackRange[],
+): Run[] {
+  const hasPacks = (run: Run): boolean => run.firstPack < run.endPack
+  let parts = runs.filter(hasPacks)
+  for (const { classId, firstPack, endPack } of others) {
+    parts = parts.flatMap((run) => {
+      if (run.classId !== classId) return [run]
+      const before = { ...run, endPack: Math.min(run.endPack, firstPack) }
+      return [before, { ...run, firstPack: Math.max(run.firstPack, endPack) }].filter(hasPacks)
+    })
+  }
+  return parts
+}
+
+/** The parts that readers use. */
+export function withoutLost<Run extends PackRun>(runs: readonly Run[], classes: ClassRows): Run[] {
+  const lost = [...classes].flatMap(([classId, { lost = [] }]) =>
+    lost.map(([firstPack, endPack]) => ({ classId, firstPack, endPack })),
+  )
+  return withoutPacks(runs, lost)
 }
 
 export function writerOf(writers: readonly PackWriter[], pack: number): PackWriter | undefined {

@@ -66,13 +66,22 @@ export async function findExpiry(
     ...span,
     firstPack: firstPacks.get(span.spanId) ?? span.firstPack,
   })
+  let hasLostPack = false
   while (oldestMs < beforeMs) {
     const found = await packs.expiry(spans, beforeMs)
     if (found.firstPacks.length === 0) break
     for (const [queueId, offset] of found.firstOffsets) firstOffsets.set(queueId, offset)
     for (const [spanId, pack] of found.firstPacks) firstPacks.set(spanId, pack)
+    hasLostPack ||= found.hasLostPack === true
     spans = spans.map(raised)
   }
   if (firstPacks.size === 0 && retentionMs === trimmedRetentionMs) return undefined
-  return { name, id, retentionMs, firstOffsets: [...firstOffsets], firstPacks: [...firstPacks] }
+  return {
+    name,
+    id,
+    retentionMs,
+    firstOffsets: [...firstOffsets],
+    firstPacks: [...firstPacks],
+    hasLostPack,
+  }
 }

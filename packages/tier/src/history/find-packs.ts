@@ -1,7 +1,12 @@
-/** Tells a restore whether a prefix has a history, which the restored broker group may need. */
+/** Tells a restore whether a prefix has a history, and a leader whether it has its own. */
+
+import { LedgerError } from '@ringledger/base'
 import { GROUP_DIRECTORY } from '../backup/keys.ts'
-import type { ObjectStore } from '../objects/object-store.ts'
-import { listAll } from '../objects/retries.ts'
+import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
+import { listAll, type OnFailure, retried } from '../objects/retries.ts'
+import { type PackWriter, packKey, packRunsOf, withoutLost, writerOf } from './contract.ts'
+import { orFailure } from './pack-search.ts'
+import type { HistoryRows } from './uploader-messages.ts'
 
 /** Below any group id, because a broker group also reads the packs of its predecessors. */
 export async function hasPacks(store: ObjectStore): Promise<boolean> {
@@ -11,4 +16,37 @@ export async function hasPacks(store: ObjectStore): Promise<boolean> {
     if ((await listAll(store, directory)).some(isClass)) return true
   }
   return names.some(isClass)
+}
+
+/**
+ * Any one pack identifies the bucket, so the loss of others stops no upload. It tries the newest
+ * of each run, and older ones at growing distances. @throws LedgerError CONFLICT, ObjectStoreError
+ */
+export async function requirePacks(
+  store: ObjectStore,
+  { topics, classes }: HistoryRows,
+  onFailure: OnFailure,
+): Promise<void> {
+  const runs = withoutLost(packRunsOf(topics, classes), classes)
+  let missing: string | undefined
+  for (const { classId, firstPack, endPack, writers } of runs) {
+    for (let back = 1, pack = endPack; pack > firstPack; back *= 2) {
+      pack = Math.max(firstPack, endPack - back)
+      const { groupId, term } = writerOf(writers, pack) as PackWriter
+      const key = packKey(groupId, classId, pack, term)
+      const found = await orFailure(
+        retried(() => store.get(key, { offset: 0, sizeBytes: 1 }), onFailure),
+      )
+      // Even a truncated pack identifies the bucket.
+      if (!(found instanceof ObjectStoreError) || found.code === 'corrupt') return
+      if (found.code !== 'missing') throw found
+      missing ??= key
+    }
+  }
+  if (missing === undefined) return
+  throw new LedgerError(
+    'CONFLICT',
+    `${store.location} lacks the pack ${missing} and the older ones. Set the bucket and the prefix ` +
+      'that have the history. If it is lost, list and accept that with mqadmin tier lost',
+  )
 }

@@ -16,7 +16,7 @@ import {
 } from './pack-format.ts'
 import { forEachKey, type HashKey, positionAt } from './pack-messages.ts'
 import type { Pack } from './pack-reader.ts'
-import { numbersIn, orFailure, type Search } from './pack-search.ts'
+import { numbersIn, orFailure, orIfLost, type Search } from './pack-search.ts'
 import { MAX_RESULT_BYTES, transferableOf } from './queue-lookups.ts'
 
 const GROUPS_AT_ONCE = 32
@@ -83,6 +83,7 @@ export class KeyLookup {
   readonly #key: Buffer
   readonly #found: Buffer[] = []
   #foundBytes = 0
+  #loss: string | undefined
 
   constructor(search: Search, query: KeyQuery) {
     this.#search = search
@@ -120,7 +121,14 @@ export class KeyLookup {
   }
 
   #result(): LookupResults['key'] {
-    return { count: this.#found.length, bytes: transferableOf(this.#found) }
+    const loss = this.#loss
+    return { count: this.#found.length, bytes: transferableOf(this.#found), ...(loss && { loss }) }
+  }
+
+  /** A lost pack hides only its own messages. */
+  #noteLoss(error: ObjectStoreError): void {
+    if (!error.isLoss) throw error
+    this.#loss ??= error.message
   }
 
   #isInTime({ minStoredMs, maxStoredMs }: TimeRange): boolean {
@@ -150,10 +158,13 @@ export class KeyLookup {
     const [start, end] = [group * packsPerIndex, (group + 1) * packsPerIndex]
     const packs = numbersIn(Math.max(start, span.firstPack), Math.min(end, span.endPack))
     if (end > span.endPack) return packs
-    const pack = await this.#search.open(span, end - 1)
-    const { index } = pack.summary
-    if (index === undefined) return packs
-    const members = this.#isInTime(index) ? await this.#targetsOf(pack, INDEX_KEYS, hash) : []
+    const pack = await orIfLost(this.#search.open(span, end - 1))
+    const index = pack?.summary.index
+    if (pack === undefined || index === undefined) return packs
+    const members = this.#isInTime(index)
+      ? await orIfLost(this.#targetsOf(pack, INDEX_KEYS, hash))
+      : []
+    if (members === undefined) return packs
     const [from, to] = index.unindexed
     return packs.filter((one) => members.includes(one - start) || (one >= from && one < to))
   }
@@ -179,8 +190,8 @@ export class KeyLookup {
       const probes = packs.splice(0, PACKS_AT_ONCE).map((pack) => orFailure(probe(pack)))
       for (const probed of await Promise.all(probes)) {
         if (this.#isDone) return
-        if (probed instanceof ObjectStoreError) throw probed
-        await this.#take(span, probed.pack, probed.targets)
+        if (probed instanceof ObjectStoreError) this.#noteLoss(probed)
+        else await this.#take(span, probed.pack, probed.targets)
       }
     }
   }
@@ -198,8 +209,10 @@ export class KeyLookup {
     while (targets.length > 0 && !this.#isDone) {
       search.checkDeadline()
       const newest = targets.splice(-MESSAGES_AT_ONCE).reverse()
-      for (const message of await Promise.all(newest.map(read))) {
-        if (message === undefined || this.#isDone) continue
+      for (const message of await Promise.all(newest.map((one) => orFailure(read(one))))) {
+        if (this.#isDone) return
+        if (message instanceof ObjectStoreError) this.#noteLoss(message)
+        if (!Buffer.isBuffer(message)) continue
         // A copy, which does not keep its block in memory.
         this.#found.push(Buffer.from(message))
         this.#foundBytes += message.length

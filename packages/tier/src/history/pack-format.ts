@@ -59,6 +59,15 @@ export class Table<Column extends string> {
   }
 }
 
+export function rowsOf<Column extends string>(
+  table: Table<Column>,
+  pages: Buffer[],
+): Row<Column>[] {
+  return pages.flatMap((page) =>
+    Array.from({ length: table.count(page) }, (_, at) => table.read(page, at)),
+  )
+}
+
 export type TableName = 'slices' | 'ends' | 'positions' | 'keys' | 'indexKeys'
 type QueueEndColumn = 'spanId' | 'queueId' | 'endOffset' | 'lastStoredMs'
 type SliceColumn = QueueEndColumn | 'count' | 'blockAt' | 'blockBytes' | 'at' | 'sizeBytes'

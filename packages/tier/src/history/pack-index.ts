@@ -4,7 +4,7 @@
  */
 import { ObjectStoreError } from '../objects/object-store.ts'
 import type { PackRun } from './contract.ts'
-import { ENDS, KEYS, type QueueEnd, type Row, SLICES, type Table } from './pack-format.ts'
+import { ENDS, KEYS, type QueueEnd, rowsOf, SLICES } from './pack-format.ts'
 import type { Pack, PackReader } from './pack-reader.ts'
 import { numbersIn } from './pack-search.ts'
 import { copyIndexKeys, type IndexInput, joinTimes, mergeEnds, NO_TIMES } from './pack-writer.ts'
@@ -28,8 +28,7 @@ export async function readIndexInput(
     unindexed = [Math.min(from, unindexed?.[0] ?? from), Math.max(end, unindexed?.[1] ?? end)]
   }
   const orLeaveOut = (from: number, end: number) => (error: unknown) => {
-    const isLost = error instanceof ObjectStoreError && ['missing', 'corrupt'].includes(error.code)
-    if (!isLost) throw error
+    if (!(error instanceof ObjectStoreError && error.isLoss)) throw error
     leaveOut(from, end)
   }
   let ends: Buffer = Buffer.alloc(0)
@@ -71,8 +70,4 @@ export async function readIndexInput(
     await Promise.all(added)
   }
   return { ...times, unindexed: unindexed ?? [0, 0], ends, keys, keysEnd }
-}
-
-function rowsOf<Column extends string>(table: Table<Column>, pages: Buffer[]): Row<Column>[] {
-  return pages.flatMap((page) => numbersIn(0, table.count(page)).map((at) => table.read(page, at)))
 }

@@ -93,6 +93,14 @@ export async function orFailure<Result>(
   }
 }
 
+/** Undefined if a pack is missing or corrupt. */
+export async function orIfLost<Result>(promise: Promise<Result>): Promise<Result | undefined> {
+  const result = await orFailure(promise)
+  if (!(result instanceof ObjectStoreError)) return result
+  if (result.isLoss) return undefined
+  throw result
+}
+
 export function numbersIn(from: number, end: number): number[] {
   return Array.from({ length: Math.max(0, end - from) }, (_, index) => from + index)
 }
@@ -113,8 +121,13 @@ function reaches(row: QueueEnd, { offset, timeMs }: Target): boolean {
 }
 
 /** No earlier slice can have the target. */
-function isCertain(slice: Slice, { offset }: Target): boolean {
-  return firstOffsetOf(slice) <= offset
+function isCertain(slice: Slice, target: Target): boolean {
+  return firstOffsetOf(slice) <= target.offset || beginsBefore(slice.pack, target)
+}
+
+/** Then all earlier packs are too old for the target. */
+function beginsBefore({ summary }: Pack, { timeMs }: Target): boolean {
+  return summary.minStoredMs < timeMs
 }
 
 /** The slice with the target. */
@@ -148,6 +161,7 @@ async function findInSpan(
     const [slice] = await slicesOf(search, pack, span, target, 1)
     if (slice !== undefined) found.set(place, slice)
     if (slice !== undefined) return 'after'
+    if (beginsBefore(pack, target)) return 'before'
     const any = await slicesOf(search, pack, span, { ...target, offset: 0, timeMs: 0 }, 1)
     return any.length > 0 ? 'before' : 'neither'
   })

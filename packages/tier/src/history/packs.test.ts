@@ -222,7 +222,7 @@ async function check(world, count) {
   const failure = new Error('a lookup failed')
   const ask = async (request) => {
     const result = await world.packs.lookup(structuredClone(request))
-    if (result.kind === 'failed') throw failure
+    if (result.kind === 'failed' || result.loss !== undefined) throw failure
     return result
   }
   let failedCount = 0

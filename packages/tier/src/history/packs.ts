@@ -2,28 +2,30 @@
  * The tier thread's access to packs. Invariants: a lookup settles within its deadline, and the
  * lookups in progress are bounded, however long the bucket hangs.
  */
+
 import { assert } from '@ringledger/base'
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import type { OnFailure } from '../objects/retries.ts'
 import type {
   Expiry,
-  LookupKind,
   LookupRequest,
   LookupResult,
   OpenPack,
+  PackLookupKind,
   PackRun,
   Packs,
   SpanRun,
 } from './contract.ts'
 import { findByPosition, KeyLookup } from './message-lookups.ts'
 import { Slots } from './pack-cache.ts'
-import { findExpiry } from './pack-expiry.ts'
+import { findExpiry, firstPackStoredMs } from './pack-expiry.ts'
 import { readIndexInput } from './pack-index.ts'
 import { PACK_LIMITS, type PackLimits } from './pack-limits.ts'
 import { PackReader } from './pack-reader.ts'
 import { orFailure, Search } from './pack-search.ts'
 import type { PackWorkers } from './pack-workers.ts'
 import { MessageCollector } from './pack-writer.ts'
+import { findEdges } from './queue-edges.ts'
 import { QueueLookups } from './queue-lookups.ts'
 
 export interface PackDependencies {
@@ -72,16 +74,17 @@ export class BucketPacks implements Packs {
     return await this.#workers.build({ classId, pack, limits, ...open.take(), index })
   }
 
-  async firstPackStoredMs(spans: readonly SpanRun[]): Promise<number | undefined> {
-    const span = spans.find(({ firstPack, endPack }) => firstPack < endPack)
-    return span && (await this.#reader.open(span, span.firstPack)).summary.maxStoredMs
+  firstPackStoredMs(spans: readonly SpanRun[]): Promise<number | undefined> {
+    return firstPackStoredMs(new Search(this.#reader), spans)
   }
 
   expiry(spans: readonly SpanRun[], beforeMs: number): Promise<Expiry> {
     return findExpiry(new Search(this.#reader), spans, beforeMs)
   }
 
-  async lookup<Kind extends LookupKind>(request: LookupRequest<Kind>): Promise<LookupResult<Kind>> {
+  async lookup<Kind extends PackLookupKind>(
+    request: LookupRequest<Kind>,
+  ): Promise<LookupResult<Kind>> {
     const { maxWaitingLookups, lookupTimeoutMs } = this.#limits
     const operation = `reading the history in ${this.#location}`
     if (this.#lookups.waitingCount >= maxWaitingLookups) {
@@ -96,7 +99,9 @@ export class BucketPacks implements Packs {
       deadline.resolve(search.timeout)
     }, lookupTimeoutMs)
     try {
-      const work = this.#lookups.run(() => this.#run(search, request as LookupRequest))
+      const work = this.#lookups.run(() =>
+        this.#run(search, request as LookupRequest<PackLookupKind>),
+      )
       const result = await Promise.race([orFailure(work), deadline.promise])
       if (!(result instanceof ObjectStoreError)) return result as LookupResult<Kind>
       return { kind: 'failed', reason: result.code, message: result.message }
@@ -105,13 +110,15 @@ export class BucketPacks implements Packs {
     }
   }
 
-  async #run(search: Search, request: LookupRequest): Promise<LookupResult> {
+  async #run(search: Search, request: LookupRequest<PackLookupKind>): Promise<LookupResult> {
     search.checkDeadline()
     switch (request.kind) {
       case 'messages':
         return { kind: 'messages', ...(await this.#queues.messages(search, request)) }
       case 'time':
         return { kind: 'time', ...(await this.#queues.time(search, request)) }
+      case 'edges':
+        return { kind: 'edges', ...(await findEdges(search, request)) }
       case 'position':
         return { kind: 'position', ...(await findByPosition(search, request)) }
       case 'key':

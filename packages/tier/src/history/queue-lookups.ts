@@ -65,7 +65,11 @@ export class QueueLookups {
     const { spans, queueId } = request
     const maxBytes = Math.min(Math.max(1, request.maxBytes), MAX_RESULT_BYTES)
     let { offset } = request
-    let span = spans.find((one) => this.#streams.has(streamKey(one, queueId, offset)))
+    // Lost packs split a span into runs with the same id.
+    let span = spans.find(
+      (one) =>
+        (this.#streams.get(streamKey(one, queueId, offset))?.pack ?? Number.NaN) < one.endPack,
+    )
     let stream: Stream | undefined
     let slices: Slice[] = []
     if (span !== undefined) {

@@ -1,14 +1,7 @@
 /** The messages between a leader's broker thread and its uploader. All of it is plain data. */
 import type { BackupStatus } from '../backup/backup-status.ts'
 import type { FailureReason } from '../objects/object-store.ts'
-import type { Expiry, PackWriter, SpanRow } from './contract.ts'
-
-export interface ClassRow {
-  readonly id: number
-  readonly cursor: number
-  readonly nextPack: number
-  readonly writers: readonly PackWriter[]
-}
+import type { ClassRow, Expiry, PackRange, PackWriter, SpanRow } from './contract.ts'
 
 export interface TopicRow {
   readonly name: string
@@ -20,10 +13,10 @@ export interface TopicRow {
 
 /** The replicated history table at one moment, without first offsets. */
 export interface HistoryRows {
-  readonly classes: ReadonlyMap<number, ClassRow>
+  readonly classes: ReadonlyMap<number, ClassRow & { readonly id: number; readonly cursor: number }>
   readonly topics: readonly TopicRow[]
   /** Packs that no span needs, but that a restore may need. */
-  readonly held: readonly { classId: number; firstPack: number; endPack: number }[]
+  readonly held: readonly PackRange[]
   /** Changes whenever held packs become garbage. */
   readonly releasePosition: number
   /** Other group ids below which this broker group may delete. */

@@ -5,19 +5,14 @@
  * recorded only after its upload; a key has one content; nothing is written or deleted before the
  * bucket is known to be the one that has the history.
  */
+
 import { assert, LedgerError } from '@ringledger/base'
 import type { LocalLog } from '../backup/local-log.ts'
 import { type FailureReason, type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
-import { type OnFailure, retried, upload } from '../objects/retries.ts'
-import {
-  type OpenPack,
-  type Packs,
-  packKey,
-  packRunsOf,
-  type SpanRow,
-  writerOf,
-} from './contract.ts'
+import { type OnFailure, upload } from '../objects/retries.ts'
+import { type OpenPack, type Packs, packKey, type SpanRow } from './contract.ts'
 import { ExpirySchedule, findExpiry, paceMsOf } from './expiry.ts'
+import { requirePacks } from './find-packs.ts'
 import { collectGarbage } from './garbage.ts'
 import type {
   HistoryProgress,
@@ -320,56 +315,29 @@ class TermUploader {
   async #findBucket(): Promise<boolean> {
     if (this.#progress.backupState === 'unknown') return false
     if (this.#isBucketFound) return true
-    const { store, onFailure } = this.#dependencies
-    const { topics, classes } = this.#rows
-    const runs = packRunsOf(topics, classes).filter((run) => run.firstPack < run.endPack)
-    for (const run of new Map(runs.map((one) => [one.classId, one])).values()) {
-      const { groupId, term } = writerOf(run.writers, run.endPack - 1) ?? this.#progress
-      const key = packKey(groupId, run.classId, run.endPack - 1, term)
-      try {
-        await retried(() => store.get(key, { offset: 0, sizeBytes: 1 }), onFailure)
-      } catch (error) {
-        if (!(error instanceof ObjectStoreError)) throw error
-        // Even a truncated pack identifies the bucket.
-        if (error.code === 'corrupt') continue
-        if (error.code !== 'missing') throw error
-        throw new LedgerError(
-          'CONFLICT',
-          `${store.location} lacks the pack ${key}. Set the bucket and the prefix that have the ` +
-            'history. If it is lost, remove tiered.retention.time from the topics, and set it again',
-        )
-      }
-    }
+    await requirePacks(this.#dependencies.store, this.#rows, this.#dependencies.onFailure)
     this.#isBucketFound = true
     this.#dependencies.report()
     return true
   }
 
-  /** A topic whose packs are unreadable does not stop the others. */
   async #expire(): Promise<void> {
     const { wallMs, monotonicMs } = this.#progress
     const { topics, classes } = this.#rows
     const due = this.#schedule.due(topics, monotonicMs)
-    let unreadable: ObjectStoreError | undefined
+    // In another bucket, all packs would look lost.
+    if (due.length === 0 || !(await this.#findBucket())) return
     while (due.length > 0 && !this.#hasEnded) {
       const found: TopicExpiry[] = []
-      const checked = []
-      for (const topic of due.splice(0, EXPIRIES_PER_CHANGE)) {
+      const checked = due.splice(0, EXPIRIES_PER_CHANGE)
+      for (const topic of checked) {
         const times = { wallMs, elapsedMs: this.#schedule.elapsedMs(topic, monotonicMs) }
-        try {
-          const expiry = await findExpiry(this.#dependencies.packs, topic, classes, times)
-          if (expiry !== undefined) found.push(expiry)
-          checked.push(topic)
-        } catch (error) {
-          if (!(error instanceof ObjectStoreError)) throw error
-          if (error.code !== 'missing' && error.code !== 'corrupt') throw error
-          unreadable = error
-        }
+        const expiry = await findExpiry(this.#dependencies.packs, topic, classes, times)
+        if (expiry !== undefined) found.push(expiry)
       }
       if (found.length > 0) await this.#record({ kind: 'expired', topics: found })
       for (const topic of checked) this.#schedule.onChecked(topic, monotonicMs)
     }
-    if (unreadable !== undefined) throw unreadable
   }
 
   async #collect(): Promise<void> {

@@ -4,17 +4,22 @@
  * that failed may still take effect, even later; a failure is never reported as an absence.
  */
 
+export interface AccessKeys {
+  readonly accessKey: string
+  readonly secretKey: string
+}
+
 /** Where the objects are. Empty text means "not set". */
-export interface ObjectStoreSettings {
+export interface ObjectStoreSettings extends AccessKeys {
   /** `file:///path`: the bucket is a directory below that path. */
   readonly endpoint: string
   readonly bucket: string
   /** Of every key, without a slash at either end. */
   readonly prefix: string
   readonly region: string
-  readonly accessKey: string
-  readonly secretKey: string
   readonly isPathStyle: boolean
+  /** Called when the service rejects a key. Undefined: they have not changed. */
+  currentKeys?(): AccessKeys | undefined
 }
 
 export interface ByteRange {
@@ -73,6 +78,11 @@ export class ObjectStoreError extends Error {
   constructor(code: FailureReason, request: string, cause: string) {
     super(`${request} failed: ${cause}`)
     this.code = code
+  }
+
+  /** The service works, but the object is gone or damaged. */
+  get isLoss(): boolean {
+    return this.code === 'missing' || this.code === 'corrupt'
   }
 
   get isPermanent(): boolean {

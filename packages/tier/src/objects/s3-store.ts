@@ -7,6 +7,7 @@ import { createHash } from 'node:crypto'
 import { crc32 } from 'node:zlib'
 import type * as Sdk from '@aws-sdk/client-s3'
 import {
+  type AccessKeys,
   type ByteRange,
   type ListPage,
   locationOf,
@@ -19,6 +20,9 @@ import { explainS3Failure } from './s3-failures.ts'
 /** A request may take this long, plus the time for its bytes at the lowest throughput. */
 const BASE_TIMEOUT_MS = 10_000
 const MIN_BYTES_PER_MS = 256
+/** While keys stay wrong, they are read again at most this often. */
+const RELOAD_MS = 5_000
+const RETIRE_MS = 600_000
 const NOT_S3 = 'the response is not from S3; check objectStoreEndpoint, and any proxy before it'
 
 type Checksums = Pick<Sdk.PutObjectCommandInput, 'ContentMD5' | 'ChecksumCRC32'>
@@ -27,29 +31,42 @@ type Options = { readonly abortSignal: AbortSignal }
 export class S3Store implements ObjectStore {
   readonly location: string
   readonly #sdk: typeof Sdk
-  readonly #client: Sdk.S3Client
+  #client: Sdk.S3Client
   readonly #settings: ObjectStoreSettings
   readonly #baseTimeoutMs: number
   /** Undefined until a confirmed upload has shown it. */
   #verifiesCrc: boolean | undefined
+  #reloadAtMs = 0
 
   constructor(
     sdk: typeof Sdk,
     settings: ObjectStoreSettings,
     baseTimeoutMs: number = BASE_TIMEOUT_MS,
   ) {
-    const { endpoint, accessKey: accessKeyId, secretKey: secretAccessKey } = settings
     const { AWS_REGION, AWS_DEFAULT_REGION } = process.env
     const region = settings.region || AWS_REGION || AWS_DEFAULT_REGION || 'us-east-1'
     this.location = locationOf(settings)
     this.#sdk = sdk
     this.#settings = { ...settings, region }
     this.#baseTimeoutMs = baseTimeoutMs
-    this.#client = new sdk.S3Client({
+    this.#client = this.#connect(settings)
+  }
+
+  #connect({ accessKey: accessKeyId, secretKey: secretAccessKey }: AccessKeys): Sdk.S3Client {
+    const { endpoint, region, isPathStyle } = this.#settings
+    // The SDK has agents of its own, which Node's switch does not reach.
+    const agent = process.env.NODE_USE_ENV_PROXY === '1' && {
+      keepAlive: true,
+      proxyEnv: process.env,
+    }
+    return new this.#sdk.S3Client({
       region,
       ...(endpoint !== '' && { endpoint }),
       ...(accessKeyId !== '' && { credentials: { accessKeyId, secretAccessKey } }),
-      forcePathStyle: settings.isPathStyle,
+      ...(agent && { requestHandler: { httpAgent: agent, httpsAgent: agent } }),
+      // The SDK would read its credentials file only once in a process.
+      ...{ ignoreCache: true },
+      forcePathStyle: isPathStyle,
       maxAttempts: 1,
       // Several compatible services reject the SDK's default checksums.
       requestChecksumCalculation: 'WHEN_REQUIRED',
@@ -111,8 +128,8 @@ export class S3Store implements ObjectStore {
   get(key: string, range?: ByteRange): Promise<Buffer> {
     const span = range && `${range.offset}-${range.offset + range.sizeBytes - 1}`
     const Range = span && `bytes=${span}`
-    const command = new this.#sdk.GetObjectCommand({ ...this.#place(key), Range })
     return this.#request('GET', key, range?.sizeBytes ?? 0, async (options) => {
+      const command = new this.#sdk.GetObjectCommand({ ...this.#place(key), Range })
       const response = await this.#client.send(command, options)
       const { Body, ContentRange, ContentType = '', ETag } = response
       if (range === undefined) {
@@ -169,7 +186,31 @@ export class S3Store implements ObjectStore {
     return { Bucket: bucket, Key: prefix === '' ? key : `${prefix}/${key}` }
   }
 
+  /** A rejected key may have been replaced, so the request is repeated with the present one. */
   async #request<Result>(
+    operation: string,
+    key: string,
+    sizeBytes: number,
+    send: (options: Options) => Promise<Result>,
+  ): Promise<Result> {
+    const client = this.#client
+    try {
+      return await this.#attempt(operation, key, sizeBytes, send)
+    } catch (error) {
+      const { code } = error as ObjectStoreError
+      if (code !== 'credentials' && code !== 'denied') throw error
+      if (client === this.#client && performance.now() >= this.#reloadAtMs) {
+        this.#reloadAtMs = performance.now() + RELOAD_MS
+        this.#client = this.#connect(this.#settings.currentKeys?.() ?? this.#settings)
+        // Its requests in flight have ended by then.
+        setTimeout(() => client.destroy(), RETIRE_MS).unref()
+      }
+      if (client === this.#client) throw error
+      return await this.#attempt(operation, key, sizeBytes, send)
+    }
+  }
+
+  async #attempt<Result>(
     operation: string,
     key: string,
     sizeBytes: number,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -166,4 +166,58 @@ test('uploads omit MD5 only for a service that has confirmed a CRC-32', async (t
     for (const key of ['1', '2']) assert.ok(await store.put(key, DIGITS))
     assert.deepEqual(sent, wanted, service)
   }
+})
+
+/** Accepts only the access key that `keys.valid` names. */
+async function keyedStore(t, keys, settings) {
+  const server = createServer(({ headers }, response) => {
+    const isValid = headers.authorization.includes(`Credential=${keys.valid}/`)
+    response
+      .writeHead(isValid ? 204 : 403)
+      .end(isValid ? '' : '<Error><Code>InvalidAccessKeyId</Code></Error>')
+  }).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  t.after(() => server.close().closeAllConnections())
+  const address = `http://127.0.0.1:${server.address().port}`
+  return new S3Store(sdk, { ...SETTINGS, ...settings(address) })
+}
+
+function setEnvironment(t, values) {
+  const before = { ...process.env }
+  Object.assign(process.env, values)
+  t.after(() => {
+    for (const name of Object.keys(values)) delete process.env[name]
+    Object.assign(process.env, before)
+  })
+}
+
+test('a replaced key is used without a failed request, from the settings or a credentials file', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'keys-'))
+  t.after(() => rmSync(directory, { recursive: true }))
+  const file = join(directory, 'credentials')
+  setEnvironment(t, { AWS_SHARED_CREDENTIALS_FILE: file, AWS_PROFILE: 'test' })
+  const keys = {}
+  const currentKeys = () => ({ accessKey: keys.valid, secretKey: 'secret' })
+  for (const more of [{ currentKeys }, { accessKey: '' }]) {
+    const store = await keyedStore(t, keys, (endpoint) => ({ endpoint, ...more }))
+    for (const valid of ['access', 'new']) {
+      keys.valid = valid
+      writeFileSync(file, `[test]\naws_access_key_id=${valid}\naws_secret_access_key=secret\n`)
+      assert.equal(await store.delete('k'), true)
+    }
+  }
+})
+
+test("with Node's switch, requests go through the proxy of the environment", async (t) => {
+  // Nothing listens at the endpoint itself.
+  const store = await keyedStore(t, { valid: 'access' }, (proxy) => {
+    setEnvironment(t, {
+      NODE_USE_ENV_PROXY: '1',
+      http_proxy: proxy,
+      no_proxy: 'none',
+      NO_PROXY: 'none',
+    })
+    return { endpoint: 'http://127.0.0.1:1' }
+  })
+  assert.equal(await store.delete('k'), true)
 })

@@ -64,11 +64,6 @@ export class BucketModel {
     })
   }
 
-  /** No restore of this broker group has ever ended before it. */
-  earliestEnd(groupId: string): number {
-    return Math.min(...this.#keysOf(groupId).starts.map(({ completeAt }) => completeAt))
-  }
-
   /** -1 if nothing can be restored. */
   restorableEnd(groupId: string): number {
     const start = this.starts(groupId).at(-1)
@@ -85,6 +80,16 @@ export class BucketModel {
       ...log.filter(({ to }) => to <= kept.position),
     ]
     return below.map(({ key }) => key).filter((key) => this.objects.has(key))
+  }
+
+  /** docs/operate/continuous-backup.md: "merges small objects every hour" */
+  isInsideAnother(key: string): boolean {
+    const { log } = this.#keysOf(fieldsOf(key).groupId)
+    const own = log.find((one) => one.key === key)
+    return log.some((one) => {
+      const contains = own !== undefined && one.from <= own.from && one.to >= own.to
+      return contains && one !== own && this.objects.has(one.key)
+    })
   }
 
   /** The backup of `groupId` is deleted by the broker group that has adopted it. */

@@ -57,10 +57,11 @@ export class Bucket implements BucketAccess {
   /** Faults also occur outside of the fault phase. */
   isTroubled = false
   /** `wrongBucket`: processes that start meanwhile have the settings of another, empty one. */
-  trouble: 'outage' | 'wrongBucket' | undefined
+  trouble: 'outage' | 'wrongBucket' | 'unwritable' | undefined
   /** No pack is deleted, because an older copy of the broker group is about to continue. */
   keepsPacks = false
   readonly #packs: PackRules | undefined
+  readonly #lostKeys = new Set<string>()
   readonly #misdirected = new WeakSet<Sender>()
   readonly #world: Cluster
   readonly #scenario: BackupScenario
@@ -76,8 +77,20 @@ export class Bucket implements BucketAccess {
     this.#packs = log && new PackRules(world, log, this.#model, this.#rewindMs)
   }
 
+  /** Or had it, until `lose` was called. */
   has(key: string): boolean {
-    return this.#model.objects.has(key)
+    return this.#model.objects.has(key) || this.#lostKeys.has(key)
+  }
+
+  /** Somebody else deletes or truncates a pack. */
+  lose(key: string, isTruncated: boolean): void {
+    const { objects } = this.#model
+    const bytes = objects.get(key) as Buffer
+    const sizeBytes = Math.floor(this.#random() * bytes.findLastIndex((byte) => byte !== 0))
+    this.#world.say('bucket', `has ${isTruncated ? sizeBytes : 'no'} bytes of ${key}`)
+    this.#lostKeys.add(key)
+    if (isTruncated) objects.set(key, bytes.subarray(0, sizeBytes))
+    else objects.delete(key)
   }
 
   /** Packs, and the objects of adopted predecessors. */
@@ -105,6 +118,7 @@ export class Bucket implements BucketAccess {
       isSorted: this.#world.scenario.seed % 3 !== 0,
       faultOf: (operation, key) => {
         if (sender !== undefined) this.#guard(() => this.#checkRequest(sender, operation, key))
+        if (this.trouble === 'unwritable' && operation === 'put') return 'page'
         const isHeld = this.keepsPacks && operation === 'delete' && isAboutPacks(key)
         return isHeld ? 'throttle' : this.#drawFault()
       },
@@ -230,7 +244,9 @@ export class Bucket implements BucketAccess {
     const { loop, clocks } = this.#world
     // docs/guarantees.md: "`backupRewindHours` is shorter by the step"
     const fromMs = loop.wallMs() + clocks.aheadMs(0) - this.#rewindMs
-    ensure(this.#model.unneeded(groupId, fromMs).includes(key), `${key} is deleted, but needed`)
+    const isUnneeded = this.#model.unneeded(groupId, fromMs).includes(key)
+    if (!isUnneeded && this.#model.isInsideAnother(key)) this.#world.count('mergedObjects')
+    else ensure(isUnneeded, `${key} is deleted, but needed`)
   }
 
   #onChange(key: string, bytes: Buffer | undefined): void {

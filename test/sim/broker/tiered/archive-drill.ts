@@ -222,7 +222,7 @@ async function underPressure({ members }: TieredWorld, work: () => Promise<void>
   for (const { disk } of members) disk.shownUsedRatio = 0
 }
 
-async function insist(
+export async function insist(
   { loop }: TieredWorld,
   problem: string | (() => string),
   succeeds: () => Promise<boolean>,
@@ -232,7 +232,7 @@ async function insist(
   }
 }
 
-function messagesOf({ log }: TieredWorld, topic: string): Stored[] {
+export function messagesOf({ log }: TieredWorld, topic: string): Stored[] {
   return log
     .lifeOf(topic)
     .queues.flat()

@@ -53,6 +53,8 @@ export interface Stored {
   isRemoved: boolean
   /** An administrator has accepted that it may be in no pack. */
   isSkipped: boolean
+  /** Of the recorded pack that has it. */
+  packKey?: string
 }
 
 /** A topic from its creation to its deletion. */
@@ -84,6 +86,7 @@ export class CommittedLog implements LogFollower {
   era = 0
   /** By topic and offset: dead letters that an administrator has asked to discard. */
   readonly discarded = new Set<string>()
+  readonly #lostKeys = new Set<string>()
   readonly #world: Environment
   readonly #isUploaded: (key: string) => boolean
   readonly #lives = new Map<string, Life>()
@@ -136,6 +139,12 @@ export class CommittedLog implements LogFollower {
       const laterMs = entry.message.storeTimestampMs - message.storeTimestampMs
       return entry.position < position ? laterMs <= 0 : laterMs >= 0
     })
+  }
+
+  /** docs/operate/history.md: "Consumers then pass these messages" */
+  acceptLoss(key: string): void {
+    this.#lostKeys.add(key)
+    for (const stored of this.byPosition.values()) stored.isSkipped ||= stored.packKey === key
   }
 
   /** Call after each duty of a broker thread. */
@@ -212,6 +221,7 @@ export class CommittedLog implements LogFollower {
       }
       this.#lives.set(record.topic, { from: end, queues: [], periodMs: 0 })
     } else if (record.kind === 'tierSkip') this.#skip(record.position)
+    else if (record.kind === 'tierClass') this.#pack(record)
     else if (!record.kind.startsWith('tier')) return
     const { version } = this.table
     this.table.apply(record as never, position, end)
@@ -240,6 +250,24 @@ export class CommittedLog implements LogFollower {
     for (const [queueId, ranges] of removedRangesOf(config.attributes)) {
       const removed = ranges.flatMap((range) => life.queues[queueId]?.slice(...range) ?? [])
       for (const stored of removed) stored.isRemoved = true
+    }
+  }
+
+  #pack({ classId, cursor, pack }: StateRecord & { kind: 'tierClass' }): void {
+    const row = this.table.classes.get(classId)
+    if (pack === undefined || pack.firstPack !== row?.nextPack) return
+    const key = packKey(pack.groupId, classId, pack.firstPack, pack.term)
+    for (const { name, spans } of this.table.topics.values()) {
+      for (const { fromPosition, toPosition = NEVER } of spans.filter(
+        (one) => one.classId === classId,
+      )) {
+        const [from, to] = [Math.max(fromPosition, row.cursor), Math.min(toPosition, cursor)]
+        for (const stored of this.lifeOf(name).queues.flat()) {
+          if (stored.position < from || stored.position >= to) continue
+          stored.packKey = key
+          stored.isSkipped ||= this.#lostKeys.has(key)
+        }
+      }
     }
   }
 

@@ -3,6 +3,7 @@
  * outage disturbs only readers of history, that a disk which fills up meanwhile is freed
  * afterwards, and that no pack goes to a wrong bucket.
  */
+
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import * as pop from '../../../../packages/broker/src/service/pop/pop-client-fake.ts'
 import { ensure } from '../../failure.ts'
@@ -15,6 +16,7 @@ import { ADMIN } from '../settings.ts'
 import { archive, newestOf, overtake } from './archive-drill.ts'
 import { ackOf } from './consumers.ts'
 import { type DrillParts, restartAll } from './drill-parts.ts'
+import { lostExpired, lostPack, unwritable } from './loss-drills.ts'
 import { Group } from './names.ts'
 import { HistoryReader, TIMEOUT_MS } from './reader.ts'
 
@@ -32,6 +34,9 @@ export const DRILLS = {
   skip: (parts: DrillParts) => fullDisk(parts, true),
   wrongBucket,
   overtake,
+  lostPack,
+  lostExpired,
+  unwritable,
   none: async () => {},
 } as const
 

@@ -38,10 +38,6 @@ export class PackRules {
       this.#world.count('unrecordedPackDeletions')
       return
     }
-    // A restored broker group's own backup begins late, and adoption ends its predecessor's.
-    // docs/operate/history.md: "let the new broker group delete the old backup, and the old packs
-    // as they expire"
-    if (dropped.end <= this.#model.earliestEnd(groupId)) return
     const { loop, clocks } = this.#world
     const end = this.#model.restorableEnd(groupId)
     ensure(dropped.end <= end, `${key} is deleted, but the backup, which ends at ${end}, needs it`)

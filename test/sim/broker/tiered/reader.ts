@@ -134,7 +134,9 @@ export class HistoryReader {
       ensure(hasKey && message.topic === topic, `a query for ${key} finds ${name}`)
     }
     ensure(new Set(found).size === found.length, `a query for ${key} finds a message twice`)
-    const isLeftOut = found.length < maxNum && !found.includes(wanted)
+    // docs/operate/history.md: "A query by key returns the matches that it can read, with a
+    // remark."
+    const isLeftOut = found.length < maxNum && !found.includes(wanted) && !reply.remark
     if (isLeftOut) this.#checkAbsence(reply, wanted, 'a query by key')
     return true
   }

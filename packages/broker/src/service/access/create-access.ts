@@ -3,9 +3,8 @@ import { type Clock, eventLogOf } from '@ringledger/base'
 import { decodeMessage, isSystemTopic, PropertyName } from '@ringledger/protocol'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import type { CorePort } from '../../shared/core-port-api.ts'
-import type { Access } from '../context/context.ts'
+import type { Access, StoreWithHistory } from '../context/context.ts'
 import type { BrokerReport } from '../context/report.ts'
-import type { StoreView } from '../context/store-view.ts'
 import { unitOf } from '../context/store-view.ts'
 import { readKeptMessage } from '../messages/read-message.ts'
 import type { Connections } from '../port/connections.ts'
@@ -16,7 +15,7 @@ import { Users } from './users.ts'
 
 interface Dependencies {
   readonly settings: NodeSettings
-  readonly store: StoreView
+  readonly store: StoreWithHistory
   readonly clock: Clock
   readonly connections: Connections
   readonly port: CorePort

@@ -4,6 +4,7 @@
  * `Needs`. The list of members is closed: pass a new dependency to the constructor that needs it.
  * Invariant: only the broker thread uses the context.
  */
+
 import type { Clock, EventLog, Random } from '@ringledger/base'
 import type { UniqueIds } from '@ringledger/protocol'
 import type { LiveSettings } from '../../settings/live-settings.ts'
@@ -30,6 +31,7 @@ import type { Retention } from '../retention/retention.ts'
 import type { PutCounts } from '../stats/put-counts.ts'
 import type { RequestTimes } from '../stats/request-times.ts'
 import type { BrokerStats } from '../stats/stats.ts'
+import type { HistoryReader } from '../tier/history-reader.ts'
 import type { TimerRecalls } from '../timers/timer-recalls.ts'
 import type { ClusterRoutes } from '../topics/cluster-routes.ts'
 import type { Topics } from '../topics/topics.ts'
@@ -60,6 +62,8 @@ export interface Access {
   readonly grants: SendGrants
 }
 
+export type StoreWithHistory = StoreView & { readonly history: HistoryReader }
+
 export interface BrokerContext {
   readonly settings: NodeSettings
   readonly liveSettings: LiveSettings
@@ -72,7 +76,7 @@ export interface BrokerContext {
   readonly role: RoleView
   /** The group address, or else this replica's own, as bytes; part of every offset message id. */
   readonly storeHost: Buffer
-  readonly store: StoreView
+  readonly store: StoreWithHistory
   readonly changes: StateChanges
   readonly topics: Topics
   readonly clusterRoutes: ClusterRoutes

@@ -35,6 +35,8 @@ export interface BackupView {
   readonly state: BackupStatus['state']
   /** A restore lacks at most the commits of this time. Undefined: no restore is known to work. */
   readonly ageMs: number | undefined
+  /** Where a restore ends. */
+  readonly restorablePosition: number | undefined
   /** Committed, and still to be uploaded. */
   readonly lagBytes: number | undefined
   readonly problem: string

@@ -31,7 +31,7 @@ const MAX_RUNNING = 8
 const MAX_REQUESTS = 10_000
 
 interface Task {
-  readonly ticket: Ticket
+  readonly ticket: Ticket | undefined
   readonly steps: Steps<Response | undefined>
   readonly bodyBytes: number
 }
@@ -67,6 +67,11 @@ export class SlicedRequests implements BrokerService {
     }
   }
 
+  /** Work of the broker itself. */
+  run(steps: Steps<undefined>): void {
+    this.#waiting.push({ ticket: undefined, steps, bodyBytes: 0 })
+  }
+
   duty(): boolean {
     if (this.nextMs > 0) return false
     const { clock } = this.#context
@@ -91,10 +96,11 @@ export class SlicedRequests implements BrokerService {
       }
       response = step.value
     } catch (error) {
+      if (task.ticket === undefined) throw error
       response = failureResponse(this.#context, error)
     }
     this.#context.deferred.release(task.bodyBytes)
-    if (response !== undefined) this.#context.respond(task.ticket, response)
+    if (response && task.ticket) this.#context.respond(task.ticket, response)
   }
 
   #suspend(task: Task, suspension: Suspension): void {

@@ -19,7 +19,6 @@ import {
   type WaitingTimers,
 } from '@ringledger/store'
 import type { DelayProgress, ReplicatedState, StateRecord } from '@ringledger/store/state'
-import type { HistoryReader } from '../tier/history-reader.ts'
 import { RequestError } from './request.ts'
 
 /** The public members of a class, so that a fake needs no private ones. */
@@ -56,12 +55,8 @@ export interface QueuesView {
   takeAdded(limit: number, visit: (added: AddedMessages) => void): boolean
 }
 
-export interface StoreView extends LocalStore {
-  readonly history: HistoryReader
-}
-
-/** `BrokerStore` has it. */
-export interface LocalStore {
+/** `BrokerStore` has it. The context adds the reader of the history. */
+export interface StoreView {
   readonly queues: QueuesView
   readonly index: IndexView
   readonly reader: ReaderView
@@ -119,7 +114,7 @@ export function unitOf(queue: QueueView | undefined, offset: number): ConsumeQue
 }
 
 /** When the message of the entry at `position` was stored; -1 if it cannot be read. */
-export function entryStoreTime({ reader }: LocalStore, position: number): number {
+export function entryStoreTime({ reader }: StoreView, position: number): number {
   const first = reader.messageOffsetAt(position)
   return orWhenCorrupt(-1, () => reader.storeTimestampAt(first, reader.sizeAt(first)))
 }
@@ -128,7 +123,7 @@ export function entryStoreTime({ reader }: LocalStore, position: number): number
  * After a start, queues and index have messages that cannot be read until a leader has confirmed
  * their commit. They must not count as missing. @throws RequestError
  */
-export function requireKnownCommit(store: LocalStore, physicalOffset: number): void {
+export function requireKnownCommit(store: StoreView, physicalOffset: number): void {
   if (physicalOffset < store.committedPosition || physicalOffset >= store.dispatchedPosition) return
   const remark = 'this replica has just started, and cannot read its log until it has a leader'
   throw new RequestError(ResponseCode.SERVICE_NOT_AVAILABLE, remark)

@@ -67,21 +67,28 @@ function query(ext: BrokerRequest['ext'], context: Needs<'clock' | 'store' | 'to
   if (found.length < candidates.length) {
     for (const { physicalOffset } of candidates) requireKnownCommit(context.store, physicalOffset)
   }
+  let isPartial = false
   // A unique key names one message, so the bucket is not needed once that is found.
   if (!isTag && found.length < (byUniqueKey ? 1 : maxNum)) {
     context.store.reads.abortIfMissed()
     const limits = { maxCount: maxNum - found.length, maxBytes: MAX_RESULT_BYTES }
     const older = context.store.history.messagesWithKey({ topic, key, beginMs, endMs, ...limits })
-    const all = [...found, ...older].map((bytes) => ({ read: () => bytes }))
-    if (older.length > 0) found = readMatching(context, all, matches)
+    isPartial = older.partialUntilMs !== undefined
+    const all = [...found, ...older.messages].map((bytes) => ({ read: () => bytes }))
+    if (older.messages.length > 0) found = readMatching(context, all, matches)
   }
   const times = {
     indexLastUpdateTimestamp: String(index.lastUpdateTimestampMs),
     indexLastUpdatePhyoffset: String(index.lastUpdatePhysicalOffset),
   }
+  if (found.length === 0 && isPartial)
+    return { code: ResponseCode.SERVICE_NOT_AVAILABLE, remark: PARTIAL }
   if (found.length === 0) return { ...QUERY_NOT_FOUND, ext: times }
-  return { code: ResponseCode.SUCCESS, ext: times, body: Buffer.concat(found) }
+  const remark = isPartial && { remark: PARTIAL }
+  return { code: ResponseCode.SUCCESS, ...remark, ext: times, body: Buffer.concat(found) }
 }
+
+const PARTIAL = 'a pack of the history that may have messages with this key cannot be read'
 
 export const QUERY_NOT_FOUND: Response = {
   code: ResponseCode.QUERY_NOT_FOUND,

@@ -117,7 +117,8 @@ export function* accountOf(
     const isShared = isRetryTopic(name) && hasOtherUser(context, name, group)
     const isForeign = isShared && isForeignRetryTopic(context, name, group)
     if (isForeign && !context.offsets.hasAny(name, group)) continue
-    totals.isUpperBound ||= isShared
+    // Until the consumer offset has passed a gap, its messages also count as waiting.
+    totals.isUpperBound ||= isShared || store.state.history.topics.get(name)?.hasGap === true
     const queues: QueueView[] = []
     store.queues.forEachQueueOf(name, (queue) => queues.push(queue))
     for (const [at, queue] of queues.entries()) {

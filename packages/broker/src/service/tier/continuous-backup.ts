@@ -91,6 +91,7 @@ export class ContinuousBackup implements BrokerService {
     return {
       state,
       ageMs: restorable && clock.monotonicMs() - restorable.monotonicMs,
+      restorablePosition: restorable?.position,
       lagBytes: status && Math.max(0, store.committedPosition - status.uploadPosition),
       problem,
       failedRequests: Object.values(status?.failedRequests ?? {}).reduce(

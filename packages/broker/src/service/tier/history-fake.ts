@@ -80,7 +80,14 @@ export class FakeHistory {
     }
     this.packed.sort((a, b) => a.message.physicalOffset - b.message.physicalOffset)
     const cursor = store.dispatchedPosition
-    for (const classId of [...classes.keys()]) this.record({ kind: 'tierClass', classId, cursor })
+    for (const { id: classId, nextPack: firstPack } of [...classes.values()]) {
+      this.record({
+        kind: 'tierClass',
+        classId,
+        cursor,
+        pack: { firstPack, groupId: 'aa', term: 1 },
+      })
+    }
     return cursor
   }
 
@@ -108,6 +115,7 @@ export class FakeHistory {
       const found = this.packed.filter(({ message }) => message.physicalOffset === request.position)
       return { kind: 'position', bytes: bytesOf(found) }
     }
+    if (request.kind === 'edges' || request.kind === 'verify') return OUTAGE
     const own = this.packed.filter((one) => request.spans.some((s) => s.spanId === one.spanId))
     if (request.kind === 'key') {
       const matches = ({ message: { properties, storeTimestampMs, physicalOffset } }: Packed) =>

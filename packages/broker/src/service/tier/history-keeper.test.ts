@@ -15,12 +15,21 @@ const workers = await inlineWorkers()
 /** A leader with the shipped uploader and packs of about four messages. */
 class World {
   store = new FakeObjectStore()
-  backup = { state: 'continuous', problem: '', earliestPosition: 0 }
+  backup = {
+    state: 'continuous',
+    problem: '',
+    earliestPosition: 0,
+    restorable: { position: Infinity, monotonicMs: 0 },
+  }
   groupId = GROUP_ID
   term = 0
 
   constructor(t) {
-    const settings = { objectStoreBucket: 'bucket', mappedFileSizeCommitLog: SEGMENT_BYTES }
+    const settings = {
+      objectStoreBucket: 'bucket',
+      mappedFileSizeCommitLog: SEGMENT_BYTES,
+      backupRewindHours: 0,
+    }
     this.broker = new TestBroker(settings)
     t.after(() => this.broker.close())
     this.history = this.broker.store.state.history
@@ -53,12 +62,14 @@ class World {
 
   /** Lets the time pass at once, and then both threads work until neither has anything to do. */
   async pass(timeMs = 4_000) {
-    const { agent, historyProgress } = this.broker
+    const { agent, historyProgress, lookups } = this.broker
     agent.context.role.standing = { groupId: this.groupId }
     agent.services.backup.onStatus({ ...this.backup, term: this.term, failedRequests: {} })
     this.broker.advance(timeMs)
-    while (historyProgress.length > 0) {
+    while (historyProgress.length + lookups.length > 0) {
       for (const one of historyProgress.splice(0)) this.uploader.onProgress(structuredClone(one))
+      for (const { id, request } of lookups.splice(0))
+        agent.onLookedUp(id, await this.packs.lookup(request))
       await new Promise(setImmediate)
       agent.wakeServices()
       this.broker.run()
@@ -198,7 +209,7 @@ test('a new leader packs again what was not recorded, and deletes only that orph
   assert.deepEqual(world.keys, [...recorded, ...kept].sort())
 })
 
-test('nothing is written to a bucket without the newest pack, or with another log', async (t) => {
+test('nothing is written to a bucket without the packs, or with another log', async (t) => {
   const world = new World(t)
   world.keep('T', '1d')
   world.send('T', 4)
@@ -242,6 +253,40 @@ test('expired packs are deleted only when no restore can need them', async (t) =
   world.ask(RequestCode.DELETE_TOPIC_IN_BROKER, { topic: 'T' })
   for (let round = 0; round < 3; round++) await world.pass()
   assert.deepEqual(world.keys, [])
+})
+
+test('expired packs stay for backupRewindHours, and while there is no backup', async (t) => {
+  const world = await withPacks(t, 6, '4h')
+  const [first] = world.keys
+  const rounds = async (timeMs) => {
+    for (let round = 0; round < 3; round++) await world.pass(timeMs)
+    return world.keys.includes(first)
+  }
+  const { restorable } = world.backup
+  world.backup = { ...world.backup, earliestPosition: Infinity, restorable: undefined }
+  assert.equal(await rounds(), true)
+  world.backup.restorable = restorable
+  world.broker.agent.context.settings.backupRewindHours = 24
+  assert.equal(await rounds(), true)
+  assert.equal(await rounds(24 * HOUR_MS), false)
+})
+
+test('a lost pack stops no upload, and expires with exact first offsets', async (t) => {
+  const world = new World(t)
+  for (const topic of ['T', 'U']) world.keep(topic, '4h')
+  for (const topic of ['T', 'U', 'U']) {
+    world.send(topic, 4)
+    await world.pass(HOUR_MS)
+  }
+  for (const key of [world.keys[0], world.keys[2]]) world.store.objects.delete(key)
+  world.failOver()
+  world.send('U', 4)
+  await world.pass()
+  assert.deepEqual([world.keys.length, world.firstOffset('T')], [2, 0])
+  for (let hours = 0; hours < 3; hours++) await world.pass(HOUR_MS)
+  assert.deepEqual([world.firstOffset('T'), world.firstOffset('U')], [4, 4])
+  await world.pass(2 * HOUR_MS)
+  assert.deepEqual([world.firstOffset('U'), world.keeper.view.problem], [12, ''])
 })
 
 test('the backup in a wrong bucket releases no packs', async (t) => {

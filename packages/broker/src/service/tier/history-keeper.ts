@@ -6,18 +6,28 @@
  */
 
 import type { ReadWait } from '@ringledger/store'
-import type { DataVersion, StateRecord } from '@ringledger/store/state'
-import type { BackupStatus, HistoryRows, HistoryStatus, UploaderChange } from '@ringledger/tier'
+import type { DataVersion, SealedPacks, StateRecord } from '@ringledger/store/state'
+import type {
+  BackupStatus,
+  HistoryRows,
+  HistoryStatus,
+  TopicExpiry,
+  UploaderChange,
+} from '@ringledger/tier'
 import type { MetricSamples } from '../../metrics/samples.ts'
 import { hasBackup } from '../../settings/object-store-keys.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
 import type { HistoryView } from '../context/open-work.ts'
 import type { BrokerReport } from '../context/report.ts'
+import { RequestError } from '../context/request.ts'
+import type { SlicedRequests, Steps } from '../context/sliced-requests.ts'
 import { HistoryRecords } from './history-records.ts'
 import { HistoryStarts, lacksStart } from './history-starts.ts'
+import { withAllFirstOffsets } from './losses.ts'
 
 const NO_BUCKET = 'this replica has no bucket. Set objectStoreBucket on every replica'
+const HOUR_MS = 3_600_000
 const TOPICS_PER_STEP = 1_000
 
 type Context = Needs<
@@ -45,6 +55,7 @@ export class HistoryKeeper implements BrokerService {
   readonly #context: Context
   readonly #report: Pick<BrokerReport, 'history'>
   readonly #backup: Backup
+  readonly #sliced: SlicedRequests
   readonly #wait: ReadWait
   #term: Term | undefined
   #status: HistoryStatus = {
@@ -55,8 +66,14 @@ export class HistoryKeeper implements BrokerService {
     failedRequests: {},
   }
 
-  constructor(context: Context, report: Pick<BrokerReport, 'history'>, backup: Backup) {
+  constructor(
+    context: Context,
+    report: Pick<BrokerReport, 'history'>,
+    backup: Backup,
+    sliced: SlicedRequests,
+  ) {
     this.#context = context
+    this.#sliced = sliced
     this.#report = report
     this.#backup = backup
     this.#wait = context.store.reads.newWait()
@@ -113,10 +130,29 @@ export class HistoryKeeper implements BrokerService {
   onChange(ofTerm: number, id: number, change: UploaderChange): void {
     const term = this.#term
     if (term === undefined || ofTerm !== this.#context.role.term) return
-    term.records.addChange(change, () => {
-      term.appliedIds.push(id)
-      term.progressAtMs = 0
-    })
+    const record = (complete: UploaderChange): void =>
+      term.records.addChange(complete, () => {
+        term.appliedIds.push(id)
+        term.progressAtMs = 0
+      })
+    if (change.kind === 'packed' || !change.topics.some((one) => one.hasLostPack)) record(change)
+    else this.#sliced.run(this.#complete(change.topics, record))
+  }
+
+  *#complete(
+    found: readonly TopicExpiry[],
+    record: (change: UploaderChange) => void,
+  ): Steps<undefined> {
+    const topics: TopicExpiry[] = []
+    for (const expiry of found) {
+      try {
+        topics.push(expiry.hasLostPack ? yield* withAllFirstOffsets(this.#context, expiry) : expiry)
+      } catch (error) {
+        // The next round finds this expiry again.
+        if (!(error instanceof RequestError)) throw error
+      }
+    }
+    record({ kind: 'expired', topics })
   }
 
   onStatus(status: HistoryStatus): void {
@@ -184,12 +220,19 @@ export class HistoryKeeper implements BrokerService {
     if (term.isReleasing || dropped.length + sealed.ranges.length === 0) return
     // The backup in another bucket says nothing about the restores that need these packs.
     if (this.#status.term !== role.term || !this.#status.isBucketFound) return
-    const earliestPosition = this.#backup.status?.earliestPosition ?? 0
-    if (sealed.ranges.length > 0 && earliestPosition < sealed.position) return
+    if (sealed.ranges.length > 0 && this.#mayBeRestored(sealed)) return
     term.isReleasing = true
     term.records.add([{ kind: 'tierRelease', atMs: Math.floor(clock.wallMs()) }], () => {
       term.isReleasing = false
     })
+  }
+
+  /** Also by the backup of a predecessor, until this broker group has one of its own. */
+  #mayBeRestored({ position, atMs }: SealedPacks): boolean {
+    const { clock, settings } = this.#context
+    const { earliestPosition = 0, restorable } = this.#backup.status ?? {}
+    const isRecent = Math.abs(clock.wallMs() - atMs) < settings.backupRewindHours * HOUR_MS
+    return isRecent || Math.min(earliestPosition, restorable?.position ?? 0) < position
   }
 
   #tellProgress(term: Term, nowMs: number): void {

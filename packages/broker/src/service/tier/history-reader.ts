@@ -7,16 +7,16 @@ import type { Clock, EventLog } from '@ringledger/base'
 import { LruCache } from '@ringledger/base/internal'
 import { decodeMessage, type StoredMessage } from '@ringledger/protocol'
 import type { HistoryTopic } from '@ringledger/store/state'
-import { packRunsOf, type SpanRun, spanRunsOf } from '@ringledger/tier/history'
+import { packRunsOf, type SpanRun, spanRunsOf, withoutLost } from '@ringledger/tier/history'
 import type { MetricSamples } from '../../metrics/samples.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerReport } from '../context/report.ts'
 import type { RoleView } from '../context/role.ts'
 import {
   entryStoreTime,
-  type LocalStore,
   type QueueView,
   requireKnownCommit,
+  type StoreView,
   unitOf,
 } from '../context/store-view.ts'
 import { HistoryRun, startsOf } from './history-run.ts'
@@ -43,7 +43,7 @@ export interface HistoryDependencies {
   readonly clock: Clock
   readonly log: EventLog
   readonly role: RoleView
-  readonly store: LocalStore
+  readonly store: StoreView
   /** Undefined: this replica has no bucket. */
   readonly lookUp: BrokerReport['lookUp']
 }
@@ -57,6 +57,12 @@ export interface KeyQuery {
   readonly maxBytes: number
 }
 
+export interface FoundMessages {
+  readonly messages: readonly Buffer[]
+  /** Present: a pack that is lost may have further ones. It may be put back, so this expires. */
+  readonly partialUntilMs?: number
+}
+
 interface CachedRun {
   readonly key: string
   readonly queueKey: string
@@ -67,10 +73,10 @@ export class HistoryReader implements BrokerService {
   readonly runsOn = 'every node'
   readonly lookups: Lookups
   readonly #dependencies: HistoryDependencies
-  readonly #store: LocalStore
+  readonly #store: StoreView
   readonly #runsByQueue = new Map<string, Set<CachedRun>>()
-  readonly #messages = new LruCache<CachedRun | Buffer[]>(MESSAGE_CACHE_BYTES, (dropped) => {
-    if (Array.isArray(dropped)) return
+  readonly #messages = new LruCache<CachedRun | FoundMessages>(MESSAGE_CACHE_BYTES, (dropped) => {
+    if (!('run' in dropped)) return
     const runs = this.#runsByQueue.get(dropped.queueKey)
     if (runs?.delete(dropped) && runs.size === 0) this.#runsByQueue.delete(dropped.queueKey)
   })
@@ -142,28 +148,33 @@ export class HistoryReader implements BrokerService {
     const isKept = (bytes: Buffer): boolean => this.#isKept(decodeMessage(bytes, 0))
     // A consumer that sends a message back has just read it.
     for (const cached of this.#messages.values()) {
-      const bytes = Array.isArray(cached) ? undefined : cached.run.messageAtPosition(position)
+      const bytes = 'run' in cached ? cached.run.messageAtPosition(position) : undefined
       if (bytes !== undefined) return isKept(bytes) ? bytes : undefined
     }
     const request = () => {
       for (const row of topics.values()) this.#requireCovered(row)
-      return { kind: 'position', position, runs: packRunsOf(topics.values(), classes) } as const
+      const runs = withoutLost(packRunsOf(topics.values(), classes), classes)
+      return { kind: 'position', position, runs } as const
     }
     const found = this.#found<'position'>(`position ${position}`, WAIT_MS, request)
-    return found.find((one) => decodeMessage(one, 0).physicalOffset === position && isKept(one))
+    return found.messages.find(
+      (one) => decodeMessage(one, 0).physicalOffset === position && isKept(one),
+    )
   }
 
   /** The candidates below the local log, the newest first. */
-  messagesWithKey(query: KeyQuery): Buffer[] {
+  messagesWithKey(query: KeyQuery): FoundMessages {
     this.requireTables()
     const { logFirstPosition: belowPosition, state } = this.#store
     const row = state.history.topics.get(query.topic)
-    if (row === undefined || belowPosition <= row.id || this.#isLocal(query.beginMs)) return []
+    if (row === undefined || belowPosition <= row.id || this.#isLocal(query.beginMs))
+      return { messages: [] }
     const request = () =>
       ({ kind: 'key', ...query, belowPosition, spans: this.#spansOf(row) }) as const
     const key = `key ${row.id} ${belowPosition} ${JSON.stringify(query)}`
     const found = this.#found<'key'>(key, KEY_WAIT_MS, request)
-    return found.filter((bytes) => this.#isKept(decodeMessage(bytes, 0)))
+    const messages = found.messages.filter((bytes) => this.#isKept(decodeMessage(bytes, 0)))
+    return { ...found, messages }
   }
 
   /** `ConsumeQueue.offsetByTime` for the log and the history together. */
@@ -245,7 +256,7 @@ export class HistoryReader implements BrokerService {
     const row = topics.get(name)
     if (row?.id !== id) throw historyUnavailable(`the history of ${name} was discarded`)
     this.#requireCovered(row)
-    return spanRunsOf(row, classes)
+    return withoutLost(spanRunsOf(row, classes), classes)
   }
 
   /** After a reset of its log, or while it catches up, a replica has rows of another moment. */
@@ -270,12 +281,12 @@ export class HistoryReader implements BrokerService {
     return `${this.#rowOf(queue).id} ${queue.queueId} ${queue.topic}`
   }
 
-  #use(key: string): CachedRun | Buffer[] | undefined {
+  #use(key: string): CachedRun | FoundMessages | undefined {
     this.#usedAtMs = this.#dependencies.clock.monotonicMs()
     return this.#messages.get(key)
   }
 
-  #keep(key: string, value: CachedRun | Buffer[], { buffer }: Uint8Array): void {
+  #keep(key: string, value: CachedRun | FoundMessages, { buffer }: Uint8Array): void {
     this.#usedAtMs = this.#dependencies.clock.monotonicMs()
     this.#messages.set(key, value, buffer.byteLength)
   }
@@ -333,15 +344,20 @@ export class HistoryReader implements BrokerService {
     key: string,
     waitMs: number,
     request: Lookup<Kind>['request'],
-  ): Buffer[] {
+  ): FoundMessages {
+    const { clock } = this.#dependencies
     const keep = (found: Found<Kind>): void => {
       const bytes = bufferOf((found as Found<'position' | 'key'>).bytes)
       const starts = startsOf(bytes)
       if (starts === undefined) throw this.#malformed()
       const messages = starts.slice(1).map((end, at) => bytes.subarray(starts[at], end))
-      this.#keep(key, messages, bytes)
+      const { loss } = found as Found<'key'>
+      if (loss !== undefined) this.lookups.report(loss, 'missing')
+      const partial = loss !== undefined && { partialUntilMs: clock.monotonicMs() + WAIT_MS }
+      this.#keep(key, { messages, ...partial }, bytes)
     }
-    const cached = this.#use(key) as Buffer[] | undefined
+    const known = this.#use(key) as FoundMessages | undefined
+    const cached = clock.monotonicMs() >= (known?.partialUntilMs ?? Number.NaN) ? undefined : known
     return cached ?? this.lookups.await({ key, waitMs, request, keep })
   }
 

@@ -2,15 +2,17 @@
  * SKIP_HISTORY and ADOPT_HISTORY, the two decisions about a history that only an operator can make.
  * Invariant: without `confirm=true` they report what they would do, and change nothing.
  */
+
 import { jsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { HistoryRecord } from '@ringledger/store/state'
 import { applied, requireServing } from '../context/change-responses.ts'
 import { RequestError } from '../context/request.ts'
 import type { AnyHandler, SlicedHandler } from '../context/sliced-requests.ts'
+import { countLoss, type Loss, unpackedBelow } from './losses.ts'
 
 const MAX_LISTED_TOPICS = 100
 
-type Handler = SlicedHandler<'changes' | 'role' | 'settings' | 'store'>
+type Handler = SlicedHandler<'changes' | 'clock' | 'offsets' | 'role' | 'settings' | 'store'>
 
 /** Retention never deletes the active segment, so its messages may still get into a pack. */
 const handleSkip: Handler = function* ({ ext }, context) {
@@ -23,7 +25,11 @@ const handleSkip: Handler = function* ({ ext }, context) {
   const logBytes = Math.max(0, position - history.packedTo)
   const changed = ext.confirm === 'true' && logBytes > 0
   const records: HistoryRecord[] = changed ? [{ kind: 'tierSkip', position }] : []
+  const losses: [string, Loss][] = []
+  for (const row of changed ? behind : [])
+    losses.push([row.name, yield* unpackedBelow(context, row, position)])
   yield* applied(records, (record) => record, context)
+  for (const loss of losses) yield* countLoss(context, ...loss)
   const topics = behind.slice(0, MAX_LISTED_TOPICS).map(({ name }) => name)
   const body = jsonBody({ changed, position, logBytes, topicCount: behind.length, topics })
   return { code: ResponseCode.SUCCESS, body }

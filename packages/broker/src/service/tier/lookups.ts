@@ -204,7 +204,8 @@ export class Lookups implements BrokerService {
 
   /** The message names the bucket and its keys, which are not for clients. */
   #errorOf({ reason, message }: LookupFailure): RequestError {
-    if (reason === 'tooWide') return new RequestError(ResponseCode.SYSTEM_ERROR, message)
+    if (reason === 'tooWide' || reason === 'tooMany')
+      return new RequestError(ResponseCode.SYSTEM_ERROR, message)
     this.report(message, reason)
     return historyUnavailable(`a request has failed (${reason}); see the broker's log`)
   }

@@ -158,10 +158,10 @@ export const queryMsgByKey: AdminCommand<KeyOptions> = {
     CLUSTER,
   ],
   example: 'queryMsgByKey -t TopicTest -k order-17',
-  async run(admin, options) {
+  async run(admin, options, progress) {
     const keyType = options.keyType ?? 'K'
     const search = keyType === 'K' ? queryWithHeld : query
-    const messages = await search(admin, options.topic, {
+    const fields = {
       key: options.msgKey,
       maxNum: options.maxNum ?? KEY_LIMIT,
       beginTimestamp: options.beginTimestamp ?? 0,
@@ -169,7 +169,10 @@ export const queryMsgByKey: AdminCommand<KeyOptions> = {
       _UNIQUE_KEY_QUERY: false,
       indexType: keyType,
       lastKey: options.lastKey,
-    })
+    }
+    const remarks: string[] = []
+    const messages = await search(admin, options.topic, fields, remarks)
+    for (const remark of remarks) progress?.write(`warning: ${remark}\n`)
     const found = messages.filter((message) => {
       if (keyType === 'T') return message.tags === options.msgKey
       return message.keys?.split(' ').includes(options.msgKey)

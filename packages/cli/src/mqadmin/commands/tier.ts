@@ -1,17 +1,12 @@
 /** `mqadmin tier`: decisions about the history in object storage that cannot be undone. */
-import { asJsonObject, parseJsonBody, RequestCode } from '@ringledger/protocol'
-import type { Admin } from '../admin.ts'
-import { Leaders } from '../at-leader.ts'
-import { type AdminCommand, type OptionSpec, separated } from '../command.ts'
-import { amount } from '../doctor/facts.ts'
-import { AdminError, ExitCode } from '../errors.ts'
-import { listedBrokers } from '../queries.ts'
-import type { View } from '../view.ts'
 
-interface Options {
-  readonly brokerName: string
-  readonly yes?: boolean
-}
+import { RequestCode } from '@ringledger/protocol'
+import { type AdminCommand, separated } from '../command.ts'
+import { amount } from '../doctor/facts.ts'
+import { ExitCode } from '../errors.ts'
+import type { View } from '../view.ts'
+import { ask, BROKER, type TierOptions, YES } from './tier-request.ts'
+import { lost, verify } from './tier-verify.ts'
 
 interface Skipped {
   readonly changed: boolean
@@ -26,17 +21,8 @@ interface Adopted {
 }
 
 const MEBIBYTE: number = 1024 ** 2
-const BROKER: OptionSpec = {
-  flags: '-b, --brokerName <name>',
-  description: 'broker name',
-  required: true,
-}
-const YES: OptionSpec = {
-  flags: '-y, --yes',
-  description: 'confirm; without it, nothing is changed',
-}
 
-const skip: AdminCommand<Options> = {
+const skip: AdminCommand<TierOptions> = {
   name: 'skip',
   summary:
     'Let retention delete messages that are not uploaded, and accept the gap in their history.',
@@ -54,7 +40,7 @@ const skip: AdminCommand<Options> = {
   },
 }
 
-const adopt: AdminCommand<Options & { readonly groupIds?: readonly string[] }> = {
+const adopt: AdminCommand<TierOptions & { readonly groupIds?: readonly string[] }> = {
   name: 'adopt',
   summary: "Let a restored broker group delete its predecessor's backup and expired packs.",
   options: [
@@ -84,24 +70,8 @@ const adopt: AdminCommand<Options & { readonly groupIds?: readonly string[] }> =
   },
 }
 
-async function ask<Result>(
-  admin: Admin,
-  { brokerName, yes }: Options,
-  code: number,
-  fields: Readonly<Record<string, string>> = {},
-): Promise<Result> {
-  const names = (await listedBrokers(admin)).map(({ name }) => name)
-  if (!names.includes(brokerName)) {
-    const hint = `known broker groups: ${names.join(', ') || 'none'}`
-    throw new AdminError(`the name server does not list the broker group ${brokerName}`, hint)
-  }
-  const ext = { ...fields, confirm: String(yes === true) }
-  const { body } = await new Leaders(admin).invoke(brokerName, { code, ext })
-  return asJsonObject(parseJsonBody(body), 'the response') as Result
-}
-
 function viewOf(json: object, text: string, exitCode: number = ExitCode.OK): View {
   return { json, sections: [{ kind: 'text', text }], exitCode }
 }
 
-export const tierCommands: readonly AdminCommand[] = [skip, adopt]
+export const tierCommands: readonly AdminCommand[] = [verify, lost, skip, adopt]

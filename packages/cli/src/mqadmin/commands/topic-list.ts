@@ -194,7 +194,7 @@ function periodText(periodMs: number): string {
 function historyText({ broker, period, messageCount, sizeBytes, hasGap }: HistoryStatus): string {
   const count = amount(messageCount, 'message', 'messages')
   const size = `${sizeText(sizeBytes)} before compression`
-  const gap = hasGap ? '; mqadmin tier skip has left a gap' : ''
+  const gap = hasGap ? '; an operator has accepted a gap' : ''
   return `history of ${period} on ${broker}: ${count} in the bucket, ${size}${gap}`
 }
 

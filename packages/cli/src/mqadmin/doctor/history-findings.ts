@@ -42,7 +42,6 @@ function readFinding(node: NodeFacts, { historyReadProblem = '' }: Values): Find
   return {
     kind: 'historyReads',
     problem: `${nameOf(node)}: a read of history has failed in the last 2 min: ${historyReadProblem}`,
-    advice:
-      'its consumers wait and retry: correct the cause. If the messages are lost, move the consumer groups past them with: mqadmin resetOffsetByTime',
+    advice: `its consumers wait and retry: correct the cause. If a pack is missing or corrupt, list what is lost with: mqadmin tier lost -b ${shellWord(node.broker)} --deep`,
   }
 }

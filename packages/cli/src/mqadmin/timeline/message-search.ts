@@ -29,11 +29,12 @@ export function holdOf({ topic }: MessageFacts): Hold | undefined {
   return Object.hasOwn(HOLDS, topic) ? HOLDS[topic] : undefined
 }
 
-/** The messages in the topic itself. */
+/** The messages in the topic itself. `remarks` gets the reasons why there may be more. */
 export async function query(
   admin: Admin,
   topic: string,
   fields: QueryFields,
+  remarks: string[] = [],
 ): Promise<MessageFacts[]> {
   const messages: MessageFacts[] = []
   for (const address of respondingAddresses((await routeOf(admin, topic)).brokers)) {
@@ -43,7 +44,9 @@ export async function query(
       accept: [ResponseCode.QUERY_NOT_FOUND],
       timeoutMs: QUERY_TIMEOUT_MS,
     })
-    if (response.code === ResponseCode.SUCCESS) messages.push(...readMessages(response.body))
+    if (response.code !== ResponseCode.SUCCESS) continue
+    messages.push(...readMessages(response.body))
+    if (response.remark) remarks.push(`${address}: ${response.remark}`)
   }
   return messages
 }
@@ -53,6 +56,7 @@ export async function queryWithHeld(
   admin: Admin,
   topic: string,
   fields: QueryFields,
+  remarks: string[] = [],
 ): Promise<FoundMessage[]> {
   const held: MessageFacts[] = []
   // These come first, so that a message is found if it is delivered in between.
@@ -66,7 +70,7 @@ export async function queryWithHeld(
       if (!isDenied && !isUnsupported(error)) throw error
     }
   }
-  const found: FoundMessage[] = await query(admin, topic, fields)
+  const found: FoundMessage[] = await query(admin, topic, fields, remarks)
   const seen = [...found]
   for (const message of held) {
     if (seen.some((other) => isSameMessage(other, message))) continue

@@ -1,6 +1,6 @@
 /**
- * Decides when the readers that have got their bytes run again. Owns fairness: a round of the broker
- * thread serves only a few requests with a backlog, so that consumers at the tail do not wait.
+ * Decides when the readers that have got their bytes run again. Owns fairness: a round of the
+ * broker thread serves only a few requests with a backlog, so consumers at the tail do not wait.
  */
 import { assert } from '@ringledger/base'
 import type { Page } from './page-cache.ts'
