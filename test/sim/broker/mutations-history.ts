@@ -165,7 +165,9 @@ const WITH_LOST_PACKS: readonly BrokerMutation[] = [
     'a lost pack costs only its own messages: a leader takes its bucket for another one',
     /retention does not pass the packed log/,
     LOSES,
-    [FIND_PACKS, "found.code !== 'missing'", 'true'],
+    [FIND_PACKS, "!(found instanceof ObjectStoreError) || found.code === 'corrupt'", 'false'],
+    [FIND_PACKS, "found.code !== 'missing'", 'found instanceof ObjectStoreError'],
+    [FIND_PACKS, 'missing === undefined', 'true'],
   ),
   bug(
     'lost-pack-stops-expiry',

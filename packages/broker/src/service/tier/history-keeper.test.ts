@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeMessage, entrySize, parseJsonBody, RequestCode } from '@ringledger/protocol'
+import { defaultConsumerGroupConfig } from '@ringledger/store/state'
 import { BucketPacks, HistoryUploader, inlineWorkers } from '@ringledger/tier'
 import { packKey, spanRunsOf } from '@ringledger/tier/history'
 import { ObjectStoreError } from '../../../../tier/src/objects/object-store.ts'
@@ -328,6 +329,9 @@ test('a confirmed skip releases the log, and packs continue after the gap', asyn
   world.keep('T', '1d')
   const { allow } = world.denyUploads()
   world.send('T', 4)
+  world.broker.writeRecord({ kind: 'group', config: defaultConsumerGroupConfig('G') })
+  world.broker.writeRecord({ kind: 'offsets', entries: [['T', 'G', 0, 3]] })
+  world.broker.port.commit()
   await world.pass()
   assert.equal(world.ask(RequestCode.SKIP_HISTORY, { confirm: 'true' }).changed, false)
   // The fake log has no padding, so a message must end where the segment does.
@@ -340,6 +344,8 @@ test('a confirmed skip releases the log, and packs continue after the gap', asyn
   assert.deepEqual([changed, topics, world.history.topics.get('T').hasGap], [false, ['T'], false])
   world.ask(RequestCode.SKIP_HISTORY, { confirm: 'true' })
   assert.equal(world.history.packedTo, SEGMENT_BYTES)
+  const [account] = world.ask(RequestCode.GET_MESSAGE_ACCOUNTING, { consumerGroup: 'G' }).topics
+  assert.deepEqual([account.expired, account.isUpperBound], [3, true])
   allow()
   world.send('T', 4)
   await world.pass()
