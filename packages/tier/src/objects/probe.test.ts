@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { mock, test } from 'node:test'
 import { ObjectStoreError } from './object-store.ts'
 import { FakeObjectStore } from './object-store-fake.ts'
 import { probeBucket } from './probe.ts'
@@ -13,4 +13,13 @@ test('a probe needs a write, a read and a deletion, and leaves nothing behind', 
     assert.equal(await probeBucket(store, 'a'), `${operation} failed: denied`)
     delete store[operation]
   }
+})
+
+test('the object of an earlier probe does not hide a write without an effect', async () => {
+  const store = new FakeObjectStore()
+  const onDelete = mock.method(store, 'delete', async () => true)
+  await probeBucket(store, 'a')
+  onDelete.mock.restore()
+  store.put = async () => false
+  assert.match(await probeBucket(store, 'a'), /does not confirm it/)
 })

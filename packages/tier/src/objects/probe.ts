@@ -10,6 +10,8 @@ const CONTENT = Buffer.from(
 export async function probeBucket(store: ObjectStore, brokerName: string): Promise<string> {
   const key = `probe-${encodeURIComponent(brokerName)}`
   try {
+    // An object from an earlier probe would confirm a write that has had no effect.
+    await remove(store, key)
     await upload(store, key, CONTENT)
     await retried(async () => {
       if (CONTENT.equals(await store.get(key, { offset: 0, sizeBytes: CONTENT.length }))) return

@@ -6,6 +6,7 @@
 
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import * as pop from '../../../../packages/broker/src/service/pop/pop-client-fake.ts'
+import { popRetryTopicsOf } from '../../../../packages/broker/src/service/topics/pop-retry-topics.ts'
 import { ensure } from '../../failure.ts'
 import { awaitNoProblem } from '../environment.ts'
 import { nameOf } from '../history.ts'
@@ -78,7 +79,10 @@ async function outage(parts: DrillParts): Promise<void> {
     return ((await reader.pull(leader, local, queueId, queueOffset)) ?? 0) > queueOffset
   })
   await demand('a local redelivery', async () => {
-    return (await popOne(local, 100)).some(({ message }) => message.reconsumeTimes > 0)
+    // Whether a pop takes the retry or the next message of the backlog is a matter of chance.
+    const isPopped = (await popOne(local, 100)).length > 0
+    const retries = popRetryTopicsOf(local, Group.DRILL).flatMap((one) => world.log.queueOf(one, 0))
+    return isPopped && retries.some(({ position }) => position >= startPosition)
   })
   // After a clock step, the times of the log do not tell what the bucket has.
   // docs/guarantees.md: "Queries by time assume sorted store timestamps"
