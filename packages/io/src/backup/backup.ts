@@ -49,7 +49,8 @@ import {
 const COMMIT_WAIT_MS = 15_000
 /** The replica may be another process, which sends no event. */
 const POLL_MS = 100
-const SNAPSHOT_ATTEMPTS = 20
+/** After retention, a broker's saved tables are too old until its next save, every 5 s. */
+const SNAPSHOT_ATTEMPTS = 80
 
 /** A broker's tables at one position of the log. */
 export interface TableSnapshot {
