@@ -298,9 +298,13 @@ export class SimProcess {
         return
       }
       narrowWindow()
-      this.#stepWithoutBlocking(broker)
-      const { dispatchedPosition, logFirstPosition } = broker.store
-      world.committedLog?.follow(this.#node, arena, dispatchedPosition, logFirstPosition)
+      try {
+        this.#stepWithoutBlocking(broker)
+      } finally {
+        // A duty that ends the process may have saved a record that it has just applied.
+        const { dispatchedPosition, logFirstPosition } = broker.store
+        world.committedLog?.follow(this.#node, arena, dispatchedPosition, logFirstPosition)
+      }
       reader?.readNew()
     })
   }

@@ -24,7 +24,7 @@ export function explainS3Failure(
   if (status === 503 || status === 429) return ['throttled', `the service is overloaded (${name})`]
   if (status !== undefined) return ['other', `${text} (${name}, HTTP ${status})`]
   if (code === undefined) return ['other', text]
-  const hint = /CERT|SIGNATURE/.test(code)
+  const hint = /SELF_SIGNED|ISSUER_CERT|LEAF_SIGNATURE/.test(code)
     ? 'name the certificate of a private CA in NODE_EXTRA_CA_CERTS'
     : 'check objectStoreEndpoint and objectStorePathStyle'
   return ['unreachable', `the connection failed (${text || code}); ${hint}`]
