@@ -106,7 +106,11 @@ async function outage(parts: DrillParts): Promise<void> {
     for (const { message } of all) open.delete(nameOf(message))
     await Promise.all(all.map((popped) => reader.client.ask(ackOf(popped, Group.DRILL))))
   }
-  // Its open pops would be redelivered at any later time.
+  await recreateDrillGroup(parts)
+}
+
+/** Its open pops would be redelivered at any later time. */
+async function recreateDrillGroup({ world }: DrillParts): Promise<void> {
   const admin = world.newClient('outageAdmin', ADMIN)
   const ext = { groupName: Group.DRILL, cleanOffset: true }
   await admin.insist({ code: RequestCode.DELETE_SUBSCRIPTIONGROUP, ext })
