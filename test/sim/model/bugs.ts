@@ -22,8 +22,8 @@ export const BUGS: Readonly<Record<string, SourceEdit>> = {
   },
   'retries-after-switch': {
     file: `${SERVICE}/groups/recent-readers.ts`,
-    find: '>= SWITCHED_AFTER_MS',
-    replace: '>= Infinity',
+    find: 'sinceMs) >= SWITCHED_AFTER_MS',
+    replace: 'sinceMs) >= Infinity',
   },
   'history-loses-retries': {
     file: `${SERVICE}/pop/redelivery.ts`,
