@@ -5,6 +5,7 @@
  */
 
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
+import { openPopPosition } from '../../../../packages/broker/src/service/pop/checkpoint-log.ts'
 import * as pop from '../../../../packages/broker/src/service/pop/pop-client-fake.ts'
 import { popRetryTopicsOf } from '../../../../packages/broker/src/service/topics/pop-retry-topics.ts'
 import { ensure } from '../../failure.ts'
@@ -117,6 +118,13 @@ async function recreateDrillGroup({ world }: DrillParts): Promise<void> {
   await admin.insist(createGroup(Group.DRILL))
 }
 
+/** The position from which recovery and the open pops need the log. */
+function neededFrom(node: SimNode | undefined): number {
+  const context = node?.process?.broker?.agent.context
+  if (context === undefined) return 0
+  return Math.min(context.store.state.snapshotPosition, openPopPosition(context))
+}
+
 /**
  * Each disk stays full until its replica has deleted a segment that waited for a pack. With
  * `skips`, the operator accepts a gap, and the outage lasts until sends succeed again.
@@ -133,10 +141,10 @@ async function fullDisk({ world, bucket, operator }: DrillParts, skips: boolean)
     await operator.sendSome(8, topics.kept)
   }
   const { packedTo } = log.table
-  // A real disk takes much longer to fill than the pause between two snapshots.
+  // A real disk takes much longer to fill than a snapshot, or a rewrite of the open pops.
   const segmentEnd = packedTo - (packedTo % segmentBytes) + segmentBytes
-  while ((world.group.leader?.store?.state.snapshotPosition ?? 0) < segmentEnd) {
-    ensure(loop.nowMs < endMs, 'an outage of the bucket holds up snapshots')
+  while (neededFrom(world.group.leader) < segmentEnd) {
+    ensure(loop.nowMs < endMs, 'an outage of the bucket holds up snapshots or open pops')
     await operator.sendSome(1, topics.kept)
     await loop.pass(200)
   }
