@@ -18,6 +18,11 @@ const SCRIPTS = {
     send T plain; consume G topic=T as=grpc does=reject`,
   'a lite topic is stranded before its first pop': `cluster; ${LITE}; consume Lite topic=L;
     send L lite; mqadmin updateTopicPerm -c C -t L -p 2`,
+  'a lite topic waits for consumers that are gone': `cluster; ${LITE}; consume Lite topic=L;
+    send L lite; wait 220000; check`,
+  'a pop stays open after a replay and a purge': `cluster; send T plain;
+    consume G topic=T as=grpc does=crash;
+    mqadmin resetOffsetByTime -g G -t T -s 0; mqadmin purgeTopic -t T --yes; check`,
   'a POP retry reaches pull consumers once they have a retry queue': `cluster; send T plain;
     mqadmin updateSubGroup -c C -g G -q 0; consume G topic=T as=grpc does=postpone;
     consume G as=pull`,

@@ -14,14 +14,13 @@ type Context = Needs<'clock' | 'offsets' | 'openWork' | 'store'>
 const SLICE_MS = 1
 const QUEUES_PER_DUTY = 250
 
-/** The unacknowledged messages from offset `from` up to `to` that the consumer offset has passed. */
+/** The unacknowledged messages of unordered pops from offset `from` up to `to`. */
 export function openPopsIn(context: Context, queue: GroupQueue, from: number, to: number): number {
-  const end = Math.min(to, context.offsets.query(queue.topic, queue.group, queue.queueId))
   let count = 0
-  if (from >= end) return count
+  if (from >= to) return count
   context.openWork().pop.checkpoints?.forEach(queue, (checkpoint) => {
     if (checkpoint.order !== undefined) return
-    count += bitCount(openMaskBelow(checkpoint, end) & ~openMaskBelow(checkpoint, from))
+    count += bitCount(openMaskBelow(checkpoint, to) & ~openMaskBelow(checkpoint, from))
   })
   return count
 }
@@ -29,7 +28,9 @@ export function openPopsIn(context: Context, queue: GroupQueue, from: number, to
 /** The stored count plus the messages that it does not cover yet. */
 export function expiredPopsOf(context: Context, queue: GroupQueue): number {
   const keptFrom = context.store.queues.keptMinOffset(queue.topic, queue.queueId)
-  const uncounted = openPopsIn(context, queue, rowOf(context, queue, 'POPS_COUNTED_TO'), keptFrom)
+  // The gap above the consumer offset has the others.
+  const to = Math.min(keptFrom, context.offsets.query(queue.topic, queue.group, queue.queueId))
+  const uncounted = openPopsIn(context, queue, rowOf(context, queue, 'POPS_COUNTED_TO'), to)
   return rowOf(context, queue, 'EXPIRED_POPS') + uncounted
 }
 

@@ -99,9 +99,12 @@ export function* accountOf(
   const { store } = context
   const names = new Set([...known, ...existingPopRetryTopics(store.state, topic, group)])
   const isLite = topic === boundTopicOf(store.state.groups.get(group))
+  // Subscriptions end with their clients. Without a client, any lite topic may be the group's.
+  const isUnknown = isLite && context.liteClients.ofGroup(group).length === 0
   // A subscribed one has no consumer offset before its first pop.
   for (const { topic: name } of isLite ? queuesBelow(topic, context) : []) {
-    if (isSubscribedTo(context, group, name) || context.offsets.hasAny(name, group)) names.add(name)
+    if (isUnknown || isSubscribedTo(context, group, name) || context.offsets.hasAny(name, group))
+      names.add(name)
     yield
   }
   const totals: TopicAccounting = {
@@ -144,12 +147,7 @@ function addUnconsumed(
   const committed = context.offsets.query(name, group, queueId)
   const offset = Math.max(committed, queue.minOffset)
   const backlog = Math.max(0, maxOffset - offset)
-  const popped = openPopsIn(
-    context,
-    { topic: name, group, queueId },
-    queue.keptMinOffset,
-    maxOffset,
-  )
+  const popped = openPopsIn(context, { topic: name, group, queueId }, queue.keptMinOffset, offset)
   if (backlog + popped === 0) return
   if (backlog > 0) nextMessages.push({ queue, offset })
   // The consumer group may yet start at the end of the queue.
@@ -223,7 +221,7 @@ export function carryCounts(
     const missed = offsets.missed.of(queue, group)
     missed.expired += expiredPopsOf(context, place)
     missed[cause] += offsets.missed.skippedBy(name, group, 0, queue.maxOffset)
-    missed[cause] += openPopsIn(context, place, queue.keptMinOffset, queue.maxOffset)
+    missed[cause] += openPopsIn(context, place, queue.keptMinOffset, offsets.query(name, group, 0))
     carried.push([topic, group, missed])
   }
   return () => {
