@@ -1,8 +1,8 @@
 /**
  * Verifies request signatures on a broker with authentication: the HMAC-SHA1 of all field values
- * and the body, for up to four sends at once. A send passes only if it is signed by a user whom the
- * broker thread has authorized for this topic and client address. All others are deferred to the
- * broker thread.
+ * and the body, for up to four sends at once. On a gRPC connection it covers only the field
+ * `Timestamp`. A send passes only if it is signed by a user whom the broker thread has authorized
+ * for this topic and client address. All others are deferred to the broker thread.
  */
 import {
   BORN_HOST,
@@ -12,6 +12,7 @@ import {
   GRANT_SEED,
   GRANTS,
   IS_DENIED,
+  IS_GRPC,
   MAX_GRANT_KEY_BYTES,
   SHA1_STATE,
   SIGNED_DIGEST,
@@ -59,6 +60,8 @@ const PADDING_BYTES: u32 = 80
 const TEXT_SLACK_BYTES: u32 = 96
 const ACCESS_KE: u64 = 0x4163636573734b65
 const SIGNATUR: u64 = 0x5369676e61747572
+const TIMESTAM: u64 = 0x54696d657374616d
+const LETTER_P: u32 = 0x70
 const LETTER_Y: u32 = 0x79
 const LETTER_E: u32 = 0x65
 const PORT_BYTES: u32 = 4
@@ -120,6 +123,7 @@ function layText(frame: usize, frameEnd: usize, lane: u32): bool {
   saveHeader(SIGNED_HEADERS + lane * SIGNED_HEADER_BYTES)
   const text = SIGNED_TEXTS + lane * SIGNED_TEXT_BYTES
   const limit = text + SIGNED_TEXT_BYTES - TEXT_SLACK_BYTES
+  const isGrpc = cell(IS_GRPC) !== 0
   let user: usize = 0
   let signature: usize = 0
   let to = text
@@ -130,11 +134,12 @@ function layText(frame: usize, frameEnd: usize, lane: u32): bool {
       continue
     }
     if (isNamed(field, ACCESS_KE, LETTER_Y)) user = field
+    if (isGrpc && !isNamed(field, TIMESTAM, LETTER_P)) continue
     if (to + valueBytes > limit) return false
     copyOver(to, fieldValue(field), valueBytes)
     to += valueBytes
   }
-  const bodyBytes = <u32>(frameEnd - body)
+  const bodyBytes: u32 = isGrpc ? 0 : <u32>(frameEnd - body)
   if (bodyBytes > <u32>(limit - to)) return false
   const isSigned = user !== 0 && signature !== 0
   const key = isSigned ? grantedKey(fieldValue(user), fieldValueBytes(user)) : 0

@@ -67,6 +67,8 @@ export const CHECKED_CHAIN_CRC = 0x10b8
 export const MAX_ENTRY_BYTES = 0x10c0
 /** 1 on a broker with authentication. */
 export const NEEDS_SIGNATURES = 0x10d0
+/** 1: the sends are translated gRPC calls, whose signature covers only a timestamp. */
+export const IS_GRPC = 0x11f8
 export const GRANT_MASK = 0x10d8
 export const GRANT_SEED = 0x10e0
 /** 1: some send was not signed by a user who may send there. */

@@ -15,6 +15,7 @@ import {
   CONNECTION_ID,
   HASH_SEED,
   IS_DENIED,
+  IS_GRPC,
   IS_PLAIN,
   LAP_END,
   LEFT_COUNT,
@@ -186,7 +187,7 @@ export class SendWork {
     input: Buffer,
     start: number,
     end: number,
-    connection: { readonly id: number; readonly remoteHost: Buffer },
+    connection: { readonly id: number; readonly remoteHost: Buffer; readonly isGrpc?: boolean },
     log: LogRun,
     { roomBytes, sends, nextAt, mayLeave }: SendCapacity,
   ): number {
@@ -206,6 +207,7 @@ export class SendWork {
     cells[PENDING_CAPACITY / 8] = sends
     cells[LEFT_COUNT / 8] = mayLeave ? MAX_LEFT_FRAMES : 0
     cells[IS_DENIED / 8] = 0
+    cells[IS_GRPC / 8] = connection.isGrpc === true ? 1 : 0
     const stoppedAt = run.takeSends(STAGING, STAGING + sizeBytes)
     const endPosition = cells[LOG_END / 8] as number
     assert(endPosition <= log.endPosition + roomBytes, 'entries stay in what was claimed')

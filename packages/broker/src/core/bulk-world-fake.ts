@@ -80,6 +80,7 @@ interface WorldOptions {
   readonly connections?: ConnectionFinder
   /** Sends need a signature, and a grant. */
   readonly isProtected?: boolean
+  readonly isGrpc?: boolean
   readonly isPlain?: boolean
   readonly storeHost?: Buffer
   /** Address of the client with this id. */
@@ -228,7 +229,8 @@ export class SendWorld implements DeclinedFrames {
     const outbox = new FakeOutbox()
     this.outboxes.set(id, outbox)
     const remoteHost = this.#hostOf(id)
-    const connection = { id, outbox, remoteHost } as unknown as ClientConnection
+    const { isGrpc } = this.#options
+    const connection = { id, outbox, remoteHost, isGrpc } as unknown as ClientConnection
     this.#connections.set(id, connection)
     return connection
   }

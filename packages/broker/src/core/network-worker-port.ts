@@ -6,6 +6,7 @@ import type { Doorbell, SpscRing } from 'sharedarraybuffer-ringbuffer'
 import {
   CLIENT_HEAD_BYTES,
   ClientFrame,
+  GRPC_READ_FRAME,
   READ_HEAD_BYTES,
   READ_HOST_AT,
 } from '../shared/read-frames.ts'
@@ -17,6 +18,7 @@ export interface SocketRead {
   readonly connectionId: number
   /** Address and port of the client, as in stored messages. */
   readonly host: Buffer
+  readonly isGrpc: boolean
   readonly bytes: Buffer
   readonly start: number
   readonly end: number
@@ -61,8 +63,8 @@ export class NetworkWorkerPort implements DeclinedFrames {
     if (this.#waiting.length > 0) return false
     const ring = this.#reads
     let blocked = false
-    const drained = ring.drain((_type, offset, sizeBytes) => {
-      blocked = !this.#takeRead(take, offset, offset + sizeBytes)
+    const drained = ring.drain((type, offset, sizeBytes) => {
+      blocked = !this.#takeRead(take, type === GRPC_READ_FRAME, offset, offset + sizeBytes)
       return !blocked
     }, MAX_FRAMES_PER_TURN)
     if (drained > 0 && ring.takeStarved()) this.#wakeAtFlush = true
@@ -97,13 +99,19 @@ export class NetworkWorkerPort implements DeclinedFrames {
   }
 
   /** False: a part of it has to wait, and stays in the ring. */
-  #takeRead(take: (read: SocketRead) => number, offset: number, end: number): boolean {
+  #takeRead(
+    take: (read: SocketRead) => number,
+    isGrpc: boolean,
+    offset: number,
+    end: number,
+  ): boolean {
     const { bytes, view } = this.#reads
     const framesAt = offset + READ_HEAD_BYTES
     const hostAt = offset + READ_HOST_AT
     const next = take({
       connectionId: view.getInt32(offset, true),
       host: bytes.subarray(hostAt, hostAt + view.getInt32(offset + 4, true)),
+      isGrpc,
       bytes,
       start: framesAt + this.#readBytesDone,
       end,

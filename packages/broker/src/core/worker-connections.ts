@@ -36,8 +36,9 @@ class RingOutbox {
 class WorkerConnection implements ClientConnection {
   id = 0
   readonly remoteAddress: string
-  /** Belongs to the read that is being taken. */
+  /** These two belong to the read that is being taken. */
   remoteHost: Buffer = Buffer.alloc(0)
+  isGrpc = false
   readonly outbox: RingOutbox
 
   constructor(port: NetworkWorkerPort, number: number) {

@@ -58,10 +58,12 @@ export class WorkerSends implements CoreClients {
   }
 
   /** Returns where the first frame begins that has to wait. */
-  #take(port: NetworkWorkerPort, { connectionId, bytes, host, start, end }: SocketRead): number {
+  #take(port: NetworkWorkerPort, read: SocketRead): number {
+    const { connectionId, bytes, host, isGrpc, start, end } = read
     const { bulk, appender, connections } = this.#dependencies
     const connection = connections.get(connectionId)
     connection.remoteHost = host
+    connection.isGrpc = isGrpc
     for (let at = bulk.take(connection, bytes, start, end, port); at < end; ) {
       if (appender.holding || appender.pending.full) return at
       const frameEnd = at + LENGTH_BYTES + bytes.readUInt32BE(at)

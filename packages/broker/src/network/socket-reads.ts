@@ -9,6 +9,7 @@ import {
   CLIENT_HEAD_BYTES,
   ClientFrame,
   CoreState,
+  GRPC_READ_FRAME,
   MAX_READ_BYTES,
   READ_FRAME,
   READ_HEAD_BYTES,
@@ -62,7 +63,8 @@ export class SocketReads implements FastSends {
       : start
     if (next === start) return start
     const hasCapacity = this.#left.length === 0
-    const offset = hasCapacity ? reads.claim(READ_HEAD_BYTES + next - start, READ_FRAME) : -1
+    const type = connection.isGrpc ? GRPC_READ_FRAME : READ_FRAME
+    const offset = hasCapacity ? reads.claim(READ_HEAD_BYTES + next - start, type) : -1
     this.isFull = offset < 0
     if (this.isFull) return start
     const { id, remoteHost } = connection

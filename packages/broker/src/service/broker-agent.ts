@@ -88,12 +88,14 @@ export class BrokerAgent {
   #coreEvents(): CoreEvents {
     const { connections, access } = this.context
     const { failoverAlias } = this.services
-    const takers =
-      access === undefined ? this.#services.filter(({ takeFrame }) => takeFrame !== undefined) : []
+    const takers = this.#services.filter(({ takeFrame }) => takeFrame !== undefined)
     return {
       onRequest: (connectionId, frame, start, end, pull) => {
         if (failoverAlias.isEnabled) failoverAlias.onFrame(connectionId, frame, start, end)
-        if (access === undefined && pull !== undefined) {
+        if (
+          pull !== undefined &&
+          (access?.grants.admits(connectionId, pull.code, pull.pull, frame, start, end) ?? true)
+        ) {
           takePull(this.context, connectionId, pull)
           this.#pullCount += 1
           return

@@ -20,7 +20,7 @@ import { afterReads } from './context/after-reads.ts'
 import type { BrokerContext, Handler } from './context/context.ts'
 import { failureResponse } from './context/failures.ts'
 import type { BrokerRequest, Caller, Response } from './context/request.ts'
-import { withSignature } from './grpc/call-signature.ts'
+import { CallSignatures } from './grpc/call-signature.ts'
 
 /** Their permission depends on the topic of a stored message, which may have to be fetched. */
 const READS_TO_ADMIT: ReadonlySet<number> = new Set([
@@ -29,9 +29,13 @@ const READS_TO_ADMIT: ReadonlySet<number> = new Set([
   RequestCode.CONSUME_MESSAGE_DIRECTLY,
 ])
 
+/** The router fills in who signed it. */
+type NewRequest = { -readonly [Name in keyof BrokerRequest]: BrokerRequest[Name] }
+
 export class RequestRouter {
   readonly #context: BrokerContext
   readonly #handlers: ReadonlyMap<number, Handler>
+  readonly #callSignatures = new CallSignatures()
 
   constructor(context: BrokerContext, handlers: ReadonlyMap<number, Handler>) {
     this.#context = context
@@ -64,21 +68,36 @@ export class RequestRouter {
       frame: isSend(code) && (command.flag & RETURNED_FLAG) === 0 ? Buffer.from(frame) : undefined,
     }
     requestTimes.handling(ticket)
-    const from = { isForwarded: isForwarded(command), forwardedFrom: forwardedFrom(command) }
-    const response = this.#handle({ ticket, code, version, language, ext, body, ...from }, command)
+    const request = {
+      ticket,
+      code,
+      version,
+      language,
+      ext,
+      body,
+      isForwarded: isForwarded(command),
+      forwardedFrom: forwardedFrom(command),
+      callSigner: undefined,
+      caller: undefined,
+    }
+    const response = this.#handle(request, command)
     if (response !== undefined) this.#context.respond(ticket, response)
     requestTimes.handled()
   }
 
   /** Passes a request to its handler, if its user has the permission. */
-  #handle(request: BrokerRequest, command: ClientCommand): Response | undefined {
+  #handle(request: NewRequest, command: ClientCommand): Response | undefined {
     const { access } = this.#context
     try {
       if (access === undefined) return this.#dispatch(request)
-      const signed = isGrpcCall(request.code) ? withSignature(request, this.#context) : request
-      const admit = (): Caller | undefined => access.gate.admit(signed, command)
-      const dispatch = (caller: Caller | undefined): Response | undefined =>
-        this.#dispatch({ ...signed, caller })
+      if (isGrpcCall(request.code)) {
+        request.callSigner = this.#callSignatures.signerOf(request, access.gate)
+      }
+      const admit = (): Caller | undefined => access.gate.admit(request, command)
+      const dispatch = (caller: Caller | undefined): Response | undefined => {
+        request.caller = caller
+        return this.#dispatch(request)
+      }
       if (this.#readsToAdmit(request.code)) {
         return afterReads(this.#context, request.ticket, admit, dispatch)
       }

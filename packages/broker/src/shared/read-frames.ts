@@ -2,7 +2,7 @@
  * Frames on the two rings between a network worker and the core thread. All numbers little endian.
  *
  * ```
- * to the core thread: READ, the bytes of one socket read
+ * to the core thread: READ or GRPC_READ, the bytes of one socket read
  *           0 int32 connection id     4 int32 bytes of the client's host
  *           8 address and port of the client, as in stored messages, sized for IPv6
  *          28 whole frames that look like sends
@@ -13,6 +13,8 @@
  * ```
  */
 export const READ_FRAME = 1
+/** The sends are translated gRPC calls. */
+export const GRPC_READ_FRAME = 2
 export const ClientFrame = { RESPONSES: 1, LEFT: 2 } as const
 
 export const READ_HOST_AT = 8

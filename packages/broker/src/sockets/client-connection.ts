@@ -10,12 +10,19 @@ export interface ClientConnection {
   readonly remoteHost: Buffer
   /** The client has connected to the group address. */
   readonly isForGroup?: boolean
+  /** Its sends are translated gRPC calls, whose signature covers only a timestamp. */
+  readonly isGrpc?: boolean
   readonly outbox: Pick<Outbox, 'bytes' | 'claim' | 'commit' | 'write'>
   /** Its socket is closed, but requests are still made in its name. */
   readonly lingers?: boolean
   /** Offers the pending frame again, and resumes reading. */
   resume(): void
   close(reason: string): void
+  /**
+   * Offered each of its frames that the fast path has left. True: it replaces the frame with
+   * another one, and needs `resume` to offer that.
+   */
+  takeBack?(frame: Buffer, start: number, end: number): boolean
   /** A request to a client from the leader to which this replica forwards. */
   onLeaderRequest?(command: RemotingCommand): void
 }

@@ -209,3 +209,13 @@ test('the broker hears late of a closed connection in whose name requests are st
   gate.onClose(client)
   assert.deepEqual([connections.size, brokerReads()], [0, 1])
 })
+
+test('a frame that its connection takes back goes nowhere, and the connection is resumed', () => {
+  const { gate, client, brokerReads } = setUp()
+  brokerReads()
+  client.takeBack = () => true
+  gate.leave(client, request, 0, request.length)
+  assert.equal(brokerReads(), 0)
+  gate.flush()
+  assert.equal(client.resumed, 1)
+})

@@ -109,7 +109,12 @@ export class ClientGate implements ClientCommands, DeclinedFrames {
 
   /** Passes a frame to the broker thread, or forwards it to the leader. False: no capacity. */
   pass(connection: ClientConnection, frame: Buffer, start: number, end: number): boolean {
-    const { sends, forwarder, brokerPort, requestLimitBytes } = this.#dependencies
+    const { sends, forwarder, brokerPort, requestLimitBytes, touch } = this.#dependencies
+    if (connection.takeBack?.(frame, start, end)) {
+      this.#paused.add(connection)
+      touch()
+      return true
+    }
     const forwarded = forwarder.appliesTo(sends.serving)
       ? forwarder.take(connection, frame, start, end)
       : ForwardResult.NO

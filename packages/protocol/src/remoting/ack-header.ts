@@ -45,8 +45,10 @@ const OFFSET = Buffer.from('offset')
 const TOPIC = Buffer.from('topic')
 const GROUP = Buffer.from('consumerGroup')
 const RECEIPT = Buffer.from('extraInfo')
-/** The name of the broker, which nobody needs. */
-const BROKER = Buffer.from('bname')
+/** The name of the broker, which nobody needs, and the fields of a signature. */
+const IGNORED = ['bname', 'AccessKey', 'Signature', 'SecurityToken'].map((name) =>
+  Buffer.from(name),
+)
 const ALL_FOUND = 0b11111
 
 // Where the last string was, and the last number.
@@ -142,7 +144,8 @@ function readField(bytes: Buffer, start: number, end: number, out: AckHeader): n
     out.group.end = valueEnd
     return 16
   }
-  return isWord(bytes, start, end, BROKER) ? 0 : FAILED
+  for (const name of IGNORED) if (isWord(bytes, start, end, name)) return 0
+  return FAILED
 }
 
 /** Returns where the object of these fields ends, whose first field is at `start`. */

@@ -27,14 +27,14 @@ interface Signable {
 
 /** The signature of a request, in base64. */
 export function signatureOf(secretKey: string, { ext, body, version }: Signable): string {
-  const hmac = createHmac('sha1', secretKey)
+  let text = ''
   // Java compares names by UTF-16 units, too.
   for (const name of Object.keys(ext).sort()) {
     if (name === SIGNATURE_FIELD) continue
     if (name === UNIQUE_KEY_QUERY_FIELD && version <= LAST_UNSIGNED_QUERY_VERSION) continue
-    hmac.update(ext[name] as string)
+    text += ext[name]
   }
-  return hmac.update(body).digest('base64')
+  return createHmac('sha1', secretKey).update(text).update(body).digest('base64')
 }
 
 /** Whether the request was signed with this secret. */

@@ -11,8 +11,8 @@ import { FORWARDED_FLAG, isSend } from '../../shared/leader-requests.ts'
 import { TestBroker } from '../broker-agent-fake.ts'
 import type { BrokerRequest } from '../context/request.ts'
 import { AccessGate } from './access-gate.ts'
+import { Grants } from './grants.ts'
 import { Permissions } from './permissions.ts'
-import { SendGrants } from './send-grants.ts'
 
 const SETTINGS: AccessSettings = {
   authenticationEnabled: true,
@@ -57,7 +57,7 @@ class World {
       clear: () => this.#secretKeys.clear(),
     })
     const world = this
-    const grants = new SendGrants({
+    const grants = new Grants({
       settings: { ...SETTINGS, ...settings },
       tables: {
         get version() {

@@ -3,23 +3,18 @@
  * request that cannot be decided is rejected. Rejections are counted and logged with a rate limit.
  */
 import type { Clock, EventLog } from '@ringledger/base'
-import {
-  ACCESS_KEY_FIELD,
-  isSignedWith,
-  type RemotingCommand,
-  RequestCode,
-  ResponseCode,
-} from '@ringledger/protocol'
+import { type RemotingCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { subjectOf, type UserRow } from '@ringledger/store/state'
 import type { AccessSettings } from '../../settings/access-keys.ts'
 import type { Authorizer, RequestOrigin } from '../context/authorize.ts'
 import { type BrokerRequest, type Caller, RequestError } from '../context/request.ts'
 import type { Connections } from '../port/connections.ts'
 import { clientHost, isForwarded } from './client-host.ts'
+import type { Grants } from './grants.ts'
 import { needsOf, type RuleEnvironment } from './needs.ts'
 import type { Need } from './permissions.ts'
 import { Rejections } from './rejections.ts'
-import type { SendGrants } from './send-grants.ts'
+import { accessKeyOf, hasSignatureOf } from './request-signer.ts'
 import type { Users } from './users.ts'
 
 export interface AccessGateDependencies {
@@ -29,7 +24,7 @@ export interface AccessGateDependencies {
   readonly clock: Clock
   readonly connections: Pick<Connections, 'addressOf'>
   /** Notified of admitted requests that were not forwarded. */
-  readonly grants: Pick<SendGrants, 'onAdmitted'>
+  readonly grants: Pick<Grants, 'onAdmitted'>
   log: EventLog
 }
 
@@ -77,7 +72,7 @@ export class AccessGate implements RequestGate {
         this.#dependencies.grants.onAdmitted(user, request)
       return caller
     } catch (error) {
-      const username = request.ext[ACCESS_KEY_FIELD] ?? ''
+      const username = accessKeyOf(request)
       const isRejection = error instanceof RequestError && error.code === ResponseCode.NO_PERMISSION
       if (isRejection) this.#rejections.note(request, username, error.message)
       throw error
@@ -131,12 +126,12 @@ export class AccessGate implements RequestGate {
 
   /** The user whose signature the request has, or why there is none. */
   #signer(request: BrokerRequest): UserRow | string {
-    const username = request.ext[ACCESS_KEY_FIELD] ?? ''
+    const username = accessKeyOf(request)
     if (username === '') return 'username cannot be null.'
     const user = this.#dependencies.users.get(username)
     if (user === undefined) return `User:${username} is not found.`
     if (user.userStatus === 'disable') return `User:${username} is disabled.`
-    return isSignedWith(user.password, request) ? user : 'check signature failed.'
+    return hasSignatureOf(user.password, request) ? user : 'check signature failed.'
   }
 
   #authorize(caller: Caller | undefined, request: BrokerRequest): void {

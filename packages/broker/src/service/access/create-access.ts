@@ -10,7 +10,7 @@ import { readKeptMessage } from '../messages/read-message.ts'
 import type { Connections } from '../port/connections.ts'
 import { AccessGate, type RequestGate } from './access-gate.ts'
 import { AclFileGate } from './files/acl-file-gate.ts'
-import { SendGrants } from './send-grants.ts'
+import { Grants } from './grants.ts'
 import { Users } from './users.ts'
 
 interface Dependencies {
@@ -27,7 +27,7 @@ export function createAccess(dependencies: Dependencies): Access | undefined {
   const { access, aclFiles } = settings
   if (access === undefined) return undefined
   const tables = store.state.access
-  const grants = new SendGrants({ settings: access, tables, port, connections })
+  const grants = new Grants({ settings: access, tables, port, connections })
   const common = {
     grants,
     settings: access,

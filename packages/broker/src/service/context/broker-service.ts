@@ -27,8 +27,8 @@ export interface BrokerService {
   readonly nextMs: number
 
   /**
-   * Fast path: offered every frame before decoding, unless authentication is enabled. Returns true
-   * if the service handles the frame. The bytes are valid only during the call.
+   * Fast path: offered every frame before decoding. Returns true if the service handles the frame,
+   * which with authentication a grant must admit. The bytes are valid only during the call.
    */
   takeFrame?(connectionId: number, frame: Buffer, start: number, end: number): boolean
   /** A state record was applied. */

@@ -11,7 +11,7 @@ import type { LiveSettings } from '../../settings/live-settings.ts'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import type { CorePort } from '../../shared/core-port-api.ts'
 import type { RequestGate } from '../access/access-gate.ts'
-import type { SendGrants } from '../access/send-grants.ts'
+import type { Grants } from '../access/grants.ts'
 import type { ConsumerGroups } from '../groups/consumer-groups.ts'
 import type { QueueLocks } from '../groups/locks.ts'
 import type { ConsumerOffsets } from '../groups/offsets.ts'
@@ -59,7 +59,7 @@ export type Needs<Part extends ContextPart> = Pick<BrokerContext, Part>
 /** Authentication and authorization of requests. */
 export interface Access {
   readonly gate: RequestGate
-  readonly grants: SendGrants
+  readonly grants: Grants
 }
 
 export type StoreWithHistory = StoreView & { readonly history: HistoryReader }

@@ -3,7 +3,12 @@
  * response, and a one-way ticket gets none.
  */
 import type { ErrorCode } from '@ringledger/base'
-import { asJsonObject, type JsonObject, parseJsonBody } from '@ringledger/protocol'
+import {
+  asJsonObject,
+  type Credentials,
+  type JsonObject,
+  parseJsonBody,
+} from '@ringledger/protocol'
 import type { Response, Ticket } from '../../shared/response-frames.ts'
 
 export type { Response, Ticket }
@@ -31,6 +36,8 @@ export interface BrokerRequest {
   readonly isForwarded?: boolean
   /** The client's host according to the forwarding replica. For permissions use `clientHost`. */
   readonly forwardedFrom?: string | undefined
+  /** Of a gRPC call: the credentials with which its signature was verified. Never log them. */
+  readonly callSigner?: Credentials | undefined
   /** Absent if authentication is disabled. */
   readonly caller?: Caller | undefined
 }

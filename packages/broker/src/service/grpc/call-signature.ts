@@ -1,24 +1,44 @@
 /**
- * Verifies gRPC signatures, which cover only the call's timestamp. The call is then re-signed with
- * the same user's secret, so that the access gate checks it like a remoting request.
+ * Verifies gRPC signatures, which cover only the call's timestamp. All calls of a client within one
+ * second therefore have the same one. Invariant: a remembered signature counts only with the same
+ * timestamp, and while its user has the same secret.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto'
-import { ACCESS_KEY_FIELD, ResponseCode, SIGNATURE_FIELD, signatureOf } from '@ringledger/protocol'
+import { type Credentials, ResponseCode } from '@ringledger/protocol'
 import { readAuthorization } from '../../shared/grpc/call-header.ts'
-import type { Needs } from '../context/context.ts'
+import type { RequestGate } from '../access/access-gate.ts'
 import { type BrokerRequest, RequestError } from '../context/request.ts'
 
-/** Returns the call with a remoting signature. @throws RequestError */
-export function withSignature(call: BrokerRequest, { access }: Needs<'access'>): BrokerRequest {
-  const { authorization, dateTime = '' } = call.ext
-  if (access === undefined || !authorization) return call
-  const { accessKey, signature } = readAuthorization(authorization)
-  const secretKey = access.gate.secretOf(accessKey)
-  if (secretKey === undefined || !isSigned(dateTime, signature, secretKey)) {
-    throw new RequestError(ResponseCode.NO_PERMISSION, 'check signature failed.')
+interface Verified extends Credentials {
+  readonly dateTime: string
+}
+
+const MAX_REMEMBERED = 1_024
+const MAX_REMEMBERED_LENGTH = 512
+
+export class CallSignatures {
+  /** By the header `authorization`. */
+  readonly #verified = new Map<string, Verified>()
+
+  /** Who signed the call; undefined if it has no such header. @throws RequestError */
+  signerOf({ ext }: BrokerRequest, gate: Pick<RequestGate, 'secretOf'>): Credentials | undefined {
+    const { authorization, dateTime = '' } = ext
+    if (!authorization) return undefined
+    const known = this.#verified.get(authorization)
+    if (known?.dateTime === dateTime && known.secretKey === gate.secretOf(known.accessKey)) {
+      return known
+    }
+    const { accessKey, signature } = readAuthorization(authorization)
+    const secretKey = gate.secretOf(accessKey)
+    if (secretKey === undefined || !isSigned(dateTime, signature, secretKey)) {
+      throw new RequestError(ResponseCode.NO_PERMISSION, 'check signature failed.')
+    }
+    const signer = { accessKey, secretKey, dateTime }
+    if (authorization.length + dateTime.length > MAX_REMEMBERED_LENGTH) return signer
+    if (this.#verified.size >= MAX_REMEMBERED) this.#verified.clear()
+    this.#verified.set(authorization, signer)
+    return signer
   }
-  const ext = { ...call.ext, [ACCESS_KEY_FIELD]: accessKey }
-  return { ...call, ext: { ...ext, [SIGNATURE_FIELD]: signatureOf(secretKey, { ...call, ext }) } }
 }
 
 function isSigned(dateTime: string, signature: string, secretKey: string): boolean {

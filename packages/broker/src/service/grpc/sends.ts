@@ -51,6 +51,7 @@ export function sendMessage(call: GrpcCall): void {
   const { topic } = first
   const { settings, topics } = call.context
   call.authorize(RequestCode.SEND_MESSAGE, ...sendNeeds(topic, settings.brokerClusterName))
+  grantSends(call, topic)
   if (!call.mayForward) {
     const queueId = Number(call.request.ext.queueId)
     const queues = topics.get(topic)?.writeQueueNums ?? 0
@@ -75,6 +76,14 @@ export function sendMessage(call: GrpcCall): void {
     route(call, messages, open)
   })
   if (!isRouted) messages = messages.map((sent) => ({ ...sent, body: Buffer.from(sent.body) }))
+}
+
+/** Lets the fast path take the user's later sends to the topic. */
+function grantSends({ context, request }: GrpcCall, topic: string): void {
+  const { caller, callSigner, isForwarded, ticket } = request
+  if (caller === undefined || callSigner === undefined || isForwarded) return
+  const user = { username: callSigner.accessKey, password: callSigner.secretKey }
+  context.access?.grants.grantSend(user, topic, ticket.connectionId)
 }
 
 function readMessages(call: GrpcCall): SentMessage[] {

@@ -477,7 +477,7 @@ interface AckBatch {
   readonly marks: OpenMarks
 }
 
-type FastAcksContext = Needs<'respond' | 'log' | 'port' | 'store' | 'topics'>
+type FastAcksContext = Needs<'access' | 'respond' | 'log' | 'port' | 'store' | 'topics'>
 
 /**
  * Fast path for single acknowledgements, the most frequent request under POP. Scans the usual
@@ -508,12 +508,26 @@ export class FastAcks {
     const last = this.#last
     if (last !== undefined && last.connectionId === connectionId && this.#isOf(last, frame)) {
       const bit = last.checkpoint.openBit(header.offset)
-      if (bit === 0) return false
+      if (bit === 0 || !this.#isAdmitted(connectionId, last.checkpoint, frame, start, end)) {
+        return false
+      }
       this.#log.doneToo(last.checkpoint, bit, last.marks)
       last.opaques.push(header.opaque)
       return true
     }
-    return this.#begin(connectionId, frame)
+    return this.#begin(connectionId, frame, start, end)
+  }
+
+  /** The checkpoint has the consumer group and the topic that the header names. */
+  #isAdmitted(
+    connectionId: number,
+    { queue }: Checkpoint,
+    frame: Buffer,
+    start: number,
+    end: number,
+  ): boolean {
+    const grants = this.#context.access?.grants
+    return grants?.admits(connectionId, RequestCode.ACK_MESSAGE, queue, frame, start, end) ?? true
   }
 
   /** Whether the header names the same checkpoint, and its record is still pending. */
@@ -530,7 +544,7 @@ export class FastAcks {
     )
   }
 
-  #begin(connectionId: number, frame: Buffer): boolean {
+  #begin(connectionId: number, frame: Buffer, start: number, end: number): boolean {
     const { queueId, popTimeMs, startOffset, reviveQueueId, offset, opaque } = this.#header
     if (reviveQueueId === ORDERED_QUEUE_ID) return false
     const { topics, store } = this.#context
@@ -541,6 +555,7 @@ export class FastAcks {
     if (checkpoint === undefined || bit === 0) return false
     if (queueId >= (topics.get(topic)?.readQueueNums ?? 0)) return false
     if (startOffset < store.queues.keptMinOffset(topic, queueId)) return false
+    if (!this.#isAdmitted(connectionId, checkpoint, frame, start, end)) return false
     const opaques = [opaque]
     const marks = this.#log.done(checkpoint, bit, (result) => {
       this.#respond(connectionId, opaques, result)

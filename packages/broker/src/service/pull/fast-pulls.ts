@@ -5,7 +5,7 @@ import { failureResponse } from '../context/failures.ts'
 import type { Response } from '../context/request.ts'
 import { beginPull } from './pull.ts'
 
-/** Only without authentication. */
+/** With authentication, a grant has admitted the pull. */
 export function takePull(
   context: BrokerContext,
   connectionId: number,

@@ -5,7 +5,13 @@ import { duplexPair } from 'node:stream'
 import { test } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import { Fields, MessageWriter, prefixed } from '@ringledger/grpc'
-import { decodeCommand, encodeCommand, RequestCode, versionName } from '@ringledger/protocol'
+import {
+  decodeCommand,
+  encodeBinaryCommand,
+  encodeCommand,
+  RequestCode,
+  versionName,
+} from '@ringledger/protocol'
 import { proto } from '../../shared/grpc/schema.ts'
 import { FakeConnection } from '../connection-fake.ts'
 import { languageOf, versionOf } from './client-release.ts'
@@ -15,7 +21,7 @@ import { grpcLimits } from './grpc-limits.ts'
 const SERVICE = '/apache.rocketmq.v2.MessagingService/'
 
 /** A client, and the requests that its calls become. */
-function setUp(t) {
+function setUp(t, access?) {
   const [near, far] = duplexPair()
   const connection = new FakeConnection(5)
   const arrivals = new EventTarget()
@@ -31,7 +37,7 @@ function setUp(t) {
       return end
     },
   }
-  const limits = grpcLimits({ maxMessageSize: 1_000 })
+  const limits = grpcLimits({ maxMessageSize: 1_000, access })
   const client = new GrpcClient(connection, gate, limits)
   const flush = () => {
     const { outbox } = connection
@@ -198,4 +204,26 @@ test('a body above the limit does not take the fast path, which has no status fo
   const messages = [{ ...message, body: Buffer.alloc(1_001) }]
   call('SendMessage', proto.encode('SendMessageRequest', { messages }))
   assert.equal((await requestAt(0)).ext.method, 'SendMessage')
+})
+
+test('a signed send that the fast path leaves is handled as the original call', async (t) => {
+  const { client, call, requestAt, flush, limits } = setUp(t, { authenticationEnabled: true })
+  limits.sends.topics.set('T', 1)
+  const authorization = `MQv2-HMAC-SHA1 Credential=shop, SignedHeaders=x, Signature=${'A'.repeat(40)}`
+  const stream = call('SendMessage', sendRequest('one'), { authorization, 'x-mq-date-time': 'now' })
+  const translated = await requestAt(0)
+  assert.deepEqual([translated.code, translated.ext.AccessKey], [310, 'shop'])
+  const frame = encodeBinaryCommand(translated)
+  assert.ok(client.takeBack(frame, 0, frame.length))
+  client.onReadEnd()
+  const { code, opaque, ext, body } = await requestAt(1)
+  assert.deepEqual(
+    [code, ext.authorization, ext.dateTime, body],
+    [RequestCode.GRPC_CALL_FOR_LEADER, authorization, 'now', sendRequest('one')],
+  )
+  client.outbox.write(encodeCommand({ code: 16, opaque, flag: 1 }))
+  flush()
+  assert.equal(resultIn((await once(stream, 'data'))[0]).code, 40_300)
+  call('SendMessage', sendRequest('unsigned'))
+  assert.equal((await requestAt(2)).ext.method, 'SendMessage')
 })

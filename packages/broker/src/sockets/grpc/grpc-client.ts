@@ -41,6 +41,7 @@ import type { PlainSends, PlainTopic } from './plain-sends.ts'
 import { type OnRenewed, redeliveryRequest } from './renewals.ts'
 import { ResponseOutbox } from './response-outbox.ts'
 import { bodyOf, forClient, merged, statusIn } from './responses.ts'
+import { isTranslated, OPAQUE_AT, originalRequest, SendSignature } from './signed-sends.ts'
 import { StoredResponse, sendResponse } from './stored-response.ts'
 
 /** The consumer of all clients' frames. */
@@ -59,14 +60,15 @@ export interface GrpcLimits {
   readonly sends: PlainSends
   readonly sessions: ClientSessions
   readonly forwarder: Pick<BrokerGroupForwarder, 'forward' | 'isIdle' | 'close'>
-  /** If set, all sends go to the broker thread. */
-  readonly needsSignatures: boolean
+  /** `optional`: there are users, but no authentication. Only the broker thread checks those. */
+  readonly signatures: 'required' | 'optional' | 'ignored'
 }
 
 const LENGTH_BYTES = 4
 const MAX_OPAQUE = 0x7fff_fffe
 const SERVICE = '/apache.rocketmq.v2.MessagingService/'
-const SEND_PATH = `${SERVICE}SendMessage`
+const SEND = 'SendMessage'
+const SEND_PATH = `${SERVICE}${SEND}`
 const TELEMETRY = 'Telemetry'
 const TERMINATION = 'NotifyClientTermination'
 /** Any replica serves these. */
@@ -117,6 +119,7 @@ interface Pending {
 }
 
 export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, SessionConnection {
+  readonly isGrpc = true
   readonly sessions: Set<ClientSession> = new Set()
   readonly outbox: ResponseOutbox = new ResponseOutbox((frames, start, end) => {
     this.#onFrame(frames, start, end)
@@ -125,6 +128,7 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
   readonly #gate: FrameGate
   readonly #limits: GrpcLimits
   readonly #http2: Http2Connection
+  readonly #signature = new SendSignature()
   /**
    * By request opaque, which is even. A send on the fast path uses its call id, which is odd, and
    * needs no entry here.
@@ -211,8 +215,8 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
 
   onMessage(call: Call, bytes: Buffer, start: number, end: number): void {
     const { path } = call
-    if (path === SEND_PATH && !this.#limits.needsSignatures) {
-      const topic = this.#limits.sends.add(bytes, start, end, call.id)
+    if (path === SEND_PATH) {
+      const topic = this.#translate(call, bytes, start, end)
       call.attachment = topic
       if (topic !== undefined) return
     }
@@ -232,6 +236,22 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
     if (session?.hasMessages) for (const one of handlesIn(method, request)) session.done(one)
     if (session !== undefined && this.sessions.has(session)) session.onCall(method === RECEIVE)
     this.#send(header, request, call)
+  }
+
+  #translate(call: Call, bytes: Buffer, start: number, end: number): PlainTopic | undefined {
+    const { sends, signatures } = this.#limits
+    if (signatures === 'ignored') return sends.add(bytes, start, end, call.id)
+    const signature = signatures === 'required' ? this.#signature.fieldsOf(call) : undefined
+    return signature && sends.add(bytes, start, end, call.id, signature)
+  }
+
+  takeBack(frame: Buffer, start: number, end: number): boolean {
+    if (this.#limits.signatures === 'ignored' || !isTranslated(frame, start)) return false
+    const call = this.#http2.callOf(frame.readInt32BE(start + OPAQUE_AT))
+    // A send that its client has cancelled need not be stored.
+    if (call === undefined) return true
+    this.#send(headerOf(call, SEND), originalRequest(frame, start, end), call)
+    return true
   }
 
   onTooLong(call: Call, reason: string): Buffer | undefined {
@@ -309,7 +329,7 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
       this.#frames.length === 1 ? (this.#frames[0] as Buffer) : Buffer.concat(this.#frames)
     this.#frames = []
     const end = this.#offer(all, all.length)
-    if (end < all.length) this.#frames = [Buffer.from(all.subarray(end))]
+    if (end < all.length) this.#frames.unshift(Buffer.from(all.subarray(end)))
   }
 
   /** Returns the start of the first frame without capacity. Reading then pauses. */

@@ -179,7 +179,8 @@ export class FakeGroup {
       return target.#take(call, hostIn(from) as string)
     }
     const forwarder = { forward, isIdle: true, close: async () => {} }
-    this.limits = { ...grpcLimits(this.broker.settings), forwarder }
+    // There is no core thread, so no send is translated for it.
+    this.limits = { ...grpcLimits(this.broker.settings), forwarder, signatures: 'optional' }
     return this.limits
   }
 

@@ -26,7 +26,7 @@ export function grpcLimits(
       tls: tls?.client,
       onCommand: (command) => sessions.tell(command),
     }),
-    needsSignatures: access !== undefined,
+    signatures: access?.authenticationEnabled ? 'required' : access ? 'optional' : 'ignored',
     maxWaitingBytes: MAX_WAITING_BYTES,
     budget: new ReadBudget(MAX_PARTIAL_BYTES / threads),
   }

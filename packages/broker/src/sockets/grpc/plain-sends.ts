@@ -19,6 +19,7 @@ import {
 import { MessageType } from '../../shared/grpc/message-types.ts'
 import { Encoding, proto } from '../../shared/grpc/schema.ts'
 import { MAX_SENT_PROPERTIES_BYTES } from '../../shared/grpc/sent-messages.ts'
+import { CALL_FIELD, FIELDS_AT, OPAQUE_AT } from './signed-sends.ts'
 
 const MAX_TOPICS = 10_000
 /** Interval at which the broker thread rechecks that this broker group accepts the sends. */
@@ -27,10 +28,9 @@ const FIRST_BYTES = 128 * 1_024
 const MAX_KEPT_BYTES = 1_024 * 1_024
 /** What a frame has besides the texts and the body of its message, at most. */
 const FRAME_OVERHEAD_BYTES = 1_024
-/** Where a binary header has the number of the request, and the length of its fields. */
-const OPAQUE_AT = FRAME_HEADER_AT + 5
-const FIELDS_LENGTH_AT = FRAME_HEADER_AT + 17
-const FIELDS_AT = FIELDS_LENGTH_AT + 4
+const FIELDS_LENGTH_AT = FIELDS_AT - 4
+/** Of a signed call without its body. These bytes are in the frame twice. */
+const MAX_CALL_HEAD_BYTES = 64 * 1_024
 const NAME_END = 1
 const VALUE_END = 2
 const SPACE = 0x20
@@ -130,6 +130,8 @@ export class PlainSends {
   #at = 0
   #lastTopic: PlainTopic | undefined
   /** Of the message that is read. */
+  #bodyStart = 0
+  #bodyEnd = 0
   #sysFlag = 0
   #bornMs = 0
   #hasId = false
@@ -149,9 +151,15 @@ export class PlainSends {
 
   /**
    * Adds the frame for the `SendMessageRequest` in `request[start..end)`, whose number becomes
-   * `opaque`. Undefined: the broker thread must look at it.
+   * `opaque`. Undefined: the broker thread must look at it. `signature`: see `SendSignature`.
    */
-  add(request: Buffer, start: number, end: number, opaque: number): PlainTopic | undefined {
+  add(
+    request: Buffer,
+    start: number,
+    end: number,
+    opaque: number,
+    signature?: Buffer,
+  ): PlainTopic | undefined {
     const from = this.usedBytes
     // Before the first use, because the broker group may have been drained during a pause.
     if (from === 0) this.topics.expire(performance.now())
@@ -159,7 +167,10 @@ export class PlainSends {
     try {
       const fields = this.#request.reuse(request, start, end)
       if (fields.next() && fields.number === REQUEST.messages && fields.end === end) {
-        topic = this.#addMessage(request, fields.start, end, opaque)
+        topic = this.#beginFrame(request, fields.start, end)
+      }
+      if (topic !== undefined && !this.#endFrame(request, start, end, opaque, signature)) {
+        topic = undefined
       }
     } catch {
       // The broker thread reports the error.
@@ -174,13 +185,14 @@ export class PlainSends {
     if (this.bytes.length > MAX_KEPT_BYTES) this.bytes = Buffer.allocUnsafeSlow(FIRST_BYTES)
   }
 
-  #addMessage(bytes: Buffer, start: number, end: number, opaque: number): PlainTopic | undefined {
+  /** Writes the fields for the message in `bytes[start..end)`. */
+  #beginFrame(bytes: Buffer, start: number, end: number): PlainTopic | undefined {
     const fields = this.#message.reuse(bytes, start, end)
     let topic: PlainTopic | undefined
     let systemStart = -1
     let systemEnd = -1
-    let bodyStart = 0
-    let bodyEnd = 0
+    this.#bodyStart = end
+    this.#bodyEnd = end
     let hasProperties = false
     while (fields.next()) {
       const { number } = fields
@@ -191,15 +203,14 @@ export class PlainSends {
         systemStart = fields.start
         systemEnd = fields.end
       } else if (number === MESSAGE.body) {
-        bodyStart = fields.start
-        bodyEnd = fields.end
+        this.#bodyStart = fields.start
+        this.#bodyEnd = fields.end
       }
     }
     if (topic === undefined || systemStart < 0) return undefined
-    if (bodyEnd - bodyStart > this.#maxBodyBytes) return undefined
-    const frameAt = this.usedBytes
+    if (this.#bodyEnd - this.#bodyStart > this.#maxBodyBytes) return undefined
+    this.#at = this.usedBytes
     this.#reserve(topic.begin.length + topic.property.length + end - start + FRAME_OVERHEAD_BYTES)
-    this.#at = frameAt
     this.#copy(topic.begin, 0, topic.begin.length)
     const propertiesAt = this.#beginField('i')
     this.#isAscii = true
@@ -213,14 +224,35 @@ export class PlainSends {
     this.#numberField('e', topic.nextQueue)
     this.#numberField('f', this.#sysFlag)
     this.#numberField('g', this.#bornMs || Date.now())
-    const headerBytes = this.#at - frameAt - FRAME_HEADER_AT
-    this.#copy(bytes, bodyStart, bodyEnd)
+    return topic
+  }
+
+  /** `bytes[start..end)` is the whole request. False: the broker thread must look at it. */
+  #endFrame(
+    bytes: Buffer,
+    start: number,
+    end: number,
+    opaque: number,
+    signature: Buffer | undefined,
+  ): boolean {
+    const frameAt = this.usedBytes
+    let copiedFrom = this.#bodyStart
+    if (signature !== undefined) {
+      if (this.#bodyEnd !== end || this.#bodyStart - start > MAX_CALL_HEAD_BYTES) return false
+      this.#reserve(signature.length + CALL_FIELD.length + end - start)
+      this.#copy(signature, 0, signature.length)
+      this.#word(CALL_FIELD)
+      this.bytes.writeInt32BE(this.#bodyStart - start, this.#at - 4)
+      copiedFrom = start
+    }
+    const headerBytes = this.#at + this.#bodyStart - copiedFrom - frameAt - FRAME_HEADER_AT
+    this.#copy(bytes, copiedFrom, this.#bodyEnd)
     const frame = this.bytes
     frame.writeUInt32BE(this.#at - frameAt - 4, frameAt)
     frame.writeUIntBE(headerBytes, frameAt + 5, 3)
     frame.writeInt32BE(opaque, frameAt + OPAQUE_AT)
     frame.writeInt32BE(headerBytes + FRAME_HEADER_AT - FIELDS_AT, frameAt + FIELDS_LENGTH_AT)
-    return topic
+    return true
   }
 
   /** Most clients send to the same topic again and again, so its name is compared, not made. */
@@ -333,7 +365,7 @@ export class PlainSends {
 
   #property(name: Buffer, bytes: Buffer, start: number, end: number): boolean {
     if (start === end) return true
-    for (let index = 0; index < name.length; index++) this.#byte(name[index] as number)
+    this.#word(name)
     const isKept = this.#text(bytes, start, end)
     this.#byte(VALUE_END)
     return isKept
@@ -361,6 +393,11 @@ export class PlainSends {
     this.#at += 1
   }
 
+  /** For a few bytes this is faster than `#copy`. */
+  #word(word: Buffer): void {
+    for (let index = 0; index < word.length; index++) this.#byte(word[index] as number)
+  }
+
   #copy(bytes: Buffer, start: number, end: number): void {
     bytes.copy(this.bytes, this.#at, start, end)
     this.#at += end - start
@@ -386,10 +423,10 @@ export class PlainSends {
   }
 
   #reserve(sizeBytes: number): void {
-    const neededBytes = this.usedBytes + sizeBytes
+    const neededBytes = this.#at + sizeBytes
     if (neededBytes <= this.bytes.length) return
     const larger = Buffer.allocUnsafeSlow(2 * neededBytes)
-    this.bytes.copy(larger, 0, 0, this.usedBytes)
+    this.bytes.copy(larger, 0, 0, this.#at)
     this.bytes = larger
   }
 }

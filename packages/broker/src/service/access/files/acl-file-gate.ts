@@ -3,7 +3,7 @@
  * from there, and RocketMQ 4's error responses. All other users follow RocketMQ 5's rules. The
  * files are reloaded when they change; if they are invalid, the previous rules stay in effect.
  */
-import { ACCESS_KEY_FIELD, isSignedWith, ResponseCode } from '@ringledger/protocol'
+import { ResponseCode } from '@ringledger/protocol'
 import type { AclPaths } from '../../../settings/node-settings.ts'
 import type { RequestOrigin } from '../../context/authorize.ts'
 import type { BrokerService } from '../../context/broker-service.ts'
@@ -16,10 +16,11 @@ import {
   type RequestGate,
 } from '../access-gate.ts'
 import { clientHost, isForwarded } from '../client-host.ts'
+import type { Grants } from '../grants.ts'
 import { needsOf } from '../needs.ts'
 import type { Need } from '../permissions.ts'
 import { Rejections } from '../rejections.ts'
-import type { SendGrants } from '../send-grants.ts'
+import { accessKeyOf, hasSignatureOf } from '../request-signer.ts'
 import { rejectionOf } from './account-permissions.ts'
 import { type AclRules, digestOf, readUsableAclFiles, stampOf } from './acl-files.ts'
 import type { FileAccount } from './acl-yaml.ts'
@@ -27,7 +28,7 @@ import { AddressAllowlist } from './white-addresses.ts'
 
 interface Dependencies extends AccessGateDependencies {
   readonly places: AclPaths
-  readonly grants: Pick<SendGrants, 'onAdmitted' | 'withdraw'>
+  readonly grants: Pick<Grants, 'onAdmitted' | 'withdraw'>
 }
 
 interface Account extends FileAccount {
@@ -109,7 +110,7 @@ export class AclFileGate implements RequestGate, BrokerService {
   }
 
   admit(request: BrokerRequest, command: ClientCommand): Caller | undefined {
-    const name = request.ext[ACCESS_KEY_FIELD] ?? ''
+    const name = accessKeyOf(request)
     const account = this.#accounts.get(name)
     // Requests about users always need a signature, even from an allowlisted address.
     const isAboutUsers = ABOUT_USERS.has(request.code)
@@ -152,7 +153,7 @@ export class AclFileGate implements RequestGate, BrokerService {
 
   #rejection(account: Account, request: BrokerRequest): string | undefined {
     const { accessKey, secretKey, isAdmin } = account
-    if (!isSignedWith(secretKey, request))
+    if (!hasSignatureOf(secretKey, request))
       return `Check signature failed for accessKey=${accessKey}`
     if (ABOUT_USERS.has(request.code) && !isAdmin) {
       return rejectionOf(account, request.code, undefined)

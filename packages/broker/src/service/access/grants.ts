@@ -1,0 +1,92 @@
+/**
+ * Remembers the access gate's decisions for the fast paths of sends and of consumers. Invariant:
+ * any change to users or ACLs revokes all grants before its response is sent.
+ */
+import { RequestCode } from '@ringledger/protocol'
+import type { AccessTables, DataVersion } from '@ringledger/store/state'
+import { isSend } from '../../shared/leader-requests.ts'
+import type { BrokerService } from '../context/broker-service.ts'
+import type { BrokerRequest } from '../context/request.ts'
+import { type Consumed, ConsumerGrants } from './consumer-grants.ts'
+import { SendGrants, type SendGrantsDependencies, type Signer } from './send-grants.ts'
+
+export interface GrantsDependencies extends SendGrantsDependencies {
+  readonly tables: Pick<AccessTables, 'version'>
+}
+
+export class Grants implements BrokerService {
+  readonly runsOn = 'every node'
+  readonly nextMs: number = Number.POSITIVE_INFINITY
+  readonly #tables: Pick<AccessTables, 'version'>
+  readonly #sends: SendGrants
+  readonly #consumers = new ConsumerGrants()
+  #version: DataVersion
+
+  constructor(dependencies: GrantsDependencies) {
+    this.#tables = dependencies.tables
+    this.#version = dependencies.tables.version
+    this.#sends = new SendGrants(dependencies)
+  }
+
+  /** `request` was admitted, and not forwarded: `user` signed it and has the permission. */
+  onAdmitted(user: Signer, request: BrokerRequest): void {
+    const { code, ext, ticket } = request
+    if (isSend(code)) {
+      const topic = ext[code === RequestCode.SEND_MESSAGE ? 'topic' : 'b'] ?? ''
+      this.grantSend(user, topic, ticket.connectionId)
+      return
+    }
+    this.#followTables()
+    this.#consumers.onAdmitted(user, request)
+  }
+
+  /** The gate has just allowed `user` to send to the topic from this connection's address. */
+  grantSend(user: Signer, topic: string, connectionId: number): void {
+    this.#followTables()
+    this.#sends.grant(user, topic, connectionId)
+  }
+
+  /** For a scanned pull or acknowledgement in `frame[start..end)`. False: the gate must decide. */
+  admits(
+    connectionId: number,
+    code: number,
+    consumed: Consumed,
+    frame: Buffer,
+    start: number,
+    end: number,
+  ): boolean {
+    this.#followTables()
+    return this.#consumers.admits(connectionId, code, consumed, frame, start, end)
+  }
+
+  /** Runs before the response to a change is sent. */
+  duty(): boolean {
+    this.#followTables()
+    return false
+  }
+
+  onRecord(): void {
+    this.#followTables()
+  }
+
+  onReplaced(): void {
+    this.withdraw()
+  }
+
+  onClosed(connectionId: number): void {
+    this.#consumers.onClosed(connectionId)
+  }
+
+  #followTables(): void {
+    const { version } = this.#tables
+    if (version === this.#version) return
+    this.#version = version
+    this.withdraw()
+  }
+
+  /** Revokes all grants. */
+  withdraw(): void {
+    this.#sends.withdraw()
+    this.#consumers.withdraw()
+  }
+}

@@ -1,0 +1,79 @@
+/**
+ * Sends of gRPC clients on a broker with authentication. A translated frame carries the call's
+ * signature, which the WebAssembly module verifies, and ends with the call's own bytes. Invariant:
+ * such a frame is either appended by the module or handled as the original call; it never reaches a
+ * handler or another replica.
+ */
+import type { Call } from '@ringledger/grpc'
+import {
+  ACCESS_KEY_FIELD,
+  FRAME_HEADER_AT,
+  frameHeaderBytes,
+  SerializeType,
+  SIGNATURE_FIELD,
+} from '@ringledger/protocol'
+import { readAuthorization } from '../../shared/grpc/call-header.ts'
+
+/** Where a binary header without a remark has the number of the request, and its fields. */
+export const OPAQUE_AT: number = FRAME_HEADER_AT + 5
+export const FIELDS_AT: number = FRAME_HEADER_AT + 21
+/** The last field: the call's bytes up to the message's body, with which the frame continues. */
+export const CALL_FIELD: Buffer = fieldOf('Call', '')
+/** The only text that the signature covers; see `hot-path/assembly/signature.ts`. */
+const TIMESTAMP_FIELD = 'Timestamp'
+const DIGEST_BYTES = 20
+const MAX_HEADER_LENGTH = 512
+const FORM_AT = 4
+
+/** The signature of one connection's sends, which changes once per second. */
+export class SendSignature {
+  #authorization: string | undefined
+  #dateTime = ''
+  #fields: Buffer | undefined
+
+  /** Header fields for the call's frame. Undefined: the broker thread must look at it. */
+  fieldsOf(call: Pick<Call, 'header'>): Buffer | undefined {
+    const authorization = call.header('authorization')
+    const dateTime = call.header('x-mq-date-time') ?? ''
+    if (authorization !== this.#authorization || dateTime !== this.#dateTime) {
+      this.#authorization = authorization
+      this.#dateTime = dateTime
+      this.#fields = signatureFields(authorization ?? '', dateTime)
+    }
+    return this.#fields
+  }
+}
+
+function signatureFields(authorization: string, dateTime: string): Buffer | undefined {
+  if (authorization.length + dateTime.length > MAX_HEADER_LENGTH) return undefined
+  const { accessKey, signature } = readAuthorization(authorization)
+  if (accessKey === '' || signature.length !== 2 * DIGEST_BYTES) return undefined
+  return Buffer.concat([
+    fieldOf(ACCESS_KEY_FIELD, accessKey),
+    fieldOf(SIGNATURE_FIELD, Buffer.from(signature, 'hex').toString('base64')),
+    fieldOf(TIMESTAMP_FIELD, dateTime),
+  ])
+}
+
+function fieldOf(name: string, value: string): Buffer {
+  const field = Buffer.alloc(2 + name.length + 4 + Buffer.byteLength(value))
+  field.writeUInt16BE(name.length)
+  field.write(name, 2)
+  field.writeInt32BE(field.write(value, 2 + name.length + 4), 2 + name.length)
+  return field
+}
+
+/** Of the frames of a gRPC connection, only translated sends have a binary header. */
+export function isTranslated(frame: Buffer, start: number): boolean {
+  return frame[start + FORM_AT] === SerializeType.ROCKETMQ
+}
+
+/** The `SendMessageRequest` from which the frame in `frame[start..end)` was translated. */
+export function originalRequest(frame: Buffer, start: number, end: number): Buffer {
+  const bodyAt = start + FRAME_HEADER_AT + frameHeaderBytes(frame, start)
+  for (let at = start + FIELDS_AT; ; ) {
+    const valueAt = at + 2 + frame.readUInt16BE(at) + 4
+    at = valueAt + frame.readInt32BE(valueAt - 4)
+    if (at === bodyAt) return frame.subarray(valueAt, end)
+  }
+}
