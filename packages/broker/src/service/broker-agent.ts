@@ -88,7 +88,10 @@ export class BrokerAgent {
   #coreEvents(): CoreEvents {
     const { connections, access } = this.context
     const { failoverAlias } = this.services
-    const takers = this.#services.filter(({ takeFrame }) => takeFrame !== undefined)
+    const takers = this.#services.filter(
+      ({ takeFrame, checksGrants }) =>
+        takeFrame !== undefined && (access === undefined || checksGrants),
+    )
     return {
       onRequest: (connectionId, frame, start, end, pull) => {
         if (failoverAlias.isEnabled) failoverAlias.onFrame(connectionId, frame, start, end)

@@ -27,10 +27,12 @@ export interface BrokerService {
   readonly nextMs: number
 
   /**
-   * Fast path: offered every frame before decoding. Returns true if the service handles the frame,
-   * which with authentication a grant must admit. The bytes are valid only during the call.
+   * Fast path: offered every frame before decoding; with authentication only if `checksGrants` is
+   * set. Returns true if the service handles the frame. The bytes are valid only during the call.
    */
   takeFrame?(connectionId: number, frame: Buffer, start: number, end: number): boolean
+  /** `takeFrame` takes only requests that a grant admits (`access/grants.ts`). */
+  readonly checksGrants?: true
   /** A state record was applied. */
   onRecord?(record: StateRecord): void
   /** The tables and queues were replaced as a whole. */

@@ -82,6 +82,7 @@ interface LeaderState {
 
 export class PopService implements BrokerService {
   readonly runsOn = 'leader'
+  readonly checksGrants = true
   readonly #context: BrokerContext
   readonly #responses: PopResponses
   #leading: LeaderState | undefined
