@@ -1,5 +1,5 @@
 /** A consumer group that reads a whole topic with pulls, pops or gRPC receives, 32 at a time. */
-import { RemotingClient, type RequestInit } from '@ringledger/network'
+import type { RequestInit } from '@ringledger/network'
 import {
   msgBodyRange,
   msgQueueId,
@@ -15,6 +15,7 @@ import {
   messagesIn,
   receiveRequest,
 } from '../../test/harness/grpc-load.ts'
+import { type Access, type Requester, withClient } from '../../test/harness/queue-reads.ts'
 import { PopConsumer } from '../load/pop-consumer.ts'
 import { PullConsumer } from '../load/pull-consumer.ts'
 import type { ConsumerKind } from '../suite/scenario.ts'
@@ -23,6 +24,7 @@ import type { ConsumerKind } from '../suite/scenario.ts'
 export interface Broker {
   readonly address: string
   readonly brokerName: string
+  readonly access?: Access | undefined
 }
 
 export interface Subscription extends Broker {
@@ -33,6 +35,8 @@ export interface Subscription extends Broker {
   readonly starts: readonly number[]
   /** For POP and gRPC: consumers with one request in flight each. Pulls have one per queue. */
   readonly consumers: number
+  /** For POP and gRPC: one acknowledgement per message, instead of one per response. */
+  readonly acknowledgesEach?: boolean
 }
 
 export interface Listener {
@@ -55,8 +59,10 @@ const RANGE = msgBodyRange(Buffer.alloc(256), 0)
 export async function createConsumerGroups(all: readonly Subscription[]): Promise<void> {
   const [first] = all
   if (first === undefined) return
-  const client = new RemotingClient()
-  await client.connect(first.address)
+  await withClient(first.address, (client) => createWith(client, all), first.access)
+}
+
+async function createWith(client: Requester, all: readonly Subscription[]): Promise<void> {
   const request = async (group: string, command: RequestInit): Promise<void> => {
     const { code, remark = '' } = await client.request(command, TIMEOUT_MS)
     if (code === ResponseCode.SUCCESS) return
@@ -72,12 +78,8 @@ export async function createConsumerGroups(all: readonly Subscription[]): Promis
     })
     await Promise.all(commits)
   }
-  try {
-    for (let at = 0; at < all.length; at += GROUPS_AT_A_TIME) {
-      await Promise.all(all.slice(at, at + GROUPS_AT_A_TIME).map(create))
-    }
-  } finally {
-    await client.close()
+  for (let at = 0; at < all.length; at += GROUPS_AT_A_TIME) {
+    await Promise.all(all.slice(at, at + GROUPS_AT_A_TIME).map(create))
   }
 }
 
@@ -94,7 +96,8 @@ export function consume(subscription: Subscription, listener: Listener): Stop {
   }
   const stops = Array.from({ length: subscription.consumers }, (_, at): Stop => {
     if (subscription.kind === 'grpc') return receive(subscription, at, listener)
-    const consumer = new PopConsumer({ ...subscription, isBatched: true, onMessage }, () => true)
+    const isBatched = !subscription.acknowledgesEach
+    const consumer = new PopConsumer({ ...subscription, isBatched, onMessage }, () => true)
     consumer.ended().catch(onError)
     return () => consumer.stop()
   })
@@ -103,13 +106,14 @@ export function consume(subscription: Subscription, listener: Listener): Stop {
   }
 }
 
-/** A simple consumer, which acknowledges each response with one call. */
+/** A simple consumer. */
 function receive(subscription: Subscription, consumer: number, listener: Listener): Stop {
-  const { address, brokerName, topic, group } = subscription
+  const { address, brokerName, topic, group, access, acknowledgesEach } = subscription
   let client: GrpcLoadClient | undefined
   let stopped = false
   const run = async (): Promise<void> => {
-    client = await GrpcLoadClient.open(address, `${group}-${consumer}`)
+    const opened = await GrpcLoadClient.open(address, `${group}-${consumer}`, access)
+    client = opened
     client.keep('Telemetry', consumerSettings(topic, group))
     const request = receiveRequest(topic, group, brokerName, POLL_MS)
     const buffer = Buffer.allocUnsafeSlow(RESPONSE_BYTES)
@@ -121,8 +125,9 @@ function receive(subscription: Subscription, consumer: number, listener: Listene
       }
       if (messages.length === 0) checkStatus('ReceiveMessage', response)
       else if (!stopped) {
-        const ack = ackRequest(topic, group, messages)
-        checkStatus('AckMessage', await client.call('AckMessage', ack, buffer))
+        const parts = acknowledgesEach ? messages.map((one) => [one]) : [messages]
+        const acks = parts.map((part) => opened.call('AckMessage', ackRequest(topic, group, part)))
+        for (const ack of await Promise.all(acks)) checkStatus('AckMessage', ack)
       }
     }
     client.close()
@@ -134,7 +139,8 @@ function receive(subscription: Subscription, consumer: number, listener: Listene
   }
 }
 
-function checkStatus(method: string, response: Buffer): void {
+/** @throws Error unless the call has succeeded, or has found no message */
+export function checkStatus(method: string, response: Buffer): void {
   const code = codeOf(response)
   if (code !== GRPC_OK && code !== GRPC_NO_MESSAGE) throw new Error(`${method} failed: ${code}`)
 }

@@ -4,8 +4,9 @@
  * the header of a response with messages is decoded. Owns the invariant that it pops again only
  * once all acknowledgements have a response.
  */
-import { connect, type Socket } from 'node:net'
+import type { Socket } from 'node:net'
 import {
+  type CommandInit,
   decodeCommand,
   encodeCommand,
   msgQueueId,
@@ -13,11 +14,15 @@ import {
   msgTotalSize,
   RequestCode,
   ResponseCode,
+  signed,
 } from '@ringledger/protocol'
+import { dial } from '../../test/harness/dial.ts'
+import type { Access } from '../../test/harness/queue-reads.ts'
 
 export interface PopSource {
   /** The leader, as `host:port`. */
   readonly address: string
+  readonly access?: Access | undefined
   readonly brokerName: string
   readonly topic: string
   readonly group: string
@@ -58,8 +63,7 @@ export class PopConsumer {
     this.#done = new Promise((resolve, reject) => {
       this.#finish = (failure) => (failure === undefined ? resolve() : reject(failure))
     })
-    const [host = '', port] = source.address.split(':')
-    this.#socket = connect({ host, port: Number(port), noDelay: true })
+    this.#socket = dial(source.address, source.access)
     this.#socket.on('connect', () => this.#socket.write(this.#pop()))
     this.#socket.on('data', (chunk) => this.#onData(chunk as Buffer))
     this.#socket.on('error', (error) => this.#finish(error))
@@ -154,7 +158,11 @@ export class PopConsumer {
       initMode: '0',
       order: 'false',
     }
-    return encodeCommand({ code: RequestCode.POP_MESSAGE, opaque: POP_OPAQUE, ext })
+    return this.#frame({ code: RequestCode.POP_MESSAGE, opaque: POP_OPAQUE, ext })
+  }
+
+  #frame(request: CommandInit): Buffer {
+    return encodeCommand(signed(request, this.#source.access?.credentials))
   }
 
   #acks(places: readonly Place[], ext: Ext): Buffer[] {
@@ -163,7 +171,19 @@ export class PopConsumer {
     const starts = startsOf(ext)
     return places.map(({ queueId, offset }) => {
       const times = `${starts.get(queueId)} ${popTime} ${invisibleTime} ${reviveQid}`
-      const header = `{"code":${RequestCode.ACK_MESSAGE},"extFields":{"queueId":"${queueId}","offset":"${offset}","bname":"${brokerName}","topic":"${topic}","consumerGroup":"${group}","extraInfo":"${times} 0 ${brokerName} ${queueId} ${offset}"},"flag":0,"language":"JAVA","opaque":${ACK_OPAQUE},"serializeTypeCurrentRPC":"JSON","version":493}`
+      const extraInfo = `${times} 0 ${brokerName} ${queueId} ${offset}`
+      if (this.#source.access?.credentials) {
+        const fields = {
+          queueId,
+          offset,
+          bname: brokerName,
+          topic,
+          consumerGroup: group,
+          extraInfo,
+        }
+        return this.#frame({ code: RequestCode.ACK_MESSAGE, opaque: ACK_OPAQUE, ext: fields })
+      }
+      const header = `{"code":${RequestCode.ACK_MESSAGE},"extFields":{"queueId":"${queueId}","offset":"${offset}","bname":"${brokerName}","topic":"${topic}","consumerGroup":"${group}","extraInfo":"${extraInfo}"},"flag":0,"language":"JAVA","opaque":${ACK_OPAQUE},"serializeTypeCurrentRPC":"JSON","version":493}`
       const frame = Buffer.allocUnsafe(HEADER_AT + header.length)
       frame.writeInt32BE(LENGTH_BYTES + header.length, 0)
       frame.writeInt32BE(header.length, LENGTH_BYTES)
@@ -191,7 +211,7 @@ export class PopConsumer {
       }
     })
     const body = Buffer.from(JSON.stringify({ brokerName, acks }))
-    return encodeCommand({ code: RequestCode.BATCH_ACK_MESSAGE, opaque: ACK_OPAQUE, body })
+    return this.#frame({ code: RequestCode.BATCH_ACK_MESSAGE, opaque: ACK_OPAQUE, body })
   }
 }
 

@@ -3,17 +3,21 @@
  * does. It shares the machine with the brokers, so it saves CPU time: requests come from a
  * template, and messages are not copied. Invariant: each queue has one pull in flight.
  */
-import { connect, type Socket } from 'node:net'
+import type { Socket } from 'node:net'
 import {
   encodeCommand,
   msgTotalSize,
   RESPONSE_FLAG,
   RequestCode,
   ResponseCode,
+  signed,
 } from '@ringledger/protocol'
+import { dial } from '../../test/harness/dial.ts'
+import type { Access } from '../../test/harness/queue-reads.ts'
 
 export interface PullSource {
   readonly address: string
+  readonly access?: Access | undefined
   readonly topic: string
   readonly group: string
   /** The first offset of each queue; undefined for a queue of another consumer. */
@@ -65,8 +69,9 @@ export class PullConsumer {
 
   constructor(source: PullSource) {
     this.#source = source
-    this.#headers = source.starts.map((_, queueId) => headerOf(source, queueId).split(OFFSET_MARK))
-    const [host = '', port] = source.address.split(':')
+    this.#headers = source.starts.map((_, queueId) =>
+      pullFrame(source, queueId, OFFSET_MARK).toString('latin1', HEADER_AT).split(OFFSET_MARK),
+    )
     const callback = (sizeBytes: number): boolean => {
       try {
         this.#onData(READ_BUFFER.subarray(0, sizeBytes))
@@ -75,8 +80,7 @@ export class PullConsumer {
       }
       return true
     }
-    const onread = { buffer: READ_BUFFER, callback }
-    this.#socket = connect({ host, port: Number(port), noDelay: true, onread })
+    this.#socket = dial(source.address, source.access, { buffer: READ_BUFFER, callback })
     this.#socket.on('error', (error) => this.#fail(error))
     this.#socket.on('close', () => this.#fail(new Error(`${source.address} closed a connection`)))
     const pulls = source.starts.flatMap((start, queueId) => {
@@ -136,6 +140,7 @@ export class PullConsumer {
 
   #pull(queueId: number, offset: string): Buffer {
     this.#offsets.set(queueId, offset)
+    if (this.#source.access?.credentials) return pullFrame(this.#source, queueId, offset)
     const header = (this.#headers[queueId] as string[]).join(offset)
     const frame = Buffer.allocUnsafe(HEADER_AT + header.length)
     frame.writeInt32BE(LENGTH_BYTES + header.length, 0)
@@ -145,12 +150,13 @@ export class PullConsumer {
   }
 }
 
-function headerOf({ topic, group, filter, onEnd }: PullSource, queueId: number): string {
+function pullFrame(source: PullSource, queueId: number, offset: string): Buffer {
+  const { topic, group, filter, onEnd, access } = source
   const ext = {
     consumerGroup: group,
     topic,
     queueId: String(queueId),
-    queueOffset: OFFSET_MARK,
+    queueOffset: offset,
     maxMsgNums: '32',
     sysFlag: String(WITH_SUBSCRIPTION | (onEnd === undefined ? SUSPEND : 0)),
     commitOffset: '0',
@@ -159,6 +165,6 @@ function headerOf({ topic, group, filter, onEnd }: PullSource, queueId: number):
     subVersion: '0',
     expressionType: filter === undefined ? 'TAG' : 'SQL92',
   }
-  const frame = encodeCommand({ code: RequestCode.PULL_MESSAGE, opaque: queueId, ext })
-  return frame.toString('latin1', HEADER_AT)
+  const request = { code: RequestCode.PULL_MESSAGE, opaque: queueId, ext }
+  return encodeCommand(signed(request, access?.credentials))
 }

@@ -3,13 +3,20 @@
  * closed loop (`window`) each response starts the next. No message is left out of the result: one
  * without a response counts with the time that it has waited.
  */
-import { SendConnection, type SendTemplate } from '../resilience/send-connection.ts'
+import type { Access } from '../../test/harness/queue-reads.ts'
+import {
+  SendConnection,
+  type SendConnectionHandlers,
+  type SendTemplate,
+} from '../resilience/send-connection.ts'
 import { Lanes } from './lanes.ts'
 import { LatencyRecorder, type LatencySummary } from './latency.ts'
 import { Schedule } from './schedule.ts'
 
-export interface SendLoadOptions {
+export interface SendLoadOptions extends Pick<SendConnectionHandlers, 'followUp'> {
   readonly address: string
+  /** Selects TLS. The templates carry the signatures. */
+  readonly access?: Access | undefined
   readonly templates: readonly SendTemplate[]
   readonly connections: number
   /** Messages per second in an open loop; undefined for a closed loop. */
@@ -18,6 +25,8 @@ export interface SendLoadOptions {
   readonly window?: number
   readonly warmupSeconds: number
   readonly seconds: number
+  /** A closed loop ends early when it has sent this many messages. */
+  readonly messages?: number
   /** How long to wait for responses after the last message. Default: 5 s. */
   readonly drainMs?: number
   readonly onResponse?: (code: number, remark: string, nowMs: number) => void
@@ -104,7 +113,10 @@ export class SendLoad {
     } finally {
       this.#over = true
       clearTimeout(this.#drainTimer)
-      for (const connection of this.#connections) connection.close()
+      for (const connection of this.#connections) {
+        if (this.#options.followUp === undefined) connection.close()
+        else connection.end()
+      }
     }
   }
 
@@ -131,8 +143,9 @@ export class SendLoad {
   }
 
   #openOne(number: number): Promise<SendConnection> {
-    const { address, templates } = this.#options
+    const { address, templates, access, followUp } = this.#options
     const handlers = {
+      followUp,
       onResponse: (lane: number, code: number, remark: string) =>
         this.#onResponse(number, lane, code, remark),
       onClosed: () => this.#fail('the broker has closed a connection of the load'),
@@ -140,7 +153,7 @@ export class SendLoad {
     const first = number % templates.length
     // Each connection begins with another queue.
     const turned = [...templates.slice(first), ...templates.slice(0, first)]
-    return SendConnection.open(address, turned, handlers, CONNECT_TIMEOUT_MS)
+    return SendConnection.open(address, turned, handlers, CONNECT_TIMEOUT_MS, access)
   }
 
   #setTimes(startMs: number): void {
@@ -159,10 +172,14 @@ export class SendLoad {
       FIRST_RESPONSE_MS,
     )
     for (const connection of this.#connections) {
-      for (let at = 0; at < window; at++) {
-        connection.send(this.#lanes.take(performance.now()))
-      }
+      for (let at = 0; at < window; at++) this.#sendNext(connection, performance.now())
     }
+  }
+
+  #sendNext(connection: SendConnection | undefined, nowMs: number): void {
+    if (this.#ending) return
+    connection?.send(this.#lanes.take(nowMs))
+    if (++this.#sent === this.#options.messages) this.#ending = true
   }
 
   #onFirstResponse(nowMs: number): void {
@@ -223,9 +240,7 @@ export class SendLoad {
     if (code === 0 && this.#isMeasured(nowMs)) this.#acknowledgedInTime++
     if (code === 0 && measured) this.#latency.record(intendedMs, nowMs)
     if (code !== 0 && measured) this.#countFailure(code, remark)
-    if (this.#options.rate === undefined && !this.#ending) {
-      this.#connections[connection]?.send(this.#lanes.take(nowMs))
-    }
+    if (this.#options.rate === undefined) this.#sendNext(this.#connections[connection], nowMs)
     if (this.#ending && this.#lanes.taken === 0) this.#end()
     this.#options.onResponse?.(code, remark, nowMs)
   }

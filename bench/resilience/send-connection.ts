@@ -4,7 +4,7 @@
  * `opaque` changes, responses are not decoded, and buffers are reused to avoid garbage collection.
  * Invariant: every message is followed by its `onResponse` or by `onClosed`.
  */
-import { connect, type Socket } from 'node:net'
+import type { Socket } from 'node:net'
 import {
   type Credentials,
   encodeBatch,
@@ -12,6 +12,8 @@ import {
   RequestCode,
   signed,
 } from '@ringledger/protocol'
+import { dial } from '../../test/harness/dial.ts'
+import type { Access } from '../../test/harness/queue-reads.ts'
 
 /** All values of `opaque` have ten digits, like this one. */
 const OPAQUE_BASE = 1_000_000_000
@@ -31,6 +33,8 @@ export interface SendConnectionHandlers {
   onResponse(lane: number, code: number, remark: string): void
   /** The connection has ended: messages in flight get no response. */
   onClosed(): void
+  /** Makes a one-way request from the header of a successful response. */
+  readonly followUp?: ((header: string) => Buffer) | undefined
 }
 
 export interface SendTemplate {
@@ -40,6 +44,8 @@ export interface SendTemplate {
   readonly keyAt?: number
   /** Where the body carries the lane as four bytes, so that a consumer can identify the message. */
   readonly laneAt?: number
+  /** Changes the copy of the frame that begins at `at`. */
+  readonly stamp?: (bytes: Buffer, at: number) => void
 }
 
 const KEY_BASE = 2_000_000_000
@@ -71,6 +77,7 @@ export interface TemplateOptions {
   readonly batchMessages?: number
   /** In RocketMQ's form, as they stand in the log. */
   readonly properties?: string
+  readonly sysFlag?: number
   readonly credentials?: Credentials | undefined
 }
 
@@ -81,6 +88,7 @@ export function sendTemplate({
   bodyBytes,
   batchMessages = 1,
   properties = '',
+  sysFlag = 0,
   credentials,
 }: TemplateOptions): SendTemplate {
   const isBatch = batchMessages > 1
@@ -90,7 +98,7 @@ export function sendTemplate({
     c: 'TBW102',
     d: String(queues),
     e: String(queueId),
-    f: '0',
+    f: String(sysFlag),
     g: String(Date.now()),
     h: '0',
     i: properties,
@@ -129,7 +137,6 @@ export class SendConnection {
     this.#socket = socket
     this.#templates = templates
     this.#handlers = handlers
-    socket.setNoDelay(true)
     socket.on('error', () => socket.destroy())
     socket.on('close', () => {
       this.#closed = true
@@ -143,8 +150,8 @@ export class SendConnection {
     templates: readonly SendTemplate[],
     handlers: SendConnectionHandlers,
     timeoutMs: number,
+    access?: Access,
   ): Promise<SendConnection> {
-    const [host, port] = address.split(':')
     return new Promise((resolve, reject) => {
       let connection: SendConnection | undefined
       const buffer = Buffer.allocUnsafeSlow(READ_BYTES)
@@ -152,8 +159,7 @@ export class SendConnection {
         if (connection !== undefined) connection.#onData(buffer.subarray(0, bytes))
         return true
       }
-      const onread = { buffer, callback }
-      const socket = connect({ host: host ?? '', port: Number(port), onread })
+      const socket = dial(address, access, { buffer, callback })
       const timer = setTimeout(() => socket.destroy(new Error(`${address}: timeout`)), timeoutMs)
       socket.once('error', (error) => {
         clearTimeout(timer)
@@ -179,25 +185,38 @@ export class SendConnection {
       opaqueAt,
       keyAt = -1,
       laneAt = -1,
+      stamp,
     } = this.#templates[this.#sent++ % this.#templates.length] as SendTemplate
-    if (this.#batchBytes + frame.length > this.#batch.length) this.#flush()
-    if (frame.length > this.#batch.length) this.#batch = Buffer.allocUnsafeSlow(2 * frame.length)
-    const at = this.#batchBytes
-    frame.copy(this.#batch, at)
+    const at = this.#add(frame)
     this.#batch.write(String(OPAQUE_BASE + lane), at + opaqueAt, 'latin1')
     if (keyAt >= 0) this.#batch.write(String(keys++), at + keyAt, 'latin1')
     if (laneAt >= 0) this.#batch.writeUInt32BE(lane, at + laneAt)
-    this.#batchBytes += frame.length
-    if (this.#flushing) return
+    stamp?.(this.#batch, at)
+  }
+
+  /** Copies a frame into the next write, and returns where it begins. */
+  #add(frame: Buffer): number {
+    if (this.#batchBytes + frame.length > this.#batch.length) this.#flush()
+    if (frame.length > this.#batch.length) this.#batch = Buffer.allocUnsafeSlow(2 * frame.length)
+    const at = this.#batchBytes
+    this.#batchBytes += frame.copy(this.#batch, at)
+    if (this.#flushing) return at
     this.#flushing = true
     setImmediate(() => {
       this.#flushing = false
       this.#flush()
     })
+    return at
   }
 
   close(): void {
     this.#socket.destroy()
+  }
+
+  /** Closes after the last follow-up has been written. */
+  end(): void {
+    this.#flush()
+    this.#socket.end()
   }
 
   #flush(): void {
@@ -229,6 +248,8 @@ export class SendConnection {
   #onHeader(bytes: Buffer, from: number, to: number): void {
     const code = numberAfter(bytes, from, to, CODE)
     const lane = numberAfter(bytes, from, to, OPAQUE) - OPAQUE_BASE
+    const { followUp } = this.#handlers
+    if (code === 0 && followUp) this.#add(followUp(bytes.toString('latin1', from, to)))
     const header = code === 0 ? undefined : JSON.parse(bytes.toString('utf8', from, to))
     this.#handlers.onResponse(lane, code, String(header?.remark ?? ''))
   }

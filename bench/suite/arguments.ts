@@ -15,7 +15,7 @@ import {
 
 export const HELP = `Measures RingLedger on this machine.
 
-usage: npm run bench -- [micro|scenario|peers|growth|operations] [<name> ...] [options]
+usage: npm run bench -- [micro|scenario|peers|kinds|growth|operations] [<name> ...] [options]
        npm run bench       throughput, latency and failover in two minutes, with a chart
 
   micro      single operations: p50 and p99 of their duration (per batch if they are very
@@ -23,6 +23,7 @@ usage: npm run bench -- [micro|scenario|peers|growth|operations] [<name> ...] [o
   scenario   whole brokers under load, with an open-loop load unless stated otherwise
   peers      the same load on Apache RocketMQ, Kafka (both need java and mvn), NATS JetStream
              (needs go) or another checkout, in turn within one run, compared as ratios
+  kinds      each kind of message, from the send until it is visible in its topic
   growth     the cost of a longer log and of more queues, consumer groups, connections and
              replicas
   operations failovers as real clients see them, maintenance and administration
@@ -53,6 +54,7 @@ For some benchmarks only:
   --set <key=value>       a setting for RingLedger's brokers; can be repeated
   --checkout <directory>  scenario: runs the brokers of another installed checkout
                           peers checkout: the checkout to compare with (the last release)
+                          kinds cost, kinds due-timers: a checkout to compare with (none)
   --consumer <kind>       scenario, peers checkout: pull, pop or grpc (pull)
   --systems <list>        peers: some of apache,nats-synced,nats (all)
   --backlog <list>        catch-up: some of sparse,dense (all)
@@ -115,11 +117,20 @@ const CATCH_UP = ['scenario/catch-up', 'peers/catch-up', 'peers/headline']
 const OPERATIONS = ['transfer', 'follower-catch-up', 'client-pauses']
 const RECOVERY = ['scenario/failover', ...OPERATIONS.map((name) => `operations/${name}`)]
 const THREAD_COST = 'scenario/thread-cost'
+const PAIRED = ['peers/checkout', 'kinds/cost', 'kinds/due-timers']
 
 /** Other benchmarks reject these options, because ignoring one would give misleading results. */
 const TAKEN_BY = {
-  set: [...OWN, ...COMPARED, ...RECOVERY, THREAD_COST, 'scenario/history', 'peers/checkout'],
-  checkout: [...OWN, THREAD_COST, 'peers/checkout'],
+  set: [
+    ...OWN,
+    ...COMPARED,
+    ...RECOVERY,
+    ...PAIRED,
+    THREAD_COST,
+    'scenario/history',
+    'kinds/apache',
+  ],
+  checkout: [...OWN, THREAD_COST, ...PAIRED],
   consumer: [...OWN, 'scenario/history', 'peers/checkout'],
   systems: COMPARED,
   backlog: CATCH_UP,
@@ -196,7 +207,8 @@ function oneOf<T extends string>(name: string, text: string, known: readonly T[]
   throw new Error(`--${name} ${text}: it must be one of ${known.join(', ')}`)
 }
 
-function someOf<T extends string>(
+/** The items of a list with commas; all known ones without a list. */
+export function someOf<T extends string>(
   name: string,
   text: string | undefined,
   known: readonly T[],

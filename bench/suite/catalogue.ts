@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs'
 import type { MicroBench } from '../micro-bench.ts'
 import type { Scenario } from './scenario.ts'
 
-export const KINDS = ['micro', 'scenario', 'peers', 'growth', 'operations'] as const
+export const KINDS = ['micro', 'scenario', 'peers', 'kinds', 'growth', 'operations'] as const
 export type Kind = (typeof KINDS)[number]
 
 export interface Entry {

@@ -3,7 +3,9 @@
  * would take more CPU time than the broker that they measure. It heeds no window of the server, so
  * only small messages may be in progress.
  */
-import { connect, type Socket } from 'node:net'
+import { createHmac } from 'node:crypto'
+import type { Socket } from 'node:net'
+import type { Credentials } from '@ringledger/protocol'
 import {
   FRAME_HEADER_BYTES,
   FrameFlag,
@@ -11,10 +13,13 @@ import {
   writeFrameHeader,
 } from '../../packages/grpc/src/http2/frames.ts'
 import { Fields, MessageWriter, PREFACE, prefixed } from '../../packages/grpc/src/index.ts'
+import { dial } from './dial.ts'
+import type { Access } from './queue-reads.ts'
 
 const SERVICE = '/apache.rocketmq.v2.MessagingService/'
 const LARGEST_WINDOW = 2 ** 31 - 1
 const FIRST_WINDOW = 65_535
+const MAX_DATA_BYTES = 16_384
 const OK = 20_000
 const INITIAL_WINDOW_SIZE = 4
 /** When so much was read, the server gets as much room again. */
@@ -78,15 +83,18 @@ export class GrpcLoadClient {
   readonly #table: string[] = []
   #isTableNew = false
   readonly #clientId: string
+  readonly #credentials: Credentials | undefined
+  /** A signature covers the time in whole seconds. */
+  #signedSecond = 0
   #nextId = 1
   #rest = NO_BYTES
   #readBytes = 0
   #out: Buffer[] = []
 
-  private constructor(socket: Socket, clientId: string) {
+  private constructor(socket: Socket, clientId: string, credentials: Credentials | undefined) {
     this.#socket = socket
     this.#clientId = clientId
-    socket.setNoDelay(true)
+    this.#credentials = credentials
     socket.on('close', () => this.#fail(new Error('the server has closed the connection')))
     socket.on('error', () => {})
     const wide = Buffer.alloc(6)
@@ -98,15 +106,14 @@ export class GrpcLoadClient {
     this.#write(frame(FrameType.WINDOW_UPDATE, 0, 0, more))
   }
 
-  static open(endpoint: string, clientId: string): Promise<GrpcLoadClient> {
-    const [host = '', port] = endpoint.split(':')
+  static open(endpoint: string, clientId: string, access?: Access): Promise<GrpcLoadClient> {
     return new Promise((resolve, reject) => {
       const callback = (sizeBytes: number): boolean => {
         client.#take(READ.subarray(0, sizeBytes))
         return true
       }
-      const socket = connect({ port: Number(port), host, onread: { buffer: READ, callback } })
-      const client = new GrpcLoadClient(socket, clientId)
+      const socket = dial(endpoint, access, { buffer: READ, callback })
+      const client = new GrpcLoadClient(socket, clientId, access?.credentials)
       socket.once('error', reject)
       socket.once('connect', () => resolve(client))
     })
@@ -173,7 +180,11 @@ export class GrpcLoadClient {
     const id = this.#nextId
     this.#nextId += 2
     this.#write(frame(FrameType.HEADERS, FrameFlag.END_HEADERS, id, this.#headersOf(method)))
-    this.#write(frame(FrameType.DATA, flags, id, prefixed(message)))
+    const data = prefixed(message)
+    for (let at = 0; at < data.length; at += MAX_DATA_BYTES) {
+      const end = at + MAX_DATA_BYTES
+      this.#write(frame(FrameType.DATA, end < data.length ? 0 : flags, id, data.subarray(at, end)))
+    }
     return id
   }
 
@@ -182,6 +193,11 @@ export class GrpcLoadClient {
    * values differ in each.
    */
   #headersOf(method: string): Buffer {
+    if (this.#credentials !== undefined) {
+      const second = Math.floor(Date.now() / 1000)
+      if (second !== this.#signedSecond) this.#headers.clear()
+      this.#signedSecond = second
+    }
     const known = this.#headers.get(method)
     if (known !== undefined) return known
     const headers = Buffer.concat([
@@ -196,12 +212,25 @@ export class GrpcLoadClient {
       this.#indexed('x-mq-protocol', 'v2'),
       this.#different('x-mq-request-id', '0a3b7c00-5a5e-4b47-9f0e-1c2d3e4f5a6b'),
       this.#different('grpc-timeout', '30000000u'),
+      ...this.#signature(),
     ])
     // What comes into the table moves all that is there.
     if (this.#isTableNew) this.#headers.clear()
     else this.#headers.set(method, headers)
     this.#isTableNew = false
     return headers
+  }
+
+  #signature(): Buffer[] {
+    if (this.#credentials === undefined) return []
+    const { accessKey, secretKey } = this.#credentials
+    const dateTime = new Date(this.#signedSecond * 1000).toISOString().replace(/[-:]|\.000/g, '')
+    const signature = createHmac('sha1', secretKey).update(dateTime).digest('hex').toUpperCase()
+    const fields = `Credential=${accessKey}, SignedHeaders=x-mq-date-time, Signature=${signature}`
+    return [
+      this.#different('x-mq-date-time', dateTime),
+      this.#different('authorization', `MQv2-HMAC-SHA1 ${fields}`),
+    ]
   }
 
   #indexed(name: string, value: string): Buffer {
@@ -295,12 +324,13 @@ function append(response: Waiting, part: Buffer): void {
 
 const sharedWriter = new MessageWriter()
 
-function message(write: Write): Buffer {
+/** The writer takes the fields from last to first. */
+export function message(write: Write): Buffer {
   write(sharedWriter.begin())
   return Buffer.from(sharedWriter.finish())
 }
 
-function resource(writer: MessageWriter, field: number, name: string): MessageWriter {
+export function resource(writer: MessageWriter, field: number, name: string): MessageWriter {
   const from = writer.sizeBytes
   return writer.text(2, name).wrap(field, from)
 }

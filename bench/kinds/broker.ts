@@ -1,0 +1,67 @@
+/** Starts the RingLedger broker on which kinds of messages are measured, with users or TLS. */
+import { RequestCode, signed } from '@ringledger/protocol'
+import { ask } from '../../test/harness/name-server.ts'
+import type { Broker } from '../flow/consumer-group.ts'
+import { startGroup } from '../resilience/group.ts'
+import { QUEUES } from '../scenario/measure-send.ts'
+
+export const ACCESS_MODES = ['plain', 'users', 'tls', 'users+tls'] as const
+export type AccessMode = (typeof ACCESS_MODES)[number]
+
+export interface KindBroker extends Broker {
+  readonly nameServer: string
+  /** The leader's process. */
+  readonly pid: number
+  stop(): Promise<void>
+}
+
+export interface BrokerOptions {
+  readonly mode?: AccessMode
+  readonly nodes?: 1 | 3
+  readonly settings?: Readonly<Record<string, string>>
+  readonly checkout?: string | undefined
+}
+
+const ADMIN = { accessKey: 'admin', secretKey: 'admin-secret' }
+/** Not a super user, whose requests would skip the ACL. */
+const USER = { accessKey: 'bench', secretKey: 'bench-secret' }
+
+export async function startBroker(options: BrokerOptions): Promise<KindBroker> {
+  const { mode = 'plain', nodes = 1, settings = {}, checkout } = options
+  const hasUsers = mode.includes('users')
+  const cluster = await startGroup({
+    nodes,
+    settings,
+    queues: QUEUES,
+    ...(hasUsers && { credentials: ADMIN }),
+    ...(checkout !== undefined && { checkout: () => checkout }),
+  })
+  try {
+    const id = await cluster.leader()
+    const address = cluster.addressOf(id)
+    if (hasUsers) await createUser(address)
+    return {
+      address,
+      brokerName: cluster.name,
+      access: { isSecure: mode.includes('tls'), ...(hasUsers && { credentials: USER }) },
+      nameServer: cluster.nameServer,
+      pid: cluster.pidOf(id),
+      stop: () => cluster.stop(),
+    }
+  } catch (error) {
+    await cluster.stop()
+    throw error
+  }
+}
+
+async function createUser(address: string): Promise<void> {
+  const create = (code: number, ext: Record<string, string>, body: object) =>
+    ask(address, signed({ code, ext, body: Buffer.from(JSON.stringify(body)) }, ADMIN))
+  const { accessKey: username, secretKey: password } = USER
+  await create(RequestCode.AUTH_CREATE_USER, { username }, { password })
+  const entries = ['Topic:*', 'Group:*'].map((resource) => {
+    return { resource, actions: ['All'], decision: 'Allow' }
+  })
+  const policies = [{ policyType: 'Custom', entries }]
+  await create(RequestCode.AUTH_CREATE_ACL, { subject: `User:${username}` }, { policies })
+}

@@ -1,0 +1,160 @@
+/**
+ * Measures a cell: one kind of message through one protocol. Invariant: a message counts only
+ * once it is visible in its topic, or has been consumed, and so does the CPU time until then.
+ */
+import { retryTopicOf } from '@ringledger/protocol'
+import { withClient } from '../../test/harness/queue-reads.ts'
+import { readBacklog } from '../flow/backlog.ts'
+import { createConsumerGroups, type Subscription } from '../flow/consumer-group.ts'
+import { threadCosts } from '../load/thread-times.ts'
+import { QUEUES } from '../scenario/measure-send.ts'
+import type { MetricsSnapshot } from '../suite/scenario.ts'
+import type { KindBroker } from './broker.ts'
+import { sendGrpc } from './grpc-sends.ts'
+import { sendRemoting } from './remoting-sends.ts'
+import { physicalOffsets, RETRY_DELAY_MS, receiveAndReject, sendBack } from './retries.ts'
+import { SEND_KINDS, type SendKindName } from './send-kinds.ts'
+import { endsOf, newTopic, type Sent, untilVisible } from './visible.ts'
+
+const CONSUMING = ['retry', 'pull', 'pop', 'pop-batch'] as const
+export type KindName = SendKindName | (typeof CONSUMING)[number]
+export const KIND_NAMES: readonly KindName[] = [
+  ...(Object.keys(SEND_KINDS) as SendKindName[]),
+  ...CONSUMING,
+]
+export const PROTOCOLS = ['remoting', 'grpc'] as const
+
+export interface Cell {
+  readonly kind: KindName
+  readonly protocol: (typeof PROTOCOLS)[number]
+}
+
+interface Done extends Sent {
+  readonly messages: number
+  readonly seconds: number
+}
+
+interface Backlog {
+  readonly topic: string
+  readonly ends: readonly number[]
+  readonly messages: number
+}
+
+/** A backlog is read whole, as often as a measurement needs. */
+const BACKLOG_MESSAGES = 40_000
+/** An acknowledgement for each message makes a read several times as long. */
+const POP_BACKLOG_MESSAGES = 10_000
+const BACKLOG_LIMIT_SECONDS = 120
+const backlogs = new WeakMap<KindBroker, Backlog>()
+let groups = 0
+
+/** gRPC has neither delay levels nor pulls. */
+export function exists({ kind, protocol }: Cell): boolean {
+  return protocol === 'remoting' || (kind !== 'delay' && kind !== 'pull')
+}
+
+/** Only where they are needed, because they may change the path of other messages. */
+export function settingsFor({ kind }: Cell): Record<string, string> {
+  return kind === 'lite' ? { enableLmq: 'true', enableMultiDispatch: 'true' } : {}
+}
+
+export async function measureCell(
+  broker: KindBroker,
+  cell: Cell,
+  seconds: number,
+): Promise<MetricsSnapshot> {
+  const load = await prepare(broker, cell, seconds)
+  let done!: Done
+  const { estimatedLimitPerSecond: _, ...costs } = await threadCosts(broker.pid, async () => {
+    done = await load()
+    return done.messages
+  })
+  const { messages, acknowledged, failed } = done
+  const visibleShare = messages / acknowledged
+  return { ...costs, messagesPerSecond: messages / done.seconds, visibleShare, failed }
+}
+
+/** Does what is not to be measured, and returns the load. */
+async function prepare(
+  broker: KindBroker,
+  { kind: name, protocol }: Cell,
+  seconds: number,
+): Promise<() => Promise<Done>> {
+  const isGrpc = protocol === 'grpc'
+  if (name in SEND_KINDS) {
+    const kind = SEND_KINDS[name as SendKindName]
+    const topic = await newTopic(broker, kind.type)
+    const send = () => (isGrpc ? sendGrpc : sendRemoting)(broker, topic, kind, { seconds })
+    return () => sendUntilVisible(broker, send, topic, QUEUES, kind.delayMs ?? 0)
+  }
+  const most = name === 'pop' ? POP_BACKLOG_MESSAGES : BACKLOG_MESSAGES
+  const { topic, ends } = await backlogOf(broker, Math.ceil(most * Math.min(1, seconds)))
+  const { address, brokerName, access } = broker
+  const newReader = async (): Promise<Subscription> => {
+    const kind = isGrpc ? 'grpc' : name.startsWith('pop') ? 'pop' : 'pull'
+    const place = { address, brokerName, access, topic, starts: ends.map(() => 0) }
+    const acknowledgesEach = name === 'pop'
+    const reader = {
+      ...place,
+      kind,
+      group: `kind-${groups++}`,
+      consumers: QUEUES,
+      acknowledgesEach,
+    } as const
+    await createConsumerGroups([reader])
+    return reader
+  }
+  if (name !== 'retry') return () => consumeFor(newReader, ends, seconds)
+  const reader = await newReader()
+  const offsets = isGrpc ? [] : await physicalOffsets(reader)
+  const fail = () =>
+    isGrpc ? receiveAndReject(reader, seconds) : sendBack(reader, offsets, seconds)
+  const retryTopic = `${retryTopicOf(reader.group)}${isGrpc ? `_${topic}` : ''}`
+  return () => sendUntilVisible(broker, fail, retryTopic, 1, RETRY_DELAY_MS)
+}
+
+/** The delay that a message asks for is not the broker's slowness, so it is subtracted. */
+async function sendUntilVisible(
+  broker: KindBroker,
+  send: () => Promise<Sent>,
+  topic: string,
+  queues: number,
+  delayMs: number,
+): Promise<Done> {
+  const startMs = performance.now()
+  const sent = await send()
+  const sentMs = performance.now()
+  const { messages, atMs } = await untilVisible(broker, topic, sent.acknowledged, queues)
+  if (messages === 0) throw new Error(`none of ${sent.acknowledged} messages has reached ${topic}`)
+  return { ...sent, messages, seconds: (Math.max(sentMs, atMs - delayMs) - startMs) / 1000 }
+}
+
+async function consumeFor(
+  newReader: () => Promise<Subscription>,
+  ends: readonly number[],
+  limitSeconds: number,
+): Promise<Done> {
+  let [messages, seconds] = [0, 0]
+  while (seconds < limitSeconds) {
+    const read = await readBacklog({
+      readers: [await newReader()],
+      ends,
+      limitMs: BACKLOG_LIMIT_SECONDS * 1000,
+    })
+    messages += read.messages
+    seconds += read.seconds
+  }
+  return { messages, seconds, acknowledged: messages, failed: 0 }
+}
+
+async function backlogOf(broker: KindBroker, messages: number): Promise<Backlog> {
+  const known = backlogs.get(broker)
+  if (known?.messages === messages) return known
+  const topic = await newTopic(broker, 'NORMAL')
+  const limit = { seconds: BACKLOG_LIMIT_SECONDS, messages }
+  const { acknowledged } = await sendRemoting(broker, topic, SEND_KINDS.ordinary, limit)
+  await untilVisible(broker, topic, acknowledged)
+  const ends = await withClient(broker.address, (client) => endsOf(client, topic), broker.access)
+  backlogs.set(broker, { topic, ends, messages })
+  return { topic, ends, messages }
+}

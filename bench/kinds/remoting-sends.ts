@@ -1,0 +1,122 @@
+/**
+ * Sends one kind of message through remoting, as the Java client does: each message has its own
+ * id, and therefore its own signature, and a transaction is committed with a one-way request.
+ */
+import { createHmac } from 'node:crypto'
+import {
+  type Credentials,
+  decodeCommand,
+  encodeCommand,
+  MessageSysFlag,
+  ONEWAY_FLAG,
+  RequestCode,
+  signed,
+} from '@ringledger/protocol'
+import { sendLoad } from '../load/send-load.ts'
+import { type SendTemplate, sendTemplate } from '../resilience/send-connection.ts'
+import { BODY_BYTES, QUEUES } from '../scenario/measure-send.ts'
+import type { KindBroker } from './broker.ts'
+import { CONNECTIONS, PRODUCER_GROUP, type SendKind, VARIANTS, WINDOW } from './send-kinds.ts'
+import type { Sent } from './visible.ts'
+
+/** Stands for the ten digits that differ in each message. */
+const ID_MARK = '##########'
+const DRAIN_MS = 30_000
+/** An offset message id ends with the physical offset, in hexadecimal. */
+const OFFSET_DIGITS = 16
+let nextId = 1_000_000_000
+
+/** Ends after `seconds`, or after `messages` requests. */
+export async function sendRemoting(
+  { address, access }: KindBroker,
+  topic: string,
+  kind: SendKind,
+  limit: { readonly seconds: number; readonly messages?: number },
+): Promise<Sent> {
+  const { batchMessages = 1, type } = kind
+  const credentials = access?.credentials
+  const { acknowledged, failures, unanswered } = await sendLoad({
+    ...limit,
+    address,
+    access,
+    templates: Array.from({ length: VARIANTS }, (_, at) =>
+      kindTemplate(topic, kind, at, credentials),
+    ),
+    connections: CONNECTIONS,
+    window: WINDOW / batchMessages,
+    warmupSeconds: 0,
+    drainMs: DRAIN_MS,
+    followUp: type === 'TRANSACTION' ? (header) => commit(topic, header, credentials) : undefined,
+  })
+  if (acknowledged === 0) throw new Error(`all sends were rejected: ${[...failures.keys()]}`)
+  const failed = [...failures.values()].reduce((sum, count) => sum + count, unanswered)
+  return { acknowledged: acknowledged * batchMessages, failed: failed * batchMessages }
+}
+
+export function kindTemplate(
+  topic: string,
+  { properties: further, sysFlag = 0, batchMessages = 1 }: SendKind,
+  variant: number,
+  credentials: Credentials | undefined,
+): SendTemplate {
+  const all = {
+    UNIQ_KEY: `7F000001000018B4AAC216${ID_MARK}`,
+    WAIT: 'true',
+    ...further?.(ID_MARK, variant),
+  }
+  const properties = Object.entries(all).reduce(
+    (text, [name, value]) => `${text}${name}\u0001${value}\u0002`,
+    '',
+  )
+  const place = { topic, queues: QUEUES, queueId: variant % QUEUES, bodyBytes: BODY_BYTES }
+  const { frame, opaqueAt } = sendTemplate({
+    ...place,
+    batchMessages,
+    properties,
+    sysFlag,
+    credentials,
+  })
+  const marks = marksIn(frame)
+  const sign = credentials && signer(frame, credentials)
+  const stamp = (bytes: Buffer, at: number): void => {
+    const id = String(nextId++)
+    for (const mark of marks) bytes.write(id, at + mark, 'latin1')
+    sign?.(id, bytes, at)
+  }
+  return { frame, opaqueAt, stamp }
+}
+
+/** Replaces the signature in a copy of the frame, without encoding the request again. */
+function signer(frame: Buffer, { secretKey }: Credentials) {
+  const { ext, body } = decodeCommand(frame)
+  const { Signature: signature = '', ...fields } = ext
+  const values = Object.keys(fields)
+    .sort()
+    .map((name) => fields[name])
+  const content = Buffer.concat([Buffer.from(values.join('')), body])
+  const [marks, signatureAt] = [marksIn(content), frame.indexOf(signature)]
+  return (id: string, bytes: Buffer, at: number): void => {
+    for (const mark of marks) content.write(id, mark, 'latin1')
+    bytes.write(createHmac('sha1', secretKey).update(content).digest('base64'), at + signatureAt)
+  }
+}
+
+function marksIn(bytes: Buffer): number[] {
+  return [...bytes.toString('latin1').matchAll(new RegExp(ID_MARK, 'g'))].map(({ index }) => index)
+}
+
+function commit(topic: string, header: string, credentials: Credentials | undefined): Buffer {
+  const { msgId, queueOffset, transactionId } = JSON.parse(header).extFields
+  const ext = {
+    topic,
+    producerGroup: PRODUCER_GROUP,
+    tranStateTableOffset: queueOffset,
+    commitLogOffset: Number.parseInt(msgId.slice(-OFFSET_DIGITS), 16),
+    commitOrRollback: MessageSysFlag.TRANSACTION_COMMIT_TYPE,
+    fromTransactionCheck: false,
+    msgId: transactionId,
+    transactionId,
+  }
+  const request = { code: RequestCode.END_TRANSACTION, flag: ONEWAY_FLAG, opaque: 0, ext }
+  return encodeCommand(signed(request, credentials))
+}

@@ -1,0 +1,62 @@
+/** Creates the topic of a measurement, and waits until messages are visible in it. */
+import { RequestCode } from '@ringledger/protocol'
+import { createTopic } from '../../test/harness/name-server.ts'
+import { queueOffset, type Requester, withClient } from '../../test/harness/queue-reads.ts'
+import { pause } from '../resilience/group.ts'
+import { QUEUES } from '../scenario/measure-send.ts'
+import type { KindBroker } from './broker.ts'
+
+/** What a load has handed to the broker. */
+export interface Sent {
+  readonly acknowledged: number
+  /** Rejected, or without a response. */
+  readonly failed: number
+}
+
+export interface Visible {
+  readonly messages: number
+  /** When the last of them was seen, as a value of `performance.now()`. */
+  readonly atMs: number
+}
+
+const POLL_MS = 50
+const STALL_MS = 15_000
+let topics = 0
+
+/** Each measurement has its own topic, so that late messages of an earlier one do not count. */
+export async function newTopic(broker: KindBroker, messageType: string): Promise<string> {
+  const { address, nameServer, access } = broker
+  const topic = `Kind${topics++}`
+  const attributes = `+message.type=${messageType}`
+  await createTopic(address, nameServer, topic, QUEUES, attributes, access?.credentials)
+  return topic
+}
+
+export async function endsOf(
+  client: Requester,
+  topic: string,
+  queues: number = QUEUES,
+): Promise<number[]> {
+  const endOf = (_: unknown, id: number) =>
+    queueOffset(client, RequestCode.GET_MAX_OFFSET, topic, id)
+  return await Promise.all(Array.from({ length: queues }, endOf))
+}
+
+/** Resolves when the topic has `expected` messages, or has not grown for 15 s. */
+export function untilVisible(
+  { address, access }: KindBroker,
+  topic: string,
+  expected: number,
+  queues: number = QUEUES,
+): Promise<Visible> {
+  const watch = async (client: Requester): Promise<Visible> => {
+    let seen = { messages: 0, atMs: performance.now() }
+    for (;;) {
+      const messages = (await endsOf(client, topic, queues)).reduce((sum, end) => sum + end)
+      if (messages > seen.messages) seen = { messages, atMs: performance.now() }
+      if (messages >= expected || performance.now() - seen.atMs > STALL_MS) return seen
+      await pause(POLL_MS)
+    }
+  }
+  return withClient(address, watch, access)
+}
