@@ -3,10 +3,12 @@
  * log in one call. A send is accepted completely or not at all: an unusual one is deferred to the
  * broker thread before anything is written.
  */
+
 import {
   BROKER_PROPERTIES,
   BROKER_PROPERTIES_BYTES,
   CONNECTION_ID,
+  FIRST_TOPIC_TEXT,
   HASH_SEED,
   LEFT_COUNT,
   LEFT_FRAMES,
@@ -26,9 +28,12 @@ import {
   PENDING_QUEUE_OFFSET,
   PENDING_SENDS,
   PENDING_SEQUENCE,
+  PENDING_STORE_TIMESTAMP,
+  ROUTED_PROPERTIES,
   SEEN_UNPUBLISHED,
   SIGNED_HEADER_BYTES,
   SIGNED_HEADERS,
+  TIMER_TOPIC,
   TOPIC_MASK,
   TOPICS,
   UNIQUE_ID_COUNT,
@@ -49,7 +54,25 @@ import {
 import { appendBatch, batchMessages, firstPhysicalOffset, isPlainKey, readBatch } from './batch'
 import { cell, setCell } from './bytes'
 import { beginHashes, continueHash, isAscii, nonNegative } from './java-hash'
-import { isTerminated, keyBytes, keyStart, propertiesAt, propertiesBytes } from './properties'
+import {
+  isTerminated,
+  keyBytes,
+  keyStart,
+  needsRoute,
+  propertiesAt,
+  propertiesBytes,
+} from './properties'
+import {
+  firstSlotOf,
+  NO_ROUTE,
+  OWN_TOPIC,
+  outMs,
+  PREPARED_FLAG,
+  realTopicAt,
+  route,
+  routedEnd,
+  routedQueueId,
+} from './route'
 import { meetKey } from './seen-keys'
 import {
   bodyOf,
@@ -68,6 +91,8 @@ import {
   topicStart,
 } from './send-header'
 import { endOfSigned } from './signature'
+import { textAt, textBytes } from './texts'
+import { WAITING_MARK } from './timer-due'
 import { findTopic } from './topics'
 
 /** What became of a send. */
@@ -78,13 +103,14 @@ const LEFT = 1
 const NO_ROOM = 2
 
 const MAX_TOPIC_BYTES: u32 = 127
-/** Transactions, inner batches. */
-const UNUSUAL_SYS_FLAGS: u32 = 0xcc
+/** The end of a transaction, inner batches. */
+const UNUSUAL_SYS_FLAGS: u32 = 0xc8
 const ONE_WAY_FLAG = 2
 /** Who waits. */
 const CLIENT = 0
 const NOBODY = 1
 const BATCH_CLIENT = 3
+const TIMER_CLIENT = 4
 /** `UNIQ_KEY` and its separator, the id, the end of the value. */
 const KEY_NAME_BYTES: u32 = 9
 const UNIQUE_ID_BYTES: u32 = 32
@@ -95,9 +121,12 @@ const QUEUE_SLOT_AT: usize = 8
 const QUEUE_COUNT_AT: usize = 12
 const IS_STORED_ONCE_AT: usize = 16
 const KEY_PREFIX_HASH_AT: usize = 20
+const WRITE_QUEUES_AT: usize = 24
 
 let pendingNext: u32 = 0
 let pendingRoom: u32 = 0
+/** The queue that the response names. */
+let respondedQueueId: u32 = 0
 
 /**
  * Processes the frames in [start, end) in order, and records the deferred ones as far as the caller
@@ -150,11 +179,52 @@ function takeSend(frame: usize, frameEnd: usize, keptHeader: usize): i32 {
   if (topic === 0) return LEFT
   if (<u32>queueId >= load<u32>(topic, QUEUE_COUNT_AT) || topicBytes > MAX_TOPIC_BYTES) return LEFT
   if (pendingRoom === 0) return NO_ROOM
-  shareParts(topicStart, topicBytes, queueId, sysFlag, bornTimestampMs)
-  const queueSlot = load<u32>(topic, QUEUE_SLOT_AT) + queueId
+  respondedQueueId = queueId
   const isStoredOnce = load<u32>(topic, IS_STORED_ONCE_AT) !== 0
+  if (needsRoute) {
+    const waitingTopic = isBatch ? NO_ROUTE : route(load<u32>(topic, WRITE_QUEUES_AT))
+    if (waitingTopic === NO_ROUTE) return LEFT
+    // The broker thread looks for an earlier message in both topics.
+    if (waitingTopic !== OWN_TOPIC)
+      return isStoredOnce ? LEFT : takeWaiting(body, frameEnd, waitingTopic)
+    respondedQueueId = routedQueueId
+  }
+  if (sysFlag & PREPARED_FLAG) return LEFT
+  shareParts(topicStart, topicBytes, respondedQueueId, sysFlag, bornTimestampMs, 0)
+  const queueSlot = load<u32>(topic, QUEUE_SLOT_AT) + respondedQueueId
   if (isBatch) return isStoredOnce ? LEFT : takeMany(body, frameEnd, topicBytes, queueSlot)
-  return takeOne(body, frameEnd, topicBytes, queueSlot, isStoredOnce ? topic : 0)
+  const addedBytes = <u32>cell(BROKER_PROPERTIES_BYTES) + (keyStart === 0 ? WITH_KEY_BYTES : 0)
+  const onceTopic = isStoredOnce ? topic : 0
+  return takeOne(body, frameEnd, topicBytes, queueSlot, onceTopic, BROKER_PROPERTIES, addedBytes)
+}
+
+/** A delayed, timer or half message, after `route`. */
+function takeWaiting(body: usize, bodyEnd: usize, waitingTopic: u32): i32 {
+  const text = FIRST_TOPIC_TEXT + waitingTopic
+  const isTimer = waitingTopic === TIMER_TOPIC
+  const mark = isTimer ? WAITING_MARK : 0
+  const topicBytes = textBytes(text)
+  shareParts(
+    textAt(text),
+    topicBytes,
+    routedQueueId,
+    sysFlag & ~PREPARED_FLAG,
+    bornTimestampMs,
+    mark,
+  )
+  const queueSlot = firstSlotOf(waitingTopic) + routedQueueId
+  const addedBytes = <u32>routedEnd - ROUTED_PROPERTIES
+  const slot = pendingNext & (PENDING_SENDS - 1)
+  const result = takeOne(body, bodyEnd, topicBytes, queueSlot, 0, ROUTED_PROPERTIES, addedBytes)
+  if (result !== TAKEN || !isTimer || flag & ONE_WAY_FLAG) return result
+  // For the recall handle: the distance of the real topic from the message's end, and its length.
+  setCell(
+    PENDING_SEQUENCE + (slot << 3),
+    ((routedEnd - realTopicAt) << 7) | (topicEnd - topicStart),
+  )
+  setCell(PENDING_STORE_TIMESTAMP + (slot << 3), outMs)
+  store<u8>(PENDING_KIND + slot, TIMER_CLIENT)
+  return TAKEN
 }
 
 /**
@@ -171,16 +241,17 @@ function mayBeRepeated(topic: usize): bool {
   return meetKey(hash)
 }
 
-/** `onceTopic`: the topic if it has deduplication enabled, else 0. */
+/** `onceTopic`: the topic if it has deduplication enabled, else 0. `added`: the broker's properties. */
 function takeOne(
   body: usize,
   bodyEnd: usize,
   topicBytes: u32,
   queueSlot: u32,
   onceTopic: usize,
+  added: usize,
+  addedBytes: u32,
 ): i32 {
   const separatorBytes: u32 = isTerminated ? 0 : 1
-  const addedBytes = <u32>cell(BROKER_PROPERTIES_BYTES) + (keyStart === 0 ? WITH_KEY_BYTES : 0)
   const allPropertiesBytes = propertiesBytes + separatorBytes + addedBytes
   if (<i32>allPropertiesBytes > MAX_PROPERTIES_BYTES || !isPlainKey()) return LEFT
   const messageBytes = fixedMessageBytes + <u32>(bodyEnd - body) + topicBytes + allPropertiesBytes
@@ -198,8 +269,8 @@ function takeOne(
     propertiesAt,
     propertiesAt + propertiesBytes,
     !isTerminated,
-    BROKER_PROPERTIES,
-    BROKER_PROPERTIES + addedBytes,
+    added,
+    added + addedBytes,
     messageFlag,
     queueOffset,
   )
@@ -252,7 +323,7 @@ function notePending(
   setCell(PENDING_QUEUE_OFFSET + (slot << 3), queueOffset)
   store<u32>(PENDING_CONNECTION_ID + (slot << 2), <u32>cell(CONNECTION_ID))
   store<u32>(PENDING_OPAQUE + (slot << 2), opaque)
-  store<u32>(PENDING_QUEUE_ID + (slot << 2), queueId)
+  store<u32>(PENDING_QUEUE_ID + (slot << 2), respondedQueueId)
   store<u32>(PENDING_KEY_START + (slot << 2), keyAt)
   store<u32>(PENDING_KEY_BYTES + (slot << 2), respondedKeyBytes)
   store<u8>(PENDING_KIND + slot, flag & ONE_WAY_FLAG ? NOBODY : kind)

@@ -136,6 +136,7 @@ let topicBytes: u32 = 0
 let queueId: i32 = 0
 let sysFlag: i32 = 0
 let bornTimestampMs: i64 = 0
+let mark: i64 = 0
 
 export function shareParts(
   topic: usize,
@@ -143,12 +144,14 @@ export function shareParts(
   queue: i32,
   flags: i32,
   bornMs: i64,
+  ownMark: i64,
 ): void {
   sharedTopic = topic
   topicBytes = sizeBytes
   queueId = queue
   sysFlag = flags
   bornTimestampMs = bornMs
+  mark = ownMark
 }
 
 /**
@@ -220,9 +223,9 @@ function writeHead(
   writeInt64(at, cell(NOW_MS))
   copyOver(at + 8, STORE_HOST, storeHostBytes)
   at += 8 + storeHostBytes
-  // Times consumed again and the offset of a transaction's first half: none.
+  // It was never retried. Marks take the place of the prepared transaction offset.
   store<u32>(at, 0)
-  store<u64>(at, 0, 4)
+  writeInt64(at + 4, mark)
   writeInt32(at + 12, bodyBytes)
 }
 

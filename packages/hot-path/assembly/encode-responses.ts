@@ -2,6 +2,7 @@
  * Encodes the responses to committed sends, all of one connection in one call. The responses must
  * equal those of the broker thread, for every send that `takeSends` accepts.
  */
+
 import {
   ARENA,
   ARENA_BYTES,
@@ -19,6 +20,7 @@ import {
   PENDING_QUEUE_OFFSET,
   PENDING_SENDS,
   PENDING_SEQUENCE,
+  PENDING_STORE_TIMESTAMP,
   RESPONDED_CONNECTION,
   RESPONSE_BYTES,
   RESPONSE_TEXT_BYTES,
@@ -29,15 +31,17 @@ import {
 import { cell, copyOver, readInt32, setCell, writeInt32 } from './bytes'
 import { writeDecimal, writeHex, writeSignedDecimal } from './digits'
 import { ENTRY_HEADER_BYTES } from './entry'
+import { writeRecallHandle } from './recall-handle'
 
-const CLIENT_WAITS = 0
 const NOBODY_WAITS = 1
+const BROKER_WAITS = 2
 const BATCH_CLIENT_WAITS = 3
+const TIMER_CLIENT_WAITS = 4
 const ENTRY_PADDING_MAGIC: u32 = 0xffffffff
 const PLAIN_PADDING_MAGIC: u32 = 0xcbd43194
 const FRAME_HEADER_BYTES: usize = 8
 /** More than the longest response has beside its key. */
-const MAX_REST_BYTES: u32 = 1024
+const MAX_REST_BYTES: u32 = 2048
 
 /** Texts by number; the last one ends the response. */
 const OPENING = 0
@@ -46,7 +50,8 @@ const MESSAGE_ID = 2
 const QUEUE_OFFSET = 3
 const TRANSACTION_ID = 4
 const NEXT_MESSAGE_ID = 5
-const TAIL = 6
+const RECALL_HANDLE = 6
+const TAIL = 7
 /** At most: a separator, an IPv6 address with its port, and the offset. */
 const MESSAGE_ID_BYTES: u32 = 57
 
@@ -64,11 +69,7 @@ export function answerSends(first: u32, count: u32, committed: f64): u32 {
     const kind = load<u8>(PENDING_KIND + slot)
     if (kind === NOBODY_WAITS) continue
     const waiting = load<i32>(PENDING_CONNECTION_ID + (slot << 2))
-    if (
-      (kind !== CLIENT_WAITS && kind !== BATCH_CLIENT_WAITS) ||
-      (connectionId !== -1 && connectionId !== waiting)
-    )
-      break
+    if (kind === BROKER_WAITS || (connectionId !== -1 && connectionId !== waiting)) break
     const end = writeResponse(at, slot)
     if (end === 0) break
     connectionId = waiting
@@ -102,6 +103,13 @@ function writeResponse(start: usize, slot: u32): usize {
       : messageAt(physicalOffset) + load<u32>(PENDING_KEY_START + (slot << 2))
     copyOver(at, key, keyBytes)
     at += keyBytes
+    if (load<u8>(PENDING_KIND + slot) === TIMER_CLIENT_WAITS) {
+      const place = <u32>cell(PENDING_SEQUENCE + (slot << 3))
+      const message = messageAt(physicalOffset)
+      const topic = message + readInt32(message) - (place >>> 7)
+      const outMs = cell(PENDING_STORE_TIMESTAMP + (slot << 3))
+      at = writeRecallHandle(writeText(at, RECALL_HANDLE), topic, place & 127, outMs, key, keyBytes)
+    }
   }
   at = writeText(at, TAIL)
   writeInt32(start, <u32>(at - start) - 4)

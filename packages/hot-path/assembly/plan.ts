@@ -1,30 +1,38 @@
 /**
  * Parses committed entries into dispatch plans for the consume queues and the key index. A plan
- * must equal the broker's `EntryPlan`. Planning stops at any entry that is not an ordinary message
- * of a known topic, which JavaScript then handles. The writer may overwrite the bytes concurrently:
- * every length is bounds-checked, and the caller verifies afterwards that the entries were still
- * there.
+ * must equal the broker's `EntryPlan`. Planning stops at any entry that is not a message in one
+ * queue of a known topic, which JavaScript then handles. The writer may overwrite the bytes
+ * concurrently: every length is bounds-checked, and the caller verifies afterwards that the entries
+ * were still there.
  */
 
 import {
   MAX_PLAN_KEYS,
+  NAME_DELAY,
+  NAME_LIGHT_OFFSETS,
   PLAN_BYTES,
   PLAN_HASH_SEED,
   PLAN_TOPIC_MASK,
   PLAN_TOPICS,
+  PLAN_VALUES,
   PLANS,
+  SCHEDULE_TOPIC,
+  TIMER_TOPIC,
 } from '../src/layout'
 import { cell, readInt32, readInt64, setCell } from './bytes'
 import { BORN_HOST_IS_IPV6, bornHostExtraBytes, hostsExtraBytes, STORE_HOST_IS_IPV6 } from './hosts'
 import { beginHashes, continueHash, isAscii, nonNegative } from './java-hash'
+import { findNamed, has, isAmbiguous, numberOf } from './texts'
+import { timerDueMs, WAITING_MARK } from './timer-due'
 import { findTopic } from './topics'
 
 const ENTRY_HEADER_BYTES: u32 = 48
 const MESSAGE_MAGIC: u32 = 0xdaa320a7
 /** With IPv4 hosts. */
 const BODY_AT: u32 = 88
-/** Transactions, inner batches. */
-const UNUSUAL_SYS_FLAGS: u32 = 0xcc
+/** Legacy half messages, rollbacks and state records; inner batches. */
+const UNUSUAL_SYS_FLAGS: u32 = 0xc4
+const COMMIT_FLAG: u32 = 0x08
 
 const TAGS: u32 = 0x53474154
 const KEYS: u32 = 0x5359454b
@@ -36,6 +44,12 @@ const KEY_SEPARATOR: u8 = 0x20
 /** Values of a topic's cell. */
 const TOPIC_NUMBER_AT: usize = 8
 const KEY_PREFIX_HASH_AT: usize = 12
+/** The number of a waiting topic plus 1, else 0. */
+const WAITING_TOPIC_AT: usize = 16
+
+/** Values of a plan. */
+const MARK_AT: usize = 64
+const WAIT_AT: usize = 72
 
 /** Where the values of the last message's properties are; 0 for those it lacks. */
 let tags: usize = 0
@@ -88,8 +102,7 @@ function planMessage(message: usize, messageBytes: u32, physicalOffset: u64, pla
   setCell(plan + 16, readInt64(storeTimestampAt))
   const bodyAt = BODY_AT + extraBytes
   const moved = message + extraBytes
-  // The last: where a delayed message came from.
-  if (readInt64(message + 28) !== physicalOffset || load<u64>(moved, 76) !== 0) return false
+  if (readInt64(message + 28) !== physicalOffset) return false
   const end = message + messageBytes
   const bodyBytes = readInt32(moved + 84)
   if (bodyBytes > messageBytes - bodyAt - 3) return false
@@ -103,6 +116,15 @@ function planMessage(message: usize, messageBytes: u32, physicalOffset: u64, pla
   const seed = <u32>cell(PLAN_HASH_SEED)
   const topic = findTopic(PLAN_TOPICS, mask, seed, topicAt + 1, topicBytes)
   if (topic === 0) return false
+  const mark = <i64>readInt64(moved + 76)
+  const waitingTopic = load<i32>(topic, WAITING_TOPIC_AT) - 1
+  store<v128>(plan, i64x2.splat(0), MARK_AT)
+  if (mark !== 0 || waitingTopic === SCHEDULE_TOPIC) {
+    findNamed(properties, end, PLAN_VALUES)
+    if (!planWait(plan, waitingTopic, mark)) return false
+    // A committed message has the offset of its half message there.
+    if ((sysFlag & COMMIT_FLAG) === 0) setCell(plan + MARK_AT, mark)
+  }
   findProperties(properties, end)
   beginHashes()
   const tagsCode = continueHash(0, tags, tagsEnd)
@@ -115,6 +137,21 @@ function planMessage(message: usize, messageBytes: u32, physicalOffset: u64, pla
   store<u32>(plan, readInt32(message + 12), 32)
   store<u32>(plan, load<u32>(topic, TOPIC_NUMBER_AT), 36)
   store<u32>(plan, keyCount, 40)
+  return true
+}
+
+/** Writes the delay level or the delivery time of a message that waits. After `findNamed`. */
+function planWait(plan: usize, waitingTopic: i32, mark: i64): bool {
+  if (isAmbiguous || mark < 0 || has(NAME_LIGHT_OFFSETS)) return false
+  const isWaiting = mark >= WAITING_MARK && mark < 2 * WAITING_MARK
+  // It may be a delayed message that was carried forward.
+  if (isWaiting && has(NAME_DELAY)) return false
+  let wait: i64
+  if (waitingTopic === SCHEDULE_TOPIC) wait = has(NAME_DELAY) ? numberOf(NAME_DELAY) : -1
+  else if (waitingTopic === TIMER_TOPIC && isWaiting) wait = timerDueMs(cell(plan + 16))
+  else return true
+  if (wait <= 0) return false
+  setCell(plan + WAIT_AT, wait)
   return true
 }
 

@@ -15,6 +15,8 @@ export let keyStart: u32 = 0
 export let keyBytes: u32 = 0
 /** Whether they end with the separator that another property needs before it. */
 export let isTerminated: bool = true
+/** Whether one of them may choose another queue; see `route.ts`. */
+export let needsRoute: bool = false
 
 const QUOTE: u64 = 0x22
 const NAME_END: u8 = 1
@@ -34,14 +36,15 @@ export function saveProperties(to: usize): void {
   store<u32>(to, <u32>propertiesAt)
   store<u32>(to, propertiesBytes, 4)
   store<u32>(to, keyStart, 8)
-  store<u32>(to, (keyBytes << 1) | <u32>isTerminated, 12)
+  store<u32>(to, (keyBytes << 2) | ((<u32>needsRoute) << 1) | <u32>isTerminated, 12)
 }
 
 export function restoreProperties(from: usize): void {
   propertiesAt = load<u32>(from)
   propertiesBytes = load<u32>(from, 4)
   keyStart = load<u32>(from, 8)
-  keyBytes = load<u32>(from, 12) >>> 1
+  keyBytes = load<u32>(from, 12) >>> 2
+  needsRoute = (load<u32>(from, 12) & 2) !== 0
   isTerminated = (load<u32>(from, 12) & 1) !== 0
 }
 
@@ -51,6 +54,7 @@ export function resetProperties(): void {
   keyStart = 0
   keyBytes = 0
   isTerminated = true
+  needsRoute = false
 }
 
 /** `start` is after the opening quote. Returns the address after the closing one, or 0. */
@@ -131,10 +135,12 @@ function isForCore(name: usize, nameEnd: usize): bool {
   const nameBytes = <u32>(nameEnd - name)
   const word = load<u64>(name) & (nameBytes < 8 ? ((<u64>1) << (nameBytes << 3)) - 1 : <u64>-1)
   switch (<u32>word & 0xff) {
+    case 0x31: // 1ST_POP_(TIME)
+      return word !== 0x5f504f505f545331
     case 0x43: // CLUSTER
       return (word & 0xffffffffffffff) !== 0x52455453554c43
     case 0x44: // DELAY
-      return (word & 0xffffffffff) !== 0x59414c4544
+      return (word & 0xffffffffff) !== 0x59414c4544 || claimRoute()
     case 0x45: // E_T
       return (word & 0xffffff) !== 0x545f45
     case 0x49: // INNER_
@@ -149,14 +155,21 @@ function isForCore(name: usize, nameEnd: usize): bool {
         word !== 0x4f545f5952544552 &&
         word !== 0x4f545f594c504552
       )
-    case 0x54: // TIMER_, TRAN_MSG, TRACE_ON
+    case 0x54: // TIMER_, TRAN_MSG, TRACE_ON, TRANSACT(ION_CHECK_TIMES), TRAN_PRE(PARED_…)
+      if ((word & SIX_BYTES) === 0x5f52454d4954 || word === 0x47534d5f4e415254) return claimRoute()
       return (
-        (word & SIX_BYTES) !== 0x5f52454d4954 &&
-        word !== 0x47534d5f4e415254 &&
-        word !== 0x4e4f5f4543415254
+        word !== 0x4e4f5f4543415254 && word !== 0x544341534e415254 && word !== 0x4552505f4e415254
       )
-    case 0x5f: // __CRC32#, _SYS_MSG(_PRIORITY_)
-      return word !== 0x233233435243_5f5f && word !== 0x47534d5f5359535f
+    case 0x5f: // _SYS_MSG(_PRIORITY_), __CRC32#, __transa(ctionId__)
+      if (word === 0x47534d5f5359535f) return claimRoute()
+      return word !== 0x233233435243_5f5f && word !== 0x61736e617274_5f5f
   }
+  return true
+}
+
+/** False: a second such property, whose precedence the broker thread decides. */
+function claimRoute(): bool {
+  if (needsRoute) return false
+  needsRoute = true
   return true
 }

@@ -1,4 +1,5 @@
 /** The broker thread's interface to `assembly/plan.ts`: dispatch plans for committed entries. */
+
 import {
   ARENA,
   MAX_PLANS,
@@ -10,6 +11,7 @@ import {
   PLANS,
 } from './layout.ts'
 import type { WorkModule } from './module.ts'
+import { WAITING_TOPIC_NUMBERS } from './texts.ts'
 import { TopicCells } from './topic-cells.ts'
 
 export { MAX_PLANS }
@@ -38,6 +40,11 @@ export class EntryPlans {
     })
   }
 
+  /** Lets the module plan the messages of a topic. */
+  addTopic(topic: string, number: number, keyPrefixHash: number): void {
+    this.topics.set(topic, [number, keyPrefixHash, (WAITING_TOPIC_NUMBERS.get(topic) ?? -1) + 1])
+  }
+
   /**
    * Plans up to `limit` entries that begin at `offset` of the arena and `position` of the log and
    * end at or before `end`; `lapBytes` is the arena's size without its slack. Returns how many are
@@ -60,6 +67,16 @@ export class EntryPlans {
 
   storeTimestampMs(plan: number): number {
     return this.#doubles[plan * DOUBLES + 2] as number
+  }
+
+  /** The mark of a delay level or a timer; 0 for none. */
+  mark(plan: number): number {
+    return this.#doubles[plan * DOUBLES + 8] as number
+  }
+
+  /** The level of a message in the schedule topic, or the delivery time of a pending timer; else 0. */
+  wait(plan: number): number {
+    return this.#doubles[plan * DOUBLES + 9] as number
   }
 
   messageBytes(plan: number): number {

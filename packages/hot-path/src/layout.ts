@@ -80,9 +80,20 @@ export const BORN_HOST_BYTES = 0x10f8
 export const BORN_HOST = 0x1100
 export const STORE_HOST_BYTES = 0x1120
 export const STORE_HOST = 0x1128
+/**
+ * For each topic in which messages wait, three cells: its first queue slot, its number of queues,
+ * and its limit (see `SendWork.setWaitingTopic`).
+ */
+export const WAITING_TOPICS = 0x1140
+export const WAITING_TOPIC_BYTES = 24
+export const SCHEDULE_TOPIC = 0
+export const TIMER_TOPIC = 1
+export const HALF_TOPIC = 2
 /** Addresses of the frames that were left, four bytes each. */
 export const LEFT_FRAMES = 0x1200
 export const MAX_LEFT_FRAMES = 512
+/** Address and length of the value of each named property, four bytes each. */
+export const SEND_VALUES = 0x1a00
 
 /** State of the broker thread. */
 export const PLAN_TOPIC_MASK = 0x2000
@@ -90,6 +101,8 @@ export const PLAN_HASH_SEED = 0x2008
 /** The queue whose messages are filtered; these two are integers. */
 export const FILTER_QUEUE_ID = 0x2010
 export const FILTER_TOPIC_BYTES = 0x2018
+/** Like `SEND_VALUES`. */
+export const PLAN_VALUES = 0x2100
 
 /**
  * Integers: which of the two tables is the newer one, how many keys it has, and 1 while the core
@@ -111,9 +124,37 @@ export const MAX_RESPONSE_TAIL_BYTES = 640
 /** Names of a send's fields, a to m: each its length in a byte, then its letters. */
 export const SEND_FIELD_NAMES = 0x9600
 export const SEND_FIELD_NAME_BYTES = 32
+/** Names of properties, then of the waiting topics: each its length in a byte, then its letters. */
+export const TEXTS = 0x9800
+export const TEXT_BYTES = 32
+export const NAME_DELAY = 0
+export const NAME_DELAY_SEC = 1
+export const NAME_DELAY_MS = 2
+export const NAME_DELIVER_MS = 3
+export const NAME_OUT_MS = 4
+export const NAME_PREPARED = 5
+export const NAME_PRODUCER_GROUP = 6
+export const NAME_PRIORITY = 7
+export const NAME_SHARDING_KEY = 8
+export const NAME_LIGHT_OFFSETS = 9
+/** The names above are searched for, and those below only written. */
+export const NAMED_PROPERTIES = 10
+export const NAME_TRANSACTION_ID = 10
+export const NAME_REAL_TOPIC = 11
+export const NAME_REAL_QUEUE_ID = 12
+export const FIRST_TOPIC_TEXT = 13
+/** In the same form. */
+export const BROKER_NAME = 0x9b00
+export const MAX_BROKER_NAME_BYTES = 255
+/** A recall handle before it is encoded. */
+export const HANDLE_TEXT = 0x9c00
 /** What the broker adds to each message, then the same with a unique id. */
 export const BROKER_PROPERTIES = 0xa000
 export const MAX_BROKER_PROPERTIES_BYTES = 0x5000
+/** What it adds to a message that waits, if the former and the unique key are within these limits. */
+export const ROUTED_PROPERTIES = 0xf000
+export const MAX_ROUTED_BROKER_BYTES = 2048
+export const MAX_ROUTED_KEY_BYTES = 128
 
 export const PROPERTIES = 0x10000
 export const MAX_PROPERTIES_BYTES = 32767
@@ -151,7 +192,7 @@ export const MAX_BATCH_MESSAGES = 2048
 
 /** Records of `PLAN_BYTES`, `MAX_PLANS` of them. */
 export const PLANS = 0x1e40000
-export const PLAN_BYTES = 64
+export const PLAN_BYTES = 80
 export const MAX_PLANS = 1024
 export const MAX_PLAN_KEYS = 5
 

@@ -2,8 +2,10 @@
  * Instantiates the WebAssembly module of `assembly/` on a thread. State cells cross the boundary as
  * float64, and everything else as bytes.
  */
+
 import { readFileSync } from 'node:fs'
 import { CRC_TABLES } from './layout.ts'
+import { writeTexts } from './texts.ts'
 import { Instance, Module, type SharedMemory } from './webassembly.ts'
 
 /** What the module exports; addresses are offsets into the memory. */
@@ -41,9 +43,11 @@ export function openWorkModule(memory: SharedMemory): WorkModule {
   const length = buffer.byteLength
   // The tables are the same whoever writes them, and whenever.
   run.initializeCrc()
+  const bytes = Buffer.from(buffer, 0, length)
+  writeTexts(bytes)
   return {
     run,
-    bytes: Buffer.from(buffer, 0, length),
+    bytes,
     view: new DataView(buffer, 0, length),
     cells: new Float64Array(buffer, 0, CRC_TABLES / 8),
   }

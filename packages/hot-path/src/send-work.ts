@@ -3,12 +3,14 @@
  * and `assembly/encode-responses.ts`. Runs on the thread that owns the log. The caller reserves
  * arena space, and passes deferred frames to the broker thread.
  */
+
 import { assert } from '@ringledger/base'
 import { GrantCells } from './grant-cells.ts'
 import {
   ARENA_BYTES,
   BORN_HOST,
   BORN_HOST_BYTES,
+  BROKER_NAME,
   BROKER_PROPERTIES,
   BROKER_PROPERTIES_BYTES,
   CHAIN_CRC,
@@ -23,6 +25,7 @@ import {
   LIMIT,
   LOG_END,
   MAX_BODY_BYTES,
+  MAX_BROKER_NAME_BYTES,
   MAX_BROKER_PROPERTIES_BYTES,
   MAX_ENTRY_BYTES,
   MAX_LEFT_FRAMES,
@@ -48,11 +51,15 @@ import {
   STORE_HOST,
   STORE_HOST_BYTES,
   TERM,
+  TIMER_TOPIC,
   TOPIC_MASK,
   TOPIC_NAMES,
   TOPICS,
+  WAITING_TOPIC_BYTES,
+  WAITING_TOPICS,
 } from './layout.ts'
 import type { WorkModule } from './module.ts'
+import { WAITING_TOPIC_NUMBERS } from './texts.ts'
 import { TopicCells } from './topic-cells.ts'
 
 /** Names of a send's fields in code 10; in code 310 their letters are a to m. */
@@ -88,6 +95,8 @@ export interface SendWorkOptions {
   readonly isPlain: boolean
   /** What the broker adds to each message's properties. */
   readonly brokerProperties: Buffer
+  /** For recall handles. Absent: the module takes no timer messages. */
+  readonly brokerName?: string
   /** How each response ends, from the quote that closes the field before it. */
   readonly answerTail: Buffer
   /** Makes ids for messages that come without; another one than JavaScript uses beside it. */
@@ -166,6 +175,20 @@ export class SendWork {
   /** From now on only sends are taken that are signed, and granted by what this returns. */
   protect(): GrantCells {
     return new GrantCells(this.#module)
+  }
+
+  /**
+   * Lets the module write messages to a system topic in which they wait; ignores other topics.
+   * `limit`: the highest delay level, the longest delay of a timer in ms, or 1 for half messages.
+   * 0: none are written.
+   */
+  setWaitingTopic(topic: string, firstSlot: number, queueCount: number, limit: number): void {
+    const number = WAITING_TOPIC_NUMBERS.get(topic)
+    if (number === undefined) return
+    const { bytes, cells } = this.#module
+    const lacksName = number === TIMER_TOPIC && bytes[BROKER_NAME] === 0
+    const at = WAITING_TOPICS + number * WAITING_TOPIC_BYTES
+    cells.set([firstSlot, queueCount, lacksName ? 0 : limit], at / 8)
   }
 
   /** The turn's time: of messages stored in it, and of ids made in it. */
@@ -306,6 +329,7 @@ export class SendWork {
       '","queueOffset":"',
       '","transactionId":"',
       `,${storeHost.toString('hex').toUpperCase()}`,
+      '","recallHandle":"',
       answerTail,
     ]
     for (const [number, text] of texts.entries()) {
@@ -322,5 +346,8 @@ export class SendWork {
       bytes[at] = name.length
       bytes.write(name, at + 1)
     }
+    const brokerName = Buffer.from(this.#options.brokerName ?? '')
+    if (brokerName.length > MAX_BROKER_NAME_BYTES) return
+    bytes[BROKER_NAME] = brokerName.copy(bytes, BROKER_NAME + 1)
   }
 }

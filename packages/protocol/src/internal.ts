@@ -1,4 +1,8 @@
 /** For RingLedger's own packages. This entry point is not published. */
+
+export { type MessageCopy, MessageView } from './message/copy.ts'
+export type { Properties, ReadonlyProperties } from './message/property-bytes.ts'
+export { HeaderScanner } from './remoting/header-scanner.ts'
 export * from './remoting/history-attribute.ts'
 export * from './remoting/key-order.ts'
 export type {

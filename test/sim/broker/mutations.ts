@@ -69,7 +69,7 @@ export const FORMER_DEFECTS: readonly BrokerMutation[] = [
     'a message that was stored while the clock was ahead is never redelivered',
     'service/pop/redelivery.ts',
     'msgPhysicalOffset(bytes, 0) < recordPosition',
-    'this.#rewriter.read(bytes, 0).storeTimestampMs <= checkpoint.popTimeMs + 60_000',
+    'new MessageView(bytes).storeTimestampMs <= checkpoint.popTimeMs + 60_000',
     CLOCK_STEPS,
   ),
   bug(
@@ -288,8 +288,8 @@ const IN_DELIVERY: readonly BrokerMutation[] = [
     'timer-early',
     'a timer message that was read ahead is delivered at once',
     'service/timers/timer-delivery.ts',
-    'this.#ready.takeDue(nowMs)',
-    'this.#ready.takeDue(nowMs + READY_AHEAD_MS)',
+    'this.#ready.nextMs <= nowMs ?',
+    'this.#ready.nextMs <= nowMs + READY_AHEAD_MS ?',
     ALONE,
   ),
   bug(

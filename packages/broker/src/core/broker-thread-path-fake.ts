@@ -43,9 +43,10 @@ export class BrokerThreadPath {
 
   /** A world that knows the broker's topics and addresses. */
   world(isPlain: boolean): SendWorld {
-    const { storeHost, clock } = this.broker
+    const { storeHost, clock, settings } = this.broker
+    const { brokerName } = settings
     const hostOf = (id: number): Buffer => encodeHost(this.#address, 40_000 + id)
-    const world = new SendWorld({ nowMs: clock.wallMs(), storeHost, isPlain, hostOf })
+    const world = new SendWorld({ nowMs: clock.wallMs(), storeHost, brokerName, isPlain, hostOf })
     this.tellTopics(world)
     return world
   }

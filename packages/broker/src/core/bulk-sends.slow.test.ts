@@ -265,3 +265,28 @@ test('a batch with a popped message is left to the broker thread', (t) => {
   for (const name of ['POP_CK_OFFSET', 'POP_CK']) module.receive(CONNECTION, batchWith(name))
   assert.deepEqual(module.left, [batchWith('POP_CK')])
 })
+
+test('a change of the settings reaches the sends that wait in a system topic', (t) => {
+  const { module, broker } = ways(t)
+  const takes = (i: string): boolean => {
+    const ext = { a: 'P', b: 'orders', c: 'TBW102', d: '4', e: '0', f: '0', g: '1', h: '0' }
+    const properties = `UNIQ_KEY\u0001k\u0002${i}`
+    module.receive(
+      CONNECTION,
+      encodeCommand({ code: 310, opaque: 1, ext: { ...ext, i: properties } }),
+    )
+    return module.left.splice(0).length === 0
+  }
+  const taken = (body: string): boolean[] => {
+    assert.equal(broker.broker.request({ code: 25, body })?.code, ResponseCode.SUCCESS)
+    broker.tellTopics(module)
+    return [
+      'TIMER_DELAY_SEC\u000110',
+      'TIMER_DELAY_SEC\u000111',
+      'TRAN_MSG\u0001true\u0002PGROUP\u0001P',
+    ].map(takes)
+  }
+  assert.deepEqual(taken('timerMaxDelaySec=10'), [true, false, true])
+  assert.deepEqual(taken('rejectTransactionMessage=true'), [true, false, false])
+  assert.deepEqual(taken('timerWheelEnable=false'), [false, false, false])
+})

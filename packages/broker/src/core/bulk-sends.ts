@@ -58,12 +58,14 @@ export class BulkSends implements FastSends {
     left: DeclinedFrames,
   ): number {
     const { work, appender, grants } = this.#dependencies
-    const { serving, diskFull, holding, topics, nowMs } = appender
+    const { serving, diskFull, holding, topics } = appender
     if (work === undefined || !serving || diskFull || holding) return start
     if (!isLikelySend(buffer, start, end) || grants?.trust(connection.id) === false) return start
     // There are more queues than the module has slots for.
     if (topics.nextOffsets !== work.queueOffsets) return start
-    work.beginTurn(nowMs)
+    // Delays count from the store time, which must not be earlier than the send.
+    appender.beginTurn()
+    work.beginTurn(appender.nowMs)
     let at = start
     let roomBytes = capacityFor(end - start)
     while (this.#claim(roomBytes)) {

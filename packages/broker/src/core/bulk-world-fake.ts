@@ -13,7 +13,7 @@ import {
 } from '@ringledger/hot-path'
 import { PlainIoWords } from '@ringledger/plain-log'
 import { PlainCore } from '@ringledger/plain-log/core'
-import { ENTRY_HEADER_BYTES, encodeHost, sendExtConstants } from '@ringledger/protocol'
+import { ENTRY_HEADER_BYTES, encodeHost, SystemTopic, sendExtConstants } from '@ringledger/protocol'
 import { Doorbell, LogArena, type LogArenaShared, SpscRing } from 'sharedarraybuffer-ringbuffer'
 import { BrokerPort } from '../shared/broker-port.ts'
 import { hostDigits, type PublishedTopic } from '../shared/core-port-api.ts'
@@ -40,6 +40,7 @@ const PENDING_SENDS = 32_768
 const NO_LOG: LogEnd = { endPosition: 0, lastIndex: -1, lastTerm: -1, lastChainCrc: 0 }
 export const TERM = 3
 export const TOPICS: readonly string[] = ['orders', 'a', 'a-topic-of-more-than-sixteen-letters']
+const WAITING_TOPICS = [SystemTopic.SCHEDULE, SystemTopic.TIMER, SystemTopic.TRANS_HALF]
 
 /** The ids that a broker at 127.0.0.1 assigns to messages without a key. */
 export const UNIQUE_ID: RegExp = /^7F000001.{24}$/
@@ -83,6 +84,7 @@ interface WorldOptions {
   readonly isGrpc?: boolean
   readonly isPlain?: boolean
   readonly storeHost?: Buffer
+  readonly brokerName?: string
   /** Address of the client with this id. */
   hostOf?(connectionId: number): Buffer
 }
@@ -126,6 +128,7 @@ export class SendWorld implements DeclinedFrames {
       segmentBytes: SEGMENT_BYTES,
       isPlain,
       brokerProperties: BROKER_PROPERTIES,
+      brokerName: options.brokerName ?? 'broker-a',
       answerTail: ext.last,
       uniqueIds: new CountedIds(),
     })
@@ -141,6 +144,15 @@ export class SendWorld implements DeclinedFrames {
       clock: new FakeClock(options.nowMs),
     })
     for (const [number, topic] of TOPICS.entries()) this.publish(topicOf(topic, number))
+    for (const [number, topic] of WAITING_TOPICS.entries()) {
+      const queues = { queueSlotBase: 1_000 + 18 * number, queueCount: 18 }
+      this.publish({
+        ...topicOf(topic, 0),
+        ...queues,
+        fast: false,
+        waitLimit: number === 0 ? 18 : 1e12,
+      })
+    }
     const connections = options.connections ?? this.#connections
     this.grants = options.isProtected
       ? new GrantedSends(this.accessChanges, grantMirror(work))

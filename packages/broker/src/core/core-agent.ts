@@ -24,6 +24,9 @@ import type { LogAppender } from './log-appender.ts'
 import type { SendResponses } from './send-responses.ts'
 import type { SendTimes } from './send-times.ts'
 
+/** The slot of state records. */
+const NO_QUEUE = -1
+
 /** Where clients' sends come from: sockets of this thread, or network workers. */
 export interface CoreClients {
   /**
@@ -149,7 +152,7 @@ export class CoreAgent implements LogCommands {
       this.#rejectionOf(queueSlot, isForRetention) ??
       this.#appendAll(sequence, queueSlot, bytes, start, end, isAsOne)
     if (rejection === undefined) return
-    if (queueSlot >= 0) this.#dependencies.onRejected(rejection)
+    if (queueSlot !== NO_QUEUE) this.#dependencies.onRejected(rejection)
     if (isAsOne) {
       this.#dependencies.brokerPort.appendFailed(sequence, rejection)
       return
@@ -227,7 +230,7 @@ export class CoreAgent implements LogCommands {
     if (!replica.leading) return 'NOT_LEADER'
     // A record from an earlier term would overwrite what other leaders have committed since.
     if (this.#caughtUpTerm !== replica.term) return 'NOT_SERVING'
-    if (queueSlot >= 0 && !appender.serving) return 'NOT_SERVING'
+    if (queueSlot !== NO_QUEUE && !appender.serving) return 'NOT_SERVING'
     return appender.diskFull && !isForRetention ? 'DISK_FULL' : undefined
   }
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ClaimRefusal } from '@ringledger/consensus'
 import { encodeHost, encodeMessage, messageParts, messageSize } from '@ringledger/protocol'
+import { OWN_SLOTS, writeOwnSlot } from '../shared/core-port-api.ts'
 import { FakeLog } from './log-appender-fake.ts'
 import { PendingKind } from './pending-sends.ts'
 
@@ -39,6 +40,19 @@ test('of messages that have one result only the last gets a response', () => {
   assert.deepEqual([...pending.kind.subarray(0, 3)], [ONE_WAY, ONE_WAY, BROKER])
   assert.equal(pending.sequence[2], 10)
   assert.deepEqual([...pending.queueOffset.subarray(0, 3)], [0, 1, 2])
+})
+
+test('a batch for several queues takes an offset in each, or in none', () => {
+  const { appender } = new FakeLog(64 * 1024, 4)
+  const three = threeMessages()
+  for (const [at, slot] of [1, 2, 1].entries()) writeOwnSlot(three, (at * three.length) / 3, slot)
+  assert.ok(appender.appendAll(10, OWN_SLOTS, three, 0, three.length, true) > 0)
+  assert.deepEqual([...appender.pending.queueOffset.subarray(0, 3)], [0, 0, 1])
+  assert.equal(appender.appendAll(11, OWN_SLOTS, three, 0, three.length, true), ClaimRefusal.BUSY)
+  assert.deepEqual(
+    [1, 2].map((slot) => appender.topics.takeOffset(slot)),
+    [2, 1],
+  )
 })
 
 test('store times stay sorted through a small step back of the clock, and follow a large one', () => {

@@ -3,9 +3,11 @@
  * core thread. Invariants: a queue's offsets follow the order of its messages in the log; nothing
  * is appended while another replica may lead or the next queue offsets are unknown.
  */
+
 import { assert, type Clock } from '@ringledger/base'
 import { ClaimRefusal, type LogEnd } from '@ringledger/consensus'
 import { patchMessage } from '@ringledger/protocol'
+import { slotOfMessage } from '../shared/core-port-api.ts'
 import { PendingKind, type PendingSends } from './pending-sends.ts'
 import type { TopicTable } from './topic-table.ts'
 
@@ -96,8 +98,8 @@ export class LogAppender {
 
   /**
    * Appends the broker thread's encoded messages, back to back in `bytes`: all of them at
-   * consecutive offsets of one queue, or none. Their sequences are consecutive too; `isAsOne`: only
-   * the last one has a sequence and gets a result. Returns the log's end, or a ClaimRefusal.
+   * consecutive offsets of their queues, or none. Their sequences are consecutive too; `isAsOne`:
+   * only the last one has a sequence and gets a result. Returns the log's end, or a ClaimRefusal.
    */
   appendAll(
     sequence: number,
@@ -116,11 +118,20 @@ export class LogAppender {
       assert(sizeBytes > 0 && at + sizeBytes <= end, 'messages lie back to back')
       const hasResult = !isAsOne || at + sizeBytes === end
       const kind = hasResult ? PendingKind.BROKER : PendingKind.ONE_WAY
-      const pendingAt = this.append(kind, queueSlot, bytes, at, at + sizeBytes)
+      const pendingAt = this.append(
+        kind,
+        slotOfMessage(queueSlot, bytes, at),
+        bytes,
+        at,
+        at + sizeBytes,
+      )
       if (pendingAt < 0) {
         log.takeBack(endBefore)
         pending.takeBack(pendingBefore)
-        if (queueSlot >= 0) topics.releaseOffsets(queueSlot, count)
+        for (let taken = start; taken < at; taken += bytes.readInt32BE(taken)) {
+          const slot = slotOfMessage(queueSlot, bytes, taken)
+          if (slot >= 0) topics.releaseOffsets(slot, 1)
+        }
         return pendingAt
       }
       pending.sequence[pendingAt] = isAsOne ? sequence : sequence + count

@@ -26,6 +26,7 @@ export function makeSendWork(
     segmentBytes: ledgerSettingsOf(settings).segmentBytes,
     isPlain: isPlain(settings),
     brokerProperties: brokerProperties(settings),
+    brokerName: settings.brokerName,
     answerTail: sendExtConstants(settings.regionId, settings.traceOn).last,
     uniqueIds: new UniqueIds(addressTail(ownHost(settings)), process.pid),
   })
@@ -66,12 +67,26 @@ export function grantMirror(work: SendWork): GrantMirror {
 export function topicMirror(work: SendWork, brokerPermission: number): TopicMirror {
   return {
     queueOffsets: work.queueOffsets,
-    put: ({ topic, queueSlotBase, queueCount, fast, perm, onceHash }) => {
+    put: ({
+      topic,
+      queueSlotBase,
+      queueCount,
+      writeQueueNums,
+      fast,
+      perm,
+      onceHash,
+      waitLimit = 0,
+    }) => {
       const isWritable = (perm & brokerPermission & TopicPerm.WRITE) !== 0
       const once = onceHash === undefined ? [0, 0] : [1, onceHash]
-      if (fast && isWritable) work.topics.set(topic, [queueSlotBase, queueCount, ...once])
+      if (fast && isWritable)
+        work.topics.set(topic, [queueSlotBase, queueCount, ...once, writeQueueNums])
       else work.topics.delete(topic)
+      work.setWaitingTopic(topic, queueSlotBase, queueCount, waitLimit)
     },
-    remove: (topic) => work.topics.delete(topic),
+    remove: (topic) => {
+      work.topics.delete(topic)
+      work.setWaitingTopic(topic, 0, 0, 0)
+    },
   }
 }

@@ -14,6 +14,8 @@ export const PendingKind = {
   BROKER: 2,
   /** A client waits for the response to a whole batch; `sequence` counts its messages. */
   BATCH_CLIENT: 3,
+  /** A client waits for a timer message; `sequence` and `storeTimestampMs` are for its recall handle. */
+  TIMER_CLIENT: 4,
 } as const
 
 export class PendingSends {

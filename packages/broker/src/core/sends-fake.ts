@@ -33,6 +33,40 @@ function pick<T>(random: () => number, items: readonly T[]): T {
   return items[Math.floor(random() * items.length)]!
 }
 
+/** Properties of sends that wait in a system topic, or choose their queue. */
+const ROUTED: readonly (readonly [string, string])[][] = [
+  [['DELAY', '1']],
+  [['DELAY', '18']],
+  [['TIMER_DELAY_SEC', '7']],
+  [['TIMER_DELAY_MS', '1']],
+  [['TIMER_DELAY_MS', '259200000']],
+  [['TIMER_DELIVER_MS', '1795407240000']],
+  [['TIMER_DELIVER_MS', '1795407299123']],
+  [
+    ['TRAN_MSG', 'true'],
+    ['PGROUP', 'group'],
+  ],
+  [['_SYS_MSG_PRIORITY_', '2']],
+  [['_SYS_MSG_PRIORITY_', '99']],
+]
+/** What may come with them, or replace their value. */
+const ODD_NAMES: readonly string[] = [
+  ...['DELAY', 'TIMER_DELAY_MS', 'TIMER_OUT_MS', 'TIMER_DEL_UNIQKEY', 'TRAN_MSG', 'PGROUP'],
+  ...['__transactionId__', 'TRANSACTION_CHECK_TIMES', '1ST_POP_TIME', '__SHARDINGKEY', 'DELAYED'],
+]
+const ODD_VALUES = [
+  '0',
+  '-1',
+  '+2',
+  '03',
+  '19',
+  '259200001',
+  '1795407239000',
+  'TRUE',
+  'false',
+  '1.5',
+]
+
 /** Properties as clients write them, and now and then what only the broker thread may store. */
 function properties(random: () => number, hasKey: boolean, rare: Rare): string {
   const unusual = ['DELAY', 'TRAN_MSG', 'INNER_NUM', 'E_T', 'CLUSTER', '__CRC32#', 'TIMER_DELAY_MS']
@@ -42,6 +76,11 @@ function properties(random: () => number, hasKey: boolean, rare: Rare): string {
   for (let count = randomBetween(random, 0, 5); count > 0; count--) {
     const value = random() < 0.1 ? 'grün "x"\\ \n/' : 'v'.repeat(randomBetween(random, 1, 40))
     found.set(rare(pick(random, names), ...unusual), value)
+  }
+  for (const [name, value] of hasKey && random() < 0.3 ? pick(random, ROUTED) : []) {
+    found.set(name, rare(value, ...ODD_VALUES))
+    const odd = rare('', ...ODD_NAMES)
+    if (odd !== '') found.set(odd, pick(random, ODD_VALUES))
   }
   const text = [...found].map(([name, value]) => `${name}\u0001${value}`).join('\u0002')
   return text + (text !== '' && random() < 0.7 ? '\u0002' : '')
@@ -65,16 +104,18 @@ export function randomSend(random: () => number, rareness = 0.04, hasKey = true)
     isUsual = false
     return pick(random, others)
   }
+  const text = properties(random, hasKey, rare)
+  const prepared = text.includes('TRAN_MSG') && random() < 0.8 ? ['4', '5'] : undefined
   const values = [
     'group',
     rare(TOPICS[random() < 0.5 ? 0 : 2]!, 'a', 'unknown', 'grün'),
     'TBW102',
     '4',
     rare(String(randomBetween(random, 0, 3)), '-1', '9', '007', '2147483648'),
-    rare(pick(random, ['0', '1', '257']), '4', '12', '16', '128'),
+    rare(pick(random, prepared ?? ['0', '1', '257']), '4', '12', '16', '128'),
     rare(String(NOW_MS - randomBetween(random, 0, 1e6)), '0', '99999999999999999'),
     pick(random, ['0', '0', '0', '-5', '2147483647', '-2147483648']),
-    properties(random, hasKey, rare),
+    text,
     rare('0', '3'),
     'false',
     '16',

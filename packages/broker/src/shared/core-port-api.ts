@@ -25,6 +25,26 @@ export type AppendResult =
     }
   | { readonly ok: false; readonly code: ErrorCode }
 
+/** Messages for any queues that are appended together, all or none. */
+export interface AppendBatch {
+  /** The port sets it when it has sent the batch, which then takes no more messages. */
+  isClosed: boolean
+  /** Gets the result of the last message. */
+  onDone(result: AppendResult): void
+}
+
+/** As the slot of an append: each message has its own, where its queue offset will be. */
+export const OWN_SLOTS = -2
+const OWN_SLOT_AT = 20
+
+export function writeOwnSlot(messages: Buffer, messageAt: number, queueSlot: number): void {
+  messages.writeInt32BE(queueSlot, messageAt + OWN_SLOT_AT)
+}
+
+export function slotOfMessage(queueSlot: number, messages: Buffer, messageAt: number): number {
+  return queueSlot === OWN_SLOTS ? messages.readInt32BE(messageAt + OWN_SLOT_AT) : queueSlot
+}
+
 /** Unsolicited notification: the membership has changed. */
 export const MEMBERS_CHANGED = 0
 /** Unsolicited notification: `standing` of the view has changed. */
@@ -73,6 +93,11 @@ export interface PublishedTopic {
   readonly perm: number
   /** False: sends to this topic bypass the fast path and go to the broker thread. */
   readonly fast: boolean
+  /**
+   * For the system topics in which messages wait: the highest delay level, the longest delay of a
+   * timer in ms, or 1 for half messages. Absent or 0: the fast path writes none to this topic.
+   */
+  readonly waitLimit?: number
   /** Set with deduplication: `topicPrefixHash`, the seed of the hashes of the topic's keys. */
   readonly onceHash?: number
   /**
@@ -139,6 +164,11 @@ export interface CorePort {
   ): boolean
   /** The same, but `onDone` gets the result of the last message, which stands for all. */
   appendAsOne(queueSlot: number, messages: Buffer, onDone: (result: AppendResult) => void): boolean
+  /**
+   * Adds a message to a batch that is not closed; it keeps its order among all appends. False: the
+   * batch is new, and too many appends are in flight.
+   */
+  appendInBatch(batch: AppendBatch, queueSlot: number, message: Buffer): boolean
   /**
    * Like `append`, for a write without which retention cannot free space. It is accepted while the
    * disk counts as full, which it would otherwise stay forever.

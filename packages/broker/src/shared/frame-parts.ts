@@ -4,7 +4,7 @@
  * one item are consecutive, with no other frame between them.
  *
  * ```
- * part   0 int32 id: of the connection; for an append its queue's slot, or -1
+ * part   0 int32 id: of the connection; for an append its queue's slot, -1 or `OWN_SLOTS`
  *        4 int32 bytes of the whole item
  *        8 float64 sequence of an append, else 0
  *       16 bytes of this part

@@ -11,7 +11,7 @@ import { isWaitingMark } from './timer-marks.ts'
 export const CARRIED_DELAY = '__CARRIED_DELAY'
 
 /** For a message with the mark of a pending timer: its original's mark, or 0 if it has none. */
-export function carriedMarkOf(properties: ReadonlyMap<string, string>): number {
+export function carriedMarkOf(properties: Pick<ReadonlyMap<string, string>, 'get'>): number {
   const mark = Number(properties.get(CARRIED_DELAY))
   const level = levelOfMark(mark)
   return level > 0 && properties.get(PropertyName.DELAY) === String(level) ? mark : 0

@@ -16,7 +16,10 @@ export const handleBrokerConfig: Handler<'liveSettings'> = (_request, context) =
 }
 
 /** The change applies to this replica only. */
-export const handleUpdateBrokerConfig: Handler<'liveSettings' | 'log'> = (request, context) => {
+export const handleUpdateBrokerConfig: Handler<'liveSettings' | 'log' | 'topics'> = (
+  request,
+  context,
+) => {
   const { entries, problems } = parseProperties(request.body)
   const problem =
     problems[0]?.message ??
@@ -25,6 +28,7 @@ export const handleUpdateBrokerConfig: Handler<'liveSettings' | 'log'> = (reques
     problem === '' ? context.liveSettings.change(entries) : { result: 'refused', text: problem }
   // NO_PERMISSION would make tools ask for another user.
   if (result === 'refused') throw new RequestError(ResponseCode.SYSTEM_ERROR, text)
+  context.topics.onSettings()
   context.log(`configuration changed by an administrator: ${text}`, 'config.changed')
   // RocketMQ's tools show a remark only with a code for "done, but not on disk".
   const code = result === 'kept' ? ResponseCode.SUCCESS : ResponseCode.FLUSH_DISK_TIMEOUT

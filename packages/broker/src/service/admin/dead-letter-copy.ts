@@ -2,20 +2,21 @@
  * Builds the copy with which a dead letter is resent. Invariant: it goes to a retry topic that only
  * its consumer group reads, and is rejected if the consumers would never read it there.
  */
+
 import {
   isRetryTopic,
   MessageSysFlag,
   PropertyName,
   ResponseCode,
   retryTopicOf,
-  type StoredMessage,
   TopicPerm,
 } from '@ringledger/protocol'
+import type { MessageView } from '@ringledger/protocol/internal'
 import { messagesWithKey } from '@ringledger/store'
 import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/state'
 import type { BrokerContext } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
-import { encodeAgain } from '../messages/put-message.ts'
+import { encodeCopy } from '../messages/put-message.ts'
 import { boundTopicOf } from '../topics/lite-names.ts'
 import { poppedTopicOf, popRetryTopicsOf } from '../topics/pop-retry-topics.ts'
 import { isForeignRetryTopic, pairsNamed, popRetryTarget } from '../topics/retry-owners.ts'
@@ -47,7 +48,7 @@ const DROPPED: readonly string[] = [
 
 /** `wantedMode`: PULL or POP; undefined to detect it. Reads the log. @throws RequestError */
 export function resentCopy(
-  letter: StoredMessage,
+  letter: MessageView,
   group: string,
   wantedMode: string | undefined,
   context: BrokerContext,
@@ -66,19 +67,19 @@ export function resentCopy(
         'does not consume: start a consumer of that topic, or discard the dead letter',
     )
   }
-  const properties = new Map(letter.properties)
+  const name = mode === 'PULL' ? retryTopicOf(group) : popRetryTopic(group, topic, context)
+  const copy = letter.copyTo(name, 0)
+  const { properties } = copy
   for (const name of DROPPED) properties.delete(name)
   // A push consumer restores the topic's name from it.
   if (mode === 'PULL' && topic !== undefined) properties.set(PropertyName.RETRY_TOPIC, topic)
-  const name = mode === 'PULL' ? retryTopicOf(group) : popRetryTopic(group, topic, context)
   if (mode === 'POP' && pairsNamed(name).length > 1)
     properties.set(PropertyName.ORIGIN_GROUP, group)
-  const { body, flag, bornTimestampMs, bornHost } = letter
-  const sysFlag = letter.sysFlag & ~MessageSysFlag.TRANSACTION_MASK
-  const copy = { topic: name, queueId: 0, body, flag, sysFlag, bornTimestampMs, bornHost }
+  copy.sysFlag &= ~MessageSysFlag.TRANSACTION_MASK
+  copy.reconsumeTimes = 0
   return {
     target: defaultTopicConfig(name, 1, TopicPerm.READ_WRITE),
-    bytes: encodeAgain(context, { ...copy, reconsumeTimes: 0, properties }),
+    bytes: Buffer.from(encodeCopy(context, copy)),
     source: topic,
     poppedTopic: mode === 'POP' ? topic : undefined,
   }
@@ -96,7 +97,7 @@ function consumedTopicsOf(group: string, context: BrokerContext): Set<string> {
 
 /** RocketMQ and 0.2.0 keep the RETRY_TOPIC that a forwarded message has inherited. */
 function topicWith(
-  letter: StoredMessage,
+  letter: MessageView,
   topics: ReadonlySet<string>,
   context: BrokerContext,
 ): string | undefined {

@@ -5,7 +5,6 @@
  */
 
 import {
-  decodeMessage,
   dlqTopicOf,
   extInt,
   extLong,
@@ -14,6 +13,7 @@ import {
   ResponseCode,
   requireExt,
 } from '@ringledger/protocol'
+import { MessageView } from '@ringledger/protocol/internal'
 import {
   isCount,
   lengthOf,
@@ -178,7 +178,7 @@ const handleResend: SlicedHandler = function* (request, context) {
     if (letters.length === 0) return countResponse(0)
     const copies: ResentCopy[] = []
     for (const { bytes } of letters) {
-      const letter = decodeMessage(bytes, 0)
+      const letter = new MessageView(bytes)
       const copy = yield* loaded(context, () =>
         resentCopy(letter, group, request.ext.consumeMode, context),
       )

@@ -4,6 +4,7 @@
  * Invariants: offsets in a light queue are unique; the number of light queues stays within the
  * configured limit. A failed write may leave a gap.
  */
+
 import {
   isRetryTopic,
   LIGHT_TOPIC_PREFIX,
@@ -11,6 +12,7 @@ import {
   ResponseCode,
   SystemTopic,
 } from '@ringledger/protocol'
+import type { Properties, ReadonlyProperties } from '@ringledger/protocol/internal'
 import { LIGHT_MARK, type StateRecord } from '@ringledger/store/state'
 import { hasLightQueues, type NodeSettings } from '../../settings/node-settings.ts'
 import type { BrokerService } from '../context/broker-service.ts'
@@ -28,8 +30,8 @@ const SYSTEM_PREFIX = 'rmq_sys_'
 
 interface Dispatched {
   readonly topic: string
-  readonly properties: Map<string, string>
-  preparedTransactionOffset?: number
+  readonly properties: Properties
+  preparedTransactionOffset?: number | undefined
 }
 
 /** Offset allocation for one light queue on this leader. */
@@ -177,7 +179,7 @@ export class LightQueues implements BrokerService {
     return PropertyName.INNER_MULTI_QUEUE_OFFSET.length + 2 + count * MAX_OFFSET_BYTES
   }
 
-  #wanted(topic: string, properties: ReadonlyMap<string, string>): string[] {
+  #wanted(topic: string, properties: ReadonlyProperties): string[] {
     const names = properties.get(PropertyName.INNER_MULTI_DISPATCH)
     return names && this.isOn && isShownElsewhere(topic) ? names.split(SEPARATOR) : []
   }

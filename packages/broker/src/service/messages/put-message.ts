@@ -3,18 +3,26 @@
  * and maps failures to RocketMQ's response codes. Invariant: the core thread never receives a
  * message above a size limit.
  */
+
 import { type ErrorCode, LedgerError } from '@ringledger/base'
 import {
   encodeMessage,
   formatProperties,
   MAX_PROPERTIES_BYTES,
   type MessageInit,
+  MessageSysFlag,
   messageParts,
   messageSize,
   PropertyName,
   ResponseCode,
   SystemTopic,
 } from '@ringledger/protocol'
+import type {
+  MessageCopy,
+  MessageView,
+  Properties,
+  ReadonlyProperties,
+} from '@ringledger/protocol/internal'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
@@ -33,7 +41,7 @@ export interface OutgoingMessage {
 }
 
 /** The message's delay level, 0 for none. @throws RequestError when it is not a number. */
-export function delayLevelOf(properties: ReadonlyMap<string, string>): number {
+export function delayLevelOf(properties: ReadonlyProperties): number {
   const text = properties.get(PropertyName.DELAY)
   if (text === undefined) return 0
   if (!/^-?\d{1,9}$/.test(text)) {
@@ -46,7 +54,10 @@ export function delayLevelOf(properties: ReadonlyMap<string, string>): number {
  * Sends a message with a delay level to the schedule topic, with its own topic in its properties.
  * A level above the highest counts as the highest.
  */
-export function routeDelayed(message: OutgoingMessage, levels: number): void {
+export function routeDelayed(
+  message: { topic: string; queueId: number; readonly properties: Properties },
+  levels: number,
+): void {
   const wanted = delayLevelOf(message.properties)
   if (wanted <= 0 || levels === 0) return
   const level = Math.min(wanted, levels)
@@ -92,20 +103,43 @@ const DISPENSABLE = [
   PropertyName.INNER_MULTI_QUEUE_OFFSET,
 ] as const
 
-/** Encodes a stored message whose properties have changed since. */
-export function encodeAgain(
-  context: Needs<'storeHost'>,
-  init: MessageInit & { readonly properties: ReadonlyMap<string, string> },
-): Buffer {
-  let text = formatProperties(init.properties)
-  if (Buffer.byteLength(text) > MAX_PROPERTIES_BYTES) {
-    const properties = new Map(init.properties)
-    for (const name of DISPENSABLE) {
-      if (properties.delete(name)) text = formatProperties(properties)
-      if (Buffer.byteLength(text) <= MAX_PROPERTIES_BYTES) break
+/** Larger copies are rare, and get a buffer of their own. */
+const COPY_BYTES = 64 * 1024
+let copySpace: Buffer | undefined
+
+/**
+ * Encodes the copy of a stored message. The bytes are valid until the next call, which is enough
+ * for an append. @throws RequestError when its properties are too long
+ */
+export function encodeCopy({ storeHost }: Needs<'storeHost'>, copy: MessageCopy): Buffer {
+  copySpace ??= Buffer.allocUnsafeSlow(COPY_BYTES)
+  for (let next = 0; ; next++) {
+    try {
+      return copy.encode(storeHost, copySpace)
+    } catch (error) {
+      if (!(error instanceof LedgerError)) throw error
+      const name = DISPENSABLE[next]
+      if (name === undefined) throw illegal(error.message)
+      copy.properties.delete(name)
     }
   }
-  return encodeStored(context, { ...init, properties: text })
+}
+
+/** The same, but undefined when its properties are too long. */
+export function tryEncodeCopy(context: Needs<'storeHost'>, copy: MessageCopy): Buffer | undefined {
+  try {
+    return encodeCopy(context, copy)
+  } catch (error) {
+    if (error instanceof RequestError) return undefined
+    throw error
+  }
+}
+
+/** A copy that is a message of its own: it ends no transaction, and has one queue offset. */
+export function plainCopy(original: MessageView, topic: string, queueId: number): MessageCopy {
+  const copy = original.copyTo(topic, queueId)
+  copy.sysFlag &= ~(MessageSysFlag.TRANSACTION_MASK | MessageSysFlag.INNER_BATCH)
+  return copy
 }
 
 /** Encodes without the configured limits; those of the format still hold. */

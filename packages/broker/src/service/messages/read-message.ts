@@ -1,6 +1,7 @@
 /** Reads stored messages by physical offset or through a consume queue unit. */
 import {
   ByteRange,
+  equalBytes,
   MessageSysFlag,
   msgPhysicalOffset,
   msgQueueId,
@@ -17,6 +18,22 @@ import { isLightTopic } from '../topics/light-topics.ts'
 
 const STATE_TOPIC = Buffer.from(SystemTopic.STATE)
 
+/** Allocates the buffer into which a message is read. */
+export type Allocate = (sizeBytes: number) => Buffer
+
+const REUSED_BYTES = 64 * 1024
+let reusedBytes: Buffer | undefined
+
+/**
+ * For a message that is used up before the next one is read in this way. A buffer for each would
+ * cost more garbage collection than all other work on it.
+ */
+export const reusedBuffer: Allocate = (sizeBytes) => {
+  if (sizeBytes > REUSED_BYTES) return Buffer.allocUnsafe(sizeBytes)
+  reusedBytes ??= Buffer.allocUnsafeSlow(REUSED_BYTES)
+  return reusedBytes.subarray(0, sizeBytes)
+}
+
 /**
  * A copy of the message at this untrusted offset; undefined if none starts there. State records may
  * contain secrets and are never returned.
@@ -24,15 +41,18 @@ const STATE_TOPIC = Buffer.from(SystemTopic.STATE)
 export function readStoredMessage(
   context: Needs<'store'>,
   physicalOffset: number,
+  allocate: Allocate = Buffer.allocUnsafe,
 ): Buffer | undefined {
   if (!Number.isSafeInteger(physicalOffset) || physicalOffset < 0) return undefined
   const { reader } = context.store
   const sizeBytes = reader.sizeAt(physicalOffset)
   if (sizeBytes <= 0) return undefined
-  const bytes = Buffer.allocUnsafe(sizeBytes)
+  const bytes = allocate(sizeBytes)
   if (!reader.read(physicalOffset, sizeBytes, bytes, 0)) return undefined
   const topic = msgTopicRange(bytes, 0, topicRange)
-  return STATE_TOPIC.compare(bytes, topic.start, topic.end) === 0 ? undefined : bytes
+  return equalBytes(bytes, topic.start, topic.end, STATE_TOPIC, 0, STATE_TOPIC.length)
+    ? undefined
+    : bytes
 }
 
 /** Like `readStoredMessage`, but an attempt also reads the history. @throws RequestError */

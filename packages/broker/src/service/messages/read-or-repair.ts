@@ -3,13 +3,15 @@
  * broker group can repair a corrupt message; a `RepairPolicy` says how long a reader waits for it.
  * Invariant: a message that is in the log counts as gone only if the policy has given up on it.
  */
+
 import type { Clock } from '@ringledger/base'
-import { type ConsumeQueueUnit, decodeMessage, type StoredMessage } from '@ringledger/protocol'
+import type { ConsumeQueueUnit } from '@ringledger/protocol'
+import { MessageView } from '@ringledger/protocol/internal'
 import { orWhenCorrupt, rethrowIfPending } from '@ringledger/store'
 import { isAlone } from '../../settings/node-settings.ts'
 import type { Needs } from '../context/context.ts'
 import { type QueueView, unitOf } from '../context/store-view.ts'
-import { isOfQueue } from './read-message.ts'
+import { type Allocate, isOfQueue } from './read-message.ts'
 
 /** A corrupt unit may name any size. */
 const MAX_MESSAGE_BYTES = 256 * 1024 * 1024
@@ -73,6 +75,7 @@ export function readQueued(
   { store }: Needs<'store'>,
   at: QueuePosition,
   readAhead: string | false,
+  allocate: Allocate = Buffer.allocUnsafe,
 ): Buffer | Missing {
   const { reader } = store
   const { queueOffset } = at
@@ -81,7 +84,7 @@ export function readQueued(
   if (!queue || !unit || unit.physicalOffset < store.logFirstPosition) return 'gone'
   const { physicalOffset, sizeBytes } = unit
   if (sizeBytes <= 0 || sizeBytes > MAX_MESSAGE_BYTES) return 'unreadable'
-  const bytes = Buffer.allocUnsafe(sizeBytes)
+  const bytes = allocate(sizeBytes)
   const isRead = orWhenCorrupt(false, () => reader.read(physicalOffset, sizeBytes, bytes, 0))
   if (!isRead || !isOfQueue(bytes, 0, queue, queueOffset)) return 'unreadable'
   if (readAhead !== false && reader.isCold(physicalOffset, sizeBytes)) {
@@ -96,12 +99,13 @@ export function readOrRepair(
   at: QueuePosition,
   policy: RepairPolicy,
   readAhead: string | false = '',
+  allocate?: Allocate,
 ): Buffer | Missing {
   const { store } = context
   const { topic, queueId, queueOffset } = at
   try {
     do {
-      const bytes = readQueued(context, at, readAhead)
+      const bytes = readQueued(context, at, readAhead, allocate)
       if (bytes !== 'unreadable') return bytes
       // Bytes that are still on their way from the disk are not corrupt.
       store.reads.abortIfMissed()
@@ -162,7 +166,14 @@ export function readWaiting(
   topic: string,
   queueId: number,
   queueOffset: number,
-): StoredMessage | Missing {
-  const bytes = readOrRepair(context, { topic, queueId, queueOffset }, waitUnlessAlone(context))
-  return typeof bytes === 'string' ? bytes : decodeMessage(bytes, 0)
+  allocate?: Allocate,
+): MessageView | Missing {
+  const bytes = readOrRepair(
+    context,
+    { topic, queueId, queueOffset },
+    waitUnlessAlone(context),
+    '',
+    allocate,
+  )
+  return typeof bytes === 'string' ? bytes : new MessageView(bytes)
 }

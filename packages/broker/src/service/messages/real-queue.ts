@@ -2,7 +2,9 @@
  * The destination of a message that waits in a system topic. RocketMQ keeps the real topic and
  * queue in its properties.
  */
-import { PropertyName, type StoredMessage } from '@ringledger/protocol'
+
+import { PropertyName } from '@ringledger/protocol'
+import type { MessageView } from '@ringledger/protocol/internal'
 import type { Needs } from '../context/context.ts'
 
 export interface RealQueue {
@@ -13,7 +15,7 @@ export interface RealQueue {
 
 /** Whether its topic was deleted while it waited. A new topic of that name must not get it. */
 export function isOfDeletedTopic(
-  { properties, physicalOffset }: StoredMessage,
+  { properties, physicalOffset }: Pick<MessageView, 'physicalOffset' | 'properties'>,
   { store }: Needs<'store'>,
 ): boolean {
   return store.state.deletions.covers(properties.get(PropertyName.REAL_TOPIC) ?? '', physicalOffset)
@@ -24,20 +26,16 @@ export function isOfDeletedTopic(
  * operator removes write queues first. Undefined if the topic is gone.
  */
 export function realQueueOf(
-  { topic: waitsIn, properties }: StoredMessage,
+  { properties }: MessageView,
+  waitsIn: string,
   { topics }: Needs<'topics'>,
 ): RealQueue | undefined {
-  const topic = properties.get(PropertyName.REAL_TOPIC)
-  if (topic === undefined || topic === waitsIn) return undefined
-  const queues = openQueuesOf(topic, topics)
+  const config = topics.get(properties.get(PropertyName.REAL_TOPIC) ?? '')
+  if (config === undefined || config.topicName === waitsIn) return undefined
+  const { topicName: topic, readQueueNums, writeQueueNums } = config
+  const queues = Math.min(readQueueNums, writeQueueNums) || readQueueNums || 1
   const wanted = Number(properties.get(PropertyName.REAL_QUEUE_ID))
   const queueId = Number.isSafeInteger(wanted) && wanted > 0 ? wanted % queues : 0
   const slot = topics.slotOf(topic, queueId)
   return slot < 0 ? undefined : { topic, queueId, slot }
-}
-
-/** How many of the topic's queues take a message that has waited. */
-export function openQueuesOf(topic: string, topics: Needs<'topics'>['topics']): number {
-  const { readQueueNums = 0, writeQueueNums = 0 } = topics.get(topic) ?? {}
-  return Math.min(readQueueNums, writeQueueNums) || readQueueNums || 1
 }

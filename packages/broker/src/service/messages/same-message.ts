@@ -4,14 +4,16 @@
  * Go clients in two containers can generate the same one. Invariant: a repetition equals the stored
  * message in everything that its producer chose, except the queue.
  */
+
 import { PropertyName } from '@ringledger/protocol'
+import type { ReadonlyProperties } from '@ringledger/protocol/internal'
 
 /** Queue, born time and born host are left out: they change between the attempts of one send. */
 export interface MessageContent {
   readonly body: Buffer
   readonly flag: number
   readonly reconsumeTimes: number
-  readonly properties: ReadonlyMap<string, string>
+  readonly properties: ReadonlyProperties
 }
 
 const IGNORED: ReadonlySet<string> = new Set([
@@ -64,8 +66,8 @@ export function isSameMessage(
 }
 
 function isSubset(
-  part: ReadonlyMap<string, string>,
-  whole: ReadonlyMap<string, string>,
+  part: ReadonlyProperties,
+  whole: ReadonlyProperties,
   ignored: ReadonlySet<string>,
 ): boolean {
   for (const [name, value] of part) {

@@ -3,18 +3,12 @@
  * the message's id and its number of attempts; its properties name its owner as those of a retry
  * that was written there in the first place (`topics/retry-owners.ts`).
  */
-import {
-  dlqTopicOf,
-  isRetryTopic,
-  MessageSysFlag,
-  PropertyName,
-  retryTopicOf,
-  type StoredMessage,
-} from '@ringledger/protocol'
+
+import { dlqTopicOf, isRetryTopic, PropertyName, retryTopicOf } from '@ringledger/protocol'
+import type { MessageView } from '@ringledger/protocol/internal'
 import { isBatchTopic } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
-import { RequestError } from '../context/request.ts'
-import { encodeAgain } from '../messages/put-message.ts'
+import { encodeCopy, plainCopy, tryEncodeCopy } from '../messages/put-message.ts'
 import { poppedTopicOf } from '../topics/pop-retry-topics.ts'
 import { pairsNamed, popRetryTarget } from '../topics/retry-owners.ts'
 
@@ -38,11 +32,10 @@ const DROPPED: readonly string[] = [
   PropertyName.INNER_MULTI_DISPATCH,
   PropertyName.INNER_MULTI_QUEUE_OFFSET,
 ]
-const DROPPED_FLAGS: number = MessageSysFlag.TRANSACTION_MASK | MessageSysFlag.INNER_BATCH
 
 /** A pop asks for one topic, so a retry of a topic that cannot be popped becomes a dead letter. */
 export function retryForPop(
-  retry: StoredMessage,
+  retry: MessageView,
   group: string,
   context: Needs<'clock' | 'settings' | 'store' | 'storeHost' | 'topics'>,
 ): MovedRetry {
@@ -68,7 +61,7 @@ export function retryForPop(
 
 /** A push consumer restores the topic's name from RETRY_TOPIC. */
 export function retryForPull(
-  retry: StoredMessage,
+  retry: MessageView,
   { group, source, queueId }: { group: string; source: string; queueId: number },
   context: Needs<'storeHost'>,
 ): MovedRetry {
@@ -77,22 +70,17 @@ export function retryForPull(
 }
 
 function copyOf(
-  retry: StoredMessage,
+  retry: MessageView,
   target: Omit<MovedRetry, 'bytes'>,
   added: Readonly<Record<string, string>>,
   context: Needs<'storeHost'>,
 ): MovedRetry {
-  const { body, flag, bornTimestampMs, bornHost, reconsumeTimes } = retry
-  const { topic, queueId } = target
-  const sysFlag = retry.sysFlag & ~DROPPED_FLAGS
-  const copy = { topic, queueId, body, flag, sysFlag, bornTimestampMs, bornHost, reconsumeTimes }
-  const kept = new Map([...retry.properties].filter(([name]) => !DROPPED.includes(name)))
-  try {
-    const properties = new Map([...kept, ...Object.entries(added)])
-    return { ...target, bytes: encodeAgain(context, { ...copy, properties }) }
-  } catch (error) {
-    if (!(error instanceof RequestError)) throw error
-    // Its properties are full. It is still delivered, at worst under the retry topic's name.
-    return { ...target, bytes: encodeAgain(context, { ...copy, properties: kept }) }
-  }
+  const copy = plainCopy(retry, target.topic, target.queueId)
+  for (const name of DROPPED) copy.properties.delete(name)
+  for (const [name, value] of Object.entries(added)) copy.properties.set(name, value)
+  const bytes = tryEncodeCopy(context, copy)
+  if (bytes !== undefined) return { ...target, bytes: Buffer.from(bytes) }
+  // Its properties are full. It is still delivered, at worst under the retry topic's name.
+  for (const name of Object.keys(added)) copy.properties.delete(name)
+  return { ...target, bytes: Buffer.from(encodeCopy(context, copy)) }
 }

@@ -6,26 +6,19 @@
 
 import {
   checkMessage,
-  encodeMessage,
-  findProperty,
-  formatProperties,
   isRetryTopic,
-  MAX_PROPERTIES_BYTES,
-  type MessageParts,
-  MessageRewriter,
-  MessageSysFlag,
-  messageSize,
   msgPhysicalOffset,
   offsetMessageIdOfHost,
   PropertyName,
-  parseProperties,
   TopicPerm,
 } from '@ringledger/protocol'
+import { type MessageCopy, MessageView } from '@ringledger/protocol/internal'
 import { orWhenPending } from '@ringledger/store'
 import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import type { OnChange } from '../context/state-changes.ts'
+import { encodeCopy, plainCopy, tryEncodeCopy } from '../messages/put-message.ts'
 import { type Missing, readKept } from '../messages/read-or-repair.ts'
 import { storeExpiredPops } from '../stats/expired-pops.ts'
 import { StatName } from '../stats/stats.ts'
@@ -48,12 +41,7 @@ const FETCH_RETRY_MS = 2_000
 const RETRY_MS = 500
 
 const KEPT_BYTES = 128 * 1024
-/** The copy is a message of its own. */
-const DROPPED_FLAGS: number = MessageSysFlag.TRANSACTION_MASK | MessageSysFlag.INNER_BATCH
-const FIRST_POP_TIME = Buffer.from(PropertyName.FIRST_POP_TIME)
-const UNIQ_KEY = Buffer.from(PropertyName.UNIQ_KEY)
 const STRUCTURE_ONLY = { verifyBodyCrc: false }
-const NOTHING = Buffer.alloc(0)
 
 type RedeliveryContext = Needs<
   | 'openWork'
@@ -258,10 +246,9 @@ export class RedeliveryCopies {
   /** The bits of the copies that `next` returned last. */
   copiedMask = 0
   readonly #context: Needs<'log' | 'store' | 'storeHost'>
-  readonly #rewriter = new MessageRewriter()
   #written: Buffer | undefined
-  #topic: Buffer = NOTHING
-  #firstPopTime: Buffer = NOTHING
+  #topic = ''
+  #firstPopTime = ''
   /** The consumer group, if the name of the retry topic does not tell it. */
   #originGroup: string | undefined
   /** The number of attempts that this pop counts as. */
@@ -286,8 +273,8 @@ export class RedeliveryCopies {
   ): Outcome {
     const { popTimeMs, isSuspended } = checkpoint
     this.#attempts = isSuspended ? 0 : 1
-    this.#topic = Buffer.from(retryTopic)
-    this.#firstPopTime = Buffer.from(`${PropertyName.FIRST_POP_TIME}\u0001${popTimeMs}\u0002`)
+    this.#topic = retryTopic
+    this.#firstPopTime = String(popTimeMs)
     const { group } = checkpoint.queue
     const isAmbiguous = pairsNamed(retryTopic).some((pair) => pair.group !== group)
     this.#originGroup = isAmbiguous ? group : undefined
@@ -334,55 +321,40 @@ export class RedeliveryCopies {
     let end = 0
     for (; this.#at < this.#messages.length; this.#at++) {
       const { bit, bytes } = this.#messages[this.#at]!
-      const copy = this.#changed(this.#rewriter.read(bytes, 0))
-      const sizeBytes = messageSize(copy)
-      const isTooLong = end + sizeBytes > KEPT_BYTES
+      const copy = this.#encode(new MessageView(bytes))
+      const isTooLong = end + copy.length > KEPT_BYTES
       if (isTooLong && end > 0) break
-      const target = isTooLong ? Buffer.allocUnsafe(sizeBytes) : written
-      end += encodeMessage(target, end, copy)
       this.copiedMask |= bit
-      if (!isTooLong) continue
-      this.#at += 1
-      return target
+      if (isTooLong) {
+        this.#at += 1
+        return copy
+      }
+      end += copy.copy(written, end)
     }
     return end === 0 ? undefined : written.subarray(0, end)
   }
 
-  #changed(copy: MessageParts): MessageParts {
-    if (this.#originGroup !== undefined) nameGroup(copy, this.#originGroup)
-    const { properties, propertiesStart: start, propertiesEnd: end } = copy
-    const isKnown = findProperty(properties, start, end, FIRST_POP_TIME) !== undefined
-    const added = isKnown ? NOTHING : this.#firstProperties(copy)
-    copy.brokerProperties = end - start + 1 + added.length <= MAX_PROPERTIES_BYTES ? added : NOTHING
-    copy.topic = this.#topic
-    copy.topicStart = 0
-    copy.topicEnd = this.#topic.length
-    copy.queueId = 0
-    copy.sysFlag &= ~DROPPED_FLAGS
-    copy.storeHost = this.#context.storeHost
+  #encode(original: MessageView): Buffer {
+    const copy = this.#copyOf(original)
+    const { properties } = copy
+    // RocketMQ's property for the owner of a retry. A forwarded message may have an old value.
+    if (this.#originGroup !== undefined)
+      properties.set(PropertyName.ORIGIN_GROUP, this.#originGroup)
+    if (!properties.has(PropertyName.FIRST_POP_TIME)) {
+      properties.set(PropertyName.FIRST_POP_TIME, this.#firstPopTime)
+      // A message without a unique key is identified by its original offset id.
+      if (!properties.has(PropertyName.UNIQ_KEY)) {
+        const id = offsetMessageIdOfHost(original.storeHost, original.physicalOffset)
+        properties.set(PropertyName.ORIGIN_MESSAGE_ID, id)
+      }
+    }
+    // With full properties, it is still redelivered.
+    return tryEncodeCopy(this.#context, copy) ?? encodeCopy(this.#context, this.#copyOf(original))
+  }
+
+  #copyOf(original: MessageView): MessageCopy {
+    const copy = plainCopy(original, this.#topic, 0)
     copy.reconsumeTimes += this.#attempts
-    copy.preparedTransactionOffset = 0
     return copy
   }
-
-  /** A message without a unique key is identified by its original offset id. */
-  #firstProperties(original: MessageParts): Buffer {
-    const { properties, propertiesStart: start, propertiesEnd: end } = original
-    if (findProperty(properties, start, end, UNIQ_KEY) !== undefined) return this.#firstPopTime
-    const id = offsetMessageIdOfHost(original.storeHost, original.physicalOffset)
-    const origin = Buffer.from(`${PropertyName.ORIGIN_MESSAGE_ID}\u0001${id}\u0002`)
-    return Buffer.concat([this.#firstPopTime, origin])
-  }
-}
-
-/** Sets RocketMQ's property for the owner of a retry. A forwarded message may have an old value. */
-function nameGroup(copy: MessageParts, group: string): void {
-  const { properties, propertiesStart: start, propertiesEnd: end } = copy
-  const text = Buffer.from(properties.subarray(start, end)).toString('latin1')
-  const named = parseProperties(text).set(PropertyName.ORIGIN_GROUP, group)
-  const bytes = Buffer.from(formatProperties(named), 'latin1')
-  if (bytes.length > MAX_PROPERTIES_BYTES) return
-  copy.properties = bytes
-  copy.propertiesStart = 0
-  copy.propertiesEnd = bytes.length
 }

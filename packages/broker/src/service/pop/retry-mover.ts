@@ -5,14 +5,9 @@
  * retries and open pops follow when they are due. Invariant: a consumer offset passes a retry only
  * after its copy has committed, so a failover can duplicate it, but not lose it.
  */
-import {
-  decodeMessage,
-  isReadable,
-  msgTotalSize,
-  retryTopicOf,
-  type StoredMessage,
-  TopicPerm,
-} from '@ringledger/protocol'
+
+import { isReadable, msgTotalSize, retryTopicOf, TopicPerm } from '@ringledger/protocol'
+import { MessageView } from '@ringledger/protocol/internal'
 import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/state'
 import type { BrokerContext } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
@@ -40,7 +35,7 @@ interface Move {
   readonly source?: string
 }
 
-type Convert = (retry: StoredMessage) => MovedRetry
+type Convert = (retry: MessageView) => MovedRetry
 
 export class RetryMover {
   readonly #context: BrokerContext
@@ -165,7 +160,7 @@ export class RetryMover {
     const context = this.#context
     const copies: MovedRetry[] = []
     for (let at = 0; at < queue.bytes.length; at += msgTotalSize(queue.bytes, at)) {
-      copies.push(convert(decodeMessage(queue.bytes, at)))
+      copies.push(convert(new MessageView(queue.bytes.subarray(at))))
     }
     this.#scan.release([queue])
     const early = copies.find((copy) => !isTopicReady(context, newTopicOf(copy), copy.source))

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeMessage, formatProperties } from '@ringledger/protocol'
 import { defaultConsumerGroupConfig, defaultTopicConfig } from '@ringledger/store/state'
-import { encodeAgain } from '../messages/put-message.ts'
+import { encodeStored } from '../messages/put-message.ts'
 import { consumerGroupLag } from '../stats/consumer-lag-fake.ts'
 import { ackRequest, pop, popLeader, texts } from './pop-client-fake.ts'
 
@@ -101,7 +101,7 @@ test('retries that name no consumer group, as 0.2.0 wrote them, follow their ori
     const properties = new Map(popped.message.properties).set('1ST_POP_TIME', '1')
     const copy = { ...popped.message, topic: SHARED, properties, reconsumeTimes: 1 }
     const slot = context.topics.slotOf(SHARED, 0)
-    context.port.appendAsOne(slot, encodeAgain(context, copy), () => {})
+    context.port.appendAsOne(slot, encodeStored(context, copy), () => {})
     broker.run()
   }
   assert.deepEqual(texts(pop(broker, A)), ['of-a'])
@@ -120,7 +120,7 @@ test('such a retry is not withheld while the header of its original is corrupt',
   broker.request(ackRequest(popped, 'a'))
   const properties = new Map(popped.message.properties).set('1ST_POP_TIME', '1')
   const copy = { ...popped.message, topic: SHARED, properties, reconsumeTimes: 1 }
-  context.port.appendAsOne(context.topics.slotOf(SHARED, 0), encodeAgain(context, copy), () => {})
+  context.port.appendAsOne(context.topics.slotOf(SHARED, 0), encodeStored(context, copy), () => {})
   broker.run()
   broker.port.arena.bytes[popped.message.physicalOffset + 4] ^= 0xff
   assert.deepEqual(texts(pop(broker, A)), ['both'])

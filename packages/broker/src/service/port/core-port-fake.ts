@@ -16,14 +16,17 @@ import {
 } from '@ringledger/protocol'
 import type { Pieces } from '@ringledger/store/shared'
 import { LogArena } from 'sharedarraybuffer-ringbuffer'
-import type {
-  AppendResult,
-  CoreEvents,
-  CorePort,
-  PublishedTopic,
-  ResponseClaim,
-  RoleName,
-  SendGrant,
+import {
+  type AppendBatch,
+  type AppendResult,
+  type CoreEvents,
+  type CorePort,
+  OWN_SLOTS,
+  type PublishedTopic,
+  type ResponseClaim,
+  type RoleName,
+  type SendGrant,
+  slotOfMessage,
 } from '../../shared/core-port-api.ts'
 import {
   type Delivery,
@@ -34,6 +37,7 @@ import {
 } from '../../shared/delivery.ts'
 import { writeDeliveryResponse } from '../../shared/delivery-writer.ts'
 import type { ForwardedKinds } from '../../shared/leader-requests.ts'
+import { OpenBatch } from './open-batch.ts'
 
 const ENTRY_HEADER_BYTES = 48
 /** The length at the start of a frame does not count itself. */
@@ -88,9 +92,14 @@ export class FakeCorePort implements CorePort {
   diskFull = false
   /** Called for each append; if it returns a code, the append fails later with that. */
   failWith: () => ErrorCode | undefined = () => undefined
+  /** Only so many messages of each batch reach the log, as when the leader fails in between. */
+  storedOfBatch: number = Number.POSITIVE_INFINITY
   readonly #clock: Clock
   readonly #frames: SentFrame[] = []
   readonly #nextOffsets: number[] = []
+  readonly #batch = new OpenBatch((messages, { onDone }) =>
+    this.#writeAll(OWN_SLOTS, messages, onDone, this.diskFull),
+  )
   #events: ((events: CoreEvents) => void)[] = []
   #uncommitted: Uncommitted[] = []
   #position = 0
@@ -176,7 +185,7 @@ export class FakeCorePort implements CorePort {
   }
 
   append(queueSlot: number, message: Buffer, onDone: (result: AppendResult) => void): boolean {
-    return this.#append(queueSlot, message, onDone, this.diskFull ? 'DISK_FULL' : undefined)
+    return this.#append(queueSlot, message, onDone, this.diskFull)
   }
 
   appendForRetention(
@@ -184,24 +193,50 @@ export class FakeCorePort implements CorePort {
     message: Buffer,
     onDone: (result: AppendResult) => void,
   ): boolean {
-    return this.#append(queueSlot, message, onDone, undefined)
+    return this.#append(queueSlot, message, onDone, false)
   }
 
   #append(
     queueSlot: number,
     message: Buffer,
     onDone: (result: AppendResult) => void,
-    rejection: ErrorCode | undefined,
+    isDiskFull: boolean,
   ): boolean {
-    if (this.rejects) return false
-    const failure = rejection ?? this.failWith()
+    this.#batch.close()
+    if (!this.rejects) this.#writeAll(queueSlot, message, onDone, isDiskFull)
+    return !this.rejects
+  }
+
+  appendInBatch(batch: AppendBatch, queueSlot: number, message: Buffer): boolean {
+    if (this.rejects && !this.#batch.isOf(batch)) return false
+    this.#batch.add(batch, queueSlot, message)
+    return true
+  }
+
+  #writeAll(
+    queueSlot: number,
+    messages: Buffer,
+    onDone: (result: AppendResult) => void,
+    isDiskFull: boolean,
+  ): void {
+    const failure = isDiskFull ? 'DISK_FULL' : this.failWith()
     if (failure !== undefined) {
       this.#events.push(() => onDone({ ok: false, code: failure }))
-      return true
+      return
     }
-    this.#uncommitted.push({ ...this.#write(queueSlot, message), onDone })
+    for (let at = 0, end = 0, count = 0; at < messages.length; at = end) {
+      if (count++ === this.storedOfBatch) {
+        this.#events.push(() => onDone({ ok: false, code: 'LEADERSHIP_LOST' }))
+        break
+      }
+      end = queueSlot === OWN_SLOTS ? at + messages.readInt32BE(at) : messages.length
+      const written = this.#write(
+        slotOfMessage(queueSlot, messages, at),
+        messages.subarray(at, end),
+      )
+      this.#uncommitted.push({ ...written, onDone: end === messages.length ? onDone : () => {} })
+    }
     if (this.autoCommit) this.commit()
-    return true
   }
 
   appendBatch(
@@ -235,6 +270,7 @@ export class FakeCorePort implements CorePort {
   }
 
   publishTopic(topic: PublishedTopic): void {
+    this.#batch.close()
     const known = this.published.get(topic.topic)
     for (let queueId = 0; queueId < topic.queueCount; queueId++) {
       const slot = topic.queueSlotBase + queueId
@@ -292,6 +328,7 @@ export class FakeCorePort implements CorePort {
   }
 
   flush(): void {
+    this.#batch.close()
     this.flushes += 1
   }
 

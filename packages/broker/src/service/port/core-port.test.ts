@@ -4,11 +4,12 @@ import fc from 'fast-check'
 import { Doorbell, SpscRing } from 'sharedarraybuffer-ringbuffer'
 import { GrantedSends } from '../../core/granted-sends.ts'
 import { BrokerPort, type BrokerPortReceivers } from '../../shared/broker-port.ts'
-import type {
-  AppendResult,
-  CoreEvents,
-  CountedGrant,
-  PublishedTopic,
+import {
+  type AppendResult,
+  type CoreEvents,
+  type CountedGrant,
+  type PublishedTopic,
+  slotOfMessage,
 } from '../../shared/core-port-api.ts'
 import {
   PORT_RING_BYTES,
@@ -173,6 +174,28 @@ test('messages that are appended as one have one result', () => {
   brokerPort.flush(false)
   port.poll(eventsInto([], []))
   assert.deepEqual(results, [{ ok: false, code: 'BUSY' }])
+})
+
+test('a batch keeps its place among other appends, and grows for a large message', () => {
+  const { brokerPort, port } = connect()
+  const [first, second] = [0, 1].map(() => ({ isClosed: false, onDone() {} }))
+  for (const sizeBytes of [100, 300_000]) port.appendInBatch(first!, 7, Buffer.alloc(sizeBytes))
+  port.append(8, Buffer.alloc(1), () => {})
+  port.appendInBatch(second!, 9, Buffer.alloc(100))
+  assert.deepEqual([first!.isClosed, second!.isClosed], [true, false])
+  port.flush()
+  const recorder = new Recorder()
+  brokerPort.drain(recorder.receivers)
+  const appends = recorder.appends.map(([, slot, hex]) => [
+    slotOfMessage(slot, Buffer.from(hex, 'hex'), 0),
+    hex.length / 2,
+  ])
+  assert.deepEqual(appends, [
+    [7, 300_100],
+    [8, 1],
+    [9, 100],
+  ])
+  assert.deepEqual(recorder.log, ['1 as one', '3 as one'])
 })
 
 test('connections, roles, topics and queue offsets arrive at the other thread', () => {

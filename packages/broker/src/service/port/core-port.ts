@@ -3,23 +3,28 @@
  * of rings to the core thread and one to each network worker. Invariant: appends, and the responses
  * on one connection, are sent in call order.
  */
+
 import { assert, LedgerError } from '@ringledger/base'
 import type { MembershipChange } from '@ringledger/consensus'
 import type { Pieces } from '@ringledger/store/shared'
 import type { Doorbell, SpscRing } from 'sharedarraybuffer-ringbuffer'
-import type {
-  AppendResult,
-  CoreEvents,
-  CorePort,
-  CountedGrant,
-  PublishedTopic,
-  ResponseClaim,
-  SendGrant,
+import {
+  type AppendBatch,
+  type AppendResult,
+  type CoreEvents,
+  type CorePort,
+  type CountedGrant,
+  OWN_SLOTS,
+  type PublishedTopic,
+  type ResponseClaim,
+  type SendGrant,
 } from '../../shared/core-port-api.ts'
 import { FromBroker } from '../../shared/core-port-frames.ts'
 import { type Delivery, maxDeliveryBytes, writeDelivery } from '../../shared/delivery.ts'
 import { claimShortItem, PART_BYTES, writeItem } from '../../shared/frame-parts.ts'
 import type { ForwardedKinds } from '../../shared/leader-requests.ts'
+import { OffsetMap } from '../../shared/offset-map.ts'
+import { OpenBatch } from './open-batch.ts'
 import { PortReader } from './port-reader.ts'
 import { PortWriter } from './port-writer.ts'
 
@@ -58,7 +63,10 @@ export class RingCorePort implements CorePort {
   readonly #writers: readonly PortWriter[]
   readonly #readers: readonly PortReader[]
   readonly #accessChanges: Int32Array
-  readonly #pendingAppends = new Map<number, (result: AppendResult) => void>()
+  readonly #pendingAppends = new OffsetMap<(result: AppendResult) => void>()
+  readonly #batch = new OpenBatch((messages, { onDone }) =>
+    this.#write(FromBroker.APPEND_AS_ONE, OWN_SLOTS, messages, onDone),
+  )
   #nextSequence = 1
   #responding: PortWriter
   #largeResponse: Buffer | undefined
@@ -70,7 +78,7 @@ export class RingCorePort implements CorePort {
     this.#accessChanges = accessChanges
     const all = [core, ...networkWorkers]
     const beforeWait = (): void => {
-      this.flush()
+      this.#publish()
       if (closed?.())
         throw new LedgerError('CLOSED', "the threads that read this thread's rings have exited")
     }
@@ -158,11 +166,18 @@ export class RingCorePort implements CorePort {
     return this.#append(FromBroker.APPEND_AS_ONE, queueSlot, messages, onDone)
   }
 
+  appendInBatch(batch: AppendBatch, queueSlot: number, message: Buffer): boolean {
+    if (this.#pendingAppends.size >= MAX_PENDING_APPENDS && !this.#batch.isOf(batch)) return false
+    this.#batch.add(batch, queueSlot, message)
+    return true
+  }
+
   appendBatch(
     queueSlot: number,
     messages: Buffer,
     onDone: (results: readonly AppendResult[]) => void,
   ): boolean {
+    this.#batch.close()
     let count = 0
     for (let at = 0; at < messages.length; at += messages.readInt32BE(at)) count += 1
     if (this.#pendingAppends.size + count > MAX_PENDING_APPENDS) return false
@@ -179,10 +194,12 @@ export class RingCorePort implements CorePort {
   }
 
   publishTopic(entry: PublishedTopic): void {
+    this.#batch.close()
     this.#core.write(FromBroker.TOPIC, { json: JSON.stringify(entry) })
   }
 
   removeTopic(topic: string): void {
+    this.#batch.close()
     this.#core.write(FromBroker.REMOVE_TOPIC, { name: topic })
   }
 
@@ -220,6 +237,7 @@ export class RingCorePort implements CorePort {
   }
 
   transfer(brokerId: number): void {
+    this.#batch.close()
     this.#core.write(FromBroker.TRANSFER, { brokerId })
   }
 
@@ -233,6 +251,11 @@ export class RingCorePort implements CorePort {
   }
 
   flush(): void {
+    this.#batch.close()
+    this.#publish()
+  }
+
+  #publish(): void {
     for (const writer of this.#writers) writer.flush()
   }
 
@@ -242,11 +265,21 @@ export class RingCorePort implements CorePort {
     item: Buffer,
     onDone: (result: AppendResult) => void,
   ): boolean {
+    this.#batch.close()
     if (this.#pendingAppends.size >= MAX_PENDING_APPENDS) return false
+    this.#write(type, queueSlot, item, onDone)
+    return true
+  }
+
+  #write(
+    type: number,
+    queueSlot: number,
+    item: Buffer,
+    onDone: (result: AppendResult) => void,
+  ): void {
     const sequence = this.#nextSequence++
     this.#pendingAppends.set(sequence, onDone)
     writeItem(this.#core, type, queueSlot, sequence, item)
-    return true
   }
 
   #clientWriterOf(connectionId: number): PortWriter {

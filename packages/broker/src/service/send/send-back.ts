@@ -2,8 +2,8 @@
  * CONSUMER_SEND_MSG_BACK (36): a consumer sends a message back for retry. It is redelivered after a
  * delay through the consumer group's retry topic, or goes to the dead-letter topic.
  */
+
 import {
-  decodeMessage,
   extInt,
   extLong,
   isRetryTopic,
@@ -15,21 +15,15 @@ import {
   RocketMqVersion,
   requireExt,
   retryTopicOf,
-  type StoredMessage,
   TopicPerm,
 } from '@ringledger/protocol'
+import { type MessageCopy, MessageView } from '@ringledger/protocol/internal'
 import { type ConsumerGroupConfig, defaultTopicConfig } from '@ringledger/store/state'
 import { afterReads } from '../context/after-reads.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'
 import { failureResponse } from '../context/failures.ts'
 import { RequestError, type Response, SUCCESS, type Ticket } from '../context/request.ts'
-import {
-  appendFailure,
-  appendMessage,
-  encodeOutgoing,
-  type OutgoingMessage,
-  routeDelayed,
-} from '../messages/put-message.ts'
+import { appendFailure, appendMessage, encodeCopy, routeDelayed } from '../messages/put-message.ts'
 import { readKeptMessage } from '../messages/read-message.ts'
 import { accountedTopicOf, addOtherMissed } from '../stats/message-accounting.ts'
 import { StatName } from '../stats/stats.ts'
@@ -40,6 +34,7 @@ import { deadLetterTopic, withTopic } from './send-retry.ts'
 const FIRST_RETRY_LEVEL = 3
 /** An offset message id ends with the physical offset, in hexadecimal. */
 const OFFSET_DIGITS = 16
+const NO_BODY = Buffer.alloc(0)
 
 export interface SendBack {
   /** The physical offset of the message. */
@@ -81,7 +76,7 @@ export function sendBack(
 /** As in RocketMQ, a consumer group without retry queues loses the messages that it sends back. */
 function discard(group: string, bytes: Buffer | undefined, context: BrokerContext): Response {
   if (bytes === undefined) return SUCCESS
-  const topic = accountedTopicOf(context, decodeMessage(bytes, 0).topic, group)
+  const topic = accountedTopicOf(context, new MessageView(bytes).topic, group)
   addOtherMissed(context, topic, group, { expired: 0, skipped: 1 })
   return SUCCESS
 }
@@ -111,7 +106,7 @@ function sendBackRead(
   if (bytes === undefined) {
     throw new RequestError(ResponseCode.SYSTEM_ERROR, `look message by offset failed, ${offset}`)
   }
-  const original = decodeMessage(bytes, 0)
+  const original = new MessageView(bytes)
   // Only a restore reuses physical offsets. The client then sends its own copy for retry.
   if (context.store.state.restorePoint !== undefined && messageId && !hasId(original, messageId)) {
     throw new RequestError(
@@ -139,23 +134,18 @@ function sendBackRead(
     : defaultTopicConfig(message.topic, config.retryQueueNums, TopicPerm.READ_WRITE)
   withTopic(target, original.totalSize, context, {
     ticket,
-    body: message.body,
+    // The copy has its own bytes.
+    body: NO_BODY,
     source: dead ? undefined : poppedTopicOf(originalTopic(original, group), group),
     onError: (error) => failureResponse(context, error),
-    proceed: (_, body) =>
-      append(
-        { ...message, body },
-        ticket,
-        `${originalTopic(original, group)}@${group}`,
-        dead,
-        context,
-      ),
+    proceed: () =>
+      append(message, ticket, `${originalTopic(original, group)}@${group}`, dead, context),
   })
   return undefined
 }
 
 /** Clients name the unique key, or else the offset message id, whose host may be another replica. */
-function hasId({ properties, storeHost, physicalOffset }: StoredMessage, id: string): boolean {
+function hasId({ properties, storeHost, physicalOffset }: MessageView, id: string): boolean {
   const offsetDigits = offsetMessageIdOfHost(storeHost, physicalOffset).slice(-OFFSET_DIGITS)
   return id === properties.get(PropertyName.UNIQ_KEY) || id.toUpperCase().endsWith(offsetDigits)
 }
@@ -168,10 +158,10 @@ function forbidden(place: string): RequestError {
 function retryMessage(
   group: string,
   config: ConsumerGroupConfig,
-  original: StoredMessage,
+  original: MessageView,
   level: number,
   context: Needs<'random'>,
-): OutgoingMessage {
+): MessageCopy {
   const queueId = Math.floor(context.random() * config.retryQueueNums)
   const message = copyOf(original, group, retryTopicOf(group), queueId)
   message.properties.set(PropertyName.DELAY, String(level))
@@ -180,7 +170,7 @@ function retryMessage(
   return message
 }
 
-function deadMessage(group: string, original: StoredMessage): OutgoingMessage {
+function deadMessage(group: string, original: MessageView): MessageCopy {
   const message = copyOf(original, group, deadLetterTopic(group).topicName, 0)
   const { properties } = message
   properties.set(PropertyName.DELAY, '0')
@@ -189,33 +179,20 @@ function deadMessage(group: string, original: StoredMessage): OutgoingMessage {
   return message
 }
 
-function copyOf(
-  original: StoredMessage,
-  group: string,
-  topic: string,
-  queueId: number,
-): OutgoingMessage {
-  const properties = new Map(original.properties)
+function copyOf(original: MessageView, group: string, topic: string, queueId: number): MessageCopy {
+  const copy = original.copyTo(topic, queueId)
+  const { properties } = copy
   properties.set(PropertyName.RETRY_TOPIC, originalTopic(original, group))
   properties.set(PropertyName.ORIGIN_MESSAGE_ID, idOf(original, group))
   properties.set(PropertyName.WAIT, 'false')
   // Dispatch would enter the copy at these offsets, in whichever queues the original names.
   properties.delete(PropertyName.INNER_MULTI_QUEUE_OFFSET)
-  return {
-    topic,
-    queueId,
-    body: original.body,
-    properties,
-    flag: original.flag,
-    sysFlag: original.sysFlag,
-    bornTimestampMs: original.bornTimestampMs,
-    bornHost: original.bornHost,
-    reconsumeTimes: original.reconsumeTimes + 1,
-  }
+  copy.reconsumeTimes += 1
+  return copy
 }
 
 function append(
-  message: OutgoingMessage,
+  message: MessageCopy,
   ticket: Ticket,
   statKey: string,
   dead: boolean,
@@ -224,7 +201,7 @@ function append(
   >,
 ): Response | undefined {
   routeDelayed(message, context.delayLevelsMs.length)
-  const bytes = encodeOutgoing(context, message)
+  const bytes = encodeCopy(context, message)
   appendMessage(context, message.topic, message.queueId, bytes, (result) => {
     if (result.ok) context.stats.add(StatName.SNDBCK_PUT_NUMS, statKey, 1)
     if (result.ok && dead) context.stats.add(StatName.DLQ_PUT_NUMS, statKey, 1)
@@ -238,12 +215,12 @@ function append(
  * The topic in which the consumer group failed. Outside of its retry topic, RETRY_TOPIC is
  * inherited from a forwarded message, and names a topic that this consumer group may never read.
  */
-function originalTopic({ topic, properties }: StoredMessage, group: string): string {
+function originalTopic({ topic, properties }: MessageView, group: string): string {
   return (topic === retryTopicOf(group) && properties.get(PropertyName.RETRY_TOPIC)) || topic
 }
 
 /** Likewise. POP's redelivery sets ORIGIN_MESSAGE_ID only in a message without a unique key. */
-function idOf(original: StoredMessage, group: string): string {
+function idOf(original: MessageView, group: string): string {
   const { topic, properties, storeHost, physicalOffset } = original
   const isOwn =
     topic === retryTopicOf(group) || (isRetryTopic(topic) && !properties.has(PropertyName.UNIQ_KEY))

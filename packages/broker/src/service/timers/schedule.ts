@@ -8,35 +8,32 @@
  * A message that retention wants to delete leaves its level early, for the timer topic
  * (`carried-delays.ts`).
  */
-import {
-  MessageSysFlag,
-  msgStoreTimestamp,
-  type StoredMessage,
-  SystemTopic,
-} from '@ringledger/protocol'
+
+import { msgStoreTimestamp, SystemTopic } from '@ringledger/protocol'
+import type { MessageView } from '@ringledger/protocol/internal'
 import { PENDING, type ReadWait } from '@ringledger/store'
 import { delayMark } from '@ringledger/store/state'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'
-import { RequestError } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'
+import { BatchedWrites } from '../messages/batched-writes.ts'
 import { MessageAges } from '../messages/message-ages.ts'
-import { encodeAgain, encodeStored } from '../messages/put-message.ts'
+import { plainCopy, tryEncodeCopy } from '../messages/put-message.ts'
+import { reusedBuffer } from '../messages/read-message.ts'
 import { ALWAYS_WAIT, checkedUnit, readOrRepair, readWaiting } from '../messages/read-or-repair.ts'
-import { isOfDeletedTopic, type RealQueue, realQueueOf } from '../messages/real-queue.ts'
+import { isOfDeletedTopic, realQueueOf } from '../messages/real-queue.ts'
 import { carriedCopy } from './timer-copy.ts'
 
 /** A message that is due sooner is not carried forward, unless the disk is full. */
 const SOON_MS = 30_000
-const MAX_IN_FLIGHT = 512
+/** As many as every replica remembers beyond a failed write (`delay-progress.ts`). */
+const MAX_IN_FLIGHT = 4_096
 const MAX_IN_FLIGHT_BYTES = 16 * 1024 * 1024
-const MAX_PER_DUTY = 64
+const MAX_PER_DUTY = 256
 /** Backoff after a rejected write. */
 const RETRY_MS = 100
 const SKIP_SCAN_UNITS = 10_000
-/** Flags that the delivered copy does not have; it is one message with one queue offset. */
-const DROPPED_FLAGS: number = MessageSysFlag.TRANSACTION_MASK | MessageSysFlag.INNER_BATCH
 
 interface LevelState {
   readonly level: number
@@ -50,6 +47,9 @@ interface LevelState {
   floor: number
   /** Offsets above `floor` whose messages were written. */
   readonly ahead: Set<number>
+  /** Deliveries in flight, by their offsets in the level's queue. */
+  readonly writes: BatchedWrites<number>
+  /** Those, and the messages that are being carried forward. */
   inFlight: number
   /** Lowest offset whose write failed, or -1. Writing resumes there once no write is in flight. */
   failedAt: number
@@ -67,6 +67,8 @@ interface LevelState {
   dueOffset: number
   dueWallMs: number
   duePosition: number
+  /** The units from `next` up to this offset have matched their checksum in this duty. */
+  intactEnd: number
 }
 
 type Unit = { physicalOffset: number; sizeBytes: number; tagsCode: number }
@@ -92,8 +94,8 @@ export class DelaySchedule implements BrokerService {
 
   /** All earlier leaders' records have been applied, so the state's progress is exact. */
   start(): void {
-    const { clock, delayLevelsMs, store } = this.#context
-    this.#epoch += 1
+    const { clock, delayLevelsMs, port, store } = this.#context
+    this.stop()
     this.#inFlight = 0
     this.#inFlightBytes = 0
     this.#announced = false
@@ -107,6 +109,9 @@ export class DelaySchedule implements BrokerService {
         next,
         floor: next,
         ahead: new Set(store.delayProgress.deliveredEarly(index + 1, next)),
+        writes: new BatchedWrites(port, (...done) =>
+          this.#written(this.#levels[index] as LevelState, ...done),
+        ),
         inFlight: 0,
         failedAt: -1,
         hasSkipped: false,
@@ -116,12 +121,14 @@ export class DelaySchedule implements BrokerService {
         dueOffset: -1,
         dueWallMs: 0,
         duePosition: 0,
+        intactEnd: 0,
       }
     })
   }
 
   stop(): void {
     this.#epoch += 1
+    for (const { writes } of this.#levels) writes.close()
     this.#levels = []
     this.#carryLeftBytes = 0
   }
@@ -206,6 +213,7 @@ export class DelaySchedule implements BrokerService {
       return 0
     }
     let written = 0
+    level.intactEnd = 0
     while (written < budget && level.next < queue.maxOffset && this.#hasCapacity()) {
       if (level.ahead.has(level.next) || level.dueOffset !== level.next) {
         const { reads } = this.#context.store
@@ -225,7 +233,11 @@ export class DelaySchedule implements BrokerService {
       this.#skipGap(level, queue)
       return false
     }
-    if (queue.check(level.next).state !== 'intact') this.#verifyUnit(level, queue)
+    if (level.next >= level.intactEnd) {
+      const { state, endOffset } = queue.check(level.next)
+      if (state === 'intact') level.intactEnd = endOffset
+      else this.#verifyUnit(level, queue)
+    }
     level.dueOffset = level.next
     level.dueWallMs = this.#unit.tagsCode
     level.duePosition = this.#unit.physicalOffset
@@ -256,16 +268,17 @@ export class DelaySchedule implements BrokerService {
 
   /** False: it was not written now. A message that can never be written is skipped. */
   #write(level: LevelState, nowMs: number, isCarried: boolean): boolean {
-    const { port, store } = this.#context
+    const { store } = this.#context
     const delayed = store.reads.attempt(level.wait, () =>
-      readWaiting(this.#context, SystemTopic.SCHEDULE, level.level - 1, level.next),
+      readWaiting(this.#context, SystemTopic.SCHEDULE, level.level - 1, level.next, reusedBuffer),
     )
     if (delayed === PENDING) return false
     if (delayed === 'unreadable') {
       level.retryAtMs = nowMs + RETRY_MS
       return false
     }
-    const target = delayed === 'gone' ? undefined : realQueueOf(delayed, this.#context)
+    const target =
+      delayed === 'gone' ? undefined : realQueueOf(delayed, SystemTopic.SCHEDULE, this.#context)
     if (delayed === 'gone' || target === undefined || isOfDeletedTopic(delayed, this.#context)) {
       this.#skip(level, 'its topic was deleted, or it cannot be read')
       return false
@@ -276,29 +289,23 @@ export class DelaySchedule implements BrokerService {
       level.retryAtMs = nowMs + RETRY_MS
       return false
     }
-    const lightOffsets = this.#context.lightQueues.place({ topic, properties: delayed.properties })
-    const bytes = this.#encode(level, delayed, target, lightOffsets !== undefined)
+    const copy = plainCopy(delayed, topic, target.queueId)
+    copy.preparedTransactionOffset = delayMark(level.level, level.next)
+    const lightOffsets = this.#context.lightQueues.place(copy)
+    const bytes = tryEncodeCopy(this.#context, copy)
     if (bytes === undefined) {
       this.#skip(level, 'it cannot be stored')
       return false
     }
-    const epoch = this.#epoch
-    const offset = level.next
-    const sizeBytes = bytes.length
-    const isAccepted = port.append(target.slot, bytes, (result) => {
-      lightOffsets?.settle(result.ok)
-      if (epoch === this.#epoch) this.#written(level, offset, sizeBytes, result)
-    })
-    if (!isAccepted) {
+    if (!level.writes.add(level.next, target.slot, bytes, lightOffsets)) {
       level.retryAtMs = nowMs + RETRY_MS
       return false
     }
-    lightOffsets?.take()
-    this.#countWrite(level, sizeBytes)
+    this.#countWrite(level, bytes.length)
     return true
   }
 
-  #carry(level: LevelState, delayed: StoredMessage, nowMs: number): boolean {
+  #carry(level: LevelState, delayed: MessageView, nowMs: number): boolean {
     const { clock, port, topics } = this.#context
     // Earlier than its unit says if the clock was set back since.
     const dueMs = Math.min(level.dueWallMs, Math.ceil(clock.wallMs() + leftMs(level)))
@@ -313,7 +320,7 @@ export class DelaySchedule implements BrokerService {
     const sizeBytes = bytes.length
     const slot = topics.slotOf(SystemTopic.TIMER, 0)
     const onDone = (result: AppendResult): void => {
-      if (epoch === this.#epoch) this.#written(level, offset, sizeBytes, result)
+      if (epoch === this.#epoch) this.#written(level, [offset], result, sizeBytes)
     }
     if (slot < 0 || !port.appendForRetention(slot, bytes, onDone)) {
       level.retryAtMs = nowMs + RETRY_MS
@@ -332,47 +339,26 @@ export class DelaySchedule implements BrokerService {
     this.#inFlightBytes += sizeBytes
   }
 
-  #written(level: LevelState, offset: number, sizeBytes: number, result: AppendResult): void {
-    level.inFlight -= 1
-    this.#inFlight -= 1
+  #written(
+    level: LevelState,
+    offsets: readonly number[],
+    result: AppendResult,
+    sizeBytes: number,
+  ): void {
+    level.inFlight -= offsets.length
+    this.#inFlight -= offsets.length
     this.#inFlightBytes -= sizeBytes
-    if (!result.ok) {
-      level.failedAt = level.failedAt < 0 ? offset : Math.min(level.failedAt, offset)
-    } else {
-      level.ahead.add(offset)
-      while (level.ahead.delete(level.floor)) level.floor += 1
+    for (const offset of offsets) {
+      if (!result.ok)
+        level.failedAt = level.failedAt < 0 ? offset : Math.min(level.failedAt, offset)
+      else if (offset === level.floor) level.floor += 1
+      else level.ahead.add(offset)
+      while (level.ahead.size > 0 && level.ahead.delete(level.floor)) level.floor += 1
     }
     if (level.inFlight > 0 || level.failedAt < 0) return
     level.next = level.failedAt
     level.failedAt = -1
     level.retryAtMs = this.#context.clock.monotonicMs() + RETRY_MS
-  }
-
-  #encode(
-    level: LevelState,
-    delayed: StoredMessage,
-    { topic, queueId }: RealQueue,
-    hasOtherProperties: boolean,
-  ): Buffer | undefined {
-    try {
-      const copy = {
-        topic,
-        queueId,
-        body: delayed.body,
-        flag: delayed.flag,
-        sysFlag: delayed.sysFlag & ~DROPPED_FLAGS,
-        bornTimestampMs: delayed.bornTimestampMs,
-        bornHost: delayed.bornHost,
-        reconsumeTimes: delayed.reconsumeTimes,
-        preparedTransactionOffset: delayMark(level.level, level.next),
-      }
-      return hasOtherProperties
-        ? encodeAgain(this.#context, { ...copy, properties: delayed.properties })
-        : encodeStored(this.#context, { ...copy, properties: delayed.propertiesText })
-    } catch (error) {
-      if (error instanceof RequestError) return undefined
-      throw error
-    }
   }
 
   /** Skips messages that were written before or deleted by retention. */

@@ -1,11 +1,7 @@
 /** Reads a message of the timer topic, and encodes its delivered copy or its tombstone. */
-import {
-  formatProperties,
-  MessageSysFlag,
-  PropertyName,
-  type StoredMessage,
-  SystemTopic,
-} from '@ringledger/protocol'
+
+import { formatProperties, PropertyName, SystemTopic } from '@ringledger/protocol'
+import type { MessageView } from '@ringledger/protocol/internal'
 import { TIMER_STEP_MS } from '@ringledger/store'
 import {
   CARRIED_DELAY,
@@ -15,32 +11,28 @@ import {
   timerMark,
 } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
-import { RequestError } from '../context/request.ts'
 import type { LightOffsets } from '../messages/light-queues.ts'
-import { encodeAgain, encodeStored } from '../messages/put-message.ts'
+import { encodeStored, plainCopy, tryEncodeCopy } from '../messages/put-message.ts'
+import { reusedBuffer } from '../messages/read-message.ts'
 import { type Missing, readWaiting } from '../messages/read-or-repair.ts'
 import { isOfDeletedTopic, realQueueOf } from '../messages/real-queue.ts'
 import { dropTimerProperties } from './timer-message.ts'
 
-/** Flags that the delivered copy does not have; it is one message with one queue offset. */
-const DROPPED_FLAGS: number = MessageSysFlag.TRANSACTION_MASK | MessageSysFlag.INNER_BATCH
-
+/** Append it before the next one is made. */
 export interface TimerCopy {
   readonly topic: string
   readonly queueId: number
   readonly bytes: Buffer
-  /** Its offsets in light queues. If set, append the copy before preparing another message. */
+  /** Its offsets in light queues. */
   readonly lightOffsets?: LightOffsets | undefined
-  /** The physical offset of the timer message that it delivers. */
-  readonly waitedAt?: number
 }
 
-/** Also returns `gone` for a message that is not a pending timer message. */
+/** Also returns `gone` for a message that is not a pending timer message. See `reusedBuffer`. */
 export function readTimer(
   context: Needs<'log' | 'settings' | 'store'>,
   queueOffset: number,
-): StoredMessage | Missing {
-  const message = readWaiting(context, SystemTopic.TIMER, 0, queueOffset)
+): MessageView | Missing {
+  const message = readWaiting(context, SystemTopic.TIMER, 0, queueOffset, reusedBuffer)
   if (typeof message === 'string') return message
   return isWaitingMark(message.preparedTransactionOffset) ? message : 'gone'
 }
@@ -48,13 +40,14 @@ export function readTimer(
 /** The message for its real topic; undefined when it cannot be stored there. */
 export function deliveredCopy(
   context: Needs<'lightQueues' | 'store' | 'storeHost' | 'topics'>,
-  waiting: StoredMessage,
+  waiting: MessageView,
   deliveredMs: number,
 ): TimerCopy | undefined {
-  const target = realQueueOf(waiting, context)
+  const target = realQueueOf(waiting, SystemTopic.TIMER, context)
   if (target === undefined || isOfDeletedTopic(waiting, context)) return undefined
   const { topic, queueId } = target
-  const properties = new Map(waiting.properties)
+  const copy = plainCopy(waiting, topic, queueId)
+  const { properties } = copy
   if (carriedMarkOf(properties) > 0) {
     // It arrives as its delay level would have delivered it.
     properties.delete(CARRIED_DELAY)
@@ -66,59 +59,34 @@ export function deliveredCopy(
     properties.set(PropertyName.TIMER_ENQUEUE_MS, String(waiting.storeTimestampMs))
     properties.set(PropertyName.TIMER_DEQUEUE_MS, String(deliveredMs))
   }
-  const lightOffsets = context.lightQueues.place({ topic, properties })
-  try {
-    const bytes = encodeAgain(context, {
-      topic,
-      queueId,
-      body: waiting.body,
-      properties,
-      flag: waiting.flag,
-      sysFlag: waiting.sysFlag & ~DROPPED_FLAGS,
-      bornTimestampMs: waiting.bornTimestampMs,
-      bornHost: waiting.bornHost,
-      reconsumeTimes: waiting.reconsumeTimes,
-      preparedTransactionOffset: timerMark(false, waiting.queueOffset),
-    })
-    return { topic, queueId, bytes, lightOffsets, waitedAt: waiting.physicalOffset }
-  } catch (error) {
-    if (error instanceof RequestError) return undefined
-    throw error
-  }
+  copy.preparedTransactionOffset = timerMark(false, waiting.queueOffset)
+  const lightOffsets = context.lightQueues.place(copy)
+  const bytes = tryEncodeCopy(context, copy)
+  return bytes && { topic, queueId, bytes, lightOffsets }
 }
 
 /** The timer message that replaces a delayed message; undefined if its properties are too long. */
 export function carriedCopy(
   context: Needs<'storeHost'>,
-  delayed: StoredMessage,
+  delayed: MessageView,
   dueMs: number,
 ): Buffer | undefined {
   const level = delayed.queueId + 1
-  const properties = new Map(delayed.properties)
+  const copy = plainCopy(delayed, SystemTopic.TIMER, 0)
+  const { properties } = copy
   dropTimerProperties(properties)
   // Without a time of the producer, a timer message is due one step after this.
   properties.set(PropertyName.TIMER_OUT_MS, String(dueMs - TIMER_STEP_MS))
   properties.set(PropertyName.DELAY, String(level))
   properties.set(CARRIED_DELAY, String(delayMark(level, delayed.queueOffset)))
-  try {
-    return encodeAgain(context, {
-      ...delayed,
-      topic: SystemTopic.TIMER,
-      queueId: 0,
-      properties,
-      sysFlag: delayed.sysFlag & ~DROPPED_FLAGS,
-      preparedTransactionOffset: timerMark(true, -1),
-    })
-  } catch (error) {
-    if (error instanceof RequestError) return undefined
-    throw error
-  }
+  copy.preparedTransactionOffset = timerMark(true, -1)
+  return tryEncodeCopy(context, copy)
 }
 
 /** Logs an undeliverable message as dropped, and returns its tombstone. */
 export function timerTombstoneOf(
   context: Needs<'clock' | 'log' | 'storeHost'>,
-  { queueOffset, properties }: StoredMessage,
+  { queueOffset, properties }: MessageView,
 ): TimerCopy {
   const topic = properties.get(PropertyName.REAL_TOPIC)
   context.log(
@@ -139,6 +107,7 @@ export function timerTombstoneMessage(
   { clock, storeHost }: Needs<'clock' | 'storeHost'>,
   doneOffset: number,
   uniqueKey: string,
+  body = '0',
 ): Buffer {
   const properties = new Map<string, string>([
     [PropertyName.TIMER_OUT_MS, '0'],
@@ -152,7 +121,7 @@ export function timerTombstoneMessage(
     {
       topic: SystemTopic.TIMER,
       queueId: 0,
-      body: Buffer.from('0'),
+      body,
       properties: formatProperties(properties),
       flag: 0,
       sysFlag: 0,

@@ -5,16 +5,17 @@
  * writes in flight is bounded.
  */
 
-import { type StoredMessage, SystemTopic } from '@ringledger/protocol'
+import { SystemTopic } from '@ringledger/protocol'
+import type { MessageView } from '@ringledger/protocol/internal'
 import { PENDING, type ReadWait, timerDueMs } from '@ringledger/store'
 import type { MetricSamples } from '../../metrics/samples.ts'
 import { isAlone } from '../../settings/node-settings.ts'
+import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'
+import { BatchedWrites } from '../messages/batched-writes.ts'
 import { type Missing, prefetchQueued } from '../messages/read-or-repair.ts'
-import { openQueuesOf } from '../messages/real-queue.ts'
 import { StatName } from '../stats/stats.ts'
-import { READY_AHEAD_MS, type ReadyTimer, ReadyTimers } from './ready-timers.ts'
 import {
   deliveredCopy,
   readTimer,
@@ -22,11 +23,15 @@ import {
   timerTombstoneMessage,
   timerTombstoneOf,
 } from './timer-copy.ts'
+import { TimerHeap } from './timer-heap.ts'
 import { TimerWindow } from './timer-window.ts'
 
 const MAX_IN_FLIGHT = 8_192
 const MAX_IN_FLIGHT_BYTES = 16 * 1024 * 1024
 const MAX_PER_DUTY = 2_048
+/** Messages are fetched from disk this long before they are due, so that a burst is on time. */
+const READY_AHEAD_MS = 1_000
+const MAX_READY = 8_192
 const MADE_READY_PER_DUTY = 64
 /** Due messages that are fetched from disk together. */
 const MAX_UNREAD = 64
@@ -37,15 +42,17 @@ const RETRY_MS = 100
 /** Roughly the time in which the broker group repairs a corrupt message. */
 const REPAIR_MS = 1_000
 
+interface Delivered {
+  readonly queueOffset: number
+  readonly topic: string
+}
+
 export class TimerDelivery implements BrokerService {
   readonly runsOn = 'leader'
   readonly #context: BrokerContext
   #window: TimerWindow | undefined
-  #ready = new ReadyTimers()
-  /** Grows with every start and stop, so that results of earlier writes are ignored. */
-  #epoch = 0
-  #inFlight = 0
-  #inFlightBytes = 0
+  #ready = new TimerHeap(MAX_READY)
+  #writes: BatchedWrites<Delivered>
   /** Queue offsets of messages that could not be written. */
   #again: number[] = []
   #againAtMs = 0
@@ -53,32 +60,30 @@ export class TimerDelivery implements BrokerService {
   #corrupt: number[] = []
   #corruptAtMs = 0
   /** Due messages, in their order. The first one waits for the disk. */
-  #unread: Omit<ReadyTimer, 'dueMs'>[] = []
+  #unread: number[] = []
   readonly #messageWait: ReadWait
   readonly #windowWait: ReadWait
 
   constructor(context: BrokerContext) {
     this.#context = context
+    this.#writes = this.#newWrites()
     this.#messageWait = context.store.reads.newWait()
     this.#windowWait = context.store.reads.newWait()
   }
 
   /** All that earlier leaders delivered has been dispatched here. */
   start(): void {
-    this.#epoch += 1
-    this.#inFlight = 0
-    this.#inFlightBytes = 0
+    this.#writes = this.#newWrites()
     this.#again = []
     this.#corrupt = []
     this.#unread = []
-    this.#ready = new ReadyTimers()
     this.#window = new TimerWindow(this.#context.store.timers)
   }
 
   stop(): void {
-    this.#epoch += 1
+    this.#writes.close()
     this.#window = undefined
-    this.#ready = new ReadyTimers()
+    this.#ready = new TimerHeap(MAX_READY)
   }
 
   measure(samples: MetricSamples): void {
@@ -87,7 +92,7 @@ export class TimerDelivery implements BrokerService {
     samples.add('rocketmq_timing_messages', timers.size, ...STORAGE, SystemTopic.TIMER)
     const nextMs = Math.min(this.#ready.nextMs, this.#window.nextMs)
     const lateMs = Math.max(0, this.#context.clock.wallMs() - nextMs)
-    const lag = this.#inFlight + this.#again.length + this.#unread.length
+    const lag = this.#writes.count + this.#again.length + this.#unread.length
     samples.add('rocketmq_timer_dequeue_lag', lag, ...STORAGE)
     samples.add('rocketmq_timer_dequeue_latency_milliseconds', lateMs, ...STORAGE)
   }
@@ -120,33 +125,32 @@ export class TimerDelivery implements BrokerService {
       left -= again.length
     }
     while (left > 0 && this.#hasCapacity()) {
-      const ready = this.#ready.takeDue(nowMs)
-      const queueOffset = ready === undefined ? window.takeDue(nowMs) : ready.queueOffset
+      const queueOffset = this.#ready.nextMs <= nowMs ? this.#ready.take() : window.takeDue(nowMs)
       if (queueOffset < 0) break
-      this.#deliverInOrder(queueOffset, nowMs, ready?.copy)
+      this.#deliverInOrder(queueOffset, nowMs)
       left -= 1
     }
     return left < MAX_PER_DUTY
   }
 
-  #deliverInOrder(queueOffset: number, nowMs: number, copy?: TimerCopy): void {
-    if (this.#unread.length === 0 && this.#deliver(queueOffset, nowMs, copy)) return
-    this.#unread.push({ queueOffset, copy })
-    if (copy === undefined) prefetchQueued(this.#context, SystemTopic.TIMER, 0, queueOffset)
+  #deliverInOrder(queueOffset: number, nowMs: number): void {
+    if (this.#unread.length === 0 && this.#deliver(queueOffset, nowMs)) return
+    this.#unread.push(queueOffset)
+    prefetchQueued(this.#context, SystemTopic.TIMER, 0, queueOffset)
   }
 
   /** Returns how many were delivered. */
   #deliverUnread(nowMs: number): number {
     if (this.#unread.length === 0 || this.#messageWait.isWaiting) return 0
     let count = 0
-    for (const { queueOffset, copy } of this.#unread) {
-      if (!this.#deliver(queueOffset, nowMs, copy)) break
+    for (const queueOffset of this.#unread) {
+      if (!this.#deliver(queueOffset, nowMs)) break
       count += 1
     }
     this.#unread.splice(0, count)
     // Their first prefetch may have brought only their units.
-    for (const { queueOffset, copy } of this.#unread.slice(0, MAX_UNREAD)) {
-      if (copy === undefined) prefetchQueued(this.#context, SystemTopic.TIMER, 0, queueOffset)
+    for (const queueOffset of this.#unread.slice(0, MAX_UNREAD)) {
+      prefetchQueued(this.#context, SystemTopic.TIMER, 0, queueOffset)
     }
     return count
   }
@@ -170,12 +174,13 @@ export class TimerDelivery implements BrokerService {
 
   #makeReady(window: TimerWindow, nowMs: number): boolean {
     let count = 0
-    while (count < MADE_READY_PER_DUTY && this.#ready.hasCapacity) {
+    while (count < MADE_READY_PER_DUTY && !this.#ready.isFull) {
       const dueMs = window.nextMs
       if (dueMs <= nowMs) break
       const queueOffset = window.takeDue(nowMs + READY_AHEAD_MS)
       if (queueOffset < 0) break
-      this.#ready.add(this.#prepare(queueOffset, dueMs))
+      this.#ready.add(dueMs, queueOffset)
+      prefetchQueued(this.#context, SystemTopic.TIMER, 0, queueOffset)
       count += 1
     }
     return count > 0
@@ -191,7 +196,7 @@ export class TimerDelivery implements BrokerService {
     )
     if (window === undefined || timers.floor >= timers.maxOffset || !this.#hasCapacity())
       return againMs
-    const aheadMs = this.#ready.hasCapacity ? READY_AHEAD_MS : 0
+    const aheadMs = this.#ready.isFull ? 0 : READY_AHEAD_MS
     const searchMs = this.#windowWait.isWaiting ? Number.POSITIVE_INFINITY : window.searchMs
     const nextMs = Math.min(this.#ready.nextMs, window.nextMs - aheadMs, searchMs)
     return Math.min(againMs, clock.monotonicMs() + nextMs - clock.wallMs())
@@ -199,41 +204,25 @@ export class TimerDelivery implements BrokerService {
 
   #hasCapacity(): boolean {
     if (this.#unread.length >= MAX_UNREAD) return false
-    const count = this.#inFlight + this.#again.length
-    return count < MAX_IN_FLIGHT && this.#inFlightBytes < MAX_IN_FLIGHT_BYTES
-  }
-
-  /** A result without a copy is read again when it is due. */
-  #prepare(queueOffset: number, dueMs: number): ReadyTimer {
-    const waiting = this.#context.store.reads.prefetch(() => readTimer(this.#context, queueOffset))
-    const isOnTime =
-      typeof waiting === 'object' &&
-      timerDueMs(waiting.propertiesText, waiting.storeTimestampMs) <= dueMs
-    const copy = isOnTime ? deliveredCopy(this.#context, waiting, dueMs) : undefined
-    return { dueMs, queueOffset, copy: copy?.lightOffsets === undefined ? copy : undefined }
+    const count = this.#writes.count + this.#again.length
+    return count < MAX_IN_FLIGHT && this.#writes.sizeBytes < MAX_IN_FLIGHT_BYTES
   }
 
   /** False: the message must be read first, and nothing was done. */
-  #deliver(queueOffset: number, nowMs: number, ready?: TimerCopy): boolean {
-    const { store, recalls, topics } = this.#context
+  #deliver(queueOffset: number, nowMs: number): boolean {
+    const { store, recalls } = this.#context
     if (store.timers.isDone(queueOffset)) return true
     if (recalls.isInFlight(queueOffset)) {
       this.#tryAgain(queueOffset)
       return true
     }
-    // The topic may have changed since the copy was prepared.
-    const isValid =
-      ready &&
-      ready.queueId < openQueuesOf(ready.topic, topics) &&
-      !store.state.deletions.covers(ready.topic, ready.waitedAt ?? 0)
-    if (isValid && this.#write(queueOffset, ready)) return true
-    const read = (): StoredMessage | Missing => readTimer(this.#context, queueOffset)
+    const read = (): MessageView | Missing => readTimer(this.#context, queueOffset)
     const waiting = store.reads.attempt(this.#messageWait, read)
     if (waiting !== PENDING) this.#deliverRead(queueOffset, waiting, nowMs)
     return waiting !== PENDING
   }
 
-  #deliverRead(queueOffset: number, waiting: StoredMessage | Missing, nowMs: number): void {
+  #deliverRead(queueOffset: number, waiting: MessageView | Missing, nowMs: number): void {
     if (waiting === 'gone') {
       // Otherwise it would block log retention permanently.
       if (isAlone(this.#context.settings)) this.#write(queueOffset, this.#endOf(queueOffset))
@@ -244,7 +233,7 @@ export class TimerDelivery implements BrokerService {
       return
     }
     // The message was unreadable when it was scanned, so its due time was unknown.
-    const dueMs = timerDueMs(waiting.propertiesText, waiting.storeTimestampMs)
+    const dueMs = timerDueMs(waiting.properties, waiting.storeTimestampMs)
     if (dueMs > nowMs) {
       this.#window?.add(dueMs, queueOffset)
       return
@@ -264,29 +253,28 @@ export class TimerDelivery implements BrokerService {
   #write(queueOffset: number, { topic, queueId, bytes, lightOffsets }: TimerCopy): boolean {
     const slot = this.#context.topics.slotOf(topic, queueId)
     if (slot < 0) return false
-    const epoch = this.#epoch
-    const sizeBytes = bytes.length
-    const { changes, port } = this.#context
+    const { changes, recalls } = this.#context
     const isAccepted =
       !changes.isBeingDeleted(topic) &&
-      port.append(slot, bytes, (result) => {
-        lightOffsets?.settle(result.ok)
-        if (epoch !== this.#epoch) return
-        this.#inFlight -= 1
-        this.#inFlightBytes -= sizeBytes
-        this.#context.recalls.release(queueOffset, result.ok)
-        if (result.ok) {
-          this.#context.store.timers.add(queueOffset)
-          this.#context.stats.add(StatName.TIMED_NUMS, topic, 1)
-        } else this.#tryAgain(queueOffset)
-      })
-    if (isAccepted) {
-      lightOffsets?.take()
-      this.#context.recalls.hold(queueOffset)
-      this.#inFlight += 1
-      this.#inFlightBytes += sizeBytes
-    } else this.#tryAgain(queueOffset)
+      this.#writes.add({ queueOffset, topic }, slot, bytes, lightOffsets)
+    if (isAccepted) recalls.hold(queueOffset)
+    else this.#tryAgain(queueOffset)
     return true
+  }
+
+  #newWrites(): BatchedWrites<Delivered> {
+    return new BatchedWrites(this.#context.port, (timers, result) => this.#written(timers, result))
+  }
+
+  #written(timers: readonly Delivered[], result: AppendResult): void {
+    const { recalls, stats, store } = this.#context
+    for (const { queueOffset, topic } of timers) {
+      recalls.release(queueOffset, result.ok)
+      if (result.ok) {
+        store.timers.add(queueOffset)
+        stats.add(StatName.TIMED_NUMS, topic, 1)
+      } else this.#tryAgain(queueOffset)
+    }
   }
 
   #tryAgain(queueOffset: number): void {

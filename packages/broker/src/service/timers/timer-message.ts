@@ -2,7 +2,9 @@
  * The format of timer messages: the properties that request a delivery time, routing to the timer
  * topic, and the recall handle. Remarks and properties match RocketMQ's.
  */
+
 import { isRetryTopic, PropertyName, ResponseCode, SystemTopic } from '@ringledger/protocol'
+import type { Properties } from '@ringledger/protocol/internal'
 import { TIMER_STEP_MS } from '@ringledger/store'
 import { timerMark } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
@@ -51,7 +53,7 @@ export function dropElapsedTimer(properties: Map<string, string>): void {
   properties.delete(PropertyName.TIMER_DELAY_MS)
 }
 
-export function dropTimerProperties(properties: Map<string, string>): void {
+export function dropTimerProperties(properties: Properties): void {
   for (const name of WANTED) properties.delete(name)
 }
 

@@ -5,6 +5,7 @@
  * Invariant: nothing is delivered twice, neither a message that RocketMQ delivered nor one that an
  * earlier leader rewrote before it failed.
  */
+
 import {
   type ConsumeQueueUnit,
   decodeMessage,
@@ -12,6 +13,7 @@ import {
   type StoredMessage,
   SystemTopic,
 } from '@ringledger/protocol'
+import { MessageView } from '@ringledger/protocol/internal'
 import { messagesWithKey, orWhenCorrupt, PENDING, type ReadWait } from '@ringledger/store'
 import { isCount, timerMark } from '@ringledger/store/state'
 import { isAlone } from '../../settings/node-settings.ts'
@@ -19,7 +21,7 @@ import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import { type MigratedPops, REVIVE_GROUP, type ReviveRange } from '../messages/migrated-pops.ts'
-import { encodeAgain } from '../messages/put-message.ts'
+import { encodeCopy } from '../messages/put-message.ts'
 import { type ApacheTimers, readApacheTimers } from './apache-timers.ts'
 import { timerTombstoneMessage } from './timer-copy.ts'
 
@@ -139,10 +141,12 @@ export class TimerMigration implements BrokerService {
     const { pops, plan, revived, own } = migration
     if (!migration.isPlanStored) this.#storePlan(migration)
     else if (pops.isFull) return this.#writePops(pops)
-    else if (revived.length > 0) this.#scanRevived(revived, (message) => pops.take(message))
+    else if (revived.length > 0)
+      this.#scanRevived(revived, (message) => pops.take(decodeMessage(message.bytes, 0)))
     else if (migration.at < plan.end) this.#scan(migration)
     else if (migration.next < migration.found.length) this.#write(migration)
-    else if (own.length > 0) this.#scanRevived(own, (message) => pops.takeOwn(message))
+    else if (own.length > 0)
+      this.#scanRevived(own, (message) => pops.takeOwn(decodeMessage(message.bytes, 0)))
     else if (!pops.isEmpty) return this.#writePops(pops)
     else this.#finish(migration)
     return true
@@ -196,16 +200,20 @@ export class TimerMigration implements BrokerService {
   /** This broker moves the offsets of the revive queues, so the next leader needs the old ones. */
   #storePlan(migration: Migration): void {
     const { plan } = migration
-    const tombstone = timerTombstoneMessage(this.#context, plan.end - 1, BEGUN_KEY)
-    const message = { ...decodeMessage(tombstone, 0), body: JSON.stringify(plan) }
-    this.#append(encodeAgain(this.#context, message), () => {
+    const tombstone = timerTombstoneMessage(
+      this.#context,
+      plan.end - 1,
+      BEGUN_KEY,
+      JSON.stringify(plan),
+    )
+    this.#append(tombstone, () => {
       migration.isPlanStored = true
       this.#context.offsets.pinnedGroup = undefined
     })
   }
 
   /** Visits the next records of the first range, and removes them from `ranges`. */
-  #scanRevived(ranges: ReviveRange[], visit: (message: StoredMessage) => void): void {
+  #scanRevived(ranges: ReviveRange[], visit: (message: MessageView) => void): void {
     const [topic, queueId, from, end] = ranges[0] as ReviveRange
     const first = Math.max(from, this.#context.store.queues.minOffset(topic, queueId))
     const to = Math.min(end, first + READ_PER_DUTY)
@@ -269,7 +277,8 @@ export class TimerMigration implements BrokerService {
       if (cancelled !== undefined) {
         if (migration.cancelled.size < MAX_CANCELLED) migration.cancelled.add(outMs + cancelled)
       } else if (!migration.apache.hasDelivered(migration.at, Number(outMs))) {
-        if (!migration.pops.take(message)) migration.found.push(migration.at)
+        if (!migration.pops.take(decodeMessage(message.bytes, 0)))
+          migration.found.push(migration.at)
       }
     }
   }
@@ -317,7 +326,8 @@ export class TimerMigration implements BrokerService {
   #copyOf(queueOffset: number, { cancelled }: Migration): Buffer | undefined {
     const message = this.#read(queueOffset)
     if (message === undefined) return undefined
-    const properties = new Map(message.properties)
+    const copy = message.copyTo(SystemTopic.TIMER, 0)
+    const { properties } = copy
     const outMs = properties.get(PropertyName.TIMER_OUT_MS) ?? ''
     const key = properties.get(PropertyName.UNIQ_KEY) ?? ''
     const topic = properties.get(PropertyName.REAL_TOPIC) ?? ''
@@ -325,14 +335,9 @@ export class TimerMigration implements BrokerService {
     const isWrittenAgain = (): boolean => key !== '' && this.#isWrittenAgain(message, topic, key)
     if (this.#unlessLost(false, isWrittenAgain)) return undefined
     properties.set(PropertyName.TIMER_ROLL_TIMES, String(rollTimesOf(message) + 1))
+    copy.preparedTransactionOffset = timerMark(true, -1)
     try {
-      return encodeAgain(this.#context, {
-        ...message,
-        topic: SystemTopic.TIMER,
-        queueId: 0,
-        properties,
-        preparedTransactionOffset: timerMark(true, -1),
-      })
+      return Buffer.from(encodeCopy(this.#context, copy))
     } catch (error) {
       if (!(error instanceof RequestError)) throw error
       this.#context.log(
@@ -345,7 +350,7 @@ export class TimerMigration implements BrokerService {
   }
 
   /** Whether the message was delivered, rolled or already migrated. */
-  #isWrittenAgain(message: StoredMessage, topic: string, key: string): boolean {
+  #isWrittenAgain(message: MessageView, topic: string, key: string): boolean {
     const { physicalOffset } = message
     for (const other of messagesWithKey(this.#context, SystemTopic.TIMER, key)) {
       const isLater = other.physicalOffset > physicalOffset
@@ -365,14 +370,14 @@ export class TimerMigration implements BrokerService {
     queueOffset: number,
     topic: string = SystemTopic.TIMER,
     queueId = 0,
-  ): StoredMessage | undefined {
+  ): MessageView | undefined {
     const { queues, reader } = this.#context.store
     const unit = this.#unit
     if (!queues.find(topic, queueId)?.unitAt(queueOffset, unit)) return undefined
     const { physicalOffset, sizeBytes } = unit
     return this.#unlessLost(undefined, () => {
       const bytes = Buffer.allocUnsafe(sizeBytes)
-      return reader.read(physicalOffset, sizeBytes, bytes, 0) ? decodeMessage(bytes, 0) : undefined
+      return reader.read(physicalOffset, sizeBytes, bytes, 0) ? new MessageView(bytes) : undefined
     })
   }
 
@@ -382,7 +387,7 @@ export class TimerMigration implements BrokerService {
   }
 }
 
-function rollTimesOf({ properties }: StoredMessage): number {
+function rollTimesOf({ properties }: Pick<MessageView, 'properties'>): number {
   return Number(properties.get(PropertyName.TIMER_ROLL_TIMES) ?? 0)
 }
 

@@ -4,12 +4,14 @@
  * of the log is rewritten. Segments that are mostly pending stay, because moving them frees no
  * space. Messages with a delay level count too; `DelaySchedule` carries them forward.
  */
-import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
+
+import { PropertyName, SystemTopic } from '@ringledger/protocol'
+import type { MessageView } from '@ringledger/protocol/internal'
 import { PENDING, type ReadWait } from '@ringledger/store'
 import { timerMark } from '@ringledger/store/state'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext, Needs } from '../context/context.ts'
-import { encodeAgain } from '../messages/put-message.ts'
+import { encodeCopy } from '../messages/put-message.ts'
 import { type Missing, prefetchQueued } from '../messages/read-or-repair.ts'
 import { isOfDeletedTopic } from '../messages/real-queue.ts'
 import type { DelaySchedule } from './schedule.ts'
@@ -200,8 +202,7 @@ export class TimerMover implements BrokerService {
 
   #moveChosen(): true {
     for (; this.#chosen.length > 0; this.#chosen.shift()) {
-      const read = (): StoredMessage | Missing =>
-        readTimer(this.#context, this.#chosen[0] as number)
+      const read = (): MessageView | Missing => readTimer(this.#context, this.#chosen[0] as number)
       const waiting = this.#context.store.reads.attempt(this.#wait, read)
       if (waiting === PENDING) break
       if (typeof waiting !== 'string') this.#move(waiting)
@@ -209,25 +210,21 @@ export class TimerMover implements BrokerService {
     return true
   }
 
-  #move(waiting: StoredMessage): void {
+  #move(waiting: MessageView): void {
     const { queueOffset } = waiting
     const { store, recalls, clock, port, topics } = this.#context
     if (store.timers.isDone(queueOffset) || recalls.isInFlight(queueOffset)) return
-    const properties = new Map(waiting.properties)
+    const copy = waiting.copyTo(SystemTopic.TIMER, 0)
+    const { properties } = copy
     const isSoon = Number(properties.get(PropertyName.TIMER_OUT_MS)) < clock.wallMs() + SOON_MS
     if (isSoon && !this.#context.diskFull()) return
     const times = Number(properties.get(PropertyName.TIMER_ROLL_TIMES) ?? 0)
     properties.set(PropertyName.TIMER_ROLL_TIMES, String(times + 1))
+    copy.preparedTransactionOffset = timerMark(true, queueOffset)
     // A copy would follow the deletion in the log, and so belong to a new topic of that name.
     const bytes = isOfDeletedTopic(waiting, this.#context)
       ? timerTombstoneOf(this.#context, waiting).bytes
-      : encodeAgain(this.#context, {
-          ...waiting,
-          topic: SystemTopic.TIMER,
-          queueId: 0,
-          properties,
-          preparedTransactionOffset: timerMark(true, queueOffset),
-        })
+      : encodeCopy(this.#context, copy)
     const epoch = this.#epoch
     const slot = topics.slotOf(SystemTopic.TIMER, 0)
     const isAccepted = port.appendForRetention(slot, bytes, ({ ok }) => {

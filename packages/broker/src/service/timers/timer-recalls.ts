@@ -2,10 +2,12 @@
  * Cancels pending timer messages. The stored recall carries a mark that its target is done.
  * Invariant: a message whose recall was confirmed is never delivered.
  */
+
 import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
 import { messagesWithKey, orWhenCorrupt, PENDING, type ReadWait } from '@ringledger/store'
 import { carriedMarkOf, doneOffsetOfMark, isWaitingMark, timerMark } from '@ringledger/store/state'
 import type { AppendResult } from '../../shared/core-port-api.ts'
+import { OffsetMap } from '../../shared/offset-map.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { StoreView } from '../context/store-view.ts'
 
@@ -39,7 +41,7 @@ export class TimerRecalls implements BrokerService {
   readonly #readWait: ReadWait
   #waiting: { readonly position: number; readonly recall: Recall }[] = []
   /** Queue offsets of messages that are being recalled, moved or delivered. */
-  readonly #inFlight = new Set<number>()
+  readonly #inFlight = new OffsetMap<true>()
   /** Recalls that are blocked because one of their `targets` is in flight. */
   #blocked: { readonly recall: Recall; readonly targets: readonly number[] }[] = []
   /**
@@ -59,7 +61,7 @@ export class TimerRecalls implements BrokerService {
 
   /** Locks the message for a move or a delivery, until `release`. */
   hold(queueOffset: number): void {
-    this.#inFlight.add(queueOffset)
+    this.#inFlight.set(queueOffset, true)
   }
 
   release(queueOffset: number, isDelivered = false): void {
@@ -169,7 +171,7 @@ export class TimerRecalls implements BrokerService {
         if (outcome === undefined || !result.ok) outcome = result
         if (--left === 0) recall.onDone(outcome)
       }
-      this.#inFlight.add(target)
+      this.#inFlight.set(target, true)
       if (!recall.write(timerMark(false, target), finish)) finish({ ok: false, code: 'BUSY' })
     }
   }

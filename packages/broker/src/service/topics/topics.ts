@@ -17,6 +17,7 @@ import {
   isDeduplicated,
   isPaused,
   isSharedStatic,
+  parseDelayLevels,
   type StateRecord,
   type TopicConfig,
 } from '@ringledger/store/state'
@@ -47,6 +48,7 @@ export interface TopicsDependencies {
 export class Topics implements BrokerService {
   readonly runsOn = 'every node'
   readonly #dependencies: TopicsDependencies
+  readonly #delayLevelCount: number
   readonly #slots = new QueueSlots()
   readonly #creations = new Map<string, OnChange[]>()
   /** Topics changed since the last report. The first report is sent even if it is empty. */
@@ -55,6 +57,7 @@ export class Topics implements BrokerService {
 
   constructor(dependencies: TopicsDependencies) {
     this.#dependencies = dependencies
+    this.#delayLevelCount = parseDelayLevels(dependencies.settings.messageDelayLevel).length
     for (const config of dependencies.table.values()) this.#publish(config)
   }
 
@@ -162,6 +165,24 @@ export class Topics implements BrokerService {
     for (const config of this.all()) if (isDeduplicated(config)) this.#publish(config)
   }
 
+  /** Call it when settings have changed. */
+  onSettings(): void {
+    for (const topic of this.#waitLimits().keys()) {
+      const config = this.get(topic)
+      if (config !== undefined) this.#tellCore(config)
+    }
+  }
+
+  /** See `PublishedTopic.waitLimit`. */
+  #waitLimits(): Map<string, number> {
+    const { settings } = this.#dependencies
+    return new Map([
+      [SystemTopic.SCHEDULE, this.#delayLevelCount],
+      [SystemTopic.TIMER, settings.timerWheelEnable ? settings.timerMaxDelaySec * 1000 : 0],
+      [SystemTopic.TRANS_HALF, settings.rejectTransactionMessage ? 0 : 1],
+    ])
+  }
+
   #noteChange(topic: string): void {
     this.#changed.add(topic)
     this.#isReported = false
@@ -174,8 +195,13 @@ export class Topics implements BrokerService {
   }
 
   #publish(config: TopicConfig): void {
+    this.#noteChange(config.topicName)
+    this.#tellCore(config)
+  }
+
+  #tellCore(config: TopicConfig): void {
     const topic = config.topicName
-    this.#noteChange(topic)
+    const waitLimit = this.#waitLimits().get(topic)
     const queueCount = Math.max(config.readQueueNums, config.writeQueueNums, 1)
     const hasMoved = this.#slots.assign(topic, queueCount)
     const range = this.#slots.rangeOf(topic)
@@ -190,7 +216,8 @@ export class Topics implements BrokerService {
       readQueueNums: config.readQueueNums,
       writeQueueNums: config.writeQueueNums,
       perm: config.perm,
-      fast: this.#isFast(config),
+      fast: waitLimit === undefined && this.#isFast(config),
+      ...(waitLimit === undefined ? {} : { waitLimit }),
       ...(isDeduplicated(config) ? { onceHash: topicPrefixHash(topic) } : {}),
       ...(nextOffsets === undefined ? {} : { nextOffsets }),
     })

@@ -71,12 +71,10 @@ test('a commit is not repeated at the next leader, however far the clock was set
   const half = sendHalf(broker, 'once')
   assert.ok(half)
   broker.clock.jump(-86_400_000)
-  let appends = 0
-  broker.port.failWith = () => (appends++ === 0 ? undefined : 'BUSY')
+  broker.port.storedOfBatch = 1
   end(broker, half, COMMIT)
   assert.deepEqual([delivered(broker), messagesOf(broker, OP_TOPIC)], [['once'], []])
   broker.follow(2)
-  broker.port.failWith = () => undefined
   broker.lead(3)
   assert.equal(end(broker, half, COMMIT), 0)
   assert.deepEqual(delivered(broker), ['once'])

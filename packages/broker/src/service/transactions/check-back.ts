@@ -3,7 +3,9 @@
  * passes once over the open half messages, a bounded number per duty. Decides when and how often a
  * transaction is checked, and when it is abandoned.
  */
-import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
+
+import { PropertyName, SystemTopic } from '@ringledger/protocol'
+import type { MessageView } from '@ringledger/protocol/internal'
 import { CorruptLogError, PENDING, type ReadWait } from '@ringledger/store'
 import type { BrokerContext } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
@@ -119,7 +121,7 @@ export class CheckBack {
         sizeBytes += half.totalSize
       }
       // The message is beyond repair, and would block retention permanently.
-      if (half === 'gone') this.#outcomes.end(offset, () => {})
+      if (half === 'gone') this.#completions.endLost(offset)
       eviction.next = offset + 1
     }
   }
@@ -142,7 +144,7 @@ export class CheckBack {
   }
 
   /** The half message, and all that abandoning it reads, if that is due. */
-  #read(offset: number, isEvicted: boolean): StoredMessage | Missing | typeof PENDING {
+  #read(offset: number, isEvicted: boolean): MessageView | Missing | typeof PENDING {
     return this.#context.store.reads.attempt(this.#wait, () => {
       const half = readWaiting(this.#context, SystemTopic.TRANS_HALF, 0, offset)
       if (typeof half === 'object' && (isEvicted || this.#isOverdue(half))) {
@@ -152,11 +154,11 @@ export class CheckBack {
     })
   }
 
-  #ageMs(half: StoredMessage): number {
+  #ageMs(half: MessageView): number {
     return this.#ages.ageMs(half.queueOffset, half.storeTimestampMs, this.#halves.maxOffset)
   }
 
-  #isOverdue(half: StoredMessage): boolean {
+  #isOverdue(half: MessageView): boolean {
     const { settings } = this.#context
     const isExpired = this.#ageMs(half) > settings.fileReservedTime * HOUR_MS
     return isExpired || this.#checksOf(half) >= settings.transactionCheckMax
@@ -169,7 +171,7 @@ export class CheckBack {
   }
 
   /** Returns false if the half message must be retried. */
-  #check(half: StoredMessage): boolean {
+  #check(half: MessageView): boolean {
     const { settings } = this.#context
     const checks = this.#checksOf(half)
     if (this.#isOverdue(half)) return this.#abandon(half, `after ${checks} checks`)
@@ -179,25 +181,25 @@ export class CheckBack {
     return true
   }
 
-  #checksOf({ properties, queueOffset }: StoredMessage): number {
+  #checksOf({ properties, queueOffset }: MessageView): number {
     const before = Number(properties.get(PropertyName.TRANSACTION_CHECK_TIMES) ?? 0) || 0
     return before + this.#outcomes.table.checksOf(queueOffset)
   }
 
   /** The check counts even if no producer is connected, as in RocketMQ. */
-  #sendCheck(half: StoredMessage, checks: number): void {
+  #sendCheck(half: MessageView, checks: number): void {
     const connectionId = this.#producerOf(half)
     if (connectionId === undefined) return
     this.#sentBytes += sendCheck(this.#context, connectionId, half, checks)
   }
 
-  #producerOf(half: StoredMessage): number | undefined {
+  #producerOf(half: MessageView): number | undefined {
     const producers = producersToCheck(half, this.#context)
     this.#turn += 1
     return producers[this.#turn % producers.length]
   }
 
-  #abandon(half: StoredMessage, reason: string): boolean {
+  #abandon(half: MessageView, reason: string): boolean {
     if (!hasAbandonedTopic(this.#context)) return false
     const { log } = this.#context
     const key = half.properties.get(PropertyName.UNIQ_KEY)

@@ -1,15 +1,12 @@
 /** Selects producers for a check-back, and sends them CHECK_TRANSACTION_STATE (39). */
-import {
-  offsetMessageIdOfHost,
-  PropertyName,
-  RequestCode,
-  type StoredMessage,
-  SystemTopic,
-} from '@ringledger/protocol'
+
+import { offsetMessageIdOfHost, PropertyName, RequestCode, SystemTopic } from '@ringledger/protocol'
+import type { MessageView } from '@ringledger/protocol/internal'
 import { topicNeed } from '../context/authorize.ts'
 import type { Needs } from '../context/context.ts'
-import { encodeAgain } from '../messages/put-message.ts'
+import { encodeCopy } from '../messages/put-message.ts'
 import { readWaiting } from '../messages/read-or-repair.ts'
+import { movedHalf } from './half-message.ts'
 
 /** A producer that gets more than it can read loses its connection. */
 export const CHECK_BYTES_PER_MS: number = 10 * 1024
@@ -20,7 +17,7 @@ export const MAX_BYTES_AT_ONCE: number = 1024 * 1024
 export function halfAt(
   context: Needs<'log' | 'settings' | 'store'>,
   offset: number,
-): StoredMessage | undefined {
+): MessageView | undefined {
   const half = readWaiting(context, SystemTopic.TRANS_HALF, 0, offset)
   return typeof half === 'string' ? undefined : half
 }
@@ -32,7 +29,7 @@ export function halfAt(
  * on two streams can deadlock the Java gRPC client.
  */
 export function producersToCheck(
-  { properties }: StoredMessage,
+  { properties }: MessageView,
   { access, producers }: Needs<'access' | 'producers'>,
   among?: ReadonlySet<number>,
 ): number[] {
@@ -53,7 +50,7 @@ export function producersToCheck(
 export function sendCheck(
   context: Needs<'calls' | 'settings' | 'storeHost'>,
   connectionId: number,
-  half: StoredMessage,
+  half: MessageView,
   checks: number,
 ): number {
   const { calls, settings, storeHost } = context
@@ -68,12 +65,9 @@ export function sendCheck(
     offsetMsgId: offsetMessageIdOfHost(storeHost, physicalOffset),
     bname: settings.brokerName,
   }
-  const body = encodeAgain(context, {
-    ...half,
-    topic: properties.get(PropertyName.REAL_TOPIC) ?? '',
-    queueId: Number(properties.get(PropertyName.REAL_QUEUE_ID)) || 0,
-    properties: new Map(properties).set(PropertyName.TRANSACTION_CHECK_TIMES, String(checks)),
-  })
+  const copy = movedHalf(half, properties.get(PropertyName.REAL_TOPIC) ?? '', checks)
+  copy.queueId = Number(properties.get(PropertyName.REAL_QUEUE_ID)) || 0
+  const body = encodeCopy(context, copy)
   calls.notify(connectionId, RequestCode.CHECK_TRANSACTION_STATE, ext, body)
   return body.length
 }

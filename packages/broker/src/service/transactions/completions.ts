@@ -1,22 +1,22 @@
 /**
- * Completes transactions: writes the committed or abandoned message, if any, and then the op
- * message. Invariants: a transaction is completed once, however often that is requested; the op
- * message is written only after the message itself has committed.
+ * Completes transactions: writes the committed or abandoned message, if any, and the op message.
+ * Invariants: a transaction is completed once, however often that is requested; the op message
+ * follows the message in one batch, so it never commits without it.
  */
-import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
+
+import { PropertyName, SystemTopic } from '@ringledger/protocol'
+import type { MessageCopy, MessageView } from '@ringledger/protocol/internal'
 import { orWhenCorrupt } from '@ringledger/store'
 import { isDeduplicated } from '@ringledger/store/state'
 import type { AppendResult } from '../../shared/core-port-api.ts'
+import { OffsetMap } from '../../shared/offset-map.ts'
 import type { Needs } from '../context/context.ts'
-import {
-  appendFailure,
-  appendMessage,
-  encodeAgain,
-  type OutgoingMessage,
-} from '../messages/put-message.ts'
-import { isSameMessage } from '../messages/same-message.ts'
+import { BatchedWrites } from '../messages/batched-writes.ts'
+import { appendFailure, encodeCopy } from '../messages/put-message.ts'
+import { isSameMessage, type MessageContent } from '../messages/same-message.ts'
 import { wasAbandoned } from './abandoned.ts'
 import { isCopy, wasCommitted } from './half-message.ts'
+import { EndedOps } from './op-messages.ts'
 import type { OutcomeLog } from './outcome-log.ts'
 
 const MAX_IN_FLIGHT = 10_000
@@ -33,30 +33,49 @@ type TransactionCompletionsContext = Needs<
   'clock' | 'deduplicator' | 'lightQueues' | 'port' | 'store' | 'storeHost' | 'topics'
 >
 
+/** A transaction that is being completed. */
+interface Ending {
+  readonly halfOffset: number
+  readonly onEnded: OnEnded
+  /** Later requests for the same transaction. */
+  others?: OnEnded[]
+  /** What is written before the op message. `late`: a commit of an abandoned transaction. */
+  writes: 'nothing' | 'commit' | 'abandoned' | 'late'
+  /** Releases its claim in a topic with deduplication. */
+  release?: () => void
+}
+
 export class TransactionCompletions {
   readonly #context: TransactionCompletionsContext
   readonly #outcomes: OutcomeLog
   /** By offset of the half message. */
-  readonly #inFlight = new Map<number, OnEnded[]>()
-  #inFlightBytes = 0
+  readonly #inFlight = new OffsetMap<Ending>()
+  readonly #writes: BatchedWrites<Ending>
+  readonly #ops: EndedOps
   /** Transactions that were committed after being abandoned. */
   readonly #late = new Set<number>()
   /**
    * Transactions abandoned by this leader, with the log position from which the key index shows it.
    */
   readonly #abandoned = new Map<number, number>()
-  /** Their messages are written, but no op message yet. */
-  #owed: number[] = []
+  /** They need only an op message, which was rejected. */
+  #owed: Ending[] = []
   #retryAtMs = Number.POSITIVE_INFINITY
   #isClosed = false
 
   constructor(context: TransactionCompletionsContext, outcomes: OutcomeLog) {
     this.#context = context
     this.#outcomes = outcomes
+    this.#writes = new BatchedWrites(context.port, (...done) => this.#written(done[0], done[1]))
+    this.#ops = new EndedOps(context)
   }
 
   get nextMs(): number {
     return this.#retryAtMs
+  }
+
+  get hasCapacity(): boolean {
+    return this.#writes.sizeBytes <= MAX_IN_FLIGHT_BYTES && this.#inFlight.size < MAX_IN_FLIGHT
   }
 
   isEnding(halfOffset: number): boolean {
@@ -64,7 +83,7 @@ export class TransactionCompletions {
   }
 
   /** For an attempt: reads all that `end` may read, so that it does not wait for the disk. */
-  preload(half: StoredMessage): void {
+  preload(half: MessageView): void {
     if (this.isEnding(half.queueOffset)) return
     const hasEnded = this.#outcomes.table.hasEnded(half.queueOffset)
     orWhenCorrupt(false, () => (hasEnded ? this.#isAbandoned(half) : this.#isDone(half)))
@@ -74,41 +93,42 @@ export class TransactionCompletions {
    * Completes a transaction; `result`, if any, replaces its half message.
    * @throws RequestError when nothing was written; then `onEnded` is not called.
    */
-  end(half: StoredMessage, result: OutgoingMessage | undefined, onEnded: OnEnded): void {
+  end(half: MessageView, result: MessageCopy | undefined, onEnded: OnEnded): void {
     const { queueOffset } = half
-    const waiters = this.#inFlight.get(queueOffset)
-    if (waiters !== undefined) {
-      if (waiters.length >= MAX_WAITERS) throw appendFailure('BUSY')
-      waiters.push((failure) => {
-        const isOvertaken = result !== undefined && this.#abandoned.has(queueOffset)
-        if (failure === undefined && isOvertaken) this.#endLate(half, result, onEnded)
-        else onEnded(failure)
-      })
+    const known = this.#inFlight.get(queueOffset)
+    if (known !== undefined) {
+      this.#join(known, result, onEnded)
       return
     }
-    const isFull = this.#inFlightBytes > MAX_IN_FLIGHT_BYTES
-    if (isFull || this.#inFlight.size >= MAX_IN_FLIGHT) throw appendFailure('BUSY')
-    if (this.#outcomes.table.hasEnded(queueOffset)) {
-      if (result === undefined || !this.#isAbandoned(half)) {
-        onEnded(undefined)
-        return
-      }
-      this.#write(queueOffset, result, () => this.#finishLate(queueOffset))
-      this.#inFlight.set(queueOffset, [onEnded])
+    if (!this.hasCapacity) throw appendFailure('BUSY')
+    const hasEnded = this.#outcomes.table.hasEnded(queueOffset)
+    if (hasEnded && (result === undefined || !this.#isAbandoned(half))) {
+      onEnded(undefined)
       return
     }
-    const isDone = this.#isDone(half)
-    if (result !== undefined && !isDone) {
-      this.#write(queueOffset, result, () => {
-        if (this.#abandoned.size >= 2 * MAX_IN_FLIGHT)
-          this.#abandoned.delete(this.#abandoned.keys().next().value as number)
-        if (result.topic === SystemTopic.TRANS_CHECK_MAX_TIME)
-          this.#abandoned.set(queueOffset, this.#context.store.appendedPosition)
-        this.#writeOp(queueOffset)
-      })
+    const ending: Ending = { halfOffset: queueOffset, onEnded, writes: 'nothing' }
+    const message = !hasEnded && this.#isDone(half) ? undefined : result
+    this.#inFlight.set(queueOffset, ending)
+    if (message === undefined) {
+      this.#writeOp(ending)
+      return
     }
-    this.#inFlight.set(queueOffset, [onEnded])
-    if (result === undefined || isDone) this.#writeOp(queueOffset)
+    const isAbandoned = message.topic === SystemTopic.TRANS_CHECK_MAX_TIME
+    ending.writes = hasEnded ? 'late' : isAbandoned ? 'abandoned' : 'commit'
+    try {
+      this.#write(ending, message)
+    } catch (error) {
+      this.#inFlight.delete(queueOffset)
+      throw error
+    }
+  }
+
+  /** Ends a transaction whose half message cannot be read. */
+  endLost(halfOffset: number): void {
+    if (this.isEnding(halfOffset)) return
+    const ending: Ending = { halfOffset, onEnded: () => {}, writes: 'nothing' }
+    this.#inFlight.set(halfOffset, ending)
+    this.#writeOp(ending)
   }
 
   /** Retries rejected op messages. */
@@ -117,20 +137,30 @@ export class TransactionCompletions {
     this.#retryAtMs = Number.POSITIVE_INFINITY
     const owed = this.#owed
     this.#owed = []
-    for (const offset of owed) this.#writeOp(offset)
+    for (const ending of owed) this.#writeOp(ending)
     return true
   }
 
   /** Leadership was lost. Writes in flight may or may not take effect. */
   close(): void {
     this.#isClosed = true
-    for (const offset of [...this.#inFlight.keys()]) {
-      this.#finish(offset, appendFailure('LEADERSHIP_LOST'))
-    }
+    const failure = appendFailure('LEADERSHIP_LOST')
+    for (const ending of this.#inFlight.values()) this.#finish(ending, failure)
+  }
+
+  #join(ending: Ending, result: MessageCopy | undefined, onEnded: OnEnded): void {
+    ending.others ??= []
+    if (ending.others.length + 1 >= MAX_WAITERS) throw appendFailure('BUSY')
+    result?.keep()
+    ending.others.push((failure) => {
+      const isOvertaken = result !== undefined && this.#abandoned.has(ending.halfOffset)
+      if (failure === undefined && isOvertaken) this.#endLate(result.original, result, onEnded)
+      else onEnded(failure)
+    })
   }
 
   /** A commit that arrived while the transaction was being abandoned has had no effect yet. */
-  #endLate(half: StoredMessage, result: OutgoingMessage, onEnded: OnEnded): void {
+  #endLate(half: MessageView, result: MessageCopy, onEnded: OnEnded): void {
     const fail = (error: unknown): void => onEnded(error as Error)
     const use = (): void => {
       if (this.#isClosed) throw appendFailure('LEADERSHIP_LOST')
@@ -144,13 +174,13 @@ export class TransactionCompletions {
   }
 
   /** An earlier leader may have written the message, but not the op message. */
-  #isDone(half: StoredMessage): boolean {
+  #isDone(half: MessageView): boolean {
     const mayBeDone = half.queueOffset < this.#outcomes.ownFrom || isCopy(half)
     return mayBeDone && wasCommitted(this.#context, half)
   }
 
   /** As in RocketMQ, a producer may still commit an abandoned transaction. */
-  #isAbandoned(half: StoredMessage): boolean {
+  #isAbandoned(half: MessageView): boolean {
     if (this.#late.has(half.queueOffset)) return false
     const indexedAt = this.#abandoned.get(half.queueOffset) ?? 0
     const isAbandoned =
@@ -158,77 +188,95 @@ export class TransactionCompletions {
     return isAbandoned && !wasCommitted(this.#context, half)
   }
 
-  #finishLate(halfOffset: number): void {
-    // Older ones are in the key index by now.
-    if (this.#late.size >= MAX_LATE) this.#late.clear()
-    this.#late.add(halfOffset)
-    this.#abandoned.delete(halfOffset)
-    this.#finish(halfOffset, undefined)
-  }
-
   /**
    * In a topic with deduplication, two half messages may be the same message, which the producer
    * resent after a lost response.
    */
-  #write(halfOffset: number, message: OutgoingMessage, onWritten: () => void): void {
+  #write(ending: Ending, message: MessageCopy): void {
     const { topic, properties } = message
-    const key = properties.get(PropertyName.UNIQ_KEY)
     const { topics, deduplicator } = this.#context
-    if (key === undefined || !isDeduplicated(topics.get(topic))) {
-      this.#append(halfOffset, message, onWritten)
+    const key = isDeduplicated(topics.get(topic))
+      ? properties.get(PropertyName.UNIQ_KEY)
+      : undefined
+    if (key === undefined) {
+      this.#append(ending, message)
       return
     }
+    message.keep()
     const claimed = {
       topic,
       key,
-      repeats: (stored: StoredMessage) => isSameMessage(message, stored),
+      repeats: (stored: MessageContent) => isSameMessage(message, stored),
     }
     deduplicator.claim(claimed, {
-      write: () =>
-        this.#append(halfOffset, message, onWritten, () => deduplicator.release(claimed)),
-      onStored: onWritten,
-      onFailure: () => this.#finish(halfOffset, appendFailure('BUSY')),
+      write: () => {
+        this.#append(ending, message)
+        ending.release = () => deduplicator.release(claimed)
+      },
+      onStored: () => this.#writeOp(ending),
+      onFailure: () => this.#finish(ending, appendFailure('BUSY')),
     })
   }
 
-  #append(
-    halfOffset: number,
-    message: OutgoingMessage,
-    onWritten: () => void,
-    onDone?: () => void,
-  ): void {
-    const { topic, queueId } = message
-    const lightOffsets = this.#context.lightQueues.place(message)
-    const bytes = encodeAgain(this.#context, message)
-    appendMessage(this.#context, topic, queueId, bytes, (result) => {
-      lightOffsets?.settle(result.ok)
-      this.#inFlightBytes -= bytes.length
-      onDone?.()
-      if (this.#isClosed) return
-      if (result.ok) onWritten()
-      else this.#finish(halfOffset, appendFailure(result.code))
-    })
-    lightOffsets?.take()
-    this.#inFlightBytes += bytes.length
+  /** @throws RequestError when nothing was written */
+  #append(ending: Ending, message: MessageCopy): void {
+    const { lightQueues, topics } = this.#context
+    const slot = topics.slotOf(message.topic, message.queueId)
+    const opSlot = topics.slotOf(SystemTopic.TRANS_OP_HALF, 0)
+    if (slot < 0 || opSlot < 0) throw appendFailure('CLOSED')
+    const lightOffsets = lightQueues.place(message)
+    const bytes = encodeCopy(this.#context, message)
+    if (!this.#writes.add(ending, slot, bytes, lightOffsets)) throw appendFailure('BUSY')
+    this.#writes.extend(opSlot, this.#ops.encode(ending.halfOffset))
   }
 
-  #writeOp(halfOffset: number): void {
-    const onDone = (result: AppendResult): void => {
-      if (this.#isClosed) return
-      if (result.ok) this.#finish(halfOffset, undefined)
-      else this.#writeLater(halfOffset)
-    }
-    if (!this.#outcomes.end(halfOffset, onDone)) this.#writeLater(halfOffset)
+  #writeOp(ending: Ending): void {
+    if (this.#isClosed) return
+    const slot = this.#context.topics.slotOf(SystemTopic.TRANS_OP_HALF, 0)
+    const op = this.#ops.encode(ending.halfOffset)
+    if (slot < 0 || !this.#writes.add(ending, slot, op)) this.#writeLater(ending)
   }
 
-  #writeLater(halfOffset: number): void {
-    this.#owed.push(halfOffset)
+  #writeLater(ending: Ending): void {
+    this.#owed.push(ending)
     this.#retryAtMs = this.#context.clock.monotonicMs() + RETRY_MS
   }
 
-  #finish(halfOffset: number, failure: Error | undefined): void {
-    const waiters = this.#inFlight.get(halfOffset) ?? []
-    this.#inFlight.delete(halfOffset)
-    for (const onEnded of waiters) onEnded(failure)
+  #written(endings: readonly Ending[], result: AppendResult): void {
+    for (const ending of endings) ending.release?.()
+    if (this.#isClosed) return
+    if (result.ok) {
+      this.#outcomes.onEnded(
+        endings.map(({ halfOffset }) => halfOffset),
+        result.queueOffset,
+      )
+    }
+    const failure = result.ok ? undefined : appendFailure(result.code)
+    for (const ending of endings) {
+      if (result.ok) this.#remember(ending)
+      if (!result.ok && ending.writes === 'nothing') this.#writeLater(ending)
+      else this.#finish(ending, failure)
+    }
+  }
+
+  /** What the key index does not show yet. */
+  #remember({ halfOffset, writes }: Ending): void {
+    if (writes === 'abandoned') {
+      if (this.#abandoned.size >= 2 * MAX_IN_FLIGHT)
+        this.#abandoned.delete(this.#abandoned.keys().next().value as number)
+      this.#abandoned.set(halfOffset, this.#context.store.appendedPosition)
+    } else if (writes === 'late') {
+      // Older ones are in the key index by now.
+      if (this.#late.size >= MAX_LATE) this.#late.clear()
+      this.#late.add(halfOffset)
+      this.#abandoned.delete(halfOffset)
+    }
+  }
+
+  #finish(ending: Ending, failure: Error | undefined): void {
+    if (this.#inFlight.get(ending.halfOffset) !== ending) return
+    this.#inFlight.delete(ending.halfOffset)
+    ending.onEnded(failure)
+    if (ending.others !== undefined) for (const onEnded of ending.others) onEnded(failure)
   }
 }

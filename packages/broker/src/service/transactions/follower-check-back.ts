@@ -3,7 +3,9 @@
  * responses are forwarded to the leader, which alone counts checks and abandons transactions.
  * Invariant: a follower writes nothing.
  */
-import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
+
+import { PropertyName, SystemTopic } from '@ringledger/protocol'
+import type { MessageView } from '@ringledger/protocol/internal'
 import { CorruptLogError, PENDING, type ReadWait } from '@ringledger/store'
 import type { StateRecord } from '@ringledger/store/state'
 import { followerBrokerId } from '../../settings/node-settings.ts'
@@ -128,7 +130,7 @@ export class FollowerCheckBack implements BrokerService {
   }
 
   /** Returns the number of bytes sent to the producer. */
-  #check(half: StoredMessage, checksHere: number): number {
+  #check(half: MessageView, checksHere: number): number {
     const { settings, store } = this.#context
     const { properties, queueOffset, storeTimestampMs } = half
     const waitMs = ownImmunityMs(half) ?? settings.transactionTimeOut
@@ -140,7 +142,7 @@ export class FollowerCheckBack implements BrokerService {
     return sendCheck(this.#context, connectionId, half, before + checksHere + 1)
   }
 
-  #producerOf(half: StoredMessage): number | undefined {
+  #producerOf(half: MessageView): number | undefined {
     const producers = producersToCheck(half, this.#context, this.#producers)
     this.#turn += 1
     return producers[this.#turn % producers.length]

@@ -2,19 +2,14 @@
  * Half messages: the form in which a transactional message waits in the half topic, and its
  * conversion when the transaction ends. Fields and properties match RocketMQ 5.
  */
-import {
-  decodeMessage,
-  MessageSysFlag,
-  PropertyName,
-  type StoredMessage,
-  SystemTopic,
-  transactionType,
-} from '@ringledger/protocol'
+
+import { MessageSysFlag, PropertyName, SystemTopic, transactionType } from '@ringledger/protocol'
+import { type MessageCopy, MessageView } from '@ringledger/protocol/internal'
 import { messagesWithKey } from '@ringledger/store'
 import type { Needs } from '../context/context.ts'
 import { unitOf } from '../context/store-view.ts'
 import type { OutgoingMessage } from '../messages/put-message.ts'
-import { readStoredMessage } from '../messages/read-message.ts'
+import { readStoredMessage, reusedBuffer } from '../messages/read-message.ts'
 import { dropTimerProperties } from '../timers/timer-message.ts'
 
 const { TRANSACTION_MASK, TRANSACTION_COMMIT_TYPE } = MessageSysFlag
@@ -40,50 +35,34 @@ export function toHalfMessage(message: OutgoingMessage, producerGroup: string): 
 }
 
 /** The message as consumers get it once it is committed. */
-export function toCommitted(half: StoredMessage, topic: string, queueId: number): OutgoingMessage {
-  const properties = new Map(half.properties)
-  properties.delete(PropertyName.REAL_TOPIC)
-  properties.delete(PropertyName.REAL_QUEUE_ID)
-  return {
-    ...copyOf(half, properties),
-    topic,
-    queueId,
-    sysFlag: (half.sysFlag & ~TRANSACTION_MASK) | TRANSACTION_COMMIT_TYPE,
-    preparedTransactionOffset: half.physicalOffset,
-  }
+export function toCommitted(half: MessageView, topic: string, queueId: number): MessageCopy {
+  const copy = half.copyTo(topic, queueId)
+  copy.properties.delete(PropertyName.REAL_TOPIC)
+  copy.properties.delete(PropertyName.REAL_QUEUE_ID)
+  copy.sysFlag = (half.sysFlag & ~TRANSACTION_MASK) | TRANSACTION_COMMIT_TYPE
+  copy.preparedTransactionOffset = half.physicalOffset
+  return copy
 }
 
-/** A copy for another system topic, with the number of checks so far. */
-export function movedHalf(half: StoredMessage, topic: string, checks: number): OutgoingMessage {
-  const properties = new Map(half.properties)
-  properties.set(PropertyName.TRANSACTION_CHECK_TIMES, String(checks))
-  return { ...copyOf(half, properties), topic, queueId: 0, sysFlag: half.sysFlag }
+/** A copy for another topic, with the number of checks so far. */
+export function movedHalf(half: MessageView, topic: string, checks: number): MessageCopy {
+  const copy = half.copyTo(topic, 0)
+  copy.properties.set(PropertyName.TRANSACTION_CHECK_TIMES, String(checks))
+  return copy
 }
 
-function copyOf(
-  half: StoredMessage,
-  properties: Map<string, string>,
-): Omit<OutgoingMessage, 'topic' | 'queueId' | 'sysFlag'> {
-  const { body, flag, bornTimestampMs, bornHost, reconsumeTimes } = half
-  return { body, properties, flag, bornTimestampMs, bornHost, reconsumeTimes }
-}
-
-/** The half message at a position that a client names; undefined when there is none. */
-export function readHalf(
-  context: Needs<'store'>,
-  physicalOffset: number,
-): StoredMessage | undefined {
-  const bytes = readStoredMessage(context, physicalOffset)
+/** The half message at a position that a client names; undefined when there is none. See `reusedBuffer`. */
+export function readHalf(context: Needs<'store'>, physicalOffset: number): MessageView | undefined {
+  const bytes = readStoredMessage(context, physicalOffset, reusedBuffer)
   if (bytes === undefined) return undefined
-  const half = decodeMessage(bytes, 0)
-  if (half.topic !== SystemTopic.TRANS_HALF) return undefined
-  // If the topic was deleted, its offsets belong to other messages now.
+  const half = new MessageView(bytes)
+  // Its unit proves that it is of the half topic, and that the topic was not deleted since.
   const unit = unitOf(context.store.queues.find(SystemTopic.TRANS_HALF, 0), half.queueOffset)
   return unit?.physicalOffset === physicalOffset ? half : undefined
 }
 
 /** Whether the message was in the half topic before, at another offset. */
-export function isCopy({ properties }: StoredMessage): boolean {
+export function isCopy({ properties }: MessageView): boolean {
   return (
     properties.has(PropertyName.TRANSACTION_CHECK_TIMES) ||
     properties.has(PropertyName.TRANSACTION_PREPARED_QUEUE_OFFSET)
@@ -94,7 +73,7 @@ export function isCopy({ properties }: StoredMessage): boolean {
  * Whether an earlier leader wrote the committed message but not its op message. RocketMQ rewrites
  * half messages at new offsets, so such a copy is matched by its born time.
  */
-export function wasCommitted(context: Needs<'store'>, half: StoredMessage): boolean {
+export function wasCommitted(context: Needs<'store'>, half: MessageView): boolean {
   const { properties, bornTimestampMs, physicalOffset } = half
   const topic = properties.get(PropertyName.REAL_TOPIC)
   const key = properties.get(PropertyName.UNIQ_KEY)
@@ -107,7 +86,7 @@ export function wasCommitted(context: Needs<'store'>, half: StoredMessage): bool
 }
 
 /** The message's own check immunity time; undefined if it has none. */
-export function ownImmunityMs({ properties }: StoredMessage): number | undefined {
+export function ownImmunityMs({ properties }: MessageView): number | undefined {
   const text = properties.get(PropertyName.CHECK_IMMUNITY_TIME_IN_SECONDS)
   return text !== undefined && /^\d{1,9}$/.test(text) ? Number(text) * 1_000 : undefined
 }

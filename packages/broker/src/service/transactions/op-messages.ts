@@ -4,11 +4,24 @@
  * op messages that end no transaction: RocketMQ skips their offset -1, and ignores the property
  * with the checked offsets.
  */
-import { PropertyName, parseProperties, SystemTopic } from '@ringledger/protocol'
+import {
+  encodeMessage,
+  messageParts,
+  PropertyName,
+  parseProperties,
+  SystemTopic,
+} from '@ringledger/protocol'
 import type { Needs } from '../context/context.ts'
 import { encodeStored } from '../messages/put-message.ts'
 
 const REMOVE_TAG = 'd'
+const OP_PROPERTIES = [
+  [PropertyName.TAGS, REMOVE_TAG],
+  [PropertyName.WAIT, 'false'],
+] as const
+const MAX_OFFSET_DIGITS = 16
+/** More than one that ends a transaction takes. */
+const OP_BYTES = 256
 const NO_OFFSET = '-1'
 const CHECKED_PROPERTY = 'CHECKED_HALF_OFFSETS'
 const SEPARATOR = ','
@@ -22,27 +35,44 @@ export interface OpContent {
   readonly checked: readonly number[]
 }
 
-export function encodeEnded(context: Needs<'clock' | 'storeHost'>, halfOffset: number): Buffer {
-  return encodeOp(context, String(halfOffset), [])
+/** Encodes the op messages that end transactions, one for each, into the same bytes. */
+export class EndedOps {
+  readonly #context: Needs<'clock' | 'storeHost'>
+  readonly #parts = messageParts({
+    topic: SystemTopic.TRANS_OP_HALF,
+    body: Buffer.alloc(MAX_OFFSET_DIGITS),
+    properties: new Map(OP_PROPERTIES),
+  })
+  readonly #space = Buffer.alloc(OP_BYTES)
+  #bytes = this.#space
+
+  constructor(context: Needs<'clock' | 'storeHost'>) {
+    this.#context = context
+  }
+
+  /** Valid until the next call. */
+  encode(halfOffset: number): Buffer {
+    const parts = this.#parts
+    const digits = String(halfOffset)
+    for (let at = 0; at < digits.length; at++) parts.body[at] = digits.charCodeAt(at)
+    parts.bodyEnd = digits.length
+    parts.bornTimestampMs = this.#context.clock.wallMs()
+    parts.bornHost = parts.storeHost = this.#context.storeHost
+    const sizeBytes = encodeMessage(this.#space, 0, parts)
+    if (sizeBytes !== this.#bytes.length) this.#bytes = this.#space.subarray(0, sizeBytes)
+    return this.#bytes
+  }
 }
 
 export function encodeChecked(
   context: Needs<'clock' | 'storeHost'>,
   halfOffsets: readonly number[],
 ): Buffer {
-  return encodeOp(context, NO_OFFSET, [[CHECKED_PROPERTY, halfOffsets.join(SEPARATOR)]])
-}
-
-function encodeOp(
-  context: Needs<'clock' | 'storeHost'>,
-  body: string,
-  more: [name: string, value: string][],
-): Buffer {
   return encodeStored(context, {
     topic: SystemTopic.TRANS_OP_HALF,
     queueId: 0,
-    body,
-    properties: new Map([[PropertyName.TAGS, REMOVE_TAG], [PropertyName.WAIT, 'false'], ...more]),
+    body: NO_OFFSET,
+    properties: new Map([...OP_PROPERTIES, [CHECKED_PROPERTY, halfOffsets.join(SEPARATOR)]]),
     bornTimestampMs: context.clock.wallMs(),
     bornHost: context.storeHost,
   })

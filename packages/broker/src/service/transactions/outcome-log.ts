@@ -4,12 +4,11 @@
  * has committed.
  */
 import { decodeMessage, SystemTopic } from '@ringledger/protocol'
-import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { Needs } from '../context/context.ts'
 import { type StoreView, unitOf } from '../context/store-view.ts'
 import { waitUnlessAlone } from '../messages/read-or-repair.ts'
 import { forward, Replay } from '../messages/replay.ts'
-import { encodeChecked, encodeEnded, OpProgress, readOp } from './op-messages.ts'
+import { encodeChecked, OpProgress, readOp } from './op-messages.ts'
 import { OutcomeTable } from './outcome-table.ts'
 
 const GROUP = 'CID_RMQ_SYS_TRANS'
@@ -72,18 +71,21 @@ export class OutcomeLog extends Replay {
     return true
   }
 
-  /** Returns false under backpressure; then nothing was written. */
-  end(halfOffset: number, onDone: (result: AppendResult) => void): boolean {
-    return this.#append(encodeEnded(this.#context, halfOffset), [halfOffset], (result) => {
-      if (result.ok) this.table.end(halfOffset)
-      onDone(result)
-    })
+  /** The op messages that end these transactions have committed, the last one at `opOffset`. */
+  onEnded(halfOffsets: readonly number[], opOffset: number): void {
+    for (const offset of halfOffsets) this.table.end(offset)
+    this.#note(opOffset, halfOffsets)
   }
 
   /** If the record is lost, the only effect is that a later leader counts fewer checks. */
   countChecks(halfOffsets: readonly number[]): void {
     for (const offset of halfOffsets) this.table.countCheck(offset)
-    this.#append(encodeChecked(this.#context, halfOffsets), halfOffsets, () => {})
+    const { port, topics } = this.#context
+    const slot = topics.slotOf(SystemTopic.TRANS_OP_HALF, 0)
+    if (slot < 0) return
+    port.append(slot, encodeChecked(this.#context, halfOffsets), (result) => {
+      if (result.ok) this.#note(result.queueOffset, halfOffsets)
+    })
   }
 
   /** Half messages below `offset` were deleted, and their open transactions with them. */
@@ -107,21 +109,9 @@ export class OutcomeLog extends Replay {
     this.#saveAtMs = Math.min(this.#saveAtMs, this.#context.clock.monotonicMs() + afterMs)
   }
 
-  #append(
-    message: Buffer,
-    halfOffsets: readonly number[],
-    onDone: (result: AppendResult) => void,
-  ): boolean {
-    const { port, topics } = this.#context
-    const slot = topics.slotOf(SystemTopic.TRANS_OP_HALF, 0)
-    if (slot < 0) return false
-    return port.append(slot, message, (result) => {
-      if (result.ok) {
-        this.#progress.note(result.queueOffset, halfOffsets)
-        this.saveLater()
-      }
-      onDone(result)
-    })
+  #note(opOffset: number, halfOffsets: readonly number[]): void {
+    this.#progress.note(opOffset, halfOffsets)
+    this.saveLater()
   }
 
   #take(opOffset: number, bytes: Buffer): void {

@@ -198,16 +198,27 @@ test('a leader that dies behind the committed message does not make the next one
   const broker = transactionLeader(t)
   const half = sendHalf(broker, 'one')
   assert.ok(half)
-  let appends = 0
-  broker.port.failWith = () => (++appends > 1 ? 'LEADERSHIP_LOST' : undefined)
+  broker.port.storedOfBatch = 1
   end(broker, half, COMMIT)
-  assert.equal(messagesOf(broker, OP_TOPIC).length, 0)
+  assert.deepEqual([delivered(broker), messagesOf(broker, OP_TOPIC)], [['one'], []])
   broker.follow(2)
-  broker.port.failWith = () => undefined
   broker.lead(3)
   assert.equal(end(broker, half, COMMIT), 0)
   assert.deepEqual(delivered(broker), ['one'])
   assert.equal(messagesOf(broker, OP_TOPIC).length, 1)
+})
+
+test('a rejected commit to a topic with deduplication can be repeated', (t) => {
+  const broker = transactionLeader(t)
+  const config = { ...defaultTopicConfig('T', 2), attributes: { 'store.once': 'true' } }
+  broker.agent.context.topics.create(config, () => {})
+  broker.run()
+  const half = sendHalf(broker, 'one')
+  broker.port.rejects = true
+  assert.equal(end(broker, half!, COMMIT), 2)
+  broker.port.rejects = false
+  assert.equal(end(broker, half!, COMMIT), 0)
+  assert.deepEqual(delivered(broker), ['one'])
 })
 
 test('the outcomes in a store of RocketMQ count, and its open transactions continue', (t) => {

@@ -3,6 +3,7 @@
  * checked back. All state belongs to one leader term; the next leader rebuilds it from the log.
  * Invariant: no transaction is completed before all earlier outcomes are known.
  */
+
 import {
   extBool,
   extInt,
@@ -12,9 +13,9 @@ import {
   RequestCode,
   ResponseCode,
   requireExt,
-  type StoredMessage,
   SystemTopic,
 } from '@ringledger/protocol'
+import { HeaderScanner, type MessageCopy, type MessageView } from '@ringledger/protocol/internal'
 import type { StateRecord } from '@ringledger/store/state'
 import type { MetricSamples } from '../../metrics/samples.ts'
 import { afterReads } from '../context/after-reads.ts'
@@ -23,7 +24,7 @@ import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext, Handler } from '../context/context.ts'
 import { failureResponse } from '../context/failures.ts'
 import { type BrokerRequest, RequestError, type Response, SUCCESS } from '../context/request.ts'
-import { appendFailure, type OutgoingMessage } from '../messages/put-message.ts'
+import { appendFailure } from '../messages/put-message.ts'
 import { realQueueOf } from '../messages/real-queue.ts'
 import { StatName } from '../stats/stats.ts'
 import { resumeCheck } from './abandoned.ts'
@@ -34,14 +35,23 @@ import { OutcomeLog } from './outcome-log.ts'
 
 const COMMIT = MessageSysFlag.TRANSACTION_COMMIT_TYPE
 const ROLLBACK = MessageSysFlag.TRANSACTION_ROLLBACK_TYPE
-/** Requests that wait for the outcomes, or for their half messages. */
-const MAX_WAITING = 10_000
+/** Requests that wait for the outcomes, for their half messages, or for earlier writes. */
+const MAX_WAITING = 65_536
+const RESUMED_PER_DUTY = 512
+const ONE_WAY_FLAG = 2
+const END_FIELDS = [
+  'commitOrRollback',
+  'producerGroup',
+  'tranStateTableOffset',
+  'commitLogOffset',
+  'fromTransactionCheck',
+] as const
 
 interface LeaderState {
   readonly outcomes: OutcomeLog
   readonly completions: TransactionCompletions
   readonly checkBack: CheckBack
-  readonly waiting: (() => void)[]
+  readonly waiting: EndRequest[]
 }
 
 export interface EndRequest {
@@ -60,6 +70,7 @@ export class Transactions implements BrokerService {
   readonly runsOn = 'leader'
   readonly handlers: ReadonlyMap<number, Handler>
   readonly #context: BrokerContext
+  readonly #header = new HeaderScanner(RequestCode.END_TRANSACTION, END_FIELDS)
   #leading: LeaderState | undefined
 
   constructor(context: BrokerContext) {
@@ -83,7 +94,7 @@ export class Transactions implements BrokerService {
     const leading = this.#leading
     this.#leading = undefined
     leading?.completions.close()
-    for (const proceed of leading?.waiting ?? []) proceed()
+    for (const end of leading?.waiting ?? []) this.endTransaction(end)
   }
 
   duty(nowMs: number): boolean {
@@ -92,7 +103,7 @@ export class Transactions implements BrokerService {
     const { outcomes, completions, checkBack, waiting } = leading
     let hasWorked = outcomes.duty(nowMs)
     if (!outcomes.isRead) return hasWorked
-    if (waiting.length > 0) for (const proceed of waiting.splice(0)) proceed()
+    if (waiting.length > 0 && this.#resume(waiting)) hasWorked = true
     if (completions.duty(nowMs)) hasWorked = true
     return checkBack.duty(nowMs) || hasWorked
   }
@@ -132,6 +143,40 @@ export class Transactions implements BrokerService {
     this.start()
   }
 
+  /** Nearly every transaction is committed by a request of the same form. */
+  takeFrame(connectionId: number, frame: Buffer, start: number, end: number): boolean {
+    const header = this.#header
+    if (!header.scan(frame, start, end) || (header.flag & ~ONE_WAY_FLAG) !== 0) return false
+    const halfOffset = header.number('tranStateTableOffset')
+    const physicalOffset = header.number('commitLogOffset')
+    const producerGroup = header.text('producerGroup')
+    const fromCheck = header.text('fromTransactionCheck') ?? 'false'
+    if (header.number('commitOrRollback') !== COMMIT || fromCheck !== 'false') return false
+    if (halfOffset < 0 || physicalOffset < 0 || !producerGroup) return false
+    const { clock, requestTimes } = this.#context
+    const code = RequestCode.END_TRANSACTION
+    const { opaque, flag } = header
+    const ticket = {
+      connectionId,
+      opaque,
+      oneWay: flag !== 0,
+      code,
+      receivedMs: clock.monotonicMs(),
+    }
+    const origin = { code, ticket, caller: undefined }
+    requestTimes.handling(ticket)
+    this.endTransaction({
+      origin,
+      producerGroup,
+      halfOffset,
+      physicalOffset,
+      isCommit: true,
+      fromCheck: false,
+    })
+    requestTimes.handled()
+    return true
+  }
+
   #onEnd({ code, ext, ticket, caller }: BrokerRequest): Response | undefined {
     const outcome = extInt(ext, 'commitOrRollback')
     const end: EndRequest = {
@@ -151,52 +196,52 @@ export class Transactions implements BrokerService {
   /** Authorizes the topic of the half message. The result goes to the ticket. */
   endTransaction(end: EndRequest): void {
     const { ticket } = end.origin
-    const respond = (failure: unknown): void => {
-      const context = this.#context
-      context.respond(ticket, failure === undefined ? SUCCESS : failureResponse(context, failure))
-    }
-    const read = (): StoredMessage | undefined => {
+    const read = (): MessageView | undefined => {
       if (this.#leading === undefined || this.#mustWait(end)) return undefined
       const half = readHalf(this.#context, end.physicalOffset)
       if (half !== undefined) this.#leading.completions.preload(half)
       return half
     }
-    const use = (half: StoredMessage | undefined): undefined => {
-      if (half === undefined && this.#mustWait(end)) this.#wait(proceed)
-      else this.#end(end, half, respond)
+    const use = (half: MessageView | undefined): undefined => {
+      if (half === undefined && this.#mustWait(end)) this.#wait(end)
+      else this.#end(end, half)
     }
-    const proceed = (): void => {
-      try {
-        afterReads(this.#context, ticket, read, use)
-      } catch (error) {
-        respond(error)
-      }
+    try {
+      afterReads(this.#context, ticket, read, use)
+    } catch (error) {
+      this.#context.respond(ticket, failureResponse(this.#context, error))
     }
-    proceed()
   }
 
   /**
    * A half message may be acknowledged, because other replicas have synced it, before this replica
-   * has dispatched it.
+   * has dispatched it. Most requests are one-way, so a rejection would leave them to a check-back.
    */
   #mustWait({ physicalOffset }: EndRequest): boolean {
     if (this.#leading === undefined) return false
-    if (!this.#leading.outcomes.isRead) return true
-    const { dispatchedPosition, appendedPosition } = this.#context.store
-    return physicalOffset >= dispatchedPosition && physicalOffset < appendedPosition
+    if (!this.#leading.outcomes.isRead || !this.#leading.completions.hasCapacity) return true
+    const { store } = this.#context
+    return physicalOffset >= store.dispatchedPosition && physicalOffset < store.appendedPosition
   }
 
-  #wait(proceed: () => void): void {
+  #wait(end: EndRequest): void {
     const waiting = this.#leading?.waiting ?? []
     if (waiting.length >= MAX_WAITING) throw appendFailure('BUSY')
-    waiting.push(proceed)
+    waiting.push(end)
   }
 
-  #end(
-    end: EndRequest,
-    found: StoredMessage | undefined,
-    respond: (failure: unknown) => void,
-  ): void {
+  /** In their order. Returns whether any could proceed. */
+  #resume(waiting: EndRequest[]): boolean {
+    const most = Math.min(waiting.length, RESUMED_PER_DUTY)
+    let count = 0
+    for (; count < most && !this.#mustWait(waiting[count] as EndRequest); count++) {
+      this.endTransaction(waiting[count] as EndRequest)
+    }
+    waiting.splice(0, count)
+    return count > 0
+  }
+
+  #end(end: EndRequest, found: MessageView | undefined): void {
     const leading = this.#leading
     if (leading === undefined) {
       throw new RequestError(
@@ -205,12 +250,16 @@ export class Transactions implements BrokerService {
       )
     }
     const half = this.#checkHalf(end, found)
-    const topic = half.properties.get(PropertyName.REAL_TOPIC) ?? ''
+    const result = end.isCommit ? this.#committed(half) : undefined
+    const topic = result?.topic ?? half.properties.get(PropertyName.REAL_TOPIC) ?? ''
     const name = end.isCommit ? StatName.COMMITTED_NUMS : StatName.ROLLED_BACK_NUMS
     const isFirst = !leading.outcomes.table.hasEnded(half.queueOffset)
-    leading.completions.end(half, end.isCommit ? this.#committed(half) : undefined, (failure) => {
-      if (failure === undefined && isFirst) this.#count(name, topic, half.storeTimestampMs)
-      respond(failure)
+    const { storeTimestampMs } = half
+    const { ticket } = end.origin
+    leading.completions.end(half, result, (failure) => {
+      const context = this.#context
+      if (failure === undefined && isFirst) this.#count(name, topic, storeTimestampMs)
+      context.respond(ticket, failure === undefined ? SUCCESS : failureResponse(context, failure))
     })
   }
 
@@ -221,10 +270,12 @@ export class Transactions implements BrokerService {
     stats.transactionTimes.add(topic, Math.max(0, clock.wallMs() - storedMs) / 1000)
   }
 
-  #checkHalf(end: EndRequest, half: StoredMessage | undefined): StoredMessage {
+  #checkHalf(end: EndRequest, half: MessageView | undefined): MessageView {
     if (half === undefined) throw rejected('Find prepared transaction message failed')
-    const topic = half.properties.get(PropertyName.REAL_TOPIC) ?? ''
-    authorize(end.origin, topicNeed(topic, ['Pub']), this.#context)
+    if (this.#context.access !== undefined) {
+      const topic = half.properties.get(PropertyName.REAL_TOPIC) ?? ''
+      authorize(end.origin, topicNeed(topic, ['Pub']), this.#context)
+    }
     if (half.properties.get(PropertyName.PRODUCER_GROUP) !== end.producerGroup) {
       throw rejected('The producer group wrong')
     }
@@ -248,7 +299,7 @@ export class Transactions implements BrokerService {
    * With its own immunity time, a transaction may be ended without a check-back only within that
    * time. It counts from the store time, because the born time is from the producer's clock.
    */
-  #isLate(half: StoredMessage): boolean {
+  #isLate(half: MessageView): boolean {
     const immunityMs = ownImmunityMs(half)
     if (immunityMs === undefined) return false
     const { clock, settings } = this.#context
@@ -256,8 +307,8 @@ export class Transactions implements BrokerService {
     return ageMs > Math.max(immunityMs, settings.transactionTimeOut)
   }
 
-  #committed(half: StoredMessage): OutgoingMessage {
-    const target = realQueueOf(half, this.#context)
+  #committed(half: MessageView): MessageCopy {
+    const target = realQueueOf(half, SystemTopic.TRANS_HALF, this.#context)
     if (target !== undefined) return toCommitted(half, target.topic, target.queueId)
     const topic = half.properties.get(PropertyName.REAL_TOPIC)
     throw new RequestError(ResponseCode.TOPIC_NOT_EXIST, `topic[${topic}] not exist`)

@@ -147,8 +147,17 @@ export class ReadAhead {
   }
 }
 
-function keyOf(queue: Queue, group: string): string {
-  return `${queue.topic}@${group}@${queue.queueId}`
+/** A new string must be hashed for its lookup, and a reader often comes many times in a row. */
+const last = { topic: '', group: '', queueId: -1, key: '' }
+
+function keyOf({ topic, queueId }: Queue, group: string): string {
+  if (topic !== last.topic || group !== last.group || queueId !== last.queueId) {
+    last.topic = topic
+    last.group = group
+    last.queueId = queueId
+    last.key = `${topic}@${group}@${queueId}`
+  }
+  return last.key
 }
 
 function newWindow(): Window {

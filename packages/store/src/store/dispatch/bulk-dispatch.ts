@@ -1,11 +1,13 @@
 /**
  * The fast path of dispatch: adds consume queue units and index keys for a batch of committed
- * messages. It handles ordinary messages of topics that already have queues, and leaves the others
+ * messages. It handles most messages of topics that already have queues, and leaves the others
  * to `Dispatcher`. Invariant: the result equals that of dispatching with `EntryPlan`.
  */
+
 import type { EntryPlans } from '@ringledger/hot-path'
+import { ENTRY_HEADER_BYTES } from '@ringledger/protocol'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
-import { SCHEDULE_TOPIC } from '../entries/entry-plan.ts'
+import { deliverTimeMs, SCHEDULE_TOPIC } from '../entries/entry-plan.ts'
 import type { KeyIndex } from '../index/key-index.ts'
 import type { SeenKeys } from '../index/seen-keys.ts'
 import type { RecentLog } from '../log/recent-log.ts'
@@ -21,6 +23,9 @@ export interface BulkDispatchDependencies {
   listener: DispatchListener
   seenKeys: SeenKeys
   recentLog?: RecentLog | undefined
+  delayLevelsMs: readonly number[]
+  /** The entry between these positions has the mark of a delay level or a timer. */
+  onMark(mark: number, position: number, endPosition: number): void
 }
 
 export class BulkDispatch {
@@ -56,9 +61,8 @@ export class BulkDispatch {
 
   /** Registers a topic that has queues, so that its next messages can take the fast path. */
   learn(topic: TopicQueues): void {
-    // The unit of a delayed message holds the delivery time instead of the tag hash.
-    if (topic.topic === SCHEDULE_TOPIC || this.#known.has(topic)) return
-    this.#dependencies.plans.topics.set(topic.topic, [this.#topics.length, topic.keyPrefixHash])
+    if (this.#known.has(topic)) return
+    this.#dependencies.plans.addTopic(topic.topic, this.#topics.length, topic.keyPrefixHash)
     this.#topics.push(topic)
     this.#known.add(topic)
   }
@@ -71,8 +75,13 @@ export class BulkDispatch {
     const queueOffset = plans.queueOffset(plan)
     const physicalOffset = plans.physicalOffset(plan)
     const messageBytes = plans.messageBytes(plan)
-    const tagsCode = plans.tagsCode(plan)
     const storeTimestampMs = plans.storeTimestampMs(plan)
+    const wait = plans.wait(plan)
+    // The unit of a message that waits holds the delivery time instead of the tag hash.
+    let tagsCode = wait === 0 ? plans.tagsCode(plan) : wait
+    if (wait !== 0 && topic.topic === SCHEDULE_TOPIC) {
+      tagsCode = deliverTimeMs(storeTimestampMs, wait, this.#dependencies.delayLevelsMs)
+    }
     queue.append(queueOffset, physicalOffset, messageBytes, tagsCode)
     queue.added.add(messageBytes, 1)
     this.#dependencies.recentLog?.offer(queue, physicalOffset, messageBytes)
@@ -84,6 +93,9 @@ export class BulkDispatch {
     if (topic.isStoredOnce && keyCount > 0) this.#dependencies.seenKeys.meet(plans.keyHash(plan, 0))
     this.position = physicalOffset + messageBytes
     if (queue.waiters > 0) listener.onMessage(queue, queueOffset, tagsCode)
+    const mark = plans.mark(plan)
+    if (mark !== 0)
+      this.#dependencies.onMark(mark, physicalOffset - ENTRY_HEADER_BYTES, this.position)
   }
 
   #forgetTopics(): void {

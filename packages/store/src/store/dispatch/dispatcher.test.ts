@@ -2,14 +2,17 @@
  * What the arena does while the dispatcher and the reader work: it wraps around, and overwrites at
  * the worst moment.
  */
+
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
 import { EntryPlans } from '@ringledger/hot-path'
-import { decodeMessage, encodeHost } from '@ringledger/protocol'
+import { decodeMessage, encodeHost, type MessageInit, SystemTopic } from '@ringledger/protocol'
 import fc from 'fast-check'
+import { delayMark } from '../../state/delay-levels.ts'
+import { timerMark } from '../../state/timer-marks.ts'
 import { KeyIndex } from '../index/key-index.ts'
 import { FakeLog } from '../log/log-fake.ts'
 import { MessageReader } from '../log/message-reader.ts'
@@ -22,6 +25,8 @@ interface Parts {
   log: FakeLog
   queues: ConsumeQueues
   dispatcher: Dispatcher
+  /** What the listener was told. */
+  marks: unknown[][]
   /** Appends message `number`; returns its physical offset. */
   send(number: number, bodyBytes: number): number
 }
@@ -32,13 +37,21 @@ function withParts(withModule: boolean, use: (parts: Parts) => void): void {
   const log = new FakeLog({ ...sizes, withModule })
   const queues = new ConsumeQueues({ directory: join(directory, 'consumequeue') })
   const index = new KeyIndex({ directory: join(directory, 'index'), slots: 10, entries: 10_000 })
+  const marks: unknown[][] = []
+  const note = (...told: unknown[]): void => void marks.push(told)
   const dispatcher = new Dispatcher({
     arena: log.arena,
     files: log,
     queues,
     index,
-    listener: { onMessage() {}, onState() {}, onDelayMark() {}, onTimerDone() {} },
-    delayLevelsMs: [],
+    listener: {
+      onMessage() {},
+      onState() {},
+      onDelayMark: note,
+      onTimerDone: note,
+      onCarried: note,
+    },
+    delayLevelsMs: [1_000, 5_000],
     position: 0,
     plans: log.work && new EntryPlans(log.work),
   })
@@ -53,7 +66,7 @@ function withParts(withModule: boolean, use: (parts: Parts) => void): void {
       properties: `KEYS\u0001k${number}`,
     })
   try {
-    use({ log, queues, dispatcher, send })
+    use({ log, queues, dispatcher, marks, send })
     queues.close()
     index.close()
   } finally {
@@ -150,4 +163,54 @@ test('the module plans messages alike, whichever of their hosts are IPv6', () =>
       numbers.map((at) => [sent[at], 1000 + at, 1]),
     )
   })
+})
+
+test('messages that wait, and their copies, are dispatched alike with and without the module', () => {
+  const topics = ['T', SystemTopic.SCHEDULE, SystemTopic.TIMER, SystemTopic.TRANS_HALF]
+  const names = [
+    'DELAY',
+    'TIMER_OUT_MS',
+    'TIMER_DELAY_SEC',
+    'TIMER_DELAY_MS',
+    'TIMER_DELIVER_MS',
+    'TAGS',
+  ]
+  const values = ['1', '2', '3', '0', '-1', '02', 'x', '', '5000', '5500', '6000', '7000']
+  const property = fc.oneof(
+    { weight: 9, arbitrary: fc.tuple(fc.constantFrom(...names), fc.constantFrom(...values)) },
+    { weight: 1, arbitrary: fc.constant(['__CARRIED_DELAY', String(delayMark(1, 4))]) },
+  )
+  const message = fc.record({
+    topic: fc.constantFrom(...topics),
+    sysFlag: fc.constantFrom(0, 0, 0, 4, 8),
+    preparedTransactionOffset: fc.constantFrom(
+      0,
+      -1,
+      timerMark(true, -1),
+      timerMark(true, 2),
+      timerMark(false, 3),
+      delayMark(2, 7),
+    ),
+    properties: fc
+      .array(property, { maxLength: 3 })
+      .map((all) => all.map((one) => one.join('\u0001')).join('\u0002')),
+  })
+  const dispatched = (withModule: boolean, messages: MessageInit[]): unknown[][] => {
+    const found: unknown[][] = []
+    withParts(withModule, ({ log, queues, dispatcher, marks }) => {
+      for (const one of messages) {
+        log.append({
+          ...one,
+          queueOffset: queues.maxOffset(`${one.topic}`, 0),
+          storeTimestampMs: 4_000,
+        })
+        while (dispatcher.duty(10));
+      }
+      for (const topic of topics) queues.read(topic, 0, 0, 1e9, (...unit) => found.push(unit) > 0)
+      found.push(...marks, [dispatcher.stateEnd])
+    })
+    return found
+  }
+  const messages = fc.sample(message, { numRuns: 3_000, seed: 1 })
+  assert.deepEqual(dispatched(true, messages), dispatched(false, messages))
 })

@@ -92,7 +92,10 @@ export class Dispatcher {
     this.#isPlain = plain?.isWholeLog ?? false
     this.#plain = plain
     const { plans } = options
-    this.#bulk = plans && !this.#isPlain ? new BulkDispatch({ ...options, plans }) : undefined
+    const onMark = (mark: number, position: number, end: number): void =>
+      this.#foldMark(mark, 0, position, end)
+    this.#bulk =
+      plans && !this.#isPlain ? new BulkDispatch({ ...options, plans, onMark }) : undefined
     this.#position = options.position
     this.#stateEnd = options.stateEnd ?? 0
     this.#oldestSeen = options.arena.oldest
@@ -211,7 +214,8 @@ export class Dispatcher {
     switch (plan.kind) {
       case PlanKind.MESSAGE:
         if (!this.#stateOnly) this.#addMessage()
-        this.#foldMark(position, end)
+        if (transactionType(plan.message.sysFlag) !== 0) break
+        this.#foldMark(plan.message.preparedTransactionOffset, plan.carriedMark, position, end)
         break
       case PlanKind.PREPARED:
         if (!this.#stateOnly) this.#addKeys()
@@ -315,15 +319,13 @@ export class Dispatcher {
    * A delayed message that was delivered or carried forward has the progress of its level, so it
    * counts as a state record. Timer progress is tracked separately (`waiting-timers.ts`).
    */
-  #foldMark(position: number, end: number): void {
-    const { preparedTransactionOffset, sysFlag } = this.#plan.message
-    if (preparedTransactionOffset === 0 || transactionType(sysFlag) !== 0) return
-    if (position < this.#raftFirstPosition && !this.#isPlain) return
-    let mark = preparedTransactionOffset
+  #foldMark(ownMark: number, carriedMark: number, position: number, end: number): void {
+    if (ownMark === 0 || (position < this.#raftFirstPosition && !this.#isPlain)) return
+    let mark = ownMark
     if (levelOfMark(mark) === 0) {
-      const done = doneOffsetOfMark(preparedTransactionOffset)
+      const done = doneOffsetOfMark(mark)
       if (done >= 0 && !this.#stateOnly) this.#listener.onTimerDone(done)
-      mark = this.#plan.carriedMark
+      mark = carriedMark
       if (mark === 0) return
       if (!this.#stateOnly) this.#listener.onCarried(this.#plan.message.queueOffset)
     }

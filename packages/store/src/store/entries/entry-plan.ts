@@ -47,6 +47,16 @@ const UNKNOWN_LEVEL_DELAY_MS = 1000
 export const SCHEDULE_TOPIC = 'SCHEDULE_TOPIC_XXXX'
 const STATE_TOPIC_BYTES: Buffer = Buffer.from(STATE_TOPIC)
 
+/** When a message with this delay level, from 1 on, is due. */
+export function deliverTimeMs(
+  storeTimestampMs: number,
+  level: number,
+  delayLevelsMs: readonly number[],
+): number {
+  const delayMs = delayLevelsMs[Math.min(level, delayLevelsMs.length) - 1]
+  return storeTimestampMs + (delayMs ?? UNKNOWN_LEVEL_DELAY_MS)
+}
+
 export class EntryPlan {
   readonly message: MessageScan = new MessageScan()
   kind: PlanKind = PlanKind.BLANK
@@ -248,9 +258,7 @@ export class EntryPlan {
     const { delayStart, delayEnd, storeTimestampMs, tagsStart, tagsEnd } = this.message
     const level = Number(bytes.toString('latin1', delayStart, delayEnd))
     if (!(level > 0)) return javaHashCodeOfUtf8(bytes, tagsStart, tagsEnd)
-    const known = this.#delayLevelsMs
-    const delayMs = known[Math.min(level, known.length) - 1] ?? UNKNOWN_LEVEL_DELAY_MS
-    return storeTimestampMs + delayMs
+    return deliverTimeMs(storeTimestampMs, level, this.#delayLevelsMs)
   }
 
   #timerDueMs(bytes: Buffer): number {

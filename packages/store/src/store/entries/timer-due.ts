@@ -9,16 +9,19 @@ export const TIMER_STEP_MS = 1000
  * delay is exact. A rewritten message has a new store time, so the delay is used only if the result
  * falls within that step.
  */
-export function timerDueMs(properties: string, storeTimestampMs: number): number {
-  const found = parseProperties(properties)
+export function timerDueMs(
+  properties: string | Pick<ReadonlyMap<string, string>, 'get'>,
+  storeTimestampMs: number,
+): number {
+  const found = typeof properties === 'string' ? parseProperties(properties) : properties
   const numberOf = (name: string): number => Number(found.get(name) ?? Number.NaN)
   const outMs = numberOf(PropertyName.TIMER_OUT_MS)
   if (!Number.isSafeInteger(outMs)) return storeTimestampMs
   const delaySec = numberOf(PropertyName.TIMER_DELAY_SEC)
-  const delayMs = numberOf(PropertyName.TIMER_DELAY_MS)
-  let wantedMs = numberOf(PropertyName.TIMER_DELIVER_MS)
-  if (!Number.isNaN(delaySec)) wantedMs = storeTimestampMs + delaySec * 1000
-  else if (!Number.isNaN(delayMs)) wantedMs = storeTimestampMs + delayMs
+  const delayMs = Number.isNaN(delaySec) ? numberOf(PropertyName.TIMER_DELAY_MS) : delaySec * 1000
+  const wantedMs = Number.isNaN(delayMs)
+    ? numberOf(PropertyName.TIMER_DELIVER_MS)
+    : storeTimestampMs + delayMs
   const latestMs = outMs + TIMER_STEP_MS
   return wantedMs >= outMs && wantedMs <= latestMs ? wantedMs : latestMs
 }
