@@ -35,13 +35,13 @@ import { GrpcCode, statusOf } from '../../shared/grpc/status.ts'
 import type { ClientConnection } from '../client-connection.ts'
 import type { BrokerGroupForwarder, CallResponse, ForwardedCall } from './broker-group-forwarder.ts'
 import { handlesIn, receivedIn } from './call-handles.ts'
+import { OPAQUE_AT, originalRequest, SendSignature } from './carried-calls.ts'
 import { languageOf, versionOf } from './client-release.ts'
 import type { ClientSession, ClientSessions, SessionConnection } from './client-sessions.ts'
 import type { PlainSends, PlainTopic } from './plain-sends.ts'
 import { type OnRenewed, redeliveryRequest } from './renewals.ts'
 import { ResponseOutbox } from './response-outbox.ts'
 import { bodyOf, forClient, merged, statusIn } from './responses.ts'
-import { isTranslated, OPAQUE_AT, originalRequest, SendSignature } from './signed-sends.ts'
 import { StoredResponse, sendResponse } from './stored-response.ts'
 
 /** The consumer of all clients' frames. */
@@ -246,11 +246,12 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
   }
 
   takeBack(frame: Buffer, start: number, end: number): boolean {
-    if (this.#limits.signatures === 'ignored' || !isTranslated(frame, start)) return false
+    const request = originalRequest(frame, start, end)
+    if (request === undefined) return false
     const call = this.#http2.callOf(frame.readInt32BE(start + OPAQUE_AT))
     // A send that its client has cancelled need not be stored.
     if (call === undefined) return true
-    this.#send(headerOf(call, SEND), originalRequest(frame, start, end), call)
+    this.#send(headerOf(call, SEND), request, call)
     return true
   }
 
@@ -394,7 +395,8 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
     const topic = call.attachment as PlainTopic
     if (code !== ResponseCode.SUCCESS) this.#limits.sends.topics.delete(topic.name)
     const status = statusOf({ code, remark: remark ?? '' })
-    call.write(sendResponse(ext.transactionId ?? '', status, Number(ext.queueOffset ?? 0)))
+    const { transactionId = '', queueOffset = 0, recallHandle } = ext
+    call.write(sendResponse(transactionId, status, Number(queueOffset), recallHandle))
     call.end()
   }
 

@@ -5,11 +5,14 @@ import { decodeCommand, parseProperties } from '@ringledger/protocol'
 import fc from 'fast-check'
 import { proto } from '../../shared/grpc/schema.ts'
 import { readMessage } from '../../shared/grpc/sent-messages.ts'
+import { originalRequest } from './carried-calls.ts'
 import { PlainSends } from './plain-sends.ts'
 
 interface Wanted {
   readonly group?: string
   readonly body?: string
+  readonly deliverMs?: number | undefined
+  readonly priority?: number | undefined
   readonly tag?: string
   readonly keys?: readonly string[]
   readonly properties?: Readonly<Record<string, string>>
@@ -20,6 +23,8 @@ function request(wanted: Wanted = {}): Buffer {
   const writer = new MessageWriter().begin().text(4, body)
   const system = writer.sizeBytes
   if (group !== '') writer.text(17, group)
+  if (wanted.priority !== undefined) writer.int(22, wanted.priority)
+  if (wanted.deliverMs !== undefined) writer.time(11, wanted.deliverMs)
   writer.time(7, 1_234).int(5, 2).text(3, 'id-1')
   for (const key of [...keys].reverse()) writer.text(2, key)
   writer.text(1, tag).wrap(3, system)
@@ -72,7 +77,11 @@ test('messages become sends as other clients write them, to each queue in turn',
 test('a message that takes the fast path is stored as the broker thread would store it', () => {
   const usual = fc.string({ unit: fc.constantFrom('a', 'Z', ' ', 'ü', '"', '😀'), minLength: 1 })
   const text = fc.oneof({ weight: 12, arbitrary: usual }, fc.constantFrom('', 'a|b', '\u0001'))
+  const rarely = (...values: number[]) =>
+    fc.oneof({ weight: 2, arbitrary: fc.constant(undefined) }, fc.constantFrom(...values))
   const wanted = fc.record({
+    deliverMs: rarely(0, 1, 1_795_407_239_123),
+    priority: rarely(-1, 0, 3, 2 ** 31),
     body: text,
     tag: text,
     keys: fc.array(text, { maxLength: 3 }),
@@ -90,10 +99,24 @@ test('a message that takes the fast path is stored as the broker thread would st
       const kept = [...expected.properties].filter(([, value]) => value !== '')
       assert.deepEqual(new Map(parseProperties(ext.i!)), new Map(kept))
       assert.deepEqual([Number(ext.f), body], [expected.sysFlag, expected.body])
+      const isRouted = (message.deliverMs ?? message.priority) !== undefined
+      const carried = originalRequest(sends.bytes, 0, sends.usedBytes)
+      assert.deepEqual(carried, isRouted ? bytes : undefined)
     }),
     { seed: 5, numRuns: 2_000 },
   )
   assert.ok(taken > 200, `only ${taken} took the fast path`)
+})
+
+test('delayed and priority messages are translated', () => {
+  const sends = sendsTo(1)
+  for (const wanted of [{ deliverMs: 1_500 }, { priority: 0 }])
+    assert.ok(add(sends, request(wanted)))
+  const [delayed, urgent] = framesIn(sends).map(({ ext }) => parseProperties(ext.i))
+  assert.deepEqual(
+    [delayed.get('TIMER_DELIVER_MS'), urgent.get('_SYS_MSG_PRIORITY_')],
+    ['1500', '0'],
+  )
 })
 
 test('what is unusual or wrong is left to the broker thread, and leaves nothing behind', () => {

@@ -1,7 +1,7 @@
 /**
  * Translates gRPC sends into remoting frames, so that they use the same fast path. Invariant: only
- * normal messages to topics with a known queue count are translated; the broker thread handles all
- * others, and its responses carry the queue count.
+ * normal, delayed and priority messages to topics with a known queue count are translated; the
+ * broker thread handles all others, and its responses carry the queue count.
  *
  * This runs per message, so it copies bytes and creates no strings.
  */
@@ -19,7 +19,7 @@ import {
 import { MessageType } from '../../shared/grpc/message-types.ts'
 import { Encoding, proto } from '../../shared/grpc/schema.ts'
 import { MAX_SENT_PROPERTIES_BYTES } from '../../shared/grpc/sent-messages.ts'
-import { CALL_FIELD, FIELDS_AT, OPAQUE_AT } from './signed-sends.ts'
+import { CALL_FIELD, FIELDS_AT, OPAQUE_AT } from './carried-calls.ts'
 
 const MAX_TOPICS = 10_000
 /** Interval at which the broker thread rechecks that this broker group accepts the sends. */
@@ -29,7 +29,7 @@ const MAX_KEPT_BYTES = 1_024 * 1_024
 /** What a frame has besides the texts and the body of its message, at most. */
 const FRAME_OVERHEAD_BYTES = 1_024
 const FIELDS_LENGTH_AT = FIELDS_AT - 4
-/** Of a signed call without its body. These bytes are in the frame twice. */
+/** Of a carried call without its body. These bytes are in the frame twice. */
 const MAX_CALL_HEAD_BYTES = 64 * 1_024
 const NAME_END = 1
 const VALUE_END = 2
@@ -112,6 +112,8 @@ export class PlainTopics {
 const TAG_NAME = nameOf(PropertyName.TAGS)
 const KEYS_NAME = nameOf(PropertyName.KEYS)
 const ID_NAME = nameOf(PropertyName.UNIQ_KEY)
+const DELIVERY_NAME = nameOf(PropertyName.TIMER_DELIVER_MS)
+const PRIORITY_NAME = nameOf(PropertyName.PRIORITY)
 const TRACE_NAME = nameOf(PropertyName.TRACE_CONTEXT)
 
 function nameOf(name: string): Buffer {
@@ -135,6 +137,8 @@ export class PlainSends {
   #sysFlag = 0
   #bornMs = 0
   #hasId = false
+  /** It has a delivery time or a priority, whose errors differ between the protocols. */
+  #isRouted = false
   /** Where the last key ended, which another one may follow. */
   #keysEnd = 0
   #isAscii = true
@@ -237,10 +241,10 @@ export class PlainSends {
   ): boolean {
     const frameAt = this.usedBytes
     let copiedFrom = this.#bodyStart
-    if (signature !== undefined) {
+    if (signature !== undefined || this.#isRouted) {
       if (this.#bodyEnd !== end || this.#bodyStart - start > MAX_CALL_HEAD_BYTES) return false
-      this.#reserve(signature.length + CALL_FIELD.length + end - start)
-      this.#copy(signature, 0, signature.length)
+      this.#reserve((signature?.length ?? 0) + CALL_FIELD.length + end - start)
+      if (signature !== undefined) this.#copy(signature, 0, signature.length)
       this.#word(CALL_FIELD)
       this.bytes.writeInt32BE(this.#bodyStart - start, this.#at - 4)
       copiedFrom = start
@@ -274,10 +278,10 @@ export class PlainSends {
     const time = this.#innermost.reuse(bytes, start, end)
     let milliseconds = 0
     while (time.next()) {
-      if (time.number === 1) milliseconds += time.value * 1_000
-      else if (time.number === 2) milliseconds += Math.floor(time.value / 1_000_000)
+      if (time.number === 1) milliseconds += time.signed() * 1_000
+      else if (time.number === 2) milliseconds += Math.floor(time.signed() / 1_000_000)
     }
-    return Number.isSafeInteger(milliseconds) ? milliseconds : 0
+    return milliseconds > 0 && Number.isSafeInteger(milliseconds) ? milliseconds : 0
   }
 
   /** False: the broker thread must look at them. */
@@ -313,6 +317,7 @@ export class PlainSends {
     this.#sysFlag = 0
     this.#bornMs = 0
     this.#hasId = false
+    this.#isRouted = false
     this.#keysEnd = 0
     while (fields.next()) if (!this.#systemProperty(fields)) return false
     return this.#hasId
@@ -339,12 +344,24 @@ export class PlainSends {
       case SYSTEM.traceContext:
         return this.#property(TRACE_NAME, bytes, start, end)
       case SYSTEM.deliveryTimestamp:
+        return this.#routeBy(DELIVERY_NAME, this.#timeIn(fields) || -1)
+      case SYSTEM.priority:
+        return this.#routeBy(PRIORITY_NAME, value)
       case SYSTEM.messageGroup:
       case SYSTEM.orphanedTransactionRecoveryDuration:
       case SYSTEM.liteTopic:
-      case SYSTEM.priority:
         return false
     }
+    return true
+  }
+
+  /** False: the number is unusual, or the message has had one. */
+  #routeBy(name: Buffer, value: number): boolean {
+    if (this.#isRouted || value < 0 || !Number.isSafeInteger(value)) return false
+    this.#isRouted = true
+    this.#word(name)
+    this.#at += writeDecimal(this.bytes, this.#at, value)
+    this.#byte(VALUE_END)
     return true
   }
 

@@ -13,11 +13,12 @@ const QUEUE_ID = Buffer.from(',"extFields":{"queueId":"')
 const MESSAGE_ID = Buffer.from('","msgId":"')
 const QUEUE_OFFSET = Buffer.from('","queueOffset":"')
 const TRANSACTION_ID = Buffer.from('","transactionId":"')
+const RECALL_HANDLE = Buffer.from('","recallHandle":"')
 const QUOTE = 0x22
 const COLON = 0x3a
 const BACKSLASH = 0x5c
-/** An id above this length would need a length of two bytes around it. */
-const MAX_ID_BYTES = 90
+/** Of the id and the recall handle together. */
+const MAX_TEXT_BYTES = 1_024
 
 const STATUS = writeStatus(new MessageWriter().begin(), OK).finish()
 const RESULT = proto.numbers('SendResultEntry')
@@ -25,13 +26,14 @@ const RESULT = proto.numbers('SendResultEntry')
 const SIZED = 2
 const ENTRY = (proto.numbers('SendMessageResponse').entries << 3) | SIZED
 const ID = (RESULT.messageId << 3) | SIZED
+const HANDLE = (RESULT.recallHandle << 3) | SIZED
 const OFFSET = RESULT.offset << 3
 
 /** A reusable parser of send responses. */
 export class StoredResponse {
   opaque = 0
   /** The message for the client, with its prefix. */
-  readonly bytes: Buffer = Buffer.alloc(256)
+  readonly bytes: Buffer = Buffer.alloc(MAX_TEXT_BYTES + 128)
   end = 0
   #at = 0
   #isKnown = true
@@ -53,8 +55,15 @@ export class StoredResponse {
     this.#skip(frames, TRANSACTION_ID)
     const idStart = this.#at
     this.#text(frames)
-    if (!this.#isKnown || this.#at - idStart > MAX_ID_BYTES) return false
-    this.#write(frames, idStart, this.#at, queueOffset)
+    if (!this.#isKnown) return false
+    const idEnd = this.#at
+    this.#words(frames, RECALL_HANDLE)
+    const handleStart = this.#at
+    const hasHandle = handleStart > idEnd
+    this.#isKnown = true
+    if (hasHandle) this.#text(frames)
+    if (!this.#isKnown || this.#at - idStart > MAX_TEXT_BYTES) return false
+    this.#write(frames, idStart, idEnd, queueOffset, handleStart, this.#at)
     return true
   }
 
@@ -96,28 +105,65 @@ export class StoredResponse {
     this.#at = at
   }
 
-  #write(frames: Buffer, idStart: number, idEnd: number, queueOffset: number): void {
+  #write(
+    frames: Buffer,
+    idStart: number,
+    idEnd: number,
+    queueOffset: number,
+    handleStart: number,
+    handleEnd: number,
+  ): void {
+    const handleBytes = handleEnd > handleStart ? textFieldBytes(handleEnd - handleStart) : 0
+    const offsetBytes = 1 + varintBytes(queueOffset)
+    this.end = MESSAGE_PREFIX_BYTES
+    this.#copy(STATUS, 0, STATUS.length)
+    this.#field(ENTRY, STATUS.length + textFieldBytes(idEnd - idStart) + offsetBytes + handleBytes)
+    this.#copy(STATUS, 0, STATUS.length)
+    this.#field(ID, idEnd - idStart)
+    this.#copy(frames, idStart, idEnd)
+    this.#field(OFFSET, queueOffset)
+    if (handleBytes > 0) this.#field(HANDLE, handleEnd - handleStart)
+    this.#copy(frames, handleStart, handleEnd)
+    this.bytes.writeUInt32BE(this.end - MESSAGE_PREFIX_BYTES, 1)
+  }
+
+  /** `value`: the field's number, or its length. */
+  #field(tag: number, value: number): void {
     const { bytes } = this
-    let at = MESSAGE_PREFIX_BYTES
-    for (let index = 0; index < STATUS.length; index++) bytes[at++] = STATUS[index] as number
-    bytes[at++] = ENTRY
-    const lengthAt = at++
-    for (let index = 0; index < STATUS.length; index++) bytes[at++] = STATUS[index] as number
-    bytes[at++] = ID
-    bytes[at++] = idEnd - idStart
-    for (let index = idStart; index < idEnd; index++) bytes[at++] = frames[index] as number
-    bytes[at++] = OFFSET
-    let rest = queueOffset
+    let at = this.end
+    bytes[at++] = tag
+    let rest = value
     for (; rest >= 128; rest = Math.floor(rest / 128)) bytes[at++] = (rest % 128) | 128
     bytes[at++] = rest
-    bytes[lengthAt] = at - lengthAt - 1
-    bytes.writeUInt32BE(at - MESSAGE_PREFIX_BYTES, 1)
+    this.end = at
+  }
+
+  #copy(source: Uint8Array, start: number, end: number): void {
+    const { bytes } = this
+    let at = this.end
+    for (let index = start; index < end; index++) bytes[at++] = source[index] as number
     this.end = at
   }
 }
 
+function varintBytes(value: number): number {
+  let sizeBytes = 1
+  for (let limit = 128; value >= limit; limit *= 128) sizeBytes += 1
+  return sizeBytes
+}
+
+function textFieldBytes(textBytes: number): number {
+  return 1 + varintBytes(textBytes) + textBytes
+}
+
 /** The same for any response, including that of a failed send. */
-export function sendResponse(messageId: string, status: Status, queueOffset: number): Buffer {
+export function sendResponse(
+  messageId: string,
+  status: Status,
+  queueOffset: number,
+  recallHandle: string | undefined,
+): Buffer {
   const offset = status === OK ? queueOffset : undefined
-  return framed('SendMessageResponse', { status, entries: [{ status, messageId, offset }] })
+  const entries = [{ status, messageId, offset, recallHandle }]
+  return framed('SendMessageResponse', { status, entries })
 }

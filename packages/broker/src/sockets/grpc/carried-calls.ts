@@ -1,8 +1,8 @@
 /**
- * Sends of gRPC clients on a broker with authentication. A translated frame carries the call's
- * signature, which the WebAssembly module verifies, and ends with the call's own bytes. Invariant:
- * such a frame is either appended by the module or handled as the original call; it never reaches a
- * handler or another replica.
+ * The translated frame of a signed, delayed or priority send ends with the call's own bytes, and has
+ * the call's signature for the WebAssembly module to verify. Invariant: such a frame is either
+ * appended by the module or handled as the original call; it never reaches a handler or another
+ * replica.
  */
 import type { Call } from '@ringledger/grpc'
 import {
@@ -63,17 +63,19 @@ function fieldOf(name: string, value: string): Buffer {
   return field
 }
 
-/** Of the frames of a gRPC connection, only translated sends have a binary header. */
-export function isTranslated(frame: Buffer, start: number): boolean {
-  return frame[start + FORM_AT] === SerializeType.ROCKETMQ
-}
-
-/** The `SendMessageRequest` from which the frame in `frame[start..end)` was translated. */
-export function originalRequest(frame: Buffer, start: number, end: number): Buffer {
+/**
+ * The `SendMessageRequest` from which the frame in `frame[start..end)` was translated; undefined if
+ * it carries none. Of the frames of a gRPC connection, only translated sends have a binary header.
+ */
+export function originalRequest(frame: Buffer, start: number, end: number): Buffer | undefined {
+  if (frame[start + FORM_AT] !== SerializeType.ROCKETMQ) return undefined
   const bodyAt = start + FRAME_HEADER_AT + frameHeaderBytes(frame, start)
-  for (let at = start + FIELDS_AT; ; ) {
-    const valueAt = at + 2 + frame.readUInt16BE(at) + 4
-    at = valueAt + frame.readInt32BE(valueAt - 4)
-    if (at === bodyAt) return frame.subarray(valueAt, end)
+  for (let at = start + FIELDS_AT; at < bodyAt; ) {
+    const nameEnd = at + 2 + frame.readUInt16BE(at)
+    // The length and the first two letters of its name are unique.
+    const isCall = frame.readInt32BE(at) === CALL_FIELD.readInt32BE(0)
+    if (isCall) return frame.subarray(nameEnd + 4, end)
+    at = nameEnd + 4 + frame.readInt32BE(nameEnd)
   }
+  return undefined
 }
