@@ -6,6 +6,7 @@ import { type RemotingCommand, RequestCode, signed } from '@ringledger/protocol'
 import { useDriver } from '../harness/client-test.ts'
 import { BROKER_NAME, CLUSTER_NAME, STEADY_LEADER, useCluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
+import { codeOf, GrpcLoadClient, sendRequest } from '../harness/grpc-load.ts'
 import { mqadminAt } from '../harness/mqadmin.ts'
 import { ask } from '../harness/name-server.ts'
 import { aliOnsClient, goClient, javaAdmin, signingClient } from '../harness/tools.ts'
@@ -66,6 +67,31 @@ async function stored(topic: string): Promise<number> {
   }
   return count
 }
+
+test('signed gRPC sends are stored once, and only while their user may send', async (t) => {
+  const [topic, onCluster] = ['Events', ['-c', CLUSTER_NAME]]
+  const user = { accessKey: 'app', secretKey: 'app-secret' }
+  const acl = ['-s', 'User:app', '-r', `Topic:${topic}`]
+  await own('updateTopic', ...onCluster, '-t', topic, '-r', '4', '-w', '4')
+  await own('createUser', ...onCluster, '-u', user.accessKey, '-p', user.secretKey)
+  await own('createAcl', ...onCluster, ...acl, '-a', 'Pub', '-d', 'Allow')
+  let count = 0
+  /** The status codes of a client's sends, the later ones of which overlap. */
+  const sendTo = async (id: string, credentials: typeof user): Promise<number[]> => {
+    const client = await GrpcLoadClient.open(cluster().addressOf(id), 'app', { credentials })
+    t.after(() => client.close())
+    const send = async (): Promise<number> =>
+      codeOf(await client.call('SendMessage', sendRequest(topic, `id${count++}`, Buffer.from('x'))))
+    return [...new Set([await send(), ...(await Promise.all(Array.from({ length: 99 }, send)))])]
+  }
+  const [ok, forbidden] = [[20_000], [40_300]]
+  const { ids } = cluster()
+  for (const id of ids) assert.deepEqual(await sendTo(id, user), ok)
+  for (const id of ids) assert.deepEqual(await sendTo(id, { ...user, secretKey: 'no' }), forbidden)
+  await own('deleteAcl', ...onCluster, ...acl)
+  for (const id of ids) assert.deepEqual(await sendTo(id, user), forbidden)
+  assert.equal(await stored(topic), 100 * ids.length)
+})
 
 test('users of a protected group', { skip }, async (t) => {
   const onCluster = ['-c', CLUSTER_NAME]
