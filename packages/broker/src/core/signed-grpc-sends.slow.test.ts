@@ -4,11 +4,13 @@ import { test } from 'node:test'
 import { randomBetween, seededRandom } from '@ringledger/base'
 import { encodeHost, RequestCode } from '@ringledger/protocol'
 import { Tenants } from '../service/access/tenants-fake.ts'
+import { readRecallHandle } from '../service/timers/timer-message.ts'
 import { proto } from '../shared/grpc/schema.ts'
 import { GrpcCode } from '../shared/grpc/status.ts'
 import { originalRequest, SendSignature } from '../sockets/grpc/carried-calls.ts'
 import { PlainSends } from '../sockets/grpc/plain-sends.ts'
 import { statusIn } from '../sockets/grpc/responses.ts'
+import { StoredResponse } from '../sockets/grpc/stored-response.ts'
 import { SendWorld, topicOf } from './bulk-world-fake.ts'
 import { NOW_MS } from './sends-fake.ts'
 
@@ -20,10 +22,10 @@ function headersOf(username: string, password: string, dateTime: string, signedT
   return { authorization, dateTime }
 }
 
-function requestTo(name: string, body: string): Buffer {
+function requestTo(name: string, body: string, more: object = {}): Buffer {
   const message = {
     topic: { name },
-    systemProperties: { messageId: 'id', bornTimestamp: NOW_MS },
+    systemProperties: { messageId: 'id', bornTimestamp: NOW_MS, ...more },
     body: Buffer.from(body),
   }
   return Buffer.from(proto.encode('SendMessageRequest', { messages: [message] }))
@@ -110,6 +112,23 @@ test('the module stores a signed call only if the broker thread would, and store
     assert.deepEqual(world.log.end, open.log.end)
   }
   assert.ok(world.taken > 200 && rejected > 200, `${world.taken} taken, ${rejected} rejected`)
+})
+
+test('the module takes delayed and priority calls, and a delayed one gets its recall handle', () => {
+  const signature = fieldsOf(headersOf('shop', 'secret', 'now'))
+  for (const fields of [undefined, signature]) {
+    const handles = [{ priority: 2 }, { deliveryTimestamp: NOW_MS + 60_000 }].map((more) => {
+      const world = worldOf(fields !== undefined)
+      world.grant(1, 'shop', 'secret', ['Own'])
+      world.receive(1, translate(requestTo('Own', 'x', more), fields))
+      world.commit()
+      const stored = new StoredResponse()
+      assert.ok(stored.read(world.outboxes.get(1).bytes, 0))
+      const { entries } = proto.decode('SendMessageResponse', stored.bytes.subarray(5, stored.end))
+      return readRecallHandle(entries[0].recallHandle)?.topic
+    })
+    assert.deepEqual(handles, [undefined, 'Own'])
+  }
 })
 
 test('the signature of a gRPC call is worth nothing on a remoting connection', () => {

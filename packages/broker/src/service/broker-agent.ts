@@ -97,7 +97,9 @@ export class BrokerAgent {
         if (failoverAlias.isEnabled) failoverAlias.onFrame(connectionId, frame, start, end)
         if (
           pull !== undefined &&
-          (access?.grants.admits(connectionId, pull.code, pull.pull, frame, start, end) ?? true)
+          (access === undefined ||
+            access.grants.admit(connectionId, pull.code, frame, start, end, pull.pull) !==
+              undefined)
         ) {
           takePull(this.context, connectionId, pull)
           this.#pullCount += 1

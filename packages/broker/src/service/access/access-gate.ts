@@ -68,8 +68,9 @@ export class AccessGate implements RequestGate {
       const user = this.#authenticate(request)
       const caller = user && this.#callerOf(user, request, command)
       if (this.#needsPermissions(request.code)) this.#authorize(caller, request)
-      if (user !== undefined && !isForwarded(command))
-        this.#dependencies.grants.onAdmitted(user, request)
+      if (user !== undefined && caller !== undefined && !isForwarded(command)) {
+        this.#dependencies.grants.onAdmitted(user, caller, request)
+      }
       return caller
     } catch (error) {
       const username = accessKeyOf(request)

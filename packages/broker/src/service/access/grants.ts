@@ -1,13 +1,13 @@
 /**
- * Remembers the access gate's decisions for the fast paths of sends and of consumers. Invariant:
- * any change to users or ACLs revokes all grants before its response is sent.
+ * Remembers the access gate's decisions for the fast paths of sends and of scanned requests.
+ * Invariant: any change to users or ACLs revokes all grants before its response is sent.
  */
 import { RequestCode } from '@ringledger/protocol'
 import type { AccessTables, DataVersion } from '@ringledger/store/state'
 import { isSend } from '../../shared/leader-requests.ts'
 import type { BrokerService } from '../context/broker-service.ts'
-import type { BrokerRequest } from '../context/request.ts'
-import { type Consumed, ConsumerGrants } from './consumer-grants.ts'
+import type { BrokerRequest, Caller } from '../context/request.ts'
+import { RequestGrants, type Resources } from './request-grants.ts'
 import { SendGrants, type SendGrantsDependencies, type Signer } from './send-grants.ts'
 
 export interface GrantsDependencies extends SendGrantsDependencies {
@@ -19,7 +19,7 @@ export class Grants implements BrokerService {
   readonly nextMs: number = Number.POSITIVE_INFINITY
   readonly #tables: Pick<AccessTables, 'version'>
   readonly #sends: SendGrants
-  readonly #consumers = new ConsumerGrants()
+  readonly #requests = new RequestGrants()
   #version: DataVersion
 
   constructor(dependencies: GrantsDependencies) {
@@ -29,7 +29,7 @@ export class Grants implements BrokerService {
   }
 
   /** `request` was admitted, and not forwarded: `user` signed it and has the permission. */
-  onAdmitted(user: Signer, request: BrokerRequest): void {
+  onAdmitted(user: Signer, caller: Caller, request: BrokerRequest): void {
     const { code, ext, ticket } = request
     if (isSend(code)) {
       const topic = ext[code === RequestCode.SEND_MESSAGE ? 'topic' : 'b'] ?? ''
@@ -37,7 +37,7 @@ export class Grants implements BrokerService {
       return
     }
     this.#followTables()
-    this.#consumers.onAdmitted(user, request)
+    this.#requests.onAdmitted(user, caller, request)
   }
 
   /** The gate has just allowed `user` to send to the topic from this connection's address. */
@@ -46,17 +46,17 @@ export class Grants implements BrokerService {
     this.#sends.grant(user, topic, connectionId)
   }
 
-  /** For a scanned pull or acknowledgement in `frame[start..end)`. False: the gate must decide. */
-  admits(
+  /** For a scanned request in `frame[start..end)`. Undefined: the gate must decide. */
+  admit(
     connectionId: number,
     code: number,
-    consumed: Consumed,
     frame: Buffer,
     start: number,
     end: number,
-  ): boolean {
+    resources?: Resources,
+  ): Caller | undefined {
     this.#followTables()
-    return this.#consumers.admits(connectionId, code, consumed, frame, start, end)
+    return this.#requests.admit(connectionId, code, frame, start, end, resources)
   }
 
   /** Runs before the response to a change is sent. */
@@ -74,7 +74,7 @@ export class Grants implements BrokerService {
   }
 
   onClosed(connectionId: number): void {
-    this.#consumers.onClosed(connectionId)
+    this.#requests.onClosed(connectionId)
   }
 
   #followTables(): void {
@@ -87,6 +87,6 @@ export class Grants implements BrokerService {
   /** Revokes all grants. */
   withdraw(): void {
     this.#sends.withdraw()
-    this.#consumers.withdraw()
+    this.#requests.withdraw()
   }
 }

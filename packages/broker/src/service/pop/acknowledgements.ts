@@ -527,7 +527,10 @@ export class FastAcks {
     end: number,
   ): boolean {
     const grants = this.#context.access?.grants
-    return grants?.admits(connectionId, RequestCode.ACK_MESSAGE, queue, frame, start, end) ?? true
+    if (grants === undefined) return true
+    return (
+      grants.admit(connectionId, RequestCode.ACK_MESSAGE, frame, start, end, queue) !== undefined
+    )
   }
 
   /** Whether the header names the same checkpoint, and its record is still pending. */

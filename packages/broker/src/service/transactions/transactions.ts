@@ -68,6 +68,7 @@ export interface EndRequest {
 
 export class Transactions implements BrokerService {
   readonly runsOn = 'leader'
+  readonly checksGrants = true
   readonly handlers: ReadonlyMap<number, Handler>
   readonly #context: BrokerContext
   readonly #header = new HeaderScanner(RequestCode.END_TRANSACTION, END_FIELDS)
@@ -153,8 +154,10 @@ export class Transactions implements BrokerService {
     const fromCheck = header.text('fromTransactionCheck') ?? 'false'
     if (header.number('commitOrRollback') !== COMMIT || fromCheck !== 'false') return false
     if (halfOffset < 0 || physicalOffset < 0 || !producerGroup) return false
-    const { clock, requestTimes } = this.#context
+    const { access, clock, requestTimes } = this.#context
     const code = RequestCode.END_TRANSACTION
+    const caller = access?.grants.admit(connectionId, code, frame, start, end)
+    if (access !== undefined && caller === undefined) return false
     const { opaque, flag } = header
     const ticket = {
       connectionId,
@@ -163,7 +166,7 @@ export class Transactions implements BrokerService {
       code,
       receivedMs: clock.monotonicMs(),
     }
-    const origin = { code, ticket, caller: undefined }
+    const origin = { code, ticket, caller }
     requestTimes.handling(ticket)
     this.endTransaction({
       origin,

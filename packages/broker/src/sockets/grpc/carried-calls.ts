@@ -1,6 +1,6 @@
 /**
- * The translated frame of a signed, delayed or priority send ends with the call's own bytes, and has
- * the call's signature for the WebAssembly module to verify. Invariant: such a frame is either
+ * The translated frame of a signed, delayed or priority send ends with the call's own bytes, and
+ * has the call's signature for the WebAssembly module to verify. Invariant: such a frame is either
  * appended by the module or handled as the original call; it never reaches a handler or another
  * replica.
  */

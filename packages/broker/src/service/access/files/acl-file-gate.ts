@@ -122,8 +122,9 @@ export class AclFileGate implements RequestGate, BrokerService {
     const reason = account === undefined ? unknownText(name) : this.#rejection(account, request)
     if (account !== undefined && reason === undefined) {
       const user = { username: name, password: account.secretKey }
-      if (!isForwarded(command)) this.#dependencies.grants.onAdmitted(user, request)
-      return { username: name, isSuper: account.isAdmin, host }
+      const caller = { username: name, isSuper: account.isAdmin, host }
+      if (!isForwarded(command)) this.#dependencies.grants.onAdmitted(user, caller, request)
+      return caller
     }
     throw this.#rejected(request, name, reason ?? '')
   }

@@ -1,10 +1,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { seededRandom } from '@ringledger/base'
-import { RequestCode as Code, encodeCommand, signed } from '@ringledger/protocol'
+import {
+  RequestCode as Code,
+  encodeCommand,
+  parseOffsetMessageId,
+  signed,
+} from '@ringledger/protocol'
 import { FORWARDED_FLAG } from '../../shared/leader-requests.ts'
 import { ackRequest, popLeader, poppedIn, popRequest } from '../pop/pop-client-fake.ts'
-import { ConsumerGrants, MAX_CONSUMER_GRANTS } from './consumer-grants.ts'
+import { MAX_REQUEST_GRANTS, RequestGrants } from './request-grants.ts'
 import { sendHeader } from './tenants-fake.ts'
 
 const ROOT = { accessKey: 'root', secretKey: 'root-password' }
@@ -24,13 +29,13 @@ class Twins {
     const access = { ...checks, authenticationWhitelist: [], authorizationWhitelist }
     this.brokers = [0, 1].map(() => popLeader(t, { access: { ...access, firstUsers: [ROOT] } }))
     const [fast, general] = this.brokers.map(({ agent }) => agent.context.access.grants)
-    const admits = fast.admits.bind(fast)
-    fast.admits = (connectionId, code, ...rest) => {
-      const isAdmitted = admits(connectionId, code, ...rest)
-      if (isAdmitted) this.granted.set(code, (this.granted.get(code) ?? 0) + 1)
-      return isAdmitted
+    const admit = fast.admit.bind(fast)
+    fast.admit = (connectionId, code, ...rest) => {
+      const caller = admit(connectionId, code, ...rest)
+      if (caller) this.granted.set(code, (this.granted.get(code) ?? 0) + 1)
+      return caller
     }
-    general.admits = () => false
+    general.admit = () => undefined
   }
 
   /** Returns the responses, which are the same from both. */
@@ -52,7 +57,7 @@ class Twins {
   }
 }
 
-/** Random consumers, and an administrator who changes their users. */
+/** Random clients, and an administrator who changes their users. */
 class Scene {
   readonly #twins: Twins
   readonly #random: () => number
@@ -62,6 +67,8 @@ class Scene {
   constructor(twins: Twins, seed: number) {
     this.#twins = twins
     this.#random = seededRandom(seed)
+    const queues = { readQueueNums: '1', writeQueueNums: '1', perm: '6' }
+    twins.asRoot(Code.UPDATE_AND_CREATE_TOPIC, { topic: 'U', ...queues })
     for (const username of USERS) this.#restore(username)
     for (const id of [2, 3]) this.#connect(id)
   }
@@ -73,7 +80,7 @@ class Scene {
     else if (chance < 0.08) this.#restore(username)
     else if (chance < 0.1) this.#connect(id)
     else {
-      const requests = chance < 0.6 ? this.#pulls() : this.#acks()
+      const requests = chance < 0.5 ? this.#pulls() : chance < 0.8 ? this.#acks() : this.#commits()
       const frames = requests.map((request, opaque) => this.#frame(request, opaque, username))
       for (const { code } of this.#twins.deliver(frames, id)) this.codes.add(code)
     }
@@ -97,6 +104,21 @@ class Scene {
     }
     const { code, ext } = popRequest({ consumerGroup, maxMsgNums: '3' })
     return poppedIn(this.#twins.asRoot(code, ext)).map((one) => ackRequest(one, consumerGroup))
+  }
+
+  #commits() {
+    return [0, 1, 2].map(() => {
+      const half = sendHeader(this.#pick(['T', 'T', 'U']), {
+        TRAN_MSG: 'true',
+        PGROUP: 'Own',
+        UNIQ_KEY: 'id',
+      })
+      const { msgId, queueOffset } = this.#twins.asRoot(Code.SEND_MESSAGE_V2, half, {}).ext
+      const commitLogOffset = String(parseOffsetMessageId(msgId).physicalOffset)
+      const offsets = { commitLogOffset, tranStateTableOffset: queueOffset }
+      const ext = { ...offsets, topic: 'T', producerGroup: 'Own', commitOrRollback: '8' }
+      return { code: Code.END_TRANSACTION, ext }
+    })
   }
 
   #frame(request, opaque: number, accessKey: string): Buffer {
@@ -132,7 +154,7 @@ class Scene {
     const twins = this.#twins
     const password = `changed-${this.#random()}`
     const deny = (resource: string, sourceIps?: string[]) => () => {
-      this.#setAcl(username, { resource, actions: ['Sub'], decision: 'Deny', sourceIps })
+      this.#setAcl(username, { resource, actions: ['Pub', 'Sub'], decision: 'Deny', sourceIps })
     }
     this.#pick([
       () => twins.asRoot(Code.AUTH_DELETE_USER, { username }),
@@ -154,7 +176,7 @@ class Scene {
     this.#twins.asRoot(Code.AUTH_CREATE_USER, { username }, { password: 'first' })
     this.#passwords.set(username, 'first')
     for (const resource of ['Topic:T', 'Group:G', 'Group:P']) {
-      this.#setAcl(username, { resource, actions: ['Sub'], decision: 'Allow' })
+      this.#setAcl(username, { resource, actions: ['Pub', 'Sub'], decision: 'Allow' })
     }
   }
 
@@ -181,7 +203,12 @@ for (const exempt of [[], [Code.PULL_MESSAGE]]) {
     const twins = new Twins(t, exempt)
     const scene = new Scene(twins, 1 + exempt.length)
     for (let step = 0; step < 600; step++) scene.step()
-    for (const code of [Code.PULL_MESSAGE, Code.LITE_PULL_MESSAGE, Code.ACK_MESSAGE]) {
+    for (const code of [
+      Code.PULL_MESSAGE,
+      Code.LITE_PULL_MESSAGE,
+      Code.ACK_MESSAGE,
+      Code.END_TRANSACTION,
+    ]) {
       assert.ok(twins.granted.get(code) > 15, `${twins.granted.get(code)} of the code ${code}`)
     }
     assert.ok(scene.codes.has(0) && scene.codes.has(16))
@@ -189,15 +216,15 @@ for (const exempt of [[], [Code.PULL_MESSAGE]]) {
 }
 
 test('grants are bounded, and end with their connection', () => {
-  const grants = new ConsumerGrants()
+  const grants = new RequestGrants()
   const admit = (connectionId: number, topic: string): void => {
     const request = { code: 11, ext: { consumerGroup: 'G', topic }, ticket: { connectionId } }
-    grants.onAdmitted({ username: 'shop', password: 'secret' }, request)
+    grants.onAdmitted({ username: 'shop', password: 'secret' }, { username: 'shop' }, request)
   }
   for (const topic of ['T', 'T', 'U', 'x'.repeat(256)]) for (const id of [1, 2]) admit(id, topic)
   assert.equal(grants.size, 4)
   grants.onClosed(1)
   assert.equal(grants.size, 2)
-  for (let count = 0; count < MAX_CONSUMER_GRANTS; count++) admit(3, `T${count}`)
+  for (let count = 0; count < MAX_REQUEST_GRANTS; count++) admit(3, `T${count}`)
   assert.equal(grants.size, 2)
 })

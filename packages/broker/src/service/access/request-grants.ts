@@ -1,11 +1,12 @@
 /**
- * Admits scanned pulls and acknowledgements without the access gate. The gate's decision on them
+ * Admits scanned pulls, acknowledgements and commits without the access gate. The gate's decision
  * depends only on code, user, consumer group, topic and connection, so an admitted request leaves a
- * grant for these. Invariants: every request's signature is verified; a grant never rejects, so the
- * gate decides whatever does not match one; the number of grants is bounded.
+ * grant for these. The topic of a commit is that of its half message, which the handler authorizes.
+ * Invariants: every request's signature is verified; a grant never rejects, so the gate decides
+ * whatever does not match one; the number of grants is bounded.
  */
 import { RequestCode } from '@ringledger/protocol'
-import type { BrokerRequest } from '../context/request.ts'
+import type { BrokerRequest, Caller } from '../context/request.ts'
 import { isHeaderSigned } from './header-signature.ts'
 import type { Signer } from './send-grants.ts'
 import { SigningKey } from './signing-key.ts'
@@ -14,27 +15,29 @@ import { SigningKey } from './signing-key.ts'
 type ConnectionGrants = Map<string, Map<string, Grant>>
 
 interface Grant {
-  readonly username: string
+  readonly caller: Caller
   readonly key: SigningKey
   /** An allowlist may exempt only some codes from authorization. */
   readonly codes: number[]
 }
 
-/** What a scanned request consumes. */
-export interface Consumed {
+/** What a scanned request names. */
+export interface Resources {
   readonly group: string
   readonly topic: string
 }
 
-export const MAX_CONSUMER_GRANTS = 32_768
+export const MAX_REQUEST_GRANTS = 32_768
 const MAX_NAME_LENGTH = 255
 const CODES: readonly number[] = [
   RequestCode.PULL_MESSAGE,
   RequestCode.LITE_PULL_MESSAGE,
   RequestCode.ACK_MESSAGE,
+  RequestCode.END_TRANSACTION,
 ]
+const NO_RESOURCES: Resources = { group: '', topic: '' }
 
-export class ConsumerGrants {
+export class RequestGrants {
   readonly #byConnection = new Map<number, ConnectionGrants>()
   /** By user. */
   readonly #keys = new Map<string, SigningKey>()
@@ -45,38 +48,44 @@ export class ConsumerGrants {
   }
 
   /** `request` was admitted, and not forwarded. */
-  onAdmitted({ username, password }: Signer, { code, ext, ticket }: BrokerRequest): void {
-    const { consumerGroup: group, topic } = ext
+  onAdmitted(
+    { username, password }: Signer,
+    caller: Caller,
+    { code, ext, ticket }: BrokerRequest,
+  ): void {
+    const named = { group: ext.consumerGroup, topic: ext.topic }
+    const { group, topic } = code === RequestCode.END_TRANSACTION ? NO_RESOURCES : named
     if (!CODES.includes(code) || group === undefined || topic === undefined) return
     if (group.length > MAX_NAME_LENGTH || topic.length > MAX_NAME_LENGTH) return
     const known = this.#byConnection.get(ticket.connectionId)?.get(group)?.get(topic)
-    if (known?.username === username) {
+    if (known?.caller.username === username) {
       if (!known.codes.includes(code)) known.codes.push(code)
       return
     }
     // Grants that are still in use are recreated.
-    if (known === undefined && this.#count >= MAX_CONSUMER_GRANTS) this.withdraw()
+    if (known === undefined && this.#count >= MAX_REQUEST_GRANTS) this.withdraw()
     if (known === undefined) this.#count += 1
     const key = this.#keys.get(username) ?? new SigningKey(password)
     const groups: ConnectionGrants = this.#byConnection.get(ticket.connectionId) ?? new Map()
     const topics = groups.get(group) ?? new Map<string, Grant>()
-    topics.set(topic, { username, key, codes: [code] })
+    topics.set(topic, { caller, key, codes: [code] })
     this.#byConnection.set(ticket.connectionId, groups.set(group, topics))
     this.#keys.set(username, key)
   }
 
-  /** Whether the scanned request in `frame[start..end)` is granted, and signed by its user. */
-  admits(
+  /** Who has signed the scanned request in `frame[start..end)`, if a grant covers it. */
+  admit(
     connectionId: number,
     code: number,
-    { group, topic }: Consumed,
     frame: Buffer,
     start: number,
     end: number,
-  ): boolean {
+    { group, topic }: Resources = NO_RESOURCES,
+  ): Caller | undefined {
     const grant = this.#byConnection.get(connectionId)?.get(group)?.get(topic)
-    if (grant === undefined || !grant.codes.includes(code)) return false
-    return isHeaderSigned(frame, start, end, grant.username, grant.key)
+    if (grant === undefined || !grant.codes.includes(code)) return undefined
+    const { caller, key } = grant
+    return isHeaderSigned(frame, start, end, caller.username, key) ? caller : undefined
   }
 
   onClosed(connectionId: number): void {
