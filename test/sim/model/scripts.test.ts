@@ -23,6 +23,10 @@ const SCRIPTS = {
   'a pop stays open after a replay and a purge': `cluster; send T plain;
     consume G topic=T as=grpc does=crash;
     mqadmin resetOffsetByTime -g G -t T -s 0; mqadmin purgeTopic -t T --yes; check`,
+  'expired messages stay counted after a reset and a failover': `cluster seed=1202121 replicas=3;
+    mqadmin updateTopic -c C -t T -r 4 -w 4; consume G topic=T as=pop; send T batch queue=1;
+    mqadmin electMaster --brokerName broker-a -b 2; fillDisk; consume G as=grpc;
+    mqadmin skipAccumulatedMessage -g G -t T; mqadmin electMaster --brokerName broker-a -b 3`,
   'a POP retry reaches pull consumers once they have a retry queue': `cluster; send T plain;
     mqadmin updateSubGroup -c C -g G -q 0; consume G topic=T as=grpc does=postpone;
     consume G as=pull`,

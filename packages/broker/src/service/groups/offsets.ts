@@ -222,6 +222,8 @@ export class ConsumerOffsets implements BrokerService {
     isByOperator = false,
   ): ChangeFailure {
     const { missed } = this
+    const unwritten = this.#writeCounts(topic, group)
+    if (unwritten !== undefined) return unwritten
     const rows = offsets.flatMap(([queueId, offset]) => {
       const skipped = isByOperator ? missed.skippedBy(topic, group, queueId, offset) : 0
       const before = this.query(topic, group, queueId)
@@ -244,7 +246,7 @@ export class ConsumerOffsets implements BrokerService {
       this.#forget(topic, group, queueId)
     }
     this.#putRows(topic, group, later)
-    if (later.length > 0) this.#flushAtMs = this.#lastMs
+    if (later.length > 0) this.flushSoon(this.#lastMs)
     return undefined
   }
 
@@ -311,8 +313,15 @@ export class ConsumerOffsets implements BrokerService {
     }
   }
 
-  #writeRecord(): ChangeFailure {
-    const entries = this.#takeDirty()
+  /** A reset may close a gap whose count is still in the overlay, so that is written first. */
+  #writeCounts(topic: string, group: string): ChangeFailure {
+    const pair = this.#overlay.ofPair(topic, group)
+    if (!pair?.values().some(({ dirty, queueId }) => dirty && isCountRow(queueId))) return undefined
+    return this.#writeRecord([...this.#dirty].filter((one) => pair.get(one.queueId) === one))
+  }
+
+  #writeRecord(from: Iterable<PendingOffset> = this.#dirty): ChangeFailure {
+    const entries = this.#takeDirty(from)
     const waiters = this.#dirty.size === 0 ? this.#takeSyncs() : []
     const failure = this.#write(entries, waiters)
     if (failure === undefined) return undefined
@@ -332,9 +341,9 @@ export class ConsumerOffsets implements BrokerService {
     return waiters
   }
 
-  #takeDirty(): PendingOffset[] {
+  #takeDirty(from: Iterable<PendingOffset>): PendingOffset[] {
     const entries: PendingOffset[] = []
-    for (const pending of this.#dirty) {
+    for (const pending of from) {
       if (entries.length >= ENTRIES_PER_RECORD) break
       this.#dirty.delete(pending)
       pending.dirty = false
