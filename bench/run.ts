@@ -6,6 +6,7 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Measurement } from './measure.ts'
+import { publish } from './publish/publish.ts'
 import { type Machine, machine, machineLine, tableHead } from './report.ts'
 import { type Arguments, HELP, readArguments, UsageError } from './suite/arguments.ts'
 import {
@@ -127,6 +128,7 @@ function compareWith(baseline: Baseline, run: Run): Comparison {
 
 async function main(): Promise<number> {
   if (process.argv.length === 2) return await tour()
+  if (process.argv[2] === 'publish') return await publish(process.argv.slice(3))
   const given = readArguments(process.argv.slice(2))
   if (given.help) process.stdout.write(HELP)
   else if (given.list) await list()

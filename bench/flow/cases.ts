@@ -168,11 +168,15 @@ async function measureCases(
   return results
 }
 
-/** Warms up the paths of sends, batched reads and long polls. */
 async function warm(peer: FlowPeer, running: RunningFlowPeer, context: Context): Promise<void> {
   const seconds = warmSecondsOf(peer, context)
   if (seconds === 0) return
   context.show(`${peer.name}: warming up for ${seconds} s`)
+  await warmFor(running, seconds)
+}
+
+/** Warms up the paths of sends, batched reads and long polls. */
+export async function warmFor(running: RunningFlowPeer, seconds: number): Promise<void> {
   await running.warm(seconds / 2)
   await running.pull?.()
   const load = { messagesPerSecond: FAN_OUT_PER_SECOND, consumerGroups: 4, warmupSeconds: 0 }

@@ -21,6 +21,8 @@ export interface CatchUpLoad {
   readonly oneIn: number
   readonly kind: ConsumerKind
   readonly readers: number
+  /** Leaves out the second backlog. */
+  readonly skipsSolo?: boolean
 }
 
 interface BacklogShape extends Pick<CatchUpLoad, 'logMessages' | 'oneIn' | 'kind' | 'readers'> {
@@ -36,7 +38,12 @@ const FEW_READERS = 8
 /** Compiles the read path of broker and readers, with messages that are still in memory. */
 const WARM_UP = { logMessages: 10_000, oneIn: 1, readers: 4, limitMs: 1000 }
 
-export function catchUpLoad(backlog: BacklogKind, context: Context): CatchUpLoad {
+let runs = 0
+
+export function catchUpLoad(
+  backlog: BacklogKind,
+  context: Pick<Context, 'quick' | 'seconds' | 'logMib' | 'consumer' | 'readers'>,
+): CatchUpLoad {
   const { quick, seconds, logMib, consumer: kind, readers } = context
   const warmupSeconds = quick ? 0.2 : 2
   return {
@@ -62,8 +69,9 @@ export async function measureCatchUp(
     return ((await once(worker, 'message')) as [BacklogResult])[0]
   }
   try {
-    // One broker may be measured with several densities.
-    const topic = (name: string): string => `${name}${load.oneIn}`
+    // One broker may be measured several times.
+    const run = runs++
+    const topic = (name: string): string => `${name}${run}`
     await read(await prepare(broker, { ...WARM_UP, topic: topic('WarmUp'), kind }))
     const job = await prepare(broker, { ...load, topic: topic('Backlog'), limitMs: phaseMs })
     const flow = await Flow.start(broker, { ...live, kind, seconds: 2 * live.seconds })
@@ -78,9 +86,9 @@ export async function measureCatchUp(
     const during = flow.latency(fromMs, fromMs + Math.max(1, seconds * 1000))
     const checks = flow.checks()
     const peakBytes = NO_PROC ? Number.NaN : peakResidentBytes(pid)
-    const solo = await read(
-      await prepare(broker, { ...load, topic: topic('Solo'), limitMs: phaseMs }),
-    )
+    const solo = load.skipsSolo
+      ? undefined
+      : await read(await prepare(broker, { ...load, topic: topic('Solo'), limitMs: phaseMs }))
     return {
       aloneP50Ms: alone.p50Ms,
       aloneP99Ms: alone.p99Ms,
@@ -89,7 +97,7 @@ export async function measureCatchUp(
       phaseP99Ms: flow.latency(fromMs).p99Ms,
       backlogPerSecond: messages / seconds,
       backlogSeconds: seconds,
-      soloPerSecond: solo.messages / solo.seconds,
+      soloPerSecond: solo === undefined ? Number.NaN : solo.messages / solo.seconds,
       readShare: backlog.readShare,
       residentBytes: backlog.beforeBytes,
       peakResidentBytes: peakBytes,

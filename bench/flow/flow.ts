@@ -51,6 +51,8 @@ export class Flow {
   readonly #producer: SendConnection
   readonly #deadlineMs: number
   #finish: (error?: unknown) => void = () => {}
+  /** How many messages to send. */
+  #total: number
   #sent = 0
   #responses = 0
   #failed = 0
@@ -62,6 +64,7 @@ export class Flow {
     this.measuredFromMs = startMs + warmupSeconds * 1000
     this.#deadlineMs = this.measuredFromMs + seconds * 1000 + drainMs
     this.#schedule = new Schedule(messagesPerSecond, warmupSeconds + seconds, startMs)
+    this.#total = this.#schedule.total
     this.#deliveries = new Deliveries(this.#schedule, all.length)
     this.#producer = producer
     const stops = all.map((subscription, at) =>
@@ -109,6 +112,11 @@ export class Flow {
     return flow
   }
 
+  /** Sends nothing that is due from now on. */
+  endEarly(): void {
+    this.#total = this.#schedule.dueBy(performance.now())
+  }
+
   /** Of the messages that were scheduled in this interval; by default all after the warm-up. */
   latency(
     fromMs: number = this.measuredFromMs,
@@ -125,13 +133,13 @@ export class Flow {
 
   #tick(): void {
     const nowMs = performance.now()
-    const due = Math.min(this.#schedule.dueBy(nowMs), this.#responses + MAX_IN_FLIGHT)
+    const due = Math.min(this.#schedule.dueBy(nowMs), this.#responses + MAX_IN_FLIGHT, this.#total)
     for (; this.#sent < due; this.#sent++) {
       const intendedMs = this.#schedule.intendedMs(this.#sent)
       if (intendedMs > this.measuredFromMs) this.#senderDelay.record(intendedMs, nowMs)
       this.#producer.send(this.#sent)
     }
-    const open = this.#schedule.total - this.#responses
+    const open = this.#total - this.#responses
     const { missing } = this.#deliveries
     if (open === 0 && missing === 0) this.#finish(this.#allRejected())
     else if (nowMs > this.#deadlineMs) {

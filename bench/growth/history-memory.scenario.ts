@@ -13,7 +13,7 @@ const TOPIC = 'History'
 const DELAY_MS = 30
 const LIMIT_MS = 3_600_000
 const MIB = 2 ** 20
-/** The limits of all buffers in docs/performance.md, and as much again for freed ones. */
+/** The limits of all buffers in docs/operate/history.md, and as much again for freed ones. */
 const MAX_GROWTH_MIB = 2_048
 
 export const scenario: Scenario = {

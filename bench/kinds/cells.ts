@@ -22,6 +22,8 @@ export const KIND_NAMES: readonly KindName[] = [
   ...(Object.keys(SEND_KINDS) as SendKindName[]),
   ...CONSUMING,
 ]
+/** Transactions come last, because Apache's broker keeps checking those that it has left open. */
+export const COMPARED_KINDS = ['ordinary', 'delay', 'timer', 'transaction'] as const
 export const PROTOCOLS = ['remoting', 'grpc'] as const
 
 export interface Cell {

@@ -16,7 +16,7 @@ interface Variant {
   readonly rounds: MetricsSnapshot[]
 }
 
-const WARM_SECONDS = 2
+const WARM_SECONDS = 3
 const QUICK_SECONDS = 0.1
 
 export const scenario: Scenario = {

@@ -33,13 +33,13 @@ export async function sendRemoting(
   kind: SendKind,
   limit: { readonly seconds: number; readonly messages?: number },
 ): Promise<Sent> {
-  const { batchMessages = 1, type } = kind
+  const { batchMessages = 1, variants = VARIANTS, type } = kind
   const credentials = access?.credentials
   const { acknowledged, failures, unanswered } = await sendLoad({
     ...limit,
     address,
     access,
-    templates: Array.from({ length: VARIANTS }, (_, at) =>
+    templates: Array.from({ length: variants }, (_, at) =>
       kindTemplate(topic, kind, at, credentials),
     ),
     connections: CONNECTIONS,
@@ -53,7 +53,7 @@ export async function sendRemoting(
   return { acknowledged: acknowledged * batchMessages, failed: failed * batchMessages }
 }
 
-export function kindTemplate(
+function kindTemplate(
   topic: string,
   { properties: further, sysFlag = 0, batchMessages = 1 }: SendKind,
   variant: number,

@@ -14,6 +14,8 @@ export interface SendKind {
   /** How long the broker has to hold a message back. */
   readonly delayMs?: number
   readonly batchMessages?: number
+  /** Remoting: the number of variants, if it is not 64. */
+  readonly variants?: number
 }
 
 export const VARIANTS = 64

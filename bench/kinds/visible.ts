@@ -20,7 +20,7 @@ export interface Visible {
 }
 
 const POLL_MS = 50
-const STALL_MS = 15_000
+const STALL_MS = 10_000
 let topics = 0
 
 /** Each measurement has its own topic, so that late messages of an earlier one do not count. */
@@ -42,19 +42,20 @@ export async function endsOf(
   return await Promise.all(Array.from({ length: queues }, endOf))
 }
 
-/** Resolves when the topic has `expected` messages, or has not grown for 15 s. */
+/** Resolves when the topic has `expected` messages, or has not grown for `stallMs`. */
 export function untilVisible(
   { address, access }: KindBroker,
   topic: string,
   expected: number,
   queues: number = QUEUES,
+  stallMs: number = STALL_MS,
 ): Promise<Visible> {
   const watch = async (client: Requester): Promise<Visible> => {
     let seen = { messages: 0, atMs: performance.now() }
     for (;;) {
       const messages = (await endsOf(client, topic, queues)).reduce((sum, end) => sum + end)
       if (messages > seen.messages) seen = { messages, atMs: performance.now() }
-      if (messages >= expected || performance.now() - seen.atMs > STALL_MS) return seen
+      if (messages >= expected || performance.now() - seen.atMs > stallMs) return seen
       await pause(POLL_MS)
     }
   }

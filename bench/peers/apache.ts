@@ -1,4 +1,7 @@
-/** Apache RocketMQ in DLedger mode: a name server and three brokers with ordinary settings. */
+/**
+ * Apache RocketMQ with ordinary settings: a name server, and three brokers in DLedger mode or a
+ * single one that syncs.
+ */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -6,6 +9,7 @@ import { eventually } from '../../test/harness/eventually.ts'
 import { OwnProcess } from '../../test/harness/line-process.ts'
 import { brokerIds } from '../../test/harness/name-server.ts'
 import { freeBasePort } from '../../test/support/ports.ts'
+import type { KindBroker } from '../kinds/broker.ts'
 import { createTopics } from '../load/topics.ts'
 import type { FlowPeer, RunningFlowPeer } from './peer.ts'
 import { type ApacheVersion, apacheClassPath } from './programs.ts'
@@ -13,7 +17,6 @@ import { QUEUES, remotingPeer } from './remoting-peer.ts'
 
 const HOST = '127.0.0.1'
 const NODES = [0, 1, 2] as const
-const MAJORITY = 2
 export const APACHE_GROUP = 'RaftNode00'
 const TOPIC = 'Load'
 const START_LIMIT_MS = 120_000
@@ -59,13 +62,26 @@ export interface RunningApache {
   /** Address of the leader, where the topic `Load` is. */
   readonly leader: string
   readonly leaderPid: number
+  readonly nameServer: string
   readonly brokerPids: readonly number[]
   stop(): Promise<void>
 }
 
-export async function startApache(
-  batchPush: boolean,
+export function startApache(batchPush: boolean, version: ApacheVersion): Promise<RunningApache> {
+  return startBrokers(version, (java) => NODES.map((node) => java.replica(node, batchPush)))
+}
+
+/** One broker with `SYNC_FLUSH`, which is as durable as one replica of RingLedger. */
+export async function startSingleApache(): Promise<KindBroker> {
+  const { leader, leaderPid, nameServer, stop } = await startBrokers('5.5.0', (java) => [
+    java.broker(0, { flushDiskType: 'SYNC_FLUSH' }),
+  ])
+  return { address: leader, brokerName: APACHE_GROUP, nameServer, pid: leaderPid, stop }
+}
+
+async function startBrokers(
   version: ApacheVersion,
+  brokersOf: (java: JavaGroup) => OwnProcess[],
 ): Promise<RunningApache> {
   const classPath = apacheClassPath(version)
   const basePort = await freeBasePort(PORT_OFFSETS)
@@ -79,14 +95,15 @@ export async function startApache(
     remove()
   }
   try {
-    const java = new JavaGroup(directory, classPath, basePort, batchPush)
-    const brokers = NODES.map((node) => java.broker(node))
+    const java = new JavaGroup(directory, classPath, basePort)
+    const brokers = brokersOf(java)
     started.push(java.nameServer(), ...brokers)
-    const leader = await leaderOf(`${HOST}:${basePort}`, started)
+    const nameServer = `${HOST}:${basePort}`
+    const leader = await leaderOf(nameServer, started, brokers.length)
     await createTopics(leader, [TOPIC], QUEUES)
     const brokerPids = brokers.flatMap(({ pid }) => pid ?? [])
     const leaderNode = (Number(leader.split(':')[1]) - basePort) / BROKER_OFFSET - 1
-    return { leader, leaderPid: brokerPids[leaderNode] ?? Number.NaN, brokerPids, stop }
+    return { leader, leaderPid: brokerPids[leaderNode] ?? Number.NaN, nameServer, brokerPids, stop }
   } catch (error) {
     process.stderr.write(logs(directory))
     await stop()
@@ -98,7 +115,11 @@ export async function startApache(
  * Resolves with the leader's address when a majority is registered. @throws Error when a process
  * ends.
  */
-function leaderOf(nameServer: string, started: readonly OwnProcess[]): Promise<string> {
+function leaderOf(
+  nameServer: string,
+  started: readonly OwnProcess[],
+  brokers: number,
+): Promise<string> {
   const ended = Promise.race(started.map((one) => one.ended())).then(() => {
     throw new Error('a process of Apache RocketMQ has exited')
   })
@@ -107,7 +128,7 @@ function leaderOf(nameServer: string, started: readonly OwnProcess[]): Promise<s
   const leader = eventually(
     async () => {
       const known = await brokerIds(nameServer, APACHE_GROUP).catch(() => new Map<number, string>())
-      return known.size >= MAJORITY ? known.get(0) : undefined
+      return known.size > brokers / 2 ? known.get(0) : undefined
     },
     { what: 'a leader of Apache RocketMQ', limitMs: START_LIMIT_MS },
   )
@@ -118,13 +139,11 @@ class JavaGroup {
   readonly #directory: string
   readonly #classPath: string
   readonly #basePort: number
-  readonly #batchPush: boolean
 
-  constructor(directory: string, classPath: string, basePort: number, batchPush: boolean) {
+  constructor(directory: string, classPath: string, basePort: number) {
     this.#directory = directory
     this.#classPath = classPath
     this.#basePort = basePort
-    this.#batchPush = batchPush
     mkdirSync(join(directory, 'home'))
   }
 
@@ -134,9 +153,19 @@ class JavaGroup {
     return this.#run('namesrv', NAME_SERVER_MEMORY, main, settings)
   }
 
-  broker(node: number): OwnProcess {
-    const store = join(this.#directory, `n${node}`)
+  replica(node: number, batchPush: boolean): OwnProcess {
     const peers = NODES.map((peer) => `n${peer}-${HOST}:${this.#basePort + PEER_OFFSET + peer}`)
+    return this.broker(node, {
+      enableDLegerCommitLog: 'true',
+      dLegerGroup: APACHE_GROUP,
+      dLegerPeers: peers.join(';'),
+      dLegerSelfId: `n${node}`,
+      enableBatchPush: String(batchPush),
+    })
+  }
+
+  broker(node: number, settings: Readonly<Record<string, string>>): OwnProcess {
+    const store = join(this.#directory, `n${node}`)
     return this.#run(`n${node}`, BROKER_MEMORY, 'org.apache.rocketmq.broker.BrokerStartup', {
       brokerClusterName: 'RaftCluster',
       brokerName: APACHE_GROUP,
@@ -146,13 +175,9 @@ class JavaGroup {
       namesrvAddr: `${HOST}:${this.#basePort}`,
       storePathRootDir: store,
       storePathCommitLog: join(store, 'commitlog'),
-      enableDLegerCommitLog: 'true',
-      dLegerGroup: APACHE_GROUP,
-      dLegerPeers: peers.join(';'),
-      dLegerSelfId: `n${node}`,
       sendMessageThreadPoolNums: '4',
-      enableBatchPush: String(this.#batchPush),
       enablePropertyFilter: 'true',
+      ...settings,
     })
   }
 

@@ -2,13 +2,13 @@
 import type { Scenario } from '../suite/scenario.ts'
 import { nats } from './nats.ts'
 import { measurePeers } from './peer.ts'
-import { RINGLEDGER } from './ringledger.ts'
+import { RINGLEDGER, RINGLEDGER_ASYNC } from './ringledger.ts'
 
 export const scenario: Scenario = {
-  title: 'NATS JetStream with three replicas, with and without sync always: the same sends',
+  title: 'NATS JetStream with three replicas, both systems with syncs and both without: sends',
   plots: [],
-  run: (context) => {
-    const peers = [RINGLEDGER, nats({ syncAlways: true }), nats({ syncAlways: false })]
-    return measurePeers(peers, context)
+  run: async (context) => {
+    await measurePeers([RINGLEDGER, nats({ syncAlways: true })], context)
+    await measurePeers([RINGLEDGER_ASYNC, nats({ syncAlways: false })], context)
   },
 }

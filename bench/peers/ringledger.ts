@@ -34,6 +34,12 @@ export const RINGLEDGER: FlowPeer = ringLedger({
   readDelayUs: 0,
 })
 
+/** Acknowledges from the memory of a majority, as NATS does without syncs. */
+export const RINGLEDGER_ASYNC: FlowPeer = {
+  ...ringLedger({ settings: { flushDiskType: 'ASYNC_FLUSH' }, readDelayUs: 0 }),
+  name: 'RingLedger, ASYNC_FLUSH',
+}
+
 function slowReads(delayUs: number): NodeJS.ProcessEnv {
   return { LD_PRELOAD: slowReadsLibrary(), RINGLEDGER_READ_DELAY_US: String(delayUs) }
 }

@@ -6,7 +6,7 @@ import { nats } from './nats.ts'
 import type { FlowPeer } from './peer.ts'
 import { ringLedger } from './ringledger.ts'
 
-const SYSTEMS: Readonly<Record<SystemName, FlowPeer>> = {
+export const SYSTEMS: Readonly<Record<SystemName, FlowPeer>> = {
   apache: { ...apache({ batchPush: true, version: '5.5.0' }), name: 'Apache RocketMQ 5.5' },
   'nats-synced': { ...nats({ syncAlways: true }), name: 'NATS JetStream, synced' },
   nats: { ...nats({ syncAlways: false }), name: 'NATS JetStream' },

@@ -54,7 +54,11 @@ export interface Gaps {
   readonly failures: ReadonlyMap<string, number>
 }
 
-export function measureGaps(event: LeaderEvent, times: number, context: Context): Promise<Gaps> {
+export function measureGaps(
+  event: LeaderEvent,
+  times: number,
+  context: Pick<Context, 'settings' | 'show'>,
+): Promise<Gaps> {
   return withBrokers({ nodes: 3, settings: context.settings, queues: 4 }, async (cluster) => {
     const pace = { rate: event.rate, window: WINDOW }
     const load = new FollowingLoad(cluster, await cluster.leader(), pace)

@@ -17,6 +17,7 @@ export const HELP = `Measures RingLedger on this machine.
 
 usage: npm run bench -- [micro|scenario|peers|kinds|growth|operations] [<name> ...] [options]
        npm run bench       throughput, latency and failover in two minutes, with a chart
+       npm run bench -- publish --help      measures and writes docs/performance.md
 
   micro      single operations: p50 and p99 of their duration (per batch if they are very
              short), CPU time, operations and megabytes per second
@@ -241,7 +242,7 @@ function layoutsOf(text: string | undefined): Arguments['layouts'] {
   throw new Error(`--threads ${text}: it must be folded, separate or both`)
 }
 
-function number(name: string, text: string, lowest: number): number {
+export function number(name: string, text: string, lowest: number): number {
   const value = Number(text)
   if (text.trim() !== '' && Number.isFinite(value) && value >= lowest) return value
   throw new Error(`--${name} ${text}: it must be a number of at least ${lowest}`)

@@ -35,7 +35,7 @@ export function ratesOf(page: string): Bar[] {
   return row('| 4 × 64 |')
     .map((cell, at) => ({
       name: names[at] ?? '',
-      perSecond: Number(/^[\d,]+/.exec(cell)?.[0].replaceAll(',', '')),
+      perSecond: Number(/\d[\d,]*/.exec(cell)?.[0].replaceAll(',', '')),
     }))
     .filter(({ name, perSecond }) => name !== '' && perSecond > 0)
 }
@@ -94,7 +94,7 @@ export function comparisonChart(page: string = readFileSync(PAGE, 'utf8')): stri
   return [
     ...canvas(height, 'Send throughput, in messages per second'),
     text(30, 76, 'Three replicas, 1 KiB messages, 4 connections with 64 in flight each.', 16),
-    text(30, 104, 'Replicas and load generator share two cores. RocketMQ is in DLedger mode.', 16),
+    text(30, 104, 'Replicas and load generator share one host. RocketMQ is in DLedger mode.', 16),
     ...drawBars(bars),
     text(30, height - 20, SYNC_NOTE, 13),
     '</svg>',

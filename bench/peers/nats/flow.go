@@ -194,10 +194,8 @@ func publish(options flowOptions, count, window int, next func(number int) strin
 	return nil
 }
 
-// backlogSubject differs by density, so that one stream can have several backlogs.
-func backlogSubject(options flowOptions) string {
-	return stream + ".backlog" + strconv.Itoa(options.oneIn)
-}
+// backlogSubject differs in each run, so that one stream can have several backlogs.
+var backlogSubject = stream + ".backlog" + strconv.FormatInt(time.Now().UnixNano(), 10)
 
 func backlogMessages(options flowOptions) int64 {
 	return int64((options.logMessages + options.oneIn - 1) / options.oneIn)
@@ -206,7 +204,7 @@ func backlogMessages(options flowOptions) int64 {
 func writeBacklog(options flowOptions) error {
 	return publish(options, options.logMessages, fillWindow, func(number int) string {
 		if number%options.oneIn == 0 {
-			return backlogSubject(options)
+			return backlogSubject
 		}
 		return stream + ".filler"
 	})
@@ -231,7 +229,7 @@ func readBacklog(options flowOptions, at time.Time) backlogRead {
 	}
 	time.Sleep(time.Until(at))
 	from := time.Now()
-	subscription, err := context.Subscribe(backlogSubject(options), onMessage, nats.OrderedConsumer())
+	subscription, err := context.Subscribe(backlogSubject, onMessage, nats.OrderedConsumer())
 	if err != nil {
 		return backlogRead{err: err}
 	}
