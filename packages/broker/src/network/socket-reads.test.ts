@@ -103,7 +103,7 @@ test('sends that a worker forwards give the log and the responses of sockets of 
 })
 
 /** A send for the broker thread. */
-function delayed(opaque: number, name = 'DELAY'): Buffer {
+function unusual(opaque: number, name = 'RETRY_TOPIC'): Buffer {
   const properties = `UNIQ_KEY\u0001K\u0002${name}\u00013\u0002`
   const ext = { a: 'group', b: 'orders', c: 'TBW102', d: '4', e: '0', f: '0', g: '1', h: '0' }
   return encodeCommand({ code: 310, opaque, ext: { ...ext, i: properties, j: '0' } })
@@ -116,17 +116,17 @@ function plain(opaque: number): Buffer {
 
 test('the broker thread sees who sends a request that awaits a reply', () => {
   const pair = new Pair()
-  pair.receive(1, Buffer.concat([delayed(1, 'REPLY_TO_CLIENT'), delayed(2, 'REPLY')]))
+  pair.receive(1, Buffer.concat([unusual(1, 'REPLY_TO_CLIENT'), unusual(2, 'REPLY')]))
   pair.turn()
-  assert.deepEqual(pair.passed, [delayed(1, 'REPLY_TO_CLIENT')])
+  assert.deepEqual(pair.passed, [unusual(1, 'REPLY_TO_CLIENT')])
 })
 
 test('requests for the broker thread are returned, and the others get responses', () => {
   const pair = new Pair()
-  const bytes = Buffer.concat([plain(1), delayed(2), plain(3)])
+  const bytes = Buffer.concat([plain(1), unusual(2), plain(3)])
   assert.equal(pair.receive(1, bytes), bytes.length)
   pair.turn()
-  assert.deepEqual(pair.passed, [delayed(2)])
+  assert.deepEqual(pair.passed, [unusual(2)])
   const responded = pair.clients.get(1)!.outbox.frames.map(({ opaque }) => opaque)
   assert.deepEqual(responded, [1, 3])
 })
@@ -134,7 +134,7 @@ test('requests for the broker thread are returned, and the others get responses'
 test('a frame that meets a full ring is retried until accepted, and no more are read', () => {
   const pair = new Pair()
   pair.hasCapacity = false
-  pair.receive(1, Buffer.concat([delayed(1), delayed(2)]))
+  pair.receive(1, Buffer.concat([unusual(1), unusual(2)]))
   pair.turn()
   pair.turn()
   assert.equal(pair.receive(2, plain(3)), 0)
@@ -142,7 +142,7 @@ test('a frame that meets a full ring is retried until accepted, and no more are 
   assert.equal(pair.reads.canRetry(), false)
   pair.hasCapacity = true
   pair.turn()
-  assert.deepEqual(pair.passed, [delayed(1), delayed(2)])
+  assert.deepEqual(pair.passed, [unusual(1), unusual(2)])
   assert.equal(pair.reads.canRetry(), true)
   assert.equal(pair.receive(2, plain(3)), plain(3).length)
 })
