@@ -284,14 +284,23 @@ const IN_DELIVERY: readonly BrokerMutation[] = [
     'offsets.update(SystemTopic.TRANS_HALF, GROUP, 0, floor, nowMs)',
     'offsets.update(SystemTopic.TRANS_HALF, GROUP, 0, store.queues.maxOffset(SystemTopic.TRANS_HALF, 0), nowMs)',
   ),
-  bug(
-    'timer-early',
-    'a timer message that was read ahead is delivered at once',
-    'service/timers/timer-delivery.ts',
-    'this.#ready.nextMs <= nowMs ?',
-    'this.#ready.nextMs <= nowMs + READY_AHEAD_MS ?',
-    ALONE,
-  ),
+  {
+    ...bug(
+      'timer-early',
+      'a timer message that was read ahead is delivered at once',
+      'service/timers/timer-delivery.ts',
+      'this.#ready.nextMs <= nowMs',
+      'this.#ready.nextMs <= nowMs + READY_AHEAD_MS',
+      ALONE,
+    ),
+    others: [
+      {
+        file: 'packages/broker/src/service/timers/timer-delivery.ts',
+        find: 'dueMs > nowMs',
+        replace: 'false',
+      },
+    ],
+  },
   bug(
     'recall-ignored',
     'a timer message is delivered although it was recalled',
