@@ -35,6 +35,8 @@ interface GroupKeys {
 export class BucketModel {
   readonly objects: Map<string, Buffer> = new Map()
   deletions = 0
+  /** Starts that arrived after a higher one, as a deposed leader's can. */
+  readonly lateStarts: Set<string> = new Set()
   /** Also the deleted objects. */
   readonly #contents = new Map<string, Buffer>()
   readonly #groups = new Map<string, GroupKeys>()
@@ -108,6 +110,10 @@ export class BucketModel {
     } else {
       ensure(this.#contents.get(key)?.equals(bytes) !== false, `${key} gets another content`)
       if (kind === 'log') this.checkBytes(groupId, numbers[1]!, bytes, key)
+      const [position = 0, completeAt = 0] = numbers
+      const isOvertaken = (one: StartKey): boolean =>
+        compareStarts({ ...one, position, completeAt }, one) < 0
+      if (kind === 'start' && this.starts(groupId).some(isOvertaken)) this.lateStarts.add(key)
       if (!this.#contents.has(key)) this.#add(key)
       this.#contents.set(key, bytes)
       this.objects.set(key, bytes)

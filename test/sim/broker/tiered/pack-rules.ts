@@ -38,10 +38,16 @@ export class PackRules {
       this.#world.count('unrecordedPackDeletions')
       return
     }
-    const { loop, clocks } = this.#world
+    const { loop, clocks, nodes } = this.#world
     const end = this.#model.restorableEnd(groupId)
     ensure(dropped.end <= end, `${key} is deleted, but the backup, which ends at ${end}, needs it`)
-    const early = this.#model.starts(groupId).find(({ completeAt }) => completeAt < dropped.end)
+    const starts = this.#model.starts(groupId)
+    // docs/operate/history.md: "Expired packs stay in the bucket for at least `backupRewindHours`"
+    const earliestMs = loop.wallMs(nodes[0]!.host) - clocks.spreadMs(0) - this.#rewindMs
+    const superseded = this.#model.unneeded(groupId, earliestMs)
+    const isExcused = (key: string): boolean =>
+      this.#model.lateStarts.has(key) && superseded.includes(key)
+    const early = starts.find(({ key, completeAt }) => completeAt < dropped.end && !isExcused(key))
     ensure(!early, `${key} is deleted, but a restore from ${early?.key} needs it`)
     // docs/guarantees.md: "`backupRewindHours` is shorter by the step"
     const ageMs = loop.nowMs + clocks.spreadMs(0) - dropped.seenMs
