@@ -16,6 +16,7 @@ import type { Site } from './site.ts'
 
 type Fields = Record<string, unknown>
 
+const READ_WRITE = 6
 const USAGE_EXIT_CODE = 64
 const TOPIC_FLAGS = { '-r': 'readQueueNums', '-w': 'writeQueueNums', '-p': 'perm', '-o': 'order' }
 const GROUP_FLAGS = {
@@ -100,6 +101,9 @@ export class Operator {
       site.model.advance(this.#cluster.loop.wallMs())
       const old = before[at]
       const now = await read(site)
+      // The broker has created a new consumer group's retry topic since the command looked for it.
+      const isTooEarly = exitCode !== 0 && old === undefined && name.startsWith('%RETRY%')
+      if (isTooEarly && now?.perm === READ_WRITE) return this.#update(step, isTopic)
       const wanted = { ...(old ?? now), ...named }
       if (isTopic) wanted.attributes = changed(old?.attributes as Fields, step.flag('-a'))
       else if (step.has('--attributes')) {
