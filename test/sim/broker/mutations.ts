@@ -276,6 +276,15 @@ const IN_DELIVERY: readonly BrokerMutation[] = [
         seed.faultPhaseMs > 6_000,
     ),
     from: 30_968,
+    failure: /commit-\d+ is stored 2 times/,
+    // A leader hardly ever fails between two entries of one batch, so the op message comes later.
+    others: [
+      {
+        file: sourcePath('service/transactions/completions.ts'),
+        find: 'this.#writes.extend(opSlot, this.#ops.encode(ending.halfOffset))',
+        replace: "this.#writeLater({ ...ending, writes: 'nothing' })",
+      },
+    ],
   },
   bug(
     'open-transactions-forgotten',
