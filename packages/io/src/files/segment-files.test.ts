@@ -15,3 +15,11 @@ test('a repair keeps the time of its segment, by which retention goes', () => {
   assert.equal(disk.content(files.pathOf(0)).toString('latin1', 0, 7), 'correct')
   assert.equal(disk.stat(files.pathOf(0))?.modifiedMs, 1_000)
 })
+
+test('a segment that is deleted before its sync is not synced', () => {
+  const files = new SegmentFiles(new FakeDisk(seededRandom(1)), '/index', 4096)
+  files.load(true)
+  files.writeAt(4090, Buffer.from('two segments'), 0, 12)
+  assert.equal(files.removeBelow(4096), 1)
+  assert.doesNotThrow(() => files.sync())
+})

@@ -236,7 +236,6 @@ export class SegmentFiles {
     const later = this.#bases.filter((base) => base > keep)
     for (const base of later.reverse()) this.#removeFile(base)
     this.#bases = this.#bases.filter((base) => base <= keep)
-    this.#unsynced = this.#unsynced.filter((base) => base <= keep)
     // Do this before the length of the last file changes for a moment: only the last file may be
     // too short after a crash.
     if (later.length > 0) this.#disk.syncDirectory(this.#directory)
@@ -252,7 +251,6 @@ export class SegmentFiles {
     this.#direct?.close()
     for (const base of [...this.#bases].reverse()) this.#removeFile(base)
     this.#bases = []
-    this.#unsynced = []
     this.#disk.syncDirectory(this.#directory)
   }
 
@@ -312,6 +310,7 @@ export class SegmentFiles {
     this.#open.get(base)?.close()
     this.#open.delete(base)
     this.#disk.remove(this.#path(base))
+    this.#unsynced = this.#unsynced.filter((other) => other !== base)
   }
 
   #checkLengths(lengthIsKnown: boolean): string[] {
