@@ -212,12 +212,11 @@ export class BrokerGroup implements Cluster {
     return this.#await(() => this.#lagging() ?? this.#behind())
   }
 
-  #await(problem: () => string | undefined, left?: () => number): Promise<void> {
-    const prefixed = (): string | undefined => {
+  #await(problem: () => string | undefined): Promise<void> {
+    return awaitNoProblem(this.loop, () => {
       const found = problem()
       return found && this.#prefix + found
-    }
-    return awaitNoProblem(this.loop, prefixed, left)
+    })
   }
 
   /** The replicas that the leader counts as members. */
@@ -247,7 +246,7 @@ export class BrokerGroup implements Cluster {
   async #awaitSilence(): Promise<void> {
     const changes = new Map<SimNode, number>()
     let last = { name: '', atMs: this.loop.nowMs }
-    const problem = (): string | undefined => {
+    await this.#await(() => {
       const { nowMs } = this.loop
       for (const node of this.members) {
         if (changes.get(node) !== node.diskChanges) last = { name: node.name, atMs: nowMs }
@@ -257,8 +256,7 @@ export class BrokerGroup implements Cluster {
       // An expiring record is a write too, and must not hide what the bucket lacks at that moment.
       const problems = [writing, this.#lagging() ?? this.#behind() ?? this.bucket?.missing()]
       return problems.filter(Boolean).join('; ') || undefined
-    }
-    await this.#await(problem, () => this.bucket?.garbage().length || Infinity)
+    })
   }
 
   #unrepaired(): string | undefined {

@@ -74,15 +74,13 @@ export interface Model {
 const PATIENCE_MS = 45_000
 const POLL_MS = 100
 
-/** Waits until `problem` names none. The deadline restarts whenever less work is `left` than ever. */
+/** Waits until `problem` names none. */
 export async function awaitNoProblem(
   loop: EventLoop,
   problem: () => string | undefined,
-  left = (): number => 0,
 ): Promise<void> {
-  let [least, endMs] = [left(), loop.nowMs + PATIENCE_MS]
+  const endMs = loop.nowMs + PATIENCE_MS
   for (let found = problem(); found !== undefined; found = problem()) {
-    if (left() < least) [least, endMs] = [left(), loop.nowMs + PATIENCE_MS]
     ensure(loop.nowMs < endMs, `${PATIENCE_MS / 1000} s without faults, and ${found}`)
     await loop.pass(POLL_MS)
   }

@@ -7,7 +7,7 @@
 
 import { LedgerError } from '@ringledger/base'
 import { type FailureReason, type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
-import { listAll, type OnFailure, remove, retried, upload } from '../objects/retries.ts'
+import { listAll, type OnFailure, remove, removeAll, retried, upload } from '../objects/retries.ts'
 import type { BackupStatus, LogProgress } from './backup-status.ts'
 import { Catalog, garbageOf, isBelow } from './catalog.ts'
 import { CommitTimes } from './commit-times.ts'
@@ -299,12 +299,18 @@ class TermBackup {
     void this.#run('upload')
     const garbage = garbageOf(found, objects, this.#progress.wallMs - rewindMs)
     const replaced = this.#replacements.replacedIn(objects, this.#progress.monotonicMs)
-    for (const key of new Set(garbage.concat(replaced))) {
+    const keys = [...new Set(garbage.concat(replaced))]
+    const isStart = (key: string): boolean => key.startsWith(START_DIRECTORY)
+    // Starts go first, so that none outlives the log that it needs.
+    for (const key of keys.filter(isStart)) {
       if (this.#hasEnded) return
       await remove(store, this.#directory + key, this.#onFailure)
-      if (!key.startsWith(START_DIRECTORY)) continue
       found.starts = found.starts.filter((start) => startKey(start) !== key)
     }
+    await removeAll(
+      { store, onFailure: this.#onFailure, hasEnded: () => this.#hasEnded },
+      keys.filter((key) => !isStart(key)).map((key) => this.#directory + key),
+    )
     await this.#merge(objects)
   }
 

@@ -5,8 +5,7 @@
  * outside the broker group's own id and the ids that it has adopted.
  */
 import { LOG_DIRECTORY, logObjectsOf, START_DIRECTORY, startsOf } from '../backup/keys.ts'
-import type { ObjectStore } from '../objects/object-store.ts'
-import { listAll, type OnFailure, remove, retried } from '../objects/retries.ts'
+import { listAll, type Remover, removeAll, retried } from '../objects/retries.ts'
 import { classDirectory, packOfName, packRunsOf, writerOf } from './contract.ts'
 import type { HistoryRows } from './uploader-messages.ts'
 
@@ -35,14 +34,8 @@ export function garbageTest(rows: HistoryRows, leader: Leader): (id: PackId) => 
   }
 }
 
-export interface Collector {
-  readonly store: ObjectStore
-  readonly onFailure: OnFailure
-  hasEnded(): boolean
-}
-
 export async function collectGarbage(
-  collector: Collector,
+  collector: Remover,
   rows: HistoryRows,
   leader: Leader,
 ): Promise<void> {
@@ -67,18 +60,17 @@ export async function collectGarbage(
 
 /** Page by page, because a directory may have millions of objects. */
 async function sweep(
-  { store, onFailure, hasEnded }: Collector,
+  collector: Remover,
   directory: string,
   isGarbage: (name: string) => boolean,
 ): Promise<void> {
+  const { store, onFailure, hasEnded } = collector
   let next: string | undefined
   do {
     if (hasEnded()) return
     const page = await retried(() => store.list(directory, next), onFailure)
-    for (const name of page.names.filter(isGarbage)) {
-      if (hasEnded()) return
-      await remove(store, directory + name, onFailure)
-    }
+    const keys = page.names.filter(isGarbage).map((name) => directory + name)
+    await removeAll(collector, keys)
     next = page.next
   } while (next !== undefined)
 }

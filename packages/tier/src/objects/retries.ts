@@ -6,8 +6,16 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { type ObjectStore, ObjectStoreError } from './object-store.ts'
 
 const PAUSES_MS: readonly number[] = [100, 400, 1_600]
+/** Objects are uploaded in parallel, so deleting them one by one could fall behind. */
+const PARALLEL_DELETES = 8
 
 export type OnFailure = (error: ObjectStoreError) => void
+
+export interface Remover {
+  readonly store: ObjectStore
+  readonly onFailure: OnFailure
+  hasEnded(): boolean
+}
 
 /** `onFailure` is called for every failed attempt. */
 export async function retried<Result>(
@@ -53,6 +61,21 @@ export function remove(store: ObjectStore, key: string, onFailure?: OnFailure): 
     const found = stored instanceof ObjectStoreError ? stored.message : 'the object still exists'
     throw unconfirmed(`DELETE ${store.location}/${key}`, found)
   }, onFailure)
+}
+
+/** Deletes in no particular order. No request is in flight once it has returned or thrown. */
+export async function removeAll(
+  { store, onFailure, hasEnded }: Remover,
+  keys: readonly string[],
+): Promise<void> {
+  for (let at = 0; at < keys.length && !hasEnded(); at += PARALLEL_DELETES) {
+    const batch = keys.slice(at, at + PARALLEL_DELETES)
+    for (const result of await Promise.allSettled(
+      batch.map((key) => remove(store, key, onFailure)),
+    )) {
+      if (result.status === 'rejected') throw result.reason
+    }
+  }
 }
 
 function asFailure(error: unknown): ObjectStoreError {

@@ -202,16 +202,11 @@ export class Bucket implements BucketAccess {
     }
     const first = this.#model.starts(groupId).at(-1)?.position ?? 0
     if (first < logFirstPosition) return `the backup starts at ${first}, before ${logFirstPosition}`
-    const [orphan] = this.garbage()
+    const [orphan] = this.#model.unneeded(
+      groupId,
+      this.#world.loop.wallMs(leader.host) - this.#rewindMs,
+    )
     return orphan && `${orphan} is orphaned`
-  }
-
-  /** The objects of the leader's backup that no restore needs. They are deleted one by one. */
-  garbage(): string[] {
-    const leader = this.#world.nodes.find(({ isServing }) => isServing)
-    const groupId = leader?.process?.broker?.agent.context.role.standing?.groupId
-    if (leader === undefined || groupId === undefined) return []
-    return this.#model.unneeded(groupId, this.#world.loop.wallMs(leader.host) - this.#rewindMs)
   }
 
   get #rewindMs(): number {
