@@ -4,6 +4,7 @@ export { type MessageCopy, MessageView } from './message/copy.ts'
 export type { Properties, ReadonlyProperties } from './message/property-bytes.ts'
 export { HeaderScanner } from './remoting/header-scanner.ts'
 export * from './remoting/history-attribute.ts'
+export { FAILED, isText, skipText } from './remoting/json-bytes.ts'
 export * from './remoting/key-order.ts'
 export type {
   Expiry,

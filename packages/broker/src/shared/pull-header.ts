@@ -4,7 +4,9 @@
  * string. Invariant: either the result agrees with `decodeCommand` and `readPullRequest`, or there
  * is none and the broker thread uses those.
  */
+
 import { FRAME_HEADER_AT, LANGUAGES, RequestCode } from '@ringledger/protocol'
+import { FAILED, skipText } from '@ringledger/protocol/internal'
 
 export const INT_MAX = 2_147_483_647
 
@@ -48,7 +50,6 @@ const ALL: number = (1 << NAMES.length) - 1
 const [QUOTE, COMMA, MINUS, ZERO, COLON, BACKSLASH] = [0x22, 0x2c, 0x2d, 0x30, 0x3a, 0x5c]
 const [OPEN, CLOSE] = [0x7b, 0x7d]
 const HEAD = Buffer.from('{"code":')
-const FAILED = -1
 /** Longer numbers are not exact in a float64. Go's `subVersion` is in nanoseconds. */
 const MAX_EXACT_DIGITS = 15
 const MAX_LONG_DIGITS = 19
@@ -237,14 +238,4 @@ function scanText(bytes: Buffer, start: number, end: number): number {
     knownNames[slot] = NAMES.indexOf(known[slot] as string)
   }
   return at + 1
-}
-
-function skipText(bytes: Buffer, start: number, end: number): number {
-  if (bytes[start] !== QUOTE) return FAILED
-  for (let at = start + 1; at < end; at++) {
-    const byte = bytes[at] as number
-    if (byte === QUOTE) return at + 1
-    if (byte < 0x20 || byte === BACKSLASH) return FAILED
-  }
-  return FAILED
 }

@@ -6,6 +6,7 @@
  */
 import { ByteRange } from '../bytes.ts'
 import { RequestCode } from './codes.ts'
+import { FAILED, skipText } from './json-bytes.ts'
 
 /**
  * The result of `scanAckHeader`. Reuse one object per thread. Ranges are offsets into the input.
@@ -25,13 +26,10 @@ export class AckHeader {
   hasV2Mark = false
 }
 
-const QUOTE = 0x22
-const BACKSLASH = 0x5c
 const COMMA = 0x2c
 const PADDING = 0x20
 const DIGIT_TWO = 0x32
 const CLOSE = 0x7d
-const FAILED = -1
 const MAX_INT_DIGITS = 9
 const MAX_LONG_DIGITS = 15
 
@@ -70,17 +68,10 @@ function isWord(bytes: Buffer, start: number, end: number, word: Buffer): boolea
 
 /** A string of plain ASCII. The position after its closing quote. */
 function scanString(bytes: Buffer, at: number, end: number): number {
-  if (at >= end || bytes[at] !== QUOTE) return FAILED
-  for (let next = at + 1; next < end; next++) {
-    const byte = bytes[next] as number
-    if (byte === QUOTE) {
-      valueStart = at + 1
-      valueEnd = next
-      return next + 1
-    }
-    if (byte < PADDING || byte === BACKSLASH || byte >= 0x80) return FAILED
-  }
-  return FAILED
+  const next = skipText(bytes, at, end)
+  valueStart = at + 1
+  valueEnd = next - 1
+  return next
 }
 
 /** A number from 0 on, without leading zeros. The position after it. */

@@ -4,10 +4,9 @@
  * and the caller uses `decodeCommand`.
  */
 import { FRAME_HEADER_AT } from './frame.ts'
+import { FAILED, isText, skipText } from './json-bytes.ts'
 
-const [QUOTE, COMMA, COLON, BACKSLASH, OPEN, CLOSE] = [0x22, 0x2c, 0x3a, 0x5c, 0x7b, 0x7d]
-const [SPACE, ZERO, MAX_ASCII] = [0x20, 0x30, 0x7f]
-const FAILED = -1
+const [COMMA, ZERO, COLON, OPEN, CLOSE] = [0x2c, 0x30, 0x3a, 0x7b, 0x7d]
 const MAX_INT = 2_147_483_647
 /** Longer numbers are not exact. */
 const MAX_DIGITS = 15
@@ -114,23 +113,8 @@ export class HeaderScanner<Field extends string> {
   #nameAt(start: number, sizeBytes: number, isExt: boolean): number {
     const names = this.#names
     for (let name = isExt ? EXT + 1 : 0; name < (isExt ? names.length : EXT + 1); name++) {
-      const text = names[name] as string
-      if (text.length !== sizeBytes) continue
-      let same = 0
-      while (same < sizeBytes && this.#bytes[start + same] === text.charCodeAt(same)) same++
-      if (same === sizeBytes) return name
+      if (isText(this.#bytes, start, start + sizeBytes, names[name] as string)) return name
     }
     return -1
   }
-}
-
-/** A string of plain ASCII. */
-function skipText(bytes: Buffer, start: number, end: number): number {
-  if (bytes[start] !== QUOTE) return FAILED
-  for (let at = start + 1; at < end; at++) {
-    const byte = bytes[at] as number
-    if (byte === QUOTE) return at + 1
-    if (byte < SPACE || byte === BACKSLASH || byte > MAX_ASCII) return FAILED
-  }
-  return FAILED
 }

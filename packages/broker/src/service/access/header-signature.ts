@@ -3,7 +3,9 @@
  * frame passes only if `decodeCommand` would find this access key and `isSignedWith` would accept
  * it. Anything unusual fails, which leaves the decision to the access gate.
  */
+
 import { ACCESS_KEY_FIELD, FRAME_HEADER_AT, SIGNATURE_FIELD } from '@ringledger/protocol'
+import { FAILED, isText, skipText } from '@ringledger/protocol/internal'
 import { PADDING_BYTES, type SigningKey } from './signing-key.ts'
 
 const MAX_FIELDS = 32
@@ -12,8 +14,7 @@ const MAX_TEXT_BYTES = 1_024
 /** Base64 of a digest; the last letter is `=`. */
 const SIGNATURE_BYTES = 28
 const [QUOTE, COMMA, COLON, EQUALS] = [0x22, 0x2c, 0x3a, 0x3d]
-const [BACKSLASH, UNDERSCORE, OPEN, CLOSE] = [0x5c, 0x5f, 0x7b, 0x7d]
-const FAILED = -1
+const [UNDERSCORE, OPEN, CLOSE] = [0x5f, 0x7b, 0x7d]
 const LETTERS = Buffer.from('ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/')
 /** The six bits of each letter of base64; -1 for other bytes. */
 const BITS = Int8Array.from({ length: 256 }, (_, byte) => LETTERS.indexOf(byte))
@@ -89,17 +90,6 @@ function scanFields(bytes: Buffer, start: number, end: number): number {
   return FAILED
 }
 
-/** A string of plain ASCII. Returns the position after it, or FAILED. */
-function skipText(bytes: Buffer, start: number, end: number): number {
-  if (bytes[start] !== QUOTE) return FAILED
-  for (let at = start + 1; at < end; at++) {
-    const byte = bytes[at]!
-    if (byte === QUOTE) return at + 1
-    if (byte === BACKSLASH || byte > 0x7f) return FAILED
-  }
-  return FAILED
-}
-
 /** Adds the field to `order`. False: an earlier one has its name. */
 function insert(bytes: Buffer, field: number): boolean {
   let place = field
@@ -122,14 +112,6 @@ function compareNames(bytes: Buffer, left: number, right: number): number {
     if (one === QUOTE) return other === QUOTE ? 0 : -1
     if (one !== other) return other === QUOTE ? 1 : one - other
   }
-}
-
-function isText(bytes: Buffer, start: number, end: number, wanted: string): boolean {
-  if (end - start !== wanted.length) return false
-  for (let at = 0; at < wanted.length; at++) {
-    if (bytes[start + at] !== wanted.charCodeAt(at)) return false
-  }
-  return true
 }
 
 /** Compares all letters, so that the time says nothing about which are right. */

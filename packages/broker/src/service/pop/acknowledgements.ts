@@ -5,6 +5,7 @@
  * (`FastAcks`). Invariants: a late or repeated acknowledgement gets the same response as the first;
  * one in time succeeds only if it takes effect.
  */
+
 import { type ErrorCode, LedgerError } from '@ringledger/base'
 import {
   AckHeader,
@@ -25,6 +26,7 @@ import {
   scanAckHeader,
   textMember,
 } from '@ringledger/protocol'
+import { isText } from '@ringledger/protocol/internal'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import { writeSuccesses } from '../../shared/response-frames.ts'
 import type { Needs } from '../context/context.ts'
@@ -582,14 +584,6 @@ export class FastAcks {
 
 function textOf(bytes: Buffer, { start, end }: ByteRange): string {
   return bytes.toString('latin1', start, end)
-}
-
-function isText(bytes: Buffer, start: number, end: number, text: string): boolean {
-  if (end - start !== text.length) return false
-  for (let at = 0; at < text.length; at++) {
-    if (bytes[start + at] !== text.charCodeAt(at)) return false
-  }
-  return true
 }
 
 /**

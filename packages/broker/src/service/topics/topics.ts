@@ -167,20 +167,20 @@ export class Topics implements BrokerService {
 
   /** Call it when settings have changed. */
   onSettings(): void {
-    for (const topic of this.#waitLimits().keys()) {
+    for (const topic of [SystemTopic.TIMER, SystemTopic.TRANS_HALF]) {
       const config = this.get(topic)
       if (config !== undefined) this.#tellCore(config)
     }
   }
 
   /** See `PublishedTopic.waitLimit`. */
-  #waitLimits(): Map<string, number> {
-    const { settings } = this.#dependencies
-    return new Map([
-      [SystemTopic.SCHEDULE, this.#delayLevelCount],
-      [SystemTopic.TIMER, settings.timerWheelEnable ? settings.timerMaxDelaySec * 1000 : 0],
-      [SystemTopic.TRANS_HALF, settings.rejectTransactionMessage ? 0 : 1],
-    ])
+  #waitLimit(topic: string): number | undefined {
+    const { timerWheelEnable, timerMaxDelaySec, rejectTransactionMessage } =
+      this.#dependencies.settings
+    if (topic === SystemTopic.SCHEDULE) return this.#delayLevelCount
+    if (topic === SystemTopic.TIMER) return timerWheelEnable ? timerMaxDelaySec * 1000 : 0
+    if (topic === SystemTopic.TRANS_HALF) return rejectTransactionMessage ? 0 : 1
+    return undefined
   }
 
   #noteChange(topic: string): void {
@@ -201,7 +201,7 @@ export class Topics implements BrokerService {
 
   #tellCore(config: TopicConfig): void {
     const topic = config.topicName
-    const waitLimit = this.#waitLimits().get(topic)
+    const waitLimit = this.#waitLimit(topic)
     const queueCount = Math.max(config.readQueueNums, config.writeQueueNums, 1)
     const hasMoved = this.#slots.assign(topic, queueCount)
     const range = this.#slots.rangeOf(topic)

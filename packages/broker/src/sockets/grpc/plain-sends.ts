@@ -5,6 +5,7 @@
  *
  * This runs per message, so it copies bytes and creates no strings.
  */
+
 import { isUtf8 } from 'node:buffer'
 import { Fields } from '@ringledger/grpc'
 import {
@@ -16,6 +17,7 @@ import {
   SystemTopic,
   writeDecimal,
 } from '@ringledger/protocol'
+import { isText } from '@ringledger/protocol/internal'
 import { MessageType } from '../../shared/grpc/message-types.ts'
 import { Encoding, proto } from '../../shared/grpc/schema.ts'
 import { MAX_SENT_PROPERTIES_BYTES } from '../../shared/grpc/sent-messages.ts'
@@ -446,14 +448,6 @@ export class PlainSends {
     this.bytes.copy(larger, 0, 0, this.#at)
     this.bytes = larger
   }
-}
-
-function isText(bytes: Buffer, start: number, end: number, text: string): boolean {
-  if (end - start !== text.length) return false
-  for (let at = 0; at < text.length; at++) {
-    if (bytes[start + at] !== text.charCodeAt(at)) return false
-  }
-  return true
 }
 
 /** A subscription expression could not select a tag that contains `|`. */
