@@ -1,6 +1,6 @@
 /**
- * Sends one kind of message through remoting, as the Java client does: each message has its own
- * id, and therefore its own signature, and a transaction is committed with a one-way request.
+ * Sends one kind of message through remoting, as the Java client does: each message in flight has
+ * its own id and signature, and a transaction is committed with a one-way request.
  */
 import { createHmac } from 'node:crypto'
 import {
@@ -24,7 +24,9 @@ const ID_MARK = '##########'
 const DRAIN_MS = 30_000
 /** An offset message id ends with the physical offset, in hexadecimal. */
 const OFFSET_DIGITS = 16
-let nextId = 1_000_000_000
+const FIRST_ID = 1_000_000_000
+/** Ids are reused, because signing each message would make the load the bottleneck. */
+const IDS_PER_VARIANT = 64
 
 /** Ends after `seconds`, or after `messages` requests. */
 export async function sendRemoting(
@@ -78,8 +80,9 @@ function kindTemplate(
   })
   const marks = marksIn(frame)
   const sign = credentials && signer(frame, credentials)
+  let stamped = 0
   const stamp = (bytes: Buffer, at: number): void => {
-    const id = String(nextId++)
+    const id = String(FIRST_ID + variant * IDS_PER_VARIANT + (stamped++ % IDS_PER_VARIANT))
     for (const mark of marks) bytes.write(id, at + mark, 'latin1')
     sign?.(id, bytes, at)
   }
@@ -95,9 +98,15 @@ function signer(frame: Buffer, { secretKey }: Credentials) {
     .map((name) => fields[name])
   const content = Buffer.concat([Buffer.from(values.join('')), body])
   const [marks, signatureAt] = [marksIn(content), frame.indexOf(signature)]
-  return (id: string, bytes: Buffer, at: number): void => {
+  const signatures = new Map<string, string>()
+  const signatureFor = (id: string): string => {
     for (const mark of marks) content.write(id, mark, 'latin1')
-    bytes.write(createHmac('sha1', secretKey).update(content).digest('base64'), at + signatureAt)
+    const made = createHmac('sha1', secretKey).update(content).digest('base64')
+    signatures.set(id, made)
+    return made
+  }
+  return (id: string, bytes: Buffer, at: number): void => {
+    bytes.write(signatures.get(id) ?? signatureFor(id), at + signatureAt, 'latin1')
   }
 }
 
