@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { createHmac } from 'node:crypto'
 import { test } from 'node:test'
 import { remotingSamples } from '../recorded-samples.ts'
 import { decodeCommand, encodeCommand } from './command.ts'
@@ -44,4 +45,15 @@ test('up to 4.9.3 the mark of a query by unique key is not signed', () => {
   const marked = { ext: { key: 'k', _UNIQUE_KEY_QUERY: 'true' }, body, version: 399 }
   assert.equal(signatureOf('s', marked), signatureOf('s', plain))
   assert.notEqual(signatureOf('s', { ...marked, version: 401 }), signatureOf('s', plain))
+})
+
+test('a signature is the HMAC-SHA1 for secrets and requests of every size', () => {
+  const secrets = ['', 's', 'é'.repeat(32), `${'é'.repeat(32)}x`, 'x'.repeat(200), '\ud800']
+  for (const secret of secrets) {
+    for (const bodyBytes of [0, 1, 1_024, 32_698, 32_699, 32_700, 100_000]) {
+      const body = Buffer.alloc(bodyBytes, 'body')
+      const expected = createHmac('sha1', secret).update('Thé1').update(body).digest('base64')
+      assert.equal(signatureOf(secret, { ext: { b: '1', a: 'Thé' }, body, version: 500 }), expected)
+    }
+  }
 })

@@ -3,7 +3,7 @@
  * HMAC-SHA1 of all fields but the signature, in the order of their names, and of the body.
  * Invariant: a signature is compared in constant time.
  */
-import { createHmac, timingSafeEqual } from 'node:crypto'
+import { createHmac, hash, timingSafeEqual } from 'node:crypto'
 import type { CommandInit } from './command-types.ts'
 
 /** How a client proves who it is. */
@@ -18,6 +18,10 @@ export const SIGNATURE_FIELD = 'Signature'
 /** Clients up to 4.9.3 add this field to a query after they have signed it. */
 const UNIQUE_KEY_QUERY_FIELD = '_UNIQUE_KEY_QUERY'
 const LAST_UNSIGNED_QUERY_VERSION = 399
+
+const [BLOCK_BYTES, DIGEST_BYTES, INNER_PAD, OUTER_PAD] = [64, 20, 0x36, 0x5c]
+const inner: Buffer = Buffer.alloc(32 * 1_024)
+const outer: Buffer = Buffer.alloc(BLOCK_BYTES + DIGEST_BYTES)
 
 interface Signable {
   readonly ext: Readonly<Record<string, string>>
@@ -34,7 +38,32 @@ export function signatureOf(secretKey: string, { ext, body, version }: Signable)
     if (name === UNIQUE_KEY_QUERY_FIELD && version <= LAST_UNSIGNED_QUERY_VERSION) continue
     text += ext[name]
   }
-  return createHmac('sha1', secretKey).update(text).update(body).digest('base64')
+  return hmacSha1(secretKey, text, body)
+}
+
+/**
+ * `createHmac` makes a native object, whose creation and garbage collection cost several times as
+ * much as hashing a small request. So HMAC is composed from two one-shot hashes (RFC 2104).
+ */
+function hmacSha1(secretKey: string, text: string, body: Uint8Array): string {
+  const bodyAt = BLOCK_BYTES + Buffer.byteLength(text)
+  if (Buffer.byteLength(secretKey) > BLOCK_BYTES || bodyAt + body.length > inner.length) {
+    return createHmac('sha1', secretKey).update(text).update(body).digest('base64')
+  }
+  const keyBytes = inner.write(secretKey)
+  for (let at = 0; at < BLOCK_BYTES; at++) {
+    const byte = at < keyBytes ? (inner[at] as number) : 0
+    inner[at] = byte ^ INNER_PAD
+    outer[at] = byte ^ OUTER_PAD
+  }
+  inner.write(text, BLOCK_BYTES)
+  inner.set(body, bodyAt)
+  outer.write(
+    hash('sha1', inner.subarray(0, bodyAt + body.length), 'binary'),
+    BLOCK_BYTES,
+    'binary',
+  )
+  return hash('sha1', outer, 'base64')
 }
 
 /** Whether the request was signed with this secret. */

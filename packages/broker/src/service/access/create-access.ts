@@ -1,6 +1,8 @@
 /** Creates the access gate and its dependencies; undefined if access control is not configured. */
+
 import { type Clock, eventLogOf } from '@ringledger/base'
-import { decodeMessage, isSystemTopic, PropertyName } from '@ringledger/protocol'
+import { isSystemTopic, PropertyName } from '@ringledger/protocol'
+import { MessageView } from '@ringledger/protocol/internal'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import type { CorePort } from '../../shared/core-port-api.ts'
 import type { Access, StoreWithHistory } from '../context/context.ts'
@@ -55,7 +57,7 @@ export function createAccess(dependencies: Dependencies): Access | undefined {
 function topicAt({ store }: Dependencies, physicalOffset: number): string | undefined {
   const bytes = readKeptMessage({ store }, physicalOffset)
   if (bytes === undefined) return undefined
-  const { topic, queueId, queueOffset, properties } = decodeMessage(bytes, 0)
+  const { topic, queueId, queueOffset, properties } = new MessageView(bytes)
   // A pack lists where its messages start, and has none of a system topic.
   if (physicalOffset < store.logFirstPosition) return topic
   const unit = unitOf(store.queues.find(topic, queueId), queueOffset)
