@@ -2,6 +2,7 @@
  * Whole brokers and a name server in virtual time, on disks and networks without faults. Scripts
  * reach them only as users do: through sockets, `mqadmin`, signals, clocks and disk space.
  */
+
 import { type Random, seededRandom } from '@ringledger/base'
 import { mqadminMain } from '../../../packages/cli/src/mqadmin/main.ts'
 import { FakeObjectStore } from '../../../packages/tier/src/objects/object-store-fake.ts'
@@ -15,11 +16,13 @@ import { Peers } from '../broker/peers.ts'
 import { ADMIN, brokerNameOf, nameServersOf, type Scenario } from '../broker/settings.ts'
 import { Wires } from '../broker/sockets.ts'
 import { Ending } from '../ending.ts'
+import { ensure } from '../failure.ts'
 import type { SimNetwork } from '../network.ts'
 import { Scheduler } from '../scheduler.ts'
 
 /** Until a change has reached the name server and the followers. */
 export const PROPAGATION_MS = 30
+const REGISTRATION_ATTEMPTS = 3
 /** "The leader fails before it replicates a consumer offset, which it does every 200 ms." */
 const OFFSETS_MS = 300
 
@@ -131,6 +134,16 @@ export class Cluster {
       network.start()
     }
     await this.settle()
+    await this.#awaitRegistrations()
+  }
+
+  /** The first registration also has to connect, so it may outlast `PROPAGATION_MS`. */
+  async #awaitRegistrations(): Promise<void> {
+    for (let attempt = 1; ; attempt++) {
+      const { output } = await this.mqadmin(['clusterList'])
+      if (this.brokers.every(({ name }) => new RegExp(`${name} +0 `).test(output))) return
+      ensure(attempt < REGISTRATION_ATTEMPTS, `a leader has not registered:\n${output}`)
+    }
   }
 
   async settle(): Promise<void> {
