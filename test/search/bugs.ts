@@ -168,4 +168,11 @@ export const BUGS: readonly PlantedBug[] = [
     scenario: 'election',
     violates: SPLIT,
   },
+  {
+    name: 'floor-ignores-follower',
+    about: 'a witness deletes what a data replica lacks',
+    edits: [edit('witness.ts', 'if (!isWitness) floor =', 'if (false) floor =')],
+    scenario: 'witness',
+    violates: /^witnesses keep entries/,
+  },
 ]

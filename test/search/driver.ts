@@ -21,6 +21,7 @@ export interface Options {
   readonly selfId: string
   readonly peerIds: readonly string[]
   readonly joins: boolean
+  readonly witnessIds: readonly string[]
   /** Prefix of the disk ids. Replicas of another group have another one. */
   readonly site: string
 }
@@ -69,12 +70,13 @@ export class Driver {
   }
 
   restart(): void {
-    const { selfId, peerIds, joins } = this.options
+    const { selfId, peerIds, joins, witnessIds } = this.options
     const { identity, hardState, lost, first, entries } = this.disk
     const config = {
       selfId,
       peerIds,
       joins,
+      witnessIds,
       random: () => 0.5,
       maxBatchBytes: ENTRY_BYTES,
       foundingWaitTicks: Number.POSITIVE_INFINITY,
@@ -135,7 +137,11 @@ export class Driver {
 
   /** The last committed entry, if there are entries before it that retention may delete. */
   get trimTarget(): Entry | undefined {
-    const entry = this.log.findLast(({ end }) => end <= this.raft.commitPosition)
+    const { commitPosition, floorPosition } = this.raft
+    const limit = this.state.config.isWitness
+      ? Math.min(floorPosition, commitPosition)
+      : commitPosition
+    const entry = this.log.findLast(({ end }) => end <= limit)
     return this.work.length > 0 || entry === this.log[0] ? undefined : entry
   }
 
@@ -191,7 +197,7 @@ export class Driver {
       if (state.role !== 'leader' || !progress.connected) {
         progress.probeFrom(progress.matchPosition)
         Object.assign(progress, { hasList: false, hasAnyList: false })
-        Object.assign(progress, { probeRound: 0, sentCommitPosition: -1 })
+        Object.assign(progress, { probeRound: 0, sentCommitPosition: -1, sentFloorPosition: -1 })
       }
       // The next read needs a round that has not begun.
       if (state.reads.$round < 0) progress.ackedRound = -1

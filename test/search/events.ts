@@ -57,8 +57,10 @@ function requestEvents(world: World, at: number): Event[] {
     event(`read ${ids[at]}`, 'read', leads, () => world.give(at, read(committed()))),
     ...othersOf(world, at).flatMap((other) => {
       const id = ids[other]
+      const role = world.replica(other).driver.state.config.isWitness && { witness: true as const }
       const changes = (['add', 'promote', 'remove'] as const).map((kind) => {
-        const change: MembershipChange = kind === 'add' ? { kind, id, address: '' } : { kind, id }
+        const change: MembershipChange =
+          kind === 'add' ? { kind, id, address: '', ...role } : { kind, id }
         const apply = (one: Driver): void => one.step({ type: 'changeMembers', change })
         return local(`${kind} ${id} at`, 'change', leads, apply)
       })

@@ -28,12 +28,14 @@ export function play(world: World, history: string, onEvent = (_line: string): v
   world.settle()
 }
 
-function emptyReplicas(replicas: Replicas, { voters, joiners = 0 }: Scenario, site: string) {
+function emptyReplicas(replicas: Replicas, scenario: Scenario, site: string) {
+  const { voters, joiners = 0, witnesses = [] } = scenario
   const ids = Array.from({ length: voters + joiners }, (_, at) => `n${at}`)
   return ids.map((selfId, at) => {
     const joins = at >= voters
     const peerIds = joins ? [] : ids.slice(0, voters).filter((id) => id !== selfId)
-    const driver = new Driver({ selfId, peerIds, joins, site })
+    const witnessIds = witnesses.filter((id) => id === selfId || peerIds.includes(id))
+    const driver = new Driver({ selfId, peerIds, joins, witnessIds, site })
     driver.endTurn()
     return replicas.add(driver)
   })

@@ -43,7 +43,11 @@ export const HOME = ''
 const numberOf = (id: string): number => Number(id.slice(1))
 
 /** The id of a read is the position up to which entries were committed when it began. */
-function violationIn({ options }: Driver, { effects }: Output): string | undefined {
+function violationIn({ options, state }: Driver, { effects, sent }: Output): string | undefined {
+  for (const { type, to } of sent.map(({ message }) => message)) {
+    if (type !== 'install' || !state.config.isWitness || state.peer(to)?.isWitness) continue
+    return `witnesses keep entries: ${options.selfId} resets the log of ${to}`
+  }
   for (const { halted, reads } of effects) {
     if (halted !== undefined && options.site === HOME) return `${options.selfId} halts: ${halted}`
     const stale = reads.find(({ id, position }) => position >= 0 && position < id)
@@ -53,9 +57,10 @@ function violationIn({ options }: Driver, { effects }: Output): string | undefin
   return undefined
 }
 
-function reachedIn({ effects }: Output): string[] {
+function reachedIn({ state }: Driver, { effects }: Output): string[] {
   return effects.flatMap((one) => [
     ...(one.becameLeader ? ['election'] : []),
+    ...(one.becameLeader && state.config.isWitness ? ['witness term'] : []),
     ...(one.truncate ? ['truncation'] : []),
     ...(one.reset ? ['log reset'] : []),
     ...(one.learns ? ['recovery'] : []),
@@ -134,7 +139,7 @@ export class Replicas {
       next: this.add(driver),
       sent,
       closes: output.effects.flatMap(({ close }) => close ?? []).map(({ id }) => numberOf(id)),
-      reached: reachedIn(output),
+      reached: reachedIn(driver, output),
       violation: violationIn(driver, output),
     }
   }

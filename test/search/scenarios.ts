@@ -11,6 +11,7 @@ export interface Scenario {
   readonly voters: number
   /** Further replicas, which wait to be added. */
   readonly joiners?: number
+  readonly witnesses?: readonly string[]
   /** The history before the search, from empty disks. */
   readonly setup: string
   /** After the setup, this replica gets its store from a group with another history. */
@@ -221,5 +222,39 @@ export const SCENARIOS: readonly Scenario[] = [
     deeper: { restart: 2, race: 2 },
     only: { trim: 'n0', timeout: 'n1', heartbeat: 'n0', restart: 'n0 n2' },
     reaches: ['election', 'log reset', 'end of recovery'],
+  },
+  {
+    name: 'witness',
+    about: 'only the witness has the newest entry when the leader fails, and it trims its log',
+    voters: 3,
+    witnesses: ['n2'],
+    setup: `${THREE}; append n0; isolate n1; append n0`,
+    budget: { timeout: 1, heartbeat: 1, trim: 1, restart: 1, race: 1 },
+    deeper: { timeout: 2, append: 1 },
+    only: { trim: 'n2' },
+    reaches: ['witness term', 'witness trim'],
+  },
+  {
+    name: 'witness-lost-disk',
+    about: 'a disk is lost beside a witness that has trimmed its log',
+    voters: 3,
+    witnesses: ['n2'],
+    setup: `${THREE}; append n0; heartbeat n0; trim n2; isolate n1; append n0`,
+    budget: { timeout: 1, heartbeat: 1, backup: 1, wipe: 1 },
+    deeper: { heartbeat: 2, restore: 1, race: 1 },
+    only: { backup: 'n0' },
+    reaches: ['witness term', 'recovery'],
+  },
+  {
+    name: 'witness-replaces-replica',
+    about: 'a witness joins three data replicas, of which one is then removed',
+    voters: 3,
+    joiners: 1,
+    witnesses: ['n3'],
+    setup: `${FOUR}; add n3 at n0; ${ADMIT}; append n0`,
+    budget: { timeout: 1, heartbeat: 1, change: 2, trim: 1 },
+    deeper: { cut: 1 },
+    only: { trim: 'n3', timeout: 'n1' },
+    reaches: ['election', 'configuration change', 'witness trim'],
   },
 ]

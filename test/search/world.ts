@@ -102,11 +102,23 @@ export class World {
       this.close(other, at, true)
     }
     if (next.view === before.view) return
+    if (input.text === 'trim' && next.driver.state.config.isWitness) this.#checkTrim(next)
     const history = this.observer.observe(this.state[Word.history], next.view)
     if (history === this.state[Word.history]) return
     this.state[Word.history] = history
     for (let other = 0; other < this.ids.length; other++) {
       this.observer.observe(history, this.replica(other).view)
+    }
+  }
+
+  /** Only a data replica that has lost its disk may lack what a witness deletes. */
+  #checkTrim({ view }: Replica): void {
+    this.reached.add('witness trim')
+    for (const { id, votes, witness } of view.list.members) {
+      const { disk, diskCount } = this.replica(this.ids.indexOf(id)).driver
+      if (!votes || witness || diskCount > 1) continue
+      if (disk.first.index + disk.entries.length >= view.firstIndex) continue
+      throw new Violation(`witnesses keep entries: ${view.id} deletes one that ${id} lacks`)
     }
   }
 

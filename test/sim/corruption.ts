@@ -3,7 +3,7 @@
  * start can still tell that it was durable, or in one copy of a record in a slot file.
  */
 import { type Random, randomBetween } from '@ringledger/base'
-import { sequenceOfSlot } from '@ringledger/io'
+import { sequenceOfSlot, storeLayout } from '@ringledger/io'
 import { ENTRY_HEADER_BYTES, INDEX_UNIT_BYTES } from '@ringledger/protocol'
 import type { Machine } from './machine.ts'
 
@@ -79,8 +79,8 @@ function rotSlot(machine: Machine, random: Random): boolean {
   return true
 }
 
-function pathOf({ storeConfig, name: id }: Machine, name: string): string {
-  return `${storeConfig.rootDirectory}/dledger-${id}/${name}`
+function pathOf({ storeConfig }: Machine, name: string): string {
+  return `${storeLayout(storeConfig).directory}/${name}`
 }
 
 function isTorn(machine: Machine, name: string): boolean {

@@ -60,13 +60,14 @@ export async function checkCoverage(options: SimArguments): Promise<boolean> {
 }
 
 async function runSeeds(options: SimArguments): Promise<void> {
-  const { settingsOf } = await import('./settings.ts')
+  const { FIRST_WITNESS_SEED, settingsOf } = await import('./settings.ts')
   const { SimMemory, World } = await import('./world.ts')
   const memory = new SimMemory()
   for (let seed = options.from; seed < options.from + options.seeds; seed++) {
-    const settings = settingsOf(seed, options.ticks, options.members)
+    const withWitnesses = seed % 5 === 0 ? FIRST_WITNESS_SEED : 0
+    const settings = settingsOf(seed + withWitnesses, options.ticks, options.members)
     const { failure } = await new World(settings, memory).run()
-    if (failure !== '') throw new Error(`seed ${seed} failed: ${failure}`)
+    if (failure !== '') throw new Error(`seed ${settings.seed} failed: ${failure}`)
     if (seed % 50 === 0) process.stderr.write(`seed ${seed}\n`)
   }
 }

@@ -35,7 +35,7 @@ function followersOf({ machines, leader }: Group): Machine[] {
 }
 
 /** Has the leader commit at least this many more bytes. */
-async function fill(world: Group, leader: Machine, sizeBytes: number): Promise<void> {
+export async function fill(world: Group, leader: Machine, sizeBytes: number): Promise<void> {
   const end = world.history.endPosition + sizeBytes
   await world.pass(CHANGE_TICKS, () => {
     leader.process?.append(4, false, () => 900)
@@ -100,8 +100,8 @@ async function pausedLeader(world: Group): Promise<void> {
   const old = world.leader as Machine
   const followers = followersOf(world)
   const learners = machines.filter((one) => one !== old && !followers.includes(one))
-  for (const { name: id, address } of learners) {
-    ask(old, { kind: 'add', id, address })
+  for (const { place } of learners) {
+    ask(old, { kind: 'add', ...place })
     await world.pass(CHANGE_TICKS, () => old.process?.raft.status().changing !== true)
   }
   await world.pass(CHANGE_TICKS, () => learners.every((one) => history.holdsAll(one)))
@@ -199,11 +199,14 @@ async function restoreAll(world: Group, random: Random): Promise<void> {
   if (!voters.every(isStable)) return
   for (const one of world.machines) one.stop(Ending.kill, false)
   const forces = !relocates && random() < 0.5
-  const members = voters.map(({ name: id, address }) => ({ id, address }))
+  const members = voters.map(({ place }) => place)
   for (const [at, one] of voters.entries()) {
-    if (relocates) one.relocate()
+    // docs/operate/witness.md: "A witness cannot continue a broker group, and starts with an
+    // empty store"
+    if (one.isWitness) one.replaceDisk()
+    else if (relocates) one.relocate()
     else one.replaceDisk(backups[at])
-    if (forces) forceNewGroup(one.storeConfig, members, one.disk)
+    if (forces && !one.isWitness) forceNewGroup(one.storeConfig, members, one.disk)
   }
   world.counts.restoredGroups++
   for (const one of voters) one.start()

@@ -8,6 +8,7 @@ import type { SimNetwork } from './network.ts'
 import type { Scheduler } from './scheduler.ts'
 import type { SimSettings } from './settings.ts'
 import type { Trace } from './trace.ts'
+import type { WitnessChecks } from './witness-checks.ts'
 
 /** Is told how the process of a node ended, and decides when the node starts again. */
 export interface Supervisor {
@@ -30,6 +31,7 @@ export interface Environment {
   readonly counts: Counts
   readonly network: SimNetwork
   readonly history: History
+  readonly witnessChecks: WitnessChecks
   readonly handovers: Handovers
   readonly nemesis: Supervisor
   /** Asynchronous work is pending: the microtasks run before the next slot. */

@@ -11,6 +11,7 @@ export function ensure(condition: boolean, promise: string): asserts condition {
 /** True unless the line is an error that no injected fault explains. */
 export function isCausedLine(level: string, line: string, rots: boolean): boolean {
   if (level !== 'error' || rots || line.startsWith('the disk is full')) return true
+  if (line.startsWith('the disk of the witness')) return true
   if (line.startsWith('this replica has lost acknowledged entries')) return true
   return line.startsWith('reading the log for') && /injected|do not contain/.test(line)
 }

@@ -11,7 +11,7 @@ import { type Elector, MemberHistory } from './member-history.ts'
 import { MAX_ENTRIES, NodeLog } from './node-log.ts'
 
 /** What the history needs to know of a node. */
-export interface Witness {
+export interface Observed {
   readonly name: string
   readonly log: NodeLog
   /** The end of what is synced in its files. */
@@ -45,10 +45,10 @@ export class History {
   readonly #leaders = new Map<number, string>()
   /** Chain checksum by term and index. */
   readonly #laid = new Map<number, number>()
-  readonly #witnesses: readonly Witness[]
+  readonly #nodes: readonly Observed[]
 
-  constructor(witnesses: readonly Witness[]) {
-    this.#witnesses = witnesses
+  constructor(nodes: readonly Observed[]) {
+    this.#nodes = nodes
   }
 
   get last(): number {
@@ -56,7 +56,7 @@ export class History {
   }
 
   /** A new group continues the log of `node`. What only the former group had is given up. */
-  restartHistory(node: Witness): void {
+  restartHistory(node: Observed): void {
     const { log } = node
     let last = Math.min(this.last, log.last)
     while (!this.#agreesAt(node, last)) last--
@@ -73,7 +73,7 @@ export class History {
   }
 
   /** `node` votes again after it had lost entries. It must have the committed ones back. */
-  onVotesAgain(node: Witness): void {
+  onVotesAgain(node: Observed): void {
     for (const former of node.formerDisks) {
       let index = Math.min(this.last, former.log.last)
       while (index >= 0 && !hasSynced(former, index, this.chainOf(index))) index--
@@ -89,7 +89,7 @@ export class History {
   }
 
   /** Log matching: the leader of a term writes an entry once, and every node has the same one. */
-  onEntry(node: Witness, index: number): void {
+  onEntry(node: Observed, index: number): void {
     const key = node.log.termOf(index) * TERM_STRIDE + index
     const chain = node.log.chainOf(index)
     const known = this.#laid.get(key)
@@ -106,12 +106,12 @@ export class History {
   }
 
   /** Called before the entries of the new leader are checked. */
-  onElected(node: Witness, term: number): void {
+  onElected(node: Observed, term: number): void {
     const known = this.#leaders.get(term) ?? node.name
     ensure(known === node.name, `election safety: ${known} and ${node.name} lead term ${term}`)
     this.#leaders.set(term, node.name)
     const { name, voters } = node
-    const granted = this.#witnesses.filter(
+    const granted = this.#nodes.filter(
       (other) => voters.includes(other.name) && other.mayHaveVotedFor(name, term),
     )
     ensure(
@@ -125,7 +125,7 @@ export class History {
     this.members.check(node, (index, chain) => index <= this.last && this.#chains[index] === chain)
   }
 
-  onLeader(node: Witness, term: number): void {
+  onLeader(node: Observed, term: number): void {
     let index = this.last
     // Because of a slow disk, a node may become leader of a term that is already over.
     while (index >= 0 && (this.#commitTerms[index] as number) >= term) index--
@@ -140,7 +140,7 @@ export class History {
   }
 
   /** `node`, in `term`, calls everything up to `position` committed. */
-  onCommitted(node: Witness, term: number, position: number, leads: boolean): void {
+  onCommitted(node: Observed, term: number, position: number, leads: boolean): void {
     const { log } = node
     let index = node.committedIndex
     ensure(position >= log.endOf(index), `${node.name}: the commit position went back`)
@@ -160,12 +160,12 @@ export class History {
     node.committedIndex = index
   }
 
-  #commit(node: Witness, term: number, index: number): void {
+  #commit(node: Observed, term: number, index: number): void {
     const chain = node.log.chainOf(index)
     const end = node.log.endOf(index)
     const { voters } = node
     let holders = 0
-    for (const other of this.#witnesses) {
+    for (const other of this.#nodes) {
       if (!voters.includes(other.name)) continue
       const holds = hasSynced(other, index, chain)
       if (holds || other.formerDisks.some((former) => hasSynced(former, index, chain))) holders++
@@ -179,7 +179,7 @@ export class History {
   }
 
   /** Readers at `node` see the log up to `position`. */
-  onShown(node: Witness, position: number): void {
+  onShown(node: Observed, position: number): void {
     const { log } = node
     while (node.shownIndex < log.last && log.endOf(node.shownIndex + 1) <= position) {
       node.shownIndex++
@@ -187,7 +187,7 @@ export class History {
   }
 
   /** An entry was acknowledged to a client. */
-  onAcknowledged(node: Witness, index: number, chain: number): void {
+  onAcknowledged(node: Observed, index: number, chain: number): void {
     ensure(
       index <= this.last && this.#chains[index] === chain,
       `${node.name} acknowledged entry ${index}, which is not committed with its content`,
@@ -196,14 +196,14 @@ export class History {
     this.readFloor = Math.max(this.readFloor, this.#ends[index] as number)
   }
 
-  onRead(node: Witness, floor: number, position: number): void {
+  onRead(node: Observed, floor: number, position: number): void {
     ensure(position >= floor, `stale read: ${node.name} answered ${position}, below ${floor}`)
     ensure(position <= this.endPosition, `${node.name} read what is not committed`)
     this.readFloor = Math.max(this.readFloor, position)
   }
 
   /** `node` has recovered its log; `log` ends where recovery says. */
-  onRecovered(node: Witness, committedPosition: number, firstPosition: number): void {
+  onRecovered(node: Observed, committedPosition: number, firstPosition: number): void {
     const { log } = node
     const both = Math.min(log.last, this.last)
     ensure(log.last >= node.shownIndex, `${node.name} lost entries that it had shown to readers`)
@@ -222,7 +222,7 @@ export class History {
   }
 
   /** True if everything committed is in the log of `node`. */
-  holdsAll(node: Witness): boolean {
+  holdsAll(node: Observed): boolean {
     return this.#agreesAt(node, this.last)
   }
 
@@ -230,7 +230,7 @@ export class History {
     return this.#chains[index] as number
   }
 
-  #agreesAt(node: Witness, index: number): boolean {
+  #agreesAt(node: Observed, index: number): boolean {
     if (index < 0) return true
     return node.log.last >= index && node.log.chainOf(index) === this.#chains[index]
   }

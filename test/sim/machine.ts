@@ -15,6 +15,7 @@ import { type MembershipChange, type PeerMessage, Role } from '@ringledger/conse
 import {
   type IoPort,
   type LogStore,
+  type MemberAddress,
   openStore,
   type Recovered,
   type StoreConfig,
@@ -27,7 +28,7 @@ import { Ending, Stopped } from './ending.ts'
 import type { Environment } from './environment.ts'
 import { ensure, isCausedLine } from './failure.ts'
 import { decodeFrame, type Frame, payloadStartOf } from './frames.ts'
-import type { Witness } from './history.ts'
+import type { Observed } from './history.ts'
 import { NodeLog } from './node-log.ts'
 import { type Host, hostOf, SimProcess } from './process.ts'
 import { EventKind, SLOT_MS, TICK_SLOTS } from './scheduler.ts'
@@ -55,10 +56,11 @@ interface LogStart {
   readonly index: number
 }
 
-export class Machine implements Witness, Host {
+export class Machine implements Observed, Host {
   readonly world: Environment
   readonly number: number
   readonly name: string
+  readonly isWitness: boolean
   readonly names: readonly string[]
   readonly settings: SimSettings
   readonly random: Random
@@ -142,6 +144,7 @@ export class Machine implements Witness, Host {
     this.settings = settings
     this.names = world.names
     this.name = world.names[number] as string
+    this.isWitness = settings.witnesses.includes(number)
     this.random = seededRandom(Math.imul(settings.seed, 31) + number * 7919 + 17)
     this.disk = this.#newDisk()
     this.isLegacy = settings.upgrades
@@ -149,6 +152,7 @@ export class Machine implements Witness, Host {
     this.storeConfig = {
       rootDirectory: '/store',
       selfId: this.name,
+      isWitness: this.isWitness,
       members: [{ id: this.name, address: this.address }],
       segmentBytes: settings.segmentBytes,
       indexSegmentBytes: settings.indexSegmentBytes,
@@ -203,6 +207,11 @@ export class Machine implements Witness, Host {
 
   get address(): string {
     return `${hostOf(this.name)}:1`
+  }
+
+  /** As a request to add it names it. */
+  get place(): MemberAddress {
+    return { id: this.name, address: this.address, ...(this.isWitness && { witness: true }) }
   }
 
   get isOnLaterDisk(): boolean {
@@ -466,6 +475,7 @@ export class Machine implements Witness, Host {
     if (raft.memberList !== process.seenMembers && replica.leading) {
       process.seenMembers = raft.memberList
       this.world.history.members.onLed(this)
+      this.world.witnessChecks.onLed(this)
     }
     if (raft.commitPosition !== process.seenCommit) {
       process.seenCommit = raft.commitPosition
@@ -498,6 +508,7 @@ export class Machine implements Witness, Host {
   trimTo(index: number): void {
     const { process } = this
     if (process === undefined || process.closing || process.isResetting || index < 0) return
+    if (this.isWitness) return
     const committed = process.replica.committedBoundary
     const position = Math.min(this.log.endOf(index), committed.position)
     process.core.trim(position, { ...committed })
@@ -580,6 +591,7 @@ export class Machine implements Witness, Host {
   }
 
   onSend(message: PeerMessage): void {
+    this.world.witnessChecks.onSend(this, message)
     if (message.type !== 'voteReply' || !message.granted) return
     ensure(
       this.#savedTerm === message.term && this.#savedVote === message.to,
@@ -596,6 +608,7 @@ export class Machine implements Witness, Host {
     this.formerDisks.push(this.#record(this.log.snapshot()))
     if (this.process !== undefined) this.process.isResetting = true
     this.world.counts.logResets++
+    if (this.isWitness) this.world.counts.witnessResets++
   }
 
   onLogReset(position: number, index: number): void {
@@ -619,9 +632,11 @@ export class Machine implements Witness, Host {
   }
 
   onTrimmed(firstIndex: number): void {
+    const hasDeleted = firstIndex > this.firstIndex
     this.firstIndex = firstIndex
     ensure(firstIndex <= this.world.history.last + 1, `${this.name} dropped uncommitted entries`)
     this.world.counts.trims++
+    if (this.isWitness && hasDeleted) this.world.witnessChecks.onTrimmed(this)
   }
 
   onShown(position: number): void {
@@ -630,12 +645,14 @@ export class Machine implements Witness, Host {
   }
 
   onAcknowledged(index: number, chain: number): void {
+    ensure(!this.isWitness, `the witness ${this.name} acknowledged an entry`)
     this.world.history.onAcknowledged(this, index, chain)
     this.world.counts.acknowledged++
   }
 
   onRead(floor: number, position: number): void {
     if (position < 0) return
+    ensure(!this.isWitness, `the witness ${this.name} served a read`)
     this.world.counts.reads++
     this.world.history.onRead(this, floor, position)
   }
@@ -661,6 +678,7 @@ export class Machine implements Witness, Host {
     world.history.onElector(this)
     if (role !== Role.leader) return
     world.counts.elections++
+    if (this.isWitness) world.counts.witnessTerms++
     world.history.onLeader(this, term)
   }
 

@@ -45,7 +45,7 @@ async function contestedMembers(world: Group): Promise<void> {
   const first = world.leader as Machine
   const { voters } = first
   const fifth = world.machines.find(({ name }) => !voters.includes(name)) as Machine
-  ask(first, { kind: 'add', id: fifth.name, address: fifth.address })
+  ask(first, { kind: 'add', ...fifth.place })
   const isReady = (): boolean =>
     world.history.holdsAll(fifth) && fifth.process?.raft.status().healing === null
   const joined = await world.pass(CHANGE_TICKS, isReady)

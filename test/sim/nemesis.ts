@@ -91,9 +91,7 @@ export class Nemesis implements Supervisor {
   /** Asks whoever leads to add some node, to give it a vote or to remove it. */
   changeMembers(): void {
     const { machines } = this.#world
-    const { name: id, address } = machines[
-      randomBetween(this.#random, 0, machines.length)
-    ] as Machine
+    const { name: id, place } = machines[randomBetween(this.#random, 0, machines.length)] as Machine
     const leader = this.#world.machines.find((one) => one.leads && !one.paused)
     const process = leader?.process
     if (leader === undefined || process === undefined || process.closing) return
@@ -107,7 +105,7 @@ export class Nemesis implements Supervisor {
     if (!this.#isMinor(after)) return
     process.changeMembers(
       member === undefined
-        ? { kind: 'add', id, address }
+        ? { kind: 'add', ...place }
         : { kind: leaves ? 'remove' : 'promote', id },
     )
     leader.touch()

@@ -28,6 +28,10 @@ export function hasLostMajority(world: Group): boolean {
   const best = mostComplete(members)
   if (best === undefined || !best.voters.includes(best.name)) return true
   const { voters } = best
+  // docs/operate/witness.md: "A witness cannot continue a broker group"
+  const reaches = ({ isWitness, name, log }: Machine): boolean =>
+    !isWitness && voters.includes(name) && log.last >= best.firstIndex
+  if (best.isWitness && !members.some(reaches)) return true
   return members.filter(({ name }) => voters.includes(name)).length * 2 <= voters.length
 }
 
@@ -51,7 +55,8 @@ export function mostComplete(machines: readonly Machine[]): Machine | undefined 
 export async function forceGroup(world: Group, random: Random): Promise<void> {
   const { machines, trace } = world
   const usable = machines.filter(
-    ({ isCorrupt, log, firstIndex }) => !isCorrupt && log.last >= firstIndex,
+    ({ isCorrupt, isWitness, log, firstIndex }) =>
+      !isCorrupt && !isWitness && log.last >= firstIndex,
   )
   const survivor = mostComplete(usable) ?? emptied(machines[0] as Machine)
   const asConfigured = survivor.configuredVoters.length > 0 && random() < 0.5

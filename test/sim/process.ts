@@ -93,6 +93,7 @@ export class SimProcess {
   /** Set as soon as the core has made its connections. */
   handlers: PeerHubHandlers<PeerMessage> | undefined
   diskFull = false
+  isWitnessFull = false
   closing = false
   /** From then on, nothing that the process still does has an effect. */
   ended = false
@@ -165,7 +166,7 @@ export class SimProcess {
    */
   append(count: number, whole: boolean, sizeOf: () => number): number {
     const { replica } = this
-    if (!replica.leading || this.diskFull || this.closing) return 0
+    if (!replica.leading || this.diskFull || this.isWitnessFull || this.closing) return 0
     const before = replica.end
     const waiting = this.pending.length
     for (let taken = 0; taken < count; taken++) {
@@ -226,6 +227,9 @@ export class SimProcess {
       onDiskFull: (full) => {
         this.diskFull = full
       },
+      onWitnessFull: (full) => {
+        this.isWitnessFull = full
+      },
       onFound: ({ repaired }) => machine.onFound(repaired),
       onScrubbed: () => machine.onScrubbed(),
       onCut: () => machine.onCut(),
@@ -275,7 +279,9 @@ function settingsOf(machine: Host): LedgerSettings {
   return {
     group: 'sim',
     selfId: name,
-    members: known.map((id) => ({ id, host: hostOf(id), port: 1 })),
+    members: known.map((id) => {
+      return { id, host: hostOf(id), port: 1, witness: settings.witnesses.includes(peerNumber(id)) }
+    }),
     joins,
     foundingWaitMs: machine.isLegacy ? 0 : foundingWaitMs,
     bindAddress: '',

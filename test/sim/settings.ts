@@ -33,6 +33,8 @@ export interface SimSettings {
   readonly members: number
   /** All nodes, with those that may be added later. */
   readonly nodes: number
+  /** The numbers of the nodes that are witnesses, from the start or once they are added. */
+  readonly witnesses: readonly number[]
   /**
    * If true, single messages are lost, repeated and reordered; else connections break and lose
    * their last messages.
@@ -71,6 +73,9 @@ export interface SimSettings {
 }
 
 const MEMBERS = [3, 3, 3, 5, 3, 1, 3, 4, 3, 5, 2, 3]
+const MEMBERS_WITH_WITNESSES = [3, 3, 5, 3, 4, 3, 5, 2]
+/** The second half of each million seeds has witnesses. */
+export const FIRST_WITNESS_SEED = 500_000
 const KIB = 1024
 
 function pick<Value>(random: Random, values: readonly Value[]): Value {
@@ -112,24 +117,38 @@ function weights(random: Random): FaultWeights {
 /** The longest delay of any run. */
 export const MAX_DELAY_SLOTS = 8
 
+/** The last of the first members, and some of those that join. */
+function witnessesOf(random: Random, size: number, nodes: number): number[] {
+  const count = size < 3 ? 0 : size === 5 ? randomBetween(random, 1, 3) : 1
+  const numbers = Array.from({ length: nodes }, (_, number) => number)
+  return numbers.filter((number) => {
+    if (number < size) return number >= size - count
+    return random() < 0.4 || (count === 0 && number === size)
+  })
+}
+
 export function settingsOf(seed: number, ticks: number, members?: number): SimSettings {
   const random = seededRandom(Math.imul(seed, 0x9e3779b1) ^ 0x5eed)
-  const size = members ?? pick(random, MEMBERS)
+  const hasWitnesses = seed % (2 * FIRST_WITNESS_SEED) >= FIRST_WITNESS_SEED
+  const size = members ?? pick(random, hasWitnesses ? MEMBERS_WITH_WITNESSES : MEMBERS)
   const rawNetwork = random() < 0.25
   const electionTicksMin = pick(random, [16, 24, 24, 32])
-  const joining = size === 1 ? 2 : randomBetween(random, 0, 3)
+  const joining = size === 1 || (hasWitnesses && size === 2) ? 2 : randomBetween(random, 0, 3)
+  const witnesses = hasWitnesses ? witnessesOf(random, size, size + joining) : []
+  const dataMembers = size - witnesses.filter((number) => number < size).length
   return {
     seed,
     ticks,
     members: size,
     nodes: size + joining,
+    witnesses,
     rawNetwork,
     lossRate: rawNetwork ? random() * 0.1 : 0,
     duplicateRate: rawNetwork ? random() * 0.1 : 0,
     maxDelaySlots: pick(random, [1, 2, 4, MAX_DELAY_SLOTS]),
     heartbeatTicks: Math.floor(electionTicksMin / pick(random, [2, 3, 4, 6])),
     electionTicksMin,
-    preferredLeader: random() < 0.2 ? randomBetween(random, 0, size) : -1,
+    preferredLeader: random() < 0.2 ? randomBetween(random, 0, dataMembers) : -1,
     arenaBytes: pick(random, [16 * KIB, 16 * KIB, 32 * KIB]),
     maxEntryBytes: 1024,
     segmentBytes: pick(random, [4 * KIB, 8 * KIB, 16 * KIB]),
@@ -145,6 +164,6 @@ export function settingsOf(seed: number, ticks: number, members?: number): SimSe
     diskDrillRate: pick(random, [0, 0.2, 0.4]),
     foundsByMajority: random() < 0.3,
     startsWithFaults: random() < 0.4,
-    upgrades: random() < 0.15,
+    upgrades: random() < 0.15 && !hasWitnesses,
   }
 }

@@ -3,7 +3,7 @@
  * must be there, whole, at its index and position.
  */
 
-import { LogFileReader } from '@ringledger/io'
+import { LogFileReader, storeLayout } from '@ringledger/io'
 import { checkEntry, entryChainCrc, entryMagic, entrySize, MAGIC_BLANK } from '@ringledger/protocol'
 import { ensure } from './failure.ts'
 import type { Machine } from './machine.ts'
@@ -57,6 +57,6 @@ function checkStore(machine: Machine): void {
 
 /** Start of the first data segment: 0 unless the log was trimmed. */
 function firstPosition(machine: Machine): number {
-  const directory = `${machine.storeConfig.rootDirectory}/dledger-${machine.name}/data`
+  const directory = `${storeLayout(machine.storeConfig).directory}/data`
   return Number(machine.disk.list(directory)[0] ?? 0)
 }

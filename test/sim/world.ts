@@ -23,6 +23,8 @@ import type { SimSettings } from './settings.ts'
 import { SharedMemory } from './shared-memory.ts'
 import { checkStores } from './store-check.ts'
 import { Trace } from './trace.ts'
+import { WitnessChecks } from './witness-checks.ts'
+import { witnessDrillOf } from './witness-drills.ts'
 
 /** Ticks within which the group must have a leader that commits, once all faults have ended. */
 const PROGRESS_TICKS = 400
@@ -63,6 +65,7 @@ export class World implements Group {
   readonly network: SimNetwork
   readonly machines: readonly Machine[]
   readonly history: History
+  readonly witnessChecks: WitnessChecks
   readonly handovers: Handovers
   readonly nemesis: Nemesis
   readonly #random: Random
@@ -106,6 +109,7 @@ export class World implements Group {
     )
     this.machines = this.names.map((_, at) => new Machine(this, at, memory.of(at)))
     this.history = new History(this.machines)
+    this.witnessChecks = new WitnessChecks(this.machines, this.history, this.counts)
     this.handovers = new Handovers(this.scheduler)
     this.nemesis = new Nemesis(this, this.#random)
   }
@@ -204,6 +208,7 @@ export class World implements Group {
       await this.#faultPhase(Math.min(randomBetween(this.#random, 200, 1500), ticks - this.tick))
       await this.#recoveryPhase()
       const drill =
+        witnessDrillOf(this.#random, this) ??
         diskDrillOf(this.#random, this) ??
         memberDrillOf(this.#random, this) ??
         drillOf(this.#random, this)
@@ -242,8 +247,22 @@ export class World implements Group {
     }
     ensure(this.agreed, `members differ ${AGREEMENT_TICKS} ticks after all faults ended`)
     ensure(agree, `rot is not repaired ${AGREEMENT_TICKS} ticks after all faults ended`)
+    await this.#awaitTrimmedWitnesses()
     this.nemesis.forgetRepaired()
     this.#writing = true
+  }
+
+  /** No data replica lags now, so a witness keeps at most two segments. */
+  async #awaitTrimmedWitnesses(): Promise<void> {
+    const { machines, settings } = this
+    if (settings.witnesses.length === 0) return
+    const isTooLong = ({ isWitness, name, process, log }: Machine): boolean =>
+      isWitness &&
+      process !== undefined &&
+      (this.leader === undefined || isMember(this.leader, name)) &&
+      log.endPosition - process.raft.status().firstPosition > 2 * settings.segmentBytes
+    await this.pass(PROGRESS_TICKS, () => this.agreed && !machines.some(isTooLong))
+    ensure(!machines.some(isTooLong), 'a witness keeps entries that every data replica has')
   }
 
   /** The group must commit something new. An operator helps only if it has lost too many disks. */

@@ -49,6 +49,7 @@ export {
   type TableStyle,
   visible,
 } from './table.ts'
+export { witnessProblem } from './witness-rule.ts'
 export {
   allowRelease,
   asLedgerError,

@@ -14,7 +14,10 @@ export interface ReplicaHooks {
    */
   barrier(term: number): Buffer
   patchBarrier(view: DataView, bodyOffset: number, bodyPosition: number): void
-  /** `barrierEnd` is set on a leader: it may serve once the log is applied up to there. */
+  /**
+   * `barrierEnd` is set on a leader: it may serve once the log is applied up to there. On a
+   * follower, `leaderId` is empty while a witness leads.
+   */
   onRole(role: Role, term: number, leaderId: string, barrierEnd: number, reason: string): void
   /** Readers may now read up to `position`, which is also in `arena.committed`. */
   onCommit(position: number): void

@@ -26,6 +26,7 @@ import {
   type Raft,
   Role,
 } from './core/index.ts'
+import { hasWitness } from './core/membership.ts'
 import { ClaimRefusal, EntryWriter, type LogEnd } from './entry-writer.ts'
 import { checkPayload } from './payload-check.ts'
 import { RaftDebug } from './raft-debug.ts'
@@ -203,6 +204,13 @@ export class Replica {
     if (this.#halted) return
     this.#step({ type: 'trimmed', firstPosition, firstIndex })
     this.#raiseSound(soundPosition)
+  }
+
+  /** Leader: the segment that contains `raft.floorPosition` starts with this entry. */
+  onFloorSegment(firstPosition: number, firstIndex: number): void {
+    if (this.#halted) return
+    this.#step({ type: 'floorSegment', firstPosition, firstIndex })
+    this.#act()
   }
 
   /** See `Raft.tick`. */
@@ -530,7 +538,9 @@ export class Replica {
     this.#replicator.leadershipChanged(this.#leading)
     // A new leader is reported when its barrier entry is appended.
     if (this.#leading) return
-    const leaderId = change.leaderId ?? ''
+    const leaderId = hasWitness(this.raft.memberList, change.leaderId)
+      ? ''
+      : (change.leaderId ?? '')
     this.#options.hooks.onRole(change.role, change.term, leaderId, 0, change.reason)
   }
 

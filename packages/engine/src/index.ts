@@ -68,6 +68,7 @@ export type {
   MemberOptions,
   MemberProgress,
   ReadOptions,
+  RemoveMemberOptions,
   RoleEvent,
   ValueCodec,
   ValueEncoding,

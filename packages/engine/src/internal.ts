@@ -9,6 +9,7 @@ export type { TickTimer } from './core/tick-timer.ts'
 export type { ForeignMessage } from './shared/foreign-message.ts'
 export { allocateLedgerShared, type LedgerShared } from './shared/log-memory.ts'
 export {
+  copiesOf,
   type MembershipChange,
   type MembershipControl,
   type MembershipGoal,
@@ -18,4 +19,10 @@ export {
   type ReplicaView,
   reachGoal,
 } from './shared/membership-steps.ts'
-export { addressesOf, type GroupMember, type LedgerSettings, memberAt } from './shared/settings.ts'
+export {
+  addressesOf,
+  type GroupMember,
+  type LedgerSettings,
+  memberAt,
+  shownRole,
+} from './shared/settings.ts'

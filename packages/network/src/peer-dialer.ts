@@ -9,6 +9,7 @@ import { dialSocket } from './socket-reader.ts'
 import type { PeerTls } from './tls/peer-tls.ts'
 
 export interface PeerAddress {
+  readonly witness?: boolean | undefined
   readonly id: string
   readonly host: string
   readonly port: number

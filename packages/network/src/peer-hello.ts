@@ -36,6 +36,10 @@ export interface Hello {
    * added to it, instead of its settings.
    */
   readonly listed?: boolean
+  /** The witnesses that the sender knows, itself included. Releases up to 0.3.0 omit this field. */
+  readonly witnesses?: readonly string[]
+  /** What the entries are: a broker halts at a library's. Releases up to 0.3.0 omit this field. */
+  readonly program?: string
   /** The host:port of a replica that is waiting to be added. Sent only by such a replica. */
   readonly joinsAt?: string
   /**
@@ -75,7 +79,9 @@ export function asHello(value: unknown): Hello | undefined {
   ) {
     return undefined
   }
-  const { identity, greeting, tiered } = value as Partial<Hello>
+  const { identity, greeting, tiered, witnesses, program } = value as Partial<Hello>
+  if (witnesses !== undefined && !(Array.isArray(witnesses) && witnesses.every(isName)))
+    return undefined
   if (identity !== undefined && !isReplicaIdentity(identity)) return undefined
   const known = { version, group, selfId, targetId, segmentBytes, maxEntryBytes }
   const hello = {
@@ -88,6 +94,8 @@ export function asHello(value: unknown): Hello | undefined {
     ...(members === true ? { members } : {}),
     ...(listed === true ? { listed } : {}),
     ...(isName(joinsAt) ? { joinsAt } : {}),
+    ...(witnesses === undefined ? {} : { witnesses }),
+    ...(isName(program) ? { program } : {}),
     ...(isName(run) ? { run } : {}),
     ...(typeof greeting === 'string' && /^[ -~]{1,512}$/.test(greeting) ? { greeting } : {}),
     ...(identity === undefined ? {} : { identity }),
@@ -116,5 +124,23 @@ export function helloMismatch(ours: Hello, theirs: Hello): string | undefined {
   if (theirs.maxEntryBytes !== ours.maxEntryBytes) {
     return `its entries may have ${theirs.maxEntryBytes} bytes, ours ${ours.maxEntryBytes}: set the same maxMessageSize on all replicas`
   }
+  if (ours.program && theirs.program && theirs.program !== ours.program) {
+    return `it is a ${theirs.program}, this replica a ${ours.program}: they cannot share a Raft group`
+  }
   return theirs.refusal === undefined ? undefined : `it rejects this replica: ${theirs.refusal}`
+}
+
+/** Why the replicas disagree about witnesses; undefined if they do not. The sender is a known peer. */
+export function witnessMismatch(ours: Hello, theirs: Hello): string | undefined {
+  const [own = [], other] = [ours.witnesses, theirs.witnesses]
+  if (other === undefined) {
+    if (own.length === 0) return undefined
+    return `the Raft group has a witness, which the release of ${theirs.selfId} does not support: upgrade it`
+  }
+  // A leader corrects an outdated membership configuration, but no settings.
+  if (ours.listed) return undefined
+  const compared = theirs.listed ? [theirs.selfId] : [...own, ...other]
+  if (compared.every((id) => own.includes(id) === other.includes(id))) return undefined
+  const named = (ids: readonly string[]): string => ids.join(', ') || 'none'
+  return `its witnesses are ${named(other)}, ours ${named(own)}: set the same dLegerWitnesses on all replicas`
 }

@@ -25,7 +25,7 @@ import { connectionLogLimiter, type NetworkLog, silentLog } from './log.ts'
 import type { PeerPiece } from './peer-batch.ts'
 import type { PeerMessage } from './peer-codec.ts'
 import { type DialerOptions, type PeerAddress, PeerDialer } from './peer-dialer.ts'
-import { type Hello, helloMismatch, PEER_PROTOCOL_VERSION } from './peer-hello.ts'
+import { type Hello, helloMismatch, PEER_PROTOCOL_VERSION, witnessMismatch } from './peer-hello.ts'
 import { PeerLink, type PeerLinkOwner } from './peer-link.ts'
 import { readAccepted, takeoverWorks } from './socket-reader.ts'
 import { PeerTls } from './tls/peer-tls.ts'
@@ -71,6 +71,8 @@ export interface PeerHubOptions {
   readonly peers: readonly PeerAddress[]
   /** This replica is waiting to be added to a running Raft group, and accepts its membership. */
   readonly joins?: boolean
+  /** Replicas of another program are rejected. */
+  readonly program?: 'broker' | 'library'
   readonly turn?: Turn
   readonly log?: NetworkLog
   /** The limit of each peer's send queue. Above it, `send` rejects messages. */
@@ -121,6 +123,9 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
   readonly #rejected = new WeakSet<PeerLink>()
   readonly #readersOfUsers = new Set<string>()
   readonly #keepersOfHistory = new Set<string>()
+  /** Peers whose last handshake showed a release without witnesses. */
+  readonly #unawareOfWitnesses = new Set<string>()
+  #witnessIds: readonly string[]
   readonly #tls: PeerTls | undefined
   readonly #run: string = randomUUID()
   /**
@@ -146,6 +151,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     const { tls } = options
     this.#tls = tls && tls.mode !== 'disabled' ? new PeerTls(tls, this.#log) : undefined
     this.#isListed = options.joins === true
+    this.#witnessIds = witnessIdsOf(options.peers)
     for (const peer of options.peers) {
       if (peer.id !== options.selfId) this.#peers.set(peer.id, peer)
       else if (options.joins === true) this.#joinsAt = addressOf(peer)
@@ -187,6 +193,10 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
   setPeers(peers: readonly PeerAddress[]): void {
     this.#isListed = true
     this.#joinsAt = ''
+    this.#witnessIds = witnessIdsOf(peers)
+    for (const id of this.#witnessIds.length > 0 ? this.#unawareOfWitnesses : []) {
+      this.drop(id, 'its release does not support witnesses')
+    }
     // A relocated store has no address for replicas that are missing from its settings.
     const wanted = new Map(peers.filter(({ port }) => port > 0).map((peer) => [peer.id, peer]))
     wanted.delete(this.selfId)
@@ -262,6 +272,11 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     return [...this.#peers.keys()].every((id) => this.#keepersOfHistory.has(id))
   }
 
+  /** The peers that ran a release without witnesses when they were last connected. */
+  peersWithoutWitnesses(): string[] {
+    return [...this.#peers.keys()].filter((id) => this.#unawareOfWitnesses.has(id))
+  }
+
   isConnected(id: string): boolean {
     return this.#links.get(id)?.up ?? false
   }
@@ -317,6 +332,8 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     else this.#readersOfUsers.delete(hello.selfId)
     if (hello.tiered === true) this.#keepersOfHistory.add(hello.selfId)
     else this.#keepersOfHistory.delete(hello.selfId)
+    if (hello.witnesses === undefined) this.#unawareOfWitnesses.add(hello.selfId)
+    else this.#unawareOfWitnesses.delete(hello.selfId)
     this.#greeting.delete(link)
     this.#replace(link)
     this.#dialers.get(link.peerId)?.succeeded()
@@ -363,6 +380,9 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     if (!this.#peers.has(hello.selfId) && !this.#admits(hello)) {
       return `${hello.selfId} is not among this replica's peers: check dLegerPeers`
     }
+    const isKnown = this.#peers.has(hello.selfId) || hello.witnesses === undefined
+    const disagreement = isKnown ? witnessMismatch(ours, hello) : undefined
+    if (disagreement) return disagreement
     if (hello.tiered !== true && this.#handlers.needsHistory?.()) {
       return `the broker group keeps history (tiered.retention.time), which the release of ${hello.selfId} does not support: upgrade it`
     }
@@ -407,7 +427,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
   }
 
   #hello(targetId: string): Hello {
-    const { group, segmentBytes, maxEntryBytes, selfId } = this.#options
+    const { group, segmentBytes, maxEntryBytes, selfId, program } = this.#options
     const version = PEER_PROTOCOL_VERSION
     return {
       version,
@@ -422,6 +442,8 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
       tiered: true,
       reads: true,
       members: true,
+      witnesses: this.#witnessIds,
+      ...(program && { program }),
       ...(this.#isListed ? { listed: true } : {}),
       ...(this.#joinsAt === '' ? {} : { joinsAt: this.#joinsAt }),
       run: this.#run,
@@ -509,4 +531,8 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
 
 function addressOf({ host, port }: PeerAddress): string {
   return `${host}:${port}`
+}
+
+function witnessIdsOf(peers: readonly PeerAddress[]): string[] {
+  return peers.filter(({ witness }) => witness).map(({ id }) => id)
 }

@@ -107,6 +107,11 @@ export const LOG_EVENTS = {
     level: 'warn',
     meaning: 'The replica was removed from its broker group. Stop it, or add it again.',
   },
+  'raft.witness_full': {
+    level: 'error',
+    meaning:
+      'A data replica is missing, and the disk of the witness is full, so sends are rejected. Restart that replica, add space, or remove the replica with --force.',
+  },
   'raft.leader_unreachable': {
     level: 'warn',
     meaning:

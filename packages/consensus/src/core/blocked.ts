@@ -4,6 +4,7 @@ import { counts, isRecovering } from './identity.ts'
 import { NO_TERM } from './messages.ts'
 import { majorityOf } from './quorum.ts'
 import type { RaftState } from './state.ts'
+import { describeWait } from './witness.ts'
 
 /** The known reason why no leader can be elected, with the remedy; '' if there is none. */
 export function describeBlock(state: RaftState): string {
@@ -12,12 +13,22 @@ export function describeBlock(state: RaftState): string {
   const needsAll = isRestoring(state) && hasUncommittedId(state)
   if (isFounding(state) || needsAll) {
     const missing = voters.filter(({ id }) => !links.has(id)).map(({ id }) => id)
+    if (
+      missing.length === 0 &&
+      config.isWitness &&
+      isFounding(state) &&
+      state.log.lastTerm !== NO_TERM
+    ) {
+      return 'this store is a copy, and a witness cannot continue a restored log: start it empty'
+    }
     if (missing.length === 0 || votesNeeded(state) <= linkedVoters(state)) return ''
     if (needsAll)
       return `the restored Raft group has not committed yet: waiting for ${missing.join(', ')}`
     const store = state.log.lastTerm === NO_TERM ? 'is empty' : 'is a copy, or was restored'
     return `this store ${store} and has not joined a Raft group: waiting for ${missing.join(', ')} to start`
   }
+  const wait = describeWait(state)
+  if (wait !== '') return wait
   // A replica that was emptied may have a long outdated membership configuration.
   const isOutdated = [...links].some((id) => state.peer(id) === undefined && counts(state, id))
   if (isOutdated && isRecovering(state.healing)) return ''

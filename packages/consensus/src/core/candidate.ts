@@ -6,7 +6,6 @@
  */
 import { assert } from '@ringledger/base'
 import type { NodeId } from './config.ts'
-import { leavesElectionToOthers } from './disk-full.ts'
 import { becomeFounder, foundingField, isFounding, votesNeeded, waitsToFound } from './founding.ts'
 import { isRecovering } from './identity.ts'
 import { becomeLeader } from './leader.ts'
@@ -14,6 +13,10 @@ import { NO_TERM, type PreVoteReply, type TimeoutNow, type VoteReply } from './m
 import { Tally, tally, VoteResponse } from './quorum.ts'
 import type { RaftState } from './state.ts'
 import { Role } from './status.ts'
+import { hasHeir } from './witness.ts'
+
+/** The election timeouts that a witness or a replica with a full disk skips, so that others win. */
+const YIELDED_TIMEOUTS = 2
 
 /** Polls whether this replica could win an election. Its term does not change. */
 export function startPreVote(state: RaftState, reason: string): void {
@@ -25,7 +28,7 @@ export function startPreVote(state: RaftState, reason: string): void {
   state.setRole(Role.preCandidate, null, reason)
   state.attempts++
   state.setRetryTimer()
-  state.priority = state.config.random()
+  state.priority = state.config.isWitness ? 0 : state.config.random()
   recordResponse(state, state.config.selfId, true)
   for (const progress of state.voters) {
     state.send({
@@ -88,10 +91,27 @@ export function onElectionTimeout(state: RaftState): void {
     return
   }
   if (leavesElectionToOthers(state)) {
+    if (state.config.isWitness && state.leaderId !== null) {
+      state.setRole(Role.follower, null, timeoutReason(state))
+    }
     state.setElectionTimer()
     return
   }
   startPreVote(state, timeoutReason(state))
+}
+
+function leavesElectionToOthers(state: RaftState): boolean {
+  const { isWitness } = state.config
+  if (isWitness && (isFounding(state) || !hasHeir(state))) return true
+  if (!(state.diskFull || isWitness) || state.voters.length === 0) return false
+  return ++state.yieldedTimeouts <= YIELDED_TIMEOUTS
+}
+
+/** A witness campaigns at once, because the data replica `id` cannot win without its entries. */
+export function campaignFor(state: RaftState, id: NodeId): void {
+  state.setRole(Role.follower, null, `${id} lacks entries that this witness has`)
+  state.yieldedTimeouts = YIELDED_TIMEOUTS
+  onElectionTimeout(state)
 }
 
 function timeoutReason(state: RaftState): string {
@@ -164,6 +184,6 @@ function settle(state: RaftState, rejection: string): void {
 export function onTimeoutNow(state: RaftState, message: TimeoutNow): void {
   if (message.term !== state.term || message.from !== state.leaderId) return
   if (state.role !== Role.follower || state.truncatePosition >= 0) return
-  if (state.healing !== null || !state.votes) return
+  if (state.healing !== null || !state.votes || state.config.isWitness) return
   campaign(state, true, `${message.from} transferred leadership`)
 }

@@ -3,7 +3,7 @@
  * decides their real length. Invariant: with a configuration that passed `checkConfig`, a leader
  * can always be elected and keep its leadership.
  */
-import { LedgerError, type Random } from '@ringledger/base'
+import { LedgerError, type Random, witnessProblem } from '@ringledger/base'
 
 /** The id of a replica, such as `n0`. */
 export type NodeId = string
@@ -21,6 +21,8 @@ export interface RaftConfig {
    * adds it. `peerIds` must be empty.
    */
   readonly joins?: boolean
+  /** The witnesses among this replica and `peerIds`: see witness.ts. Default none. */
+  readonly witnessIds?: readonly NodeId[]
   /**
    * The replicas' addresses, as host:port. A new replica gets them with the membership
    * configuration.
@@ -100,6 +102,7 @@ export interface RaftConfig {
 /** The configuration with all defaults filled in. */
 export interface CheckedConfig extends Required<Omit<RaftConfig, 'preferredLeaderId'>> {
   readonly preferredLeaderId: NodeId | null
+  readonly isWitness: boolean
   /** Ticks between checks whether leadership can be transferred to the preferred leader. */
   readonly preferredCheckTicks: number
 }
@@ -117,11 +120,13 @@ function requireWhole(name: string, value: number, low: number): void {
 /** Fills in defaults. Throws LedgerError BAD_CONFIG for values that cannot work together. */
 export function checkConfig(config: RaftConfig): CheckedConfig {
   const tickMs = config.tickMs ?? 25
-  const { heartbeatTicks = 4 } = config
+  const { heartbeatTicks = 4, witnessIds = [] } = config
   const checked: CheckedConfig = {
     selfId: config.selfId,
     peerIds: [...config.peerIds],
     joins: config.joins ?? false,
+    witnessIds,
+    isWitness: witnessIds.includes(config.selfId),
     addresses: config.addresses ?? {},
     random: config.random,
     tickMs,
@@ -180,8 +185,17 @@ function requireUsable(config: CheckedConfig): void {
   if (config.maxInflightBytes < config.maxBatchBytes) {
     reject('maxInflightBytes must hold at least one batch (maxBatchBytes)')
   }
-  if (config.joins || config.preferredLeaderId === null) return
+  if (config.joins) return
+  requireSafeWitnesses(config, members)
+  if (config.preferredLeaderId === null) return
   if (!members.has(config.preferredLeaderId)) {
     reject(`preferredLeaderId ${config.preferredLeaderId} is not a replica of the Raft group`)
   }
+}
+
+function requireSafeWitnesses(config: CheckedConfig, members: ReadonlySet<NodeId>): void {
+  const stranger = config.witnessIds.find((id) => !members.has(id))
+  if (stranger !== undefined) reject(`the witness ${stranger} is not a replica of the Raft group`)
+  const problem = witnessProblem(members.size, new Set(config.witnessIds).size)
+  if (problem !== '') reject(problem)
 }

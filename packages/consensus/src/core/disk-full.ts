@@ -12,11 +12,6 @@ import type { RaftState } from './state.ts'
 import { Role } from './status.ts'
 import { startTransfer } from './transfer.ts'
 
-/**
- * The number of election timeouts that a replica with a full disk skips, so that others can win.
- */
-const YIELDED_TIMEOUTS = 2
-
 export function onDiskFull(state: RaftState, full: boolean): void {
   state.diskFull = full
   state.yieldedTimeouts = 0
@@ -37,15 +32,9 @@ function transferToFollowerWithSpace(state: RaftState): void {
   let best: Progress | undefined
   for (const progress of state.voters) {
     if (!progress.connected || progress.diskFull || !counts(state, progress.id)) continue
-    if (progress.state !== ProgressState.replicate) continue
+    if (progress.isWitness || progress.state !== ProgressState.replicate) continue
     if (state.log.endPosition - progress.matchPosition > state.config.maxBatchBytes) continue
     if (best === undefined || progress.matchPosition > best.matchPosition) best = progress
   }
   if (best !== undefined) startTransfer(state, best.id)
-}
-
-/** Whether this replica skips the due election, because its disk is full and another may win. */
-export function leavesElectionToOthers(state: RaftState): boolean {
-  if (!state.diskFull || state.voters.length === 0) return false
-  return ++state.yieldedTimeouts <= YIELDED_TIMEOUTS
 }

@@ -12,6 +12,7 @@ import { applyLists, hasMember, takeLists } from './membership.ts'
 import {
   type Admit,
   type Append,
+  type Floor,
   type Identity,
   type Install,
   type Members,
@@ -58,6 +59,10 @@ export function onInstall(state: RaftState, message: Install): void {
 export function onAdmit(state: RaftState, message: Admit): void {
   if (isLate(state, message) || !follow(state, message)) return
   if (message.diskId === state.identity.diskId) endRecoveryAt(state, message.untilPosition)
+}
+
+export function onFloor(state: RaftState, message: Floor): void {
+  if (!isLate(state, message) && follow(state, message)) state.floorPosition = message.position
 }
 
 /** A leader announces its Raft group id. */
@@ -146,7 +151,7 @@ function isWellFormed(message: Append): boolean {
 }
 
 /** The messages that leaders send. */
-type FromLeader = Append | Install | Members | Admit
+type FromLeader = Append | Install | Members | Admit | Floor
 
 /** Whether the sender is the leader of an older term. If so, it is sent the current term. */
 function isLate(state: RaftState, message: FromLeader): boolean {
@@ -181,6 +186,7 @@ function follow(state: RaftState, message: FromLeader | Identity): boolean {
   if (message.type !== 'identity') state.leaderRound = Math.max(state.leaderRound, message.round)
   state.attempts = 0
   state.yieldedTimeouts = 0
+  if (state.outOfReach.size > 0) state.outOfReach.clear()
   state.setElectionTimer()
   return true
 }

@@ -13,12 +13,19 @@ import type { NodeId } from './config.ts'
 import { commitGroupId, hasUncommittedId, leadGroup, proposeGroupId } from './founding.ts'
 import { announce, counts, hasGroupId, isSettledWith } from './identity.ts'
 import { applyLists, CONFIGURED, offerLists } from './membership.ts'
-import { type Append, type AppendReply, type MembersSaved, NO_TERM } from './messages.ts'
+import {
+  type Append,
+  type AppendReply,
+  type LogStart,
+  type MembersSaved,
+  NO_TERM,
+} from './messages.ts'
 import { type Progress, ProgressState } from './progress.ts'
 import { majorityOf, majorityReached } from './quorum.ts'
 import type { RaftState } from './state.ts'
 import { Role } from './status.ts'
 import { advanceTransfer } from './transfer.ts'
+import { mayReset, passLeadership, sendFloor, startFor } from './witness.ts'
 
 /**
  * A range of entries that may be sent to a peer. It becomes void when the peer's progress or the
@@ -43,6 +50,7 @@ export function becomeLeader(state: RaftState): void {
   state.termStartPosition = state.log.endPosition
   state.transfer = null
   state.preferredElapsed = 0
+  state.floorSegment = { firstPosition: 0, firstIndex: 0 }
   // A configuration whose entry was truncated, or never arrived, is not a change in progress.
   const { committed, latest } = state.lists
   if (state.list !== latest) state.lists = { committed, latest: null }
@@ -84,12 +92,13 @@ export function broadcast(state: RaftState): void {
     const lacksList = !isConfigured && !progress.hasList
     if (lacksList && state.readsLists.get(progress.id)) offerLists(state, progress.id)
     sendEmpty(state, progress)
+    if (progress.isWitness) sendFloor(state, progress)
   }
   confirmReads(state)
 }
 
 function sendEmpty(state: RaftState, progress: Progress): void {
-  if (progress.state === ProgressState.behindLogStart) {
+  if (progress.state === ProgressState.behindLogStart && mayReset(state, progress)) {
     sendInstall(state, progress)
     return
   }
@@ -126,8 +135,8 @@ function sendInstall(state: RaftState, progress: Progress): void {
     from: state.config.selfId,
     to: progress.id,
     term: state.term,
-    firstPosition: state.log.firstPosition,
-    firstIndex: state.log.firstIndex,
+    firstPosition: progress.nextPosition,
+    firstIndex: progress.nextIndex,
     round: state.round,
     ...(committed.firstPosition === CONFIGURED ? {} : { committed }),
   })
@@ -265,6 +274,7 @@ export function onAppendReply(state: RaftState, message: AppendReply): void {
   if (message.accepted) onAccepted(state, progress, message)
   else onRejected(state, progress, message)
   confirmReads(state)
+  passLeadership(state)
 }
 
 function onAccepted(state: RaftState, progress: Progress, message: AppendReply): void {
@@ -293,15 +303,20 @@ function setPace(state: RaftState, progress: Progress): void {
 }
 
 /**
- * Retention has moved the start of the log. Peers that need deleted entries must start an empty
- * log.
+ * The start of the log or the floor has moved. Peers that need deleted entries must start an empty
+ * log, and so do witnesses that are far below the floor.
  */
 export function markLeftBehind(state: RaftState): void {
   for (const progress of state.peers) {
-    if (progress.nextPosition >= state.log.firstPosition) continue
-    progress.probeFrom(state.log.firstPosition)
-    progress.state = ProgressState.behindLogStart
+    const start = startFor(state, progress, progress.nextPosition)
+    if (progress.nextPosition < start.firstPosition) leaveBehind(progress, start)
   }
+}
+
+function leaveBehind(progress: Progress, { firstPosition, firstIndex }: LogStart): void {
+  progress.probeFrom(firstPosition)
+  progress.nextIndex = firstIndex
+  progress.state = ProgressState.behindLogStart
 }
 
 function onRejected(state: RaftState, progress: Progress, message: AppendReply): void {
@@ -313,11 +328,11 @@ function onRejected(state: RaftState, progress: Progress, message: AppendReply):
   const before = progress.nextPosition
   const wanted = Math.max(progress.matchPosition, backOff(state, progress, message))
   if (wanted >= before && !progress.streams) return
-  if (wanted < state.log.firstPosition) {
-    progress.probeFrom(state.log.firstPosition)
-    progress.state = ProgressState.behindLogStart
+  const start = startFor(state, progress, wanted)
+  if (wanted < start.firstPosition) {
+    leaveBehind(progress, start)
     progress.probeRound = ++state.round
-    sendInstall(state, progress)
+    if (mayReset(state, progress)) sendInstall(state, progress)
     return
   }
   progress.probeFrom(Math.min(wanted, before))
@@ -375,8 +390,7 @@ function confirmReads(state: RaftState): void {
 }
 
 export function onReadIndex(state: RaftState, id: number): void {
-  const serving = state.role === Role.leader && state.commitPosition > state.termStartPosition
-  if (!serving || !state.reads.add(id, state.commitPosition)) {
+  if (!state.isServing || !state.reads.add(id, state.commitPosition)) {
     state.effects.reads.push({ id, position: -1 })
     return
   }

@@ -6,6 +6,7 @@
  *   leaders could each make a change unknown to the other.
  * - A leader is always in its own configuration: it never removes itself.
  */
+import { witnessProblem } from '@ringledger/base'
 import type { Member } from '@ringledger/protocol'
 import type { NodeId } from './config.ts'
 import { counts } from './identity.ts'
@@ -16,6 +17,7 @@ import { type Progress, ProgressState } from './progress.ts'
 import { majorityOf } from './quorum.ts'
 import type { RaftState } from './state.ts'
 import { Role } from './status.ts'
+import { blockingWitness, isFullWitness } from './witness.ts'
 
 export function startChange(state: RaftState, change: MembershipChange): void {
   const rejection = rejectionOf(state, change)
@@ -33,13 +35,17 @@ export function startChange(state: RaftState, change: MembershipChange): void {
 
 function membersAfter({ list }: RaftState, change: MembershipChange): Member[] {
   const { kind, id } = change
-  if (kind === 'add') return [...list.members, { id, address: change.address, votes: false }]
+  if (kind === 'add') {
+    const { address, witness } = change
+    return [...list.members, { id, address, votes: false, ...(witness && { witness }) }]
+  }
   if (kind === 'remove') return list.members.filter((member) => member.id !== id)
   return list.members.map((member) => (member.id === id ? { ...member, votes: true } : member))
 }
 
 function rejectionOf(state: RaftState, change: MembershipChange): string {
   if (state.role !== Role.leader) return 'this replica is not the leader'
+  if (state.config.isWitness) return 'a witness is passing on its log to the next leader'
   if (state.transfer !== null) return `leadership is being transferred to ${state.transfer.target}`
   if (state.commitPosition <= state.termStartPosition) {
     return 'this leader has not committed an entry of its own term yet'
@@ -51,7 +57,32 @@ function rejectionOf(state: RaftState, change: MembershipChange): string {
   if (unable !== undefined && state.list.firstPosition === CONFIGURED) {
     return `${unable} runs an older release: upgrade it first`
   }
-  return rejectionOfMember(state, change)
+  return rejectionOfMember(state, change) || rejectionOfWitnesses(state, change)
+}
+
+function rejectionOfWitnesses(state: RaftState, change: MembershipChange): string {
+  const problemOf = (voters: readonly Member[]): string =>
+    witnessProblem(voters.length, voters.filter(({ witness }) => witness).length)
+  const after = membersAfter(state, change)
+  if (change.kind === 'add') {
+    // A change that cannot be committed would block the forced removal that frees the witness.
+    const full = blockingWitness(state)
+    if (full !== undefined) {
+      const remedy = 'add space, restart the missing data replica, or remove that one by force'
+      return `nothing can be committed, because the disk of the witness ${full.id} is full: ${remedy}`
+    }
+    // Before the learner copies anything.
+    return change.witness
+      ? problemOf(after.filter(({ id, votes }) => votes || id === change.id))
+      : ''
+  }
+  const { isWitness } = state.peer(change.id) as Progress
+  if (change.kind === 'promote' ? !isWitness : isWitness || change.force) return ''
+  const voters = after.filter(({ votes }) => votes)
+  if (voters.length === state.voteCount) return ''
+  const problem = problemOf(voters)
+  if (problem === '' || change.kind === 'promote') return problem
+  return `${problem}. Replace ${change.id}, remove a witness first, or force the removal`
 }
 
 function rejectionOfMember(state: RaftState, change: MembershipChange): string {
@@ -76,7 +107,8 @@ function rejectionOfMember(state: RaftState, change: MembershipChange): string {
 /** Why `id` cannot be removed: the remaining voters need a majority that has caught up. */
 function rejectionOfLoss(state: RaftState, id: NodeId): string {
   const others = state.voters.filter((voter) => voter.id !== id)
-  const ready = 1 + others.filter((voter) => hasCaughtUp(state, voter)).length
+  // A full witness deletes what it kept for `id` as soon as the change begins.
+  const ready = 1 + others.filter((one) => hasCaughtUp(state, one) || isFullWitness(one)).length
   const count = others.length + 1
   if (ready >= majorityOf(count)) return ''
   return `without ${id}, only ${ready} of ${count} voters would be caught up`

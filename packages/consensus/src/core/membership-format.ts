@@ -9,6 +9,7 @@ const MAX_LIST_BYTES = 1900
 /** The JSON overhead of a configuration and of a replica, besides their strings. */
 const LIST_BYTES = 80
 const MEMBER_BYTES = 40
+const WITNESS_BYTES = 15
 
 /** JSON has these characters as they are. */
 const PLAIN_TEXT = /^[^"\\\p{C}]*$/u
@@ -16,9 +17,10 @@ const PLAIN_TEXT = /^[^"\\\p{C}]*$/u
 /** Whether the replicas' ids and addresses are short and plain enough to be saved. */
 export function canBeSaved(members: readonly Member[]): boolean {
   let sizeBytes = LIST_BYTES
-  for (const { id, address } of members) {
+  for (const { id, address, witness } of members) {
     if (!PLAIN_TEXT.test(id) || !PLAIN_TEXT.test(address)) return false
     sizeBytes += MEMBER_BYTES + Buffer.byteLength(id) + Buffer.byteLength(address)
+    if (witness) sizeBytes += WITNESS_BYTES
   }
   return sizeBytes <= MAX_LIST_BYTES
 }
@@ -43,7 +45,7 @@ function isWhole(value: unknown): boolean {
 
 function isMember(value: unknown): value is Member {
   if (typeof value !== 'object' || value === null) return false
-  const { id, address, votes } = value as Record<string, unknown>
+  const { id, address, votes, witness } = value as Record<string, unknown>
   if (typeof id !== 'string' || id === '' || typeof address !== 'string') return false
-  return typeof votes === 'boolean'
+  return typeof votes === 'boolean' && (witness === undefined || witness === true)
 }

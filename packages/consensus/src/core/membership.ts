@@ -56,9 +56,12 @@ export interface MemberState {
  * The initial configuration, from the settings. A joining replica waits for one that includes it.
  */
 export function configuredList(config: CheckedConfig): Membership {
-  const { selfId, peerIds, addresses, joins } = config
+  const { selfId, peerIds, addresses, joins, witnessIds } = config
   const ids = joins ? [] : [selfId, ...peerIds].sort()
-  const members = ids.map((id) => ({ id, address: addresses[id] ?? '', votes: true }))
+  const members = ids.map((id): Member => {
+    const member = { id, address: addresses[id] ?? '', votes: true }
+    return witnessIds.includes(id) ? { ...member, witness: true } : member
+  })
   return { firstPosition: CONFIGURED, term: NO_TERM, members }
 }
 
@@ -92,7 +95,10 @@ export function useList(state: MemberState, list: Membership): void {
   state.voters = state.peers.filter(({ id }) => isVoter.get(id) === true)
   state.votes = isVoter.get(selfId) === true
   state.scratch = new Float64Array(state.voters.length + 1)
-  for (const progress of state.peers) progress.hasList = false
+  for (const progress of state.peers) {
+    progress.hasList = false
+    progress.isWitness = hasWitness(list, progress.id)
+  }
 }
 
 function newcomer(state: MemberState, id: NodeId): Progress {
@@ -159,4 +165,8 @@ export function notifyRemoved(state: MemberState, id: NodeId): void {
 
 export function hasMember(list: Membership, id: NodeId): boolean {
   return list.members.some((member: Member) => member.id === id)
+}
+
+export function hasWitness(list: Membership, id: NodeId | null): boolean {
+  return list.members.some((member: Member) => member.id === id && member.witness === true)
 }

@@ -75,6 +75,7 @@ const CHECKS: Record<PeerMessage['type'], (fields: Fields) => boolean> = {
     isReplicaIdentity(identity) && typeof leads === 'boolean' && typeof asks === 'boolean',
   admit: (fields) =>
     isIdentifier(fields.diskId) && isCount(fields.untilPosition, 1) && isCount(fields.round, 0),
+  floor: (fields) => isCount(fields.position, 0) && isCount(fields.round, 0),
 }
 
 /** Whether every field is present, of the right type and within its range. */

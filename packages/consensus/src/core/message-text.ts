@@ -42,6 +42,8 @@ export function describeMessage(message: PeerMessage): string {
       return `${head} ${describeIdentity(message.identity)}${message.asks ? ', asks' : ''}`
     case 'admit':
       return `${head} disk=${message.diskId} until=${message.untilPosition}`
+    case 'floor':
+      return `${head} position=${message.position}`
   }
 }
 
@@ -56,8 +58,11 @@ export function describeIdentity(identity: ReplicaIdentity): string {
   return `${standing} disk=${diskId} group=${group}${restored ? ' restored' : ''}`
 }
 
-/** The replicas and the start of their configuration. Learners are in brackets. */
+/** The replicas and the start of their configuration. Learners are in brackets, witnesses starred. */
 export function describeList({ firstPosition, term, members }: Membership): string {
-  const names = members.map(({ id, votes }) => (votes ? id : `(${id})`))
+  const names = members.map(({ id, votes, witness }) => {
+    const name = witness ? `${id}*` : id
+    return votes ? name : `(${name})`
+  })
   return `${names.join(' ')} from ${term}@${firstPosition}`
 }

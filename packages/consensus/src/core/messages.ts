@@ -40,6 +40,12 @@ export interface Healing {
   readonly term: number
 }
 
+/** The start of a segment, at which a log may begin. */
+export interface LogStart {
+  readonly firstPosition: number
+  readonly firstIndex: number
+}
+
 /** Why a vote or pre-vote was rejected. */
 export const VoteRefusal = {
   /** The vote was granted. */
@@ -204,6 +210,13 @@ export interface Admit extends Addressed {
   readonly round: number
 }
 
+/** To a witness: "Everything before `position` is committed and on every voting data replica." */
+export interface Floor extends Addressed {
+  readonly type: 'floor'
+  readonly position: number
+  readonly round: number
+}
+
 export type PeerMessage =
   | PreVote
   | PreVoteReply
@@ -218,14 +231,16 @@ export type PeerMessage =
   | Removed
   | Identity
   | Admit
+  | Floor
 
 /** One step; a new server is added, and promoted when it has caught up. */
 export type MembershipChange =
   /** As a learner: it copies the log and has no vote. */
-  | { readonly kind: 'add'; readonly id: NodeId; readonly address: string }
+  | { readonly kind: 'add'; readonly id: NodeId; readonly address: string; readonly witness?: true }
   /** The learner gets a vote. */
   | { readonly kind: 'promote'; readonly id: NodeId }
-  | { readonly kind: 'remove'; readonly id: NodeId }
+  /** `force`: even if too few data replicas remain beside the witnesses. */
+  | { readonly kind: 'remove'; readonly id: NodeId; readonly force?: true }
 
 /** The messages from the replica's own driver. */
 export type LocalMessage =
@@ -260,6 +275,8 @@ export type LocalMessage =
   | { readonly type: 'readIndex'; readonly id: number }
   /** Retention has deleted everything before `firstPosition`, the start of a committed entry. */
   | { readonly type: 'trimmed'; readonly firstPosition: number; readonly firstIndex: number }
+  /** Leader: the segment that contains the floor starts here. A new witness needs nothing older. */
+  | ({ readonly type: 'floorSegment' } & LogStart)
   /** Corrupt entries were replaced. For `soundPosition`, see `Healing`. */
   | { readonly type: 'mended'; readonly soundPosition: number }
   /** Leader: nothing is committed, because followers need an entry that is corrupt here. */

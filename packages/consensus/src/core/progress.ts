@@ -28,11 +28,16 @@ export class Progress {
   readonly id: NodeId
   state: ProgressState = ProgressState.probe
   connected = false
+  isWitness = false
   matchPosition = 0
   /** The next position to send or, while probing, to compare. */
   nextPosition = 0
+  /** In `behindLogStart`: the index of the entry at `nextPosition`. */
+  nextIndex = 0
   /** The last commit position sent to the peer. */
   sentCommitPosition = -1
+  /** The last floor sent to a witness over this connection. */
+  sentFloorPosition = -1
   /** The highest round that the peer returned. */
   ackedRound = -1
   /**
@@ -64,6 +69,7 @@ export class Progress {
   resetForTerm(endPosition: number, tick: number): void {
     this.matchPosition = 0
     this.sentCommitPosition = -1
+    this.sentFloorPosition = -1
     this.ackedRound = -1
     this.heardTick = tick
     this.diskFull = false
@@ -77,6 +83,7 @@ export class Progress {
   probeFrom(position: number): void {
     this.state = ProgressState.probe
     this.nextPosition = position
+    this.nextIndex = 0
     this.epoch++
     this.planned = false
   }

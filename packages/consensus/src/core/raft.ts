@@ -10,6 +10,7 @@ import type { HardState, Membership } from '@ringledger/protocol'
 import { meetPeer } from './admission.ts'
 import { describeBlock } from './blocked.ts'
 import {
+  campaignFor,
   onElectionTimeout,
   onOwnVoteSaved,
   onPreVoteReply,
@@ -23,6 +24,7 @@ import {
   acknowledge,
   onAdmit,
   onAppend,
+  onFloor,
   onInstall,
   onLeaderIdentity,
   onMembers,
@@ -60,6 +62,7 @@ import {
   sendPlanned,
   tickIdentities,
 } from './leader.ts'
+import { hasWitness } from './membership.ts'
 import { startChange } from './membership-change.ts'
 import type {
   Append,
@@ -67,7 +70,9 @@ import type {
   LocalMessage,
   Message,
   PeerMessage,
+  PreVote,
   RecoveredLog,
+  Vote,
 } from './messages.ts'
 import { idleTicks } from './quiescence.ts'
 import { RaftState } from './state.ts'
@@ -80,6 +85,7 @@ import {
   transferAfterFailure,
 } from './transfer.ts'
 import { onPreVote, onVote } from './voter.ts'
+import { blockingWitness, floorOf, haltIfOtherRole, isNeededBy, passLeadership } from './witness.ts'
 
 /**
  * After the connection to its leader has closed, a follower waits at most this many ticks to
@@ -124,19 +130,36 @@ export class Raft {
     return this.#state.termStartPosition
   }
   /**
-   * Whether the driver may append entries of clients now: only on a leader, and not during a
-   * transfer.
+   * Whether the driver may append entries of clients now: only on a leader that is no witness,
+   * and not during a transfer.
    */
   get acceptsAppends(): boolean {
-    return this.#state.role === Role.leader && this.#state.transfer === null
+    const { role, transfer, config } = this.#state
+    return role === Role.leader && transfer === null && !config.isWitness
   }
   /**
    * Whether this replica is the leader and has committed an entry of its term, so it may serve
    * reads.
    */
   get serving(): boolean {
+    return this.#state.isServing
+  }
+
+  /** The leader to which clients may be sent: never a witness. */
+  get dataLeaderId(): NodeId | null {
+    const { list, leaderId } = this.#state
+    return hasWitness(list, leaderId) ? null : leaderId
+  }
+
+  /** On a leader or a witness: every voting data replica has the committed entries before it. */
+  get floorPosition(): number {
     const state = this.#state
-    return state.role === Role.leader && state.commitPosition > state.termStartPosition
+    return state.config.isWitness ? state.floorPosition : floorOf(state)
+  }
+
+  /** Leader: the witness whose full disk prevents commits, if there is one. */
+  get fullWitnessId(): NodeId | undefined {
+    return blockingWitness(this.#state)?.id
   }
 
   /**
@@ -236,6 +259,8 @@ export class Raft {
       return
     }
     tickTransfer(state)
+    passLeadership(state)
+    if (state.role !== Role.leader) return
     tickPreferred(state)
     tickDiskFull(state)
     tickIdentities(state)
@@ -270,13 +295,11 @@ export class Raft {
         onAppendReply(state, message)
         break
       case 'preVote':
-        onPreVote(state, message)
+      case 'vote':
+        this.#onVoteRequest(message)
         break
       case 'preVoteReply':
         onPreVoteReply(state, message)
-        break
-      case 'vote':
-        onVote(state, message)
         break
       case 'voteReply':
         onVoteReply(state, message)
@@ -286,6 +309,7 @@ export class Raft {
         break
       case 'members':
         onMembers(state, message)
+        haltIfOtherRole(state)
         break
       case 'membersSaved':
         onMembersSaved(state, message)
@@ -299,9 +323,19 @@ export class Raft {
       case 'admit':
         onAdmit(state, message)
         break
+      case 'floor':
+        onFloor(state, message)
+        break
       default:
         unreachable(message)
     }
+  }
+
+  #onVoteRequest(message: PreVote | Vote): void {
+    const state = this.#state
+    if (message.type === 'vote') onVote(state, message)
+    else onPreVote(state, message)
+    if (isNeededBy(state, message)) campaignFor(state, message.from)
   }
 
   #stepLocal(message: LocalMessage): void {
@@ -341,6 +375,10 @@ export class Raft {
       case 'trimmed':
         assert(message.firstPosition <= state.commitPosition, 'dropped uncommitted entries')
         state.log.trim(message.firstPosition, message.firstIndex)
+        if (state.role === Role.leader) markLeftBehind(state)
+        break
+      case 'floorSegment':
+        state.floorSegment = message
         if (state.role === Role.leader) markLeftBehind(state)
         break
       case 'mended':
@@ -415,6 +453,7 @@ export class Raft {
     }
     state.foreign.delete(id)
     state.links.add(id)
+    state.outOfReach.delete(id)
     state.readsLists.set(id, readsLists)
     meetPeer(state, id)
     // This identity may have changed since the handshake. A leader sends it with heartbeats.
@@ -423,6 +462,7 @@ export class Raft {
     progress.connected = true
     progress.hasList = false
     progress.hasAnyList = false
+    progress.sentFloorPosition = -1
     if (state.role !== Role.leader) return
     const known = progress.matchPosition > state.log.firstPosition
     progress.probeFrom(known ? progress.matchPosition : state.log.endPosition)
@@ -514,6 +554,7 @@ export class Raft {
               id: peer.id,
               connected: peer.connected,
               votes: state.voters.includes(peer),
+              witness: peer.isWitness,
               recovering: !counts(state, peer.id),
               state: peer.state,
               matchPosition: peer.matchPosition,

@@ -26,7 +26,7 @@ import {
   type MemberState,
   useList,
 } from './membership.ts'
-import type { Healing, MembershipChange, PeerMessage, RecoveredLog } from './messages.ts'
+import type { Healing, LogStart, MembershipChange, PeerMessage, RecoveredLog } from './messages.ts'
 import type { Progress } from './progress.ts'
 import type { VoteResponse } from './quorum.ts'
 import { ReadQueue } from './read-queue.ts'
@@ -95,6 +95,13 @@ export class RaftState implements MemberState {
   foundingTicks = 0
   /** Leader: an uncommitted Raft group id is committed with the entry that starts here. */
   groupIdPosition = -1
+
+  /** Witness: the last floor that a leader sent. This and the next two are explained in witness.ts. */
+  floorPosition = 0
+  /** Leader: where the log of a new witness starts. */
+  floorSegment: LogStart = { firstPosition: 0, firstIndex: 0 }
+  /** Witness: the data replicas that lack entries which it has deleted. */
+  readonly outOfReach: Set<NodeId> = new Set()
 
   /** Ticks since the machine was made. */
   now = 0
@@ -185,6 +192,12 @@ export class RaftState implements MemberState {
   peer(id: NodeId): Progress | undefined {
     for (const progress of this.peers) if (progress.id === id) return progress
     return undefined
+  }
+
+  /** Whether this is a data replica that leads and has committed an entry of its term. */
+  get isServing(): boolean {
+    const { role, config, commitPosition, termStartPosition } = this
+    return role === Role.leader && commitPosition > termStartPosition && !config.isWitness
   }
 
   /** The number of voters, if this replica is one. */

@@ -24,6 +24,8 @@ export interface PeerStatus {
   readonly connected: boolean
   /** False for a learner, which cannot lead. */
   readonly votes: boolean
+  /** A witness cannot lead either. */
+  readonly witness: boolean
   /** True while it is on a new disk that is not admitted yet: it cannot lead either. */
   readonly recovering: boolean
   readonly state: ProgressState

@@ -28,6 +28,7 @@ function judgeTransfer(state: RaftState, target: NodeId): string {
   const progress = state.peer(target)
   if (progress === undefined) return `${target} is not another replica of the Raft group`
   if (!state.voters.includes(progress)) return `${target} is a learner and has no vote`
+  if (progress.isWitness) return `${target} is a witness, which serves no client`
   if (!progress.connected) return `${target} is not connected`
   if (!counts(state, target)) return `${target} is still recovering on a new disk`
   return ''
@@ -43,7 +44,9 @@ export function advanceTransfer(state: RaftState): void {
   const progress = state.peer(transfer.target)
   assert(progress !== undefined, 'the target of a transfer is in the configuration')
   const end = state.log.endPosition
-  if (progress.matchPosition < end || state.commitPosition < end) return
+  // A witness has no clients, and its majority may include a replica that it cannot catch up.
+  const isCommitted = state.commitPosition >= end || state.config.isWitness
+  if (progress.matchPosition < end || !isCommitted) return
   transfer.campaignRequested = true
   sendTimeoutNow(state, progress)
 }
@@ -70,7 +73,7 @@ export function tickPreferred(state: RaftState): void {
   state.preferredElapsed = 0
   const progress = state.peer(preferredLeaderId)
   if (progress === undefined || !progress.connected || progress.diskFull) return
-  if (!state.voters.includes(progress) || !counts(state, progress.id)) return
+  if (progress.isWitness || !state.voters.includes(progress) || !counts(state, progress.id)) return
   if (state.commitPosition <= state.termStartPosition) return
   if (progress.state !== ProgressState.replicate) return
   if (state.log.endPosition - progress.matchPosition > maxBatchBytes) return
@@ -87,7 +90,7 @@ export function transferAfterFailure(state: RaftState): void {
   if (state.role !== Role.leader) return
   let best: Progress | undefined
   for (const progress of state.voters) {
-    if (!progress.connected || !counts(state, progress.id)) continue
+    if (!progress.connected || progress.isWitness || !counts(state, progress.id)) continue
     if (best === undefined || isBetterHeir(progress, best)) best = progress
   }
   if (best !== undefined) sendTimeoutNow(state, best)

@@ -18,6 +18,7 @@ export type LedgerHub = Pick<
   /** Absent: every peer runs this release. */
   everyPeerReadsUsers?(): boolean
   everyPeerKeepsHistory?(): boolean
+  peersWithoutWitnesses?(): string[]
   /** Whether the peer supports membership changes. If absent, every peer does. */
   readsMembers?(id: string): boolean
   /** Applies a new membership configuration. If absent, every replica can reach every other. */

@@ -31,6 +31,7 @@ import {
   IoClient,
   type IoEventHandlers,
   LogFileReader,
+  NodeDisk,
   type Recovered,
   soundPositionOf,
 } from '@ringledger/io'
@@ -41,7 +42,7 @@ import {
   type PeerPiece,
   type Turn,
 } from '@ringledger/network'
-import { CHANNEL_NORMAL, type Membership } from '@ringledger/protocol'
+import { CHANNEL_BARRIER, CHANNEL_NORMAL, type Membership } from '@ringledger/protocol'
 import { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { type ForeignMessage, isForeign } from '../shared/foreign-message.ts'
 import type { LedgerShared } from '../shared/log-memory.ts'
@@ -55,6 +56,7 @@ import {
 import type { LedgerHub, LedgerSurroundings } from './environment.ts'
 import { nodeTickTimer, type TickTimer } from './tick-timer.ts'
 import { Ticker } from './ticker.ts'
+import { DISK_REPORT, WitnessDuties } from './witness-duties.ts'
 
 /** The interval of Raft's clock ticks. */
 export const TICK_MS = 25
@@ -84,6 +86,8 @@ export interface LedgerCoreHooks
   onFirstRest?(): void
   /** True: there is no space for new segments, so reject entries. False: there is space again. */
   onDiskFull(full: boolean): void
+  /** Like `onDiskFull`, for the disk of a witness that this leader needs for a majority. */
+  onWitnessFull?(full: boolean): void
   /** The result of `transfer`. */
   onTransferred(done: boolean, reason: string): void
   /** A planned transfer of leadership succeeded, requested or to the preferred leader. */
@@ -134,6 +138,7 @@ export class LedgerCore {
   readonly #hub: LedgerHub
   readonly #environment: LedgerSurroundings
   readonly #repairer: Repairer
+  readonly #witnessDuties: WitnessDuties
   readonly #ioHandlers: IoEventHandlers
   readonly #timer: TickTimer
   readonly #ticker: Ticker
@@ -186,6 +191,16 @@ export class LedgerCore {
     this.replica = this.#makeReplica(recovered)
     this.#members = this.replica.raft.memberList
     this.#repairer = this.#makeRepairer(recovered)
+    this.#witnessDuties = new WitnessDuties({
+      settings,
+      replica: this.replica,
+      files: this.files,
+      disk: environment.disk ?? new NodeDisk(),
+      log: hooks.log,
+      onWitnessFull: (full) => hooks.onWitnessFull?.(full),
+      trim: (position, committed) => this.trim(position, committed),
+      send: (message) => this.#hub.send(message.to, message as unknown as PeerMessage),
+    })
     this.#ioHandlers = this.#makeIoHandlers()
   }
 
@@ -283,13 +298,15 @@ export class LedgerCore {
   transfer(targetId?: string): void {
     const status = this.replica.raft.status()
     const best = status.peers
-      .filter((peer) => peer.connected && peer.votes && !peer.recovering)
+      .filter((peer) => peer.connected && peer.votes && !peer.recovering && !peer.witness)
       .filter((peer) => targetId === undefined || peer.id === targetId)
       .sort(byFitness)[0]
     if (status.role !== Role.leader || best === undefined) {
-      const nobody = `${targetId ?? 'every other replica'} is disconnected`
-      const reason = status.role === Role.leader ? nobody : 'this replica is not the leader'
-      this.#hooks.onTransferred(false, reason)
+      const isLeader = status.role === Role.leader
+      this.#hooks.onTransferred(
+        false,
+        isLeader ? whyNoHeir(status.peers, targetId) : 'this replica is not the leader',
+      )
       return
     }
     this.#wake()
@@ -303,10 +320,14 @@ export class LedgerCore {
    * '' once the change is committed.
    */
   changeMembers(change: MembershipChange, ended: (refusal: string) => void): void {
+    const isWitness = change.kind === 'add' && change.witness === true
+    const [outdated] = isWitness ? (this.#hub.peersWithoutWitnesses?.() ?? []) : []
     if (!this.replica.leading) {
       ended('this replica is not the leader')
     } else if (change.kind === 'add' && this.#hub.port === 0) {
       ended('this replica has no peer port: it was opened without `members`')
+    } else if (outdated !== undefined) {
+      ended(`${outdated} runs a release without witnesses: upgrade it first`)
     } else {
       this.#wake()
       this.#changes.set(change, ended)
@@ -322,19 +343,28 @@ export class LedgerCore {
 
   /** The replicas and, on the leader, their progress. */
   get groupView(): RaftGroupView {
-    const { members, changing, role, peers, endPosition, leaderId } = this.replica.raft.status()
-    const leads = role === Role.leader
+    const { members, changing, peers, endPosition } = this.replica.raft.status()
+    const leaderId = this.replica.raft.dataLeaderId
+    const leads = leaderId === this.#settings.selfId
     const progress = new Map(peers.map((peer) => [peer.id, peer]))
     return {
       leaderId: leaderId ?? '',
       leads,
       changing,
-      members: members.map(({ id, address, votes }) => {
+      supportsWitnesses: true,
+      members: members.map(({ id, address, votes, witness }) => {
         const peer = progress.get(id)
         const isSelf = id === this.#settings.selfId
         const behindBytes = peer === undefined ? 0 : Math.max(0, endPosition - peer.matchPosition)
         const connected = isSelf || peer?.connected === true
-        return { id, address: address || this.#addressOf(id), votes, connected, behindBytes }
+        const disk = witness && leads ? this.#witnessDuties.diskOf(id) : undefined
+        const view = { id, address: address || this.#addressOf(id), votes, connected, behindBytes }
+        return {
+          ...view,
+          ...(witness && { witness }),
+          ...(disk && { disk }),
+          ...(peer?.recovering && { recovering: true }),
+        }
       }),
     }
   }
@@ -375,6 +405,7 @@ export class LedgerCore {
     this.replica.tick(isLast)
     if (!isLast) return
     this.#repairer.tick()
+    this.#witnessDuties.tick(this.#ticks * TICK_MS)
     if (this.#ticks % CHECKPOINT_TICKS === 0) this.#checkpoint()
     if (this.#ticks % BLOCKED_TICKS === 0) this.#logBlock()
     if (this.#transferDeadline >= 0) this.#watchTransfer()
@@ -405,9 +436,10 @@ export class LedgerCore {
 
   #useMembers(): void {
     this.#members = this.replica.raft.memberList
-    const members = this.#members.members.map(({ id, address }) =>
-      memberAt(id, address || this.#addressOf(id)),
-    )
+    const members = this.#members.members.map(({ id, address, witness }) => ({
+      ...memberAt(id, address || this.#addressOf(id)),
+      witness,
+    }))
     this.#hub.setPeers?.(members)
     this.#hooks.onMembers?.()
   }
@@ -553,6 +585,7 @@ export class LedgerCore {
         port: settings.members.find((member) => member.id === settings.selfId)?.port ?? 0,
         peers: settings.members,
         joins: settings.joins === true,
+        program: settings.barrierChannel === CHANNEL_BARRIER ? 'library' : 'broker',
         tls: settings.tls,
         turn,
         log: this.#hooks.log,
@@ -564,6 +597,10 @@ export class LedgerCore {
   #hubHandlers(): PeerHubHandlers<PeerMessage> {
     return {
       onMessage: (from, message, payload, start, end) => {
+        if ((message.type as string) === DISK_REPORT) {
+          this.#witnessDuties.onDiskReport(from, message as unknown as ForeignMessage)
+          return
+        }
         const isRoutine = this.#ticker.isQuiescent && this.#isRoutine(from, message)
         if (!isRoutine) this.#happens()
         if (isForeign(message)) {
@@ -637,6 +674,7 @@ export class LedgerCore {
             ? []
             : members.map((member) => member.id).filter((id) => id !== selfId),
         addresses: Object.fromEntries(addresses),
+        witnessIds: members.filter(({ witness }) => witness).map(({ id }) => id),
         joins: this.#settings.joins === true,
         random: this.#environment.random ?? Math.random,
         tickMs: TICK_MS,
@@ -751,6 +789,13 @@ export class LedgerCore {
       },
     }
   }
+}
+
+function whyNoHeir(peers: readonly PeerStatus[], targetId: string | undefined): string {
+  const witnessIds = peers.filter(({ witness }) => witness).map(({ id }) => id)
+  if (targetId === undefined)
+    return `every other ${witnessIds.length > 0 ? 'data ' : ''}replica is disconnected`
+  return `${targetId} is ${witnessIds.includes(targetId) ? 'a witness, which serves no client' : 'disconnected'}`
 }
 
 function byFitness(left: PeerStatus, right: PeerStatus): number {

@@ -72,7 +72,7 @@ export function rejectionError(rejection: number, leaderId: string | undefined):
     case Rejection.DISK_FULL:
       return new AppendError(
         'DISK_FULL',
-        "the leader's disk is full: try again when it has free space",
+        "the leader's disk is full, or its witness's: try again when it has free space",
         false,
       )
     case Rejection.CONFLICT: {

@@ -29,6 +29,7 @@ export class LedgerGroup {
   static async open(
     overrides: Partial<LedgerOptions> = {},
     cuttable = false,
+    witnessId = '',
   ): Promise<LedgerGroup> {
     const group = new LedgerGroup(overrides)
     const ports = await freePorts(group.ids.length)
@@ -40,7 +41,12 @@ export class LedgerGroup {
         const isCuttable = cuttable && self !== id
         const proxy = isCuttable ? await LinkProxy.open(portOf(id)) : undefined
         if (proxy !== undefined) group.#proxies.set(`${id} ${self}`, proxy)
-        members.push({ id, host: '127.0.0.1', port: proxy?.port ?? portOf(id) })
+        members.push({
+          id,
+          host: '127.0.0.1',
+          port: proxy?.port ?? portOf(id),
+          ...(id === witnessId && { witness: true }),
+        })
       }
       group.#members.set(self, members)
     }
@@ -48,7 +54,7 @@ export class LedgerGroup {
     return group
   }
 
-  async start(id: string): Promise<Ledger> {
+  async start(id: string, overrides: Partial<LedgerOptions> = {}): Promise<Ledger> {
     const members = this.#members.get(id)
     assert(members !== undefined, 'a replica is started')
     const ledger = await openLedger({
@@ -59,6 +65,7 @@ export class LedgerGroup {
       // On a busy test machine threads are delayed. That must not cause elections.
       electionTimeoutMs: 1_500,
       ...this.#overrides,
+      ...overrides,
     })
     const changed = (): void => {
       for (const look of this.#waiters) look()

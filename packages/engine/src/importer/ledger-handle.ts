@@ -23,12 +23,13 @@ import type {
   LogPoint,
   MemberOptions,
   ReadOptions,
+  RemoveMemberOptions,
   RoleEvent,
 } from '../shared/ledger.ts'
 import type { LedgerCommand, LedgerNote } from '../shared/ledger-notes.ts'
 import { type LedgerStateReader, StateWord } from '../shared/ledger-state.ts'
 import type { MembershipGoal } from '../shared/membership-steps.ts'
-import type { LedgerSettings } from '../shared/settings.ts'
+import { isWitness, type LedgerSettings } from '../shared/settings.ts'
 import { appendAll } from './append-all.ts'
 import {
   checkHandlers,
@@ -81,6 +82,7 @@ const SIGNAL_OPTION: readonly string[] = ['signal']
 const APPEND_OPTIONS: readonly string[] = ['signal', 'expectedLastIndex']
 const MEMBER_OPTIONS: readonly string[] = ['signal', 'onProgress']
 const ADD_OPTIONS: readonly string[] = [...MEMBER_OPTIONS, 'learner']
+const REMOVE_OPTIONS: readonly string[] = [...MEMBER_OPTIONS, 'force']
 const READ_OPTIONS: readonly string[] = ['untilIndex', 'follow', 'signal']
 /** How long `close` waits for in-flight appends, which may never reach a majority. */
 const CLOSE_WAIT_MS = 5_000
@@ -91,6 +93,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
   readonly #dependencies: LedgerHandleDependencies
   readonly #snapshots: SnapshotExchange
   readonly #members: MembershipAdmin
+  readonly #isWitness: boolean
   readonly #handlers = new Set<LedgerHandlers>()
   readonly #listening: { close(): void }
   #failure: LedgerFailure | undefined
@@ -118,6 +121,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
 
   constructor(dependencies: LedgerHandleDependencies) {
     this.#dependencies = dependencies
+    this.#isWitness = isWitness(dependencies.settings)
     this.#snapshots = new SnapshotExchange({
       selfId: dependencies.settings.selfId,
       snapshot: dependencies.snapshot,
@@ -173,11 +177,12 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
     options?: ReadOptions,
   ): AsyncGenerator<LedgerEntry, void, undefined> {
     checkOptions('read', options, READ_OPTIONS)
+    if (this.#isWitness) throw noClients()
     return this.#dependencies.reads.read(from, options)
   }
 
   get(index: number): Promise<LedgerEntry | undefined> {
-    return this.#dependencies.reads.get(index)
+    return this.#isWitness ? Promise.reject(noClients()) : this.#dependencies.reads.get(index)
   }
 
   ready(): Promise<void> {
@@ -230,6 +235,9 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
     const others = this.#members.known.view.members.filter(({ id }) => id !== settings.selfId)
     if (targetId !== undefined && !others.some(({ id }) => id === targetId)) {
       throw new LedgerError('BAD_REQUEST', `${targetId} is not another replica of the Raft group`)
+    }
+    if (others.some(({ id, witness }) => id === targetId && witness)) {
+      throw new LedgerError('BAD_REQUEST', `${targetId} is a witness, which serves no client`)
     }
     const { role, leaderId } = this.status()
     if (role !== 'leader') {
@@ -297,9 +305,12 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
     await this.#change({ kind: 'add', learns, ...placeOf(member) }, options)
   }
 
-  async removeMember(id: string, options: MemberOptions = {}): Promise<void> {
-    checkOptions('removeMember', options, MEMBER_OPTIONS)
-    await this.#change({ kind: 'remove', id }, options)
+  async removeMember(id: string, options: RemoveMemberOptions = {}): Promise<void> {
+    checkOptions('removeMember', options, REMOVE_OPTIONS)
+    await this.#change(
+      { kind: 'remove', id, ...(options.force === true && { force: true }) },
+      options,
+    )
   }
 
   async replaceMember(id: string, by: LedgerMember, options: MemberOptions = {}): Promise<void> {
@@ -320,6 +331,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
 
   async trimPrefix(throughIndex: number): Promise<{ firstIndex: number }> {
     this.#requireOpen()
+    if (this.#isWitness) throw noClients()
     const { index } = this.#dependencies.reads.committed
     if (!Number.isSafeInteger(throughIndex) || throughIndex < -1 || throughIndex > index) {
       const message = `cannot trim up to index ${throughIndex}: entries are committed up to index ${index}`
@@ -402,6 +414,7 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
         return
       case 'snapshotNeeded':
         this.#wakeResetWaits()
+        if (this.#isWitness) return
         for (const { onSnapshotNeeded } of this.#handlers) onSnapshotNeeded?.(note.firstIndex)
         return
       case 'told':
@@ -552,6 +565,13 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
     for (const look of this.#leaderWaits) look()
     this.#leaderWaits.clear()
   }
+}
+
+function noClients(): LedgerError {
+  return new LedgerError(
+    'BAD_REQUEST',
+    'this replica is a witness, which deletes its entries by itself and serves none',
+  )
 }
 
 function electionLine(selfId: string, event: RoleEvent): string {

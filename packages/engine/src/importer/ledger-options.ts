@@ -1,5 +1,6 @@
 /** Validates the options of `openLedger`, applies defaults and derives the components' settings. */
-import { LedgerError } from '@ringledger/base'
+
+import { LedgerError, witnessProblem } from '@ringledger/base'
 import { checkPeerTls, type PeerTlsSettings, TLS_MODES } from '@ringledger/network'
 import { CHANNEL_BARRIER } from '@ringledger/protocol'
 import type { LedgerOptions, LedgerTls } from '../shared/ledger.ts'
@@ -64,6 +65,9 @@ function checkTypes(options: LedgerOptions): void {
     if (typeof member?.id !== 'string' || typeof member.host !== 'string') {
       reject("each of the members must be like { id: 'n0', host: '10.0.0.1', port: 40911 }")
     }
+    if (member.witness !== undefined && typeof member.witness !== 'boolean') {
+      reject(`witness of replica ${member.id} must be a boolean, not ${kindOf(member.witness)}`)
+    }
   }
 }
 
@@ -118,6 +122,7 @@ export function settingsOf(options: LedgerOptions): LedgerSettings {
     store: {
       rootDirectory: directory,
       selfId,
+      ...(self?.witness && { isWitness: true }),
       members: addressesOf(members),
       segmentBytes,
       ...(minimumFreeBytes === undefined ? {} : { minimumFreeBytes }),
@@ -165,7 +170,13 @@ function checkMembers(
   if (new Set(members.map(({ id }) => id)).size !== members.length) {
     reject('the replica ids in members must be unique')
   }
+  const witnesses = members.filter(({ witness }) => witness)
+  if (witnesses.some(({ id }) => id === preferredLeaderId)) {
+    reject(`preferredLeaderId "${preferredLeaderId}" is a witness, which serves no client`)
+  }
   if (options.joins === true) return
+  const problem = witnessProblem(members.length, witnesses.length)
+  if (problem !== '') reject(problem)
   if (preferredLeaderId !== undefined && !members.some(({ id }) => id === preferredLeaderId)) {
     reject(`preferredLeaderId "${preferredLeaderId}" is not the id of a replica`)
   }

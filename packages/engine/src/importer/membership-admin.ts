@@ -14,7 +14,7 @@ import {
   type RaftGroupView,
   reachGoal,
 } from '../shared/membership-steps.ts'
-import { type LedgerSettings, memberAt, memberIdsOf } from '../shared/settings.ts'
+import { addressesOf, type LedgerSettings, memberAt, memberIdsOf } from '../shared/settings.ts'
 import { AppendError, abortError } from './ledger-errors.ts'
 
 interface ChangeRequest extends ForeignMessage {
@@ -65,8 +65,8 @@ export class MembershipAdmin {
   constructor(dependencies: MembershipAdminDependencies) {
     this.#dependencies = dependencies
     const { members, joins } = dependencies.settings
-    const configured = members.map(({ id, host, port }) => {
-      return { id, address: `${host}:${port}`, votes: true, connected: false, behindBytes: 0 }
+    const configured = addressesOf(members).map((place) => {
+      return { ...place, votes: true, connected: false, behindBytes: 0 }
     })
     const view = { leaderId: '', leads: false, changing: false }
     this.#known = {
@@ -81,8 +81,13 @@ export class MembershipAdmin {
 
   /** `lacks` returns a replica's lag in bytes, if it is known here. */
   members(lacks: (id: string) => number | undefined): LedgerMemberState[] {
-    return this.#known.view.members.map(({ id, address, votes }) => {
-      return { ...memberAt(id, address), votes, behindBytes: lacks(id) }
+    return this.#known.view.members.map(({ id, address, votes, witness }) => {
+      return {
+        ...memberAt(id, address),
+        votes,
+        ...(witness && { witness }),
+        behindBytes: lacks(id),
+      }
     })
   }
 
@@ -222,25 +227,26 @@ export class MembershipAdmin {
 }
 
 /** @throws LedgerError BAD_REQUEST */
-export function placeOf(member: LedgerMember): { id: string; address: string } {
-  const { id, host, port } = member ?? {}
+export function placeOf(member: LedgerMember): { id: string; address: string; witness?: true } {
+  const { id, host, port, witness = false } = member ?? {}
   const isPlace =
     /^[A-Za-z0-9_]{1,64}$/.test(id) &&
     typeof host === 'string' &&
     host !== '' &&
     Number.isInteger(port) &&
     port >= 1 &&
-    port <= 65_535
-  if (isPlace) return { id, address: `${host}:${port}` }
+    port <= 65_535 &&
+    typeof witness === 'boolean'
+  if (isPlace) return { id, address: `${host}:${port}`, ...(witness && { witness }) }
   const text = "a replica must be like { id: 'n3', host: '10.0.0.4', port: 40911 }"
   throw new LedgerError('BAD_REQUEST', text)
 }
 
 function isChange(value: unknown): value is MembershipChange | { readonly kind: 'handOver' } {
   if (typeof value !== 'object' || value === null) return false
-  const { kind, id, address } = value as Record<string, unknown>
+  const { kind, id, address, witness = true } = value as Record<string, unknown>
   if (kind === 'handOver') return true
-  if (typeof id !== 'string') return false
+  if (typeof id !== 'string' || witness !== true) return false
   return kind === 'remove' || kind === 'promote' || (kind === 'add' && typeof address === 'string')
 }
 

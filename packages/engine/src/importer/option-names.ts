@@ -8,6 +8,7 @@ const OPTIONS: Readonly<Record<string, string>> = {
   dLegerGroup: 'group',
   dLegerPeers: 'members',
   dLegerSelfId: 'selfId',
+  dLegerWitnesses: '`witness` in members',
   mappedFileSizeCommitLog: 'segmentBytes',
   storePathDLedgerCommitLog: 'directory',
   storePathRootDir: 'directory',

@@ -14,6 +14,11 @@ export interface LedgerMember {
   /** The address at which this replica listens for its peers. */
   readonly host: string
   readonly port: number
+  /**
+   * A witness votes and syncs the log, but keeps only the entries that another replica still lacks,
+   * and serves neither appends nor reads. There must be more other replicas than witnesses.
+   */
+  readonly witness?: boolean | undefined
 }
 
 /** The current state of a replica in the Raft group. */
@@ -42,6 +47,11 @@ export interface MemberOptions {
 export interface AddMemberOptions extends MemberOptions {
   /** If true, the replica stays a learner and does not vote. */
   readonly learner?: boolean | undefined
+}
+
+export interface RemoveMemberOptions extends MemberOptions {
+  /** If true, the replica is removed even if only one beside the witnesses remains. */
+  readonly force?: boolean | undefined
 }
 
 /** Mutual TLS between replicas. The files are in PEM format, and are reloaded when they change. */
@@ -312,7 +322,7 @@ export interface Ledger {
    * - `BUSY`: too many appends are queued. Nothing was written.
    * - `CONFLICT`: the log does not end at `expectedLastIndex`. Nothing was written.
    * - `TOO_LARGE`: the entry exceeds `maxEntryBytes`. Nothing was written.
-   * - `DISK_FULL`: the leader's disk is full. Nothing was written.
+   * - `DISK_FULL`: the leader's disk is full, or its witness's. Nothing was written.
    * - `LEADERSHIP_LOST`: the leader changed while the entry was in flight. It may still commit.
    * - `HALTED`, `CLOSED`, `ABORTED`: `mayCommit` shows whether the entry may still commit.
    */
@@ -426,7 +436,7 @@ export interface Ledger {
    * a leader, and can be closed.
    * @throws as `addMember`
    */
-  removeMember(id: string, options?: MemberOptions): Promise<void>
+  removeMember(id: string, options?: RemoveMemberOptions): Promise<void>
 
   /**
    * Replaces a replica: adds `by`, waits until it has caught up, and removes `id`. A replica that

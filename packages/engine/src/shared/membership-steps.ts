@@ -4,7 +4,7 @@
  * - Every step is derived from the current configuration, so repeating the request after a crash of
  *   the caller or the leader resumes the change.
  */
-import { LedgerError } from '@ringledger/base'
+import { LedgerError, witnessProblem } from '@ringledger/base'
 import type { MembershipChange } from '@ringledger/consensus'
 
 export type { MembershipChange }
@@ -19,6 +19,23 @@ export interface ReplicaView {
   readonly connected: boolean
   /** The bytes of the leader's log that are not on its disk. */
   readonly behindBytes: number
+  readonly witness?: true
+  /** It is on a new disk that is not admitted yet. Only on the leader, like the next. */
+  readonly recovering?: true
+  readonly disk?: WitnessDisk
+}
+
+export interface WitnessDisk {
+  /** The space for further entries. */
+  readonly freeBytes: number
+  /** At the rate of the last minute; -1 while its log does not grow. */
+  readonly fullInMs: number
+}
+
+/** Leader: the running data replicas that have the entries which the witnesses have deleted. */
+export function copiesOf(members: readonly ReplicaView[]): number {
+  return members.filter((one) => one.votes && one.connected && !one.witness && !one.recovering)
+    .length
 }
 
 /** One replica's view of its Raft group. */
@@ -30,6 +47,8 @@ export interface RaftGroupView {
   /** Whether the newest change is not known to be committed. */
   readonly changing: boolean
   readonly members: readonly ReplicaView[]
+  /** Absent up to 0.3.0, which would add a witness as a data replica. */
+  readonly supportsWitnesses?: true
   /** Only between the threads of a broker. */
   readonly standing?: ReplicaStanding
 }
@@ -47,13 +66,14 @@ export interface ReplicaStanding {
 interface Place {
   readonly id: string
   readonly address: string
+  readonly witness?: true
 }
 
 /** The requested change. */
 export type MembershipGoal =
   /** `learns`: it stays a learner. */
   | ({ readonly kind: 'add'; readonly learns?: boolean } & Place)
-  | { readonly kind: 'remove'; readonly id: string }
+  | Extract<MembershipChange, { kind: 'remove' }>
   | { readonly kind: 'replace'; readonly id: string; readonly by: Place }
 
 export type MembershipStep =
@@ -80,42 +100,67 @@ export function nextStep(
 ): MembershipStep {
   const names = view.members.map(({ id }) => id).join(', ')
   const isMember = view.members.some(({ id }) => id === goal.id)
+  const added = goal.kind === 'replace' ? goal.by : goal
+  if ('witness' in added && !view.supportsWitnesses) {
+    return impossible('the leader runs a release without witnesses: upgrade all replicas first')
+  }
   if (goal.kind === 'add') return stepToAdd(goal, goal.learns === true, view)
   const isDone = !isMember && (goal.kind === 'remove' || !hasMember(view, goal.by))
   if (isFirst && isDone) {
     return impossible(`${goal.id} is not a replica of this Raft group: its replicas are ${names}`)
   }
-  if (goal.kind === 'remove') return stepToRemove(goal.id, view)
+  if (goal.kind === 'remove') return stepToRemove(goal, view)
   return stepToReplace(goal.id, goal.by, view)
 }
 
 function hasMember(view: RaftGroupView, place: Place): boolean {
-  return view.members.some(({ id, address }) => id === place.id && address === place.address)
+  return view.members.some(({ id, address, witness }) => {
+    return id === place.id && address === place.address && witness === place.witness
+  })
 }
 
 function impossible(reason: string): MembershipStep {
   return { kind: 'impossible', reason }
 }
 
-function stepToAdd({ id, address }: Place, learns: boolean, view: RaftGroupView): MembershipStep {
+function stepToAdd(
+  { id, address, witness }: Place,
+  learns: boolean,
+  view: RaftGroupView,
+): MembershipStep {
   const member = view.members.find((one) => one.id === id)
-  if (member === undefined) return { kind: 'change', change: { kind: 'add', id, address } }
+  if (member === undefined)
+    return { kind: 'change', change: { kind: 'add', id, address, ...(witness && { witness }) } }
   if (member.address !== address) {
     return impossible(`${id} is already a replica, at ${member.address}: remove or replace it`)
+  }
+  if (member.witness !== witness) {
+    const role = member.witness ? 'witness' : 'data replica'
+    return impossible(`${id} is already a ${role}, and a role never changes in place: replace it`)
   }
   if (member.votes || learns) return DONE
   if (!member.connected || member.behindBytes > NEAR_BYTES) return { kind: 'copies', member }
   return { kind: 'change', change: { kind: 'promote', id } }
 }
 
-function stepToRemove(id: string, { members, leaderId }: RaftGroupView): MembershipStep {
+type Removal = Omit<Extract<MembershipGoal, { kind: 'remove' }>, 'kind'>
+
+function stepToRemove(
+  { id, force }: Removal,
+  { members, leaderId }: RaftGroupView,
+): MembershipStep {
   if (!members.some((one) => one.id === id)) return DONE
-  if (leaderId !== id) return { kind: 'change', change: { kind: 'remove', id } }
-  const isLast = members.filter(({ votes }) => votes).length === 1
-  return isLast ? impossible(`${id} is the last voter`) : { kind: 'handOver' }
+  if (leaderId !== id)
+    return { kind: 'change', change: { kind: 'remove', id, ...(force && { force }) } }
+  const isLast = members.filter(({ votes, witness }) => votes && !witness).length === 1
+  const what = members.some(({ witness }) => witness) ? 'data replica' : 'voter'
+  return isLast ? impossible(`${id} is the last ${what}`) : { kind: 'handOver' }
 }
 
-/** A replica that is down is removed first, because it contributes nothing to a majority. */
+/**
+ * A replica that is down is removed first, because it contributes nothing to a majority, unless
+ * the witnesses need it to keep the entries for its successor.
+ */
 function stepToReplace(id: string, by: Place, view: RaftGroupView): MembershipStep {
   const old = view.members.find((one) => one.id === id && (id !== by.id || !hasMember(view, by)))
   if (old === undefined) return stepToAdd(by, false, view)
@@ -123,9 +168,20 @@ function stepToReplace(id: string, by: Place, view: RaftGroupView): MembershipSt
     const how = 'stop it first, or give the new replica another id'
     return impossible(`${id} is still running at ${old.address}: ${how}`)
   }
-  if (!old.connected) return stepToRemove(id, view)
+  const rest = view.members.filter((one) => one.votes && one !== old)
+  const problem = witnessProblem(
+    rest.length + 1,
+    rest.filter(({ witness }) => witness).length + Number(by.witness === true),
+  )
+  if (by.witness && problem !== '' && !hasMember(view, by)) return impossible(problem)
+  const leavesTooFew = 2 * rest.filter(({ witness }) => witness).length >= rest.length
+  if (id === by.id && leavesTooFew) {
+    const how = `give the new replica another id, or first remove ${id} by force`
+    return impossible(`too few data replicas would remain beside the witness: ${how}`)
+  }
+  if (!old.connected && !leavesTooFew) return stepToRemove({ id }, view)
   const step = stepToAdd(by, false, view)
-  return step.kind === 'done' ? stepToRemove(id, view) : step
+  return step.kind === 'done' ? stepToRemove({ id }, view) : step
 }
 
 function isLast(goal: MembershipGoal, view: RaftGroupView, change: MembershipChange): boolean {

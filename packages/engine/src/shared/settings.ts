@@ -1,4 +1,5 @@
 /** The settings of one replica: plain values, because they are passed in `workerData`. */
+import type { Role } from '@ringledger/consensus'
 import type { MemberAddress, Recovered, StoreConfig } from '@ringledger/io'
 import type { PeerTlsSettings } from '@ringledger/network'
 
@@ -8,6 +9,7 @@ export interface GroupMember {
   readonly host: string
   /** The peer port of this replica, which Apache calls the DLedger port. */
   readonly port: number
+  readonly witness?: boolean | undefined
 }
 
 /**
@@ -24,13 +26,29 @@ export function joiningOnlyIfNew(settings: LedgerSettings, recovered: Recovered)
 export const DEFAULT_FOUNDING_WAIT_MS = 7_000
 
 export function addressesOf(members: readonly GroupMember[]): MemberAddress[] {
-  return members.map(({ id, host, port }) => ({ id, address: `${host}:${port}` }))
+  return members.map(({ id, host, port, witness }) => ({
+    id,
+    address: `${host}:${port}`,
+    ...(witness && { witness }),
+  }))
 }
 
 /** `address` is host:port. */
-export function memberAt(id: string, address: string): GroupMember {
+export function memberAt(id: string, address: string): Omit<GroupMember, 'witness'> {
   const colon = address.lastIndexOf(':')
   return { id, host: address.slice(0, colon), port: Number(address.slice(colon + 1)) }
+}
+
+export function isWitness({
+  members,
+  selfId,
+}: Pick<LedgerSettings, 'members' | 'selfId'>): boolean {
+  return members.some(({ id, witness }) => id === selfId && witness === true)
+}
+
+/** To clients and operators, an election lasts until a data replica leads. */
+export function shownRole(role: Role, settings: LedgerSettings): Role {
+  return role === 'leader' && isWitness(settings) ? 'candidate' : role
 }
 
 /** The replicas in this replica's settings. */

@@ -19,7 +19,7 @@ import {
   StateWord,
 } from '../shared/ledger-state.ts'
 import type { LedgerShared } from '../shared/log-memory.ts'
-import { memberIdsOf } from '../shared/settings.ts'
+import { memberIdsOf, shownRole } from '../shared/settings.ts'
 import { CommitIndex } from './commit-index.ts'
 import { ReplicaNumbers } from './replica-numbers.ts'
 import { RequestHandler } from './request-handler.ts'
@@ -183,14 +183,7 @@ export class LedgerThread {
       // The body is arbitrary; the leader's id helps when inspecting the files.
       barrier: () => Buffer.from(selfId, 'utf8'),
       patchBarrier: () => {},
-      onRole: (role, term, leaderId, _barrierEnd, reason) => {
-        this.#leader = this.#numbers.of(leaderId)
-        this.#leaderId = leaderId
-        this.#requests.onRole()
-        this.#showStatus()
-        this.#showStanding()
-        this.#send({ kind: 'role', role, term, leaderId, reason })
-      },
+      onRole: (role, term, leaderId, _end, reason) => this.#onRole(role, term, leaderId, reason),
       onCommit: (position) => {
         this.#committed.advance(position)
         this.#commitMoved = true
@@ -213,6 +206,9 @@ export class LedgerThread {
         this.#requests.diskFull = full
         this.#state.set(StateWord.diskFull, full ? 1 : 0)
         this.#send({ kind: 'diskFull', full })
+      },
+      onWitnessFull: (full) => {
+        this.#requests.witnessFull = full
       },
       onTransferred: (done, reason) => {
         if (this.#transferEnded === undefined) this.#send({ kind: 'transferred', done, reason })
@@ -240,6 +236,17 @@ export class LedgerThread {
       log: (level, line, event) => this.#log(level, line, event),
       debug: this.#makeDebugLog(),
     }
+  }
+
+  #onRole(raftRole: Role, term: number, raftLeaderId: string, reason: string): void {
+    const role = shownRole(raftRole, this.#data.settings)
+    const leaderId = role === raftRole ? raftLeaderId : ''
+    this.#leader = this.#numbers.of(leaderId)
+    this.#leaderId = leaderId
+    this.#requests.onRole()
+    this.#showStatus()
+    this.#showStanding()
+    this.#send({ kind: 'role', role, term, leaderId, reason })
   }
 
   #onMembers(): void {
@@ -295,10 +302,8 @@ export class LedgerThread {
   #showStatus(): void {
     const status = this.#core.replica.raft.status()
     const state = this.#state
-    state.set(
-      StateWord.role,
-      ROLES.indexOf(status.role === Role.preCandidate ? Role.candidate : status.role),
-    )
+    const role = shownRole(status.role, this.#data.settings)
+    state.set(StateWord.role, ROLES.indexOf(role === Role.preCandidate ? Role.candidate : role))
     state.set(StateWord.term, status.term)
     // A reader that sees the leader must also see whether this replica is healing.
     this.#showHealing(status)

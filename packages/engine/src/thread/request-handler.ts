@@ -46,6 +46,7 @@ const MAX_FRAMES_PER_TURN = 1_024
 
 export class RequestHandler {
   diskFull = false
+  witnessFull = false
   readonly #dependencies: RequestHandlerDependencies
   readonly #pending = new PendingAppends(MAX_TOKENS, OPEN_RESPONSE_BYTES / 8)
   readonly #reads: ReadRounds
@@ -139,7 +140,7 @@ export class RequestHandler {
       return true
     }
     if (!this.#mayServe(token)) return true
-    if (this.diskFull) {
+    if (this.diskFull || this.witnessFull) {
       this.#reject(token, Rejection.DISK_FULL)
       return true
     }

@@ -5,12 +5,17 @@
 import { statSync } from 'node:fs'
 import { LedgerError, Standing } from '@ringledger/base'
 import type { Disk } from '../disk/disk.ts'
-import { type StoreConfig, type StoreLayout, storeLayout } from '../files/config.ts'
+import {
+  type MemberAddress,
+  type StoreConfig,
+  type StoreLayout,
+  storeLayout,
+} from '../files/config.ts'
 import { HardStateFile } from '../files/hard-state.ts'
 import { IdentityFile } from '../files/identity-file.ts'
 import { SlotFileState } from '../files/slot-file.ts'
 import { originOf } from '../store/incarnation.ts'
-import { confirmMovedStore, forceNewGroup } from '../store/new-group.ts'
+import { confirmMovedStore, forceNewGroup, rejectWitness } from '../store/new-group.ts'
 import { withStoredSegmentBytes } from './backup.ts'
 import { withDiskErrors } from './copy-file.ts'
 import { rejectPartialRestore, withStoppedStore } from './offline.ts'
@@ -40,7 +45,7 @@ export interface SurvivorReport {
 
 export interface ForceRequest {
   /** Undefined: the replica goes by its configuration. */
-  readonly voters: readonly { readonly id: string; readonly address: string }[] | undefined
+  readonly voters: readonly MemberAddress[] | undefined
   /** Called before anything is changed. Nothing is unless it returns true. */
   readonly confirm?: ((report: SurvivorReport) => boolean | Promise<boolean>) | undefined
 }
@@ -53,6 +58,7 @@ export interface ForceResult extends SurvivorReport {
 /** @throws LedgerError BAD_REQUEST, BAD_CONFIG, IN_USE, CORRUPT, DISK_FULL, DISK_FAILED */
 export function forceStore(config: StoreConfig, request: ForceRequest): Promise<ForceResult> {
   return withDiskErrors('forcing a new Raft group', () => {
+    rejectWitness(config)
     const layout = existingStore(config)
     return withStoppedStore(layout, [layout.dataDirectory], async (disk) => {
       const voters = request.voters?.map(({ id, address }) => `${id}-${address}`)

@@ -8,6 +8,7 @@ import { assert, LedgerError } from '@ringledger/base'
 import { INDEX_UNIT_BYTES } from '@ringledger/protocol'
 
 export interface MemberAddress {
+  readonly witness?: true
   readonly id: string
   /** As host:port. */
   readonly address: string
@@ -18,6 +19,8 @@ export interface StoreConfig {
   readonly rootDirectory: string
   /** `dLegerSelfId`, for example `n0`. */
   readonly selfId: string
+  /** The directory is `witness-<selfId>` instead, so that nothing takes its log for a whole one. */
+  readonly isWitness?: boolean
   /**
    * The replicas in this replica's settings. Used to detect a store that was restored elsewhere.
    */
@@ -112,11 +115,15 @@ export const ZERO_AHEAD_BYTES: number = 8 * 1024 ** 2
 /** The smallest data segment fits an entry header, a padding header and a short body. */
 const MIN_SEGMENT_BYTES = 1024
 
+function replicaDirectory({ rootDirectory, selfId, isWitness }: StoreConfig): string {
+  return join(rootDirectory, `${isWitness ? 'witness' : 'dledger'}-${selfId}`)
+}
+
 /**
  * @throws LedgerError BAD_CONFIG
  */
 export function storeLayout(config: StoreConfig): StoreLayout {
-  const directory = join(config.rootDirectory, `dledger-${config.selfId}`)
+  const directory = replicaDirectory(config)
   const segmentBytes = config.segmentBytes ?? DEFAULT_SEGMENT_BYTES
   const indexSegmentBytes = config.indexSegmentBytes ?? DEFAULT_INDEX_SEGMENT_BYTES
   if (!/^[^/\\\0-]+$/.test(config.selfId)) {

@@ -4,10 +4,21 @@
  * and loses its voting status before it participates. A copy may predate votes and acknowledgements
  * of the original.
  */
-import { inferStanding, NO_IDENTITY, type ReplicaIdentity, Standing } from '@ringledger/base'
+import {
+  inferStanding,
+  LedgerError,
+  NO_IDENTITY,
+  type ReplicaIdentity,
+  Standing,
+} from '@ringledger/base'
 import type { Membership, Memberships } from '@ringledger/protocol'
 import type { Disk } from '../disk/disk.ts'
-import type { MemberAddress, StoreLayout } from '../files/config.ts'
+import {
+  type MemberAddress,
+  type StoreConfig,
+  type StoreLayout,
+  storeLayout,
+} from '../files/config.ts'
 import type { HardStateFile } from '../files/hard-state.ts'
 import type { IdentityFile, StoreOrigin } from '../files/identity-file.ts'
 import type { LostLog } from '../files/recovered.ts'
@@ -27,6 +38,18 @@ export interface IncarnationDependencies {
 export function originOf(disk: Disk, { hardStatePath, selfId, members }: StoreLayout): StoreOrigin {
   const address = members.find(({ id }) => id === selfId)?.address ?? ''
   return { fingerprint: disk.fingerprint(hardStatePath), selfId, address }
+}
+
+/** @throws LedgerError BAD_CONFIG if a witness has become a data replica, or the reverse */
+export function rejectOtherRole(config: StoreConfig, disk: Disk): void {
+  const other = storeLayout({ ...config, isWitness: !config.isWitness })
+  if (!disk.exists(other.hardStatePath)) return
+  const [was, is] = config.isWitness ? ['data replica', 'witness'] : ['witness', 'data replica']
+  throw new LedgerError(
+    'BAD_CONFIG',
+    `${other.directory} is the store of a ${was}, not of a ${is}: a role never changes in place. ` +
+      'Correct dLegerWitnesses, or replace the replica with one that has an empty directory',
+  )
 }
 
 /** The identity with which the replica starts. It is durable on return. */

@@ -30,6 +30,7 @@ export function forceNewGroup(
   members?: readonly MemberAddress[],
   disk: Disk = new NodeDisk(),
 ): Recovered {
+  rejectWitness(config, disk)
   requireStore(config, disk)
   if (members !== undefined && !members.some(({ id }) => id === config.selfId)) {
     throw new LedgerError('BAD_REQUEST', `the new Raft group must include ${config.selfId} itself`)
@@ -48,7 +49,12 @@ export function forceNewGroup(
     store.saveIdentity({ ...NO_IDENTITY, diskId: disk.uniqueId(), restored: true })
     const { term, votedFor } = recovered.hardState
     // Position 0 precedes every membership change of the new Raft group.
-    const voters = members?.map(({ id, address }) => ({ id, address, votes: true }))
+    const voters = members?.map(({ id, address, witness }) => ({
+      id,
+      address,
+      votes: true,
+      ...(witness && { witness }),
+    }))
     const lists = voters && {
       committed: { firstPosition: 0, term: 0, members: voters },
       latest: null,
@@ -88,6 +94,14 @@ export function confirmMovedStore(config: StoreConfig, disk: Disk = new NodeDisk
     file.close()
     lock.release()
   }
+}
+
+/** @throws LedgerError BAD_REQUEST */
+export function rejectWitness(config: StoreConfig, disk: Disk = new NodeDisk()): void {
+  const { directory, hardStatePath } = storeLayout({ ...config, isWitness: true })
+  if (!config.isWitness && !disk.exists(hardStatePath)) return
+  const why = "has only the newest entries: use a data replica's store or a backup"
+  throw new LedgerError('BAD_REQUEST', `${directory} belongs to a witness, which ${why}`)
 }
 
 function requireStore(config: StoreConfig, disk: Disk): void {

@@ -33,7 +33,7 @@ import { MarkFile, MarkState, type ResumeMark } from '../files/resume-mark.ts'
 import { SegmentFiles } from '../files/segment-files.ts'
 import { rejectLost, SlotFileState } from '../files/slot-file.ts'
 import { PaddingRepair } from '../repair/padding-repair.ts'
-import { resolveIdentity } from './incarnation.ts'
+import { rejectOtherRole, resolveIdentity } from './incarnation.ts'
 import { IndexingScan, type ScanResult } from './indexing-scan.ts'
 import { resetLog } from './log-reset.ts'
 import { LogStore } from './log-store.ts'
@@ -58,6 +58,7 @@ export function openStore(
   disk: Disk = new NodeDisk(),
 ): { store: LogStore; recovered: Recovered } {
   const layout = storeLayout(config)
+  rejectOtherRole(config, disk)
   disk.makeDirectory(layout.directory)
   const lock = disk.lock(layout.lockPath)
   try {

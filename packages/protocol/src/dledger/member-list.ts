@@ -9,6 +9,8 @@ export interface Member {
   readonly address: string
   /** False for a learner, which replicates the log but does not count towards a majority. */
   readonly votes: boolean
+  /** It keeps only what a data replica still lacks, and serves no client. */
+  readonly witness?: true
 }
 
 /** The membership of the Raft group from one log entry on. */

@@ -1,0 +1,89 @@
+/** Scripted failures in which only a witness has the newest entries. */
+import { type Random, randomBetween } from '@ringledger/base'
+import { fill } from './disk-drills.ts'
+import { type Drill, ELECTION_TICKS, isSettled } from './drills.ts'
+import { Ending } from './ending.ts'
+import { ensure } from './failure.ts'
+import type { Group } from './group.ts'
+import type { Machine } from './machine.ts'
+import { ask, CHANGE_TICKS } from './member-drills.ts'
+
+export function witnessDrillOf(random: Random, world: Group): Drill | undefined {
+  if (world.settings.witnesses.length === 0 || !isSettled(world) || random() < 0.4) return undefined
+  const { witnesses, followers } = votersOf(world)
+  if (witnesses.length === 0 || followers.length === 0) return undefined
+  const drills: Drill[] = [(group) => followerReturns(group, random)]
+  if (witnesses.length === 1 && followers.length === 1) drills.push(witnessFillsUp)
+  if (followers.length >= 2) drills.push(followerOutOfReach)
+  return drills[randomBetween(random, 0, drills.length)]
+}
+
+function votersOf({ machines, leader }: Group): { witnesses: Machine[]; followers: Machine[] } {
+  const others = machines.filter((one) => one !== leader && leader?.voters.includes(one.name))
+  const witnesses = others.filter(({ isWitness }) => isWitness)
+  return { witnesses, followers: others.filter(({ isWitness }) => !isWitness) }
+}
+
+/** Followers fail, the leader commits with the witnesses and fails, and the followers return. */
+async function followerReturns(world: Group, random: Random): Promise<void> {
+  const leader = world.leader as Machine
+  const { witnesses, followers } = votersOf(world)
+  const down = followers.slice(0, Math.floor((leader.voters.length - 1) / 2))
+  for (const one of down) one.stop(Ending.kill, false)
+  await fill(world, leader, randomBetween(random, 1, 4 * world.settings.arenaBytes))
+  if (!leader.leads) return
+  leader.stop(Ending.kill, false)
+  const areEnough = 2 * (down.length + witnesses.length) > leader.voters.length
+  for (const one of areEnough ? followers.slice(down.length) : []) one.stop(Ending.kill, false)
+  for (const one of down) one.start()
+  const leads = await world.pass(2 * ELECTION_TICKS, () => world.leader !== undefined)
+  ensure(leads, `no data replica leads ${2 * ELECTION_TICKS} ticks after ${down[0]?.name} returned`)
+}
+
+/** The follower stays down until the witness is full, and an operator removes it by force. */
+async function witnessFillsUp(world: Group): Promise<void> {
+  const leader = world.leader as Machine
+  const { witnesses, followers } = votersOf(world)
+  const [witness, follower] = [witnesses[0] as Machine, followers[0] as Machine]
+  const { segmentBytes } = world.settings
+  follower.stop(Ending.kill, false)
+  await fill(world, leader, 4 * segmentBytes)
+  witness.disk.capacityBytes = 1
+  witness.disk.capacityBytes = witness.disk.usedBytes + 1
+  await fill(world, leader, 2 * segmentBytes)
+  if (!leader.leads || witness.process?.diskFull !== true) return
+  world.witnessChecks.isForced = true
+  const before = world.history.endPosition
+  ask(leader, { kind: 'remove', id: follower.name, force: true })
+  const resumes = await world.pass(2 * CHANGE_TICKS, () => world.history.endPosition > before)
+  ensure(resumes, `nothing is committed after the removal of ${follower.name}`)
+}
+
+/**
+ * A follower is behind the leader's log, at which a new witness starts. The witness then leads, and
+ * must leave the reset of that follower to a data replica.
+ */
+async function followerOutOfReach(world: Group): Promise<void> {
+  const leader = world.leader as Machine
+  const { witnesses, followers } = votersOf(world)
+  const [witness, behind, other] = [witnesses[0], ...followers] as [Machine, Machine, Machine]
+  const { segmentBytes } = world.settings
+  if (leader.voters.length !== 5) return
+  for (const one of [behind, witness]) one.stop(Ending.kill, false)
+  await fill(world, leader, 3 * segmentBytes)
+  leader.trimTo(leader.committedIndex)
+  await world.pass(CHANGE_TICKS / 4)
+  witness.start()
+  const hasCaughtUp = (): boolean =>
+    world.history.holdsAll(witness) && !witness.process?.raft.isHealing
+  if (!(await world.pass(CHANGE_TICKS, hasCaughtUp))) return
+  other.stop(Ending.kill, false)
+  await fill(world, leader, 1)
+  await world.pass(CHANGE_TICKS / 4, hasCaughtUp)
+  if (!leader.leads) return
+  const rest = world.machines.filter((one) => ![witness, behind, other].includes(one))
+  for (const one of rest) one.stop(Ending.kill, false)
+  for (const one of [behind, other]) one.start()
+  const leads = await world.pass(2 * ELECTION_TICKS, () => world.leader !== undefined)
+  ensure(leads, `${other.name} does not lead, although ${witness.name} has what it lacks`)
+}
