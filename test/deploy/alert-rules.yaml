@@ -291,3 +291,27 @@ tests:
             exp_annotations:
               summary: b n0 cannot read history
               description: '"mqadmin doctor" says why.'
+
+  - name: a data replica beside a witness is down
+    interval: 1m
+    input_series:
+      - { series: 'ringledger_data_copies{node_id="a"}', values: 2x5 1x30 }
+      - { series: 'ringledger_witness_free_bytes{node_id="a", peer="n2"}', values: 1000x35 }
+      - { series: 'ringledger_witness_full_seconds{node_id="a", peer="n2"}', values: _x5 20000x10 9000x20 }
+    alert_rule_test:
+      - { alertname: BrokerOneCopy, eval_time: 5m }
+      - { alertname: BrokerWitnessDiskFilling, eval_time: 14m }
+      - alertname: BrokerOneCopy
+        eval_time: 14m
+        exp_alerts:
+          - exp_labels: { severity: critical, node_id: a }
+            exp_annotations:
+              summary: Older messages of a have one copy
+              description: The witness has only the newest. Restart or replace the missing data replica.
+      - alertname: BrokerWitnessDiskFilling
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: { severity: critical, node_id: a, peer: n2 }
+            exp_annotations:
+              summary: The disk of the witness n2 of a is full within 4 hours
+              description: Sends are then rejected. "mqadmin doctor" shows the time left.

@@ -42,6 +42,8 @@ export interface ClusterOptions {
   readonly ip?: '::1'
   /** Further nodes that the test starts and adds to the group. */
   readonly joining?: number
+  /** The ids of the nodes that are witnesses, from the start or when they join. */
+  readonly witnesses?: readonly string[]
   /**
    * `shared`: the replicas share the port of a group address, as in the quick start. `balanced`:
    * each has a port of its own (`groupPortOf`), and the test runs a `LoadBalancer`.
@@ -84,6 +86,7 @@ export class Cluster {
   readonly name: string
   /** In use only with the option `groupAddress`. */
   readonly groupAddress: string
+  readonly #witnesses: readonly string[]
   readonly #ip: string
   /** As it stands before a port. */
   readonly #host: string
@@ -112,7 +115,8 @@ export class Cluster {
     this.#hasNameServer = options.beside === undefined
     this.nameServer = options.beside?.cluster.nameServer ?? `${this.#host}:${basePort}`
     this.groupAddress = `${this.#host}:${basePort + GROUP_PORT_OFFSET}`
-    const { nodes, joining = 0, together = [] } = options
+    const { nodes, joining = 0, together = [], witnesses = [] } = options
+    this.#witnesses = witnesses
     this.#nodes = Array.from({ length: nodes + joining }, (_, index) => ({
       id: `n${index}`,
       address: `${this.#host}:${basePort + (index + 1) * BROKER_PORT_STEP}`,
@@ -127,6 +131,7 @@ export class Cluster {
       writeConfig(configPaths[0] ?? '', {
         ...this.#common(portIn(address)),
         ...this.#membership(index, nodes),
+        ...this.#witnessesKnownTo(index, nodes),
         storePathRootDir: join(directory, `n${index}`),
         dLegerSelfId: `n${index}`,
         ...(options.groupAddress && { groupAddress: this.groupAddress }),
@@ -221,9 +226,11 @@ export class Cluster {
     })
   }
 
-  /** Resolves when every node that runs is registered, one of them as leader. */
+  /** Resolves when every data replica that runs is registered, one of them as leader. */
   async whole(): Promise<void> {
-    const wanted = this.#nodes.filter((node) => !node.out).map(({ address }) => address)
+    const wanted = this.#nodes
+      .filter(({ id, out }) => !out && !this.#witnesses.includes(id))
+      .map(({ address }) => address)
     await this.leader()
     await eventually(
       async () => {
@@ -326,6 +333,11 @@ export class Cluster {
         ...settings,
       })
     }
+  }
+
+  #witnessesKnownTo(index: number, nodes: number): Record<string, string> {
+    const known = this.#witnesses.filter((id) => id === `n${index}` || Number(id.slice(1)) < nodes)
+    return known.length === 0 ? {} : { dLegerWitnesses: known.join(';') }
   }
 
   async #start({ nameServerSettings }: ClusterOptions): Promise<void> {

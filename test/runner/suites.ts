@@ -60,6 +60,7 @@ export const GATE: Suite = {
     'node scripts/build-wasm.mjs --check',
     'node test/search/run.ts --quick',
     seeds(LOG_SIM, 61, 40),
+    seeds(LOG_SIM, 500_000, 20),
     seeds(BROKER_SIM, 50_000, 2),
     seeds(BROKER_SIM, 75_000, 2),
     seeds(BROKER_SIM, 500_000, 2),
@@ -135,6 +136,7 @@ export const SUITES: readonly Suite[] = [
       seeds(BROKER_SIM, 13, 28),
       seeds(BROKER_SIM, 50_002, 4),
       seeds(BROKER_SIM, 75_002, 2),
+      seeds(BROKER_SIM, 400_000, 4),
       seeds(BROKER_SIM, 500_002, 6),
     ],
     paths: [

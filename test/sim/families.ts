@@ -12,7 +12,8 @@ export interface Family {
 
 const MILLION = 1_000_000
 const BLOCK_SEEDS = 100_000
-const BLOCKS_IN_HALF = MILLION / 2 / BLOCK_SEEDS
+/** The last block of each half million has a witness. */
+const BLOCKS_IN_HALF = MILLION / 2 / BLOCK_SEEDS - 1
 /** The part of each block that has this kind of bucket (`broker/settings.ts`). */
 const BUCKETS = [
   { bucket: '', first: 0, count: 50_000 },
@@ -37,12 +38,22 @@ function brokerFamily(
   return { name: parts.filter(Boolean).join('-'), script: 'sim:broker', seedAt }
 }
 
+/** Alternates between one and several broker groups, with and without a group address and bucket. */
+function witnessSeedAt(position: number): number | undefined {
+  const [half, inBlock] = [position % 4, Math.floor(position / 4)]
+  if (inBlock >= BLOCK_SEEDS) return undefined
+  const quarter = ((inBlock % 4) * BLOCK_SEEDS) / 4
+  return (half * MILLION) / 2 + BLOCKS_IN_HALF * BLOCK_SEEDS + quarter + Math.floor(inBlock / 4)
+}
+
 export const FAMILIES: readonly Family[] = [
   { name: 'log', script: 'sim', seedAt: (position) => MILLION + position },
+  { name: 'log-witness', script: 'sim', seedAt: (position) => 1.5 * MILLION + position },
   { name: 'model', script: 'sim:model', seedAt: (position) => MILLION + position },
   ...[false, true].flatMap((isCluster) =>
     [false, true].flatMap((hasGroupAddress) =>
       BUCKETS.map((bucket) => brokerFamily(isCluster, hasGroupAddress, bucket)),
     ),
   ),
+  { name: 'broker-witness', script: 'sim:broker', seedAt: witnessSeedAt },
 ]

@@ -49,6 +49,20 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.peer }} of {{ $labels.node_id }} is {{ $value | humanize1024 }}B behind"
+      - alert: BrokerOneCopy
+        expr: ringledger_data_copies < 2
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "Older messages of {{ $labels.node_id }} have one copy"
+          description: "The witness has only the newest. Restart or replace the missing data replica."
+      - alert: BrokerWitnessDiskFilling
+        expr: ringledger_witness_full_seconds < 4 * 3600 or ringledger_witness_free_bytes == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "The disk of the witness {{ $labels.peer }} of {{ $labels.node_id }} is full within 4 hours"
+          description: 'Sends are then rejected. "mqadmin doctor" shows the time left.'
       - alert: BrokerDiskFull
         expr: ringledger_disk_full == 1
         labels: { severity: critical }

@@ -48,12 +48,40 @@ function group(name: string, members: readonly BrokerNode[], isReadOnly: boolean
     ${leader === undefined && html`<p class="bad">${t('No leader: this broker group rejects sends.')}</p>`}
     ${table(
       COLUMNS,
-      members.map((member) => row(member, leader, isReadOnly)),
+      [...members.map((member) => row(member, leader, isReadOnly)), ...witnessRows(leader)],
       '',
     )}
+    ${copies(leader?.runtime ?? {})}
     ${backup(leader?.runtime ?? {})}
     ${topicHistory(leader?.runtime ?? {})}
   </section>`
+}
+
+interface Witness {
+  readonly id: string
+  readonly address: string
+  readonly connected: boolean
+  readonly behindBytes: number
+  readonly disk?: { readonly freeBytes: number; readonly fullInMs: number }
+}
+
+function witnessRows(leader: BrokerNode | undefined): (readonly unknown[])[] {
+  const witnesses = JSON.parse(leader?.runtime?.raftWitnesses ?? '[]') as Witness[]
+  return witnesses.map(({ id, address, connected, behindBytes, disk }) => {
+    const name = html`<span title=${address}>${id}</span>`
+    if (!connected) return [name, html`<b class="bad">${t('witness, down')}</b>`]
+    const space =
+      disk === undefined || disk.fullInMs < 0
+        ? disk && t('{size} free', { size: size(disk.freeBytes) })
+        : html`<b class="bad">${t('full in {minutes} min', { minutes: whole(disk.fullInMs / 60_000) })}</b>`
+    const role = html`<span title=${t('Votes, and keeps only what a data replica still lacks.')}>${t('witness')}</span>`
+    return [name, role, size(behindBytes), space]
+  })
+}
+
+function copies({ raftDataCopies: count }: Readonly<Record<string, string>>): ComponentChild {
+  if (count === undefined) return undefined
+  return html`<p class=${count === '1' ? 'bad' : 'quiet'}>${t('Copies of older messages: {count}.', { count })}</p>`
 }
 
 function backup(runtime: Readonly<Record<string, string>>): ComponentChild {

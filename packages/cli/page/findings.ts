@@ -43,6 +43,8 @@ const HEADINGS: Readonly<Record<string, Text>> = {
   memberBehind: 'Replica lagging',
   memberDown: 'Replica down',
   memberJoining: 'Replica joining',
+  oneCopy: 'Only one copy',
+  witnessDisk: 'Witness disk filling up',
   messagesExpired: 'Messages expired',
   messagesExpireSoon: 'Messages expire soon',
   messagesStranded: 'Stranded messages',

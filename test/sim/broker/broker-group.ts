@@ -3,6 +3,7 @@
  * After the faults have ended it demands liveness: everything is delivered, the idle brokers stop
  * writing, and they free their disks when the retention period has passed.
  */
+
 import type { Random } from '@ringledger/base'
 import { liteQueueOf } from '../../../packages/broker/src/service/topics/lite-names.ts'
 import { snapshotParts } from '../../../packages/store/src/state/snapshot.ts'
@@ -33,6 +34,7 @@ import type { Wires } from './sockets.ts'
 import { CommittedLog } from './tiered/committed-log.ts'
 import { Tiering } from './tiered/tiering.ts'
 import { Timelines } from './timelines.ts'
+import { SimWitness } from './witness.ts'
 
 /** Longer than every period at which a broker saves something in the simulation. */
 const SILENCE_MS = 2_500
@@ -62,6 +64,7 @@ export class BrokerGroup implements Cluster {
   readonly tiering: Tiering | undefined
   readonly history: History
   readonly nodes: readonly SimNode[]
+  readonly witness: SimWitness | undefined
   readonly nemesis: Nemesis
   phase: Phase = 'setup'
   readonly #shared: Shared
@@ -83,8 +86,9 @@ export class BrokerGroup implements Cluster {
     this.committedLog = log
     this.bucket = scenario.backup && new Bucket(this, scenario.backup, log)
     this.history = new History(this.loop, this.clocks, scenario.limits[WINDOW] as number)
-    this.network = peers.connect(scenario, (at) => this.nodes[at]!)
+    this.network = peers.connect(scenario, (at) => this.nodes[at] ?? this.witness!)
     this.nodes = Array.from({ length: scenario.nodes }, (_, at) => new SimNode(this, at))
+    this.witness = scenario.hasWitness ? new SimWitness(this) : undefined
     this.names = this.nodes.map(({ name }) => name)
     this.nemesis = new Nemesis(this)
     this.tiering = log && new Tiering(this, log, this.bucket as Bucket, () => this.#settle())
@@ -106,6 +110,7 @@ export class BrokerGroup implements Cluster {
   /** Resolves when all replicas are admitted. */
   start(): Promise<void> {
     for (const node of this.nodes) node.start()
+    this.witness?.start()
     this.network.start()
     return this.#await(() => this.#lagging())
   }
@@ -233,7 +238,7 @@ export class BrokerGroup implements Cluster {
     const late = this.members.find(({ process }) => {
       return !process?.isStarted || process.isClosing || !process.registration?.isAdmitted
     })
-    return late && `${late.name} is not admitted`
+    return late ? `${late.name} is not admitted` : this.witness?.problem
   }
 
   /** Includes those whose send got no response: producers must stay until these are checked. */
@@ -304,6 +309,7 @@ export class BrokerGroup implements Cluster {
       node.disk = node === first ? disk : node.newDisk()
       this.network.diskReplaced(node.number)
     }
+    this.witness?.loseDisk()
     first.hasBadDerivedFiles = true
     this.count('lostGroups')
     await this.#settle()

@@ -2,6 +2,7 @@
  * Injects the faults, most of them at the leader, and ends all of them on request. Owns the rule
  * that it stays within what the guarantees cover: only one replica of a run loses or corrupts data.
  */
+
 import { dirname } from 'node:path'
 import { type Random, randomBetween } from '@ringledger/base'
 import type { FakeDisk, FakeOperation } from '@ringledger/io'
@@ -17,6 +18,7 @@ import type { Environment } from './environment.ts'
 import type { Task } from './event-loop.ts'
 import type { SimNode } from './node.ts'
 import { type Fault, pick } from './settings.ts'
+import type { SimWitness } from './witness.ts'
 
 /** How full a disk must be for retention to delete expired segments, any segments, and be full. */
 export const UsedRatio = { EXPIRED: 0.8, FORCED: 0.87, FULL: 0.95 } as const
@@ -28,6 +30,7 @@ const OPERATIONS: readonly FakeOperation[] = ['write', 'write', 'fdatasync', 'op
 
 export interface Cluster extends Environment {
   readonly nodes: readonly SimNode[]
+  readonly witness: SimWitness | undefined
 }
 
 export class Nemesis {
@@ -46,7 +49,9 @@ export class Nemesis {
   }
 
   strike(chosen?: Fault): void {
-    const { nodes, scenario } = this.#world
+    const { nodes, scenario, witness } = this.#world
+    if (witness !== undefined && chosen === undefined && this.#random() < 0.3)
+      this.#strikeWitness(witness)
     const weights = Object.entries(scenario.faults) as [Fault, number][]
     let dice = this.#random() * weights.reduce((sum, [, weight]) => sum + weight, 0)
     const fault = chosen ?? weights.find(([, weight]) => (dice -= weight) < 0)?.[0] ?? 'transfer'
@@ -56,6 +61,23 @@ export class Nemesis {
     this.#world.say('nemesis', `${fault} at ${node.name} for ${lastsMs} ms`)
     this.#world.count('faults')
     this.#faults[fault](node, lastsMs)
+  }
+
+  #strikeWitness(witness: SimWitness): void {
+    const { nodes, scenario } = this.#world
+    const lastsMs = randomBetween(this.#random, 50, 2_500)
+    const dice = this.#random()
+    const leader = nodes.find(({ isServing }) => isServing)
+    if (dice < 0.3) witness.stop(pick(this.#random, [Ending.kill, Ending.power]), lastsMs)
+    else if (dice < 0.4) this.#block(witness, lastsMs, true, true)
+    else if (dice < 0.5 && scenario.faults.lostDisk > 0 && !this.#hasLostDisk) {
+      this.#hasLostDisk = true
+      witness.loseDisk()
+    } else if (leader !== undefined) {
+      // Only the witness has what the leader commits until it fails too.
+      for (const follower of this.#others(leader)) follower.stop(Ending.kill, lastsMs)
+      this.#toggle(lastsMs, (isOn) => isOn || leader.stop(Ending.kill, 2 * lastsMs))
+    }
   }
 
   isolate(node: SimNode, lastsMs: number): void {
@@ -80,6 +102,7 @@ export class Nemesis {
       cure()
     }
     network.heal()
+    this.#world.witness?.start()
     for (const node of nodes) {
       node.stopFaults()
       clocks.set(node.host, 0)
@@ -181,7 +204,7 @@ export class Nemesis {
     nameServer: (_node, lastsMs) => this.#world.nameServers.restartOne(lastsMs),
   }
 
-  #others(node: SimNode): SimNode[] {
+  #others(node: SimNode | SimWitness): SimNode[] {
     return this.#world.nodes.filter((other) => other !== node)
   }
 
@@ -207,9 +230,13 @@ export class Nemesis {
     })
   }
 
-  #block(node: SimNode, lastsMs: number, isOutward: boolean, isInward: boolean): void {
-    const { network } = this.#world
-    const peers = this.#others(node).filter(() => this.#random() < 0.9)
+  #block(node: SimNode | SimWitness, lastsMs: number, isOutward: boolean, isInward: boolean): void {
+    const { network, witness } = this.#world
+    const all =
+      witness === undefined || witness === node
+        ? this.#others(node)
+        : [...this.#others(node), witness]
+    const peers = all.filter(() => this.#random() < 0.9)
     this.#toggle(lastsMs, (isOn) => {
       for (const peer of peers) {
         if (isOutward) network.setBlocked(node.number, peer.number, isOn)

@@ -1,4 +1,5 @@
 /** Connects the replicas of each broker group to a network of the log's simulation. */
+
 import { seededRandom } from '@ringledger/base'
 import type { PeerMessage } from '@ringledger/consensus'
 import type { PeerHubHandlers } from '@ringledger/network'
@@ -7,11 +8,17 @@ import { decodeFrame, type Frame, payloadStartOf } from '../frames.ts'
 import { SimNetwork } from '../network.ts'
 import { type EventHandler, EventKind, type Scheduler } from '../scheduler.ts'
 import type { EventLoop } from './event-loop.ts'
-import type { SimNode } from './node.ts'
+import type { Linked } from './log-threads.ts'
 import type { Scenario } from './settings.ts'
 
 /** The networks share one scheduler, whose events name the broker group in these units. */
 const NODES_PER_GROUP = 16
+
+/** A data replica or a witness. */
+interface Peer {
+  readonly isReachable: boolean
+  readonly process: Linked | undefined
+}
 
 export class Peers {
   readonly #scheduler: Scheduler
@@ -27,7 +34,7 @@ export class Peers {
     }
   }
 
-  connect(scenario: Scenario, nodeAt: (number: number) => SimNode): SimNetwork {
+  connect(scenario: Scenario, nodeAt: (number: number) => Peer): SimNetwork {
     const shared = this.#scheduler
     const scheduler = {
       get now() {
@@ -47,16 +54,17 @@ function connectPeers(
   scheduler: Scheduler,
   loop: EventLoop,
   scenario: Scenario,
-  nodeAt: (number: number) => SimNode,
+  nodeAt: (number: number) => Peer,
 ): { network: SimNetwork; onEvent: EventHandler } {
-  const names = Array.from({ length: scenario.nodes }, (_, at) => `n${at}`)
+  const nodes = scenario.nodes + Number(scenario.hasWitness)
+  const names = Array.from({ length: nodes }, (_, at) => `n${at}`)
   const tell = (node: number, what: (handlers: PeerHubHandlers<PeerMessage>) => void): void => {
     const { process } = nodeAt(node)
     const handlers = process?.handlers
     if (process && handlers) loop.enter(process.threads.core, () => what(handlers))
   }
   const random = seededRandom(Math.imul(scenario.seed, 0xc2b2ae35) + scenario.group)
-  const network = new SimNetwork(scheduler, random, scenario, noCounts(), {
+  const network = new SimNetwork(scheduler, random, { ...scenario, nodes }, noCounts(), {
     reachable: (node) => nodeAt(node).isReachable,
     identity: (node) => nodeAt(node).process?.handlers?.identity?.(),
     admits: (node, peer, identity) => {

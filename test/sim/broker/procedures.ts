@@ -136,6 +136,7 @@ export class Procedures implements Model {
       one.disk = one === node ? disk : one.newDisk()
       network.diskReplaced(one.number)
     }
+    this.#world.witness?.loseDisk()
     node.hasBadDerivedFiles = true
     if (kind === 'restores') {
       for (const name of DERIVED) disk.removeAll(`${settings.storePathRootDir}/${name}`)

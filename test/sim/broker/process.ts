@@ -5,8 +5,7 @@
 import { getCallSites } from 'node:util'
 import { type Clock, seededRandom } from '@ringledger/base'
 import type { PeerMessage } from '@ringledger/consensus'
-import type { LedgerHub } from '@ringledger/engine/internal'
-import { type FakeDisk, IoAgent, type LogStore, openStore, type Recovered } from '@ringledger/io'
+import type { FakeDisk, IoAgent, LogStore, Recovered } from '@ringledger/io'
 import type { PeerHubHandlers } from '@ringledger/network'
 import { Doorbell, LogArena } from 'sharedarraybuffer-ringbuffer'
 import { CoreThread } from '../../../packages/broker/src/core/core-thread.ts'
@@ -14,7 +13,6 @@ import { NetworkThread } from '../../../packages/broker/src/network/network-thre
 import { allocateShared } from '../../../packages/broker/src/process/allocate-shared.ts'
 import { ReaderThread } from '../../../packages/broker/src/reader/reader-thread.ts'
 import { BrokerThread } from '../../../packages/broker/src/service/broker-thread.ts'
-import { ledgerSettingsOf } from '../../../packages/broker/src/settings/ledger-settings.ts'
 import type { NodeSettings } from '../../../packages/broker/src/settings/node-settings.ts'
 import type {
   BrokerCommand,
@@ -34,6 +32,7 @@ import type { ReplicaEnvironment } from './environment.ts'
 import { type Host, Thread } from './event-loop.ts'
 import { QueueReader, type Unit } from './history.ts'
 import { EAGER_QUEUES, SHIPPED_WINDOW, WINDOW } from './limits.ts'
+import { hubOf, startIo } from './log-threads.ts'
 import { overwriteDeliveries } from './overwritten-deliveries.ts'
 import { readerDisk } from './reader-disk.ts'
 import { Registration } from './registration.ts'
@@ -228,7 +227,7 @@ export class SimProcess {
         clock: this.#clock,
         disk: this.#node.disk,
         random: seededRandom(Math.floor(this.#node.world.random() * 2 ** 31)),
-        makeHub: (handlers) => this.#hub(handlers),
+        makeHub: (handlers) => hubOf(this.#node, this, handlers),
       })
       return this.core.start()
     })
@@ -246,21 +245,14 @@ export class SimProcess {
   }
 
   #startIo(): Recovered {
-    const node = this.#node
-    const { loop, random } = node.world
-    const { arena, ioPort: port, coreBell: coreDoorbell } = this.#shared
-    const { store, recovered } = openStore(ledgerSettingsOf(this.#settings).store, node.disk)
-    const clock = this.#clock
-    const agent = new IoAgent({ store, port, arena: new LogArena(arena), coreDoorbell, clock })
-    const bell = new SimBell(port.doorbell, loop, this.threads.io)
+    const { store, agent, recovered } = startIo(
+      this.#node,
+      this.#settings,
+      this.#shared,
+      this.threads.io,
+    )
     this.log = store
     this.#io = agent
-    bell.delayMs = () => (random() < 0.5 ? 0 : SLOT_MS + node.slowDiskMs)
-    bell.repeat(() => {
-      if (agent.closed) this.threads.io.isDead = true
-      else if (!agent.duty()) bell.wait(agent.sleepMs, agent.hasWork)
-    })
-    for (const line of recovered.report) node.onLog('info', line)
     return recovered
   }
 
@@ -379,30 +371,6 @@ export class SimProcess {
       else if (!this.isClosing || this.#settings.groupAddress !== '')
         this.registration?.onNote(note)
     })
-  }
-
-  #hub(handlers: PeerHubHandlers<PeerMessage>): LedgerHub {
-    const { world, number } = this.#node
-    const { network } = world
-    const peer = (id = ''): number => Number(id.slice(1))
-    return {
-      port: 1,
-      listen: async () => {
-        this.handlers = handlers
-      },
-      close: async () => {
-        this.handlers = undefined
-        network.nodeGone(number, false)
-      },
-      send: (to, message, pieces) => {
-        return !this.threads.core.isDead && network.send(number, peer(to), message, pieces)
-      },
-      queuedBytes: (id) => network.queuedBytes(number, peer(id)),
-      unflushedPosition: (id) => network.unflushedPosition(number, peer(id)),
-      drop: (id) => {
-        if (!this.threads.core.isDead) network.drop(number, peer(id))
-      },
-    }
   }
 }
 

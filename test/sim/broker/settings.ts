@@ -18,6 +18,8 @@ export const FIRST_GROUP_ADDRESS_SEED = 500_000
 export const FIRST_BACKUP_SEED = 50_000
 /** Within each 100,000, seeds from here on also have topics with a history. */
 export const FIRST_HISTORY_SEED = 75_000
+/** Within each 500,000, seeds from here on have two data replicas and a witness. */
+export const FIRST_WITNESS_SEED = 400_000
 const GROUP_PORT = 10_921
 const NAME_SERVERS: readonly string[] = ['10.0.1.1:9876', '10.0.1.2:9876']
 export const ADMIN: Credentials = { accessKey: 'admin', secretKey: 'admin-password' }
@@ -114,6 +116,8 @@ export interface Scenario {
   readonly members: number
   /** With one that may be added. */
   readonly nodes: number
+  /** It has the number after the last of `nodes`, and is not counted in these two. */
+  readonly hasWitness: boolean
   readonly faultPhaseMs: number
   /** Mean pause between two faults. */
   readonly faultMs: number
@@ -262,14 +266,16 @@ function drawScenario(
   const groups = seed < FIRST_CLUSTER_SEED ? 1 : seed % 8 < 6 ? 2 : 3
   const hasGroupAddress = seed % FIRST_CLUSTER_SEED >= FIRST_GROUP_ADDRESS_SEED
   const scales = groups > 1 && seed % 2 === 1
-  const members = pick(random, scales ? [3, 3, 1] : [3, 3, 3, 3, 3, 3, 3, 1, 2, 5])
-  const nodes = members + (members < 5 && random() < 0.25 && !scales ? 1 : 0)
+  const hasWitness = seed % FIRST_GROUP_ADDRESS_SEED >= FIRST_WITNESS_SEED
+  const members = hasWitness ? 2 : pick(random, scales ? [3, 3, 1] : [3, 3, 3, 3, 3, 3, 3, 1, 2, 5])
+  const nodes = members + (members < 5 && random() < 0.25 && !scales && !hasWitness ? 1 : 0)
+  const toleratesFailure = members >= 3 || hasWitness
   const rawNetwork = random() < 0.15
   const hasUsers = random() < 0.2
-  const faults = faultsOf(random, members >= 3 && nodes === members)
+  const faults = faultsOf(random, toleratesFailure && nodes === members)
   const broker = brokerSettingsOf(random)
   // A replica falls behind retention only if the others fill and delete segments while it is down.
-  const hasStraggler = members >= 3 && faults.lagBehindRetention > 0 && random() < 0.5
+  const hasStraggler = toleratesFailure && faults.lagBehindRetention > 0 && random() < 0.5
   if (hasStraggler) faults.lagBehindRetention += 500
   return {
     seed,
@@ -278,6 +284,7 @@ function drawScenario(
     scales,
     members,
     nodes,
+    hasWitness,
     faultPhaseMs: hasStraggler ? 8_000 : pick(random, [4_000, 6_000, 8_000]),
     faultMs: pick(random, [300, 600, 1_200]),
     faults,
@@ -358,8 +365,10 @@ function brokerSettingsOf(random: Random): Partial<NodeSettings> {
 export function nodeSettingsOf(scenario: Scenario, node: number): NodeSettings {
   const id = `n${node}`
   const { groupAddress, backup } = scenario
-  const joinsGroup = node >= scenario.members
-  const known = joinsGroup ? [node] : Array.from({ length: scenario.members }, (_, at) => at)
+  const isWitness = (at: number): boolean => scenario.hasWitness && at === scenario.nodes
+  const voters = scenario.members + Number(scenario.hasWitness)
+  const joinsGroup = node >= voters
+  const known = joinsGroup ? [node] : Array.from({ length: voters }, (_, at) => at)
   const access = {
     authenticationEnabled: true,
     authorizationEnabled: true,
@@ -373,12 +382,17 @@ export function nodeSettingsOf(scenario: Scenario, node: number): NodeSettings {
     dLegerGroup: 'sim',
     brokerName: brokerNameOf(scenario),
     brokerIP1: addressOf(scenario, node),
-    peers: known.map((at) => ({ id: `n${at}`, host: addressOf(scenario, at), port: 40_911 })),
+    peers: known.map((at) => ({
+      id: `n${at}`,
+      host: addressOf(scenario, at),
+      port: 40_911,
+      ...(isWitness(at) && { witness: true }),
+    })),
     joinsGroup,
     foundingWaitMs: -1,
     nameServers: nameServersOf(scenario),
     storePathRootDir: '/store',
-    storePathDLedgerCommitLog: `/store/dledger-${id}/data`,
+    storePathDLedgerCommitLog: `/store/${isWitness(node) ? 'witness' : 'dledger'}-${id}/data`,
     logArenaSizeBytes: 64 * KIB,
     maxMessageSize: 4 * KIB,
     minimumFreeDiskBytes: 1,

@@ -11,7 +11,6 @@ import {
   releaseStartMemory,
   systemClock,
 } from '@ringledger/base'
-import { formatHostPort, shellWord } from '@ringledger/base/internal'
 import type { MembershipChange } from '@ringledger/consensus'
 import {
   type ForeignMessage,
@@ -23,9 +22,8 @@ import { openWorkModule, waitingSendArrays } from '@ringledger/hot-path'
 import { type LegacyLogExchange, openLegacyLogExchange } from '@ringledger/migration/responder'
 import { Turn } from '@ringledger/network'
 import { PlainCore } from '@ringledger/plain-log/core'
-import { ENTRY_HEADER_BYTES, patchMessage, sendExtConstants } from '@ringledger/protocol'
+import { ENTRY_HEADER_BYTES, sendExtConstants } from '@ringledger/protocol'
 import { LOG_RESETTING } from '@ringledger/store/shared'
-import { encodeStateMessage, restoredGroupOf } from '@ringledger/store/state'
 import { Counters, Doorbell, Histogram, SpscRing } from 'sharedarraybuffer-ringbuffer'
 import { CoreCounters, type REJECTION_NAMES } from '../metrics/core-counters.ts'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
@@ -35,13 +33,14 @@ import {
   followerBrokerId,
   isPlain,
   type NodeSettings,
+  waitingToJoin,
 } from '../settings/node-settings.ts'
 import { logPathsOf } from '../settings/plain-log-settings.ts'
 import { BrokerPort } from '../shared/broker-port.ts'
-import { MEMBERS_CHANGED, STANDING_CHANGED } from '../shared/core-port-api.ts'
+import { MEMBERS_CHANGED, PROGRESS_REPORTED, STANDING_CHANGED } from '../shared/core-port-api.ts'
 import { type AppendError, requestLimitBytes } from '../shared/core-port-frames.ts'
 import { DispatchBackpressure } from '../shared/dispatch-backpressure.ts'
-import { ownAddress, ownHost } from '../shared/own-host.ts'
+import { ownAddress } from '../shared/own-host.ts'
 import { deliverySources } from '../shared/reader-port.ts'
 import { vipPortOf } from '../shared/vip-port.ts'
 import {
@@ -64,6 +63,7 @@ import { ClientPort } from '../sockets/client-port.ts'
 import { grpcLimits } from '../sockets/grpc/grpc-limits.ts'
 import { RequestForwarder } from '../sockets/request-forwarder.ts'
 import { SendHold } from '../sockets/send-hold.ts'
+import { barrierHooks } from './barrier.ts'
 import { BulkSends } from './bulk-sends.ts'
 import { CoreAgent, type CoreClients } from './core-agent.ts'
 import type { CoreLog, RaftLog } from './core-log.ts'
@@ -129,6 +129,7 @@ export class CoreThread {
   readonly #logStartWord: BigInt64Array
   readonly #counters: CoreCounters
   readonly #readiness = new FollowerReadiness()
+  readonly #isFull = { own: false, witness: false }
   #ticks = 0
   #standing = { groupId: '', blocked: '', isRecovering: false }
   /** Serves the legacy log to replicas at their first start. Created on the first request. */
@@ -169,14 +170,8 @@ export class CoreThread {
   }
 
   #logIfJoining(): void {
-    if (this.#group?.groupView.members.length !== 0) return
-    const { brokerName, dLegerSelfId: id, peers } = this.#settings
-    const own = peers.find((peer) => peer.id === id)
-    const address = own === undefined ? 'host:port' : formatHostPort(own)
-    this.#log(
-      'info',
-      `waiting to be added to the broker group: mqadmin addMember --brokerName ${shellWord(brokerName)} -i ${shellWord(id)} -m ${shellWord(address)}`,
-    )
+    if (this.#group?.groupView.members.length === 0)
+      this.#log('info', waitingToJoin(this.#settings))
   }
 
   /** Transfers leadership if this replica is the leader. */
@@ -274,21 +269,10 @@ export class CoreThread {
 
   #makeHooks(): LedgerCoreHooks {
     const settings = this.#settings
-    const storeHost = ownHost(settings)
     const nodeId = settings.dLegerSelfId
     return {
       touch: () => this.#agent.touch(),
-      barrier: (term) => {
-        const address = ownAddress(settings)
-        const nowMs = this.#clock.wallMs()
-        const identity = this.#group?.replica.raft.identity
-        const origin = identity?.restored && { restored: restoredGroupOf(identity.groupId, nowMs) }
-        const record = { kind: 'barrier', term, nodeId, address, ...origin } as const
-        return encodeStateMessage(record, storeHost, nowMs)
-      },
-      patchBarrier: (view, offset, physicalOffset) => {
-        patchMessage(view, offset, 0, physicalOffset, this.#clock.wallMs())
-      },
+      ...barrierHooks(settings, this.#clock, () => this.#group?.replica.raft.identity),
       onRole: (role, term, leaderId, barrierEnd, reason) => {
         this.#agent.onRole(role, term, leaderId, barrierEnd)
         // Before the role: a follower that is not admitted must not be announced as serving.
@@ -301,7 +285,9 @@ export class CoreThread {
         this.#onForeign(from, message, payload.subarray(start, end)),
       onMembers: () => {
         // Other replicas also have the log of one that was removed.
-        const ids = new Set(this.#group?.groupView.members.map(({ id }) => id))
+        const ids = new Set(
+          this.#group?.groupView.members.flatMap(({ id, witness }) => (witness ? [] : id)),
+        )
         countReplicas(settings, ids.add(nodeId).size)
         this.#showMembers()
         this.#askMembers(MEMBERS_CHANGED, undefined)
@@ -311,10 +297,11 @@ export class CoreThread {
       },
       onHalted: (reason) => this.#onHalted(reason),
       onDiskFull: (full) => {
-        this.#agent.setDiskFull(full)
+        this.#rejectForSpace({ own: full })
         Atomics.store(this.#diskFullWord, 0, full ? 1 : 0)
         this.#note({ kind: 'diskFull', full })
       },
+      onWitnessFull: (full) => this.#rejectForSpace({ witness: full }),
       needsHistory: () => Atomics.load(this.#historyEnabledWord, 0) !== 0,
       onTick: () => this.#onTick(),
       onFirstRest: releaseStartMemory,
@@ -334,6 +321,11 @@ export class CoreThread {
       },
       log: (level, line, event) => this.#log(level, line, event),
     }
+  }
+
+  #rejectForSpace(change: { readonly own?: boolean; readonly witness?: boolean }): void {
+    const { own, witness } = Object.assign(this.#isFull, change)
+    this.#agent.setDiskFull(own || witness)
   }
 
   #onForeign(from: string, message: ForeignMessage, bytes: Uint8Array): void {
@@ -404,8 +396,13 @@ export class CoreThread {
 
   /** For metrics: the replicas, and on a leader their replication progress. */
   #showMembers(): void {
-    const { members, leads } = this.#group?.groupView ?? { members: [], leads: false }
+    const view = this.#group?.groupView
+    const { members, leads } = view ?? { members: [], leads: false }
     this.#note({ kind: 'members', members, leads })
+    // A witness has no client port, so tools learn about it from the leader.
+    if (view?.leads && members.some(({ witness }) => witness)) {
+      this.#agent.onMembers(PROGRESS_REPORTED, '', view)
+    }
   }
 
   /** The process exits on this note, so it is delayed until this turn's peer messages are sent. */

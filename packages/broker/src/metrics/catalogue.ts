@@ -225,6 +225,18 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
     'On the leader: 1 while the other replica is connected.',
     'peer',
   ),
+  ringledger_witness: gauge('1 on a witness. Other replicas lack this metric.'),
+  ringledger_data_copies: gauge(
+    'On a leader with a witness: the running data replicas, which have the messages that the witness has deleted.',
+  ),
+  ringledger_witness_free_bytes: gauge(
+    "On the leader: the space for further entries on the witness's disk.",
+    'peer',
+  ),
+  ringledger_witness_full_seconds: gauge(
+    "On the leader: the time until the witness's disk is full, at the rate of the last minute. Absent while its log does not grow.",
+    'peer',
+  ),
   ringledger_peer_votes: gauge(
     'On the leader: 1 if the other replica is a voter, 0 if it is a learner.',
     'peer',

@@ -65,3 +65,16 @@ export function ownThreadMs(): number {
   const { user, system } = threadCpuUsage === undefined ? process.cpuUsage() : threadCpuUsage()
   return (user + system) / 1_000
 }
+
+/**
+ * Each call of the result returns this thread's CPU time since the last, as a fraction of the
+ * elapsed time. `eventLoopUtilization` would count a wait as work when a signal ends it.
+ */
+export function mainUtilization(): () => number {
+  let last = { atMs: performance.now(), busyMs: ownThreadMs() }
+  return () => {
+    const before = last
+    last = { atMs: performance.now(), busyMs: ownThreadMs() }
+    return (last.busyMs - before.busyMs) / (last.atMs - before.atMs)
+  }
+}

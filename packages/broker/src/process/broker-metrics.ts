@@ -11,11 +11,9 @@ import { joinPieces, MetricSamples, type SamplePiece } from '../metrics/samples.
 import type { ScrapeText } from '../metrics/scrape-response.ts'
 import type { MetricsSettings } from '../settings/metrics-keys.ts'
 import type { NodeSettings } from '../settings/node-settings.ts'
-import type { BrokerShared } from '../shared/wiring.ts'
 import { ElectionCounts } from './election-counts.ts'
 import { GroupAddressCheck } from './group-address-check.ts'
 import { commonLabels, MetricsPush, type MetricsSnapshot } from './metrics-push.ts'
-import { addNodeSamples } from './node-samples.ts'
 import type { NodeState } from './node-state.ts'
 import { type ProbedState, probes } from './probes.ts'
 
@@ -25,21 +23,21 @@ const BROKER_THREAD_LIMIT_MS = 4_000
 export interface BrokerMetricsDependencies {
   readonly settings: NodeSettings
   readonly metrics: MetricsSettings
-  /** 1 for the first broker of the process. */
-  readonly place: number
   readonly status: () => NodeState
   readonly probed: () => ProbedState
-  /** Requests the broker thread's metrics; `onPiece` receives them. */
-  readonly ask: (maxSeries: number) => void
+  /** Requests the broker thread's metrics; `onPiece` receives them. A witness has none. */
+  readonly ask?: (maxSeries: number) => void
   readonly log: LogSink
 }
+
+type AddSamples = (samples: MetricSamples, elections: ElectionCounts) => void
 
 export class BrokerMetrics {
   readonly elections: ElectionCounts = new ElectionCounts()
   readonly #dependencies: BrokerMetricsDependencies
   readonly #server: MetricsServer
   readonly #groupAddress: GroupAddressCheck | undefined
-  #shared: BrokerShared | undefined
+  #addSamples: AddSamples | undefined
   #push: MetricsPush | undefined
   #pieces: SamplePiece[] = []
   #last: SamplePiece = new Map()
@@ -67,8 +65,8 @@ export class BrokerMetrics {
   }
 
   /** Call when the other threads start. */
-  start(shared: BrokerShared): void {
-    this.#shared = shared
+  start(addSamples: AddSamples): void {
+    this.#addSamples = addSamples
     const { metrics, log } = this.#dependencies
     const { push } = metrics
     if (push === undefined) return
@@ -97,20 +95,13 @@ export class BrokerMetrics {
   }
 
   async #snapshot(): Promise<MetricsSnapshot> {
-    const { settings, metrics, place, status } = this.#dependencies
+    const { settings, metrics } = this.#dependencies
     const samples = new MetricSamples(metrics.maxSeries)
-    const shared = this.#shared
-    if (shared !== undefined) {
+    if (this.#addSamples !== undefined) {
       const isUp = this.#groupAddress?.isUp(performance.now())
       samples.add('ringledger_metrics_complete', Number(await this.#refresh()))
       if (isUp !== undefined) samples.add('ringledger_group_address_up', Number(await isUp))
-      addNodeSamples(samples, {
-        settings,
-        shared,
-        place,
-        status: status(),
-        elections: this.elections,
-      })
+      this.#addSamples(samples, this.elections)
     }
     const common = commonLabels(metrics, {
       cluster: settings.brokerClusterName,
@@ -123,9 +114,11 @@ export class BrokerMetrics {
 
   /** False: the broker thread did not respond in time. */
   #refresh(): Promise<boolean> {
+    const { ask, metrics } = this.#dependencies
+    if (ask === undefined) return Promise.resolve(true)
     this.#pending ??= new Promise((resolve) => {
       this.#onResponse = resolve
-      this.#dependencies.ask(this.#dependencies.metrics.maxSeries)
+      ask(metrics.maxSeries)
     })
     const responded = this.#pending.then(() => true)
     return new Promise((resolve) => {

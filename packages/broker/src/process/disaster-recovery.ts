@@ -2,9 +2,11 @@
  * Backup, restore and forced reconfiguration of a broker's store. A backup has the Raft log, the
  * old commit log and the tables; consume queues and key index are rebuilt from them.
  */
+
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { LedgerError } from '@ringledger/base'
+import { LedgerError, witnessProblem } from '@ringledger/base'
+import { addressesOf } from '@ringledger/engine/settings'
 import {
   type BackupInfo,
   type BackupRequest,
@@ -21,8 +23,8 @@ import { rejectHalfAdopted } from '@ringledger/migration/start'
 import { DISPATCH_NOTE, QUEUE_LIST } from '@ringledger/store/shared'
 import { readTableSnapshot, topicsWithHistoryIn } from '@ringledger/store/state'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
-import { isPlain, type NodeSettings } from '../settings/node-settings.ts'
-import type { PeerAddress } from '../settings/peers.ts'
+import { isPlain, isWitness, type NodeSettings } from '../settings/node-settings.ts'
+import { type PeerAddress, withWitnesses } from '../settings/peers.ts'
 
 const PLAIN_LOCK = 'ringledger-lock'
 /** Below storePathRootDir. They describe the log that a restore replaces. */
@@ -91,7 +93,11 @@ export async function forceBroker(
   if (!chosen.some(({ id }) => id === selfId)) {
     throw new LedgerError('BAD_CONFIG', `the voters must include this replica, ${selfId}`)
   }
-  const listed = chosen.map(({ id, host, port }) => ({ id, address: `${host}:${port}` }))
+  const listed = addressesOf(
+    voters === undefined ? chosen : withWitnesses(voters, settings.dLegerWitnesses),
+  )
+  const problem = witnessProblem(listed.length, listed.filter(({ witness }) => witness).length)
+  if (problem !== '') throw new LedgerError('BAD_CONFIG', problem)
   return await forceStore(storeOf(settings), { voters: listed, confirm })
 }
 
@@ -104,6 +110,13 @@ function storeOf(settings: NodeSettings): StoreConfig {
     throw new LedgerError(
       'BAD_CONFIG',
       'this broker runs in plain mode and has no Raft log; stop it and copy its store instead',
+    )
+  }
+  if (isWitness(settings)) {
+    const remedy = 'use a data replica. A witness needs no backup, and rejoins with an empty store'
+    throw new LedgerError(
+      'BAD_CONFIG',
+      `${settings.dLegerSelfId} is a witness, which has only the newest entries: ${remedy}`,
     )
   }
   rejectHalfAdopted(settings.storePathRootDir)

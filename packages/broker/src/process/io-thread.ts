@@ -25,6 +25,7 @@ import {
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
 import type { NodeSettings } from '../settings/node-settings.ts'
 import { isPlain } from '../settings/node-settings.ts'
+import { dataReplicas } from '../settings/peers.ts'
 import { logPathsOf, plainIoConfigOf } from '../settings/plain-log-settings.ts'
 import { StartProgress, type TellProgress } from '../shared/start-progress.ts'
 import { vipPortOf } from '../shared/vip-port.ts'
@@ -63,6 +64,7 @@ export async function runMigration(
 ): Promise<Migrated> {
   const port = new WaitingPort(settings, log)
   const derived = {
+    peers: dataReplicas(settings.peers),
     paths: logPathsOf(settings),
     ledger: ledgerSettingsOf(settings),
     withoutIds: settings.oldCommitLogWithoutIds,

@@ -1,5 +1,9 @@
 /** The metrics that the main thread can read without a request to another thread. */
+
 import { release } from '@ringledger/base'
+import { copiesOf } from '@ringledger/engine/membership-steps'
+import type { LedgerShared } from '@ringledger/engine/memory'
+import type { IoPort } from '@ringledger/io'
 import { Counters, Histogram, LogArena } from 'sharedarraybuffer-ringbuffer'
 import { CoreCounters, REJECTION_NAMES } from '../metrics/core-counters.ts'
 import type { MetricSamples } from '../metrics/samples.ts'
@@ -13,9 +17,9 @@ import type { NodeState } from './node-state.ts'
 
 const ROLES = ['leader', 'follower', 'candidate'] as const
 
-export interface NodeMetrics {
+export interface NodeMetrics<Shared = BrokerShared> {
   readonly settings: NodeSettings
-  readonly shared: BrokerShared
+  readonly shared: Shared
   /** 1 for the first broker of the process. */
   readonly place: number
   readonly status: NodeState
@@ -25,13 +29,35 @@ export interface NodeMetrics {
 export function addNodeSamples(samples: MetricSamples, metrics: NodeMetrics): void {
   const { settings, shared } = metrics
   if (!isPlain(settings)) addGroup(samples, metrics)
-  addLog(samples, metrics)
+  addLog(samples, metrics, (isPlain(settings) ? shared.plainIo : shared.ioPort).writeTimes)
   addDisk(samples, metrics)
+  const log = diskUsageOf(settings.storePathDLedgerCommitLog)
+  samples.add('rocketmq_storage_size_bytes', log.totalBytes - log.freeBytes, 'local', 'disk')
+  const rest = diskUsageOf(settings.storePathRootDir)
+  samples.add('ringledger_disk_used_ratio', Math.max(0, rest.usedRatio), 'queues')
+  const counters = new CoreCounters(shared.coreCounters)
+  samples.add('ringledger_damage_found_total', counters.corruptionFound)
+  samples.add('ringledger_damage_repaired_total', counters.corruptionRepaired)
   const rejections = new Counters(shared.rejections)
   for (const [slot, reason] of REJECTION_NAMES.entries()) {
     samples.add('ringledger_refused_sends_total', rejections.get(slot), reason)
   }
-  for (const [thread, seconds] of threadSeconds(metrics.place)) {
+  addProcess(samples, metrics.place)
+}
+
+export function addWitnessSamples(
+  samples: MetricSamples,
+  metrics: NodeMetrics<LedgerShared>,
+): void {
+  samples.add('ringledger_witness', 1)
+  addGroup(samples, metrics)
+  addLog(samples, metrics, metrics.shared.ioPort.writeTimes)
+  addDisk(samples, metrics)
+  addProcess(samples, metrics.place)
+}
+
+function addProcess(samples: MetricSamples, place: number): void {
+  for (const [thread, seconds] of threadSeconds(place)) {
     samples.add('ringledger_thread_seconds_total', seconds, thread)
   }
   const { version, commit = '' } = release()
@@ -40,7 +66,7 @@ export function addNodeSamples(samples: MetricSamples, metrics: NodeMetrics): vo
   samples.add('process_start_time_seconds', performance.timeOrigin / 1000)
 }
 
-function addGroup(samples: MetricSamples, metrics: NodeMetrics): void {
+function addGroup(samples: MetricSamples, metrics: NodeMetrics<unknown>): void {
   const { settings, status, elections } = metrics
   const { role, term, leaderId } = status
   const shown = role === 'preCandidate' ? 'candidate' : role
@@ -58,9 +84,20 @@ function addGroup(samples: MetricSamples, metrics: NodeMetrics): void {
     samples.add('ringledger_peer_behind_bytes', behindBytes, id)
     samples.add('ringledger_peer_votes', Number(votes), id)
   }
+  const witnesses = status.members.filter(({ witness }) => witness)
+  if (witnesses.length > 0) samples.add('ringledger_data_copies', copiesOf(status.members))
+  for (const { id, disk } of witnesses) {
+    if (disk === undefined) continue
+    samples.add('ringledger_witness_free_bytes', disk.freeBytes, id)
+    if (disk.fullInMs >= 0) samples.add('ringledger_witness_full_seconds', disk.fullInMs / 1000, id)
+  }
 }
 
-function addLog(samples: MetricSamples, { settings, shared, status }: NodeMetrics): void {
+function addLog(
+  samples: MetricSamples,
+  { shared, status }: NodeMetrics<LedgerShared>,
+  writeTimes: IoPort['writeTimes'],
+): void {
   const arena = new LogArena(shared.arena)
   const { appended, committed, oldest, sizeBytes } = arena
   samples.add('ringledger_takes_writes', Number(status.serving && !status.diskFull))
@@ -68,20 +105,13 @@ function addLog(samples: MetricSamples, { settings, shared, status }: NodeMetric
   samples.add('ringledger_commit_behind_bytes', Math.max(0, appended - committed))
   samples.add('ringledger_log_memory_bytes', Math.max(0, appended - oldest))
   samples.add('ringledger_log_memory_limit_bytes', sizeBytes)
-  const times = new Histogram((isPlain(settings) ? shared.plainIo : shared.ioPort).writeTimes)
+  const times = new Histogram(writeTimes)
   samples.addHistogram('ringledger_durable_write_seconds', times.counts(), times.sum / 1000)
 }
 
-function addDisk(samples: MetricSamples, { settings, shared, status }: NodeMetrics): void {
+function addDisk(samples: MetricSamples, { settings, status }: NodeMetrics<unknown>): void {
   const log = diskUsageOf(settings.storePathDLedgerCommitLog)
-  const rest = diskUsageOf(settings.storePathRootDir)
-  const usedBytes = log.totalBytes - log.freeBytes
-  samples.add('rocketmq_storage_size_bytes', usedBytes, 'local', 'disk')
   samples.add('ringledger_disk_used_ratio', Math.max(0, log.usedRatio), 'log')
-  samples.add('ringledger_disk_used_ratio', Math.max(0, rest.usedRatio), 'queues')
   samples.add('ringledger_disk_full', Number(status.diskFull))
-  const counters = new CoreCounters(shared.coreCounters)
   samples.add('ringledger_damaged_entries', status.damagedEntries)
-  samples.add('ringledger_damage_found_total', counters.corruptionFound)
-  samples.add('ringledger_damage_repaired_total', counters.corruptionRepaired)
 }

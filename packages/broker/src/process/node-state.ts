@@ -20,3 +20,32 @@ export interface NodeState {
   /** Why this replica left its broker group or is stopping; empty while it is healthy. */
   failure: string
 }
+
+export interface BrokerStatus extends NodeState {
+  /** CPU time of the main thread since the last call, as a fraction of the elapsed time. */
+  mainUtilization: number
+}
+
+export interface RunningBroker {
+  /**
+   * Transfers leadership, closes the ports and flushes everything to disk. After a failure it
+   * terminates the remaining threads, so that the process can continue without this broker.
+   */
+  close(): Promise<void>
+  /**
+   * Resolves when this replica knows a leader that accepts writes, itself or another. On a new disk
+   * it must also have been admitted: only then may another replica be stopped.
+   */
+  readonly whenServing: Promise<void>
+  /**
+   * Rejects when the process must exit, after the last responses to its clients: LedgerError
+   * DISK_FAILED with the file and the error when a write or sync failed, CLOSED for any other
+   * reason.
+   */
+  readonly whenFailed: Promise<never>
+  status(): BrokerStatus
+  /** Changes the address of `brokerIP1` within its IP version, for name servers and new messages. */
+  moveTo(address: string): void
+  /** Changes `preferredLeaderId`. */
+  preferLeader(id: string): void
+}

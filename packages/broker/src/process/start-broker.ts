@@ -22,11 +22,11 @@ import type { ReplicaView } from '@ringledger/engine/internal'
 import type { Standby } from '@ringledger/migration/start'
 import { ResponseCode } from '@ringledger/protocol'
 import { Doorbell } from 'sharedarraybuffer-ringbuffer'
-import { ownThreadMs } from '../metrics/thread-times.ts'
+import { mainUtilization } from '../metrics/thread-times.ts'
 import { groupListenPortOf } from '../settings/group-address.ts'
 import { withListenAddresses } from '../settings/listen-addresses.ts'
 import { currentLevel, withSharedLevel } from '../settings/log-level.ts'
-import { isAlone, type NodeSettings } from '../settings/node-settings.ts'
+import { isAlone, isWitness, type NodeSettings } from '../settings/node-settings.ts'
 import type { BrokerGroupChange, ChangeBrokerGroups } from '../shared/broker-group-changes.ts'
 import { updateOwnHost, withSharedHost } from '../shared/own-host.ts'
 import type { TellProgress } from '../shared/start-progress.ts'
@@ -50,43 +50,17 @@ import { ClientRouting } from './client-routing.ts'
 import { ClusterView } from './cluster-view.ts'
 import { runMigration, startIoThread, waitForStore } from './io-thread.ts'
 import { NetworkWorkers } from './network-workers.ts'
-import type { NodeState } from './node-state.ts'
+import { addNodeSamples } from './node-samples.ts'
+import type { BrokerStatus, NodeState, RunningBroker } from './node-state.ts'
 import { SharedPortClaim } from './shared-port-claim.ts'
 import { finishBackup, startTier } from './start-tier.ts'
+import { WitnessProcess } from './witness-process.ts'
 
+export type { BrokerStatus, RunningBroker }
 export type BrokerLog = LogSink
 
 /** Repeated, because a held connection may reach the leader after the first announcement. */
 const ANNOUNCE_STOP_MS = 100
-
-export interface BrokerStatus extends NodeState {
-  /** CPU time of the main thread since the last call, as a fraction of the elapsed time. */
-  mainUtilization: number
-}
-
-export interface RunningBroker {
-  /**
-   * Transfers leadership, closes the ports and flushes everything to disk. After a failure it
-   * terminates the remaining threads, so that the process can continue without this broker.
-   */
-  close(): Promise<void>
-  /**
-   * Resolves when this replica knows a leader that accepts writes, itself or another. On a new disk
-   * it must also have been admitted: only then may another replica be stopped.
-   */
-  readonly whenServing: Promise<void>
-  /**
-   * Rejects when the process must exit, after the last responses to its clients: LedgerError
-   * DISK_FAILED with the file and the error when a write or sync failed, CLOSED for any other
-   * reason.
-   */
-  readonly whenFailed: Promise<never>
-  status(): BrokerStatus
-  /** Changes the address of `brokerIP1` within its IP version, for name servers and new messages. */
-  moveTo(address: string): void
-  /** Changes `preferredLeaderId`. */
-  preferLeader(id: string): void
-}
 
 /**
  * `tellProgress` receives the startup progress until the promise resolves; later it is in the
@@ -104,6 +78,11 @@ export async function startBroker(
   changeGroups: ChangeBrokerGroups = rejectChange,
   debugLog?: DebugSink,
 ): Promise<RunningBroker> {
+  if (isWitness(settings)) {
+    const witness = new WitnessProcess(settings, log, debugLog, ++brokersStarted)
+    await witness.start(tellProgress)
+    return witness
+  }
   const broker = new BrokerProcess(settings, log, { tellProgress, changeGroups, debugLog })
   await broker.start(onWaits)
   return broker
@@ -177,7 +156,7 @@ class BrokerProcess implements RunningBroker {
   readonly #leftGroupAddress = Promise.withResolvers<void>()
   #servingTerm = -1
   #ports = { listen: 0, peer: 0 }
-  #lastStatus = { atMs: performance.now(), busyMs: ownThreadMs() }
+  readonly #utilization = mainUtilization()
 
   constructor(settings: NodeSettings, log: BrokerLog, program: Program) {
     this.#isMember = !settings.joinsGroup
@@ -287,7 +266,6 @@ class BrokerProcess implements RunningBroker {
     return new BrokerMetrics({
       settings,
       metrics,
-      place: this.#place,
       status: () => this.#state(),
       probed: () => ({
         followerProblem: this.#followerProblem,
@@ -350,7 +328,15 @@ class BrokerProcess implements RunningBroker {
     tellProgress('starting threads')
     const shared = allocateShared(settings)
     this.#brokerBell = new Doorbell(shared.brokerBell)
-    this.#metrics?.start(shared)
+    this.#metrics?.start((samples, elections) => {
+      addNodeSamples(samples, {
+        settings,
+        shared,
+        place: this.#place,
+        status: this.#state(),
+        elections,
+      })
+    })
     const opened = await startIoThread(settings, shared, legacyLog, this.#threads, this.#log)
     const { recovered } = opened
     this.#io = opened.io
@@ -586,12 +572,7 @@ class BrokerProcess implements RunningBroker {
   }
 
   status(): BrokerStatus {
-    // `eventLoopUtilization` counts a wait as work when a signal ends it, as the one for this does.
-    const before = this.#lastStatus
-    this.#lastStatus = { atMs: performance.now(), busyMs: ownThreadMs() }
-    const { atMs, busyMs } = this.#lastStatus
-    const mainUtilization = (busyMs - before.busyMs) / (atMs - before.atMs)
-    return { ...this.#state(), mainUtilization }
+    return { ...this.#state(), mainUtilization: this.#utilization() }
   }
 
   #state(): NodeState {

@@ -10,7 +10,12 @@ import type { LookupResult } from '@ringledger/tier/history'
 import { isPlain } from '../settings/node-settings.ts'
 import type { BrokerGroupChanged } from '../shared/broker-group-changes.ts'
 import type { ClusterResponses } from '../shared/cluster-questions.ts'
-import { type CoreEvents, MEMBERS_CHANGED, type RoleName } from '../shared/core-port-api.ts'
+import {
+  type CoreEvents,
+  MEMBERS_CHANGED,
+  PROGRESS_REPORTED,
+  type RoleName,
+} from '../shared/core-port-api.ts'
 import { type BrokerServices, brokerServices } from './broker-services.ts'
 import type { BrokerService } from './context/broker-service.ts'
 import type { BrokerContext, Handler } from './context/context.ts'
@@ -125,6 +130,9 @@ export class BrokerAgent {
       onMembers: (question, rejection, view) => {
         if (view.standing !== undefined) this.#role.standing = view.standing
         if (question === MEMBERS_CHANGED) this.#onMembers(view.members)
+        if (question === MEMBERS_CHANGED || question === PROGRESS_REPORTED) {
+          this.#role.progress = view.leads ? view.members : []
+        }
         for (const service of this.#services) service.onMembers?.(question, rejection, view)
       },
     }

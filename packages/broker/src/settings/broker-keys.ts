@@ -161,6 +161,11 @@ class GroupSchema {
     defaultValue: '',
     check: checkNodeId,
   })
+  readonly dLegerWitnesses: Setting<string> = textSetting({
+    doc: 'Replicas in dLegerPeers that are witnesses (docs/operate/witness.md), separated by ";", identical on all replicas. A witness votes and syncs the log, but keeps only what a data replica still lacks, and serves no client. RingLedger only.',
+    defaultValue: '',
+    check: checkIdList,
+  })
   readonly joinsGroup: Setting<boolean> = booleanSetting({
     doc: 'true: this replica joins a running broker group, and waits for mqadmin addMember. It may stay true afterwards. RingLedger only.',
     defaultValue: false,

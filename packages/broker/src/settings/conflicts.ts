@@ -3,7 +3,8 @@
  * risky ones.
  */
 
-import type { ConfigRemarks } from '@ringledger/base'
+import { type ConfigRemarks, witnessProblem } from '@ringledger/base'
+import { splitList } from '@ringledger/base/internal'
 import type { BrokerKeys } from './broker-keys.ts'
 import { groupListenPortOf } from './group-address.ts'
 import type { NodeSettings } from './node-settings.ts'
@@ -31,6 +32,7 @@ export function findConflicts(
   checkAccess(keys, settings, report)
   if (!keys.enableDLegerCommitLog) checkPlain(keys, settings, report)
   checkGroup(keys, settings, report)
+  checkWitnesses(settings, report)
   checkGroupPort(settings, report)
   checkMigration(settings, report)
   checkSizes(settings, report)
@@ -160,6 +162,21 @@ function checkGroup(keys: BrokerKeys, settings: NodeSettings, report: Report): v
     const message = `a broker group of ${ids.length} replicas tolerates no more failures than one of ${ids.length - 1}`
     report('warnings', 'dLegerPeers', message)
   }
+}
+
+function checkWitnesses(settings: NodeSettings, report: Report): void {
+  const { peers, dLegerWitnesses, preferredLeaderIds, joinsGroup } = settings
+  const reject = (reason: string): void =>
+    report('problems', 'dLegerWitnesses', `dLegerWitnesses=${dLegerWitnesses}: ${reason}`)
+  const ids = new Set(splitList(dLegerWitnesses))
+  for (const id of ids) {
+    if (!peers.some((peer) => peer.id === id)) reject(`${id} is not in dLegerPeers`)
+    else if (preferredLeaderIds.includes(id))
+      reject(`${id} serves no client, so it cannot be in preferredLeaderId`)
+  }
+  // The leader judges the membership that results from a change.
+  const problem = joinsGroup ? '' : witnessProblem(peers.length, ids.size)
+  if (problem !== '') reject(problem)
 }
 
 function checkGroupPort(settings: NodeSettings, report: Report): void {

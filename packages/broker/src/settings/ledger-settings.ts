@@ -1,6 +1,6 @@
 /** Derives the Raft log's settings from the broker's. */
 import { addressesOf, type LedgerSettings } from '@ringledger/engine/settings'
-import type { NodeSettings } from '../settings/node-settings.ts'
+import { isWitness, type NodeSettings } from '../settings/node-settings.ts'
 import { isLoopback } from './value-checks.ts'
 
 /** Enough for everything in an entry except the message's body: header, fields and properties. */
@@ -37,6 +37,7 @@ export function ledgerSettingsOf(settings: NodeSettings): LedgerSettings {
     store: {
       rootDirectory: settings.storePathRootDir,
       selfId: settings.dLegerSelfId,
+      ...(isWitness(settings) && { isWitness: true }),
       members: addressesOf(membersOf(settings)),
       dataDirectory: settings.storePathDLedgerCommitLog,
       segmentBytes: settings.mappedFileSizeCommitLog,

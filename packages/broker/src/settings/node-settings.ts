@@ -3,7 +3,7 @@
  * names, with host-dependent defaults filled in, and derived values. Invariant: all values can be
  * cloned to a worker.
  */
-import type { ConfigOrigin } from '@ringledger/base/internal'
+import { type ConfigOrigin, formatHostPort, shellWord } from '@ringledger/base/internal'
 import type { TlsSettings } from '@ringledger/network'
 import type { AccessSettings } from './access-keys.ts'
 import type { BrokerKeys } from './broker-keys.ts'
@@ -74,6 +74,13 @@ export function countReplicas({ memberCount }: GroupSettings, count: number): vo
   if (memberCount !== undefined) Atomics.store(new Int32Array(memberCount), 0, count)
 }
 
+export function isWitness({
+  peers,
+  dLegerSelfId,
+}: Pick<NodeSettings, 'peers' | 'dLegerSelfId'>): boolean {
+  return peers.some(({ id, witness }) => id === dLegerSelfId && witness === true)
+}
+
 /** Plain mode: a single broker without Raft, on the commit log of a RocketMQ Master. */
 export function isPlain(settings: Pick<NodeSettings, 'enableDLegerCommitLog'>): boolean {
   return !settings.enableDLegerCommitLog
@@ -89,4 +96,12 @@ export function hasLightQueues(
 /** The broker id under which a replica registers as a follower. The leader has 0. */
 export function followerBrokerId(nodeId: string): number {
   return Number(nodeId.slice(1)) + 1
+}
+
+/** The log line of a replica with `joinsGroup`, which names the command that adds it. */
+export function waitingToJoin({ brokerName, dLegerSelfId: id, peers }: NodeSettings): string {
+  const own = peers.find((peer) => peer.id === id)
+  const address = own === undefined ? 'host:port' : formatHostPort(own)
+  const line = `waiting to be added to the broker group: mqadmin addMember --brokerName ${shellWord(brokerName)} -i ${shellWord(id)} -m ${shellWord(address)}`
+  return own?.witness ? `${line} --witness` : line
 }

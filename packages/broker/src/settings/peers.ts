@@ -18,6 +18,8 @@ export interface PeerAddress {
   readonly host: string
   /** The replication port. */
   readonly port: number
+  /** It is in `dLegerWitnesses`. */
+  readonly witness?: true
 }
 
 const EXAMPLE = 'n0-10.0.0.1:40911;n1-10.0.0.2:40911;n2-10.0.0.3:40911'
@@ -44,6 +46,19 @@ export function parsePeers(text: string): PeerAddress[] | string {
     peers.push({ id, ...address })
   }
   return peers.length === 0 ? `lists no replica; write ${EXAMPLE}` : peers
+}
+
+/** `witnessIds`: the value of `dLegerWitnesses`. */
+export function withWitnesses(peers: readonly PeerAddress[], witnessIds: string): PeerAddress[] {
+  const ids = splitList(witnessIds)
+  return peers.map((peer) => (ids.includes(peer.id) ? { ...peer, witness: true } : peer))
+}
+
+/** Those that are no witnesses, and so serve clients. */
+export function dataReplicas<Replica extends { readonly witness?: true }>(
+  replicas: readonly Replica[],
+): Replica[] {
+  return replicas.filter(({ witness }) => !witness)
 }
 
 export function formatPeers(peers: readonly PeerAddress[]): string {

@@ -49,6 +49,8 @@ export function slotOfMessage(queueSlot: number, messages: Buffer, messageAt: nu
 export const MEMBERS_CHANGED = 0
 /** Unsolicited notification: `standing` of the view has changed. */
 export const STANDING_CHANGED = -1
+/** Unsolicited notification, from a leader with witnesses: the replicas' progress. */
+export const PROGRESS_REPORTED = -2
 
 export interface CoreEvents {
   /** `frame` has a length field at `start`. Its bytes are valid during the call only. */

@@ -57,6 +57,12 @@ export interface BrokerShared extends LedgerShared {
   readonly reader: ReaderShared
 }
 
+export interface WitnessWorkerData {
+  readonly settings: NodeSettings
+  readonly shared: LedgerShared
+  readonly recovered: Recovered
+}
+
 export interface CoreWorkerData {
   readonly settings: NodeSettings
   readonly shared: BrokerShared

@@ -61,8 +61,16 @@ export class BrokerGroup {
     this.#broker = broker
     if (this.config.settings !== settings) this.shareProcess()
     this.#stopFollowing = host.follow((address) => broker.moveTo(address))
-    const address = formatHostPort({ host: brokerIP1, port: settings.listenPort })
     const id = settings.dLegerSelfId
+    const own = settings.peers.find((peer) => peer.id === id)
+    if (own?.witness) {
+      this.#log.info(
+        { id, address: formatHostPort(own) },
+        `witness of ${settings.brokerName} is listening`,
+      )
+      return broker
+    }
+    const address = formatHostPort({ host: brokerIP1, port: settings.listenPort })
     this.#log.info({ id, address }, `broker ${settings.brokerName} is listening`)
     if (settings.tls !== undefined) this.#log.info({}, describeTls(settings.tls.server))
     void broker.whenServing.then(() => this.#log.info({ id }, 'broker serves'))
@@ -92,7 +100,12 @@ export class BrokerGroup {
       return
     }
     const { mainUtilization, members, ...status } = broker.status()
-    const ids = members.map(({ id, votes }) => (votes ? id : `${id} (learner)`)).join(', ')
+    const ids = members
+      .map(
+        ({ id, votes, witness }) =>
+          `${id}${witness ? ' (witness)' : ''}${votes ? '' : ' (learner)'}`,
+      )
+      .join(', ')
     const group = ids === '' ? {} : { members: ids }
     const residentBytes = process.memoryUsage.rss()
     const utilization = mainUtilization.toFixed(4)

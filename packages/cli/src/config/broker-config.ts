@@ -23,6 +23,7 @@ import {
   findConflicts,
   metricsOf,
   parsePeers,
+  withWitnesses,
 } from '@ringledger/broker/settings'
 import { aclPathsOf } from './access/acl-paths.ts'
 import { type ConfigEnvironment, systemEnvironment } from './environment.ts'
@@ -155,7 +156,8 @@ function placeStore(
   if (keys.storePathCommitLog === '') keys.storePathCommitLog = join(root, 'commitlog')
   else place('storePathCommitLog')
   if (keys.storePathDLedgerCommitLog === '') {
-    keys.storePathDLedgerCommitLog = join(root, `dledger-${keys.dLegerSelfId}`, 'data')
+    const kind = splitList(keys.dLegerWitnesses).includes(keys.dLegerSelfId) ? 'witness' : 'dledger'
+    keys.storePathDLedgerCommitLog = join(root, `${kind}-${keys.dLegerSelfId}`, 'data')
   } else {
     place('storePathDLedgerCommitLog')
   }
@@ -203,7 +205,7 @@ function toSettings(
     threads: keys.threads === 'separate' ? 'separate' : 'folded',
     networkThreads: keys.sendMessageThreadPoolNums,
     nameServers: splitList(keys.namesrvAddr),
-    peers: peersOf(keys.dLegerPeers),
+    peers: withWitnesses(peersOf(keys.dLegerPeers), keys.dLegerWitnesses),
     preferredLeaderIds: splitList(keys.preferredLeaderId),
     oldCommitLogWithoutIds: splitList(keys.oldCommitLogWithout),
     ...zoneOf(variables),

@@ -3,8 +3,10 @@
  * BrokerContainer lists them in its own file, as `brokerConfigPaths=a.conf:b.conf`. Invariant:
  * nothing starts if two broker groups use the same name, port or directory.
  */
+
 import { resolve } from 'node:path'
 import { type ConfigRemarks, LedgerError } from '@ringledger/base'
+import { dataReplicas } from '@ringledger/broker/settings'
 import { type BrokerConfig, readBrokerConfig } from './broker-config.ts'
 import { type BrokerGroupResources, describeConflicts } from './broker-group-conflicts.ts'
 import { type ConfigEnvironment, systemEnvironment } from './environment.ts'
@@ -64,8 +66,9 @@ function readAll(
  * not seem to differ while only some of them share their process.
  */
 export function withPreferredLeader(config: BrokerConfig): BrokerConfig {
-  const { peers, preferredLeaderIds, brokerName } = config.settings
-  if (peers.length === 1 || preferredLeaderIds.length > 0) return config
+  const { preferredLeaderIds, brokerName } = config.settings
+  const peers = dataReplicas(config.settings.peers)
+  if (peers.length <= 1 || preferredLeaderIds.length > 0) return config
   const [number] = /\d+$/.exec(brokerName) ?? []
   const place = number === undefined ? brokerName.charCodeAt(brokerName.length - 1) : Number(number)
   const preferredLeaderId = peers[place % peers.length]!.id

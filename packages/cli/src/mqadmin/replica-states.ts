@@ -10,6 +10,7 @@ import { type Joining, joiningReplicas } from './joining-replicas.ts'
 import type { KnownBrokers } from './known-brokers.ts'
 import type { Broker } from './queries.ts'
 import { peersIn } from './replica-names.ts'
+import { witnessIdsIn } from './witnesses.ts'
 
 export interface ReplicaState {
   readonly cluster: string
@@ -117,10 +118,14 @@ function unseenPeers(
     })
 }
 
-/** The peers by id; undefined if no replica reports them. */
+/** The data replicas by id; undefined if no replica reports them. */
 function peersOf(members: readonly ReplicaState[] = []): ReadonlyMap<string, string> | undefined {
   const reporter = members.find(({ runtime }) => runtime?.dLegerPeers)
-  return reporter && peersIn(reporter.runtime?.dLegerPeers)
+  if (reporter === undefined) return undefined
+  const witnessIds = witnessIdsIn(reporter.runtime)
+  return new Map(
+    [...peersIn(reporter.runtime?.dLegerPeers)].filter(([id]) => !witnessIds.includes(id)),
+  )
 }
 
 async function queryReplica(

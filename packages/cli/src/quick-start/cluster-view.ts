@@ -9,7 +9,7 @@ import {
   ResponseCode,
 } from '@ringledger/protocol'
 import { clientTls } from './certificates.ts'
-import { type ClusterLayout, HOST, nameServerAddress } from './layout.ts'
+import { type ClusterLayout, dataBrokers, HOST, nameServerAddress } from './layout.ts'
 
 export const SAMPLE_TOPIC = 'TopicTest'
 const SAMPLE_QUEUES = 8
@@ -40,7 +40,7 @@ export async function registrations(layout: ClusterLayout): Promise<Registration
 
 /** True when all brokers are registered and each broker group has a leader. */
 export function isComplete(layout: ClusterLayout, known: Registrations): boolean {
-  const nodes = layout.brokers.flatMap((broker) => broker.nodes)
+  const nodes = dataBrokers(layout).flatMap((broker) => broker.nodes)
   const leaders = [...known.values()].filter((id) => id === 0)
   return nodes.every(({ port }) => known.has(`${HOST}:${port}`)) && leaders.length === layout.groups
 }

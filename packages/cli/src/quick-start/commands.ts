@@ -11,6 +11,7 @@ import {
   type ClusterLayout,
   type ClusterProcess,
   clusterProcesses,
+  dataBrokers,
   HOST,
   nameServerAddress,
   readClusterOptions,
@@ -57,7 +58,9 @@ export async function start(
 }
 
 function printAddresses(layout: ClusterLayout, output: Output, page: string | undefined): void {
-  const own = layout.brokers.map(({ port }) => `${HOST}:${port}`).join(';')
+  const own = dataBrokers(layout)
+    .map(({ port }) => `${HOST}:${port}`)
+    .join(';')
   const tls = clientOptions(layout)
   output.line(`  name server    ${nameServerAddress(layout)}`)
   if (tls === undefined) output.line(`  gRPC endpoint  ${groupAddressesOf(layout)[0] ?? own}`)
@@ -97,7 +100,9 @@ export async function status(layout: ClusterLayout, output: Output): Promise<num
     const pid = runningPid(member)
     const ports = member.peerPort === undefined ? '' : `  DLedger ${HOST}:${member.peerPort}`
     const state = pid === undefined ? 'not running' : `pid ${pid}`
-    output.line(`${member.id.padEnd(8)}${HOST}:${member.port}${ports}  ${state}`)
+    const own = `${HOST}:${member.port}`
+    const clients = member.id === layout.witness ? 'witness'.padEnd(own.length) : own
+    output.line(`${member.id.padEnd(8)}${clients}${ports}  ${state}`)
   }
   const proxyPid = runningPid(layout.proxy)
   if (proxyPid !== undefined) output.line(`proxy   ${HOST}:${layout.proxy.port}  pid ${proxyPid}`)

@@ -35,8 +35,8 @@ export function writeConfigFiles(layout: ClusterLayout, command: Output['command
     mkdirSync(dirname(member.logPath), { recursive: true })
     mkdirSync(dirname(member.pidPath), { recursive: true })
   }
-  const { basePort, together, nodes, groups } = layout
-  const choices = { basePort, together, nodes, ...(groups > 1 && { groups }) }
+  const { basePort, together, nodes, groups, witness } = layout
+  const choices = { basePort, together, nodes, ...(groups > 1 && { groups }), witness }
   writeMissing(markerPath(layout.directory), `${JSON.stringify(choices)}\n`)
   writeMissing(layout.nameServer.configPath, nameServerConfig(layout))
   for (const broker of layout.brokers) {
@@ -49,9 +49,9 @@ export function writeConfigFiles(layout: ClusterLayout, command: Output['command
 
 /** Records the current brokers after one was added or removed. */
 export function writeMarker(layout: ClusterLayout): void {
-  const { basePort, together, nodes, groups, brokers } = layout
+  const { basePort, together, nodes, groups, brokers, witness } = layout
   const numbers = brokers.map(({ id }) => Number(id.slice(1)))
-  const choices = { basePort, together, nodes, ...(groups > 1 && { groups }), numbers }
+  const choices = { basePort, together, nodes, ...(groups > 1 && { groups }), numbers, witness }
   const text = JSON.stringify(choices)
   writeFileSync(markerPath(layout.directory), `${text}\n`)
 }
@@ -124,6 +124,7 @@ function brokerConfig(
     ['enableDLegerCommitLog', 'true'],
     ['dLegerGroup', groupName],
     ['dLegerPeers', peers.join(';')],
+    ...(layout.witness === undefined ? [] : [['dLegerWitnesses', layout.witness] as const]),
     ['dLegerSelfId', broker.id],
     ['autoCreateTopicEnable', 'true'],
     ['flushDiskType', 'SYNC_FLUSH'],

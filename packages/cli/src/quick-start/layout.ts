@@ -90,6 +90,8 @@ export interface ClusterLayout {
   /** The initial number of brokers. */
   readonly nodes: number
   readonly groups: number
+  /** The id of the broker that is a witness, if there is one. */
+  readonly witness?: string
   readonly nameServer: ClusterProcess
   readonly brokers: readonly ClusterProcess[]
   /** The web console. The cluster also runs without it. */
@@ -109,6 +111,7 @@ export interface ClusterOptions {
   readonly groups?: number
   /** The numbers of the current brokers, such as 3 for n3. Default: the initial brokers. */
   readonly numbers?: readonly number[]
+  readonly witness?: string
 }
 
 export function layoutOf(directory: string, choices: ClusterOptions): ClusterLayout {
@@ -160,7 +163,19 @@ export function layoutOf(directory: string, choices: ClusterOptions): ClusterLay
     args: [],
     configPath: join(root, PROXY_ID, 'conf', 'rmq-proxy.json'),
   } as const
-  return { directory: root, basePort, together, nodes, groups, nameServer, brokers, console, proxy }
+  const witness = brokers.find(({ id }) => id === choices.witness)?.id
+  return {
+    directory: root,
+    basePort,
+    together,
+    nodes,
+    groups,
+    ...(witness && { witness }),
+    nameServer,
+    brokers,
+    console,
+    proxy,
+  }
 }
 
 /**
@@ -169,6 +184,11 @@ export function layoutOf(directory: string, choices: ClusterOptions): ClusterLay
  */
 export function maxBrokers({ groups, together }: ClusterLayout): number {
   return groups > 1 && together ? MAX_NODES : 9
+}
+
+/** The brokers that serve clients and register with the name server. */
+export function dataBrokers({ brokers, witness }: ClusterLayout): ClusterProcess[] {
+  return brokers.filter(({ id }) => id !== witness)
 }
 
 export function nameServerAddress(layout: ClusterLayout): string {
@@ -198,7 +218,7 @@ export function readClusterOptions(directory: string): ClusterOptions | undefine
     if (code === 'ENOENT' || code === 'ENOTDIR') return undefined
     throw new LedgerError('BAD_CONFIG', `cannot read ${path}: ${(error as Error).message}`)
   }
-  const { basePort, together = false, nodes, groups = 1, numbers } = parseMarker(text)
+  const { basePort, together = false, nodes, groups = 1, numbers, witness } = parseMarker(text)
   const areGroups = Number.isInteger(groups) && groups >= 1 && groups <= MAX_GROUPS
   const areNumbers = numbers === undefined || numbers.every(Number.isInteger)
   const isRight = (nodes === 1 || nodes === 3) && areGroups && areNumbers
@@ -211,6 +231,7 @@ export function readClusterOptions(directory: string): ClusterOptions | undefine
     nodes,
     ...(groups > 1 && { groups }),
     ...(numbers === undefined ? {} : { numbers }),
+    ...(typeof witness === 'string' && { witness }),
   }
 }
 

@@ -43,6 +43,7 @@ interface Options {
   readonly follow?: boolean
   readonly secure?: boolean
   readonly tiered?: boolean
+  readonly witness?: boolean
   readonly proxy?: boolean | string
 }
 
@@ -112,6 +113,7 @@ function addClusterCommands(add: (usage: string, doc: string, action: Action) =>
       'port of the name server; the other ports are derived from it',
       parsePort,
     )
+    .option('--witness', 'two data replicas and a witness, n2 (docs/operate/witness.md)')
     .option('--secure', 'create certificates, and require them on every port')
     .option('--tiered', 'use a local directory as the bucket (docs/operate/history.md)')
     .option(
@@ -159,6 +161,7 @@ async function runAction(action: Action, id: string, options: Options): Promise<
       nodes: options.nodes ?? there?.nodes ?? MAX_NODES,
       groups: options.groups ?? there?.groups ?? 1,
       ...(there?.numbers === undefined ? {} : { numbers: there.numbers }),
+      ...witnessOf(options, there),
     })
     return await action(layout, terminalOutput(options.dir, caller), id, options)
   } catch (error) {
@@ -177,6 +180,21 @@ function portsOf(
   }
   const wanted = basePort ?? DEFAULT_BASE_PORT
   return { basePort: wanted, together: wanted !== DEFAULT_BASE_PORT }
+}
+
+/** A cluster keeps its witness, or its lack of one. @throws LedgerError BAD_CONFIG */
+function witnessOf(
+  { witness, nodes }: Options,
+  there: ClusterOptions | undefined,
+): Pick<ClusterOptions, 'witness'> {
+  if (there?.witness !== undefined) return { witness: there.witness }
+  if (witness !== true) return {}
+  if (there === undefined && nodes !== 1) return { witness: 'n2' }
+  const reason =
+    there === undefined
+      ? '--witness needs three replicas: omit --nodes'
+      : 'this cluster has no witness: remove it with clean, or specify another --dir'
+  throw new LedgerError('BAD_CONFIG', reason)
 }
 
 function parseNodes(text: string): number {

@@ -14,6 +14,7 @@ import {
   type ClusterLayout,
   type ClusterProcess,
   clusterProcesses,
+  dataBrokers,
   HOST,
   readClusterOptions,
 } from './layout.ts'
@@ -71,9 +72,10 @@ export async function startCluster(
 async function startServers(layout: ClusterLayout, output: Output): Promise<void> {
   output.step(`name server on ${HOST}:${layout.nameServer.port}`)
   await startListening(layout.nameServer)
-  const count = layout.brokers.length
+  const count = dataBrokers(layout).length
+  const witness = layout.witness === undefined ? '' : ' and a witness'
   const groups = layout.groups === 1 ? 'one broker group' : `${layout.groups} broker groups`
-  output.step(`${count === 1 ? 'one broker' : `${count} brokers`} in ${groups}`)
+  output.step(`${count === 1 ? 'one broker' : `${count} brokers`}${witness} in ${groups}`)
   const known = await startBrokers(layout, layout.brokers, (now) => isComplete(layout, now))
   await ensureSampleTopic(layout, leaderOf(known), output)
 }
@@ -107,7 +109,11 @@ export async function startOne(layout: ClusterLayout, member: ClusterProcess): P
     return false
   }
   const address = `${HOST}:${member.port}`
-  await startBrokers(layout, [member], (known) => known.has(address))
+  await startBrokers(
+    layout,
+    [member],
+    (known) => member.id === layout.witness || known.has(address),
+  )
   return true
 }
 
@@ -196,7 +202,7 @@ function notReady(
   known: Registrations,
   waiting: readonly ClusterProcess[],
 ): LedgerError {
-  const missing = layout.brokers.filter(({ port }) => !known.has(`${HOST}:${port}`))
+  const missing = dataBrokers(layout).filter(({ port }) => !known.has(`${HOST}:${port}`))
   const names = missing.map(({ id }) => id).join(', ')
   const problems = [
     ...(names === '' ? [] : [`${names} did not register with the name server`]),

@@ -50,6 +50,7 @@ export class LegacyLogAgreement {
     this.#broker = broker
     const { selfId, members } = settings.ledger
     this.#others = members
+      .filter(({ witness }) => !witness)
       .map(({ id }) => id)
       .filter((id) => id !== selfId && !settings.withoutIds.includes(id))
     this.#copy = new LegacyLogCopy(settings.paths, (done, total) => {
@@ -116,6 +117,7 @@ export class LegacyLogAgreement {
         port,
         peers: members,
         joins: joins === true,
+        program: 'broker',
         tls,
         log: (level, line, event) => {
           if (level !== 'info') this.#broker.log(level, line, event)
@@ -132,6 +134,7 @@ export class LegacyLogAgreement {
 
   /** If the connection is lost before the response, the request is retried after reconnecting. */
   async #queryPeer(id: string): Promise<void> {
+    if (this.#settings.ledger.members.some((one) => one.id === id && one.witness)) return
     if (!this.#hub.oldLogs(id)) {
       logEvent(
         this.#broker.log,

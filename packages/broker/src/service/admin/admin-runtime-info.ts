@@ -6,6 +6,7 @@
  */
 
 import { releaseText } from '@ringledger/base'
+import { copiesOf } from '@ringledger/engine/membership-steps'
 import { memberAt } from '@ringledger/engine/settings'
 import {
   jsonBody,
@@ -21,6 +22,7 @@ import { isPlain } from '../../settings/node-settings.ts'
 import { formatPeers } from '../../settings/peers.ts'
 import { diskUsageOf } from '../../shared/disk-state.ts'
 import type { Needs } from '../context/context.ts'
+import type { RoleView } from '../context/role.ts'
 import type { AnyHandler, SlicedHandler, Steps } from '../context/sliced-requests.ts'
 import { loaded } from '../context/sliced-requests.ts'
 import { groupsWithConsumers, mixedSubscriptions } from '../groups/mixed-subscriptions.ts'
@@ -271,11 +273,26 @@ function membership({
       dLegerSelfId: settings.dLegerSelfId,
       dLegerPeers: formatPeers(role.members.map(({ id, address }) => memberAt(id, address))),
       dLegerLearners: learners.map(({ id }) => id).join(';'),
+      ...witnesses(role.members, role),
     }
   }
   const shown = new Map(liveSettings.entries())
   const { dLegerSelfId = '', dLegerPeers = '' } = Object.fromEntries(shown)
-  return { dLegerSelfId, dLegerPeers }
+  return { dLegerSelfId, dLegerPeers, ...witnesses(settings.peers, role) }
+}
+
+function witnesses(
+  replicas: readonly { readonly id: string; readonly witness?: true }[],
+  { serving, progress = [] }: RoleView,
+): Table {
+  const ids = replicas.filter(({ witness }) => witness).map(({ id }) => id)
+  if (ids.length === 0) return {}
+  const reported = serving ? progress.filter(({ witness }) => witness) : []
+  const states = {
+    raftWitnesses: JSON.stringify(reported),
+    raftDataCopies: String(copiesOf(progress)),
+  }
+  return { dLegerWitnesses: ids.join(';'), ...(reported.length > 0 && states) }
 }
 
 function durationText(seconds: number): string {

@@ -17,6 +17,8 @@ export interface RoleView {
   readonly leaderlessSinceMs?: number | undefined
   /** Empty while the membership is the one in the configuration file. */
   readonly members: readonly ReplicaView[]
+  /** On a leader with witnesses: the replicas as they were at most half a second ago. */
+  readonly progress?: readonly ReplicaView[]
   /** Undefined in plain mode, and until there is something to report. */
   readonly standing?: ReplicaStanding | undefined
 }
@@ -30,6 +32,7 @@ export class RoleState implements RoleView {
   changedMs: number = Number.NEGATIVE_INFINITY
   leaderlessSinceMs: number | undefined
   members: readonly ReplicaView[] = []
+  progress: readonly ReplicaView[] = []
   standing: ReplicaStanding | undefined
   /** Where the leader's own first entry ends. */
   barrierEnd = 0

@@ -69,8 +69,11 @@ function changeIn({ ext }: BrokerRequest): MembershipChange {
   const { change: kind, id = '', address = '' } = ext
   const problem = checkNodeId(id)
   if (problem !== undefined) throw new RequestError(ResponseCode.INVALID_PARAMETER, problem)
-  if (kind === 'promote' || kind === 'remove') return { kind, id }
-  if (kind === 'add' && /^\S+:\d{1,5}$/.test(address)) return { kind, id, address }
+  if (kind === 'promote') return { kind, id }
+  if (kind === 'remove') return { kind, id, ...(ext.force === 'true' && { force: true }) }
+  if (kind === 'add' && /^\S+:\d{1,5}$/.test(address)) {
+    return { kind, id, address, ...(ext.witness === 'true' && { witness: true }) }
+  }
   const text = 'change must be add (with address=host:port), promote or remove'
   throw new RequestError(ResponseCode.INVALID_PARAMETER, text)
 }

@@ -3,8 +3,10 @@
  * consumer caches its route for up to 30 s, so id 0 may still point to a stopped replica.
  * Invariant: the suggested id leads to a running replica, whichever route the consumer has.
  */
+
 import { PullSysFlag } from '@ringledger/protocol'
 import { followerBrokerId, isAlone } from '../../settings/node-settings.ts'
+import { dataReplicas } from '../../settings/peers.ts'
 import type { Needs } from '../context/context.ts'
 import { mayHaveOldRoute } from '../context/role.ts'
 import type { CheckedPull } from './pull-request.ts'
@@ -46,7 +48,7 @@ export function brokerIdWhenLeaderless(
   sysFlag: number,
   { settings, role, clock }: Context,
 ): number {
-  const peers = role.members.length > 0 ? role.members : settings.peers
+  const peers = servingReplicas({ settings, role })
   const others = peers.filter(({ id }) => id !== settings.dLegerSelfId)
   const isKnownAsLeader = (sysFlag & PullSysFlag.COMMIT_OFFSET) !== 0
   const ids = [
@@ -61,10 +63,14 @@ export function brokerIdWhenLeaderless(
 /** The broker id to suggest when this replica is about to close its connections. */
 export function brokerIdWhenDraining(sysFlag: number, { settings, role, clock }: Context): number {
   const { dLegerSelfId } = settings
-  const peers = role.members.length > 0 ? role.members : settings.peers
+  const peers = servingReplicas({ settings, role })
   const isKnownAsLeader = (sysFlag & PullSysFlag.COMMIT_OFFSET) !== 0
   if (!isKnownAsLeader && !mayHaveOldRoute(role, clock.monotonicMs())) return LEADER
   const other = peers.find(({ id }) => id !== dLegerSelfId)?.id ?? dLegerSelfId
   const isLed = role.leaderId !== '' && role.leaderId !== dLegerSelfId
   return followerBrokerId(isLed ? role.leaderId : other)
+}
+
+function servingReplicas({ settings, role }: Pick<Context, 'settings' | 'role'>): { id: string }[] {
+  return role.members.length > 0 ? dataReplicas(role.members) : dataReplicas(settings.peers)
 }

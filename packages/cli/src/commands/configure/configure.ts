@@ -3,11 +3,12 @@
  * get the same files. Invariants: the cluster has authentication from its first start unless the
  * operator passes `--open`, and only their owner can read the files with secrets.
  */
+
 import { randomBytes } from 'node:crypto'
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { isIP, isIPv6 } from 'node:net'
 import { join, resolve } from 'node:path'
-import { LedgerError } from '@ringledger/base'
+import { LedgerError, witnessProblem } from '@ringledger/base'
 import { canonicalHost, formatHostPort, formatProperties } from '@ringledger/base/internal'
 import { parsePeers } from '@ringledger/broker/settings'
 import type { Command } from 'commander'
@@ -36,6 +37,8 @@ export interface ConfigureOptions extends PlanOptions {
   readonly cluster: string
   readonly nameServers?: readonly string[]
   readonly open?: boolean
+  /** Replica ids or hosts. */
+  readonly witness?: readonly string[]
   readonly interface?: string
 }
 
@@ -61,6 +64,11 @@ export function configureCommand(command: Command): Command {
       'network interface for the floating IP (default: detected on this host)',
     )
     .option('--load-balancer <host>', 'a load balancer as the group address; writes haproxy.cfg')
+    .option(
+      '--witness <id,...>',
+      'make these witnesses, such as n2 for the third host (docs/operate/witness.md)',
+      (text) => text.split(','),
+    )
     .option('--name-servers <host...>', 'hosts of the name servers (default: the broker hosts)')
     .option('--open', 'disable authentication: everybody who reaches the ports has all permissions')
 }
@@ -110,6 +118,7 @@ export function serverFiles(
   const admin = { name: 'admin', secret: newSecret() }
   const users = open ? [] : userSettings(admin)
   const isOnly = groups.length === 1
+  const witnessIds = witnessIdsOf(servers, options)
   const files = new Map<string, string>()
   for (const group of groups) {
     const settings = formatProperties([
@@ -117,6 +126,7 @@ export function serverFiles(
       ['brokerName', group.name],
       ['namesrvAddr', nameServers],
       ['dLegerPeers', peersOf(servers, group)],
+      ...(witnessIds.length > 0 ? [['dLegerWitnesses', witnessIds.join(';')] as const] : []),
       ['foundingWaitMs', '-1'],
       ['cleanFileForciblyEnable', 'false'],
       ['storePathRootDir', join(DATA, isOnly ? 'store' : `store-${group.name}`)],
@@ -157,6 +167,22 @@ function peersOf(servers: readonly string[], { peerPort }: BrokerGroupPlan): str
   return peers
 }
 
+function witnessIdsOf(servers: readonly string[], { witness = [] }: ConfigureOptions): string[] {
+  const ids = servers.map((_, at) => `n${at}`)
+  const chosen = witness.map((name) => {
+    const id = ids.includes(name) ? name : ids[servers.indexOf(canonicalHost(name))]
+    if (id !== undefined) return id
+    throw new LedgerError(
+      'BAD_CONFIG',
+      `--witness ${name} is neither one of the hosts nor of ${ids.join(', ')}`,
+    )
+  })
+  const witnessIds = ids.filter((id) => chosen.includes(id))
+  const problem = witnessProblem(ids.length, witnessIds.length)
+  if (problem !== '') throw new LedgerError('BAD_CONFIG', `--witness: ${problem}`)
+  return witnessIds
+}
+
 function portSettings(group: BrokerGroupPlan, isOnly: boolean): Settings {
   const settings: Settings = isOnly ? [] : [['listenPort', String(group.listenPort)]]
   if (group.groupHost === undefined) return settings
@@ -179,26 +205,29 @@ function loadBalancerSettings(host: string | undefined): string {
 function groupAddressFiles(
   servers: readonly string[],
   groups: readonly BrokerGroupPlan[],
-  { floatingIp, loadBalancer, interface: device }: ConfigureOptions,
+  options: ConfigureOptions,
 ): [string, string][] {
+  const { floatingIp, loadBalancer, interface: device } = options
   if (floatingIp !== undefined) return [['keepalived.conf', keepalivedConfig(groups, device)]]
   if (device !== undefined) throw new LedgerError('BAD_CONFIG', '--interface needs --floating-ip')
   if (loadBalancer === undefined) return []
   const proxyFrom = isIP(loadBalancer) === 0 ? undefined : loadBalancer
-  return [['haproxy.cfg', haproxyConfig(groups, servers, proxyFrom)]]
+  return [
+    ['haproxy.cfg', haproxyConfig(groups, servers, proxyFrom, witnessIdsOf(servers, options))],
+  ]
 }
 
 /** What is left to do for the group address, or what a failover costs without one. */
 function failoverAdvice(
   servers: readonly string[],
   groups: readonly BrokerGroupPlan[],
-  { floatingIp, loadBalancer }: ConfigureOptions,
+  { floatingIp, loadBalancer, witness }: ConfigureOptions,
 ): string {
   const page = 'docs/operate/three-servers.md'
   if (floatingIp !== undefined) {
     return (
       'Clients need the floating IP: run keepalived with keepalived.conf on every host ' +
-      `(${page}).\n`
+      `${witness === undefined ? '' : "except a witness's "}(${page}).\n`
     )
   }
   if (loadBalancer !== undefined) {

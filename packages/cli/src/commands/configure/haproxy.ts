@@ -35,6 +35,7 @@ export function haproxyConfig(
   groups: readonly BrokerGroupPlan[],
   servers: readonly string[],
   proxyFrom: string | undefined,
+  witnessIds: readonly string[] = [],
 ): string {
   const resolverOf = (host: string): string =>
     isIP(host) === 0 ? ' resolvers hosts init-addr libc,none' : ''
@@ -52,9 +53,10 @@ export function haproxyConfig(
       '# A follower gets no new connections, but keeps those that it forwards to the leader.',
       'option httpchk GET /-/leader?follower=404',
       'http-check disable-on-404',
-      ...servers.map(
-        (host, at) =>
-          `server n${at} ${formatHostPort({ host, port: groupPort })} ${options}${resolverOf(host)}`,
+      ...servers.flatMap((host, at) =>
+        witnessIds.includes(`n${at}`)
+          ? []
+          : `server n${at} ${formatHostPort({ host, port: groupPort })} ${options}${resolverOf(host)}`,
       ),
     ]
     return `\n${lines.join('\n  ')}\n`

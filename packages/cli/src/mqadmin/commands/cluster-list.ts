@@ -2,6 +2,7 @@
 
 import type { Cell } from '@ringledger/base'
 import type { AdminCommand } from '../command.ts'
+import { durationText, numberText } from '../doctor/facts.ts'
 import { promptlyKnownBrokers } from '../known-brokers.ts'
 import { compare, listedBrokers } from '../queries.ts'
 import { isLearner, replicaName } from '../replica-names.ts'
@@ -12,6 +13,7 @@ import {
   type ReplicaState,
 } from '../replica-states.ts'
 import { columns, type Section, type View } from '../view.ts'
+import { witnessesIn, witnessState } from '../witnesses.ts'
 
 interface Options {
   readonly clusterName?: string
@@ -58,7 +60,9 @@ export const clusterList: AdminCommand<Options> = {
     }))
     return viewOf(
       routed,
-      moreStats === true ? [dayTable(routed)] : [loadTable(routed), ...leaderNotes(routed)],
+      moreStats === true
+        ? [dayTable(routed)]
+        : [loadTable(routed), ...witnessTable(routed), ...leaderNotes(routed)],
     )
   },
 }
@@ -153,6 +157,28 @@ function loadTable(states: readonly Row[]): Section {
     ),
     empty: NO_BROKER,
   }
+}
+
+function witnessTable(states: readonly Row[]): Section[] {
+  const rows = states.flatMap(({ broker, runtime }) =>
+    witnessesIn(runtime).map((witness): Cell[] => {
+      const { id, address, disk } = witness
+      const free = disk && `${numberText(disk.freeBytes / 1024 ** 2)} MiB`
+      const fullIn =
+        disk && (disk.fullInMs < 0 ? 'not growing' : durationText(disk.fullInMs / 1000))
+      return [broker, id, address, witnessState(witness), free, fullIn, runtime?.raftDataCopies]
+    }),
+  )
+  const names = columns(
+    'Broker',
+    'Witness',
+    'Address',
+    'State',
+    '>Free',
+    'Full in',
+    '>Copies of older messages',
+  )
+  return rows.length === 0 ? [] : [{ kind: 'table', columns: names, rows, empty: '' }]
 }
 
 function dayTable(states: readonly ReplicaState[]): Section {

@@ -1,4 +1,5 @@
 /** doctor: checks the health of a cluster, and prints each problem with its remedy. */
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, count, separated } from '../command.ts'
@@ -40,6 +41,7 @@ import {
   findUnregisteredBrokers,
 } from '../doctor/name-server-findings.ts'
 import { findCorruption, findFullDisks } from '../doctor/store-findings.ts'
+import { findWitnessProblems } from '../doctor/witness-findings.ts'
 import { ExitCode, NoNameServerError } from '../errors.ts'
 import type { TextSink, View } from '../view.ts'
 
@@ -52,6 +54,7 @@ const CHECKS: readonly Check[] = [
   findMissingLeaders,
   findDeadGroupAddresses,
   findMissingReplicas,
+  findWitnessProblems,
   findFullDisks,
   findCorruption,
   findHistoryProblems,

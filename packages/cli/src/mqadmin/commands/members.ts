@@ -28,6 +28,7 @@ interface GroupOptions {
 interface MemberOptions extends GroupOptions {
   readonly memberId: string
   readonly memberAddress: string
+  readonly witness?: true
 }
 
 const WHICH_GROUP: readonly OptionSpec[] = [
@@ -50,29 +51,43 @@ const ADDRESS: OptionSpec = {
   },
 }
 
+const WITNESS: OptionSpec = {
+  flags: '--witness',
+  description: 'the new replica is a witness; it must be in its own dLegerWitnesses',
+}
+
 export const addMember: AdminCommand<MemberOptions & { readonly learner?: boolean }> = {
   name: 'addMember',
   summary: 'Add a replica to a running broker group. Start it with joinsGroup=true.',
   options: [
     memberId('-i, --memberId <id>', 'its dLegerSelfId, such as n3'),
     ADDRESS,
+    WITNESS,
     { flags: '--learner', description: 'keep it as a learner, without a vote' },
     ...WHICH_GROUP,
   ],
   example: 'addMember -i n3 -m 10.0.0.4:40911',
   run: (admin, options, progress) => {
-    const { memberId: id, memberAddress: address, learner = false } = options
-    return change(admin, options, { kind: 'add', id, address, learns: learner }, progress)
+    const learns = options.learner === true
+    return change(admin, options, { kind: 'add', ...placeOf(options), learns }, progress)
   },
 }
 
-export const removeMember: AdminCommand<GroupOptions & { readonly memberId: string }> = {
+export const removeMember: AdminCommand<
+  GroupOptions & { readonly memberId: string; readonly force?: true }
+> = {
   name: 'removeMember',
   summary: 'Remove a replica from a running broker group. A leader transfers leadership first.',
-  options: [memberId('-i, --memberId <id>', 'its dLegerSelfId, such as n2'), ...WHICH_GROUP],
+  options: [
+    memberId('-i, --memberId <id>', 'its dLegerSelfId, such as n2'),
+    { flags: '--force', description: 'even if only one data replica remains beside the witness' },
+    ...WHICH_GROUP,
+  ],
   example: 'removeMember -i n2',
-  run: (admin, options, progress) =>
-    change(admin, options, { kind: 'remove', id: options.memberId }, progress),
+  run: (admin, options, progress) => {
+    const { memberId: id, force } = options
+    return change(admin, options, { kind: 'remove', id, ...(force && { force }) }, progress)
+  },
 }
 
 export const replaceMember: AdminCommand<MemberOptions & { readonly oldId: string }> = {
@@ -85,13 +100,18 @@ export const replaceMember: AdminCommand<MemberOptions & { readonly oldId: strin
       'dLegerSelfId of the new replica; start it with joinsGroup=true',
     ),
     ADDRESS,
+    WITNESS,
     ...WHICH_GROUP,
   ],
   example: 'replaceMember -o n2 -i n3 -m 10.0.0.4:40911',
   run: (admin, options, progress) => {
-    const { oldId, memberId: id, memberAddress: address } = options
-    return change(admin, options, { kind: 'replace', id: oldId, by: { id, address } }, progress)
+    const goal = { kind: 'replace', id: options.oldId, by: placeOf(options) } as const
+    return change(admin, options, goal, progress)
   },
+}
+
+function placeOf({ memberId: id, memberAddress: address, witness }: MemberOptions) {
+  return { id, address, ...(witness && { witness }) }
 }
 
 function memberId(flags: string, description: string): OptionSpec {
@@ -139,8 +159,9 @@ function viewOf(view: RaftGroupView | undefined): View {
       {
         kind: 'table',
         columns: columns('Replica', 'Address', 'Role', '>Bytes behind'),
-        rows: members.map(({ id, address, votes, connected, behindBytes }) => {
-          const part = id === view?.leaderId ? 'leader' : votes ? 'follower' : 'learner'
+        rows: members.map(({ id, address, votes, connected, behindBytes, witness }) => {
+          const voter = witness ? 'witness' : 'follower'
+          const part = id === view?.leaderId ? 'leader' : votes ? voter : 'learner'
           return [id, address, connected ? part : `${part}, not connected`, behindBytes]
         }),
         empty: 'done; the broker group is electing a leader',

@@ -1,7 +1,9 @@
 /** Findings about a broker group's replicas: down, lagging, clock skew, or differing settings. */
+
 import { shellWord } from '@ringledger/base/internal'
 import { isLearner, peersIn, replicaName } from '../replica-names.ts'
 import { NOT_LISTED } from '../replica-states.ts'
+import { witnessesIn, witnessIdsIn } from '../witnesses.ts'
 import {
   byBroker,
   type ClusterFacts,
@@ -30,6 +32,11 @@ export function findMissingReplicas({ nodes }: ClusterFacts): Finding[] {
     const isVoter = ([id]: readonly [string, string]): boolean => !isLearner(id, dLegerLearners)
     if (peers.size <= 1) return silentBrokers(members)
     const alive = new Set(members.flatMap((node) => (node.runtime ? [memberId(node)] : [])))
+    const witnessIds = witnessIdsIn(groupOf(members))
+    const witnesses = members.flatMap(({ runtime }) => witnessesIn(runtime))
+    // Only a leader knows whether a witness runs.
+    for (const id of witnessIds)
+      if (witnesses.find((one) => one.id === id)?.connected !== false) alive.add(id)
     const isJoining = (id: string): boolean => members.some(({ joining }) => joining?.has(id))
     const missing = [...peers].filter(([id]) => !alive.has(id) && !isJoining(id))
     if (missing.length === 0) return []
@@ -39,7 +46,8 @@ export function findMissingReplicas({ nodes }: ClusterFacts): Finding[] {
     const verb =
       missing.length === 1 ? 'is down, one replica' : `are down, ${word(missing.length)} replicas`
     const then =
-      spare < 0
+      spare < 0 ||
+      (witnessIds.length > 0 && !members.some(({ id, runtime }) => id === 0 && runtime))
         ? 'writes are unavailable'
         : spare === 0
           ? 'the next failure stops writes'
@@ -85,23 +93,25 @@ export function withoutRemovedReplicas(nodes: readonly NodeFacts[]): NodeFacts[]
 /** A replica that has lost its disk starts with the membership in its broker.conf. */
 export function findOutdatedPeers({ nodes }: ClusterFacts): Finding[] {
   return [...byBroker(nodes)].flatMap(([broker, members]) => {
-    const { dLegerPeers = '', dLegerLearners } = groupOf(members)
+    const { dLegerPeers = '', dLegerLearners, dLegerWitnesses = '' } = groupOf(members)
     if (dLegerLearners === undefined) return []
-    const now = sorted(dLegerPeers)
+    const now = sorted({ dLegerPeers, dLegerWitnesses })
     const outdated = members.filter(({ config }) => {
-      return config?.dLegerPeers !== undefined && sorted(config.dLegerPeers) !== now
+      return config?.dLegerPeers !== undefined && sorted(config) !== now
     })
+    const hasWitness =
+      dLegerWitnesses !== '' || outdated.some(({ config }) => config?.dLegerWitnesses)
     if (outdated.length === 0) return []
     return {
       kind: 'peersOutdated',
       problem: `${broker}: the membership has changed, and dLegerPeers is outdated in broker.conf of ${outdated.map(memberId).join(', ')}`,
-      advice: `before the next start, set: dLegerPeers=${dLegerPeers}`,
+      advice: `before the next start, set: dLegerPeers=${dLegerPeers}${hasWitness ? ` and dLegerWitnesses=${dLegerWitnesses}` : ''}`,
     }
   })
 }
 
-function sorted(dLegerPeers: string): string {
-  return [...peersIn(dLegerPeers)].flat().sort().join(';')
+function sorted(values: Values): string {
+  return [...peersIn(values.dLegerPeers), witnessIdsIn(values)].flat().sort().join(';')
 }
 
 function silentBrokers(members: readonly NodeFacts[]): Finding[] {
@@ -205,7 +215,7 @@ export function findDifferentSettings({ nodes }: ClusterFacts): Finding[] {
     const keys = new Set(configured.flatMap(({ config }) => Object.keys(config ?? {})))
     const hasChanged = groupOf(members).dLegerLearners !== undefined
     return [...keys].sort().flatMap((key) => {
-      if (OWN_SETTING.test(key) || (hasChanged && key === 'dLegerPeers')) return []
+      if (OWN_SETTING.test(key) || (hasChanged && /^dLeger(Peers|Witnesses)$/.test(key))) return []
       const byValue = Map.groupBy(configured, ({ config }) => config?.[key])
       if (byValue.size < 2 || byValue.has(undefined)) return []
       const parts = [...byValue].map(

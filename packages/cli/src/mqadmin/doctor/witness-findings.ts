@@ -1,0 +1,30 @@
+/** Findings about a broker group with a witness: a missing copy, and the witness's disk. */
+import { witnessesIn } from '../witnesses.ts'
+import { type ClusterFacts, durationText, type Finding, numberText } from './facts.ts'
+
+export function findWitnessProblems({ nodes }: ClusterFacts): Finding[] {
+  return nodes.flatMap(({ broker, runtime }) => {
+    const findings: Finding[] = []
+    if (runtime?.raftDataCopies === '1') {
+      findings.push({
+        kind: 'oneCopy',
+        problem: `${broker}: older messages have one copy, on ${runtime.dLegerSelfId}; the witness has only the newest`,
+        advice: 'restart or replace the missing data replica, and wait until it has caught up',
+      })
+    }
+    for (const { id, disk, connected } of witnessesIn(runtime)) {
+      if (!connected || disk === undefined || (disk.fullInMs < 0 && disk.freeBytes > 0)) continue
+      const when =
+        disk.freeBytes === 0
+          ? 'is full: sends are rejected while a data replica is missing'
+          : `will be full in about ${durationText(disk.fullInMs / 1000)} (${numberText(disk.freeBytes / 1024 ** 2)} MiB left), and sends will then be rejected`
+      findings.push({
+        kind: 'witnessDisk',
+        problem: `${broker}: the disk of the witness ${id} ${when}`,
+        advice:
+          'restart the missing data replica, also with an empty store, or add space. As a last resort: mqadmin removeMember --force',
+      })
+    }
+    return findings
+  })
+}

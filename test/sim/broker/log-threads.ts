@@ -1,0 +1,73 @@
+/** What a broker and a witness have in common: the I/O thread, and the core thread's peer links. */
+import type { PeerMessage } from '@ringledger/consensus'
+import type { LedgerHub, LedgerShared } from '@ringledger/engine/internal'
+import { type FakeDisk, IoAgent, type LogStore, openStore, type Recovered } from '@ringledger/io'
+import type { PeerHubHandlers } from '@ringledger/network'
+import { LogArena } from 'sharedarraybuffer-ringbuffer'
+import { ledgerSettingsOf } from '../../../packages/broker/src/settings/ledger-settings.ts'
+import type { NodeSettings } from '../../../packages/broker/src/settings/node-settings.ts'
+import { SLOT_MS } from '../scheduler.ts'
+import { SimBell } from './bell.ts'
+import type { ReplicaEnvironment } from './environment.ts'
+import type { Host, Thread } from './event-loop.ts'
+
+interface LogHost {
+  readonly world: ReplicaEnvironment
+  readonly number: number
+  readonly host: Host
+  readonly disk: FakeDisk
+  readonly slowDiskMs: number
+  onLog(level: string, line: string): void
+}
+
+export interface Linked {
+  /** Set while peers can connect. */
+  handlers: PeerHubHandlers<PeerMessage> | undefined
+  readonly threads: { readonly core: Thread }
+}
+
+export function startIo(
+  node: LogHost,
+  settings: NodeSettings,
+  { arena, ioPort: port, coreBell: coreDoorbell }: LedgerShared,
+  thread: Thread,
+): { store: LogStore; agent: IoAgent; recovered: Recovered } {
+  const { loop, random } = node.world
+  const { store, recovered } = openStore(ledgerSettingsOf(settings).store, node.disk)
+  const clock = loop.clockOf(node.host)
+  const agent = new IoAgent({ store, port, arena: new LogArena(arena), coreDoorbell, clock })
+  const bell = new SimBell(port.doorbell, loop, thread)
+  bell.delayMs = () => (random() < 0.5 ? 0 : SLOT_MS + node.slowDiskMs)
+  bell.repeat(() => {
+    if (agent.closed) thread.isDead = true
+    else if (!agent.duty()) bell.wait(agent.sleepMs, agent.hasWork)
+  })
+  for (const line of recovered.report) node.onLog('info', line)
+  return { store, agent, recovered }
+}
+
+export function hubOf(
+  { world, number }: LogHost,
+  process: Linked,
+  handlers: PeerHubHandlers<PeerMessage>,
+): LedgerHub {
+  const { network } = world
+  const { core } = process.threads
+  const peer = (id = ''): number => Number(id.slice(1))
+  return {
+    port: 1,
+    listen: async () => {
+      process.handlers = handlers
+    },
+    close: async () => {
+      process.handlers = undefined
+      network.nodeGone(number, false)
+    },
+    send: (to, message, pieces) => !core.isDead && network.send(number, peer(to), message, pieces),
+    queuedBytes: (id) => network.queuedBytes(number, peer(id)),
+    unflushedPosition: (id) => network.unflushedPosition(number, peer(id)),
+    drop: (id) => {
+      if (!core.isDead) network.drop(number, peer(id))
+    },
+  }
+}
