@@ -2,7 +2,7 @@
 # and containers reach this machine, not 127.0.0.1:
 #   HOST_IP=192.168.1.10 docker compose -f deploy/docker/compose.yaml up
 # Clients then use the name server $HOST_IP:9876. A Prometheus in this file finds metrics at broker-0:5557, broker-1:5557
-# and broker-2:5557.
+# and broker-2:5557. WITNESS=n2 makes broker-2 a witness.
 name: ringledger
 
 x-broker: &broker
@@ -39,55 +39,58 @@ services:
 
   broker-0:
     <<: *broker
-    command:
-      - mqbroker
-      - brokerName=broker-a
-      - dLegerPeers=n0-broker-0:40911;n1-broker-1:40911;n2-broker-2:40911
-      - foundingWaitMs=-1
-      - dLegerSelfId=n0
-      - brokerIP1=${HOST_IP:?is the address of this machine}
-      - listenPort=10911
-      - groupAddress=${HOST_IP}:10901
-      - groupListenPort=10901
-      - namesrvAddr=namesrv:9876
-      - storePathRootDir=/data
-      - metricsPromExporterHost=0.0.0.0
+    command: >-
+      mqbroker
+      brokerName=broker-a
+      "dLegerPeers=n0-broker-0:40911;n1-broker-1:40911;n2-broker-2:40911"
+      ${WITNESS:+dLegerWitnesses=$WITNESS}
+      foundingWaitMs=-1
+      dLegerSelfId=n0
+      brokerIP1=${HOST_IP:?is the address of this machine}
+      listenPort=10911
+      groupAddress=${HOST_IP}:10901
+      groupListenPort=10901
+      namesrvAddr=namesrv:9876
+      storePathRootDir=/data
+      metricsPromExporterHost=0.0.0.0
     ports: ["10911:10911"]
     volumes: ["broker-0:/data"]
 
   broker-1:
     <<: *broker
-    command:
-      - mqbroker
-      - brokerName=broker-a
-      - dLegerPeers=n0-broker-0:40911;n1-broker-1:40911;n2-broker-2:40911
-      - foundingWaitMs=-1
-      - dLegerSelfId=n1
-      - brokerIP1=${HOST_IP:?is the address of this machine}
-      - listenPort=10921
-      - groupAddress=${HOST_IP}:10901
-      - groupListenPort=10901
-      - namesrvAddr=namesrv:9876
-      - storePathRootDir=/data
-      - metricsPromExporterHost=0.0.0.0
+    command: >-
+      mqbroker
+      brokerName=broker-a
+      "dLegerPeers=n0-broker-0:40911;n1-broker-1:40911;n2-broker-2:40911"
+      ${WITNESS:+dLegerWitnesses=$WITNESS}
+      foundingWaitMs=-1
+      dLegerSelfId=n1
+      brokerIP1=${HOST_IP:?is the address of this machine}
+      listenPort=10921
+      groupAddress=${HOST_IP}:10901
+      groupListenPort=10901
+      namesrvAddr=namesrv:9876
+      storePathRootDir=/data
+      metricsPromExporterHost=0.0.0.0
     ports: ["10921:10921"]
     volumes: ["broker-1:/data"]
 
   broker-2:
     <<: *broker
-    command:
-      - mqbroker
-      - brokerName=broker-a
-      - dLegerPeers=n0-broker-0:40911;n1-broker-1:40911;n2-broker-2:40911
-      - foundingWaitMs=-1
-      - dLegerSelfId=n2
-      - brokerIP1=${HOST_IP:?is the address of this machine}
-      - listenPort=10931
-      - groupAddress=${HOST_IP}:10901
-      - groupListenPort=10901
-      - namesrvAddr=namesrv:9876
-      - storePathRootDir=/data
-      - metricsPromExporterHost=0.0.0.0
+    command: >-
+      mqbroker
+      brokerName=broker-a
+      "dLegerPeers=n0-broker-0:40911;n1-broker-1:40911;n2-broker-2:40911"
+      ${WITNESS:+dLegerWitnesses=$WITNESS}
+      foundingWaitMs=-1
+      dLegerSelfId=n2
+      brokerIP1=${HOST_IP:?is the address of this machine}
+      listenPort=10931
+      groupAddress=${HOST_IP}:10901
+      groupListenPort=10901
+      namesrvAddr=namesrv:9876
+      storePathRootDir=/data
+      metricsPromExporterHost=0.0.0.0
     ports: ["10931:10931"]
     volumes: ["broker-2:/data"]
 

@@ -11,7 +11,8 @@ image:
 clusterName: DefaultCluster
 
 # One StatefulSet each. broker-a has the name of the release, any other RELEASE-NAME. Each takes:
-#   replicas       1, 3 or 5; default 3
+#   replicas       1, 3 or 5; default 3. With a witness, 2 or 4
+#   witness        true adds a witness (docs/operate/witness.md), in the StatefulSet NAME-witness
 #   settings       like broker.settings, for this broker group
 #   externalHost   see external
 #   backupClaim    instead of backup.claim
@@ -41,6 +42,19 @@ broker:
   # true: never put two replicas of a broker group into one topology domain.
   requireSpread: false
   topologyKey: kubernetes.io/hostname
+  podAnnotations: {}
+  nodeSelector: {}
+  tolerations: []
+
+# For the broker groups that have one. Place it at a third site with nodeSelector.
+witness:
+  # It holds everything that is written while a data replica is down.
+  storage:
+    size: 20Gi
+    className: ""
+  resources:
+    requests: { cpu: 250m, memory: 256Mi }
+    limits: { memory: 512Mi }
   podAnnotations: {}
   nodeSelector: {}
   tolerations: []

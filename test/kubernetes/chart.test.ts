@@ -62,6 +62,27 @@ describe('the chart', { skip: missingTools('helm') }, () => {
     assert.equal(find('PodDisruptionBudget', 'mq-broker-b').spec.minAvailable, 3)
   })
 
+  test('gives a witness its own size and place, and counts it for the majority', async () => {
+    const find = render({
+      brokerGroups: { 'broker-a': { replicas: 2, witness: true } },
+      witness: { storage: { size: '5Gi' }, nodeSelector: { site: 'third' } },
+      objectStore: { bucket: 'b', existingSecret: 's3' },
+    })
+    const path = join(directory, 'witness.conf')
+    writeFileSync(path, atob(find('Secret', 'mq').data['broker.conf']))
+    const printed = await runCommand('bin/mqbroker', ['-c', path, 'dLegerSelfId=n9', '-p'])
+    assert.deepEqual([printed.code, printed.stderr], [0, ''])
+    assert.match(printed.stdout, /^dLegerWitnesses=n9$/m)
+    const { template, volumeClaimTemplates } = find('StatefulSet', 'mq-witness').spec
+    assert.equal(volumeClaimTemplates[0].spec.resources.requests.storage, '5Gi')
+    assert.deepEqual(template.spec.nodeSelector, { site: 'third' })
+    assert.equal(template.spec.containers[0].envFrom, undefined)
+    assert.notDeepEqual(find('Service', 'mq-group').spec.selector, template.metadata.labels)
+    const { minAvailable, selector } = find('PodDisruptionBudget', 'mq').spec
+    assert.deepEqual([minAvailable, selector.matchExpressions[0].values], [2, ['mq', 'mq-witness']])
+    assert.deepEqual(find('NetworkPolicy', 'mq').spec.ingress[1].from, [{ podSelector: selector }])
+  })
+
   test('lets a full disk reject sends in a new release, unless the values say otherwise', () => {
     const ruleOf = (settings, ...flags) => {
       const { data } = render({ broker: { settings } }, ...flags)('Secret', 'mq')
@@ -160,6 +181,7 @@ describe('the chart', { skip: missingTools('helm') }, () => {
     for (const [values, reason] of [
       [{ replica: 3 }, /replica/],
       [{ brokerGroups: { 'broker-a': { replicas: 2 } } }, /replicas/],
+      [{ brokerGroups: { 'broker-a': { replicas: 1, witness: true } } }, /one copy/],
       [{ brokerGroups: { 'broker-a': null } }, /at least one/],
       [{ brokerGroups: { namesrv: { replicas: 3 } } }, /collides/],
       [{ broker: { settings: { storePathRootDir: '/x' } } }, /storePathRootDir/],

@@ -128,6 +128,18 @@ async function replicas(release: Release): Promise<void> {
   assert.equal(await membersOf(release), 3)
 }
 
+async function witness(release: Release): Promise<void> {
+  const heading = 'A witness'
+  release.setValuesOf(heading)
+  await release.follow(heading, 1)
+  await replacing(release, "pods -l 'app in (ringledger, ringledger-witness)'", async () => {
+    await release.follow('Updates')
+    await release.follow(heading, 0)
+  })
+  assert.equal(await membersOf(release), 2)
+  assert.match(await release.admin('mqadmin clusterList'), /n9 .* voting .* 2$/m)
+}
+
 /** What was acknowledged from `first` on and until the end of `action` may be lost. */
 async function givingUp(release: Release, first: number, action: () => Promise<unknown>) {
   await replacing(release, BROKERS, action)
@@ -247,6 +259,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   'lost-majority': { run: lostMajority },
   replicas: { run: replicas },
   'broker-group': { run: brokerGroup },
+  witness: { install: installChart, run: witness },
   upgrade: { install: installOlderRelease, run: upgrade },
   'manifest-replicas': { install: installManifest, run: manifestReplicas },
   'manifest-restore': { install: installManifest, run: manifestRestore },

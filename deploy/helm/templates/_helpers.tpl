@@ -4,12 +4,10 @@
 {{- $common := deepCopy .Values.broker.settings }}
 {{- $store := .Values.objectStore | default dict }}
 {{- if $store.bucket }}
-{{- $_ := merge $common (dict
-  "objectStoreBucket" $store.bucket
-  "objectStorePrefix" $store.prefix
-  "objectStoreEndpoint" $store.endpoint
-  "objectStoreRegion" $store.region
-  "objectStorePathStyle" (toString $store.pathStyle)) }}
+{{- /* The broker warns about an empty value. */}}
+{{- range $key, $value := pick $store "bucket" "prefix" "endpoint" "region" "pathStyle" }}
+{{- with toString $value }}{{ $_ := merge $common (dict (print "objectStore" (title $key)) .) }}{{ end }}
+{{- end }}
 {{- end }}
 {{- range $name, $own := .Values.brokerGroups }}
 {{- if not (kindIs "invalid" $own) }}
@@ -20,6 +18,7 @@
   "set" $set
   "file" (ternary "broker.conf" (printf "%s.conf" $name) $isFirst)
   "replicas" ($own.replicas | default 3)
+  "witnessSet" ($own.witness | default false | ternary (printf "%s-witness" $set) "")
   "settings" (mergeOverwrite (deepCopy $common) ($own.settings | default dict))
   "externalHost" ($own.externalHost | default "")
   "backupClaim" ($own.backupClaim | default $.Values.backup.claim)
@@ -27,6 +26,15 @@
 {{- end }}
 {{- end }}
 {{- toJson $groups }}
+{{- end }}
+
+{{/* Selects the pods of a broker group, with its witness. Takes the broker group. */}}
+{{- define "ringledger.selector" -}}
+{{- if .witnessSet -}}
+matchExpressions: [{ key: app, operator: In, values: [{{ .set }}, {{ .witnessSet }}] }]
+{{- else -}}
+matchLabels: { app: {{ .set }} }
+{{- end }}
 {{- end }}
 
 {{- define "ringledger.nameServers" -}}

@@ -1,11 +1,13 @@
-{{- /* The pod template of a broker group. Takes a list of the root and the broker group. */}}
+{{- /* The pod template of a broker group. Takes a list of the root, whether it is the witness's, and the broker group. */}}
 {{- define "ringledger.brokerTemplate" }}
 {{- $root := first . }}
 {{- $role := list $root "broker" }}
+{{- $isWitness := index . 1 }}
 {{- $values := $root.Values.broker }}
+{{- if $isWitness }}{{ $values = merge (pick $values "requireSpread" "topologyKey") $root.Values.witness }}{{ end }}
 {{- with last . }}
     metadata:
-      labels: { app: {{ .set }} }
+      labels: { app: {{ ternary .witnessSet .set $isWitness }} }
       annotations:
         {{- $annotations := dict "prometheus.io/scrape" "true" "prometheus.io/port" "5557" }}
         {{- if not $root.Values.existingSecret }}
@@ -15,7 +17,8 @@
         {{- mergeOverwrite $annotations $values.podAnnotations | toYaml | nindent 8 }}
     spec:
       {{- include "ringledger.pod" (list $root $values) | nindent 6 }}
-      {{- with ($root.Values.objectStore).serviceAccountName }}
+      {{- $store := $isWitness | ternary dict ($root.Values.objectStore | default dict) }}
+      {{- with $store.serviceAccountName }}
       serviceAccountName: {{ quote . }}
       {{- end }}
       # The preStop hook, 15 s, and stopGraceMs.
@@ -26,7 +29,7 @@
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: {{ $values.topologyKey }}
               labelSelector:
-                matchLabels: { app: {{ .set }} }
+                {{ include "ringledger.selector" . }}
           {{- else }}
           # Two replicas on one node fail together, but a pod that cannot be scheduled has failed already.
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -34,7 +37,7 @@
               podAffinityTerm:
                 topologyKey: {{ $values.topologyKey }}
                 labelSelector:
-                  matchLabels: { app: {{ .set }} }
+                  {{ include "ringledger.selector" . }}
           {{- end }}
       containers:
         - name: broker
@@ -58,12 +61,14 @@
             - name: POD_IP
               valueFrom: { fieldRef: { fieldPath: status.podIP } }
             {{- end }}
-          {{- with ($root.Values.objectStore).existingSecret }}
+          {{- with $store.existingSecret }}
           envFrom: [{ secretRef: { name: {{ quote . }} } }]
           {{- end }}
           ports:
+            {{- if not $isWitness }}
             - { name: clients, containerPort: 10911 }
             - { name: group, containerPort: 10901 }
+            {{- end }}
             - { name: members, containerPort: 40911 }
             - { name: metrics, containerPort: 5557 }
           # The Service sends new connections to a terminating pod until every node has seen the change.
@@ -93,11 +98,22 @@
 {{- end }}
 {{- end }}
 
-{{- $values := .Values.broker }}
+{{- /* Takes the values of a storage. */}}
+{{- define "ringledger.claimTemplates" -}}
+volumeClaimTemplates:
+  - metadata: { name: data }
+    spec:
+      accessModes: [ReadWriteOnce]
+      {{- with .className }}
+      storageClassName: {{ quote . }}
+      {{- end }}
+      resources: { requests: { storage: {{ .size }} } }
+{{- end }}
+
 {{- range include "ringledger.groups" . | fromJsonArray }}
-{{- $template := include "ringledger.brokerTemplate" (list $ .) }}
+{{- $template := include "ringledger.brokerTemplate" (list $ false .) }}
 {{- if not .inMaintenance }}
-{{- include "ringledger.checkRestart" (dict "root" $ "set" .set "template" $template "replicas" .replicas "needsMajority" true) }}
+{{- include "ringledger.checkRestart" (dict "root" $ "set" .set "template" $template "replicas" .replicas "needsMajority" true "witnessSet" .witnessSet) }}
 {{- end }}
 ---
 apiVersion: v1
@@ -143,14 +159,38 @@ spec:
     matchLabels: { app: {{ .set }} }
   template:
     {{- $template }}
-  volumeClaimTemplates:
-    - metadata: { name: data }
-      spec:
-        accessModes: [ReadWriteOnce]
-        {{- with $values.storage.className }}
-        storageClassName: {{ quote . }}
-        {{- end }}
-        resources: { requests: { storage: {{ $values.storage.size }} } }
+  {{- include "ringledger.claimTemplates" $.Values.broker.storage | nindent 2 }}
+{{- if .witnessSet }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .witnessSet }}
+  labels: { app: {{ .set }} }
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app: {{ .witnessSet }} }
+  ports:
+    - { name: members, port: 40911 }
+    - { name: metrics, port: 5557 }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ .witnessSet }}
+spec:
+  serviceName: {{ .witnessSet }}
+  replicas: {{ ternary 0 1 .inMaintenance }}
+  podManagementPolicy: Parallel
+  # Two StatefulSets would update at the same time, and leave one replica of three.
+  updateStrategy: { type: OnDelete }
+  selector:
+    matchLabels: { app: {{ .witnessSet }} }
+  template:
+    {{- include "ringledger.brokerTemplate" (list $ true .) }}
+  {{- include "ringledger.claimTemplates" $.Values.witness.storage | nindent 2 }}
+{{- end }}
 {{- if gt (int .replicas) 1 }}
 ---
 # Writes need a majority of the replicas.
@@ -159,9 +199,9 @@ kind: PodDisruptionBudget
 metadata:
   name: {{ .set }}
 spec:
-  minAvailable: {{ add1 (div (int .replicas) 2) }}
+  minAvailable: {{ add1 (div (add .replicas (empty .witnessSet | ternary 0 1)) 2) }}
   selector:
-    matchLabels: { app: {{ .set }} }
+    {{ include "ringledger.selector" . }}
 {{- end }}
 {{- if $.Values.networkPolicy.enabled }}
 ---
@@ -172,7 +212,7 @@ metadata:
   name: {{ .set }}
 spec:
   podSelector:
-    matchLabels: { app: {{ .set }} }
+    {{ include "ringledger.selector" . }}
   policyTypes: [Ingress]
   ingress:
     - ports:
@@ -185,6 +225,6 @@ spec:
         - { port: 40911 }
       from:
         - podSelector:
-            matchLabels: { app: {{ .set }} }
+            {{ include "ringledger.selector" . }}
 {{- end }}
 {{- end }}

@@ -17,8 +17,17 @@
 {{- if gt (len .set) 45 }}
 {{- fail (printf "%s is too long for the names of its pods and jobs: use at most 45 characters" .set) }}
 {{- end }}
-{{- if regexMatch "^(namesrv|console|group|external|credentials|user)$|-(group|external)$" .name }}
+{{- if regexMatch "^(namesrv|console|group|external|credentials|user|witness)$|-(group|external|witness)$" .name }}
 {{- fail (printf "brokerGroups.%s collides with another object of the chart: choose another name" .name) }}
+{{- end }}
+{{- if and (eq (mod .replicas 2) 0) (not .witnessSet) }}
+{{- fail (printf "brokerGroups.%s.replicas=%d tolerates no more failures than one replica fewer: add a replica, or set witness=true" .name (int .replicas)) }}
+{{- end }}
+{{- if and .witnessSet (eq (int .replicas) 1) }}
+{{- fail (printf "brokerGroups.%s needs 2 or 4 replicas beside its witness: older messages would have one copy" .name) }}
+{{- end }}
+{{- if gt (len .witnessSet) 52 }}
+{{- fail (printf "%s is too long for the name of its pod: use at most 52 characters" .witnessSet) }}
 {{- end }}
 {{- if and $.Values.existingSecret .settings }}
 {{- fail (printf "settings have no effect with existingSecret: put them into its %s" .file) }}

@@ -36,6 +36,9 @@ data:
   {{- range $at := until (int .replicas) }}
   {{- $peers = append $peers (printf "n%d-%s-%d.%s:40911" $at $group.set $at $group.set) }}
   {{- end }}
+  {{- with .witnessSet }}
+  {{- $peers = append $peers (printf "n9-%s-0.%s:40911" . .) }}
+  {{- end }}
   {{- $own := dict
     "brokerClusterName" $.Values.clusterName
     "brokerName" .name
@@ -44,6 +47,9 @@ data:
     "foundingWaitMs" -1
     "storePathRootDir" "/data"
     "authorizationEnabled" $.Values.auth.enabled }}
+  {{- if .witnessSet }}
+  {{- $_ := set $own "dLegerWitnesses" "n9" }}
+  {{- end }}
   {{- if $rejects }}
   {{- $_ := set $own "cleanFileForciblyEnable" false }}
   {{- end }}

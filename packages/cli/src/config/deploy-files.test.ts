@@ -12,7 +12,7 @@ function readDeployed(path: string): string {
 }
 
 /** Members of the group, which must all accept the settings without a warning. */
-function checkGroup(configs: readonly string[]): void {
+function checkGroup(configs: readonly string[], witnesses: readonly string[]): void {
   const members = configs.map((text) => {
     const { settings, warnings } = readBrokerConfig(
       { path: 'broker.conf', ...parseProperties(Buffer.from(text)) },
@@ -28,18 +28,27 @@ function checkGroup(configs: readonly string[]): void {
   for (const { peers, nameServers, groupAddress } of members) {
     assert.equal(groupAddress, '192.168.1.10:10901')
     assert.equal(peers.length, 3)
+    assert.deepEqual(
+      peers.filter(({ witness }) => witness).map(({ id }) => id),
+      witnesses,
+    )
     assert.ok(nameServers.length > 0)
   }
 }
 
 test('the brokers of the compose file start with its settings', () => {
-  const commands = readDeployed('docker/compose.yaml').split('- mqbroker\n').slice(1)
-  checkGroup(
-    commands.map((text) => {
-      const settings = [...text.matchAll(/^ {6}- (\w+=.*)$/gm)].map(([, setting]) => setting)
-      return `${settings.join('\n').replace(/\$\{HOST_IP.*\}/g, '192.168.1.10')}\n`
-    }),
-  )
+  const commands = readDeployed('docker/compose.yaml').split(' mqbroker\n').slice(1)
+  for (const witnesses of [[], ['n2']]) {
+    const configs = commands.map((text) => {
+      const expanded = text
+        .replace(/\$\{HOST_IP.*\}/g, '192.168.1.10')
+        .replace(/\$\{WITNESS:\+(.*)\$WITNESS\}/, witnesses.length > 0 ? `$1${witnesses}` : '')
+      return [...expanded.matchAll(/^ {6}"?(\w+=[^"\n]*)/gm)]
+        .map(([, line]) => `${line}\n`)
+        .join('')
+    })
+    checkGroup(configs, witnesses)
+  }
 })
 
 test('the HAProxy of the compose file has the timeouts and probes that configure writes', () => {
