@@ -328,6 +328,7 @@ export class Cluster {
         brokerName: name,
         dLegerGroup: name,
         dLegerPeers: peers.join(';'),
+        ...this.#witnessesKnownTo(index, nodes),
         dLegerSelfId: id,
         storePathRootDir: join(this.directory, `${id}-${name}`),
         ...settings,

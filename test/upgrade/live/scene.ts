@@ -56,6 +56,8 @@ export interface SceneOptions {
   /** A second broker group, of RingLedger, serves some of the same topics. */
   readonly hasNeighbor?: boolean
   readonly hasApacheNameServer?: boolean
+  /** The third replica is a witness. */
+  readonly hasWitness?: boolean
   /** A path at which runs with the same options share Apache's filled store. */
   readonly filledStore?: string | undefined
   /** A directory that gets a copy of the stores and logs, whatever the outcome. */
@@ -122,6 +124,7 @@ export class Scene {
     const cluster = await Cluster.start({
       nodes: 3,
       later: ['n0', 'n1', 'n2'],
+      witnesses: options.hasWitness ? ['n2'] : [],
       settings: {
         ...{ ...settings, ...(options.isPatient && STEADY_LEADER), ...options.settings },
         ...(isApaches && { namesrvAddr: `127.0.0.1:${port}` }),
@@ -156,6 +159,10 @@ export class Scene {
     return this.#old
   }
 
+  get #standbyIds(): readonly string[] {
+    return this.cluster.ids.slice(0, this.options.hasWitness ? 2 : 3)
+  }
+
   /** One run of `mqadmin migrate`. Its code is null if it was killed. */
   async migrate(...more: string[]): Promise<Outcome> {
     const { refreshMs, isPatient, hasUsers, rate, say } = this.options
@@ -163,7 +170,7 @@ export class Scene {
       MQADMIN,
       'migrate',
       '-s',
-      this.cluster.ids.map((id) => this.#relayOf(id)).join(','),
+      this.#standbyIds.map((id) => this.#relayOf(id)).join(','),
     ]
     if (refreshMs !== undefined) args.push('--wait', String(Math.ceil((4 * refreshMs) / 1_000)))
     if (isPatient) args.push('--hold-limit', '50000')
@@ -216,7 +223,7 @@ export class Scene {
   /** Resolves with the leader's status, or after the seal with any. */
   whenIn(phase: StandbyStatus['phase']): Promise<StandbyStatus> {
     const look = async (): Promise<StandbyStatus | undefined> => {
-      const all = await Promise.all(this.cluster.ids.map((id) => this.status(id)))
+      const all = await Promise.all(this.#standbyIds.map((id) => this.status(id)))
       // A poll can miss the short switch.
       const isPast = (one: StandbyStatus): boolean => ['sealed', 'finished'].includes(one.phase)
       return all.find((one) => one.leads && one.phase === phase) ?? all.find(isPast)
@@ -316,7 +323,7 @@ export class Scene {
     const { hasUsers = false, hasExpired = false, hasNeighbor } = this.options
     const { cluster, nameServer, tally } = this
     const { directory } = cluster
-    for (const id of cluster.ids) {
+    for (const id of this.#standbyIds) {
       appendFileSync(join(directory, `${id}.conf`), `migrationPort=${cluster.groupPortOf(id)}\n`)
     }
     say?.(`starting the old broker group (${source}, ${version})`)
@@ -334,7 +341,8 @@ export class Scene {
     const grpcKinds = this.options.hasProxy ? await this.#startGrpcLoad() : []
     say?.('starting the applications, and three replicas that stand by')
     const kinds = [...this.#startLoads(), ...grpcKinds]
-    await Promise.all(cluster.ids.map((id) => this.#boot(id)))
+    if (this.options.hasWitness) cluster.boot('n2').catch(() => {})
+    await Promise.all(this.#standbyIds.map((id) => this.#boot(id)))
     const works = (kind: string): boolean =>
       (source === 'fake' ? tally.acknowledged(kind) : tally.delivered(kind)) > 10
     await eventually(async () => kinds.every(works) || undefined, { what: `messages of ${kinds}` })
@@ -444,7 +452,7 @@ export class Scene {
 
   /** After the seal no status says who leads, but the leader held the requests. */
   async #relayInUse(otherwise: string): Promise<string> {
-    const all = await Promise.all(this.cluster.ids.map((id) => this.status(id)))
+    const all = await Promise.all(this.#standbyIds.map((id) => this.status(id)))
     return all.find(({ relayedClients }) => relayedClients > 0)?.id ?? otherwise
   }
 

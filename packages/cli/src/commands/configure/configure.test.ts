@@ -15,7 +15,7 @@ import { loadBrokerConfig } from '../../config/broker-config.ts'
 import { loadBrokerGroupConfigs } from '../../config/broker-group-configs.ts'
 import { systemEnvironment } from '../../config/environment.ts'
 import { loadNameServerConfig } from '../../config/name-server-config.ts'
-import { runConfigure } from './configure.ts'
+import { runConfigure, serverFiles } from './configure.ts'
 
 const SERVERS = ['10.0.0.11', '10.0.0.12', '10.0.0.13']
 const PODS = ['ringledger-0', 'ringledger-1', 'ringledger-2']
@@ -108,6 +108,22 @@ function groupsIn(dir: string) {
     return settings
   })
 }
+
+test('a witness is no preferred leader, and gets no connections from the load balancer', (context) => {
+  const options = { groups: 3, witness: [SERVERS[2]], loadBalancer: '10.0.0.10' }
+  const { dir } = configure(context, SERVERS, options)
+  for (const { dLegerWitnesses, preferredLeaderIds } of groupsIn(dir)) {
+    assert.equal(dLegerWitnesses, 'n2')
+    assert.match(preferredLeaderIds.join(), /^n[01]$/)
+  }
+  assert.doesNotMatch(readFileSync(join(dir, 'haproxy.cfg'), 'utf8'), /server n2/)
+})
+
+test('witnesses that leave one copy, or are no servers, are rejected', () => {
+  const filesWith = (witness) => serverFiles(SERVERS, [], { cluster: 'C', witness })
+  assert.throws(() => filesWith(['n1', 'n2']), /no second copy/)
+  assert.throws(() => filesWith(['n3']), /neither one of the hosts/)
+})
 
 test('three broker groups fit into one process, and prefer different leaders', (context) => {
   const names = {

@@ -27,6 +27,7 @@ import {
   findUnregisteredBrokers,
 } from './name-server-findings.ts'
 import { findCorruption, findFullDisks } from './store-findings.ts'
+import { findWitnessProblems } from './witness-findings.ts'
 
 const MIB = 1024 ** 2
 const PEERS = 'n0-10.0.0.1:40911;n1-10.0.0.2:40911;n2-10.0.0.3:40911'
@@ -347,4 +348,23 @@ test('consumer groups at another limit', () => {
   assert.deepEqual(problems(findConsumerLimits(facts({ nodes }))), [
     'A has reached a limit at broker-a: its subscriptions to new lite topics are rejected',
   ])
+})
+
+test('a witness: whether it runs, the copies of older messages, and its disk', () => {
+  const of = (witness, copies: number): string[] => {
+    const raftWitnesses = JSON.stringify([{ id: 'n2', votes: true, connected: true, ...witness }])
+    const config = { dLegerWitnesses: 'n2' }
+    const runtime = { raftWitnesses, raftDataCopies: String(copies), dLegerSelfId: 'n0' }
+    const nodes = [member(0, runtime, config), member(1, {}, config)].slice(0, copies)
+    return problems(
+      [findMissingReplicas, findWitnessProblems].flatMap((find) => find(facts({ nodes }))),
+    )
+  }
+  assert.deepEqual(of({ disk: { freeBytes: MIB, fullInMs: -1 } }, 2), [])
+  assert.match(of({ connected: false }, 2).join(), /n2.* is down.*the next failure stops writes/)
+  const [down, copies, disk] = of({ disk: { freeBytes: 600 * MIB, fullInMs: 600_000 } }, 1)
+  assert.match(down, /n1.* is down/)
+  assert.match(copies, /older messages have one copy, on n0/)
+  assert.match(disk, /witness n2 will be full in about 10 min.*600 MiB left/)
+  assert.match(of({ disk: { freeBytes: 0, fullInMs: 0 } }, 1).at(-1), /is full: sends are rejected/)
 })

@@ -27,6 +27,7 @@ interface ApplyArguments {
   readonly peers: string
   readonly self: string
   readonly preferredLeader?: string
+  readonly witness?: string
   readonly write?: boolean
   readonly json?: boolean
 }
@@ -70,6 +71,7 @@ export function addApply(upgrade: Command, io: AdminIo, exit: (code: number) => 
       '--preferred-leader <ids>',
       'preferredLeaderId: the replica that leads whenever possible',
     )
+    .option('--witness <ids>', 'dLegerWitnesses: the peers that keep only the newest messages')
     .option('--write', 'write the file and keep a backup of the old one')
     .option('--json', 'print one JSON document')
     .description('Convert the configuration of a Master or Slave into that of a Raft replica.')
@@ -104,15 +106,20 @@ function apply(
   }
 }
 
-function groupKeys({ group, peers, self, preferredLeader }: ApplyArguments): BrokerGroupKeys {
+function groupKeys({
+  group,
+  peers,
+  self,
+  preferredLeader,
+  witness,
+}: ApplyArguments): BrokerGroupKeys {
   const members = parsePeers(peers)
   if (typeof members === 'string') throw new UsageError(`option --peers: ${members}`)
   if (!members.some(({ id }) => id === self)) {
     const ids = members.map(({ id }) => id).join(', ')
     throw new UsageError(`option --self: ${self} is not one of the peers (${ids})`)
   }
-  const keys = { group, peers: formatPeers(members), self }
-  return preferredLeader === undefined ? keys : { ...keys, preferredLeader }
+  return { group, peers: formatPeers(members), self, preferredLeader, witness }
 }
 
 /**

@@ -65,6 +65,13 @@ test('apply shows the difference, and writes nothing without --write', async () 
   assert.equal(readFileSync(path, 'utf8'), MASTER)
 })
 
+test('apply names the witness, and rejects one that is no peer or leaves one copy', async () => {
+  const withWitness = (ids) => apply(file(MASTER), ...GROUP, '--witness', ids)
+  assert.match((await withWitness('n2')).out, /^\+dLegerWitnesses=n2$/m)
+  assert.match((await withWitness('n7')).err, /n7 is not in dLegerPeers/)
+  assert.match((await withWitness('n1;n2')).err, /no second copy/)
+})
+
 test('apply --write keeps the mode and other lines of the file, and a copy of the old file', async () => {
   const path = file(MASTER)
   chmodSync(path, 0o600)

@@ -7,12 +7,13 @@
 import { parseProperties } from '@ringledger/base/internal'
 import { createTwoFilesPatch, OMIT_HEADERS } from 'diff/lib/patch/create.js'
 
-/** The values of `dLegerGroup`, `dLegerPeers`, `dLegerSelfId` and `preferredLeaderId`. */
+/** The values of `dLegerGroup`, `dLegerPeers`, `dLegerSelfId` and two optional settings. */
 export interface BrokerGroupKeys {
   readonly group: string
   readonly peers: string
   readonly self: string
-  readonly preferredLeader?: string
+  readonly preferredLeader?: string | undefined
+  readonly witness?: string | undefined
 }
 
 /**
@@ -57,6 +58,7 @@ export function withBrokerGroup(text: string, keys: BrokerGroupKeys): string {
     ['dLegerSelfId', keys.self],
   ])
   if (keys.preferredLeader !== undefined) wanted.set('preferredLeaderId', keys.preferredLeader)
+  if (keys.witness !== undefined) wanted.set('dLegerWitnesses', keys.witness)
   const newline = text.includes('\r\n') ? '\r\n' : '\n'
   const lines = text.split(/\r\n|\n|\r/)
   const { entries } = parseProperties(Buffer.from(text))
