@@ -297,7 +297,10 @@ tests:
     input_series:
       - { series: 'ringledger_data_copies{node_id="a"}', values: 2x5 1x30 }
       - { series: 'ringledger_witness_free_bytes{node_id="a", peer="n2"}', values: 1000x35 }
-      - { series: 'ringledger_witness_full_seconds{node_id="a", peer="n2"}', values: _x5 20000x10 9000x20 }
+      - {
+          series: 'ringledger_witness_full_seconds{node_id="a", peer="n2"}',
+          values: _x5 20000x10 9000x20,
+        }
     alert_rule_test:
       - { alertname: BrokerOneCopy, eval_time: 5m }
       - { alertname: BrokerWitnessDiskFilling, eval_time: 14m }
