@@ -14,6 +14,8 @@ export interface Limit {
 
 /** Seeds from here on have several broker groups; the odd ones add and remove them. */
 export const FIRST_CLUSTER_SEED = 1_000_000
+/** After this time a consumer group has changed between pull and POP. */
+export const SWITCHED_AFTER_MS = 1_500
 const KIB = 1024
 const MIB = 1024 * KIB
 const HOUR_MS = 3_600_000
@@ -109,7 +111,7 @@ export const HISTORY_LIMITS: readonly Limit[] = [
 
 /** Only the sequences of the model draw these. */
 export const MODEL_LIMITS: readonly Limit[] = [
-  limit('service/groups/recent-readers.ts', 'SWITCHED_AFTER_MS', 1_500),
+  limit('service/groups/recent-readers.ts', 'SWITCHED_AFTER_MS', SWITCHED_AFTER_MS),
 ]
 const OPTIONAL_LIMITS = [...HISTORY_LIMITS, ...MODEL_LIMITS]
 

@@ -128,6 +128,12 @@ export class Model {
     }
   }
 
+  /** Retries that are moved to the other kind of consumer "may arrive twice". */
+  onRetriesMoved(name: string): void {
+    const group = this.groups.get(name)
+    if (group?.debts.values().some(({ place }) => place === 'retry')) group.isExact = false
+  }
+
   onAcknowledged(message: Message): void {
     const attributes = this.topics.get(message.topic)?.attributes
     message.hasHistory = attributes?.['tiered.retention.time'] !== undefined

@@ -34,11 +34,13 @@ interface OpenTransaction {
 
 export class Producer {
   readonly #cluster: Cluster
+  readonly #sites: readonly Site[]
   readonly #client: Client
   readonly #open: OpenTransaction[] = []
   #count = 0
 
-  constructor(cluster: Cluster) {
+  constructor(cluster: Cluster, sites: readonly Site[]) {
+    this.#sites = sites
     this.#cluster = cluster
     this.#client = new Client(cluster, 'producer', APPLICATION)
   }
@@ -118,16 +120,20 @@ export class Producer {
   /** The broker chooses the queue, like a client from a route that may be some seconds old. */
   async #sendGrpc(site: Site, topic: string, draft: Draft): Promise<void> {
     // Another broker group would substitute for one without the topic.
-    const config = site.model.topics.get(topic)
-    if (config === undefined) return
-    const queues = Math.max(config.readQueueNums, config.writeQueueNums)
+    if (!site.model.topics.has(topic)) return
+    const other = this.#sites.find((one) => one !== site)
+    const countBefore = other && (await site.countOf(topic))
     const systemProperties = { messageId: draft.body, tag: draft.properties.TAGS }
     const body = Buffer.from(draft.body)
     const messages = [{ topic: { name: topic }, systemProperties, body }]
     const request = framed('SendMessageRequest', { messages })
     const { address } = site.broker
     const [response] = await this.#client.call(address, 'SendMessage', request, 'Response')
-    if (response?.status.code === GrpcCode.OK) await this.#acknowledge(site, topic, draft, queues)
+    if (response?.status.code !== GrpcCode.OK) return
+    // In an old route, its own queues may not be writable yet.
+    const owner = other && countBefore === (await site.countOf(topic)) ? other : site
+    const { readQueueNums = 0, writeQueueNums = 0 } = owner.model.topics.get(topic) ?? {}
+    await this.#acknowledge(owner, topic, draft, Math.max(readQueueNums, writeQueueNums))
   }
 
   async #sendByCommand(site: Site, topic: string, queueId: number, draft: Draft): Promise<void> {

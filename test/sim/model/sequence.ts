@@ -48,7 +48,7 @@ class Sequence {
     this.#isConfigured = setup.has('configured')
     this.#cluster = cluster
     this.#sites = cluster.brokers.map((broker) => new Site(cluster, broker))
-    this.#producer = new Producer(cluster)
+    this.#producer = new Producer(cluster, this.#sites)
     this.#operator = new Operator(cluster, this.#sites, this.#services)
     this.#audit = new Audit(this.#sites, this.#services, (line) => this.#step(new Step(line)))
   }

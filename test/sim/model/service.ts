@@ -2,6 +2,7 @@
  * The application behind one consumer group. It consumes with one kind of client at a time, and
  * behaves as RocketMQ's clients of that kind do.
  */
+
 import {
   formatProperties,
   RequestCode,
@@ -13,6 +14,7 @@ import { poppedIn } from '../../../packages/broker/src/service/pop/pop-client-fa
 import { FilterType, framed } from '../../../packages/broker/src/shared/grpc/schema.ts'
 import { GrpcCode } from '../../../packages/broker/src/shared/grpc/status.ts'
 import type { Request } from '../broker/client.ts'
+import { SWITCHED_AFTER_MS } from '../broker/limits.ts'
 import { LITE_TOPICS } from '../broker/producers.ts'
 import { APPLICATION } from '../broker/settings.ts'
 import { ensure } from '../failure.ts'
@@ -57,6 +59,8 @@ export class Service {
   readonly #client: Client
   /** By broker group, topic and queue id. A restart loses them, unless it broadcasts. */
   readonly #offsets = new Map<string, number>()
+  /** With the same keys. */
+  readonly #pulledAtMs = new Map<string, number>()
 
   constructor(cluster: Cluster, group: string) {
     this.#cluster = cluster
@@ -138,6 +142,7 @@ export class Service {
     let offset = this.#offsets.get(key) ?? (await this.#startOffset(site, queue))
     for (let round = 0, continues = true; continues; round++) {
       ensure(round < MAX_REQUESTS, `${this.group} never reaches the end of ${key}`)
+      if (isRetryTopic) this.#noteRetryPull(site, key)
       const { code, ext, body } = await this.#ask(site, {
         code: this.kind === 'litePull' ? RequestCode.LITE_PULL_MESSAGE : RequestCode.PULL_MESSAGE,
         ext: {
@@ -163,6 +168,14 @@ export class Service {
       const commit = { ...queue, commitOffset: offset }
       await this.#ask(site, { code: RequestCode.UPDATE_CONSUMER_OFFSET, ext: commit })
     }
+  }
+
+  /** A POP consumer that pulls on from its own offset after a pause misses that retries moved. */
+  #noteRetryPull({ model }: Site, key: string): void {
+    const { nowMs } = this.#cluster.loop
+    const pauseMs = this.#offsets.has(key) ? nowMs - (this.#pulledAtMs.get(key) ?? nowMs) : 0
+    if (this.kind === 'pop' && pauseMs >= SWITCHED_AFTER_MS) model.onRetriesMoved(this.group)
+    this.#pulledAtMs.set(key, nowMs)
   }
 
   async #startOffset(site: Site, ext: NonNullable<Request['ext']>): Promise<number> {

@@ -63,6 +63,15 @@ export class Site {
     return config
   }
 
+  /** How many messages the topic has ever had in its queues. */
+  async countOf(topic: string): Promise<number> {
+    const request = { code: RequestCode.GET_TOPIC_STATS_INFO, ext: { topic } }
+    const { body } = await this.admin.ask(this.broker.address, request)
+    // The keys of the table are objects, which is no JSON.
+    const offsets = `${body}`.matchAll(/"maxOffset":(\d+)/g)
+    return offsets.reduce((sum, [, offset]) => sum + Number(offset), 0)
+  }
+
   async readDeadLetters(): Promise<void> {
     for (const { name, debts } of this.model.groups.values()) {
       if (!debts.values().some(({ failures }) => failures > 0)) continue
