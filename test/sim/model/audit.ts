@@ -104,7 +104,10 @@ export class Audit {
   #leavesRetries({ group: name, kind }: Service): boolean {
     if (kind !== 'grpc') return kind === 'litePull'
     return this.#groups().some(([{ model }, group]) => {
-      const retries = group.debts.values().filter(({ place }) => place === 'retry')
+      // An unacknowledged pop may have become a retry before its topic was deleted.
+      const retries = group.debts
+        .values()
+        .filter(({ place, message }) => place === 'retry' || message.isDeleted)
       return group.name === name && retries.some((debt) => model.mayBeStranded(group, debt))
     })
   }
