@@ -304,16 +304,17 @@ export class Model {
       if (message.topic !== topic || message.isDeleted) continue
       message.hasHistory = false
       // "An open transaction can still commit to a new topic of that name."
-      if (message.dueMs === Number.POSITIVE_INFINITY) continue
-      message.isDeleted = true
-      message.forbidden = 'is of a deleted topic'
+      message.isDeleted = message.dueMs !== Number.POSITIVE_INFINITY
+      if (message.isDeleted) message.forbidden = 'is of a deleted topic'
       for (const group of this.groups.values()) {
         const debt = group.debts.get(message)
         if (debt === undefined) continue
+        // They are "counted from the consumer group's first offset in the topic".
+        debt.isDoubtful = true
+        if (!message.isDeleted) continue
         if (debt.failures === 0) group.debts.delete(message)
         else group.isExact = false
         debt.exemptions.add(Exemptions.deletedTopic)
-        debt.isDoubtful = true
       }
     }
   }

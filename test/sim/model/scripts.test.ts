@@ -30,10 +30,10 @@ const SCRIPTS = {
   'a POP retry reaches pull consumers once they have a retry queue': `cluster; send T plain;
     mqadmin updateSubGroup -c C -g G -q 0; consume G topic=T as=grpc does=postpone;
     consume G as=pull`,
-  'a gRPC send goes to another broker group while the route is old': `cluster seed=1340939 brokers=2;
-    mqadmin updateTopic -c C -t T -r 4 -w 4; consume G topic=T as=grpc; mqadmin wipeWritePerm -b broker-a;
-    mqadmin updateSubGroup -c C -g G -s false; fillDisk broker=1; mqadmin addWritePerm -b broker-a;
-    send T grpc`,
+  'a gRPC send follows an old route to another broker group': `cluster seed=1340939 brokers=2;
+    mqadmin updateTopic -c C -t T -r 4 -w 4; consume G topic=T as=grpc;
+    mqadmin wipeWritePerm -b broker-a; mqadmin updateSubGroup -c C -g G -s false; fillDisk broker=1;
+    mqadmin addWritePerm -b broker-a; send T grpc`,
 }
 
 for (const [name, script] of Object.entries(SCRIPTS)) {
