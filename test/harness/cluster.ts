@@ -37,7 +37,7 @@ export const STEADY_LEADER: Readonly<Record<string, string>> = { electionTimeout
 
 export interface ClusterOptions {
   /** Those with which the group begins. */
-  readonly nodes: 1 | 3
+  readonly nodes: 1 | 3 | 5
   /** The loopback address of all servers. Default: 127.0.0.1. */
   readonly ip?: '::1'
   /** Further nodes that the test starts and adds to the group. */
@@ -115,8 +115,8 @@ export class Cluster {
     this.#hasNameServer = options.beside === undefined
     this.nameServer = options.beside?.cluster.nameServer ?? `${this.#host}:${basePort}`
     this.groupAddress = `${this.#host}:${basePort + GROUP_PORT_OFFSET}`
-    const { nodes, joining = 0, together = [], witnesses = [] } = options
-    this.#witnesses = witnesses
+    const { nodes, joining = 0, together = [], witnesses, settings } = options
+    this.#witnesses = witnesses ?? settings?.dLegerWitnesses?.split(';') ?? []
     this.#nodes = Array.from({ length: nodes + joining }, (_, index) => ({
       id: `n${index}`,
       address: `${this.#host}:${basePort + (index + 1) * BROKER_PORT_STEP}`,
