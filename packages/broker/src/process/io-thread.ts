@@ -3,16 +3,9 @@
  * it, or a plain log in plain mode. The IO thread that is started here holds the store's lock.
  */
 
-import { join } from 'node:path'
 import type { Worker } from 'node:worker_threads'
-import { type LogSink, logEvent, writeNote } from '@ringledger/base'
-import {
-  type Recovered,
-  rejectPartialRestore,
-  startIoWorker,
-  storeLayout,
-  waitForHolder,
-} from '@ringledger/io'
+import { type LogSink, writeNote } from '@ringledger/base'
+import { type Recovered, startIoWorker } from '@ringledger/io'
 import { type Migrated, type MigrationBroker, migrateStore } from '@ringledger/migration/start'
 import {
   type LegacyLog,
@@ -32,25 +25,6 @@ import { vipPortOf } from '../shared/vip-port.ts'
 import type { BrokerShared } from '../shared/wiring.ts'
 import type { BrokerThreads } from './broker-threads.ts'
 import { WaitingPort } from './waiting-port.ts'
-
-/**
- * Waits while another container may still hold the store.
- * @throws LedgerError BAD_CONFIG if the store is partly restored
- */
-export async function waitForStore(
-  settings: NodeSettings,
-  log: LogSink,
-  tellProgress: TellProgress,
-): Promise<void> {
-  if (!isPlain(settings)) rejectPartialRestore(ledgerSettingsOf(settings).store)
-  const path = isPlain(settings)
-    ? join(settings.storePathRootDir, 'ringledger-lock')
-    : storeLayout(ledgerSettingsOf(settings).store).lockPath
-  await waitForHolder(path, (line) => {
-    logEvent(log, line, 'disk.store_locked', { path })
-    tellProgress('waiting for the store lock')
-  })
-}
 
 /**
  * A start may wait here for `mqadmin migrate`, or for the other replicas and what the local copy

@@ -24,12 +24,12 @@ import type { TellProgress } from '../shared/start-progress.ts'
 import type { CoreNote, WitnessWorkerData } from '../shared/wiring.ts'
 import { BrokerMetrics } from './broker-metrics.ts'
 import { BrokerThreads } from './broker-threads.ts'
-import { waitForStore } from './io-thread.ts'
 import { addWitnessSamples } from './node-samples.ts'
 import type { BrokerStatus, NodeState, RunningBroker } from './node-state.ts'
+import { waitForStore } from './wait-for-store.ts'
 
-/** Enough for what a leader has in flight. Nobody reads a witness's arena, but its disk. */
-const ARENA_BYTES = 32 * 1024 * 1024
+/** Half of it takes what a leader has in flight. Only the I/O thread reads a witness's arena. */
+const ARENA_BYTES = 18 * 1024 * 1024
 
 export class WitnessProcess implements RunningBroker {
   readonly #settings: NodeSettings

@@ -1,5 +1,11 @@
 /** `mqbroker`: runs one replica per configuration file, until a signal stops the process. */
-import { allowRelease, logEvent, sinkOf, steadyHeapGrowth } from '@ringledger/base'
+import {
+  allowRelease,
+  logEvent,
+  releaseStartMemory,
+  sinkOf,
+  steadyHeapGrowth,
+} from '@ringledger/base'
 import { growHeapWithBuffers } from '@ringledger/base/internal'
 import { Option } from 'commander'
 import type { BrokerConfig } from '../config/broker-config.ts'
@@ -67,4 +73,5 @@ async function start(configs: readonly BrokerConfig[], warnings: readonly string
   announce('listening')
   await Promise.all(brokers.map(({ whenServing }) => whenServing))
   announce('serving')
+  releaseStartMemory()
 }

@@ -1,0 +1,673 @@
+/**
+ * Starts a broker from the main thread: shared memory, then the IO thread, the broker thread, the
+ * core thread, and any network workers. The last two open the ports. An unexpected thread exit is
+ * reported as a fatal failure. Invariant: the main thread does no work per message; it registers
+ * the broker and tracks its role.
+ */
+
+import { randomBytes } from 'node:crypto'
+import { flushCompileCache } from 'node:module'
+import type { Worker } from 'node:worker_threads'
+import {
+  type DebugSink,
+  isLogged,
+  LedgerError,
+  type LogSink,
+  logEvent,
+  whenEnded,
+  workerUrl,
+  writeNote,
+} from '@ringledger/base'
+import type { ReplicaView } from '@ringledger/engine/internal'
+import type { Standby } from '@ringledger/migration/start'
+import { Doorbell } from 'sharedarraybuffer-ringbuffer'
+import { mainUtilization } from '../metrics/thread-times.ts'
+import { groupListenPortOf } from '../settings/group-address.ts'
+import { withListenAddresses } from '../settings/listen-addresses.ts'
+import { currentLevel, withSharedLevel } from '../settings/log-level.ts'
+import { isAlone, type NodeSettings } from '../settings/node-settings.ts'
+import type { BrokerGroupChange, ChangeBrokerGroups } from '../shared/broker-group-changes.ts'
+import { updateOwnHost, withSharedHost } from '../shared/own-host.ts'
+import type { TellProgress } from '../shared/start-progress.ts'
+import { withSharedStoreHost } from '../shared/store-host.ts'
+import {
+  type BrokerCommand,
+  type BrokerNote,
+  type BrokerShared,
+  type BrokerWorkerData,
+  type ClientPortCommand,
+  type CoreCommand,
+  type CoreNote,
+  type CoreWorkerData,
+  transferListOf,
+} from '../shared/wiring.ts'
+import { allocateShared } from './allocate-shared.ts'
+import { BrokerMetrics } from './broker-metrics.ts'
+import { BrokerRegistration } from './broker-registration.ts'
+import { BrokerThreads } from './broker-threads.ts'
+import { ClientRouting } from './client-routing.ts'
+import { ClusterView } from './cluster-view.ts'
+import { runMigration, startIoThread } from './io-thread.ts'
+import { NetworkWorkers } from './network-workers.ts'
+import { addNodeSamples } from './node-samples.ts'
+import type { BrokerStatus, NodeState, RunningBroker } from './node-state.ts'
+import { SharedPortClaim } from './shared-port-claim.ts'
+import { finishBackup, startTier } from './start-tier.ts'
+import { waitForStore } from './wait-for-store.ts'
+
+/** Repeated, because a held connection may reach the leader after the first announcement. */
+const ANNOUNCE_STOP_MS = 100
+
+interface Program {
+  /** 1 for the first replica of the process. */
+  readonly place: number
+  readonly tellProgress: TellProgress
+  readonly changeGroups: ChangeBrokerGroups
+  readonly debugLog: DebugSink | undefined
+}
+
+/** How long a failed broker may take to send its last responses. */
+const LAST_RESPONSES_LIMIT_MS = 1_000
+
+export class BrokerProcess implements RunningBroker {
+  readonly whenServing: Promise<void>
+  readonly whenFailed: Promise<never>
+  readonly #settings: NodeSettings
+  readonly #log: LogSink
+  readonly #program: Program
+  readonly #registration: BrokerRegistration
+  readonly #clusterView: ClusterView
+  readonly #metrics: BrokerMetrics | undefined
+  readonly #place: number
+  readonly #threads: BrokerThreads
+  readonly #networkWorkers: NetworkWorkers
+  readonly #clientRouting: ClientRouting
+  readonly #portClaim: SharedPortClaim | undefined
+  /** With `migrationPort`. */
+  #standby: Standby | undefined
+  /** The threads with clients' sockets run. */
+  #hasClientPorts = false
+  /** Clients are reset once in each period without a leader. */
+  #hasResetClients = false
+  #core: Worker | undefined
+  #broker: Worker | undefined
+  #io: Worker | undefined
+  #tier: Worker | undefined
+  #reader: Promise<Worker | undefined> | undefined
+  #onServing: () => void = () => {}
+  #onFailed: (error: Error) => void = () => {}
+  #onTransferred: (() => void) | undefined
+  #onDrained: () => void = () => {}
+  #onElected: () => void = () => {}
+  #brokerBell: Doorbell | undefined
+  #closing = false
+  #failure = ''
+  #diskFull = false
+  #members: readonly ReplicaView[] = []
+  /** Whether the replica is in the membership configuration, as last reported to this thread. */
+  #isMember: boolean
+  #corruptEntries = 0
+  #work = ''
+  #role = 'follower'
+  #term = 0
+  #leaderId = ''
+  #isRecovering = false
+  #followerProblem = ''
+  #deposedMs = Number.NEGATIVE_INFINITY
+  readonly #leftGroupAddress = Promise.withResolvers<void>()
+  #servingTerm = -1
+  #ports = { listen: 0, peer: 0 }
+  readonly #utilization = mainUtilization()
+
+  constructor(settings: NodeSettings, log: LogSink, program: Program) {
+    this.#place = program.place
+    this.#threads = new BrokerThreads(
+      (reason, code) => this.#onThreadFailed(reason, code),
+      this.#place,
+    )
+    this.#isMember = !settings.joinsGroup
+    const isForwardedTo = settings.groupAddress !== '' || settings.migrationPort !== 0
+    this.#settings = {
+      ...withSharedLevel(withSharedStoreHost(withSharedHost(withListenAddresses(settings)))),
+      memberCount: new SharedArrayBuffer(4),
+      ...(isForwardedTo && { forwardingKey: randomBytes(32).toString('hex') }),
+    }
+    this.#log = (level, line, event) => {
+      if (isLogged(level, currentLevel(this.#settings))) log(level, line, event)
+    }
+    this.#program = program
+    this.#networkWorkers = new NetworkWorkers(this.#threads, this.#log)
+    this.#metrics = this.#makeMetrics()
+    this.whenServing = new Promise((resolve) => {
+      this.#onServing = resolve
+    })
+    this.whenFailed = new Promise((_resolve, reject) => {
+      this.#onFailed = reject
+    })
+    this.whenFailed.catch(() => {})
+    const { nameServers, brokerName, access, tls } = settings
+    this.#clusterView = new ClusterView({
+      nameServers,
+      brokerName,
+      credentials: access?.innerCredentials,
+      tls: tls?.client,
+    })
+    this.#registration = new BrokerRegistration({
+      settings: this.#settings,
+      log: this.#log,
+      state: () => this.#state(),
+      mayRegister: () => !this.#closing && this.#isMember && !this.#standby?.isWaiting,
+      tellBroker: (command) => this.#tellBroker(command),
+      onOtherLeader: (address) => this.#onOtherLeader(address),
+    })
+    this.#portClaim = this.#makePortClaim()
+    this.#clientRouting = new ClientRouting({
+      electionTimeoutMs: settings.electionTimeoutMs,
+      publish: (routing, isLeaderless) => {
+        this.#postToClientPorts({ kind: 'routing', routing, isLeaderless })
+        this.#standby?.onRouting(routing)
+      },
+      onLeaderless: (isLeaderless) => this.#onLeaderless(isLeaderless),
+    })
+  }
+
+  #makePortClaim(): SharedPortClaim | undefined {
+    const { bindAddress, groupAddress } = this.#settings
+    const group = groupListenPortOf(this.#settings)
+    if (group?.isShared !== true) return undefined
+    return new SharedPortClaim(bindAddress, group.port, (isBlocked) => {
+      if (isBlocked) {
+        const cause = `another process, probably a paused leader, holds the group address ${groupAddress}`
+        logEvent(
+          this.#log,
+          `${cause}: routes use this replica's own address until it is free`,
+          'network.group_address_busy',
+          { address: groupAddress },
+        )
+      }
+      this.#registration.registrar.useGroupAddress(isBlocked ? '' : groupAddress)
+    })
+  }
+
+  #routeClients(): void {
+    if (!this.#hasClientPorts) return
+    const { role, leaderId, serving } = this.#state()
+    const leads = role === 'leader'
+    this.#portClaim?.update(leads)
+    this.#clientRouting.update({ leaderId, leads, serving, isMember: this.#isMember })
+  }
+
+  #postToClientPorts(command: ClientPortCommand): void {
+    this.#post(this.#core, command)
+    this.#networkWorkers.tell(command)
+  }
+
+  #onLeaderless(isLeaderless: boolean): void {
+    this.#hasResetClients = false
+    if (isLeaderless) this.#log('info', 'no leader is known: redirecting clients to other replicas')
+    this.#tellBroker({ kind: 'leaderless', isLeaderless })
+    if (!this.#closing) this.#registration.registrar.setLeaderless(isLeaderless)
+  }
+
+  /**
+   * Remoting clients keep their connections while the whole broker group has no leader: if this
+   * replica is elected, it needs the subscriptions, which some clients repeat only every 30 s.
+   */
+  #onOtherLeader(address: string): void {
+    if (!this.#clientRouting.isLeaderless || this.#hasResetClients) return
+    this.#hasResetClients = true
+    logEvent(
+      this.#log,
+      `partitioned from the leader at ${address}: resetting all client connections`,
+      'raft.leader_unreachable',
+      { address },
+    )
+    this.#postToClientPorts({ kind: 'resetClients' })
+  }
+
+  #makeMetrics(): BrokerMetrics | undefined {
+    const settings = this.#settings
+    const { metrics } = settings
+    if (metrics === undefined) return undefined
+    return new BrokerMetrics({
+      settings,
+      metrics,
+      status: () => this.#state(),
+      probed: () => ({
+        followerProblem: this.#followerProblem,
+        isStopping: this.#closing,
+        sinceLeadingMs: performance.now() - this.#deposedMs,
+      }),
+      ask: (maxSeries) => this.#tellBroker({ kind: 'metrics', maxSeries }),
+      log: this.#log,
+    })
+  }
+
+  async start(onWaits: () => void): Promise<void> {
+    try {
+      await this.#metrics?.listen()
+      await this.#startThreads(onWaits)
+    } catch (error) {
+      this.#closing = true
+      await this.#abandon()
+      throw this.#startError(error)
+    }
+  }
+
+  #stopRouting(): void {
+    this.#hasClientPorts = false
+    this.#clientRouting.close()
+    this.#portClaim?.update(false)
+  }
+
+  async #abandon(): Promise<void> {
+    this.#stopRouting()
+    await this.#standby?.close()
+    await this.#metrics?.close()
+    await Promise.all([this.#registration.close('follower'), this.#clusterView.close()])
+    await this.#threads.terminate()
+  }
+
+  #startError(error: unknown): unknown {
+    if (!(error instanceof LedgerError) || error.code !== 'DISK_FULL') return error
+    const where = this.#settings.storePathRootDir
+    const message =
+      `the disk of ${where} is full, and a start needs a few MiB: free some space and start ` +
+      `again (${error.message})`
+    return new LedgerError('DISK_FULL', message, { cause: error })
+  }
+
+  async #startThreads(onWaits: () => void): Promise<void> {
+    const settings = this.#settings
+    const { tellProgress } = this.#program
+    await waitForStore(settings, this.#log, tellProgress)
+    const { legacyLog, standby } = await runMigration(
+      settings,
+      this.#log,
+      tellProgress,
+      (awaited) => {
+        if (awaited === 'replicas' && !settings.joinsGroup) this.#registration.announce()
+        onWaits()
+      },
+    )
+    this.#standby = standby
+    tellProgress('starting threads')
+    const shared = allocateShared(settings)
+    this.#brokerBell = new Doorbell(shared.brokerBell)
+    this.#metrics?.start((samples, elections) => {
+      addNodeSamples(samples, {
+        settings,
+        shared,
+        place: this.#place,
+        status: this.#state(),
+        elections,
+      })
+    })
+    const opened = await startIoThread(settings, shared, legacyLog, this.#threads, this.#log)
+    const { recovered } = opened
+    this.#io = opened.io
+    const { firstPosition, endPosition } = 'tail' in recovered ? recovered.tail : recovered
+    const brokerData: BrokerWorkerData = {
+      settings,
+      shared,
+      legacyLog,
+      logFirstPosition: firstPosition,
+      logEndPosition: endPosition,
+      standby: this.#standby?.shared,
+    }
+    this.#tier = await startTier(this.#threads, brokerData, (report) => {
+      this.#broker?.postMessage(report, transferListOf(report))
+      this.#brokerBell?.ring()
+    })
+    this.#broker = await this.#threads.start<BrokerNote>({
+      name: 'broker',
+      entry: workerUrl('../service/broker.worker.ts', import.meta.url),
+      data: brokerData,
+      until: 'ready',
+      onNote: (note) => this.#onBrokerNote(note, shared),
+    })
+    this.#standby?.start(shared, this.#broker, (reason) => this.#threads.fail(reason))
+    const coreData: CoreWorkerData = { settings, shared, recovered }
+    this.#core = await this.#threads.start<CoreNote>({
+      name: 'core',
+      entry: workerUrl('../core/core.worker.ts', import.meta.url),
+      data: coreData,
+      until: 'joined',
+      onNote: (note) => this.#onCoreNote(note),
+    })
+    if (shared.networkWorkers.length > 0) {
+      this.#ports.listen = await this.#networkWorkers.start(settings, shared)
+    }
+    this.#hasClientPorts = true
+    this.#routeClients()
+    flushCompileCache()
+  }
+
+  #onThreadFailed(reason: string, code: 'CLOSED' | 'DISK_FAILED'): void {
+    if (this.#closing) return
+    this.#closing = true
+    this.#failure = reason
+    logEvent(this.#log, `${reason}; stopping the broker`, 'process.thread_failed', {
+      replica: this.#settings.dLegerSelfId,
+      cause: code,
+    })
+    const fail = (): void => this.#onFailed(new LedgerError(code, reason))
+    const limit = setTimeout(fail, LAST_RESPONSES_LIMIT_MS)
+    void this.#closeClients().then(() => {
+      clearTimeout(limit)
+      fail()
+    })
+  }
+
+  async #closeClients(): Promise<void> {
+    await this.#drainBroker()
+    await this.#networkWorkers.drain()
+    await this.#closeThread(this.#core)
+  }
+
+  #onCoreNote(note: CoreNote): void {
+    switch (note.kind) {
+      case 'log':
+        writeNote(note, this.#log, this.#program.debugLog)
+        break
+      case 'joined':
+        this.#ports.peer = note.peerPort
+        this.#ports.listen = note.port ?? this.#ports.listen
+        break
+      case 'role':
+        this.#onRole(note.role, note.term, note.leaderId, note.reason)
+        break
+      case 'greeting':
+        this.#clientRouting.onGreeting(note.id, note.greeting)
+        break
+      case 'standing':
+        this.#isRecovering = note.isRecovering
+        this.#serveIfFollowing()
+        break
+      case 'readiness':
+        this.#followerProblem = note.problem
+        break
+      case 'followerStops':
+        this.#postToClientPorts({ kind: 'drainForwarded', followerId: note.id })
+        break
+      case 'leftGroupAddress':
+        this.#leftGroupAddress.resolve()
+        break
+      case 'halted':
+        this.#threads.fail(
+          `the replica left its broker group: ${note.reason}`,
+          note.diskFailed ? 'DISK_FAILED' : 'CLOSED',
+        )
+        break
+      case 'diskFull':
+        this.#diskFull = note.full
+        break
+      case 'damaged':
+        this.#corruptEntries = note.entries
+        break
+      case 'members':
+        this.#onMembers(note.members)
+        break
+      case 'transferred':
+        this.#log('info', `leadership transfer: ${note.reason}`)
+        this.#onTransferred?.()
+        break
+      case 'closed':
+        break
+    }
+  }
+
+  #onBrokerNote(note: BrokerNote, shared: BrokerShared): void {
+    switch (note.kind) {
+      case 'log':
+        writeNote(note, this.#log, this.#program.debugLog)
+        break
+      case 'serving':
+        this.#servingTerm = note.term
+        this.#routeClients()
+        this.#log('info', `accepting writes as the leader of term ${note.term}`)
+        this.#onServing()
+        this.#registration.update()
+        break
+      case 'work':
+        this.#work = note.text
+        break
+      case 'topics':
+        this.#registration.onTopics(note)
+        break
+      case 'metrics':
+        this.#metrics?.onPiece(note.piece, note.isLast, note.workMs)
+        break
+      case 'askCluster':
+        void this.#clusterView.ask(note.questions).then((responses) => {
+          this.#tellBroker({ kind: 'cluster', responses })
+        })
+        break
+      case 'changeGroups':
+        void this.#changeGroups(note.id, note.change)
+        break
+      case 'standby':
+        this.#standby?.onNote(note)
+        if (note.event !== 'applied') break
+        this.#serveIfFollowing()
+        this.#registration.update()
+        break
+      case 'drained':
+        this.#onDrained()
+        break
+      case 'backup':
+      case 'history':
+      case 'lookup':
+      case 'probeBucket':
+        this.#tier?.postMessage(note)
+        break
+      case 'startReader':
+        this.#reader = this.#startReader(shared)
+        break
+      case 'ready':
+      case 'closed':
+        break
+    }
+  }
+
+  async #startReader({ reader }: BrokerShared): Promise<Worker | undefined> {
+    try {
+      return await this.#threads.start({
+        name: 'reader',
+        entry: workerUrl('../reader/reader.worker.ts', import.meta.url),
+        data: reader,
+        until: 'ready',
+        onNote: () => {},
+      })
+    } catch (error) {
+      this.#threads.fail(`the reader thread did not start: ${(error as Error).message}`)
+      return undefined
+    }
+  }
+
+  async #changeGroups(id: number, change: BrokerGroupChange): Promise<void> {
+    const result = await this.#program.changeGroups(change)
+    this.#tellBroker({ kind: 'groupsChanged', id, result })
+  }
+
+  #onMembers(members: readonly ReplicaView[]): void {
+    const settings = this.#settings
+    const { dLegerSelfId: selfId, dLegerGroup: group } = settings
+    this.#members = members
+    this.#registration.registrar.takeSends(!isAlone(settings) && settings.followersTakeSends)
+    const isMember = members.some(({ id }) => id === selfId)
+    if (isMember === this.#isMember) return
+    this.#isMember = isMember
+    this.#routeClients()
+    if (isMember) {
+      this.#log('info', `${selfId} joined the broker group ${group}`)
+      this.#registration.update()
+    } else {
+      logEvent(
+        this.#log,
+        `${selfId} was removed from the broker group ${group} and can be stopped`,
+        'raft.replica_removed',
+        { replica: selfId },
+      )
+      this.#registration.withdraw()
+    }
+  }
+
+  #serveIfFollowing(): void {
+    if (this.#standby?.isWaiting) return
+    if (this.#role === 'follower' && this.#leaderId !== '' && !this.#isRecovering) this.#onServing()
+  }
+
+  #onRole(role: string, term: number, leaderId: string, reason: string): void {
+    const changed = role !== this.#role || term !== this.#term || leaderId !== this.#leaderId
+    if (this.#role === 'leader' && role !== 'leader') this.#deposedMs = performance.now()
+    this.#role = role
+    this.#term = term
+    this.#leaderId = leaderId
+    if (!changed) return
+    this.#standby?.onRole(role === 'leader', term)
+    this.#routeClients()
+    if (role === 'leader') this.#onElected()
+    this.#metrics?.elections.onRole(role, leaderId, reason)
+    if (role === 'leader' || role === 'follower') {
+      const leader = leaderId === '' ? 'no leader known' : `leader ${leaderId}`
+      this.#log('info', `${role} in term ${term}, ${leader} (${reason})`)
+    }
+    this.#serveIfFollowing()
+    this.#registration.onRole()
+  }
+
+  status(): BrokerStatus {
+    return { ...this.#state(), mainUtilization: this.#utilization() }
+  }
+
+  #state(): NodeState {
+    return {
+      role: this.#role,
+      term: this.#term,
+      leaderId: this.#leaderId,
+      serving: this.#role === 'leader' && this.#servingTerm === this.#term,
+      listenPort: this.#ports.listen,
+      peerPort: this.#ports.peer,
+      work: this.#work,
+      diskFull: this.#diskFull,
+      damagedEntries: this.#corruptEntries,
+      members: this.#members,
+      failure: this.#failure,
+    }
+  }
+
+  moveTo(address: string): void {
+    updateOwnHost(this.#settings, address)
+    this.#registration.moveTo(address)
+  }
+
+  preferLeader(id: string): void {
+    this.#post(this.#core, { kind: 'preferLeader', id })
+  }
+
+  async close(): Promise<void> {
+    if (this.#failure !== '') return await this.#abandon()
+    if (this.#closing) return
+    const startMs = performance.now()
+    await this.#standby?.close()
+    await this.#transferLeadership()
+    this.#closing = true
+    this.#threads.expectExits()
+    await this.#registration.close(this.#role === 'leader' ? 'leader' : 'follower')
+    await this.#outlastOldRoutes()
+    await this.#leaveGroupAddress()
+    await this.#metrics?.close()
+    await this.#clusterView.close()
+    const ioEnded = this.#io === undefined ? Promise.resolve() : whenEnded(this.#io)
+    await this.#drainBroker()
+    await this.#networkWorkers.drain()
+    // The core thread closes its ports, then tells the IO thread to close the store after the last
+    // write.
+    await this.#closeThread(this.#core)
+    this.#stopRouting()
+    await this.#closeThread(this.#broker)
+    await (await this.#reader)?.terminate()
+    await this.#networkWorkers.end()
+    await ioEnded
+    const hasLed = this.#role === 'leader' || this.#deposedMs >= startMs
+    if (hasLed && this.#tier !== undefined) await finishBackup(this.#tier, this.#log)
+    await this.#tier?.terminate()
+  }
+
+  /**
+   * A leader transfers leadership before it stops, so that clients wait for milliseconds and not
+   * for an election.
+   */
+  async #transferLeadership(): Promise<void> {
+    const core = this.#core
+    if (core === undefined || this.#role !== 'leader' || isAlone(this.#settings)) return
+    const transferred = new Promise<void>((resolve) => {
+      this.#onTransferred = resolve
+    })
+    this.#post(core, { kind: 'transfer' })
+    await Promise.race([transferred, whenEnded(core)])
+  }
+
+  /** Forwards the requests of clients with a stale route, until they refresh it. */
+  async #outlastOldRoutes(): Promise<void> {
+    const { stopGraceMs } = this.#settings
+    if (stopGraceMs === 0 || isAlone(this.#settings) || this.#core === undefined) return
+    this.#log('info', `forwarding client requests for ${stopGraceMs / 1_000} s before stopping`)
+    const timeout = Promise.withResolvers<void>()
+    const timer = setTimeout(timeout.resolve, stopGraceMs)
+    // As a leader it would be in nobody's route.
+    this.#onElected = timeout.resolve
+    if (this.#role === 'leader') timeout.resolve()
+    await Promise.race([timeout.promise, whenEnded(this.#core)])
+    clearTimeout(timer)
+    await this.#transferLeadership()
+  }
+
+  /** Moves the clients of the group address to other replicas, between two of their requests. */
+  async #leaveGroupAddress(): Promise<void> {
+    const core = this.#core
+    // A replica that still leads has found no successor for its clients.
+    if (core === undefined || this.#settings.groupAddress === '' || this.#role === 'leader') return
+    this.#post(core, { kind: 'leaveGroupAddress' })
+    const workersLeft = this.#networkWorkers.leaveGroupAddress()
+    const announce = (): void => this.#post(core, { kind: 'announceStop' })
+    const timer = setInterval(announce, ANNOUNCE_STOP_MS)
+    announce()
+    await Promise.race([
+      Promise.all([this.#leftGroupAddress.promise, workersLeft]),
+      whenEnded(core),
+    ])
+    clearInterval(timer)
+    await this.#transferLeadership()
+  }
+
+  /** Completes long polls while their connections still exist. */
+  async #drainBroker(): Promise<void> {
+    const broker = this.#broker
+    if (broker === undefined) return
+    const drained = new Promise<void>((resolve) => {
+      this.#onDrained = resolve
+    })
+    this.#tellBroker({ kind: 'drain' })
+    await Promise.race([drained, whenEnded(broker)])
+  }
+
+  #post(worker: Worker | undefined, command: CoreCommand | BrokerCommand): void {
+    worker?.postMessage(command)
+  }
+
+  #tellBroker(command: BrokerCommand): void {
+    this.#post(this.#broker, command)
+    this.#brokerBell?.ring()
+  }
+
+  #closeThread(worker: Worker | undefined): Promise<void> {
+    if (worker === undefined) return Promise.resolve()
+    const ended = whenEnded(worker)
+    this.#post(worker, { kind: 'close' })
+    // The broker thread sleeps without an event loop, so it must be woken.
+    this.#brokerBell?.ring()
+    return ended
+  }
+}
