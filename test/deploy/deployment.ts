@@ -1,4 +1,4 @@
-/** Runs what `ringledger configure` writes on three servers with addresses of their own. */
+/** Runs what `ringledger configure` writes on servers with addresses of their own. */
 import assert from 'node:assert/strict'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -13,7 +13,10 @@ import { ServerProcess } from './server-process.ts'
 
 const CLIENT_PROGRAM = join(ROOT, 'test/deploy/client.ts')
 const ATTEMPTS = 200
-const ADDRESSES = ['10.0.0.11', '10.0.0.12', '10.0.0.13']
+const ADDRESSES = ['10.0.0.11', '10.0.0.12', '10.0.0.13', '10.0.0.14', '10.0.0.15']
+/** Two data replicas at each of two sites. The third site has the witness. */
+export const SITES: readonly (readonly string[])[] = [['n0', 'n1'], ['n2', 'n3'], ['n4']]
+const WITNESS = 'n4'
 export const CLIENT: Server = { name: 'client', address: '10.0.0.21' }
 export const NAME_SERVERS = '10.0.0.11:9876;10.0.0.12:9876;10.0.0.13:9876'
 /** The floating IP, or the host of the load balancer. */
@@ -30,26 +33,28 @@ const FRONT_OPTIONS = { keepalived: '--floating-ip', haproxy: '--load-balancer' 
 export class Deployment {
   readonly servers: readonly Server[]
   readonly network: Network = new Network()
-  readonly #directory: string = mkdtempSync(join(tmpdir(), 'three-servers-'))
+  readonly directory: string = mkdtempSync(join(tmpdir(), 'three-servers-'))
   readonly #front: Front | undefined
   /** By server: the address of its host name. Empty if the files have addresses. */
   readonly #names = new Map<string, string>()
   /** By server and command. */
   readonly #processes = new Map<string, ServerProcess>()
 
-  private constructor(front: Front | undefined) {
+  private constructor(front: Front | undefined, hasSites: boolean) {
     this.#front = front
-    this.servers = ADDRESSES.map((address, at) => this.network.join(`n${at}`, address))
+    this.servers = ADDRESSES.slice(0, hasSites ? 5 : 3).map((address, at) =>
+      this.network.join(`n${at}`, address),
+    )
     this.network.join(CLIENT.name, CLIENT.address)
   }
 
-  /** Resolves when all three brokers serve. Everything ends with the owner. */
+  /** Resolves when all brokers serve: three, or those of `SITES`. They end with the owner. */
   static async start(
     owner: Owner,
     front?: Front,
-    { usesNames = false }: { usesNames?: boolean } = {},
+    { usesNames = false, hasSites = false }: { usesNames?: boolean; hasSites?: boolean } = {},
   ): Promise<Deployment> {
-    const deployment = new Deployment(front)
+    const deployment = new Deployment(front, hasSites)
     owner.after(() => deployment.#end())
     if (usesNames)
       for (const { name, address } of deployment.servers) deployment.#resolve(name, address)
@@ -135,7 +140,7 @@ export class Deployment {
   client(context: Owner, on: string, ...args: string[]): DrivenClient {
     const client = new DrivenClient(
       [...this.network.on(on), process.execPath, CLIENT_PROGRAM, ...args],
-      join(this.#directory, `client-${on}.log`),
+      join(this.directory, `client-${on}.log`),
     )
     context.after(() => client.end())
     return client
@@ -148,7 +153,7 @@ export class Deployment {
   /** In place: the servers have this very file mounted. */
   #resolve(name: string, address: string): void {
     const lines = Array.from(this.#names.set(name, address), ([one, at]) => `${at} ${one}.test\n`)
-    writeFileSync(join(this.#directory, 'hosts'), `127.0.0.1 localhost\n${lines.join('')}`)
+    writeFileSync(join(this.directory, 'hosts'), `127.0.0.1 localhost\n${lines.join('')}`)
   }
 
   /** The arguments of `ip` that run a command on a server. */
@@ -156,16 +161,19 @@ export class Deployment {
     const hosts =
       this.#names.size === 0
         ? []
-        : ['sh', '-c', WITH_HOSTS, join(this.#directory, 'hosts'), ...NAMED, name]
+        : ['sh', '-c', WITH_HOSTS, join(this.directory, 'hosts'), ...NAMED, name]
     return [...this.network.on(name), ...hosts]
   }
 
   /** The files of a server, with another data directory. */
   async #configure(name: string): Promise<void> {
-    const own = join(this.#directory, name)
+    const own = join(this.directory, name)
     const front = this.#front === undefined ? [] : [FRONT_OPTIONS[this.#front], GROUP_HOST]
-    const hosts = this.#names.size === 0 ? ADDRESSES : this.servers.map((one) => `${one.name}.test`)
-    const words = ['configure', ...hosts, ...front, '--open', '--dir', own]
+    const hosts = this.servers.map((one) =>
+      this.#names.size === 0 ? one.address : `${one.name}.test`,
+    )
+    const witness = this.servers.some((one) => one.name === WITNESS) ? ['--witness', WITNESS] : []
+    const words = ['configure', ...hosts, ...front, ...witness, '--open', '--dir', own]
     const line = [...this.#on(name), join(ROOT, 'bin/ringledger'), ...words]
     const { code, stderr } = await runCommand('ip', line)
     assert.equal(code, 0, stderr)
@@ -176,7 +184,7 @@ export class Deployment {
   }
 
   #run(name: string, command: string, file: string): ServerProcess {
-    const config = join(this.#directory, name, file)
+    const config = join(this.directory, name, file)
     const own = command === 'mqbroker' && this.#names.size > 0 ? [`brokerIP1=${name}.test`] : []
     return this.#spawn(name, command, [
       process.execPath,
@@ -188,7 +196,7 @@ export class Deployment {
   }
 
   #startKeepalived(name: string): void {
-    const own = (file: string): string => join(this.#directory, name, file)
+    const own = (file: string): string => join(this.directory, name, file)
     const files = ['-f', own('keepalived.conf'), '-p', own('main.pid'), '-r', own('vrrp.pid')]
     const flags = ['--dont-fork', '--vrrp', '--log-console', '--no-syslog']
     this.#spawn(name, 'keepalived', ['keepalived', ...flags, ...files])
@@ -196,7 +204,7 @@ export class Deployment {
 
   #startHaproxy(): void {
     const { name } = this.network.join('balancer', GROUP_HOST)
-    this.#spawn(name, 'haproxy', ['haproxy', '-db', '-f', join(this.#directory, 'n0/haproxy.cfg')])
+    this.#spawn(name, 'haproxy', ['haproxy', '-db', '-f', join(this.directory, 'n0/haproxy.cfg')])
   }
 
   #spawn(name: string, command: string, line: readonly string[]): ServerProcess {
@@ -212,6 +220,7 @@ export class Deployment {
 
   async #isFronted(leader: Server): Promise<boolean> {
     for (const [at, server] of this.servers.entries()) {
+      if (server.name === WITNESS) continue
       const isLeader = server === leader
       if (this.#front === 'keepalived') {
         const { stdout } = await runCommand('ip', [
@@ -237,7 +246,7 @@ export class Deployment {
     })
     await Promise.all(stops)
     this.network.remove()
-    rmSync(this.#directory, { recursive: true, force: true })
+    rmSync(this.directory, { recursive: true, force: true })
   }
 }
 

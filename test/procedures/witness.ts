@@ -1,19 +1,19 @@
 /** The failures of docs/operate/witness.md, under Java and gRPC applications. A long run. */
-import { type TestContext, test } from 'node:test'
+import { mkdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { CLIENT, Deployment, GROUP_HOST, SITES } from '../deploy/deployment.ts'
+import { noNamespaces } from '../deploy/namespaces.ts'
 import { Cluster } from '../harness/cluster.ts'
-import { Applications } from './applications.ts'
-
-async function open(context: TestContext, nodes: 3 | 5): Promise<[Cluster, Applications]> {
-  const cluster = await Cluster.start({ nodes, witnesses: [`n${nodes - 1}`] })
-  const applications = new Applications(cluster)
-  context.after(() => applications.stop().then(() => cluster.stop()))
-  const endpoints = cluster.ids.slice(0, -1).map((id) => cluster.addressOf(id))
-  await applications.start(cluster.addressOf(await cluster.leader()), endpoints.join(';'))
-  return [cluster, applications]
-}
+import { missingTools } from '../support/external-tools.ts'
+import { Applications, TOPIC } from './applications.ts'
 
 test('each replica is lost in turn, and then the follower and the leader', async (context) => {
-  const [cluster, applications] = await open(context, 3)
+  const cluster = await Cluster.start({ nodes: 3, witnesses: ['n2'] })
+  const applications = new Applications(cluster)
+  context.after(() => applications.stop().then(() => cluster.stop()))
+  const endpoints = ['n0', 'n1'].map((id) => cluster.addressOf(id))
+  await applications.start(cluster.addressOf(await cluster.leader()), endpoints.join(';'))
   const roles = async () => ((await cluster.leader()) === 'n0' ? ['n0', 'n1'] : ['n1', 'n0'])
   for (const id of ['n2', ...(await roles()).toReversed()]) {
     await cluster.kill(id, 'SIGKILL')
@@ -29,17 +29,29 @@ test('each replica is lost in turn, and then the follower and the leader', async
   await applications.verify()
 })
 
-test("of five voters, the leader's site is lost, and then the other", async (context) => {
-  const [cluster, applications] = await open(context, 5)
-  const sites = [
-    ['n0', 'n1'],
-    ['n2', 'n3'],
-  ]
-  if (sites[1].includes(await cluster.leader())) sites.reverse()
-  for (const site of sites) {
-    for (const id of site) await cluster.kill(id, 'SIGKILL')
+test("each of three sites is disconnected in turn, the leader's first", {
+  skip: noNamespaces() || missingTools('haproxy'),
+}, async (context) => {
+  let applications: Applications | undefined
+  context.after(() => applications?.stop())
+  const deployment = await Deployment.start(context, 'haproxy', { hasSites: true })
+  const { network, servers, directory } = deployment
+  mkdirSync(join(directory, 'logs'))
+  applications = new Applications({
+    nameServer: servers.map(({ address }) => `${address}:9876`).join(';'),
+    directory,
+    clusterName: 'DefaultCluster',
+    namespace: network.on(CLIENT.name),
+  })
+  await deployment.createTopic(TOPIC)
+  await applications.startOnTopic(`${GROUP_HOST}:10901`)
+  const { name: leader } = await deployment.settled()
+  const leadersFirst = (site: readonly string[]): number => (site.includes(leader) ? 0 : 1)
+  for (const site of SITES.toSorted((one, other) => leadersFirst(one) - leadersFirst(other))) {
+    for (const name of site) network.cut(name)
     await applications.verify()
-    await Promise.all(site.map((id) => cluster.boot(id)))
+    for (const name of site) network.heal(name)
     await applications.admin('doctor', '--wait', '600')
   }
+  await applications.verify()
 })

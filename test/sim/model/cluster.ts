@@ -15,6 +15,7 @@ import { SimNode } from '../broker/node.ts'
 import { Peers } from '../broker/peers.ts'
 import { ADMIN, brokerNameOf, nameServersOf, type Scenario } from '../broker/settings.ts'
 import { Wires } from '../broker/sockets.ts'
+import { SimWitness } from '../broker/witness.ts'
 import { Ending } from '../ending.ts'
 import { ensure } from '../failure.ts'
 import type { SimNetwork } from '../network.ts'
@@ -38,6 +39,7 @@ export class Broker implements ReplicaEnvironment {
   readonly network: SimNetwork
   readonly bucket: BucketAccess | undefined
   readonly nodes: readonly SimNode[]
+  readonly witness: SimWitness | undefined
   readonly history: undefined
   readonly committedLog: undefined
   readonly say: Shared['say']
@@ -58,8 +60,9 @@ export class Broker implements ReplicaEnvironment {
       connect: () => new FakeObjectStore({ objects, wait }),
       checkStatus: () => {},
     }
-    this.network = peers.connect(scenario, (at) => this.nodes[at] as SimNode)
+    this.network = peers.connect(scenario, (at) => this.nodes[at] ?? this.witness!)
     this.nodes = Array.from({ length: scenario.nodes }, (_, at) => new SimNode(this, at))
+    this.witness = scenario.hasWitness ? new SimWitness(this) : undefined
   }
 
   get leader(): SimNode | undefined {
@@ -76,7 +79,7 @@ export class Broker implements ReplicaEnvironment {
       const late = this.nodes.find(({ process }) => {
         return !process?.isStarted || process.isClosing || !process.registration?.isAdmitted
       })
-      return late && `${late.name} is not admitted`
+      return late ? `${late.name} is not admitted` : this.witness?.problem
     })
     await this.loop.pass(PROPAGATION_MS)
   }
@@ -88,7 +91,7 @@ export class Broker implements ReplicaEnvironment {
     const { process } = leader
     if (how === 'stop') leader.stopInOrder()
     else if (how === 'kill') leader.stop(Ending.kill, 20)
-    else for (const node of this.nodes) node.stop(Ending.power, 20)
+    else for (const replica of [...this.nodes, this.witness]) replica?.stop(Ending.power, 20)
     await awaitNoProblem(this.loop, () => (leader.process === process ? 'it stays' : undefined))
     await this.settle()
   }
@@ -129,8 +132,8 @@ export class Cluster {
 
   async start(): Promise<void> {
     this.nameServers.start()
-    for (const { nodes, network } of this.brokers) {
-      for (const node of nodes) node.start()
+    for (const { nodes, witness, network } of this.brokers) {
+      for (const replica of [...nodes, witness]) replica?.start()
       network.start()
     }
     await this.settle()
@@ -152,8 +155,11 @@ export class Cluster {
 
   /** Steps all wall clocks, because hours of virtual time would take too long. */
   age(byMs: number): void {
-    const hosts = this.brokers.flatMap(({ nodes }) => nodes.map(({ host }) => host))
-    for (const host of [this.loop.director.host, ...hosts]) host.offsetMs += byMs
+    const replicas = this.brokers.flatMap(({ nodes, witness }) => [
+      ...nodes,
+      ...(witness ? [witness] : []),
+    ])
+    for (const { host } of [this.loop.director, ...replicas]) host.offsetMs += byMs
   }
 
   async mqadmin(words: readonly string[]): Promise<CommandResult> {

@@ -91,8 +91,9 @@ export function scriptOf(seed: number): string[] {
     B: '{true|false}',
   }
   const fill = (template: string): string => expand(random, template, names)
+  const replicas = seed % 3 === 0 ? 'replicas=3 witness' : 'replicas=3'
   const setup = fill(
-    `cluster seed=${seed} {|||replicas=3} {|||||brokers=2} {||||users} {||bucket} {|configured}`,
+    `cluster seed=${seed} {|||${replicas}} {|||||brokers=2} {||||users} {||bucket} {|configured}`,
   )
   const history = setup.includes('bucket')
     ? '{|-a +tiered.retention.time=90d|-a +tiered.retention.time=90d}'

@@ -23,7 +23,8 @@ function configuredSettings(): Scenario['broker'] {
 export function scenariosOf(step: Step): Scenario[] {
   const seed = step.number('seed', 1)
   const drawn = scenarioOf(FIRST_HISTORY_SEED + (seed % 25_000))
-  const members = step.number('replicas', 1)
+  const hasWitness = step.has('witness')
+  const members = step.number('replicas', 1) - Number(hasWitness)
   const groups = step.number('brokers', 1)
   const hasBucket = step.has('bucket')
   const { threads, enableRetryTopicV2, followersTakeSends, maxHashSlotNum } = drawn.broker
@@ -48,7 +49,7 @@ export function scenariosOf(step: Step): Scenario[] {
   }
   return Array.from({ length: groups }, (_, group) => ({
     ...drawn,
-    ...{ seed, group, groups, members, nodes: members, broker, limits },
+    ...{ seed, group, groups, members, nodes: members, hasWitness, broker, limits },
     ...{ rawNetwork: false, lossRate: 0, duplicateRate: 0, maxDelaySlots: 0, maxReadMs: 0 },
     hasUsers: step.has('users'),
     backup: hasBucket ? drawn.backup : undefined,

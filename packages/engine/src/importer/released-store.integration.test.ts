@@ -1,4 +1,4 @@
-/** Stores that 3057885 wrote after membership changes: see testdata/write-store.ts. */
+/** Stores that releases wrote after membership changes: see testdata/write-store.ts. */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
@@ -6,14 +6,14 @@ import { type TestContext, test } from 'node:test'
 import { NodeDisk, openStore, readIdentity } from '@ringledger/io'
 import { Servers, textsOf } from './servers-fake.ts'
 
-const SAMPLE = join(import.meta.dirname, '../../testdata/store-3057885.tar.gz')
 const SIZES = { segmentBytes: 64 * 1024, maxEntryBytes: 4096 }
 const TEXTS = Array.from({ length: 100 }, (_, n) => `entry ${n}`.padEnd(1000, '.'))
 const ID = /^[0-9a-f]{16}$/
 
-async function unpacked(t: TestContext): Promise<Servers> {
+async function unpacked(t: TestContext, commit = '3057885'): Promise<Servers> {
+  const sample = join(import.meta.dirname, `../../testdata/store-${commit}.tar.gz`)
   const servers = await Servers.prepare(t, 1)
-  execFileSync('tar', ['xzf', SAMPLE, '-C', servers.directory('.')])
+  execFileSync('tar', ['xzf', sample, '-C', servers.directory('.')])
   return servers
 }
 
@@ -60,4 +60,11 @@ test('a group of 3057885 serves its whole log, and acquires an id that it keeps'
   assert.match(groupId, ID)
   assert.deepEqual(rest, { standing: 'member', groupCommitted: true, restored: false })
   assert.deepEqual(await identityAfterRun([...TEXTS, 'upgraded'], 'again'), identity)
+})
+
+test('a store of format 3 serves its whole log, and takes new entries', async (t) => {
+  const servers = await unpacked(t, 'd207757')
+  const ledger = await servers.start('n0', { directory: servers.directory('alone'), ...SIZES })
+  await ledger.append(Buffer.from('upgraded'))
+  assert.deepEqual(await textsOf(ledger), [...TEXTS, 'upgraded'])
 })
