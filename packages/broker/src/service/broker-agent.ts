@@ -176,8 +176,9 @@ export class BrokerAgent {
     for (const service of this.#running) {
       if (!service.duty(nowMs)) continue
       this.#busyAtMs = nowMs
-      // Resumed pulls leave no work that `nextMs` does not show.
-      if (service !== held) hasMore = true
+      // Resumed pulls leave no work that `nextMs` does not show, and need not wait for the rest.
+      if (service === held) port.flush()
+      else hasMore = true
     }
     const isQuiet = nowMs - this.#busyAtMs >= QUIET_MS
     // Consumers at the tail get their responses before write-back and backlog readers have a turn.
