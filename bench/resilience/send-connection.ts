@@ -249,6 +249,8 @@ export class SendConnection {
     const code = numberAfter(bytes, from, to, CODE)
     const lane = numberAfter(bytes, from, to, OPAQUE) - OPAQUE_BASE
     const { followUp } = this.#handlers
+    // A follow-up is one-way, but Apache's broker responds when it is too busy to take one.
+    if (followUp && lane < 0) return
     if (code === 0 && followUp) this.#add(followUp(bytes.toString('latin1', from, to)))
     const header = code === 0 ? undefined : JSON.parse(bytes.toString('utf8', from, to))
     this.#handlers.onResponse(lane, code, String(header?.remark ?? ''))
