@@ -4,6 +4,9 @@ import { randomBetween, seededRandom } from '@ringledger/base'
 import { TimerHeap } from './timer-heap.ts'
 import { TimerWindow } from './timer-window.ts'
 
+/** How long before its time `TimerDelivery` takes a message. */
+const AHEAD_MS = 1_000
+
 /** A timer topic in memory: its messages are due at these times. */
 class FakeTimers {
   readonly dues: number[] = []
@@ -42,7 +45,7 @@ test('a heap gives the times in order, and keeps the earlier half when it is ful
   }
   all.sort(([dueMs, offset], [otherMs, other]) => dueMs - otherMs || offset - other)
   const first = heap.dropLaterHalf()
-  assert.deepEqual([first.dueMs, first.queueOffset], all[1_500])
+  assert.deepEqual([first.dueMs, first.rank], all[1_500])
   assert.equal(heap.size, 1_500)
   for (const [dueMs, offset] of all.slice(0, 1_500)) {
     assert.equal(heap.nextMs, dueMs)
@@ -69,9 +72,9 @@ test('however many messages wait, each is found at its time, and few are in memo
       for (;;) {
         const hasMore = window.advance(nowMs)
         assert.ok(window.size <= capacity)
-        const queueOffset = window.takeDue(nowMs)
+        const queueOffset = window.takeDue(nowMs + AHEAD_MS)
         if (queueOffset >= 0) {
-          assert.ok((timers.dues[queueOffset] ?? 0) <= nowMs, 'none is early')
+          assert.ok((timers.dues[queueOffset] ?? 0) <= nowMs + AHEAD_MS, 'none is early')
           timers.finish(queueOffset)
         } else if (!hasMore && window.searchMs > nowMs) break
       }
@@ -80,4 +83,22 @@ test('however many messages wait, each is found at its time, and few are in memo
       nowMs += randomBetween(random, 1, 20_000)
     }
   }
+})
+
+test('a burst that is overdue leaves in the order of the log, second by second', () => {
+  const timers = new FakeTimers()
+  for (let at = 0; at < 2_000; at++)
+    timers.dues.push((at % 2 ? 5_000 : 6_000) + ((at * 387) % 1_000))
+  const window = new TimerWindow(timers, 64)
+  const taken: number[] = []
+  while (timers.floor < timers.maxOffset) {
+    while (window.advance(7_000));
+    taken.push(window.takeDue(7_000))
+    timers.finish(taken.at(-1))
+  }
+  const offsets = [...timers.dues.keys()]
+  assert.deepEqual(taken, [
+    ...offsets.filter((at) => at % 2),
+    ...offsets.filter((at) => at % 2 === 0),
+  ])
 })

@@ -1,7 +1,10 @@
 /**
  * Keeps the timer messages that are due next in memory, and refills ahead of time by scanning the
  * timer topic's consume queue. Invariant: below `#read`, and outside the range still to be scanned,
- * every pending message that is due before `#end` is in the heap or was taken.
+ * every pending message whose key is before `#end` is in the heap or was taken.
+ *
+ * Messages leave by second, and within a second in the order of the log. In the order of their
+ * milliseconds, a burst that is larger than the caches would cost a random read for each message.
  */
 import type { TimersView } from '../context/store-view.ts'
 import { TimerHeap, type TimerKey } from './timer-heap.ts'
@@ -14,7 +17,9 @@ const MAX_IN_MEMORY = 128 * 1024
 /** What one turn reads of the queue: some hundred microseconds. */
 const UNITS_PER_TURN = 8_192
 
-const BEFORE_ALL: TimerKey = { dueMs: Number.NEGATIVE_INFINITY, queueOffset: 0 }
+const SECOND_MS = 1_000
+
+const BEFORE_ALL: TimerKey = { dueMs: Number.NEGATIVE_INFINITY, rank: 0 }
 
 interface Search {
   at: number
@@ -45,9 +50,10 @@ export class TimerWindow {
     return this.#heap.size
   }
 
-  /** When the next message is due; Infinity when no near one is known. */
+  /** When the next message is due; Infinity without one. Others may be due a second earlier. */
   get nextMs(): number {
-    return this.#heap.nextMs
+    const heap = this.#heap
+    return heap.size === 0 ? Number.POSITIVE_INFINITY : heap.nextMs + (heap.nextRank % SECOND_MS)
   }
 
   /** When `advance` must refill, even if no message has arrived. */
@@ -60,7 +66,7 @@ export class TimerWindow {
 
   /** The queue offset of a message that is due; -1 when none is. */
   takeDue(nowMs: number): number {
-    return this.#heap.nextMs <= nowMs ? this.#heap.take() : -1
+    return this.nextMs <= nowMs ? Math.floor(this.#heap.take() / SECOND_MS) : -1
   }
 
   /** Reads a bounded piece; true when there is more. */
@@ -78,7 +84,7 @@ export class TimerWindow {
 
   #begin(nowMs: number): void {
     this.#search = { at: this.#timers.floor, to: this.#read, from: this.#end }
-    this.#end = { dueMs: nowMs + AHEAD_MS, queueOffset: 0 }
+    this.#end = { dueMs: nowMs + AHEAD_MS, rank: 0 }
   }
 
   #searchOn(search: Search): void {
@@ -86,7 +92,7 @@ export class TimerWindow {
     const count = Math.min(UNITS_PER_TURN, to - search.at)
     const visit = (queueOffset: number, dueMs: number): void => {
       // Messages from `to` on are read as they come.
-      if (queueOffset < to && !isBefore(dueMs, queueOffset, from)) this.add(dueMs, queueOffset)
+      if (queueOffset < to && !isBefore(secondOf(dueMs), rankOf(dueMs, queueOffset), from)) this.add(dueMs, queueOffset)
     }
     search.at = this.#timers.read(search.at, count, visit, true)
     if (search.at >= to && this.#search === search) this.#search = undefined
@@ -94,16 +100,28 @@ export class TimerWindow {
 
   /** Adds a pending message. One that is due after the window is found by a later refill. */
   add(dueMs: number, queueOffset: number): void {
-    if (!isBefore(dueMs, queueOffset, this.#end)) return
-    this.#heap.add(dueMs, queueOffset)
+    const second = secondOf(dueMs)
+    const rank = rankOf(dueMs, queueOffset)
+    if (!isBefore(second, rank, this.#end)) return
+    this.#heap.add(second, rank)
     if (!this.#heap.isFull) return
     this.#end = this.#heap.dropLaterHalf()
     const from = this.#search?.from
     // Nothing that is still to be found lies before the new end.
-    if (from && !isBefore(from.dueMs, from.queueOffset, this.#end)) this.#search = undefined
+    if (from && !isBefore(from.dueMs, from.rank, this.#end)) this.#search = undefined
   }
 }
 
-function isBefore(dueMs: number, queueOffset: number, limit: TimerKey): boolean {
-  return dueMs < limit.dueMs || (dueMs === limit.dueMs && queueOffset < limit.queueOffset)
+/** Its first millisecond. */
+function secondOf(dueMs: number): number {
+  return Math.floor(dueMs / SECOND_MS) * SECOND_MS
+}
+
+/** Orders by queue offset, and keeps the milliseconds that `secondOf` leaves out. */
+function rankOf(dueMs: number, queueOffset: number): number {
+  return queueOffset * SECOND_MS + (dueMs - secondOf(dueMs))
+}
+
+function isBefore(dueMs: number, rank: number, limit: TimerKey): boolean {
+  return dueMs < limit.dueMs || (dueMs === limit.dueMs && rank < limit.rank)
 }
