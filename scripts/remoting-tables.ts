@@ -53,6 +53,9 @@ const NOTES: ReadonlyMap<number, string> = new Map<number, string>([
     RequestCode.ACCEPT_LOST_PACKS,
     'RingLedger only: lists the messages of lost packs, and accepts their loss',
   ],
+  [RequestCode.GET_QUOTAS, 'RingLedger only: quotas, and the heaviest senders and receivers'],
+  [RequestCode.UPDATE_USER_QUOTA, "RingLedger only: changes a user's quota, or the default"],
+  [RequestCode.GET_THROUGHPUT_HISTORY, 'RingLedger only: the throughput of the last hour'],
   [RequestCode.GET_TOPIC_SUMMARIES, 'RingLedger only: size, throughput and lag of all topics'],
   [RequestCode.GET_CONSUMER_GROUP_SUMMARIES, 'RingLedger only: the lag of all consumer groups'],
   [

@@ -66,7 +66,13 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
     tier: ['shared', 'settings'],
     sockets: ['shared', 'settings', 'metrics'],
     service: ['shared', 'settings', 'metrics'],
-    'service/access': ['service/pop', 'service/messages', 'service/port', 'service/context'],
+    'service/access': [
+      'service/pop',
+      'service/messages',
+      'service/port',
+      'service/quotas',
+      'service/context',
+    ],
     'service/admin': [
       'service/lite',
       'service/groups',
@@ -107,6 +113,7 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
       'service/messages',
       'service/topics',
       'service/stats',
+      'service/quotas',
       'service/context',
     ],
     'service/send': [
@@ -124,6 +131,7 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
       'service/filters',
       'service/messages',
       'service/topics',
+      'service/quotas',
       'service/context',
     ],
     'service/pull': [
@@ -133,6 +141,7 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
       'service/messages',
       'service/topics',
       'service/stats',
+      'service/quotas',
       'service/context',
     ],
     'service/transactions': [
@@ -159,7 +168,8 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
     ],
     'service/messages': ['service/topics', 'service/context'],
     'service/stats': ['service/messages', 'service/topics', 'service/context'],
-    'service/topics': ['service/context'],
+    'service/topics': ['service/quotas', 'service/context'],
+    'service/quotas': ['service/context'],
     'service/leadership': ['service/context'],
     'service/tier': ['service/stats', 'service/context'],
     'service/retention': ['service/context'],

@@ -40,6 +40,7 @@ export {
   writeFully,
 } from './file-io.ts'
 export { LruCache } from './lru-cache.ts'
+export { spend } from './rate-limit.ts'
 export { readAll } from './read-window.ts'
 export { shellWord } from './shell-word.ts'
 export { bytesOfText, decodeUtf8, decodeUtf16, textOfBytes } from './text-encoding.ts'

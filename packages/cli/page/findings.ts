@@ -56,6 +56,7 @@ const HEADINGS: Readonly<Record<string, Text>> = {
   notRegistered: 'Broker not registered',
   oldAddress: 'Outdated address',
   peersOutdated: 'Outdated membership',
+  quota: 'Quota exceeded',
   popLimit: 'Limit reached',
   consumerLimit: 'Limit reached',
   sameClientId: 'Same client id',

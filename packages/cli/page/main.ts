@@ -9,6 +9,7 @@ import { DeadLettersView } from './dead-letters-view.ts'
 import { html } from './html.ts'
 import { LANGUAGE, switchLanguage, t } from './language.ts'
 import { MessagesView } from './messages-view.ts'
+import { QuotasView } from './quotas-view.ts'
 import { SignIn } from './sign-in.ts'
 import { watch } from './throughput.ts'
 import { TopicsView, TopicView } from './topics-view.ts'
@@ -18,6 +19,7 @@ const VIEWS = {
   topics: t('Topics'),
   groups: t('Consumers'),
   messages: t('Messages'),
+  quotas: t('Quotas'),
 }
 const SIGN_IN = 'sign-in'
 /** In that language itself, so that its readers find it. */
@@ -91,6 +93,7 @@ function show({ view, name, part, query }: Route, { isReadOnly }: About): Compon
   if (view === 'messages') {
     return html`<${MessagesView} key=${String(query)} query=${query} isReadOnly=${isReadOnly} />`
   }
+  if (view === 'quotas') return html`<${QuotasView} />`
   return html`<${ClusterView} isReadOnly=${isReadOnly} />`
 }
 

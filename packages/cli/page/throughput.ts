@@ -1,6 +1,6 @@
 /**
- * Polls the brokers, and derives the throughput of the last minutes from their counters. The
- * history is kept while the page is open, whichever view is shown.
+ * Polls the brokers, and derives the throughput from their counters, whichever view is shown. For
+ * the hour before the page was opened, the brokers have samples of their own.
  */
 import { useEffect, useState } from 'preact/hooks'
 import { type Rejection, read } from './cluster-client.ts'
@@ -41,7 +41,7 @@ interface Totals {
 }
 
 const EVERY_MS = 2_000
-const KEPT = 150
+const KEPT_SECONDS = 3_600
 
 let watched: Watched = { rates: [[], [], [], []] }
 let before: Totals | undefined
@@ -49,7 +49,8 @@ const listeners = new Set<(now: Watched) => void>()
 
 /** Polls until the page is closed. */
 export async function watch(): Promise<never> {
-  addEventListener('signed', () => void look())
+  addEventListener('signed', () => void look().then(addEarlier))
+  void addEarlier()
   for (;;) {
     if (document.visibilityState === 'visible') await look()
     await new Promise((next) => setTimeout(next, EVERY_MS))
@@ -66,6 +67,17 @@ async function look(): Promise<void> {
     watched = { ...watched, error: error as Rejection }
   }
   for (const listener of listeners) listener(watched)
+}
+
+/** Without the permission, or with older brokers, the charts begin now. */
+async function addEarlier(): Promise<void> {
+  const history = await read<{ samples: number[][] }>('throughputHistory').catch(() => undefined)
+  const [[firstSeconds = Date.now() / 1_000]] = watched.rates
+  const earlier = (history?.samples ?? [])
+    .map(([atMs = 0, put = 0, got = 0, sendMs = 0]) => [atMs / 1_000, put, got, sendMs || null])
+    .filter(([seconds]) => (seconds as number) < firstSeconds)
+  const rates = watched.rates.map((later, at) => [...earlier.map((one) => one[at]), ...later])
+  watched = { ...watched, rates: rates as never }
 }
 
 export function useCluster(): Watched {
@@ -103,5 +115,6 @@ function add(now: Totals): void {
     [...gots, got],
     [...sends, now.sendMs > 0 ? now.sendMs : null],
   ]
-  watched = { ...watched, rates: rates.map((all) => all.slice(-KEPT)) as never }
+  const oldCount = times.filter((seconds) => seconds < now.atMs / 1_000 - KEPT_SECONDS).length
+  watched = { ...watched, rates: rates.map((all) => all.slice(oldCount)) as never }
 }

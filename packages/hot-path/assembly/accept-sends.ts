@@ -17,6 +17,7 @@ import {
   NEEDS_SIGNATURES,
   PENDING_CAPACITY,
   PENDING_CONNECTION_ID,
+  PENDING_DUE_MS,
   PENDING_END_POSITION,
   PENDING_KEY_BYTES,
   PENDING_KEY_START,
@@ -62,6 +63,7 @@ import {
   propertiesAt,
   propertiesBytes,
 } from './properties'
+import { charge, isExhausted, reject } from './quota'
 import {
   firstSlotOf,
   NO_ROUTE,
@@ -90,12 +92,12 @@ import {
   topicEnd,
   topicStart,
 } from './send-header'
-import { endOfSigned } from './signature'
+import { endOfSigned, meterOfSigner } from './signature'
 import { textAt, textBytes } from './texts'
 import { WAITING_MARK } from './timer-due'
 import { findTopic } from './topics'
 
-/** What became of a send. */
+/** What became of a send: it was appended, or a quota has rejected it. */
 const TAKEN = 0
 /** The broker thread has to look at it. */
 const LEFT = 1
@@ -122,11 +124,16 @@ const QUEUE_COUNT_AT: usize = 12
 const IS_STORED_ONCE_AT: usize = 16
 const KEY_PREFIX_HASH_AT: usize = 20
 const WRITE_QUEUES_AT: usize = 24
+const METER_AT: usize = 28
 
 let pendingNext: u32 = 0
 let pendingRoom: u32 = 0
 /** The queue that the response names. */
 let respondedQueueId: u32 = 0
+/** What the send that is being taken is charged to, and for. */
+let topicMeter: usize = 0
+let userMeter: usize = 0
+let chargedBytes: u32 = 0
 
 /**
  * Processes the frames in [start, end) in order, and records the deferred ones as far as the caller
@@ -178,6 +185,11 @@ function takeSend(frame: usize, frameEnd: usize, keptHeader: usize): i32 {
   const topic = findTopic(TOPICS, mask, <u32>cell(HASH_SEED), topicStart, topicBytes)
   if (topic === 0) return LEFT
   if (<u32>queueId >= load<u32>(topic, QUEUE_COUNT_AT) || topicBytes > MAX_TOPIC_BYTES) return LEFT
+  topicMeter = load<u32>(topic, METER_AT)
+  userMeter = keptHeader === 0 ? 0 : meterOfSigner(keptHeader)
+  chargedBytes = bodyBytes
+  const exhausted = isExhausted(topicMeter) ? topicMeter : isExhausted(userMeter) ? userMeter : 0
+  if (exhausted !== 0) return reject(exhausted, opaque, (flag & ONE_WAY_FLAG) !== 0) ? TAKEN : LEFT
   if (pendingRoom === 0) return NO_ROOM
   respondedQueueId = queueId
   const isStoredOnce = load<u32>(topic, IS_STORED_ONCE_AT) !== 0
@@ -326,7 +338,14 @@ function notePending(
   store<u32>(PENDING_QUEUE_ID + (slot << 2), respondedQueueId)
   store<u32>(PENDING_KEY_START + (slot << 2), keyAt)
   store<u32>(PENDING_KEY_BYTES + (slot << 2), respondedKeyBytes)
-  store<u8>(PENDING_KIND + slot, flag & ONE_WAY_FLAG ? NOBODY : kind)
+  const isOneWay = (flag & ONE_WAY_FLAG) !== 0
+  const messages = kind === BATCH_CLIENT ? batchMessages : 1
+  const dueMs = max(
+    charge(topicMeter, messages, chargedBytes, isOneWay),
+    charge(userMeter, messages, chargedBytes, isOneWay),
+  )
+  store<f64>(PENDING_DUE_MS + (slot << 3), dueMs)
+  store<u8>(PENDING_KIND + slot, isOneWay ? NOBODY : kind)
   pendingNext++
   pendingRoom--
 }

@@ -10,6 +10,7 @@ import {
   BATCH_KEYS,
   IS_PLAIN,
   PENDING_CONNECTION_ID,
+  PENDING_DUE_MS,
   PENDING_END_POSITION,
   PENDING_KEY_BYTES,
   PENDING_KEY_START,
@@ -27,6 +28,7 @@ import {
   RESPONSE_TEXTS,
   RESPONSES,
   RESPONSES_BYTES,
+  RESPONSES_DUE_MS,
 } from '../src/layout'
 import { cell, copyOver, readInt32, setCell, writeInt32 } from './bytes'
 import { writeDecimal, writeHex, writeSignedDecimal } from './digits'
@@ -57,12 +59,13 @@ const MESSAGE_ID_BYTES: u32 = 57
 
 /**
  * Encodes responses for the oldest of `count` pending sends from `first` on, while they end at or
- * below `committed` and belong to one connection. Returns how many were completed.
+ * below `committed` and have one connection and due time. Returns how many were completed.
  */
 export function answerSends(first: u32, count: u32, committed: f64): u32 {
   let done: u32 = 0
   let at: usize = RESPONSES
   let connectionId = -1
+  let dueMs: f64 = 0
   for (; done < count; done++) {
     const slot = (first + done) & (PENDING_SENDS - 1)
     if (load<f64>(PENDING_END_POSITION + (slot << 3)) > committed) break
@@ -70,6 +73,9 @@ export function answerSends(first: u32, count: u32, committed: f64): u32 {
     if (kind === NOBODY_WAITS) continue
     const waiting = load<i32>(PENDING_CONNECTION_ID + (slot << 2))
     if (kind === BROKER_WAITS || (connectionId !== -1 && connectionId !== waiting)) break
+    const ownDueMs = load<f64>(PENDING_DUE_MS + (slot << 3))
+    if (connectionId !== -1 && ownDueMs !== dueMs) break
+    dueMs = ownDueMs
     const end = writeResponse(at, slot)
     if (end === 0) break
     connectionId = waiting
@@ -77,6 +83,7 @@ export function answerSends(first: u32, count: u32, committed: f64): u32 {
   }
   setCell(RESPONSE_BYTES, at - RESPONSES)
   store<f64>(RESPONDED_CONNECTION, connectionId)
+  store<f64>(RESPONSES_DUE_MS, dueMs)
   return done
 }
 

@@ -25,6 +25,7 @@ import {
   SIGNED_SENDS,
   SIGNED_TEXT_BYTES,
   SIGNED_TEXTS,
+  SIGNING_KEY_METER,
 } from '../src/layout'
 import { cell, copyOver, readInt32, setCell, writeInt32, writeInt64 } from './bytes'
 import { writePropertiesTo } from './properties'
@@ -97,6 +98,12 @@ export function endOfSigned(start: usize, end: usize): usize {
     at = load<u32>(ENDS + lane * WORD_BYTES)
   }
   return at
+}
+
+/** Of the user who signed the send whose header is kept there. */
+export function meterOfSigner(keptHeader: usize): usize {
+  const lane = (keptHeader - SIGNED_HEADERS) / SIGNED_HEADER_BYTES
+  return load<u32>(load<u32>(KEYS + lane * WORD_BYTES), SIGNING_KEY_METER)
 }
 
 /**

@@ -1,6 +1,6 @@
 /**
  * Looks up topics by name in a hash table that JavaScript fills. A cell has 4-byte words: the
- * name's address and length, and five caller-defined values.
+ * name's address and length, and six caller-defined values.
  */
 import { TOPIC_CELL_BYTES } from '../src/layout'
 import { areEqual } from './bytes'

@@ -13,6 +13,7 @@ import {
   SIGNED_TEXT_BYTES,
   SIGNED_TEXTS,
   SIGNING_KEY_BYTES,
+  SIGNING_KEY_METER,
   SIGNING_KEYS,
 } from './layout.ts'
 import type { WorkModule } from './module.ts'
@@ -41,13 +42,14 @@ export class GrantCells {
 
   /**
    * `name`: the client's address in hexadecimal digits, the user, a zero and the topic. One that
-   * finds no space is left to JavaScript.
+   * finds no space is left to JavaScript. `meter`: the address of the user's, or 0.
    */
-  put(name: string, secretKey: string): void {
+  put(name: string, secretKey: string, meter = 0): void {
     if (this.#count === MAX_GRANTS) return
     const keyAt = SIGNING_KEYS + this.#count * SIGNING_KEY_BYTES
     this.#count++
     this.#writeKey(keyAt, Buffer.from(secretKey))
+    this.#module.view.setUint32(keyAt + SIGNING_KEY_METER, meter, true)
     this.#cells.set(name, [keyAt])
   }
 

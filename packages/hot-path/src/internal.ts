@@ -1,3 +1,10 @@
 /** For RingLedger's own packages. This entry point is not published. */
-export { MAX_PACK_ENTRIES_BYTES, MAX_PACKED_MESSAGES } from './layout.ts'
+export {
+  MAX_PACK_ENTRIES_BYTES,
+  MAX_PACKED_MESSAGES,
+  MAX_QUOTA_DELAY_MS,
+  QUOTA_BURST_MS,
+  QUOTA_STEP_MS,
+} from './layout.ts'
 export { MessagePacker } from './message-packer.ts'
+export { type MeterCounts, SendMeters } from './send-meters.ts'

@@ -8,6 +8,7 @@ const PAGE_BYTES = 4096
 const AREAS: readonly (readonly [string, number, number])[] = [
   ['state of the core thread', layout.LOG_END, layout.GRANT_SEED + 8 - layout.LOG_END],
   ['waiting topics', layout.WAITING_TOPICS, 3 * layout.WAITING_TOPIC_BYTES],
+  ['state of quotas', layout.REJECTED_COUNT, layout.IS_GRPC - layout.REJECTED_COUNT],
   ['frames that were left', layout.LEFT_FRAMES, 4 * layout.MAX_LEFT_FRAMES],
   ['values of a send', layout.SEND_VALUES, 8 * layout.NAMED_PROPERTIES],
   ['state of the broker thread', layout.PLAN_TOPIC_MASK, 32],
@@ -72,6 +73,9 @@ const AREAS: readonly (readonly [string, number, number])[] = [
   ['signed headers', layout.SIGNED_HEADERS, 4 * layout.SIGNED_HEADER_BYTES],
   ['signed texts', layout.SIGNED_TEXTS, 4 * layout.SIGNED_TEXT_BYTES],
   ['signed properties', layout.SIGNED_PROPERTIES, 4 * layout.SIGNED_PROPERTIES_BYTES],
+  ['due times', layout.PENDING_DUE_MS, layout.PENDING_SENDS * 8],
+  ['rejected sends', layout.REJECTED_SENDS, layout.MAX_REJECTED_SENDS * 8],
+  ['meters', layout.METERS, layout.MAX_METERS * layout.METER_BYTES],
   ['blocks of files', layout.LOG_BLOCKS, layout.LOG_BLOCKS_BYTES],
   ['keys that were sent', layout.SEEN_TABLES, 2 * layout.SEEN_TABLE_BYTES],
   ['arena', layout.ARENA, 1],

@@ -21,6 +21,7 @@
  *   0x2100000  staging: bytes that a socket brought
  *   0x4000000  send permissions, with authentication: cells of a hash table, then their names
  *   0x4a00000  keys of signatures, and the texts that are signed
+ *   0x4b80000  quotas: delayed responses, rejected sends, and the meters of topics and users
  *   0x5000000  copies of entries that a filter evaluates and that have left the arena
  *   0x5800000  keys that were sent recently: two tables
  *   0x6800000  the log arena, up to the end
@@ -89,6 +90,12 @@ export const WAITING_TOPIC_BYTES = 24
 export const SCHEDULE_TOPIC = 0
 export const TIMER_TOPIC = 1
 export const HALF_TOPIC = 2
+/** How many entries `REJECTED_SENDS` has. */
+export const REJECTED_COUNT = 0x11e0
+/** The clock of quotas, which all threads share. */
+export const MONOTONIC_MS = 0x11e8
+/** The due time of the responses that `answerSends` has written. */
+export const RESPONSES_DUE_MS = 0x11f0
 /** Addresses of the frames that were left, four bytes each. */
 export const LEFT_FRAMES = 0x1200
 export const MAX_LEFT_FRAMES = 512
@@ -220,6 +227,8 @@ export const MAX_GRANTS = 16384
 /** What signatures begin with, inside and outside: two states of SHA-1. */
 export const SIGNING_KEYS = 0x4a00000
 export const SIGNING_KEY_BYTES = 64
+/** After them: the address of the user's meter, or 0. */
+export const SIGNING_KEY_METER = 40
 /** The name of the grant that is looked up. */
 export const GRANT_KEY = 0x4b00000
 export const MAX_GRANT_KEY_BYTES = 1024
@@ -241,6 +250,30 @@ export const SIGNED_PROPERTIES_BYTES = 36864
 /** Four of them; longer ones are for JavaScript. */
 export const SIGNED_TEXTS = 0x4b10000
 export const SIGNED_TEXT_BYTES = 65536
+
+/** For each waiting send: the monotonic time before which it gets no response, or 0. */
+export const PENDING_DUE_MS = 0x4b80000
+/** Of the sends that `takeSends` has rejected: the opaque and the meter, four bytes each. */
+export const REJECTED_SENDS = 0x4bc0000
+export const MAX_REJECTED_SENDS = 16384
+/** Records of eight cells; see `SendMeters`. */
+export const METERS = 0x4c00000
+export const METER_BYTES = 64
+export const MAX_METERS = 65536
+export const METER_SPENT_UNTIL_MS = 0
+export const METER_MS_PER_MESSAGE = 8
+export const METER_MS_PER_BYTE = 16
+export const METER_MESSAGES = 24
+export const METER_BODY_BYTES = 32
+export const METER_DELAYED = 40
+export const METER_REJECTED = 48
+export const METER_DROPPED = 56
+/** An idle quota saves up this much. */
+export const QUOTA_BURST_MS = 1000
+/** Below the 550 ms at which Java producers begin to avoid a broker group. */
+export const MAX_QUOTA_DELAY_MS = 500
+/** Delayed responses leave together, so that their senders' next messages form a batch again. */
+export const QUOTA_STEP_MS = 20
 
 export const LOG_BLOCKS = 0x5000000
 export const LOG_BLOCKS_BYTES = 0x800000

@@ -31,17 +31,21 @@ import {
   MAX_LEFT_FRAMES,
   MAX_QUEUES,
   MAX_RESPONSE_TAIL_BYTES,
+  MONOTONIC_MS,
   NEEDED_BYTES,
   NEXT_INDEX,
   NOW_MS,
   PENDING_CAPACITY,
   PENDING_NEXT,
   QUEUE_OFFSETS,
+  REJECTED_COUNT,
+  REJECTED_SENDS,
   RESPONDED_CONNECTION,
   RESPONSE_BYTES,
   RESPONSE_TEXT_BYTES,
   RESPONSE_TEXTS,
   RESPONSES,
+  RESPONSES_DUE_MS,
   SEEN_UNPUBLISHED,
   SEGMENT_BYTES,
   SEND_FIELD_NAME_BYTES,
@@ -230,6 +234,7 @@ export class SendWork {
     cells[PENDING_CAPACITY / 8] = sends
     cells[LEFT_COUNT / 8] = mayLeave ? MAX_LEFT_FRAMES : 0
     cells[IS_DENIED / 8] = 0
+    cells[REJECTED_COUNT / 8] = 0
     cells[IS_GRPC / 8] = connection.isGrpc === true ? 1 : 0
     const stoppedAt = run.takeSends(STAGING, STAGING + sizeBytes)
     const endPosition = cells[LOG_END / 8] as number
@@ -261,6 +266,20 @@ export class SendWork {
     return this.#module.cells[IS_DENIED / 8] === 1
   }
 
+  /** The time for the quotas of the next `take`. */
+  set monotonicMs(nowMs: number) {
+    this.#module.cells[MONOTONIC_MS / 8] = nowMs
+  }
+
+  /** Visits the sends that a quota has rejected in the last `take`, except one-way ones. */
+  forEachRejected(visit: (opaque: number, meter: number) => void): void {
+    const { cells, view } = this.#module
+    const end = REJECTED_SENDS + 8 * (cells[REJECTED_COUNT / 8] as number)
+    for (let at = REJECTED_SENDS; at < end; at += 8) {
+      visit(view.getInt32(at, true), view.getUint32(at + 4, true))
+    }
+  }
+
   /** Frames that the last `take` went past. */
   get leftCount(): number {
     return this.#module.cells[LEFT_COUNT / 8] as number
@@ -273,7 +292,7 @@ export class SendWork {
 
   /**
    * Encodes responses for the oldest of `count` pending sends from `slot` on, while they end at or
-   * below `committed` and belong to one connection. Returns how many were completed.
+   * below `committed` and have one connection and due time. Returns how many were completed.
    */
   answer(slot: number, count: number, committed: number): number {
     return this.#module.run.answerSends(slot, count, committed)
@@ -282,6 +301,11 @@ export class SendWork {
   /** The connection that the responses belong to. */
   get answeredConnection(): number {
     return this.#module.cells[RESPONDED_CONNECTION / 8] as number
+  }
+
+  /** The monotonic time until which a quota delays them; 0: none does. */
+  get answersDueMs(): number {
+    return this.#module.cells[RESPONSES_DUE_MS / 8] as number
   }
 
   /** What `answer` has written, valid until its next call. */

@@ -42,7 +42,7 @@ export class TopicCells {
     this.#rebuild(FIRST_CELLS)
   }
 
-  /** `values`: at most five, each a 32-bit integer; the module knows what they mean. */
+  /** `values`: at most six, each a 32-bit integer; the module knows what they mean. */
   set(name: string, values: readonly number[]): void {
     const known = this.#topics.get(name)
     if (known !== undefined) {

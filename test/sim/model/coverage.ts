@@ -11,7 +11,7 @@ const READ_ONLY_COMMAND = /^(get|query|list|print|export)|(List|Status|Summary|S
 const EXCLUDED: Readonly<Record<string, string>> = {
   'only reads':
     'NOTIFICATION doctor statsAll topicRoute allocateMQ consumerProgress producer messageTimeline ' +
-    'consumeMessage completion',
+    'consumeMessage completion quotas throughputHistory',
   'changes no state of a broker group':
     'CONSUME_MESSAGE_DIRECTLY TRIGGER_LITE_DISPATCH triggerLiteDispatch context',
   'brokers send it by themselves': 'BROKER_HEARTBEAT REGISTER_TOPIC_IN_NAMESRV',

@@ -68,6 +68,12 @@ const STEPS: readonly (readonly [weight: number, template: string])[] = [
   [1, `mqadmin {createAcl ${ACL}|updateAcl ${ACL}|deleteAcl -s User:guest} ${C}`],
 ]
 
+const QUOTA_STEPS: readonly string[] = [
+  `mqadmin updateTopic ${C} -t T -a {+quota.send.messages={2|5}|+quota.send.bytes=20B|-quota.send.messages}`,
+  `mqadmin updateSubGroup ${C} -g G --attributes +quota.receive.{messages={10|30}|bytes=4KiB}`,
+  `mqadmin updateQuota ${C} --default -a +quota.{send.messages=3|receive.messages=20}`,
+]
+
 const LITE_PARENT = `mqadmin updateTopic ${C} -t L -r 2 -w 2 -a +message.type=LITE`
 
 /** Only some scripts have a parent of lite topics. */
@@ -112,6 +118,15 @@ export function scriptOf(seed: number): string[] {
   // The consumers return at once or days later, and new messages must arrive whatever came before.
   if (random() < 0.3) lines.push('age 80 busy')
   if (random() < 0.7) lines.push(fill(SEND))
+  return seed % 4 === 1 ? withQuotas(lines, seededRandom(seed)) : lines
+}
+
+/** The rates are so low that sends are delayed, and responses are cut to a few messages. */
+function withQuotas(lines: string[], random: Random): string[] {
+  for (let left = 4; left > 0; left--) {
+    const line = expand(random, one(random, QUOTA_STEPS), {})
+    lines.splice(randomBetween(random, 2, lines.length), 0, line)
+  }
   return lines
 }
 

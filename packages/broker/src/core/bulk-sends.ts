@@ -12,6 +12,7 @@ import { isLikelySend } from '../sockets/likely-sends.ts'
 import type { RunLog } from './core-log.ts'
 import type { GrantedSends } from './granted-sends.ts'
 import type { LogAppender } from './log-appender.ts'
+import type { ThrottledSends } from './throttled-sends.ts'
 
 export interface BulkSendsDependencies {
   /** Absent if the module is unavailable: the broker thread then handles every send. */
@@ -21,6 +22,8 @@ export interface BulkSendsDependencies {
   connections: ConnectionFinder
   /** Absent where sends need no signature. */
   grants?: Pick<GrantedSends, 'trust' | 'doubt'> | undefined
+  /** Absent where no topic and no user has a meter. */
+  throttled?: ThrottledSends
 }
 
 /** An entry may be larger than its frame: by its own header, and by what the broker adds. */
@@ -66,6 +69,7 @@ export class BulkSends implements FastSends {
     // Delays count from the store time, which must not be earlier than the send.
     appender.beginTurn()
     work.beginTurn(appender.nowMs)
+    this.#dependencies.throttled?.beforeTake(work)
     let at = start
     let roomBytes = capacityFor(end - start)
     while (this.#claim(roomBytes)) {
@@ -109,6 +113,7 @@ export class BulkSends implements FastSends {
       const { endPosition, lastIndex, term: lastTerm, lastChainCrc, lapEnd } = run
       log.sealRun({ endPosition, lastIndex, lastTerm, lastChainCrc }, lapEnd)
     }
+    this.#dependencies.throttled?.afterTake(work, connection)
     if (work.isDenied) grants?.doubt(connection.id)
     for (let number = 0; number < work.leftCount; number++) {
       const frameAt = start + work.leftAt(number)
@@ -120,7 +125,7 @@ export class BulkSends implements FastSends {
 
   /** Responds to the oldest sends that end at or below `position`, as far as the module can. */
   respond(position: number): void {
-    const { work, appender, connections } = this.#dependencies
+    const { work, appender, connections, throttled } = this.#dependencies
     const { pending, nowMs } = appender
     if (work === undefined || pending.size === 0) return
     work.beginTurn(nowMs)
@@ -128,7 +133,8 @@ export class BulkSends implements FastSends {
       const count = work.answer(pending.oldestAt, pending.size, position)
       if (count === 0) return
       const { answers, answeredConnection } = work
-      if (answers.length > 0) connections.get(answeredConnection)?.outbox.write(answers)
+      if (answers.length > 0 && work.answersDueMs > 0) throttled?.delay(work, connections)
+      else if (answers.length > 0) connections.get(answeredConnection)?.outbox.write(answers)
       pending.shift(count)
     }
   }

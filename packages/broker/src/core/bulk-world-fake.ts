@@ -2,6 +2,7 @@
  * The core thread's fast path for tests, from socket bytes to responses: a real arena and entry
  * writer, or a plain log, with the WebAssembly module; no disk and no peers.
  */
+
 import { assert, FakeClock } from '@ringledger/base'
 import { EntryWriter, type LogEnd } from '@ringledger/consensus'
 import {
@@ -11,6 +12,7 @@ import {
   SendWork,
   waitingSendArrays,
 } from '@ringledger/hot-path'
+import { SendMeters } from '@ringledger/hot-path/internal'
 import { PlainIoWords } from '@ringledger/plain-log'
 import { PlainCore } from '@ringledger/plain-log/core'
 import { ENTRY_HEADER_BYTES, encodeHost, SystemTopic, sendExtConstants } from '@ringledger/protocol'
@@ -26,6 +28,7 @@ import { type AppendableLog, LogAppender } from './log-appender.ts'
 import { grantMirror, topicMirror } from './make-bulk-sends.ts'
 import { PendingSends } from './pending-sends.ts'
 import { SendResponses } from './send-responses.ts'
+import { ThrottledSends } from './throttled-sends.ts'
 import { TopicTable } from './topic-table.ts'
 
 const STORE_HOST = encodeHost('127.0.0.1', 10911)
@@ -94,6 +97,9 @@ export class SendWorld implements DeclinedFrames {
   readonly log: AppendableLog & RunLog
   readonly appender: LogAppender
   readonly bulk: BulkSends
+  readonly clock: FakeClock
+  readonly meters: SendMeters
+  readonly throttled: ThrottledSends
   readonly grants: GrantedSends | undefined
   /** The number of user and ACL changes. */
   readonly accessChanges: Int32Array = new Int32Array(new SharedArrayBuffer(4))
@@ -136,29 +142,23 @@ export class SendWorld implements DeclinedFrames {
     const pending = new PendingSends(PENDING_SENDS, waitingSendArrays(memory))
     this.log = plain?.replica ?? entryLog(this.arena)
     const { log } = this
+    this.clock = new FakeClock(options.nowMs)
+    this.meters = new SendMeters(memory)
+    this.throttled = new ThrottledSends({ clock: this.clock, ext, touch() {} })
     this.appender = new LogAppender({
       log,
       headerBytes: isPlain ? 0 : ENTRY_HEADER_BYTES,
       topics: new TopicTable(topicMirror(work, 6)),
       pending,
-      clock: new FakeClock(options.nowMs),
+      clock: this.clock,
     })
-    for (const [number, topic] of TOPICS.entries()) this.publish(topicOf(topic, number))
-    for (const [number, topic] of WAITING_TOPICS.entries()) {
-      const queues = { queueSlotBase: 1_000 + 18 * number, queueCount: 18 }
-      this.publish({
-        ...topicOf(topic, 0),
-        ...queues,
-        fast: false,
-        waitLimit: number === 0 ? 18 : 1e12,
-      })
-    }
+    this.#publishTopics()
     const connections = options.connections ?? this.#connections
     this.grants = options.isProtected
       ? new GrantedSends(this.accessChanges, grantMirror(work))
       : undefined
-    const { appender, grants } = this
-    this.bulk = new BulkSends({ work, log, appender, connections, grants })
+    const { appender, grants, throttled } = this
+    this.bulk = new BulkSends({ work, log, appender, connections, grants, throttled })
     const brokerPort = new BrokerPort({
       fromBroker: new SpscRing(SpscRing.allocate(4096)),
       toBroker: new SpscRing(SpscRing.allocate(1 << 20)),
@@ -179,6 +179,16 @@ export class SendWorld implements DeclinedFrames {
 
   publish(topic: PublishedTopic): void {
     this.appender.topics.put(topic)
+    this.throttled.setOwner(topic.meter, 'topic', topic.topic)
+  }
+
+  #publishTopics(): void {
+    for (const [number, topic] of TOPICS.entries()) this.publish(topicOf(topic, number))
+    for (const [number, topic] of WAITING_TOPICS.entries()) {
+      const queues = { queueSlotBase: 1_000 + 18 * number, queueCount: 18 }
+      const waitLimit = number === 0 ? 18 : 1e12
+      this.publish({ ...topicOf(topic, 0), ...queues, fast: false, waitLimit })
+    }
   }
 
   /** The broker thread lets clients of this connection send to these topics. */
@@ -187,10 +197,13 @@ export class SendWorld implements DeclinedFrames {
     username: string,
     secretKey: string,
     topics: readonly string[] = TOPICS,
+    meter = 0,
   ): void {
     const host = hostDigits(this.#hostOf(connectionId))
     const changes = this.accessChanges[0] ?? 0
-    for (const topic of topics) this.grants?.put({ username, secretKey, topic, host, changes })
+    for (const topic of topics)
+      this.grants?.put({ username, secretKey, topic, host, changes, meter })
+    this.throttled.setOwner(meter, 'user', username)
   }
 
   /** Feeds one socket read of whole frames. */

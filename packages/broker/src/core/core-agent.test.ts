@@ -6,6 +6,7 @@ test('a state record is appended only in the term whose state it is based on', (
   const outcomes = []
   const replica = { leading: true, term: 1 }
   const agent = new CoreAgent({
+    throttled: { release: () => {}, setOwner: () => {} },
     replica,
     turn: { onEnd() {} },
     sendTimes: { skip() {} },

@@ -23,6 +23,7 @@ import type { GrantedSends } from './granted-sends.ts'
 import type { LogAppender } from './log-appender.ts'
 import type { SendResponses } from './send-responses.ts'
 import type { SendTimes } from './send-times.ts'
+import type { ThrottledSends } from './throttled-sends.ts'
 
 /** The slot of state records. */
 const NO_QUEUE = -1
@@ -44,6 +45,7 @@ export interface CoreAgentDependencies {
   appender: LogAppender
   responses: SendResponses
   sendTimes: SendTimes
+  throttled: Pick<ThrottledSends, 'release' | 'setOwner'>
   clients: CoreClients
   /** Undefined where sends need no signature. */
   grants: GrantedSends | undefined
@@ -105,6 +107,7 @@ export class CoreAgent implements LogCommands {
     responses.complete(replica.committedPosition)
     sendTimes.responded(replica.committedPosition)
     this.#updateHolding()
+    this.#dependencies.throttled.release(appender.serving && !replica.handingOver)
     brokerPort.flush(this.#commitAdvanced)
     this.#commitAdvanced = false
     this.#inTurn = false
@@ -187,6 +190,7 @@ export class CoreAgent implements LogCommands {
 
   onTopic(topic: PublishedTopic): void {
     this.#dependencies.appender.topics.put(topic)
+    this.#dependencies.throttled.setOwner(topic.meter, 'topic', topic.topic)
   }
 
   onTopicRemoved(name: string): void {
@@ -195,6 +199,7 @@ export class CoreAgent implements LogCommands {
 
   onGrant(grant: CountedGrant): void {
     this.#dependencies.grants?.put(grant)
+    this.#dependencies.throttled.setOwner(grant.meter, 'user', grant.username)
   }
 
   onTransferEnded(done: boolean, reason: string): void {

@@ -22,7 +22,7 @@ import { openWorkModule, waitingSendArrays } from '@ringledger/hot-path'
 import { type LegacyLogExchange, openLegacyLogExchange } from '@ringledger/migration/responder'
 import { Turn } from '@ringledger/network'
 import { PlainCore } from '@ringledger/plain-log/core'
-import { ENTRY_HEADER_BYTES, sendExtConstants } from '@ringledger/protocol'
+import { ENTRY_HEADER_BYTES, type SendExtConstants, sendExtConstants } from '@ringledger/protocol'
 import { LOG_RESETTING } from '@ringledger/store/shared'
 import { Counters, Doorbell, Histogram, SpscRing } from 'sharedarraybuffer-ringbuffer'
 import { CoreCounters, type REJECTION_NAMES } from '../metrics/core-counters.ts'
@@ -74,6 +74,7 @@ import { NetworkWorkerPort } from './network-worker-port.ts'
 import { PendingSends } from './pending-sends.ts'
 import { SendResponses } from './send-responses.ts'
 import { SendTimes } from './send-times.ts'
+import { ThrottledSends } from './throttled-sends.ts'
 import { TopicTable } from './topic-table.ts'
 import { WorkerConnections } from './worker-connections.ts'
 import { WorkerSends } from './worker-sends.ts'
@@ -119,6 +120,7 @@ export class CoreThread {
   /** Only when the clients' sockets belong to this thread. */
   #clientPort: ClientPort | undefined
   #gate: ClientGate | undefined
+  readonly #throttled: ThrottledSends
   readonly #agent: CoreAgent
   readonly #bell: { close(): void }
   readonly #diskFullWord: Int32Array
@@ -153,7 +155,10 @@ export class CoreThread {
     this.#note = note
     this.#clock = environment.clock ?? systemClock
     this.#ledger = this.#makeLog(data, environment)
-    this.#agent = this.#makeAgent(shared)
+    const ext = sendExtConstants(settings.regionId, settings.traceOn)
+    const touch = (): void => this.#agent.touch()
+    this.#throttled = new ThrottledSends({ clock: this.#clock, ext, touch })
+    this.#agent = this.#makeAgent(shared, ext)
     // A Raft log's tick already does what the doorbell's periodic recheck would.
     const recheckMs = this.#group === undefined ? undefined : 0
     this.#bell = new Doorbell(shared.coreBell).listen(() => this.#agent.touch(), recheckMs)
@@ -177,6 +182,11 @@ export class CoreThread {
   /** Transfers leadership if this replica is the leader. */
   transfer(): void {
     this.#ledger.transfer()
+  }
+
+  /** Connections are about to close. */
+  drain(): void {
+    this.#throttled.drain()
   }
 
   preferLeader(id: string): void {
@@ -230,6 +240,7 @@ export class CoreThread {
   }
 
   async close(): Promise<void> {
+    this.drain()
     this.#agent.endTurn()
     await this.#clientPort?.close()
     await this.#ledger.close()
@@ -412,7 +423,7 @@ export class CoreThread {
     setImmediate(() => this.#note(note))
   }
 
-  #makeAgent(shared: BrokerShared): CoreAgent {
+  #makeAgent(shared: BrokerShared, ext: SendExtConstants): CoreAgent {
     const brokerBell = new Doorbell(shared.brokerBell)
     const brokerPort = new BrokerPort({
       fromBroker: new SpscRing(shared.brokerToCore),
@@ -433,15 +444,22 @@ export class CoreThread {
       clock: this.#clock,
     })
     const makeBulk: MakeBulk = (connections) =>
-      new BulkSends({ work, log: replica, appender, connections, grants })
+      new BulkSends({
+        work,
+        log: replica,
+        appender,
+        connections,
+        grants,
+        throttled: this.#throttled,
+      })
     const { clients, connections, bulk } =
       shared.networkWorkers.length === 0
         ? this.#ownClients(brokerPort, shared, makeBulk)
         : this.#workers(appender, shared, work !== undefined, makeBulk)
     const rejections = new Counters(shared.rejections)
     const onRejected = (reason: AppendError) => rejections.add(rejections.slot(REJECTIONS[reason]))
-    const ext = sendExtConstants(settings.regionId, settings.traceOn)
     return new CoreAgent({
+      throttled: this.#throttled,
       replica,
       brokerPort,
       appender,

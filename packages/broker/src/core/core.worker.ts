@@ -15,6 +15,7 @@ port.on('message', (command: CoreCommand) => {
   else if (command.kind === 'preferLeader') core.preferLeader(command.id)
   else if (command.kind === 'leaveGroupAddress') void core.leaveGroupAddress()
   else if (command.kind === 'announceStop') core.announceStop()
+  else if (command.kind === 'drain') core.drain()
   else if (command.kind === 'close') void core.close().then(() => port.close())
   else core.onClientCommand(command)
 })

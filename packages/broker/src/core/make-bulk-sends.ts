@@ -58,7 +58,7 @@ function brokerProperties(settings: NodeSettings): Buffer {
 export function grantMirror(work: SendWork): GrantMirror {
   const cells = work.protect()
   return {
-    put: (grant) => cells.put(grantKey(grant), grant.secretKey),
+    put: (grant) => cells.put(grantKey(grant), grant.secretKey, grant.meter),
     clear: () => cells.clear(),
   }
 }
@@ -76,11 +76,12 @@ export function topicMirror(work: SendWork, brokerPermission: number): TopicMirr
       perm,
       onceHash,
       waitLimit = 0,
+      meter = 0,
     }) => {
       const isWritable = (perm & brokerPermission & TopicPerm.WRITE) !== 0
       const once = onceHash === undefined ? [0, 0] : [1, onceHash]
       if (fast && isWritable)
-        work.topics.set(topic, [queueSlotBase, queueCount, ...once, writeQueueNums])
+        work.topics.set(topic, [queueSlotBase, queueCount, ...once, writeQueueNums, meter])
       else work.topics.delete(topic)
       work.setWaitingTopic(topic, queueSlotBase, queueCount, waitLimit)
     },

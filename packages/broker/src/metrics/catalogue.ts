@@ -337,6 +337,18 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
     'On the leader: 1 while the consumer group has reached its limit of open pops and its POP requests are rejected.',
     'consumer_group',
   ),
+  ringledger_quota_limit: gauge(
+    'The [quota](quotas.md) of a topic, consumer group or user, in messages or bytes per second.',
+    ...['kind', 'name', 'direction', 'unit'],
+  ),
+  ringledger_quota_usage_total: counter(
+    'Messages or bytes of each user, and of each topic and consumer group that has a quota.',
+    ...['kind', 'name', 'direction', 'unit'],
+  ),
+  ringledger_quota_throttled_total: counter(
+    'Requests that a quota has `delayed` or `rejected`, and one-way sends that it has `dropped`.',
+    ...['kind', 'name', 'direction', 'outcome'],
+  ),
   ringledger_consumer_stranded_messages: gauge(
     'On the leader: stored messages that the configuration keeps from the consumer group. Like the next two, an upper bound with a filter, and absent while 0.',
     'consumer_group',

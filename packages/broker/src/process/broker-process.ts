@@ -649,6 +649,7 @@ export class BrokerProcess implements RunningBroker {
     const drained = new Promise<void>((resolve) => {
       this.#onDrained = resolve
     })
+    this.#post(this.#core, { kind: 'drain' })
     this.#tellBroker({ kind: 'drain' })
     await Promise.race([drained, whenEnded(broker)])
   }

@@ -100,13 +100,10 @@ export class BrokerAgent {
     return {
       onRequest: (connectionId, frame, start, end, pull) => {
         if (failoverAlias.isEnabled) failoverAlias.onFrame(connectionId, frame, start, end)
-        if (
-          pull !== undefined &&
-          (access === undefined ||
-            access.grants.admit(connectionId, pull.code, frame, start, end, pull.pull) !==
-              undefined)
-        ) {
-          takePull(this.context, connectionId, pull)
+        const caller =
+          pull && access?.grants.admit(connectionId, pull.code, frame, start, end, pull.pull)
+        if (pull !== undefined && (access === undefined || caller !== undefined)) {
+          takePull(this.context, connectionId, pull, caller)
           this.#pullCount += 1
           return
         }

@@ -28,6 +28,7 @@ import { LiteService } from './lite/lite-service.ts'
 import { LockService } from './locks/lock-service.ts'
 import { PopMigration } from './pop/pop-migration.ts'
 import { PopService } from './pop/pop-service.ts'
+import { QuotaUsages } from './quotas/quota-usage.ts'
 import { SnapshotWriter } from './retention/snapshot-writer.ts'
 import { TopicRetention } from './retention/topic-retention.ts'
 import { DelayedRetries } from './stats/delayed-retries.ts'
@@ -84,6 +85,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     ...(context.access?.gate instanceof AclFileGate ? [context.access.gate] : []),
     new SystemTopicWriter(context, report),
     context.held,
+    context.store.quotas,
     context.popLongPolls,
     context.liteClients,
     context.calls,
@@ -151,8 +153,13 @@ function topicLifetimes(context: BrokerContext): BrokerService[] {
   ]
 }
 
-function statistics(context: BrokerContext, delayedRetries: DelayedRetries): BrokerService[] {
-  return [new StatsSampler(context), delayedRetries, new ExpiredPops(context)]
+function statistics(context: BrokerContext, delayedRetries: DelayedRetries): ListedService[] {
+  return [
+    new StatsSampler(context),
+    delayedRetries,
+    new ExpiredPops(context),
+    new QuotaUsages(context),
+  ]
 }
 
 function timerMigration(context: BrokerContext, pop: PopService): TimerMigration {

@@ -2,6 +2,7 @@
  * Wires up the broker thread: the rings to the other threads, the store and the agent. `step` is
  * one round of its loop, so a worker and a simulation run the same code.
  */
+
 import {
   type Clock,
   type EventLog,
@@ -12,6 +13,7 @@ import {
 } from '@ringledger/base'
 import { isNoSpace } from '@ringledger/base/internal'
 import { openWorkModule } from '@ringledger/hot-path'
+import { SendMeters } from '@ringledger/hot-path/internal'
 import type { Disk } from '@ringledger/io/readers'
 import { BrokerStore } from '@ringledger/store'
 import { parseDelayLevels } from '@ringledger/store/state'
@@ -307,6 +309,7 @@ export class BrokerThread {
       everyMemberReadsUsers: () => isPlain(settings) || Atomics.load(usersReadWord, 0) !== 0,
       everyMemberKeepsHistory: () => isPlain(settings) || Atomics.load(historyKeptWord, 0) !== 0,
       fastSendTimes: new Histogram(shared.sendTimes),
+      sendMeters: shared.workMemory && new SendMeters(shared.workMemory),
       diskFull: () => Atomics.load(diskFullWord, 0) !== 0,
       report: {
         topicsChanged: (names) => note(topicsNote(store.state, settings.brokerPermission, names)),

@@ -1,4 +1,5 @@
 /** Creates the broker thread's tables and assembles the `BrokerContext`. */
+
 import {
   type Clock,
   DebugLog,
@@ -8,6 +9,7 @@ import {
   LogRateLimiter,
   type Random,
 } from '@ringledger/base'
+import type { SendMeters } from '@ringledger/hot-path/internal'
 import {
   decodeCommand,
   encodeCommand,
@@ -57,6 +59,8 @@ import { ClientCalls } from './port/client-calls.ts'
 import { Connections } from './port/connections.ts'
 import { PriorityOrder } from './pull/priority-order.ts'
 import { PullLongPolls } from './pull/pull-long-polls.ts'
+import { Meters } from './quotas/meters.ts'
+import { Quotas } from './quotas/quotas.ts'
 import type { LogSegments } from './retention/log-segments.ts'
 import { Retention } from './retention/retention.ts'
 import { PutCounts } from './stats/put-counts.ts'
@@ -102,6 +106,8 @@ export interface AgentDependencies {
   damagedEntries(): number
   /** Latency in milliseconds of fast-path sends, which do not reach this thread. */
   readonly fastSendTimes: Histogram
+  /** Absent without the fast path. */
+  readonly sendMeters?: SendMeters | undefined
 }
 
 export function createContext(
@@ -112,10 +118,11 @@ export function createContext(
   const { settings, clock, random, port, report } = local
   const { log } = new LogRateLimiter(eventLogOf(report.log), { clock })
   const store = withHistory(local, role, log)
+  const { meters } = store.quotas
   const dependencies = { ...local, store }
   const storeHost = storeHostOf(settings)
   const changes = createChanges(dependencies, storeHost)
-  const { topics, deduplicator } = createTopics(dependencies, changes)
+  const { topics, deduplicator } = createTopics(dependencies, changes, meters)
   const table = store.state.groups
   const subscriptionGroups = new SubscriptionGroups({ table, changes, settings, role })
   const groups = createGroups(dependencies)
@@ -128,7 +135,7 @@ export function createContext(
   return {
     settings,
     liveSettings: new LiveSettings(settings, clock),
-    access: createAccess({ settings, store, clock, connections, report, port }),
+    access: createAccess({ settings, store, clock, connections, report, port, meters }),
     clock,
     random,
     port,
@@ -158,12 +165,7 @@ export function createContext(
     stats,
     putCounts: new PutCounts({ queues: store.queues, stats, sizes: stats.messageSizes, role }),
     requestTimes,
-    retention: new Retention({
-      ...dependencies,
-      openTransactionPosition: () => openTransactionPosition(store),
-      openPopPosition: () => openPopPosition(dependencies),
-      log: eventLogOf(report.log),
-    }),
+    retention: createRetention(dependencies),
     deferred: new ByteBudget(MAX_DEFERRED_BYTES),
     uniqueIds: new UniqueIds(addressTail(ownHost(settings)), dependencies.processId, random),
     delayLevelsMs: parseDelayLevels(settings.messageDelayLevel),
@@ -176,12 +178,26 @@ export function createContext(
 }
 
 function withHistory(
-  { clock, report, settings, store }: AgentDependencies,
+  { clock, random, report, sendMeters, settings, store }: AgentDependencies,
   role: RoleView,
   log: EventLog,
 ): StoreWithHistory {
   const lookUp = hasBackup(settings) ? report.lookUp?.bind(report) : undefined
-  return Object.assign(store, { history: new HistoryReader({ clock, log, role, store, lookUp }) })
+  const history = new HistoryReader({ clock, log, role, store, lookUp })
+  const meters = new Meters(store.state, sendMeters)
+  const quotas = new Quotas({ meters, topics: store.state.topics, clock, random, role })
+  return Object.assign(store, { history, quotas })
+}
+
+function createRetention(
+  dependencies: AgentDependencies & { readonly store: StoreWithHistory },
+): Retention {
+  return new Retention({
+    ...dependencies,
+    openTransactionPosition: () => openTransactionPosition(dependencies.store),
+    openPopPosition: () => openPopPosition(dependencies),
+    log: eventLogOf(dependencies.report.log),
+  })
 }
 
 function createGroups({ clock, store }: AgentDependencies): ConsumerGroups {
@@ -220,6 +236,7 @@ function createTopics(
     report,
   }: AgentDependencies & { readonly store: StoreWithHistory },
   changes: StateChanges,
+  meters: Meters,
 ): Pick<BrokerContext, 'topics' | 'deduplicator'> {
   const log = eventLogOf(report.log)
   const deduplicator = new Deduplicator(
@@ -227,6 +244,7 @@ function createTopics(
   )
   const topics: Topics = new Topics({
     table: store.state.topics,
+    meters,
     changes,
     port,
     settings,

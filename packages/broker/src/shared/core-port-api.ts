@@ -95,6 +95,8 @@ export interface PublishedTopic {
   readonly perm: number
   /** False: sends to this topic bypass the fast path and go to the broker thread. */
   readonly fast: boolean
+  /** The address at which the fast path counts and limits its sends. Absent or 0: nowhere. */
+  readonly meter?: number
   /**
    * For the system topics in which messages wait: the highest delay level, the longest delay of a
    * timer in ms, or 1 for half messages. Absent or 0: the fast path writes none to this topic.
@@ -118,6 +120,8 @@ export interface SendGrant {
   readonly topic: string
   /** The client's address, 4 or 16 bytes in hexadecimal digits. */
   readonly host: string
+  /** The user's, like `PublishedTopic.meter`. */
+  readonly meter?: number
 }
 
 /** A grant as the broker thread publishes it. */

@@ -61,6 +61,7 @@ const LEADER_ONLY: ReadonlySet<number> = new Set<number>([
   RequestCode.AUTH_CREATE_ACL,
   RequestCode.AUTH_UPDATE_ACL,
   RequestCode.AUTH_DELETE_ACL,
+  RequestCode.UPDATE_USER_QUOTA,
 ])
 
 /** rocketmq-client-go 2.1.2 ignores the response code of these. */

@@ -178,6 +178,8 @@ export type CoreCommand =
   /** Asks the leader to drain the connections that this replica forwards. */
   | { kind: 'announceStop' }
   | { kind: 'preferLeader'; id: string }
+  /** Connections are about to close, so no response may be delayed any longer. */
+  | { kind: 'drain' }
   | { kind: 'close' }
 
 /** Broker thread to main thread. */

@@ -16,6 +16,8 @@ const READING: readonly string[] = [
   'topicSummary',
   'groupList',
   'groupSummary',
+  'quotas',
+  'throughputHistory',
   'deadLetterList',
   'getConsumerConfig',
   'consumerProgress',

@@ -199,6 +199,10 @@ export const RequestCode = {
   /** RingLedger extensions: check the backup and the packs, and give up the lost ones. */
   VERIFY_BUCKET: 900_042,
   ACCEPT_LOST_PACKS: 900_043,
+  /** RingLedger extensions: quotas with their usage, and a replica's throughput in the last hour. */
+  GET_QUOTAS: 900_050,
+  UPDATE_USER_QUOTA: 900_051,
+  GET_THROUGHPUT_HISTORY: 900_052,
   BATCH_ACK_MESSAGE: 200_151,
 } as const
 

@@ -1,6 +1,6 @@
 /**
- * The replicated tables of users and ACLs. Invariants: a deleted user has no ACL, and the tables
- * stay within their limits.
+ * The replicated tables of users, ACLs and users' quotas. Invariants: a deleted user has no ACL
+ * and no quota, and the tables stay within their limits.
  */
 import { LedgerError } from '@ringledger/base'
 import {
@@ -12,10 +12,11 @@ import {
   usernameOf,
 } from './access-rows.ts'
 import { type DataVersion, readDataVersion } from './configs.ts'
+import { readUserQuota, type UserQuotaRow } from './quotas.ts'
 
 export type AccessRecord =
-  /** Created or changed, all at once. */
-  | { kind: 'users'; users: readonly UserRow[] }
+  /** Created or changed, all at once. Releases before 0.4.0 ignore `quotas`. */
+  | { kind: 'users'; users: readonly UserRow[]; quotas?: readonly UserQuotaRow[] }
   | { kind: 'deleteUser'; username: string }
   /** The complete ACL of each of these users, replacing the previous one. */
   | { kind: 'rights'; acls: readonly AclRow[] }
@@ -31,6 +32,7 @@ export interface AccessContent {
   readonly accessVersion: DataVersion
   readonly users: Iterable<UserRow>
   readonly acls: Iterable<AclRow>
+  readonly quotas?: Iterable<UserQuotaRow>
 }
 
 export function isAccessRecord(record: { kind: string }): record is AccessRecord {
@@ -45,7 +47,10 @@ export function readAccessRecord(
   switch (kind) {
     case 'users': {
       const users = readRows(value.users, readUser)
-      return typeof users === 'string' ? users : { kind, users }
+      if (typeof users === 'string') return users
+      if (value.quotas === undefined) return { kind, users }
+      const quotas = readRows(value.quotas, readUserQuota)
+      return typeof quotas === 'string' ? quotas : { kind, users, quotas }
     }
     case 'rights': {
       const acls = readRows(value.acls, readAcl)
@@ -65,6 +70,7 @@ export function readAccessRecord(
 export class AccessTables {
   readonly #users = new Map<string, UserRow>()
   readonly #acls = new Map<string, AclRow>()
+  readonly #quotas = new Map<string, UserQuotaRow>()
   #version: DataVersion = readDataVersion(undefined)
 
   get users(): ReadonlyMap<string, UserRow> {
@@ -76,6 +82,11 @@ export class AccessTables {
     return this.#acls
   }
 
+  /** By user name. */
+  get quotas(): ReadonlyMap<string, UserQuotaRow> {
+    return this.#quotas
+  }
+
   /** A new object after every change. Its counter is 0 if there never was a user. */
   get version(): DataVersion {
     return this.#version
@@ -85,7 +96,10 @@ export class AccessTables {
     if (record.kind === 'users') {
       const added = record.users.filter(({ username }) => !this.#users.has(username)).length
       const isFull = added > 0 && this.#users.size + added > MAX_USERS
-      return isFull ? `the limit of ${MAX_USERS} users is reached` : undefined
+      if (isFull) return `the limit of ${MAX_USERS} users is reached`
+      const isNew = record.quotas?.some(({ username }) => !this.#quotas.has(username))
+      const hasNoCapacity = isNew && this.#quotas.size >= MAX_USERS
+      return hasNoCapacity ? `the limit of ${MAX_USERS} quotas is reached` : undefined
     }
     if (record.kind !== 'rights') return undefined
     const stranger = record.acls.find(({ subject }) => !this.#users.has(usernameOf(subject) ?? ''))
@@ -95,11 +109,12 @@ export class AccessTables {
   change(record: AccessRecord): void {
     switch (record.kind) {
       case 'users':
-        this.add(record.users, [])
+        this.add(record.users, [], record.quotas)
         return
       case 'deleteUser':
         this.#count()
         this.#users.delete(record.username)
+        this.#quotas.delete(record.username)
         this.#acls.delete(subjectOf(record.username))
         return
       case 'rights':
@@ -113,19 +128,24 @@ export class AccessTables {
   }
 
   /** Adds rows of a file or of a snapshot. */
-  add(users: Iterable<UserRow>, acls: Iterable<AclRow>): void {
+  add(users: Iterable<UserRow>, acls: Iterable<AclRow>, quotas: Iterable<UserQuotaRow> = []): void {
     this.#count()
     for (const user of users) this.#users.set(user.username, user)
     for (const acl of acls) this.#acls.set(acl.subject, acl)
+    for (const row of quotas) {
+      if (Object.keys(row.attributes).length > 0) this.#quotas.set(row.username, row)
+      else this.#quotas.delete(row.username)
+    }
   }
 
-  load({ accessVersion, users, acls }: AccessContent): void {
-    this.add(users, acls)
+  load({ accessVersion, users, acls, quotas }: AccessContent): void {
+    this.add(users, acls, quotas)
     this.#version = accessVersion
   }
 
   clear(): void {
-    if (this.#users.size > 0) this.#count()
+    if (this.#users.size + this.#quotas.size > 0) this.#count()
+    this.#quotas.clear()
     this.#users.clear()
     this.#acls.clear()
   }
@@ -139,10 +159,11 @@ export class AccessTables {
 export function readAccessFile(fields: Record<string, unknown>): AccessContent {
   const users = readRows(fields.users ?? [], readUser)
   const acls = readRows(fields.acls ?? [], readAcl)
-  if (typeof users === 'string' || typeof acls === 'string') {
-    throw new LedgerError('CORRUPT', `users and ACLs: ${[users, acls].find(isText)}`)
+  const quotas = readRows(fields.quotas ?? [], readUserQuota)
+  if (typeof users === 'string' || typeof acls === 'string' || typeof quotas === 'string') {
+    throw new LedgerError('CORRUPT', `users and ACLs: ${[users, acls, quotas].find(isText)}`)
   }
-  return { accessVersion: readDataVersion(fields.dataVersion), users, acls }
+  return { accessVersion: readDataVersion(fields.dataVersion), users, acls, quotas }
 }
 
 function readRows<Row extends object>(

@@ -238,14 +238,14 @@ export class ReplicatedState {
 
   /** Adds the rows of a snapshot part, after `resetTo` and before replaying later records. */
   takeRows(part: SnapshotPart): void {
-    const { topics, groups, offsets, delay, users, acls, history, versions } = part
+    const { topics, groups, offsets, delay, users, acls, quotas, history, versions } = part
     if (part.address !== undefined) {
       this.#term = part.term
       this.#leaderAddress = part.address
     }
     this.history.takeRows(history ?? [])
     this.#takeRows({ topics, groups, offsets, delayOffsets: delay, deletions: part.deletions })
-    if (users !== undefined || acls !== undefined) this.access.add(users ?? [], acls ?? [])
+    if (users || acls || quotas) this.access.add(users ?? [], acls ?? [], quotas)
     this.#topicsVersion = versions.topics
     this.#groupsVersion = versions.groups
     this.#offsetsVersion = versions.offsets
@@ -272,6 +272,7 @@ export class ReplicatedState {
       accessVersion: this.access.version,
       users: this.access.users.values(),
       acls: this.access.acls.values(),
+      quotas: this.access.quotas.values(),
       historyVersion: this.history.version,
       history: this.history.isEnabled ? historyRows(this.history.content()) : [],
       takenOver: this.#takenOver,
@@ -290,8 +291,8 @@ export class ReplicatedState {
     this.#offsetsVersion = content.offsetsVersion ?? this.#offsetsVersion
     this.#delayVersion = content.delayVersion ?? this.#delayVersion
     this.#takeRows(content)
-    const { accessVersion = this.access.version, users = [], acls = [] } = content
-    this.access.load({ accessVersion, users, acls })
+    const { accessVersion = this.access.version, users = [], acls = [], quotas = [] } = content
+    this.access.load({ accessVersion, users, acls, quotas })
     this.history.takeRows(content.history ?? [])
   }
 

@@ -5,6 +5,7 @@
  * replaying the records from that position corrects them. Invariant: only a gapless sequence of
  * parts is valid.
  */
+
 import { type AclRow, readAcl, readUser, type UserRow } from './access-rows.ts'
 import type { ConsumerGroupConfig, DataVersion, TopicConfig } from './configs.ts'
 import {
@@ -15,6 +16,7 @@ import {
   readTopicConfig,
 } from './configs.ts'
 import { type HistoryRow, readHistoryRow } from './history-rows.ts'
+import { readUserQuota, type UserQuotaRow } from './quotas.ts'
 import type { OpenSnapshot, StateContent } from './state-content.ts'
 import type { DeletionRow } from './topic-deletions.ts'
 
@@ -34,8 +36,9 @@ export interface SnapshotRows {
   readonly acls: AclRow[]
   /** As of the snapshot's position. Present only once a topic has had a history. */
   readonly history: HistoryRow[]
-  /** Releases before 0.4.0 ignore them. */
+  /** Releases before 0.4.0 ignore these two. */
   readonly deletions: DeletionRow[]
+  readonly quotas: UserQuotaRow[]
 }
 
 export interface SnapshotVersions {
@@ -110,6 +113,7 @@ function* allRows(
   for (const row of content.acls) yield ['acls', row]
   for (const row of content.history) yield ['history', row]
   for (const row of content.deletions ?? []) yield ['deletions', row]
+  for (const row of content.quotas ?? []) yield ['quotas', row]
 }
 
 /** Follows the parts of snapshots in log order. */
@@ -165,6 +169,7 @@ const READERS: Readonly<Record<keyof SnapshotRows, (row: unknown) => unknown>> =
   queues: (row) => rowOf(row, ['name', 'count', 'count']),
   users: readUser,
   acls: readAcl,
+  quotas: readUserQuota,
   history: readHistoryRow,
   deletions: (row) => rowOf(row, ['name', 'count']),
 }

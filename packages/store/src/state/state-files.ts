@@ -152,7 +152,8 @@ export class StateFiles {
       if (differs('delayVersion')) files.push([DELAY, delayFile(content)])
       // No file for a broker that never had users.
       if (differs('accessVersion') && content.accessVersion.counter > 0) {
-        files.push([USERS, usersFile(content, [...content.users], [...content.acls]), OWNER_ONLY])
+        const { users, acls, quotas = [] } = content
+        files.push([USERS, usersFile(content, [...users], [...acls], [...quotas]), OWNER_ONLY])
       }
       if (differs('historyVersion') && this.#hasHistory(content)) {
         files.push([HISTORY, historyFile(content)])
@@ -305,10 +306,16 @@ function delayFile({ delayVersion, delayOffsets }: StateContent): Texts {
   return [opened({ dataVersion: delayVersion, offsetTable: Object.fromEntries(delayOffsets) })]
 }
 
-function* usersFile({ accessVersion }: Versions, users: object[], acls: object[]): Texts {
+function* usersFile(
+  { accessVersion }: Versions,
+  users: object[],
+  acls: object[],
+  quotas: object[],
+): Texts {
   yield opened({ dataVersion: accessVersion })
   yield* table('users', '[]', users, JSON.stringify)
   yield* table('acls', '[]', acls, JSON.stringify)
+  if (quotas.length > 0) yield* table('quotas', '[]', quotas, JSON.stringify)
 }
 
 function* historyFile({ historyVersion, history }: StateContent): Texts {

@@ -175,6 +175,7 @@ export const ABOUT_USERS: ReadonlySet<number> = new Set<number>([
   RequestCode.AUTH_DELETE_ACL,
   RequestCode.AUTH_GET_ACL,
   RequestCode.AUTH_LIST_ACL,
+  RequestCode.UPDATE_USER_QUOTA,
 ])
 
 function rejection(reason: string): RequestError {

@@ -7,23 +7,27 @@ import type { AccessTables, DataVersion } from '@ringledger/store/state'
 import { isSend } from '../../shared/leader-requests.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerRequest, Caller } from '../context/request.ts'
+import type { Meters } from '../quotas/meters.ts'
 import { RequestGrants, type Resources } from './request-grants.ts'
 import { SendGrants, type SendGrantsDependencies, type Signer } from './send-grants.ts'
 
 export interface GrantsDependencies extends SendGrantsDependencies {
   readonly tables: Pick<AccessTables, 'version'>
+  readonly meters?: Pick<Meters, 'ofUser'>
 }
 
 export class Grants implements BrokerService {
   readonly runsOn = 'every node'
   readonly nextMs: number = Number.POSITIVE_INFINITY
   readonly #tables: Pick<AccessTables, 'version'>
+  readonly #meters: GrantsDependencies['meters']
   readonly #sends: SendGrants
   readonly #requests = new RequestGrants()
   #version: DataVersion
 
   constructor(dependencies: GrantsDependencies) {
     this.#tables = dependencies.tables
+    this.#meters = dependencies.meters
     this.#version = dependencies.tables.version
     this.#sends = new SendGrants(dependencies)
   }
@@ -33,7 +37,7 @@ export class Grants implements BrokerService {
     const { code, ext, ticket } = request
     if (isSend(code)) {
       const topic = ext[code === RequestCode.SEND_MESSAGE ? 'topic' : 'b'] ?? ''
-      this.grantSend(user, topic, ticket.connectionId)
+      this.grantSend(user, topic, ticket.connectionId, caller)
       return
     }
     this.#followTables()
@@ -41,9 +45,9 @@ export class Grants implements BrokerService {
   }
 
   /** The gate has just allowed `user` to send to the topic from this connection's address. */
-  grantSend(user: Signer, topic: string, connectionId: number): void {
+  grantSend(user: Signer, topic: string, connectionId: number, caller: Caller): void {
     this.#followTables()
-    this.#sends.grant(user, topic, connectionId)
+    this.#sends.grant(user, topic, connectionId, this.#meters?.ofUser(caller, 'send'))
   }
 
   /** For a scanned request in `frame[start..end)`. Undefined: the gate must decide. */

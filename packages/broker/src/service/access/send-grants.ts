@@ -8,6 +8,7 @@ import type { AccessSettings } from '../../settings/access-keys.ts'
 import { type CorePort, grantKey, hostDigits } from '../../shared/core-port-api.ts'
 import { isSend } from '../../shared/leader-requests.ts'
 import type { Connections } from '../port/connections.ts'
+import type { Meter } from '../quotas/meter.ts'
 
 export type Signer = Pick<UserRow, 'username' | 'password'>
 
@@ -32,8 +33,13 @@ export class SendGrants {
     this.#isOff = !authenticationEnabled || areFreed
   }
 
-  grant({ username, password: secretKey }: Signer, topic: string, connectionId: number): void {
-    if (this.#isOff) return
+  grant(
+    { username, password: secretKey }: Signer,
+    topic: string,
+    connectionId: number,
+    meter?: Meter,
+  ): void {
+    if (this.#isOff || meter?.needsSlowPath) return
     const { port, connections } = this.#dependencies
     const host = hostDigits(connections.hostOf(connectionId))
     const key = grantKey({ host, username, topic })
@@ -41,7 +47,13 @@ export class SendGrants {
     // Grants that are still in use are recreated.
     if (this.#known.size >= MAX_GRANTS) this.withdraw()
     this.#known.add(key)
-    port.grantSend({ username, secretKey, topic, host })
+    port.grantSend({
+      username,
+      secretKey,
+      topic,
+      host,
+      ...(meter?.address && { meter: meter.address }),
+    })
   }
 
   withdraw(): void {

@@ -1,10 +1,17 @@
 /**
- * Parses and validates changes to the attributes of topics and consumer groups: `+name=value` sets
+ * Parses and validates changes to the attributes of topics, consumer groups and users: `+name=value` sets
  * one, `-name` removes one, and commas separate several.
  */
 import { ResponseCode, topicNameProblem } from '@ringledger/protocol'
 import { SENDS_PAUSED } from '@ringledger/protocol/internal'
-import { COLD_READ_THRESHOLD, HISTORY_RETENTION, parseRetention } from '@ringledger/store/state'
+import {
+  COLD_READ_THRESHOLD,
+  type Direction,
+  HISTORY_RETENTION,
+  parseRate,
+  parseRetention,
+  quotaAttribute,
+} from '@ringledger/store/state'
 import { RequestError } from '../context/request.ts'
 import { BATCH_QUEUE } from './shown-attributes.ts'
 
@@ -30,6 +37,7 @@ const TOPIC_RULES: ReadonlyMap<string, AttributeRule> = new Map([
   [HISTORY_RETENTION, { changeable: true, problem: retentionProblem }],
   ['store.once', { changeable: true, problem: oneOf('true', 'false') }],
   [SENDS_PAUSED, { changeable: true, problem: oneOf('starting', 'true') }],
+  ...quotaRules('send'),
 ])
 
 export const GROUP_RULES: ReadonlyMap<string, AttributeRule> = new Map([
@@ -43,7 +51,25 @@ export const GROUP_RULES: ReadonlyMap<string, AttributeRule> = new Map([
   ['lite.sub.wildcard', { changeable: true, problem: wildcardProblem }],
   // RocketMQ keeps this one in the memory of each broker.
   [COLD_READ_THRESHOLD, { changeable: true, problem: thresholdProblem }],
+  ...quotaRules('receive'),
 ])
+
+export const USER_RULES: ReadonlyMap<string, AttributeRule> = new Map([
+  ...quotaRules('send'),
+  ...quotaRules('receive'),
+])
+
+function quotaRules(direction: Direction): [string, AttributeRule][] {
+  const forms = {
+    messages: 'a whole number of messages per second, such as 5000',
+    bytes: 'bytes per second, such as 1048576, 512KiB, 10MiB or 1.5GB',
+  }
+  return (['messages', 'bytes'] as const).map((unit) => {
+    const problem = (value: string): string | undefined =>
+      parseRate(value, unit) === undefined ? `expected ${forms[unit]}, or unlimited` : undefined
+    return [quotaAttribute(direction, unit), { changeable: true, problem }]
+  })
+}
 
 function oneOf(...values: string[]): (value: string) => string | undefined {
   return (value) => (values.includes(value) ? undefined : `expected one of ${values.join(', ')}`)
@@ -136,7 +162,11 @@ function applyPart(
     throw invalid(`an attribute change must be +name=value or -name, not ${part}`)
   }
   const rule = rules.get(name)
-  if (rule === undefined) throw invalid(`unsupported attribute ${name}`)
+  if (rule === undefined) {
+    const quotas = [...rules.keys()].filter((known) => known.startsWith('quota.'))
+    const isMeant = /quota|^(send|receive)\./.test(name)
+    throw invalid(`unsupported attribute ${name}${isMeant ? `: use ${quotas.join(' or ')}` : ''}`)
+  }
   const value = sign === '+' ? part.slice(equals + 1) : undefined
   const changes = current !== undefined && current[name] !== value
   if (changes && !rule.changeable) throw invalid(`the attribute ${name} cannot be changed`)

@@ -1,4 +1,5 @@
 /** The handlers for requests that only administrators and their tools send. */
+
 import type { AnyHandler } from '../context/sliced-requests.ts'
 import { ADMIN_ACCOUNTING_HANDLERS } from './admin-accounting.ts'
 import { ADMIN_CLIENT_CALL_HANDLERS } from './admin-client-calls.ts'
@@ -12,6 +13,7 @@ import { ADMIN_RUNTIME_HANDLERS } from './admin-runtime-info.ts'
 import { ADMIN_STATIC_TOPIC_HANDLERS } from './admin-static-topic.ts'
 import { ADMIN_STORE_HANDLERS } from './admin-store.ts'
 import { ADMIN_TOPIC_HANDLERS } from './admin-topic.ts'
+import { ADMIN_USER_QUOTA_HANDLERS } from './admin-user-quota.ts'
 import { DEAD_LETTER_HANDLERS } from './dead-letters.ts'
 import { MESSAGE_REMOVAL_HANDLERS } from './message-removal.ts'
 import { SUMMARY_HANDLERS } from './summaries.ts'
@@ -29,6 +31,7 @@ export const ADMIN_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map<number, A
   ...ADMIN_STATIC_TOPIC_HANDLERS,
   ...ADMIN_STORE_HANDLERS,
   ...ADMIN_TOPIC_HANDLERS,
+  ...ADMIN_USER_QUOTA_HANDLERS,
   ...DEAD_LETTER_HANDLERS,
   ...MESSAGE_REMOVAL_HANDLERS,
   ...SUMMARY_HANDLERS,

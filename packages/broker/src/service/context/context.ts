@@ -27,6 +27,7 @@ import type { ClientCalls } from '../port/client-calls.ts'
 import type { Connections } from '../port/connections.ts'
 import type { PriorityOrder } from '../pull/priority-order.ts'
 import type { PullLongPolls } from '../pull/pull-long-polls.ts'
+import type { Quotas } from '../quotas/quotas.ts'
 import type { Retention } from '../retention/retention.ts'
 import type { PutCounts } from '../stats/put-counts.ts'
 import type { RequestTimes } from '../stats/request-times.ts'
@@ -62,7 +63,11 @@ export interface Access {
   readonly grants: Grants
 }
 
-export type StoreWithHistory = StoreView & { readonly history: HistoryReader }
+/** With what reads beyond it, and what limits its use besides `coldReads`. */
+export type StoreWithHistory = StoreView & {
+  readonly history: HistoryReader
+  readonly quotas: Quotas
+}
 
 export interface BrokerContext {
   readonly settings: NodeSettings

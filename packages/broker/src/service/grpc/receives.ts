@@ -140,7 +140,7 @@ function pop(call: GrpcCall, wanted: ReceiveRequest, code: number, shares: numbe
     isOrdered,
     attemptId,
   }
-  operations.pop.pop(parameters, origin.ticket, onPopped)
+  operations.pop.pop(parameters, origin, onPopped)
 }
 
 function pollTimeOf({ context, leftMs }: GrpcCall, wanted: ReceiveRequest): number {

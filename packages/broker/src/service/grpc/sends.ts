@@ -83,7 +83,7 @@ function grantSends({ context, request }: GrpcCall, topic: string): void {
   const { caller, callSigner, isForwarded, ticket } = request
   if (caller === undefined || callSigner === undefined || isForwarded) return
   const user = { username: callSigner.accessKey, password: callSigner.secretKey }
-  context.access?.grants.grantSend(user, topic, ticket.connectionId)
+  context.access?.grants.grantSend(user, topic, ticket.connectionId, caller)
 }
 
 function readMessages(call: GrpcCall): SentMessage[] {
@@ -158,6 +158,8 @@ function store(
   const { context, request } = call
   const first = messages[0] as SentMessage
   const [topic, firstKey] = [first.topic, keyOf(first)]
+  // For the whole call, because the client would repeat all of its messages.
+  context.store.quotas.checkSend(topic, request)
   const entries: SendResult[] = []
   let waiting = messages.length
   const finish = (place: number, result: SendResult): void => {

@@ -15,7 +15,13 @@ import { type Subscription, tagSubscription } from '../groups/subscription.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import type { OrderedQueues } from '../pop/ordered-queues.ts'
 import type { PopRequest } from '../pop/pop-request.ts'
-import { flowControlRemark, type Popped, PopScan, type ScannedQueue } from '../pop/pop-scan.ts'
+import {
+  flowControlRemark,
+  messageCountOf,
+  type Popped,
+  PopScan,
+  type ScannedQueue,
+} from '../pop/pop-scan.ts'
 import { ORDERED_QUEUE_ID } from '../pop/receipt.ts'
 import { takesWholeParent } from '../topics/lite-names.ts'
 import type { LiteClient } from './lite-clients.ts'
@@ -32,6 +38,8 @@ interface Found {
   readonly queues: ScannedQueue[]
   /** Above 0: flow control has kept the pop from cold messages, and does so for this time. */
   delayMs: number
+  /** It is a quota that does so, and for all messages. */
+  isOverQuota?: boolean
 }
 
 interface DeliveredLiteQueue extends ScannedQueue {
@@ -51,22 +59,27 @@ export class LiteDelivery {
   }
 
   /** Responds immediately or after a long poll. */
-  pop(pop: LitePop, ticket: Ticket): void {
+  pop(pop: LitePop, ticket: Ticket, isFirst = true): void {
     if (ticket.oneWay) return
     const { connections, role } = this.#context
+    const { quotas } = this.#context.store
     const { term } = role
     const read = (): Found | undefined => {
       if (!connections.has(ticket.connectionId)) return undefined
       if (!role.serving || role.term !== term) throw appendFailure('NOT_LEADER')
-      return this.#find(pop, this.#clientOf(pop, ticket))
+      const client = this.#clientOf(pop, ticket)
+      const delayMs = quotas.receiveDelayMs(pop, isFirst)
+      return delayMs > 0
+        ? { client, queues: [], delayMs, isOverQuota: true }
+        : this.#find(pop, client)
     }
     afterReads(this.#context, ticket, read, (found) => {
       if (found === undefined) return undefined
-      const { client, queues, delayMs } = found
+      const { client, queues } = found
       const { quota } = this.#ordered
       if (client !== undefined && queues.length > 0) this.#deliver(pop, client, queues, ticket)
       else if (quota.isFull(pop.group)) this.#reject(pop, ticket, quota.reject(pop.group))
-      else this.#wait(pop, client?.id ?? pop.clientId, ticket, delayMs)
+      else this.#wait(pop, client?.id ?? pop.clientId, ticket, found)
       return undefined
     })
   }
@@ -90,8 +103,15 @@ export class LiteDelivery {
     const found: Found = { client, queues: [], delayMs: 0 }
     if (client === undefined) return found
     const unread: string[] = []
-    let left = pop.maxMessages
-    let leftBytes = this.#context.settings.maxTransferBytesOnMessageInMemory
+    const {
+      settings,
+      store: { quotas },
+    } = this.#context
+    const most = {
+      maxMessages: pop.maxMessages,
+      maxBytes: settings.maxTransferBytesOnMessageInMemory,
+    }
+    let { maxMessages: left, maxBytes: leftBytes } = quotas.capped(pop, most)
     try {
       for (const queueName of candidates(pop, client)) {
         if (left <= 0 || leftBytes <= 0) break
@@ -125,6 +145,7 @@ export class LiteDelivery {
       this.#scan.release(found)
       throw appendFailure('BUSY')
     }
+    this.#context.store.quotas.chargeReceive(pop, messageCountOf(found), sizeBytes)
     const { attemptId } = pop
     // The client may retry before it gets this response.
     if (attemptId) client.lastPop = { attemptId, queues: found.map(({ topic }) => topic) }
@@ -164,17 +185,17 @@ export class LiteDelivery {
     response(ticket, { code: ResponseCode.POLLING_FULL, remark, ext: headOf(pop, clock.wallMs()) })
   }
 
-  #wait(pop: LitePop, clientId: string, ticket: Ticket, delayMs: number): void {
+  #wait(pop: LitePop, clientId: string, ticket: Ticket, { delayMs, isOverQuota }: Found): void {
     const { role, liteClients, clock } = this.#context
     const isOver = clock.monotonicMs() >= pop.deadlineMs || role.isDraining
     const deadlineMs = Math.min(
       pop.deadlineMs,
       delayMs > 0 ? clock.monotonicMs() + delayMs : Infinity,
     )
-    const resume = (): void => this.#resume(pop, ticket)
+    const resume = (): void => this.#resume(pop, ticket, delayMs === 0)
     const waiting = { clientId, ticket, deadlineMs, heapIndex: -1, resume }
     if (!isOver && liteClients.hold(waiting)) return
-    if (delayMs > 0) {
+    if (delayMs > 0 && !isOverQuota) {
       this.#reject(pop, ticket, flowControlRemark(pop.group))
       return
     }
@@ -183,10 +204,10 @@ export class LiteDelivery {
     this.#context.respond(ticket, { code, remark: 'NO_MESSAGE_IN_QUEUE', ext })
   }
 
-  #resume(pop: LitePop, ticket: Ticket): void {
+  #resume(pop: LitePop, ticket: Ticket, isFirst: boolean): void {
     respondLater(this.#context, ticket, () => {
       if (!this.#context.role.serving) throw appendFailure('NOT_LEADER')
-      this.pop(pop, ticket)
+      this.pop(pop, ticket, isFirst)
     })
   }
 }

@@ -23,7 +23,7 @@ export interface LitePopParameters
   readonly waitMs: number
 }
 
-export interface LitePop extends LitePopParameters {
+export interface LitePop extends LitePopParameters, Pick<RequestOrigin, 'caller'> {
   readonly deadlineMs: number
   /** Gets the messages. Every other outcome goes to the ticket. */
   readonly onPopped: OnPopped

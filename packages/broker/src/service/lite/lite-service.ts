@@ -82,9 +82,10 @@ export class LiteService implements BrokerService {
    */
   pop(wanted: LitePopParameters, origin: RequestOrigin, onPopped: OnPopped): void {
     checkLitePop(wanted, origin, this.#context)
-    const { ticket } = origin
+    const { ticket, caller } = origin
     const pop = {
       ...wanted,
+      caller,
       deadlineMs: this.#context.clock.monotonicMs() + wanted.waitMs,
       onPopped,
     }

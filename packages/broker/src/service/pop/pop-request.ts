@@ -36,6 +36,8 @@ export interface PopRequest {
   /** -1: any queue. */
   readonly queueId: number
   readonly maxMessages: number
+  /** Default: `maxTransferBytesOnMessageInMemory`. */
+  readonly maxBytes?: number
   readonly invisibleMs: number
   /** How far the client's clock is ahead. Changes only the invisible time in the response. */
   readonly clientAheadMs?: number | undefined

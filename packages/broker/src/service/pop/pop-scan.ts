@@ -70,6 +70,12 @@ export interface PopScanResult {
   readonly hasUnread: boolean
   /** Above 0: flow control has kept the pop from cold messages, and does so for this time. */
   readonly delayMs: number
+  /** It is a quota that does so, and for all messages. */
+  readonly isOverQuota?: boolean
+}
+
+export function messageCountOf(queues: readonly ScannedQueue[]): number {
+  return queues.reduce((sum, { offsets }) => sum + offsets.length, 0)
 }
 
 /** The random choices of one pop. They stay the same while it waits for the disk. */
@@ -238,11 +244,11 @@ export class PopScan {
     return this.#mayWait && this.#found.length === 0
   }
 
-  #limits({ maxMessages }: PopRequest): PullLimits {
-    const { maxTransferBytesOnMessageInMemory } = this.#context.settings
+  #limits(pop: PopRequest): PullLimits {
+    const { maxMessages, maxBytes = this.#context.settings.maxTransferBytesOnMessageInMemory } = pop
     return {
       maxMessages: maxMessages - this.#messageCount,
-      maxBytes: maxTransferBytesOnMessageInMemory - this.#sizeBytes,
+      maxBytes: maxBytes - this.#sizeBytes,
     }
   }
 

@@ -11,6 +11,7 @@ import type { StateRecord } from '@ringledger/store/state'
 import type { MetricSamples } from '../../metrics/samples.ts'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import { afterReads } from '../context/after-reads.ts'
+import type { RequestOrigin } from '../context/authorize.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'
 import { failureResponse, respondLater } from '../context/failures.ts'
@@ -20,6 +21,7 @@ import { tagSubscription } from '../groups/subscription.ts'
 import { DeferredRequests } from '../messages/deferred-requests.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import type { OnWritten } from '../messages/revive-queue.ts'
+import type { Receiver } from '../quotas/quotas.ts'
 import {
   AckRequests,
   changedResponse,
@@ -51,6 +53,7 @@ import {
   type DeliveredQueue,
   emptyResponse,
   flowControlRemark,
+  messageCountOf,
   type OnPopped,
   PopPositions,
   PopResponses,
@@ -248,7 +251,7 @@ export class PopService implements BrokerService {
    * Messages go to `onPopped`; an empty poll and failures go to the ticket. Here and below, the
    * caller has authorized the consumer group and the topic. @throws RequestError
    */
-  pop(wanted: PopParameters, ticket: Ticket, onPopped: OnPopped): void {
+  pop(wanted: PopParameters, { ticket, caller }: RequestOrigin, onPopped: OnPopped): void {
     const { maxMessages, invisibleMs, clientAheadMs, fromFirst, isOrdered, attemptId } = wanted
     const { group, topic, queueId, subscription, deadlineMs } = checkPoll(wanted, this.#context)
     const pop = {
@@ -263,6 +266,7 @@ export class PopService implements BrokerService {
       fromFirst,
       isOrdered,
       attemptId,
+      caller,
       onPopped,
     }
     this.whenRead(ticket, ({ delivery }) => delivery.pop(pop, ticket))
@@ -300,7 +304,7 @@ export class PopService implements BrokerService {
   #onPop(request: BrokerRequest): undefined {
     const { ticket } = request
     const wanted = readPop(request, this.#context)
-    this.pop(wanted, ticket, (popped) => {
+    this.pop(wanted, request, (popped) => {
       this.#context.respond(ticket, this.#responses.make(wanted, popped))
     })
   }
@@ -353,7 +357,7 @@ export class PopService implements BrokerService {
   }
 }
 
-export interface Pop extends PopRequest {
+export interface Pop extends PopRequest, Receiver {
   /** Gets the messages. Every other outcome goes to the ticket. */
   readonly onPopped: OnPopped
 }
@@ -389,9 +393,10 @@ export class PopDelivery {
   }
 
   /** Responds immediately or after a long poll. */
-  pop(pop: Pop, ticket: Ticket): void {
+  pop(pop: Pop, ticket: Ticket, isFirst = true): void {
     if (ticket.oneWay) return
-    const { clock, connections, offsets, popLongPolls, topics } = this.#context
+    const { clock, connections, offsets, popLongPolls, settings, topics } = this.#context
+    const { quotas } = this.#context.store
     const { topicName } = pop.topic
     offsets.readers.notePop(topicName, pop.group, clock.monotonicMs())
     const scan = this.#scanOf(pop)
@@ -401,7 +406,15 @@ export class PopDelivery {
       if (this.#log.isClosed) throw appendFailure('NOT_LEADER')
       if (topics.get(topicName) === undefined) throw appendFailure('CLOSED')
       // Ordered messages that are popped again need no further checkpoint.
-      return this.#log.quota.isFull(pop.group) && !pop.isOrdered ? NOTHING : scan.run(pop, order)
+      if (this.#log.quota.isFull(pop.group) && !pop.isOrdered) return NOTHING
+      const delayMs = quotas.receiveDelayMs(pop, isFirst)
+      if (delayMs > 0) return { ...NOTHING, delayMs, isOverQuota: true }
+      const most = {
+        maxMessages: pop.maxMessages,
+        maxBytes: settings.maxTransferBytesOnMessageInMemory,
+      }
+      const limits = quotas.capped(pop, most)
+      return scan.run(limits === most ? pop : { ...pop, ...limits }, order)
     }
     afterReads(this.#context, ticket, read, (found) => {
       // The message that woke this pop is still there for others.
@@ -424,7 +437,8 @@ export class PopDelivery {
     response(ticket, { ...emptyResponse(pop, head, ResponseCode.POLLING_FULL), remark })
   }
 
-  #wait(pop: Pop, ticket: Ticket, { restCount, hasUnread, delayMs }: PopScanResult): void {
+  #wait(pop: Pop, ticket: Ticket, found: PopScanResult): void {
+    const { restCount, hasUnread, delayMs, isOverQuota } = found
     const { role, popLongPolls, clock } = this.#context
     const isOver = clock.monotonicMs() >= pop.deadlineMs || role.isDraining
     const isWaiting = !isOver && this.#hold(pop, ticket, delayMs)
@@ -433,7 +447,8 @@ export class PopDelivery {
       if (hasUnread) popLongPolls.wakeOne(pop.topic.topicName, pop.group, pop.queueId)
       return
     }
-    if (delayMs > 0) {
+    // gRPC would turn a rejection into an error, and a quota causes none.
+    if (delayMs > 0 && !isOverQuota) {
       this.#reject(pop, ticket, flowControlRemark(pop.group))
       return
     }
@@ -445,10 +460,12 @@ export class PopDelivery {
   #hold(pop: Pop, ticket: Ticket, delayMs: number): boolean {
     const deadlineMs = Math.min(pop.deadlineMs, this.#context.clock.monotonicMs() + delayMs)
     const poll = delayMs > 0 ? { ...pop, deadlineMs } : pop
-    return startLongPoll(this.#context, poll, ticket, () => this.#resume(pop, ticket))
+    return startLongPoll(this.#context, poll, ticket, () =>
+      this.#resume(pop, ticket, delayMs === 0),
+    )
   }
 
-  #resume(suspended: Pop, ticket: Ticket): void {
+  #resume(suspended: Pop, ticket: Ticket, isFirst: boolean): void {
     const { role, topics, respond: response } = this.#context
     const topic = topics.get(suspended.topic.topicName)
     if (!role.serving || topic === undefined) {
@@ -456,7 +473,7 @@ export class PopDelivery {
       response(ticket, failureResponse(this.#context, appendFailure(code)))
       return
     }
-    respondLater(this.#context, ticket, () => this.pop({ ...suspended, topic }, ticket))
+    respondLater(this.#context, ticket, () => this.pop({ ...suspended, topic }, ticket, isFirst))
   }
 
   #deliver(pop: Pop, ticket: Ticket, found: PopScanResult): void {
@@ -467,6 +484,7 @@ export class PopDelivery {
       scan.release(found.queues)
       throw appendFailure('BUSY')
     }
+    this.#context.store.quotas.chargeReceive(pop, messageCountOf(found.queues), sizeBytes)
     const popTimeMs = clock.wallMs()
     const delivered: DeliveredQueue[] = []
     let failure: ErrorCode = 'BUSY'

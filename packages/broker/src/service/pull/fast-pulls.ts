@@ -2,21 +2,22 @@
 import type { ScannedPull } from '../../shared/pull-header.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { failureResponse } from '../context/failures.ts'
-import type { Response } from '../context/request.ts'
+import type { Caller, Response } from '../context/request.ts'
 import { beginPull } from './pull.ts'
 
-/** With authentication, a grant has admitted the pull. */
+/** With authentication, a grant has admitted the pull of `caller`. */
 export function takePull(
   context: BrokerContext,
   connectionId: number,
   { code, opaque, language, pull }: ScannedPull,
+  caller?: Caller,
 ): void {
   const receivedMs = context.clock.monotonicMs()
   const ticket = { connectionId, opaque, oneWay: false, code, ignoresFailure: false, receivedMs }
   context.requestTimes.handling(ticket)
   let response: Response | undefined
   try {
-    response = beginPull({ ticket, language, pull }, context, true)
+    response = beginPull({ ticket, language, pull, caller }, context, true)
   } catch (error) {
     response = failureResponse(context, error)
   }

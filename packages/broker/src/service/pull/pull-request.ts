@@ -23,7 +23,7 @@ import {
 import { topicToRead } from '../topics/light-topics.ts'
 
 /** A decoded pull. */
-export interface PullCall extends Pick<BrokerRequest, 'ticket' | 'language'> {
+export interface PullCall extends Pick<BrokerRequest, 'ticket' | 'language' | 'caller'> {
   readonly pull: PullRequest
 }
 
@@ -48,7 +48,7 @@ interface FilterSetting {
   readonly settings: Pick<BrokerContext['settings'], 'enablePropertyFilter'>
 }
 
-export interface CheckedPull {
+export interface CheckedPull extends Pick<BrokerRequest, 'caller'> {
   readonly connectionId: number
   readonly pull: PullRequest
   readonly topic: TopicConfig
@@ -70,7 +70,7 @@ export class PullForbidden extends RequestError {
 }
 
 export function checkPull(
-  { pull, ticket }: PullCall,
+  { pull, ticket, caller }: PullCall,
   context: Needs<
     | 'connections'
     | 'groups'
@@ -98,7 +98,7 @@ export function checkPull(
   const group = checkGroup(pull, context)
   const topic = checkQueue(pull, connectionId, context)
   const subscription = subscriptionOf(connectionId, pull, group, context)
-  return { connectionId, pull, topic, group, subscription }
+  return { connectionId, pull, topic, group, subscription, caller }
 }
 
 /** The subscription for a resumed long poll: the consumer group may have changed it meanwhile. */

@@ -15,6 +15,7 @@ import { RequestError, type Response, type Ticket } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'
 import type { OnReport } from '../groups/consumer-groups.ts'
 import { askForReport } from '../groups/running-info.ts'
+import type { Receiver } from '../quotas/quotas.ts'
 import { findMessages } from '../scan/find-messages.ts'
 import { type PullLimits, PullScan } from '../scan/pull-scan.ts'
 import { StatName, WHOLE_BROKER } from '../stats/stats.ts'
@@ -57,8 +58,8 @@ const MAX_FLOW_CONTROL_MS = 1_000
 type Waiting = 'allowed' | 'not allowed' | 'over'
 
 export const handlePull: Handler = (request, context) => {
-  const { ticket, language } = request
-  return beginPull({ ticket, language, pull: readPullRequest(request) }, context, true)
+  const { ticket, language, caller } = request
+  return beginPull({ ticket, language, caller, pull: readPullRequest(request) }, context, true)
 }
 
 export function beginPull(
@@ -201,25 +202,39 @@ function commitOffset(
 
 const scan = new PullScan()
 const BEFORE_RESTORE = 'OFFSET_BEFORE_RESTORE'
+const COLD_READS = 'COLD_READ_FLOW_CONTROL'
+const OVER_QUOTA = 'RECEIVE_QUOTA_EXCEEDED'
 
-/** `resumedUntilMs`: the deadline of a long poll that a message has woken. */
+/**
+ * `resumedUntilMs`: the deadline of a long poll that a message has woken. `delayedUntilMs`: how
+ * long flow control may hold the pull, once it does.
+ */
 function servePull(
   checked: CheckedPull,
   ticket: Ticket,
   context: BrokerContext,
   waiting: Waiting,
   resumedUntilMs = 0,
-  mayDelay = true,
+  delayedUntilMs?: number,
 ): Response | undefined {
   const { pull } = checked
   const startMs = context.clock.monotonicMs()
   context.offsets.readers.notePull(pull.topic, pull.group, pull.queueId, startMs)
+  let remark = COLD_READS
   const read = (): number | undefined => {
     if (!context.connections.has(ticket.connectionId)) return undefined
     // It may have been deleted while the pull waited.
     if (topicToRead(context, pull.topic) === undefined) throw topicMissing(pull.topic)
     const queue = context.store.queues.find(pull.topic, pull.queueId)
     if (rewindsStaleOffset(queue, checked, context)) return 0
+    const isBehind = pull.queueOffset < (queue?.maxOffset ?? 0)
+    const isFirst = delayedUntilMs === undefined
+    const quotaMs = isBehind ? context.store.quotas.receiveDelayMs(receiverOf(checked), isFirst) : 0
+    if (quotaMs > 0) {
+      scan.clear(queue)
+      remark = OVER_QUOTA
+      return quotaMs
+    }
     const delayMs = findMessages(scan, queue, checked, limitsOf(checked, context), context)
     if (delayMs === 0)
       context.offsets.stale.notePull(pull, scan.nextBeginOffset, ticket.connectionId)
@@ -227,7 +242,10 @@ function servePull(
   }
   return afterReads(context, ticket, read, (delayMs) => {
     if (delayMs === undefined) return undefined
-    if (delayMs > 0) return delayPull(checked, ticket, context, waiting, mayDelay ? delayMs : 0)
+    if (delayMs > 0) {
+      const untilMs = delayedUntilMs ?? startMs + MAX_FLOW_CONTROL_MS
+      return delayPull(checked, ticket, context, waiting, { delayMs, untilMs, remark })
+    }
     const response = respondToScan(checked, ticket, context, waiting, startMs)
     const isSuspended = response && keepsWaiting(checked, response, ticket, context, resumedUntilMs)
     return isSuspended ? undefined : response
@@ -253,22 +271,22 @@ function rewindsStaleOffset(
   return true
 }
 
-/** The consumer group has read more cold data than it may. `delayMs` is 0 after one delay. */
+/** The consumer group or the user is above its quota, or its threshold for cold data. */
 function delayPull(
   checked: CheckedPull,
   ticket: Ticket,
   context: BrokerContext,
   waiting: Waiting,
-  delayMs: number,
+  { delayMs, untilMs, remark }: { delayMs: number; untilMs: number; remark: string },
 ): Response | undefined {
   if (context.role.isDraining) return redirectWhenDraining(checked, context)
-  const remark = 'COLD_READ_FLOW_CONTROL'
-  if (delayMs === 0) {
+  const leftMs = untilMs - context.clock.monotonicMs()
+  if (leftMs <= 0) {
     const code = ResponseCode.PULL_RETRY_IMMEDIATELY
     return responseTo(context, checked, code, remark, checked.pull.queueOffset)
   }
-  const isSuspended = delay(context, ticket, Math.min(delayMs, MAX_FLOW_CONTROL_MS), () =>
-    servePull(checked, ticket, context, waiting, 0, false),
+  const isSuspended = delay(context, ticket, Math.min(delayMs, leftMs), () =>
+    servePull(checked, ticket, context, waiting, 0, untilMs),
   )
   return isSuspended ? undefined : { code: ResponseCode.SYSTEM_BUSY, remark }
 }
@@ -292,6 +310,7 @@ function respondToScan(
     const header = headerOf(context, checked, scan.nextBeginOffset)
     const delivery = { connectionId, opaque, topic, group, queueId, header, messages: scan }
     context.requestTimes.responded(ticket, scan.code)
+    context.store.quotas.chargeReceive(receiverOf(checked), scan.unitCount, scan.totalBytes)
     sendFound(delivery, ticket, context, startMs)
     context.stats.readTook(context.clock.monotonicMs() - startMs)
     return
@@ -316,11 +335,19 @@ function respondToScan(
   return responseTo(context, checked, scan.code, scan.remark, scan.nextBeginOffset)
 }
 
-function limitsOf({ pull }: CheckedPull, { settings }: Needs<'settings'>): PullLimits {
-  return {
+function receiverOf({ pull, caller }: CheckedPull): Receiver {
+  return { group: pull.group, caller }
+}
+
+function limitsOf(
+  checked: CheckedPull,
+  { settings, store: { quotas } }: Needs<'settings' | 'store'>,
+): PullLimits {
+  const { pull } = checked
+  return quotas.capped(receiverOf(checked), {
     maxMessages: Math.min(pull.maxMessages, settings.maxTransferCountOnMessageInMemory),
     maxBytes: Math.min(pull.maxBytes, settings.maxTransferBytesOnMessageInMemory),
-  }
+  })
 }
 
 function deadlineOf({ pull }: CheckedPull, context: Needs<'clock' | 'settings' | 'role'>): number {
@@ -360,9 +387,9 @@ function resumePull(
   try {
     const topic = topicToRead(context, suspended.pull.topic)
     if (topic === undefined) throw topicMissing(suspended.pull.topic)
-    const { connectionId, pull, group } = suspended
+    const { connectionId, pull, group, caller } = suspended
     const subscription = currentSubscription(suspended, context)
-    const checked = { connectionId, pull, topic, group, subscription }
+    const checked = { connectionId, pull, topic, group, subscription, caller }
     response = servePull(checked, ticket, context, 'over', deadlineMs)
   } catch (error) {
     response = failureResponse(context, error)

@@ -3,11 +3,13 @@
  * (docs/design/reads.md). Owns the rule that every read of a backlog is counted, limited by the
  * consumer group's flow control, and followed by read-ahead.
  */
+
 import { ResponseCode } from '@ringledger/protocol'
 import { QueueReaders } from '@ringledger/store'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { passesTags, type Subscription } from '../groups/subscription.ts'
+import { MAX_JITTER_MS } from '../quotas/quotas.ts'
 import { isForeign, isForeignAt, mayBeShared } from '../topics/retry-owners.ts'
 import { scanHistory } from './history-scan.ts'
 import { type ReadQueue, runFiltered } from './pull-filter.ts'
@@ -18,8 +20,6 @@ import { verifySkipped } from './skipped-units.ts'
 const NEAR_UNITS = 1_024
 /** A consumer that has had a backlog keeps it until it is this close to the end. */
 const CAUGHT_UP_UNITS = 64
-/** So that the queues of a consumer group that waits do not always resume in the same order. */
-const MAX_JITTER_MS = 10
 
 const first = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
 

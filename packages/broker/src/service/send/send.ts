@@ -4,6 +4,7 @@
  * client gets.
  */
 import {
+  countBatchElements,
   isForbiddenToSend,
   isRetryTopic,
   isWriteable,
@@ -64,6 +65,7 @@ export const handleSend: Handler = (request, context) => {
   try {
     const { ticket, version, body } = request
     const send = readSendRequest(request)
+    context.store.quotas.checkSend(send.topic, request)
     const properties = parseProperties(send.properties)
     noteRequester(request, properties, context)
     const onStored = (stored: StoredSend): void => {
@@ -90,17 +92,21 @@ function noteRequester(
   producers.noteRequester(connectionId, clientId, caller, clock.monotonicMs())
 }
 
-/** Stores a message of any protocol; the caller has authorized its topic. @throws RequestError */
+/**
+ * Stores a message of any protocol. The caller has authorized its topic, and checked the quotas.
+ * @throws RequestError
+ */
 export function sendMessage(
-  pending: PendingSend,
+  unpaid: PendingSend,
   origin: RequestOrigin,
   context: BrokerContext,
 ): undefined {
-  const { send } = pending
+  const { send } = unpaid
   if (!context.role.serving) throw appendFailure('NOT_LEADER')
   checkTopic(send.topic, context)
-  authorizeProperties(origin, pending, context)
-  checkKind(pending, context)
+  authorizeProperties(origin, unpaid, context)
+  checkKind(unpaid, context)
+  const pending = charged(unpaid, origin, context)
   const config = context.topics.get(send.topic)
   if (config !== undefined) {
     const source = retrySourceOf(pending)
@@ -119,6 +125,24 @@ export function sendMessage(
     )
   }
   return sendAfterCreation(created, pending, context)
+}
+
+/** Above a quota, the message is stored as usual, but the response waits. */
+function charged(
+  pending: PendingSend,
+  origin: RequestOrigin,
+  { store: { quotas } }: Needs<'store'>,
+): PendingSend {
+  const { send, body, onStored } = pending
+  const messages = send.batch ? Math.max(1, countBatchElements(body, 0, body.length)) : 1
+  const dueMs = quotas.chargeSend(send.topic, origin, messages, body.length)
+  if (dueMs === 0) return pending
+  // The ticket has a copy of the request.
+  const keptBytes = body.length
+  return {
+    ...pending,
+    onStored: (stored) => quotas.respondAt(dueMs, keptBytes, () => onStored(stored)),
+  }
 }
 
 /** @throws RequestError when clients may not send to this topic. */

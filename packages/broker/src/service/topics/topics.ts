@@ -26,6 +26,7 @@ import type { CorePort } from '../../shared/core-port-api.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerReport } from '../context/report.ts'
 import type { ChangeFailure, OnChange, StateChanges } from '../context/state-changes.ts'
+import type { Meters } from '../quotas/meters.ts'
 import { isLiteParent } from './lite-names.ts'
 import { QueueSlots } from './queue-slots.ts'
 
@@ -38,6 +39,7 @@ export interface TopicsDependencies {
   readonly changes: Pick<StateChanges, 'propose'>
   readonly port: Pick<CorePort, 'publishTopic' | 'removeTopic'>
   readonly settings: NodeSettings
+  readonly meters: Pick<Meters, 'ofTopic' | 'dropTopic'>
   readonly report: Pick<BrokerReport, 'topicsChanged'>
   /** Whether the recent keys of deduplicated topics are loaded. */
   knowsSentKeys(): boolean
@@ -190,6 +192,7 @@ export class Topics implements BrokerService {
 
   #remove(topic: string): void {
     this.#slots.release(topic)
+    this.#dependencies.meters.dropTopic(topic)
     this.#dependencies.port.removeTopic(topic)
     this.#noteChange(topic)
   }
@@ -209,6 +212,7 @@ export class Topics implements BrokerService {
     const nextOffsets = hasMoved
       ? Array.from({ length: range.count }, (_, id) => this.#dependencies.maxOffset(topic, id))
       : undefined
+    const meter = this.#dependencies.meters.ofTopic(config)
     this.#dependencies.port.publishTopic({
       topic,
       queueSlotBase: range.base,
@@ -216,7 +220,8 @@ export class Topics implements BrokerService {
       readQueueNums: config.readQueueNums,
       writeQueueNums: config.writeQueueNums,
       perm: config.perm,
-      fast: waitLimit === undefined && this.#isFast(config),
+      fast: waitLimit === undefined && this.#isFast(config) && !meter?.needsSlowPath,
+      ...(meter?.address && { meter: meter.address }),
       ...(waitLimit === undefined ? {} : { waitLimit }),
       ...(isDeduplicated(config) ? { onceHash: topicPrefixHash(topic) } : {}),
       ...(nextOffsets === undefined ? {} : { nextOffsets }),

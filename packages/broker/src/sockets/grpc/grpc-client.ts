@@ -393,7 +393,8 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
   #onSent(call: Call, { code, remark, ext }: RemotingCommand): void {
     // The topic may have fewer queues than before.
     const topic = call.attachment as PlainTopic
-    if (code !== ResponseCode.SUCCESS) this.#limits.sends.topics.delete(topic.name)
+    const isKnown = code === ResponseCode.SUCCESS || code === ResponseCode.SYSTEM_BUSY
+    if (!isKnown) this.#limits.sends.topics.delete(topic.name)
     const status = statusOf({ code, remark: remark ?? '' })
     const { transactionId = '', queueOffset = 0, recallHandle } = ext
     call.write(sendResponse(transactionId, status, Number(queueOffset), recallHandle))

@@ -40,6 +40,7 @@ import {
   findSilentNameServers,
   findUnregisteredBrokers,
 } from '../doctor/name-server-findings.ts'
+import { findRejectedSends, quotaHint } from '../doctor/quota-findings.ts'
 import { findCorruption, findFullDisks } from '../doctor/store-findings.ts'
 import { findWitnessProblems } from '../doctor/witness-findings.ts'
 import { ExitCode, NoNameServerError } from '../errors.ts'
@@ -73,6 +74,7 @@ const CHECKS: readonly Check[] = [
   findExpiringMessages,
   findStrandedMessages,
   findMixedSubscriptions,
+  findRejectedSends,
   findPopLimits,
   findSameClientIds,
   findConsumerLimits,
@@ -154,7 +156,7 @@ async function check(
     const responding = facts.nodes.filter(({ runtime }) => runtime !== undefined).length
     return {
       findings: checks.flatMap((find) => find(facts)),
-      hint: missedHint(facts),
+      hint: missedHint(facts) + quotaHint(facts),
       summary: responding === 1 ? '1 broker responds' : `${responding} brokers respond`,
     }
   } catch (error) {

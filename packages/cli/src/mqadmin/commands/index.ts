@@ -43,6 +43,7 @@ import {
 } from './name-server-settings.ts'
 import { addWritePerm, updateTopicPerm, wipeWritePerm } from './permission.ts'
 import { printMsg, printMsgByQueue, queryCq, queryMsgByOffset } from './print-messages.ts'
+import { quotaCommands } from './quotas.ts'
 import { checkMsgSendRT, clusterRT, sendMsgStatus } from './send-latency.ts'
 import { spread } from './spread.ts'
 import { brokerConsumeStats, statsAll } from './statistics.ts'
@@ -112,6 +113,7 @@ export const commands: readonly AdminCommand[] = [
   cloneGroupOffset,
   setConsumeMode,
   ...coldReadCommands,
+  ...quotaCommands,
   queryMsgById,
   queryMsgByKey,
   queryMsgByTime,

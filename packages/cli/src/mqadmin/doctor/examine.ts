@@ -12,6 +12,7 @@ import { type KnownBrokers, knownBrokers } from '../known-brokers.ts'
 import { inParallel } from '../parallel.ts'
 import { type Broker, compare, readBrokers } from '../queries.ts'
 import { queueEntries } from '../queue-keys.ts'
+import { quotaReportsOf, usagesOf } from '../quota-usage.ts'
 import { NOT_LISTED, runtimeInfo } from '../replica-states.ts'
 import { withoutRemovedReplicas } from './broker-group-findings.ts'
 import { accountingFacts, type Backlogs, backlogsOf, consumerGroupFacts } from './consumer-lag.ts'
@@ -63,7 +64,10 @@ export async function examine(
   const groups = await consumerGroupFacts(admin, leaders, first.waiting, second.waiting)
   const mixed = await mixedSubscriptionsOf(admin, leaders)
   const groupAddresses = await tryGroupAddresses(admin, suspects)
+  const responding = nodes.filter(({ runtime }) => withConsumers && runtime)
+  const quotas = await orNothing(quotaReportsOf(admin, responding, 0))
   return {
+    throttled: quotas === undefined ? [] : usagesOf(quotas).filter((one) => one.throttling),
     nameServers,
     known,
     expected,

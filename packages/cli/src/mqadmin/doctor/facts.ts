@@ -3,6 +3,7 @@ import type { Account, SubscriptionVariant } from '../consumer-groups.ts'
 import type { Joining } from '../joining-replicas.ts'
 import type { KnownBrokers } from '../known-brokers.ts'
 import type { Broker } from '../queries.ts'
+import type { BrokerUsage } from '../quota-usage.ts'
 import { replicaName } from '../replica-names.ts'
 
 /** Values by name, as brokers report them. */
@@ -78,6 +79,8 @@ export interface ClusterFacts {
   readonly accounts?: readonly (Account & { readonly group: string })[]
   /** The totals of expired and skipped messages, the largest first. */
   readonly missed?: readonly MissedFacts[]
+  /** Whom a quota has just delayed or rejected. */
+  readonly throttled?: readonly BrokerUsage[]
   readonly deadLetters: readonly { readonly group: string; readonly messages: number }[]
 }
 

@@ -3,7 +3,9 @@
  * flow control: a group with a threshold reads no more than that per period, on average. A read is
  * never cut short; the group waits afterwards until it has paid for it.
  */
+
 import type { Clock } from '@ringledger/base'
+import { spend } from '@ringledger/base/internal'
 
 /** RocketMQ's thresholds are bytes per period of this length. */
 export const COLD_PERIOD_MS = 5_000
@@ -19,9 +21,9 @@ export interface ColdReader {
   /** Wall times. */
   readonly firstMs: number
   lastMs: number
-  /** Bytes that it has read ahead of its rate, at the monotonic time `owedAtMs`. */
-  owedBytes: number
-  owedAtMs: number
+  /** Monotonic: until then it has used up `thresholdBytes`. Another threshold starts anew. */
+  spentUntilMs: number
+  thresholdBytes: number | undefined
 }
 
 export class ColdReads {
@@ -49,15 +51,18 @@ export class ColdReads {
     reader.period = this.#period
     reader.totalBytes += sizeBytes
     reader.lastMs = wallMs
-    if (this.#payOff(group, reader) !== undefined) reader.owedBytes += sizeBytes
+    const thresholdBytes = this.#followThreshold(group, reader)
+    if (thresholdBytes === undefined) return
+    const costMs = (sizeBytes / thresholdBytes) * COLD_PERIOD_MS
+    reader.spentUntilMs = spend(reader.spentUntilMs, this.#clock.monotonicMs(), costMs, BURST_MS)
   }
 
   /** How long the group must wait before its next cold read. */
   delayMs(group: string): number {
     const reader = this.#readers.get(group)
-    if (reader === undefined || reader.owedBytes <= 0) return 0
-    const bytesPerMs = this.#payOff(group, reader)
-    return bytesPerMs === undefined ? 0 : Math.max(0, reader.owedBytes / bytesPerMs - BURST_MS)
+    if (reader?.thresholdBytes === undefined) return 0
+    this.#followThreshold(group, reader)
+    return Math.max(0, reader.spentUntilMs - this.#clock.monotonicMs())
   }
 
   periodBytesOf(reader: Readonly<ColdReader>): number {
@@ -72,21 +77,22 @@ export class ColdReads {
     return Math.floor(this.#clock.monotonicMs() / COLD_PERIOD_MS)
   }
 
-  /** Returns the group's rate in bytes per ms; undefined if it has no threshold. */
-  #payOff(group: string, reader: ColdReader): number | undefined {
+  #followThreshold(group: string, reader: ColdReader): number | undefined {
     const thresholdBytes = this.#thresholdOf(group)
-    if (thresholdBytes === undefined) {
-      reader.owedBytes = 0
-      return undefined
-    }
-    const bytesPerMs = thresholdBytes / COLD_PERIOD_MS
-    const nowMs = this.#clock.monotonicMs()
-    reader.owedBytes = Math.max(0, reader.owedBytes - (nowMs - reader.owedAtMs) * bytesPerMs)
-    reader.owedAtMs = nowMs
-    return bytesPerMs
+    if (thresholdBytes !== reader.thresholdBytes) reader.spentUntilMs = Number.NEGATIVE_INFINITY
+    reader.thresholdBytes = thresholdBytes
+    return thresholdBytes
   }
 }
 
 function newReader(firstMs: number): ColdReader {
-  return { totalBytes: 0, periodBytes: 0, period: 0, firstMs, lastMs: 0, owedBytes: 0, owedAtMs: 0 }
+  return {
+    totalBytes: 0,
+    periodBytes: 0,
+    period: 0,
+    firstMs,
+    lastMs: 0,
+    spentUntilMs: Number.NEGATIVE_INFINITY,
+    thresholdBytes: undefined,
+  }
 }

@@ -1,0 +1,38 @@
+/** A quota that slows an application down works as intended. One that rejects its sends is a finding. */
+import { type BrokerUsage, KIND_NAMES } from '../quota-usage.ts'
+import { type ClusterFacts, type Finding, numberText, sizeText } from './facts.ts'
+
+const MAX_SHOWN = 10
+
+export function findRejectedSends({ throttled = [] }: ClusterFacts): Finding[] {
+  return throttled
+    .filter(({ throttling }) => throttling !== 'delayed')
+    .slice(0, MAX_SHOWN)
+    .map((usage) => ({
+      kind: 'quota',
+      problem: `${usageText(usage)}: ${usage.throttling === 'dropped' ? 'one-way sends are being dropped' : 'sends are being rejected'}`,
+      advice:
+        'slow its producers down, or raise the quota. For all limits and their usage: mqadmin quotas',
+      ...(usage.kind === 'topic' && { topic: usage.name }),
+    }))
+}
+
+export function quotaHint({ throttled = [] }: ClusterFacts): string {
+  return throttled
+    .filter(({ throttling }) => throttling === 'delayed')
+    .slice(0, MAX_SHOWN)
+    .map((usage) => `note: ${usageText(usage)}, and is slowed down\n`)
+    .join('')
+}
+
+function usageText(usage: BrokerUsage): string {
+  const { broker, kind, name, direction, messageLimit, byteLimit } = usage
+  const limits = [
+    messageLimit === undefined
+      ? []
+      : `${numberText(usage.messageRate)} of ${numberText(messageLimit)} messages/s`,
+    byteLimit === undefined ? [] : `${sizeText(usage.byteRate)} of ${sizeText(byteLimit)}/s`,
+  ].flat()
+  const used = limits.length === 0 ? '' : ` (${limits.join(', ')})`
+  return `${broker}: the ${KIND_NAMES[kind]} ${name} has reached its ${direction} quota${used}`
+}
