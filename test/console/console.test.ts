@@ -52,6 +52,16 @@ describe('the console in a browser', { skip: missingTools('chromium') }, () => {
     await rowOf(other).getByText('leader', { exact: true }).waitFor()
   })
 
+  test('the quotas page shows a limit, and the charts load the last hour', async () => {
+    await admin('updateTopic', '-c', 'TestCluster', '-t', 'logs', '-a', '+quota.send.bytes=10MiB')
+    const history = page.waitForResponse(/throughputHistory/)
+    await page.reload()
+    assert.ok(Array.isArray((await (await history).json()).samples))
+    await page.getByRole('link', { name: 'Quotas' }).click()
+    await page.getByRole('row').filter({ hasText: 'logs' }).getByText('10.0 MiB').waitFor()
+    await admin('deleteTopic', '-c', 'TestCluster', '-t', 'logs')
+  })
+
   test('a topic is made by keyboard, and a message with markup stays text', async () => {
     await page.getByRole('link', { name: 'Topics' }).click()
     await page.getByRole('button', { name: 'New topic' }).press('Enter')

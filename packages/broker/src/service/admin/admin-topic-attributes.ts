@@ -1,6 +1,6 @@
 /**
- * Parses and validates changes to the attributes of topics, consumer groups and users: `+name=value` sets
- * one, `-name` removes one, and commas separate several.
+ * Parses and validates changes to the attributes of topics, consumer groups and users:
+ * `+name=value` sets one, `-name` removes one, and commas separate several.
  */
 import { ResponseCode, topicNameProblem } from '@ringledger/protocol'
 import { SENDS_PAUSED } from '@ringledger/protocol/internal'

@@ -92,7 +92,8 @@ export class TimerWindow {
     const count = Math.min(UNITS_PER_TURN, to - search.at)
     const visit = (queueOffset: number, dueMs: number): void => {
       // Messages from `to` on are read as they come.
-      if (queueOffset < to && !isBefore(secondOf(dueMs), rankOf(dueMs, queueOffset), from)) this.add(dueMs, queueOffset)
+      if (queueOffset < to && !isBefore(secondOf(dueMs), rankOf(dueMs, queueOffset), from))
+        this.add(dueMs, queueOffset)
     }
     search.at = this.#timers.read(search.at, count, visit, true)
     if (search.at >= to && this.#search === search) this.#search = undefined
