@@ -76,6 +76,14 @@ export class Meters {
     return meter
   }
 
+  /** For a user who may have made no request yet. An existing meter is left as it is. */
+  addUser(username: string): void {
+    for (const direction of ['send', 'receive'] as const) {
+      if (!this.#users[direction].has(username))
+        this.ofUser({ username, isSuper: false }, direction)
+    }
+  }
+
   /** Brings its limits up to date, without a request of its subject. */
   refresh(meter: Meter): void {
     const { kind, name: username, direction, source } = meter

@@ -15,7 +15,6 @@ const METERS_PER_DUTY = 500
 const DEFAULT_HEAVIEST = 10
 /** The worst first. */
 const OUTCOMES = ['dropped', 'rejected', 'delayed'] as const
-const DIRECTIONS = ['send', 'receive'] as const
 const UNITS = ['messages', 'bytes'] as const
 
 export class QuotaUsages implements BrokerService {
@@ -110,9 +109,7 @@ export class QuotaUsages implements BrokerService {
       yield
     }
     for (const username of store.state.access.quotas.keys()) {
-      if (username === DEFAULT_USER) continue
-      for (const direction of DIRECTIONS)
-        quotas.meters.ofUser({ username, isSuper: false }, direction)
+      if (username !== DEFAULT_USER) quotas.meters.addUser(username)
       yield
     }
   }
