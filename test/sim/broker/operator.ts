@@ -18,6 +18,12 @@ const ATTRIBUTES: Readonly<Record<string, string>> = {
   [Topic.ONCE]: '+store.once=true',
   [Topic.LITE]: '+message.type=LITE,+lite.topic.expiration=1440',
 }
+/** Low enough that sends are delayed and rejected, and that consumers wait. */
+const QUOTAS = {
+  topic: '+quota.send.messages=6',
+  group: { '+quota.receive.messages': '20' },
+  user: '+quota.send.messages=40,+quota.receive.bytes=64KiB',
+}
 /** Requests that only read. Messages that they return are checked; none may harm the broker. */
 const QUERIES: readonly number[] = [
   RequestCode.GET_MAX_OFFSET,
@@ -57,10 +63,21 @@ export class Operator implements Model {
       ...GROUPS.map((groupName) => client.insist(createGroup(groupName))),
     ])
     await client.insist(createGroup(LITE_GROUP, { '+lite.bind.topic': Topic.LITE }))
+    if (this.#world.scenario.hasQuotas) await this.#setQuotas()
     const { coldThresholdBytes } = this.#world.scenario
     if (coldThresholdBytes === 0) return
     const body = [...GROUPS, LITE_GROUP].map((group) => `${group}=${coldThresholdBytes}`).join('\n')
     await client.insist({ code: RequestCode.UPDATE_COLD_DATA_FLOW_CTR_CONFIG, ext: {}, body })
+  }
+
+  async #setQuotas(): Promise<void> {
+    const client = this.#client
+    await Promise.all([
+      ...[Topic.MIXED, Topic.ONCE].map((topic) => client.insist(createTopic(topic, QUOTAS.topic))),
+      ...GROUPS.map((groupName) => client.insist(createGroup(groupName, QUOTAS.group))),
+    ])
+    if (!this.#world.scenario.hasUsers) return
+    await client.insist({ code: RequestCode.UPDATE_USER_QUOTA, ext: { attributes: QUOTAS.user } })
   }
 
   admitApplications(): Promise<void> {

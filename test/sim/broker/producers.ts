@@ -269,6 +269,11 @@ export class Producers implements Model {
     for (const sent of messages) sent.attempts++
     const response = await this.#ask(client, messages, { code: codeOf(first), ext, body })
     if (response === undefined || mayBeStored(response)) return undefined
+    if (response.remark?.includes('send quota')) {
+      // docs/operate/quotas.md: "Nothing is limited by default."
+      ensure(this.#world.scenario.hasQuotas, `${first.name} is rejected: ${response.remark}`)
+      this.#world.count('overQuota')
+    }
     // Only the message id says that a delivered reply is also stored.
     if (response.ext.msgId === '0') return response
     const ids = response.ext.msgId?.split(',') ?? []

@@ -18,7 +18,8 @@ const HELP = `npm run sim:broker -- [options]: whole brokers and their clients, 
   --from S       the first of them (1); from 1000000 on they have several broker groups;
                  the second half of each million has a group address, and the second half of
                  each 100000 a continuous backup; its last quarter also has topics with a history;
-                 the last fifth of each half million has two data replicas and a witness
+                 the last fifth of each half million has two data replicas and a witness,
+                 and the fifth before it quotas
   --minutes M    begins no more of them after this time (60000)
   --seed S       one seed, with a trace of requests, faults and log lines
   --jobs J       threads (as many as there are cores)
