@@ -28,7 +28,8 @@ import { TimerWindow } from './timer-window.ts'
 
 const MAX_IN_FLIGHT = 8_192
 const MAX_IN_FLIGHT_BYTES = 16 * 1024 * 1024
-const MAX_PER_DUTY = 2_048
+/** Fewer than a duty dispatches, or live messages would wait behind the copies. */
+const MAX_PER_DUTY = 256
 /** Messages are fetched from disk this long before they are due, so that a burst is on time. */
 const READY_AHEAD_MS = 1_000
 const MAX_READY = 8_192
