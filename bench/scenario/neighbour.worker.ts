@@ -1,7 +1,7 @@
 /** The heavy tenant of `quotas`, on a thread of its own, so that it does not delay the quiet client. */
+import { setTimeout } from 'node:timers/promises'
 import { parentPort, workerData } from 'node:worker_threads'
-import { readBacklog } from '../flow/backlog.ts'
-import type { Subscription } from '../flow/consumer-group.ts'
+import { consume, type Subscription } from '../flow/consumer-group.ts'
 import { sendLoad } from '../load/send-load.ts'
 import { target } from './measure-send.ts'
 
@@ -19,11 +19,16 @@ async function run(load: NeighbourLoad): Promise<number> {
     return result.acknowledgedPerSecond
   }
   const startMs = performance.now()
+  const over = setTimeout((seconds + 1) * 1000, true)
+  const total = load.ends.reduce((sum, end) => sum + end)
   let messages = 0
-  for (let leftMs = (seconds + 1) * 1000; leftMs > 0; ) {
-    const read = { readers: [load.reader], ends: load.ends, limitMs: leftMs, drainMs: 0 }
-    messages += (await readBacklog(read)).messages
-    leftMs = (seconds + 1) * 1000 - (performance.now() - startMs)
+  // The backlog is read again and again.
+  for (let isOver = false; !isOver; ) {
+    const { promise, resolve, reject } = Promise.withResolvers<boolean>()
+    const onMessage = (): void => void (++messages % total === 0 && resolve(false))
+    const stop = consume(load.reader, { onMessage, onError: reject })
+    isOver = await Promise.race([over, promise])
+    await stop()
   }
   return (messages * 1000) / (performance.now() - startMs)
 }
