@@ -206,10 +206,10 @@ test('five thousand messages that are due at once arrive together', (t) => {
   }
   broker.advance(9_999)
   assert.deepEqual(delivered(broker), [])
-  // Nothing is committed meanwhile, and the thread does little else between.
+  // None waits for the commit of another. A duty writes 256, so that live messages get a turn.
   broker.port.autoCommit = false
   broker.clock.advance(1)
-  for (let duty = 0; duty < 3; duty++) broker.agent.duty()
+  for (let duty = 0; duty < 20; duty++) broker.agent.duty()
   broker.port.commit()
   broker.follow(2)
   assert.equal(new Set(delivered(broker)).size, 5_000)
