@@ -14,4 +14,4 @@ export type {
   TopicAccounting,
 } from './remoting/message-accounting.ts'
 export { isExpiringSoon } from './remoting/message-accounting.ts'
-export type { QuotaReport, QuotaUsage, ThroughputSample } from './remoting/quota-usage.ts'
+export * from './remoting/quota-usage.ts'

@@ -118,11 +118,10 @@ export function createContext(
   const { settings, clock, random, port, report } = local
   const { log } = new LogRateLimiter(eventLogOf(report.log), { clock })
   const store = withHistory(local, role, log)
-  const { meters } = store.quotas
   const dependencies = { ...local, store }
   const storeHost = storeHostOf(settings)
   const changes = createChanges(dependencies, storeHost)
-  const { topics, deduplicator } = createTopics(dependencies, changes, meters)
+  const { topics, deduplicator } = createTopics(dependencies, changes)
   const table = store.state.groups
   const subscriptionGroups = new SubscriptionGroups({ table, changes, settings, role })
   const groups = createGroups(dependencies)
@@ -135,7 +134,7 @@ export function createContext(
   return {
     settings,
     liveSettings: new LiveSettings(settings, clock),
-    access: createAccess({ settings, store, clock, connections, report, port, meters }),
+    access: createAccess({ settings, store, clock, connections, report, port }),
     clock,
     random,
     port,
@@ -236,7 +235,6 @@ function createTopics(
     report,
   }: AgentDependencies & { readonly store: StoreWithHistory },
   changes: StateChanges,
-  meters: Meters,
 ): Pick<BrokerContext, 'topics' | 'deduplicator'> {
   const log = eventLogOf(report.log)
   const deduplicator = new Deduplicator(
@@ -244,7 +242,7 @@ function createTopics(
   )
   const topics: Topics = new Topics({
     table: store.state.topics,
-    meters,
+    meters: store.quotas.meters,
     changes,
     port,
     settings,

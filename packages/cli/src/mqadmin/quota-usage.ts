@@ -3,7 +3,7 @@
  * Invariant: a replica that does not report is named, so that partial sums never look complete.
  */
 import { parseJsonBody, RequestCode } from '@ringledger/protocol'
-import type { QuotaReport, QuotaUsage } from '@ringledger/protocol/internal'
+import { QUOTA_OUTCOMES, type QuotaReport, type QuotaUsage } from '@ringledger/protocol/internal'
 import type { Admin, AdminRequest } from './admin.ts'
 import { isUnsupported } from './at-leader.ts'
 import { AdminError, RejectedError } from './errors.ts'
@@ -27,7 +27,6 @@ export type BrokerUsage = QuotaUsage & { readonly broker: string }
 const MAX_CONCURRENT_REQUESTS = 16
 const SUMMED = ['messageRate', 'byteRate', 'delayed', 'rejected', 'dropped'] as const
 const PEAKS = ['peakMessageRate', 'peakByteRate'] as const
-const WORST_FIRST = ['dropped', 'rejected', 'delayed'] as const
 
 export const KIND_NAMES: Readonly<Record<QuotaUsage['kind'], string>> = {
   user: 'user',
@@ -79,6 +78,6 @@ function merged(rows: readonly BrokerUsage[]): BrokerUsage {
   const usage = { ...(rows[0] as BrokerUsage) }
   for (const name of SUMMED) usage[name] = rows.reduce((sum, row) => sum + row[name], 0)
   for (const name of PEAKS) usage[name] = Math.max(...rows.map((row) => row[name]))
-  const throttling = WORST_FIRST.find((one) => rows.some((row) => row.throttling === one))
+  const throttling = QUOTA_OUTCOMES.find((one) => rows.some((row) => row.throttling === one))
   return { ...usage, ...(throttling && { throttling }) }
 }

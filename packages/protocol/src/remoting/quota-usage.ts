@@ -1,5 +1,9 @@
 /** The bodies of GET_QUOTAS and GET_THROUGHPUT_HISTORY, which only RingLedger has. */
 
+/** What a quota can do to a request, the worst first. */
+export const QUOTA_OUTCOMES = ['dropped', 'rejected', 'delayed'] as const
+export type QuotaOutcome = (typeof QUOTA_OUTCOMES)[number]
+
 /** What one topic, consumer group or user sends or receives on one replica. Rates are per second. */
 export interface QuotaUsage {
   readonly kind: 'topic' | 'consumerGroup' | 'user'
@@ -19,7 +23,7 @@ export interface QuotaUsage {
   readonly rejected: number
   readonly dropped: number
   /** The worst that has happened to a request during the last 10 to 20 s. */
-  readonly throttling?: 'delayed' | 'rejected' | 'dropped'
+  readonly throttling?: QuotaOutcome
 }
 
 export interface QuotaReport {

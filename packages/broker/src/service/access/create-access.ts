@@ -10,7 +10,6 @@ import type { BrokerReport } from '../context/report.ts'
 import { unitOf } from '../context/store-view.ts'
 import { readKeptMessage } from '../messages/read-message.ts'
 import type { Connections } from '../port/connections.ts'
-import type { Meters } from '../quotas/meters.ts'
 import { AccessGate, type RequestGate } from './access-gate.ts'
 import { AclFileGate } from './files/acl-file-gate.ts'
 import { Grants } from './grants.ts'
@@ -23,11 +22,11 @@ interface Dependencies {
   readonly connections: Connections
   readonly port: CorePort
   readonly report: BrokerReport
-  readonly meters: Meters
 }
 
 export function createAccess(dependencies: Dependencies): Access | undefined {
-  const { settings, store, clock, connections, report, port, meters } = dependencies
+  const { settings, store, clock, connections, report, port } = dependencies
+  const { meters } = store.quotas
   const { access, aclFiles } = settings
   if (access === undefined) return undefined
   const tables = store.state.access

@@ -4,10 +4,9 @@
  */
 import { spend } from '@ringledger/base/internal'
 import { type MeterCounts, QUOTA_BURST_MS, type SendMeters } from '@ringledger/hot-path/internal'
+import type { QuotaOutcome } from '@ringledger/protocol/internal'
 import { type Direction, NO_LIMITS, type QuotaLimits } from '@ringledger/store/state'
 import type { SubjectKind } from '../../shared/throttling.ts'
-
-export type Outcome = 'delayed' | 'rejected' | 'dropped'
 
 const NOTHING: MeterCounts = { messages: 0, bytes: 0, delayed: 0, rejected: 0, dropped: 0 }
 const PEAK_MS = 3_600_000
@@ -84,7 +83,7 @@ export class Meter {
     return this.#spentUntilMs
   }
 
-  count(outcome: Outcome): void {
+  count(outcome: QuotaOutcome): void {
     this.#own[outcome] += 1
   }
 

@@ -1,6 +1,6 @@
 /** Samples the meters, and reports them to `mqadmin quotas`, `doctor` and the metrics. */
 import { extInt, RequestCode } from '@ringledger/protocol'
-import type { QuotaReport, QuotaUsage } from '@ringledger/protocol/internal'
+import { QUOTA_OUTCOMES, type QuotaReport, type QuotaUsage } from '@ringledger/protocol/internal'
 import { DEFAULT_USER, NO_LIMITS, quotaLimitsOf } from '@ringledger/store/state'
 import type { MetricSamples } from '../../metrics/samples.ts'
 import type { BrokerService } from '../context/broker-service.ts'
@@ -13,8 +13,6 @@ import type { Meter } from './meter.ts'
 const SAMPLE_MS = 10_000
 const METERS_PER_DUTY = 500
 const DEFAULT_HEAVIEST = 10
-/** The worst first. */
-const OUTCOMES = ['dropped', 'rejected', 'delayed'] as const
 const UNITS = ['messages', 'bytes'] as const
 
 export class QuotaUsages implements BrokerService {
@@ -67,7 +65,7 @@ export class QuotaUsages implements BrokerService {
         if (limits[unit] < Infinity)
           samples.add('ringledger_quota_limit', limits[unit], ...labels, unit)
       }
-      for (const outcome of meter.isLimited ? OUTCOMES : []) {
+      for (const outcome of meter.isLimited ? QUOTA_OUTCOMES : []) {
         if (direction === 'receive' && outcome !== 'delayed') continue
         samples.add('ringledger_quota_throttled_total', totals[outcome], ...labels, outcome)
       }
@@ -117,7 +115,7 @@ export class QuotaUsages implements BrokerService {
   #usageOf({ kind, name, direction, limits, peak, recent, totals }: Meter): QuotaUsage {
     const seconds = Math.max(1, (this.#context.clock.monotonicMs() - this.#olderMs) / 1000)
     const [messageRate, byteRate] = [recent.messages / seconds, recent.bytes / seconds]
-    const throttling = OUTCOMES.find((outcome) => recent[outcome] > 0)
+    const throttling = QUOTA_OUTCOMES.find((outcome) => recent[outcome] > 0)
     return {
       ...{ kind, name, direction },
       ...(limits.messages < Infinity && { messageLimit: limits.messages }),
