@@ -29,6 +29,7 @@ import { PopConsumers } from './pop-consumers.ts'
 import { Procedures } from './procedures.ts'
 import { FAR_MS, LITE_TOPICS, Producers } from './producers.ts'
 import { type PullConsumer, startPullConsumers } from './pull-consumers.ts'
+import { QuotaTenant } from './quota-tenant.ts'
 import { brokerNameOf, type Scenario } from './settings.ts'
 import type { Wires } from './sockets.ts'
 import { CommittedLog } from './tiered/committed-log.ts'
@@ -138,6 +139,10 @@ export class BrokerGroup implements Cluster {
     this.#checkReplicas(operator, pulls)
     const timelines = new Timelines(this)
     timelines.check(this.leader as SimNode)
+    if (this.scenario.hasQuotas) {
+      await new QuotaTenant(this, this.leader as SimNode).run(operator)
+      await this.#settle()
+    }
     return timelines
   }
 

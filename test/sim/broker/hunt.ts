@@ -30,7 +30,8 @@ export async function hunt(
     // The seed that shows a former defect is its regression test: the shipped code must pass it.
     deactivateBugs()
     // These seeds are not in the gate, so nothing else shows that they pass.
-    const isRare = seed >= FIRST_CLUSTER_SEED || scenarioOf(seed).backup !== undefined
+    const { backup, hasQuotas } = scenarioOf(seed)
+    const isRare = seed >= FIRST_CLUSTER_SEED || backup !== undefined || hasQuotas
     const mustPass = FORMER_DEFECTS.includes(mutation) || isRare
     const own = mustPass && !passed.has(seed) ? (await new World(seed).run()).failure : ''
     if (own !== '') return { isFound: false, line: `FAILED seed ${seed} without a bug: ${own}` }

@@ -3,12 +3,14 @@
  * them into the shipped code behind a switch, so that one warm thread can try one after another.
  * The first ones were real defects of a release. The simulation must find each one.
  */
+
 import { edited } from '../../support/planted-bugs.ts'
 import { mutationNamed } from '../mutate.ts'
 import { CLUSTER_MUTATIONS } from './cluster/mutations.ts'
 import { SHIPPED_WINDOW, sourcePath, WINDOW } from './limits.ts'
 import type { BrokerMutation, Suits } from './mutation-types.ts'
 import { HISTORY_MUTATIONS } from './mutations-history.ts'
+import { QUOTA_MUTATIONS } from './mutations-quotas.ts'
 import {
   type Fault,
   FIRST_BACKUP_SEED,
@@ -667,6 +669,7 @@ const WITHOUT_BUCKET: readonly BrokerMutation[] = [
   ...IN_STORE_AND_LEADERSHIP,
   ...IN_READS,
   ...IN_ROLLING_RESTARTS,
+  ...QUOTA_MUTATIONS,
 ]
 
 export const BROKER_MUTATIONS: readonly BrokerMutation[] = [
@@ -683,6 +686,7 @@ export const HUNTS: Readonly<Record<string, readonly BrokerMutation[]>> = {
   local: WITHOUT_BUCKET,
   backup: IN_BACKUP,
   history: HISTORY_MUTATIONS,
+  quotas: QUOTA_MUTATIONS,
   cluster: CLUSTER_MUTATIONS,
 }
 

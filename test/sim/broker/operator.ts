@@ -250,7 +250,7 @@ function grant(username: string, resources: readonly string[]): Request {
 }
 
 /** With a default topic that creates nothing. */
-function sendFields(topic: string): Request['ext'] {
+export function sendFields(topic: string): Request['ext'] {
   const i = formatProperties(new Map([['UNIQ_KEY', topic]]))
   return { a: 'Operator', b: topic, c: 'none', d: 2, e: 0, f: 0, g: 1, h: 0, i }
 }

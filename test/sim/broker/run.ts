@@ -19,14 +19,15 @@ const HELP = `npm run sim:broker -- [options]: whole brokers and their clients, 
                  the second half of each million has a group address, and the second half of
                  each 100000 a continuous backup; its last quarter also has topics with a history;
                  the last fifth of each half million has two data replicas and a witness,
-                 and the fifth before it quotas
+                 and mostly quotas, as the fifth before it has
   --minutes M    begins no more of them after this time (60000)
   --seed S       one seed, with a trace of requests, faults and log lines
   --jobs J       threads (as many as there are cores)
   --json         with --seed: only the result, as JSON
   --mutate NAME  with this deliberate bug; "all": that each one is found within its seeds;
                  "cluster": the same for the bugs that need several broker groups;
-                 "backup", "history", "local": for those of "all" in these features, and the rest
+                 "backup", "history", "local": for those of "all" in these features, and the rest;
+                 "quotas": for that part of "local"
   --coverage     the lines of store, state and delivery services that these seeds reach;
                  with several broker groups, those of the gRPC service
   --help

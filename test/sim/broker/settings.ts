@@ -20,8 +20,8 @@ export const FIRST_BACKUP_SEED = 50_000
 export const FIRST_HISTORY_SEED = 75_000
 /** Within each 500,000, seeds from here on have two data replicas and a witness. */
 export const FIRST_WITNESS_SEED = 400_000
-/** The 100,000 before those have quotas. */
-const FIRST_QUOTA_SEED = 300_000
+/** Most of those have quotas, as do all of the 100,000 before them. */
+export const FIRST_QUOTA_SEED = 300_000
 const GROUP_PORT = 10_921
 const NAME_SERVERS: readonly string[] = ['10.0.1.1:9876', '10.0.1.2:9876']
 export const ADMIN: Credentials = { accessKey: 'admin', secretKey: 'admin-password' }
@@ -288,7 +288,7 @@ function drawScenario(
     members,
     nodes,
     hasWitness,
-    hasQuotas: !hasWitness && seed % FIRST_GROUP_ADDRESS_SEED >= FIRST_QUOTA_SEED,
+    hasQuotas: hasWitness ? seed % 7 > 0 : seed % FIRST_GROUP_ADDRESS_SEED >= FIRST_QUOTA_SEED,
     faultPhaseMs: hasStraggler ? 8_000 : pick(random, [4_000, 6_000, 8_000]),
     faultMs: pick(random, [300, 600, 1_200]),
     faults,
