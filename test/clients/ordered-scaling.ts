@@ -69,7 +69,7 @@ test('ordered topics go from one broker group to three and back', async (context
   const loads = [
     startLoad(context, 'Java4', javaLoad('4.9.4', home, nameServer, ordered('Java4'))),
     startLoad(context, 'Java5', javaLoad('5.5.0', home, nameServer, ordered('Java5'))),
-    startLoad(context, 'GoKeyed', { ...goClient(), args: [nameServer, 'keyed', 'GoKeyed'] }),
+    startLoad(context, 'GoKeyed', { ...goClient(), args: [nameServer, 'keyed', 'GoKeyed', '100'] }),
     startLoad(context, 'Grpc', grpcLoad(home, cluster().addressOf('n0'), ordered('Grpc'))),
   ]
   const check = (): Promise<unknown> => Promise.all(loads.map((load) => load()))

@@ -1,4 +1,4 @@
-// A producer that hashes keys and repeats failed sends, and an orderly consumer.
+// A producer that hashes keys and repeats failed sends, and a consumer, orderly for GoKeyed.
 package main
 
 import (
@@ -13,14 +13,16 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/producer"
 )
 
-func keyedLoad(nameServer, topic string) {
+func keyedLoad(nameServer, topic, pauseMs string) {
 	resolver := primitive.NewPassthroughResolver([]string{nameServer})
 	liveConsumer(resolver, topic)
 	p, err := rocketmq.NewProducer(producer.WithNsResolver(resolver), producer.WithGroupName("GoProducers"),
 		producer.WithInstanceName("p"), producer.WithQueueSelector(producer.NewHashQueueSelector()))
 	must(err)
 	must(p.Start())
-	for number := 0; ; time.Sleep(100 * time.Millisecond) {
+	pause, err := time.ParseDuration(pauseMs + "ms")
+	must(err)
+	for number := 0; ; time.Sleep(pause) {
 		name := fmt.Sprint("ordered ", number)
 		m := primitive.NewMessage(topic, []byte(name)).WithShardingKey(strconv.Itoa(number % 12))
 		result, err := p.SendSync(context.Background(), m)

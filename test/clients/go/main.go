@@ -86,8 +86,8 @@ func main() {
 		liveLoad(nameServer)
 		return
 	}
-	if len(os.Args) > 3 && os.Args[2] == "keyed" {
-		keyedLoad(nameServer, os.Args[3])
+	if len(os.Args) > 4 && os.Args[2] == "keyed" {
+		keyedLoad(nameServer, os.Args[3], os.Args[4])
 		return
 	}
 	p := &producing{nameServer: nameServer}
