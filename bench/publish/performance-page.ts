@@ -2,6 +2,7 @@
  * The tables of docs/performance.md. Invariant: every result comes from the measurements, and no
  * sentence of the template depends on how they turned out.
  */
+import { NEIGHBOUR_QUOTA, NEIGHBOURS } from '../flow/neighbours.ts'
 import { COMPARED_KINDS } from '../kinds/cells.ts'
 import { type Figures, type Row, table } from './figures.ts'
 import { amountsOf, COST_CELLS, Load, System, WARM } from './plan.ts'
@@ -58,6 +59,8 @@ export function performancePage(figures: Figures, conditions: Conditions): strin
     oneReplica: oneReplica(figures),
     threeReplicas: threeReplicas(figures),
     threadTimes: threadTimes(figures),
+    quota: NEIGHBOUR_QUOTA,
+    isolation: isolation(figures),
     dueTimers: table(['measure', 'result'], timerRows),
     failover: table(['pause', 'result'], gapRows),
   })
@@ -103,4 +106,13 @@ function threadTimes(figures: Figures): string {
     ['load', 'core thread', 'broker thread', 'network threads', 'all threads', 'memory, MiB'],
     rows,
   )
+}
+
+function isolation(figures: Figures): string {
+  const metrics = ['p50Ms', 'p99Ms', 'neighbourPerSecond']
+  const rows = NEIGHBOURS.map((name) => [
+    name,
+    ...metrics.map((metric) => figures.cell(System.TENANTS, name, metric)),
+  ])
+  return table(['beside', 'p50, ms', 'p99, ms', 'the other tenant, msg/s'], rows)
 }

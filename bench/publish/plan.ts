@@ -2,9 +2,16 @@
  * Every measurement that is published. The durations are estimates for two slow cores. Latency
  * comes first in a session, because the disk stays busy for a while after sends at full speed.
  */
+
 import { NO_PROC, residentBytes } from '../../test/load/process-memory.ts'
 import { HEADLINE_PER_SECOND, warmFor } from '../flow/cases.ts'
 import { type CatchUpLoad, catchUpLoad, measureCatchUp } from '../flow/catch-up.ts'
+import {
+  type MeasureBeside,
+  NEIGHBOUR_QUOTA,
+  NEIGHBOURS,
+  prepareNeighbours,
+} from '../flow/neighbours.ts'
 import { type AccessMode, type KindBroker, startBroker } from '../kinds/broker.ts'
 import { type Cell, COMPARED_KINDS, measureCell } from '../kinds/cells.ts'
 import { DUE_TIMERS, measureDueTimers, QUICK_TIMERS } from '../kinds/due-timers.ts'
@@ -13,8 +20,10 @@ import { type FlowPeer, type RunningFlowPeer, SHAPES, type Shape } from '../peer
 import { RINGLEDGER_ASYNC, ringLedger } from '../peers/ringledger.ts'
 import { SYSTEMS } from '../peers/systems.ts'
 import { FAILOVER, measureGaps, quantiles } from '../resilience/gaps.ts'
+import { startGroup } from '../resilience/group.ts'
+import { QUEUES } from '../scenario/measure-send.ts'
 import type { Conditions } from './results.ts'
-import type { Case, Session } from './sessions.ts'
+import type { Case, Running, Session } from './sessions.ts'
 
 type Effort = Pick<Conditions, 'seconds' | 'quick'>
 type ComparedKind = (typeof COMPARED_KINDS)[number]
@@ -30,6 +39,7 @@ export const System = {
   NATS: 'NATS JetStream',
   PLAIN: 'RingLedger, plain',
   SECURE: 'RingLedger, with users and TLS',
+  TENANTS: 'RingLedger, two tenants',
   EVENTS: 'RingLedger, single events',
 } as const
 export const Load = {
@@ -123,6 +133,7 @@ export function plan(effort: Effort): Session[] {
     peer(System.NATS, SYSTEMS.nats, 4, groupCases(WARM.nats, 10, effort)),
     costSession(System.PLAIN, 'plain', effort),
     costSession(System.SECURE, 'users+tls', effort),
+    tenantSession(effort),
     eventSession(effort),
   ]
 }
@@ -219,6 +230,27 @@ function costSession(system: string, mode: AccessMode, effort: Effort): Session<
   }
 }
 
+function tenantSession({ quick, seconds }: Effort): Session<Running & { beside: MeasureBeside }> {
+  return {
+    system: System.TENANTS,
+    startSeconds: 15,
+    start: async () => {
+      const cluster = await startGroup({ nodes: 3, settings: {}, queues: QUEUES })
+      const stop = () => cluster.stop()
+      const beside = await prepareNeighbours(cluster, NEIGHBOUR_QUOTA, quick).catch((error) =>
+        stop().then(() => Promise.reject(error)),
+      )
+      return { beside, stop }
+    },
+    cases: NEIGHBOURS.map((name, at) => ({
+      name,
+      seconds: seconds + 1.5,
+      ...(at === 0 && { warmSeconds: seconds + 1.5, warm: ({ beside }) => beside(name, seconds) }),
+      measure: ({ beside }) => beside(name, seconds),
+    })),
+  }
+}
+
 /** Each round starts its own brokers. */
 function eventSession(effort: Effort): Session {
   const { timers, kills } = amountsOf(effort)
@@ -235,7 +267,7 @@ function eventSession(effort: Effort): Session {
     startSeconds: 0,
     start: async () => ({ stop: async () => {} }),
     cases: [
-      { name: Load.DUE_TIMERS, seconds: 15 + scaled(75, effort), measure: dueTimers },
+      { name: Load.DUE_TIMERS, seconds: 15 + scaled(45, effort), measure: dueTimers },
       { name: Load.FAILOVER, seconds: 7 + 4 * kills, measure: failover },
     ],
   }

@@ -1,9 +1,9 @@
-/** The heavy tenant of `quotas`, on a thread of its own, so that it does not delay the quiet client. */
+/** The heavy tenant, on a thread of its own, so that it does not delay the quiet client. */
 import { setTimeout } from 'node:timers/promises'
 import { parentPort, workerData } from 'node:worker_threads'
-import { consume, type Subscription } from '../flow/consumer-group.ts'
 import { sendLoad } from '../load/send-load.ts'
-import { target } from './measure-send.ts'
+import { target } from '../scenario/measure-send.ts'
+import { consume, type Subscription } from './consumer-group.ts'
 
 export type NeighbourLoad = { readonly seconds: number } & (
   | { readonly address: string; readonly topic: string; readonly window: number }
