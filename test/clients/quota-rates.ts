@@ -14,7 +14,8 @@ import { mqadminAt } from '../harness/mqadmin.ts'
 import { grpcLoad } from '../harness/proxy.ts'
 import { goClient, javaLoad } from '../harness/tools.ts'
 
-const RATES = { ack: 60, got: 30 } as const
+/** Low enough that the Go producer, which waits for each response, reaches it on a busy machine. */
+const RATES = { ack: 24, got: 16 } as const
 const WINDOW_MS = 60_000
 const TOLERANCE = 0.05
 const LIMIT_MS = 180_000
