@@ -55,9 +55,7 @@ export class SimGrpcClient {
         ? { clientType, publishing: { topics: [topic] } }
         : { clientType, subscription: { group: { name: group }, subscriptions: [{ topic }] } }
     this.#world = world
-    this.#endpoints = world.groups.flatMap(({ scenario }) => {
-      return Array.from({ length: scenario.members }, (_, at) => `${addressOf(scenario, at)}:10911`)
-    })
+    this.#endpoints = world.groups.flatMap(endpointsOf)
     this.process = new SimClient(world, name)
     this.process.run(() => this.#refresh(topic, group))
     this.process.run(() => this.#keepTelemetry(settings))
@@ -134,8 +132,12 @@ export class SimGrpcClient {
       onMessage: (bytes: Buffer) => this.onCommand(proto.decode('TelemetryCommand', bytes)),
       onEnd: () => {},
     }
-    while (this.#world.phase !== 'idle') {
-      const address = pick(this.#world.random, this.#endpoints)
+    for (let turn = 0; this.#world.phase !== 'idle'; turn++) {
+      const { groups, phase, random } = this.#world
+      // A real producer has a stream to each broker group of its route, so all can check back.
+      const visitsAll = phase === 'calm' && settings.publishing !== undefined
+      const next = groups[turn % groups.length] as (typeof groups)[number]
+      const address = pick(random, visitsAll ? endpointsOf(next) : this.#endpoints)
       const headers = headersOf('Telemetry', this.process)
       const cancel = this.channelTo(address).open(headers, request, true, listener)
       for (let beat = 0; beat < 3; beat++) {
@@ -155,6 +157,10 @@ export class SimGrpcClient {
     if (this.#channels.get(address)?.isClosed) this.#channels.delete(address)
     return this.#channels.getOrInsertComputed(address, () => new GrpcChannel(address))
   }
+}
+
+function endpointsOf({ scenario }: GrpcWorld['groups'][number]): string[] {
+  return Array.from({ length: scenario.members }, (_, at) => `${addressOf(scenario, at)}:10911`)
 }
 
 export function headersOf(
