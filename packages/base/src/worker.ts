@@ -14,6 +14,10 @@ const YOUNG_GENERATION_MB = 6
 const HEAP_GROWTH_PERCENT = 40
 /** After this idle time, the start is over. */
 const IDLE_MS = 2_000
+/** Options of `mallopt`, and the value with which both start. */
+const M_TRIM_THRESHOLD = -1
+const M_MMAP_THRESHOLD = -3
+const THRESHOLD_BYTES = 128 * 1024
 
 /**
  * Starts a thread. `data` is its `workerData`.
@@ -51,6 +55,16 @@ export function allowRelease(): void {
  */
 export function steadyHeapGrowth(): void {
   setFlagsFromString(`--heap-growing-percent=${HEAP_GROWTH_PERCENT}`)
+}
+
+/**
+ * For the program that owns the process, if it must stay small. By default each heap gathers 8 MiB
+ * of garbage, and glibc raises its thresholds until it keeps all that the compiler has freed.
+ */
+export function keepMemorySmall(): void {
+  setFlagsFromString('--optimize-for-size')
+  const mallopt = systemFunction('mallopt', { arguments: ['i32', 'i32'], return: 'i32' })
+  for (const option of [M_TRIM_THRESHOLD, M_MMAP_THRESHOLD]) mallopt?.(option, THRESHOLD_BYTES)
 }
 
 /**

@@ -1,4 +1,5 @@
 /** `mqbroker`: runs one replica per configuration file, until a signal stops the process. */
+
 import {
   allowRelease,
   logEvent,
@@ -6,7 +7,8 @@ import {
   sinkOf,
   steadyHeapGrowth,
 } from '@ringledger/base'
-import { growHeapWithBuffers } from '@ringledger/base/internal'
+import { growHeapWithBuffers, keepMemorySmall } from '@ringledger/base/internal'
+import { isWitness } from '@ringledger/broker/settings'
 import { Option } from 'commander'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { loadBrokerGroupConfigs } from '../config/broker-group-configs.ts'
@@ -65,6 +67,7 @@ async function start(configs: readonly BrokerConfig[], warnings: readonly string
       closeOnSignals(groups, log, () => groups.graceMs)
       allowRelease()
       steadyHeapGrowth()
+      if (configs.every(({ settings }) => isWitness(settings))) keepMemorySmall()
     },
     onEnd: process.exit,
   })
