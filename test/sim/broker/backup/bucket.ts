@@ -182,7 +182,7 @@ export class Bucket implements BucketAccess {
       if (restored && untilMs !== undefined && attempt < 3) this.#world.count('rewinds')
       if (restored !== undefined) return restored
       // Otherwise the log may grow faster than its restore becomes likely to succeed.
-      if (this.#packs !== undefined) this.isTroubled = false
+      if (this.#packs !== undefined || attempt >= 2) this.isTroubled = false
       await this.#world.loop.pass(200)
     }
     throw new Error('no restore succeeds')
