@@ -48,6 +48,9 @@ async function witnessFillsUp(world: Group): Promise<void> {
   const { segmentBytes } = world.settings
   follower.stop(Ending.kill, false)
   await fill(world, leader, 4 * segmentBytes)
+  // If the nemesis has restarted it, the witness has trimmed, and its disk would become too small.
+  // docs/operate/witness.md: "It normally holds up to 3 segments"
+  if (follower.up) return
   witness.disk.capacityBytes = 1
   witness.disk.capacityBytes = witness.disk.usedBytes + 1
   await fill(world, leader, 2 * segmentBytes)
