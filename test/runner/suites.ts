@@ -133,6 +133,7 @@ export const SUITES: readonly Suite[] = [
     ],
     programs: [
       ...[101, 351].map((from) => seeds(LOG_SIM, from, 250)),
+      seeds(LOG_SIM, 523_320, 20),
       seeds(BROKER_SIM, 13, 28),
       seeds(BROKER_SIM, 50_002, 4),
       seeds(BROKER_SIM, 75_002, 2),

@@ -10,6 +10,7 @@ interface Node extends Observed {
   readonly isWitness: boolean
   readonly memberList: Membership
   readonly firstIndex: number
+  readonly process: { readonly raft: { readonly commitPosition: number } } | undefined
 }
 
 export class WitnessChecks {
@@ -47,7 +48,10 @@ export class WitnessChecks {
     if (index < 0) return
     const chain = log.chainOf(index)
     // What the log of a restored Raft group starts with counts as committed.
-    const isCommitted = index <= Math.max(this.#history.last, leader.committedIndex)
+    // Readers learn of a commit only at the end of its turn, in which the floor may be sent too.
+    const isCommitted =
+      index <= Math.max(this.#history.last, leader.committedIndex) ||
+      position <= (leader.process?.raft.commitPosition ?? 0)
     ensure(isCommitted, `${leader.name} puts the floor above the uncommitted entry ${index}`)
     for (const node of this.#nodes) {
       if (node.isWitness || !leader.voters.includes(node.name)) continue

@@ -265,7 +265,7 @@ export class LedgerCore {
     this.#ticker.wake()
   }
 
-  /** Whether the log and the leader are unchanged since the last check. */
+  /** Whether the log and the leader are unchanged since the last check, and no trim is due. */
   #isIdle(): boolean {
     const seen = this.#seen
     const { endPosition, commitPosition, term, leaderId } = this.replica.raft
@@ -275,7 +275,7 @@ export class LedgerCore {
       term === seen.term &&
       leaderId === seen.leaderId
     if (!isIdle) this.#seen = { endPosition, commitPosition, term, leaderId }
-    return isIdle
+    return isIdle && !this.#witnessDuties.needsTick
   }
 
   /**

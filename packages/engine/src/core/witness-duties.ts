@@ -73,6 +73,11 @@ export class WitnessDuties {
     }
   }
 
+  /** A follower that rests gets no ticks, and the floor can rise while its log is idle. */
+  get needsTick(): boolean {
+    return this.#isWitness && this.#trimPosition > this.#segmentPosition
+  }
+
   onDiskReport(from: string, message: ForeignMessage): void {
     const { freeBytes } = message as DiskReport
     const isPeer = this.#dependencies.replica.raft.peerIds.includes(from)
@@ -105,10 +110,15 @@ export class WitnessDuties {
   }
 
   /** The limit is within an entry, so the segment of the last committed entry stays. */
+  get #trimPosition(): number {
+    const { raft, arena } = this.#dependencies.replica
+    return this.#segmentOf(Math.min(raft.floorPosition, Math.max(0, arena.committed - 1)))
+  }
+
   #trim(): void {
     const { replica, files, trim } = this.#dependencies
     const limit = replica.arena.committed
-    const position = this.#segmentOf(Math.min(replica.raft.floorPosition, Math.max(0, limit - 1)))
+    const position = this.#trimPosition
     if (position <= this.#segmentPosition) return
     if (position > replica.raft.status().firstPosition) {
       // The replica's own boundary may be beyond a full disk, or unknown after a start.
