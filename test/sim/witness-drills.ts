@@ -36,6 +36,9 @@ async function followerReturns(world: Group, random: Random): Promise<void> {
   const areEnough = 2 * (down.length + witnesses.length) > leader.voters.length
   for (const one of areEnough ? followers.slice(down.length) : []) one.stop(Ending.kill, false)
   for (const one of down) one.start()
+  // The kill may have come before a fresh admission was synced.
+  // docs/guarantees.md: "the replica catches up, and counts as failed until it is"
+  if (down.some(({ process }) => process?.raft.identity.standing === 'recovering')) return
   const leads = await world.pass(2 * ELECTION_TICKS, () => world.leader !== undefined)
   ensure(leads, `no data replica leads ${2 * ELECTION_TICKS} ticks after ${down[0]?.name} returned`)
 }
