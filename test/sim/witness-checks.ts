@@ -47,16 +47,23 @@ export class WitnessChecks {
     while (index >= 0 && log.endOf(index) > position) index--
     if (index < 0) return
     const chain = log.chainOf(index)
-    // What the log of a restored Raft group starts with counts as committed.
+    const holds = (node: Node): boolean =>
+      [node, ...node.formerDisks].some((disk) => hasSynced(disk, index, chain))
+    const voters = this.#nodes.filter(({ name }) => leader.voters.includes(name))
     // Readers learn of a commit only at the end of its turn, in which the floor may be sent too.
+    // docs/design/witness.md: "the position below which entries are committed and synced"
+    const isJustCommitted = (): boolean =>
+      position <= (leader.process?.raft.commitPosition ?? 0) &&
+      2 * voters.filter(holds).length > leader.voters.length
+    // What the log of a restored Raft group starts with counts as committed.
     const isCommitted =
-      index <= Math.max(this.#history.last, leader.committedIndex) ||
-      position <= (leader.process?.raft.commitPosition ?? 0)
+      index <= Math.max(this.#history.last, leader.committedIndex) || isJustCommitted()
     ensure(isCommitted, `${leader.name} puts the floor above the uncommitted entry ${index}`)
-    for (const node of this.#nodes) {
-      if (node.isWitness || !leader.voters.includes(node.name)) continue
-      const holds = [node, ...node.formerDisks].some((disk) => hasSynced(disk, index, chain))
-      ensure(holds, `${leader.name} puts the floor above entry ${index}, which ${node.name} lacks`)
+    for (const node of voters) {
+      ensure(
+        node.isWitness || holds(node),
+        `${leader.name} puts the floor above entry ${index}, which ${node.name} lacks`,
+      )
     }
   }
 
