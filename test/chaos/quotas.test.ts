@@ -12,7 +12,7 @@ import { queueOffset, withClient } from '../harness/queue-reads.ts'
 const ADMIN = { accessKey: 'admin', secretKey: 'admin-secret' }
 const SHOP = { accessKey: 'shop', secretKey: 'shop-secret' }
 const TIMEOUT_MS = 60_000
-const BURST = 500
+const BURST = 2_000
 const cluster = useCluster({
   nodes: 3,
   settings: {
