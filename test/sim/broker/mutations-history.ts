@@ -1,15 +1,5 @@
-/**
- * Deliberate bugs in the history of topics: at least one for each invariant of
- * docs/design/history.md, and for each place where code that knows only the local log would go
- * wrong. Each names the check that must find it. The history table has none, because the oracle
- * applies the records with it too.
- */
-import type { SourceEdit } from '../../support/planted-bugs.ts'
-import { sourcePath } from './limits.ts'
-import type { BrokerMutation, Suits } from './mutation-types.ts'
+import { type BrokerMutation, bugsFrom, type Suits } from './mutation-types.ts'
 import { FIRST_HISTORY_SEED, type Scenario, type TieringScenario } from './settings.ts'
-
-type Edit = readonly [path: string, find: string, replace: string]
 
 const SEEDS = 40
 const UPLOADER = '../../tier/src/history/uploader.ts'
@@ -21,18 +11,7 @@ const COPIES = 'service/timeline/copies.ts'
 const PUT = 'store.put(packKey(groupId, classId, nextPack, term), bytes)'
 const RETRIED_PUT = 'upload(store, packKey(groupId, classId, nextPack, term), bytes, onFailure)'
 
-function bug(
-  name: string,
-  breaks: string,
-  failure: RegExp,
-  suits: Suits,
-  ...edits: [Edit, ...Edit[]]
-): BrokerMutation {
-  const [first, ...others] = edits.map(([path, find, replace]): SourceEdit => {
-    return { file: sourcePath(path), find, replace }
-  })
-  return { name, breaks, ...first!, others, failure, suits, seeds: SEEDS, from: FIRST_HISTORY_SEED }
-}
+const bug = bugsFrom(FIRST_HISTORY_SEED, SEEDS)
 
 /** The cheapest runs: one replica, and only the clients of the history. */
 const CHEAP: Suits = ({ tiering, nodes, hasOwnClients, hasProcedures, broker }) =>

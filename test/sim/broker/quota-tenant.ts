@@ -149,7 +149,7 @@ export class QuotaTenant {
     const all = this.#leader.process?.broker?.agent.context.store.quotas.meters.all() ?? []
     const meter = [...all].find((one) => one.name === name && one.direction === direction)
     ensure(meter !== undefined, `${name} has no meter`)
-    return (meter as Meter).totals
+    return meter.totals
   }
 
   async #succeed(request: Request) {
@@ -162,7 +162,7 @@ export class QuotaTenant {
     const address = `${this.#leader.host.address}:10911`
     const response = await this.#client.ask({ ...request, timeoutMs: PATIENCE_MS }, '', address)
     ensure(response !== undefined, `${USER} gets no response`)
-    return response as NonNullable<typeof response>
+    return response
   }
 }
 
