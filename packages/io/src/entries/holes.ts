@@ -1,9 +1,9 @@
 /**
  * Derives the bounds of an unreadable entry from its index unit, the next entry's unit or the
- * resume mark. Invariant: a hole is exactly one entry with known bounds. A corrupt entry with
- * uncertain bounds does not become a hole.
+ * resume mark. Invariant: a hole is exactly one entry with known bounds and term. Units have no
+ * checksum, so their term counts only if neither the mark nor the entry's header has it.
  */
-import { type ChainEnd, ENTRY_HEADER_BYTES } from '@ringledger/protocol'
+import { type ChainEnd, ENTRY_HEADER_BYTES, type EntryScan } from '@ringledger/protocol'
 import type { IndexTable, UnitCursor } from '../files/index-table.ts'
 import type { Hole } from '../files/recovered.ts'
 
@@ -12,7 +12,10 @@ const PADDING_RESERVE_BYTES = 8
 
 export interface HoleSearch {
   readonly table: IndexTable
+  readonly scan: EntryScan
   readonly segmentBytes: number
+  /** The replica's term, which bounds that of the last unit. Peers would adopt a higher one. */
+  readonly maxTerm: number
   /** Positions that are certainly ends of entries, such as that of the resume mark. */
   readonly proven: readonly ChainEnd[]
 }
@@ -30,19 +33,21 @@ export function possibleStarts(position: number, segmentBytes: number): readonly
  * uncertain.
  */
 export function findHole(search: HoleSearch, end: ChainEnd, reason: string): Hole | undefined {
-  const { table, segmentBytes, proven } = search
+  const { table, scan, segmentBytes, proven, maxTerm } = search
   const index = end.index + 1
   const own = unitAt(table, index)
   const next = unitAt(table, index + 1)
   const marked = proven.find((each) => each.index === index)
-  if (own !== undefined && isPlausible(own, end, segmentBytes)) {
-    const endPosition = own.position + own.sizeBytes
+  if (own !== undefined && possibleStarts(end.position, segmentBytes).includes(own.position)) {
+    const { position } = own
+    const endPosition = position + own.sizeBytes
+    const provenTerm = marked?.term ?? scan.sealedTerm(position, end)
+    const term = provenTerm ?? own.term
     const fitsNext =
       next === undefined || possibleStarts(endPosition, segmentBytes).includes(next.position)
-    const fitsTerm = next === undefined || next.term >= own.term
+    const fitsTerm = provenTerm !== undefined || term <= (next?.term ?? Math.max(maxTerm, end.term))
     const fitsMark = marked === undefined || marked.position === endPosition
-    if (fitsNext && fitsTerm && fitsMark) {
-      const { position, term } = own
+    if (fitsNext && fitsTerm && fitsMark && isPlausible({ ...own, term }, end, segmentBytes)) {
       return { previousEndPosition: end.position, position, endPosition, index, term, reason }
     }
   }

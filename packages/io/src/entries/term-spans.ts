@@ -90,6 +90,7 @@ function verifiedUnit(search: SpanSearch, index: number): UnitCursor | undefined
   }
   // The entry itself is corrupt. Use its unit if that is consistent with the adjacent entries.
   if (unit === undefined || !isPlausible(unit, before, search.data.segmentBytes)) return undefined
+  unit.term = scan.sealedTerm(unit.position, before) ?? unit.term
   const endPosition = unit.position + unit.sizeBytes
   const next = index < search.end.index && table.read(index + 1) ? { ...table.unit } : undefined
   if (next === undefined) return endPosition === search.end.position ? unit : undefined

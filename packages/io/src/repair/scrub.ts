@@ -192,14 +192,15 @@ export class Scrub {
   }
 
   #corrupt(end: ChainEnd, stop: ScanStop, stopPosition: number): void {
-    const { table, data, paddingRepair, holes, found } = this.#dependencies
-    this.#dependencies.scan.forget()
+    const { table, scan, data, paddingRepair, holes, found } = this.#dependencies
+    scan.forget()
     if (paddingRepair.repair(end)) {
       this.#reportPadding(end.position, found)
       return
     }
     const last = this.#dependencies.end()
-    const search = { table, segmentBytes: data.segmentBytes, proven: [last] }
+    const { segmentBytes } = data
+    const search = { table, scan, segmentBytes, maxTerm: last.term, proven: [last] }
     const hole = findHole(search, end, stop)
     const position = hole?.position ?? stopPosition
     const path = data.pathOf(position)

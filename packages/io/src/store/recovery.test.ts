@@ -149,6 +149,49 @@ test('the last acknowledged entry is not mistaken for a torn write', () => {
   assert.equal(recovered.lastChainCrc, -1)
 })
 
+/** Ten entries of term 4 and `laterCount` of term 7. Corrupts entry 10 and its unit's term. */
+function withCorruptTerm(laterCount: number, isClosed: boolean, entryAt: number, bit: number) {
+  const disk = new FakeDisk(seededRandom(bit))
+  const io = new StoreFake(CONFIG, disk)
+  io.client.saveHardState({ term: 7, votedFor: null }, 1)
+  io.append(10, 4)
+  io.append(laterCount, 7)
+  io.settle()
+  if (isClosed) io.close()
+  disk.kill()
+  rot(disk, 10 * 548 + entryAt)
+  disk.flipBit(`${HOME}/index/00000000000000000000`, 10 * 32 + 31 - (bit >> 3), bit & 7)
+  return disk
+}
+
+test('a corrupt entry whose unit has a corrupt term keeps the term of its header or the mark', () => {
+  const [body, headerTerm] = [100, 20]
+  const cases = [
+    [1, false, body],
+    [1, true, body],
+    [1, true, headerTerm],
+    [5, false, body],
+    [5, true, body],
+  ] as const
+  for (const [laterCount, isClosed, entryAt] of cases) {
+    for (let bit = 0; bit < 64; bit++) {
+      const { tail } = openStore(
+        CONFIG,
+        withCorruptTerm(laterCount, isClosed, entryAt, bit),
+      ).recovered
+      const what = JSON.stringify({ laterCount, isClosed, entryAt, bit })
+      assert.equal(tail.lastTerm, 7, what)
+      assert.deepEqual(tail.spans[1], { term: 7, firstPosition: 5480, firstIndex: 10 }, what)
+    }
+  }
+})
+
+test('a replica does not start in a later term that only a corrupt unit names', () => {
+  for (let bit = 3; bit < 64; bit++) {
+    rejects(withCorruptTerm(1, false, 20, bit), /entry 10 at position 5480 was acknowledged/)
+  }
+})
+
 test('corruption before the resume mark is found when the mark no longer matches', () => {
   const { disk, reader } = killedStore(60)
   new StoreFake(CONFIG, disk).close()

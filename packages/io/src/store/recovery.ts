@@ -355,7 +355,13 @@ class Recovery {
    */
   #scanWithHoles(from: ChainEnd): Pick<FoundLog, 'result' | 'holes' | 'sound'> {
     const proven = this.#marked === undefined ? [] : [this.#marked.end]
-    const search = { table: this.#table, segmentBytes: this.#data.segmentBytes, proven }
+    const search = {
+      table: this.#table,
+      scan: this.#scan,
+      segmentBytes: this.#data.segmentBytes,
+      maxTerm: this.#hardState.current.term,
+      proven,
+    }
     const holes: Hole[] = []
     let result = this.#indexing.run(from)
     let sound = result.end

@@ -15,6 +15,7 @@ import {
   entryIndex,
   entrySize,
   entryTerm,
+  isHeaderSealed,
 } from './entry.ts'
 import { type ChainBreak, type ChainEnd, EntryChain, endBeforeFirst } from './entry-chain.ts'
 
@@ -98,6 +99,15 @@ export class EntryScan extends EntryChain {
       term: entryTerm(view, this.offset),
       chainCrc: entryChainCrc(view, this.offset),
     }
+  }
+
+  /** The term of the entry at `position`, if its header is intact and continues `before`. */
+  sealedTerm(position: number, before: ChainEnd): number | undefined {
+    if (before.chainCrc < 0) return undefined
+    if (this.#load(position, ENTRY_HEADER_BYTES) < ENTRY_HEADER_BYTES) return undefined
+    const { bytes, view } = this.window
+    const isSealed = isHeaderSealed(bytes, view, this.offset, before.chainCrc)
+    return isSealed ? entryTerm(view, this.offset) : undefined
   }
 
   /**
