@@ -463,3 +463,17 @@ test('a leader awaits its own disk once only that is missing for a majority, a f
   depose(node, 9)
   assert.equal(node.replica.awaitsOwnDisk, true)
 })
+
+test('segments that were deleted just before a reset do not move the start of the new log', () => {
+  const node = new TestReplica()
+  const other = new OtherLog()
+  for (let count = 0; count < 6; count++) other.append(1, 4000)
+  other.stream(node, 'n1', 1)
+  const start = { firstPosition: 3 * SEGMENT_BYTES, firstIndex: 12 }
+  node.receive({ type: 'install', from: 'n1', to: 'n0', term: 1, round: 1, ...start })
+  node.replica.onTrimmed(SEGMENT_BYTES, 4, Number.POSITIVE_INFINITY)
+  node.storage.run(node.replica)
+  assert.equal(node.halted, '')
+  assert.equal(node.replica.raft.status().firstPosition, start.firstPosition)
+  assert.equal(node.storage.first, start.firstPosition)
+})

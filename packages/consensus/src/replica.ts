@@ -201,7 +201,8 @@ export class Replica {
    * remaining corrupt one ends at `soundPosition`; Infinity if there is none.
    */
   onTrimmed(firstPosition: number, firstIndex: number, soundPosition: number): void {
-    if (this.#halted) return
+    // A deletion that completes before a pending reset concerns the discarded log.
+    if (this.#halted || this.#resetting) return
     this.#step({ type: 'trimmed', firstPosition, firstIndex })
     this.#raiseSound(soundPosition)
   }
