@@ -58,11 +58,10 @@ export function steadyHeapGrowth(): void {
 }
 
 /**
- * For the program that owns the process, if it must stay small. By default each heap gathers 8 MiB
- * of garbage, and glibc raises its thresholds until it keeps all that the compiler has freed.
+ * For the program that owns the process, if it must stay small. By default glibc raises its
+ * thresholds until it keeps all that the compiler has freed.
  */
 export function keepMemorySmall(): void {
-  setFlagsFromString('--optimize-for-size')
   const mallopt = systemFunction('mallopt', { arguments: ['i32', 'i32'], return: 'i32' })
   for (const option of [M_TRIM_THRESHOLD, M_MMAP_THRESHOLD]) mallopt?.(option, THRESHOLD_BYTES)
 }
