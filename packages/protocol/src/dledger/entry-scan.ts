@@ -5,6 +5,7 @@
 import { type ReadByPosition, ReadWindow } from '@ringledger/base'
 import {
   anchoredChainCrc,
+  anchorOfEntry,
   BLANK_HEADER_BYTES,
   type ChainAnchor,
   checkEntry,
@@ -15,7 +16,6 @@ import {
   entryIndex,
   entrySize,
   entryTerm,
-  isHeaderSealed,
 } from './entry.ts'
 import { type ChainBreak, type ChainEnd, EntryChain, endBeforeFirst } from './entry-chain.ts'
 
@@ -106,7 +106,7 @@ export class EntryScan extends EntryChain {
     if (before.chainCrc < 0) return undefined
     if (this.#load(position, ENTRY_HEADER_BYTES) < ENTRY_HEADER_BYTES) return undefined
     const { bytes, view } = this.window
-    const isSealed = isHeaderSealed(bytes, view, this.offset, before.chainCrc)
+    const isSealed = anchorOfEntry(bytes, view, this.offset).previousChainCrc === before.chainCrc
     return isSealed ? entryTerm(view, this.offset) : undefined
   }
 

@@ -191,16 +191,6 @@ function checkHeader(
   return availableBytes < sizeBytes ? 'short' : 'ok'
 }
 
-/** Whether a header continues the chain, whatever has happened to its body. */
-export function isHeaderSealed(
-  bytes: Buffer,
-  view: DataView,
-  offset: number,
-  previousChainCrc: number,
-): boolean {
-  return chainCrcOf(bytes, offset, previousChainCrc) === entryChainCrc(view, offset)
-}
-
 /** Checks one entry, of which `availableBytes` bytes can be read. Never throws. */
 export function checkEntry(
   bytes: Buffer,
