@@ -35,13 +35,19 @@ import { addressTail, ownHost } from '../shared/own-host.ts'
 import { type Response, type Ticket, writeResponse } from '../shared/response-frames.ts'
 import { storeHostOf } from '../shared/store-host.ts'
 import { createAccess } from './access/create-access.ts'
-import { type BrokerContext, ByteBudget, type StoreWithHistory } from './context/context.ts'
+import {
+  type BrokerContext,
+  ByteBudget,
+  type Needs,
+  type StoreWithHistory,
+} from './context/context.ts'
 import type { OpenWork } from './context/open-work.ts'
 import type { BrokerReport } from './context/report.ts'
 import type { RoleView } from './context/role.ts'
 import { StateChanges } from './context/state-changes.ts'
 import type { StoreView } from './context/store-view.ts'
 import { ConsumerGroups } from './groups/consumer-groups.ts'
+import { beginsAtFirst } from './groups/initial-offsets.ts'
 import { QueueLocks } from './groups/locks.ts'
 import { ConsumerOffsets } from './groups/offsets.ts'
 import { PopConsumers } from './groups/pop-consumers.ts'
@@ -151,7 +157,7 @@ export function createContext(
     lightQueues: new LightQueues({ settings, store, topics }),
     deduplicator,
     recalls: new TimerRecalls(store),
-    offsets: new ConsumerOffsets(store.state, changes, { clock, groups, role, store }),
+    offsets: createOffsets(dependencies, changes, groups, role),
     openWork,
     locks: new QueueLocks(),
     held: new PullLongPolls(MAX_PULL_LONG_POLLS),
@@ -174,6 +180,21 @@ export function createContext(
     respond: createResponder({ port, connections, stats, requestTimes, log }),
     log,
   }
+}
+
+function createOffsets(
+  { clock, settings, store }: Needs<'clock' | 'settings' | 'store'>,
+  changes: StateChanges,
+  groups: ConsumerGroups,
+  role: RoleView,
+): ConsumerOffsets {
+  return new ConsumerOffsets(store.state, changes, {
+    clock,
+    groups,
+    role,
+    store,
+    beginsAtFirst: (topic, queueId) => beginsAtFirst(topic, queueId, { settings, store }),
+  })
 }
 
 function withHistory(

@@ -81,7 +81,12 @@ export const handleUpdateOffset: Handler = ({ ext, ticket }, context) => {
     return { ...SUCCESS, remark: 'Offset has been previously reset' }
   }
   const queue = { topic, group, queueId }
-  const correction = context.offsets.stale.correctionOf(queue, offset, ticket.connectionId)
+  const correction = context.offsets.stale.correctionOf(
+    queue,
+    offset,
+    ticket.connectionId,
+    'commit',
+  )
   if (correction >= 0) {
     throw new RequestError(
       ResponseCode.INVALID_PARAMETER,

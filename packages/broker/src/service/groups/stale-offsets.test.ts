@@ -15,9 +15,9 @@ const { SUCCESS, PULL_OFFSET_MOVED, PULL_RETRY_IMMEDIATELY, INVALID_PARAMETER } 
 const QUEUE = { topic: 'T', queueId: '0' }
 
 /** The backup has 4 messages, of which G has consumed 2. Then 8 new ones arrive. */
-function restored(t) {
-  // No queue counts as recent, so new consumer groups choose where they start.
-  const broker = new TestBroker({ accessMessageInMemoryMaxRatio: 0 }).lead()
+function restored(t, accessMessageInMemoryMaxRatio = 0) {
+  // By default no queue counts as recent, so new consumer groups choose where they start.
+  const broker = new TestBroker({ accessMessageInMemoryMaxRatio }).lead()
   t.after(() => broker.close())
   broker.writeRecord({ kind: 'topic', config: defaultTopicConfig('T', 2) })
   for (const name of ['G', 'Late']) {
@@ -71,11 +71,11 @@ function commit(broker, offset, consumerGroup = 'G') {
   return broker.responseFor(opaque).code
 }
 
-function join(broker, connectionId, groupName, messageModel) {
+function join(broker, connectionId, groupName, messageModel, more = {}) {
   const subscriptionDataSet = [{ topic: 'T', subString: '*', subVersion: 1 }]
   const consumeFromWhere = 'CONSUME_FROM_LAST_OFFSET'
   const consumer = { groupName, messageModel, consumeFromWhere, subscriptionDataSet }
-  const consumerDataSet = [{ ...consumer, consumeType: 'CONSUME_PASSIVELY' }]
+  const consumerDataSet = [{ ...consumer, consumeType: 'CONSUME_PASSIVELY', ...more }]
   const body = JSON.stringify({ clientID: `client${connectionId}`, consumerDataSet })
   if (connectionId !== 1) broker.connect(connectionId)
   assert.equal(broker.request({ code: RequestCode.HEART_BEAT, body, connectionId }).code, SUCCESS)
@@ -101,6 +101,32 @@ test('a consumer group or queue without an offset in the backup returns to the r
   assert.deepEqual(pull(broker, 9, { consumerGroup: 'Late' }), [PULL_OFFSET_MOVED, 4])
   send(broker, 5, '1')
   assert.deepEqual(pull(broker, 3, { queueId: '1' }), [PULL_OFFSET_MOVED, 0])
+})
+
+test('a push consumer that is owed the backlog returns to its start, as its retries may be lost', (t) => {
+  const late = { consumerGroup: 'Late' }
+  const fromFirst = { consumeFromWhere: 'CONSUME_FROM_FIRST_OFFSET' }
+  for (const [recentRatio, heartbeat] of [
+    [0, fromFirst],
+    [40, {}],
+  ]) {
+    const broker = restored(t, recentRatio)
+    assert.equal(commit(broker, 3, 'Late'), INVALID_PARAMETER, 'before its heartbeat')
+    join(broker, 1, 'Late', 'CLUSTERING', heartbeat)
+    for (const offset of [3, 4, 9]) {
+      assert.deepEqual(pull(broker, offset, late), [PULL_OFFSET_MOVED, 0])
+      assert.equal(commit(broker, offset, 'Late'), INVALID_PARAMETER)
+    }
+    assert.deepEqual(pull(broker, 0, late), [SUCCESS, 3])
+    assert.equal(commit(broker, 3, 'Late'), SUCCESS)
+  }
+})
+
+test('a pull consumer with offsets of its own has no retries, and keeps them below the restore point', (t) => {
+  const broker = restored(t, 40)
+  join(broker, 1, 'Late', 'CLUSTERING', { consumeType: 'CONSUME_ACTIVELY' })
+  assert.deepEqual(pull(broker, 9, { consumerGroup: 'Late' }), [PULL_OFFSET_MOVED, 4])
+  assert.deepEqual(pull(broker, 3, { consumerGroup: 'Late' }), [SUCCESS, 6])
 })
 
 test('a consumer group that restarts without an offset starts at the restore point', (t) => {

@@ -5,7 +5,7 @@
  * offset is accepted only as far as this leader has delivered that queue.
  */
 import type { Clock } from '@ringledger/base'
-import { isSystemGroup } from '@ringledger/protocol'
+import { isRetryTopic, isSystemGroup } from '@ringledger/protocol'
 import { findOldestReadable } from '@ringledger/store'
 import type { StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../context/broker-service.ts'
@@ -31,6 +31,8 @@ export interface StaleOffsetsEnvironment {
   readonly groups: ConsumerGroups
   readonly role: RoleView
   readonly store: StoreView
+  /** Whether every consumer group without an offset starts at this queue's first message. */
+  beginsAtFirst(topic: string, queueId: number): boolean
 }
 
 interface StoredOffsets {
@@ -88,7 +90,12 @@ export class StaleOffsets implements BrokerService {
   }
 
   /** The offset at which the consumer must continue; -1 if its own is valid. */
-  correctionOf(consumer: ConsumerQueue, offset: number, connectionId: number): number {
+  correctionOf(
+    consumer: ConsumerQueue,
+    offset: number,
+    connectionId: number,
+    use: 'pull' | 'commit',
+  ): number {
     if (this.#position < 0 || isSystemGroup(consumer.group)) return -1
     const { topic, group, queueId } = consumer
     const { store } = this.#context
@@ -96,7 +103,8 @@ export class StaleOffsets implements BrokerService {
     const firstNew = this.#firstNewOffset(queue)
     const stored = this.mayBroadcast(consumer) ? -1 : this.#offsets.query(topic, group, queueId)
     // Not the restore point: retries of the messages before it may be among what was lost.
-    const start = stored >= 0 ? stored : firstNew
+    let start = stored
+    if (stored < 0) start = this.#startsOver(consumer, use) ? (queue?.minOffset ?? 0) : firstNew
     if (offset <= start || offset <= (queue?.minOffset ?? 0)) return -1
     if (offset <= (queue?.maxOffset ?? 0)) {
       const isIdle = stored >= 0 && stored <= firstNew
@@ -134,6 +142,20 @@ export class StaleOffsets implements BrokerService {
     const known = this.#context.groups.get(group)
     if (known !== undefined) return known.messageModel === BROADCASTING
     return this.#offsets.query(topic, group, queueId) < 0
+  }
+
+  /** Whether it is a push consumer that, without an offset, would start at the first message. */
+  #startsOver({ topic, group, queueId }: ConsumerQueue, use: 'pull' | 'commit'): boolean {
+    const known = this.#context.groups.get(group)
+    // A commit can precede the first heartbeat, and would settle the question.
+    if (known === undefined) return use === 'commit'
+    const { messageModel, consumeType, consumeFromWhere } = known
+    if (messageModel === BROADCASTING || consumeType !== 'CONSUME_PASSIVELY') return false
+    return (
+      consumeFromWhere === 'CONSUME_FROM_FIRST_OFFSET' ||
+      isRetryTopic(topic) ||
+      this.#context.beginsAtFirst(topic, queueId)
+    )
   }
 
   get #checksAll(): boolean {

@@ -195,7 +195,8 @@ function commitOffset(
 ): void {
   if ((pull.sysFlag & PullSysFlag.COMMIT_OFFSET) === 0 || pull.commitOffset < 0) return
   if (!context.role.serving) return
-  if (context.offsets.stale.correctionOf(pull, pull.commitOffset, connectionId) >= 0) return
+  const { stale } = context.offsets
+  if (stale.correctionOf(pull, pull.commitOffset, connectionId, 'commit') >= 0) return
   const nowMs = context.clock.monotonicMs()
   context.offsets.update(pull.topic, pull.group, pull.queueId, pull.commitOffset, nowMs)
 }
@@ -262,7 +263,7 @@ function rewindsStaleOffset(
   { pull, connectionId }: CheckedPull,
   { offsets: { stale }, role }: Needs<'offsets' | 'role'>,
 ): boolean {
-  const offset = stale.correctionOf(pull, pull.queueOffset, connectionId)
+  const offset = stale.correctionOf(pull, pull.queueOffset, connectionId, 'pull')
   if (offset < 0) return false
   const { PULL_RETRY_IMMEDIATELY, PULL_OFFSET_MOVED } = ResponseCode
   const continues = role.serving && stale.mayBroadcast(pull)
