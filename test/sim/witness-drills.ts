@@ -58,6 +58,11 @@ async function witnessFillsUp(world: Group): Promise<void> {
   witness.disk.capacityBytes = witness.disk.usedBytes + 1
   await fill(world, leader, 2 * segmentBytes)
   if (!leader.leads || witness.process?.diskFull !== true) return
+  // The operator acts on the leader's report. Until then, the witness only seems to lag.
+  const isReported = (): boolean => leader.process?.raft.fullWitnessId !== undefined
+  const isDue = isReported() || (await world.pass(CHANGE_TICKS, isReported))
+  if (!leader.leads || (follower.up && !isDue)) return
+  ensure(isDue, `${leader.name} does not report that ${witness.name} is full`)
   world.witnessChecks.isForced = true
   const before = world.history.endPosition
   ask(leader, { kind: 'remove', id: follower.name, force: true })
