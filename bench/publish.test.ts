@@ -14,7 +14,13 @@ import { after, test } from 'node:test'
 import { Figures } from './publish/figures.ts'
 import { WRITTEN_PATHS, writePages } from './publish/pages.ts'
 import { plan } from './publish/plan.ts'
-import { type Conditions, type Measurement, readResults, writeResults } from './publish/results.ts'
+import {
+  type Conditions,
+  type Measurement,
+  readResults,
+  withoutFailedSystems,
+  writeResults,
+} from './publish/results.ts'
 import { measureSlice, remainingSeconds, type Session } from './publish/sessions.ts'
 import { ratesOf } from './suite/tour-picture.ts'
 
@@ -87,6 +93,14 @@ test("a peer's failure is a result, and RingLedger's stops the run", async () =>
   await assert.rejects(slice(100, 'ours'), /overloaded/)
   assert.equal(events.at(-1), 'stop')
   assert.equal(measurements.length, 6)
+})
+
+test('a retry also repeats what a peer completed after its failure', async () => {
+  const { slice, measurements } = fakeRun('a')
+  await slice(100, 'peer')
+  const other = { system: 'ours', name: 'b', round: 1, figures: { p50Ms: 1 } }
+  assert.ok(measurements.some(({ name, figures }) => name === 'b' && figures))
+  assert.deepEqual(withoutFailedSystems([...measurements, other]), [other])
 })
 
 test('measurements of another commit, host or effort are not mixed in', () => {

@@ -14,7 +14,13 @@ import { pause } from '../resilience/group.ts'
 import { number, UsageError } from '../suite/arguments.ts'
 import { WRITTEN_PATHS, writePages } from './pages.ts'
 import { plan } from './plan.ts'
-import { type Conditions, type Measurement, readResults, writeResults } from './results.ts'
+import {
+  type Conditions,
+  type Measurement,
+  readResults,
+  withoutFailedSystems,
+  writeResults,
+} from './results.ts'
 import { measureSlice, remainingSeconds } from './sessions.ts'
 
 const HELP = `Measures every published result, and writes docs/performance.md, the section
@@ -28,7 +34,7 @@ the same commit on the same host. The exit code is 3 while measurements are miss
 
   --minutes <n>     begins no measurement that would end after this time, by its estimate
   --plan            only shows what is missing, and how long it takes
-  --retry-failed    repeats the measurements that another system has failed
+  --retry-failed    repeats all measurements of another system that has failed one
   --smoke <copy>    one short round on any machine, written into this copy of the checkout
   --help            shows this text
 `
@@ -58,7 +64,7 @@ export async function publish(args: readonly string[]): Promise<number> {
   const conditions = conditionsNow(options.smoke === undefined ? FULL : SMOKE)
   const path = join(root, 'tmp/published.json')
   const recorded = readResults(path, conditions).measurements
-  const measurements = recorded.filter(({ error }) => !(error && options['retry-failed']))
+  const measurements = options['retry-failed'] ? withoutFailedSystems(recorded) : recorded
   const [sessions, progress] = [plan(conditions), { rounds: conditions.rounds, measurements }]
   const left = (): number[] => sessions.map((session) => remainingSeconds(session, progress))
   const leftText = (): string => `about ${minutesOf(left().reduce((sum, one) => sum + one))} remain`

@@ -55,6 +55,12 @@ export function writeResults(path: string, results: Results): void {
   renameSync(`${path}.new`, path)
 }
 
+/** A failure may have left its system degraded, so none of that system's results is kept. */
+export function withoutFailedSystems(measurements: readonly Measurement[]): Measurement[] {
+  const failed = measurements.filter(({ error }) => error !== undefined)
+  return measurements.filter(({ system }) => !failed.some((one) => one.system === system))
+}
+
 function parse(path: string): Results {
   try {
     const { conditions, measurements } = JSON.parse(readFileSync(path, 'utf8'))
