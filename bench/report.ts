@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { cpus, loadavg, release, tmpdir, totalmem } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import type { Measurement } from './measure.ts'
+import { digits } from './suite/figures-table.ts'
 
 export interface Machine {
   readonly processor: string
@@ -83,10 +84,6 @@ export function formatTime(nanoseconds: number): string {
   if (nanoseconds < 1e3) return `${digits(nanoseconds)} ns`
   if (nanoseconds < 1e6) return `${digits(nanoseconds / 1e3)} µs`
   return `${digits(nanoseconds / 1e6)} ms`
-}
-
-function digits(value: number): string {
-  return value.toFixed(value < 10 ? 2 : value < 100 ? 1 : 0)
 }
 
 function formatCount(value: number): string {

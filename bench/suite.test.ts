@@ -139,6 +139,8 @@ test('the end of its name determines the unit of a figure', () => {
   assert.equal(metricTitle('residentBytes'), 'resident MiB')
   assert.equal(metricText('residentBytes', 5 * 2 ** 20), '5.00')
   assert.equal(metricText('slowestShare', 0.995), '99.5')
+  assert.equal(metricText('p99Ms', 9.997), '10.0')
+  assert.equal(metricText('p99Ms', 99.97), '100')
   assert.equal(metricText('acknowledgedPerSecond', 123_456.7), '123,457')
   assert.equal(metricText('p99Ms', Number.NaN), '–')
 })

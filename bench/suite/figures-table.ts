@@ -94,6 +94,7 @@ function grouped(value: number): string {
 }
 
 /** Three digits. */
-function digits(value: number): string {
-  return value.toFixed(value < 10 ? 2 : value < 100 ? 1 : 0)
+export function digits(value: number): string {
+  const rounded = Number(value.toPrecision(3))
+  return value.toFixed(rounded < 10 ? 2 : rounded < 100 ? 1 : 0)
 }
