@@ -106,7 +106,7 @@ export class Procedures implements Model {
       if (!process?.isStarted || process.log === undefined || store === undefined) continue
       const disk = node.newDisk()
       node.disk.copyTo(disk)
-      // After a restart, the saved tables can be ahead of dispatch. They have only committed records.
+      // After a restart, the saved tables can be ahead of dispatch. Their records are committed.
       const committedPosition = Math.max(store.dispatchedPosition, store.state.appliedPosition)
       return { node, disk, committedPosition }
     }
