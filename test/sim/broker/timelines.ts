@@ -124,7 +124,7 @@ export class Timelines {
     }
     this.#world.count('timelines')
     // This read may be the first to find a corrupt entry, and says so instead of a status.
-    const isUnreadable = groups.some(({ reason }) => reason === 'UNREADABLE')
+    const isUnreadable = [message, ...groups].some((one) => one?.reason === 'UNREADABLE')
     // docs/operate/message-timeline.md: "a part of the log or the key index is corrupt or missing"
     if (isUnreadable && this.#world.scenario.faults.rot > 0) return
     const kept = sent.copies.filter(({ position }) => position >= firstPosition)

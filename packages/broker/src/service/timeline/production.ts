@@ -37,7 +37,7 @@ const PENDING: Readonly<Record<string, MessageStatus>> = {
   [SystemTopic.TRANS_HALF]: 'TRANSACTION_OPEN',
 }
 
-/** `origin`: the copies in the topic and in the holding topics. Undefined if there are none. */
+/** `origin`: the copies in the topic and in the holding topics. Undefined if none can exist. */
 export function messageOutcome(
   { store }: Needs<'store'>,
   topic: string,
@@ -50,9 +50,9 @@ export function messageOutcome(
     const waitsIn = isCarried(waiting) ? SystemTopic.SCHEDULE : waiting.topic
     return { status: PENDING[waitsIn] as MessageStatus, dueMs: dueMsOf(waiting) }
   }
+  if (doubt !== undefined) return unknown(doubt)
   const last = copies.findLast(({ properties }) => !isRecall(properties))
   if (last === undefined) return undefined
-  if (doubt !== undefined) return unknown(doubt)
   if (!last.isQueued) return unknown('REMOVED')
   if (copies.some((copy) => pending.get(copy) === undefined)) return unknown('CHANGING')
   if (copies.some((copy) => recalls(copy, last))) return { status: 'RECALLED' }

@@ -96,7 +96,7 @@ export interface GroupOutcome extends Outcome<DeliveryStatus> {
 }
 
 export interface BrokerTimeline {
-  /** Absent if this broker group has at most retries and dead letters of the message. */
+  /** Absent if this broker group certainly has at most retries and dead letters of the message. */
   readonly message?: Outcome<MessageStatus> | undefined
   /** In log order. */
   readonly events: readonly TimelineEvent[]

@@ -143,6 +143,15 @@ test('a consumer offset does not decide in place of a corrupt pop record', (t) =
   assert.equal(statusOf(broker, message, 'G'), 'UNREADABLE')
 })
 
+test('a message whose only copy is corrupt is unreadable, not absent', (t) => {
+  const broker = popLeader(t)
+  const message = produce(broker, 'a')
+  const { reader } = broker.store
+  reader.read = () => false
+  reader.indexed = (physicalOffset) => ({ physicalOffset, read: () => undefined })
+  assert.deepEqual(timelineOf(broker, message).message, { status: 'UNKNOWN', reason: 'UNREADABLE' })
+})
+
 test('another message with the same unique key has its own timeline', (t) => {
   const broker = popLeader(t)
   const first = produce(broker, 'a')

@@ -86,7 +86,7 @@ export async function timelineOf(
   const groups = first.flatMap(({ timeline }) => timeline?.groups ?? []).map(({ group }) => group)
   const owner = isDlqTopic(message.topic) ? [groupOfRetryOrDlqTopic(message.topic)] : []
   const otherGroups = [...new Set([...owner, ...groups])].join(',')
-  const final = first.filter((part) => !otherGroups || part.timeline?.message || part.error)
+  const final = first.filter((part) => !otherGroups || hasMessage(part) || part.error)
   const others = listed.filter(({ cluster, name }) => {
     const isOfCluster = routed.some((broker) => broker.cluster === cluster)
     return otherGroups && isOfCluster && !final.some(({ broker }) => broker.name === name)
@@ -123,6 +123,11 @@ function identityOf({ properties, offsetMessageId, bodyCrc }: MessageFacts): obj
   const uniqueKey = properties[PropertyName.UNIQ_KEY]
   const origin = uniqueKey === undefined ? properties[PropertyName.ORIGIN_MESSAGE_ID] : undefined
   return { uniqueKey, bodyCrc, offsetMsgId: origin ?? offsetMessageId }
+}
+
+/** An unknown status may come from a corrupt retry, in a broker group that has only retries. */
+function hasMessage({ timeline }: Part): boolean {
+  return timeline?.message !== undefined && timeline.message.status !== 'UNKNOWN'
 }
 
 function isHomeOf({ addresses }: Broker, { storeHost }: MessageFacts): boolean {
@@ -191,6 +196,7 @@ function merge(
     topic,
     message: messages.find(({ status }) => status === 'STORED') ??
       messages.find(({ dueMs, status }) => dueMs !== undefined || status === 'TRANSACTION_OPEN') ??
+      messages.find(({ status }) => status === 'UNKNOWN') ??
       messages[0] ?? { status: 'UNKNOWN', reason },
     groups: [...byGroup.values()]
       .map((outcomes) => mergeOutcomes(outcomes, missing.length === 0))
