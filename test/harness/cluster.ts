@@ -10,7 +10,7 @@ import type { Credentials } from '@ringledger/protocol'
 import { freeBasePort } from '../support/ports.ts'
 import { ROOT } from '../support/run-command.ts'
 import { eventually } from './eventually.ts'
-import { OwnProcess } from './line-process.ts'
+import { endProcessesIn, OwnProcess } from './line-process.ts'
 import { brokerIds, createTopic, leaderOf } from './name-server.ts'
 import { programPath } from './programs.ts'
 import { layoutOfFile } from './thread-layout.ts'
@@ -301,10 +301,9 @@ export class Cluster {
     return `--- threads=${this.#threads}\n${tails.join('')}`
   }
 
-  /** Ends all processes and deletes their data, unless `keepData` is set. */
+  /** Ends all processes in its directory, clients too. Deletes it, unless `keepData` is set. */
   async stop({ keepData = false }: { keepData?: boolean } = {}): Promise<void> {
-    const processes = [this.#nameServerProcess, ...this.#nodes.map(({ process }) => process)]
-    await Promise.all(processes.map((process) => process?.end('SIGKILL')))
+    await endProcessesIn(this.directory)
     process.off('exit', this.#removeData)
     if (!keepData) this.#removeData()
   }

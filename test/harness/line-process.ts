@@ -2,13 +2,20 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, openSync } from 'node:fs'
+import { sep } from 'node:path'
 import type { Readable } from 'node:stream'
 
-/** Every running child. They are killed when this process ends, even if they are stopped. */
-const running = new Set<ChildProcess>()
+/** Every running child, with its log. They are killed when this process ends, even if stopped. */
+const running = new Map<OwnProcess, string>()
 process.on('exit', () => {
-  for (const child of running) child.kill('SIGKILL')
+  for (const child of running.keys()) child.signal('SIGKILL')
 })
+
+/** Kills every child whose log is in `directory`, so that none writes there while it is deleted. */
+export async function endProcessesIn(directory: string): Promise<void> {
+  const inside = [...running].filter(([, logPath]) => logPath.startsWith(directory + sep))
+  await Promise.all(inside.map(([child]) => child.end('SIGKILL')))
+}
 
 export interface Start {
   readonly command: string
@@ -33,8 +40,8 @@ export class OwnProcess {
       stdio: ['pipe', onLine === undefined ? log : 'pipe', log, 'pipe'],
     })
     closeSync(log)
-    running.add(this.#child)
-    this.#exited = once(this.#child, 'exit').then(() => running.delete(this.#child))
+    running.set(this, start.logPath)
+    this.#exited = once(this.#child, 'exit').then(() => running.delete(this))
     this.#closed = once(this.#child, 'close')
     // Nobody needs this error: the exit of the process says the same.
     this.#child.stdin?.on('error', () => {})

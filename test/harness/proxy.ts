@@ -4,7 +4,6 @@
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
-import { after } from 'node:test'
 import { freePorts } from '../support/ports.ts'
 import { ProgramCache } from '../support/program-cache.ts'
 import { ROOT } from '../support/run-command.ts'
@@ -102,12 +101,9 @@ export class RocketMqProxy {
   }
 }
 
-/** One proxy for all tests of a file, started by the first call of the result. */
+/** One proxy for all tests of a file, started by the first call. It ends with the cluster. */
 export function useProxy(cluster: () => Cluster): () => Promise<RocketMqProxy> {
   let proxy: Promise<RocketMqProxy> | undefined
-  after(async () => {
-    await (await proxy)?.end()
-  })
   return () => {
     proxy ??= RocketMqProxy.start(cluster())
     return proxy
