@@ -477,3 +477,17 @@ test('segments that were deleted just before a reset do not move the start of th
   assert.equal(node.replica.raft.status().firstPosition, start.firstPosition)
   assert.equal(node.storage.first, start.firstPosition)
 })
+
+test('a reset does not show the uncommitted entries of the old log to readers', () => {
+  const node = new TestReplica()
+  node.elect()
+  node.settle(['n1', 'n2'])
+  node.append(100)
+  node.replica.endTurn()
+  node.storage.run(node.replica)
+  const shown = node.commits.length
+  const start = { firstPosition: 3 * SEGMENT_BYTES, firstIndex: 12 }
+  node.receive({ type: 'install', from: 'n1', to: 'n0', term: 9, round: 1, ...start })
+  node.storage.run(node.replica)
+  assert.deepEqual(node.commits.slice(shown), [start.firstPosition])
+})

@@ -526,6 +526,8 @@ export class Replica {
    * not be ahead of the log that this node finds after a crash.
    */
   #advanceVisible(): void {
+    // The commit position is already the new log's, and the old log may end in uncommitted entries.
+    if (this.#resetting) return
     const visible = Math.min(this.#committed, this.#durable, this.#soundPosition)
     if (visible <= this.#visible) return
     this.#visible = visible
