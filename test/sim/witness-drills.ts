@@ -81,6 +81,7 @@ async function followerOutOfReach(world: Group): Promise<void> {
   const { segmentBytes } = world.settings
   if (leader.voters.length !== 5) return
   for (const one of [behind, witness]) one.stop(Ending.kill, false)
+  const { life } = behind
   await fill(world, leader, 3 * segmentBytes)
   leader.trimTo(leader.committedIndex)
   await world.pass(CHANGE_TICKS / 4)
@@ -91,7 +92,9 @@ async function followerOutOfReach(world: Group): Promise<void> {
   other.stop(Ending.kill, false)
   await fill(world, leader, 1)
   await world.pass(CHANGE_TICKS / 4, hasCaughtUp)
-  if (!leader.leads) return
+  // If the nemesis has restarted it, the leader may have begun to reset it.
+  // docs/simulation.md: "A replica that lost entries votes only after it has recovered all"
+  if (!leader.leads || behind.life !== life) return
   const rest = world.machines.filter((one) => ![witness, behind, other].includes(one))
   for (const one of rest) one.stop(Ending.kill, false)
   for (const one of [behind, other]) one.start()

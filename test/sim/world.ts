@@ -256,6 +256,10 @@ export class World implements Group {
   async #awaitTrimmedWitnesses(): Promise<void> {
     const { machines, settings } = this
     if (settings.witnesses.length === 0) return
+    // docs/operate/witness.md: "While a data replica is down, it keeps everything that is written"
+    const isDown = ({ isWitness, name, wasStartRejected }: Machine): boolean =>
+      wasStartRejected && !isWitness && this.leader?.voters.includes(name) === true
+    if (machines.some(isDown)) return
     const isTooLong = ({ isWitness, name, process, log }: Machine): boolean =>
       isWitness &&
       process !== undefined &&
