@@ -27,13 +27,7 @@ export const handleQueryOffset: Handler<
   const known = context.offsets.query(topic, group, queueId)
   if (known >= 0) return { code: ResponseCode.SUCCESS, ext: { offset: String(known) } }
   const isThere = queueId < (topicToRead(context, topic)?.readQueueNums ?? 0)
-  // After "not found" a consumer starts at the end of the queue, and skips its backlog.
-  if (!context.role.serving && (!isThere || context.store.lacksState)) {
-    throw new RequestError(
-      ResponseCode.SERVICE_NOT_AVAILABLE,
-      `this replica is not the leader, and may not have the offsets of ${topic} yet: ask the leader`,
-    )
-  }
+  if (!context.role.serving && context.store.lacksState) throw mayLackOffsets(topic)
   const isZeroAllowed = isThere && extBool(ext, 'setZeroIfNotFound', true)
   const consumers = context.groups.get(group)
   const startsAtEnd = consumers?.consumeFromWhere === FROM_LAST && !isRetryTopic(topic)
@@ -43,6 +37,8 @@ export const handleQueryOffset: Handler<
     first = context.offsets.stale.startOffsetOf(topic, queueId)
   }
   if (first < 0) {
+    // After "not found" a consumer starts at the end of the queue, and skips its backlog.
+    if (!context.role.serving) throw mayLackOffsets(topic)
     return {
       code: ResponseCode.QUERY_NOT_FOUND,
       ext: {},
@@ -54,6 +50,13 @@ export const handleQueryOffset: Handler<
     context.offsets.update(topic, group, queueId, first, context.clock.monotonicMs())
   }
   return { code: ResponseCode.SUCCESS, ext: { offset: String(first) } }
+}
+
+function mayLackOffsets(topic: string): RequestError {
+  return new RequestError(
+    ResponseCode.SERVICE_NOT_AVAILABLE,
+    `this replica is not the leader, and may not have the offsets of ${topic} yet: ask the leader`,
+  )
 }
 
 export const handleUpdateOffset: Handler = ({ ext, ticket }, context) => {

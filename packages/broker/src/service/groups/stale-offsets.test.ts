@@ -138,6 +138,18 @@ test('a consumer group that restarts without an offset starts at the restore poi
   assert.equal(poppedIn(broker.request(pop))[0].message.queueOffset, 4)
 })
 
+test('a consumer that asks for its lost offset before its heartbeat does not stay at the end', (t) => {
+  const broker = restored(t)
+  const ext = { ...QUEUE, consumerGroup: 'Late' }
+  const { code } = broker.request({ code: RequestCode.QUERY_CONSUMER_OFFSET, ext })
+  assert.equal(code, ResponseCode.QUERY_NOT_FOUND)
+  assert.equal(broker.request({ code: RequestCode.GET_MAX_OFFSET, ext }).ext.offset, '12')
+  assert.equal(commit(broker, 12, 'Late'), INVALID_PARAMETER)
+  join(broker, 1, 'Late', 'CLUSTERING')
+  assert.deepEqual(pull(broker, 12, { consumerGroup: 'Late' }), [PULL_OFFSET_MOVED, 4])
+  assert.equal(commit(broker, 4, 'Late'), SUCCESS)
+})
+
 test('each broadcasting consumer continues at the restore point, also before its heartbeat', (t) => {
   const broker = restored(t)
   const group = { consumerGroup: 'Late' }
@@ -164,6 +176,15 @@ test('a follower leaves an unknown offset to the leader', (t) => {
   const suggestedAt = (offset) => responseToPull(broker, offset).ext.suggestWhichBrokerId
   assert.notEqual(suggestedAt(2), '0', 'so soon after a failover it keeps other consumers')
   assert.equal(suggestedAt(9), '0')
+})
+
+test('only the leader says that a consumer group has no offset, because a follower may lag', (t) => {
+  const broker = restored(t)
+  broker.follow(3)
+  const query = (consumerGroup) =>
+    broker.request({ code: RequestCode.QUERY_CONSUMER_OFFSET, ext: { ...QUEUE, consumerGroup } })
+  assert.equal(query('G').ext.offset, '2')
+  assert.equal(query('Late').code, ResponseCode.SERVICE_NOT_AVAILABLE)
 })
 
 test('the restore point outlasts failovers and restarts, and moves with the next restore', (t) => {

@@ -35,6 +35,8 @@ export interface StaleOffsetsEnvironment {
   beginsAtFirst(topic: string, queueId: number): boolean
 }
 
+export type Lookup = 'end' | 'time'
+
 interface StoredOffsets {
   query(topic: string, group: string, queueId: number): number
 }
@@ -51,7 +53,7 @@ export class StaleOffsets implements BrokerService {
   #firstNewOffsets = new WeakMap<QueueView, number>()
   /** By consumer group, or by client if it broadcasts: how far pulls have read a queue. */
   readonly #pulledTo = new Map<string, number>()
-  /** By connection and queue: the response to the last offset lookup. */
+  /** By connection, queue and kind: the response to the last offset lookup. */
   readonly #lookedUp = new Map<string, number>()
 
   constructor(context: StaleOffsetsEnvironment, offsets: StoredOffsets) {
@@ -110,7 +112,7 @@ export class StaleOffsets implements BrokerService {
       const isIdle = stored >= 0 && stored <= firstNew
       const isKnown =
         offset <= (this.#pulledTo.get(this.#keyOf(consumer, connectionId)) ?? -1) ||
-        offset === this.#lookedUp.get(`${connectionId} ${topic} ${queueId}`)
+        this.#hasLookedUp(consumer, offset, connectionId)
       if (isKnown || !(isIdle || this.#checksAll)) return -1
     }
     return start
@@ -133,8 +135,9 @@ export class StaleOffsets implements BrokerService {
   }
 
   /** New consumers and resets by tools continue at an offset that they have looked up. */
-  noteLookup(topic: string, queueId: number, offset: number, connectionId: number): void {
-    if (this.#position >= 0) remember(this.#lookedUp, `${connectionId} ${topic} ${queueId}`, offset)
+  noteLookup(by: Lookup, topic: string, queueId: number, offset: number, connection: number): void {
+    if (this.#position < 0) return
+    remember(this.#lookedUp, `${connection} ${topic} ${queueId} ${by}`, offset)
   }
 
   /** Pulls can precede the first heartbeat. Only a stored offset then shows a clustering group. */
@@ -142,6 +145,16 @@ export class StaleOffsets implements BrokerService {
     const known = this.#context.groups.get(group)
     if (known !== undefined) return known.messageModel === BROADCASTING
     return this.#offsets.query(topic, group, queueId) < 0
+  }
+
+  #hasLookedUp(consumer: ConsumerQueue, offset: number, connectionId: number): boolean {
+    const { topic, group, queueId } = consumer
+    const queue = `${connectionId} ${topic} ${queueId}`
+    if (offset === this.#lookedUp.get(`${queue} time`)) return true
+    if (offset !== this.#lookedUp.get(`${queue} end`)) return false
+    // A consumer that asked for its lost offset before its heartbeat got none, and chose the end.
+    const broadcasts = this.#context.groups.get(group)?.messageModel === BROADCASTING
+    return broadcasts || this.#offsets.query(topic, group, queueId) >= 0
   }
 
   /** Whether it is a push consumer that, without an offset, would start at the first message. */

@@ -6,6 +6,7 @@ import { extInt, extLong, RequestCode, ResponseCode, requireExt } from '@ringled
 import type { Handler, Needs } from '../context/context.ts'
 import type { BrokerRequest, Response } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'
+import type { Lookup } from '../groups/stale-offsets.ts'
 
 function queueOf({ ext }: BrokerRequest, context: Needs<'store'>): QueueView | undefined {
   const topic = requireExt(ext, 'topic')
@@ -18,18 +19,19 @@ function offsetResponse(offset: number): Response {
 
 /** The client may continue at this offset. */
 function lookupResponse(
+  by: Lookup,
   offset: number,
   { ext, ticket }: BrokerRequest,
   { offsets }: Needs<'offsets'>,
 ): Response {
   const topic = requireExt(ext, 'topic')
-  offsets.stale.noteLookup(topic, extInt(ext, 'queueId'), offset, ticket.connectionId)
+  offsets.stale.noteLookup(by, topic, extInt(ext, 'queueId'), offset, ticket.connectionId)
   return offsetResponse(offset)
 }
 
 /** Returns 0 for unknown topics and queues, as RocketMQ does. */
 export const handleMaxOffset: Handler<'offsets' | 'store'> = (request, context) =>
-  lookupResponse(queueOf(request, context)?.maxOffset ?? 0, request, context)
+  lookupResponse('end', queueOf(request, context)?.maxOffset ?? 0, request, context)
 
 export const handleMinOffset: Handler<'store'> = (request, context) => {
   context.store.history.requireTables()
@@ -43,6 +45,7 @@ export const handleSearchOffset: Handler<'offsets' | 'store'> = (request, contex
   if (queue === undefined) return offsetResponse(0)
   const boundary = request.ext.boundaryType?.toLowerCase() === 'upper' ? 'upper' : 'lower'
   return lookupResponse(
+    'time',
     context.store.history.offsetByTime(queue, timestampMs, boundary),
     request,
     context,
