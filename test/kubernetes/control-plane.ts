@@ -63,7 +63,8 @@ export async function startControlPlane(directory: string): Promise<void> {
   const client = { kubeconfig: 'kubeconfig', 'leader-elect': false, 'secure-port': 0 }
   // The agent sends no heartbeats.
   run('kube-controller-manager', { ...client, controllers: '*,-node-lifecycle-controller' })
-  run('kube-scheduler', client)
+  // It may miss that a pod's claim was bound. By default it retries only when Helm has given up.
+  run('kube-scheduler', { ...client, 'pod-max-in-unschedulable-pods-duration': '5s' })
   run('kube-proxy', {
     kubeconfig: 'kubeconfig',
     'proxy-mode': 'nftables',
