@@ -35,10 +35,9 @@ test('a lane of a client that never resumes pauses until the last send of anothe
   const response = { sync: '90 400 110 500', keyed: '95', push: '', syncFailures: '' }
   const pauses = { syncMs: 290, keyedMs: 400, pushMs: 400, syncFailed: 0 }
   assert.deepEqual(pausesOf(response, 100), pauses)
-  assert.deepEqual(pausesOf(response, 100, 300), {
-    ...pauses,
-    syncMs: 190,
-    keyedMs: 200,
-    pushMs: 200,
-  })
+  assert.deepEqual(pausesOf(response, 100, 300), { ...pauses, keyedMs: 200, pushMs: 200 })
+})
+
+test('a pause counts in full if it begins in the watched time, and not if it begins later', () => {
+  assert.deepEqual(pausesOf({ keyed: '110 120 3120 9000' }, 100, 1_100), { keyedMs: 3_000 })
 })

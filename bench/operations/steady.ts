@@ -24,15 +24,16 @@ function timesOf(response: Response, lane: string): number[] {
 /**
  * The longest time without a success in each lane, as `syncMs` and so on, and the failed sends.
  * Without `toMs` it counts until the last successful send, so that a lane that never resumes does
- * not end the measurement.
+ * not end the measurement. A pause that is under way at `toMs` counts until its lane resumes.
  */
 export function pausesOf(response: Response, fromMs: number, toMs?: number): MetricsSnapshot {
   const endMs =
     toMs ?? Math.max(fromMs, ...SENDS.map((lane) => timesOf(response, lane).at(-1) ?? 0))
   const figures: Record<string, number> = {}
   for (const lane of [...SENDS, 'oneWay', 'push'].filter((name) => name in response)) {
-    const times = timesOf(response, lane).filter((ms) => ms > fromMs && ms < (toMs ?? Infinity))
-    const gaps = [...times, endMs].map((ms, at) => ms - (times[at - 1] ?? fromMs))
+    const later = timesOf(response, lane).filter((ms) => ms > fromMs)
+    const times = later.filter((ms) => ms < (toMs ?? Infinity))
+    const gaps = [...times, later[times.length] ?? endMs].map((ms, at) => ms - (times[at - 1] ?? fromMs))
     figures[`${lane}Ms`] = Math.max(...gaps)
   }
   for (const lane of SENDS.filter((name) => `${name}Failures` in response)) {

@@ -5,7 +5,7 @@
  */
 import { setTimeout } from 'node:timers/promises'
 import { RequestCode } from '@ringledger/protocol'
-import { newDriver, newName, produce } from '../../test/harness/client-test.ts'
+import { newDriver, newName, type Owner, produce } from '../../test/harness/client-test.ts'
 import type { Cluster } from '../../test/harness/cluster.ts'
 import { ask } from '../../test/harness/name-server.ts'
 import { defaultJavaClient } from '../../test/harness/tools.ts'
@@ -57,9 +57,9 @@ function measure(
 ): Promise<MetricsSnapshot> {
   const options = { nodes: 3, settings, queues: QUEUES, groupAddress: 'shared' } as const
   return withBrokers(options, async (cluster) => {
-    const driver = newDriver({ after: () => {} }, cluster, (home) =>
-      defaultJavaClient('5.5.0', home),
-    )
+    const ends: (() => Promise<void>)[] = []
+    const owner: Owner = { after: (end) => ends.push(end) }
+    const driver = newDriver(owner, cluster, (home) => defaultJavaClient('5.5.0', home))
     try {
       const topic = newName('Steady')
       await cluster.createTopic(topic)
@@ -89,7 +89,7 @@ function measure(
       context.point({ group, at: 1, label: 'a follower lags', figures: quantiles(lagging) })
       return figures
     } finally {
-      await driver.kill()
+      for (const end of ends) await end()
     }
   })
 }
