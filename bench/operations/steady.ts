@@ -33,7 +33,9 @@ export function pausesOf(response: Response, fromMs: number, toMs?: number): Met
   for (const lane of [...SENDS, 'oneWay', 'push'].filter((name) => name in response)) {
     const later = timesOf(response, lane).filter((ms) => ms > fromMs)
     const times = later.filter((ms) => ms < (toMs ?? Infinity))
-    const gaps = [...times, later[times.length] ?? endMs].map((ms, at) => ms - (times[at - 1] ?? fromMs))
+    const gaps = [...times, later[times.length] ?? endMs].map(
+      (ms, at) => ms - (times[at - 1] ?? fromMs),
+    )
     figures[`${lane}Ms`] = Math.max(...gaps)
   }
   for (const lane of SENDS.filter((name) => `${name}Failures` in response)) {
