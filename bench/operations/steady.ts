@@ -11,6 +11,8 @@ const WARM_MESSAGES = 50
 /** What is in flight when the senders stop still counts. */
 const LAST_MS = 5_000
 const SENDS = ['sync', 'async', 'keyed'] as const
+/** The threads of the lane `sync`. */
+const SYNC_SENDERS = Array.from({ length: SENDERS }, (_, at) => `sync${at}`)
 
 /** The times of a lane's successes, in order; none for a lane that the client's driver lacks. */
 function timesOf(response: Response, lane: string): number[] {
@@ -47,6 +49,14 @@ export function pausesOf(response: Response, fromMs: number, toMs?: number): Met
     figures[name] = Number(response[name])
   }
   return figures
+}
+
+/** Of a Java application. The lane `sync` hides a thread that waits while the others continue. */
+export function slowestSenderMs(response: Response, fromMs: number, toMs: number): number {
+  const pausesMs = [...SYNC_SENDERS, 'async', 'keyed'].map((sender) => {
+    return pausesOf({ sync: response[sender] ?? '' }, fromMs, toMs).syncMs ?? 0
+  })
+  return Math.max(...pausesMs)
 }
 
 /** Reports each round at once, and the median and the worst of each client at the end. */
@@ -99,7 +109,7 @@ export async function startJavaSteady(
 ): Promise<() => Promise<Response>> {
   const sender = { topic, group: 'steady-sync', pauseMs: PAUSE_MS }
   const senders: Sender[] = [
-    ...Array.from({ length: SENDERS }, (_, at) => ({ ...sender, kind: `sync${at}` })),
+    ...SYNC_SENDERS.map((kind) => ({ ...sender, kind })),
     { ...sender, kind: 'keyed', mode: 'keyed' },
     { ...sender, kind: 'async', mode: 'async', group: 'steady-async' },
     { ...sender, kind: 'oneWay', mode: 'oneway', group: 'steady-oneway' },
@@ -140,7 +150,7 @@ function lanesOf(events: readonly LoadEvent[], warmMs: number): Response {
     oneWayLost: oneWays.filter((one) => !deliveries.has(nameOf(one))).length,
     longestWaitMs: waitsMs.reduce((longest, ms) => Math.max(longest, ms), 0),
   }
-  for (const lane of [...SENDS, 'oneWay']) {
+  for (const lane of [...SENDS, ...SYNC_SENDERS, 'oneWay']) {
     lanes[lane] = timesIn(of('ack', lane))
     const failures = of('fail', lane).map(({ atMs, detail }) => `${atMs} ${detail}`)
     lanes[`${lane}Failures`] = failures.join(' | ')

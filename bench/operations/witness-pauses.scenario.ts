@@ -19,7 +19,7 @@ import {
   numberParameter,
   type Scenario,
 } from '../suite/scenario.ts'
-import { pausesOf, startJavaSteady } from './steady.ts'
+import { pausesOf, slowestSenderMs, startJavaSteady } from './steady.ts'
 
 const THIRD = 'n2'
 const MAX_RATIO = 1.5
@@ -41,7 +41,7 @@ export const scenario: Scenario = {
   run: async (context) => {
     const full = await measure('three data replicas', {}, context)
     const witnessed = await measure('a witness', { dLegerWitnesses: THIRD }, context)
-    for (const name of ['p50Ms', 'p99Ms']) {
+    for (const name of Object.keys(full)) {
       const ratio = (witnessed[name] ?? Number.NaN) / (full[name] ?? Number.NaN)
       context.ratio(`${name}, three data replicas / a witness`, 1 / ratio)
       if (!(ratio <= MAX_RATIO)) context.missed([`${name} is ${ratio.toFixed(2)} times as long`])
@@ -49,7 +49,10 @@ export const scenario: Scenario = {
   },
 }
 
-/** A run's pause is the longest of its synchronous, asynchronous and keyed sends. */
+/**
+ * The slowest sender's p99 is usually the client's timeout (docs/operate/failover.md). The
+ * asynchronous sender waits for no response, so it shows when the broker group accepts sends again.
+ */
 function measure(
   group: string,
   settings: Readonly<Record<string, string>>,
@@ -72,22 +75,23 @@ function measure(
       }
       const response = await stop()
       const { syncFailed = 0 } = pausesOf(response, 0)
-      const { sync = '', async = '', keyed = '' } = response
-      const pausesMs = kills.map(({ fromMs, toMs }) => {
-        const pauses = pausesOf({ sync, async, keyed }, fromMs, toMs)
-        return Math.max(...Object.values(pauses))
-      })
       const witnessTerms = cluster.logOf(THIRD).split('passing on the log').length - 1
-      const lagging = pausesMs.filter((_, at) => at % LAGGING_EVERY === LAGGING_EVERY - 1)
-      const figures = quantiles(pausesMs)
-      context.point({
-        group,
-        at: 0,
-        label: 'all kills',
-        figures: { ...figures, witnessTerms, syncFailed },
+      const slowestMs = kills.map(({ fromMs, toMs }) => slowestSenderMs(response, fromMs, toMs))
+      const asyncMs = kills.map(({ fromMs, toMs }) => {
+        return pausesOf({ async: response.async ?? '' }, fromMs, toMs).asyncMs ?? 0
       })
-      context.point({ group, at: 1, label: 'a follower lags', figures: quantiles(lagging) })
-      return figures
+      const lagging = asyncMs.filter((_, at) => at % LAGGING_EVERY === LAGGING_EVERY - 1)
+      const [slowest, async] = [quantiles(slowestMs), quantiles(asyncMs)]
+      const figures = { ...slowest, witnessTerms, syncFailed }
+      context.point({ group, at: 0, label: 'slowest sender', figures })
+      context.point({ group, at: 1, label: 'asynchronous sender', figures: async })
+      context.point({ group, at: 2, label: 'when a follower lags', figures: quantiles(lagging) })
+      return {
+        'p50 of the slowest sender': slowest.p50Ms ?? Number.NaN,
+        'p99 of the slowest sender': slowest.p99Ms ?? Number.NaN,
+        'p50 of the asynchronous sender': async.p50Ms ?? Number.NaN,
+        'p99 of the asynchronous sender': async.p99Ms ?? Number.NaN,
+      }
     } finally {
       for (const end of ends) await end()
     }
