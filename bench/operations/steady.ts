@@ -23,22 +23,31 @@ function timesOf(response: Response, lane: string): number[] {
     .sort((a, b) => a - b)
 }
 
+/** A pause in progress at `toMs` counts until the lane resumes, or else until `endMs`. */
+export function longestPauseMs(
+  response: Response,
+  lane: string,
+  fromMs: number,
+  toMs: number,
+  endMs: number = toMs,
+): number {
+  const later = timesOf(response, lane).filter((ms) => ms > fromMs)
+  const times = later.filter((ms) => ms < toMs)
+  const ends = [...times, later[times.length] ?? endMs]
+  return Math.max(...ends.map((ms, at) => ms - (times[at - 1] ?? fromMs)))
+}
+
 /**
  * The longest time without a success in each lane, as `syncMs` and so on, and the failed sends.
  * Without `toMs` it counts until the last successful send, so that a lane that never resumes does
- * not end the measurement. A pause that is under way at `toMs` counts until its lane resumes.
+ * not end the measurement.
  */
 export function pausesOf(response: Response, fromMs: number, toMs?: number): MetricsSnapshot {
   const endMs =
     toMs ?? Math.max(fromMs, ...SENDS.map((lane) => timesOf(response, lane).at(-1) ?? 0))
   const figures: Record<string, number> = {}
   for (const lane of [...SENDS, 'oneWay', 'push'].filter((name) => name in response)) {
-    const later = timesOf(response, lane).filter((ms) => ms > fromMs)
-    const times = later.filter((ms) => ms < (toMs ?? Infinity))
-    const gaps = [...times, later[times.length] ?? endMs].map(
-      (ms, at) => ms - (times[at - 1] ?? fromMs),
-    )
-    figures[`${lane}Ms`] = Math.max(...gaps)
+    figures[`${lane}Ms`] = longestPauseMs(response, lane, fromMs, toMs ?? Infinity, endMs)
   }
   for (const lane of SENDS.filter((name) => `${name}Failures` in response)) {
     const failures = String(response[`${lane}Failures`]).split(' | ').filter(Boolean)
@@ -53,10 +62,8 @@ export function pausesOf(response: Response, fromMs: number, toMs?: number): Met
 
 /** Of a Java application. The lane `sync` hides a thread that waits while the others continue. */
 export function slowestSenderMs(response: Response, fromMs: number, toMs: number): number {
-  const pausesMs = [...SYNC_SENDERS, 'async', 'keyed'].map((sender) => {
-    return pausesOf({ sync: response[sender] ?? '' }, fromMs, toMs).syncMs ?? 0
-  })
-  return Math.max(...pausesMs)
+  const senders = [...SYNC_SENDERS, 'async', 'keyed']
+  return Math.max(...senders.map((sender) => longestPauseMs(response, sender, fromMs, toMs)))
 }
 
 /** Reports each round at once, and the median and the worst of each client at the end. */

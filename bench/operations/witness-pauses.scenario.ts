@@ -19,7 +19,7 @@ import {
   numberParameter,
   type Scenario,
 } from '../suite/scenario.ts'
-import { pausesOf, slowestSenderMs, startJavaSteady } from './steady.ts'
+import { longestPauseMs, pausesOf, slowestSenderMs, startJavaSteady } from './steady.ts'
 
 const THIRD = 'n2'
 const MAX_RATIO = 1.5
@@ -77,9 +77,9 @@ function measure(
       const { syncFailed = 0 } = pausesOf(response, 0)
       const witnessTerms = cluster.logOf(THIRD).split('passing on the log').length - 1
       const slowestMs = kills.map(({ fromMs, toMs }) => slowestSenderMs(response, fromMs, toMs))
-      const asyncMs = kills.map(({ fromMs, toMs }) => {
-        return pausesOf({ async: response.async ?? '' }, fromMs, toMs).asyncMs ?? 0
-      })
+      const asyncMs = kills.map(({ fromMs, toMs }) =>
+        longestPauseMs(response, 'async', fromMs, toMs),
+      )
       const lagging = asyncMs.filter((_, at) => at % LAGGING_EVERY === LAGGING_EVERY - 1)
       const [slowest, async] = [quantiles(slowestMs), quantiles(asyncMs)]
       const figures = { ...slowest, witnessTerms, syncFailed }

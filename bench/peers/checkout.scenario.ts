@@ -1,8 +1,8 @@
 /**
  * Compares send throughput and end-to-end latency of this checkout with another one, or with
  * `--consumer pop` or `grpc` the throughput of such consumers, in alternating pairs. Both broker
- * groups keep running. The one that starts second gets load before it was ever idle, which slows
- * 0.3.0 down by some percent, so both start orders are measured.
+ * groups keep running. The one that starts second gets load before it is first idle, which can
+ * make it slower by some percent, so both start orders are measured.
  */
 import { BROKER_NAME, type Cluster } from '../../test/harness/cluster.ts'
 import { releasedCheckout } from '../../test/harness/released.ts'
