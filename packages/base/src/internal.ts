@@ -31,6 +31,12 @@ export {
   parseProperties,
 } from './config/properties-file.ts'
 export {
+  DEGRADATIONS,
+  type Degradation,
+  describeDegradation,
+  isDegradation,
+} from './degradation.ts'
+export {
   isNoSpace,
   onDisk,
   onSync,

@@ -56,6 +56,8 @@ export interface PeerHubHandlers<Message extends PeerMessage> {
    * increased.
    */
   onFlushed?(id: string): void
+  /** Bytes have arrived that leave a frame incomplete, of which there are now `arrivedBytes`. */
+  onReceiving?(id: string, arrivedBytes: number): void
 }
 
 export interface PeerHubOptions {

@@ -5,6 +5,7 @@
  *   the caller or the leader resumes the change.
  */
 import { LedgerError, witnessProblem } from '@ringledger/base'
+import type { Degradation } from '@ringledger/base/internal'
 import type { MembershipChange } from '@ringledger/consensus'
 
 export type { MembershipChange }
@@ -23,6 +24,15 @@ export interface ReplicaView {
   /** It is on a new disk that is not admitted yet. Only on the leader, like the next. */
   readonly recovering?: true
   readonly disk?: WitnessDisk
+  /** As it last reported; absent while it is healthy or disconnected. Valid on every replica. */
+  readonly degraded?: Degradation
+  /**
+   * It responds, and has stored what was committed a few seconds ago. Only on the leader, for its
+   * peers, like the next. Leaders before 0.4.0 report neither.
+   */
+  readonly replicating?: boolean
+  /** Of the last heartbeat, including its wait behind entries; absent while it is disconnected. */
+  readonly roundTripMs?: number
 }
 
 export interface WitnessDisk {
