@@ -38,6 +38,7 @@ const NAMES = [
   'fullDisks',
   'slowDisks',
   'slowSockets',
+  'partialFrames',
   'bitFlips',
   'rejectedStarts',
   'repairs',

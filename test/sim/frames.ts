@@ -15,6 +15,8 @@ export class Frame {
   to = 0
   /** Number of the connection that it was sent over. */
   epoch = 0
+  /** If positive, this is no message: so much of the next one has arrived. */
+  arrivedBytes = 0
   /** Log bytes that a slow socket has not taken yet. They are still in the sender's arena. */
   held: readonly LogPiece[] = NONE
 
@@ -39,6 +41,7 @@ export class FramePool {
 
   give(frame: Frame): void {
     frame.held = NONE
+    frame.arrivedBytes = 0
     if (this.#free.length < MAX_POOLED) this.#free.push(frame)
   }
 

@@ -565,6 +565,10 @@ export class Machine implements Observed, Host {
   receive(frame: Frame): void {
     const { process, world } = this
     if (process === undefined) return
+    if (frame.arrivedBytes > 0) {
+      process.handlers?.onReceiving?.(this.names[frame.from] as string, frame.arrivedBytes)
+      return
+    }
     const payloadStart = payloadStartOf(frame)
     const message = decodeFrame(frame, payloadStart, this.names) as PeerMessage
     // Repair responses are asynchronous, even from memory.

@@ -4,15 +4,17 @@
  * delayed. In raw mode every message is on its own: it may be lost, repeated or overtaken. Messages
  * of one connection never arrive over the next one, and a node learns of the loss of a connection
  * before it learns of a new one. Even in raw mode, nothing arrives before a HELLO, and nothing that
- * was sent by or to a replaced disk.
+ * was sent by or to a replaced disk. A direction with limited bandwidth or an added delay always
+ * delivers in order.
  */
 
 import type { ReplicaIdentity } from '@ringledger/base'
 import { type Random, randomBetween } from '@ringledger/base'
 import type { LogPiece, PeerMessage } from '@ringledger/consensus'
+import { Bandwidth } from './bandwidth.ts'
 import type { Counts } from './counts.ts'
 import { type Frame, FramePool } from './frames.ts'
-import { EventKind, type Scheduler } from './scheduler.ts'
+import { EventKind, type Scheduler, TICK_SLOTS } from './scheduler.ts'
 import { MAX_DELAY_SLOTS, type SimSettings } from './settings.ts'
 
 /** A silent connection is given up after 4 s, as the shipped hub does. */
@@ -26,6 +28,8 @@ const OVERTAKEN_SLOTS = 60
 const REPEATED_TIMES = 3
 /** In raw mode. */
 export const LONGEST_FLIGHT_SLOTS: number = (MAX_DELAY_SLOTS + OVERTAKEN_SLOTS) * REPEATED_TIMES
+/** The least that a receiver reads of an incomplete frame. */
+const PACKET_BYTES = 1460
 const NO_PIECES: readonly LogPiece[] = []
 
 type NetworkSettings = Pick<
@@ -35,7 +39,10 @@ type NetworkSettings = Pick<
 
 /** One direction of a pair. */
 class Direction {
+  readonly from: number
+  readonly to: number
   blocked = false
+  delaySlots = 0
   /** The latest planned arrival. No later message may arrive before it. */
   lastAt = 0
   /** The last frame of the previous connection that still arrives. */
@@ -46,6 +53,16 @@ class Direction {
   held: Frame[] = []
   slowSocket = false
   flushing = false
+  /** The frame that a limited link is transmitting. Those behind it are held. */
+  current: Frame | undefined
+  sentBytes = 0
+  /** How much of the current frame the receiver was told of. */
+  reportedBytes = 0
+
+  constructor(from: number, to: number) {
+    this.from = from
+    this.to = to
+  }
 }
 
 export interface NetworkListener {
@@ -63,6 +80,8 @@ export class SimNetwork {
   readonly pool: FramePool = new FramePool()
   /** In raw mode, messages are lost, repeated and overtaken. */
   troubled = false
+  readonly bandwidth: Bandwidth
+  #isTransmitPlanned = false
   readonly #scheduler: Scheduler
   readonly #random: Random
   readonly #settings: NetworkSettings
@@ -94,7 +113,11 @@ export class SimNetwork {
     this.#listener = listener
     this.#members = settings.nodes
     const pairs = settings.nodes ** 2
-    this.#directions = Array.from({ length: pairs }, () => new Direction())
+    this.#directions = Array.from(
+      { length: pairs },
+      (_, at) => new Direction(Math.floor(at / settings.nodes), at % settings.nodes),
+    )
+    this.bandwidth = new Bandwidth(settings.nodes)
     this.#epochs = new Int32Array(pairs)
     this.#diskEpochs = new Int32Array(pairs)
     this.#up = new Uint8Array(pairs)
@@ -117,17 +140,18 @@ export class SimNetwork {
     const direction = this.#direction(from, to)
     const epoch = this.#sends[from * this.#members + to] as number
     if (epoch < 0) return false
-    const hold = direction.slowSocket || direction.held.length > 0
+    const hold =
+      direction.slowSocket || direction.held.length > 0 || direction.current !== undefined
     const frame = this.pool.encode(message, pieces, hold)
     frame.from = from
     frame.to = to
     frame.epoch = epoch
     if (!hold) {
-      this.#dispatch(direction, frame)
+      this.#begin(direction, frame)
       return true
     }
     direction.held.push(frame)
-    this.#flushLater(direction, from, to)
+    if (direction.current === undefined) this.#flushLater(direction, from, to)
     return true
   }
 
@@ -162,12 +186,21 @@ export class SimNetwork {
   flush(from: number, to: number): void {
     const direction = this.#direction(from, to)
     direction.flushing = false
-    const frames = direction.held
-    direction.held = []
-    for (const frame of frames) {
-      this.pool.fill(frame)
-      this.#dispatch(direction, frame)
+    this.#takeHeld(direction)
+  }
+
+  /** One slot passes on the limited links. */
+  onTransmit(): void {
+    this.#isTransmitPlanned = false
+    const busy = this.#directions.filter(({ current }) => current !== undefined)
+    for (const direction of busy) {
+      if (!direction.blocked) this.#transmit(direction, this.bandwidth.slotBytes(direction, busy))
+      if (direction.current !== undefined) this.#planTransmit()
     }
+  }
+
+  setDelay(from: number, to: number, slots: number): void {
+    this.#direction(from, to).delaySlots = slots
   }
 
   setSlowSocket(from: number, to: number, slow: boolean): void {
@@ -259,8 +292,10 @@ export class SimNetwork {
         if (from === to) continue
         this.setBlocked(from, to, false)
         this.setSlowSocket(from, to, false)
+        this.setDelay(from, to, 0)
       }
     }
+    this.bandwidth.clear()
     this.troubled = false
   }
 
@@ -329,9 +364,63 @@ export class SimNetwork {
     this.#scheduler.plan(slots, EventKind.flush, from, 0, to)
   }
 
+  #takeHeld(direction: Direction): void {
+    while (direction.current === undefined && direction.held.length > 0) {
+      const frame = direction.held.shift() as Frame
+      this.pool.fill(frame)
+      this.#begin(direction, frame)
+    }
+  }
+
+  #begin(direction: Direction, frame: Frame): void {
+    if (!this.bandwidth.isLimited(direction) || !this.#isOnLiveConnection(frame)) {
+      this.#dispatch(direction, frame)
+      return
+    }
+    direction.current = frame
+    direction.sentBytes = 0
+    direction.reportedBytes = 0
+    this.#planTransmit()
+  }
+
+  #planTransmit(): void {
+    if (this.#isTransmitPlanned) return
+    this.#isTransmitPlanned = true
+    this.#scheduler.plan(1, EventKind.transmit, 0, 0)
+  }
+
+  #transmit(direction: Direction, slotBytes: number): void {
+    let leftBytes = slotBytes
+    for (let frame = direction.current; frame !== undefined; frame = direction.current) {
+      direction.sentBytes += leftBytes
+      leftBytes = direction.sentBytes - this.bandwidth.wireBytes(frame)
+      if (leftBytes < 0) {
+        this.#reportArrival(direction, frame)
+        return
+      }
+      direction.current = undefined
+      this.#travel(direction, frame)
+      this.#takeHeld(direction)
+    }
+  }
+
+  /** At most once a tick, which is all that a receiver can tell apart. */
+  #reportArrival(direction: Direction, { from, to, epoch }: Frame): void {
+    if (this.#scheduler.now % TICK_SLOTS !== 0) return
+    if (direction.sentBytes - direction.reportedBytes < PACKET_BYTES) return
+    const arrivedBytes = Math.floor(direction.sentBytes)
+    direction.reportedBytes = arrivedBytes
+    this.#counts.partialFrames++
+    this.#travel(direction, Object.assign(this.pool.take(), { from, to, epoch, arrivedBytes }))
+  }
+
+  #isOnLiveConnection({ from, to, epoch }: Frame): boolean {
+    return this.#epochs[this.#pair(from, to)] === epoch
+  }
+
   #dispatch(direction: Direction, frame: Frame): void {
     const { rawNetwork, lossRate, duplicateRate } = this.#settings
-    if (rawNetwork) {
+    if (rawNetwork && direction.delaySlots === 0) {
       if (direction.blocked || (this.troubled && this.#random() < lossRate)) {
         this.#counts.lost++
         this.pool.give(frame)
@@ -344,7 +433,7 @@ export class SimNetwork {
       this.#fly(frame, this.#latency())
       return
     }
-    if ((this.#epochs[this.#pair(frame.from, frame.to)] as number) !== frame.epoch) {
+    if (!this.#isOnLiveConnection(frame)) {
       this.#counts.lost++
       this.pool.give(frame)
     } else if (direction.blocked) {
@@ -356,7 +445,10 @@ export class SimNetwork {
 
   /** Delivers in order. */
   #travel(direction: Direction, frame: Frame): void {
-    const at = Math.max(direction.lastAt, this.#scheduler.now + this.#latency())
+    const at = Math.max(
+      direction.lastAt,
+      this.#scheduler.now + this.#latency() + direction.delaySlots,
+    )
     direction.lastAt = at
     this.#fly(frame, at - this.#scheduler.now)
   }
@@ -376,6 +468,8 @@ export class SimNetwork {
   #forget(direction: Direction): void {
     for (const frame of direction.stalled) this.pool.give(frame)
     for (const frame of direction.held) this.pool.give(frame)
+    if (direction.current !== undefined) this.pool.give(direction.current)
+    direction.current = undefined
     direction.stalled = []
     direction.held = []
   }

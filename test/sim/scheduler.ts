@@ -23,6 +23,7 @@ export const EventKind = {
   restart: 8,
   read: 9,
   heal: 10,
+  transmit: 11,
 } as const
 export type EventKind = (typeof EventKind)[keyof typeof EventKind]
 

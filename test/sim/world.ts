@@ -367,6 +367,9 @@ export class World implements Group {
       case EventKind.flush:
         this.network.flush(node, item as number)
         return
+      case EventKind.transmit:
+        this.network.onTransmit()
+        return
       case EventKind.restart:
         machine.onRestart()
         return
