@@ -20,11 +20,25 @@ const DESCRIPTIONS: Readonly<Record<Degradation, string>> = {
   no_name_server: 'it reaches no name server',
 }
 
+/** The lag from which on a replica is degraded: 3 s, unless its operator expects longer pauses. */
+export function lagLimitMs(electionTimeoutMs: number): number {
+  return Math.max(3_000, 5 * electionTimeoutMs)
+}
+
+/** A link that delivers less does not keep a leader in place. */
+export const TRICKLE_BYTES_PER_SECOND: number = 128 * 1024
+
 export function isDegradation(value: unknown): value is Degradation {
   return DEGRADATIONS.includes(value as Degradation)
 }
 
+/** Whether the replica responds late or never. With the other causes it still serves reads. */
+export function isSlow(cause: Degradation | undefined): boolean {
+  return cause !== undefined && cause !== 'disk_full' && cause !== 'no_name_server'
+}
+
 /** The sentence that the log, the probes and the tools share. */
-export function describeDegradation(replica: string, cause: Degradation): string {
-  return `${replica} is degraded: ${DESCRIPTIONS[cause]}`
+export function describeDegradation(replica: string, cause: Degradation, thread = ''): string {
+  const why = thread === '' ? DESCRIPTIONS[cause] : `its ${thread} thread is stuck`
+  return `${replica} is degraded: ${why}`
 }

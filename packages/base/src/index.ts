@@ -22,6 +22,7 @@ export {
   secretSetting,
   textSetting,
 } from './config/config-schema.ts'
+export type { Degradation } from './degradation.ts'
 export { type ErrorCode, knownAcrossCopies, LedgerError } from './errors.ts'
 export { type EventCode, LOG_EVENTS } from './log/events.ts'
 export * from './log/log.ts'

@@ -35,6 +35,9 @@ export {
   type Degradation,
   describeDegradation,
   isDegradation,
+  isSlow,
+  lagLimitMs,
+  TRICKLE_BYTES_PER_SECOND,
 } from './degradation.ts'
 export {
   isNoSpace,

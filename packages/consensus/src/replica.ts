@@ -338,6 +338,13 @@ export class Replica {
     this.#act()
   }
 
+  /** A frame from the peer is incomplete, and has grown to `arrivedBytes`. */
+  onReceiving(id: string, arrivedBytes: number): void {
+    if (this.#halted) return
+    this.raft.step({ type: 'receiving', id, arrivedBytes })
+    this.#act()
+  }
+
   /** Passes on the work of this turn: new entries to the I/O thread and to the peers. */
   endTurn(): void {
     if (this.#halted) return

@@ -5,6 +5,7 @@
 export { startIoWorker } from '@ringledger/io'
 export type { LedgerHub, LedgerSurroundings } from './core/environment.ts'
 export { LedgerCore, type LedgerCoreHooks, TICK_MS } from './core/ledger-core.ts'
+export type { HealthView, OwnHealth, WatchedOwner } from './core/own-health.ts'
 export type { TickTimer } from './core/tick-timer.ts'
 export type { ForeignMessage } from './shared/foreign-message.ts'
 export { allocateLedgerShared, type LedgerShared } from './shared/log-memory.ts'

@@ -120,6 +120,11 @@ export class FrameReader {
     return !this.#stopped && this.failure === 'none'
   }
 
+  /** The bytes that have arrived but were not accepted as frames yet. */
+  get pendingBytes(): number {
+    return this.#end - this.#start
+  }
+
   /** Offers no frames until {@link restart}. */
   stop(): void {
     this.#stopped = true

@@ -351,6 +351,10 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     if (!this.#closed) this.#handlers.onMessage(from, message as Message, payload, start, end)
   }
 
+  onReceiving(from: string, arrivedBytes: number): void {
+    if (!this.#closed) this.#handlers.onReceiving?.(from, arrivedBytes)
+  }
+
   onFlushed(link: PeerLink): void {
     if (!this.#closed) this.#handlers.onFlushed?.(link.peerId)
   }

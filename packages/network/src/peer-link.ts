@@ -48,6 +48,8 @@ export interface PeerLinkOwner {
   /** The other node has sent its HELLO. The owner must set `up` or close the link. */
   onHello(link: PeerLink, hello: Hello): void
   onMessage(from: string, message: PeerMessage, payload: Buffer, start: number, end: number): void
+  /** A read has left a frame incomplete. */
+  onReceiving(from: string, arrivedBytes: number): void
   /** The kernel has accepted pieces that were held. */
   onFlushed(link: PeerLink): void
   /** Called once, even if the link never was up. */
@@ -237,13 +239,13 @@ export class PeerLink implements ByteTaker {
     if (this.#sniffer !== undefined) {
       return this.#enter(this.#reader.place().subarray(0, sizeBytes))
     }
-    return this.#reader.received(sizeBytes) || this.#afterFailure()
+    return this.#reader.received(sizeBytes) ? this.#afterRead() : this.#afterFailure()
   }
 
   feed(chunk: Buffer): boolean {
     this.silentTicks = 0
     if (this.#sniffer !== undefined) return this.#enter(chunk)
-    return this.#reader.feed(chunk) || this.#afterFailure()
+    return this.#reader.feed(chunk) ? this.#afterRead() : this.#afterFailure()
   }
 
   #enter(bytes: Buffer): boolean {
@@ -310,6 +312,12 @@ export class PeerLink implements ByteTaker {
     const heldPieces = batch.lowestPosition < Number.POSITIVE_INFINITY
     batch.clear()
     if (heldPieces && !this.#closed) this.#owner.onFlushed(this)
+  }
+
+  #afterRead(): true {
+    const { pendingBytes } = this.#reader
+    if (pendingBytes > 0 && this.up) this.#owner.onReceiving(this.peerId, pendingBytes)
+    return true
   }
 
   #afterFailure(): false {

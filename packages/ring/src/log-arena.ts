@@ -220,7 +220,11 @@ export class LogArena {
       position >= this.#appendedSeen && position <= this.#end,
       'claims follow one another without a gap',
     )
-    if (position < this.#truncatedBelow && this.pinned < end) return -1
+    if (position < this.#truncatedBelow) {
+      if (this.pinned < end) return -1
+      // No socket reads truncated bytes any more, so later pins are of the bytes that replace them.
+      if (this.pinned >= this.#truncatedBelow) this.#truncatedBelow = 0
+    }
     const overwrittenTo = end - this.sizeBytes
     if (overwrittenTo > this.#oldestSeen && !this.#raiseOldest(overwrittenTo)) return -1
     if (position < Math.floor(end / this.sizeBytes) * this.sizeBytes) this.endLap(end)

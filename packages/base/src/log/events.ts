@@ -69,6 +69,11 @@ export const LOG_EVENTS = {
     meaning:
       'A replica opened a second connection, which replaces the first. If it recurs, look for a duplicate replica id.',
   },
+  'raft.replica_degraded': {
+    level: 'warn',
+    meaning:
+      'A replica is alive but should not lead. A degraded leader transfers leadership if a follower is healthy. `mqadmin doctor` gives the remedy.',
+  },
   'raft.peer_slow': {
     level: 'warn',
     meaning:

@@ -4,7 +4,7 @@
  */
 
 import type { CommittedBoundary, LogEnd, MembershipChange } from '@ringledger/consensus'
-import type { ForeignMessage, RaftGroupView } from '@ringledger/engine/internal'
+import type { ForeignMessage, OwnHealth, RaftGroupView } from '@ringledger/engine/internal'
 import type { PeerPiece } from '@ringledger/network'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import type { FollowerView } from './follower-readiness.ts'
@@ -54,6 +54,7 @@ export interface RaftLog extends CoreLog {
   readonly everyMemberReadsUsers: boolean
   readonly everyMemberKeepsHistory: boolean
   readonly groupView: RaftGroupView
+  readonly health: OwnHealth
   readonly groupId: string
   readonly blocked: string
   readonly replica: CoreReplica & { readonly raft: FollowerView }

@@ -30,7 +30,6 @@ import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
 import { debugSwitch } from '../settings/log-level.ts'
 import {
   countReplicas,
-  followerBrokerId,
   isPlain,
   type NodeSettings,
   waitingToJoin,
@@ -41,6 +40,7 @@ import { MEMBERS_CHANGED, PROGRESS_REPORTED, STANDING_CHANGED } from '../shared/
 import { type AppendError, requestLimitBytes } from '../shared/core-port-frames.ts'
 import { DispatchBackpressure } from '../shared/dispatch-backpressure.ts'
 import { ownAddress } from '../shared/own-host.ts'
+import { PulseWatch } from '../shared/pulses.ts'
 import { deliverySources } from '../shared/reader-port.ts'
 import { vipPortOf } from '../shared/vip-port.ts'
 import {
@@ -76,13 +76,12 @@ import { SendResponses } from './send-responses.ts'
 import { SendTimes } from './send-times.ts'
 import { ThrottledSends } from './throttled-sends.ts'
 import { TopicTable } from './topic-table.ts'
+import { TransferRequests } from './transfer-requests.ts'
 import { WorkerConnections } from './worker-connections.ts'
 import { WorkerSends } from './worker-sends.ts'
 
 /** What a simulation replaces. Empty in production. */
-export interface CoreEnvironment extends LedgerSurroundings {
-  readonly clock?: Clock
-}
+export type CoreEnvironment = LedgerSurroundings
 
 interface Clients {
   readonly clients: CoreClients
@@ -138,6 +137,9 @@ export class CoreThread {
   readonly #readiness = new FollowerReadiness()
   readonly #isFull = { own: false, witness: false }
   #ticks = 0
+  readonly #transfers: TransferRequests
+  /** What the broker thread was last told about the replicas' health. */
+  #reportedHealth = ''
   #standing = { groupId: '', blocked: '', isRecovering: false }
   /** Serves the legacy log to replicas at their first start. Created on the first request. */
   #legacyLogs: Promise<LegacyLogExchange> | undefined
@@ -160,6 +162,12 @@ export class CoreThread {
     this.#note = note
     this.#clock = environment.clock ?? systemClock
     this.#ledger = this.#makeLog(data, environment)
+    this.#transfers = new TransferRequests({
+      selfId: settings.dLegerSelfId,
+      log: this.#ledger,
+      group: this.#group,
+      onFailed: (reason) => this.#agent.onTransferEnded(false, reason),
+    })
     const ext = sendExtConstants(settings.regionId, settings.traceOn)
     const touch = (): void => this.#agent.touch()
     this.#throttled = new ThrottledSends({ clock: this.#clock, ext, touch })
@@ -198,6 +206,11 @@ export class CoreThread {
     this.#group?.preferLeader(id)
   }
 
+  /** Whether the registration fails at every name server. */
+  setUnregistered(isUnregistered: boolean): void {
+    if (this.#group !== undefined) this.#group.health.isUnregistered = isUnregistered
+  }
+
   onClientCommand(command: ClientPortCommand): void {
     this.#clientPort?.onCommand(command)
   }
@@ -213,17 +226,6 @@ export class CoreThread {
     if (to === '' || to === from) return
     this.#group?.sendForeign(to, { type: FOLLOWER_STOPS, from, to, term: 0 }, [])
     this.#agent.touch()
-  }
-
-  #transferTo(brokerId: number): void {
-    const members = this.#group?.groupView.members ?? []
-    const target = members.find(({ id }) => followerBrokerId(id) === brokerId)
-    if (target !== undefined || brokerId < 0) this.#ledger.transfer(target?.id)
-    else
-      this.#agent.onTransferEnded(
-        false,
-        `no replica of the broker group has the broker id ${brokerId}`,
-      )
   }
 
   #askMembers(question: number, change: MembershipChange | undefined): void {
@@ -273,7 +275,7 @@ export class CoreThread {
         const grownBytes = (this.#group?.replica.endPosition ?? 0) - recovered.tail.endPosition
         if (grownBytes < WARM_BYTES) releaseStartMemory()
       }
-      const ofRaft = { ...hooks, onFirstRest }
+      const ofRaft = { ...hooks, onFirstRest, watched: new PulseWatch(shared.pulses) }
       this.#group = new LedgerCore(ledger, shared, recovered, this.#turn, ofRaft, environment)
       return this.#group
     }
@@ -325,6 +327,11 @@ export class CoreThread {
       onWitnessFull: (full) => this.#rejectForSpace({ witness: full }),
       needsHistory: () => Atomics.load(this.#historyEnabledWord, 0) !== 0,
       onTick: () => this.#onTick(),
+      onHealth: () => {
+        if (this.#group !== undefined)
+          this.#note({ kind: 'health', health: this.#group.health.view })
+        this.#showMembers()
+      },
       onFound: ({ repaired }) => this.#counters.countCorruption(true, repaired),
       onRepaired: () => this.#counters.countCorruption(false, true),
       onResetBegins: () => Atomics.store(this.#logStartWord, 0, BigInt(LOG_RESETTING)),
@@ -336,7 +343,7 @@ export class CoreThread {
       },
       onHandedOver: () => this.#agent.onTransferEnded(true, 'leadership transferred'),
       onTransferred: (done, reason) => {
-        if (!done) this.#agent.onTransferEnded(false, reason)
+        this.#transfers.onEnded(done, reason)
         this.#note({ kind: 'transferred', done, reason })
       },
       log: (level, line, event) => this.#log(level, line, event),
@@ -353,6 +360,7 @@ export class CoreThread {
       this.#note({ kind: 'followerStops', id: from })
       return
     }
+    if (this.#transfers.onMessage(from, message)) return
     // The bytes are only valid during this call.
     const kept = Buffer.from(bytes)
     this.#legacyLogs ??= this.#serveLegacyLogs()
@@ -420,9 +428,13 @@ export class CoreThread {
     const { members, leads } = view ?? { members: [], leads: false }
     this.#note({ kind: 'members', members, leads })
     // A witness has no client port, so tools learn about it from the leader.
-    if (view?.leads && members.some(({ witness }) => witness)) {
-      this.#agent.onMembers(PROGRESS_REPORTED, '', view)
-    }
+    const hasWitness = leads && members.some(({ witness }) => witness)
+    const health = members
+      .map((one) => [one.id, one.connected, one.degraded, one.replicating])
+      .join()
+    if (view === undefined || (health === this.#reportedHealth && !hasWitness)) return
+    this.#reportedHealth = health
+    this.#agent.onMembers(PROGRESS_REPORTED, '', view)
   }
 
   /** The process exits on this note, so it is delayed until this turn's peer messages are sent. */
@@ -481,7 +493,7 @@ export class CoreThread {
       hold: new SendHold(this.#clock),
       backpressure: new DispatchBackpressure(arena, this.#clock),
       onRejected,
-      transfer: (brokerId) => this.#transferTo(brokerId),
+      transfer: (brokerId) => this.#transfers.request(brokerId),
       askMembers: (question, change) => this.#askMembers(question, change),
       trim: (position) => this.#trim(position),
       endLedgerTurn: () => {

@@ -84,6 +84,7 @@ export class WitnessThread {
         })
       },
       onTick: () => this.#report(clock.monotonicMs()),
+      onHealth: () => this.#note({ kind: 'health', health: this.core.health.view }),
       onFirstRest: releaseStartMemory,
       onMembers: () => this.#showMembers(),
       onDiskFull: (full) => this.#note({ kind: 'diskFull', full }),

@@ -245,6 +245,21 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
     'On the leader: replication lag, the bytes of the log that are not yet on the disk of the other replica.',
     'peer',
   ),
+  ringledger_peer_replicating: gauge(
+    'On the leader: 1 if the other replica responds, and has stored what was committed a few seconds ago.',
+    'peer',
+  ),
+  ringledger_peer_round_trip_seconds: gauge(
+    'On the leader: round trip of the last heartbeat to the other replica, including its wait behind entries.',
+    'peer',
+  ),
+  ringledger_degraded: gauge(
+    '1 for the cause for which this replica should not be the leader: `disk_full`, `slow_disk`, `stuck_thread`, `slow_dispatch` or `no_name_server`.',
+    'cause',
+  ),
+  ringledger_pending_write_seconds: gauge(
+    'Age of the oldest write to the log that is not synced yet, in steps of 0.1 s. It also shows a write that never ends.',
+  ),
   ringledger_log_end_bytes: gauge('End position of the log on this replica.'),
   ringledger_commit_behind_bytes: gauge('Bytes at the end of the log that are not yet committed.'),
   ringledger_log_memory_bytes: gauge('Bytes of the log that are cached in the arena.'),

@@ -4,12 +4,14 @@
 import { flushCompileCache } from 'node:module'
 import { parentPort, workerData } from 'node:worker_threads'
 import { assert } from '@ringledger/base'
+import { startPulse } from '../shared/pulses.ts'
 import type { NetworkCommand, NetworkNote, NetworkWorkerData } from '../shared/wiring.ts'
 import { NetworkThread } from './network-thread.ts'
 
 assert(parentPort !== null, 'a network worker is started as a worker')
 const port = parentPort
-const network = new NetworkThread(workerData as NetworkWorkerData, (note: NetworkNote) => {
+const data = workerData as NetworkWorkerData
+const network = new NetworkThread(data, (note: NetworkNote) => {
   port.postMessage(note)
 })
 port.on('message', (command: NetworkCommand) => {
@@ -21,5 +23,6 @@ port.on('message', (command: NetworkCommand) => {
   } else network.onClientCommand(command)
 })
 await network.start()
+startPulse(data.shared.pulses, 'network', data.number)
 // Now, because a process that is killed saves nothing, and the next start is faster with it.
 flushCompileCache()

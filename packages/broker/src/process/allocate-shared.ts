@@ -11,6 +11,7 @@ import {
   RESPONSE_RING_BYTES,
   requestRingBytes,
 } from '../shared/core-port-frames.ts'
+import { allocatePulses } from '../shared/pulses.ts'
 import { CLIENT_RING_BYTES, READ_RING_BYTES } from '../shared/read-frames.ts'
 import { allocateReader } from '../shared/reader-port.ts'
 import { type BrokerShared, CORE_STATE_BYTES, type NetworkWorkerShared } from '../shared/wiring.ts'
@@ -32,6 +33,7 @@ export function allocateShared(settings: NodeSettings): BrokerShared {
     coreCounters: allocateCoreCounters(),
     rejections: allocateRejections(),
     sendTimes: Histogram.allocate(SEND_TIME_BOUNDS_MS),
+    pulses: allocatePulses(workers),
     plainIo: PlainIoWords.allocate(),
   }
 }

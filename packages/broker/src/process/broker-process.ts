@@ -18,7 +18,8 @@ import {
   workerUrl,
   writeNote,
 } from '@ringledger/base'
-import type { ReplicaView } from '@ringledger/engine/internal'
+import { isSlow } from '@ringledger/base/internal'
+import type { HealthView, ReplicaView } from '@ringledger/engine/internal'
 import type { Standby } from '@ringledger/migration/start'
 import { Doorbell } from 'sharedarraybuffer-ringbuffer'
 import { mainUtilization } from '../metrics/thread-times.ts'
@@ -47,6 +48,7 @@ import { BrokerRegistration } from './broker-registration.ts'
 import { BrokerThreads } from './broker-threads.ts'
 import { ClientRouting } from './client-routing.ts'
 import { ClusterView } from './cluster-view.ts'
+import { CoreWatch } from './core-watch.ts'
 import { runMigration, startIoThread } from './io-thread.ts'
 import { NetworkWorkers } from './network-workers.ts'
 import { addNodeSamples } from './node-samples.ts'
@@ -103,6 +105,8 @@ export class BrokerProcess implements RunningBroker {
   #closing = false
   #failure = ''
   #diskFull = false
+  #health: HealthView | undefined
+  readonly #coreWatch: CoreWatch
   #members: readonly ReplicaView[] = []
   /** Whether the replica is in the membership configuration, as last reported to this thread. */
   #isMember: boolean
@@ -136,6 +140,7 @@ export class BrokerProcess implements RunningBroker {
       if (isLogged(level, currentLevel(this.#settings))) log(level, line, event)
     }
     this.#program = program
+    this.#coreWatch = new CoreWatch(settings, this.#log)
     this.#networkWorkers = new NetworkWorkers(this.#threads, this.#log)
     this.#metrics = this.#makeMetrics()
     this.whenServing = new Promise((resolve) => {
@@ -155,19 +160,29 @@ export class BrokerProcess implements RunningBroker {
     this.#registration = new BrokerRegistration({
       settings: this.#settings,
       log: this.#log,
-      state: () => this.#state(),
+      // Name servers reject a stale term anyway.
+      state: () => this.#reportedState(),
       mayRegister: () => !this.#closing && this.#isMember && !this.#standby?.isWaiting,
       tellBroker: (command) => this.#tellBroker(command),
       onOtherLeader: (address) => this.#onOtherLeader(address),
+      onUnregistered: () => this.#reportRegistration(),
     })
     this.#portClaim = this.#makePortClaim()
-    this.#clientRouting = new ClientRouting({
-      electionTimeoutMs: settings.electionTimeoutMs,
+    this.#clientRouting = this.#makeClientRouting()
+  }
+
+  #makeClientRouting(): ClientRouting {
+    return new ClientRouting({
+      electionTimeoutMs: this.#settings.electionTimeoutMs,
       publish: (routing, isLeaderless) => {
         this.#postToClientPorts({ kind: 'routing', routing, isLeaderless })
         this.#standby?.onRouting(routing)
       },
       onLeaderless: (isLeaderless) => this.#onLeaderless(isLeaderless),
+      resetClients: () => {
+        this.#log('info', 'this replica is too slow to serve: resetting all client connections')
+        this.#postToClientPorts({ kind: 'resetClients' })
+      },
     })
   }
 
@@ -194,7 +209,20 @@ export class BrokerProcess implements RunningBroker {
     const { role, leaderId, serving } = this.#state()
     const leads = role === 'leader'
     this.#portClaim?.update(leads)
-    this.#clientRouting.update({ leaderId, leads, serving, isMember: this.#isMember })
+    const leader = this.#members.find(({ id }) => id === leaderId)
+    const hasBetterLeader = !leads && leaderId !== '' && !isSlow(leader?.degraded)
+    this.#clientRouting.update({
+      leaderId,
+      leads,
+      serving,
+      isMember: this.#isMember,
+      isSlow: hasBetterLeader && isSlow(this.#health?.cause),
+    })
+  }
+
+  #reportRegistration(): void {
+    const { isUnregistered } = this.#registration.registrar
+    this.#post(this.#core, { kind: 'unregistered', isUnregistered })
   }
 
   #postToClientPorts(command: ClientPortCommand): void {
@@ -204,7 +232,8 @@ export class BrokerProcess implements RunningBroker {
 
   #onLeaderless(isLeaderless: boolean): void {
     this.#hasResetClients = false
-    if (isLeaderless) this.#log('info', 'no leader is known: redirecting clients to other replicas')
+    if (isLeaderless && this.#leaderId === '')
+      this.#log('info', 'no leader is known: redirecting clients to other replicas')
     this.#tellBroker({ kind: 'leaderless', isLeaderless })
     if (!this.#closing) this.#registration.registrar.setLeaderless(isLeaderless)
   }
@@ -214,7 +243,8 @@ export class BrokerProcess implements RunningBroker {
    * replica is elected, it needs the subscriptions, which some clients repeat only every 30 s.
    */
   #onOtherLeader(address: string): void {
-    if (!this.#clientRouting.isLeaderless || this.#hasResetClients) return
+    if (!this.#clientRouting.isLeaderless || this.#state().leaderId !== '' || this.#hasResetClients)
+      return
     this.#hasResetClients = true
     logEvent(
       this.#log,
@@ -255,6 +285,7 @@ export class BrokerProcess implements RunningBroker {
   }
 
   #stopRouting(): void {
+    this.#coreWatch.stop()
     this.#hasClientPorts = false
     this.#clientRouting.close()
     this.#portClaim?.update(false)
@@ -338,9 +369,15 @@ export class BrokerProcess implements RunningBroker {
     if (shared.networkWorkers.length > 0) {
       this.#ports.listen = await this.#networkWorkers.start(settings, shared)
     }
+    this.#startRouting(shared)
+  }
+
+  #startRouting({ pulses }: BrokerShared): void {
     this.#hasClientPorts = true
     this.#routeClients()
+    this.#reportRegistration()
     flushCompileCache()
+    this.#coreWatch.start(pulses, () => this.#routeClients())
   }
 
   #onThreadFailed(reason: string, code: 'CLOSED' | 'DISK_FAILED'): void {
@@ -401,6 +438,9 @@ export class BrokerProcess implements RunningBroker {
         break
       case 'diskFull':
         this.#diskFull = note.full
+        break
+      case 'health':
+        this.#health = note.health
         break
       case 'damaged':
         this.#corruptEntries = note.entries
@@ -470,12 +510,12 @@ export class BrokerProcess implements RunningBroker {
     }
   }
 
-  async #startReader({ reader }: BrokerShared): Promise<Worker | undefined> {
+  async #startReader({ reader, pulses }: BrokerShared): Promise<Worker | undefined> {
     try {
       return await this.#threads.start({
         name: 'reader',
         entry: workerUrl('../reader/reader.worker.ts', import.meta.url),
-        data: reader,
+        data: { reader, pulses },
         until: 'ready',
         onNote: () => {},
       })
@@ -496,9 +536,11 @@ export class BrokerProcess implements RunningBroker {
     this.#members = members
     this.#registration.registrar.takeSends(!isAlone(settings) && settings.followersTakeSends)
     const isMember = members.some(({ id }) => id === selfId)
-    if (isMember === this.#isMember) return
+    const wasMember = this.#isMember
     this.#isMember = isMember
     this.#routeClients()
+    this.#registration.onMembers(members)
+    if (isMember === wasMember) return
     if (isMember) {
       this.#log('info', `${selfId} joined the broker group ${group}`)
       this.#registration.update()
@@ -542,6 +584,10 @@ export class BrokerProcess implements RunningBroker {
   }
 
   #state(): NodeState {
+    return this.#coreWatch.correct(this.#reportedState())
+  }
+
+  #reportedState(): NodeState {
     return {
       role: this.#role,
       term: this.#term,
@@ -551,6 +597,7 @@ export class BrokerProcess implements RunningBroker {
       peerPort: this.#ports.peer,
       work: this.#work,
       diskFull: this.#diskFull,
+      health: this.#health,
       damagedEntries: this.#corruptEntries,
       members: this.#members,
       failure: this.#failure,

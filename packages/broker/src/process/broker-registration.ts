@@ -5,6 +5,7 @@
 
 import type { LogSink } from '@ringledger/base'
 import { formatHostPort } from '@ringledger/base/internal'
+import type { ReplicaView } from '@ringledger/engine/internal'
 import type { Registration } from '@ringledger/store/state'
 import { followerBrokerId, isAlone, isPlain, type NodeSettings } from '../settings/node-settings.ts'
 import type { BrokerCommand, BrokerNote } from '../shared/wiring.ts'
@@ -26,6 +27,8 @@ export interface RegistrationDependencies {
   mayRegister(): boolean
   tellBroker(command: BrokerCommand): void
   onOtherLeader(address: string): void
+  /** Whether the registration fails at every name server. */
+  onUnregistered(isUnregistered: boolean): void
 }
 
 export class BrokerRegistration {
@@ -35,6 +38,7 @@ export class BrokerRegistration {
   readonly #followerId: number
   readonly #storeHost: StoreHostChoice
   #registeredAsLeader = false
+  #isLeaderUnregistered = false
   /** Set on a deposed leader: registers it as a follower when it fires. */
   #succession: NodeJS.Timeout | undefined
   #topicsVersion: { counter: number; timestampMs: number } | undefined
@@ -57,6 +61,7 @@ export class BrokerRegistration {
       followerId: this.#followerId,
       onOtherLeader,
       onRegistered: (isRouted) => void this.#storeHost.onRegistered(isRouted),
+      onReachability: () => dependencies.onUnregistered(this.registrar.isUnregistered),
       zoneName: settings.zoneName,
       takesSends: !isAlone(settings) && settings.followersTakeSends,
       credentials: settings.access?.innerCredentials,
@@ -107,6 +112,14 @@ export class BrokerRegistration {
     const follows = role === 'follower' && leaderId !== ''
     // The broker thread may report that it serves before the core thread reports the leader role.
     if (follows || role === 'leader' || this.#registeredAsLeader) this.update()
+  }
+
+  /** Before it takes over from a leader without name servers, a follower tries them itself. */
+  onMembers(members: readonly ReplicaView[]): void {
+    const { leaderId } = this.#dependencies.state()
+    const isUnregistered = members.find(({ id }) => id === leaderId)?.degraded === 'no_name_server'
+    if (isUnregistered && !this.#isLeaderUnregistered) this.registrar.repeat()
+    this.#isLeaderUnregistered = isUnregistered
   }
 
   onTopics(note: Extract<BrokerNote, { kind: 'topics' }>): void {

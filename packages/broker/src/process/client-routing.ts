@@ -1,7 +1,8 @@
 /**
  * Decides on the main thread where this replica's clients belong: here, at the leader, or, once the
- * replica has been without a leader for longer than an election takes, anywhere else. Invariant:
- * every change is published, and a replica that knows a leader is never leaderless.
+ * replica has been without a leader for longer than an election takes, anywhere else. A follower
+ * that is too slow to serve counts as leaderless too, but still forwards the group address.
+ * Invariant: every change is published.
  */
 import { parseHostPort } from '@ringledger/base/internal'
 import type { GroupRouting } from '@ringledger/network'
@@ -15,12 +16,16 @@ export interface Leadership {
   readonly leads: boolean
   readonly serving: boolean
   readonly isMember: boolean
+  /** This follower is slow or stuck, and its leader is not. */
+  readonly isSlow?: boolean
 }
 
 export interface ClientRoutingDependencies {
   readonly electionTimeoutMs: number
   publish(routing: GroupRouting, isLeaderless: boolean): void
   onLeaderless(isLeaderless: boolean): void
+  /** The requests on this replica's connections may never get a response. */
+  resetClients?(): void
 }
 
 export class ClientRouting {
@@ -47,11 +52,14 @@ export class ClientRouting {
   }
 
   update(leadership: Leadership): void {
+    const isSlow = leadership.isSlow === true
+    // Before any drain: Java waits 30 s for long polls on a connection that it has replaced.
+    if (isSlow && !this.#leadership?.isSlow) this.#dependencies.resetClients?.()
     this.#leadership = leadership
     // A removed replica forwards its clients' requests until their routes have expired.
     if (leadership.leaderId !== '' || !leadership.isMember) {
       this.close()
-      this.#setLeaderless(false)
+      this.#setLeaderless(isSlow)
     } else {
       const limitMs = Math.max(LEADERLESS_MS, 2 * this.#dependencies.electionTimeoutMs)
       this.#timer ??= setTimeout(() => this.#setLeaderless(true), limitMs).unref()

@@ -1,6 +1,7 @@
 /** The metrics that the main thread can read without a request to another thread. */
 
 import { release } from '@ringledger/base'
+import { DEGRADATIONS } from '@ringledger/base/internal'
 import { copiesOf } from '@ringledger/engine/membership-steps'
 import type { LedgerShared } from '@ringledger/engine/memory'
 import type { IoPort } from '@ringledger/io'
@@ -68,7 +69,7 @@ function addProcess(samples: MetricSamples, place: number): void {
 
 function addGroup(samples: MetricSamples, metrics: NodeMetrics<unknown>): void {
   const { settings, status, elections } = metrics
-  const { role, term, leaderId } = status
+  const { role, term, leaderId, health } = status
   const shown = role === 'preCandidate' ? 'candidate' : role
   for (const name of ROLES) samples.add('ringledger_role', Number(name === shown), name)
   samples.add('ringledger_has_leader', Number(leaderId !== ''))
@@ -77,12 +78,19 @@ function addGroup(samples: MetricSamples, metrics: NodeMetrics<unknown>): void {
     samples.add('ringledger_elections_total', count, reason)
   }
   samples.add('ringledger_leader_changes_total', elections.leaderChanges)
+  for (const cause of DEGRADATIONS) {
+    samples.add('ringledger_degraded', Number(cause === health?.cause), cause)
+  }
+  samples.add('ringledger_pending_write_seconds', (health?.pendingWriteMs ?? 0) / 1000)
   if (role !== 'leader') return
-  for (const { id, connected, behindBytes, votes } of status.members) {
+  for (const { id, connected, behindBytes, votes, replicating, roundTripMs } of status.members) {
     if (id === settings.dLegerSelfId) continue
     samples.add('ringledger_peer_connected', Number(connected), id)
     samples.add('ringledger_peer_behind_bytes', behindBytes, id)
     samples.add('ringledger_peer_votes', Number(votes), id)
+    samples.add('ringledger_peer_replicating', Number(replicating ?? connected), id)
+    if (roundTripMs === undefined) continue
+    samples.add('ringledger_peer_round_trip_seconds', roundTripMs / 1000, id)
   }
   const witnesses = status.members.filter(({ witness }) => witness)
   if (witnesses.length > 0) samples.add('ringledger_data_copies', copiesOf(status.members))

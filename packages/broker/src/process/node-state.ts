@@ -1,5 +1,5 @@
 /** The main thread's view of its replica. */
-import type { ReplicaView } from '@ringledger/engine/internal'
+import type { HealthView, ReplicaView } from '@ringledger/engine/internal'
 
 export interface NodeState {
   role: string
@@ -13,6 +13,8 @@ export interface NodeState {
   work: string
   /** The log's disk is full: this replica rejects new writes. */
   diskFull: boolean
+  /** Absent until it first changes, and in plain mode. */
+  health?: HealthView | undefined
   /** Corrupt log entries that are not yet repaired. They are not served. */
   damagedEntries: number
   /** The replicas of the broker group. Only a leader reports their progress. */

@@ -2,6 +2,7 @@
  * The results of the HTTP probes. Invariant: a replica is ready only if it counts towards a
  * majority, because orchestrators stop the next replica on that signal.
  */
+import { isSlow } from '@ringledger/base/internal'
 import type { Probes } from '../metrics/metrics-server.ts'
 import type { NodeState } from './node-state.ts'
 
@@ -14,23 +15,38 @@ export interface ProbedState {
 }
 
 type State = ProbedState &
-  Pick<NodeState, 'serving' | 'role' | 'leaderId' | 'work' | 'failure' | 'diskFull'>
+  Pick<NodeState, 'serving' | 'role' | 'leaderId' | 'work' | 'failure' | 'diskFull' | 'health'>
 
 /**
  * A load balancer without any backend closes new connections, so a former leader stays in rotation
  * until its successor has passed a check.
  */
 const SUCCESSOR_CHECKED_MS = 800
+/** A restart may free a stuck thread, but not a disk, and failover has happened long before. */
+const UNHEALTHY_STALL_MS = 300_000
 const STOPPING = 'this replica is stopping'
 
 export function probes(state: () => State): Probes {
   return {
-    unhealthy: () => (state().isStopping ? state().failure || STOPPING : ''),
+    unhealthy: () => unhealthyReason(state()),
     unready: () => unreadyReason(state()),
     notLeading: () => notLeadingReason(state()),
-    unwritable: () => (state().diskFull ? 'the disk is full' : notLeadingReason(state())),
+    unwritable: () =>
+      state().diskFull ? 'the disk is full' : notLeadingReason(state()) || slowReason(state()),
     balancing: () => balancingOf(state()),
   }
+}
+
+function slowReason({ health }: State): string {
+  return health !== undefined && isSlow(health.cause) ? health.description : ''
+}
+
+function unhealthyReason(state: State): string {
+  const { isStopping, failure, health, work } = state
+  if (isStopping) return failure || STOPPING
+  // A restart would only begin a long rebuild again.
+  const isStuck = work === '' && (health?.stuckMs ?? 0) >= UNHEALTHY_STALL_MS
+  return isStuck ? slowReason(state) : ''
 }
 
 function follows({ role, leaderId, failure }: State): boolean {
@@ -38,11 +54,13 @@ function follows({ role, leaderId, failure }: State): boolean {
 }
 
 function unreadyReason(state: State): string {
-  const { serving, work, failure, isStopping, followerProblem } = state
+  const { serving, work, failure, isStopping } = state
+  const followerProblem = slowReason(state) || state.followerProblem
   if (failure !== '' || isStopping) return failure || STOPPING
   if (serving || (follows(state) && followerProblem === '')) return ''
   if (work !== '') return `starting: ${work}`
-  return follows(state) ? followerProblem : 'this replica knows no leader that accepts writes'
+  if (follows(state)) return followerProblem
+  return slowReason(state) || 'this replica knows no leader that accepts writes'
 }
 
 function notLeadingReason(state: State): string {
@@ -52,5 +70,7 @@ function notLeadingReason(state: State): string {
 
 function balancingOf(state: State): ReturnType<Probes['balancing']> {
   if (!follows(state)) return notLeadingReason(state) === '' ? 'up' : 'down'
+  // Only the load balancer can close that thread's connections.
+  if (state.health?.thread === 'network') return 'down'
   return state.sinceLeadingMs < SUCCESSOR_CHECKED_MS ? 'up' : 'drain'
 }

@@ -32,6 +32,8 @@ export interface RegistrarOptions extends RegisteredAddresses {
   onOtherLeader?(address: string): void
   /** A name server has accepted a registration. */
   onRegistered?(isGroupAddressRouted: boolean): void
+  /** A name server has begun or ceased to accept registrations: see `isUnregistered`. */
+  onReachability?(): void
   zoneName?: string | undefined
   /** The replica forwards sends while it is a follower. */
   takesSends?: boolean
@@ -90,6 +92,10 @@ class NameServerLink {
     this.#address = address
     this.#options = options
     this.#bodies = bodies
+  }
+
+  get isFailing(): boolean {
+    return this.#reachable === false
   }
 
   register(registration: Registration): void {
@@ -289,6 +295,7 @@ class NameServerLink {
   #report(reachable: boolean, problem: string): void {
     if (this.#reachable === reachable) return
     this.#reachable = reachable
+    this.#options.onReachability?.()
     const { log } = this.#options
     if (reachable) log('info', `registered with name server ${this.#address}`)
     else
@@ -315,9 +322,17 @@ export class Registrar {
       options.brokerName,
     )
     this.#links = options.nameServers.map((address) => new NameServerLink(address, options, bodies))
-    this.#timer = setInterval(() => {
-      if (this.#last !== undefined) this.register(this.#last)
-    }, options.periodMs)
+    this.#timer = setInterval(() => this.repeat(), options.periodMs)
+  }
+
+  /** Whether the last attempt has failed at every name server. */
+  get isUnregistered(): boolean {
+    return this.#links.length > 0 && this.#links.every((link) => link.isFailing)
+  }
+
+  /** Repeats the last registration, if there is one. */
+  repeat(): void {
+    if (this.#last !== undefined) this.register(this.#last)
   }
 
   /** Registers at every name server, without waiting for any. */
@@ -336,18 +351,18 @@ export class Registrar {
   takeSends(takesSends: boolean): void {
     if (this.#options.takesSends === takesSends) return
     this.#options.takesSends = takesSends
-    if (this.#last !== undefined) this.register(this.#last)
+    this.repeat()
   }
 
   /** Empty: routes are to name the leader's own address. */
   useGroupAddress(groupAddress: string): void {
     this.#options.groupAddress = groupAddress
-    if (this.#last !== undefined) this.register(this.#last)
+    this.repeat()
   }
 
   setLeaderless(isLeaderless: boolean): void {
     this.#options.isLeaderless = isLeaderless
-    if (this.#last !== undefined) this.register(this.#last)
+    this.repeat()
   }
 
   /** The replica was removed from its broker group. It may register again. */
@@ -359,7 +374,7 @@ export class Registrar {
   /** Changes the advertised addresses. */
   moveTo(addresses: RegisteredAddresses): void {
     Object.assign(this.#options, addresses)
-    if (this.#last !== undefined) this.register(this.#last)
+    this.repeat()
   }
 
   /**

@@ -20,10 +20,12 @@ import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
 import { withListenAddresses } from '../settings/listen-addresses.ts'
 import { currentLevel } from '../settings/log-level.ts'
 import { type NodeSettings, waitingToJoin } from '../settings/node-settings.ts'
+import { allocatePulses } from '../shared/pulses.ts'
 import type { TellProgress } from '../shared/start-progress.ts'
 import type { CoreNote, WitnessWorkerData } from '../shared/wiring.ts'
 import { BrokerMetrics } from './broker-metrics.ts'
 import { BrokerThreads } from './broker-threads.ts'
+import { CoreWatch } from './core-watch.ts'
 import { addWitnessSamples } from './node-samples.ts'
 import type { BrokerStatus, NodeState, RunningBroker } from './node-state.ts'
 import { waitForStore } from './wait-for-store.ts'
@@ -37,6 +39,7 @@ export class WitnessProcess implements RunningBroker {
   readonly #debugLog: DebugSink | undefined
   readonly #place: number
   readonly #threads: BrokerThreads
+  readonly #coreWatch: CoreWatch
   readonly #metrics: BrokerMetrics | undefined
   readonly #serving = Promise.withResolvers<void>()
   readonly #failed = Promise.withResolvers<never>()
@@ -74,6 +77,7 @@ export class WitnessProcess implements RunningBroker {
     }
     this.#debugLog = debugLog
     this.#place = place
+    this.#coreWatch = new CoreWatch(settings, this.#log)
     this.#threads = new BrokerThreads((reason, code) => this.#onThreadFailed(reason, code), place)
     this.whenFailed.catch(() => {})
     const { metrics } = this.#settings
@@ -82,7 +86,7 @@ export class WitnessProcess implements RunningBroker {
       new BrokerMetrics({
         settings: this.#settings,
         metrics,
-        status: () => this.#state,
+        status: () => this.#coreWatch.correct(this.#state),
         probed: () => ({
           followerProblem: this.#followerProblem,
           isStopping: this.#isClosing,
@@ -128,18 +132,20 @@ export class WitnessProcess implements RunningBroker {
         settings,
         shared,
         place: this.#place,
-        status: this.#state,
+        status: this.#coreWatch.correct(this.#state),
         elections,
       })
     })
+    const pulses = allocatePulses(0)
     const core = await this.#threads.start<CoreNote>({
       name: 'core',
       entry: workerUrl('../core/witness.worker.ts', import.meta.url),
-      data: { settings, shared, recovered } satisfies WitnessWorkerData,
+      data: { settings, shared, recovered, pulses } satisfies WitnessWorkerData,
       until: 'joined',
       onNote: (note) => this.#onNote(note),
     })
     this.#workers = { io, core }
+    this.#coreWatch.start(pulses)
     if (this.#state.members.length === 0) this.#log('info', waitingToJoin(settings))
   }
 
@@ -150,6 +156,7 @@ export class WitnessProcess implements RunningBroker {
     else if (note.kind === 'role') this.#onRole(note)
     else if (note.kind === 'readiness') this.#followerProblem = note.problem
     else if (note.kind === 'diskFull') state.diskFull = note.full
+    else if (note.kind === 'health') state.health = note.health
     else if (note.kind === 'damaged') state.damagedEntries = note.entries
     else if (note.kind === 'members') this.#onMembers(note.members)
     else if (note.kind === 'halted') {
@@ -199,6 +206,7 @@ export class WitnessProcess implements RunningBroker {
   async close(): Promise<void> {
     const isRunning = !this.#isClosing && this.#workers !== undefined
     this.#isClosing = true
+    this.#coreWatch.stop()
     this.#threads.expectExits()
     await this.#metrics?.close()
     if (isRunning && this.#workers !== undefined) {

@@ -2,9 +2,12 @@
 import { flushCompileCache } from 'node:module'
 import { parentPort, workerData } from 'node:worker_threads'
 import { NodeDisk } from '@ringledger/io/readers'
-import type { ReaderShared } from '../shared/reader-port.ts'
+import { startPulse } from '../shared/pulses.ts'
+import type { BrokerShared } from '../shared/wiring.ts'
 import { ReaderThread } from './reader-thread.ts'
 
-new ReaderThread(workerData as ReaderShared, new NodeDisk())
+const { reader, pulses } = workerData as Pick<BrokerShared, 'reader' | 'pulses'>
+new ReaderThread(reader, new NodeDisk())
+startPulse(pulses, 'reader')
 parentPort?.postMessage({ kind: 'ready' })
 flushCompileCache()

@@ -22,6 +22,7 @@ import { hasLightQueues, isPlain } from '../settings/node-settings.ts'
 import { START_OVER_BYTES } from '../shared/core-port-frames.ts'
 import { usedRatioOf } from '../shared/disk-state.ts'
 import { delaysSends } from '../shared/dispatch-backpressure.ts'
+import { pulseOf } from '../shared/pulses.ts'
 import { StartProgress } from '../shared/start-progress.ts'
 import {
   ACCESS_CHANGES_WORD_AT,
@@ -74,6 +75,7 @@ export class BrokerThread {
   readonly #environment: BrokerEnvironment
   readonly #arena: LogArena
   readonly #coreBell: Doorbell
+  readonly #pulse: () => void
   /** The same agent. The store reports records while it is opened, before there is one. */
   readonly #listener: BrokerAgent | undefined
   /** Until a live migration is sealed and applied. */
@@ -89,6 +91,7 @@ export class BrokerThread {
     this.#environment = environment
     this.#arena = new LogArena(data.shared.arena)
     this.#coreBell = new Doorbell(data.shared.coreBell)
+    this.#pulse = pulseOf(data.shared.pulses, 'broker')
     this.port = this.#makePort()
     const log = openBrokerLog(data, this.#arena, this.port, environment.disk)
     this.store = this.#openStore(log)
@@ -115,6 +118,7 @@ export class BrokerThread {
 
   /** Does one duty, and sleeps unless the next one is due. True if it is. */
   step(): boolean {
+    this.#pulse()
     const { agent } = this
     try {
       if (this.#standby !== undefined) agent.wakeServices()

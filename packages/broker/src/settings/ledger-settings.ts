@@ -20,7 +20,6 @@ function membersOf({ peers, brokerIP1 }: NodeSettings): NodeSettings['peers'] {
 }
 
 export function ledgerSettingsOf(settings: NodeSettings): LedgerSettings {
-  const preferredLeaderId = settings.preferredLeaderIds[0]
   return {
     group: settings.dLegerGroup,
     selfId: settings.dLegerSelfId,
@@ -30,7 +29,7 @@ export function ledgerSettingsOf(settings: NodeSettings): LedgerSettings {
       settings.foundingWaitMs < 0 ? Number.POSITIVE_INFINITY : settings.foundingWaitMs,
     bindAddress: settings.bindAddress,
     ...(settings.tls?.peers !== undefined && { tls: settings.tls.peers }),
-    ...(preferredLeaderId === undefined ? {} : { preferredLeaderId }),
+    preferredLeaderIds: settings.preferredLeaderIds,
     electionTimeoutMs: settings.electionTimeoutMs,
     heartbeatIntervalMs: settings.heartbeatIntervalMs,
     quietHeartbeatIntervalMs: QUIET_HEARTBEAT_MS,

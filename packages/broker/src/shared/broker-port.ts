@@ -14,7 +14,12 @@ import {
   type SpscRing,
   writeFrame,
 } from 'sharedarraybuffer-ringbuffer'
-import type { CountedGrant, PublishedTopic, RoleName } from './core-port-api.ts'
+import {
+  type CountedGrant,
+  PROGRESS_REPORTED,
+  type PublishedTopic,
+  type RoleName,
+} from './core-port-api.ts'
 import { type AppendError, FromBroker, PULL_SCAN_AT, ToBroker } from './core-port-frames.ts'
 import { type FrameWriter, itemCapacityBytes, PartJoiner, writeItem } from './frame-parts.ts'
 import type { ForwardedKinds } from './leader-requests.ts'
@@ -109,6 +114,8 @@ export class BrokerPort {
   #wantedBytes = Number.POSITIVE_INFINITY
   #deliveredBytes = 0
   #hasNewReturns = false
+  /** The latest report of the replicas' progress, until it is written. */
+  #progress: RaftGroupView | undefined
   /** Deliveries that wait for capacity on their way back. Requests are rejected before that. */
   readonly #returned: Buffer[] = []
 
@@ -216,7 +223,16 @@ export class BrokerPort {
   }
 
   members(question: number, rejection: string, view: RaftGroupView): void {
-    this.#write(ToBroker.MEMBERS, { question, rejection, json: JSON.stringify(view) })
+    // Reports continue while the broker thread is stuck, and must not use up the reserve.
+    if (question === PROGRESS_REPORTED) this.#progress = view
+    else this.#write(ToBroker.MEMBERS, { question, rejection, json: JSON.stringify(view) })
+  }
+
+  #writeProgress(): void {
+    if (this.#out.freeBytes < RESERVED_BYTES + CONNECTIONS_BYTES) return
+    const json = JSON.stringify(this.#progress)
+    this.#progress = undefined
+    this.#write(ToBroker.MEMBERS, { question: PROGRESS_REPORTED, rejection: '', json })
   }
 
   /**
@@ -228,6 +244,7 @@ export class BrokerPort {
     while (this.#returned.length > 0 && this.#return(this.#returned[0] as Buffer)) {
       this.#returned.shift()
     }
+    if (this.#progress !== undefined) this.#writeProgress()
     if (this.#out.publish()) this.#brokerBell.ring()
     else if (committed) this.#brokerBell.ringUnlessNapping()
   }

@@ -3,7 +3,7 @@
  * passed in workerData or by postMessage.
  */
 import type { LogNote } from '@ringledger/base'
-import type { LedgerShared, ReplicaView } from '@ringledger/engine/internal'
+import type { HealthView, LedgerShared, ReplicaView } from '@ringledger/engine/internal'
 import type { Recovered } from '@ringledger/io'
 import type { StandbyCommand, StandbyNote } from '@ringledger/migration/standby-port'
 import type { GroupRouting } from '@ringledger/network'
@@ -55,12 +55,15 @@ export interface BrokerShared extends LedgerShared {
   /** Used only by a plain log. */
   readonly plainIo: PlainIoShared
   readonly reader: ReaderShared
+  /** See pulses.ts. */
+  readonly pulses: SharedArrayBuffer
 }
 
 export interface WitnessWorkerData {
   readonly settings: NodeSettings
   readonly shared: LedgerShared
   readonly recovered: Recovered
+  readonly pulses: SharedArrayBuffer
 }
 
 export interface CoreWorkerData {
@@ -155,6 +158,7 @@ export type CoreNote =
   /** `diskFailed`: because a write or sync failed; the reason names the file and the error. */
   | { kind: 'halted'; reason: string; diskFailed: boolean }
   | { kind: 'diskFull'; full: boolean }
+  | { kind: 'health'; health: HealthView }
   /** The number of corrupt log entries that are not yet repaired. */
   | { kind: 'damaged'; entries: number }
   | { kind: 'transferred'; done: boolean; reason: string }
@@ -165,7 +169,7 @@ export type CoreNote =
 /** Main thread to the threads with clients' sockets. */
 export type ClientPortCommand =
   | { kind: 'routing'; routing: GroupRouting; isLeaderless: boolean }
-  /** This replica is partitioned from a leader that the name servers list. */
+  /** Another replica leads, and this one is partitioned from it or too slow to serve. */
   | { kind: 'resetClients' }
   /** A follower is stopping: the connections that it forwards must move. */
   | { kind: 'drainForwarded'; followerId: string }
@@ -178,6 +182,8 @@ export type CoreCommand =
   /** Asks the leader to drain the connections that this replica forwards. */
   | { kind: 'announceStop' }
   | { kind: 'preferLeader'; id: string }
+  /** Whether the registration fails at every name server. */
+  | { kind: 'unregistered'; isUnregistered: boolean }
   /** Connections are about to close, so no response may be delayed any longer. */
   | { kind: 'drain' }
   | { kind: 'close' }

@@ -58,7 +58,7 @@ export class ClientPort {
   onCommand(command: ClientPortCommand): void {
     if (command.kind === 'resetClients') {
       for (const connection of this.#listener.connections)
-        connection.reset('partitioned from the leader')
+        connection.reset('this replica cannot serve, and another one leads')
       return
     }
     if (command.kind === 'drainForwarded') {

@@ -4,6 +4,7 @@ import { parentPort, workerData } from 'node:worker_threads'
 import { NodeDisk } from '@ringledger/io/readers'
 import { openObjectStore, poolWorkers } from '@ringledger/tier'
 import { objectStoreOf } from '../settings/object-store-keys.ts'
+import { startPulse } from '../shared/pulses.ts'
 import { type TierRequest, type TierWorkerData, transferListOf } from '../shared/wiring.ts'
 import { keysInFile } from './current-keys.ts'
 import { TierThread } from './tier-thread.ts'
@@ -22,4 +23,5 @@ parentPort?.on('message', async (message: TierRequest | { kind: 'close' }) => {
   if (message.kind !== 'close') return thread.onRequest(message)
   parentPort?.postMessage({ kind: 'closed', problem: await thread.finishBackup() })
 })
+startPulse(data.shared.pulses, 'tier')
 parentPort?.postMessage({ kind: 'ready' })

@@ -79,6 +79,7 @@ export class BrokerGroup {
 
   /** Another broker group was added to the process: sets a preferred leader to spread the load. */
   shareProcess(): void {
+    if (this.config.settings.preferredLeaderIds.length > 0) return
     this.config = withPreferredLeader(this.config)
     const [id] = this.config.settings.preferredLeaderIds
     if (id !== undefined) this.#broker?.preferLeader(id)

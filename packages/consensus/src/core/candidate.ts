@@ -3,10 +3,12 @@
  * - Every campaign starts a new term, even after a restart.
  * - A candidate's own vote counts, and its requests for votes are sent, only once the new term and
  *   vote are synced.
+ * - A vote counts however late it comes, as long as the candidate has followed nobody since.
  */
 import { assert } from '@ringledger/base'
 import type { NodeId } from './config.ts'
 import { becomeFounder, foundingField, isFounding, votesNeeded, waitsToFound } from './founding.ts'
+import { degradationOf, healthyRivals, rankOf } from './health.ts'
 import { isRecovering } from './identity.ts'
 import { becomeLeader } from './leader.ts'
 import { NO_TERM, type PreVoteReply, type TimeoutNow, type VoteReply } from './messages.ts'
@@ -15,7 +17,7 @@ import type { RaftState } from './state.ts'
 import { Role } from './status.ts'
 import { hasHeir } from './witness.ts'
 
-/** The election timeouts that a witness or a replica with a full disk skips, so that others win. */
+/** The election timeouts that a witness or a degraded replica skips, so that others win. */
 const YIELDED_TIMEOUTS = 2
 
 /** Polls whether this replica could win an election. Its term does not change. */
@@ -24,12 +26,12 @@ export function startPreVote(state: RaftState, reason: string): void {
     campaign(state, false, reason)
     return
   }
-  state.voteResponses.clear()
+  state.preVoteResponses.clear()
   state.setRole(Role.preCandidate, null, reason)
   state.attempts++
   state.setRetryTimer()
   state.priority = state.config.isWitness ? 0 : state.config.random()
-  recordResponse(state, state.config.selfId, true)
+  state.preVoteResponses.set(state.config.selfId, VoteResponse.granted)
   for (const progress of state.voters) {
     state.send({
       type: 'preVote',
@@ -49,7 +51,6 @@ export function startPreVote(state: RaftState, reason: string): void {
 /** Starts a new term and requests votes. */
 export function campaign(state: RaftState, transfer: boolean, reason: string): void {
   assert(state.role !== Role.leader, 'a leader does not campaign')
-  state.voteResponses.clear()
   const founding = foundingField(state)
   if (isFounding(state)) becomeFounder(state, state.log.lastTerm !== NO_TERM, founding.founds)
   state.enterTerm(state.term + 1, state.config.selfId)
@@ -84,27 +85,36 @@ export function onElectionTimeout(state: RaftState): void {
     state.setRetryTimer()
     return
   }
-  // Before its own vote is synced, a candidate would only start terms faster than its disk can save
-  // them.
-  if (state.role === Role.candidate && state.savedId < state.campaignPersistId) {
-    state.setRetryTimer()
-    return
-  }
-  if (leavesElectionToOthers(state)) {
-    if (state.config.isWitness && state.leaderId !== null) {
-      state.setRole(Role.follower, null, timeoutReason(state))
-    }
-    state.setElectionTimer()
-    return
-  }
-  startPreVote(state, timeoutReason(state))
+  // Before its vote is synced, a replica would only start terms faster than its disk can save them.
+  if (state.isSaving) state.setRetryTimer()
+  else if (leavesElectionToOthers(state)) state.setElectionTimer()
+  else if (state.yieldedTimeouts === 0 && hasPreferredRival(state)) {
+    const { electionTicksMin, electionTicksMax, retryTicksMin } = state.config
+    state.yieldedTimeouts = 1
+    state.timeoutTicks = state.elapsedTicks + electionTicksMax - electionTicksMin + retryTicksMin
+  } else startPreVote(state, timeoutReason(state))
+  if (state.leaderId !== null) state.setRole(Role.follower, null, timeoutReason(state))
 }
 
 function leavesElectionToOthers(state: RaftState): boolean {
-  const { isWitness } = state.config
+  const { isWitness, selfId } = state.config
   if (isWitness && (isFounding(state) || !hasHeir(state))) return true
-  if (!(state.diskFull || isWitness) || state.voters.length === 0) return false
+  const isWorse = degradationOf(state, selfId) !== undefined && healthyRivals(state).length > 0
+  if (!(isWorse || isWitness)) return false
   return ++state.yieldedTimeouts <= YIELDED_TIMEOUTS
+}
+
+function hasPreferredRival(state: RaftState): boolean {
+  if (state.role !== Role.follower || isFounding(state)) return false
+  const rank = rankOf(state, state.config.selfId)
+  return healthyRivals(state).some(({ id }) => rankOf(state, id) < rank)
+}
+
+/** Whether this healthy replica has postponed its campaign until a preferred one has timed out. */
+export function awaitsPreferred(state: RaftState): boolean {
+  const { selfId, isWitness } = state.config
+  if (isWitness || state.yieldedTimeouts === 0 || state.attempts > 0) return false
+  return degradationOf(state, selfId) === undefined
 }
 
 /** A witness campaigns at once, because the data replica `id` cannot win without its entries. */
@@ -131,8 +141,8 @@ export function onPreVoteReply(state: RaftState, message: PreVoteReply): void {
   // The voter granted this because it had no leader at the time. The reply may have been delayed in
   // a connection since.
   if (state.now - message.askedTick >= state.config.electionTicksMin) return
-  recordResponse(state, message.from, isGranted(message))
-  const outcome = outcomeOf(state)
+  state.preVoteResponses.set(message.from, responseOf(message))
+  const outcome = outcomeOf(state, state.preVoteResponses)
   if (outcome === Tally.won) campaign(state, false, `${state.reason}; pre-vote won`)
   if (outcome === Tally.lost) {
     state.setRole(Role.follower, null, `pre-vote rejected by ${message.from}: ${message.reason}`)
@@ -145,36 +155,35 @@ export function onVoteReply(state: RaftState, message: VoteReply): void {
     state.setRetryTimer()
     return
   }
-  if (state.role !== Role.candidate || message.term < state.term) return
-  recordResponse(state, message.from, isGranted(message))
+  const isCounting = state.role === Role.candidate || state.voteResponses.size > 0
+  if (!isCounting || message.term < state.term) return
+  state.voteResponses.set(message.from, responseOf(message))
   settle(state, `rejected by ${message.from}: ${message.reason}`)
 }
 
 /** This candidate's term and vote are synced: its own vote counts now. */
 export function onOwnVoteSaved(state: RaftState): void {
   if (state.role !== Role.candidate || state.savedId < state.campaignPersistId) return
-  recordResponse(state, state.config.selfId, true)
+  state.voteResponses.set(state.config.selfId, VoteResponse.granted)
   settle(state, 'refused')
 }
 
-function recordResponse(state: RaftState, from: NodeId, granted: boolean): void {
-  state.voteResponses.set(from, granted ? VoteResponse.granted : VoteResponse.rejected)
+function responseOf({ granted, learns }: PreVoteReply | VoteReply): VoteResponse {
+  return granted && learns !== true ? VoteResponse.granted : VoteResponse.rejected
 }
 
-function isGranted({ granted, learns }: PreVoteReply | VoteReply): boolean {
-  return granted && learns !== true
-}
-
-function outcomeOf(state: RaftState): Tally {
-  return tally(state.voteResponses.values(), state.voteCount, votesNeeded(state))
+function outcomeOf(state: RaftState, responses: ReadonlyMap<NodeId, VoteResponse>): Tally {
+  return tally(responses.values(), state.voteCount, votesNeeded(state))
 }
 
 function settle(state: RaftState, rejection: string): void {
-  const outcome = outcomeOf(state)
-  if (outcome === Tally.won) becomeLeader(state)
+  const outcome = outcomeOf(state, state.voteResponses)
+  if (outcome === Tally.won) {
+    if (state.role === Role.preCandidate) state.reason = 'a late vote completed the majority'
+    becomeLeader(state)
+  }
   if (outcome === Tally.lost) {
     state.attempts++
-    state.voteResponses.clear()
     state.setRole(Role.follower, null, `election of term ${state.term} lost, ${rejection}`)
     state.setRetryTimer()
   }

@@ -60,8 +60,7 @@ export interface RaftConfig {
   readonly retryTicksMin?: number
   /**
    * The longest pause before a failed campaign is repeated. Default 8 (200 ms). After four failures
-   * it doubles each time, up to the election timeout. It must be long enough for the fsync and the
-   * round trip of a vote, or candidates start new terms before the votes of the last one arrive.
+   * it doubles each time, up to the election timeout.
    */
   readonly retryTicksMax?: number
   /**
@@ -71,15 +70,17 @@ export interface RaftConfig {
    */
   readonly maxInflightBytes?: number
   /**
-   * The size of one Append. Default 1 MiB. Too high: heartbeats wait behind a large frame. An entry
+   * The size of one Append. Default 1 MiB. Too high: reads wait behind a large frame. An entry
    * that is larger is sent alone.
    */
   readonly maxBatchBytes?: number
   /**
-   * The replica that should be the leader whenever it is connected and caught up. Default none. If
-   * transfers to it keep failing, each attempt costs a pause of at most `electionTicksMin`, and
-   * attempts back off from every second to every 64 seconds.
+   * The replicas that should be the leader whenever they are healthy and caught up, in order of
+   * preference. Default none. A failed transfer costs a pause of at most `electionTicksMin`, and
+   * repeated transfers back off: see placement.ts.
    */
+  readonly preferredLeaderIds?: readonly NodeId[]
+  /** The same as `preferredLeaderIds` with one replica. */
   readonly preferredLeaderId?: NodeId
   /**
    * The maximum number of reads waiting for a confirmation round. Default 1024; further ones are
@@ -101,9 +102,11 @@ export interface RaftConfig {
 
 /** The configuration with all defaults filled in. */
 export interface CheckedConfig extends Required<Omit<RaftConfig, 'preferredLeaderId'>> {
+  /** @deprecated The first of `preferredLeaderIds`. */
   readonly preferredLeaderId: NodeId | null
   readonly isWitness: boolean
-  /** Ticks between checks whether leadership can be transferred to the preferred leader. */
+  readonly ticksPerSecond: number
+  /** @deprecated Its name is `ticksPerSecond`. */
   readonly preferredCheckTicks: number
 }
 
@@ -120,7 +123,9 @@ function requireWhole(name: string, value: number, low: number): void {
 /** Fills in defaults. Throws LedgerError BAD_CONFIG for values that cannot work together. */
 export function checkConfig(config: RaftConfig): CheckedConfig {
   const tickMs = config.tickMs ?? 25
-  const { heartbeatTicks = 4, witnessIds = [] } = config
+  const { heartbeatTicks = 4, witnessIds = [], preferredLeaderId } = config
+  const { preferredLeaderIds = preferredLeaderId === undefined ? [] : [preferredLeaderId] } = config
+  const ticksPerSecond = Math.max(1, Math.round(1000 / tickMs))
   const checked: CheckedConfig = {
     selfId: config.selfId,
     peerIds: [...config.peerIds],
@@ -138,11 +143,13 @@ export function checkConfig(config: RaftConfig): CheckedConfig {
     retryTicksMax: config.retryTicksMax ?? 8,
     maxInflightBytes: config.maxInflightBytes ?? 8 * 1024 * 1024,
     maxBatchBytes: config.maxBatchBytes ?? 1024 * 1024,
-    preferredLeaderId: config.preferredLeaderId ?? null,
+    preferredLeaderIds,
+    preferredLeaderId: preferredLeaderIds[0] ?? null,
     maxPendingReads: config.maxPendingReads ?? 1024,
     foundingWaitTicks: config.foundingWaitTicks ?? 0,
     foundingListenTicks: config.foundingListenTicks ?? 0,
-    preferredCheckTicks: Math.max(1, Math.round(1000 / tickMs)),
+    ticksPerSecond,
+    preferredCheckTicks: ticksPerSecond,
   }
   requireUsable(checked)
   return checked
@@ -187,9 +194,8 @@ function requireUsable(config: CheckedConfig): void {
   }
   if (config.joins) return
   requireSafeWitnesses(config, members)
-  if (config.preferredLeaderId === null) return
-  if (!members.has(config.preferredLeaderId)) {
-    reject(`preferredLeaderId ${config.preferredLeaderId} is not a replica of the Raft group`)
+  for (const id of config.preferredLeaderIds) {
+    if (!members.has(id)) reject(`preferredLeaderId ${id} is not a replica of the Raft group`)
   }
 }
 

@@ -45,11 +45,10 @@ export interface AppendPlan {
 }
 
 export function becomeLeader(state: RaftState): void {
-  state.voteResponses.clear()
   state.attempts = 0
   state.termStartPosition = state.log.endPosition
   state.transfer = null
-  state.preferredElapsed = 0
+  state.transferPauseTicks = 0
   state.floorSegment = { firstPosition: 0, firstIndex: 0 }
   // A configuration whose entry was truncated, or never arrived, is not a change in progress.
   const { committed, latest } = state.lists

@@ -2,7 +2,7 @@
  * The messages that the state machine receives, from peers and from its driver. Invariant: `term`
  * in a message between peers is always the sender's current term.
  */
-import type { ReplicaIdentity } from '@ringledger/base'
+import type { Degradation, ReplicaIdentity } from '@ringledger/base'
 import type { LogTail, Membership, Memberships, TermSpan } from '@ringledger/protocol'
 import type { NodeId } from './config.ts'
 
@@ -242,6 +242,16 @@ export type MembershipChange =
   /** `force`: even if too few data replicas remain beside the witnesses. */
   | { readonly kind: 'remove'; readonly id: NodeId; readonly force?: true }
 
+export interface Health {
+  /** Undefined while the replica is healthy. */
+  readonly cause: Degradation | undefined
+  /**
+   * Of a peer: its highest recent lag. Of this replica: its present lag if that is above the limit,
+   * or else 0. A leader thus compares its present with a follower's worst.
+   */
+  readonly lagMs: number
+}
+
 /** The messages from the replica's own driver. */
 export type LocalMessage =
   /**
@@ -283,6 +293,12 @@ export type LocalMessage =
   | { readonly type: 'stalled' }
   /** The disk has no space for more of the log (true), or has some again (false). */
   | { readonly type: 'diskFull'; readonly full: boolean }
+  /** The health of this replica or of a peer has changed. */
+  | { readonly type: 'health'; readonly id: NodeId; readonly health: Health }
+  /** A frame from the peer is incomplete, and has grown to `arrivedBytes`. */
+  | { readonly type: 'receiving'; readonly id: NodeId; readonly arrivedBytes: number }
+  /** These ticks have passed while the driver was quiescent, and will not be delivered. */
+  | { readonly type: 'ticksSkipped'; readonly ticks: number }
   /** A write or sync has failed: this replica must never respond again. */
   | { readonly type: 'storageFailed'; readonly reason: string }
 

@@ -46,6 +46,10 @@ export class Progress {
   probeRound = 0
   /** Whether the peer's disk was full at its last reply. */
   diskFull = false
+  /** For how long the peer has been the better leader: see placement.ts. */
+  betterTicks = 0
+  /** The transfers to it as a preferred replica, in any term, and the uptime at the last one. */
+  transfers = { count: 0, tick: 0 }
   /** The tick of the peer's last reply. */
   heardTick = 0
   /** Whether the peer has acknowledged the latest configuration in this term and connection. */
@@ -73,6 +77,7 @@ export class Progress {
     this.ackedRound = -1
     this.heardTick = tick
     this.diskFull = false
+    this.betterTicks = 0
     this.hasList = false
     this.hasAnyList = false
     this.admitAfterPosition = -1

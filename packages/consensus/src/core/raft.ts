@@ -4,10 +4,11 @@
  * call the state satisfies the invariants of state.ts.
  */
 
-import type { ReplicaIdentity } from '@ringledger/base'
+import type { Degradation, ReplicaIdentity } from '@ringledger/base'
 import { assert, randomBetween, unreachable } from '@ringledger/base'
 import type { HardState, Membership } from '@ringledger/protocol'
 import { meetPeer } from './admission.ts'
+import { onReceiving } from './arriving-bytes.ts'
 import { describeBlock } from './blocked.ts'
 import {
   campaignFor,
@@ -18,7 +19,6 @@ import {
   onVoteReply,
 } from './candidate.ts'
 import { checkConfig, type NodeId, type RaftConfig } from './config.ts'
-import { onDiskFull, tickDiskFull } from './disk-full.ts'
 import { type Effects, isEmpty, NOTHING, noEffects } from './effects.ts'
 import {
   acknowledge,
@@ -33,6 +33,7 @@ import {
 } from './follower.ts'
 import { isFounding, tickFounding } from './founding.ts'
 import { onRepaired, onStalled, onTruncatedWhileHealing, tryLeaveHealing } from './healing.ts'
+import { degradationOf, fittestOf, mayLead } from './health.ts'
 import {
   announce,
   counts,
@@ -68,22 +69,18 @@ import type {
   Append,
   Identity,
   LocalMessage,
+  LogStart,
   Message,
   PeerMessage,
   PreVote,
   RecoveredLog,
   Vote,
 } from './messages.ts'
+import { onDiskFull, tickPlacement } from './placement.ts'
 import { idleTicks } from './quiescence.ts'
 import { RaftState } from './state.ts'
 import { type RaftStatus, Role } from './status.ts'
-import {
-  advanceTransfer,
-  startTransfer,
-  tickPreferred,
-  tickTransfer,
-  transferAfterFailure,
-} from './transfer.ts'
+import { advanceTransfer, startTransfer, tickTransfer, transferAfterFailure } from './transfer.ts'
 import { onPreVote, onVote } from './voter.ts'
 import { blockingWitness, floorOf, haltIfOtherRole, isNeededBy, passLeadership } from './witness.ts'
 
@@ -220,9 +217,27 @@ export class Raft {
     return this.#state.effects
   }
 
-  /** Overrides the configured `preferredLeaderId`. */
+  /** Leader, right after a tick: the round of heartbeats that it has started, or else -1. */
+  get newRound(): number {
+    return this.#state.heartbeatElapsed === 0 ? this.#state.round : -1
+  }
+
+  /** Leader: the best target of a transfer, if there is any. */
+  get heirId(): NodeId | undefined {
+    const state = this.#state
+    const heirs = state.voters.filter((voter) => mayLead(state, voter))
+    return fittestOf(state, heirs)?.id
+  }
+
+  /** Of this replica or a connected peer; undefined while it is healthy. */
+  degradationOf(id: NodeId): Degradation | undefined {
+    const state = this.#state
+    return id === state.config.selfId || state.links.has(id) ? degradationOf(state, id) : undefined
+  }
+
+  /** Overrides the configured `preferredLeaderIds`. */
   preferLeader(id: NodeId): void {
-    this.#state.preferredLeaderId = id
+    this.#state.preferredLeaderIds = [id]
   }
 
   takeEffects(): Effects {
@@ -261,8 +276,7 @@ export class Raft {
     tickTransfer(state)
     passLeadership(state)
     if (state.role !== Role.leader) return
-    tickPreferred(state)
-    tickDiskFull(state)
+    tickPlacement(state)
     tickIdentities(state)
     if (++state.heartbeatElapsed >= state.config.heartbeatTicks && isLast) broadcast(state)
   }
@@ -284,6 +298,7 @@ export class Raft {
     // The sender may have been added in a configuration that this replica does not have yet.
     if (state.peer(from) === undefined && !state.readsLists.get(from)) return
     if (!isOfThisGroup(state, message)) return
+    state.messageTicks.set(from, state.now)
     switch (message.type) {
       case 'append':
         onAppend(state, message)
@@ -373,9 +388,7 @@ export class Raft {
         onReadIndex(state, message.id)
         break
       case 'trimmed':
-        assert(message.firstPosition <= state.commitPosition, 'dropped uncommitted entries')
-        state.log.trim(message.firstPosition, message.firstIndex)
-        if (state.role === Role.leader) markLeftBehind(state)
+        this.#onTrimmed(message)
         break
       case 'floorSegment':
         state.floorSegment = message
@@ -390,6 +403,15 @@ export class Raft {
       case 'diskFull':
         onDiskFull(state, message.full)
         break
+      case 'health':
+        state.health.set(message.id, message.health)
+        break
+      case 'receiving':
+        onReceiving(state, message.id, message.arrivedBytes)
+        break
+      case 'ticksSkipped':
+        state.skippedTicks += message.ticks
+        break
       case 'storageFailed':
         transferAfterFailure(state)
         state.halt(message.reason)
@@ -397,6 +419,13 @@ export class Raft {
       default:
         unreachable(message)
     }
+  }
+
+  #onTrimmed({ firstPosition, firstIndex }: LogStart): void {
+    const state = this.#state
+    assert(firstPosition <= state.commitPosition, 'dropped uncommitted entries')
+    state.log.trim(firstPosition, firstIndex)
+    if (state.role === Role.leader) markLeftBehind(state)
   }
 
   #onDurable(position: number): void {
@@ -421,6 +450,11 @@ export class Raft {
     const released = state.waiting
     state.waiting = []
     for (const message of released) state.send(message)
+    // The candidate's time to use this vote starts only now.
+    if (released.some((one) => one.type === 'voteReply' && one.granted)) {
+      state.elapsedTicks = 0
+      state.timeoutTicks = Math.max(state.timeoutTicks, state.config.electionTicksMin)
+    }
     onOwnVoteSaved(state)
   }
 
@@ -472,6 +506,7 @@ export class Raft {
   #onDisconnected(id: NodeId): void {
     const state = this.#state
     state.links.delete(id)
+    state.health.delete(id)
     const progress = state.peer(id)
     if (progress !== undefined) {
       progress.connected = false

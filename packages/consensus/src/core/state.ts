@@ -26,7 +26,14 @@ import {
   type MemberState,
   useList,
 } from './membership.ts'
-import type { Healing, LogStart, MembershipChange, PeerMessage, RecoveredLog } from './messages.ts'
+import type {
+  Healing,
+  Health,
+  LogStart,
+  MembershipChange,
+  PeerMessage,
+  RecoveredLog,
+} from './messages.ts'
 import type { Progress } from './progress.ts'
 import type { VoteResponse } from './quorum.ts'
 import { ReadQueue } from './read-queue.ts'
@@ -35,7 +42,7 @@ import { Role } from './status.ts'
 /** A transfer of leadership in progress. */
 export interface Transfer {
   readonly target: NodeId
-  elapsedTicks: number
+  leftTicks: number
   /** Whether TimeoutNow was sent to the target. */
   campaignRequested: boolean
 }
@@ -105,6 +112,9 @@ export class RaftState implements MemberState {
 
   /** Ticks since the machine was made. */
   now = 0
+  skippedTicks = 0
+  /** The tick of each peer's last complete message. */
+  readonly messageTicks: Map<NodeId, number> = new Map()
   /** Ticks since the timer of a follower, pre-candidate or candidate was started. */
   elapsedTicks = 0
   timeoutTicks = 0
@@ -119,15 +129,15 @@ export class RaftState implements MemberState {
    * a rejection was sent after it.
    */
   readonly lastAcknowledgement = { round: -1, durablePosition: 0, verifiedEnd: 0, diskFull: false }
-  /** Whether the disk has no space for more of the log: see disk-full.ts. */
+  /** Whether the disk has no space for more of the log. */
   diskFull = false
+  /** Of this replica and its connected peers; those that are absent are healthy. */
+  readonly health: Map<NodeId, Health> = new Map()
   /**
    * The election timeouts skipped in favour of other candidates since the last contact with a
    * leader.
    */
   yieldedTimeouts = 0
-  /** Leader with a full disk: ticks since it last looked for a follower with space. */
-  fullElapsed = 0
   /** Campaigns since the last contact with a leader. */
   attempts = 0
   reason = 'started'
@@ -138,7 +148,9 @@ export class RaftState implements MemberState {
   /** Messages that depend on a hard state not yet saved; at most one per peer and kind. */
   waiting: PeerMessage[] = []
 
-  /** Pre-candidate and candidate: the responses so far, including the replica's own vote. */
+  /** Pre-candidate: the responses so far, including the replica's own. */
+  readonly preVoteResponses: Map<NodeId, VoteResponse> = new Map()
+  /** The same for its campaign in `term`. A candidate keeps them while it pre-votes again. */
   readonly voteResponses: Map<NodeId, VoteResponse> = new Map()
   /** Pre-candidate: a random number that decides between equal candidates. */
   priority = 0
@@ -151,9 +163,9 @@ export class RaftState implements MemberState {
   round = 0
   transfer: Transfer | null = null
   readonly reads: ReadQueue
-  preferredLeaderId: NodeId | null
-  preferredElapsed = 0
-  preferredPauseTicks: number
+  preferredLeaderIds: readonly NodeId[]
+  /** Leader: appends continue for this long before the next automatic transfer. */
+  transferPauseTicks = 0
 
   constructor(config: CheckedConfig, hardState: HardState, tail: RecoveredLog) {
     this.config = config
@@ -163,8 +175,7 @@ export class RaftState implements MemberState {
     useList(this, this.list)
     applyLists(this)
     this.reads = new ReadQueue(config.maxPendingReads)
-    this.preferredLeaderId = config.preferredLeaderId
-    this.preferredPauseTicks = config.preferredCheckTicks
+    this.preferredLeaderIds = config.preferredLeaderIds
     // The log may be newer than the saved term if a crash came after the log's sync but before that
     // of the term.
     this.term = Math.max(hardState.term, tail.lastTerm)
@@ -198,6 +209,15 @@ export class RaftState implements MemberState {
   get isServing(): boolean {
     const { role, config, commitPosition, termStartPosition } = this
     return role === Role.leader && commitPosition > termStartPosition && !config.isWitness
+  }
+
+  get uptimeTicks(): number {
+    return this.now + this.skippedTicks
+  }
+
+  /** Whether a term, vote or membership configuration is not synced yet. */
+  get isSaving(): boolean {
+    return this.savedId < this.persistId
   }
 
   /** The number of voters, if this replica is one. */
@@ -265,6 +285,7 @@ export class RaftState implements MemberState {
   }
 
   setRole(role: Role, leaderId: NodeId | null, reason: string): void {
+    if (role !== Role.preCandidate) this.voteResponses.clear()
     this.role = role
     this.leaderId = leaderId
     this.reason = reason
@@ -279,7 +300,6 @@ export class RaftState implements MemberState {
     assert(term >= this.term, 'a term never goes back')
     if (this.role === Role.leader) this.#leaveLeadership(reason)
     if (term > this.term) this.enterTerm(term, null)
-    this.voteResponses.clear()
     this.setRole(Role.follower, leaderId, reason)
   }
 

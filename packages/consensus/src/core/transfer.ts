@@ -1,24 +1,24 @@
 /**
- * Leadership transfer (thesis §3.10): on request, to the preferred leader, or because this
- * replica's disk failed. Invariant: appends pause for at most `electionTicksMin` per attempt.
+ * Leadership transfer (thesis §3.10): on request, for placement.ts, or because this replica's disk
+ * failed. Invariant: appends pause for a bounded time per attempt, normally `electionTicksMin`.
  */
 import { assert } from '@ringledger/base'
 import type { NodeId } from './config.ts'
+import { fittestOf, mayLead } from './health.ts'
 import { counts } from './identity.ts'
-import { type Progress, ProgressState } from './progress.ts'
+import type { Progress } from './progress.ts'
 import type { RaftState } from './state.ts'
 import { Role } from './status.ts'
 
-/** The longest backoff between transfers to the preferred leader, in checks. */
-const MAX_PREFERRED_CHECKS = 64
-
-export function startTransfer(state: RaftState, target: NodeId): void {
+/** `patience`: the time limit, in election timeouts. */
+export function startTransfer(state: RaftState, target: NodeId, patience = 1): void {
   const rejection = judgeTransfer(state, target)
   if (rejection !== '') {
     state.effects.transferEnded = { target, done: false, reason: rejection }
     return
   }
-  state.transfer = { target, elapsedTicks: 0, campaignRequested: false }
+  const leftTicks = patience * state.config.electionTicksMin
+  state.transfer = { target, leftTicks, campaignRequested: false }
   advanceTransfer(state)
 }
 
@@ -58,28 +58,8 @@ function sendTimeoutNow(state: RaftState, progress: Progress): void {
 
 export function tickTransfer(state: RaftState): void {
   const transfer = state.transfer
-  if (transfer === null) return
-  transfer.elapsedTicks++
-  if (transfer.elapsedTicks < state.config.electionTicksMin) return
+  if (transfer === null || --transfer.leftTicks > 0) return
   state.endTransfer(false, `${transfer.target} did not become the leader in time`)
-}
-
-/** About once a second, checks whether leadership can be transferred to the preferred leader. */
-export function tickPreferred(state: RaftState): void {
-  const { preferredLeaderId } = state
-  const { selfId, preferredCheckTicks, maxBatchBytes } = state.config
-  if (preferredLeaderId === null || preferredLeaderId === selfId) return
-  if (++state.preferredElapsed < state.preferredPauseTicks || state.transfer !== null) return
-  state.preferredElapsed = 0
-  const progress = state.peer(preferredLeaderId)
-  if (progress === undefined || !progress.connected || progress.diskFull) return
-  if (progress.isWitness || !state.voters.includes(progress) || !counts(state, progress.id)) return
-  if (state.commitPosition <= state.termStartPosition) return
-  if (progress.state !== ProgressState.replicate) return
-  if (state.log.endPosition - progress.matchPosition > maxBatchBytes) return
-  const longest = MAX_PREFERRED_CHECKS * preferredCheckTicks
-  state.preferredPauseTicks = Math.min(2 * state.preferredPauseTicks, longest)
-  startTransfer(state, preferredLeaderId)
 }
 
 /**
@@ -88,17 +68,9 @@ export function tickPreferred(state: RaftState): void {
  */
 export function transferAfterFailure(state: RaftState): void {
   if (state.role !== Role.leader) return
-  let best: Progress | undefined
-  for (const progress of state.voters) {
-    if (!progress.connected || progress.isWitness || !counts(state, progress.id)) continue
-    if (best === undefined || isBetterHeir(progress, best)) best = progress
-  }
+  const heirs = state.voters.filter((voter) => mayLead(state, voter))
+  const longest = Math.max(...heirs.map(({ matchPosition }) => matchPosition))
+  const complete = heirs.filter(({ matchPosition }) => matchPosition === longest)
+  const best = fittestOf(state, complete)
   if (best !== undefined) sendTimeoutNow(state, best)
-}
-
-function isBetterHeir(progress: Progress, best: Progress): boolean {
-  if (progress.matchPosition !== best.matchPosition) {
-    return progress.matchPosition > best.matchPosition
-  }
-  return best.diskFull && !progress.diskFull
 }

@@ -6,6 +6,7 @@
  */
 import { Standing } from '@ringledger/base'
 import { beginRecovery } from './admission.ts'
+import { awaitsPreferred } from './candidate.ts'
 import { becomeFounder, isRestoring, mayJoinRestored } from './founding.ts'
 import { isRecovering } from './identity.ts'
 import { notifyRemoved } from './membership.ts'
@@ -19,12 +20,16 @@ const YIELD_TICKS = 3
 export function onPreVote(state: RaftState, message: PreVote): void {
   notifyRemoved(state, message.from)
   if (!mayRespond(state, message)) return
+  // Another term would void the vote that is being saved, and a slow disk would never finish one.
+  if (state.isSaving) return
   const reason = judgePreVote(state, message)
   const granted = reason === VoteRefusal.none
   if (granted) {
     const leftTicks = state.timeoutTicks - state.elapsedTicks
     if (leftTicks < YIELD_TICKS) state.timeoutTicks += YIELD_TICKS - leftTicks
   }
+  // The replica that this one has been waiting for cannot win.
+  if (reason === VoteRefusal.logBehind && awaitsPreferred(state)) state.timeoutTicks = 0
   state.send({
     type: 'preVoteReply',
     from: state.config.selfId,

@@ -6,6 +6,7 @@
  * - It leads only to pass on its entries, and never resets the log of a data replica.
  */
 import type { NodeId } from './config.ts'
+import { fittestOf } from './health.ts'
 import { counts } from './identity.ts'
 import type { LogStart, PreVote, Vote } from './messages.ts'
 import { type Progress, ProgressState } from './progress.ts'
@@ -79,7 +80,7 @@ export function passLeadership(state: RaftState): void {
   const ready = responding.filter(({ id, matchPosition }) => {
     return matchPosition === state.log.endPosition && counts(state, id)
   })
-  const heir = ready.find(({ diskFull }) => !diskFull) ?? ready[0]
+  const heir = fittestOf(state, ready)
   if (heir !== undefined) startTransfer(state, heir.id)
   else if (responding.every((one) => one.state === ProgressState.behindLogStart)) {
     for (const { id } of responding) state.outOfReach.add(id)

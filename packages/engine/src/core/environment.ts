@@ -1,5 +1,5 @@
 /** The environment of a ledger's core, which a simulation can replace. */
-import type { Random } from '@ringledger/base'
+import type { Clock, Random } from '@ringledger/base'
 import type { PeerMessage } from '@ringledger/consensus'
 import type { Disk } from '@ringledger/io'
 import type { PeerHub, PeerHubHandlers } from '@ringledger/network'
@@ -27,6 +27,7 @@ export type LedgerHub = Pick<
 
 /** The parts that a simulation replaces: files, random numbers and sockets. Empty in production. */
 export interface LedgerSurroundings {
+  readonly clock?: Clock
   readonly disk?: Disk
   readonly random?: Random
   readonly timer?: TickTimer

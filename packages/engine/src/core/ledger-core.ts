@@ -5,7 +5,7 @@
  * Invariant: only this object writes the arena.
  */
 
-import { assert, type DebugLog, logEvent } from '@ringledger/base'
+import { assert, type DebugLog, logEvent, systemClock } from '@ringledger/base'
 import {
   type CatchUpReader,
   type ChangeEnded,
@@ -17,8 +17,6 @@ import {
   type MembershipChange,
   type PeerMessage,
   type PeerStatus,
-  Raft,
-  type RecoveredLog,
   Repairer,
   Replica,
   type ReplicaHooks,
@@ -47,29 +45,23 @@ import { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { type ForeignMessage, isForeign } from '../shared/foreign-message.ts'
 import type { LedgerShared } from '../shared/log-memory.ts'
 import type { RaftGroupView } from '../shared/membership-steps.ts'
-import {
-  DEFAULT_FOUNDING_WAIT_MS,
-  joiningOnlyIfNew,
-  type LedgerSettings,
-  memberAt,
-} from '../shared/settings.ts'
+import { joiningOnlyIfNew, type LedgerSettings, memberAt } from '../shared/settings.ts'
 import type { LedgerHub, LedgerSurroundings } from './environment.ts'
+import { GroupHealth, HEALTH_REPORT } from './group-health.ts'
+import { healingOf, makeRaft, TICK_MS } from './make-raft.ts'
+import { OwnHealth, type WatchedOwner } from './own-health.ts'
 import { nodeTickTimer, type TickTimer } from './tick-timer.ts'
 import { Ticker } from './ticker.ts'
 import { DISK_REPORT, WitnessDuties } from './witness-duties.ts'
 
-/** The interval of Raft's clock ticks. */
-export const TICK_MS = 25
-const MAX_BATCH_BYTES = 1024 * 1024
-const MAX_INFLIGHT_BYTES = 8 * 1024 * 1024
+export { TICK_MS }
+
 /** The interval at which the commit position is saved for the next start. */
 const CHECKPOINT_TICKS = 40
 /** A transfer of leadership fails after this long. */
 const TRANSFER_TICKS = 40
 /** The idle time before the ticker quiesces. */
 const IDLE_TICKS = 60
-/** The replicas of an existing Raft group dial a missing one at least once a second. */
-const FOUNDING_LISTEN_MS = 1_250
 /** The interval for checking whether elections are blocked. Shorter waits are normal at startup. */
 const BLOCKED_TICKS = 80
 
@@ -88,6 +80,10 @@ export interface LedgerCoreHooks
   onDiskFull(full: boolean): void
   /** Like `onDiskFull`, for the disk of a witness that this leader needs for a majority. */
   onWitnessFull?(full: boolean): void
+  /** The owner's part of this replica's health. Absent: only the disk is watched. */
+  watched?: WatchedOwner
+  /** `health` has changed, or a replica's `degraded` or `replicating` in `groupView`. */
+  onHealth?(): void
   /** The result of `transfer`. */
   onTransferred(done: boolean, reason: string): void
   /** A planned transfer of leadership succeeded, requested or to the preferred leader. */
@@ -130,6 +126,8 @@ export class LedgerCore {
   /** Does the work per message in one call, where the log's memory allows it. */
   readonly work: WorkModule | undefined
   readonly replica: Replica
+  readonly health: OwnHealth
+  readonly #groupHealth: GroupHealth
   readonly #settings: LedgerSettings
   readonly #hooks: LedgerCoreHooks
   readonly #storage: IoClient
@@ -202,6 +200,26 @@ export class LedgerCore {
       send: (message) => this.#hub.send(message.to, message as unknown as PeerMessage),
     })
     this.#ioHandlers = this.#makeIoHandlers()
+    this.health = new OwnHealth({
+      selfId: settings.selfId,
+      electionTimeoutMs: settings.electionTimeoutMs,
+      arena: this.arena,
+      storage: this.#storage,
+      owner: hooks.watched,
+    })
+    this.#groupHealth = new GroupHealth({
+      selfId: settings.selfId,
+      own: this.health,
+      raft: this.replica.raft,
+      clock: environment.clock ?? systemClock,
+      log: hooks.log,
+      // Releases without confirmed reads take any such message for a malformed one.
+      send: (report) =>
+        !this.confirmsReads(report.to) ||
+        this.#hub.send(report.to, report as unknown as PeerMessage),
+      drop: (id, reason) => this.#hub.drop(id, reason),
+      onChange: () => hooks.onHealth?.(),
+    })
   }
 
   /** Port for peers; 0 before `start`. */
@@ -292,15 +310,13 @@ export class LedgerCore {
   }
 
   /**
-   * Hands leadership to `targetId`, or to the best follower: one whose disk has space, and of those
-   * the one with the longest log. `onTransferred` reports the result.
+   * Transfers leadership to `targetId`, or to the best follower. `onTransferred` has the result.
    */
   transfer(targetId?: string): void {
     const status = this.replica.raft.status()
     const best = status.peers
       .filter((peer) => peer.connected && peer.votes && !peer.recovering && !peer.witness)
-      .filter((peer) => targetId === undefined || peer.id === targetId)
-      .sort(byFitness)[0]
+      .find((peer) => peer.id === (targetId ?? this.replica.raft.heirId))
     if (status.role !== Role.leader || best === undefined) {
       const isLeader = status.role === Role.leader
       this.#hooks.onTransferred(
@@ -364,6 +380,7 @@ export class LedgerCore {
           ...(witness && { witness }),
           ...(disk && { disk }),
           ...(peer?.recovering && { recovering: true }),
+          ...this.#groupHealth.viewOf(id),
         }
       }),
     }
@@ -403,7 +420,9 @@ export class LedgerCore {
     const needsClock = this.#transferDeadline >= 0 || this.#repairer.count > 0
     this.#idleTicks = this.#isIdle() && !needsClock ? this.#idleTicks + 1 : 0
     this.replica.tick(isLast)
+    this.health.advance(TICK_MS)
     if (!isLast) return
+    this.#groupHealth.update()
     this.#repairer.tick()
     this.#witnessDuties.tick(this.#ticks * TICK_MS)
     if (this.#ticks % CHECKPOINT_TICKS === 0) this.#checkpoint()
@@ -601,6 +620,11 @@ export class LedgerCore {
           this.#witnessDuties.onDiskReport(from, message as unknown as ForeignMessage)
           return
         }
+        if ((message.type as string) === HEALTH_REPORT) {
+          this.#groupHealth.onReport(from, message)
+          return
+        }
+        if (message.type === 'appendReply') this.#groupHealth.followers.onReply(from, message.round)
         const isRoutine = this.#ticker.isQuiescent && this.#isRoutine(from, message)
         if (!isRoutine) this.#happens()
         if (isForeign(message)) {
@@ -611,6 +635,10 @@ export class LedgerCore {
           this.replica.onPeerMessage(from, message, payload, start, end)
         }
         if (isRoutine && !this.#isIdle()) this.#happens()
+      },
+      onReceiving: (id, arrivedBytes) => {
+        this.#happens()
+        this.replica.onReceiving(id, arrivedBytes)
       },
       greeting: () => this.#hooks.greeting?.(),
       onGreeting: (id, greeting) => this.#hooks.onGreeting?.(id, greeting),
@@ -636,6 +664,7 @@ export class LedgerCore {
         }
         this.replica.onPeerConnected(id, readsLists, identity)
         this.#repairer.onPeerConnected(id)
+        this.#groupHealth.onConnected(id)
       },
       onDisconnected: (id) => {
         this.#happens()
@@ -653,59 +682,24 @@ export class LedgerCore {
     if (message.term !== term) return false
     if (message.type !== 'append') return message.type === 'appendReply'
     const isHeartbeat = from === leaderId && message.endPosition === message.prevPosition
-    if (isHeartbeat) this.#ticker.restartQuiescence()
+    if (isHeartbeat) this.#skip(this.#ticker.restartQuiescence())
     return isHeartbeat
   }
 
-  #makeRaft(recovered: Recovered): Raft {
-    const { selfId, members, preferredLeaderId, electionTimeoutMs, heartbeatIntervalMs } =
-      this.#settings
-    const { quietHeartbeatIntervalMs = heartbeatIntervalMs } = this.#settings
-    const { foundingWaitMs = DEFAULT_FOUNDING_WAIT_MS } = this.#settings
-    // Without a peer port, no existing Raft group can connect.
-    const listenMs = members.length === 0 ? 0 : Math.min(foundingWaitMs, FOUNDING_LISTEN_MS)
-    const addresses = members.map(({ id, host, port }) => [id, `${host}:${port}`] as const)
-    const electionTicksMin = Math.max(8, Math.round(electionTimeoutMs / TICK_MS))
-    return new Raft(
-      {
-        selfId,
-        peerIds:
-          this.#settings.joins === true
-            ? []
-            : members.map((member) => member.id).filter((id) => id !== selfId),
-        addresses: Object.fromEntries(addresses),
-        witnessIds: members.filter(({ witness }) => witness).map(({ id }) => id),
-        joins: this.#settings.joins === true,
-        random: this.#environment.random ?? Math.random,
-        tickMs: TICK_MS,
-        heartbeatTicks: Math.max(1, Math.round(heartbeatIntervalMs / TICK_MS)),
-        quietHeartbeatTicks: Math.max(1, Math.round(quietHeartbeatIntervalMs / TICK_MS)),
-        foundingWaitTicks: Math.ceil(foundingWaitMs / TICK_MS),
-        foundingListenTicks: Math.ceil(listenMs / TICK_MS),
-        electionTicksMin,
-        electionTicksMax: Math.ceil(electionTicksMin * 1.5),
-        // A follower's arena must hold what is in flight to it plus what its disk has not written
-        // yet.
-        maxBatchBytes: Math.min(MAX_BATCH_BYTES, this.arena.sizeBytes / 16),
-        maxInflightBytes: Math.min(MAX_INFLIGHT_BYTES, this.arena.sizeBytes / 4),
-        ...(preferredLeaderId === undefined ? {} : { preferredLeaderId }),
-      },
-      recovered.hardState,
-      {
-        ...recovered.tail,
-        commitPosition: recovered.committedPosition,
-        ...healingOf(recovered),
-        ...(recovered.identity === undefined ? {} : { identity: recovered.identity }),
-      },
-    )
+  /** An idle follower gets no ticks, and must still notice a stuck thread. */
+  #skip(ticks: number): void {
+    this.replica.raft.step({ type: 'ticksSkipped', ticks })
+    this.health.advance(ticks * TICK_MS)
+    this.#groupHealth.update()
   }
 
   #makeReplica(recovered: Recovered): Replica {
     const { tail, lastChainCrc, committedPosition } = recovered
     const { endPosition, lastIndex, lastTerm } = tail
+    const { random = Math.random } = this.#environment
     const end: LogEnd = { endPosition, lastIndex, lastTerm, lastChainCrc }
     return new Replica({
-      raft: this.#makeRaft(recovered),
+      raft: makeRaft(this.#settings, recovered, this.arena.sizeBytes, random),
       arena: this.arena,
       end,
       committedPosition,
@@ -756,6 +750,7 @@ export class LedgerCore {
         replica.onStorageFailed(`${file}: ${error}`)
       },
       onDiskFull: () => {
+        this.health.isDiskFull = true
         hooks.onDiskFull(true)
         replica.onDiskFull(true)
         logEvent(
@@ -766,6 +761,7 @@ export class LedgerCore {
         )
       },
       onDiskOk: () => {
+        this.health.isDiskFull = false
         hooks.onDiskFull(false)
         replica.onDiskFull(false)
         hooks.log('info', 'the disk has space again: new writes are accepted')
@@ -796,18 +792,6 @@ function whyNoHeir(peers: readonly PeerStatus[], targetId: string | undefined): 
   if (targetId === undefined)
     return `every other ${witnessIds.length > 0 ? 'data ' : ''}replica is disconnected`
   return `${targetId} is ${witnessIds.includes(targetId) ? 'a witness, which serves no client' : 'disconnected'}`
-}
-
-function byFitness(left: PeerStatus, right: PeerStatus): number {
-  if (left.diskFull !== right.diskFull) return left.diskFull ? 1 : -1
-  return right.matchPosition - left.matchPosition
-}
-
-function healingOf(recovered: Recovered): Pick<RecoveredLog, 'healing'> {
-  const { holes, lost, hardState } = recovered
-  if (holes.length === 0 && lost === undefined) return {}
-  const { untilPosition, term } = lost ?? { untilPosition: 0, term: hardState.term }
-  return { healing: { soundPosition: soundPositionOf(recovered.holes), untilPosition, term } }
 }
 
 /** Lets the replica read the log files for a peer that lags behind. */

@@ -40,9 +40,12 @@ export class Ticker {
     this.#restTicks = 0
   }
 
-  /** Restarts the quiescent period, discarding its elapsed time. */
-  restartQuiescence(): void {
-    if (this.#restTicks > 0) this.#quiesce(this.#restTicks)
+  /** Restarts the quiescent period. Returns its elapsed ticks, which are never delivered. */
+  restartQuiescence(): number {
+    if (this.#restTicks === 0) return 0
+    const passed = this.#options.timer.passedMs() / this.#options.tickMs
+    this.#quiesce(this.#restTicks)
+    return Math.min(passed, this.#restTicks)
   }
 
   /** Something happens: ticks come one by one again. */

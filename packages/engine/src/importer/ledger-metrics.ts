@@ -23,6 +23,16 @@ const METRICS: readonly (readonly [string, string, (status: LedgerStatus) => num
     'Corrupt entries that are not repaired yet',
     ({ damagedEntries }) => damagedEntries,
   ],
+  [
+    'ringledger_degraded',
+    '1 while the disk is full or too slow for a leader',
+    ({ degraded }) => +(degraded !== undefined),
+  ],
+  [
+    'ringledger_pending_write_seconds',
+    'Age of the oldest write that is not synced',
+    ({ pendingWriteMs = 0 }) => pendingWriteMs / 1_000,
+  ],
 ]
 
 export function metricsOf(status: () => LedgerStatus): LedgerMetric[] {

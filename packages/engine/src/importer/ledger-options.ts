@@ -117,7 +117,9 @@ export function settingsOf(options: LedgerOptions): LedgerSettings {
     arenaBytes,
     maxEntryBytes: Math.min(maxEntryBytes, segmentBytes - 8),
     barrierChannel: CHANNEL_BARRIER,
-    ...(preferredLeaderId === undefined ? {} : { preferredLeaderId }),
+    ...(preferredLeaderId === undefined
+      ? {}
+      : { preferredLeaderIds: preferredLeaderId.split(';') }),
     ...(tls === undefined ? {} : { tls }),
     store: {
       rootDirectory: directory,
@@ -151,12 +153,15 @@ function checkMembers(
   { members = [], preferredLeaderId, ...options }: LedgerOptions,
   isSelfMember: boolean,
 ) {
+  const preferredIds = preferredLeaderId?.split(';') ?? []
+  const ids = members.length === 0 ? [options.selfId ?? 'n0'] : members.map(({ id }) => id)
+  const stranger = preferredIds.find((id) => !ids.includes(id))
+  if (stranger !== undefined && options.joins !== true) {
+    reject(`preferredLeaderId "${stranger}" is not the id of a replica`)
+  }
   if (members.length === 0) {
     if (options.joins === true) {
       reject('a joining replica needs `members` with at least itself, for its address')
-    }
-    if (preferredLeaderId !== undefined && preferredLeaderId !== (options.selfId ?? 'n0')) {
-      reject(`preferredLeaderId "${preferredLeaderId}" is not the id of a replica`)
     }
     return
   }
@@ -171,15 +176,13 @@ function checkMembers(
     reject('the replica ids in members must be unique')
   }
   const witnesses = members.filter(({ witness }) => witness)
-  if (witnesses.some(({ id }) => id === preferredLeaderId)) {
-    reject(`preferredLeaderId "${preferredLeaderId}" is a witness, which serves no client`)
+  for (const { id } of witnesses) {
+    if (preferredIds.includes(id))
+      reject(`preferredLeaderId "${id}" is a witness, which serves no client`)
   }
   if (options.joins === true) return
   const problem = witnessProblem(members.length, witnesses.length)
   if (problem !== '') reject(problem)
-  if (preferredLeaderId !== undefined && !members.some(({ id }) => id === preferredLeaderId)) {
-    reject(`preferredLeaderId "${preferredLeaderId}" is not the id of a replica`)
-  }
 }
 
 function arenaBytesOf(options: LedgerOptions, maxEntryBytes: number): number {

@@ -1,4 +1,5 @@
 /** Builds a `LedgerStatus` from the state in shared memory. */
+import { DEGRADATIONS } from '@ringledger/base/internal'
 import type { LedgerFailure, LedgerPeerStatus, LedgerStatus } from '../shared/ledger.ts'
 import {
   type LedgerStateReader,
@@ -26,6 +27,8 @@ export function makeStatus(dependencies: StatusDependencies): LedgerStatus {
   const get = (word: StateWord): number => state.get(word)
   const role = failure === undefined ? (ROLES[get(StateWord.role)] ?? 'halted') : 'halted'
   const failed = failure !== undefined && failure.file !== ''
+  const degraded = DEGRADATIONS[get(StateWord.degraded) - 1]
+  const pendingWriteMs = get(StateWord.pendingWriteMs)
   return {
     selfId,
     role,
@@ -41,6 +44,8 @@ export function makeStatus(dependencies: StatusDependencies): LedgerStatus {
     },
     peers: role === 'leader' ? peers(dependencies) : [],
     disk: failed ? 'failed' : get(StateWord.diskFull) === 1 ? 'full' : 'ok',
+    ...(degraded && { degraded }),
+    ...(pendingWriteMs > 0 && { pendingWriteMs }),
     damagedEntries: get(StateWord.damagedEntries),
     healing: get(StateWord.healing) === 1,
     groupId: dependencies.standing.groupId,

@@ -8,7 +8,7 @@ import { allocateRegion } from 'sharedarraybuffer-ringbuffer'
 import type { LedgerPeerStatus, LedgerRole } from './ledger.ts'
 
 const SLOTS = 8
-const FIXED_WORDS = 16
+const FIXED_WORDS = 17
 const PEER_WORDS = 4
 
 const SEQUENCE_FLAG = 0
@@ -51,6 +51,9 @@ export const StateWord = {
   resetting: 13,
   /** Replicas with a higher number have no words in the records. */
   members: 14,
+  /** One plus an index into `DEGRADATIONS`; 0 while healthy. */
+  degraded: 15,
+  pendingWriteMs: 16,
 } as const
 export type StateWord = (typeof StateWord)[keyof typeof StateWord]
 

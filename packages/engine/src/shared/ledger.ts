@@ -1,7 +1,7 @@
 /**
  * The public types of `openLedger`, with the guarantees that every implementation provides.
  */
-import type { DebugSink, LogSink } from '@ringledger/base'
+import type { DebugSink, Degradation, LogSink } from '@ringledger/base'
 
 export type LedgerRole = 'leader' | 'follower' | 'candidate' | 'halted'
 
@@ -101,7 +101,10 @@ export interface LedgerOptions {
   readonly bindAddress?: string
   /** TLS between replicas. Default: plaintext. */
   readonly tls?: LedgerTls
-  /** The replica that should be the leader whenever possible. Default: none. */
+  /**
+   * The replica that should be the leader whenever possible, or several in order of preference,
+   * separated by `;`. Default: none.
+   */
   readonly preferredLeaderId?: string
   /**
    * A follower without contact with its leader for this long, plus a random jitter of up to 50%,
@@ -227,6 +230,13 @@ export interface LedgerStatus {
   /** The other replicas, on the leader; empty elsewhere. */
   readonly peers: readonly LedgerPeerStatus[]
   readonly disk: 'ok' | 'full' | 'failed'
+  /**
+   * Why this replica should not be the leader: `disk_full` or `slow_disk`; absent while it is
+   * healthy. A degraded leader transfers leadership if a follower is healthy.
+   */
+  readonly degraded?: Degradation
+  /** The age of the oldest write that is not synced, in steps of 100 ms; absent below the first. */
+  readonly pendingWriteMs?: number
   /** The number of corrupt entries here that are waiting for another replica's copy. */
   readonly damagedEntries: number
   /**

@@ -4,8 +4,7 @@
  * - Every step is derived from the current configuration, so repeating the request after a crash of
  *   the caller or the leader resumes the change.
  */
-import { LedgerError, witnessProblem } from '@ringledger/base'
-import type { Degradation } from '@ringledger/base/internal'
+import { type Degradation, LedgerError, witnessProblem } from '@ringledger/base'
 import type { MembershipChange } from '@ringledger/consensus'
 
 export type { MembershipChange }

@@ -78,6 +78,8 @@ export interface LedgerSettings {
   readonly tls?: PeerTlsSettings
   /** The replica that should be the leader whenever possible; none by default. */
   readonly preferredLeaderId?: string
+  /** Several such replicas, in order of preference. Overrides `preferredLeaderId`. */
+  readonly preferredLeaderIds?: readonly string[]
   /**
    * A follower without contact with its leader for this long, plus a random jitter of up to 50%,
    * starts an election. With a low value, a short pause of the leader causes an election; with a

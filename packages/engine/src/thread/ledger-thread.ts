@@ -4,6 +4,7 @@
  * entries to disk and peers, the state that readers see, responses, and the application's doorbell.
  */
 import { DebugLog, type LogEvent, type LogLevel, logEvent, systemClock } from '@ringledger/base'
+import { DEGRADATIONS } from '@ringledger/base/internal'
 import { type RaftStatus, Role } from '@ringledger/consensus'
 import { IoClient } from '@ringledger/io'
 import { Turn } from '@ringledger/network'
@@ -201,6 +202,7 @@ export class LedgerThread {
         this.#turn.schedule()
       },
       onMembers: () => this.#onMembers(),
+      onHealth: () => this.#showHealth(),
       onStorageFailed: (file, error) => this.#send({ kind: 'storageFailed', file, error }),
       onDiskFull: (full) => {
         this.#requests.diskFull = full
@@ -309,6 +311,13 @@ export class LedgerThread {
     this.#showHealing(status)
     state.set(StateWord.leader, this.#leader)
     this.#showPeers(status)
+    this.#showEnds()
+  }
+
+  #showHealth(): void {
+    const { cause, pendingWriteMs } = this.#core.health.view
+    this.#state.set(StateWord.degraded, cause === undefined ? 0 : DEGRADATIONS.indexOf(cause) + 1)
+    this.#state.set(StateWord.pendingWriteMs, pendingWriteMs)
     this.#showEnds()
   }
 

@@ -187,6 +187,8 @@ export class IoAgent {
    * truncation that cancels the pending writes, and a close.
    */
   #mayOvertake(type: number, offset: number): boolean {
+    // It touches no file. Ending the batch here would limit each sync to one second of the log.
+    if (type === IoCommand.CHECKPOINT.type) return true
     if (!this.#batchBlocked) return false
     const end = this.#store.end.position
     const { TRUNCATE, RESET, CLOSE } = IoCommand
@@ -235,6 +237,9 @@ export class IoAgent {
         store.checkpoint(position, index)
         return
       }
+      case IoCommand.PROBE.type:
+        this.#probe()
+        return
       case IoCommand.REMOVE_BELOW.type: {
         const first = store.removeBelow(
           readFrame(commands, IoCommand.REMOVE_BELOW, offset).position,
@@ -269,6 +274,17 @@ export class IoAgent {
     if (Atomics.load(this.#writesWake, 0) === 1) this.#core.ring()
     this.#writeTimes.add(this.#clock.monotonicMs() - startedMs)
     return true
+  }
+
+  /** The resume mark is the cheapest thing to write and sync. */
+  #probe(): void {
+    try {
+      this.#store.advanceMark()
+    } catch (error) {
+      if (!isNoSpace(error)) throw error
+      this.#enterDiskFull()
+    }
+    this.#report(IoEvent.PROBED, {})
   }
 
   #reportTruncated({ position, index, term, chainCrc }: ChainEnd, id: number): void {

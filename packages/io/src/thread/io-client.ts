@@ -79,6 +79,8 @@ export interface IoEventHandlers {
 const MAX_WAITING = 1024
 
 export class IoClient {
+  /** Counts hard states, truncations, resets and probes, so that their wait can be measured. */
+  readonly syncs = { requested: 0, completed: 0 }
   readonly #arena: LogArena
   readonly #commands: SpscRing
   readonly #events: SpscRing
@@ -128,6 +130,7 @@ export class IoClient {
    */
   truncate(position: number, id: number): void {
     this.#truncationsInFlight++
+    this.syncs.requested++
     this.#queue(IoCommand.TRUNCATE, { position, id })
   }
 
@@ -140,6 +143,7 @@ export class IoClient {
     // The waiting write no longer matters.
     this.#writeTo = -1
     const { untilPosition: lostUntil, term: lostTerm } = lost
+    this.syncs.requested++
     this.#queue(IoCommand.RESET, { position, index, lostUntil, lostTerm, id })
   }
 
@@ -167,6 +171,12 @@ export class IoClient {
    */
   check(position: number): void {
     this.#queue(IoCommand.CHECK, { position })
+  }
+
+  /** Has an idle disk sync a small write. Its completion shows in `syncs`. */
+  probe(): void {
+    this.syncs.requested++
+    this.#queue(IoCommand.PROBE, {})
   }
 
   /** Scrubs the whole store immediately. Completes with `onScrubbed`. */
@@ -205,6 +215,7 @@ export class IoClient {
     assert(votedFor !== '' || state.votedFor === null, 'a replica id is not empty')
     assert(Buffer.byteLength(votedFor) <= MAX_VOTE_BYTES, 'a replica id is within the length limit')
     const lists = state.lists === undefined ? '' : JSON.stringify(state.lists)
+    this.syncs.requested++
     this.#queue(IoCommand.HARD_STATE, { term: state.term, id, votedFor, lists })
   }
 
@@ -299,11 +310,16 @@ export class IoClient {
       case IoEvent.TRUNCATED.type: {
         const truncated = readFrame(events, IoEvent.TRUNCATED, offset)
         this.#truncationsInFlight--
+        this.syncs.completed++
         this.#durableSeen = truncated.endPosition
         handlers.onTruncated(truncated)
         break
       }
+      case IoEvent.PROBED.type:
+        this.syncs.completed++
+        break
       case IoEvent.HARD_STATE_SAVED.type:
+        this.syncs.completed++
         handlers.onHardStateSaved(readFrame(events, IoEvent.HARD_STATE_SAVED, offset).id)
         break
       case IoEvent.FAILED.type: {

@@ -29,6 +29,7 @@ export const IoCommand = {
     standing: 'text',
     groupId: 'text',
   },
+  PROBE: { type: 13 },
 } as const
 
 /** I/O thread to core thread. Their values are those that `IoEventHandlers` get. */
@@ -59,6 +60,7 @@ export const IoEvent = {
   },
   CHECKED: { type: 10, position: 'f64' },
   SCRUBBED: { type: 11 },
+  PROBED: { type: 12 },
 } as const
 
 /** The shared memory of this interface. Passed in `workerData`. */
