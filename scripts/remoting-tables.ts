@@ -31,7 +31,10 @@ const NOTES: ReadonlyMap<number, string> = new Map<number, string>([
   [RequestCode.QUERY_TOPIC_CONSUME_BY_WHO, 'without `topic`: the consumer groups of every topic'],
   [RequestCode.GET_CONSUMER_RUNNING_INFO, 'forwarded to the client'],
   [RequestCode.CONSUME_MESSAGE_DIRECTLY, 'forwarded to the client'],
-  [RequestCode.CONTROLLER_ELECT_MASTER, 'on the leader; transfers leadership to a follower'],
+  [
+    RequestCode.CONTROLLER_ELECT_MASTER,
+    'transfers leadership to a follower; on the leader, or with `forward=true` on any replica',
+  ],
   [RequestCode.CONTROLLER_GET_METADATA_INFO, 'on the leader, which names itself as the controller'],
   [RequestCode.RECALL_MESSAGE, '16 `NO_PERMISSION` unless `recallMessageEnable=true`'],
   [RequestCode.SET_MESSAGE_REQUEST_MODE, 'PULL or POP'],

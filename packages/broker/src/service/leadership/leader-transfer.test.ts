@@ -80,3 +80,41 @@ test('the node that leads already is a success; followers and other groups rejec
   }
   assert.deepEqual(broker.port.transfers, [])
 })
+
+test('a follower forwards a request that asks for it, also one for itself', (t) => {
+  const broker = leader(t)
+  follow(broker, 'n1')
+  const request = { code: ELECT, ext: { brokerId: '1', forward: 'true' } }
+  const ignored = broker.post(request)
+  broker.run()
+  broker.advance(3_000)
+  assert.match(broker.responseFor(ignored)?.remark ?? '', /n1 has not acted on the forwarded/)
+  const opaque = broker.post(request)
+  broker.run()
+  follow(broker, 'n1')
+  assert.deepEqual([broker.port.transfers, broker.responseFor(opaque)], [[1, 1], undefined])
+  broker.lead(3)
+  const { masterBrokerId, masterEpoch } = broker.responseFor(opaque).ext
+  assert.deepEqual([masterBrokerId, masterEpoch], ['1', '3'])
+})
+
+test('a request that has expired, or whose sender has given up, starts no transfer', (t) => {
+  const broker = leader(t)
+  const expiring = () => {
+    const { monotonicMs } = broker.request({ code: RequestCode.GET_MEMBERS }).ext
+    return {
+      code: ELECT,
+      ext: { brokerId: '2', expiresAtMonotonicMs: `${Number(monotonicMs) + 100}` },
+    }
+  }
+  const late = expiring()
+  broker.advance(100)
+  assert.match(broker.request(late)?.remark ?? '', /expired/)
+  broker.connect(7)
+  broker.post({ code: ELECT, ext: { brokerId: '2' }, connectionId: 7 })
+  broker.disconnect(7)
+  broker.run()
+  assert.deepEqual(broker.port.transfers, [])
+  broker.request(expiring())
+  assert.deepEqual(broker.port.transfers, [2])
+})

@@ -1,8 +1,10 @@
 /**
  * Leader lookup and leadership transfer through RocketMQ's controller requests: a broker acts as
  * the controller of its own broker group. CONTROLLER_GET_METADATA_INFO (1005) returns the leader,
- * and CONTROLLER_ELECT_MASTER (1002) transfers leadership to a follower. Invariant: a transfer
- * request gets exactly one response, within `LIMIT_MS`.
+ * and CONTROLLER_ELECT_MASTER (1002) transfers leadership to a follower. With `forward=true` a
+ * follower accepts it too, and passes it to the leader's core thread, which needs no disk.
+ * Invariants: a transfer request gets exactly one response, within `LIMIT_MS`. No transfer starts
+ * after the request's `expiresAtMonotonicMs`, or when its connection is known to be closed.
  */
 import { extLong, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { followerBrokerId } from '../../settings/node-settings.ts'
@@ -21,6 +23,11 @@ interface Transfer {
   readonly ticket: Ticket
   readonly brokerId: number
   readonly deadlineMs: number
+  /** The leader and its term when the request arrived. */
+  readonly leaderId: string
+  readonly term: number
+  readonly expiresAtMs: number
+  hasStarted: boolean
 }
 
 type Context = Needs<'respond' | 'clock' | 'port' | 'role' | 'settings'>
@@ -41,13 +48,27 @@ export class LeaderTransfer implements BrokerService {
   ])
 
   get nextMs(): number {
+    if (this.#transfer?.hasStarted === false) return 0
     return this.#transfer?.deadlineMs ?? Number.POSITIVE_INFINITY
   }
 
   duty(nowMs: number): boolean {
-    if (nowMs < this.nextMs) return false
-    this.#fail(`no leader was seen for ${LIMIT_MS} ms`)
+    const transfer = this.#transfer
+    if (transfer === undefined || nowMs < this.nextMs) return false
+    const { role } = this.#context
+    if (!transfer.hasStarted) this.#start(transfer)
+    else if (role.role === 'follower' && role.leaderId === transfer.leaderId) {
+      this.#fail(`${role.leaderId} has not acted on the forwarded request within ${LIMIT_MS} ms`)
+    } else this.#fail(`no leader was seen for ${LIMIT_MS} ms`)
     return true
+  }
+
+  /** After a stall, the close of a tool that has given up is queued behind its request. */
+  onClosed(connectionId: number): void {
+    const transfer = this.#transfer
+    if (transfer?.hasStarted === false && transfer.ticket.connectionId === connectionId) {
+      this.#fail('the connection was closed')
+    }
   }
 
   /** A successful transfer completes in `onRole`, when the new leader is known. */
@@ -55,11 +76,15 @@ export class LeaderTransfer implements BrokerService {
     if (!done) this.#fail(reason)
   }
 
-  onRole(role: RoleName, term: number, leaderId: string): void {
+  onRole(_role: RoleName, term: number, leaderId: string): void {
     const transfer = this.#transfer
-    if (transfer === undefined || role !== 'follower' || leaderId === '') return
+    if (transfer === undefined || term <= transfer.term || leaderId === '') return
     const leader = followerBrokerId(leaderId)
-    if (transfer.brokerId !== ANY_BROKER && transfer.brokerId !== leader) {
+    const isWanted =
+      transfer.brokerId === ANY_BROKER
+        ? leaderId !== transfer.leaderId
+        : transfer.brokerId === leader
+    if (!isWanted) {
       this.#fail(`${leaderId} became the leader instead of the requested replica`)
       return
     }
@@ -69,17 +94,36 @@ export class LeaderTransfer implements BrokerService {
 
   #elect(request: BrokerRequest): Response | undefined {
     this.#checkGroup(request)
-    this.#requireLeader()
-    const { port, clock, role } = this.#context
+    const { clock, role } = this.#context
+    const follows = role.role === 'follower' && role.leaderId !== ''
+    if (!(follows && request.ext.forward === 'true')) this.#requireLeader()
     const wanted = Number(extLong(request.ext, 'brokerId', ANY_BROKER))
     const brokerId = wanted < 0 ? ANY_BROKER : wanted
     const leader = followerBrokerId(role.leaderId)
     if (brokerId === 0 || brokerId === leader) return electedResponse(leader, role.term)
     if (this.#transfer !== undefined) throw transferFailed('another transfer is in progress')
-    const deadlineMs = clock.monotonicMs() + LIMIT_MS
-    this.#transfer = { ticket: request.ticket, brokerId, deadlineMs }
-    port.transfer(brokerId)
+    this.#transfer = {
+      ticket: request.ticket,
+      brokerId,
+      deadlineMs: clock.monotonicMs() + LIMIT_MS,
+      leaderId: role.leaderId,
+      term: role.term,
+      expiresAtMs: Number(extLong(request.ext, 'expiresAtMonotonicMs', Number.MAX_SAFE_INTEGER)),
+      hasStarted: false,
+    }
     return undefined
+  }
+
+  #start(transfer: Transfer): void {
+    const { clock, port } = this.#context
+    if (clock.monotonicMs() >= Math.min(transfer.expiresAtMs, transfer.deadlineMs)) {
+      this.#fail('the request expired before this broker could handle it')
+      return
+    }
+    transfer.hasStarted = true
+    port.transfer(transfer.brokerId)
+    // The rest of this round may wait for the disk.
+    port.flush()
   }
 
   #metadata(): Response {

@@ -15,7 +15,7 @@ import { type BrokerRequest, RequestError, type Ticket } from '../context/reques
 /** Far more than tools send concurrently. */
 const MAX_WAITING = 1_000
 
-type Context = Needs<'respond' | 'port' | 'settings' | 'store'>
+type Context = Needs<'respond' | 'clock' | 'port' | 'settings' | 'store'>
 
 export class MembershipRequests implements BrokerService {
   readonly runsOn = 'every node'
@@ -41,7 +41,7 @@ export class MembershipRequests implements BrokerService {
     const ticket = this.#waiting.get(question)
     this.#waiting.delete(question)
     if (ticket === undefined) return
-    const { store, settings } = this.#context
+    const { clock, store, settings } = this.#context
     const { leaderAddress } = store.state
     const body = Buffer.from(
       JSON.stringify({ ...view, group: settings.dLegerGroup, leaderAddress }),
@@ -50,6 +50,8 @@ export class MembershipRequests implements BrokerService {
     this.#context.respond(ticket, {
       code,
       ...(rejection === '' ? {} : { remark: rejection }),
+      // A tool derives the expiry of a transfer request from it, whatever the wall clocks say.
+      ext: { monotonicMs: String(Math.floor(clock.monotonicMs())) },
       body,
     })
   }
