@@ -3,11 +3,11 @@ import type { ComponentChild } from 'preact'
 import { confirmChange } from './dialogs.ts'
 import { Findings } from './findings.ts'
 import { html } from './html.ts'
-import { t } from './language.ts'
+import { type Text, t } from './language.ts'
 import { type Column, failure, renderResponse, table } from './parts.ts'
 import { Plot } from './plot.ts'
 import { clock, since, size, tenths, whole } from './texts.ts'
-import { type BrokerNode, useCluster } from './throughput.ts'
+import { type BrokerNode, type ReplicaHealth, useCluster } from './throughput.ts'
 
 export function ClusterView({ isReadOnly }: { isReadOnly: boolean }): ComponentChild {
   const { nodes, error, rates, atSeconds } = useCluster()
@@ -15,7 +15,10 @@ export function ClusterView({ isReadOnly }: { isReadOnly: boolean }): ComponentC
   if (nodes === undefined) return renderResponse({ value: nodes, error }, () => undefined)
   const groups = Map.groupBy(nodes, ({ cluster, broker }) => `${cluster} / ${broker}`)
   const missing = nodes.filter(({ answers, refusal, joining }) => !answers && !refusal && !joining)
-  const fault = [...missing, ...leaderless(groups)].map(({ name }) => name).join()
+  const unhealthy = [...nodes, ...nodes.flatMap(witnessesOf)].filter((one) => health(one))
+  const fault = [...missing, ...unhealthy, ...leaderless(groups)]
+    .map(({ address }) => address)
+    .join()
   const stale =
     error &&
     html`<p class="bad">${t('Stale data, last updated at {time}.', { time: clock(atSeconds ?? 0) })}</p>`
@@ -38,7 +41,16 @@ function leaderless(groups: ReadonlyMap<string, readonly BrokerNode[]>): BrokerN
   return [...groups.values()].filter((members) => !members.some(({ id }) => id === 0)).flat()
 }
 
-const COLUMNS: Column[] = ['Replica', 'Role', '>Replication lag', '>Disk', 'Release', 'Uptime', '']
+const COLUMNS: Column[] = [
+  'Replica',
+  'Role',
+  '>Replication lag',
+  '>Round trip',
+  '>Disk',
+  'Release',
+  'Uptime',
+  '',
+]
 
 function group(name: string, members: readonly BrokerNode[], isReadOnly: boolean): ComponentChild {
   const leader = members.find(({ id }) => id === 0)
@@ -57,7 +69,29 @@ function group(name: string, members: readonly BrokerNode[], isReadOnly: boolean
   </section>`
 }
 
-interface Witness {
+const CAUSES: Readonly<Record<string, Text>> = {
+  disk_full: 'full disk',
+  slow_disk: 'slow disk',
+  stuck_thread: 'stuck thread',
+  slow_dispatch: 'slow dispatch',
+  no_name_server: 'no name server',
+}
+
+/** Undefined for a healthy replica. */
+function health({ degraded, replicating }: ReplicaHealth): ComponentChild {
+  if (degraded !== undefined) {
+    const known = CAUSES[degraded]
+    const cause = known === undefined ? degraded : t(known)
+    return html`<b class="bad">${t('degraded: {cause}', { cause })}</b>`
+  }
+  return replicating === false ? html`<b class="bad">${t('not replicating')}</b>` : undefined
+}
+
+function roundTrip({ roundTripMs }: ReplicaHealth): string {
+  return roundTripMs === undefined ? '' : t('{time} ms', { time: tenths(roundTripMs) })
+}
+
+interface Witness extends ReplicaHealth {
   readonly id: string
   readonly address: string
   readonly connected: boolean
@@ -65,9 +99,13 @@ interface Witness {
   readonly disk?: { readonly freeBytes: number; readonly fullInMs: number }
 }
 
+function witnessesOf(leader: BrokerNode | undefined): Witness[] {
+  return JSON.parse(leader?.runtime?.raftWitnesses ?? '[]') as Witness[]
+}
+
 function witnessRows(leader: BrokerNode | undefined): (readonly unknown[])[] {
-  const witnesses = JSON.parse(leader?.runtime?.raftWitnesses ?? '[]') as Witness[]
-  return witnesses.map(({ id, address, connected, behindBytes, disk }) => {
+  return witnessesOf(leader).map((witness) => {
+    const { id, address, connected, behindBytes, disk } = witness
     const name = html`<span title=${address}>${id}</span>`
     if (!connected) return [name, html`<b class="bad">${t('witness, down')}</b>`]
     const space =
@@ -75,7 +113,7 @@ function witnessRows(leader: BrokerNode | undefined): (readonly unknown[])[] {
         ? disk && t('{size} free', { size: size(disk.freeBytes) })
         : html`<b class="bad">${t('full in {minutes} min', { minutes: whole(disk.fullInMs / 60_000) })}</b>`
     const role = html`<span title=${t('Votes, and keeps only what a data replica still lacks.')}>${t('witness')}</span>`
-    return [name, role, size(behindBytes), space]
+    return [name, html`${role} ${health(witness)}`, size(behindBytes), roundTrip(witness), space]
   })
 }
 
@@ -136,16 +174,19 @@ function row(
   if (runtime === undefined) {
     return [
       html`<b class="bad" title=${address}>${member.name}</b>`,
-      html`<b class="bad">${t('down')}</b>`,
+      member.degraded === undefined
+        ? html`<b class="bad">${member.replicating ? t('unreachable') : t('down')}</b>`
+        : health(member),
     ]
   }
   const disk = Number(runtime.commitLogDiskRatio)
   const votes = runtime.raftRole !== undefined && member.learner !== true
-  const canLead = id > 0 && !isReadOnly && votes
+  const canLead = id > 0 && !isReadOnly && votes && health(member) === undefined
   return [
     name,
-    role(member),
+    html`${role(member)} ${health(member)}`,
     behind(runtime, leader?.runtime),
+    roundTrip(member),
     disk >= 0 ? `${whole(disk * 100)} %` : '',
     runtime.release ?? runtime.brokerVersionDesc,
     since(Number(runtime.bootTimestamp)),

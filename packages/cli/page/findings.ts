@@ -20,7 +20,8 @@ interface Finding {
 
 interface Props {
   /**
-   * Replicas that the page sees as down or leaderless. If any, the cluster is not shown as healthy.
+   * Replicas that the page sees as down, unhealthy or leaderless. If any, the cluster is not shown
+   * as healthy.
    */
   readonly trouble: string
   readonly isReadOnly: boolean
@@ -41,8 +42,11 @@ const HEADINGS: Readonly<Record<string, Text>> = {
   history: 'History',
   historyReads: 'History',
   memberBehind: 'Replica lagging',
+  memberDegraded: 'Replica degraded',
   memberDown: 'Replica down',
   memberJoining: 'Replica joining',
+  memberNotReplicating: 'Replica not replicating',
+  memberUnreachable: 'Replica unreachable',
   oneCopy: 'Only one copy',
   witnessDisk: 'Witness disk filling up',
   messagesExpired: 'Messages expired',
@@ -78,7 +82,7 @@ export function Findings({ trouble, isReadOnly }: Props): ComponentChild {
   if (value?.length === 0) {
     return trouble === ''
       ? html`<p class="good">${t('The cluster is healthy.')}</p>`
-      : html`<p class="bad">${t('A replica or leader is missing; diagnosing …')}</p>`
+      : html`<p class="bad">${t('A replica or leader is missing or unhealthy; diagnosing …')}</p>`
   }
   return renderResponse(response, (found) => {
     const entries = (showsAll ? found : found.slice(0, FIRST_FINDINGS)).map(

@@ -5,7 +5,15 @@
 import { useEffect, useState } from 'preact/hooks'
 import { type Rejection, read } from './cluster-client.ts'
 
-export interface BrokerNode {
+/** As the replica's peers see it. */
+export interface ReplicaHealth {
+  /** The cause, such as `slow_disk`. */
+  readonly degraded?: string
+  readonly replicating?: boolean
+  readonly roundTripMs?: number
+}
+
+export interface BrokerNode extends ReplicaHealth {
   readonly cluster: string
   readonly broker: string
   /** 0: the leader; -1: an expected replica that no name server lists. */

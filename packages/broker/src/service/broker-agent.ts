@@ -129,6 +129,7 @@ export class BrokerAgent {
         if (question === MEMBERS_CHANGED) this.#onMembers(view.members)
         if (question === MEMBERS_CHANGED || question === PROGRESS_REPORTED) {
           this.#role.progress = view.leads ? view.members : []
+          this.#role.degraded = view.members.filter(({ degraded }) => degraded !== undefined)
         }
         for (const service of this.#services) service.onMembers?.(question, rejection, view)
       },
@@ -298,6 +299,7 @@ export class BrokerAgent {
     const state = this.#role
     const continues = role === 'leader' && state.role === 'leader' && term === state.term
     if (!continues && state.serving) this.#stopServing()
+    if (role !== 'leader') state.progress = []
     state.role = role
     state.term = term
     state.leaderId = leaderId

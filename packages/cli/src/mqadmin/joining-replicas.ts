@@ -2,9 +2,9 @@
  * Finds the replicas that are being added to a broker group. Such a replica registers only when it
  * has replicated the log up to its own addition, so until then only its leader knows about it.
  */
-import { asJsonObject, parseJsonBody, RequestCode } from '@ringledger/protocol'
 import type { Admin } from './admin.ts'
-import { AdminError } from './errors.ts'
+import { orNothing } from './doctor/or-nothing.ts'
+import { progressAt } from './replica-health.ts'
 import { peersIn } from './replica-names.ts'
 
 export interface Joining {
@@ -33,22 +33,11 @@ export async function joiningReplicas(
     !replicas.some((one) => one.selfId === selfId && one.runtime !== undefined)
   const peers = peersIn(leader?.runtime?.dLegerPeers)
   if (leader === undefined || !peers.keys().some(isSilent)) return joining
-  for (const member of await membersAt(admin, leader.address)) {
-    const { id, votes, connected, behindBytes } = asJsonObject(member, 'a replica')
+  const progress = await orNothing(progressAt(admin, leader.address))
+  for (const { id, votes, connected, behindBytes } of progress ?? []) {
     const isNew = !replicas.some(({ selfId }) => selfId === id)
-    if (votes !== false || !isSilent(String(id)) || !(isNew || connected === true)) continue
-    joining.set(String(id), { isConnected: connected === true, behindBytes: Number(behindBytes) })
+    if (votes || !isSilent(id) || !(isNew || connected)) continue
+    joining.set(id, { isConnected: connected, behindBytes })
   }
   return joining
-}
-
-async function membersAt(admin: Admin, address: string): Promise<unknown[]> {
-  try {
-    const response = await admin.invokeBroker(address, { code: RequestCode.GET_MEMBERS })
-    const { members } = asJsonObject(parseJsonBody(response.body), 'the membership configuration')
-    return Array.isArray(members) ? members : []
-  } catch (error) {
-    if (error instanceof AdminError) return []
-    throw error
-  }
 }

@@ -16,7 +16,8 @@ export function witnessesIn(runtime: Runtime): ReplicaView[] {
   return JSON.parse(runtime?.raftWitnesses ?? '[]') as ReplicaView[]
 }
 
-export function witnessState({ connected, votes, recovering }: ReplicaView): string {
+export function witnessState({ connected, votes, recovering, replicating }: ReplicaView): string {
   if (!connected) return 'down'
-  return !votes || recovering ? 'catching up' : 'voting'
+  if (!votes || recovering) return 'catching up'
+  return replicating === false ? 'not replicating' : 'voting'
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RequestCode } from '@ringledger/protocol'
+import { PROGRESS_REPORTED } from '../../shared/core-port-api.ts'
 import { TestBroker } from '../broker-agent-fake.ts'
 import { leader, send } from '../timers/timer-world-fake.ts'
 
@@ -104,4 +105,20 @@ test('it names the topics of orderly consumers on request', (t) => {
   broker.advance(6_000)
   const { table } = JSON.parse(String(must(28, { withKeyedTopics: 'true' })?.body))
   assert.equal(table.orderlyTopics, 'Fifo,Locked')
+})
+
+test('every replica reports its degraded peers, and only a leader their progress', (t) => {
+  const broker = new TestBroker().lead()
+  t.after(() => broker.close())
+  const reported = (leads, members) => {
+    broker.port.deliver((events) => events.onMembers(PROGRESS_REPORTED, '', { leads, members }))
+    const response = broker.request({ code: RequestCode.GET_BROKER_RUNTIME_INFO })
+    const { raftDegraded, raftMembers } = JSON.parse(String(response?.body)).table
+    return [raftDegraded, raftMembers]
+  }
+  const members = [{ id: 'n0' }, { id: 'n1', degraded: 'slow_disk' }]
+  assert.deepEqual(reported(true, members), ['{"n1":"slow_disk"}', JSON.stringify(members)])
+  broker.follow(2)
+  assert.deepEqual(reported(false, members), ['{"n1":"slow_disk"}', undefined])
+  assert.deepEqual(reported(false, [{ id: 'n0' }, { id: 'n1' }]), [undefined, undefined])
 })

@@ -253,6 +253,7 @@ function identity(
     damagedEntries: String(damagedEntries()),
     release: releaseText(),
     ...membership(context),
+    ...replicaHealth(role),
     ...(access?.gate.filesDigest && { aclFilesDigest: access.gate.filesDigest }),
   }
 }
@@ -279,6 +280,15 @@ function membership({
   const shown = new Map(liveSettings.entries())
   const { dLegerSelfId = '', dLegerPeers = '' } = Object.fromEntries(shown)
   return { dLegerSelfId, dLegerPeers, ...witnesses(settings.peers, role) }
+}
+
+/** A stalled replica responds to no tool, so every replica also reports on its peers. */
+function replicaHealth({ serving, progress = [], degraded = [] }: RoleView): Table {
+  const causes = Object.fromEntries(degraded.map((one) => [one.id, one.degraded]))
+  return {
+    ...(degraded.length > 0 && { raftDegraded: JSON.stringify(causes) }),
+    ...(serving && progress.length > 1 && { raftMembers: JSON.stringify(progress) }),
+  }
 }
 
 function witnesses(

@@ -17,8 +17,10 @@ export interface RoleView {
   readonly leaderlessSinceMs?: number | undefined
   /** Empty while the membership is the one in the configuration file. */
   readonly members: readonly ReplicaView[]
-  /** On a leader with witnesses: the replicas as they were at most half a second ago. */
+  /** On a leader: the replicas as they were at most half a second ago. */
   readonly progress?: readonly ReplicaView[]
+  /** This replica and its connected peers, as far as they are degraded. */
+  readonly degraded?: readonly ReplicaView[]
   /** Undefined in plain mode, and until there is something to report. */
   readonly standing?: ReplicaStanding | undefined
 }
@@ -33,6 +35,7 @@ export class RoleState implements RoleView {
   leaderlessSinceMs: number | undefined
   members: readonly ReplicaView[] = []
   progress: readonly ReplicaView[] = []
+  degraded: readonly ReplicaView[] = []
   standing: ReplicaStanding | undefined
   /** Where the leader's own first entry ends. */
   barrierEnd = 0

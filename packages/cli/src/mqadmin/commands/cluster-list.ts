@@ -1,10 +1,18 @@
 /** clusterList: prints every broker with its state, including those that do not respond. */
 
 import type { Cell } from '@ringledger/base'
+import type { Degradation } from '@ringledger/base/internal'
 import type { AdminCommand } from '../command.ts'
 import { durationText, numberText } from '../doctor/facts.ts'
 import { promptlyKnownBrokers } from '../known-brokers.ts'
 import { compare, listedBrokers } from '../queries.ts'
+import {
+  degradationsIn,
+  isReplicating,
+  PROGRESS_COLUMNS,
+  progressIn,
+  progressRow,
+} from '../replica-health.ts'
 import { isLearner, replicaName } from '../replica-names.ts'
 import {
   listedReplicas,
@@ -18,11 +26,20 @@ import { witnessesIn, witnessState } from '../witnesses.ts'
 interface Options {
   readonly clusterName?: string
   readonly moreStats?: boolean
+  readonly replication?: boolean
   readonly missing?: boolean
   readonly ownAddresses?: boolean
 }
 
+/** According to the other replicas too, so it is also known of one that does not respond. */
+interface Health {
+  readonly degraded: Degradation | undefined
+  readonly replicating: boolean | undefined
+  readonly roundTripMs: number | undefined
+}
+
 interface Row extends ReplicaState {
+  readonly health: Health
   /** Of a leader. The table shows it as routes do, because Apache's tools accept no other master. */
   readonly groupAddress: string | undefined
 }
@@ -35,6 +52,10 @@ export const clusterList: AdminCommand<Options> = {
   options: [
     { flags: '-c, --clusterName <cluster>', description: 'only this cluster' },
     { flags: '-m, --moreStats', description: 'show daily message counts instead' },
+    {
+      flags: '--replication',
+      description: "show each replica's health, lag and round trip instead",
+    },
     { flags: '--missing', description: 'also list replicas that are down, with the id -1' },
     {
       flags: '--own-addresses',
@@ -42,7 +63,7 @@ export const clusterList: AdminCommand<Options> = {
     },
   ],
   example: 'clusterList -n 127.0.0.1:9876',
-  async run(admin, { clusterName, moreStats, missing, ownAddresses }) {
+  async run(admin, { clusterName, moreStats, replication, missing, ownAddresses }) {
     const known = missing === true ? await promptlyKnownBrokers(admin, clusterName) : new Map()
     const brokers = await listedBrokers(admin, clusterName)
     const listed = await listedReplicas(admin, brokers, known)
@@ -56,13 +77,21 @@ export const clusterList: AdminCommand<Options> = {
     const groupAddresses = new Map(brokers.map(({ name, groupAddress }) => [name, groupAddress]))
     const routed = states.map((state) => ({
       ...state,
+      health: healthOf(state, states),
       groupAddress: state.id === 0 && !ownAddresses ? groupAddresses.get(state.broker) : undefined,
     }))
+    if (replication === true)
+      return viewOf(routed, [replicationTable(routed), ...healthNotes(routed)])
     return viewOf(
       routed,
       moreStats === true
         ? [dayTable(routed)]
-        : [loadTable(routed), ...witnessTable(routed), ...leaderNotes(routed)],
+        : [
+            loadTable(routed),
+            ...witnessTable(routed),
+            ...healthNotes(routed),
+            ...leaderNotes(routed),
+          ],
     )
   },
 }
@@ -78,6 +107,39 @@ function inOrder(left: ReplicaState, right: ReplicaState): number {
   )
 }
 
+function healthOf({ broker, id, selfId }: ReplicaState, states: readonly ReplicaState[]): Health {
+  const runtimes = states.filter((one) => one.broker === broker).map(({ runtime }) => runtime)
+  const ownId = selfId ?? `n${id - 1}`
+  const progress = runtimes.flatMap(progressIn).find((one) => one.id === ownId)
+  return {
+    degraded: degradationsIn(runtimes).get(ownId),
+    replicating: progress && isReplicating(progress),
+    roundTripMs: progress?.roundTripMs,
+  }
+}
+
+/** These also cover witnesses, and replicas that are not registered. */
+function healthNotes(rows: readonly Row[]): Section[] {
+  const lines = [...Map.groupBy(rows, ({ broker }) => broker)].flatMap(([broker, members]) =>
+    Array.from(
+      degradationsIn(members.map(({ runtime }) => runtime)),
+      ([id, cause]) => `${id} of ${broker} is degraded: ${cause}`,
+    ),
+  )
+  return lines.length === 0 ? [] : [{ kind: 'text', text: lines.join('\n') }]
+}
+
+function replicationTable(states: readonly Row[]): Section {
+  return {
+    kind: 'table',
+    columns: columns('Broker', ...PROGRESS_COLUMNS),
+    rows: states.flatMap(({ broker, runtime }) =>
+      progressIn(runtime).map((one) => [broker, ...progressRow(one, runtime?.raftLeaderId)]),
+    ),
+    empty: 'no leader reports its followers',
+  }
+}
+
 function leaderNotes(rows: readonly Row[]): Section[] {
   const lines = rows.flatMap(({ broker, address, groupAddress }) =>
     groupAddress === undefined
@@ -89,7 +151,18 @@ function leaderNotes(rows: readonly Row[]): Section[] {
 
 function viewOf(states: readonly Row[], sections: readonly Section[]): View {
   const json = states.map(
-    ({ cluster, broker, id, address, groupAddress, selfId, runtime, refusal, joining }) => ({
+    ({
+      cluster,
+      broker,
+      id,
+      address,
+      groupAddress,
+      selfId,
+      runtime,
+      refusal,
+      joining,
+      health,
+    }) => ({
       cluster,
       broker,
       id,
@@ -100,6 +173,7 @@ function viewOf(states: readonly Row[], sections: readonly Section[]): View {
       ...(isLearner(selfId, runtime?.dLegerLearners) ? { learner: true } : {}),
       refusal: refusal?.message,
       joining,
+      ...health,
       runtime,
     }),
   )

@@ -152,3 +152,33 @@ test('a missing permission is reported as such, not as an outage', async (t) => 
   assert.match(out, /b0 .* rejected\n/)
   assert.match(out, /open .* true\n/)
 })
+
+test("doctor --wait and clusterList follow the leader's view of its peers", async (t) => {
+  const cluster = await started(t)
+  const members = ['n0', 'n1'].map((id) => {
+    return { id, address: `${id}:1`, votes: true, connected: true, behindBytes: 0 }
+  })
+  const view = { leads: true, members }
+  for (const [at, raftRole] of ['leader', 'follower'].entries()) {
+    const own = { raftRole, raftLeaderId: 'n0', dLegerSelfId: `n${at}` }
+    const runtime = () => ({ ...own, ...(at === 0 && { raftMembers: JSON.stringify(members) }) })
+    await cluster.addBroker(
+      'b',
+      2 * at,
+      [],
+      [
+        [28, () => ({ code: 0, body: runtimeWith(runtime()) })],
+        [26, () => ({ code: 0, body: Buffer.from('dLegerPeers=n0-n0:1;n1-n1:1') })],
+        [900_003, () => ({ code: 0, body: Buffer.from(JSON.stringify(view)) })],
+      ],
+    )
+  }
+  const wait = () => cluster.run('doctor', '--wait', '0')
+  assert.equal((await wait()).code, 0)
+  Object.assign(members[1], { replicating: false, roundTripMs: 30 })
+  assert.match((await wait()).out, /^- b: n1 .* is not replicating/)
+  const { out } = await cluster.run('clusterList', '--replication')
+  assert.match(out, /\nb +n1 +n1:1 +follower, not replicating +0 +30 ms\n/)
+  view.leads = false
+  assert.match((await wait()).out, /^- b has no reachable leader/)
+})

@@ -39,9 +39,16 @@ import {
   findOldAddresses,
   findSilentNameServers,
   findUnregisteredBrokers,
+  findUnroutedLeaders,
 } from '../doctor/name-server-findings.ts'
 import { findRejectedSends, quotaHint } from '../doctor/quota-findings.ts'
-import { findCorruption, findFullDisks } from '../doctor/store-findings.ts'
+import {
+  findDegradedReplicas,
+  findStalledReplication,
+  findUnreachableReplicas,
+  roundTripHint,
+} from '../doctor/replica-findings.ts'
+import { findCorruption, findFillingDisks } from '../doctor/store-findings.ts'
 import { findWitnessProblems } from '../doctor/witness-findings.ts'
 import { ExitCode, NoNameServerError } from '../errors.ts'
 import type { TextSink, View } from '../view.ts'
@@ -53,10 +60,14 @@ const CHECKS: readonly Check[] = [
   findNoBroker,
   findDeadBrokerGroups,
   findMissingLeaders,
+  findUnroutedLeaders,
   findDeadGroupAddresses,
   findMissingReplicas,
+  findDegradedReplicas,
+  findStalledReplication,
+  findUnreachableReplicas,
   findWitnessProblems,
-  findFullDisks,
+  findFillingDisks,
   findCorruption,
   findHistoryProblems,
   findBackupProblems,
@@ -87,12 +98,16 @@ const CHECKS: readonly Check[] = [
  * The checks that must pass before a rolling restart continues. Differing settings are excluded,
  * because a rolling restart is how some settings are changed.
  */
-const SERVER_CHECKS: readonly Check[] = [
+export const SERVER_CHECKS: readonly Check[] = [
   findNoBroker,
   findDeadBrokerGroups,
   findMissingLeaders,
+  findUnroutedLeaders,
   findDeadGroupAddresses,
   findMissingReplicas,
+  findDegradedReplicas,
+  findStalledReplication,
+  findUnreachableReplicas,
   findLaggingReplicas,
   findJoiningReplicas,
   findSilentNameServers,
@@ -120,7 +135,8 @@ export const doctor: AdminCommand<Options> = {
     },
     {
       flags: '--wait <seconds>',
-      description: 'check only brokers and name servers, and wait until all run and have caught up',
+      description:
+        'check only brokers and name servers, and wait until all are healthy and replicate',
       parse: count(0),
     },
   ],
@@ -156,7 +172,7 @@ async function check(
     const responding = facts.nodes.filter(({ runtime }) => runtime !== undefined).length
     return {
       findings: checks.flatMap((find) => find(facts)),
-      hint: missedHint(facts) + quotaHint(facts),
+      hint: roundTripHint(facts) + missedHint(facts) + quotaHint(facts),
       summary: responding === 1 ? '1 broker responds' : `${responding} brokers respond`,
     }
   } catch (error) {

@@ -56,7 +56,7 @@ test('replaceMember adds the new one, waits for it, and removes the old one', as
   const options = ['-o', 'n2', '-i', 'n3', '-m', '10.0.0.4:40911']
   const { code, out, err } = await cluster.run('replaceMember', ...options)
   assert.deepEqual([code, leader.changes], [0, ['add n3', 'promote n3', 'remove n2']])
-  assert.match(out, /\nn3 +10\.0\.0\.4:40911 +follower +0\n$/)
+  assert.match(out, /\nn3 +10\.0\.0\.4:40911 +follower +0 +-\n$/)
   assert.match(
     err,
     /^adding n3\nn3 is catching up\nn3 has caught up; promoting it to voter\nremoving n2\n$/,

@@ -16,6 +16,7 @@ import { BrokerGroupControl } from '../broker-group-control.ts'
 import type { AdminCommand, OptionSpec } from '../command.ts'
 import { AdminError, UsageError } from '../errors.ts'
 import { type Broker, onlyBrokerGroup } from '../queries.ts'
+import { PROGRESS_COLUMNS, progressRow } from '../replica-health.ts'
 import { Progress } from '../upgrade/progress.ts'
 import { columns, type TextSink, type View } from '../view.ts'
 
@@ -158,12 +159,8 @@ function viewOf(view: RaftGroupView | undefined): View {
     sections: [
       {
         kind: 'table',
-        columns: columns('Replica', 'Address', 'Role', '>Bytes behind'),
-        rows: members.map(({ id, address, votes, connected, behindBytes, witness }) => {
-          const voter = witness ? 'witness' : 'follower'
-          const part = id === view?.leaderId ? 'leader' : votes ? voter : 'learner'
-          return [id, address, connected ? part : `${part}, not connected`, behindBytes]
-        }),
+        columns: columns(...PROGRESS_COLUMNS),
+        rows: members.map((member) => progressRow(member, view?.leaderId)),
         empty: 'done; the broker group is electing a leader',
       },
     ],

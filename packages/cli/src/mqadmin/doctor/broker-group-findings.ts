@@ -1,9 +1,9 @@
 /** Findings about a broker group's replicas: down, lagging, clock skew, or differing settings. */
 
 import { shellWord } from '@ringledger/base/internal'
-import { isLearner, peersIn, replicaName } from '../replica-names.ts'
+import { peersIn } from '../replica-names.ts'
 import { NOT_LISTED } from '../replica-states.ts'
-import { witnessesIn, witnessIdsIn } from '../witnesses.ts'
+import { witnessIdsIn } from '../witnesses.ts'
 import {
   byBroker,
   type ClusterFacts,
@@ -14,6 +14,15 @@ import {
   numberText,
   type Values,
 } from './facts.ts'
+import {
+  groupOf,
+  isImpaired,
+  leaderIn,
+  memberId,
+  type Replica,
+  replicasOf,
+  spareOf,
+} from './group-state.ts'
 
 /** A follower with less replication lag catches up within moments. */
 const BEHIND_BYTES = 16 * 1024 * 1024
@@ -27,37 +36,32 @@ const OWN_SETTING =
 export function findMissingReplicas({ nodes }: ClusterFacts): Finding[] {
   return [...byBroker(nodes)].flatMap(([broker, members]) => {
     if (members.every(({ runtime }) => runtime === undefined)) return []
-    const { dLegerPeers, dLegerLearners } = groupOf(members)
-    const peers = peersIn(dLegerPeers)
-    const isVoter = ([id]: readonly [string, string]): boolean => !isLearner(id, dLegerLearners)
-    if (peers.size <= 1) return silentBrokers(members)
-    const alive = new Set(members.flatMap((node) => (node.runtime ? [memberId(node)] : [])))
-    const witnessIds = witnessIdsIn(groupOf(members))
-    const witnesses = members.flatMap(({ runtime }) => witnessesIn(runtime))
-    // Only a leader knows whether a witness runs.
-    for (const id of witnessIds)
-      if (witnesses.find((one) => one.id === id)?.connected !== false) alive.add(id)
-    const isJoining = (id: string): boolean => members.some(({ joining }) => joining?.has(id))
-    const missing = [...peers].filter(([id]) => !alive.has(id) && !isJoining(id))
+    if (peersIn(groupOf(members).dLegerPeers).size <= 1) return silentBrokers(members)
+    const replicas = replicasOf(members)
+    const missing = replicas.filter(({ state }) => state === 'down')
     if (missing.length === 0) return []
-    const voters = [...peers].filter(isVoter).length
-    const spare = Math.floor((voters - 1) / 2) - missing.filter(isVoter).length
-    const names = missing.map(([id, address]) => replicaName(id, address)).join(' and ')
+    const names = missing.map(({ name }) => name).join(' and ')
     const verb =
       missing.length === 1 ? 'is down, one replica' : `are down, ${word(missing.length)} replicas`
-    const then =
-      spare < 0 ||
-      (witnessIds.length > 0 && !members.some(({ id, runtime }) => id === 0 && runtime))
-        ? 'writes are unavailable'
-        : spare === 0
-          ? 'the next failure stops writes'
-          : `${word(spare)} more may fail`
     return {
       kind: 'memberDown',
-      problem: `${broker}: ${names} ${verb} of ${word(peers.size)}: ${then}`,
-      advice: `restart ${missing.map(([id]) => id).join(' and ')}, or check its log; it catches up automatically`,
+      problem: `${broker}: ${names} ${verb} of ${word(replicas.length)}: ${marginText(replicas, members)}`,
+      advice: `restart ${missing.map(({ id }) => id).join(' and ')}, or check its log; it catches up automatically`,
     }
   })
+}
+
+function marginText(replicas: readonly Replica[], members: readonly NodeFacts[]): string {
+  const hasWitness = witnessIdsIn(groupOf(members)).length > 0
+  if (
+    spareOf(replicas, ({ state }) => state === 'down') < 0 ||
+    (hasWitness && !leaderIn(members))
+  ) {
+    return 'writes are unavailable'
+  }
+  const spare = spareOf(replicas, isImpaired)
+  if (spare < 0) return 'writes depend on a replica that is not healthy'
+  return spare === 0 ? 'the next failure stops writes' : `${word(spare)} more may fail`
 }
 
 export function findJoiningReplicas({ nodes }: ClusterFacts): Finding[] {
@@ -72,12 +76,6 @@ export function findJoiningReplicas({ nodes }: ClusterFacts): Finding[] {
         : `start it with joinsGroup=true, or cancel with: mqadmin removeMember -i ${shellWord(id)}`,
     })),
   )
-}
-
-/** After a membership change, brokers report the membership; before, broker.conf defines it. */
-function groupOf(members: readonly NodeFacts[]): Values {
-  const reporter = members.find(({ runtime }) => runtime?.dLegerLearners !== undefined)
-  return reporter?.runtime ?? members.find(({ config }) => config?.dLegerPeers)?.config ?? {}
 }
 
 /** Name servers keep a record of removed replicas, which must not be reported as down. */
@@ -129,13 +127,14 @@ function silentBrokers(members: readonly NodeFacts[]): Finding[] {
     })
 }
 
-function memberId({ id, selfId, runtime }: NodeFacts): string {
-  return selfId || (id === 0 ? runtime?.raftLeaderId || 'n0' : `n${id - 1}`)
+/** Whether `findLaggingReplicas` reports the replica. */
+export function isCatchingUp(node: NodeFacts, leader: NodeFacts): boolean {
+  return endOf(leader) - endOf(node) > BEHIND_BYTES || notAdmitted(node).length > 0
 }
 
 export function findLaggingReplicas({ nodes, lookMs }: ClusterFacts): Finding[] {
   return [...byBroker(nodes).values()].flatMap((members) => {
-    const leader = members.find(({ id, runtime }) => id === 0 && runtime)
+    const leader = leaderIn(members)
     if (leader === undefined) return []
     return members.flatMap((node) => {
       const behind = endOf(leader) - endOf(node)

@@ -6,6 +6,7 @@
 import { shellWord } from '@ringledger/base/internal'
 import { replicaName } from '../replica-names.ts'
 import { byBroker, type ClusterFacts, durationText, type Finding, type NodeFacts } from './facts.ts'
+import { isFollowed, leaderIn, type Replica, replicasOf, spareOf } from './group-state.ts'
 
 export function findNoBroker({ nodes, nameServers, expected }: ClusterFacts): Finding[] {
   const there = byBroker(nodes)
@@ -74,14 +75,35 @@ function recoveryAdvice(members: readonly NodeFacts[]): string {
 export function findMissingLeaders({ nodes }: ClusterFacts): Finding[] {
   return [...byBroker(nodes)]
     .filter(([, members]) => members.some(({ runtime }) => runtime !== undefined))
-    .filter(([, members]) => !members.some(({ id, runtime }) => id === 0 && runtime))
-    .map(([broker, members]) => ({
-      kind: 'noLeader',
-      problem: `${broker} has no reachable leader: its topics are not writable`,
-      advice:
-        blockedAdvice(members) ??
-        'a broker group elects one within seconds if a majority of its replicas are running and connected',
-    }))
+    .filter(([, members]) => leaderIn(members) === undefined)
+    .map(([broker, members]) => {
+      const replicas = replicasOf(members)
+      const silent = replicas.find(({ id, node }) => node === undefined && isFollowed(id, members))
+      if (silent !== undefined) {
+        return {
+          kind: 'noLeader',
+          problem: `${broker} has no reachable leader: ${silent.name} leads, but does not respond to this host`,
+          advice:
+            'if applications fail too, transfer the leadership to a healthy follower with: mqadmin electMaster -b <id>',
+        }
+      }
+      return {
+        kind: 'noLeader',
+        problem: `${broker} has no reachable leader: its topics are not writable`,
+        advice: blockedAdvice(members) ?? electionAdvice(replicas),
+      }
+    })
+}
+
+function electionAdvice(replicas: readonly Replica[]): string {
+  const isSilent = ({ node, degraded }: Replica): boolean => !node && !degraded
+  if (replicas.length <= 1 || spareOf(replicas, isSilent) < 0) {
+    return 'a broker group elects one within seconds if a majority of its replicas are running and connected'
+  }
+  const slow = replicas.filter(({ votes, degraded }) => votes && degraded === 'slow_disk')
+  const suspects = slow.length > 0 ? slow : replicas.filter((one) => one.votes && !isSilent(one))
+  const names = suspects.map(({ name }) => name).join(' and ')
+  return `a majority is running. If this persists, check the disk latency of ${names}, because each vote is synced to disk, and the replication ports in both directions`
 }
 
 const FORCE = 'force-new-group'

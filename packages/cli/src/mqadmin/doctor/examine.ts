@@ -13,11 +13,14 @@ import { inParallel } from '../parallel.ts'
 import { type Broker, compare, readBrokers } from '../queries.ts'
 import { queueEntries } from '../queue-keys.ts'
 import { quotaReportsOf, usagesOf } from '../quota-usage.ts'
+import { progressAt } from '../replica-health.ts'
 import { NOT_LISTED, runtimeInfo } from '../replica-states.ts'
 import { withoutRemovedReplicas } from './broker-group-findings.ts'
 import { accountingFacts, type Backlogs, backlogsOf, consumerGroupFacts } from './consumer-lag.ts'
 import { byBroker, type ClusterFacts, type NodeFacts } from './facts.ts'
 import { groupAddressesOf, tryGroupAddresses } from './group-addresses.ts'
+import { asFollower, reportsRole, withReportedLeaders } from './group-state.ts'
+import { nameServersWithout } from './name-server-findings.ts'
 import { orNothing } from './or-nothing.ts'
 
 /** The interval between the two samples of offsets and backlogs. */
@@ -40,7 +43,7 @@ export async function examine(
   const asked = await inParallel(places, MAX_CONCURRENT_REQUESTS, (place) =>
     queryReplica(admin, place),
   )
-  const nodes = withoutRemovedReplicas(asked)
+  const nodes = withoutRemovedReplicas(withReportedLeaders(asked))
   const leaders = nodes.filter(({ id, runtime }) => withConsumers && id === 0 && runtime)
   const first = await backlogsOf(admin, leaders)
   const deadLetters = await deadLettersOf(admin, first)
@@ -51,14 +54,7 @@ export async function examine(
   const suspects = await tryGroupAddresses(admin, routed)
   const startedMs = performance.now()
   await sleep(SAMPLE_INTERVAL_MS)
-  const later = await inParallel(nodes, MAX_CONCURRENT_REQUESTS, async (node) => ({
-    ...node,
-    joining:
-      node.id === 0
-        ? await joiningReplicas(admin, byBroker(nodes).get(node.broker) ?? [])
-        : undefined,
-    later: node.runtime && (await orNothing(runtimeInfo(admin, node.address))),
-  }))
+  const later = await sampleAgain(admin, nodes)
   const lookMs = performance.now() - startedMs
   const second = await backlogsOf(admin, leaders, true)
   const groups = await consumerGroupFacts(admin, leaders, first.waiting, second.waiting)
@@ -66,9 +62,12 @@ export async function examine(
   const groupAddresses = await tryGroupAddresses(admin, suspects)
   const responding = nodes.filter(({ runtime }) => withConsumers && runtime)
   const quotas = await orNothing(quotaReportsOf(admin, responding, 0))
+  const mayHaveFailedOver = later.some(
+    (node) => node.id === 0 && node.runtime && nameServersWithout(node, nameServers).length > 0,
+  )
   return {
     throttled: quotas === undefined ? [] : usagesOf(quotas).filter((one) => one.throttling),
-    nameServers,
+    nameServers: mayHaveFailedOver ? await queryNameServers(admin, cluster) : nameServers,
     known,
     expected,
     nodes: later,
@@ -79,6 +78,22 @@ export async function examine(
     ...(await accountingFacts(admin, second)),
     deadLetters,
   }
+}
+
+/** The second sample decides who leads and who replicates, because a restart may follow it. */
+async function sampleAgain(admin: Admin, nodes: readonly NodeFacts[]): Promise<NodeFacts[]> {
+  const sampled = withReportedLeaders(
+    await inParallel(nodes, MAX_CONCURRENT_REQUESTS, async (node) => {
+      const later = node.runtime && (await orNothing(runtimeInfo(admin, node.address)))
+      return { ...node, runtime: later && node.runtime, later }
+    }),
+  )
+  return await inParallel(sampled, MAX_CONCURRENT_REQUESTS, async (node) => {
+    if (node.id !== 0 || node.runtime === undefined) return node
+    const joining = await joiningReplicas(admin, byBroker(sampled).get(node.broker) ?? [])
+    const progress = reportsRole(node) ? await orNothing(progressAt(admin, node.address)) : []
+    return progress === undefined ? asFollower(node) : { ...node, joining, progress }
+  })
 }
 
 async function mixedSubscriptionsOf(

@@ -1,4 +1,5 @@
 /** The cluster state that `mqadmin doctor` checks, and helpers that format its findings. */
+import type { ReplicaView } from '@ringledger/engine/membership-steps'
 import type { Account, SubscriptionVariant } from '../consumer-groups.ts'
 import type { Joining } from '../joining-replicas.ts'
 import type { KnownBrokers } from '../known-brokers.ts'
@@ -11,7 +12,7 @@ export type Values = Readonly<Record<string, string>>
 
 export interface NodeFacts {
   readonly broker: string
-  /** 0: the leader; NOT_LISTED: no name server has it now. */
+  /** 0: the leader, whether it is registered or not; NOT_LISTED: no name server has it now. */
   readonly id: number
   readonly address: string
   /** `dLegerSelfId`, as far as it is known. */
@@ -26,6 +27,8 @@ export interface NodeFacts {
   readonly certificateEndsAtMs?: number | undefined
   /** Of a leader: the replicas that are being added, by `dLegerSelfId`. */
   readonly joining?: ReadonlyMap<string, Joining> | undefined
+  /** Of a leader: its view of the replicas at the second sample. */
+  readonly progress?: readonly ReplicaView[] | undefined
   /** The second sample of `runtime`, if one was taken. */
   readonly later?: Values | undefined
 }
@@ -89,6 +92,8 @@ export interface Finding {
   readonly kind: string
   readonly problem: string
   readonly advice: string
+  /** Of `memberDegraded`: a stable identifier too, such as `slow_disk`. */
+  readonly cause?: string
   /** The topic or consumer group to which the console links. */
   readonly topic?: string
   readonly group?: string

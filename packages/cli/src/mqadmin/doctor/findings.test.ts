@@ -26,7 +26,8 @@ import {
   findSilentNameServers,
   findUnregisteredBrokers,
 } from './name-server-findings.ts'
-import { findCorruption, findFullDisks } from './store-findings.ts'
+import { findDegradedReplicas } from './replica-findings.ts'
+import { findCorruption, findFillingDisks } from './store-findings.ts'
 import { findWitnessProblems } from './witness-findings.ts'
 
 const MIB = 1024 ** 2
@@ -52,6 +53,11 @@ function facts(part: Partial<ClusterFacts>): ClusterFacts {
   const none = { nameServers: [], known: new Map(), expected: [], nodes: [] }
   return { ...none, lookMs: 2_000, groups: [], deadLetters: [], ...part }
 }
+
+const findDiskProblems = (cluster) => [
+  ...findDegradedReplicas(cluster),
+  ...findFillingDisks(cluster),
+]
 
 const problems = (findings: readonly Finding[]): string[] => findings.map(({ problem }) => problem)
 
@@ -191,7 +197,7 @@ test('files of accounts that differ', () => {
 
 test('disks that fill up, and corruption', () => {
   const of = (runtime: Values, config: Values = {}): string[] =>
-    problems(findFullDisks(facts({ nodes: [member(0, runtime, config)] })))
+    problems(findDiskProblems(facts({ nodes: [member(0, runtime, config)] })))
   assert.deepEqual(of({ commitLogDiskRatio: '0.60' }), [])
   assert.deepEqual(of({ commitLogDiskRatio: '0.80' }, { deleteWhen: '04;16' }), [
     'broker-a n0 (10.0.0.1): disk 80 %: the broker deletes expired messages now, and every day at 04 and 16, and rejects writes at 90 %',
@@ -324,7 +330,7 @@ test('a replica that is being added is joining, not down', () => {
 test('a filling disk is reported with what prevents deletion', () => {
   const of = (runtime: Values): string =>
     problems(
-      findFullDisks(facts({ nodes: [member(0, { commitLogDiskRatio: '0.8', ...runtime })] })),
+      findDiskProblems(facts({ nodes: [member(0, { commitLogDiskRatio: '0.8', ...runtime })] })),
     ).join()
   assert.doesNotMatch(of({ deletionBlockedBy: '' }), /Nothing can be deleted/)
   assert.match(
@@ -357,7 +363,9 @@ test('a witness: whether it runs, the copies of older messages, and its disk', (
     const runtime = { raftWitnesses, raftDataCopies: String(copies), dLegerSelfId: 'n0' }
     const nodes = [member(0, runtime, config), member(1, {}, config)].slice(0, copies)
     return problems(
-      [findMissingReplicas, findWitnessProblems].flatMap((find) => find(facts({ nodes }))),
+      [findMissingReplicas, findWitnessProblems, findDegradedReplicas].flatMap((find) =>
+        find(facts({ nodes })),
+      ),
     )
   }
   assert.deepEqual(of({ disk: { freeBytes: MIB, fullInMs: -1 } }, 2), [])

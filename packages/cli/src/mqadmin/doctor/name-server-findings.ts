@@ -1,5 +1,6 @@
 /** Findings about name servers: unreachable, or with missing or stale broker registrations. */
-import { byBroker, type ClusterFacts, type Finding } from './facts.ts'
+import { byBroker, type ClusterFacts, type Finding, type NodeFacts, nameOf } from './facts.ts'
+import { latestOf, leaderIn } from './group-state.ts'
 
 export function findSilentNameServers({ nameServers }: ClusterFacts): Finding[] {
   return nameServers
@@ -23,27 +24,49 @@ function registrationsOf(
   })
 }
 
-export function findUnregisteredBrokers(facts: ClusterFacts): Finding[] {
-  const told = registrationsOf(facts)
-  // Replicas without a leader are not expected to be registered.
-  const alive = [...byBroker(facts.nodes).values()].flatMap((members) => {
-    const running = members.filter(({ runtime }) => runtime !== undefined)
-    return running.some(({ id }) => id === 0) ? running : []
+const REGISTER =
+  'list every name server in namesrvAddr of its broker.conf, and check that they are reachable from the broker'
+
+type NameServers = ClusterFacts['nameServers']
+
+/** The responding name servers that do not list the replica, or a leader not as the leader. */
+export function nameServersWithout(node: NodeFacts, nameServers: NameServers): string[] {
+  return nameServers.flatMap(({ address, brokers }) => {
+    const listed = [...(brokers?.find(({ name }) => name === node.broker)?.addresses ?? [])]
+    const isListed = listed.some(([id, at]) => at === node.address && (node.id !== 0 || id === 0))
+    return brokers === undefined || isListed ? [] : address
   })
-  const places = new Set(alive.map(({ broker, address }) => `${broker} at ${address}`))
-  return [...places].flatMap((place) => {
-    const [broker = '', address = ''] = place.split(' at ')
-    const without = told.filter(({ brokers }) => {
-      const addresses = brokers.get(broker)
-      return ![...(addresses?.values() ?? [])].includes(address)
-    })
-    if (without.length === 0) return []
-    const names = without.map((nameServer) => nameServer.address).join(', ')
+}
+
+function isUnroutedLeader(node: NodeFacts, nameServers: NameServers): boolean {
+  const responding = nameServers.filter(({ brokers }) => brokers !== undefined)
+  const leads = node.id === 0 && node.runtime !== undefined
+  return leads && nameServersWithout(node, responding).length === responding.length
+}
+
+export function findUnroutedLeaders({ nodes, nameServers }: ClusterFacts): Finding[] {
+  return nodes
+    .filter((node) => isUnroutedLeader(node, nameServers))
+    .map((node) => ({
+      kind: 'notRegistered',
+      problem: `${nameOf(node)} is the leader, but no name server lists it as such`,
+      advice: `a new leader registers when it has applied its log. If this persists, ${REGISTER}`,
+    }))
+}
+
+export function findUnregisteredBrokers({ nodes, nameServers }: ClusterFacts): Finding[] {
+  // Replicas without a leader are not expected to be registered.
+  const expected = [...byBroker(nodes).values()]
+    .flatMap((members) => (leaderIn(members) === undefined ? [] : members))
+    .filter((node) => node.runtime !== undefined && latestOf(node)?.raftLeaderId !== '')
+  return expected.flatMap((node) => {
+    const without = nameServersWithout(node, nameServers)
+    if (without.length === 0 || isUnroutedLeader(node, nameServers)) return []
+    const role = node.id === 0 ? ' as the leader' : ''
     return {
       kind: 'notRegistered',
-      problem: `${place} is not registered at ${names}: clients that query there cannot find it`,
-      advice:
-        'list every name server in namesrvAddr of its broker.conf, and check that they are reachable from the broker',
+      problem: `${node.broker} at ${node.address} is not registered${role} at ${without.join(', ')}: clients that query there cannot find it`,
+      advice: REGISTER,
     }
   })
 }

@@ -8,39 +8,42 @@ import {
   numberText,
   type Values,
 } from './facts.ts'
+import { latestOf } from './group-state.ts'
 
 /** RocketMQ's defaults, for brokers that do not report their settings. */
 const DEFAULT_CLEAN_PERCENT = 75
 const DEFAULT_REJECT_PERCENT = 90
 
-export function findFullDisks({ nodes }: ClusterFacts): Finding[] {
-  return nodes.flatMap((node) => diskFinding(node) ?? [])
+export function fullDiskFinding(node: NodeFacts): Finding {
+  const { usedPercent, cause, remedy } = diskOf(node)
+  return {
+    kind: 'diskFull',
+    problem: `${nameOf(node)}: the disk is full (${usedPercent} % in use), new messages are rejected${cause}`,
+    advice:
+      remedy ??
+      'free space, or lower fileReservedTime with: mqadmin updateBrokerConfig, then: mqadmin deleteExpiredCommitLog',
+  }
 }
 
-function diskFinding(node: NodeFacts): Finding | undefined {
-  const { runtime } = node
-  if (runtime === undefined) return undefined
-  const config = node.config ?? {}
-  const usedPercent = Math.round(Number(runtime.commitLogDiskRatio) * 100)
-  const name = nameOf(node)
-  const [reason, remedy] = obstacleOf(runtime, config)
-  const cause = reason === undefined ? '' : `. Nothing can be deleted: ${reason}`
-  if (runtime.diskFull === 'true') {
+export function findFillingDisks({ nodes }: ClusterFacts): Finding[] {
+  return nodes.flatMap((node) => {
+    const config = node.config ?? {}
+    const { usedPercent, cause, remedy } = diskOf(node)
+    const cleanPercent = Number(config.diskMaxUsedSpaceRatio) || DEFAULT_CLEAN_PERCENT
+    if (!(usedPercent >= cleanPercent) || latestOf(node)?.diskFull === 'true') return []
     return {
-      kind: 'diskFull',
-      problem: `${name}: the disk is full (${usedPercent} % in use), new messages are rejected${cause}`,
-      advice:
-        remedy ??
-        'free space, or lower fileReservedTime with: mqadmin updateBrokerConfig, then: mqadmin deleteExpiredCommitLog',
+      kind: 'diskUse',
+      problem: `${nameOf(node)}: disk ${usedPercent} %: ${whatHappens(config, usedPercent)}${cause}`,
+      advice: remedy ?? 'add disk space, or shorten the retention period (fileReservedTime)',
     }
-  }
-  const cleanPercent = Number(config.diskMaxUsedSpaceRatio) || DEFAULT_CLEAN_PERCENT
-  if (!(usedPercent >= cleanPercent)) return undefined
-  return {
-    kind: 'diskUse',
-    problem: `${name}: disk ${usedPercent} %: ${whatHappens(config, usedPercent)}${cause}`,
-    advice: remedy ?? 'add disk space, or shorten the retention period (fileReservedTime)',
-  }
+  })
+}
+
+function diskOf(node: NodeFacts) {
+  const runtime = latestOf(node) ?? {}
+  const [reason, remedy] = obstacleOf(runtime, node.config ?? {})
+  const cause = reason === undefined ? '' : `. Nothing can be deleted: ${reason}`
+  return { usedPercent: Math.round(Number(runtime.commitLogDiskRatio) * 100), cause, remedy }
 }
 
 /** What kept the broker's last cleanup from deleting its oldest segment, and the remedy. */

@@ -13,18 +13,20 @@ export function findWitnessProblems({ nodes }: ClusterFacts): Finding[] {
       })
     }
     for (const { id, disk, connected } of witnessesIn(runtime)) {
-      if (!connected || disk === undefined || (disk.fullInMs < 0 && disk.freeBytes > 0)) continue
-      const when =
-        disk.freeBytes === 0
-          ? 'is full: sends are rejected while a data replica is missing'
-          : `will be full in about ${durationText(disk.fullInMs / 1000)} (${numberText(disk.freeBytes / 1024 ** 2)} MiB left), and sends will then be rejected`
-      findings.push({
-        kind: 'witnessDisk',
-        problem: `${broker}: the disk of the witness ${id} ${when}`,
-        advice:
-          'restart the missing data replica, also with an empty store, or add space. As a last resort: mqadmin removeMember --force',
-      })
+      // A witness with a full disk is degraded, and reported as such.
+      if (!connected || disk === undefined || disk.fullInMs < 0 || disk.freeBytes === 0) continue
+      const when = `will be full in about ${durationText(disk.fullInMs / 1000)} (${numberText(disk.freeBytes / 1024 ** 2)} MiB left), and sends will then be rejected`
+      findings.push(witnessDiskFinding(broker, id, when))
     }
     return findings
   })
+}
+
+export function witnessDiskFinding(broker: string, id: string, when: string): Finding {
+  return {
+    kind: 'witnessDisk',
+    problem: `${broker}: the disk of the witness ${id} ${when}`,
+    advice:
+      'restart the missing data replica, also with an empty store, or add space. As a last resort: mqadmin removeMember --force',
+  }
 }
