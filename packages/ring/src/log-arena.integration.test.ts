@@ -123,7 +123,7 @@ test('a truncated suffix is not overwritten while a socket still holds bytes of 
   writer.pinned = Number.POSITIVE_INFINITY
   assert.ok(append(writer, 900))
   writer.pinned = 1900
-  assert.equal(append(writer, 900), false)
+  assert.ok(append(writer, 900), 'a pin of the new bytes blocks nothing')
   writer.pinned = 3700
   assert.ok(append(writer, 900))
   writer.pinned = 1900

@@ -4,11 +4,12 @@ import { ClientRouting } from './client-routing.ts'
 
 const ELECTING = { leaderId: '', leads: false, serving: false, isMember: true }
 
-function routingOf(t: TestContext) {
+function routingOf(t: TestContext, resetClients = () => {}) {
   t.mock.timers.enable({ apis: ['setTimeout'] })
   const seen = { action: undefined, leaderless: [] }
   const routing = new ClientRouting({
     electionTimeoutMs: 400,
+    resetClients,
     publish: ({ action }) => {
       seen.action = action
     },
@@ -48,4 +49,15 @@ test('a replica outside of the group rejects the group address, and keeps its ow
   routing.update({ ...ELECTING, isMember: false })
   t.mock.timers.tick(60_000)
   assert.deepEqual(seen, { action: 'reject', leaderless: [] })
+})
+
+test('a slow follower sheds its clients once, and still forwards the group address', (t) => {
+  const resetClients = t.mock.fn()
+  const { routing, seen } = routingOf(t, resetClients)
+  routing.onGreeting('n1', '10.0.0.2:10911 secret')
+  for (const isSlow of [true, true, false]) {
+    routing.update({ ...ELECTING, leaderId: 'n1', isSlow })
+    assert.equal(seen.action.host, '10.0.0.2')
+  }
+  assert.deepEqual([resetClients.mock.callCount(), seen.leaderless], [1, [true, false]])
 })

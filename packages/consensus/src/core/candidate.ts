@@ -110,11 +110,13 @@ function hasPreferredRival(state: RaftState): boolean {
   return healthyRivals(state).some(({ id }) => rankOf(state, id) < rank)
 }
 
-/** Whether this healthy replica has postponed its campaign until a preferred one has timed out. */
-export function awaitsPreferred(state: RaftState): boolean {
+/** A healthy replica does not wait for a preferred one that it cannot vote for. */
+export function onRivalBehind(state: RaftState, id: NodeId): void {
   const { selfId, isWitness } = state.config
-  if (isWitness || state.yieldedTimeouts === 0 || state.attempts > 0) return false
-  return degradationOf(state, selfId) === undefined
+  if (isWitness || state.attempts > 0 || rankOf(state, id) >= rankOf(state, selfId)) return
+  if (degradationOf(state, selfId) !== undefined) return
+  if (state.yieldedTimeouts > 0) state.timeoutTicks = 0
+  state.yieldedTimeouts = 1
 }
 
 /** A witness campaigns at once, because the data replica `id` cannot win without its entries. */

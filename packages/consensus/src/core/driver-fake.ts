@@ -53,7 +53,7 @@ export interface FakeDriverOptions {
   readonly selfId: string
   readonly peerIds: readonly string[]
   readonly random: Random
-  readonly preferredLeaderId?: string
+  readonly preferredLeaderIds?: readonly string[]
   readonly maxInflightBytes?: number
   readonly maxBatchBytes?: number
   /** The replica belongs to no Raft group until a leader adds it. */
@@ -100,7 +100,7 @@ export class FakeDriver {
   }
 
   #boot(): Raft {
-    const { selfId, peerIds, random, preferredLeaderId, maxInflightBytes, maxBatchBytes, joins } =
+    const { selfId, peerIds, random, preferredLeaderIds, maxInflightBytes, maxBatchBytes, joins } =
       this.options
     this.log = [...this.disk]
     const config = {
@@ -109,7 +109,7 @@ export class FakeDriver {
       random,
       joins: joins === true,
       foundingWaitTicks: this.options.foundingWaitTicks ?? 0,
-      ...(preferredLeaderId === undefined ? {} : { preferredLeaderId }),
+      ...(preferredLeaderIds && { preferredLeaderIds }),
       ...(maxInflightBytes === undefined ? {} : { maxInflightBytes }),
       ...(maxBatchBytes === undefined ? {} : { maxBatchBytes }),
     }

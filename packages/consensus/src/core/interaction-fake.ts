@@ -3,7 +3,7 @@
  * every message and effect is written to the trace.
  *
  * Commands, one per line. The commands of one block have a common trace.
- *   group 3 [leader=n1] [hold] [preferred=n2] [batch=400] [inflight=1600] [joining=1] [old=n2]
+ *   group 3 [leader=n1] [hold] [preferred=n2;n1] [batch=400] [inflight=1600] [joining=1] [old=n2]
  *           [empty] [wait=40] [unnamed] [legacy=n1]
  *                             starts nodes n0 to n2, connected to each other. Disks sync
  *                             automatically without `hold`. Comes after `log` and `saved`.
@@ -40,12 +40,15 @@
  *   mend n0                   the corrupt entry is replaced by a copy from a peer
  *   transfer n0 n1 | read n0 7 | fail n0     pass the local message of that name to n0
  *   full n0 | space n0        the disk of n0 is full | has space again
+ *   health n0 slow_disk 3000  all nodes learn the cause (- for none) and the lag in ms of n0
+ *   receiving n1 n0 5000      n1 has so many bytes of an incomplete frame from n0
  *   change n0 add n3          n0 is to add n3 as a learner; also promote n3, remove n3
  *   members                   each node's membership configuration; learners in brackets
  *   status | logs             one line for each node
  */
 
 import { assert, NO_IDENTITY, type ReplicaIdentity, seededRandom } from '@ringledger/base'
+import { isDegradation } from '@ringledger/base/internal'
 import type { HardState } from '@ringledger/protocol'
 import {
   type FakeBackup,
@@ -86,7 +89,7 @@ export class Interaction {
 
   #command(name: string, words: readonly string[]): void {
     const first = words[0] ?? ''
-    if (this.#setUp(name, words)) return
+    if (this.#setUp(name, words) || this.#slowDown(name, words)) return
     if (this.#injectFault(name, words) || this.#changeDisk(name, first)) return
     if (name === 'tick') this.#tickAll(first, Number(words[1]))
     else if (name === 'silence') this.#silence(first, Number(words[1]))
@@ -108,6 +111,16 @@ export class Interaction {
     else assert(false, `no such command: ${name}`)
   }
 
+  #slowDown(name: string, [id = '', word = '', amount]: readonly string[]): boolean {
+    if (name === 'receiving') {
+      this.#local(id, { type: 'receiving', id: word, arrivedBytes: Number(amount) })
+    } else if (name === 'health') {
+      const health = { cause: isDegradation(word) ? word : undefined, lagMs: Number(amount) }
+      for (const node of this.#nodes.values()) node.raft.step({ type: 'health', id, health })
+    } else return false
+    return true
+  }
+
   #setUp(name: string, words: readonly string[]): boolean {
     const [id = '', ...rest] = words
     if (name === 'log') this.#logs.set(id, logOfTerms(rest.map(Number)))
@@ -123,7 +136,7 @@ export class Interaction {
     const joining = Number(options.get('joining') ?? 0)
     const ids = Array.from({ length: size + joining }, (_, at) => `n${at}`)
     const members = ids.slice(0, size)
-    const preferredLeaderId = options.get('preferred')
+    const preferredLeaderIds = options.get('preferred')?.split(';') ?? []
     const batch = Number(options.get('batch') ?? 1000)
     for (const selfId of ids) {
       if (options.has('hold')) this.#holding.add(selfId)
@@ -133,7 +146,7 @@ export class Interaction {
           peerIds: members.includes(selfId) ? members.filter((id) => id !== selfId) : [],
           joins: !members.includes(selfId),
           random: seededRandom(selfId.charCodeAt(1)),
-          ...(preferredLeaderId === undefined ? {} : { preferredLeaderId }),
+          preferredLeaderIds,
           ...identityOf(selfId, members.includes(selfId), options),
           foundingWaitTicks: Number(options.get('wait') ?? Number.POSITIVE_INFINITY),
           maxBatchBytes: batch,

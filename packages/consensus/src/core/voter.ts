@@ -6,7 +6,7 @@
  */
 import { Standing } from '@ringledger/base'
 import { beginRecovery } from './admission.ts'
-import { awaitsPreferred } from './candidate.ts'
+import { onRivalBehind } from './candidate.ts'
 import { becomeFounder, isRestoring, mayJoinRestored } from './founding.ts'
 import { isRecovering } from './identity.ts'
 import { notifyRemoved } from './membership.ts'
@@ -28,8 +28,7 @@ export function onPreVote(state: RaftState, message: PreVote): void {
     const leftTicks = state.timeoutTicks - state.elapsedTicks
     if (leftTicks < YIELD_TICKS) state.timeoutTicks += YIELD_TICKS - leftTicks
   }
-  // The replica that this one has been waiting for cannot win.
-  if (reason === VoteRefusal.logBehind && awaitsPreferred(state)) state.timeoutTicks = 0
+  if (reason === VoteRefusal.logBehind) onRivalBehind(state, message.from)
   state.send({
     type: 'preVoteReply',
     from: state.config.selfId,

@@ -66,6 +66,10 @@ export class MarkFile {
     this.#slots.writeLazily(this.#payload)
   }
 
+  sync(): void {
+    this.#slots.sync()
+  }
+
   /** For marks that withdraw something: no older one must remain. Durable on return. */
   replace(mark: ResumeMark): void {
     this.#encode(mark)

@@ -110,6 +110,12 @@ export class SlotFile {
     this.#unsynced = true
   }
 
+  /** Makes the last `writeLazily` durable. */
+  sync(): void {
+    if (this.#unsynced) this.#opened().sync()
+    this.#unsynced = false
+  }
+
   /** Overwrites both copies with `payload`. Durable on return, even if one is corrupted later. */
   writeBoth(payload: Buffer): void {
     const file = this.#opened()

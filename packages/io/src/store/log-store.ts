@@ -292,6 +292,12 @@ export class LogStore {
     this.#markedEnd = this.#indexSyncedTo
   }
 
+  /** Writes and syncs the resume mark, to show how long the disk takes. */
+  probe(): void {
+    this.advanceMark()
+    this.#mark.sync()
+  }
+
   /** Whether Apache's text files are out of date. */
   get textBehind(): boolean {
     return this.#checkpointBehind || this.hardState.textBehind

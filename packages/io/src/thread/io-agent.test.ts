@@ -31,11 +31,24 @@ test('everything that is waiting is one batch, with one write and one sync for a
   disk.trace = (operation, path) => calls.push(`${operation} ${path.split('/').at(-2)}`)
   for (let i = 0; i < 5; i++) {
     io.append(2)
+    io.client.checkpoint(io.core.end.position, io.core.end.index)
     io.client.flush()
   }
   const heard = io.settle()
   assert.deepEqual(heard, [{ kind: 'durable', position: io.core.end.position }])
   assert.deepEqual(calls, ['write data', 'fdatasync data', 'write index'])
+})
+
+test('a probe syncs a write, and counts as pending until then', () => {
+  const disk = new FakeDisk(seededRandom(1))
+  const io = new StoreFake(CONFIG, disk)
+  io.settle()
+  const calls: string[] = []
+  disk.trace = (operation) => calls.push(operation)
+  io.client.probe()
+  assert.deepEqual(io.client.syncs, { requested: 1, completed: 0 })
+  io.settle()
+  assert.deepEqual([calls.slice(-2), io.client.syncs.completed], [['write', 'fdatasync'], 1])
 })
 
 test('a batch across two segments takes two writes and two syncs', () => {

@@ -276,10 +276,9 @@ export class IoAgent {
     return true
   }
 
-  /** The resume mark is the cheapest thing to write and sync. */
   #probe(): void {
     try {
-      this.#store.advanceMark()
+      this.#store.probe()
     } catch (error) {
       if (!isNoSpace(error)) throw error
       this.#enterDiskFull()

@@ -1,0 +1,111 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Interaction } from './interaction-fake.ts'
+
+/** Returns a function that runs commands, and returns the latest leader and its term. */
+function group(options: string) {
+  const interaction = new Interaction()
+  interaction.run([`group ${options}`])
+  return (...commands) => {
+    interaction.run(commands)
+    const leaders = interaction
+      .run(['status'])
+      .flatMap((line) => /^n\d leader\S* term=\d+/.exec(line) ?? [])
+    return leaders.join().replace(/ leader\S* term=/g, '@')
+  }
+}
+
+test('a leader whose disk hangs transfers to the healthy follower, without its own vote', () => {
+  const run = group('3 leader=n0')
+  run('hold n0', 'append n0 2', 'run', 'health n1 slow_dispatch 3000')
+  assert.equal(run('health n0 slow_disk 3000', 'tick all 1'), 'n2@2')
+  assert.equal(run('tick all 200'), 'n2@2')
+})
+
+test('a slow leader stays until its lag is eight times the peak of a follower', () => {
+  const run = group('3 leader=n0')
+  run('health n1 - 500', 'health n2 slow_disk 3000')
+  assert.equal(run('health n0 slow_disk 4000', 'tick all 100'), 'n0@1')
+  assert.equal(run('health n0 slow_disk 4025', 'tick all 1'), 'n1@2')
+})
+
+test('a leader that is still degraded but no longer lags stays', () => {
+  assert.equal(group('3 leader=n0')('health n0 slow_disk 0', 'tick all 100'), 'n0@1')
+})
+
+test('with one follower left, a slow disk keeps the leadership and a stuck thread does not', () => {
+  const run = group('3 leader=n0')
+  assert.equal(run('crash n2', 'health n0 slow_disk 9000', 'tick all 100'), 'n0@1')
+  assert.equal(run('health n0 stuck_thread 9000', 'tick all 1'), 'n1@2')
+})
+
+test('an outage of all name servers moves nothing, and does not prevent a failover', () => {
+  const run = group('3 leader=n0')
+  run('health n0 no_name_server 0', 'tick all 600')
+  run('health n1 no_name_server 0', 'health n2 no_name_server 0')
+  assert.equal(run('tick all 1300'), 'n0@1')
+  assert.equal(run('health n0 stuck_thread 3000', 'tick all 1'), 'n1@2')
+})
+
+test('a leader that alone reaches no name server transfers after 30 s', () => {
+  const run = group('3 leader=n0')
+  assert.equal(run('health n0 no_name_server 0', 'tick all 1199'), 'n0@1')
+  assert.equal(run('tick all 1'), 'n1@2')
+})
+
+for (const failure of ['crash', 'cut']) {
+  for (const [next, other] of [
+    ['n1', 'n2'],
+    ['n2', 'n1'],
+  ]) {
+    test(`after a ${failure}, ${next} wins at once if it is preferred or healthier`, () => {
+      const fail = [`${failure} n0`, 'tick all 100']
+      assert.equal(group(`3 leader=n0 preferred=n0;${next}`)(...fail), `${next}@2`)
+      assert.equal(group('3 leader=n0')(`health ${other} slow_disk 0`, ...fail), `${next}@2`)
+    })
+  }
+}
+
+test('nobody waits for a preferred replica that lacks entries, and it leads once it has them', () => {
+  const run = group('3 leader=n0 preferred=n0;n1')
+  assert.equal(run('cut n1', 'append n0 1', 'run', 'heal', 'crash n0', 'tick all 5'), 'n2@2')
+  assert.equal(run('tick all 45'), 'n1@3')
+})
+
+test('a preferred replica that pauses every 5 s gets the leadership back once', () => {
+  const run = group('3 leader=n0 preferred=n0;n1')
+  for (let pause = 0; pause < 5; pause++) run('cut n0', 'tick all 40', 'heal', 'tick all 160')
+  assert.equal(run(), 'n1@4')
+  assert.equal(run('tick all 200'), 'n0@5')
+})
+
+for (const [size, crashes] of [
+  [3, ['crash n0']],
+  [5, ['crash n0', 'crash n4']],
+]) {
+  test(`${size} voters: a vote that takes 10 s to save still elects a leader in its term`, () => {
+    const run = group(`${size} leader=n0 preferred=n0;n1`)
+    assert.equal(run('hold n2', ...crashes, 'tick all 400'), '')
+    assert.equal(run('release n2', 'run', 'tick all 100'), 'n1@2')
+  })
+}
+
+/** The leader's messages wait behind a frame of which `bytesPerTick` arrive. */
+function afterLargeFrame(bytesPerTick: number) {
+  const interaction = new Interaction()
+  interaction.run(['group 3 leader=n0', 'read n0 7'])
+  return Array.from({ length: 200 }, (_, tick) =>
+    interaction.run([
+      ...['n0', 'n1', 'n2'].map((id) => `silence ${id} 1`),
+      ...['n1', 'n2'].map((id) => `receiving ${id} n0 ${tick * bytesPerTick}`),
+      'drop append n0>n1',
+      'drop append n0>n2',
+      'run',
+    ]),
+  ).join()
+}
+
+test('arriving bytes keep the leader in place and confirm no read, unless they trickle', () => {
+  assert.doesNotMatch(afterLargeFrame(4_000), /preVote|follower|read/)
+  assert.match(afterLargeFrame(100), /leader term=2/)
+})
