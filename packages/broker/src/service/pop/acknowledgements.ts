@@ -97,7 +97,7 @@ export interface TimeChange {
  */
 export type OnChanged = (receipt: Receipt, wasOpen: boolean, isVoid?: boolean) => void
 
-/** A pending record that acknowledges messages of one pop; written at the end of the duty. */
+/** A pending record that acknowledges messages of one pop; written with the next batch. */
 interface OpenRecord {
   readonly message: PoppedMessage
   readonly checkpoint: Checkpoint

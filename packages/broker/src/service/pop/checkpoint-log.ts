@@ -87,7 +87,7 @@ export class CheckpointLog {
   readonly #order = new RecordOrder()
   #marks = new Map<Checkpoint, OpenMarks>()
   /** The marks of the records in flight. */
-  #marksWritten = new Map<Checkpoint, OpenMarks>()
+  readonly #marksWritten = new Map<Checkpoint, OpenMarks[]>()
   /** Checkpoints whose first record is in flight, with the callbacks that wait for it. */
   readonly #replacing = new Map<Checkpoint, OnWritten[]>()
   #writtenAgain = 0
@@ -122,14 +122,13 @@ export class CheckpointLog {
   }
 
   get nextMs(): number {
-    if (this.#batches.hasRecords && this.#batches.isIdle) return 0
-    if (!this.isRead) return this.#queue.nextReadMs
-    return this.#hasMarksToWrite ? 0 : this.#saveAtMs
+    const otherMs = this.isRead ? this.#saveAtMs : this.#queue.nextReadMs
+    const hasBatch = this.#batches.hasRecords || (this.isRead && this.#hasMarks)
+    return hasBatch ? Math.min(this.#batches.dueMs, otherMs) : otherMs
   }
 
-  /** Acknowledgements that arrive while a batch is in flight share one record of the next. */
-  get #hasMarksToWrite(): boolean {
-    return this.#marks.size + this.#unconfirmed.length > 0 && this.#batches.isIdle
+  get #hasMarks(): boolean {
+    return this.#marks.size + this.#unconfirmed.length > 0
   }
 
   /** Continues the replay; afterwards writes the next batch and saves progress. */
@@ -139,13 +138,14 @@ export class CheckpointLog {
         this.#readOne(recordOffset, bytes),
       )
       if (this.isRead) this.#finishReading()
-      this.#batches.flush()
+      this.#batches.flush(nowMs)
       return hasRead
     }
-    const hasMarks = this.#hasMarksToWrite
+    // Encoded as late as possible, so that all acknowledgements of a batch share one record.
+    const hasMarks = this.#hasMarks && nowMs >= this.#batches.dueMs
     if (hasMarks) this.#writeMarks()
     if (this.#writtenAgain === 0 && nowMs >= this.#writeAgainAtMs) this.#writeOldAgain()
-    this.#batches.flush()
+    this.#batches.flush(nowMs)
     if (nowMs >= this.#saveAtMs) this.#save(nowMs)
     return hasMarks
   }
@@ -195,11 +195,10 @@ export class CheckpointLog {
     })
   }
 
-  /** Marks messages as done. Their record is batched with others and written in the next duty. */
+  /** Marks messages as done. Their record is written with the next batch. */
   done(checkpoint: Checkpoint, mask: number, onWritten: OnWritten): OpenMarks {
     let open = this.#marks.get(checkpoint)
     if (open === undefined) {
-      checkpoint.unwritten += 1
       open = { mask: 0, timedOutMask: 0, waiting: [], isWritten: false }
       this.#marks.set(checkpoint, open)
     }
@@ -224,7 +223,7 @@ export class CheckpointLog {
 
   /** Like `done`, for further messages that an already registered callback covers. */
   doneToo(checkpoint: Checkpoint, mask: number, open: OpenMarks): void {
-    checkpoint.markDone(mask)
+    checkpoint.markPending(mask)
     if (checkpoint.isDone && checkpoint.order === undefined) this.table.settle(checkpoint)
     open.mask = (open.mask | mask) >>> 0
   }
@@ -235,8 +234,10 @@ export class CheckpointLog {
    */
   awaitDone(checkpoint: Checkpoint, offset: number, onWritten: OnWritten): boolean {
     const bit = checkpoint.bitOf(offset)
-    for (const marks of [this.#marks, this.#marksWritten]) {
-      const open = marks.get(checkpoint)
+    for (const open of [
+      this.#marks.get(checkpoint),
+      ...(this.#marksWritten.get(checkpoint) ?? []),
+    ]) {
       if (open === undefined || (open.mask & bit) === 0) continue
       open.waiting.push(onWritten)
       return true
@@ -265,8 +266,7 @@ export class CheckpointLog {
     if (!isAccepted) return false
     this.#replacing.set(checkpoint, waiting)
     this.table.addFormer(checkpoint)
-    old.unwritten += 1
-    old.markDone(mask)
+    old.markPending(mask)
     if (old.isDone) this.table.settle(old)
     return true
   }
@@ -299,20 +299,25 @@ export class CheckpointLog {
 
   #writeMarks(): void {
     const all = [...this.#marks]
-    this.#marksWritten = this.#marks
     this.#marks = new Map()
     for (let at = 0; at === 0 || at < all.length; at += MAX_MARKS_PER_RECORD) {
       const unconfirmed = at === 0 ? this.#unconfirmed.splice(0) : []
       const part = all.slice(at, at + MAX_MARKS_PER_RECORD)
-      const marks = part.map(([{ id }, open]): DoneMark => {
+      const marks = part.map(([checkpoint, open]): DoneMark => {
         open.isWritten = true
-        return { id, mask: open.mask, timedOutMask: open.timedOutMask }
+        const written = this.#marksWritten.get(checkpoint)
+        if (written === undefined) this.#marksWritten.set(checkpoint, [open])
+        else written.push(open)
+        return { id: checkpoint.id, mask: open.mask, timedOutMask: open.timedOutMask }
       })
       const onDone: OnWritten = (result) => {
-        for (const [checkpoint, { mask, waiting }] of part) {
-          this.#marksWritten.delete(checkpoint)
-          this.#onMarked(checkpoint, mask, result)
-          for (const onWritten of waiting) onWritten(result)
+        for (const [checkpoint, open] of part) {
+          // A rejection overtakes the commits of earlier records.
+          const written = this.#marksWritten.get(checkpoint) as OpenMarks[]
+          if (written.length === 1) this.#marksWritten.delete(checkpoint)
+          else written.splice(written.indexOf(open), 1)
+          this.#onMarked(checkpoint, open.mask, result)
+          for (const onWritten of open.waiting) onWritten(result)
         }
         for (const onWritten of unconfirmed) onWritten(result)
       }
@@ -324,11 +329,10 @@ export class CheckpointLog {
 
   /** Handles the result of writing a record that marks these messages as done. */
   #onMarked(checkpoint: Checkpoint, mask: number, { ok }: AppendResult): void {
-    checkpoint.unwritten -= 1
-    if (!ok) checkpoint.markOpen(mask)
+    checkpoint.endPending(mask, ok)
     if (checkpoint.order !== undefined) return
     if (!ok) this.table.add(checkpoint)
-    else if (checkpoint.isDone && checkpoint.unwritten === 0) this.table.remove(checkpoint)
+    else if (checkpoint.isDone && !checkpoint.hasPending) this.table.remove(checkpoint)
   }
 
   /**
@@ -448,7 +452,7 @@ export class RecordOrder {
   oldest(): number | undefined {
     while (this.#first < this.#checkpoints.length) {
       const checkpoint = this.#checkpoints[this.#first] as Checkpoint
-      const isOpen = !checkpoint.isDone || checkpoint.unwritten > 0
+      const isOpen = !checkpoint.isDone || checkpoint.hasPending
       if (isOpen && this.#isNewest(this.#first)) break
       this.#first += 1
     }
@@ -471,7 +475,7 @@ export class RecordOrder {
     for (let at = this.#first; at < end; at++) {
       if ((this.#recordOffsets[at] as number) >= recordOffset) break
       const checkpoint = this.#checkpoints[at] as Checkpoint
-      const isOpen = !checkpoint.isDone && checkpoint.unwritten === 0
+      const isOpen = !checkpoint.isDone && !checkpoint.hasPending
       if (isOpen && this.#isNewest(at)) open.push(checkpoint)
     }
     return open

@@ -82,12 +82,12 @@ export class Checkpoint implements Deadlined {
   writtenOrder: OrderState | undefined
   /** The client postponed the message, so its redelivery does not count as an attempt. */
   isSuspended = false
-  /** The number of pending or in-flight records that mark its messages as done. */
-  unwritten = 0
   readonly #count: number
   /** Undefined if the offsets are consecutive, as they nearly always are. */
   readonly #offsets: readonly number[] | undefined
   #doneMask = 0
+  /** The bits of `#doneMask` whose record has not committed yet. */
+  #pendingMask = 0
 
   /** `poppedAtMs` is monotonic, so that a step of the wall clock does not move the deadline. */
   constructor(messages: PoppedMessages, poppedAtMs: number) {
@@ -143,12 +143,29 @@ export class Checkpoint implements Deadlined {
     this.#doneMask |= mask
   }
 
-  markOpen(mask: number): void {
-    this.#doneMask &= ~mask
+  get hasPending(): boolean {
+    return this.#pendingMask !== 0
+  }
+
+  /** Marks messages as done ahead of their record, whose outcome goes to `endPending`. */
+  markPending(mask: number): void {
+    this.#pendingMask |= mask & ~this.#doneMask
+    this.#doneMask |= mask
+  }
+
+  endPending(mask: number, isCommitted: boolean): void {
+    if (!isCommitted) this.#doneMask &= ~(mask & this.#pendingMask)
+    this.#pendingMask &= ~mask
+  }
+
+  /** Whether the message is open, or would be again if a pending record failed. */
+  isOutstanding(offset: number): boolean {
+    return ((this.openMask | this.#pendingMask) & this.bitOf(offset)) !== 0
   }
 
   /** Marks all messages as done, because another checkpoint has replaced this one. */
   finish(): void {
+    this.#pendingMask = 0
     this.#doneMask = fullMask(this.#count) | 0
   }
 

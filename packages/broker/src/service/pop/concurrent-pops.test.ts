@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { seededRandom } from '@ringledger/base'
 import type { TestBroker } from '../broker-agent-fake.ts'
+import { BATCH_INTERVAL_MS } from './group-commit.ts'
 import { ackRequest, pop, popLeader, poppedIn, popRequest, send } from './pop-client-fake.ts'
 
 const MESSAGES = 80
@@ -48,8 +49,10 @@ class PopsAtOnce {
       const maxMsgNums = String(1 + Math.floor(this.#random() * 4))
       this.#pops.push(broker.post(popRequest({ maxMsgNums, invisibleTime: '60000' })))
     } else if (choice < 0.6) port.commit()
-    else if (choice < 0.97) broker.agent.duty()
-    else this.#changeLeader()
+    else if (choice < 0.97) {
+      broker.clock.advance(BATCH_INTERVAL_MS / 2)
+      broker.agent.duty()
+    } else this.#changeLeader()
     this.#takeResponses()
   }
 

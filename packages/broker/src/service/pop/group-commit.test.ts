@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { GroupCommit } from './group-commit.ts'
+import { BATCH_INTERVAL_MS, GroupCommit } from './group-commit.ts'
 
 function setUp() {
   const log = { appended: [], callbacks: [], isFull: false }
@@ -18,13 +18,13 @@ function setUp() {
 test('records that arrive during a round share the next one, in their order', () => {
   const { log, results, batches, add, commitOne } = setUp()
   for (const text of 'ab') add(text)
-  batches.flush()
+  batches.flush(0)
   for (const text of 'cd') add(text)
   commitOne()
-  batches.flush()
+  batches.flush(0)
   assert.deepEqual(log.appended, ['a', 'b'])
   commitOne()
-  batches.flush()
+  batches.flush(0)
   assert.deepEqual(log.appended, ['a', 'b', 'c', 'd'])
   assert.deepEqual(results, ['a ok', 'b ok'])
 })
@@ -33,10 +33,10 @@ test('a rejected record fails, and does not block the next batch', () => {
   const { log, results, batches, add } = setUp()
   log.isFull = true
   add('a')
-  batches.flush()
+  batches.flush(0)
   log.isFull = false
   add('b')
-  batches.flush()
+  batches.flush(0)
   assert.deepEqual([results, log.appended], [['a BUSY'], ['b']])
 })
 
@@ -46,10 +46,22 @@ test('a batch is bounded', () => {
   assert.equal(accepted.length, 8_192)
 })
 
+test('the records in flight are bounded', () => {
+  const { log, batches, add, commitOne } = setUp()
+  for (let batch = 0; batch <= 8_192; batch++) {
+    add('a')
+    batches.flush(batch * BATCH_INTERVAL_MS)
+  }
+  assert.deepEqual([log.appended.length, batches.dueMs], [8_192, Number.POSITIVE_INFINITY])
+  commitOne()
+  batches.flush(8_192 * BATCH_INTERVAL_MS)
+  assert.equal(log.appended.length, 8_193)
+})
+
 test('after a leader change no record waits for a flush', () => {
   const { log, batches, add } = setUp()
   add('a')
-  batches.flush()
+  batches.flush(0)
   add('b')
   batches.close()
   add('c')

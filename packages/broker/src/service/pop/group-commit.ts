@@ -5,22 +5,30 @@
  */
 import type { OnWritten, ReviveQueue } from '../messages/revive-queue.ts'
 
-/** Half of the appends that the broker thread may have in flight. */
-const MAX_BATCH_RECORDS = 8_192
+/** In a batch, and in flight: half of the appends that the broker thread may have in flight. */
+const MAX_RECORDS = 8_192
+/**
+ * A batch holds back the next one for at most this long. Between distant replicas, waiting for its
+ * commit would add a round trip to every request.
+ */
+export const BATCH_INTERVAL_MS = 2
 
 export class GroupCommit {
   readonly #queue: Pick<ReviveQueue, 'append'>
   #next: [record: Buffer, onDone: OnWritten][] = []
   #inFlightCount = 0
+  #writtenAtMs = 0
   #isClosed = false
 
   constructor(queue: Pick<ReviveQueue, 'append'>) {
     this.#queue = queue
   }
 
-  /** No batch is in flight, so `flush` writes at once. */
-  get isIdle(): boolean {
-    return this.#inFlightCount === 0
+  /** The monotonic time from which `flush` writes. */
+  get dueMs(): number {
+    if (this.#inFlightCount === 0) return 0
+    if (this.#inFlightCount + this.#next.length > MAX_RECORDS) return Number.POSITIVE_INFINITY
+    return this.#writtenAtMs + BATCH_INTERVAL_MS
   }
 
   get hasRecords(): boolean {
@@ -30,13 +38,15 @@ export class GroupCommit {
   /** False: nothing will be written, and `onDone` will not be called. */
   add(record: Buffer, onDone: OnWritten): boolean {
     if (this.#isClosed) return this.#queue.append(record, onDone)
-    if (this.#next.length >= MAX_BATCH_RECORDS) return false
+    if (this.#next.length >= MAX_RECORDS) return false
     this.#next.push([record, onDone])
     return true
   }
 
-  flush(): void {
-    if (this.isIdle && this.hasRecords) this.#writeNext()
+  flush(nowMs: number): void {
+    if (!this.hasRecords || nowMs < this.dueMs) return
+    this.#writtenAtMs = nowMs
+    this.#writeNext()
   }
 
   /** Nobody flushes from now on. The core thread decides what a former leader may still write. */

@@ -165,7 +165,7 @@ export class OrderedQueues implements ScanPositions {
     const { topic, group, queueId } = checkpoint.queue
     if (this.#open.get(topic, group, queueId) !== checkpoint) return
     this.skipTo(topic, group, queueId, nextOf(checkpoint))
-    if (checkpoint.isDone) {
+    if (checkpoint.isDone && !checkpoint.hasPending) {
       this.#drop({ topic, group, queueId })
       this.#wake(checkpoint)
     } else this.#close(checkpoint)
@@ -250,7 +250,7 @@ export class OrderedQueues implements ScanPositions {
     const { offsets, order } = checkpoint
     let untilMs = 0
     for (const [at, offset] of offsets.entries()) {
-      if (checkpoint.openBit(offset) === 0) continue
+      if (!checkpoint.isOutstanding(offset)) continue
       untilMs = Math.max(untilMs, order?.visibleAtMs[at] ?? 0)
     }
     this.#closedUntil.remove(checkpoint)
@@ -268,10 +268,12 @@ export class OrderedQueues implements ScanPositions {
   }
 }
 
-/** The first unacknowledged offset, or the offset after the checkpoint. */
+/** The first offset without a committed acknowledgement, or the offset after the checkpoint. */
 function nextOf(checkpoint: Checkpoint): number {
-  const [firstOpen] = checkpoint.openOffsets()
-  return firstOpen ?? (checkpoint.offsets.at(-1) as number) + 1
+  const { offsets } = checkpoint
+  return (
+    offsets.find((offset) => checkpoint.isOutstanding(offset)) ?? (offsets.at(-1) as number) + 1
+  )
 }
 
 function countOf(
