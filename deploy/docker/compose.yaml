@@ -34,6 +34,7 @@ services:
   group:
     image: haproxy:3.0-alpine
     restart: on-failure
+    environment: ["WITNESS=${WITNESS:-none}"]
     ports: ["10901:10901"]
     volumes: ["./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro"]
 

@@ -83,6 +83,21 @@ export class Deployment {
     await this.#processes.get(`${name} mqbroker`)?.stop('SIGKILL')
   }
 
+  /** Stops all processes of a server. Its kernel still accepts connections, and closes none. */
+  freeze(name: string): void {
+    this.#signal(name, 'SIGSTOP')
+  }
+
+  thaw(name: string): void {
+    this.#signal(name, 'SIGCONT')
+  }
+
+  #signal(name: string, signal: NodeJS.Signals): void {
+    for (const [key, process] of this.#processes) {
+      if (key.startsWith(`${name} `)) process.signal(signal)
+    }
+  }
+
   /**
    * Resolves with the leader's server once all replicas are ready, and the group address leads
    * there without a detour.
@@ -231,7 +246,7 @@ export class Deployment {
         if (stdout.includes(`${GROUP_HOST}/`) !== isLeader) return false
       } else {
         const log = this.#processes.get('balancer haproxy')?.log ?? ''
-        const states = log.match(new RegExp(`/n${at} is (UP|DOWN|stopping)`, 'g')) ?? []
+        const states = log.match(new RegExp(`broker-a/n${at} is (UP|DOWN|stopping)`, 'g')) ?? []
         // HAProxy begins with all servers up, and calls a follower that it drains "stopping".
         if ((states.at(-1)?.endsWith('UP') ?? true) !== isLeader) return false
       }

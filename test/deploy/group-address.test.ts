@@ -38,3 +38,26 @@ for (const front of ['keepalived', 'haproxy'] as const) {
     assert.deepEqual(bornHosts, [CLIENT.address])
   })
 }
+
+test('followers forward sends while HAProxy cannot reach the leader', {
+  skip: noNamespaces() || missingTools('haproxy', 'curl'),
+}, async (context) => {
+  const deployment = await Deployment.start(context, 'haproxy')
+  await deployment.createTopic(TOPIC)
+  const load = deployment.client(context, CLIENT.name, CLIENT_MODE.haproxy, NAME_SERVERS, TOPIC)
+  await load.request()
+  await load.request(SOME)
+
+  const path = ['balancer', (await deployment.settled()).name]
+  deployment.network.setIsolated(path, true)
+  await load.request(SOME)
+  deployment.network.setIsolated(path, false)
+
+  // The connection is still a forwarded one when its leader dies.
+  await deployment.killBroker((await deployment.settled()).name)
+  await load.request(SOME)
+  const { summary, audit, bornHosts } = await load.request('end')
+  context.diagnostic(String(summary))
+  assert.deepEqual(audit, NOTHING_WRONG)
+  assert.deepEqual(bornHosts, [CLIENT.address])
+})

@@ -67,6 +67,12 @@ export class Network {
     ip('-n', this.namespace('hub'), 'link', 'set', name, 'up')
   }
 
+  /** Isolated servers do not reach each other, but all others. */
+  setIsolated(names: readonly string[], isIsolated: boolean): void {
+    const flag = ['type', 'bridge_slave', 'isolated', isIsolated ? 'on' : 'off']
+    for (const name of names) ip('-n', this.namespace('hub'), 'link', 'set', name, ...flag)
+  }
+
   remove(): void {
     for (const name of this.#names) ip('netns', 'del', this.namespace(name))
   }

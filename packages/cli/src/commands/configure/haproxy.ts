@@ -1,4 +1,7 @@
-/** Generates the haproxy.cfg that routes each broker group's connections to its leader. */
+/**
+ * Generates the haproxy.cfg that routes each broker group's connections to its leader. Invariant:
+ * followers get new connections only while HAProxy reaches no leader, and witnesses never do.
+ */
 
 import { isIP, isIPv6 } from 'node:net'
 import { formatHostPort } from '@ringledger/base/internal'
@@ -42,24 +45,34 @@ export function haproxyConfig(
   const isIpv6 = [...servers, proxyFrom ?? ''].some(isIPv6)
   const bind = (port: number): string => (isIpv6 ? `bind [::]:${port} v4v6` : `bind :${port}`)
   const source = proxyFrom !== undefined && isIPv6(proxyFrom) ? `[${proxyFrom}]` : proxyFrom
-  const sections = groups.map(({ name, groupPort, probePort }) => {
+  const sections = groups.flatMap(({ name, groupPort, probePort }) => {
     const options = `port ${probePort}${proxyFrom === undefined ? '' : ' send-proxy-v2'}`
-    const lines = [
-      `listen ${name}`,
-      bind(groupPort),
-      '# For Java clients up to 4.4.0.',
-      bind(groupPort - VIP_PORT_DISTANCE),
+    const replicas = [
       ...(source === undefined ? [] : [`source ${source}`]),
-      '# A follower gets no new connections, but keeps those that it forwards to the leader.',
-      'option httpchk GET /-/leader?follower=404',
-      'http-check disable-on-404',
       ...servers.flatMap((host, at) =>
         witnessIds.includes(`n${at}`)
           ? []
           : `server n${at} ${formatHostPort({ host, port: groupPort })} ${options}${resolverOf(host)}`,
       ),
     ]
-    return `\n${lines.join('\n  ')}\n`
+    const leader = [
+      `listen ${name}`,
+      bind(groupPort),
+      '# For Java clients up to 4.4.0.',
+      bind(groupPort - VIP_PORT_DISTANCE),
+      '# Followers may still reach a leader that HAProxy does not.',
+      `use_backend ${name}-fallback if { nbsrv(${name}) eq 0 }`,
+      '# A follower gets no new connections, but keeps those that it forwards to the leader.',
+      'option httpchk GET /-/leader?follower=404',
+      'http-check disable-on-404',
+    ]
+    const fallback = [
+      `backend ${name}-fallback`,
+      '# A replica that responds but is not ready keeps its connections too.',
+      'option httpchk GET /-/ready',
+      'http-check expect error-status L7OKC status 200',
+    ]
+    return [leader, fallback].map((lines) => `\n${[...lines, ...replicas].join('\n  ')}\n`)
   })
   const resolvers = servers.some(resolverOf) ? RESOLVERS : ''
   return `# For the load balancer. Install it in /etc/haproxy.\n${DEFAULTS}${resolvers}${sections.join('')}`
