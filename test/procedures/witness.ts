@@ -29,29 +29,45 @@ test('each replica is lost in turn, and then the follower and the leader', async
   await applications.verify()
 })
 
-test("each of three sites is disconnected in turn, the leader's first", {
-  skip: noNamespaces() || missingTools('haproxy'),
-}, async (context) => {
-  let applications: Applications | undefined
-  context.after(() => applications?.stop())
-  const deployment = await Deployment.start(context, 'haproxy', { hasSites: true })
-  const { network, servers, directory } = deployment
-  mkdirSync(join(directory, 'logs'))
-  applications = new Applications({
-    nameServer: servers.map(({ address }) => `${address}:9876`).join(';'),
-    directory,
-    clusterName: 'DefaultCluster',
-    namespace: network.on(CLIENT.name),
-  })
-  await deployment.createTopic(TOPIC)
-  await applications.startOnTopic(`${GROUP_HOST}:10901`)
-  const { name: leader } = await deployment.settled()
-  const leadersFirst = (site: readonly string[]): number => (site.includes(leader) ? 0 : 1)
-  for (const site of SITES.toSorted((one, other) => leadersFirst(one) - leadersFirst(other))) {
-    for (const name of site) network.cut(name)
+type HostChange = (deployment: Deployment, name: string) => void
+
+/** Neither closes a connection, and a frozen host even accepts new ones. */
+const SITE_FAULTS: Readonly<Record<string, { begin: HostChange; end: HostChange }>> = {
+  disconnected: {
+    begin: ({ network }, name) => network.cut(name),
+    end: ({ network }, name) => network.heal(name),
+  },
+  frozen: {
+    begin: (deployment, name) => deployment.freeze(name),
+    end: (deployment, name) => deployment.thaw(name),
+  },
+}
+
+for (const [state, { begin, end }] of Object.entries(SITE_FAULTS)) {
+  test(`each of three sites is ${state} in turn, the leader's first`, {
+    skip: noNamespaces() || missingTools('haproxy'),
+  }, async (context) => {
+    let applications: Applications | undefined
+    context.after(() => applications?.stop())
+    const deployment = await Deployment.start(context, 'haproxy', { hasSites: true })
+    const { network, servers, directory } = deployment
+    mkdirSync(join(directory, 'logs'))
+    applications = new Applications({
+      nameServer: servers.map(({ address }) => `${address}:9876`).join(';'),
+      directory,
+      clusterName: 'DefaultCluster',
+      namespace: network.on(CLIENT.name),
+    })
+    await deployment.createTopic(TOPIC)
+    await applications.startOnTopic(`${GROUP_HOST}:10901`)
+    const { name: leader } = await deployment.settled()
+    const leadersFirst = (site: readonly string[]): number => (site.includes(leader) ? 0 : 1)
+    for (const site of SITES.toSorted((one, other) => leadersFirst(one) - leadersFirst(other))) {
+      for (const name of site) begin(deployment, name)
+      await applications.verify()
+      for (const name of site) end(deployment, name)
+      await applications.admin('doctor', '--wait', '600')
+    }
     await applications.verify()
-    for (const name of site) network.heal(name)
-    await applications.admin('doctor', '--wait', '600')
-  }
-  await applications.verify()
-})
+  })
+}
