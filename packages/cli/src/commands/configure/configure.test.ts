@@ -166,12 +166,27 @@ test('a load balancer sends the PROXY header only if brokers accept it', (contex
   }
 })
 
-test('without a group address the alternatives are named', (context) => {
+function outputOf(context, servers, options = {}) {
   const write = context.mock.method(process.stdout, 'write', () => true)
-  configure(context, SERVERS)
+  configure(context, servers, options)
   write.mock.restore()
-  const said = write.mock.calls.map((call) => call.arguments[0]).join('')
+  return write.mock.calls.map((call) => call.arguments[0]).join('')
+}
+
+test('without a group address the alternatives are named, and the risk for gRPC', (context) => {
+  const said = outputOf(context, SERVERS)
   assert.match(said, /up to 30 s.*--floating-ip or --load-balancer.*--groups 3/s)
+  assert.match(said, /gRPC clients need a group address.*list of replicas is not safe/)
+})
+
+test('gRPC clients are given the group address, or the only replica', (context) => {
+  for (const [servers, options, endpoint] of [
+    [SERVERS, { loadBalancer: 'mq.example', groups: 3 }, 'mq.example:10901'],
+    [SERVERS, { floatingIp: ['fd00::10'], interface: 'eth0' }, '[fd00::10]:10901'],
+    [[SERVERS[0]], {}, '10.0.0.11:10911'],
+  ]) {
+    assert.equal(/gRPC clients is (.*)\.\n$/.exec(outputOf(context, servers, options))[1], endpoint)
+  }
 })
 
 test('options that cannot work are rejected before anything is written', (context) => {

@@ -89,6 +89,7 @@ export function runConfigure(hosts: readonly string[], given: ConfigureOptions):
     const target = groups.length > 1 ? `${DEFAULT_DIRECTORY} of every host` : 'every host'
     process.stdout.write(`Wrote ${names} to ${directory}. Copy the folder to ${target}.\n`)
     process.stdout.write(failoverAdvice(servers, groups, options))
+    process.stdout.write(grpcAdvice(servers, groups))
     return 0
   } catch (error) {
     return sayFailure('configure', error)
@@ -196,7 +197,8 @@ function portSettings(group: BrokerGroupPlan, isOnly: boolean): Settings {
 
 function loadBalancerSettings(host: string | undefined): string {
   if (host === undefined) return ''
-  const probes = '# The load balancer probes /-/leader.\nmetricsPromExporterHost=0.0.0.0\n'
+  const probes =
+    '# The load balancer probes /-/leader and /-/ready.\nmetricsPromExporterHost=0.0.0.0\n'
   if (isIP(host) === 0) return probes
   const warning = '# Remove this if it sends no PROXY header: clients could then forge one.\n'
   return `${probes}${warning}proxyProtocolFrom=${host}\n`
@@ -253,6 +255,19 @@ function failoverAdvice(
         ]),
     '',
   ].join('\n')
+}
+
+/** One endpoint serves all broker groups, because any of them has the routes to the others. */
+function grpcAdvice(servers: readonly string[], [first]: readonly BrokerGroupPlan[]): string {
+  const { groupHost, groupPort, listenPort } = first as BrokerGroupPlan
+  const endpoint = (host: string, port: number): string =>
+    `The endpoint for gRPC clients is ${formatHostPort({ host, port })}.\n`
+  if (groupHost !== undefined) return endpoint(groupHost, groupPort)
+  if (servers.length === 1) return endpoint(servers[0] as string, listenPort)
+  return (
+    'gRPC clients need a group address as their endpoint. A list of replicas is not safe: if the first\n' +
+    "one freezes, Java's client never tries the others (docs/operate/grpc.md).\n"
+  )
 }
 
 /** `admin` is for operators; brokers sign their requests within the cluster as `node`. */
