@@ -31,5 +31,7 @@ export interface LedgerSurroundings {
   readonly disk?: Disk
   readonly random?: Random
   readonly timer?: TickTimer
+  /** The bytes that one byte of the log takes on the links of `makeHub`. Default 1. */
+  readonly payloadScale?: number
   makeHub?(handlers: PeerHubHandlers<PeerMessage>): LedgerHub
 }

@@ -15,6 +15,8 @@ export interface FollowerWatchDependencies {
   readonly raft: Raft
   readonly clock: Clock
   readonly log: LogSink
+  /** See `LedgerSurroundings`. */
+  readonly payloadScale?: number | undefined
   drop(id: string, reason: string): void
 }
 
@@ -83,12 +85,13 @@ export class FollowerWatch {
   }
 
   #time(follower: Follower, { connected, nextPosition, matchPosition }: PeerStatus): void {
-    const { raft, own, clock } = this.#dependencies
+    const { raft, own, clock, payloadScale = 1 } = this.#dependencies
     if (!connected) {
       follower.timed = undefined
       follower.roundTripMs = undefined
     } else if (follower.timed === undefined && raft.newRound >= 0) {
-      const aheadMs = ((nextPosition - matchPosition) / TRICKLE_BYTES_PER_SECOND) * 1_000
+      const aheadBytes = (nextPosition - matchPosition) * payloadScale
+      const aheadMs = (aheadBytes / TRICKLE_BYTES_PER_SECOND) * 1_000
       const dueMs = own.nowMs + own.limitMs + aheadMs
       follower.timed = { round: raft.newRound, sentMs: clock.monotonicMs(), dueMs }
     }

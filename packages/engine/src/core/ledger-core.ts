@@ -212,6 +212,7 @@ export class LedgerCore {
       own: this.health,
       raft: this.replica.raft,
       clock: environment.clock ?? systemClock,
+      payloadScale: environment.payloadScale,
       log: hooks.log,
       // Releases without confirmed reads take any such message for a malformed one.
       send: (report) =>
