@@ -25,9 +25,6 @@ export function lagLimitMs(electionTimeoutMs: number): number {
   return Math.max(3_000, 5 * electionTimeoutMs)
 }
 
-/** A link that delivers less does not keep a leader in place. */
-export const TRICKLE_BYTES_PER_SECOND: number = 128 * 1024
-
 export function isDegradation(value: unknown): value is Degradation {
   return DEGRADATIONS.includes(value as Degradation)
 }

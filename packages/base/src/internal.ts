@@ -37,7 +37,6 @@ export {
   isDegradation,
   isSlow,
   lagLimitMs,
-  TRICKLE_BYTES_PER_SECOND,
 } from './degradation.ts'
 export {
   isNoSpace,

@@ -3,7 +3,6 @@
  * Invariants: a repeated acknowledgement carries its old round, so it confirms no read; a link that
  * only trickles counts as silent.
  */
-import { TRICKLE_BYTES_PER_SECOND } from '@ringledger/base/internal'
 import type { NodeId } from './config.ts'
 import { acknowledge } from './follower.ts'
 import type { RaftState } from './state.ts'
@@ -11,6 +10,7 @@ import { Role } from './status.ts'
 
 /** For TCP's slow start and a few retransmissions. */
 const GRACE_SECONDS = 2
+export const TRICKLE_BYTES_PER_SECOND: number = 128 * 1024
 
 export function onReceiving(state: RaftState, id: NodeId, arrivedBytes: number): void {
   const { now, config } = state

@@ -8,7 +8,7 @@ import type { Degradation, ReplicaIdentity } from '@ringledger/base'
 import { assert, randomBetween, unreachable } from '@ringledger/base'
 import type { HardState, Membership } from '@ringledger/protocol'
 import { meetPeer } from './admission.ts'
-import { onReceiving } from './arriving-bytes.ts'
+import { onReceiving, TRICKLE_BYTES_PER_SECOND } from './arriving-bytes.ts'
 import { describeBlock } from './blocked.ts'
 import {
   campaignFor,
@@ -91,6 +91,8 @@ import { blockingWitness, floorOf, haltIfOtherRole, isNeededBy, passLeadership }
 const EAGER_TICKS = 2
 
 export class Raft {
+  /** A link that delivers less does not keep a leader in place. */
+  static readonly TRICKLE_BYTES_PER_SECOND: number = TRICKLE_BYTES_PER_SECOND
   readonly #state: RaftState
 
   /**

@@ -3,8 +3,7 @@
  * Invariant: a slow link is closed only while it holds up commits.
  */
 import { type Clock, type LogSink, logEvent } from '@ringledger/base'
-import { TRICKLE_BYTES_PER_SECOND } from '@ringledger/base/internal'
-import { type PeerStatus, type Raft, Role } from '@ringledger/consensus'
+import { type PeerStatus, Raft, Role } from '@ringledger/consensus'
 import type { ReplicaView } from '../shared/membership-steps.ts'
 import { Lag } from './lag.ts'
 import { TICK_MS } from './make-raft.ts'
@@ -91,7 +90,7 @@ export class FollowerWatch {
       follower.roundTripMs = undefined
     } else if (follower.timed === undefined && raft.newRound >= 0) {
       const aheadBytes = (nextPosition - matchPosition) * payloadScale
-      const aheadMs = (aheadBytes / TRICKLE_BYTES_PER_SECOND) * 1_000
+      const aheadMs = (aheadBytes / Raft.TRICKLE_BYTES_PER_SECOND) * 1_000
       const dueMs = own.nowMs + own.limitMs + aheadMs
       follower.timed = { round: raft.newRound, sentMs: clock.monotonicMs(), dueMs }
     }

@@ -5,11 +5,12 @@ const PEAK_SECONDS = 10
 
 /** The age of the oldest position that one counter has passed and another has not reached. */
 export class Lag {
-  #marks: { position: number; readonly sinceMs: number }[] = []
+  readonly #marks: { position: number; readonly sinceMs: number }[] = []
 
   /** Returns the lag. `target` may move back, as the end of a truncated log does. */
   update(target: number, reached: number, nowMs: number): number {
     const marks = this.#marks
+    if (marks.length === 0 && target <= reached) return 0
     while (marks[0] !== undefined && Math.min(marks[0].position, target) <= reached) marks.shift()
     const last = marks.at(-1)
     if (target > (last?.position ?? reached)) {
@@ -24,13 +25,18 @@ export class Lag {
 export class PeakLag {
   readonly #peaksMs: number[] = new Array(PEAK_SECONDS).fill(0)
   #second = 0
+  #peakMs = 0
 
   /** Returns the peak. */
   update(lagMs: number, nowMs: number): number {
     const peaksMs = this.#peaksMs
-    while (this.#second < Math.floor(nowMs / 1_000)) peaksMs[++this.#second % PEAK_SECONDS] = 0
+    while (this.#second < Math.floor(nowMs / 1_000)) {
+      peaksMs[++this.#second % PEAK_SECONDS] = 0
+      this.#peakMs = Math.max(...peaksMs)
+    }
     const slot = this.#second % PEAK_SECONDS
     peaksMs[slot] = Math.max(peaksMs[slot] as number, lagMs)
-    return Math.max(...peaksMs)
+    this.#peakMs = Math.max(this.#peakMs, lagMs)
+    return this.#peakMs
   }
 }
