@@ -47,8 +47,13 @@
  *   status | logs             one line for each node
  */
 
-import { assert, NO_IDENTITY, type ReplicaIdentity, seededRandom } from '@ringledger/base'
-import { isDegradation } from '@ringledger/base/internal'
+import {
+  assert,
+  type Degradation,
+  NO_IDENTITY,
+  type ReplicaIdentity,
+  seededRandom,
+} from '@ringledger/base'
 import type { HardState } from '@ringledger/protocol'
 import {
   type FakeBackup,
@@ -115,7 +120,10 @@ export class Interaction {
     if (name === 'receiving') {
       this.#local(id, { type: 'receiving', id: word, arrivedBytes: Number(amount) })
     } else if (name === 'health') {
-      const health = { cause: isDegradation(word) ? word : undefined, lagMs: Number(amount) }
+      const health = {
+        cause: word === '-' ? undefined : (word as Degradation),
+        lagMs: Number(amount),
+      }
       for (const node of this.#nodes.values()) node.raft.step({ type: 'health', id, health })
     } else return false
     return true
