@@ -318,3 +318,65 @@ tests:
             exp_annotations:
               summary: The disk of the witness n2 of a is full within 4 hours
               description: Sends are then rejected. "mqadmin doctor" shows the time left.
+
+  - name: one replica is degraded repeatedly, one briefly, and one has a full disk
+    interval: 30s
+    input_series:
+      - series: ringledger_degraded{node_id="a", member="n0", cause="slow_disk"}
+        values: 1 1 0 1 1 1 0 1 0x10
+      - series: ringledger_degraded{node_id="a", member="n1", cause="stuck_thread"}
+        values: 0 0 1 0x15
+      - series: ringledger_degraded{node_id="a", member="n2", cause="disk_full"}
+        values: 1x18
+    alert_rule_test:
+      - { alertname: BrokerDegraded, eval_time: 1m }
+      - { alertname: BrokerDegraded, eval_time: 7m }
+      - alertname: BrokerDegraded
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { node_id: a, severity: warning, member: n0, cause: slow_disk }
+            exp_annotations:
+              summary: "a n0 is degraded: slow_disk"
+              description: Restart no other replica. "mqadmin doctor" prints the remedy.
+
+  - name: a write never ends, and another replica's writes are only slow
+    interval: 30s
+    input_series:
+      - series: ringledger_pending_write_seconds{node_id="a", member="n0"}
+        values: 0+30x10
+      - series: ringledger_pending_write_seconds{node_id="a", member="n1"}
+        values: 2x10
+    alert_rule_test:
+      - { alertname: BrokerDiskHung, eval_time: 0m }
+      - alertname: BrokerDiskHung
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { node_id: a, severity: critical, member: n0 }
+            exp_annotations:
+              summary: "A write of a n0 has been pending for 1m 0s"
+              description: This replica stores nothing. Check its disk, and restart no other replica.
+
+  - name: one follower does not replicate, one is down, and one catches up
+    interval: 30s
+    input_series:
+      - series: ringledger_peer_replicating{node_id="a", peer="n1"}
+        values: 0x20
+      - series: ringledger_peer_connected{node_id="a", peer="n1"}
+        values: 1x20
+      - series: ringledger_peer_replicating{node_id="a", peer="n2"}
+        values: 0x20
+      - series: ringledger_peer_connected{node_id="a", peer="n2"}
+        values: 0x20
+      - series: ringledger_peer_replicating{node_id="a", peer="n3"}
+        values: 0x6 1x13
+      - series: ringledger_peer_connected{node_id="a", peer="n3"}
+        values: 1x20
+    alert_rule_test:
+      - { alertname: BrokerMemberNotReplicating, eval_time: 4m }
+      - alertname: BrokerMemberNotReplicating
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { node_id: a, severity: warning, peer: n1 }
+            exp_annotations:
+              summary: "n1 of a is connected, but does not keep up with the log"
+              description: Restart no other replica. "mqadmin doctor" says why.

@@ -43,6 +43,29 @@ groups:
         annotations:
           summary: "{{ $labels.peer }} of {{ $labels.node_id }} is not connected"
           description: "With three replicas, the next failure stops writes."
+      # BrokerMemberDown covers a replica that is not connected.
+      - alert: BrokerMemberNotReplicating
+        expr: ringledger_peer_replicating == 0 unless ringledger_peer_connected == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.peer }} of {{ $labels.node_id }} is connected, but does not keep up with the log"
+          description: 'Restart no other replica. "mqadmin doctor" says why.'
+      # A disk near the limit recovers briefly between its stalls. BrokerDiskFull covers a full one.
+      - alert: BrokerDegraded
+        expr: max_over_time(ringledger_degraded{cause!="disk_full"}[1m]) == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.node_id }} {{ $labels.member }} is degraded: {{ $labels.cause }}"
+          description: 'Restart no other replica. "mqadmin doctor" prints the remedy.'
+      # A write that never ends is in no histogram, so BrokerSlowDisk misses it.
+      - alert: BrokerDiskHung
+        expr: ringledger_pending_write_seconds > 30
+        labels: { severity: critical }
+        annotations:
+          summary: "A write of {{ $labels.node_id }} {{ $labels.member }} has been pending for {{ $value | humanizeDuration }}"
+          description: "This replica stores nothing. Check its disk, and restart no other replica."
       - alert: BrokerMemberBehind
         expr: ringledger_peer_behind_bytes > 256 * 1024 * 1024
         for: 15m
