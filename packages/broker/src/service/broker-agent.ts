@@ -299,7 +299,6 @@ export class BrokerAgent {
     const state = this.#role
     const continues = role === 'leader' && state.role === 'leader' && term === state.term
     if (!continues && state.serving) this.#stopServing()
-    if (role !== 'leader') state.progress = []
     state.role = role
     state.term = term
     state.leaderId = leaderId

@@ -17,11 +17,6 @@ export function degradationsIn(runtimes: readonly Runtime[]): Map<string, Degrad
   )
 }
 
-/** Empty unless `runtime` is that of a leader newer than 0.3.0. */
-export function progressIn(runtime: Runtime): ReplicaView[] {
-  return JSON.parse(runtime?.raftMembers ?? '[]') as ReplicaView[]
-}
-
 /**
  * A leader's current view of the replicas. Empty if it rejects the request, as the first releases
  * do, and undefined if it no longer leads. @throws AdminError when it does not respond.

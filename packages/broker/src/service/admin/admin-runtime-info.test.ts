@@ -107,18 +107,16 @@ test('it names the topics of orderly consumers on request', (t) => {
   assert.equal(table.orderlyTopics, 'Fifo,Locked')
 })
 
-test('every replica reports its degraded peers, and only a leader their progress', (t) => {
+test('every replica reports its degraded peers', (t) => {
   const broker = new TestBroker().lead()
   t.after(() => broker.close())
   const reported = (leads, members) => {
     broker.port.deliver((events) => events.onMembers(PROGRESS_REPORTED, '', { leads, members }))
     const response = broker.request({ code: RequestCode.GET_BROKER_RUNTIME_INFO })
-    const { raftDegraded, raftMembers } = JSON.parse(String(response?.body)).table
-    return [raftDegraded, raftMembers]
+    return JSON.parse(String(response?.body)).table.raftDegraded
   }
-  const members = [{ id: 'n0' }, { id: 'n1', degraded: 'slow_disk' }]
-  assert.deepEqual(reported(true, members), ['{"n1":"slow_disk"}', JSON.stringify(members)])
+  assert.equal(reported(true, [{ id: 'n1', degraded: 'slow_disk' }]), '{"n1":"slow_disk"}')
   broker.follow(2)
-  assert.deepEqual(reported(false, members), ['{"n1":"slow_disk"}', undefined])
-  assert.deepEqual(reported(false, [{ id: 'n0' }, { id: 'n1' }]), [undefined, undefined])
+  assert.equal(reported(false, [{ id: 'n2', degraded: 'disk_full' }]), '{"n2":"disk_full"}')
+  assert.equal(reported(false, [{ id: 'n2' }]), undefined)
 })

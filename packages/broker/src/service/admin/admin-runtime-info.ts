@@ -253,7 +253,7 @@ function identity(
     damagedEntries: String(damagedEntries()),
     release: releaseText(),
     ...membership(context),
-    ...replicaHealth(role),
+    ...degradations(role),
     ...(access?.gate.filesDigest && { aclFilesDigest: access.gate.filesDigest }),
   }
 }
@@ -283,12 +283,9 @@ function membership({
 }
 
 /** A stalled replica responds to no tool, so every replica also reports on its peers. */
-function replicaHealth({ serving, progress = [], degraded = [] }: RoleView): Table {
+function degradations({ degraded = [] }: RoleView): Table {
   const causes = Object.fromEntries(degraded.map((one) => [one.id, one.degraded]))
-  return {
-    ...(degraded.length > 0 && { raftDegraded: JSON.stringify(causes) }),
-    ...(serving && progress.length > 1 && { raftMembers: JSON.stringify(progress) }),
-  }
+  return degraded.length === 0 ? {} : { raftDegraded: JSON.stringify(causes) }
 }
 
 function witnesses(

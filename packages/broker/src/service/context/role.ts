@@ -17,7 +17,7 @@ export interface RoleView {
   readonly leaderlessSinceMs?: number | undefined
   /** Empty while the membership is the one in the configuration file. */
   readonly members: readonly ReplicaView[]
-  /** On a leader: the replicas as they were at most half a second ago. */
+  /** On a leader with witnesses: the replicas as they were at most half a second ago. */
   readonly progress?: readonly ReplicaView[]
   /** This replica and its connected peers, as far as they are degraded. */
   readonly degraded?: readonly ReplicaView[]

@@ -2,15 +2,18 @@
 
 import type { Cell } from '@ringledger/base'
 import type { Degradation } from '@ringledger/base/internal'
+import type { ReplicaView } from '@ringledger/engine/membership-steps'
+import type { Admin } from '../admin.ts'
 import type { AdminCommand } from '../command.ts'
 import { durationText, numberText } from '../doctor/facts.ts'
+import { orNothing } from '../doctor/or-nothing.ts'
 import { promptlyKnownBrokers } from '../known-brokers.ts'
 import { compare, listedBrokers } from '../queries.ts'
 import {
   degradationsIn,
   isReplicating,
   PROGRESS_COLUMNS,
-  progressIn,
+  progressAt,
   progressRow,
 } from '../replica-health.ts'
 import { isLearner, replicaName } from '../replica-names.ts'
@@ -38,7 +41,12 @@ interface Health {
   readonly roundTripMs: number | undefined
 }
 
-interface Row extends ReplicaState {
+interface StateWithProgress extends ReplicaState {
+  /** Empty unless the replica leads. */
+  readonly progress: readonly ReplicaView[]
+}
+
+interface Row extends StateWithProgress {
   readonly health: Health
   /** Of a leader. The table shows it as routes do, because Apache's tools accept no other master. */
   readonly groupAddress: string | undefined
@@ -73,7 +81,8 @@ export const clusterList: AdminCommand<Options> = {
       throw first.refusal
     }
     const others = missing === true ? await missingReplicas(admin, listed, known) : []
-    const states = [...listed, ...others].sort(inOrder)
+    const all = [...listed, ...others].sort(inOrder)
+    const states = await Promise.all(all.map((state) => withProgress(admin, state)))
     const groupAddresses = new Map(brokers.map(({ name, groupAddress }) => [name, groupAddress]))
     const routed = states.map((state) => ({
       ...state,
@@ -107,12 +116,21 @@ function inOrder(left: ReplicaState, right: ReplicaState): number {
   )
 }
 
-function healthOf({ broker, id, selfId }: ReplicaState, states: readonly ReplicaState[]): Health {
-  const runtimes = states.filter((one) => one.broker === broker).map(({ runtime }) => runtime)
+async function withProgress(admin: Admin, state: ReplicaState): Promise<StateWithProgress> {
+  const leads = state.runtime?.raftRole === 'leader'
+  const progress = leads ? await orNothing(progressAt(admin, state.address)) : []
+  return { ...state, progress: progress ?? [] }
+}
+
+function healthOf(
+  { broker, id, selfId }: ReplicaState,
+  states: readonly StateWithProgress[],
+): Health {
+  const members = states.filter((one) => one.broker === broker)
   const ownId = selfId ?? `n${id - 1}`
-  const progress = runtimes.flatMap(progressIn).find((one) => one.id === ownId)
+  const progress = members.flatMap((one) => one.progress).find((one) => one.id === ownId)
   return {
-    degraded: degradationsIn(runtimes).get(ownId),
+    degraded: degradationsIn(members.map(({ runtime }) => runtime)).get(ownId),
     replicating: progress && isReplicating(progress),
     roundTripMs: progress?.roundTripMs,
   }
@@ -133,8 +151,8 @@ function replicationTable(states: readonly Row[]): Section {
   return {
     kind: 'table',
     columns: columns('Broker', ...PROGRESS_COLUMNS),
-    rows: states.flatMap(({ broker, runtime }) =>
-      progressIn(runtime).map((one) => [broker, ...progressRow(one, runtime?.raftLeaderId)]),
+    rows: states.flatMap(({ broker, runtime, progress }) =>
+      progress.map((one) => [broker, ...progressRow(one, runtime?.raftLeaderId)]),
     ),
     empty: 'no leader reports its followers',
   }

@@ -161,13 +161,12 @@ test("doctor --wait and clusterList follow the leader's view of its peers", asyn
   const view = { leads: true, members }
   for (const [at, raftRole] of ['leader', 'follower'].entries()) {
     const own = { raftRole, raftLeaderId: 'n0', dLegerSelfId: `n${at}` }
-    const runtime = () => ({ ...own, ...(at === 0 && { raftMembers: JSON.stringify(members) }) })
     await cluster.addBroker(
       'b',
       2 * at,
       [],
       [
-        [28, () => ({ code: 0, body: runtimeWith(runtime()) })],
+        [28, () => ({ code: 0, body: runtimeWith(own) })],
         [26, () => ({ code: 0, body: Buffer.from('dLegerPeers=n0-n0:1;n1-n1:1') })],
         [900_003, () => ({ code: 0, body: Buffer.from(JSON.stringify(view)) })],
       ],

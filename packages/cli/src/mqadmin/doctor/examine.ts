@@ -167,7 +167,9 @@ async function queryReplica(admin: Admin, place: ReplicaLocation): Promise<NodeF
   const config = runtime && (await orNothing(brokerConfig(admin, place.address)))
   const certificateEndsAtMs = runtime && (await admin.certificateEndsAtMs(place.address))
   const selfId = config?.dLegerSelfId || runtime?.dLegerSelfId || place.selfId
-  return { ...place, selfId, waitsFor, runtime, config, askedAtMs, certificateEndsAtMs }
+  const node = { ...place, selfId, waitsFor, runtime, config, askedAtMs, certificateEndsAtMs }
+  if (runtime?.raftRole !== 'leader') return node
+  return { ...node, earlierProgress: await orNothing(progressAt(admin, place.address)) }
 }
 
 /** Until a new broker group is complete, its replicas reject requests and name the missing ones. */

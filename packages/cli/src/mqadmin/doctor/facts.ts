@@ -27,8 +27,9 @@ export interface NodeFacts {
   readonly certificateEndsAtMs?: number | undefined
   /** Of a leader: the replicas that are being added, by `dLegerSelfId`. */
   readonly joining?: ReadonlyMap<string, Joining> | undefined
-  /** Of a leader: its view of the replicas at the second sample. */
+  /** Of a leader: its view of the replicas at the second sample, and at the first. */
   readonly progress?: readonly ReplicaView[] | undefined
+  readonly earlierProgress?: readonly ReplicaView[] | undefined
   /** The second sample of `runtime`, if one was taken. */
   readonly later?: Values | undefined
 }

@@ -131,10 +131,9 @@ test('a majority that elects nobody is told to check its disks', () => {
 
 test('a long round trip is named, unless it is brief or due to queued entries', () => {
   const hint = (firstMs, behindBytes) => {
-    const raftMembers = JSON.stringify([{ id: 'n1', roundTripMs: firstMs, behindBytes }])
-    return roundTripHint(
-      cluster({ views: { n1: { roundTripMs: 310 } }, runtimes: { n0: { raftMembers } } }),
-    )
+    const facts = cluster({ views: { n1: { roundTripMs: 310 } } })
+    facts.nodes[0].earlierProgress = [{ id: 'n1', roundTripMs: firstMs, behindBytes }]
+    return roundTripHint(facts)
   }
   assert.match(hint(300, 0), /^hint: b: a round trip from the leader n0 to n1 takes 300 ms/)
   assert.equal(hint(3, 0), '')

@@ -3,7 +3,7 @@
  * no remedy restarts a replica that the majority needs.
  */
 import { type Degradation, describeDegradation, isDegradation } from '@ringledger/base/internal'
-import { progressIn, roundTripText } from '../replica-health.ts'
+import { roundTripText } from '../replica-health.ts'
 import { isCatchingUp } from './broker-group-findings.ts'
 import { byBroker, type ClusterFacts, type Finding } from './facts.ts'
 import { isImpaired, leaderIn, memberId, type Replica, replicasOf, spareOf } from './group-state.ts'
@@ -105,7 +105,7 @@ export function findUnreachableReplicas({ nodes }: ClusterFacts): Finding[] {
 export function roundTripHint({ nodes }: ClusterFacts): string {
   const lines = nodes.flatMap((leader) =>
     (leader.progress ?? []).flatMap((peer) => {
-      const samples = [peer, progressIn(leader.runtime).find(({ id }) => id === peer.id)]
+      const samples = [peer, leader.earlierProgress?.find(({ id }) => id === peer.id)]
       const shortestMs = Math.min(
         ...samples.map((one) => (one && one.behindBytes < QUEUED_BYTES && one.roundTripMs) || 0),
       )
