@@ -216,7 +216,7 @@ export class BrokerProcess implements RunningBroker {
       leads,
       serving,
       isMember: this.#isMember,
-      isSlow: hasBetterLeader && isSlow(this.#health?.cause),
+      isSlow: hasBetterLeader && this.#health?.isOutpaced === true,
     })
   }
 

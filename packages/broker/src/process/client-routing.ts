@@ -16,7 +16,7 @@ export interface Leadership {
   readonly leads: boolean
   readonly serving: boolean
   readonly isMember: boolean
-  /** This follower is slow or stuck, and its leader is not. */
+  /** This follower is far slower than a peer, and its leader is not slow. */
   readonly isSlow?: boolean
 }
 

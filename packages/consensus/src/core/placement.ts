@@ -77,7 +77,12 @@ function secondsToRelieve(state: RaftState, { id }: Progress): number {
   if (other !== undefined && other !== 'no_name_server') return NEVER
   if (own === 'disk_full') return 0
   if (own === 'slow_disk' && !commitsWithoutOwnDisk(state)) return NEVER
-  return stallMs(state) > LAG_RATIO * (state.health.get(id)?.lagMs ?? 0) ? 0 : NEVER
+  return isOutpacedBy(state, id) ? 0 : NEVER
+}
+
+/** Whether this replica lags now, and far more than the peer has lately. */
+export function isOutpacedBy(state: RaftState, id: string): boolean {
+  return stallMs(state) > LAG_RATIO * (state.health.get(id)?.lagMs ?? 0)
 }
 
 function secondsToPrefer(state: RaftState, voter: Progress): number {

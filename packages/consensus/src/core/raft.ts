@@ -76,7 +76,7 @@ import type {
   RecoveredLog,
   Vote,
 } from './messages.ts'
-import { onDiskFull, tickPlacement } from './placement.ts'
+import { isOutpacedBy, onDiskFull, tickPlacement } from './placement.ts'
 import { idleTicks } from './quiescence.ts'
 import { RaftState } from './state.ts'
 import { type RaftStatus, Role } from './status.ts'
@@ -229,6 +229,12 @@ export class Raft {
     const state = this.#state
     const heirs = state.voters.filter((voter) => mayLead(state, voter))
     return fittestOf(state, heirs)?.id
+  }
+
+  /** Whether this replica lags now, and far more than another one that could lead. */
+  get isOutpaced(): boolean {
+    const state = this.#state
+    return state.voters.some((voter) => mayLead(state, voter) && isOutpacedBy(state, voter.id))
   }
 
   /** Of this replica or a connected peer; undefined while it is healthy. */

@@ -51,6 +51,7 @@ export class GroupHealth {
     // Raft hears of space at once, and this would outlast it by a tick.
     const health = { cause: cause === 'disk_full' ? undefined : cause, lagMs: own.stallMs }
     raft.step({ type: 'health', id: selfId, health })
+    if (own.stallMs > 0 && raft.isOutpaced) own.markOutpaced()
     if (cause !== before.cause) this.#logChange(selfId, cause, description)
     let hasChanged = this.followers.update() || own.view !== before
     for (const id of raft.peerIds) {

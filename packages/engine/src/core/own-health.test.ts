@@ -54,6 +54,16 @@ test('an idle replica recovers only when its probes are timely, and then stops p
   assert.deepEqual([syncs.requested, health.peakMs], [requested, 0])
 })
 
+test('a replica stays outpaced until it has recovered', () => {
+  const { arena, health, run } = replica()
+  arena.appended++
+  run(4_000, HUNG)
+  assert.equal(health.view.isOutpaced, false)
+  health.markOutpaced()
+  assert.deepEqual([run(5_000), health.view.isOutpaced], ['slow_disk', true])
+  assert.deepEqual([run(6_000), health.view.isOutpaced], [undefined, false])
+})
+
 test('a stuck thread is named, unless it may be waiting for the disk', () => {
   const { thread, health, run } = replica()
   thread.lagMs = 3_000

@@ -35,6 +35,8 @@ export interface HealthView {
   readonly cause: Degradation | undefined
   /** With `stuck_thread`: its name. */
   readonly thread?: string | undefined
+  /** Since it became slow, it has been far slower than a peer: the cause is not shared. */
+  readonly isOutpaced?: boolean
   /** Names the replica and the cause; empty while it is healthy. */
   readonly description: string
   /** The age of the oldest write that is not synced. */
@@ -105,6 +107,11 @@ export class OwnHealth {
     this.#show(inSteps(diskMs), inSteps(Math.max(diskMs, thread.lagMs)))
   }
 
+  /** Lasts until the replica has recovered. */
+  markOutpaced(): void {
+    if (!this.view.isOutpaced) this.view = { ...this.view, isOutpaced: true }
+  }
+
   /** Work that waits for space says nothing about speed. */
   #measure(lag: Lag, target: number, reached: number): number {
     return lag.update(target, this.isDiskFull ? target : reached, this.nowMs)
@@ -129,7 +136,8 @@ export class OwnHealth {
       return
     const thread = cause === 'stuck_thread' ? this.#slow?.thread : undefined
     const description = cause ? describeDegradation(this.#dependencies.selfId, cause, thread) : ''
-    this.view = { cause, thread, description, pendingWriteMs, stuckMs }
+    const isOutpaced = view.isOutpaced === true && this.#slow !== undefined
+    this.view = { cause, thread, isOutpaced, description, pendingWriteMs, stuckMs }
   }
 
   #cause(): Degradation | undefined {
