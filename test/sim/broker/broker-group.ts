@@ -16,6 +16,7 @@ import { Clocks } from './clocks.ts'
 import { awaitNoProblem, type Model, type Phase, type Shared } from './environment.ts'
 import type { EventLoop } from './event-loop.ts'
 import { checkIndex, checkRestoredState, checkSameState, unrepairedIn } from './final-checks.ts'
+import { GrayEpisode } from './gray/episode.ts'
 import { balanceGroupAddress, restartOneByOne } from './group-address.ts'
 import { History, QueueReader, Topic } from './history.ts'
 import { WINDOW } from './limits.ts'
@@ -162,24 +163,31 @@ export class BrokerGroup implements Cluster {
 
   async #endure(own: readonly Model[]): Promise<void> {
     const { nemesis, bucket, tiering } = this
-    const models = tiering === undefined ? own : [...own, tiering]
+    const episode = this.scenario.gray && new GrayEpisode(this, this.scenario.gray)
+    const models = [...own, tiering, episode].filter((one) => one !== undefined)
     this.network.troubled = true
     if (bucket !== undefined) this.loop.spawn(this.loop.director, () => bucket.keepRestoring())
-    for (const endMs = this.loop.nowMs + this.scenario.faultPhaseMs; this.loop.nowMs < endMs; ) {
-      await this.loop.pass(1 + this.random() * 2 * this.scenario.faultMs)
-      nemesis.strike()
-    }
-    await this.loop.pass(this.random() * 1_000)
-    await restartOneByOne(this, nemesis, () => this.#await(() => this.#lagging()))
+    await (episode?.run() ?? this.#strikeRepeatedly())
     this.#enter('calm')
     nemesis.healAll()
     // Until the last stall has ended, a request without a response can still take effect.
     await this.loop.pass(SILENCE_MS)
     const missing = (): string | undefined => models.map((one) => one.missing()).find(Boolean)
     await this.#await(() => this.#lagging() ?? missing() ?? this.openTransactions())
+    episode?.stop()
     this.#enter('idle')
     await this.#await(() => this.#unrepaired())
     await this.#awaitSilence()
+  }
+
+  async #strikeRepeatedly(): Promise<void> {
+    const { nemesis } = this
+    for (const endMs = this.loop.nowMs + this.scenario.faultPhaseMs; this.loop.nowMs < endMs; ) {
+      await this.loop.pass(1 + this.random() * 2 * this.scenario.faultMs)
+      nemesis.strike()
+    }
+    await this.loop.pass(this.random() * 1_000)
+    await restartOneByOne(this, nemesis, () => this.#await(() => this.#lagging()))
   }
 
   /** The manual's procedures, then the end of the retention period. */

@@ -169,6 +169,13 @@ export function drawLimits(random: Random, limits: readonly Limit[] = LIMITS): L
   return Object.fromEntries(entries)
 }
 
+/** For seeds with bounds on time, which a broker that does 2 things at once cannot meet. */
+export const FULL_THROUGHPUT: LimitValues = Object.fromEntries(
+  LIMITS.filter(({ name }) => /IN_FLIGHT|PER_DUTY|PENDING/.test(name)).map(
+    ({ file, name, values }) => [`${file} ${name}`, Math.max(...values)],
+  ),
+)
+
 export function setLimits(values: LimitValues): void {
   const periods = PERIODS.map(({ file, name, values }) => [`${file} ${name}`, values[0]!] as const)
   const shipped = OPTIONAL_LIMITS.map(({ file, name }) => [`${file} ${name}`, undefined] as const)

@@ -3,13 +3,14 @@ import type { PeerMessage } from '@ringledger/consensus'
 import type { LedgerHub, LedgerShared } from '@ringledger/engine/internal'
 import { type FakeDisk, IoAgent, type LogStore, openStore, type Recovered } from '@ringledger/io'
 import type { PeerHubHandlers } from '@ringledger/network'
-import { LogArena } from 'sharedarraybuffer-ringbuffer'
+import { Doorbell, LogArena } from 'sharedarraybuffer-ringbuffer'
 import { ledgerSettingsOf } from '../../../packages/broker/src/settings/ledger-settings.ts'
 import type { NodeSettings } from '../../../packages/broker/src/settings/node-settings.ts'
 import { SLOT_MS } from '../scheduler.ts'
 import { SimBell } from './bell.ts'
 import type { ReplicaEnvironment } from './environment.ts'
 import type { Host, Thread } from './event-loop.ts'
+import { chargeSyncs, type SlowSyncs, withholdResults } from './gray/slow-syncs.ts'
 
 interface LogHost {
   readonly world: ReplicaEnvironment
@@ -17,6 +18,7 @@ interface LogHost {
   readonly host: Host
   readonly disk: FakeDisk
   readonly slowDiskMs: number
+  readonly slowSyncs: SlowSyncs | undefined
   onLog(level: string, line: string): void
 }
 
@@ -29,18 +31,31 @@ export interface Linked {
 export function startIo(
   node: LogHost,
   settings: NodeSettings,
-  { arena, ioPort: port, coreBell: coreDoorbell }: LedgerShared,
+  { arena: memory, ioPort: port, coreBell: coreDoorbell }: LedgerShared,
   thread: Thread,
 ): { store: LogStore; agent: IoAgent; recovered: Recovered } {
   const { loop, random } = node.world
   const { store, recovered } = openStore(ledgerSettingsOf(settings).store, node.disk)
   const clock = loop.clockOf(node.host)
-  const agent = new IoAgent({ store, port, arena: new LogArena(arena), coreDoorbell, clock })
+  const arena = new LogArena(memory)
+  const agent = new IoAgent({ store, port, arena, coreDoorbell, clock })
   const bell = new SimBell(port.doorbell, loop, thread)
   bell.delayMs = () => (random() < 0.5 ? 0 : SLOT_MS + node.slowDiskMs)
+  const duty = (): void => {
+    if (!agent.duty()) bell.wait(agent.sleepMs, agent.hasWork)
+  }
+  const slowDuty = (slow: SlowSyncs): void => {
+    const publish = withholdResults(arena, () => chargeSyncs(loop, node.disk, slow, duty))
+    // It is the first event after the stall.
+    loop.plan(thread, 0, () => {
+      publish()
+      new Doorbell(coreDoorbell).ring()
+    })
+  }
   bell.repeat(() => {
     if (agent.closed) thread.isDead = true
-    else if (!agent.duty()) bell.wait(agent.sleepMs, agent.hasWork)
+    else if (node.slowSyncs === undefined) duty()
+    else slowDuty(node.slowSyncs)
   })
   for (const line of recovered.report) node.onLog('info', line)
   return { store, agent, recovered }

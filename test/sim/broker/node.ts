@@ -10,6 +10,7 @@ import { Ending } from '../ending.ts'
 import { ensure } from '../failure.ts'
 import type { ReplicaEnvironment } from './environment.ts'
 import { Host } from './event-loop.ts'
+import type { SlowSyncs } from './gray/slow-syncs.ts'
 import type { Unit } from './history.ts'
 import { type ProcessHost, SimProcess } from './process.ts'
 import { addressOf, nodeSettingsOf } from './settings.ts'
@@ -27,6 +28,7 @@ export class SimNode implements ProcessHost {
   process: SimProcess | undefined
   boots = 0
   slowDiskMs = 0
+  slowSyncs: SlowSyncs | undefined
   readFailureRate = 0
   maxReadMs: number
   /** Calls that have changed the disk. */

@@ -80,11 +80,12 @@ function connectPeers(
     disconnected: (node, peer) => tell(node, (to) => to.onDisconnected(`n${peer}`)),
   })
   const deliver = (frame: Frame): void => {
-    if (network.arrives(frame)) {
+    const handlers = network.arrives(frame) ? nodeAt(frame.to).process?.handlers : undefined
+    if (frame.arrivedBytes > 0) handlers?.onReceiving?.(`n${frame.from}`, frame.arrivedBytes)
+    else if (handlers !== undefined) {
       const start = payloadStartOf(frame)
       const message = decodeFrame(frame, start, names) as PeerMessage
-      const { handlers } = nodeAt(frame.to).process ?? {}
-      handlers?.onMessage(message.from, message, frame.bytes, start, frame.sizeBytes)
+      handlers.onMessage(message.from, message, frame.bytes, start, frame.sizeBytes)
     }
     network.pool.give(frame)
   }
@@ -96,6 +97,7 @@ function connectPeers(
     else if (kind === EventKind.told) loop.plan(core, 0, () => network.onTold(node, peer, stamp))
     else if (kind === EventKind.reconnect) run(() => network.onReconnect(node, peer))
     else if (kind === EventKind.silence) run(() => network.onSilence(node, peer, stamp))
+    else if (kind === EventKind.transmit) run(() => network.onTransmit())
     else run(() => network.flush(node, peer))
   }
   return { network, onEvent }

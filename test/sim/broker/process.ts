@@ -30,6 +30,7 @@ import { startTier } from './backup/tier.ts'
 import { SimBell } from './bell.ts'
 import type { ReplicaEnvironment } from './environment.ts'
 import { type Host, Thread } from './event-loop.ts'
+import { chargeSyncs, type SlowSyncs } from './gray/slow-syncs.ts'
 import { QueueReader, type Unit } from './history.ts'
 import { EAGER_QUEUES, SHIPPED_WINDOW, WINDOW } from './limits.ts'
 import { hubOf, startIo } from './log-threads.ts'
@@ -52,6 +53,7 @@ export interface ProcessHost {
   readonly boots: number
   /** Additional time that a step of the IO thread takes. */
   readonly slowDiskMs: number
+  readonly slowSyncs: SlowSyncs | undefined
   /** The share of the reader thread's reads that fail. */
   readonly readFailureRate: number
   readonly maxReadMs: number
@@ -303,7 +305,7 @@ export class SimProcess {
 
   /** The broker thread may read the log, the queues and the index only for a declared reason. */
   #stepWithoutBlocking(broker: BrokerThread): void {
-    const { disk, name, world } = this.#node
+    const { disk, name, world, slowSyncs } = this.#node
     let undeclared: string | undefined
     disk.trace = (operation, path) => {
       if (operation !== 'read' || !BULK_FILES.test(path)) return
@@ -312,7 +314,8 @@ export class SimProcess {
       if (reason === 'oversized') world.count('oversizedReads')
     }
     try {
-      broker.step()
+      if (slowSyncs?.includesStore) chargeSyncs(world.loop, disk, slowSyncs, () => broker.step())
+      else broker.step()
     } finally {
       disk.trace = () => {}
     }

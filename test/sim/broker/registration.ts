@@ -20,7 +20,7 @@ export class Registration {
   role = 'follower'
   leaderId = ''
   isAdmitted = false
-  #term = 0
+  term = 0
   #servingTerm = -1
   #isMember: boolean
   #isClosed = false
@@ -73,7 +73,7 @@ export class Registration {
   }
 
   get isServing(): boolean {
-    return this.role === 'leader' && this.#servingTerm === this.#term
+    return this.role === 'leader' && this.#servingTerm === this.term
   }
 
   onNote(note: CoreNote | BrokerNote): void {
@@ -108,7 +108,7 @@ export class Registration {
     if (note.kind === 'serving') this.#servingTerm = note.term
     else if (note.kind === 'role') {
       this.role = note.role
-      this.#term = note.term
+      this.term = note.term
       this.leaderId = note.leaderId
     } else if (note.kind === 'topics') {
       this.#version = note
@@ -135,7 +135,7 @@ export class Registration {
     if (this.#version === undefined || !this.#isMember || this.#isClosed) return
     if (this.leaderId === '' || (this.role === 'leader' && !this.isServing)) return
     const { counter, timestampMs } = this.#version
-    const version = { stateVersion: this.#term, counter, timestampMs }
+    const version = { stateVersion: this.term, counter, timestampMs }
     this.#registrar.register({ brokerId: this.#brokerId, ...version, topics: this.#topics })
   }
 }

@@ -19,7 +19,8 @@ const HELP = `npm run sim:broker -- [options]: whole brokers and their clients, 
                  the second half of each million has a group address, and the second half of
                  each 100000 a continuous backup; its last quarter also has topics with a history;
                  the last fifth of each half million has two data replicas and a witness,
-                 and mostly quotas, as the fifth before it has
+                 and mostly quotas, as the fifth before it has; from 100000000 on they have
+                 one broker group with a lasting slow disk, thread or link
   --minutes M    begins no more of them after this time (60000)
   --seed S       one seed, with a trace of requests, faults and log lines
   --jobs J       threads (as many as there are cores)

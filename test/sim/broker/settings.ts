@@ -5,8 +5,15 @@ import type { NodeSettings } from '../../../packages/broker/src/settings/node-se
 import { testSettings } from '../../../packages/broker/src/settings/settings-fake.ts'
 import type { PackLimits } from '../../../packages/tier/src/index.ts'
 import {
+  drawGray,
+  FIRST_GRAY_SEED,
+  type GrayScenario,
+  LARGE_MESSAGE_BYTES,
+} from './gray/scenario.ts'
+import {
   drawLimits,
   FIRST_CLUSTER_SEED,
+  FULL_THROUGHPUT,
   HISTORY_LIMITS,
   type LimitValues,
   SCRUB_REST,
@@ -159,6 +166,8 @@ export interface Scenario {
   readonly backup: BackupScenario | undefined
   /** Undefined: no topic has a history. */
   readonly tiering: TieringScenario | undefined
+  /** In place of `faults`. */
+  readonly gray?: GrayScenario
   readonly broker: Partial<NodeSettings>
   readonly limits: LimitValues
 }
@@ -194,6 +203,7 @@ export function scenarioOf(seed: number): Scenario {
 }
 
 export function groupScenariosOf(seed: number): Scenario[] {
+  if (seed >= FIRST_GRAY_SEED) return [grayScenarioOf(seed)]
   const first = drawScenario(seed, 0)
   const all = Array.from({ length: first.groups }, (_, group) => drawScenario(seed, group))
   // One thread runs all broker groups, and they share their users.
@@ -213,6 +223,42 @@ export function groupScenariosOf(seed: number): Scenario[] {
     const scenario = { ...own, ...common, hasOwnClients, tiering: undefined }
     return hasHistory ? withHistory(scenario, random) : scenario
   })
+}
+
+/** Has the features of a random ordinary seed. Its fault lasts long, so few have all clients. */
+function grayScenarioOf(seed: number): Scenario {
+  const random = seededRandom(Math.imul(seed, 0x2c1b3c6d) ^ 0x62a7)
+  const block = randomBetween(random, 0, FIRST_CLUSTER_SEED / (2 * FIRST_BACKUP_SEED))
+  const inBlock = randomBetween(random, 0, FIRST_BACKUP_SEED * (random() < 0.3 ? 2 : 1))
+  const base = scenarioOf(block * 2 * FIRST_BACKUP_SEED + inBlock)
+  const voters = pick(random, [3, 3, 5])
+  const hasWitness = random() < 0.35
+  const members = voters - Number(hasWitness)
+  const gray = drawGray(seed, random, voters, hasWitness)
+  // Segments that hold large messages would never be deleted and read from the history.
+  const tiering = gray.kind === 'largeMessages' ? undefined : base.tiering
+  const broker: Partial<NodeSettings> = {
+    ...base.broker,
+    ...{ maxOpenPops: 400_000, maxTransferCountOnMessageInMemory: 32 },
+    preferredLeaderIds: pick(random, [[], [], ['n0'], ['n1', 'n0']]),
+    ...(gray.kind === 'networkThread' && { threads: 'separate' }),
+    ...(gray.kind === 'largeMessages' && {
+      maxMessageSize: LARGE_MESSAGE_BYTES,
+      mappedFileSizeCommitLog: 1_024 * KIB,
+      logArenaSizeBytes: 2_048 * KIB,
+    }),
+  }
+  const noFaults = Object.fromEntries(Object.keys(FAULT_WEIGHTS).map((name) => [name, 0]))
+  const retention = Number(gray.hasRetention || tiering?.hasPressure === true)
+  return {
+    ...base,
+    ...{ seed, gray, members, nodes: members, hasWitness, broker },
+    ...{ rawNetwork: false, lossRate: 0, duplicateRate: 0, hasProcedures: false, sendMs: 600 },
+    hasOwnClients: tiering === undefined && random() < 0.25,
+    faults: { ...noFaults, retention } as Scenario['faults'],
+    tiering: tiering && { ...tiering, drill: 'none' },
+    limits: { ...base.limits, ...FULL_THROUGHPUT },
+  }
 }
 
 /** The clients of the history are a workload of their own, so most such runs have no other. */

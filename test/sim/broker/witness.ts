@@ -10,6 +10,7 @@ import { Ending } from '../ending.ts'
 import { ensure } from '../failure.ts'
 import type { ReplicaEnvironment } from './environment.ts'
 import { Host, Thread } from './event-loop.ts'
+import type { SlowSyncs } from './gray/slow-syncs.ts'
 import { hubOf, type Linked, startIo } from './log-threads.ts'
 import { addressOf, nodeSettingsOf } from './settings.ts'
 
@@ -27,6 +28,7 @@ export class SimWitness {
   readonly name: string
   readonly host: Host
   readonly slowDiskMs = 0
+  slowSyncs: SlowSyncs | undefined
   disk: FakeDisk
   process: WitnessProcess | undefined
   readonly #settings: NodeSettings
@@ -41,7 +43,8 @@ export class SimWitness {
   }
 
   get isReachable(): boolean {
-    return this.process?.handlers !== undefined
+    const core = this.process?.handlers && this.process.threads.core
+    return core !== undefined && core.stalledUntilMs <= this.world.loop.nowMs && !core.backlog[0]
   }
 
   /** What is wrong in a healthy broker group; undefined if nothing is. */

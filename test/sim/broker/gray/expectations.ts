@@ -1,0 +1,46 @@
+/** What the guarantees promise during a lasting fault. Nothing here reads the product's limits. */
+import type { Degradation } from '@ringledger/base/internal'
+import type { GrayKind, GrayScenario } from './scenario.ts'
+
+/** A fault of this severity is no reason for a failover or an alert. */
+const HARMLESS_MS = 50
+/** A fault of this severity counts as a hang. */
+const HUNG_MS = 8_000
+/** The longest pause when the leader is healthy, hangs, or is slow. */
+const BOUNDS_MS = { healthy: 4_000, hung: 8_000, slow: 20_000 } as const
+/** The syncs that a send and its pop may wait for, with a new segment or an election. */
+const SYNCS_IN_A_ROW = 20
+
+const CAUSES: Partial<Record<GrayKind, readonly Degradation[]>> = {
+  disk: ['slow_disk'],
+  ioThread: ['slow_disk', 'stuck_thread'],
+  brokerThread: ['stuck_thread'],
+  networkThread: ['stuck_thread'],
+}
+
+export interface Expectations {
+  /** For a send to succeed, and for an acknowledged message to be delivered. */
+  readonly boundMs: number
+  readonly leaderStays: boolean
+  readonly mayNameVictims: boolean
+  /** The leader must name each victim with one of these. Empty: it need not. */
+  readonly causes: readonly Degradation[]
+}
+
+export function expectationsOf(gray: GrayScenario): Expectations {
+  const { kind, role, severityMs } = gray
+  if (kind === 'largeMessages') {
+    const boundMs = BOUNDS_MS.healthy + 2 * severityMs
+    return { boundMs, leaderStays: true, mayNameVictims: false, causes: [] }
+  }
+  const mayNameVictims = severityMs > HARMLESS_MS
+  if (kind === 'vote' || kind === 'allDisks') {
+    // Every majority has a slow disk.
+    const boundMs = BOUNDS_MS.hung + SYNCS_IN_A_ROW * severityMs
+    return { boundMs, leaderStays: kind === 'allDisks', mayNameVictims, causes: [] }
+  }
+  const isHung = severityMs >= HUNG_MS
+  const leaderStays = role !== 'leader' || severityMs <= HARMLESS_MS
+  const boundMs = BOUNDS_MS[leaderStays ? 'healthy' : isHung ? 'hung' : 'slow']
+  return { boundMs, leaderStays, mayNameVictims, causes: (isHung && CAUSES[kind]) || [] }
+}

@@ -1,0 +1,67 @@
+/** What a gray seed decides: one lasting fault, its severity, and the role that it meets. */
+import type { Random } from '@ringledger/base'
+
+/** Seeds from here on have one broker group with one lasting fault. */
+export const FIRST_GRAY_SEED = 100_000_000
+export const LARGE_MESSAGE_BYTES: number = 384 * 1024
+/** Longer than any fault lasts. */
+const HUNG_MS = 60_000
+
+/** The least and the greatest severity of each kind. Consecutive seeds take the kinds in turn. */
+const SEVERITIES_MS = {
+  /** Of each sync. */
+  disk: [20, HUNG_MS],
+  /** Of the pauses between the moments in which the thread runs. */
+  brokerThread: [20, HUNG_MS],
+  /** For a large message to cross any link. Nobody is faulty. */
+  largeMessages: [100, 2_800],
+  /** Of each sync of a follower whose vote is needed after the leader has died. */
+  vote: [50, 2_000],
+  /** Of each sync on all replicas. */
+  allDisks: [20, 10_000],
+  ioThread: [20, HUNG_MS],
+  coreThread: [20, HUNG_MS],
+  networkThread: [20, HUNG_MS],
+  allThreads: [20, HUNG_MS],
+  /** Added to each frame. */
+  linkDelay: [10, 10_000],
+  /** For 1 KiB to cross the link. */
+  linkRate: [5, 10_000],
+} as const
+export type GrayKind = keyof typeof SEVERITIES_MS
+const KINDS = Object.keys(SEVERITIES_MS) as GrayKind[]
+
+export interface GrayScenario {
+  readonly kind: GrayKind
+  readonly severityMs: number
+  readonly role: 'leader' | 'follower' | 'witness'
+  /** Of five voters, a follower has the same fault. */
+  readonly hasSecondVictim: boolean
+  /** The slow disk also has the consume queues and the index, which the broker thread syncs. */
+  readonly sharesDisk: boolean
+  /** Of slow links, as the victim sees them. */
+  readonly direction: 'out' | 'in' | 'both'
+  /** Retention deletes all that it can meanwhile. */
+  readonly hasRetention: boolean
+}
+
+export function drawGray(
+  seed: number,
+  random: Random,
+  voters: number,
+  hasWitness: boolean,
+): GrayScenario {
+  const kind = KINDS[(seed - FIRST_GRAY_SEED) % KINDS.length] as GrayKind
+  const [leastMs, greatestMs] = SEVERITIES_MS[kind]
+  const suitsWitness = hasWitness && kind !== 'brokerThread' && kind !== 'networkThread'
+  const other = suitsWitness && random() < 0.6 ? 'witness' : 'follower'
+  return {
+    kind,
+    severityMs: Math.round(leastMs * (greatestMs / leastMs) ** random()),
+    role: kind !== 'vote' && random() < 0.6 ? 'leader' : other,
+    hasSecondVictim: voters === 5 && random() < 0.5,
+    sharesDisk: random() < 0.6,
+    direction: random() < 0.4 ? 'both' : random() < 0.5 ? 'out' : 'in',
+    hasRetention: random() < 0.2,
+  }
+}
