@@ -11,7 +11,7 @@ import { SLOT_MS } from '../scheduler.ts'
 import { timeoutOf } from './client.ts'
 import { awaitNoProblem } from './environment.ts'
 import type { Exchange } from './history.ts'
-import type { Cluster, Nemesis } from './nemesis.ts'
+import { type Cluster, type Nemesis, UsedRatio } from './nemesis.ts'
 import type { SimNode } from './node.ts'
 import { mayBeStored } from './producers.ts'
 import type { Scenario } from './settings.ts'
@@ -44,6 +44,7 @@ export async function restartOneByOne(
   for (const node of nodes) node.maxReadMs = 0
   await awaitHealth()
   await loop.pass(SETTLE_MS)
+  await freeFullDisks(group)
   await awaitHealth()
   const first = history.exchanges.length
   history.isRestarting = true
@@ -62,6 +63,18 @@ export async function restartOneByOne(
   if (scenario.clientsReconnect) checkLongPolls(exchanges)
   for (const node of nodes) node.maxReadMs = scenario.maxReadMs
   group.count('rollingRestarts')
+}
+
+/** `keepDisksTight` outlasts the faults, at a usage at which a disk that was full still is. */
+async function freeFullDisks({ nodes, loop }: Cluster): Promise<void> {
+  const isFull = ({ process }: SimNode) => process?.broker?.agent.context.diskFull() === true
+  const full = nodes.filter((node) => node.disk.shownUsedRatio === UsedRatio.FORCED && isFull(node))
+  if (full.length === 0) return
+  // docs/operate/troubleshooting.md: "At 85% or less, the broker accepts sends again automatically"
+  for (const { disk } of full) disk.shownUsedRatio = UsedRatio.EXPIRED
+  await awaitNoProblem(loop, () => (full.some(isFull) ? 'a disk with space stays full' : undefined))
+  for (const { disk } of full) disk.shownUsedRatio = UsedRatio.FORCED
+  await loop.pass(SETTLE_MS)
 }
 
 function isReady({ process }: SimNode): boolean {
