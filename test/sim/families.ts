@@ -2,6 +2,7 @@
  * The kinds of worlds that the simulations make, and the seeds that belong to each. Invariant: no
  * family has a seed that another one of its simulation has, or that a suite runs.
  */
+import { FIRST_GRAY_SEED } from './broker/gray/scenario.ts'
 
 export interface Family {
   readonly name: string
@@ -33,6 +34,7 @@ function brokerFamily(
     const million = Math.floor(block / BLOCKS_IN_HALF) + (isCluster ? 1 : 0)
     if (!isCluster && million > 0) return undefined
     const half = million * MILLION + (hasGroupAddress ? MILLION / 2 : 0)
+    if (half >= FIRST_GRAY_SEED) return undefined
     return half + (block % BLOCKS_IN_HALF) * BLOCK_SEEDS + first + (position % count)
   }
   return { name: parts.filter(Boolean).join('-'), script: 'sim:broker', seedAt }
@@ -56,4 +58,9 @@ export const FAMILIES: readonly Family[] = [
     ),
   ),
   { name: 'broker-witness', script: 'sim:broker', seedAt: witnessSeedAt },
+  {
+    name: 'broker-gray',
+    script: 'sim:broker',
+    seedAt: (position) => FIRST_GRAY_SEED + MILLION + position,
+  },
 ]

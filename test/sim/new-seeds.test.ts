@@ -20,16 +20,16 @@ test('each family has seeds of its own, with the features that its name says', (
   const seen = new Set()
   for (const { name, seedAt } of FAMILIES.filter(({ script }) => script === 'sim:broker')) {
     for (const seed of POSITIONS.map(seedAt).filter((one) => one !== undefined)) {
-      const { backup, tiering, groupAddress, hasWitness } = scenarioOf(seed)
+      const { backup, tiering, groupAddress, hasWitness, gray } = scenarioOf(seed)
       const kind = seed < FIRST_CLUSTER_SEED ? 'broker' : 'cluster'
       const bucket = tiering ? 'history' : backup && 'backup'
       const parts = hasWitness ? ['broker', 'witness'] : [kind, groupAddress && 'address', bucket]
-      assert.equal(parts.filter(Boolean).join('-'), name)
+      assert.equal(gray ? 'broker-gray' : parts.filter(Boolean).join('-'), name)
       assert.ok(!seen.has(seed), `${seed} comes twice`)
       seen.add(seed)
     }
   }
-  assert.equal(new Set(FAMILIES.map(({ name }) => name)).size, 16)
+  assert.equal(new Set(FAMILIES.map(({ name }) => name)).size, FAMILIES.length)
 })
 
 test('a run repeats the seeds that have not passed, and then continues after the last', (context) => {

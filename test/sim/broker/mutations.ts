@@ -7,6 +7,7 @@
 import { edited } from '../../support/planted-bugs.ts'
 import { mutationNamed } from '../mutate.ts'
 import { CLUSTER_MUTATIONS } from './cluster/mutations.ts'
+import { GRAY_MUTATIONS } from './gray/mutations.ts'
 import { SHIPPED_WINDOW, sourcePath, WINDOW } from './limits.ts'
 import type { BrokerMutation, Suits } from './mutation-types.ts'
 import { HISTORY_MUTATIONS } from './mutations-history.ts'
@@ -670,6 +671,7 @@ const WITHOUT_BUCKET: readonly BrokerMutation[] = [
   ...IN_READS,
   ...IN_ROLLING_RESTARTS,
   ...QUOTA_MUTATIONS,
+  ...GRAY_MUTATIONS,
 ]
 
 export const BROKER_MUTATIONS: readonly BrokerMutation[] = [
@@ -687,6 +689,7 @@ export const HUNTS: Readonly<Record<string, readonly BrokerMutation[]>> = {
   backup: IN_BACKUP,
   history: HISTORY_MUTATIONS,
   quotas: QUOTA_MUTATIONS,
+  gray: GRAY_MUTATIONS,
   cluster: CLUSTER_MUTATIONS,
 }
 

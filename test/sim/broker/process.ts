@@ -14,6 +14,7 @@ import { allocateShared } from '../../../packages/broker/src/process/allocate-sh
 import { ReaderThread } from '../../../packages/broker/src/reader/reader-thread.ts'
 import { BrokerThread } from '../../../packages/broker/src/service/broker-thread.ts'
 import type { NodeSettings } from '../../../packages/broker/src/settings/node-settings.ts'
+import { startPulse } from '../../../packages/broker/src/shared/pulses.ts'
 import type {
   BrokerCommand,
   BrokerNote,
@@ -213,12 +214,16 @@ export class SimProcess {
   async #start(): Promise<void> {
     const { io, broker, core } = this.threads
     const data = { settings: this.#settings, shared: this.#shared }
+    const { loop, scenario } = this.#node.world
     let recovered!: Recovered
-    this.registration = new Registration(
-      data.settings,
-      (command) => this.#tell(command),
-      (command) => this.#tellPorts(command),
-    )
+    this.registration = new Registration(data.settings, {
+      routesClients: scenario.groupAddress !== '' || scenario.gray !== undefined,
+      tell: (command) => this.#tell(command),
+      tellPorts: (command) => this.#tellPorts(command),
+      onUnregistered: (isUnregistered) => {
+        loop.plan(core, 0, () => this.core?.setUnregistered(isUnregistered))
+      },
+    })
     await this.#startStep(io, () => {
       recovered = this.#startIo()
     })
@@ -239,10 +244,12 @@ export class SimProcess {
         const port = data.settings.listenPort
         const network = new NetworkThread({ ...data, number, port, vipPort: 0 }, () => {})
         this.#networks.push({ thread, network })
+        startPulse(data.shared.pulses, 'network', number)
         return network.start()
       })
     }
     this.registration.onPortsOpen()
+    startPulse(data.shared.pulses, 'main')
     this.isStarted = true
   }
 
@@ -335,7 +342,10 @@ export class SimProcess {
   #startReader(): void {
     const thread = this.#newThread()
     const disk = readerDisk(this.#node, thread)
-    this.#node.world.loop.plan(thread, SLOT_MS, () => new ReaderThread(this.#shared.reader, disk))
+    this.#node.world.loop.plan(thread, SLOT_MS, () => {
+      new ReaderThread(this.#shared.reader, disk)
+      startPulse(this.#shared.pulses, 'reader')
+    })
   }
 
   /**

@@ -2,6 +2,8 @@
  * Stands in for a broker's main thread, which starts real workers: passes the notes of the other
  * threads to the shipped registrar, cluster view and client routing, and their results back.
  */
+import { isSlow } from '@ringledger/base/internal'
+import type { ReplicaView } from '@ringledger/engine/internal'
 import { ClientRouting } from '../../../packages/broker/src/process/client-routing.ts'
 import { ClusterView } from '../../../packages/broker/src/process/cluster-view.ts'
 import { Registrar } from '../../../packages/broker/src/process/registrar.ts'
@@ -16,6 +18,14 @@ import type {
   CoreNote,
 } from '../../../packages/broker/src/shared/wiring.ts'
 
+interface RegistrationDependencies {
+  /** Whether the replica forwards, redirects and resets its clients' connections. */
+  readonly routesClients: boolean
+  tell(command: BrokerCommand): void
+  tellPorts(command: ClientPortCommand): void
+  onUnregistered(isUnregistered: boolean): void
+}
+
 export class Registration {
   role = 'follower'
   leaderId = ''
@@ -23,6 +33,8 @@ export class Registration {
   term = 0
   #servingTerm = -1
   #isMember: boolean
+  #members: readonly ReplicaView[] = []
+  #isSlow = false
   #isClosed = false
   #hasPorts = false
   #version: { counter: number; timestampMs: number } | undefined
@@ -30,15 +42,13 @@ export class Registration {
   readonly #selfId: string
   readonly #registrar: Registrar
   readonly #clusterView: ClusterView
-  /** Only with a group address. */
   readonly #clientRouting: ClientRouting | undefined
   readonly #tell: (command: BrokerCommand) => void
   readonly #tellPorts: (command: ClientPortCommand) => void
 
   constructor(
     settings: NodeSettings,
-    tell: (command: BrokerCommand) => void,
-    tellPorts: (command: ClientPortCommand) => void,
+    { routesClients, tell, tellPorts, onUnregistered }: RegistrationDependencies,
   ) {
     const { nameServers, brokerName, brokerIP1, listenPort, groupAddress } = settings
     const credentials = settings.access?.innerCredentials
@@ -58,13 +68,15 @@ export class Registration {
       periodMs: settings.registerNameServerPeriod,
       // All name servers of a run have the same settings.
       onStandIns: (_nameServer, areGiven) => tell({ kind: 'standIns', areGiven }),
+      onReachability: () => onUnregistered(this.#registrar.isUnregistered),
       log: () => {},
       ...(groupAddress && { groupAddress, followerId: followerBrokerId(this.#selfId) }),
     })
-    if (groupAddress === '') return
+    if (!routesClients) return
     this.#clientRouting = new ClientRouting({
       electionTimeoutMs: settings.electionTimeoutMs,
       publish: (routing, isLeaderless) => tellPorts({ kind: 'routing', routing, isLeaderless }),
+      resetClients: () => tellPorts({ kind: 'resetClients' }),
       onLeaderless: (isLeaderless) => {
         tell({ kind: 'leaderless', isLeaderless })
         if (!this.#isClosed) this.#registrar.setLeaderless(isLeaderless)
@@ -78,6 +90,7 @@ export class Registration {
 
   onNote(note: CoreNote | BrokerNote): void {
     if (note.kind === 'standing') this.isAdmitted = !note.isRecovering
+    else if (note.kind === 'health') this.#isSlow = isSlow(note.health.cause)
     else if (note.kind === 'greeting') this.#clientRouting?.onGreeting(note.id, note.greeting)
     else if (note.kind === 'followerStops') {
       this.#tellPorts({ kind: 'drainForwarded', followerId: note.id })
@@ -117,6 +130,7 @@ export class Registration {
         else this.#topics.set(topic, config)
       }
     } else if (note.kind === 'members') {
+      this.#members = note.members
       const wasMember = this.#isMember
       this.#isMember = note.members.some(({ id }) => id === this.#selfId)
       if (wasMember && !this.#isMember) this.#registrar.withdraw(followerBrokerId(this.#selfId))
@@ -127,7 +141,10 @@ export class Registration {
 
   #routeClients(): void {
     const { leaderId, isServing: serving } = this
-    const leadership = { leaderId, leads: this.role === 'leader', serving }
+    const leads = this.role === 'leader'
+    const leader = this.#members.find(({ id }) => id === leaderId)
+    const hasBetterLeader = !leads && leaderId !== '' && !isSlow(leader?.degraded)
+    const leadership = { leaderId, leads, serving, isSlow: hasBetterLeader && this.#isSlow }
     if (this.#hasPorts) this.#clientRouting?.update({ ...leadership, isMember: this.#isMember })
   }
 

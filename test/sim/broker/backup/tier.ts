@@ -1,5 +1,7 @@
 /** The shipped tier thread of one process, and what the bucket's oracle must know about it. */
+
 import { LogArena } from 'sharedarraybuffer-ringbuffer'
+import { startPulse } from '../../../../packages/broker/src/shared/pulses.ts'
 import type {
   TierReport,
   TierRequest,
@@ -43,6 +45,7 @@ export function startTier(
   const disk = readerDisk(node, thread)
   const limits = node.world.scenario.tiering?.packLimits ?? {}
   const tier = new TierThread(data, { store, disk, workers, limits, note })
+  loop.plan(thread, 0, () => startPulse(data.shared.pulses, 'tier'))
   return (request) => {
     const isProgress = request.kind === 'backup' && request.progress !== undefined
     if (isProgress) commits.push({ atMs: loop.nowMs, position: arena.committed })

@@ -15,6 +15,7 @@ const CAUSES: Partial<Record<GrayKind, readonly Degradation[]>> = {
   disk: ['slow_disk'],
   ioThread: ['slow_disk', 'stuck_thread'],
   brokerThread: ['stuck_thread'],
+  mainThread: ['stuck_thread'],
   networkThread: ['stuck_thread'],
 }
 
@@ -39,7 +40,8 @@ export function expectationsOf(gray: GrayScenario): Expectations {
     const boundMs = BOUNDS_MS.hung + SYNCS_IN_A_ROW * severityMs
     return { boundMs, leaderStays: kind === 'allDisks', mayNameVictims, causes: [] }
   }
-  const isHung = severityMs >= HUNG_MS
+  // The narrowest link still delivers.
+  const isHung = severityMs >= HUNG_MS && kind !== 'linkRate'
   const leaderStays = role !== 'leader' || severityMs <= HARMLESS_MS
   const boundMs = BOUNDS_MS[leaderStays ? 'healthy' : isHung ? 'hung' : 'slow']
   return { boundMs, leaderStays, mayNameVictims, causes: (isHung && CAUSES[kind]) || [] }

@@ -68,6 +68,7 @@ export class GrayFault {
     networkThread: (victim) => {
       this.#slowThreads(victim, (victim as SimNode).process!.networkThreads.slice(0, 1))
     },
+    mainThread: (victim) => this.#slowThreads(victim, [(victim as SimNode).process!.threads.main]),
     allThreads: (victim) => {
       const process = victim.process!
       const all = 'allThreads' in process ? process.allThreads : Object.values(process.threads)
@@ -77,7 +78,7 @@ export class GrayFault {
       const slots = Math.ceil(this.#gray.severityMs / SLOT_MS)
       for (const [from, to] of this.#linksOf(victim)) this.#group.network.setDelay(from, to, slots)
     },
-    linkRate: (victim) => this.#narrowLinks(victim, 1024),
+    linkRate: (victim) => this.#narrowLinks(victim, 16 * 1024),
     largeMessages: (victim) => this.#narrowLinks(victim, LARGE_MESSAGE_BYTES),
   }
 

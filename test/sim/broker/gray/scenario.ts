@@ -22,14 +22,16 @@ const SEVERITIES_MS = {
   ioThread: [20, HUNG_MS],
   coreThread: [20, HUNG_MS],
   networkThread: [20, HUNG_MS],
+  mainThread: [20, HUNG_MS],
   allThreads: [20, HUNG_MS],
   /** Added to each frame. */
   linkDelay: [10, 10_000],
-  /** For 1 KiB to cross the link. */
-  linkRate: [5, 10_000],
+  /** For 16 KiB, about what all clients write in a second, to cross the link. */
+  linkRate: [20, HUNG_MS],
 } as const
 export type GrayKind = keyof typeof SEVERITIES_MS
 const KINDS = Object.keys(SEVERITIES_MS) as GrayKind[]
+const ONLY_OF_BROKERS: readonly GrayKind[] = ['brokerThread', 'networkThread', 'mainThread']
 
 export interface GrayScenario {
   readonly kind: GrayKind
@@ -53,7 +55,7 @@ export function drawGray(
 ): GrayScenario {
   const kind = KINDS[(seed - FIRST_GRAY_SEED) % KINDS.length] as GrayKind
   const [leastMs, greatestMs] = SEVERITIES_MS[kind]
-  const suitsWitness = hasWitness && kind !== 'brokerThread' && kind !== 'networkThread'
+  const suitsWitness = hasWitness && !ONLY_OF_BROKERS.includes(kind)
   const other = suitsWitness && random() < 0.6 ? 'witness' : 'follower'
   return {
     kind,
