@@ -77,6 +77,8 @@ export class EventLoop {
   /** What a notification of each word of shared memory wakes. */
   readonly sleepers: Map<ArrayBufferLike, () => void> = new Map()
   events = 0
+  /** How long the present event has waited for a slow disk. Only its own clock shows that. */
+  blockedMs = 0
   onNetworkEvent: EventHandler = () => {}
   readonly #scheduler: Scheduler
   #ready: Task[] = []
@@ -213,7 +215,7 @@ export class EventLoop {
 
   #monotonicMs(): number {
     if (this.#withinSlotMs < SLOT_MS - 1) this.#withinSlotMs += READING_MS
-    return this.nowMs
+    return this.nowMs + this.blockedMs
   }
 
   #timeout(run: () => void, delayMs: number): Task {

@@ -97,7 +97,8 @@ function connectPeers(
     else if (kind === EventKind.told) loop.plan(core, 0, () => network.onTold(node, peer, stamp))
     else if (kind === EventKind.reconnect) run(() => network.onReconnect(node, peer))
     else if (kind === EventKind.silence) run(() => network.onSilence(node, peer, stamp))
-    else if (kind === EventKind.transmit) run(() => network.onTransmit())
+    // At once: from a task, it would plan its next turn a slot late, which halves the bandwidth.
+    else if (kind === EventKind.transmit) network.onTransmit()
     else run(() => network.flush(node, peer))
   }
   return { network, onEvent }

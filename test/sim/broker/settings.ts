@@ -16,6 +16,7 @@ import {
   FULL_THROUGHPUT,
   HISTORY_LIMITS,
   type LimitValues,
+  RING_RESERVE,
   SCRUB_REST,
 } from './limits.ts'
 
@@ -235,14 +236,15 @@ function grayScenarioOf(seed: number): Scenario {
   const hasWitness = random() < 0.35
   const members = voters - Number(hasWitness)
   const gray = drawGray(seed, random, voters, hasWitness)
+  const isLarge = gray.kind === 'largeMessages'
   // Segments that hold large messages would never be deleted and read from the history.
-  const tiering = gray.kind === 'largeMessages' ? undefined : base.tiering
+  const tiering = isLarge ? undefined : base.tiering
   const broker: Partial<NodeSettings> = {
     ...base.broker,
     ...{ maxOpenPops: 400_000, maxTransferCountOnMessageInMemory: 32 },
     preferredLeaderIds: pick(random, [[], [], ['n0'], ['n1', 'n0']]),
     ...(gray.kind === 'networkThread' && { threads: 'separate' }),
-    ...(gray.kind === 'largeMessages' && {
+    ...(isLarge && {
       maxMessageSize: LARGE_MESSAGE_BYTES,
       mappedFileSizeCommitLog: 1_024 * KIB,
       logArenaSizeBytes: 2_048 * KIB,
@@ -257,7 +259,7 @@ function grayScenarioOf(seed: number): Scenario {
     hasOwnClients: tiering === undefined && random() < 0.25,
     faults: { ...noFaults, retention } as Scenario['faults'],
     tiering: tiering && { ...tiering, drill: 'none' },
-    limits: { ...base.limits, ...FULL_THROUGHPUT },
+    limits: { ...base.limits, ...FULL_THROUGHPUT, ...(isLarge && { [RING_RESERVE]: 512 * KIB }) },
   }
 }
 

@@ -65,6 +65,7 @@ export class Canary implements Model {
       if (response?.code !== ResponseCode.SUCCESS) return
       const { leads, members } = JSON.parse(response.body.toString())
       if (leads) onMembers(members)
+      else to.reconnect()
     })
   }
 
@@ -171,10 +172,14 @@ class Connection {
 
   async ask(request: Request, about = ''): Promise<RemotingCommand | undefined> {
     const askedMs = this.#world.loop.nowMs
-    if (askedMs - this.servedMs > RECONNECT_MS) this.client = this.#newClient(this.client.name)
+    if (askedMs - this.servedMs > RECONNECT_MS) this.reconnect()
     const response = await this.client.ask({ ...request, timeoutMs: TIMEOUT_MS }, about)
     if (response?.code === ResponseCode.SUCCESS) this.servedMs = Math.max(this.servedMs, askedMs)
     return response
+  }
+
+  reconnect(): void {
+    this.client = this.#newClient(this.client.name)
   }
 
   #newClient(name: string): SimClient {

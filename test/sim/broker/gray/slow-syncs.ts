@@ -16,17 +16,18 @@ export interface SlowSyncs {
 /** Runs `step`, and stalls the present thread for its syncs. */
 export function chargeSyncs(loop: EventLoop, disk: FakeDisk, slow: SlowSyncs, step: () => void) {
   const { trace } = disk
-  let syncs = 0
+  const leftMs = Math.max(0, slow.untilMs - loop.nowMs)
   disk.trace = (operation, path) => {
-    if (operation.includes('sync')) syncs++
+    if (operation.includes('sync')) loop.blockedMs = Math.min(loop.blockedMs + slow.syncMs, leftMs)
     trace(operation, path)
   }
   try {
     step()
   } finally {
     disk.trace = trace
+    loop.current.stalledUntilMs = loop.nowMs + loop.blockedMs
+    loop.blockedMs = 0
   }
-  loop.current.stalledUntilMs = Math.min(loop.nowMs + syncs * slow.syncMs, slow.untilMs)
 }
 
 /** Runs a duty of the I/O thread. Other threads see its results only after the returned call. */
