@@ -236,6 +236,7 @@ export class SimProcess {
         random: seededRandom(Math.floor(this.#node.world.random() * 2 ** 31)),
         makeHub: (handlers) => hubOf(this.#node, this, handlers),
       })
+      startPulse(data.shared.pulses, 'core')
       return this.core.start()
     })
     for (const number of data.shared.networkWorkers.keys()) {
@@ -248,8 +249,7 @@ export class SimProcess {
         return network.start()
       })
     }
-    this.registration.onPortsOpen()
-    startPulse(data.shared.pulses, 'main')
+    this.registration.onPortsOpen(data.shared.pulses)
     this.isStarted = true
   }
 

@@ -6,6 +6,8 @@ import { isSlow } from '@ringledger/base/internal'
 import type { ReplicaView } from '@ringledger/engine/internal'
 import { ClientRouting } from '../../../packages/broker/src/process/client-routing.ts'
 import { ClusterView } from '../../../packages/broker/src/process/cluster-view.ts'
+import { CoreWatch } from '../../../packages/broker/src/process/core-watch.ts'
+import type { NodeState } from '../../../packages/broker/src/process/node-state.ts'
 import { Registrar } from '../../../packages/broker/src/process/registrar.ts'
 import {
   followerBrokerId,
@@ -41,6 +43,7 @@ export class Registration {
   readonly #topics = new Map<string, string>()
   readonly #selfId: string
   readonly #registrar: Registrar
+  readonly #coreWatch: CoreWatch
   readonly #clusterView: ClusterView
   readonly #clientRouting: ClientRouting | undefined
   readonly #tell: (command: BrokerCommand) => void
@@ -56,6 +59,7 @@ export class Registration {
     this.#isMember = !settings.joinsGroup
     this.#tell = tell
     this.#tellPorts = tellPorts
+    this.#coreWatch = new CoreWatch(settings, () => {})
     this.#clusterView = new ClusterView({ nameServers, brokerName, credentials })
     this.#registrar = new Registrar({
       nameServers,
@@ -102,7 +106,8 @@ export class Registration {
     this.#routeClients()
   }
 
-  onPortsOpen(): void {
+  onPortsOpen(pulses: SharedArrayBuffer): void {
+    this.#coreWatch.start(pulses, () => this.#routeClients())
     this.#hasPorts = true
     this.#routeClients()
   }
@@ -140,8 +145,9 @@ export class Registration {
   }
 
   #routeClients(): void {
-    const { leaderId, isServing: serving } = this
-    const leads = this.role === 'leader'
+    const reported = { role: this.role, leaderId: this.leaderId, serving: this.isServing }
+    const { role, leaderId, serving } = this.#coreWatch.correct(reported as NodeState)
+    const leads = role === 'leader'
     const leader = this.#members.find(({ id }) => id === leaderId)
     const hasBetterLeader = !leads && leaderId !== '' && !isSlow(leader?.degraded)
     const leadership = { leaderId, leads, serving, isSlow: hasBetterLeader && this.#isSlow }

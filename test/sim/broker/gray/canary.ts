@@ -23,7 +23,8 @@ const TOPIC = 'Canary'
 const LARGE_TOPIC = 'CanaryLarge'
 const Group = { PULL: 'CanaryPull', POP: 'CanaryPop' } as const
 const PACE_MS = 400
-const TIMEOUT_MS = 30_000
+/** Longer than any fault lasts. */
+const TIMEOUT_MS = 60_000
 const INVISIBLE_MS = 2_000
 /** Without a timely response, each request asks for the route and opens a new connection. */
 const RECONNECT_MS = 1_000

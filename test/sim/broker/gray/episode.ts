@@ -41,9 +41,9 @@ export class GrayEpisode implements Model {
   async run(): Promise<void> {
     const { loop, random } = this.#group
     const { boundMs } = this.#expected
+    await awaitNoProblem(loop, () => (this.#leader ? undefined : 'the preferred replica follows'))
     await this.#canary.start((members) => this.#onMembers(members))
     await loop.pass(500 + random() * 1_000)
-    await awaitNoProblem(loop, () => (this.#leader ? undefined : 'the preferred replica follows'))
     const lastsMs = Math.min(boundMs + BEYOND_BOUND_MS, MAX_FAULT_MS)
     const endMs = loop.nowMs + lastsMs
     this.#term = this.#newestTerm

@@ -8,8 +8,11 @@ const HARMLESS_MS = 50
 const HUNG_MS = 8_000
 /** The longest pause when the leader is healthy, hangs, or is slow. */
 const BOUNDS_MS = { healthy: 4_000, hung: 8_000, slow: 20_000 } as const
-/** The syncs that a send and its pop may wait for, with a new segment or an election. */
-const SYNCS_IN_A_ROW = 20
+/**
+ * The syncs that a request may wait for. A leader with a slow disk also begins segments and saves
+ * its tables in between, which the small limits of the simulation make frequent.
+ */
+const SYNCS_IN_A_ROW = { vote: 20, allDisks: 50 } as const
 
 const CAUSES: Partial<Record<GrayKind, readonly Degradation[]>> = {
   disk: ['slow_disk'],
@@ -37,7 +40,7 @@ export function expectationsOf(gray: GrayScenario): Expectations {
   const mayNameVictims = severityMs > HARMLESS_MS
   if (kind === 'vote' || kind === 'allDisks') {
     // Every majority has a slow disk.
-    const boundMs = BOUNDS_MS.hung + SYNCS_IN_A_ROW * severityMs
+    const boundMs = BOUNDS_MS.hung + SYNCS_IN_A_ROW[kind] * severityMs
     return { boundMs, leaderStays: kind === 'allDisks', mayNameVictims, causes: [] }
   }
   // The narrowest link still delivers.
