@@ -22,7 +22,8 @@ export const GRAY_MUTATIONS: readonly BrokerMutation[] = [
     'hung-disk-unnoticed',
     'a leader whose disk hangs stays, and delivers nothing',
     NO_PROGRESS,
-    atLeast('disk', 15_000, 'leader'),
+    // On a shared disk, the broker thread's pulse would stop too.
+    (scenario) => atLeast('disk', 15_000, 'leader')(scenario) && !scenario.gray?.sharesDisk,
     [HEALTH, 'this.#measure(writes, arena.appended, arena.durable)', '0'],
   ),
   bug(
