@@ -8,7 +8,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: [gate, apache, clients, deploy, faults, mutants, bench]
+        suite: [gate, apache, clients, deploy, faults, gray, mutants, bench]
     uses: ./.github/workflows/ci.yml
     with:
       suite: ${{ matrix.suite }}

@@ -53,6 +53,16 @@ export class Network {
     return ['netns', 'exec', this.namespace(name)]
   }
 
+  /** Runs a command on this server. Its words are separated by spaces; there is no shell. */
+  run(name: string, command: string): void {
+    ip(...this.on(name), ...command.split(' '))
+  }
+
+  /** The file with which a program enters the namespace of this server. */
+  pathOf(name: string): string {
+    return `/var/run/netns/${this.namespace(name)}`
+  }
+
   /** Gives the server another address. What was connected to the old one hears nothing more. */
   move(name: string, address: string): void {
     ip('-n', this.namespace(name), 'address', 'flush', 'dev', 'eth0')

@@ -52,6 +52,7 @@ test('a change requires the suites of its paths, and a changed test file only it
   assert.deepEqual(namesOf(requiredBy(['bin/run', 'packages/io/package.json'])), [
     'deploy',
     'faults',
+    'gray',
   ])
   assert.deepEqual(namesOf(requiredBy(['test/console/console.test.ts'])), ['clients'])
   assert.deepEqual(namesOf(requiredBy(['packages/io/src/store/recovery.test.ts'])), [])

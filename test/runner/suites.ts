@@ -158,6 +158,21 @@ export const SUITES: readonly Suite[] = [
     ],
   },
   {
+    name: 'gray',
+    files: ['test/gray/'],
+    programs: [],
+    paths: [
+      'packages/consensus',
+      'packages/io',
+      'packages/network',
+      'packages/engine',
+      'packages/broker',
+      'packages/cli',
+      'test/deploy/namespaces.ts',
+      'test/gray',
+    ],
+  },
+  {
     name: 'mutants',
     files: ['test/linear/mutations.test.ts'],
     programs: [
@@ -171,7 +186,7 @@ export const SUITES: readonly Suite[] = [
     name: 'bench',
     files: ['bench/'],
     programs: [],
-    paths: ['bench', 'test/harness'],
+    paths: ['bench', 'test/gray', 'test/harness'],
   },
 ]
 
