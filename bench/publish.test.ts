@@ -11,6 +11,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
+import { withDistanceSection } from './publish/distance-section.ts'
 import { Figures } from './publish/figures.ts'
 import { WRITTEN_PATHS, writePages } from './publish/pages.ts'
 import { plan } from './publish/plan.ts'
@@ -133,7 +134,8 @@ test('pages and charts show the medians, and both READMEs the same numbers', () 
   mkdirSync(join(directory, 'docs/images'))
   for (const name of ['architecture', 'old'])
     writeFileSync(join(directory, `docs/images/${name}.svg`), '')
-  writeFileSync(join(directory, 'docs/performance.md'), '![Outdated](images/old.svg)')
+  const outdated = withDistanceSection('![Outdated](images/old.svg)\n', 'Replaced.\n')
+  writeFileSync(join(directory, 'docs/performance.md'), withDistanceSection(outdated, 'Kept.\n'))
   const measurements = plan(CONDITIONS).flatMap(({ system, cases }, at) =>
     cases.flatMap(({ name }, place) =>
       [3, 1, 2].map((factor, round) => {
@@ -150,7 +152,8 @@ test('pages and charts show the medians, and both READMEs the same numbers', () 
   assert.ok(
     page.includes('| ordinary, msg/s | 20,000 (10,000–30,000) | **40,000** (20,000–60,000) |'),
   )
-  assert.doesNotMatch(pages.join(), /NaN|undefined/)
+  assert.doesNotMatch(pages.join(), /NaN|undefined|Replaced/)
+  assert.ok(page.endsWith('|\n\n## Distance between replicas\n\nKept.\n'))
   const rates = ratesOf(page).map(({ perSecond }) => perSecond)
   assert.deepEqual(rates, [64_000, 82_000, 102_000, 122_000, 144_000])
   const numbers = (text: string) => new Set(text.match(/\d+(?:[.,]\d+)*/g))

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import { noLab } from '../test/gray/lab.ts'
 import { runCommand } from '../test/support/run-command.ts'
 import { machine } from './report.ts'
 import type { Run } from './suite/page.ts'
@@ -77,3 +78,23 @@ for (const consumer of ['pull', 'pop', 'grpc']) {
     assert.ok(Number.isFinite(aloneP50Ms) && Number.isFinite(phaseP99Ms) && readShare! <= 1, stdout)
   })
 }
+
+test('no request of operations distance is faster than the round trip', {
+  skip: noLab(),
+}, async () => {
+  const json = join(directory, 'figures.json')
+  const options = [
+    '--quick',
+    '--with',
+    'roundTripsMs=60',
+    '--set',
+    'electionTimeoutMs=2000',
+    '--json',
+    json,
+  ]
+  const { code, stdout, stderr } = await run('operations/distance', ...options)
+  assert.equal(code, 0, stdout + stderr)
+  const { outcomes } = JSON.parse(readFileSync(json, 'utf8')) as Run
+  const { sendMs, popMs, ackMs } = outcomes[0]!.points[0]!.figures
+  assert.ok(Math.min(sendMs, popMs, ackMs) >= 60, stdout)
+})

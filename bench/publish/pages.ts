@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { COMPARED_KINDS } from '../kinds/cells.ts'
 import { barChart } from '../suite/bar-chart.ts'
 import { comparisonChart } from '../suite/tour-picture.ts'
+import { distanceSectionOf } from './distance-section.ts'
 import { Figures } from './figures.ts'
 import { GROUPS, KIND_LABELS, performancePage, SINGLES } from './performance-page.ts'
 import { Load, System } from './plan.ts'
@@ -24,7 +25,7 @@ export function writePages(root: string, results: Results): void {
   const read = (path: string): string => readFileSync(join(root, path), 'utf8')
   const { conditions } = results
   const figures = new Figures(results)
-  const page = performancePage(figures, conditions)
+  const page = performancePage(figures, conditions) + distanceSectionOf(read(PAGE))
   const numbers = { ...conditions, ...readmeNumbers(figures) }
   const files = {
     [PAGE]: page,

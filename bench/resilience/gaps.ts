@@ -8,6 +8,7 @@ import type { Cluster } from '../../test/harness/cluster.ts'
 import { eventually, within } from '../../test/harness/eventually.ts'
 import { ask } from '../../test/harness/name-server.ts'
 import { queueEnds } from '../../test/load/read-topic.ts'
+import { ROOT } from '../../test/support/run-command.ts'
 import type { Context, MetricsSnapshot } from '../suite/scenario.ts'
 import { TOPIC, withBrokers } from './group.ts'
 import { FollowingLoad } from './load.ts'
@@ -57,9 +58,11 @@ export interface Gaps {
 export function measureGaps(
   event: LeaderEvent,
   times: number,
-  context: Pick<Context, 'settings' | 'show'>,
+  context: Pick<Context, 'settings' | 'show' | 'checkout'>,
 ): Promise<Gaps> {
-  return withBrokers({ nodes: 3, settings: context.settings, queues: 4 }, async (cluster) => {
+  const { settings, checkout = ROOT } = context
+  const group = { nodes: 3, settings, queues: 4, checkout: () => checkout } as const
+  return withBrokers(group, async (cluster) => {
     const pace = { rate: event.rate, window: WINDOW }
     const load = new FollowingLoad(cluster, await cluster.leader(), pace)
     const settled = () => within(load.more(SETTLED_MESSAGES), { what: 'acknowledgements' })

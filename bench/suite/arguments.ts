@@ -54,7 +54,7 @@ For some benchmarks only:
 
   --set <key=value>       a setting for RingLedger's brokers; can be repeated
   --checkout <directory>  scenario: runs the brokers of another installed checkout
-                          peers checkout: the checkout to compare with (the last release)
+                          peers checkout, failover: the one to compare with (the last release)
                           kinds cost, kinds due-timers: a checkout to compare with (none)
   --consumer <kind>       scenario, peers checkout: pull, pop or grpc (pull)
   --systems <list>        peers: some of apache,nats-synced,nats (all)
@@ -118,7 +118,7 @@ const CATCH_UP = ['scenario/catch-up', 'peers/catch-up', 'peers/headline']
 const OPERATIONS = ['transfer', 'follower-catch-up', 'client-pauses']
 const RECOVERY = ['scenario/failover', ...OPERATIONS.map((name) => `operations/${name}`)]
 const THREAD_COST = 'scenario/thread-cost'
-const PAIRED = ['peers/checkout', 'kinds/cost', 'kinds/due-timers']
+const PAIRED = ['peers/checkout', 'peers/failover', 'kinds/cost', 'kinds/due-timers']
 
 /** Other benchmarks reject these options, because ignoring one would give misleading results. */
 const TAKEN_BY = {
@@ -130,6 +130,7 @@ const TAKEN_BY = {
     THREAD_COST,
     'scenario/history',
     'kinds/apache',
+    'operations/distance',
   ],
   checkout: [...OWN, THREAD_COST, ...PAIRED],
   consumer: [...OWN, 'scenario/history', 'peers/checkout'],
