@@ -36,7 +36,7 @@ export class Registration {
   #servingTerm = -1
   #isMember: boolean
   #members: readonly ReplicaView[] = []
-  #isSlow = false
+  #isOutpaced = false
   #isClosed = false
   #hasPorts = false
   #version: { counter: number; timestampMs: number } | undefined
@@ -94,7 +94,7 @@ export class Registration {
 
   onNote(note: CoreNote | BrokerNote): void {
     if (note.kind === 'standing') this.isAdmitted = !note.isRecovering
-    else if (note.kind === 'health') this.#isSlow = isSlow(note.health.cause)
+    else if (note.kind === 'health') this.#isOutpaced = note.health.isOutpaced === true
     else if (note.kind === 'greeting') this.#clientRouting?.onGreeting(note.id, note.greeting)
     else if (note.kind === 'followerStops') {
       this.#tellPorts({ kind: 'drainForwarded', followerId: note.id })
@@ -150,7 +150,7 @@ export class Registration {
     const leads = role === 'leader'
     const leader = this.#members.find(({ id }) => id === leaderId)
     const hasBetterLeader = !leads && leaderId !== '' && !isSlow(leader?.degraded)
-    const leadership = { leaderId, leads, serving, isSlow: hasBetterLeader && this.#isSlow }
+    const leadership = { leaderId, leads, serving, isSlow: hasBetterLeader && this.#isOutpaced }
     if (this.#hasPorts) this.#clientRouting?.update({ ...leadership, isMember: this.#isMember })
   }
 
