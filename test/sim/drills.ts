@@ -27,7 +27,7 @@ export function isSettled({ machines, leader }: Group): boolean {
   // A leader without disk space may transfer leadership at any time.
   if (machines.some(({ process }) => process === undefined || process.diskFull)) return false
   // The preferred leader may take over at any time.
-  return leader.preferred === undefined || leader.preferred === leader.name
+  return leader.morePreferred.length === 0
 }
 
 export function drillOf(random: Random, world: Group): Drill | undefined {

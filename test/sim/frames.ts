@@ -17,6 +17,8 @@ export class Frame {
   epoch = 0
   /** If positive, this is no message: so much of the next one has arrived. */
   arrivedBytes = 0
+  /** It is sent once per connection, so only the end of that connection may lose it. */
+  needsConnection = false
   /** Log bytes that a slow socket has not taken yet. They are still in the sender's arena. */
   held: readonly LogPiece[] = NONE
 
@@ -42,6 +44,7 @@ export class FramePool {
   give(frame: Frame): void {
     frame.held = NONE
     frame.arrivedBytes = 0
+    frame.needsConnection = false
     if (this.#free.length < MAX_POOLED) this.#free.push(frame)
   }
 
@@ -57,6 +60,7 @@ export class FramePool {
     frame.sizeBytes = batch.sizeBytes
     batch.clear()
     frame.held = pieces
+    frame.needsConnection = (message.type as string) === 'memberHealth'
     if (!hold) this.fill(frame)
     return frame
   }

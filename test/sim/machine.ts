@@ -36,6 +36,7 @@ import { Scrubbing } from './scrubbing.ts'
 import type { SimSettings } from './settings.ts'
 import { clearShared, type SharedMemory } from './shared-memory.ts'
 import { SimDisk } from './sim-disk.ts'
+import { SlowSyncs } from './slow-syncs.ts'
 
 /** As `Doorbell.listen` says it. A ring changes it. */
 const CORE_SLEEPS = 1
@@ -74,7 +75,8 @@ export class Machine implements Observed, Host {
   readonly #coreState: Int32Array
   readonly clock: Clock
   readonly log: NodeLog = new NodeLog()
-  readonly preferred: string | undefined
+  readonly preferred: readonly string[]
+  readonly slowSyncs: SlowSyncs = new SlowSyncs()
   process: SimProcess | undefined
   syncedEnd = 0
   /** The position of a truncation in progress; Infinity for none. */
@@ -166,8 +168,13 @@ export class Machine implements Observed, Host {
     this.#coreState = new Int32Array(this.coreBell)
     const nowMs = (): number => world.scheduler.now * SLOT_MS
     this.clock = { wallMs: nowMs, monotonicMs: nowMs }
-    const preferred = settings.preferredLeader
-    this.preferred = preferred < 0 ? undefined : (world.names[preferred] as string)
+    this.preferred = settings.preferredLeaders.map((at) => world.names[at] as string)
+  }
+
+  /** The nodes that should lead rather than this one. */
+  get morePreferred(): readonly string[] {
+    const rank = this.preferred.indexOf(this.name)
+    return rank < 0 ? this.preferred : this.preferred.slice(0, rank)
   }
 
   get isCorrupt(): boolean {
@@ -286,6 +293,7 @@ export class Machine implements Observed, Host {
       this.process = undefined
       this.life++
       this.pausedUntil = 0
+      this.slowSyncs.onProcessEnded()
       this.world.network.nodeGone(this.number, silently)
     }
     this.#stopped = false
@@ -380,6 +388,7 @@ export class Machine implements Observed, Host {
     )
     disk.beforeChange = () => this.#beforeChange()
     disk.trace = (operation, path) => {
+      this.slowSyncs.onOperation(operation, path)
       if (!this.killsBeforeSync || operation !== 'fdatasync' || !this.up) return
       if (path.endsWith('hardstate') || path.endsWith('lost')) this.stopInChange(0, Ending.kill)
     }
@@ -439,6 +448,7 @@ export class Machine implements Observed, Host {
 
   onTick(stamp: number): void {
     if (this.process?.tick(stamp) === false) this.touch()
+    else this.#wakeForProbe()
   }
 
   /** Something arrived: plans the end of the turn for this slot. */
@@ -453,11 +463,21 @@ export class Machine implements Observed, Host {
     const { process } = this
     if (process === undefined) return
     process.turnPlanned = false
-    process.core.pollStorage()
+    if (!this.slowSyncs.isBusy) process.core.pollStorage()
     process.core.endTurn()
     process.timer.onTurnEnded()
     this.look()
-    if (process.agent.hasWork()) this.planDisk(randomBetween(this.random, 0, this.#syncSlots()))
+    this.#wakeIoThread()
+  }
+
+  /** A replica that has lagged probes its idle disk outside of any turn. */
+  #wakeForProbe(): void {
+    if (this.process?.core.health.peakMs && !this.process.turnPlanned) this.#wakeIoThread()
+  }
+
+  #wakeIoThread(): void {
+    if (!this.process?.agent.hasWork() || this.slowSyncs.isBusy) return
+    this.planDisk(randomBetween(this.random, 0, this.#syncSlots()))
   }
 
   /** Checks what the process has in its log now. */
@@ -523,8 +543,13 @@ export class Machine implements Observed, Host {
     const { process, world } = this
     if (process === undefined) return
     process.diskAt = Number.POSITIVE_INFINITY
+    if (this.slowSyncs.isBusy && !this.#endSlowRound(process)) return
     Atomics.store(this.#coreState, 0, CORE_SLEEPS)
-    const worked = process.agent.duty()
+    const worked = this.slowSyncs.run(
+      () => process.agent.duty(),
+      process.core.arena,
+      world.scheduler.now,
+    )
     const wakesCore = Atomics.load(this.#coreState, 0) !== CORE_SLEEPS
     if (this.#stopped) {
       world.nemesis.onStoppedInCall(this.number, this.#stopBy)
@@ -547,9 +572,16 @@ export class Machine implements Observed, Host {
       world.nemesis.onClosed(this.number)
       return
     }
-    const soon = worked && process.agent.hasWork()
+    const soon = this.slowSyncs.isBusy || (worked && process.agent.hasWork())
     const slots = soon ? this.#syncSlots() : Math.ceil(process.agent.sleepMs / SLOT_MS)
     this.planDisk(worked && !soon ? Math.min(slots, 10) : slots)
+  }
+
+  #endSlowRound(process: SimProcess): boolean {
+    const leftSlots = this.slowSyncs.advance(process.core.arena, this.world.scheduler.now)
+    if (leftSlots > 0) this.planDisk(leftSlots)
+    else this.onTurn()
+    return leftSlots === 0
   }
 
   planDisk(slots: number): void {
@@ -577,6 +609,7 @@ export class Machine implements Observed, Host {
     world.onArrival(message)
     const { handlers } = process
     handlers?.onMessage(message.from, message, frame.bytes, payloadStart, frame.sizeBytes)
+    this.#wakeForProbe()
   }
 
   /** Resolves when the disk has read the data; never if the process ends before. */

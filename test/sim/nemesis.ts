@@ -8,6 +8,7 @@ import { flipRandomBit } from './corruption.ts'
 import { DiskFaults } from './disk-faults.ts'
 import { Ending } from './ending.ts'
 import type { Supervisor } from './environment.ts'
+import { injectGrayFault } from './gray-faults.ts'
 import type { Group } from './group.ts'
 import type { Machine } from './machine.ts'
 import { isLastCopy } from './operator.ts'
@@ -58,6 +59,7 @@ export class Nemesis implements Supervisor {
       fullDisk: (machine) => this.#fillDisk(machine),
       slowDisk: (machine) => this.#slowDisk(machine),
       slowSocket: (machine) => this.#slowSocket(machine),
+      gray: (machine) => this.#slowDown(machine),
       transfer: (machine) => this.#transfer(machine),
       trim: (machine) => this.#trim(machine),
       flip: (machine) => this.#corrupt(machine),
@@ -375,6 +377,10 @@ export class Nemesis implements Supervisor {
     this.#after(this.#ticks(20, 300), () => {
       machine.slowDiskSlots = 0
     })
+  }
+
+  #slowDown(machine: Machine): void {
+    this.#after(this.#ticks(40, 600), injectGrayFault(this.#world, machine, this.#random).end)
   }
 
   #slowSocket(machine: Machine): void {

@@ -212,7 +212,7 @@ export class SimNetwork {
     if (!this.#listener.reachable(frame.to)) return false
     const { from, to, epoch } = frame
     if (!this.#told[to * this.#members + from]) return false
-    if (this.#settings.rawNetwork)
+    if (this.#settings.rawNetwork && !frame.needsConnection)
       return epoch >= (this.#diskEpochs[this.#pair(from, to)] as number)
     const current = this.#epochs[this.#pair(from, to)] as number
     if (epoch === current) return this.#up[this.#pair(from, to)] === 1
@@ -420,7 +420,7 @@ export class SimNetwork {
 
   #dispatch(direction: Direction, frame: Frame): void {
     const { rawNetwork, lossRate, duplicateRate } = this.#settings
-    if (rawNetwork && direction.delaySlots === 0) {
+    if (rawNetwork && direction.delaySlots === 0 && !frame.needsConnection) {
       if (direction.blocked || (this.troubled && this.#random() < lossRate)) {
         this.#counts.lost++
         this.pool.give(frame)

@@ -31,6 +31,7 @@ import {
 import { type PeerHubHandlers, Turn } from '@ringledger/network'
 import type { Membership } from '@ringledger/protocol'
 import { LogArena, type LogArenaShared } from 'sharedarraybuffer-ringbuffer'
+import { Dispatcher } from './dispatcher.ts'
 import type { SimSettings } from './settings.ts'
 import type { SimDisk } from './sim-disk.ts'
 import { SimTimer, type TimerHost } from './sim-timer.ts'
@@ -51,7 +52,7 @@ interface Pending {
 export interface Host extends TimerHost {
   readonly name: string
   readonly names: readonly string[]
-  readonly preferred: string | undefined
+  readonly preferred: readonly string[]
   /** It runs a release without identities. */
   readonly isLegacy: boolean
   readonly settings: SimSettings
@@ -90,6 +91,8 @@ export class SimProcess {
   readonly agent: IoAgent
   readonly store: LogStore
   readonly timer: SimTimer
+  /** Witnesses have none, nor has the library. */
+  readonly dispatcher: Dispatcher | undefined
   /** Set as soon as the core has made its connections. */
   handlers: PeerHubHandlers<PeerMessage> | undefined
   diskFull = false
@@ -121,6 +124,8 @@ export class SimProcess {
     this.store = store
     this.timer = new SimTimer(machine)
     const { arenaShared: arena, workMemory, port: ioPort, coreBell } = machine
+    const dispatches = machine.settings.dispatches && !machine.storeConfig.isWitness
+    this.dispatcher = dispatches ? new Dispatcher(new LogArena(arena), machine.clock) : undefined
     this.core = new LedgerCore(
       settingsOf(machine),
       { arena, workMemory, ioPort, coreBell },
@@ -128,6 +133,7 @@ export class SimProcess {
       new Turn(),
       this.#makeHooks(),
       {
+        clock: machine.clock,
         disk: machine.disk,
         timer: this.timer,
         random: seededRandom(Math.floor(machine.random() * 2 ** 31)),
@@ -209,6 +215,7 @@ export class SimProcess {
       touch: () => {
         if (!this.#ticking && !this.ended) machine.touch()
       },
+      ...(this.dispatcher && { watched: this.dispatcher }),
       barrier: () => BARRIER,
       patchBarrier: () => {},
       onRole: (role, term, _leaderId, _end, reason) => {
@@ -285,7 +292,7 @@ function settingsOf(machine: Host): LedgerSettings {
     joins,
     foundingWaitMs: machine.isLegacy ? 0 : foundingWaitMs,
     bindAddress: '',
-    ...(preferred === undefined ? {} : { preferredLeaderId: preferred }),
+    preferredLeaderIds: preferred,
     electionTimeoutMs: settings.electionTicksMin * TICK_MS,
     heartbeatIntervalMs: settings.heartbeatTicks * TICK_MS,
     quietHeartbeatIntervalMs: settings.electionTicksMin * TICK_MS,

@@ -24,6 +24,7 @@ export const EventKind = {
   read: 9,
   heal: 10,
   transmit: 11,
+  call: 12,
 } as const
 export type EventKind = (typeof EventKind)[keyof typeof EventKind]
 
@@ -77,6 +78,11 @@ export class Scheduler {
     if (tail < 0) this.#heads[slot] = event
     else this.#next[tail] = event
     this.#tails[slot] = event
+  }
+
+  /** Plans work that belongs to no node. */
+  call(inSlots: number, work: () => void): void {
+    this.plan(inSlots, EventKind.call, 0, 0, work)
   }
 
   /** Handles everything planned for this slot, then moves on to the next one. */

@@ -19,6 +19,7 @@ export interface FaultWeights {
   readonly fullDisk: number
   readonly slowDisk: number
   readonly slowSocket: number
+  readonly gray: number
   readonly transfer: number
   readonly trim: number
   readonly flip: number
@@ -45,7 +46,12 @@ export interface SimSettings {
   readonly maxDelaySlots: number
   readonly heartbeatTicks: number
   readonly electionTicksMin: number
-  readonly preferredLeader: number
+  /** The numbers of the preferred leaders, the best first. */
+  readonly preferredLeaders: readonly number[]
+  /** Whether readers get entries through another thread, as in a broker. */
+  readonly dispatches: boolean
+  /** See `Bandwidth`. */
+  readonly payloadScale: number
   readonly arenaBytes: number
   readonly maxEntryBytes: number
   readonly segmentBytes: number
@@ -62,6 +68,8 @@ export interface SimSettings {
   readonly changeRate: number
   /** The probability that a fault-free phase is followed by a drill with disks or deleted logs. */
   readonly diskDrillRate: number
+  /** The same for a drill with slow faults that last. */
+  readonly grayDrillRate: number
   /** Whether a majority of empty replicas founds the group after a wait. */
   readonly foundsByMajority: boolean
   /** Whether faults begin before the group is founded. */
@@ -78,7 +86,7 @@ const MEMBERS_WITH_WITNESSES = [3, 3, 5, 3, 4, 3, 5, 2]
 export const FIRST_WITNESS_SEED = 500_000
 const KIB = 1024
 
-function pick<Value>(random: Random, values: readonly Value[]): Value {
+export function pick<Value>(random: Random, values: readonly Value[]): Value {
   return values[randomBetween(random, 0, values.length)] as Value
 }
 
@@ -106,6 +114,7 @@ function weights(random: Random): FaultWeights {
     fullDisk: weight(1),
     slowDisk: weight(1),
     slowSocket: weight(1),
+    gray: weight(2),
     transfer: weight(1.5),
     trim: weight(2),
     flip: rots ? random() * 3 : 0,
@@ -125,6 +134,11 @@ function witnessesOf(random: Random, size: number, nodes: number): number[] {
     if (number < size) return number >= size - count
     return random() < 0.4 || (count === 0 && number === size)
   })
+}
+
+function preferredOf(random: Random, dataMembers: number): number[] {
+  const length = randomBetween(random, 1, 5)
+  return [...new Set(Array.from({ length }, () => randomBetween(random, 0, dataMembers)))]
 }
 
 export function settingsOf(seed: number, ticks: number, members?: number): SimSettings {
@@ -148,7 +162,8 @@ export function settingsOf(seed: number, ticks: number, members?: number): SimSe
     maxDelaySlots: pick(random, [1, 2, 4, MAX_DELAY_SLOTS]),
     heartbeatTicks: Math.floor(electionTicksMin / pick(random, [2, 3, 4, 6])),
     electionTicksMin,
-    preferredLeader: random() < 0.2 ? randomBetween(random, 0, dataMembers) : -1,
+    preferredLeaders: random() < 0.25 ? preferredOf(random, dataMembers) : [],
+    payloadScale: pick(random, [16, 256, 1024, 4096]),
     arenaBytes: pick(random, [16 * KIB, 16 * KIB, 32 * KIB]),
     maxEntryBytes: 1024,
     segmentBytes: pick(random, [4 * KIB, 8 * KIB, 16 * KIB]),
@@ -162,8 +177,10 @@ export function settingsOf(seed: number, ticks: number, members?: number): SimSe
     directBlockBytes: pick(random, [0, 512, 4096]),
     changeRate: pick(random, [0.1, 0.3, 0.6]),
     diskDrillRate: pick(random, [0, 0.2, 0.4]),
+    grayDrillRate: pick(random, [0.1, 0.25, 0.5]),
     foundsByMajority: random() < 0.3,
     startsWithFaults: random() < 0.4,
+    dispatches: random() < 0.7,
     upgrades: random() < 0.15 && !hasWitnesses,
   }
 }

@@ -10,6 +10,7 @@ import { diskDrillOf } from './disk-drills.ts'
 import { drillOf } from './drills.ts'
 import { ensure, SimFailure } from './failure.ts'
 import type { Frame } from './frames.ts'
+import { grayDrillOf } from './gray-drills.ts'
 import type { Group } from './group.ts'
 import { Handovers } from './handovers.ts'
 import { History } from './history.ts'
@@ -30,6 +31,8 @@ import { witnessDrillOf } from './witness-drills.ts'
 const PROGRESS_TICKS = 400
 /** Ticks within which, after that, all members must have everything. */
 const AGREEMENT_TICKS = 1500
+/** Twice the 10 s of timely writes after which a replica is healthy again. */
+const HEALTH_TICKS = 800
 /** Enough rounds of the microtask queue for a read from files to continue. */
 const SETTLE_TURNS = 16
 /** Mean pause in ticks between two batches of a client while there are no faults. */
@@ -107,6 +110,7 @@ export class World implements Group {
         },
       },
     )
+    this.network.bandwidth.payloadScale = settings.payloadScale
     this.machines = this.names.map((_, at) => new Machine(this, at, memory.of(at)))
     this.history = new History(this.machines)
     this.witnessChecks = new WitnessChecks(this.machines, this.history, this.counts)
@@ -208,6 +212,7 @@ export class World implements Group {
       await this.#faultPhase(Math.min(randomBetween(this.#random, 200, 1500), ticks - this.tick))
       await this.#recoveryPhase()
       const drill =
+        grayDrillOf(this.#random, this) ??
         witnessDrillOf(this.#random, this) ??
         diskDrillOf(this.#random, this) ??
         memberDrillOf(this.#random, this) ??
@@ -247,9 +252,28 @@ export class World implements Group {
     }
     ensure(this.agreed, `members differ ${AGREEMENT_TICKS} ticks after all faults ended`)
     ensure(agree, `rot is not repaired ${AGREEMENT_TICKS} ticks after all faults ended`)
+    await this.#awaitHealth()
     await this.#awaitTrimmedWitnesses()
     this.nemesis.forgetRepaired()
     this.#writing = true
+  }
+
+  /** Although nobody writes, no member may go on calling itself or another one degraded. */
+  async #awaitHealth(): Promise<void> {
+    const members = this.machines.filter(({ name }) => isMember(this.leader as Machine, name))
+    const complaints = (): string[] =>
+      members.flatMap(({ name, process }) =>
+        (process?.core.groupView.members ?? [])
+          .filter(({ degraded }) => degraded)
+          .map(({ id, degraded }) => `${name} reports ${degraded} of ${id}`),
+      )
+    if (complaints().length === 0) return
+    this.counts.degradations++
+    const end = this.tick + HEALTH_TICKS
+    while (complaints().length > 0 && this.tick < end) await this.pass(IDLE_TICKS)
+    ensure(complaints().length === 0, `${complaints()[0]} long after all faults ended`)
+    // A preferred replica that has recovered takes over.
+    ensure(await this.pass(PROGRESS_TICKS, () => this.agreed), 'healthy members differ')
   }
 
   /** No data replica lags now, so a witness keeps at most two segments. */
@@ -369,6 +393,9 @@ export class World implements Group {
         return
       case EventKind.transmit:
         this.network.onTransmit()
+        return
+      case EventKind.call:
+        ;(item as () => void)()
         return
       case EventKind.restart:
         machine.onRestart()
