@@ -36,7 +36,7 @@ function provenIndex(machine: Machine, random: Random): number {
   return randomBetween(random, random() < 0.4 ? Math.max(first, last - 2) : first, last + 1)
 }
 
-function rotEntry(machine: Machine, random: Random): boolean {
+export function rotEntry(machine: Machine, random: Random): boolean {
   const index = provenIndex(machine, random)
   if (index < 0) return false
   const end = machine.log.endOf(index)

@@ -4,6 +4,7 @@
  */
 import { type Random, randomBetween } from '@ringledger/base'
 import { confirmMovedStore, forceNewGroup, openStore, readIdentity } from '@ringledger/io'
+import { rotEntry } from './corruption.ts'
 import { mayReplace } from './disk-faults.ts'
 import { type Drill, ELECTION_TICKS, isSettled } from './drills.ts'
 import { Ending } from './ending.ts'
@@ -25,7 +26,10 @@ export function diskDrillOf(random: Random, world: Group): Drill | undefined {
   if (machines.every(({ isLegacy }) => !isLegacy) && leader.process?.core.groupId !== '') {
     drills.push((group) => restoreAll(group, random), movedStore)
     if (settings.members < 3) drills.push(firstNodesEmptied)
-    if (isSettled(world)) drills.push(foreignStore, pausedLeader, pausedLeader)
+    if (isSettled(world))
+      drills.push(foreignStore, pausedLeader, pausedLeader, (group) =>
+        corruptFollower(group, random),
+      )
   }
   return drills[randomBetween(random, 0, drills.length)]
 }
@@ -88,6 +92,20 @@ async function unheardFollower(world: Group): Promise<void> {
   follower.start()
   await world.pass(CONNECT_TICKS, () => network.isLinked(follower.number, leader.number))
   leader.trimTo(Math.min(leader.committedIndex, follower.log.last))
+  await world.pass(CONNECT_TICKS)
+}
+
+/** A follower waits for the repair of an entry that all others delete. Its log is then reset. */
+async function corruptFollower(world: Group, random: Random): Promise<void> {
+  const [follower] = followersOf(world) as [Machine]
+  const others = world.machines.filter((one) => one !== follower)
+  if (!rotEntry(follower, random)) return
+  world.counts.bitFlips++
+  separate(world, follower, others, true)
+  for (const { number } of others) world.network.breakLink(follower.number, number, false)
+  follower.scrub()
+  await fill(world, world.leader as Machine, 2 * world.settings.segmentBytes)
+  for (const one of others) one.trimTo(one.committedIndex)
   await world.pass(CONNECT_TICKS)
 }
 

@@ -16,6 +16,7 @@ export interface Mutation extends SourceEdit {
 }
 
 const CORE = 'packages/consensus/src/core/'
+const ENGINE = 'packages/engine/src/core/'
 
 export const MUTATIONS: readonly Mutation[] = [
   {
@@ -502,7 +503,6 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'forget(truncated.endPosition)',
     breaks: 'a replica asks for ever for a corrupt entry that a reset of its log has deleted',
     seeds: 200,
-    from: 6_003_145,
   },
   {
     name: 'floor-ignores-follower',
@@ -525,8 +525,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: 'witness-inherits',
     file: `${CORE}transfer.ts`,
-    find: '!progress.connected || progress.isWitness || !counts',
-    replace: '!progress.connected || !counts',
+    find: 'mayLead(state, voter)',
+    replace: 'voter.connected && counts(state, voter.id)',
     breaks: 'a leader whose disk fails transfers leadership to a witness',
     from: 500_000,
     seeds: 40,
@@ -557,5 +557,85 @@ export const MUTATIONS: readonly Mutation[] = [
     breaks: 'a removal leaves one data replica beside a witness',
     from: 500_000,
     seeds: 20,
+  },
+  {
+    name: 'slow-disk-unnoticed',
+    file: `${ENGINE}own-health.ts`,
+    find: 'Math.max(diskMs, thread.lagMs, dispatchMs',
+    replace: 'Math.max(thread.lagMs, dispatchMs',
+    breaks: 'a leader whose disk hangs stays, and nothing becomes readable',
+    seeds: 200,
+  },
+  {
+    name: 'stuck-thread-unnoticed',
+    file: `${ENGINE}own-health.ts`,
+    find: 'owner?.slowestThread(nowMs) ?? NO_THREAD',
+    replace: '{ ...owner?.slowestThread(nowMs), ...NO_THREAD }',
+    breaks: 'a leader with a stuck thread stays for as long as a busy one',
+    seeds: 200,
+  },
+  {
+    name: 'degraded-leader-stays',
+    file: `${CORE}placement.ts`,
+    find: 'if (own === undefined) return NEVER',
+    replace: "if (own !== 'disk_full') return NEVER",
+    breaks: 'a leader that knows that it cannot serve does not transfer leadership',
+    seeds: 200,
+  },
+  {
+    name: 'lag-not-compared',
+    file: `${CORE}placement.ts`,
+    find: 'const LAG_RATIO = 8',
+    replace: 'const LAG_RATIO = 0',
+    breaks: 'leadership moves between disks that are equally slow',
+    seeds: 200,
+  },
+  {
+    name: 'idle-replica-stays-degraded',
+    file: `${ENGINE}ledger-core.ts`,
+    find: '    this.health.advance(ticks * TICK_MS)\n',
+    replace: '',
+    breaks: 'no time passes for an idle follower, so it never recovers',
+    seeds: 200,
+  },
+  {
+    name: 'arriving-bytes-ignored',
+    file: `${ENGINE}ledger-core.ts`,
+    find: 'this.replica.onReceiving(id, arrivedBytes)',
+    replace: '',
+    breaks: 'a large entry on a narrow link deposes a healthy leader',
+    seeds: 200,
+  },
+  {
+    name: 'arriving-bytes-not-acknowledged',
+    file: `${CORE}arriving-bytes.ts`,
+    find: '  acknowledge(state)\n',
+    replace: '',
+    breaks: 'a leader that sends a large entry hears no majority, and steps down',
+    seeds: 200,
+  },
+  {
+    name: 'late-vote-ignored',
+    file: `${CORE}candidate.ts`,
+    find: 'state.role === Role.candidate || state.voteResponses.size > 0',
+    replace: 'state.role === Role.candidate',
+    breaks: 'a vote that takes longer to sync than a candidate waits elects nobody',
+    seeds: 200,
+  },
+  {
+    name: 'pre-vote-while-saving',
+    file: `${CORE}voter.ts`,
+    find: '  if (state.isSaving) return\n',
+    replace: '',
+    breaks: 'each new term voids the vote that a slow disk is still saving',
+    seeds: 200,
+  },
+  {
+    name: 'preferred-returns-at-once',
+    file: `${CORE}placement.ts`,
+    find: 'STABLE_SECONDS[step] as number',
+    replace: '1',
+    breaks: 'an unstable preferred replica keeps taking the leadership back',
+    seeds: 200,
   },
 ]

@@ -136,6 +136,7 @@ export class SimProcess {
         clock: machine.clock,
         disk: machine.disk,
         timer: this.timer,
+        payloadScale: machine.settings.payloadScale,
         random: seededRandom(Math.floor(machine.random() * 2 ** 31)),
         makeHub: (handlers) => {
           this.handlers = handlers
