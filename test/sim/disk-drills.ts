@@ -95,17 +95,20 @@ async function unheardFollower(world: Group): Promise<void> {
   await world.pass(CONNECT_TICKS)
 }
 
-/** A follower waits for the repair of an entry that all others delete. Its log is then reset. */
+/** A follower waits for the repair of an entry that the leader deletes. Its log is then reset. */
 async function corruptFollower(world: Group, random: Random): Promise<void> {
   const [follower] = followersOf(world) as [Machine]
+  const leader = world.leader as Machine
   const others = world.machines.filter((one) => one !== follower)
   if (!rotEntry(follower, random)) return
   world.counts.bitFlips++
   separate(world, follower, others, true)
   for (const { number } of others) world.network.breakLink(follower.number, number, false)
   follower.scrub()
-  await fill(world, world.leader as Machine, 2 * world.settings.segmentBytes)
-  for (const one of others) one.trimTo(one.committedIndex)
+  await fill(world, leader, 2 * world.settings.segmentBytes)
+  leader.trimTo(leader.committedIndex)
+  await world.pass(CONNECT_TICKS)
+  separate(world, follower, [leader], false)
   await world.pass(CONNECT_TICKS)
 }
 

@@ -607,6 +607,11 @@ export class Machine implements Observed, Host {
     if (message.type.startsWith('repair')) world.settleSoon()
     world.trace.mix(4, frame.from * 16 + frame.to, frame.sizeBytes, message.term)
     world.onArrival(message)
+    const hasEntries = message.type === 'append' && frame.sizeBytes > payloadStart
+    if (hasEntries && this.number >= this.settings.members) {
+      const { lists } = process.store.hardState.current
+      ensure(lists !== undefined, `${this.name} is sent entries before it has saved its members`)
+    }
     const { handlers } = process
     handlers?.onMessage(message.from, message, frame.bytes, payloadStart, frame.sizeBytes)
     this.#wakeForProbe()

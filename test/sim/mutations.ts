@@ -307,7 +307,6 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'firstPosition',
     breaks: 'a node that joins has entries and no list; after a crash it leads a group of its own',
     seeds: 120,
-    from: 532,
   },
   {
     name: 'list-counts-when-committed',
@@ -357,8 +356,8 @@ export const MUTATIONS: readonly Mutation[] = [
     find: 'Math.min(quietHeartbeatTicks, Math.floor(electionTicksMin / 4))',
     replace: '2 * electionTicksMin',
     breaks: 'an idle leader sends heartbeats so rarely that it loses its office',
-    seeds: 20,
-    from: 4,
+    seeds: 100,
+    from: 24,
   },
   {
     name: 'install-forgets-members',
