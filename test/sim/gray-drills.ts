@@ -34,6 +34,8 @@ type GrayDrill = (world: Group, random: Random) => Promise<void>
 
 /** Enough for earlier pauses and transfers to end, and for the clocks of an idle group to quiesce. */
 const CALM_TICKS = 90
+/** With the 3 s that a leader may lag, clients resume within 8 s. */
+const RESUME_TICKS = ticksOf(5000)
 const LONGEST_FAULT_TICKS = ticksOf(40_000)
 const SLOWEST_VOTER_SYNC_MS = 2000
 /**
@@ -86,7 +88,7 @@ async function slowMinority(world: Group, random: Random): Promise<void> {
   const checks = victims.includes(leader) ? [] : [leaderStays(world, 'with a healthy majority')]
   const dead = victims.length > 1 && random() < 0.3 ? pick(random, victims) : undefined
   const faults: GrayFault[] = []
-  let boundTicks = ELECTION_TICKS
+  let boundTicks = RESUME_TICKS
   for (const one of [...victims, ...others]) {
     const fault = one === dead ? kill(one) : injectGrayFault(world, one, random)
     faults.push(fault)
@@ -96,7 +98,7 @@ async function slowMinority(world: Group, random: Random): Promise<void> {
     boundTicks += lagTicks(world, fault.isBusy)
     if (fault.bytesPerSecond !== undefined) boundTicks += batchTicks(world, fault.bytesPerSecond)
   }
-  const ticks = Math.min(LONGEST_FAULT_TICKS, boundTicks + randomBetween(random, 100, 500))
+  const ticks = Math.min(LONGEST_FAULT_TICKS, boundTicks + randomBetween(random, 150, 550))
   await watch(world, ticks, [...checks, makesProgress(world, boundTicks)])
   for (const fault of faults) fault.end()
   await watch(world, CALM_TICKS, checks)
