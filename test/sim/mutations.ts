@@ -75,7 +75,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'campaign(state, false, timeoutReason(state))',
     breaks: 'a node that was away raises terms and deposes a healthy leader',
     seeds: 20,
-    from: 5,
+    from: 10,
   },
   {
     name: 'no-check-quorum',
@@ -93,7 +93,7 @@ export const MUTATIONS: readonly Mutation[] = [
       'state.effects.reads.push({ id, position: state.commitPosition }) < 0) {\n    state.effects.reads.push({ id, position: -1 })',
     breaks: 'a leader that was replaced answers reads from an old commit position',
     seeds: 200,
-    from: 26,
+    from: 34,
   },
   {
     name: 'vote-for-longer-log',
@@ -102,7 +102,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'if (lastTerm === -2) return lastTerm > this.lastTerm\n',
     breaks: 'a long tail of an old term wins an election over what is committed',
     seeds: 200,
-    from: 89,
+    from: 116,
   },
   {
     name: 'vote-for-any-log',
@@ -111,6 +111,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'if (lastTerm > -2) return true\n',
     breaks: 'a node wins an election that lacks what is committed',
     seeds: 50,
+    from: 6,
   },
   {
     name: 'votes-twice',
@@ -153,7 +154,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '',
     breaks: 'a tail that was cut off stays in the file and is found by a later start',
     seeds: 300,
-    from: 48,
+    from: 84,
   },
   {
     name: 'tail-without-checksum',
@@ -163,7 +164,7 @@ export const MUTATIONS: readonly Mutation[] = [
     if (found !== 'ok' || expected.previousChainCrc !== undefined) return found`,
     breaks: 'a torn entry in the tail is taken for whole',
     seeds: 300,
-    from: 3,
+    from: 6,
   },
   {
     name: 'chain-not-continued',
@@ -197,7 +198,7 @@ export const MUTATIONS: readonly Mutation[] = [
 `,
     breaks: 'a failed fdatasync is repeated, which writes nothing and says that all is well',
     seeds: 300,
-    from: 59,
+    from: 101,
   },
   {
     name: 'index-before-sync',
@@ -214,7 +215,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '    if (inBlock > 0 && this.#end === position) {\n',
     breaks: 'a direct write puts zeros or older bytes in the place of durable entries',
     seeds: 20,
-    from: 4,
+    from: 5,
   },
   {
     name: 'start-does-not-write-anew',
@@ -223,7 +224,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '',
     breaks: 'what a failed sync left in the page cache is believed to be on the disk',
     seeds: 300,
-    from: 75,
+    from: 101,
   },
   {
     name: 'restart-in-the-same-term',
@@ -281,7 +282,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '  return log.termAt(firstPosition + 1) >= 0\n',
     breaks: 'a list counts because some other entry is in the place of its own',
     seeds: 50,
-    from: 2,
+    from: 7,
   },
   {
     name: 'list-not-saved',
@@ -298,7 +299,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'if (firstPosition >= CONFIGURED) return',
     breaks: 'a follower has the entry of a change and does not know the members',
     seeds: 120,
-    from: 122,
+    from: 159,
   },
   {
     name: 'entries-before-any-list',
@@ -307,6 +308,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'firstPosition',
     breaks: 'a node that joins has entries and no list; after a crash it leads a group of its own',
     seeds: 120,
+    from: 47,
   },
   {
     name: 'list-counts-when-committed',
@@ -357,7 +359,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '2 * electionTicksMin',
     breaks: 'an idle leader sends heartbeats so rarely that it loses its office',
     seeds: 100,
-    from: 24,
+    from: 27,
   },
   {
     name: 'install-forgets-members',
@@ -367,7 +369,7 @@ export const MUTATIONS: readonly Mutation[] = [
     breaks:
       'a follower whose log is reset drops a committed configuration, and later leads without it',
     seeds: 200,
-    from: 2,
+    from: 5,
   },
   {
     name: 'majority-founds-at-once',
@@ -376,7 +378,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '  if (state.log.lastTerm === NO_TERM || !isFounding(state)) return majority\n',
     breaks: 'two empty replicas found a second group while the one with the log is not heard',
     seeds: 200,
-    from: 51,
+    from: 55,
   },
   {
     name: 'restored-log-outvoted',
@@ -385,7 +387,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'if (isRestoring(state) && isFounding(state)) return state.voteCount',
     breaks: 'the empty replicas of a forced group elect a leader before they have the log',
     seeds: 200,
-    from: 4,
+    from: 24,
   },
   {
     name: 'first-node-founds-again',
@@ -394,7 +396,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '',
     breaks: 'the first replica of a group that has grown loses its disk, and leads alone',
     seeds: 200,
-    from: 53,
+    from: 163,
   },
   {
     name: 'slot-believed-unsynced',
@@ -403,7 +405,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '',
     breaks: 'a start overwrites the only durable copy of term and vote, and both are torn',
     seeds: 200,
-    from: 14,
+    from: 236,
   },
   {
     name: 'foreign-store-accepted',
@@ -412,7 +414,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '  if (ours.groupCommitted && theirs.groupId === undefined) {\n',
     breaks: 'the store of another group runs as a replica of this one',
     seeds: 200,
-    from: 39,
+    from: 59,
   },
   {
     name: 'copy-not-recognized',
@@ -421,7 +423,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'origin.fingerprint === undefined',
     breaks: 'a replica that was put back to a backup votes as if it had forgotten nothing',
     seeds: 200,
-    from: 9,
+    from: 18,
   },
   {
     name: 'relocation-not-recognized',
@@ -430,7 +432,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'lists === null && isRelocated(',
     breaks: 'a clone at other addresses takes itself for the original group',
     seeds: 200,
-    from: 8,
+    from: 15,
   },
   {
     name: 'new-disk-counts',
@@ -448,7 +450,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'ackedRound',
     breaks: 'a deposed leader has its reads confirmed by a replica that was emptied meanwhile',
     seeds: 200,
-    from: 5,
+    from: 17,
   },
   {
     name: 'learners-confirm-reads',
@@ -458,7 +460,7 @@ export const MUTATIONS: readonly Mutation[] = [
       'state.reads.confirm(majorityReached(Float64Array.of(state.round, ...state.peers.map((peer) => (counts(state, peer.id) ? peer.ackedRound : -1)))), state',
     breaks: 'a deposed leader has its reads confirmed by learners',
     seeds: 200,
-    from: 5,
+    from: 17,
   },
   {
     name: 'install-forgets-old-end',
@@ -467,7 +469,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'lost.untilPosition, firstPosition',
     breaks: 'a follower whose log was reset votes before it has everything back',
     seeds: 200,
-    from: 4,
+    from: 41,
   },
   {
     name: 'recovery-not-saved',
@@ -476,7 +478,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '',
     breaks: 'a replica on a new disk forgets at a restart that its group exists',
     seeds: 200,
-    from: 57,
+    from: 71,
   },
   {
     name: 'admitted-on-old-commit',
@@ -493,7 +495,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'endRec',
     breaks: 'under a leader of the older release, recovery ends on a commit of an earlier term',
     seeds: 200,
-    from: 58,
+    from: 61,
   },
   {
     name: 'reset-keeps-repairs',
@@ -502,6 +504,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'forget(truncated.endPosition)',
     breaks: 'a replica asks for ever for a corrupt entry that a reset of its log has deleted',
     seeds: 200,
+    from: 36,
   },
   {
     name: 'floor-ignores-follower',
@@ -518,7 +521,7 @@ export const MUTATIONS: readonly Mutation[] = [
     find: 'return !state.config.isWitness || progress.isWitness',
     replace: 'return true',
     breaks: 'a witness that leads deletes the log of a data replica',
-    from: 500_000,
+    from: 500_002,
     seeds: 60,
   },
   {
@@ -527,7 +530,7 @@ export const MUTATIONS: readonly Mutation[] = [
     find: 'mayLead(state, voter)',
     replace: 'voter.connected && counts(state, voter.id)',
     breaks: 'a leader whose disk fails transfers leadership to a witness',
-    from: 500_000,
+    from: 500_014,
     seeds: 40,
   },
   {
@@ -554,7 +557,7 @@ export const MUTATIONS: readonly Mutation[] = [
     find: 'isWitness || change.force',
     replace: 'true',
     breaks: 'a removal leaves one data replica beside a witness',
-    from: 500_000,
+    from: 500_003,
     seeds: 20,
   },
   {
@@ -572,6 +575,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '{ ...owner?.slowestThread(nowMs), ...NO_THREAD }',
     breaks: 'a leader with a stuck thread stays for as long as a busy one',
     seeds: 200,
+    from: 48,
   },
   {
     name: 'degraded-leader-stays',
@@ -588,6 +592,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'const LAG_RATIO = 0',
     breaks: 'leadership moves between disks that are equally slow',
     seeds: 200,
+    from: 32,
   },
   {
     name: 'idle-replica-stays-degraded',
@@ -612,6 +617,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '',
     breaks: 'a leader that sends a large entry hears no majority, and steps down',
     seeds: 200,
+    from: 7,
   },
   {
     name: 'late-vote-ignored',
@@ -620,6 +626,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'state.role === Role.candidate',
     breaks: 'a vote that takes longer to sync than a candidate waits elects nobody',
     seeds: 200,
+    from: 20,
   },
   {
     name: 'pre-vote-while-saving',
@@ -628,6 +635,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '',
     breaks: 'each new term voids the vote that a slow disk is still saving',
     seeds: 200,
+    from: 10,
   },
   {
     name: 'preferred-returns-at-once',
@@ -636,5 +644,6 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '1',
     breaks: 'an unstable preferred replica keeps taking the leadership back',
     seeds: 200,
+    from: 12,
   },
 ]
