@@ -60,7 +60,6 @@ export class FramePool {
     frame.sizeBytes = batch.sizeBytes
     batch.clear()
     frame.held = pieces
-    frame.needsConnection = (message.type as string) === 'memberHealth'
     if (!hold) this.fill(frame)
     return frame
   }

@@ -105,11 +105,11 @@ function delayLinks(world: Group, machine: Machine, random: Random): GrayFault {
   const delayMs = severityMs(random, LONGEST_DELAY_MS)
   const directions = someDirections(world, machine, random)
   announce(machine, `a delay of ${delayMs} ms on ${directions.join(' ')}`)
-  const delay = (slots: number): void => {
+  const setDelays = (slots: number): void => {
     for (const [from, to] of directions) world.network.setDelay(from, to, slots)
   }
-  delay(slotsOf(delayMs))
-  return { end: () => delay(0) }
+  setDelays(slotsOf(delayMs))
+  return { end: () => setDelays(0) }
 }
 
 /** Outward, inward or both, with all peers or with one. */

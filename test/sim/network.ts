@@ -80,6 +80,8 @@ export class SimNetwork {
   readonly pool: FramePool = new FramePool()
   /** In raw mode, messages are lost, repeated and overtaken. */
   troubled = false
+  /** Messages that raw mode spares: see `Frame.needsConnection`. */
+  unrepeatedTypes: readonly string[] = []
   readonly bandwidth: Bandwidth
   #isTransmitPlanned = false
   readonly #scheduler: Scheduler
@@ -146,6 +148,7 @@ export class SimNetwork {
     frame.from = from
     frame.to = to
     frame.epoch = epoch
+    frame.needsConnection = this.unrepeatedTypes.includes(message.type)
     if (!hold) {
       this.#begin(direction, frame)
       return true

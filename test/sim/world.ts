@@ -5,6 +5,7 @@
  */
 import { InvariantError, type Random, randomBetween, seededRandom } from '@ringledger/base'
 import type { PeerMessage, TimeoutNow } from '@ringledger/consensus'
+import { HEALTH_REPORT } from '../../packages/engine/src/core/group-health.ts'
 import { type Counts, noCounts } from './counts.ts'
 import { diskDrillOf } from './disk-drills.ts'
 import { drillOf } from './drills.ts'
@@ -111,6 +112,7 @@ export class World implements Group {
       },
     )
     this.network.bandwidth.payloadScale = settings.payloadScale
+    this.network.unrepeatedTypes = [HEALTH_REPORT]
     this.machines = this.names.map((_, at) => new Machine(this, at, memory.of(at)))
     this.history = new History(this.machines)
     this.witnessChecks = new WitnessChecks(this.machines, this.history, this.counts)
