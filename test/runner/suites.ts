@@ -65,6 +65,7 @@ export const GATE: Suite = {
     seeds(BROKER_SIM, 75_000, 2),
     seeds(BROKER_SIM, 500_000, 2),
     seeds(BROKER_SIM, 1_000_000, 2),
+    seeds(BROKER_SIM, 100_000_000, 12),
     `${seeds(MODEL, 1, 200)} --coverage`,
   ],
   paths: [],
@@ -139,6 +140,7 @@ export const SUITES: readonly Suite[] = [
       seeds(BROKER_SIM, 75_002, 2),
       seeds(BROKER_SIM, 400_000, 4),
       seeds(BROKER_SIM, 500_002, 6),
+      seeds(BROKER_SIM, 100_000_012, 12),
     ],
     paths: [
       'packages/ring',

@@ -320,8 +320,9 @@ export class SimProcess {
       if (reason === undefined) undeclared ??= `${path}\n${callers()}`
       if (reason === 'oversized') world.count('oversizedReads')
     }
+    const slowStep = (): void => withholdAfterSyncs(world.loop, broker.port, () => broker.step())
     try {
-      if (slowSyncs?.includesStore) chargeSyncs(world.loop, disk, slowSyncs, () => broker.step())
+      if (slowSyncs?.includesStore) chargeSyncs(world.loop, disk, slowSyncs, slowStep)
       else broker.step()
     } finally {
       disk.trace = () => {}
