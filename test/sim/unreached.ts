@@ -58,6 +58,7 @@ export const UNREACHED: readonly Unreached[] = [
       'consensus/src/core/message-text.ts',
       'consensus/src/raft-debug.ts',
       'consensus/src/core/raft.ts termStartPosition effects preferLeader planHolds',
+      'consensus/src/core/raft.ts leaderCommitPosition matchedPosition isVoter heirId',
       'consensus/src/entry-writer.ts claimRun sealRun',
       'consensus/src/replica.ts term handingOver committedPosition claimedPosition',
       'consensus/src/replica.ts claimRun sealRun',
@@ -65,8 +66,10 @@ export const UNREACHED: readonly Unreached[] = [
       'io/src/entries/log-file-reader.ts rangeEnd',
       'io/src/thread/io-client.ts maxRepairBytes',
       'io/src/thread/io-port.ts damageReporter',
-      'engine/src/core/ledger-core.ts sendForeign confirmsReads preferLeader groupView',
-      'engine/src/core/ledger-core.ts everyMemberReadsUsers peers check onMessage byFitness',
+      'engine/src/core/witness-duties.ts diskOf',
+      'engine/src/core/ledger-core.ts everyMemberKeepsHistory',
+      'engine/src/core/ledger-core.ts sendForeign confirmsReads preferLeader whyNoHeir',
+      'engine/src/core/ledger-core.ts everyMemberReadsUsers peers check onMessage',
     ],
   },
   {
@@ -92,9 +95,7 @@ export const UNREACHED: readonly Unreached[] = [
   {
     reason: 'backpressure that needs a longer stall, or more load, than a seed has',
     places: [
-      'consensus/src/entry-writer.ts endAfter',
-      'consensus/src/replica.ts #claimSpace',
-      'consensus/src/replicator.ts tick releaseSlowPeers #pump #postpone',
+      'consensus/src/replicator.ts tick #pump #postpone',
       'io/src/thread/io-agent.ts #hold',
       'io/src/thread/io-client.ts #sendOrKeepWrite #wait',
     ],
@@ -134,6 +135,32 @@ export const UNREACHED: readonly Unreached[] = [
       'consensus/src/core/healing.ts onStalled',
       'consensus/src/core/raft.ts #stepLocal',
       'consensus/src/replicator.ts #waitForRepair',
+    ],
+  },
+  {
+    reason: 'stores that an operator has mixed up, which the simulated one does not do',
+    places: [
+      'consensus/src/core/blocked.ts describeBlock',
+      'consensus/src/core/identity.ts identityConflict',
+      'consensus/src/core/witness.ts haltIfOtherRole',
+      'consensus/src/replica.ts #haltsAtOtherHistory',
+      'io/src/store/incarnation.ts rejectOtherRole',
+    ],
+  },
+  {
+    reason: 'rethrows an error that does not come from the disk',
+    places: ['engine/src/core/witness-duties.ts unlessFailed'],
+  },
+  {
+    reason: 'a combination of faults that no drill provokes, and that 200 seeds can miss',
+    places: [
+      'consensus/src/core/founding.ts proposeGroupId',
+      'consensus/src/core/membership-change.ts rejectionOfWitnesses',
+      'consensus/src/core/transfer.ts startTransfer',
+      'consensus/src/core/witness.ts passLeadership describeWait',
+      'io/src/entries/term-spans.ts termBehind',
+      'io/src/store/log-store.ts #repairSlots',
+      'io/src/thread/io-agent.ts #probe',
     ],
   },
   {
