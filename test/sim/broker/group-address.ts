@@ -96,6 +96,10 @@ function checkSends(exchanges: readonly Exchange[], scenario: Scenario): void {
       ensure(mayCross && endedMs - askedMs <= CROSSING_MS, failureOf(exchange))
     } else if (broker.followersTakeSends && !awaitsRepair(exchange, scenario)) {
       const isUnavailable = response.code === ResponseCode.SERVICE_NOT_AVAILABLE
+      // Only a producer that is over its quota, and gets this code anyway, may outlast a drain.
+      const isTurnedAway =
+        response.code === ResponseCode.SYSTEM_BUSY && response.remark?.includes('reconnect')
+      ensure(!isTurnedAway || scenario.hasQuotas, failureOf(exchange))
       ensure(!isUnavailable && !mayBeStored(response), failureOf(exchange))
     }
   }

@@ -2,6 +2,7 @@
  * The client ports of one thread: the replica's own, and that of the group address. Reroutes their
  * connections when the main thread reports a leader change.
  */
+import { MAX_QUOTA_DELAY_MS } from '@ringledger/hot-path/internal'
 import { GroupPort, RemotingListener, type RemotingListenerOptions } from '@ringledger/network'
 import { groupListenPortOf } from '../settings/group-address.ts'
 import type { NodeSettings } from '../settings/node-settings.ts'
@@ -37,6 +38,7 @@ export class ClientPort {
       reusePort: options.reusePort === true,
       key,
       selfId: settings.dLegerSelfId,
+      maxResponseDelayMs: MAX_QUOTA_DELAY_MS,
       isIdle: () => gate.isIdle,
       endLongPolls: (connection) => gate.endLongPolls(connection),
       log: options.log,

@@ -80,6 +80,23 @@ test('the reset follows the last response, and does not wait for long polls', as
   await closed
 })
 
+test('no reset comes while a quota may still delay the response to an earlier send', async (t) => {
+  const { ask, respond, connection } = await draining(t, { delayMs: NEVER_MS, keepsDelaying: true })
+  await ask({ ...SEND, opaque: 2 })
+  await respond(2)
+  assert.equal(connection.closed, false)
+  await respond(1)
+})
+
+test('shortly before the limit, a send that overlaps another is rejected unstored', async (t) => {
+  const { client, ask, read, respond, handled, closed } = await draining(t, { delayMs: NEVER_MS })
+  await ask({ ...SEND, opaque: 1 })
+  client.write(encodeCommand({ ...SEND, opaque: 2 }))
+  assert.deepEqual([(await read()).code, handled], [ResponseCode.SYSTEM_BUSY, [1]])
+  await respond(1)
+  await closed
+})
+
 test('with TLS too, the reset follows the response to a send', async (t) => {
   const { ask, respond, closed } = await draining(t, {}, true)
   await ask({ ...SEND, opaque: 1 })

@@ -5,7 +5,7 @@
  * the response to the last one, or after a silence. Long polls get an error first, because Java
  * waits 30 s for those on a connection that it has already replaced. A caller does not reconnect
  * while it waits for a reply, so its request gets the reset in place of a response. Invariants:
- * such a request, and a send that gets GO_AWAY, are not stored; the connection is reset within
+ * such a request, and a send that it rejects, are not stored; the connection is reset within
  * `limitMs`.
  */
 import {
@@ -26,9 +26,13 @@ import { decoded, LONG_POLLS } from './requests.ts'
 export interface DrainTimes {
   /** Sends from before the drain are not tracked, so they get this time for their responses. */
   readonly settleMs: number
+  /** This server keeps delaying responses, so those sends also get `delayMs`. */
+  readonly keepsDelaying?: boolean
   /** A connection without a send for this long is reset. */
   readonly quietMs: number
   readonly limitMs: number
+  /** The longest that a quota delays a response, here or at the next leader. Default 0. */
+  readonly delayMs?: number
 }
 
 export interface DrainedServer {
@@ -104,6 +108,10 @@ export class ConnectionDrain implements FrameObserver {
       this.#hasDroppedRequest = true
       return false
     }
+    if (isSend && this.#isOutOfTime) {
+      this.#reject(opaque, ResponseCode.SYSTEM_BUSY)
+      return false
+    }
     if (this.#pending.size < MAX_TRACKED) this.#pending.set(opaque, isSend)
     return true
   }
@@ -137,7 +145,16 @@ export class ConnectionDrain implements FrameObserver {
     return this.#pollsEndedMs
   }
 
+  /** A client whose sends always overlap, as under a quota, would lose a response at the limit. */
+  get #isOutOfTime(): boolean {
+    const { settleMs, limitMs, delayMs = 0 } = this.#times
+    const leftMs = this.#startMs + limitMs - performance.now()
+    return leftMs < settleMs + delayMs && this.#pending.values().some((isSend) => isSend)
+  }
+
   get #owesNothing(): boolean {
+    const { settleMs, delayMs = 0, keepsDelaying } = this.#times
+    if (keepsDelaying && performance.now() < this.#startMs + settleMs + delayMs) return false
     return this.#pending.size === 0 && this.#connection.isBetweenRequests
   }
 

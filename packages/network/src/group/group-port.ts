@@ -33,6 +33,8 @@ export interface GroupPortOptions extends GroupSocketOptions, DrainedServer {
   /** This replica's id. */
   readonly selfId: string
   readonly holdMs?: number
+  /** The longest that a leader delays the response to a send. Default 0. */
+  readonly maxResponseDelayMs?: number
   readonly drainTimes?: DrainTimes
 }
 
@@ -109,7 +111,7 @@ export class GroupPort {
   /** Only the leader can do this for a follower: it sees the requests, even with TLS. */
   drainForwardedBy(id: string): void {
     const forwarded = this.#served().filter(({ forwarderId }) => forwarderId === id)
-    this.#drainServed(forwarded, STOPPING)
+    this.#drainServed(forwarded, STOPPING, true)
   }
 
   close(): void {
@@ -170,8 +172,9 @@ export class GroupPort {
     return (this.#options.drainTimes ?? DRAIN_TIMES).limitMs + FORWARD_MARGIN_MS
   }
 
-  #drainServed(connections: readonly Connection[], reason: string): void {
-    const { drainTimes = DRAIN_TIMES } = this.#options
+  #drainServed(connections: readonly Connection[], reason: string, keepsDelaying = false): void {
+    const { drainTimes: times = DRAIN_TIMES, maxResponseDelayMs: delayMs = 0 } = this.#options
+    const drainTimes = { ...times, delayMs, keepsDelaying }
     for (const connection of connections) {
       if (!connection.isObserved) new ConnectionDrain(connection, reason, drainTimes, this.#options)
     }
