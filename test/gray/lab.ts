@@ -189,7 +189,11 @@ export class Lab {
   async #startReplicas(): Promise<void> {
     const start = async (id: string): Promise<void> => {
       if (!this.#processes.has(id)) await this.#startReplica(id)
-      const isReady = async () => (await httpGet(id, '/-/ready')).ok || undefined
+      const isReady = async (): Promise<true> => {
+        const { ok, text } = await httpGet(id, '/-/ready')
+        assert.ok(ok, text)
+        return true
+      }
       await eventually(isReady, { what: `${id} is ready` })
     }
     await Promise.all(REPLICAS.map(start))

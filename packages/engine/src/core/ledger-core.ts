@@ -687,11 +687,12 @@ export class LedgerCore {
     return isHeartbeat
   }
 
-  /** An idle follower gets no ticks, and must still notice a stuck thread. */
+  /** An idle follower gets no ticks, and must still notice that a thread is stuck or is back. */
   #skip(ticks: number): void {
     this.replica.raft.step({ type: 'ticksSkipped', ticks })
     this.health.advance(ticks * TICK_MS)
     this.#groupHealth.update()
+    this.#hooks.onTick?.()
   }
 
   #makeReplica(recovered: Recovered): Replica {
