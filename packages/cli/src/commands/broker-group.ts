@@ -79,7 +79,8 @@ export class BrokerGroup {
 
   /** Another broker group was added to the process: sets a preferred leader to spread the load. */
   shareProcess(): void {
-    if (this.config.settings.preferredLeaderIds.length > 0) return
+    // A configured list must not be replaced by its first id.
+    if (this.config.settings.preferredLeaderIds.length > 1) return
     this.config = withPreferredLeader(this.config)
     const [id] = this.config.settings.preferredLeaderIds
     if (id !== undefined) this.#broker?.preferLeader(id)
