@@ -22,11 +22,11 @@ export const QUOTA_MUTATIONS: readonly BrokerMutation[] = [
     'a rejected send is stored',
     /stored|times/,
     BROKER_THREAD,
-    [SEND, 'context.store.quotas.checkSend(send.topic, request)', 'undefined'],
+    [SEND, 'context.quotas.checkSend(send.topic, request)', 'undefined'],
     [
       SEND,
       'sendMessage(pending, request, context)',
-      '(sendMessage(pending, request, context), context.store.quotas.checkSend(send.topic, request))',
+      '(sendMessage(pending, request, context), context.quotas.checkSend(send.topic, request))',
     ],
   ),
   bug(

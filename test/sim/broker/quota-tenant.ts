@@ -146,7 +146,7 @@ export class QuotaTenant {
   }
 
   #totalsOf(name: string, direction: Meter['direction'] = 'send'): Meter['totals'] {
-    const all = this.#leader.process?.broker?.agent.context.store.quotas.meters.all() ?? []
+    const all = this.#leader.process?.broker?.agent.context.quotas.meters.all() ?? []
     const meter = [...all].find((one) => one.name === name && one.direction === direction)
     ensure(meter !== undefined, `${name} has no meter`)
     return meter.totals

@@ -173,7 +173,7 @@ export class TestBroker {
 
   #probeBucket(): void {
     if (this.bucketProblem === undefined) return
-    this.agent.services.bucketProbe.onProbed(this.bucketProblem)
+    this.agent.context.bucketProbe.onProbed(this.bucketProblem)
   }
 
   /** The fake arena never fills, so it also replaces the segment files. */

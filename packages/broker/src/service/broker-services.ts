@@ -34,7 +34,6 @@ import { TopicRetention } from './retention/topic-retention.ts'
 import { DelayedRetries } from './stats/delayed-retries.ts'
 import { ExpiredPops } from './stats/expired-pops.ts'
 import { StatsSampler } from './stats/stats-sampler.ts'
-import { BucketProbe } from './tier/bucket-probe.ts'
 import { ContinuousBackup } from './tier/continuous-backup.ts'
 import { HistoryKeeper } from './tier/history-keeper.ts'
 import { TimelineService } from './timeline/timeline-service.ts'
@@ -58,7 +57,6 @@ export interface BrokerServices extends OpenWork {
   readonly orderTopics: OrderTopics
   readonly failoverAlias: FailoverAlias
   readonly backup: ContinuousBackup
-  readonly bucketProbe: BucketProbe
   readonly history: HistoryKeeper
 }
 
@@ -85,7 +83,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     ...(context.access?.gate instanceof AclFileGate ? [context.access.gate] : []),
     new SystemTopicWriter(context, report),
     context.held,
-    context.store.quotas,
+    context.quotas,
     context.popLongPolls,
     context.liteClients,
     context.calls,
@@ -97,6 +95,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     new RouteChange(context, forwardingTarget),
     failoverAlias,
     new InitialOffsets(context, report),
+    context.readers,
     context.offsets,
     context.offsets.stale,
     new RetryTopics(context),
@@ -115,7 +114,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     ...snapshotWriter(context),
     context.retention,
     bucket.backup,
-    bucket.bucketProbe,
+    context.bucketProbe,
     bucket.history,
     ...topicLifetimes(context),
     context.locks,
@@ -135,11 +134,10 @@ function bucketServices(
   context: BrokerContext,
   report: BrokerReport,
   sliced: SlicedRequests,
-): Pick<BrokerServices, 'backup' | 'bucketProbe' | 'history'> {
+): Pick<BrokerServices, 'backup' | 'history'> {
   const backup = new ContinuousBackup(context, report)
   return {
     backup,
-    bucketProbe: new BucketProbe(context, report),
     history: new HistoryKeeper(context, report, backup, sliced),
   }
 }

@@ -155,7 +155,7 @@ export class BrokerThread {
     if (command?.kind === 'cluster') agent?.onClusterResponses(command.responses)
     if (command?.kind === 'groupsChanged') agent?.onGroupsChanged(command.id, command.result)
     if (command?.kind === 'backupStatus') agent?.services.backup.onStatus(command.status)
-    if (command?.kind === 'bucketProbed') agent?.services.bucketProbe.onProbed(command.problem)
+    if (command?.kind === 'bucketProbed') agent?.context.bucketProbe.onProbed(command.problem)
     if (command?.kind === 'historyStatus') agent?.services.history.onStatus(command.status)
     if (command?.kind === 'historyChange')
       agent?.services.history.onChange(command.term, command.id, command.change)

@@ -53,6 +53,7 @@ import { ConsumerOffsets } from './groups/offsets.ts'
 import { PopConsumers } from './groups/pop-consumers.ts'
 import { Producers } from './groups/producers.ts'
 import { RebalanceNotifier } from './groups/rebalance-notifier.ts'
+import { RecentReaders } from './groups/recent-readers.ts'
 import { SubscriptionGroups } from './groups/subscription-groups.ts'
 import { LiteClients } from './lite/lite-clients.ts'
 import { Deduplicator } from './messages/deduplicator.ts'
@@ -72,6 +73,7 @@ import { Retention } from './retention/retention.ts'
 import { PutCounts } from './stats/put-counts.ts'
 import { RequestTimes } from './stats/request-times.ts'
 import { BrokerStats, StatName, WHOLE_BROKER } from './stats/stats.ts'
+import { BucketProbe } from './tier/bucket-probe.ts'
 import { HistoryReader } from './tier/history-reader.ts'
 import { TimerRecalls } from './timers/timer-recalls.ts'
 import { ClusterRoutes } from './topics/cluster-routes.ts'
@@ -124,10 +126,11 @@ export function createContext(
   const { settings, clock, random, port, report } = local
   const { log } = new LogRateLimiter(eventLogOf(report.log), { clock })
   const store = withHistory(local, role, log)
+  const meters = new Meters(store.state, local.sendMeters)
   const dependencies = { ...local, store }
   const storeHost = storeHostOf(settings)
   const changes = createChanges(dependencies, storeHost)
-  const { topics, deduplicator } = createTopics(dependencies, changes)
+  const { topics, deduplicator } = createTopics(dependencies, changes, meters)
   const table = store.state.groups
   const subscriptionGroups = new SubscriptionGroups({ table, changes, settings, role })
   const groups = createGroups(dependencies)
@@ -140,13 +143,15 @@ export function createContext(
   return {
     settings,
     liveSettings: new LiveSettings(settings, clock),
-    access: createAccess({ settings, store, clock, connections, report, port }),
+    access: createAccess({ settings, store, clock, connections, report, port, meters }),
     clock,
     random,
     port,
     role,
     storeHost,
     store,
+    bucketProbe: new BucketProbe(local, report),
+    quotas: new Quotas({ meters, topics: store.state.topics, clock, random, role }),
     changes,
     topics,
     clusterRoutes: new ClusterRoutes({ clock, ask: (questions) => report.askCluster(questions) }),
@@ -158,6 +163,7 @@ export function createContext(
     deduplicator,
     recalls: new TimerRecalls(store),
     offsets: createOffsets(dependencies, changes, groups, role),
+    readers: new RecentReaders(role),
     openWork,
     locks: new QueueLocks(),
     held: new PullLongPolls(MAX_PULL_LONG_POLLS),
@@ -198,15 +204,13 @@ function createOffsets(
 }
 
 function withHistory(
-  { clock, random, report, sendMeters, settings, store }: AgentDependencies,
+  { clock, report, settings, store }: AgentDependencies,
   role: RoleView,
   log: EventLog,
 ): StoreWithHistory {
   const lookUp = hasBackup(settings) ? report.lookUp?.bind(report) : undefined
   const history = new HistoryReader({ clock, log, role, store, lookUp })
-  const meters = new Meters(store.state, sendMeters)
-  const quotas = new Quotas({ meters, topics: store.state.topics, clock, random, role })
-  return Object.assign(store, { history, quotas })
+  return Object.assign(store, { history })
 }
 
 function createRetention(
@@ -256,6 +260,7 @@ function createTopics(
     report,
   }: AgentDependencies & { readonly store: StoreWithHistory },
   changes: StateChanges,
+  meters: Meters,
 ): Pick<BrokerContext, 'topics' | 'deduplicator'> {
   const log = eventLogOf(report.log)
   const deduplicator = new Deduplicator(
@@ -263,7 +268,7 @@ function createTopics(
   )
   const topics: Topics = new Topics({
     table: store.state.topics,
-    meters: store.quotas.meters,
+    meters,
     changes,
     port,
     settings,

@@ -10,6 +10,7 @@ import type { BrokerReport } from '../context/report.ts'
 import { unitOf } from '../context/store-view.ts'
 import { readKeptMessage } from '../messages/read-message.ts'
 import type { Connections } from '../port/connections.ts'
+import type { Meters } from '../quotas/meters.ts'
 import { AccessGate, type RequestGate } from './access-gate.ts'
 import { AclFileGate } from './files/acl-file-gate.ts'
 import { Grants } from './grants.ts'
@@ -20,13 +21,13 @@ interface Dependencies {
   readonly store: StoreWithHistory
   readonly clock: Clock
   readonly connections: Connections
+  readonly meters: Meters
   readonly port: CorePort
   readonly report: BrokerReport
 }
 
 export function createAccess(dependencies: Dependencies): Access | undefined {
-  const { settings, store, clock, connections, report, port } = dependencies
-  const { meters } = store.quotas
+  const { settings, store, clock, connections, report, port, meters } = dependencies
   const { access, aclFiles } = settings
   if (access === undefined) return undefined
   const tables = store.state.access

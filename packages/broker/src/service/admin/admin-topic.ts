@@ -177,6 +177,7 @@ export function topicInHeader(
 
 /** What `topicChange` uses of the context. */
 export type TopicChangeNeeds =
+  | 'bucketProbe'
   | 'changes'
   | 'delayLevelsMs'
   | 'lightQueues'
@@ -195,7 +196,7 @@ export const handleUpdateTopic: Handler<TopicChangeNeeds | 'respond' | 'log' | '
   }
   const records = changes()
   if (!beginsHistory(records[0], context)) return respondWhenApplied(ticket, context, records)
-  context.openWork().bucketProbe.check((problem) => {
+  context.bucketProbe.check((problem) => {
     let response: Response | undefined
     try {
       requireProbed(problem)
@@ -223,7 +224,7 @@ export const handleUpdateTopicList: SlicedHandler<TopicChangeNeeds | 'role'> = f
   // An invalid entry rejects the whole list.
   for (const data of listed) {
     if (beginsHistory(changeOf(data), context)) {
-      requireProbed(yield* callback<string>((done) => context.openWork().bucketProbe.check(done)))
+      requireProbed(yield* callback<string>((done) => context.bucketProbe.check(done)))
     }
     yield
   }

@@ -82,7 +82,7 @@ test('a probe that hangs fails its request in time, and its late success counts'
   assert.equal(update('T', HISTORY), undefined)
   broker.advance(4_000)
   assert.match(broker.frames()[0].command.remark, /have not ended within 4 s/)
-  broker.agent.services.bucketProbe.onProbed('')
+  broker.agent.context.bucketProbe.onProbed('')
   assert.equal(update('T', HISTORY).code, ResponseCode.SUCCESS)
 })
 

@@ -1,7 +1,7 @@
 /**
  * The shared dependencies of handlers and services: the broker's tables, and the means to respond,
  * to change replicated state and to call clients. Code declares the members that it uses with
- * `Needs`. The list of members is closed: pass a new dependency to the constructor that needs it.
+ * `Needs`.
  * Invariant: only the broker thread uses the context.
  */
 
@@ -18,6 +18,7 @@ import type { ConsumerOffsets } from '../groups/offsets.ts'
 import type { PopConsumers } from '../groups/pop-consumers.ts'
 import type { Producers } from '../groups/producers.ts'
 import type { RebalanceNotifier } from '../groups/rebalance-notifier.ts'
+import type { RecentReaders } from '../groups/recent-readers.ts'
 import type { SubscriptionGroups } from '../groups/subscription-groups.ts'
 import type { LiteClients } from '../lite/lite-clients.ts'
 import type { Deduplicator } from '../messages/deduplicator.ts'
@@ -32,6 +33,7 @@ import type { Retention } from '../retention/retention.ts'
 import type { PutCounts } from '../stats/put-counts.ts'
 import type { RequestTimes } from '../stats/request-times.ts'
 import type { BrokerStats } from '../stats/stats.ts'
+import type { BucketProbe } from '../tier/bucket-probe.ts'
 import type { HistoryReader } from '../tier/history-reader.ts'
 import type { TimerRecalls } from '../timers/timer-recalls.ts'
 import type { ClusterRoutes } from '../topics/cluster-routes.ts'
@@ -63,11 +65,8 @@ export interface Access {
   readonly grants: Grants
 }
 
-/** With what reads beyond it, and what limits its use besides `coldReads`. */
-export type StoreWithHistory = StoreView & {
-  readonly history: HistoryReader
-  readonly quotas: Quotas
-}
+/** The local store, and the reader of the messages that only the bucket still has. */
+export type StoreWithHistory = StoreView & { readonly history: HistoryReader }
 
 export interface BrokerContext {
   readonly settings: NodeSettings
@@ -82,6 +81,8 @@ export interface BrokerContext {
   /** The group address, or else this replica's own, as bytes; part of every offset message id. */
   readonly storeHost: Buffer
   readonly store: StoreWithHistory
+  readonly bucketProbe: BucketProbe
+  readonly quotas: Quotas
   readonly changes: StateChanges
   readonly topics: Topics
   readonly clusterRoutes: ClusterRoutes
@@ -93,6 +94,7 @@ export interface BrokerContext {
   readonly deduplicator: Deduplicator
   readonly recalls: TimerRecalls
   readonly offsets: ConsumerOffsets
+  readonly readers: RecentReaders
   readonly locks: QueueLocks
   readonly held: PullLongPolls
   readonly priorityOrder: PriorityOrder

@@ -72,10 +72,6 @@ export interface OpenWork {
     readonly checkpoints: OpenCheckpoints | undefined
   }
   readonly backup: { readonly view: BackupView | undefined }
-  readonly bucketProbe: {
-    /** Calls back, perhaps at once, with the reason why a history would fail, or with ''. */
-    check(done: (problem: string) => void): void
-  }
   readonly history: { readonly view: HistoryView | undefined }
 
   readonly delayedRetries: {

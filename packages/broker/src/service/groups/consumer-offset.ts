@@ -79,7 +79,7 @@ export const handleUpdateOffset: Handler = ({ ext, ticket }, context) => {
   if (context.groups.get(group) === undefined) requireOffsetsOnBroker(context, group)
   if (offset < 0) throw new RequestError(ResponseCode.INVALID_PARAMETER, 'the offset is negative')
   const nowMs = context.clock.monotonicMs()
-  context.offsets.readers.notePull(topic, group, queueId, nowMs)
+  context.readers.notePull(topic, group, queueId, nowMs)
   if (context.offsets.hasPendingReset(topic, group, queueId)) {
     return { ...SUCCESS, remark: 'Offset has been previously reset' }
   }

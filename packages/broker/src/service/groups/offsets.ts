@@ -15,7 +15,6 @@ import type { BrokerService } from '../context/broker-service.ts'
 import { QueueMap } from '../context/queue-map.ts'
 import type { ChangeFailure, OnChange, StateChanges } from '../context/state-changes.ts'
 import { MissedMessages, type Row } from './missed-messages.ts'
-import { RecentReaders } from './recent-readers.ts'
 import { StaleOffsets, type StaleOffsetsEnvironment } from './stale-offsets.ts'
 
 /** Changed offsets are written after this time, many in one record. */
@@ -57,7 +56,6 @@ export class ConsumerOffsets implements BrokerService {
   pinnedGroup: string | undefined
   readonly stale: StaleOffsets
   readonly missed: MissedMessages
-  readonly readers: RecentReaders
   readonly #state: StoredOffsets
   readonly #changes: StateChanges
   readonly #overlay = new QueueMap<PendingOffset>()
@@ -80,7 +78,6 @@ export class ConsumerOffsets implements BrokerService {
   constructor(state: StoredOffsets, changes: StateChanges, environment: StaleOffsetsEnvironment) {
     this.stale = new StaleOffsets(environment, this)
     this.missed = new MissedMessages(environment.store, this)
-    this.readers = new RecentReaders(environment.role)
     this.#state = state
     this.#changes = changes
     this.onReplaced()
@@ -263,7 +260,6 @@ export class ConsumerOffsets implements BrokerService {
   }
 
   onRecord(record: StateRecord): void {
-    this.readers.onRecord(record)
     if (record.kind === 'deleteTopic' || record.kind === 'deleteGroup') {
       this.#pulledTo.clear()
     }
@@ -302,7 +298,6 @@ export class ConsumerOffsets implements BrokerService {
 
   /** Discards unwritten offsets. */
   stop(): void {
-    this.readers.clear()
     this.#overlay.clear()
     this.#unstored.clear()
     this.#dirty.clear()

@@ -6,6 +6,7 @@
  */
 import { isRetryTopic, LIGHT_TOPIC_PREFIX, retryTopicOf } from '@ringledger/protocol'
 import type { StateRecord } from '@ringledger/store/state'
+import type { BrokerService } from '../context/broker-service.ts'
 import type { RoleView } from '../context/role.ts'
 
 /** A remoting consumer commits the offsets of its queues every 5 s, even while it does not pull. */
@@ -35,7 +36,9 @@ interface GroupReads {
   readonly topics: Map<string, Reads>
 }
 
-export class RecentReaders {
+export class RecentReaders implements BrokerService {
+  readonly runsOn = 'leader'
+  readonly nextMs: number = Number.POSITIVE_INFINITY
   readonly #role: RoleView
   readonly #groups = new Map<string, GroupReads>()
   readonly #active = new Map<string, GroupReads>()
@@ -115,7 +118,15 @@ export class RecentReaders {
   }
 
   /** Only delays the conclusions. */
-  clear(): void {
+  duty(): boolean {
+    return false
+  }
+
+  stop(): void {
+    this.#clear()
+  }
+
+  #clear(): void {
     this.#groups.clear()
     this.#active.clear()
     this.#entryCount = 0
@@ -123,7 +134,7 @@ export class RecentReaders {
 
   #note(group: string, nowMs: number): GroupReads | undefined {
     if (!this.#role.serving) return undefined
-    if (this.#entryCount >= MAX_ENTRIES) this.clear()
+    if (this.#entryCount >= MAX_ENTRIES) this.#clear()
     let reads = this.#groups.get(group)
     if (reads === undefined) {
       reads = {

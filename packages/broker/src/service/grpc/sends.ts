@@ -159,7 +159,7 @@ function store(
   const first = messages[0] as SentMessage
   const [topic, firstKey] = [first.topic, keyOf(first)]
   // For the whole call, because the client would repeat all of its messages.
-  context.store.quotas.checkSend(topic, request)
+  context.quotas.checkSend(topic, request)
   const entries: SendResult[] = []
   let waiting = messages.length
   const finish = (place: number, result: SendResult): void => {

@@ -62,7 +62,7 @@ export class LiteDelivery {
   pop(pop: LitePop, ticket: Ticket, isFirst = true): void {
     if (ticket.oneWay) return
     const { connections, role } = this.#context
-    const { quotas } = this.#context.store
+    const { quotas } = this.#context
     const { term } = role
     const read = (): Found | undefined => {
       if (!connections.has(ticket.connectionId)) return undefined
@@ -103,10 +103,7 @@ export class LiteDelivery {
     const found: Found = { client, queues: [], delayMs: 0 }
     if (client === undefined) return found
     const unread: string[] = []
-    const {
-      settings,
-      store: { quotas },
-    } = this.#context
+    const { settings, quotas } = this.#context
     const most = {
       maxMessages: pop.maxMessages,
       maxBytes: settings.maxTransferBytesOnMessageInMemory,
@@ -145,7 +142,7 @@ export class LiteDelivery {
       this.#scan.release(found)
       throw appendFailure('BUSY')
     }
-    this.#context.store.quotas.chargeReceive(pop, messageCountOf(found), sizeBytes)
+    this.#context.quotas.chargeReceive(pop, messageCountOf(found), sizeBytes)
     const { attemptId } = pop
     // The client may retry before it gets this response.
     if (attemptId) client.lastPop = { attemptId, queues: found.map(({ topic }) => topic) }

@@ -395,10 +395,9 @@ export class PopDelivery {
   /** Responds immediately or after a long poll. */
   pop(pop: Pop, ticket: Ticket, isFirst = true): void {
     if (ticket.oneWay) return
-    const { clock, connections, offsets, popLongPolls, settings, topics } = this.#context
-    const { quotas } = this.#context.store
+    const { clock, connections, popLongPolls, quotas, settings, topics } = this.#context
     const { topicName } = pop.topic
-    offsets.readers.notePop(topicName, pop.group, clock.monotonicMs())
+    this.#context.readers.notePop(topicName, pop.group, clock.monotonicMs())
     const scan = this.#scanOf(pop)
     const order = scan.drawOrder()
     const read = (): PopScanResult | undefined => {
@@ -484,7 +483,7 @@ export class PopDelivery {
       scan.release(found.queues)
       throw appendFailure('BUSY')
     }
-    this.#context.store.quotas.chargeReceive(pop, messageCountOf(found.queues), sizeBytes)
+    this.#context.quotas.chargeReceive(pop, messageCountOf(found.queues), sizeBytes)
     const popTimeMs = clock.wallMs()
     const delivered: DeliveredQueue[] = []
     let failure: ErrorCode = 'BUSY'
@@ -632,8 +631,8 @@ export class PeekHandler {
   }
 
   #notify(wanted: Notification, ticket: Ticket): void {
-    const { clock, offsets, role, respond: response } = this.#context
-    offsets.readers.notePop(wanted.topic.topicName, wanted.group, clock.monotonicMs())
+    const { clock, role, respond: response } = this.#context
+    this.#context.readers.notePop(wanted.topic.topicName, wanted.group, clock.monotonicMs())
     if (this.#hasMessage(wanted)) {
       response(ticket, noticeResponse(true, false))
       return

@@ -62,7 +62,7 @@ export class RetryMover {
   get nextMs(): number {
     if (this.#ready.length > 0) return 0
     if (this.#moving.size >= MAX_MOVES) return Number.POSITIVE_INFINITY
-    const hasChecks = this.#sweep !== undefined || this.#context.offsets.readers.hasActive
+    const hasChecks = this.#sweep !== undefined || this.#context.readers.hasActive
     return hasChecks ? this.#sweepAtMs : Number.POSITIVE_INFINITY
   }
 
@@ -92,14 +92,14 @@ export class RetryMover {
 
   /** The retry queues that were left with messages. Yields undefined after each other check. */
   *#backlogs(nowMs: number): Generator<Move | undefined> {
-    const { offsets, topics } = this.#context
+    const { readers, topics } = this.#context
     const ifDue = (move: Move): Move | undefined =>
       this.#hasBacklog(move) && this.#converterOf(move) ? move : undefined
-    for (const group of offsets.readers.active(nowMs)) {
+    for (const group of readers.active(nowMs)) {
       const topic = retryTopicOf(group)
       const queueCount = topics.get(topic)?.readQueueNums ?? 0
       for (let queueId = 0; queueId < queueCount; queueId++) yield ifDue({ group, topic, queueId })
-      for (const source of offsets.readers.topicsOf(group)) {
+      for (const source of readers.topicsOf(group)) {
         for (const name of popRetryTopicsOf(source, group)) {
           yield ifDue({ group, topic: name, queueId: 0, source })
         }
@@ -118,7 +118,7 @@ export class RetryMover {
   /** Undefined if the retries must stay where they are. */
   #converterOf({ group, topic, queueId, source }: Move): Convert | undefined {
     const context = this.#context
-    const { readers } = context.offsets
+    const { readers } = context
     const pulled = context.topics.get(retryTopicOf(group))
     // An administrator may have closed it to hold the retries back.
     if (pulled === undefined || !isReadable(pulled.perm)) return undefined

@@ -220,7 +220,7 @@ function servePull(
 ): Response | undefined {
   const { pull } = checked
   const startMs = context.clock.monotonicMs()
-  context.offsets.readers.notePull(pull.topic, pull.group, pull.queueId, startMs)
+  context.readers.notePull(pull.topic, pull.group, pull.queueId, startMs)
   let remark = COLD_READS
   const read = (): number | undefined => {
     if (!context.connections.has(ticket.connectionId)) return undefined
@@ -230,7 +230,7 @@ function servePull(
     if (rewindsStaleOffset(queue, checked, context)) return 0
     const isBehind = pull.queueOffset < (queue?.maxOffset ?? 0)
     const isFirst = delayedUntilMs === undefined
-    const quotaMs = isBehind ? context.store.quotas.receiveDelayMs(receiverOf(checked), isFirst) : 0
+    const quotaMs = isBehind ? context.quotas.receiveDelayMs(receiverOf(checked), isFirst) : 0
     if (quotaMs > 0) {
       scan.clear(queue)
       remark = OVER_QUOTA
@@ -311,7 +311,7 @@ function respondToScan(
     const header = headerOf(context, checked, scan.nextBeginOffset)
     const delivery = { connectionId, opaque, topic, group, queueId, header, messages: scan }
     context.requestTimes.responded(ticket, scan.code)
-    context.store.quotas.chargeReceive(receiverOf(checked), scan.unitCount, scan.totalBytes)
+    context.quotas.chargeReceive(receiverOf(checked), scan.unitCount, scan.totalBytes)
     sendFound(delivery, ticket, context, startMs)
     context.stats.readTook(context.clock.monotonicMs() - startMs)
     return
@@ -342,7 +342,7 @@ function receiverOf({ pull, caller }: CheckedPull): Receiver {
 
 function limitsOf(
   checked: CheckedPull,
-  { settings, store: { quotas } }: Needs<'settings' | 'store'>,
+  { settings, quotas }: Needs<'quotas' | 'settings'>,
 ): PullLimits {
   const { pull } = checked
   return quotas.capped(receiverOf(checked), {

@@ -20,13 +20,13 @@ export class QuotaUsages implements BrokerService {
   readonly handlers: ReadonlyMap<number, AnyHandler> = new Map([
     [RequestCode.GET_QUOTAS, this.#report.bind(this)],
   ])
-  readonly #context: Needs<'clock' | 'store'>
+  readonly #context: Needs<'clock' | 'quotas' | 'store'>
   #olderMs: number
   #newerMs: number
   /** The meters that the newest sample has not reached yet. */
   #unsampled: Iterator<Meter, undefined> | undefined
 
-  constructor(context: Needs<'clock' | 'store'>) {
+  constructor(context: Needs<'clock' | 'quotas' | 'store'>) {
     this.#context = context
     this.#olderMs = this.#newerMs = context.clock.monotonicMs()
   }
@@ -40,7 +40,7 @@ export class QuotaUsages implements BrokerService {
     if (this.#unsampled === undefined) {
       this.#olderMs = this.#newerMs
       this.#newerMs = nowMs
-      this.#unsampled = this.#context.store.quotas.meters.all()
+      this.#unsampled = this.#context.quotas.meters.all()
     }
     for (let count = 0; count < METERS_PER_DUTY && this.#unsampled !== undefined; count++) {
       const meter: Meter | undefined = this.#unsampled.next().value
@@ -52,7 +52,7 @@ export class QuotaUsages implements BrokerService {
 
   /** Topics and consumer groups without a quota have RocketMQ's metrics instead. */
   *measureInSteps(samples: MetricSamples): Generator<void> {
-    const { meters } = this.#context.store.quotas
+    const { meters } = this.#context.quotas
     let count = 0
     for (const meter of meters.all()) {
       if (++count % METERS_PER_DUTY === 0) yield
@@ -76,7 +76,7 @@ export class QuotaUsages implements BrokerService {
   /** All subjects with a quota, and the `heaviest` of each kind by messages and by bytes. */
   *#report({ ext }: BrokerRequest): Steps<Response> {
     const heaviest = extInt(ext, 'heaviest', DEFAULT_HEAVIEST)
-    const { meters } = this.#context.store.quotas
+    const { meters } = this.#context.quotas
     yield* this.#addIdleMeters()
     const active: QuotaUsage[] = []
     const rows = new Set<QuotaUsage>()
@@ -100,8 +100,7 @@ export class QuotaUsages implements BrokerService {
 
   /** A quota is shown even before its subject's first request. */
   *#addIdleMeters(): Steps<void> {
-    const { store } = this.#context
-    const { quotas } = store
+    const { quotas, store } = this.#context
     for (const { groupName, attributes } of store.state.groups.values()) {
       if (quotaLimitsOf('receive', attributes) !== NO_LIMITS) quotas.meters.ofGroup(groupName)
       yield

@@ -65,7 +65,7 @@ export const handleSend: Handler = (request, context) => {
   try {
     const { ticket, version, body } = request
     const send = readSendRequest(request)
-    context.store.quotas.checkSend(send.topic, request)
+    context.quotas.checkSend(send.topic, request)
     const properties = parseProperties(send.properties)
     noteRequester(request, properties, context)
     const onStored = (stored: StoredSend): void => {
@@ -131,7 +131,7 @@ export function sendMessage(
 function charged(
   pending: PendingSend,
   origin: RequestOrigin,
-  { store: { quotas } }: Needs<'store'>,
+  { quotas }: Needs<'quotas'>,
 ): PendingSend {
   const { send, body, onStored } = pending
   const messages = send.batch ? Math.max(1, countBatchElements(body, 0, body.length)) : 1
