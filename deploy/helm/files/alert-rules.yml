@@ -201,6 +201,13 @@ groups:
             {{ range printf "max by (subscription, clients) (ringledger_mixed_subscriptions{cluster=%q, consumer_group=%q, topic=%q})"
             $labels.cluster $labels.consumer_group $labels.topic | query | sortByLabel "subscription"
             }}{{ .Labels.subscription }}: {{ .Labels.clients }}. {{ end }}Give each application its own consumer group.
+      - alert: LimitNearlyReached
+        expr: max by (cluster, node_id, limit) (ringledger_limit_used / ringledger_limit_capacity) >= 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.node_id }} uses {{ $value | humanizePercentage }} of its limit {{ $labels.limit }}"
+          description: mqadmin doctor prints the remedy.
       - alert: StrandedMessages
         expr: sum by (cluster, consumer_group, topic, reason) (ringledger_consumer_stranded_messages) > 0
         for: 10m

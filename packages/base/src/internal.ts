@@ -47,6 +47,7 @@ export {
   syncDirectory,
   writeFully,
 } from './file-io.ts'
+export * from './limits.ts'
 export { LruCache } from './lru-cache.ts'
 export { spend } from './rate-limit.ts'
 export { readAll } from './read-window.ts'

@@ -352,6 +352,11 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
     'On the leader: 1 while the consumer group has reached its limit of open pops and its POP requests are rejected.',
     'consumer_group',
   ),
+  ringledger_limit_used: gauge(
+    'How much of a [capacity limit](../reference/limits.md) this replica uses.',
+    'limit',
+  ),
+  ringledger_limit_capacity: gauge('The value at which that limit is reached.', 'limit'),
   ringledger_quota_limit: gauge(
     'The [quota](quotas.md) of a topic, consumer group or user, in messages or bytes per second.',
     ...['kind', 'name', 'direction', 'unit'],

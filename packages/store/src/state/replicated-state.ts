@@ -6,6 +6,7 @@
  */
 
 import { LedgerError } from '@ringledger/base'
+import { LIMITS } from '@ringledger/base/internal'
 import { groupNameProblem, isRetryTopic, topicNameProblem } from '@ringledger/protocol'
 import { AccessTables, isAccessRecord } from './access-tables.ts'
 import type { ConsumerGroupConfig, DataVersion, TopicConfig } from './configs.ts'
@@ -29,8 +30,8 @@ export interface StateLimits {
 }
 
 export const DEFAULT_STATE_LIMITS: StateLimits = {
-  topics: 50_000,
-  groups: 50_000,
+  topics: LIMITS.topics.capacity,
+  groups: LIMITS.consumerGroups.capacity,
   offsets: 2_000_000,
 }
 

@@ -6,6 +6,7 @@
  */
 
 import { releaseText } from '@ringledger/base'
+import { formatLimitUsages } from '@ringledger/base/internal'
 import { copiesOf } from '@ringledger/engine/membership-steps'
 import { memberAt } from '@ringledger/engine/settings'
 import {
@@ -27,6 +28,7 @@ import type { AnyHandler, SlicedHandler, Steps } from '../context/sliced-request
 import { loaded } from '../context/sliced-requests.ts'
 import { groupsWithConsumers, mixedSubscriptions } from '../groups/mixed-subscriptions.ts'
 import { type SameClientId, sameClientIdIn } from '../groups/same-client-ids.ts'
+import { limitUsages } from '../stats/limit-usage.ts'
 import { StatName, WHOLE_BROKER } from '../stats/stats.ts'
 
 type Table = Record<string, string>
@@ -60,6 +62,7 @@ export const handleRuntimeInfo: SlicedHandler = function* ({ ext }, context) {
     ...diskState(context),
     deletionBlockedBy: context.retention.obstacle,
     limitedGroups: context.stats.limitHits.recent(context.clock.monotonicMs()).join(','),
+    limits: formatLimitUsages(limitUsages(context)),
     ...delayProgress(context),
     ...unfinished(context),
     ...backupState(context),

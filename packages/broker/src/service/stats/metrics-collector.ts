@@ -12,6 +12,7 @@ import { entryStoreTime } from '../context/store-view.ts'
 import { isLiteQueue } from '../topics/lite-names.ts'
 import { accountingSamples } from './accounting-samples.ts'
 import { lagSamples, StoreTimes } from './lag-samples.ts'
+import { limitUsages } from './limit-usage.ts'
 import { addReadSamples } from './read-samples.ts'
 import { STEP_ITEMS, versionText } from './sample-labels.ts'
 import { StatName, WHOLE_BROKER } from './stats.ts'
@@ -92,6 +93,10 @@ export class MetricsCollector implements BrokerService {
     for (const service of this.#services) service.measure?.(samples)
     addTimes(context, samples)
     addReadSamples(context, samples)
+    for (const { name, used, capacity } of limitUsages(context)) {
+      samples.add('ringledger_limit_used', used, name)
+      samples.add('ringledger_limit_capacity', capacity, name)
+    }
     yield
     yield* this.#messageTotals(samples)
     yield* this.#topicHistograms(samples)

@@ -35,6 +35,7 @@ import { examine } from '../doctor/examine.ts'
 import type { ClusterFacts, Finding } from '../doctor/facts.ts'
 import { findDeadGroupAddresses } from '../doctor/group-addresses.ts'
 import { findHistoryProblems } from '../doctor/history-findings.ts'
+import { findNearLimits } from '../doctor/limit-findings.ts'
 import {
   findOldAddresses,
   findSilentNameServers,
@@ -85,6 +86,7 @@ const CHECKS: readonly Check[] = [
   findExpiringMessages,
   findStrandedMessages,
   findMixedSubscriptions,
+  findNearLimits,
   findRejectedSends,
   findPopLimits,
   findSameClientIds,
