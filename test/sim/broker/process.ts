@@ -39,6 +39,9 @@ import { overwriteDeliveries } from './overwritten-deliveries.ts'
 import { readerDisk } from './reader-disk.ts'
 import { Registration } from './registration.ts'
 
+/** A broken invariant of a table lasts, so checking every round would only slow a seed down. */
+const ROUNDS_PER_CHECK = 16
+
 const ANNOUNCE_STOP_MS = 100
 const BULK_FILES = /^\/store\/(dledger-[^/]+\/data|consumequeue|index)\//
 
@@ -289,6 +292,7 @@ export class SimProcess {
     if (world.scenario.limits[EAGER_QUEUES] !== 1_000) reader?.skipKnown()
     this.broker = broker
     overwriteDeliveries(broker.port, world)
+    let rounds = 0
     bell.repeat(() => {
       const rest = this.#restOfDuty
       this.#restOfDuty = undefined
@@ -307,6 +311,7 @@ export class SimProcess {
         world.committedLog?.follow(this.#node, arena, dispatchedPosition, logFirstPosition)
       }
       reader?.readNew()
+      if (++rounds % ROUNDS_PER_CHECK === 0) broker.agent.checkInvariants()
     })
   }
 

@@ -202,6 +202,11 @@ export class BrokerAgent {
     this.#servicesDueMs = 0
   }
 
+  /** For tests and simulations, between two rounds. @throws InvariantError */
+  checkInvariants(): void {
+    for (const service of this.#services) service.checkInvariants?.()
+  }
+
   /** Monotonic time of the last round that found work. */
   get busyAtMs(): number {
     return this.#busyAtMs

@@ -51,6 +51,11 @@ export interface BrokerService {
   measure?(samples: MetricSamples): void
   /** The same for metrics that walk a table. Yields after about 1 ms. */
   measureInSteps?(samples: MetricSamples): Generator<void>
+  /**
+   * Asserts the invariants of the service's tables. The simulations call it between rounds, on
+   * followers too. It may walk the tables, but it changes nothing and reads nothing from disk.
+   */
+  checkInvariants?(): void
   onRole?(role: RoleName, term: number, leaderId: string): void
   /** A leadership transfer completed, or failed for this reason. */
   onTransferEnded?(done: boolean, reason: string): void
