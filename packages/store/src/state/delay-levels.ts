@@ -14,7 +14,7 @@ export const UNIT_MS: Readonly<Record<string, number>> = {
 }
 /** 2^44 queue offsets times 2^9 levels: a mark is an exact number below 2^53. */
 const LEVEL_STEP = 2 ** 44
-const MAX_LEVELS = 511
+export const MAX_LEVELS = 511
 
 /**
  * The delay of each level in ms, level 1 first. Throws BAD_CONFIG unless the text has the form

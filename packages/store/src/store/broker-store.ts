@@ -37,7 +37,7 @@ import { QueueRepair } from './repair/queue-repair.ts'
 import { QueueScrub } from './repair/queue-scrub.ts'
 import type { BrokerStoreOptions, ResolvedStoreOptions, StoreListener } from './store-options.ts'
 import { type RecoveryResult, recoverStore } from './store-recovery.ts'
-import { oldestDelayedPosition } from './timers/waiting-delays.ts'
+import { oldestDelayedPosition, storedDelayLevels } from './timers/waiting-delays.ts'
 import { WaitingTimers } from './timers/waiting-timers.ts'
 
 const SPACE_RETRY_MS = 1000
@@ -375,8 +375,12 @@ export class BrokerStore {
 
   /** The position of the oldest pending message with a delay level; Infinity if there is none. */
   get oldestDelayedPosition(): number {
-    const { length } = this.#options.delayLevelsMs ?? DEFAULT_DELAY_LEVELS_MS
-    return oldestDelayedPosition(this.queues, this.state, length)
+    return oldestDelayedPosition(this.queues, this.state)
+  }
+
+  /** The highest delay level that has a queue, whether or not it is still configured. */
+  get storedDelayLevels(): number {
+    return storedDelayLevels(this.queues)
   }
 
   /** Raises `neededFromPosition` in the next turns, as far as possible. */

@@ -138,7 +138,7 @@ function unfinished({ store, openWork }: Needs<'openWork' | 'store'>): Table {
  * The latest delivery time of a pending delayed message; 0 if there is none. The scan is bounded,
  * so it can miss some timer messages.
  */
-function lastDueMs({ store, delayLevelsMs }: Needs<'delayLevelsMs' | 'store'>): number {
+function lastDueMs({ store }: Needs<'store'>): number {
   const { timers, queues, state } = store
   let lastMs = 0
   const looked = Math.min(timers.maxOffset, timers.floor + MAX_LOOKED_AT)
@@ -150,7 +150,7 @@ function lastDueMs({ store, delayLevelsMs }: Needs<'delayLevelsMs' | 'store'>): 
     at = next
   }
   const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
-  for (let level = 1; level <= delayLevelsMs.length; level++) {
+  for (let level = 1; level <= store.storedDelayLevels; level++) {
     const queue = queues.find(SystemTopic.SCHEDULE, level - 1)
     if (queue === undefined || queue.maxOffset <= state.delayOffset(level)) continue
     if (queue.unitAt(queue.maxOffset - 1, unit)) lastMs = Math.max(lastMs, unit.tagsCode)
@@ -380,9 +380,9 @@ export function sizeText(sizeBytes: number): string {
 }
 
 /** For each delay level in use: next offset to deliver, and next offset of the level's queue. */
-function delayProgress({ store, delayLevelsMs }: Needs<'delayLevelsMs' | 'store'>): Table {
+function delayProgress({ store }: Needs<'store'>): Table {
   const table: Table = {}
-  for (let level = 1; level <= delayLevelsMs.length; level++) {
+  for (let level = 1; level <= store.storedDelayLevels; level++) {
     const maxOffset = store.queues.maxOffset(SystemTopic.SCHEDULE, level - 1)
     if (maxOffset <= 0) continue
     table[`scheduleMessageOffset_${level}`] = `${store.state.delayOffset(level)},${maxOffset}`

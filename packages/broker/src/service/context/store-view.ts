@@ -84,6 +84,8 @@ export interface StoreView {
   readonly deletableTo: number
   /** The position of the oldest pending message with a delay level; Infinity if there is none. */
   readonly oldestDelayedPosition: number
+  /** The highest delay level that has a queue, whether or not it is still configured. */
+  readonly storedDelayLevels: number
   /** Raises `deletableTo` during the next duties, as far as possible. */
   syncSoon(): void
   /** The tables lack records that are no longer in the log, so a snapshot is needed. */

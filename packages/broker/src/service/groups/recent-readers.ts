@@ -117,7 +117,6 @@ export class RecentReaders implements BrokerService {
     }
   }
 
-  /** Only delays the conclusions. */
   duty(): boolean {
     return false
   }
@@ -126,6 +125,7 @@ export class RecentReaders implements BrokerService {
     this.#clear()
   }
 
+  /** Only delays the conclusions. */
   #clear(): void {
     this.#groups.clear()
     this.#active.clear()

@@ -92,14 +92,15 @@ export class DelayedRetries implements BrokerService {
     this.#timersAt = 0
     this.#unread = []
     this.#tracked = 0
-    this.#levels = this.#context.delayLevelsMs.map(() => {
-      return { next: 0, end: 0, offsets: [], counters: [], first: 0 }
-    })
+    this.#levels = []
   }
 
   /** True if the counts are current. Otherwise `duty` continues. */
   refresh(): boolean {
-    const { queues } = this.#context.store
+    const { queues, storedDelayLevels } = this.#context.store
+    while (this.#levels.length < storedDelayLevels) {
+      this.#levels.push({ next: 0, end: 0, offsets: [], counters: [], first: 0 })
+    }
     for (const [queueId, level] of this.#levels.entries()) {
       level.end = queues.maxOffset(SystemTopic.SCHEDULE, queueId)
     }

@@ -201,3 +201,22 @@ test('random failures and failovers: every delayed message arrives exactly once'
     assert.deepEqual(again, progress, `seed ${seed}: the log alone gives the progress`)
   }
 })
+
+test('messages of a level that was removed keep their log, and arrive at their time', (t) => {
+  const broker = leader(t)
+  assert.ok(sendDelayed(broker, 3, 'ten seconds'))
+  Object.assign(broker.settings, { messageDelayLevel: '1s' })
+  broker.restart(true)
+  broker.lead(2)
+  assert.ok(broker.store.oldestDelayedPosition < broker.store.dispatchedPosition)
+  const { table } = JSON.parse(broker.request({ code: 28 }).body.toString())
+  assert.equal(table.scheduleMessageOffset_3, '0,1')
+  broker.advance(9_999)
+  assert.deepEqual(delivered(broker), [])
+  broker.advance(1)
+  assert.deepEqual(delivered(broker), ['ten seconds'])
+  broker.restart(false)
+  broker.lead(3).advance(10_000)
+  assert.deepEqual(delivered(broker), ['ten seconds'])
+  assert.equal(broker.store.oldestDelayedPosition, Number.POSITIVE_INFINITY)
+})

@@ -37,7 +37,10 @@ const SKIP_SCAN_UNITS = 10_000
 
 interface LevelState {
   readonly level: number
-  readonly delayMs: number
+  /** The level has a queue, but `messageDelayLevel` no longer lists it. */
+  readonly isRemoved: boolean
+  /** For a removed level, the delay with which its next message was stored. */
+  delayMs: number
   /** The level's queue, cached because every duty checks it. */
   queue: QueueView
   ages: MessageAges
@@ -99,11 +102,13 @@ export class DelaySchedule implements BrokerService {
     this.#inFlight = 0
     this.#inFlightBytes = 0
     this.#announced = false
-    this.#levels = delayLevelsMs.map((delayMs, index) => {
+    const levelCount = Math.max(delayLevelsMs.length, store.storedDelayLevels)
+    this.#levels = Array.from({ length: levelCount }, (_, index) => {
       const next = store.state.delayOffset(index + 1)
       return {
         level: index + 1,
-        delayMs,
+        isRemoved: index >= delayLevelsMs.length,
+        delayMs: delayLevelsMs[index] ?? 0,
         queue: store.queues.obtain(SystemTopic.SCHEDULE, index),
         ages: new MessageAges(clock),
         next,
@@ -227,21 +232,44 @@ export class DelaySchedule implements BrokerService {
     return written
   }
 
-  /** False: the next offset has no message to deliver, and was skipped. */
+  /** False: the next offset has no message to deliver, and was skipped or must be read again. */
   #readUnit(level: LevelState, queue: QueueView): boolean {
     if (level.ahead.has(level.next) || !queue.unitAt(level.next, this.#unit)) {
       this.#skipGap(level, queue)
       return false
     }
+    if (level.isRemoved) return this.#readRemovedUnit(level, queue)
     if (level.next >= level.intactEnd) {
       const { state, endOffset } = queue.check(level.next)
       if (state === 'intact') level.intactEnd = endOffset
       else this.#verifyUnit(level, queue)
     }
+    this.#keepUnit(level)
+    return true
+  }
+
+  /** Only the unit still knows the delay. Delays are whole seconds, which exposes a flipped bit. */
+  #readRemovedUnit(level: LevelState, queue: QueueView): boolean {
+    const delayed = readWaiting(this.#context, queue.topic, queue.queueId, level.next, reusedBuffer)
+    if (delayed === 'unreadable') {
+      level.retryAtMs = this.#context.clock.monotonicMs() + RETRY_MS
+      return false
+    }
+    if (delayed !== 'gone') {
+      const storedMs = delayed.storeTimestampMs
+      const isPlausible = ({ tagsCode }: Unit): boolean =>
+        tagsCode >= storedMs && (tagsCode - storedMs) % 1_000 === 0
+      Object.assign(this.#unit, checkedUnit(this.#context, queue, level.next, isPlausible))
+      level.delayMs = this.#unit.tagsCode - storedMs
+    }
+    this.#keepUnit(level)
+    return true
+  }
+
+  #keepUnit(level: LevelState): void {
     level.dueOffset = level.next
     level.dueWallMs = this.#unit.tagsCode
     level.duePosition = this.#unit.physicalOffset
-    return true
   }
 
   /** A corrupt due time would deliver the message early, or hold up its level. */

@@ -53,7 +53,6 @@ interface Move {
 
 type TimerMoverContext = Needs<
   | 'clock'
-  | 'delayLevelsMs'
   | 'diskFull'
   | 'log'
   | 'port'
@@ -149,8 +148,8 @@ export class TimerMover implements BrokerService {
   }
 
   #searchOn(search: Search, nowMs: number): void {
-    const { delayLevelsMs, settings, store } = this.#context
-    if (search.level <= delayLevelsMs.length) {
+    const { settings, store } = this.#context
+    if (search.level <= store.storedDelayLevels) {
       this.#countDelayed(search)
       return
     }
