@@ -35,6 +35,10 @@ export class NameServers {
     this.#restart(server as Server, downMs)
   }
 
+  restartAt(address: string, downMs: number): void {
+    this.#restart(this.#servers[this.addresses.indexOf(address)] as Server, downMs)
+  }
+
   #restart(server: Server, downMs: number): void {
     const { loop } = this.#wires
     const { host } = server.thread

@@ -31,14 +31,14 @@ export class SimWitness {
   slowSyncs: SlowSyncs | undefined
   disk: FakeDisk
   process: WitnessProcess | undefined
-  readonly #settings: NodeSettings
+  readonly settings: NodeSettings
 
   constructor(world: ReplicaEnvironment) {
     this.world = world
     this.number = world.scenario.nodes
     this.name = `n${this.number}`
     this.host = new Host(addressOf(world.scenario, this.number))
-    this.#settings = nodeSettingsOf(world.scenario, this.number)
+    this.settings = nodeSettingsOf(world.scenario, this.number)
     this.disk = this.#newDisk()
   }
 
@@ -50,14 +50,14 @@ export class SimWitness {
   /** What is wrong in a healthy broker group; undefined if nothing is. */
   get problem(): string | undefined {
     if (this.process?.isReady !== true) return `the witness ${this.name} is not ready`
-    const segments = this.disk.list(this.#settings.storePathDLedgerCommitLog).length
+    const segments = this.disk.list(this.settings.storePathDLedgerCommitLog).length
     return segments > MAX_SEGMENTS ? `the witness keeps ${segments} segments` : undefined
   }
 
   start(): void {
     if (this.process !== undefined) return
     const { loop, random } = this.world
-    const settings = this.#settings
+    const settings = this.settings
     const shared = allocateLedgerShared(ledgerSettingsOf(settings))
     const threads = { core: new Thread(this.host), io: new Thread(this.host) }
     const process: WitnessProcess = { threads, shared, handlers: undefined, isReady: false }

@@ -4,16 +4,18 @@
  */
 
 import { type Random, seededRandom } from '@ringledger/base'
+import type { Finding } from '../../../packages/cli/src/mqadmin/doctor/facts.ts'
 import { mqadminMain } from '../../../packages/cli/src/mqadmin/main.ts'
 import { FakeObjectStore } from '../../../packages/tier/src/objects/object-store-fake.ts'
 import type { BucketAccess } from '../broker/backup/access.ts'
 import { awaitNoProblem, type ReplicaEnvironment, type Shared } from '../broker/environment.ts'
-import { EventLoop } from '../broker/event-loop.ts'
+import { EventLoop, type Host } from '../broker/event-loop.ts'
 import { setLimits } from '../broker/limits.ts'
 import { NameServers } from '../broker/name-servers.ts'
 import { SimNode } from '../broker/node.ts'
 import { Peers } from '../broker/peers.ts'
 import { ADMIN, brokerNameOf, nameServersOf, type Scenario } from '../broker/settings.ts'
+import { showSettings } from '../broker/shown-settings.ts'
 import { Wires } from '../broker/sockets.ts'
 import { SimWitness } from '../broker/witness.ts'
 import { Ending } from '../ending.ts'
@@ -63,6 +65,7 @@ export class Broker implements ReplicaEnvironment {
     this.network = peers.connect(scenario, (at) => this.nodes[at] ?? this.witness!)
     this.nodes = Array.from({ length: scenario.nodes }, (_, at) => new SimNode(this, at))
     this.witness = scenario.hasWitness ? new SimWitness(this) : undefined
+    for (const { settings } of this.nodes) showSettings(settings)
   }
 
   get leader(): SimNode | undefined {
@@ -109,6 +112,8 @@ export class Cluster {
   readonly nameServers: NameServers
   readonly brokers: readonly Broker[]
   readonly hasUsers: boolean
+  /** A firewall for all sockets but those of replication. */
+  isBlocked: (from: Host, to: Host) => boolean = () => false
   readonly #print: ((line: string) => void) | undefined
 
   constructor(scenarios: readonly Scenario[], print?: (line: string) => void) {
@@ -120,7 +125,7 @@ export class Cluster {
     this.hasUsers = first.hasUsers
     this.random = seededRandom(Math.imul(first.seed, 0x9e3779b1) ^ 0x30de1)
     this.loop = new EventLoop(scheduler, this.random)
-    this.wires = new Wires(this.loop, () => false)
+    this.wires = new Wires(this.loop, (from, to) => this.isBlocked(from, to))
     this.nameServers = new NameServers(this.wires, nameServersOf(first))
     const peers = new Peers(scheduler, this.loop)
     this.brokers = scenarios.map((scenario) => new Broker(this, scenario, peers))
@@ -160,6 +165,14 @@ export class Cluster {
       ...(witness ? [witness] : []),
     ])
     for (const { host } of [this.loop.director, ...replicas]) host.offsetMs += byMs
+  }
+
+  /** The hints are the lines that do not affect the exit code. */
+  async doctor(...options: string[]): Promise<{ findings: Finding[]; hints: string }> {
+    const { output } = await this.mqadmin(['doctor', '--json', ...options])
+    const start = output.search(/^\[/m)
+    ensure(start >= 0, `doctor fails: ${output}`)
+    return { findings: JSON.parse(output.slice(start)), hints: output.slice(0, start) }
   }
 
   async mqadmin(words: readonly string[]): Promise<CommandResult> {

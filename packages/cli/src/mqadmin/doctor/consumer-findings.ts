@@ -146,7 +146,7 @@ function backlog({ broker, waiting, waitingLater, oldestMs }: ConsumerGroupFacts
 }
 
 export function findDeadLetters({ deadLetters }: ClusterFacts): Finding[] {
-  const findings = deadLetters.slice(0, MAX_NAMED).map(({ group, messages }) => ({
+  const findings = deadLetters.slice(0, MAX_NAMED).map<Finding>(({ group, messages }) => ({
     kind: 'deadLetters',
     problem: `${group} has ${amount(messages, 'dead letter', 'dead letters')}`,
     advice: `list ${messages === 1 ? 'it' : 'them'} with: mqadmin deadLetterList -g ${shellWord(group)}, then use resendDeadLetters or discardDeadLetters`,

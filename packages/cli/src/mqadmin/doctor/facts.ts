@@ -6,6 +6,7 @@ import type { KnownBrokers } from '../known-brokers.ts'
 import type { Broker } from '../queries.ts'
 import type { BrokerUsage } from '../quota-usage.ts'
 import { replicaName } from '../replica-names.ts'
+import type { FindingKind } from './kinds.ts'
 
 /** Values by name, as brokers report them. */
 export type Values = Readonly<Record<string, string>>
@@ -90,7 +91,7 @@ export interface ClusterFacts {
 
 export interface Finding {
   /** A stable identifier for scripts. */
-  readonly kind: string
+  readonly kind: FindingKind
   readonly problem: string
   readonly advice: string
   /** Of `memberDegraded`: a stable identifier too, such as `slow_disk`. */

@@ -1,0 +1,45 @@
+/**
+ * The kinds of `doctor`'s findings. Scripts rely on them, so none is renamed. Invariant: each has a
+ * case in `test/sim/remedies` that follows its advice.
+ */
+export const FINDING_KINDS = [
+  'aclFilesDiffer',
+  'backup',
+  'certificateEnds',
+  'clocksApart',
+  'consumerLimit',
+  'damage',
+  'deadLetters',
+  'diskFull',
+  'diskUse',
+  'groupAddressDown',
+  'groupBehind',
+  'history',
+  'historyReads',
+  'limit',
+  'memberBehind',
+  'memberDegraded',
+  'memberDown',
+  'memberJoining',
+  'memberNotReplicating',
+  'memberUnreachable',
+  'messagesExpired',
+  'messagesExpireSoon',
+  'messagesStranded',
+  'mixedSubscriptions',
+  'nameServerDown',
+  'nobodyConsumes',
+  'noBroker',
+  'noLeader',
+  'notRegistered',
+  'oldAddress',
+  'oneCopy',
+  'peersOutdated',
+  'popLimit',
+  'quota',
+  'sameClientId',
+  'settingsDiffer',
+  'witnessDisk',
+] as const
+
+export type FindingKind = (typeof FINDING_KINDS)[number]
