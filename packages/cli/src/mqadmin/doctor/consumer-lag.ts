@@ -9,7 +9,7 @@ import {
   parseLenientJson,
   RequestCode,
 } from '@ringledger/protocol'
-import { accountsAt } from '../accounting.ts'
+import { accountsAt, unlessFailed } from '../accounting.ts'
 import type { Admin } from '../admin.ts'
 import { consumerGroupConnections } from '../consumer-groups.ts'
 import { inParallel } from '../parallel.ts'
@@ -183,10 +183,11 @@ async function oldestMs(admin: Admin, waiting: WaitingGroup): Promise<number | u
   const storedMs: number[] = []
   for (const { queue, consumerOffset } of queues.slice(0, MAX_QUEUES)) {
     const place = { ...queue, address }
-    let pulled = await orNothing(pull(admin, place, consumerOffset, 1))
+    // A topic or broker that forbids reads is a finding of its own.
+    let pulled = await unlessFailed(pull(admin, place, consumerOffset, 1))
     // Retention has deleted the message at the consumer offset.
     if (pulled !== undefined && pulled.next > consumerOffset && pulled.messages.length === 0) {
-      pulled = await orNothing(pull(admin, place, pulled.next, 1))
+      pulled = await unlessFailed(pull(admin, place, pulled.next, 1))
     }
     for (const { storeTimestamp } of pulled?.messages ?? []) storedMs.push(storeTimestamp)
   }
