@@ -55,7 +55,8 @@ export function renderResponse<Response>(
   draw: (value: Response) => ComponentChild,
 ): ComponentChild {
   const waits = error === undefined && html`<p class="quiet">${t('Loading …')}</p>`
-  return html`${failure(error)}${value === undefined ? waits : draw(value)}`
+  const down = (value as { missingBrokerGroups?: string[] } | undefined)?.missingBrokerGroups ?? []
+  return html`${failure(error)}${downNote(down)}${value === undefined ? waits : draw(value)}`
 }
 
 export function failure(error: Rejection | undefined): ComponentChild {
@@ -67,4 +68,9 @@ export function failure(error: Rejection | undefined): ComponentChild {
   const isElsewhere = !/^(#\/cluster.*)?$/.test(location.hash)
   return html`<div role="alert">${error.message}
     ${isElsewhere && html`<br /><a href="#/cluster">${t("Check the cluster's health")}</a>`}</div>`
+}
+
+export function downNote(brokers: readonly string[]): ComponentChild {
+  const text = t('Not included, because it is down: {names}', { names: brokers.join(', ') })
+  return brokers.length > 0 && html`<p class="bad">${text}</p>`
 }

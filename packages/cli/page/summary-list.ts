@@ -6,7 +6,7 @@ import type { ComponentChild } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
 import { html } from './html.ts'
 import { type Text, t } from './language.ts'
-import { keyMetrics } from './parts.ts'
+import { downNote, keyMetrics } from './parts.ts'
 import { whole } from './texts.ts'
 
 /** A metric is absent if the user may not see it, or if no broker group reports it. */
@@ -138,11 +138,6 @@ export function gaps({ unreachable, unsupported, isLagComplete }: Summary): Comp
   return html`${downNote(unreachable)}
     ${names !== '' && html`<p class="quiet">${others}</p>`}
     ${!isLagComplete && html`<p class="quiet">${t('Lag is still being counted, and may be higher.')}</p>`}`
-}
-
-export function downNote(brokers: readonly string[]): ComponentChild {
-  const text = t('Not included, because it is down: {names}', { names: brokers.join(', ') })
-  return brokers.length > 0 && html`<p class="bad">${text}</p>`
 }
 
 /** The sums of metrics over all rows that have them, above a list. */

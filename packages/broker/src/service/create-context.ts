@@ -132,7 +132,7 @@ export function createContext(
   const changes = createChanges(dependencies, storeHost)
   const { topics, deduplicator } = createTopics(dependencies, changes, meters)
   const table = store.state.groups
-  const subscriptionGroups = new SubscriptionGroups({ table, changes, settings, role })
+  const subscriptionGroups = new SubscriptionGroups({ clock, table, changes, settings, role })
   const groups = createGroups(dependencies)
   const connections = new Connections()
   const calls = new ClientCalls({ port, clock, connections })

@@ -117,3 +117,22 @@ test('doctor names the consumer group, the topic, the number and the time left',
   assert.deepEqual(findings.findExpiredMessages(resumed), [])
   assert.deepEqual(findings.findExpiringMessages(resumed), [])
 })
+
+test('totals, lists, changes and failures name a broker group that is down', async (t) => {
+  const { cluster, broker } = await started(t)
+  assert.equal((await cluster.run('consumerProgress', '-g', 'billing')).err, '')
+  await cluster.unregister('b', (await cluster.addBroker('b', 0, ['orders'])).address)
+  for (const line of [
+    ...['consumerProgress -g billing', 'consumerProgress', 'topicStatus -t orders', 'statsAll'],
+    ...['topicList', 'quotas', 'queryMsgByKey -t orders -k key', 'listUser -c RaftCluster'],
+    'skipAccumulatedMessage -g billing -t orders',
+  ]) {
+    const { err } = await cluster.run(...line.split(' '))
+    assert.match(err, /^warning: the broker group b is down, and is not included$/m, line)
+  }
+  const progress = await cluster.json('consumerProgress', '-g', 'billing')
+  assert.deepEqual(progress.missingBrokerGroups, ['b'])
+  assert.equal((await cluster.run('deleteSubGroup', '-g', 'billing', '-b', broker.address)).err, '')
+  await cluster.run('forgetBroker', '-b', 'b')
+  assert.equal((await cluster.run('consumerProgress', '-g', 'billing')).err, '')
+})

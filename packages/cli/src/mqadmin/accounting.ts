@@ -5,10 +5,15 @@
  */
 import { shellWord } from '@ringledger/base/internal'
 import { asJsonObject, parseJsonBody, RequestCode } from '@ringledger/protocol'
-import type { StrandedMessages } from '@ringledger/protocol/internal'
+import { MAX_LISTED_TOPICS, type StrandedMessages } from '@ringledger/protocol/internal'
 import type { Admin } from './admin.ts'
 import { isUnsupported } from './at-leader.ts'
-import type { Account, Stranded } from './consumer-groups.ts'
+import {
+  type Account,
+  type ConsumerGroupProgress,
+  consumerGroupProgress,
+  type Stranded,
+} from './consumer-groups.ts'
 import { amount, durationText, numberText } from './doctor/facts.ts'
 import { AdminError } from './errors.ts'
 import { type Broker, compare, respondingAddress } from './queries.ts'
@@ -18,18 +23,20 @@ import { columns, type Section } from './view.ts'
 /** The consumer groups that a text names. */
 const MAX_NAMED = 20
 
-/** Undefined if the broker does not support the request. */
+/** Undefined if the broker does not support the request. Earlier releases ignore `wanted`. */
 export async function accountsAt(
   admin: Admin,
   { broker, address }: { readonly broker: string; readonly address: string },
   consumerGroup: string,
+  wanted?: readonly string[],
 ): Promise<Account[] | undefined> {
-  const request = { code: RequestCode.GET_MESSAGE_ACCOUNTING, ext: { consumerGroup } }
+  const ext = { consumerGroup, topicList: wanted?.join(';') }
+  const request = { code: RequestCode.GET_MESSAGE_ACCOUNTING, ext }
   const response = await admin.invokeBroker(address, request).catch((error: unknown) => {
     if (!isUnsupported(error)) throw error
   })
   if (response === undefined) return undefined
-  const { topics } = asJsonObject(parseJsonBody(response.body), 'the accounting')
+  const { topics, cluster } = asJsonObject(parseJsonBody(response.body), 'the accounting')
   return objectsIn(topics).map((one) => {
     const topic = String(one.topic)
     const expiry = one.expiry === undefined ? undefined : asJsonObject(one.expiry, 'the expiry')
@@ -43,7 +50,7 @@ export async function accountsAt(
           messages: Number(messages),
           ...(readQueueNums !== undefined && { readQueueNums: Number(readQueueNums) }),
         }
-        return { ...stranded, ...explain(stranded, address, topic, consumerGroup) }
+        return { ...stranded, ...explain(stranded, String(cluster), address, topic, consumerGroup) }
       }),
       expired: Number(one.expired),
       newlyExpired: Number(one.newlyExpired),
@@ -64,6 +71,7 @@ function objectsIn(list: unknown): Record<string, unknown>[] {
 
 function explain(
   { reason, readQueueNums = 1 }: StrandedMessages,
+  cluster: string,
   address: string,
   topic: string,
   group: string,
@@ -73,6 +81,11 @@ function explain(
   switch (reason) {
     case 'BROKER_NOT_READABLE':
       return { cause: 'the broker forbids reads', remedy: 'restart it with brokerPermission=6' }
+    case 'CONSUMER_GROUP_MISSING':
+      return {
+        cause: 'the consumer group does not exist there',
+        remedy: `mqadmin updateSubGroup -c ${shellWord(cluster)} -g ${shellWord(group)}`,
+      }
     case 'CONSUMPTION_DISABLED':
       return { cause: 'consumption is disabled', remedy: `${updateGroup} -s true` }
     case 'TOPIC_NOT_READABLE':
@@ -87,20 +100,65 @@ function explain(
   }
 }
 
-/** Of the topics that the consumer group consumes, or of `topic`. Undefined: no broker has them. */
+/**
+ * Of the topics that the consumer group consumes on any of these broker groups, or of `topic`.
+ * Undefined: none of them has an accounting.
+ */
 export async function accountsOf(
   admin: Admin,
   brokers: readonly Broker[],
   group: string,
   topic?: string,
 ): Promise<Account[] | undefined> {
-  let all: Account[] | undefined
+  const reports = []
   for (const broker of brokers) {
     const address = respondingAddress(broker)
-    const own = address && (await accountsAt(admin, { broker: broker.name, address }, group))
-    if (own) all = [...(all ?? []), ...own]
+    if (address === undefined) continue
+    const place = { broker: broker.name, address }
+    const accounts = await accountsAt(admin, place, group)
+    if (accounts !== undefined) reports.push({ place, accounts })
   }
-  return all?.filter((one) => (topic === undefined ? one.isSubscribed : one.topic === topic))
+  if (reports.length === 0) return undefined
+  const isShown = (one: Account): boolean =>
+    topic === undefined ? one.isSubscribed : one.topic === topic
+  const all = reports.flatMap(({ accounts }) => accounts).filter(isShown)
+  const consumed = topicsIn(all)
+  // A broker group knows nothing of a consumer group whose consumers have never been served there.
+  for (const { place, accounts } of reports) {
+    const unknown = [...consumed.difference(topicsIn(accounts))]
+    while (unknown.length > 0) {
+      const wanted = unknown.splice(0, MAX_LISTED_TOPICS)
+      const further = (await accountsAt(admin, place, group, wanted)) ?? []
+      all.push(...further.filter((one) => wanted.includes(one.topic) && isShown(one)))
+    }
+  }
+  return all
+}
+
+function topicsIn(accounts: readonly Account[]): Set<string> {
+  return new Set(accounts.map(({ topic }) => topic))
+}
+
+/** The offsets and the accounts of a consumer group, which cover the same topics. */
+export async function accountedProgress(
+  admin: Admin,
+  brokers: readonly Broker[],
+  group: string,
+  topic?: string,
+): Promise<{ progress: ConsumerGroupProgress; accounts: Account[] | undefined }> {
+  const progress = await consumerGroupProgress(admin, brokers, group, topic)
+  const accounts = await accountsOf(admin, brokers, group, topic)
+  const listed = new Set(progress.queues.map((one) => `${one.broker} ${one.topic}`))
+  const isListed = (one: Pick<Account, 'broker' | 'topic'>): boolean =>
+    listed.has(`${one.broker} ${one.topic}`)
+  for (const account of topic === undefined ? (accounts ?? []) : []) {
+    if (isListed(account) || account.waiting + account.stranded.length === 0) continue
+    const own = brokers.filter(({ name }) => name === account.broker)
+    const further = await unlessFailed(consumerGroupProgress(admin, own, group, account.topic))
+    if (further === undefined) progress.isLowerBound = true
+    else progress.queues.push(...further.queues.filter((queue) => !isListed(queue)))
+  }
+  return { progress, accounts }
 }
 
 export interface Totals {

@@ -18,7 +18,7 @@ export interface TopicOfConsumerGroup {
 }
 
 /** The consumer groups of each topic on one broker. */
-type GroupsOfTopics = ReadonlyMap<string, readonly string[]>
+export type GroupsOfTopics = ReadonlyMap<string, readonly string[]>
 
 /** One row per cluster, topic and consumer group; one row for a topic that has none. */
 export async function consumerGroupsOfTopics(
@@ -63,7 +63,7 @@ export async function consumerGroupsOfTopics(
 }
 
 /** Undefined if the broker does not support the request for all topics, or rejects this user. */
-async function groupsOfAllTopics(
+export async function groupsOfAllTopics(
   admin: Admin,
   address: string,
 ): Promise<GroupsOfTopics | undefined> {

@@ -1,8 +1,12 @@
 /** The response to GET_MESSAGE_ACCOUNTING, as "Message accounting" in the manual defines it. */
 
+/** In the `topicList` of one request. */
+export const MAX_LISTED_TOPICS = 100
+
 /** In the order of precedence. */
 export type StrandedReason =
   | 'BROKER_NOT_READABLE'
+  | 'CONSUMER_GROUP_MISSING'
   | 'CONSUMPTION_DISABLED'
   | 'TOPIC_NOT_READABLE'
   | 'QUEUE_NOT_READABLE'
@@ -45,5 +49,7 @@ export interface TopicAccounting {
 export interface MessageAccounting {
   /** False: open pops or delayed retries are missing, as on a follower or a new leader. */
   readonly isComplete: boolean
+  /** Of the broker group, for the commands that a tool suggests. */
+  readonly cluster?: string
   readonly topics: readonly TopicAccounting[]
 }

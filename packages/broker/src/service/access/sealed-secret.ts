@@ -3,7 +3,7 @@
  * it on another, so the response must contain the secret. Only brokers with the same inner
  * credentials can decrypt it.
  */
-import { createCipheriv, createDecipheriv, createHash, randomBytes } from 'node:crypto'
+import { createCipheriv, createDecipheriv, createHash, createHmac, randomBytes } from 'node:crypto'
 import type { Credentials } from '@ringledger/protocol'
 
 const CIPHER = 'aes-256-gcm'
@@ -37,6 +37,18 @@ export function unseal(given: string, credentials: Credentials | undefined): str
   } catch {
     return undefined
   }
+}
+
+/**
+ * `key:digest`, by which tools compare a user's secret on two broker groups without learning it.
+ * Digests are comparable only if the first parts are equal, which stand for the inner credentials.
+ */
+export function digestOf(username: string, secret: string, { secretKey }: Credentials): string {
+  const signed = (...parts: string[]): string =>
+    createHmac('sha256', `compares secrets of users\n${secretKey}`)
+      .update(JSON.stringify(parts))
+      .digest('base64url')
+  return `${signed()}:${signed(username, secret)}`
 }
 
 function keyOf({ secretKey }: Credentials): Buffer {

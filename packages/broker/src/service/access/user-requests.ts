@@ -18,7 +18,7 @@ import type { AccessSettings } from '../../settings/access-keys.ts'
 import { respondWhenApplied } from '../context/change-responses.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { type BrokerRequest, RequestError, type Response, SUCCESS } from '../context/request.ts'
-import { seal, unseal } from './sealed-secret.ts'
+import { digestOf, seal, unseal } from './sealed-secret.ts'
 
 /** RocketMQ returns the same code, but its text does not explain the remedy. */
 const NOT_CONFIGURED =
@@ -154,9 +154,14 @@ function isFromNode(request: BrokerRequest, { accessKey, secretKey }: Credential
 
 const handleList: Handler<'settings' | 'store'> = ({ ext }, context) => {
   const { innerCredentials } = accessSettingsOf(context)
+  const digestKey = ext.withDigest === 'true' ? innerCredentials : undefined
   const users = [...context.store.state.access.users.values()]
     .filter(({ username }) => username.includes(ext.filter ?? ''))
-    .map((user) => ({ ...user, password: seal(user.password, innerCredentials) }))
+    .map((user) => ({
+      ...user,
+      password: seal(user.password, innerCredentials),
+      ...(digestKey && { passwordDigest: digestOf(user.username, user.password, digestKey) }),
+    }))
   return users.length === 0 ? SUCCESS : { ...SUCCESS, body: jsonBody(users) }
 }
 

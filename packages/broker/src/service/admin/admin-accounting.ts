@@ -1,6 +1,12 @@
 /** GET_MESSAGE_ACCOUNTING: what became of the messages that a consumer group has not consumed. */
 import { RequestCode, requireExt } from '@ringledger/protocol'
-import { type Expiry, isExpiringSoon, type TopicAccounting } from '@ringledger/protocol/internal'
+import {
+  type Expiry,
+  isExpiringSoon,
+  MAX_LISTED_TOPICS,
+  type TopicAccounting,
+} from '@ringledger/protocol/internal'
+import { metadataNeed, topicNeed } from '../context/authorize.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { jsonResponse, Lazy } from '../context/sliced-json.ts'
 import {
@@ -17,15 +23,20 @@ import { keptStoreTimeAt } from '../stats/store-time.ts'
 /** Their store times are fetched together. */
 const QUEUES_PER_READ = 16
 
-const handleMessageAccounting: SlicedHandler = function* ({ ext }, context) {
+/** `topicList` selects topics, separated by semicolons. Those without `Get` are left out. */
+const handleMessageAccounting: SlicedHandler = function* ({ caller, code, ext }, context) {
   const group = requireExt(ext, 'consumerGroup')
+  const mayGet = (topic: string): boolean =>
+    context.access?.gate.allows(caller, code, metadataNeed(topicNeed(topic, ['Get']))) ?? true
+  const listed = ext.topicList?.split(';', MAX_LISTED_TOPICS).filter(mayGet)
   const isComplete = refreshLag(context)
   const topics: TopicAccounting[] = []
-  for (const account of yield* accountsOf(context, group)) {
+  for (const account of yield* accountsOf(context, group, listed && new Set(listed))) {
     topics.push(yield* withExpiry(account, context))
     yield
   }
-  return yield* jsonResponse({ isComplete, topics: Lazy.array(topics) })
+  const cluster = context.settings.brokerClusterName
+  return yield* jsonResponse({ isComplete, cluster, topics: Lazy.array(topics) })
 }
 
 export const ACCOUNTING_COLUMNS: readonly string[] = [

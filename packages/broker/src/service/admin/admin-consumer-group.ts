@@ -68,6 +68,7 @@ export const handleDeleteConsumerGroup: SlicedHandler<
   requireServing(context)
   const group = requireExt(ext, 'groupName')
   noteGroupDeletion(context, group)
+  context.subscriptionGroups.forgetRejections(group)
   const cleanOffset = extBool(ext, 'cleanOffset', extBool(ext, 'removeOffset', false))
   if (!cleanOffset && context.subscriptionGroups.get(group) === undefined) return SUCCESS
   // Without its offsets, a new consumer group would get all POP retries of this one. The tools

@@ -82,6 +82,7 @@ const handleConsumerGroupSummaries: SlicedHandler = function* (request, context)
   const names: string[] = []
   if (wanted === undefined) for (const one of subscriptionGroups.all()) names.push(one.groupName)
   else if (!withAccounting) store.state.forEachGroupOfTopic(wanted, (group) => names.push(group))
+  if (withAccounting) names.push(...subscriptionGroups.rejected())
   const isLagComplete = refreshLag(context)
   // GET_BROKER_CONSUME_STATS shows such a user every consumer group, too.
   const name = context.settings.brokerClusterName

@@ -2,6 +2,7 @@
  * Consumer group configuration, created on first use. Invariants: only the leader proposes a
  * creation, at most one per consumer group is in flight, and requests never wait for it.
  */
+import type { Clock } from '@ringledger/base'
 import { groupNameProblem, isSystemGroup, LIGHT_TOPIC_PREFIX } from '@ringledger/protocol'
 import { type ConsumerGroupConfig, defaultConsumerGroupConfig } from '@ringledger/store/state'
 import type { NodeSettings } from '../../settings/node-settings.ts'
@@ -9,8 +10,12 @@ import type { RoleView } from '../context/role.ts'
 import type { StateChanges } from '../context/state-changes.ts'
 
 const MAX_CREATIONS = 1_000
+const MAX_REJECTED = 1_000
+/** A running consumer repeats its heartbeat or its request within this time. */
+const REJECTED_MS = 120_000
 
 export interface SubscriptionGroupsDependencies {
+  readonly clock: Clock
   readonly table: ReadonlyMap<string, ConsumerGroupConfig>
   readonly changes: Pick<StateChanges, 'propose'>
   readonly settings: Pick<NodeSettings, 'autoCreateSubscriptionGroup' | 'enableLmq'>
@@ -20,6 +25,8 @@ export interface SubscriptionGroupsDependencies {
 export class SubscriptionGroups {
   readonly #dependencies: SubscriptionGroupsDependencies
   readonly #creating = new Set<string>()
+  /** By missing consumer group: when a consumer last asked for it, oldest first. */
+  readonly #rejectedAtMs = new Map<string, number>()
 
   constructor(dependencies: SubscriptionGroupsDependencies) {
     this.#dependencies = dependencies
@@ -46,7 +53,35 @@ export class SubscriptionGroups {
     if (known !== undefined) return known
     const config = this.wouldBe(group)
     if (config !== undefined) this.#create(config)
+    else if (groupNameProblem(group) === undefined) this.#noteRejection(group)
     return config
+  }
+
+  /** It does not exist, and a consumer cannot create it. */
+  isMissing(group: string): boolean {
+    return (this.get(group) ?? this.wouldBe(group)) === undefined
+  }
+
+  /** It is missing although it has consumers, so it was not just deleted after its last use. */
+  isRejected(group: string): boolean {
+    const atMs = this.#rejectedAtMs.get(group) ?? Number.NEGATIVE_INFINITY
+    return this.#dependencies.clock.monotonicMs() - atMs < REJECTED_MS && this.isMissing(group)
+  }
+
+  rejected(): string[] {
+    return [...this.#rejectedAtMs.keys()].filter((group) => this.isRejected(group))
+  }
+
+  #noteRejection(group: string): void {
+    const times = this.#rejectedAtMs
+    times.delete(group)
+    times.set(group, this.#dependencies.clock.monotonicMs())
+    if (times.size > MAX_REJECTED) times.delete(times.keys().next().value ?? '')
+  }
+
+  /** Rejections from before it existed say nothing about a consumer group that is deleted now. */
+  forgetRejections(group: string): void {
+    this.#rejectedAtMs.delete(group)
   }
 
   /**

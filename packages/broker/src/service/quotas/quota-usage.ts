@@ -95,7 +95,11 @@ export class QuotaUsages implements BrokerService {
     }
     const userDefault: QuotaReport['userDefault'] =
       this.#context.store.state.access.quotas.get(DEFAULT_USER)?.attributes ?? {}
-    return yield* jsonResponse({ userDefault, rows: Lazy.array([...rows]) })
+    const own = [...this.#context.store.state.access.quotas].filter(
+      ([name]) => name !== DEFAULT_USER,
+    )
+    const userQuotas = Lazy.object(own, ([name, { attributes }]) => [name, attributes])
+    return yield* jsonResponse({ userDefault, userQuotas, rows: Lazy.array([...rows]) })
   }
 
   /** A quota is shown even before its subject's first request. */

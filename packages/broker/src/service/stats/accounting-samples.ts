@@ -35,7 +35,8 @@ export function* accountingSamples(
 }
 
 function* allSamples(context: Context, times: StoreTimes, samples: MetricSamples): Generator<void> {
-  for (const group of context.store.state.groups.keys()) {
+  const { store, subscriptionGroups } = context
+  for (const group of [...store.state.groups.keys(), ...subscriptionGroups.rejected()]) {
     yield
     if (isSystemGroup(group)) continue
     for (const account of yield* accountsOf(context, group)) {

@@ -54,6 +54,14 @@ function deleteLog(broker: TestBroker): void {
   broker.run()
 }
 
+function scrape(broker: TestBroker): string[] {
+  broker.metricPieces.length = 0
+  broker.agent.metrics.request(100)
+  broker.run()
+  const text = [...exposition(joinPieces(broker.metricPieces), {})].join('')
+  return (text.match(/(?<=^ringledger_consumer_).*/gm) ?? []).sort()
+}
+
 function failOver(broker: TestBroker): void {
   const term = broker.agent.context.role.term + 1
   broker.follow(term)
@@ -363,15 +371,8 @@ test('the summaries and the metrics of the leader have the same numbers', (t) =>
     const counts = { waiting: 1, stranded: 4, expired: 2, newlyExpired: 0, skipped: 3, backlog: 5 }
     assert.deepEqual(row, { ...counts, expiringTopics: 1, upperBoundTopics: 1 })
   }
-  const scrape = (): string[] => {
-    broker.metricPieces.length = 0
-    broker.agent.metrics.request(100)
-    broker.run()
-    const text = [...exposition(joinPieces(broker.metricPieces), {})].join('')
-    return (text.match(/(?<=^ringledger_consumer_).*/gm) ?? []).sort()
-  }
   const labels = 'consumer_group="G",topic="T"'
-  assert.deepEqual(scrape(), [
+  assert.deepEqual(scrape(broker), [
     `expired_messages{${labels}} 2`,
     `retention_left_seconds{${labels}} 7200`,
     `retention_seconds{${labels}} 36000`,
@@ -379,5 +380,24 @@ test('the summaries and the metrics of the leader have the same numbers', (t) =>
     `stranded_messages{${labels},reason="QUEUE_NOT_READABLE"} 4`,
   ])
   broker.follow(2)
-  assert.deepEqual(scrape(), [])
+  assert.deepEqual(scrape(broker), [])
+})
+
+test('messages are stranded for a missing consumer group that is in use here or elsewhere', (t) => {
+  const broker = leader(t, { autoCreateSubscriptionGroup: false })
+  const stranded = [{ reason: 'CONSUMER_GROUP_MISSING', messages: 2 }]
+  send(broker, 2)
+  must(broker, Code.DELETE_SUBSCRIPTIONGROUP, { groupName: 'G' })
+  assert.equal(accountOf(broker), undefined)
+  const ext = { consumerGroup: 'Elsewhere', topicList: 'T;Absent' }
+  const { topics } = JSON.parse(String(must(broker, Code.GET_MESSAGE_ACCOUNTING, ext).body))
+  assert.deepEqual(
+    topics.map((one) => one.stranded),
+    [stranded],
+  )
+  assert.equal(broker.agent.context.subscriptionGroups.findOrCreate('G'), undefined)
+  assertCounts(broker, { stranded })
+  assert.ok(scrape(broker).some((line) => /^stranded.*"G".*CONSUMER_GROUP_MISSING.* 2$/.test(line)))
+  setGroup(broker, {})
+  assertCounts(broker, { waiting: 2 })
 })

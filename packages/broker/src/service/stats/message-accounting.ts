@@ -15,7 +15,8 @@ import { hasOtherUser, isForeignRetryTopic, usersOf } from '../topics/retry-owne
 import { isConsumed, type LagContext } from './consumer-lag.ts'
 import { expiredPopsOf, openPopsIn } from './expired-pops.ts'
 
-export type AccountingContext = LagContext & Needs<'liteClients' | 'settings'>
+export type AccountingContext = LagContext &
+  Needs<'liteClients' | 'settings' | 'subscriptionGroups'>
 
 type Missed = Pick<TopicAccounting, 'expired' | 'skipped'>
 
@@ -36,12 +37,18 @@ export interface Account {
 /**
  * One account for each topic of the consumer group, and one for its pull retry topic. Broadcasting
  * consumers keep their offsets themselves, so they have none. Call `refreshLag` first.
+ * With `wanted`, only those topics. They count even if the consumer group has never been here,
+ * because it consumes them on another broker group.
  */
 export function* accountsOf(
   context: AccountingContext,
   group: string,
+  wanted?: ReadonlySet<string>,
 ): Generator<undefined, Account[]> {
   if (context.groups.get(group)?.messageModel === 'BROADCASTING') return []
+  const { subscriptionGroups } = context
+  const isUnused = subscriptionGroups.isMissing(group) && !subscriptionGroups.isRejected(group)
+  if (isUnused && wanted === undefined) return []
   const { state } = context.store
   // A list with repetitions, because 10,000 additions to a set would be too long for one step.
   const names = context.groups.declarationsOf(group).flatMap((one) => [...one.subscriptions.keys()])
@@ -50,14 +57,16 @@ export function* accountsOf(
     if (pair.group === group) names.push(pair.topic)
   names.push(retryTopicOf(group), boundTopicOf(state.groups.get(group)) ?? '')
   const sources = new Map<string, Set<string>>()
-  for (const name of names) {
+  for (const name of names.concat([...(wanted ?? [])])) {
     const topic = accountedTopicOf(context, name, group)
     sources.set(topic, (sources.get(topic) ?? new Set([topic])).add(name))
     yield
   }
   const accounts: Account[] = []
   for (const [topic, known] of sources) {
-    if (exists(context, topic)) accounts.push(yield* accountOf(context, group, topic, known))
+    const isWanted = wanted?.has(topic) ?? true
+    if (isWanted && exists(context, topic))
+      accounts.push(yield* accountOf(context, group, topic, known))
     else yield
   }
   return accounts
@@ -247,12 +256,13 @@ function add(
 
 /** Why the broker rejects the consumer group's pulls and pops of this queue. */
 function obstacleOf(
-  { settings, store }: Needs<'settings' | 'store'>,
+  { settings, store, subscriptionGroups }: Needs<'settings' | 'store' | 'subscriptionGroups'>,
   group: string,
   topic: string,
   queueId: number,
 ): StrandedReason | undefined {
   if (!isReadable(settings.brokerPermission)) return 'BROKER_NOT_READABLE'
+  if (subscriptionGroups.isMissing(group)) return 'CONSUMER_GROUP_MISSING'
   if (store.state.groups.get(group)?.consumeEnable === false) return 'CONSUMPTION_DISABLED'
   // A light queue has no configuration.
   const config = store.state.topics.get(topic)

@@ -3,6 +3,7 @@ import {
   asJsonObject,
   defaultSubscriptionGroupConfig,
   jsonBody,
+  NEW_GROUP_FIELD,
   parseJsonBody,
   parseLenientJson,
   RequestCode,
@@ -71,8 +72,16 @@ export const updateSubGroup: AdminCommand<GroupOptions> = {
   example: 'updateSubGroup -c RaftCluster -g my_group -r 16',
   async run(admin, options) {
     const written: Record<string, SubscriptionGroupConfig> = {}
-    for (const address of await leadersOf(admin, options)) {
-      const config = changed(await currentConfig(admin, address, options.groupName), options)
+    const { groupName } = options
+    const targets = await leadersOf(admin, options)
+    const current = await Promise.all(targets.map((one) => storedConfig(admin, one, groupName)))
+    // A broker group that lacks the consumer group gets the settings of the others.
+    const template = current.find(Boolean) ?? defaultSubscriptionGroupConfig(groupName)
+    for (const [at, address] of targets.entries()) {
+      const config = {
+        ...changed(current[at] ?? template, options),
+        ...(!current[at] && { attributes: inherited(template.attributes, options.attributes) }),
+      }
       const code = RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP
       await admin.invokeBroker(address, { code, body: jsonBody(config) })
       written[address] = config
@@ -123,14 +132,41 @@ export async function currentConfig(
   address: string,
   group: string,
 ): Promise<SubscriptionGroupConfig> {
+  return (await storedConfig(admin, address, group)) ?? defaultSubscriptionGroupConfig(group)
+}
+
+async function storedConfig(
+  admin: Admin,
+  address: string,
+  group: string,
+): Promise<SubscriptionGroupConfig | undefined> {
   const defaults = defaultSubscriptionGroupConfig(group)
   const response = await admin.invokeBroker(address, {
     code: RequestCode.GET_SUBSCRIPTIONGROUP_CONFIG,
     ext: { group },
     accept: [ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST, ResponseCode.REQUEST_CODE_NOT_SUPPORTED],
   })
-  if (response.code !== ResponseCode.SUCCESS) return defaults
+  const isNew = response.ext[NEW_GROUP_FIELD] === 'true'
+  if (response.code !== ResponseCode.SUCCESS || isNew) return undefined
   return { ...defaults, ...asJsonObject(parseJsonBody(response.body), 'the consumer group') }
+}
+
+/** The attribute changes that create a copy of `template` to which `changes` are applied. */
+function inherited(
+  template: Readonly<Record<string, string>> = {},
+  changes: Readonly<Record<string, string>> = {},
+): Record<string, string> {
+  const all = { ...changes }
+  for (const [name, value] of Object.entries(template)) {
+    if (`-${name}` in all) delete all[`-${name}`]
+    else all[isRequestMode(name) ? name : `+${name}`] ??= value
+  }
+  return all
+}
+
+/** `setConsumeMode` sets such an attribute. A broker accepts it only in a copy, without a sign. */
+export function isRequestMode(attribute: string): boolean {
+  return attribute.startsWith('message.request.mode.')
 }
 
 function changed(config: SubscriptionGroupConfig, options: GroupOptions): SubscriptionGroupConfig {

@@ -4,8 +4,8 @@
 import { visible } from '@ringledger/base'
 import { asJsonObject, parseJsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
 import {
+  accountedProgress,
   accountSections,
-  accountsOf,
   countText,
   hasMissed,
   type Totals,
@@ -18,7 +18,6 @@ import {
   type Account,
   type ConsumerGroupConnections,
   consumerGroupConnections,
-  consumerGroupProgress,
   type QueueProgress,
   totalDiff,
   variantText,
@@ -73,15 +72,21 @@ export const consumerProgress: AdminCommand<ProgressOptions> = {
   },
 }
 
+/** All broker groups of its clusters: one without its retry topic may have its messages, too. */
+async function candidatesFor(
+  admin: Admin,
+  group: string,
+  listed: readonly Broker[],
+): Promise<readonly Broker[]> {
+  if (listed.every(({ cluster }) => cluster === listed[0]?.cluster)) return listed
+  const clusters = new Set((await brokersOfGroup(admin, group)).map(({ cluster }) => cluster))
+  return listed.filter(({ cluster }) => clusters.has(cluster))
+}
+
 async function oneGroup(admin: Admin, group: string, options: ProgressOptions): Promise<View> {
-  const brokers =
-    options.cluster === undefined
-      ? await brokersOfGroup(admin, group)
-      : await clusterBrokers(admin, options.cluster)
-  const progress = await consumerGroupProgress(admin, brokers, group, options.topicName)
-  const accounting = await accountsOf(admin, brokers, group, options.topicName)
-  const owners =
-    options.showClientIP === true ? await queueOwners(admin, brokers, group) : undefined
+  const brokers = await candidatesFor(admin, group, await clusterBrokers(admin, options.cluster))
+  const { progress, accounts } = await accountedProgress(admin, brokers, group, options.topicName)
+  const owners = options.showClientIP === true ? await queueOwners(admin, group) : undefined
   const queues = progress.queues.map((queue) => ({
     ...queue,
     ...(owners === undefined ? {} : { client: owners.get(queueKey(queue)) }),
@@ -96,7 +101,7 @@ async function oneGroup(admin: Admin, group: string, options: ProgressOptions): 
       diffTotal: waiting,
       isLowerBound,
       queues,
-      accounting,
+      accounting: accounts,
     },
     sections: [
       {
@@ -127,11 +132,11 @@ async function oneGroup(admin: Admin, group: string, options: ProgressOptions): 
         kind: 'fields',
         fields: [
           ['Consumed per second', progress.consumeTps.toFixed(2)],
-          ...expiryFields(accounting ?? []),
+          ...expiryFields(accounts ?? []),
           ['Total lag', waiting],
         ],
       },
-      ...accountSections(accounting ?? []),
+      ...accountSections(accounts ?? []),
       ...(isLowerBound ? [LOWER_BOUND] : []),
     ],
   }
@@ -150,13 +155,9 @@ function queueKey({ topic, broker, queueId }: QueueProgress): string {
 }
 
 /** Which consumer reads which queue. The broker forwards the request to each consumer. */
-async function queueOwners(
-  admin: Admin,
-  brokers: readonly Broker[],
-  consumerGroup: string,
-): Promise<Map<string, string>> {
+async function queueOwners(admin: Admin, consumerGroup: string): Promise<Map<string, string>> {
   const owners = new Map<string, string>()
-  const addresses = respondingAddresses(brokers)
+  const addresses = respondingAddresses(await brokersOfGroup(admin, consumerGroup))
   const connections = await consumerGroupConnections(admin, addresses, consumerGroup)
   for (const { clientId, clientAddr } of connections?.members ?? []) {
     const response = await admin.invokeBroker(addresses[0] ?? '', {
@@ -174,14 +175,19 @@ async function queueOwners(
 }
 
 async function manyGroups(admin: Admin, options: ProgressOptions): Promise<View> {
+  const listed = await clusterBrokers(admin, options.cluster)
   const groups = await inParallel(
     options.groups ?? (await allConsumerGroups(admin)),
     GROUPS_AT_ONCE,
     async (group) => {
-      const brokers = await brokersOfGroup(admin, group)
-      const progress = await consumerGroupProgress(admin, brokers, group, options.topicName)
+      const brokers = await candidatesFor(admin, group, listed)
+      const { progress, accounts } = await accountedProgress(
+        admin,
+        brokers,
+        group,
+        options.topicName,
+      )
       const connections = await consumerGroupConnections(admin, respondingAddresses(brokers), group)
-      const accounts = await accountsOf(admin, brokers, group, options.topicName)
       return {
         group,
         members: connections?.members.length ?? 0,

@@ -13,7 +13,12 @@ import { type AdminCommand, separated } from '../command.ts'
 import { AdminError } from '../errors.ts'
 import { knownBrokers } from '../known-brokers.ts'
 import { type Broker, leaderOf, listedBrokers } from '../queries.ts'
-import { copyAccess, copyConsumerGroups, servedTopics } from '../scaling/copy-settings.ts'
+import {
+  copyAccess,
+  copyConsumerGroups,
+  copyQuotas,
+  servedTopics,
+} from '../scaling/copy-settings.ts'
 import { historiesAt, requireBucket } from '../scaling/histories.ts'
 import { keyMoves, type Topics, topicsOf } from '../scaling/keyed-topics.ts'
 import { switchInOrder, toSwitch, unpausedText } from '../scaling/ordered-switch.ts'
@@ -267,14 +272,17 @@ async function prepareOthers(admin: Admin, plan: Plan): Promise<void> {
   const { group, others, all } = plan
   if (orphansOf(plan).length === 0) return
   for (const other of others) {
-    if (servedTopics(all, other) === 0) await copyAccess(admin, leaderOf(group), leaderOf(other))
+    if (servedTopics(all, other).length === 0) {
+      await copyAccess(admin, leaderOf(group), leaderOf(other))
+      await copyQuotas(admin, leaderOf(group), leaderOf(other))
+    }
     await copyConsumerGroups(admin, [group], leaderOf(other))
   }
 }
 
 function remainingText(name: string, remaining: Remaining, isFresh: boolean): string {
-  const { waiting, absent, deadLetters, timers, lastDueMs, transactions, pops } = remaining
-  const parts = backlogParts(waiting, absent)
+  const { deadLetters, timers, lastDueMs, transactions, pops } = remaining
+  const parts = backlogParts(remaining)
   const last = formatTime(lastDueMs)?.slice(0, -'.000'.length)
   const until = last === undefined ? '' : `, the last one due at ${last}`
   if (timers > 0) parts.push(`${timers} delayed messages${until}`)

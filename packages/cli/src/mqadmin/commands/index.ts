@@ -34,6 +34,7 @@ import {
   queryMsgByUniqueKey,
 } from './message-query.ts'
 import { queryMsgTraceById } from './message-trace.ts'
+import { namingMissingBrokerGroups } from './missing-broker-groups.ts'
 import {
   deleteKvConfig,
   getNamesrvConfig,
@@ -146,4 +147,4 @@ export const commands: readonly AdminCommand[] = [
   discardDeadLetters,
   resendDeadLetter,
   ...liteCommands,
-]
+].map(namingMissingBrokerGroups)

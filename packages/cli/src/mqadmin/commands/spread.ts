@@ -12,7 +12,12 @@ import type { Admin } from '../admin.ts'
 import { type AdminCommand, separated } from '../command.ts'
 import { downBrokerGroups } from '../known-brokers.ts'
 import { type Broker, findRoute, leaderOf } from '../queries.ts'
-import { copyAccess, copyConsumerGroups, servedTopics } from '../scaling/copy-settings.ts'
+import {
+  accessSources,
+  copyAccess,
+  copyConsumerGroups,
+  copyQuotas,
+} from '../scaling/copy-settings.ts'
 import { requireBucket } from '../scaling/histories.ts'
 import { keyMoves, type Topics, topicsOf } from '../scaling/keyed-topics.ts'
 import { rejectIfDown, switchInOrder, toSwitch, unpausedText } from '../scaling/ordered-switch.ts'
@@ -38,7 +43,7 @@ interface Options {
 export const spread: AdminCommand<Options> = {
   name: 'spread',
   summary:
-    'Scale out: copy topics, consumer groups, users and ACLs to a new broker group, and route traffic to it.',
+    'Scale out: copy topics, consumer groups, users, ACLs and quotas to a new broker group, and route traffic to it.',
   options: [
     {
       flags: '-b, --brokerName <name>',
@@ -83,10 +88,7 @@ export const spread: AdminCommand<Options> = {
       return { json: { brokerName, topics, ...skipped }, sections: [{ kind: 'text', text }] }
     }
     for (const line of moves) progress?.write(`${line}\n`)
-    const source = others.reduce((best, other) => {
-      return servedTopics(all, other) > servedTopics(all, best) ? other : best
-    })
-    const users = await copyAccess(admin, leaderOf(source), leaderOf(group))
+    const access = await copyUsers(admin, accessSources(all, others), leaderOf(group))
     const groups = await copyConsumerGroups(admin, others, leaderOf(group))
     const isShared = await openTopics(admin, group, others, plan, now, progress)
     const unpaused =
@@ -100,9 +102,31 @@ export const spread: AdminCommand<Options> = {
             },
             progress,
           )
-    const result = { brokerName, users, groups, topics, ...skipped, unpaused }
+    const result = { brokerName, ...access, groups, topics, ...skipped, unpaused }
     return viewOf(result, isShared || moved.length > 0)
   },
+}
+
+interface CopiedUsers {
+  readonly users: string[]
+  readonly quotas: string[]
+  lacksQuotas: boolean
+}
+
+/** With their ACLs and quotas. Of several sources with the same user, the first one counts. */
+async function copyUsers(
+  admin: Admin,
+  sources: readonly Broker[],
+  to: string,
+): Promise<CopiedUsers> {
+  const result: CopiedUsers = { users: [], quotas: [], lacksQuotas: false }
+  for (const from of sources.map(leaderOf)) {
+    result.users.push(...(await copyAccess(admin, from, to, result.users)))
+    const { copied, isComplete } = await copyQuotas(admin, from, to)
+    result.quotas.push(...copied)
+    result.lacksQuotas ||= !isComplete
+  }
+  return result
 }
 
 /** Opens the topics that are not ordered. True: all clients use them already. */
@@ -225,9 +249,8 @@ interface Skipped {
   readonly down?: readonly string[]
 }
 
-interface Result extends Skipped, Record<string, unknown> {
+interface Result extends CopiedUsers, Skipped, Record<string, unknown> {
   readonly brokerName: string
-  readonly users: readonly string[]
   readonly groups: readonly string[]
   readonly topics: readonly string[]
   /** Broker groups that could not pause the sends to ordered topics. */
@@ -235,7 +258,7 @@ interface Result extends Skipped, Record<string, unknown> {
 }
 
 function viewOf(result: Result, isShared: boolean): View {
-  const { brokerName, users, groups, topics, unpaused } = result
+  const { brokerName, users, quotas, groups, topics, unpaused } = result
   const skipped = skippedLines(result)
   const lines = [
     topics.length === 0
@@ -244,6 +267,12 @@ function viewOf(result: Result, isShared: boolean): View {
   ]
   if (groups.length > 0) lines.push(`copied: ${listed(groups, 'consumer group')}`)
   if (users.length > 0) lines.push(`copied: ${listed(users, 'user')} and their ACLs`)
+  if (quotas.length > 0) lines.push(`copied: ${listed(quotas, 'user quota')}`)
+  if (result.lacksQuotas) {
+    lines.push(
+      'skipped: quotas of users that a broker group does not list or accept. Compare them with: mqadmin quotas',
+    )
+  }
   if (unpaused.length > 0) lines.push(unpausedText(unpaused))
   return { json: result, sections: [{ kind: 'text', text: [...lines, ...skipped].join('\n') }] }
 }

@@ -1,19 +1,39 @@
 /** Gives a broker group what applications need before it gets their topics. */
 import { hasDefaultSettings } from '@ringledger/broker/requested-configs'
-import { isWriteable } from '@ringledger/protocol'
+import { isWriteable, RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
 import { copyAcl } from '../commands/acl.ts'
 import { copyUser, usersAt } from '../commands/users.ts'
 import { AdminError, RejectedError } from '../errors.ts'
 import { type Broker, leaderOf } from '../queries.ts'
 import type { Topics } from './keyed-topics.ts'
-import { consumerGroupsAt, putConsumerGroups } from './tables.ts'
+import { consumerGroupsAt, putConsumerGroups, type Topic } from './tables.ts'
+import { ALL_USERS, additions, userQuotasAt } from './user-quotas.ts'
 
 /** None on a new or drained broker group, whose users may be missing or outdated. */
-export function servedTopics({ tables }: Topics, broker: Broker): number {
-  const topics = [...(tables.get(broker)?.values() ?? [])]
-  // A static topic is also on the broker groups that hold none of its queues.
-  return topics.filter(({ perm, writeQueueNums }) => isWriteable(perm) && writeQueueNums > 0).length
+export function servedTopics({ tables }: Topics, broker: Broker): string[] {
+  return [...(tables.get(broker) ?? [])].flatMap(([name, topic]) => (isServed(topic) ? name : []))
+}
+
+/** A static topic is also on the broker groups that hold none of its queues. */
+export function isServed({ perm, writeQueueNums }: Topic): boolean {
+  return isWriteable(perm) && writeQueueNums > 0
+}
+
+/**
+ * The broker groups whose users a new one needs: that with the most topics first, and then those
+ * with further topics. Any other could only add a user whose deletion it has missed.
+ */
+export function accessSources(all: Topics, others: readonly Broker[]): Broker[] {
+  const covered = new Set<string>()
+  return others
+    .map((broker) => ({ broker, topics: servedTopics(all, broker) }))
+    .sort((left, right) => right.topics.length - left.topics.length)
+    .flatMap(({ broker, topics }, rank) => {
+      const isNeeded = rank === 0 || topics.some((name) => !covered.has(name))
+      for (const name of topics) covered.add(name)
+      return isNeeded ? broker : []
+    })
 }
 
 /**
@@ -38,8 +58,16 @@ export async function copyConsumerGroups(
   return [...missing.keys()]
 }
 
-/** @throws AdminError when the cluster has authentication and the new broker group does not */
-export async function copyAccess(admin: Admin, fromBroker: string, to: string): Promise<string[]> {
+/**
+ * Leaves the users in `kept` as they are.
+ * @throws AdminError when the cluster has authentication and the new broker group does not
+ */
+export async function copyAccess(
+  admin: Admin,
+  fromBroker: string,
+  to: string,
+  kept: readonly string[] = [],
+): Promise<string[]> {
   if (!(await hasUsers(admin, fromBroker))) return []
   if (!(await hasUsers(admin, to))) {
     throw new AdminError(
@@ -48,9 +76,40 @@ export async function copyAccess(admin: Admin, fromBroker: string, to: string): 
     )
   }
   const pair = { fromBroker, toBroker: to }
-  const users = await copyUser.run(admin, pair)
-  await copyAcl.run(admin, pair)
-  return users.json as string[]
+  const all = (await usersAt(admin, fromBroker)).map(({ username }) => String(username))
+  const users = all.filter((name) => !kept.includes(name))
+  const only = kept.length > 0 && {
+    usernames: users.join(),
+    subjects: users.map((name) => `User:${name}`).join(),
+  }
+  await copyUser.run(admin, { ...pair, ...only })
+  await copyAcl.run(admin, { ...pair, ...only })
+  return users
+}
+
+/**
+ * Copies the limits of users that `to` has no value for, the default last, so that it never applies
+ * to an exempt user. `isComplete` is false if one of the two does not list or accept them.
+ */
+export async function copyQuotas(
+  admin: Admin,
+  from: string,
+  to: string,
+): Promise<{ copied: string[]; isComplete: boolean }> {
+  const [wanted, present] = [await userQuotasAt(admin, from), await userQuotasAt(admin, to)]
+  const result = { copied: [] as string[], isComplete: !!wanted && !!present }
+  for (const [username, own] of (present && wanted) ?? []) {
+    const attributes = additions(own, present?.get(username))
+    if (attributes === '') continue
+    const { code } = await admin.invokeBroker(to, {
+      code: RequestCode.UPDATE_USER_QUOTA,
+      ext: { attributes, ...(username !== ALL_USERS && { username }) },
+      accept: [ResponseCode.INVALID_PARAMETER, ResponseCode.REQUEST_CODE_NOT_SUPPORTED],
+    })
+    if (code === ResponseCode.SUCCESS) result.copied.push(username || 'the default')
+    else result.isComplete = false
+  }
+  return result
 }
 
 async function hasUsers(admin: Admin, address: string): Promise<boolean> {

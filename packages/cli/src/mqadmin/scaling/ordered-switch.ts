@@ -147,10 +147,11 @@ async function advance(
   const pausing = hosts.filter(({ broker }) => !unpaused.includes(broker.name))
   if (await pause(admin, pausing)) return 'the last sends'
   const brokers = hosts.map(({ broker }) => broker)
-  const { waiting, absent } = await backlogIn(admin, brokers, change.topics, change.skipped)
+  const backlog = await backlogIn(admin, brokers, change.topics, change.skipped)
+  const { waiting, absent } = backlog
   if (waiting.size > 0) {
     const hint = absent.length > 0 ? '; --skip gives up the order for a consumer group' : ''
-    return backlogParts(waiting, absent).join('; ') + hint
+    return backlogParts(backlog).join('; ') + hint
   }
   let isChanged = false
   for (const [host, topics] of change.joins ? joining(hosts) : leaving(hosts)) {

@@ -1,5 +1,6 @@
 /** Progress lines and lists of names for `spread` and `drain`. */
 import type { TextSink } from '../view.ts'
+import type { Backlog } from './remaining.ts'
 
 /** The pause between two checks of a command that waits. */
 export const SAMPLE_INTERVAL_MS = 2_000
@@ -25,15 +26,11 @@ export function listed(names: readonly string[], what: string): string {
   return `${names.length} ${what}${names.length === 1 ? '' : 's'} (${shown}${more})`
 }
 
-/** `absent`: the consumer groups that have no consumer online. */
-export function backlogParts(
-  waiting: ReadonlyMap<string, number>,
-  absent: readonly string[],
-): string[] {
+export function backlogParts({ waiting, absent, obstacles }: Backlog): string[] {
   const parts = [...waiting].slice(0, SHOWN_GROUPS).map(([group, count]) => {
     const nobody = absent.includes(group) ? ' (no consumer online)' : ''
     return `${count} messages for ${group}${nobody}`
   })
   if (waiting.size > SHOWN_GROUPS) parts.push(`${waiting.size - SHOWN_GROUPS} more consumer groups`)
-  return parts
+  return [...parts, ...obstacles.slice(0, 1)]
 }

@@ -4,6 +4,7 @@ import {
   groupOfRetryOrDlqTopic,
   isDlqTopic,
   isRetryTopic,
+  isSystemGroup,
   LIGHT_TOPIC_PREFIX,
   parseJsonBody,
   RequestCode,
@@ -16,10 +17,12 @@ import { isUnsupported } from '../at-leader.ts'
 import { consumerGroupConnections, consumerGroupProgress, totalDiff } from '../consumer-groups.ts'
 import { pendingQueuesIn } from '../dead-letter-queue.ts'
 import { AdminError, RejectedError } from '../errors.ts'
+import { downBrokerGroups } from '../known-brokers.ts'
 import { inParallel } from '../parallel.ts'
-import { type Broker, leaderOf } from '../queries.ts'
+import { type Broker, leaderOf, respondingAddresses } from '../queries.ts'
 import { queueEntries } from '../queue-keys.ts'
 import { runtimeInfo } from '../replica-states.ts'
+import { groupsOfAllTopics } from '../topic-consumer-groups.ts'
 import { consumerGroupsAt } from './tables.ts'
 
 const GROUPS_AT_ONCE = 16
@@ -30,6 +33,8 @@ export interface Remaining {
   readonly waiting: ReadonlyMap<string, number>
   /** The consumer groups with a backlog that have no consumer online. */
   readonly absent: readonly string[]
+  /** Why a part of the backlog cannot be consumed, each with its remedy. */
+  readonly obstacles: readonly string[]
   readonly deadLetters: number
   readonly timers: number
   /** When the last one is due; 0 if that is not known. */
@@ -44,7 +49,7 @@ export interface Remaining {
   readonly unreported: readonly string[]
 }
 
-type Backlog = Pick<Remaining, 'waiting' | 'absent'>
+export type Backlog = Pick<Remaining, 'waiting' | 'absent' | 'obstacles'>
 
 /** `skipped`: consumer groups whose messages may be lost. `others`: the rest of the cluster. */
 export async function remainingAt(
@@ -55,7 +60,7 @@ export async function remainingAt(
 ): Promise<Remaining> {
   const address = leaderOf(broker)
   const topics = await topicNames(admin, address)
-  const { waiting, absent } = await backlogAt(admin, broker, others, skipped, () => true)
+  const backlog = await backlogAt(admin, broker, others, skipped, () => true)
   const runtime = await runtimeInfo(admin, address, undefined, { withLastDue: 'true' })
   // Only the leader tracks pops and transactions.
   if ((runtime.raftRole ?? 'leader') !== 'leader') {
@@ -68,8 +73,7 @@ export async function remainingAt(
     return 0
   }
   return {
-    waiting,
-    absent,
+    ...backlog,
     deadLetters: await deadLettersAt(admin, address, topics, skipped),
     timers: countOf(runtime.waitingTimers, DELAYED) + undelivered(runtime, countOf),
     lastDueMs: Number(runtime.lastDueMs ?? 0),
@@ -93,13 +97,15 @@ export async function backlogIn(
   }
   const waiting = new Map<string, number>()
   const absent: string[] = []
+  const obstacles: string[] = []
   for (const broker of brokers) {
     const others = brokers.filter((other) => other !== broker)
     const own = await backlogAt(admin, broker, others, skipped, counts)
     for (const [group, count] of own.waiting) waiting.set(group, count + (waiting.get(group) ?? 0))
     absent.push(...own.absent)
+    obstacles.push(...own.obstacles)
   }
-  return { waiting, absent }
+  return { waiting, absent, obstacles }
 }
 
 /** `counts` selects the topics. */
@@ -111,11 +117,13 @@ async function backlogAt(
   counts: (topic: string, group: string) => boolean,
 ): Promise<Backlog> {
   const address = leaderOf(broker)
-  const wanted = [...(await consumerGroupsAt(admin, address))].filter(
-    ([name]) => !skipped.has(name),
-  )
+  const configs = await consumerGroupsAt(admin, address)
+  const wanted = [
+    ...(await withForeignGroups(admin, configs.keys(), broker, others)).difference(skipped),
+  ]
+  const obstacles: string[] = []
   const topics = await topicNames(admin, address)
-  const lags = await inParallel(wanted, GROUPS_AT_ONCE, async ([group, config]) => {
+  const lags = await inParallel(wanted, GROUPS_AT_ONCE, async (group) => {
     const { queues } = await consumerGroupProgress(admin, [broker], group)
     // A consumer group has no offset yet in a new retry topic, or on a new broker group.
     const elsewhere = (await consumerGroupProgress(admin, others, group)).queues
@@ -127,25 +135,54 @@ async function backlogAt(
       if (!counts(topic, group) || queues.some((queue) => queue.topic === topic)) continue
       queues.push(...(await consumerGroupProgress(admin, [broker], group, topic)).queues)
     }
-    const parent = asJsonObject(config.attributes ?? {}, 'attributes')['lite.bind.topic']
+    const parent = asJsonObject(configs.get(group)?.attributes ?? {}, 'attributes')[
+      'lite.bind.topic'
+    ]
     const isBound = typeof parent === 'string' && counts(parent, group)
     const unread = isBound ? await unreadLiteMessages(admin, address, group) : 0
     const counted = queues.filter(({ topic }) => counts(topic, group))
-    // The lag covers only the read queues.
-    const stranded = ((await accountsOf(admin, [broker], group)) ?? [])
-      .flatMap((one) => (counts(one.topic, group) ? one.stranded : []))
-      .reduce((sum, one) => sum + (one.reason === 'QUEUE_NOT_READABLE' ? one.messages : 0), 0)
-    return [group, unread + stranded + totalDiff({ consumeTps: 0, queues: counted })] as const
+    const stranded = ((await accountsOf(admin, [broker, ...others], group)) ?? [])
+      .filter((one) => one.broker === broker.name && counts(one.topic, group))
+      .flatMap((one) => one.stranded)
+    for (const { cause, remedy } of stranded) {
+      obstacles.push(`messages for ${group} are stranded, because ${cause} (${remedy})`)
+    }
+    const sumOf = (some: typeof stranded): number =>
+      some.reduce((sum, one) => sum + one.messages, 0)
+    // The lag covers only the read queues. Messages in the others may have an earlier reason.
+    const hidden = sumOf(stranded.filter(({ reason }) => reason === 'QUEUE_NOT_READABLE'))
+    const lag = unread + hidden + totalDiff({ consumeTps: 0, queues: counted })
+    return [group, Math.max(lag, sumOf(stranded))] as const
   })
   const behind = lags.filter(([, count]) => count > 0)
   const members = await inParallel(behind, GROUPS_AT_ONCE, ([group]) => {
-    return consumerGroupConnections(admin, [address], group)
+    return consumerGroupConnections(admin, [address, ...respondingAddresses(others)], group)
   })
   return {
     // Broadcasting consumers store their offsets locally, so their lag is unknown.
     waiting: new Map(behind.filter((_, at) => members[at]?.messageModel !== 'BROADCASTING')),
     absent: behind.filter((_, at) => members[at] === undefined).map(([group]) => group),
+    obstacles,
   }
+}
+
+/** A consumer group that only other broker groups have may still have messages on this one. */
+async function withForeignGroups(
+  admin: Admin,
+  own: Iterable<string>,
+  broker: Broker,
+  others: readonly Broker[],
+): Promise<Set<string>> {
+  const names = new Set(own)
+  for (const address of respondingAddresses(others)) {
+    for (const name of (await consumerGroupsAt(admin, address)).keys()) names.add(name)
+  }
+  if ((await downBrokerGroups(admin, broker, others)).length === 0) return names
+  // Offsets without a consumer group are those of a deleted one, or of one that is unknown now.
+  for (const groups of (await groupsOfAllTopics(admin, leaderOf(broker)))?.values() ?? []) {
+    for (const name of groups) if (!isSystemGroup(name)) names.add(name)
+  }
+  return names
 }
 
 function liteParentOf(topic: string): string | undefined {
