@@ -13,5 +13,5 @@ export type {
   StrandedReason,
   TopicAccounting,
 } from './remoting/message-accounting.ts'
-export { isExpiringSoon, MAX_LISTED_TOPICS } from './remoting/message-accounting.ts'
+export { isExpiringSoon, MAX_LISTED_TOPICS, unconsumedIn } from './remoting/message-accounting.ts'
 export * from './remoting/quota-usage.ts'

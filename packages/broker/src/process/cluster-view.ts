@@ -217,7 +217,8 @@ export class ClusterView {
     try {
       const found = topics.map(async (topic) => {
         const code = RequestCode.QUERY_TOPIC_CONSUME_BY_WHO
-        const response = await this.#request(client, { code, ext: { topic } })
+        const ext = { topic, withBroadcasting: 'false' }
+        const response = await this.#request(client, { code, ext })
         if (response.code !== ResponseCode.SUCCESS) throw new Error(response.remark)
         const body = asJsonObject(parseJsonBody(response.body), 'the consumer groups')
         return [topic, listMember(body, 'groupList', MAX_GROUPS).map(String)] as const

@@ -46,6 +46,11 @@ export interface TopicAccounting {
   expiry?: Expiry
 }
 
+/** The messages that no consumer offset has passed, whether they are still stored or not. */
+export function unconsumedIn({ waiting, stranded, newlyExpired }: TopicAccounting): number {
+  return stranded.reduce((sum, { messages }) => sum + messages, waiting + newlyExpired)
+}
+
 export interface MessageAccounting {
   /** False: open pops or delayed retries are missing, as on a follower or a new leader. */
   readonly isComplete: boolean

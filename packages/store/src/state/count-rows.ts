@@ -6,22 +6,34 @@
 
 const ROW_STEP = 1_000_000
 
-/** A row's id is its queue's id plus one of these. */
-export const CountRow = {
-  EXPIRED: 1_000_000,
-  SKIPPED: 2_000_000,
+/** A row's id is its queue's id plus one of these. They are stored, so none may change. */
+const FIRST_ROW_IDS = {
+  expired: 1_000_000,
+  skipped: 2_000_000,
   /** The two counts cover the queue below this offset. Dropped when the consumer offset is there. */
-  COUNTED_TO: 3_000_000,
+  countedTo: 3_000_000,
   /** Messages that were deleted between a pop and their acknowledgement or redelivery. */
-  EXPIRED_POPS: 4_000_000,
+  expiredPops: 4_000_000,
   /** That count covers the queue below this offset. */
-  POPS_COUNTED_TO: 5_000_000,
+  popsCountedTo: 5_000_000,
   /** Of the whole topic: messages that none of its queues shows, such as those of deleted ones. */
-  OTHER_EXPIRED: 6_000_000,
-  OTHER_SKIPPED: 7_000_000,
+  otherExpired: 6_000_000,
+  otherSkipped: 7_000_000,
   /** No count: the offset of a reset that no commit has followed. The table keeps it itself. */
-  RESET_TO: 8_000_000,
+  resetTo: 8_000_000,
+  /** The consumer group's filter has rejected all messages from its consumer offset up to here. */
+  filteredTo: 9_000_000,
 } as const
+
+export type CountKind = Exclude<keyof typeof FIRST_ROW_IDS, 'resetTo'>
+
+/** A count of a whole topic has the queue id 0. */
+export type Count = readonly [kind: CountKind, queueId: number, value: number]
+
+/** The queue id under which records and files store the row. */
+export function countRowId(kind: CountKind | 'resetTo', queueId: number): number {
+  return FIRST_ROW_IDS[kind] + queueId
+}
 
 export function isCountRow(queueId: number): boolean {
   return queueId >= ROW_STEP

@@ -4,7 +4,7 @@
  * group, so neither lookup scans all pairs.
  */
 import { assert } from '@ringledger/base'
-import { CountRow, isCountRow } from './count-rows.ts'
+import { countRowId, isCountRow } from './count-rows.ts'
 import { OffsetGaps } from './offset-gaps.ts'
 
 export interface PairOffsets {
@@ -63,10 +63,10 @@ export class OffsetTable {
       pair.countRows = (pair.countRows ?? new Map()).set(queueId, offset)
       return
     }
-    pair.countRows?.delete(CountRow.RESET_TO + queueId)
-    const countedTo = pair.countRows?.get(CountRow.COUNTED_TO + queueId)
+    pair.countRows?.delete(countRowId('resetTo', queueId))
+    const countedTo = pair.countRows?.get(countRowId('countedTo', queueId))
     if (countedTo !== undefined && countedTo <= offset) {
-      pair.countRows?.delete(CountRow.COUNTED_TO + queueId)
+      pair.countRows?.delete(countRowId('countedTo', queueId))
     }
     if (!pair.offsets.has(queueId)) {
       this.#entryCount++
@@ -79,7 +79,7 @@ export class OffsetTable {
     const before = Math.max(0, this.get(topic, group, queueId))
     this.set(topic, group, queueId, offset)
     if (isCountRow(queueId)) return
-    this.set(topic, group, CountRow.RESET_TO + queueId, offset)
+    this.set(topic, group, countRowId('resetTo', queueId), offset)
     this.pair(topic, group)?.gaps.noteReset(queueId, before, offset)
   }
 

@@ -5,6 +5,7 @@ import {
   isExpiringSoon,
   MAX_LISTED_TOPICS,
   type TopicAccounting,
+  unconsumedIn,
 } from '@ringledger/protocol/internal'
 import { metadataNeed, topicNeed } from '../context/authorize.ts'
 import type { BrokerContext } from '../context/context.ts'
@@ -15,6 +16,7 @@ import {
   type SlicedHandler,
   type Steps,
 } from '../context/sliced-requests.ts'
+import { keepsOwnOffsets } from '../groups/broadcasting.ts'
 import { refreshLag } from '../stats/consumer-lag.ts'
 import { earlierExpiry } from '../stats/expiry.ts'
 import { type Account, accountOf, accountsOf } from '../stats/message-accounting.ts'
@@ -41,25 +43,29 @@ const handleMessageAccounting: SlicedHandler = function* ({ caller, code, ext },
 
 export const ACCOUNTING_COLUMNS: readonly string[] = [
   ...['waiting', 'stranded', 'expired', 'newlyExpired', 'skipped'],
-  ...['backlog', 'expiringTopics', 'upperBoundTopics'],
+  ...['backlog', 'expiringTopics', 'upperBoundTopics', 'unsubscribed'],
 ]
 
 /**
  * A consumer group's sums over its subscribed topics, or for one topic. `backlog` is what a purge
- * would skip.
+ * would skip, and `unsubscribed` what it has left unconsumed in its other topics.
  */
 export function* accountingRow(
   context: BrokerContext,
   group: string,
   topic: string | undefined,
 ): Steps<number[]> {
+  let row = ACCOUNTING_COLUMNS.map(() => 0)
+  if (keepsOwnOffsets(context, group)) return row
   const accounts =
     topic === undefined
       ? yield* accountsOf(context, group)
       : [yield* accountOf(context, group, topic)]
-  let row = ACCOUNTING_COLUMNS.map(() => 0)
   for (const account of accounts) {
-    if (topic === undefined && !account.totals.isSubscribed) continue
+    if (topic === undefined && !account.totals.isSubscribed) {
+      row = row.with(-1, (row.at(-1) as number) + unconsumedIn(account.totals))
+      continue
+    }
     const one = yield* withExpiry(account, context)
     const stranded = one.stranded.reduce((sum, { messages }) => sum + messages, 0)
     const backlog = account.nextMessages
@@ -67,7 +73,7 @@ export function* accountingRow(
       .reduce((sum, { queue, offset }) => sum + queue.maxOffset - offset, 0)
     const own = [
       ...[one.waiting, stranded, one.expired, one.newlyExpired, one.skipped],
-      ...[backlog, Number(isExpiringSoon(one.expiry)), Number(one.isUpperBound)],
+      ...[backlog, Number(isExpiringSoon(one.expiry)), Number(one.isUpperBound), 0],
     ]
     row = row.map((sum, at) => sum + (own[at] as number))
     yield

@@ -5,6 +5,7 @@
  */
 
 import {
+  extBool,
   jsonBody,
   RequestCode,
   ResponseCode,
@@ -17,6 +18,7 @@ import { oncePerClient } from '../context/once-per-client.ts'
 import { RequestError } from '../context/request.ts'
 import { jsonResponse, Lazy } from '../context/sliced-json.ts'
 import type { AnyHandler, SlicedHandler } from '../context/sliced-requests.ts'
+import { keepsOwnOffsets } from '../groups/broadcasting.ts'
 import type { Member } from '../groups/consumer-groups.ts'
 import { mixedSubscriptions } from '../groups/mixed-subscriptions.ts'
 import type { Subscription } from '../groups/subscription.ts'
@@ -139,31 +141,40 @@ export const handleAllProducers: SlicedHandler<'calls' | 'clock' | 'connections'
 
 /**
  * The consumer groups that subscribe to the topic or have committed offsets on it. Without a topic,
- * which RocketMQ rejects, it returns those of every topic in one response.
+ * which RocketMQ rejects, it returns those of every topic in one response. A broker group that is
+ * new to the topic asks with `withBroadcasting=false` for those that need initial offsets.
  */
-export const handleWhoConsumes: SlicedHandler<'groups' | 'store'> = function* (
-  { ext: { topic: wanted = '' } },
-  { groups, store: { state } },
-) {
-  const subscribers = new Map<string, string[]>()
-  for (const { name, subscriptions } of groups.all()) {
-    for (const topic of wanted === '' ? subscriptions.keys() : [wanted]) {
-      const names = subscribers.get(topic) ?? []
-      if (subscriptions.has(topic)) names.push(name)
-      subscribers.set(topic, names)
-      yield
+export const handleWhoConsumes: SlicedHandler<'clock' | 'groups' | 'popConsumers' | 'store'> =
+  function* ({ ext }, context) {
+    const { groups } = context
+    const { state } = context.store
+    const wanted = ext.topic ?? ''
+    const withBroadcasting = extBool(ext, 'withBroadcasting', true)
+    const subscribers = new Map<string, string[]>()
+    for (const { name, subscriptions } of groups.all()) {
+      for (const topic of wanted === '' ? subscriptions.keys() : [wanted]) {
+        const names = subscribers.get(topic) ?? []
+        if (subscriptions.has(topic)) names.push(name)
+        subscribers.set(topic, names)
+        yield
+      }
     }
+    const groupsOf = (topic: string): Lazy => {
+      const names = subscribers.get(topic) ?? []
+      state.forEachGroupOfTopic(topic, (group) => names.push(group))
+      const seen = new Set<string>()
+      return Lazy.array(names, (name) => {
+        if (!withBroadcasting && keepsOwnOffsets(context, name)) return undefined
+        return seen.size < seen.add(name).size ? name : undefined
+      })
+    }
+    if (wanted !== '') return yield* jsonResponse({ groupList: groupsOf(wanted) })
+    const groupsOfTopics = Lazy.object([...state.topics.keys()], (topic) => [
+      topic,
+      groupsOf(topic),
+    ])
+    return yield* jsonResponse({ groupsOfTopics })
   }
-  const groupsOf = (topic: string): Lazy => {
-    const names = subscribers.get(topic) ?? []
-    state.forEachGroupOfTopic(topic, (group) => names.push(group))
-    const seen = new Set<string>()
-    return Lazy.array(names, (name) => (seen.size < seen.add(name).size ? name : undefined))
-  }
-  if (wanted !== '') return yield* jsonResponse({ groupList: groupsOf(wanted) })
-  const groupsOfTopics = Lazy.object([...state.topics.keys()], (topic) => [topic, groupsOf(topic)])
-  return yield* jsonResponse({ groupsOfTopics })
-}
 
 export const handleTopicsOfGroup: SlicedHandler<'settings' | 'store'> = function* (
   { ext },

@@ -26,10 +26,12 @@ import {
   type SlicedHandler,
   type Steps,
 } from '../context/sliced-requests.ts'
+import { keepsOwnOffsets } from '../groups/broadcasting.ts'
 import {
   type ConsumerLag,
   consumedTopics,
   isConsumed,
+  oldestUnconsumed,
   queueLag,
   refreshLag,
   type SubscriptionContext,
@@ -39,7 +41,13 @@ import { StatName } from '../stats/stats.ts'
 import { keptStoreTimeAt } from '../stats/store-time.ts'
 import { topicToRead } from '../topics/light-topics.ts'
 
-type QueueProgress = readonly [queue: MessageQueue, progress: OffsetWrapper & { lag?: ConsumerLag }]
+interface LagFields {
+  readonly lag?: ConsumerLag
+  /** The store time of the oldest unconsumed message, if there is one and it can be read. */
+  readonly oldestTimestamp?: number
+}
+
+type QueueProgress = readonly [queue: MessageQueue, progress: OffsetWrapper & LagFields]
 
 /** The consumer group's progress in each queue of the topic. */
 function progressOf(
@@ -53,12 +61,15 @@ function progressOf(
     const queue = context.store.queues.find(topic, queueId)
     const consumerOffset = Math.max(context.offsets.query(topic, group, queueId), 0)
     const lastMs = consumerOffset > 0 ? keptStoreTimeAt(context, queue, consumerOffset - 1) : 0
+    const oldest = withLag && queue ? oldestUnconsumed(context, queue, group) : undefined
+    const oldestTimestamp = oldest === undefined ? -1 : keptStoreTimeAt(context, queue, oldest)
     const progress = {
       brokerOffset: queue?.maxOffset ?? 0,
       consumerOffset,
       lastTimestamp: Math.max(lastMs, 0),
       pullOffset: Math.max(context.offsets.pullOffset(topic, group, queueId), consumerOffset),
       ...(withLag && { lag: queueLag(context, topic, group, queueId) }),
+      ...(oldestTimestamp > 0 && { oldestTimestamp }),
     }
     return [messageQueue(context, topic, queueId), progress] as const
   })
@@ -84,7 +95,8 @@ function* requestedTopics(
 
 /**
  * With `withLag`, a RingLedger extension, each queue also has its lag, and POP retry topics are
- * included. RocketMQ's tools subtract the offsets, and get the response that they expect.
+ * included. RocketMQ's tools subtract the offsets, and get the response that they expect. They
+ * recognize a broadcasting consumer group by its empty table.
  */
 export const handleConsumeStats: SlicedHandler = function* ({ ext }, context) {
   const group = requireExt(ext, 'consumerGroup')
@@ -92,16 +104,20 @@ export const handleConsumeStats: SlicedHandler = function* ({ ext }, context) {
   const completeness = withLag && { isLagComplete: refreshLag(context) }
   const topics = yield* requestedTopics(ext, group, context)
   const entries: QueueProgress[] = []
+  const isBroadcasting = keepsOwnOffsets(context, group)
   let tps = 0
   for (const topic of withLag ? withRetryTopics(context, group, topics) : topics) {
     const config = topicToRead(context, topic)
     if (config === undefined) continue
-    entries.push(...(yield* loaded(context, () => progressOf(config, group, context, withLag))))
+    if (!isBroadcasting) {
+      entries.push(...(yield* loaded(context, () => progressOf(config, group, context, withLag))))
+    }
     tps += consumeTps(topic, group, context)
     yield
   }
   const offsetTable = Lazy.object(entries, (entry) => entry)
-  return yield* jsonResponse({ consumeTps: tps, offsetTable, ...completeness })
+  const model = withLag && isBroadcasting && { isBroadcasting }
+  return yield* jsonResponse({ consumeTps: tps, offsetTable, ...completeness, ...model })
 }
 
 export const handleBrokerConsumeStats: SlicedHandler = function* ({ ext }, context) {
@@ -121,7 +137,7 @@ export const handleBrokerConsumeStats: SlicedHandler = function* ({ ext }, conte
       withLag && topics.length > 0
         ? withRetryTopics(context, groupName, [...topics, retryTopicOf(groupName)])
         : topics
-    for (const topic of reported) {
+    for (const topic of keepsOwnOffsets(context, groupName) ? [] : reported) {
       const config = topicToRead(context, topic)
       if (config === undefined || (isOrder && !config.order)) continue
       const entries = yield* loaded(context, () => progressOf(config, groupName, context, withLag))

@@ -20,6 +20,7 @@ import type { BrokerRequest } from '../context/request.ts'
 import { jsonResponse, Lazy } from '../context/sliced-json.ts'
 import type { AnyHandler, SlicedHandler, Steps } from '../context/sliced-requests.ts'
 import type { QueueView } from '../context/store-view.ts'
+import { keepsOwnOffsets } from '../groups/broadcasting.ts'
 import {
   consumedTopics,
   isConsumed,
@@ -135,7 +136,7 @@ function* progressOf(
   topics: Iterable<string>,
   context: LagContext & Needs<'clock' | 'stats'>,
 ): Steps<{ outTps: number; lag: number }> {
-  const isBroadcast = context.groups.get(group)?.messageModel === 'BROADCASTING'
+  const isBroadcast = keepsOwnOffsets(context, group)
   let [outTps, lag] = [0, 0]
   for (const topic of withRetryTopics(context, group, topics)) {
     if (context.stats.hasPulled(topic, group))

@@ -15,6 +15,7 @@ export interface OpenCheckpoint {
   /** Defined for an ordered pop, whose open messages the consumer offset has not passed. */
   readonly order: object | undefined
   bitOf(offset: number): number
+  openOffsets(): number[]
 }
 
 export interface GroupQueue {

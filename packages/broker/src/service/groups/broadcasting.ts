@@ -6,6 +6,19 @@ import { ResponseCode } from '@ringledger/protocol'
 import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 
+/**
+ * Whether all consumers of the consumer group broadcast, or the last ones that this replica saw. It
+ * then has no lag, whatever offsets are stored for it.
+ */
+export function keepsOwnOffsets(
+  { clock, groups, popConsumers }: Needs<'clock' | 'groups' | 'popConsumers'>,
+  group: string,
+): boolean {
+  if (!groups.isBroadcasting(group)) return false
+  if (popConsumers.of(group, clock.monotonicMs()) !== undefined) return false
+  return groups.declarationsOf(group).every((one) => one.isBroadcasting)
+}
+
 /** @throws RequestError */
 export function requireOffsetsOnBroker({ groups }: Needs<'groups'>, group: string): void {
   if (!groups.isBroadcasting(group)) return

@@ -80,10 +80,13 @@ export const handleUpdateOffset: Handler = ({ ext, ticket }, context) => {
   if (offset < 0) throw new RequestError(ResponseCode.INVALID_PARAMETER, 'the offset is negative')
   const nowMs = context.clock.monotonicMs()
   context.readers.notePull(topic, group, queueId, nowMs)
-  if (context.offsets.hasPendingReset(topic, group, queueId)) {
+  const queue = { topic, group, queueId }
+  if (
+    context.offsets.hasPendingReset(topic, group, queueId) ||
+    !context.offsets.announced.admitCommit(queue, offset, ticket.connectionId, nowMs)
+  ) {
     return { ...SUCCESS, remark: 'Offset has been previously reset' }
   }
-  const queue = { topic, group, queueId }
   const correction = context.offsets.stale.correctionOf(
     queue,
     offset,

@@ -19,7 +19,7 @@ import type { Needs } from '../context/context.ts'
 import type { BrokerReport } from '../context/report.ts'
 import { unitOf } from '../context/store-view.ts'
 import { boundTopicOf, isLiteQueue } from '../topics/lite-names.ts'
-import { BROADCASTING } from './consumer-groups.ts'
+import { keepsOwnOffsets } from './broadcasting.ts'
 
 /** After a failover, the new leader completes unfinished work up to this age. */
 const REMEMBERED_MS = 10 * 60_000
@@ -79,7 +79,9 @@ interface Growth {
   readonly groups: Set<string>
 }
 
-type Context = Needs<'clock' | 'groups' | 'offsets' | 'role' | 'settings' | 'store' | 'topics'>
+type Context = Needs<
+  'clock' | 'groups' | 'offsets' | 'popConsumers' | 'role' | 'settings' | 'store' | 'topics'
+>
 
 /** Rule 1. */
 export class InitialOffsets implements BrokerService {
@@ -216,7 +218,7 @@ export class InitialOffsets implements BrokerService {
 
   /** False: too many offsets are waiting to be written. */
   #writeSome(topic: string, growth: Growth): boolean {
-    const { groups: members, offsets, clock, store } = this.#context
+    const { offsets, clock, store } = this.#context
     if (!growth.isListed) addConsumers(topic, growth.groups, this.#context)
     growth.isListed = true
     const queueIds = this.#newQueues(topic, growth)
@@ -226,7 +228,7 @@ export class InitialOffsets implements BrokerService {
       count += 1 + queueIds.length
       // Broadcasting clients keep their offsets themselves, and lite ones have them in lite topics.
       const needsNone =
-        members.get(group)?.messageModel === BROADCASTING ||
+        keepsOwnOffsets(this.#context, group) ||
         boundTopicOf(store.state.groups.get(group)) === topic
       for (const queueId of needsNone ? [] : queueIds) {
         if (offsets.query(topic, group, queueId) >= 0) continue

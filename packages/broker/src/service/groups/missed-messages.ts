@@ -5,7 +5,7 @@
  * is counted once; a count reaches the log no later than the offset that closes its gap.
  */
 import { isSystemGroup, retryTopicOf } from '@ringledger/protocol'
-import { CountRow } from '@ringledger/store/state'
+import type { Count, CountKind } from '@ringledger/store/state'
 import type { QueueView, StoreView } from '../context/store-view.ts'
 import { poppedTopicOf } from '../topics/pop-retry-topics.ts'
 import { hasOtherUser } from '../topics/retry-users.ts'
@@ -15,15 +15,13 @@ export interface Missed {
   skipped: number
 }
 
-export type Row = [id: number, value: number]
-
 interface Offsets {
-  /** Also for count rows; -1 if there is none. */
-  query(topic: string, group: string, queueId: number): number
+  firstUnconsumed(topic: string, group: string, queueId: number): number
+  count(topic: string, group: string, kind: CountKind, queueId: number): number
   hasAny(topic: string, group: string): boolean
 }
 
-const NO_ROWS: readonly Row[] = []
+const NO_ROWS: readonly Count[] = []
 
 export class MissedMessages {
   readonly #store: StoreView
@@ -46,8 +44,8 @@ export class MissedMessages {
   of(queue: QueueView, group: string): Missed {
     const { expired, skipped } = this.#gapBelow(queue, group, queue.minOffset)
     return {
-      expired: expired + this.#row(queue, group, CountRow.EXPIRED),
-      skipped: skipped + this.#row(queue, group, CountRow.SKIPPED),
+      expired: expired + this.#row(queue, group, 'expired'),
+      skipped: skipped + this.#row(queue, group, 'skipped'),
     }
   }
 
@@ -60,17 +58,20 @@ export class MissedMessages {
   skippedBy(topic: string, group: string, queueId: number, offset: number): number {
     const queue = this.#store.queues.find(topic, queueId)
     if (queue === undefined || !this.isCounting(topic, group)) return 0
-    const next = Math.max(this.#offsets.query(topic, group, queueId), this.#minOffsetOf(queue))
+    const next = Math.max(
+      this.#offsets.firstUnconsumed(topic, group, queueId),
+      this.#minOffsetOf(queue),
+    )
     return Math.max(0, Math.min(offset, queue.maxOffset) - next)
   }
 
   /** Before a consumer group's first offset in a topic: what the topic lacks is not its loss. */
-  firstRows(topic: string, group: string): readonly Row[] {
+  firstRows(topic: string, group: string): readonly Count[] {
     if (isSystemGroup(group) || this.isCounting(topic, group)) return NO_ROWS
-    const rows: Row[] = []
+    const rows: Count[] = []
     this.#store.queues.forEachQueueOf(topic, (queue) => {
       const minOffset = this.#minOffsetOf(queue)
-      if (minOffset > 0) rows.push([CountRow.COUNTED_TO + queue.queueId, minOffset])
+      if (minOffset > 0) rows.push(['countedTo', queue.queueId, minOffset])
     })
     return rows
   }
@@ -83,29 +84,39 @@ export class MissedMessages {
     before: number,
     offset: number,
     skipped: number,
-  ): readonly Row[] {
+  ): readonly Count[] {
     const queue = this.#store.queues.find(topic, queueId)
     if (queue === undefined || isSystemGroup(group)) return NO_ROWS
     const minOffset = this.#minOffsetOf(queue)
     // Nearly every commit.
-    if (skipped === 0 && Math.min(before, offset) >= minOffset) return NO_ROWS
+    if (skipped === 0 && offset >= before && before >= minOffset) return NO_ROWS
     const gap = this.#gapBelow(queue, group, Math.min(offset, minOffset))
     const rows = this.#added(queue, group, gap.expired, gap.skipped + skipped)
     // A late commit may move the offset back over deleted messages.
     const countedTo = Math.max(offset, Math.min(this.#countedTo(queue, group), minOffset))
-    if (countedTo > offset || this.#row(queue, group, CountRow.COUNTED_TO) > offset) {
-      rows.push([CountRow.COUNTED_TO + queueId, countedTo])
+    if (countedTo > offset || this.#row(queue, group, 'countedTo') > offset) {
+      rows.push(['countedTo', queueId, countedTo])
+    }
+    // The messages that a rewind brings back may pass the filter.
+    if (offset < before && this.#row(queue, group, 'filteredTo') > 0) {
+      rows.push(['filteredTo', queueId, 0])
     }
     return rows
   }
 
   /** Stores the gap. After a purge it would no longer show which messages had expired before. */
-  rowsForPurge(queue: QueueView, group: string): readonly Row[] {
+  rowsForPurge(queue: QueueView, group: string): readonly Count[] {
     const minOffset = this.#minOffsetOf(queue)
     const { expired, skipped } = this.#gapBelow(queue, group, minOffset)
     if (expired === 0) return NO_ROWS
     const rows = this.#added(queue, group, expired, skipped)
-    return [...rows, [CountRow.COUNTED_TO + queue.queueId, minOffset]]
+    return [...rows, ['countedTo', queue.queueId, minOffset]]
+  }
+
+  /** The filter has rejected the stored messages below `offset`. Those that are gone stay missed. */
+  rowsForFilter(queue: QueueView, group: string, offset: number): readonly Count[] {
+    const { expired, skipped } = this.#gapBelow(queue, group, this.#minOffsetOf(queue))
+    return [...this.#added(queue, group, expired, skipped), ['filteredTo', queue.queueId, offset]]
   }
 
   #gapBelow(queue: QueueView, group: string, to: number): Missed {
@@ -117,24 +128,24 @@ export class MissedMessages {
   /** The messages below it were consumed or counted, or are older than the consumer group. */
   #countedTo(queue: QueueView, group: string): number {
     const { topic, queueId } = queue
-    const offset = this.#offsets.query(topic, group, queueId)
+    const offset = this.#offsets.firstUnconsumed(topic, group, queueId)
     if (offset < 0 && !this.isCounting(topic, group)) return this.#minOffsetOf(queue)
-    return Math.max(offset, this.#row(queue, group, CountRow.COUNTED_TO))
+    return Math.max(offset, this.#row(queue, group, 'countedTo'))
   }
 
-  #added(queue: QueueView, group: string, expired: number, skipped: number): Row[] {
-    const rows: Row[] = []
-    if (expired > 0) rows.push(this.#raised(queue, group, CountRow.EXPIRED, expired))
-    if (skipped > 0) rows.push(this.#raised(queue, group, CountRow.SKIPPED, skipped))
+  #added(queue: QueueView, group: string, expired: number, skipped: number): Count[] {
+    const rows: Count[] = []
+    if (expired > 0) rows.push(this.#raised(queue, group, 'expired', expired))
+    if (skipped > 0) rows.push(this.#raised(queue, group, 'skipped', skipped))
     return rows
   }
 
-  #raised(queue: QueueView, group: string, kind: number, count: number): Row {
-    return [kind + queue.queueId, this.#row(queue, group, kind) + count]
+  #raised(queue: QueueView, group: string, kind: CountKind, count: number): Count {
+    return [kind, queue.queueId, this.#row(queue, group, kind) + count]
   }
 
-  #row({ topic, queueId }: QueueView, group: string, kind: number): number {
-    return Math.max(0, this.#offsets.query(topic, group, kind + queueId))
+  #row({ topic, queueId }: QueueView, group: string, kind: CountKind): number {
+    return this.#offsets.count(topic, group, kind, queueId)
   }
 
   /** A commit cannot be aborted and repeated. Only the first use after a deletion reads the disk. */

@@ -5,7 +5,9 @@
  * offset until its consumer has received it.
  */
 import {
-  CountRow,
+  type Count,
+  type CountKind,
+  countRowId,
   isCountRow,
   MAX_OFFSETS_PER_RECORD,
   type ReplicatedState,
@@ -14,7 +16,9 @@ import {
 import type { BrokerService } from '../context/broker-service.ts'
 import { QueueMap } from '../context/queue-map.ts'
 import type { ChangeFailure, OnChange, StateChanges } from '../context/state-changes.ts'
-import { MissedMessages, type Row } from './missed-messages.ts'
+import type { QueueView } from '../context/store-view.ts'
+import { AnnouncedResets } from './announced-resets.ts'
+import { MissedMessages } from './missed-messages.ts'
 import { StaleOffsets, type StaleOffsetsEnvironment } from './stale-offsets.ts'
 
 /** Changed offsets are written after this time, many in one record. */
@@ -56,6 +60,7 @@ export class ConsumerOffsets implements BrokerService {
   pinnedGroup: string | undefined
   readonly stale: StaleOffsets
   readonly missed: MissedMessages
+  readonly announced: AnnouncedResets = new AnnouncedResets()
   readonly #state: StoredOffsets
   readonly #changes: StateChanges
   readonly #overlay = new QueueMap<PendingOffset>()
@@ -85,6 +90,21 @@ export class ConsumerOffsets implements BrokerService {
 
   /** The next offset to consume; -1 if the consumer group never committed one. */
   query(topic: string, group: string, queueId: number): number {
+    return isCountRow(queueId) ? -1 : this.#newest(topic, group, queueId)
+  }
+
+  /** Where the lag begins: at the consumer offset, or after the filtered messages that follow it. */
+  firstUnconsumed(topic: string, group: string, queueId: number): number {
+    const filteredTo = this.#newest(topic, group, countRowId('filteredTo', queueId))
+    return Math.max(this.query(topic, group, queueId), filteredTo)
+  }
+
+  /** A value of the message accounting; 0 if none was stored. */
+  count(topic: string, group: string, kind: CountKind, queueId: number): number {
+    return Math.max(0, this.#newest(topic, group, countRowId(kind, queueId)))
+  }
+
+  #newest(topic: string, group: string, queueId: number): number {
     const pending = this.#overlay.get(topic, group, queueId)
     return pending?.offset ?? this.#state.offset(topic, group, queueId)
   }
@@ -139,14 +159,23 @@ export class ConsumerOffsets implements BrokerService {
   }
 
   /** Leader only. Writes count rows in the next duty, unless a reset in flight has written them. */
-  updateCounts(topic: string, group: string, rows: readonly Row[], nowMs: number): void {
-    if (rows.length === 0 || rows.some(([id]) => this.#resetting.has(topic, group, id))) return
+  updateCounts(topic: string, group: string, rows: readonly Count[], nowMs: number): void {
+    const isResetting = rows.map(entryOf).some(([id]) => this.#resetting.has(topic, group, id))
+    if (rows.length === 0 || isResetting) return
     this.#putRows(topic, group, rows)
     this.flushSoon(nowMs)
   }
 
-  #putRows(topic: string, group: string, rows: readonly Row[]): void {
-    for (const [id, value] of rows) this.#put(topic, group, id, value)
+  /** Leader only. The filter has rejected all messages from the consumer offset up to `offset`. */
+  noteFiltered(queue: QueueView, group: string, offset: number, nowMs: number): void {
+    const { topic, queueId } = queue
+    if (this.#overlay.size >= MAX_DIRTY || this.hasPendingReset(topic, group, queueId)) return
+    this.#putRows(topic, group, this.missed.rowsForFilter(queue, group, offset))
+    this.#writeLater(nowMs)
+  }
+
+  #putRows(topic: string, group: string, rows: readonly Count[]): void {
+    for (const row of rows) this.#put(topic, group, ...entryOf(row))
   }
 
   #put(topic: string, group: string, queueId: number, offset: number): void {
@@ -229,7 +258,7 @@ export class ConsumerOffsets implements BrokerService {
     rows.unshift(...missed.firstRows(topic, group))
     // The counts share the record with the offsets, unless the topic has over 1,000 queues.
     const later = rows.splice(Math.max(0, MAX_OFFSETS_PER_RECORD - offsets.length))
-    const entries = [...rows, ...offsets]
+    const entries = [...rows.map(entryOf), ...offsets]
     const failure = this.#changes.propose(
       { kind: 'resetOffset', topic, group, entries },
       (outcome) => {
@@ -260,6 +289,7 @@ export class ConsumerOffsets implements BrokerService {
   }
 
   onRecord(record: StateRecord): void {
+    this.announced.onRecord(record)
     if (record.kind === 'deleteTopic' || record.kind === 'deleteGroup') {
       this.#pulledTo.clear()
     }
@@ -287,10 +317,10 @@ export class ConsumerOffsets implements BrokerService {
   onReplaced(): void {
     this.#resets.clear()
     for (const { topic, group, offsets, countRows } of this.#state.offsetPairs()) {
-      for (const [id, offset] of countRows ?? []) {
-        const queueId = id - CountRow.RESET_TO
+      if (countRows === undefined) continue
+      for (const [queueId, offset] of offsets) {
         // A release before 0.4.0 leaves the row when it applies a commit.
-        if (offsets.get(queueId) !== offset) continue
+        if (countRows.get(countRowId('resetTo', queueId)) !== offset) continue
         this.#resets.set(topic, group, queueId, { topic, group, queueId, offset })
       }
     }
@@ -300,6 +330,7 @@ export class ConsumerOffsets implements BrokerService {
   stop(): void {
     this.#overlay.clear()
     this.#unstored.clear()
+    this.announced.clear()
     this.#dirty.clear()
     this.#flushAtMs = Number.POSITIVE_INFINITY
     this.#resetting.clear()
@@ -402,4 +433,9 @@ export class ConsumerOffsets implements BrokerService {
     this.#dirty.delete(pending)
     this.#unstored.delete(topic, group, queueId)
   }
+}
+
+/** A count as records store it. */
+function entryOf([kind, queueId, value]: Count): [id: number, value: number] {
+  return [countRowId(kind, queueId), value]
 }

@@ -20,6 +20,7 @@ import { findMessages } from '../scan/find-messages.ts'
 import { type PullLimits, PullScan } from '../scan/pull-scan.ts'
 import { StatName, WHOLE_BROKER } from '../stats/stats.ts'
 import { topicToRead } from '../topics/light-topics.ts'
+import { noteFilteredMessages } from './filtered-messages.ts'
 import { readsByPriority } from './priority-order.ts'
 import {
   type CheckedPull,
@@ -195,9 +196,10 @@ function commitOffset(
 ): void {
   if ((pull.sysFlag & PullSysFlag.COMMIT_OFFSET) === 0 || pull.commitOffset < 0) return
   if (!context.role.serving) return
-  const { stale } = context.offsets
+  const { announced, stale } = context.offsets
   if (stale.correctionOf(pull, pull.commitOffset, connectionId, 'commit') >= 0) return
   const nowMs = context.clock.monotonicMs()
+  if (!announced.admitCommit(pull, pull.commitOffset, connectionId, nowMs)) return
   context.offsets.update(pull.topic, pull.group, pull.queueId, pull.commitOffset, nowMs)
 }
 
@@ -237,9 +239,10 @@ function servePull(
       return quotaMs
     }
     const delayMs = findMessages(scan, queue, checked, limitsOf(checked, context), context)
-    if (delayMs === 0)
-      context.offsets.stale.notePull(pull, scan.nextBeginOffset, ticket.connectionId)
-    return delayMs
+    if (delayMs > 0) return delayMs
+    context.offsets.stale.notePull(pull, scan.nextBeginOffset, ticket.connectionId)
+    noteFilteredMessages(scan, checked, ticket, context)
+    return 0
   }
   return afterReads(context, ticket, read, (delayMs) => {
     if (delayMs === undefined) return undefined
@@ -301,9 +304,12 @@ function respondToScan(
 ): Response | undefined {
   const { pull } = checked
   const resetTo = context.offsets.takeReset(pull.topic, pull.group, pull.queueId)
+  const { announced } = context.offsets
   if (resetTo !== undefined) {
+    if (context.role.serving) announced.add(pull, resetTo, ticket.connectionId, startMs)
     return responseTo(context, checked, ResponseCode.PULL_OFFSET_MOVED, 'OFFSET_RESET', resetTo)
   }
+  announced.notePull(pull, pull.queueOffset, scan.nextBeginOffset)
   if (scan.code === ResponseCode.SUCCESS) {
     if (ticket.oneWay) return
     const { connectionId, opaque } = ticket

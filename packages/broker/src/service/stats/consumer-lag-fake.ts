@@ -1,4 +1,5 @@
 /** For tests: what the summaries add up in steps. */
+import { keepsOwnOffsets } from '../groups/broadcasting.ts'
 import {
   addLag,
   type ConsumerLag,
@@ -12,7 +13,7 @@ import {
 /** The lag of a consumer group in all of its topics and retry topics. */
 export function consumerGroupLag(context: LagContext, group: string): ConsumerLag {
   const lag = noLag()
-  if (context.groups.get(group)?.messageModel === 'BROADCASTING') return lag
+  if (keepsOwnOffsets(context, group)) return lag
   const steps = consumedTopics(context, group)
   let step = steps.next()
   while (step.done !== true) step = steps.next()

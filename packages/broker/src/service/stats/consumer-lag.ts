@@ -7,6 +7,7 @@
 import { isRetryTopic, retryTopicOf } from '@ringledger/protocol'
 import type { Needs } from '../context/context.ts'
 import type { OpenCheckpoint } from '../context/open-work.ts'
+import type { QueueView } from '../context/store-view.ts'
 import { boundTopicOf, namesIn } from '../topics/lite-names.ts'
 import { existingPopRetryTopics } from '../topics/pop-retry-topics.ts'
 import { isForeignRetryTopic } from '../topics/retry-owners.ts'
@@ -56,7 +57,7 @@ export function queueLag(
   const queue = store.queues.find(topic, queueId)
   if (queue === undefined) return { ...noLag(), messages: delayed, retrying: delayed }
   const { maxOffset } = queue
-  const committed = offsets.query(topic, group, queueId)
+  const committed = offsets.firstUnconsumed(topic, group, queueId)
   const next = committed >= maxOffset ? maxOffset : Math.max(committed, queue.minOffset)
   const pulled = Math.min(offsets.pullOffset(topic, group, queueId), maxOffset)
   let poppedBelow = 0
@@ -75,6 +76,23 @@ export function queueLag(
   const inflight = delivered + poppedBelow
   const retrying = waiting - ready + delayed
   return { messages: ready + inflight + retrying, ready, inflight, retrying }
+}
+
+/** The offset of the oldest stored message that is waiting or in flight, if there is one. */
+export function oldestUnconsumed(
+  { offsets, openWork }: QueueLagContext,
+  queue: QueueView,
+  group: string,
+): number | undefined {
+  const { topic, queueId } = queue
+  let oldest = offsets.firstUnconsumed(topic, group, queueId)
+  if (oldest < queue.maxOffset) oldest = Math.max(oldest, queue.minOffset)
+  openWork().pop.checkpoints?.forEach({ topic, group, queueId }, (checkpoint) => {
+    if (checkpoint.order !== undefined || checkpoint.startOffset >= oldest) return
+    const open = checkpoint.openOffsets().find((offset) => offset >= queue.keptMinOffset)
+    oldest = Math.min(oldest, open ?? oldest)
+  })
+  return oldest < queue.maxOffset ? oldest : undefined
 }
 
 /** Open messages at or after the consumer offset are ordered ones, or the offset was reset. */

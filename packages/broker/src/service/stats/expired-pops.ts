@@ -3,7 +3,7 @@
  * offset has passed them, so only their checkpoints show them, and a failover loses those that were
  * deleted too. Invariant: such a message is counted once, before its checkpoint ends.
  */
-import { CountRow } from '@ringledger/store/state'
+import type { Count, CountKind } from '@ringledger/store/state'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
 import type { GroupQueue } from '../context/open-work.ts'
@@ -30,23 +30,23 @@ export function expiredPopsOf(context: Context, queue: GroupQueue): number {
   const keptFrom = context.store.queues.keptMinOffset(queue.topic, queue.queueId)
   // The gap above the consumer offset has the others.
   const to = Math.min(keptFrom, context.offsets.query(queue.topic, queue.group, queue.queueId))
-  const uncounted = openPopsIn(context, queue, rowOf(context, queue, 'POPS_COUNTED_TO'), to)
-  return rowOf(context, queue, 'EXPIRED_POPS') + uncounted
+  const uncounted = openPopsIn(context, queue, rowOf(context, queue, 'popsCountedTo'), to)
+  return rowOf(context, queue, 'expiredPops') + uncounted
 }
 
 export function storeExpiredPops(context: Context, queue: GroupQueue): void {
   const { topic, group, queueId } = queue
   const count = expiredPopsOf(context, queue)
-  if (count === rowOf(context, queue, 'EXPIRED_POPS')) return
-  const rows: [number, number][] = [
-    [CountRow.EXPIRED_POPS + queueId, count],
-    [CountRow.POPS_COUNTED_TO + queueId, context.store.queues.keptMinOffset(topic, queueId)],
+  if (count === rowOf(context, queue, 'expiredPops')) return
+  const rows: Count[] = [
+    ['expiredPops', queueId, count],
+    ['popsCountedTo', queueId, context.store.queues.keptMinOffset(topic, queueId)],
   ]
   context.offsets.updateCounts(topic, group, rows, context.clock.monotonicMs())
 }
 
-function rowOf({ offsets }: Context, queue: GroupQueue, kind: keyof typeof CountRow): number {
-  return Math.max(0, offsets.query(queue.topic, queue.group, CountRow[kind] + queue.queueId))
+function rowOf({ offsets }: Context, queue: GroupQueue, kind: CountKind): number {
+  return offsets.count(queue.topic, queue.group, kind, queue.queueId)
 }
 
 /** Stores the counts after each deletion from the log. */

@@ -17,10 +17,11 @@ import type { MetricSamples } from '../../metrics/samples.ts'
 import type { Needs } from '../context/context.ts'
 import { QueueMap } from '../context/queue-map.ts'
 import { entryStoreTime, type QueueView } from '../context/store-view.ts'
+import { keepsOwnOffsets } from '../groups/broadcasting.ts'
 import { namesIn } from '../topics/lite-names.ts'
 import { poppedTopicOf } from '../topics/pop-retry-topics.ts'
 import { isForeignRetryTopic } from '../topics/retry-owners.ts'
-import { isConsumed, queueLag, withRetryTopics } from './consumer-lag.ts'
+import { isConsumed, oldestUnconsumed, queueLag, withRetryTopics } from './consumer-lag.ts'
 import { STEP_ITEMS } from './sample-labels.ts'
 import { storeTimeAt } from './store-time.ts'
 
@@ -40,12 +41,13 @@ const NONE: number = Number.POSITIVE_INFINITY
 
 type LagContext = Needs<'clock' | 'groups' | 'offsets' | 'openWork' | 'popConsumers' | 'store'>
 
-/** The first message that a consumer group has not committed, or not pulled. */
-type Place = 'next' | 'pulled'
+/** The first message that a consumer group has not acknowledged, committed or pulled. */
+type Place = 'popped' | 'next' | 'pulled'
 
 /** Caches the store time of a consumer group's next message in each queue. */
 export class StoreTimes {
   readonly #known: Record<Place, QueueMap<readonly [offset: number, storedMs: number]>> = {
+    popped: new QueueMap(),
     next: new QueueMap(),
     pulled: new QueueMap(),
   }
@@ -158,6 +160,7 @@ export function* lagSamples(
 
 /** A running consumer group lags only on the topics that `mqadmin consumerProgress` lists. */
 function isReported(context: LagContext, topic: string, group: string): boolean {
+  if (keepsOwnOffsets(context, group)) return false
   if (context.groups.get(group) === undefined || isConsumed(context, topic, group)) return true
   const source = poppedTopicOf(topic, group)
   return source !== topic && isConsumed(context, source, group)
@@ -269,12 +272,14 @@ function lagOf(
     lag.ready += messages - inflight - openWork().delayedRetries.countOf(topic, queueId)
     const queue = store.queues.find(topic, queueId)
     if (queue === undefined) continue
-    const next = Math.max(offsets.query(topic, group, queueId), queue.minOffset)
-    if (next >= queue.maxOffset) continue
+    const oldest = oldestUnconsumed(context, queue, group)
+    if (oldest === undefined) continue
+    const next = Math.max(offsets.firstUnconsumed(topic, group, queueId), queue.minOffset)
     const pulled = Math.min(offsets.pullOffset(topic, group, queueId), queue.maxOffset)
     const storedAt = (offset: number, place: Place): number | undefined =>
       storedAtMs(context, times, queue, group, place, offset)
-    lag.oldestMs = older(lag.oldestMs, storedAt(next, 'next'))
+    lag.oldestMs = older(lag.oldestMs, storedAt(oldest, oldest < next ? 'popped' : 'next'))
+    if (next >= queue.maxOffset) continue
     if (pulled <= next) lag.oldestReadyMs = older(lag.oldestReadyMs, storedAt(next, 'next'))
     else if (pulled < queue.maxOffset) {
       lag.oldestReadyMs = older(lag.oldestReadyMs, storedAt(pulled, 'pulled'))

@@ -369,7 +369,7 @@ test('the summaries and the metrics of the leader have the same numbers', (t) =>
     const { columns, rows } = JSON.parse(String(body))
     const row = Object.fromEntries(columns.map((name, at) => [name, rows[0][at]]).slice(5))
     const counts = { waiting: 1, stranded: 4, expired: 2, newlyExpired: 0, skipped: 3, backlog: 5 }
-    assert.deepEqual(row, { ...counts, expiringTopics: 1, upperBoundTopics: 1 })
+    assert.deepEqual(row, { ...counts, expiringTopics: 1, upperBoundTopics: 1, unsubscribed: 0 })
   }
   const labels = 'consumer_group="G",topic="T"'
   assert.deepEqual(scrape(broker), [

@@ -5,9 +5,10 @@
  */
 import { isReadable, isRetryTopic, RETRY_TOPIC_PREFIX, retryTopicOf } from '@ringledger/protocol'
 import type { StrandedReason, TopicAccounting } from '@ringledger/protocol/internal'
-import { CountRow } from '@ringledger/store/state'
+import type { Count } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
+import { keepsOwnOffsets } from '../groups/broadcasting.ts'
 import { boundTopicOf, isLiteParent, namesIn } from '../topics/lite-names.ts'
 import { isSubscribedTo, queuesBelow } from '../topics/lite-queues.ts'
 import { existingPopRetryTopics, poppedTopicOf } from '../topics/pop-retry-topics.ts'
@@ -45,7 +46,7 @@ export function* accountsOf(
   group: string,
   wanted?: ReadonlySet<string>,
 ): Generator<undefined, Account[]> {
-  if (context.groups.get(group)?.messageModel === 'BROADCASTING') return []
+  if (keepsOwnOffsets(context, group)) return []
   const { subscriptionGroups } = context
   const isUnused = subscriptionGroups.isMissing(group) && !subscriptionGroups.isRejected(group)
   if (isUnused && wanted === undefined) return []
@@ -153,7 +154,7 @@ function addUnconsumed(
   { totals, nextMessages }: Account,
 ): void {
   const { topic: name, queueId, maxOffset } = queue
-  const committed = context.offsets.query(name, group, queueId)
+  const committed = context.offsets.firstUnconsumed(name, group, queueId)
   const offset = Math.max(committed, queue.minOffset)
   const backlog = Math.max(0, maxOffset - offset)
   const popped = openPopsIn(context, { topic: name, group, queueId }, queue.keptMinOffset, offset)
@@ -189,8 +190,8 @@ function addMissed(
 
 function otherMissed({ offsets }: Needs<'offsets'>, topic: string, group: string): Missed {
   return {
-    expired: Math.max(0, offsets.query(topic, group, CountRow.OTHER_EXPIRED)),
-    skipped: Math.max(0, offsets.query(topic, group, CountRow.OTHER_SKIPPED)),
+    expired: offsets.count(topic, group, 'otherExpired', 0),
+    skipped: offsets.count(topic, group, 'otherSkipped', 0),
   }
 }
 
@@ -204,9 +205,9 @@ export function addOtherMissed(
   const { topics, groups } = context.store.state
   if (!context.role.serving || !topics.has(topic) || !groups.has(group)) return
   const known = otherMissed(context, topic, group)
-  const rows: [number, number][] = []
-  if (expired > 0) rows.push([CountRow.OTHER_EXPIRED, known.expired + expired])
-  if (skipped > 0) rows.push([CountRow.OTHER_SKIPPED, known.skipped + skipped])
+  const rows: Count[] = []
+  if (expired > 0) rows.push(['otherExpired', 0, known.expired + expired])
+  if (skipped > 0) rows.push(['otherSkipped', 0, known.skipped + skipped])
   context.offsets.updateCounts(topic, group, rows, context.clock.monotonicMs())
 }
 

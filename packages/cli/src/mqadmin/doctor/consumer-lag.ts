@@ -28,6 +28,8 @@ interface WaitingQueue {
   readonly queue: MessageQueue
   readonly messages: number
   readonly consumerOffset: number
+  /** The store time of the oldest one, also in flight. Apache's brokers do not report it. */
+  readonly oldestTimestamp: number | undefined
 }
 
 interface WaitingGroup {
@@ -143,7 +145,9 @@ function waitingQueues(stats: unknown): WaitingQueue[] {
       const consumerOffset = Math.max(0, Number(offsets.consumerOffset))
       const lag = asJsonObject(offsets.lag ?? {}, 'the lag')
       const messages = Number(lag.messages ?? Number(offsets.brokerOffset) - consumerOffset)
-      return { queue: parseLenientJson(key) as MessageQueue, messages, consumerOffset }
+      const oldestTimestamp = Number(offsets.oldestTimestamp) || undefined
+      const queue = parseLenientJson(key) as MessageQueue
+      return { queue, messages, consumerOffset, oldestTimestamp }
     })
     .filter(({ messages }) => messages > 0)
     .sort((left, right) => right.messages - left.messages)
@@ -180,8 +184,9 @@ export async function consumerGroupFacts(
 async function oldestMs(admin: Admin, waiting: WaitingGroup): Promise<number | undefined> {
   const { address } = waiting.node
   const queues = waiting.queues ?? (await queuesOf(admin, waiting))
-  const storedMs: number[] = []
-  for (const { queue, consumerOffset } of queues.slice(0, MAX_QUEUES)) {
+  const storedMs = queues.flatMap(({ oldestTimestamp }) => oldestTimestamp ?? [])
+  const unknown = queues.filter(({ oldestTimestamp }) => oldestTimestamp === undefined)
+  for (const { queue, consumerOffset } of unknown.slice(0, MAX_QUEUES)) {
     const place = { ...queue, address }
     // A topic or broker that forbids reads is a finding of its own.
     let pulled = await unlessFailed(pull(admin, place, consumerOffset, 1))
@@ -191,5 +196,7 @@ async function oldestMs(admin: Admin, waiting: WaitingGroup): Promise<number | u
     }
     for (const { storeTimestamp } of pulled?.messages ?? []) storedMs.push(storeTimestamp)
   }
-  return storedMs.length === 0 ? undefined : Date.now() - Math.min(...storedMs)
+  return storedMs.length === 0
+    ? undefined
+    : Date.now() - storedMs.reduce((left, right) => Math.min(left, right))
 }
