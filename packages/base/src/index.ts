@@ -23,6 +23,7 @@ export {
   textSetting,
 } from './config/config-schema.ts'
 export type { Degradation } from './degradation.ts'
+export { DiskLevel } from './disk-level.ts'
 export { type ErrorCode, knownAcrossCopies, LedgerError } from './errors.ts'
 export { type EventCode, LOG_EVENTS } from './log/events.ts'
 export * from './log/log.ts'

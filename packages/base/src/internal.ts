@@ -39,6 +39,14 @@ export {
   lagLimitMs,
 } from './degradation.ts'
 export {
+  DISK_LEVEL_EFFECTS,
+  hasSpaceFor,
+  isDiskLevel,
+  lastReserveBytes,
+  levelOfFullDisk,
+  type WriteKind,
+} from './disk-level.ts'
+export {
   isNoSpace,
   onDisk,
   onSync,

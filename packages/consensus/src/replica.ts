@@ -27,6 +27,7 @@ import {
   Role,
 } from './core/index.ts'
 import { hasWitness } from './core/membership.ts'
+import type { Health } from './core/messages.ts'
 import { ClaimRefusal, EntryWriter, type LogEnd } from './entry-writer.ts'
 import { checkPayload } from './payload-check.ts'
 import { RaftDebug } from './raft-debug.ts'
@@ -331,10 +332,10 @@ export class Replica {
     this.#act()
   }
 
-  /** A node whose disk has no space for more of the log should not lead. */
-  onDiskFull(full: boolean): void {
+  /** For a change that must take effect before the next tick. */
+  onHealth(id: string, health: Health): void {
     if (this.#halted) return
-    this.#step({ type: 'diskFull', full })
+    this.#step({ type: 'health', id, health })
     this.#act()
   }
 

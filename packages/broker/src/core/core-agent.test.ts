@@ -18,7 +18,7 @@ test('a state record is appended only in the term whose state it is based on', (
     },
   })
   const record = Buffer.from([0, 0, 0, 4])
-  const propose = (sequence) => agent.onAppend(sequence, -1, record, 0, record.length, false)
+  const propose = (sequence) => agent.onAppend(sequence, -1, record, 0, record.length, 'record')
   agent.onCaughtUp(1)
   propose(1)
   // Another replica led in term 2 while the broker thread was stalled.

@@ -4,7 +4,9 @@
  * thread, entries to disk and peers, commits and their responses, one write per socket. Invariant:
  * entries go to disk and peers before responses are written.
  */
-import { assert } from '@ringledger/base'
+
+import { assert, DiskLevel } from '@ringledger/base'
+import { hasSpaceFor, type WriteKind } from '@ringledger/base/internal'
 import { ClaimRefusal, type MembershipChange, Role } from '@ringledger/consensus'
 import type { RaftGroupView } from '@ringledger/engine/internal'
 import type { Turn } from '@ringledger/network'
@@ -40,7 +42,7 @@ export interface CoreClients {
 }
 
 export interface CoreAgentDependencies {
-  replica: Omit<CoreReplica, 'committedBoundary'>
+  replica: CoreReplica
   brokerPort: BrokerPort
   appender: LogAppender
   responses: SendResponses
@@ -77,6 +79,7 @@ export class CoreAgent implements LogCommands {
   readonly #receivers: BrokerPortReceivers
   #commitAdvanced = false
   #inTurn = false
+  #diskLevel: DiskLevel = DiskLevel.OK
   /** The latest term whose barrier the broker thread has applied. */
   #caughtUpTerm = -1
 
@@ -120,9 +123,10 @@ export class CoreAgent implements LogCommands {
       this.#dependencies.wakeBroker()
   }
 
-  /** True: there is no space for new segments, and sends are rejected until there is. */
-  setDiskFull(full: boolean): void {
-    this.#dependencies.appender.diskFull = full
+  /** Decides which kinds of writes are rejected. */
+  setDiskLevel(level: DiskLevel): void {
+    this.#diskLevel = level
+    this.#dependencies.appender.diskFull = !hasSpaceFor('message', level)
   }
 
   onCommit(): void {
@@ -148,11 +152,11 @@ export class CoreAgent implements LogCommands {
     bytes: Buffer,
     start: number,
     end: number,
-    isAsOne: boolean,
-    isForRetention = false,
+    kind: WriteKind,
   ): void {
+    const isAsOne = kind === 'copy'
     const rejection =
-      this.#rejectionOf(queueSlot, isForRetention) ??
+      this.#rejectionOf(queueSlot, kind) ??
       this.#appendAll(sequence, queueSlot, bytes, start, end, isAsOne)
     if (rejection === undefined) return
     if (queueSlot !== NO_QUEUE) this.#dependencies.onRejected(rejection)
@@ -230,13 +234,13 @@ export class CoreAgent implements LogCommands {
     appender.holding = hold.holds || replica.handingOver || awaitsDispatch
   }
 
-  #rejectionOf(queueSlot: number, isForRetention: boolean): AppendError | undefined {
+  #rejectionOf(queueSlot: number, kind: WriteKind): AppendError | undefined {
     const { appender, replica } = this.#dependencies
     if (!replica.leading) return 'NOT_LEADER'
     // A record from an earlier term would overwrite what other leaders have committed since.
     if (this.#caughtUpTerm !== replica.term) return 'NOT_SERVING'
     if (queueSlot !== NO_QUEUE && !appender.serving) return 'NOT_SERVING'
-    return appender.diskFull && !isForRetention ? 'DISK_FULL' : undefined
+    return hasSpaceFor(kind, this.#diskLevel) ? undefined : 'DISK_FULL'
   }
 
   #appendAll(

@@ -3,7 +3,7 @@
  * mode.
  */
 
-import type { CommittedBoundary, LogEnd, MembershipChange } from '@ringledger/consensus'
+import type { LogEnd, MembershipChange } from '@ringledger/consensus'
 import type { ForeignMessage, OwnHealth, RaftGroupView } from '@ringledger/engine/internal'
 import type { PeerPiece } from '@ringledger/network'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
@@ -16,7 +16,6 @@ export interface CoreReplica extends AppendableLog, RunLog {
   readonly handingOver: boolean
   /** Messages that end here or below may be acknowledged. */
   readonly committedPosition: number
-  readonly committedBoundary: CommittedBoundary
 }
 
 /** The operations that both logs support. */
@@ -60,6 +59,6 @@ export interface RaftLog extends CoreLog {
   readonly replica: CoreReplica & { readonly raft: FollowerView }
   /** See `LedgerCore`. */
   changeMembers(change: MembershipChange, ended: (rejection: string) => void): void
-  trim(position: number, committed: CommittedBoundary): void
+  trimApplied(position: number): void
   sendForeign(to: string, message: ForeignMessage, pieces: readonly PeerPiece[]): boolean
 }

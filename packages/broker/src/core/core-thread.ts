@@ -3,14 +3,18 @@
  * the client sockets in the same event loop, with `threads=separate` the rings of the network
  * workers. No per-message code is in this file.
  */
+
 import {
   type Clock,
   DebugLog,
+  DiskLevel,
   type LogEvent,
   type LogLevel,
+  logEvent,
   releaseStartMemory,
   systemClock,
 } from '@ringledger/base'
+import { DISK_LEVEL_EFFECTS } from '@ringledger/base/internal'
 import type { MembershipChange } from '@ringledger/consensus'
 import {
   type ForeignMessage,
@@ -135,7 +139,6 @@ export class CoreThread {
   readonly #logStartWord: BigInt64Array
   readonly #counters: CoreCounters
   readonly #readiness = new FollowerReadiness()
-  readonly #isFull = { own: false, witness: false }
   #ticks = 0
   readonly #transfers: TransferRequests
   /** What the broker thread was last told about the replicas' health. */
@@ -240,12 +243,6 @@ export class CoreThread {
     else group.changeMembers(change, respond)
   }
 
-  /** If the commit position is still lower, retention tries again with its next segment. */
-  #trim(position: number): void {
-    const boundary = this.#ledger.replica.committedBoundary
-    if (position <= boundary.position) this.#group?.trim(position, { ...boundary })
-  }
-
   async close(): Promise<void> {
     this.drain()
     this.#agent.endTurn()
@@ -319,12 +316,8 @@ export class CoreThread {
         this.#diskFailed = true
       },
       onHalted: (reason) => this.#onHalted(reason),
-      onDiskFull: (full) => {
-        this.#rejectForSpace({ own: full })
-        Atomics.store(this.#diskFullWord, 0, full ? 1 : 0)
-        this.#note({ kind: 'diskFull', full })
-      },
-      onWitnessFull: (full) => this.#rejectForSpace({ witness: full }),
+      onDiskFull: (full) => this.#note({ kind: 'diskFull', full }),
+      onDiskLevel: (own, ofMajority) => this.#onDiskLevel(own, ofMajority),
       needsHistory: () => Atomics.load(this.#historyEnabledWord, 0) !== 0,
       onTick: () => this.#onTick(),
       onHealth: () => {
@@ -350,9 +343,15 @@ export class CoreThread {
     }
   }
 
-  #rejectForSpace(change: { readonly own?: boolean; readonly witness?: boolean }): void {
-    const { own, witness } = Object.assign(this.#isFull, change)
-    this.#agent.setDiskFull(own || witness)
+  #onDiskLevel(own: DiskLevel, ofMajority: DiskLevel): void {
+    Atomics.store(this.#diskFullWord, 0, own)
+    this.#readiness.diskLevel = own
+    this.#agent.setDiskLevel(ofMajority)
+    // The log itself reports that its own disk is full.
+    if (ofMajority === own && own <= DiskLevel.FULL) return
+    const whose = ofMajority === own ? '' : ' on a replica that every majority needs'
+    const line = `the disk is full${whose}: ${DISK_LEVEL_EFFECTS[ofMajority]}`
+    logEvent(this.#log.bind(this), line, 'disk.full', { replica: this.#settings.dLegerSelfId })
   }
 
   #onForeign(from: string, message: ForeignMessage, bytes: Uint8Array): void {
@@ -495,7 +494,7 @@ export class CoreThread {
       onRejected,
       transfer: (brokerId) => this.#transfers.request(brokerId),
       askMembers: (question, change) => this.#askMembers(question, change),
-      trim: (position) => this.#trim(position),
+      trim: (position) => this.#group?.trimApplied(position),
       endLedgerTurn: () => {
         this.#ledger.endTurn()
         work?.settleKeys()

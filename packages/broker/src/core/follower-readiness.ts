@@ -3,7 +3,7 @@
  * Invariant: a ready follower votes, and has stored and dispatched what its leader had committed
  * about a second ago.
  */
-import { Standing } from '@ringledger/base'
+import { DiskLevel, Standing } from '@ringledger/base'
 import type { Raft } from '@ringledger/consensus'
 
 export type FollowerView = Pick<
@@ -15,6 +15,8 @@ export type FollowerView = Pick<
 const MAX_LAG_MS = 1_000
 
 export class FollowerReadiness {
+  /** A full disk counts towards a majority for as long as its reserve lasts. */
+  diskLevel: DiskLevel = DiskLevel.OK
   #problem: string | undefined
   #isBehind = true
   /** A commit position that this replica still lacks, and when it first saw that. */
@@ -51,6 +53,8 @@ export class FollowerReadiness {
     }
     if (isHealing) return 'this replica votes only after it has recovered lost or corrupt entries'
     if (!isVoter) return 'this replica is not a voter; mqadmin addMember makes it one'
+    if (this.diskLevel === DiskLevel.EXHAUSTED)
+      return 'the disk is full, and its reserve is used up'
     return this.#isBehind ? "this replica is catching up with the leader's log" : ''
   }
 }

@@ -88,6 +88,9 @@ export class WitnessThread {
       onFirstRest: releaseStartMemory,
       onMembers: () => this.#showMembers(),
       onDiskFull: (full) => this.#note({ kind: 'diskFull', full }),
+      onDiskLevel: (own) => {
+        this.#readiness.diskLevel = own
+      },
       onStorageFailed: () => {
         this.#diskFailed = true
       },

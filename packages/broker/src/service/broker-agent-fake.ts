@@ -7,6 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { FakeClock, seededRandom } from '@ringledger/base'
+import { hasSpaceFor } from '@ringledger/base/internal'
 import { NodeDisk, OpenMode, withFile } from '@ringledger/io/readers'
 import {
   encodeCommand,
@@ -67,7 +68,6 @@ export class TestBroker {
   readonly clusterQuestions: ClusterQuestions[] = []
   readonly groupChanges: { id: number; change: BrokerGroupChange }[] = []
   readonly lookups: { id: number; request: LookupRequest }[] = []
-  diskFull = false
   /** The result of a probe of the bucket. Undefined: it hangs. */
   bucketProblem: string | undefined = ''
   everyMemberReadsUsers = true
@@ -148,7 +148,7 @@ export class TestBroker {
       usedRatios: () => this.usedRatios,
       everyMemberReadsUsers: () => this.everyMemberReadsUsers,
       everyMemberKeepsHistory: () => this.everyMemberKeepsHistory,
-      diskFull: () => this.diskFull,
+      diskFull: (kind = 'message') => !hasSpaceFor(kind, this.port.diskLevel),
       damagedEntries: () => 0,
       fastSendTimes: new Histogram(Histogram.allocate(SEND_TIME_BOUNDS_MS)),
       report: {

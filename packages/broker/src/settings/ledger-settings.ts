@@ -43,6 +43,7 @@ export function ledgerSettingsOf(settings: NodeSettings): LedgerSettings {
       fullAboveRatio: settings.diskSpaceWarningLevelRatio / 100,
       fullUntilRatio: settings.diskSpaceCleanForciblyRatio / 100,
       minimumFreeBytes: settings.minimumFreeDiskBytes,
+      usesReserve: true,
       scrubBytesPerSecond: settings.scrubBytesPerSecond,
       directWrites: settings.directLogWrites,
     },

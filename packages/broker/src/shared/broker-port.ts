@@ -3,7 +3,9 @@
  * blocks: a request that does not fit is rejected, and the caller pauses its connection
  * (backpressure).
  */
+
 import { assert } from '@ringledger/base'
+import type { WriteKind } from '@ringledger/base/internal'
 import type { MembershipChange } from '@ringledger/consensus'
 import type { RaftGroupView } from '@ringledger/engine/internal'
 import {
@@ -20,7 +22,13 @@ import {
   type PublishedTopic,
   type RoleName,
 } from './core-port-api.ts'
-import { type AppendError, FromBroker, PULL_SCAN_AT, ToBroker } from './core-port-frames.ts'
+import {
+  type AppendError,
+  FromBroker,
+  kindOfAppend,
+  PULL_SCAN_AT,
+  ToBroker,
+} from './core-port-frames.ts'
 import { type FrameWriter, itemCapacityBytes, PartJoiner, writeItem } from './frame-parts.ts'
 import type { ForwardedKinds } from './leader-requests.ts'
 import { PULL_SCAN_BYTES, scanPull, writePullScan } from './pull-header.ts'
@@ -44,7 +52,7 @@ export interface ClientCommands {
 /** Commands from the broker thread to the core thread, the only writer of the log. */
 export interface LogCommands {
   /**
-   * The bytes are valid during the call only. `isAsOne`: the messages have one sequence and result.
+   * The bytes are valid during the call only. Copies have one sequence and result for all.
    */
   onAppend(
     sequence: number,
@@ -52,8 +60,7 @@ export interface LogCommands {
     bytes: Buffer,
     start: number,
     end: number,
-    isAsOne: boolean,
-    isForRetention?: boolean,
+    kind: WriteKind,
   ): void
   onQueueOffset(queueSlot: number, nextOffset: number): void
   onCaughtUp(term: number): void
@@ -329,15 +336,14 @@ export class BrokerPort {
     const ring = this.#in
     switch (type) {
       case FromBroker.APPEND:
+      case FromBroker.APPEND_RECORD:
       case FromBroker.APPEND_FOR_RETENTION:
       case FromBroker.APPEND_AS_ONE: {
         const joiner = this.#joiner
         const messages = joiner.add(offset, sizeBytes)
         if (messages === undefined) return
         const { sequence, id, start, end } = joiner
-        const isAsOne = type === FromBroker.APPEND_AS_ONE
-        const isForRetention = type === FromBroker.APPEND_FOR_RETENTION
-        log.onAppend(sequence, id, messages, start, end, isAsOne, isForRetention)
+        log.onAppend(sequence, id, messages, start, end, kindOfAppend(type))
         return
       }
       case FromBroker.QUEUE_OFFSETS: {

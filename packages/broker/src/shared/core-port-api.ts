@@ -3,7 +3,9 @@
  * `core-port.ts` implements it over rings, `core-port-fake.ts` in memory for tests. Invariant:
  * every call is synchronous, and none waits for the network or the disk.
  */
+
 import type { ErrorCode } from '@ringledger/base'
+import type { WriteKind } from '@ringledger/base/internal'
 import type { MembershipChange } from '@ringledger/consensus'
 import type { RaftGroupView } from '@ringledger/engine/internal'
 import type { Pieces } from '@ringledger/store/shared'
@@ -156,9 +158,15 @@ export interface CorePort {
   /**
    * Appends one encoded message, which is copied during the call; the core thread fills in queue
    * offset, physical offset and store time. Slot -1: in no queue. False: too many appends are in
-   * flight, and nothing was written. `onDone` runs inside a later `poll`.
+   * flight, and nothing was written. `onDone` runs inside a later `poll`. `kind` decides how full
+   * the disk may be, and is a new message by default.
    */
-  append(queueSlot: number, message: Buffer, onDone: (result: AppendResult) => void): boolean
+  append(
+    queueSlot: number,
+    message: Buffer,
+    onDone: (result: AppendResult) => void,
+    kind?: WriteKind,
+  ): boolean
   /**
    * Appends encoded messages, back to back in `messages`, at consecutive offsets of one queue: all
    * or none. `onDone` gets one result per message.
@@ -168,10 +176,10 @@ export interface CorePort {
     messages: Buffer,
     onDone: (results: readonly AppendResult[]) => void,
   ): boolean
-  /** The same, but `onDone` gets the result of the last message, which stands for all. */
+  /** The same for copies of stored messages. The result of the last one stands for all. */
   appendAsOne(queueSlot: number, messages: Buffer, onDone: (result: AppendResult) => void): boolean
   /**
-   * Adds a message to a batch that is not closed; it keeps its order among all appends. False: the
+   * Adds a copy to a batch that is not closed; it keeps its order among all appends. False: the
    * batch is new, and too many appends are in flight.
    */
   appendInBatch(batch: AppendBatch, queueSlot: number, message: Buffer): boolean

@@ -3,6 +3,7 @@
  * declared as a plain number are sent per message, and their layout is described here (little
  * endian); the others are declared for `readFrame` and `writeFrame`.
  */
+import type { WriteKind } from '@ringledger/base/internal'
 
 /** Written by the core thread and network workers. */
 export const ToBroker = {
@@ -57,19 +58,34 @@ export const FromBroker = {
   TRIM: { type: 10, position: 'f64' },
   /** JSON of a `CountedGrant`. */
   GRANT: { type: 11, json: 'text' },
-  /** Like `APPEND`, but the result of the last message stands for all. */
+  /** Like `APPEND`, for copies of stored messages: the result of the last message stands for all. */
   APPEND_AS_ONE: 12,
   /** JSON of a `MembershipChange`; empty: a query. The response repeats `question`. */
   ASK_MEMBERS: { type: 13, question: 'f64', json: 'text' },
   /** The barrier of `term` is applied: state records after this frame are based on that state. */
   CAUGHT_UP: { type: 14, term: 'f64' },
-  /** Like `APPEND`, but also while the disk counts as full. */
+  /** Like `APPEND`, but however full the disk is. */
   APPEND_FOR_RETENTION: 15,
+  /** Like `APPEND`, for a record, which may use the reserve of a full disk. */
+  APPEND_RECORD: 24,
   /** See `delivery.ts`. */
   DELIVERY: 16,
   /** Like `RESPONSE`, but with a client's send that was not stored because leadership has moved. */
   RETURNED_SEND: 17,
 } as const
+
+export const APPEND_FRAMES: Readonly<Record<WriteKind, number>> = {
+  message: FromBroker.APPEND,
+  copy: FromBroker.APPEND_AS_ONE,
+  record: FromBroker.APPEND_RECORD,
+  retention: FromBroker.APPEND_FOR_RETENTION,
+}
+
+export function kindOfAppend(type: number): WriteKind {
+  if (type === FromBroker.APPEND) return 'message'
+  if (type === FromBroker.APPEND_AS_ONE) return 'copy'
+  return type === FromBroker.APPEND_RECORD ? 'record' : 'retention'
+}
 
 /** Size of a ring to or from the broker thread, unless `maxMessageSize` requires more. */
 export const PORT_RING_BYTES: number = 8 * 1024 * 1024

@@ -3,8 +3,15 @@
  * it checks Raft's guarantees (figure 3 of the Raft paper). Invariant: a run is deterministic for a
  * given seed.
  */
-import { assert, NO_IDENTITY, type Random, randomBetween, seededRandom } from '@ringledger/base'
-import { FakeDriver, type FakeEntry, type Letter } from './driver-fake.ts'
+import {
+  assert,
+  DiskLevel,
+  NO_IDENTITY,
+  type Random,
+  randomBetween,
+  seededRandom,
+} from '@ringledger/base'
+import { FakeDriver, type FakeEntry, type Letter, ownDiskHealth } from './driver-fake.ts'
 import type { Effects } from './effects.ts'
 import type { MembershipChange } from './messages.ts'
 import { Role } from './status.ts'
@@ -257,7 +264,7 @@ export class FakeCluster {
 
   #setFull(node: FakeDriver, full: boolean): void {
     if (!node.alive) return
-    node.raft.step({ type: 'diskFull', full })
+    node.raft.step(ownDiskHealth(node.id, full ? DiskLevel.FULL : DiskLevel.OK))
     node.act()
   }
 

@@ -7,6 +7,7 @@
 
 import {
   assert,
+  DiskLevel,
   NO_IDENTITY,
   type Random,
   type ReplicaIdentity,
@@ -14,7 +15,7 @@ import {
 } from '@ringledger/base'
 import type { HardState } from '@ringledger/protocol'
 import type { Effects } from './effects.ts'
-import { NO_TERM, type PeerMessage, type RecoveredLog } from './messages.ts'
+import { type Message, NO_TERM, type PeerMessage, type RecoveredLog } from './messages.ts'
 import { Raft } from './raft.ts'
 
 /** An entry in tests. `value` stands for its bytes. */
@@ -380,4 +381,9 @@ export function logOfTerms(terms: readonly number[]): FakeEntry[] {
     end: index * 100 + 100,
     value: `${term}.${index}`,
   }))
+}
+
+export function ownDiskHealth(id: string, diskLevel: DiskLevel): Message {
+  const cause = diskLevel === DiskLevel.OK ? undefined : 'disk_full'
+  return { type: 'health', id, health: { cause, lagMs: 0, diskLevel } }
 }

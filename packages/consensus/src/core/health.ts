@@ -3,10 +3,12 @@
  * better leader. Invariant: health decides who should lead, never what is committed or who gets a
  * vote.
  */
-import type { Degradation } from '@ringledger/base'
+
+import { type Degradation, DiskLevel } from '@ringledger/base'
 import type { NodeId } from './config.ts'
 import { counts } from './identity.ts'
 import type { Progress } from './progress.ts'
+import { majorityOf } from './quorum.ts'
 import type { RaftState } from './state.ts'
 
 /** A full disk also travels in every reply, which is all that releases before 0.4.0 report. */
@@ -14,7 +16,40 @@ export function degradationOf(state: RaftState, id: NodeId): Degradation | undef
   const { selfId } = state.config
   const isFull =
     id === selfId ? state.diskFull : state.leaderId === selfId && state.peer(id)?.diskFull
-  return isFull ? 'disk_full' : state.health.get(id)?.cause
+  const cause = state.health.get(id)?.cause
+  // A full disk still serves consumers, so it must not hide that the replica is slow.
+  return isFull && (cause === undefined || cause === 'no_name_server') ? 'disk_full' : cause
+}
+
+/** A full peer that reports no level may have no space at all. */
+export function diskLevelOf(state: RaftState, id: NodeId): DiskLevel {
+  const reported = state.health.get(id)?.diskLevel
+  return reported ?? (state.peer(id)?.diskFull ? DiskLevel.EXHAUSTED : DiskLevel.OK)
+}
+
+/** The worst level among the leader and the majority that has most space. */
+export function writeLevelOf(state: RaftState): DiskLevel {
+  const own = diskLevelOf(state, state.config.selfId)
+  if (state.leaderId !== state.config.selfId || !state.voters.some(hasFullDisk)) return own
+  const levels = state.voters
+    .filter(({ id, connected }) => connected && counts(state, id))
+    .map((voter) => levelImposedBy(state, voter))
+    .sort((left, right) => left - right)
+  return Math.max(own, levels[majorityOf(state.voteCount) - 2] ?? own) as DiskLevel
+}
+
+function hasFullDisk({ diskFull }: Progress): boolean {
+  return diskFull
+}
+
+/**
+ * A data follower gives the first half of its reserve to new messages, so that one full disk does
+ * not turn the restart of another replica into an outage.
+ */
+function levelImposedBy(state: RaftState, { id, diskFull, isWitness }: Progress): DiskLevel {
+  if (!diskFull) return DiskLevel.OK
+  const level = state.health.get(id)?.diskLevel || DiskLevel.FULL
+  return isWitness || level === DiskLevel.EXHAUSTED ? level : ((level - 1) as DiskLevel)
 }
 
 /** Lower is better. Replicas that are not preferred share the last rank. */

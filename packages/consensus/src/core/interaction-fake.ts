@@ -41,6 +41,8 @@
  *   transfer n0 n1 | read n0 7 | fail n0     pass the local message of that name to n0
  *   full n0 | space n0        the disk of n0 is full | has space again
  *   health n0 slow_disk 3000  all nodes learn the cause (- for none) and the lag in ms of n0
+ *   health n0 disk_full 0 LOW the same with its disk level
+ *   write-level n0            prints the disk level that decides which writes n0 accepts
  *   receiving n1 n0 5000      n1 has so many bytes of an incomplete frame from n0
  *   change n0 add n3          n0 is to add n3 as a learner; also promote n3, remove n3
  *   members                   each node's membership configuration; learners in brackets
@@ -50,6 +52,7 @@
 import {
   assert,
   type Degradation,
+  DiskLevel,
   NO_IDENTITY,
   type ReplicaIdentity,
   seededRandom,
@@ -61,6 +64,7 @@ import {
   type FakeEntry,
   type Letter,
   logOfTerms,
+  ownDiskHealth,
 } from './driver-fake.ts'
 import type { Effects } from './effects.ts'
 import { describeIdentity, describeList, describeMessage } from './message-text.ts'
@@ -106,8 +110,8 @@ export class Interaction {
     else if (name === 'transfer') this.#local(first, { type: 'transfer', target: words[1] ?? '' })
     else if (name === 'read') this.#local(first, { type: 'readIndex', id: Number(words[1]) })
     else if (name === 'fail') this.#local(first, { type: 'storageFailed', reason: 'disk failed' })
-    else if (name === 'full') this.#local(first, { type: 'diskFull', full: true })
-    else if (name === 'space') this.#local(first, { type: 'diskFull', full: false })
+    else if (name === 'full') this.#local(first, ownDiskHealth(first, DiskLevel.FULL))
+    else if (name === 'space') this.#local(first, ownDiskHealth(first, DiskLevel.OK))
     else if (name === 'status') for (const node of this.#nodes.values()) this.#status(node)
     else if (name === 'change') this.#change(first, words[1] ?? '', words[2] ?? '')
     else if (name === 'members') for (const node of this.#nodes.values()) this.#members(node)
@@ -116,15 +120,18 @@ export class Interaction {
     else assert(false, `no such command: ${name}`)
   }
 
-  #slowDown(name: string, [id = '', word = '', amount]: readonly string[]): boolean {
+  #slowDown(name: string, [id = '', word = '', amount, level]: readonly string[]): boolean {
     if (name === 'receiving') {
       this.#local(id, { type: 'receiving', id: word, arrivedBytes: Number(amount) })
     } else if (name === 'health') {
       const health = {
         cause: word === '-' ? undefined : (word as Degradation),
         lagMs: Number(amount),
+        diskLevel: level === undefined ? undefined : DiskLevel[level as keyof typeof DiskLevel],
       }
       for (const node of this.#nodes.values()) node.raft.step({ type: 'health', id, health })
+    } else if (name === 'write-level') {
+      this.#lines.push(`${Object.keys(DiskLevel)[this.#node(id).raft.writeLevel]}`)
     } else return false
     return true
   }

@@ -6,9 +6,11 @@
  *   leaders could each make a change unknown to the other.
  * - A leader is always in its own configuration: it never removes itself.
  */
-import { witnessProblem } from '@ringledger/base'
+
+import { DiskLevel, witnessProblem } from '@ringledger/base'
 import type { Member } from '@ringledger/protocol'
 import type { NodeId } from './config.ts'
+import { diskLevelOf } from './health.ts'
 import { counts } from './identity.ts'
 import { CONFIGURED } from './membership.ts'
 import { canBeSaved } from './membership-format.ts'
@@ -67,7 +69,7 @@ function rejectionOfWitnesses(state: RaftState, change: MembershipChange): strin
   if (change.kind === 'add') {
     // A change that cannot be committed would block the forced removal that frees the witness.
     const full = blockingWitness(state)
-    if (full !== undefined) {
+    if (full !== undefined && diskLevelOf(state, full.id) === DiskLevel.EXHAUSTED) {
       const remedy = 'add space, restart the missing data replica, or remove that one by force'
       return `nothing can be committed, because the disk of the witness ${full.id} is full: ${remedy}`
     }

@@ -2,7 +2,7 @@
  * The messages that the state machine receives, from peers and from its driver. Invariant: `term`
  * in a message between peers is always the sender's current term.
  */
-import type { Degradation, ReplicaIdentity } from '@ringledger/base'
+import type { Degradation, DiskLevel, ReplicaIdentity } from '@ringledger/base'
 import type { LogTail, Membership, Memberships, TermSpan } from '@ringledger/protocol'
 import type { NodeId } from './config.ts'
 
@@ -250,6 +250,8 @@ export interface Health {
    * or else 0. A leader thus compares its present with a follower's worst.
    */
   readonly lagMs: number
+  /** Absent for a peer that writes nothing to a full disk: a library, or a release before 0.4.0. */
+  readonly diskLevel?: DiskLevel | undefined
 }
 
 /** The messages from the replica's own driver. */
@@ -291,8 +293,6 @@ export type LocalMessage =
   | { readonly type: 'mended'; readonly soundPosition: number }
   /** Leader: nothing is committed, because followers need an entry that is corrupt here. */
   | { readonly type: 'stalled' }
-  /** The disk has no space for more of the log (true), or has some again (false). */
-  | { readonly type: 'diskFull'; readonly full: boolean }
   /** The health of this replica or of a peer has changed. */
   | { readonly type: 'health'; readonly id: NodeId; readonly health: Health }
   /** A frame from the peer is incomplete, and has grown to `arrivedBytes`. */

@@ -109,3 +109,27 @@ test('arriving bytes keep the leader in place and confirm no read, unless they t
   assert.doesNotMatch(afterLargeFrame(4_000), /preVote|follower|read/)
   assert.match(afterLargeFrame(100), /leader term=2/)
 })
+
+const ALL_FULL = ['n2', 'n1', 'n0'].map((id) => `health ${id} disk_full 0 FULL`)
+
+test('among full disks, leadership moves to one with more of its reserve', () => {
+  const run = group('3 leader=n0')
+  assert.equal(run(...ALL_FULL, 'tick all 200'), 'n0@1')
+  run('health n0 disk_full 0 LOW', 'health n1 disk_full 0 LOW')
+  assert.deepEqual([run('tick all 100'), run('tick all 200')], ['n0@1', 'n2@2'])
+})
+
+test('among full disks, a leader that hangs is replaced, but not by one without a reserve', () => {
+  const run = group('3 leader=n0')
+  run(...ALL_FULL, 'health n1 disk_full 0 EXHAUSTED', 'tick all 10')
+  assert.equal(run('health n0 stuck_thread 3000 FULL', 'tick all 1'), 'n2@2')
+})
+
+test('a leader with space protects the reserves of the followers that it needs', () => {
+  const interaction = new Interaction()
+  interaction.run(['group 3 leader=n0'])
+  const levelAfter = ([id, level]) =>
+    interaction.run([`health ${id} disk_full 0 ${level}`, 'tick all 10', 'write-level n0']).at(-1)
+  const steps = ['n1 EXHAUSTED', 'n2 FULL', 'n2 LOW', 'n2 EXHAUSTED'].map((one) => one.split(' '))
+  assert.deepEqual(steps.map(levelAfter), ['OK', 'OK', 'FULL', 'EXHAUSTED'])
+})

@@ -4,8 +4,12 @@
  * - A degraded leader stays unless a follower is clearly better off.
  * - A preferred replica that keeps losing leadership waits ever longer to get it back.
  */
+
+import { DiskLevel } from '@ringledger/base'
+import type { NodeId } from './config.ts'
 import { acknowledge } from './follower.ts'
-import { degradationOf, fittestOf, isResponding, mayLead, rankOf } from './health.ts'
+import { degradationOf, diskLevelOf, fittestOf, isResponding, mayLead, rankOf } from './health.ts'
+import type { Health } from './messages.ts'
 import { type Progress, ProgressState } from './progress.ts'
 import { majorityOf } from './quorum.ts'
 import type { RaftState } from './state.ts'
@@ -18,13 +22,18 @@ const LAG_RATIO = 8
 const UNREGISTERED_SECONDS = 30
 /** How long a preferred replica must have been stable, by the number of recent transfers to it. */
 const STABLE_SECONDS = [1, 8, 16, 32, 64, 128, 256]
+/** Equal disks reach each level at nearly the same time. */
+const MORE_RESERVE_SECONDS = 3
 const FORGET_TRANSFERS_SECONDS = 600
 /** In election timeouts. A stalled leader can afford to wait until a busy link has drained. */
 const STALLED_PATIENCE = 5
 const NEVER = Number.POSITIVE_INFINITY
 
-export function onDiskFull(state: RaftState, full: boolean): void {
-  state.diskFull = full
+export function onHealth(state: RaftState, id: NodeId, health: Health): void {
+  state.health.set(id, health)
+  const isFull = (health.diskLevel ?? DiskLevel.OK) !== DiskLevel.OK
+  if (id !== state.config.selfId || isFull === state.diskFull) return
+  state.diskFull = isFull
   state.yieldedTimeouts = 0
   if (state.role === Role.leader) transferIfDue(state)
   else if (state.truncatePosition < 0 && state.healing === null) acknowledge(state)
@@ -73,9 +82,15 @@ function secondsToRelieve(state: RaftState, { id }: Progress): number {
   if (own === undefined) return NEVER
   const other = degradationOf(state, id)
   if (own === 'no_name_server') return other === undefined ? UNREGISTERED_SECONDS : NEVER
-  // An outage of the name servers must not disable failover: clients still have their routes.
-  if (other !== undefined && other !== 'no_name_server') return NEVER
-  if (own === 'disk_full') return 0
+  if (state.diskFull && other === 'disk_full') {
+    const level = diskLevelOf(state, id)
+    if (level < diskLevelOf(state, state.config.selfId)) return MORE_RESERVE_SECONDS
+    if (level === DiskLevel.EXHAUSTED) return NEVER
+  } else {
+    // An outage of the name servers must not disable failover: clients still have their routes.
+    if (other !== undefined && other !== 'no_name_server') return NEVER
+    if (state.diskFull) return 0
+  }
   if (own === 'slow_disk' && !commitsWithoutOwnDisk(state)) return NEVER
   return isOutpacedBy(state, id) ? 0 : NEVER
 }

@@ -4,8 +4,14 @@
  * call the state satisfies the invariants of state.ts.
  */
 
-import type { Degradation, ReplicaIdentity } from '@ringledger/base'
-import { assert, randomBetween, unreachable } from '@ringledger/base'
+import {
+  assert,
+  type Degradation,
+  type DiskLevel,
+  type ReplicaIdentity,
+  randomBetween,
+  unreachable,
+} from '@ringledger/base'
 import type { HardState, Membership } from '@ringledger/protocol'
 import { meetPeer } from './admission.ts'
 import { onReceiving, TRICKLE_BYTES_PER_SECOND } from './arriving-bytes.ts'
@@ -33,7 +39,7 @@ import {
 } from './follower.ts'
 import { isFounding, tickFounding } from './founding.ts'
 import { onRepaired, onStalled, onTruncatedWhileHealing, tryLeaveHealing } from './healing.ts'
-import { degradationOf, fittestOf, mayLead } from './health.ts'
+import { degradationOf, fittestOf, mayLead, writeLevelOf } from './health.ts'
 import {
   announce,
   counts,
@@ -76,7 +82,7 @@ import type {
   RecoveredLog,
   Vote,
 } from './messages.ts'
-import { isOutpacedBy, onDiskFull, tickPlacement } from './placement.ts'
+import { isOutpacedBy, onHealth, tickPlacement } from './placement.ts'
 import { idleTicks } from './quiescence.ts'
 import { RaftState } from './state.ts'
 import { type RaftStatus, Role } from './status.ts'
@@ -156,7 +162,12 @@ export class Raft {
     return state.config.isWitness ? state.floorPosition : floorOf(state)
   }
 
-  /** Leader: the witness whose full disk prevents commits, if there is one. */
+  /** The level that decides which writes this replica accepts as the leader. */
+  get writeLevel(): DiskLevel {
+    return writeLevelOf(this.#state)
+  }
+
+  /** Leader: the witness whose full disk every majority needs, if there is one. */
   get fullWitnessId(): NodeId | undefined {
     return blockingWitness(this.#state)?.id
   }
@@ -408,11 +419,8 @@ export class Raft {
       case 'stalled':
         onStalled(state)
         break
-      case 'diskFull':
-        onDiskFull(state, message.full)
-        break
       case 'health':
-        state.health.set(message.id, message.health)
+        onHealth(state, message.id, message.health)
         break
       case 'receiving':
         onReceiving(state, message.id, message.arrivedBytes)

@@ -2,8 +2,8 @@
  * Exchanges health with the peers and passes it to Raft. Invariants: a report waits for no disk,
  * unlike Raft's replies; replicas without noticeable lag send none.
  */
-import { type Degradation, logEvent } from '@ringledger/base'
-import { describeDegradation, isDegradation } from '@ringledger/base/internal'
+import { type Degradation, type DiskLevel, logEvent } from '@ringledger/base'
+import { describeDegradation, isDegradation, isDiskLevel } from '@ringledger/base/internal'
 import { Role } from '@ringledger/consensus'
 import type { ForeignMessage } from '../shared/foreign-message.ts'
 import type { ReplicaView } from '../shared/membership-steps.ts'
@@ -15,13 +15,18 @@ interface HealthReport extends ForeignMessage {
   /** Empty while the sender is healthy. */
   readonly cause: string
   readonly lagMs: number
+  /** Only while the disk is full. */
+  readonly diskLevel?: DiskLevel
 }
 
 export interface GroupHealthDependencies extends FollowerWatchDependencies {
   readonly selfId: string
+  /** The owner writes to a full disk, so the peers must know how much is left. */
+  readonly usesReserve: boolean
   /** False: try again later. */
   send(report: HealthReport): boolean
   onChange(): void
+  readonly onDiskLevel: ((own: DiskLevel, ofMajority: DiskLevel) => void) | undefined
 }
 
 export class GroupHealth {
@@ -31,6 +36,7 @@ export class GroupHealth {
   /** The peers' causes, as the owner last saw them. */
   readonly #shown = new Map<string, Degradation | undefined>()
   readonly followers: FollowerWatch
+  #shownLevels = { diskLevel: 0, writeLevel: 0 }
 
   constructor(dependencies: GroupHealthDependencies) {
     this.#dependencies = dependencies
@@ -48,9 +54,7 @@ export class GroupHealth {
     const before = own.view
     own.update()
     const { cause, description } = own.view
-    // Raft hears of space at once, and this would outlast it by a tick.
-    const health = { cause: cause === 'disk_full' ? undefined : cause, lagMs: own.stallMs }
-    raft.step({ type: 'health', id: selfId, health })
+    raft.step({ type: 'health', id: selfId, health: own.forRaft })
     if (own.stallMs > 0 && raft.isOutpaced) own.markOutpaced()
     if (cause !== before.cause) this.#logChange(selfId, cause, description)
     let hasChanged = this.followers.update() || own.view !== before
@@ -60,6 +64,17 @@ export class GroupHealth {
       this.#shown.set(id, raft.degradationOf(id))
     }
     if (hasChanged) onChange()
+    this.showDiskLevels()
+  }
+
+  showDiskLevels(): void {
+    const { own, raft, onDiskLevel } = this.#dependencies
+    const { diskLevel } = own
+    const { writeLevel } = raft
+    const shown = this.#shownLevels
+    if (diskLevel === shown.diskLevel && writeLevel === shown.writeLevel) return
+    this.#shownLevels = { diskLevel, writeLevel }
+    onDiskLevel?.(diskLevel, writeLevel)
   }
 
   onConnected(id: string): void {
@@ -69,21 +84,32 @@ export class GroupHealth {
   /** A cause from a later release is ignored, and the lag still counts. */
   onReport(from: string, message: object): void {
     const { raft } = this.#dependencies
-    const { cause: named, lagMs } = message as Partial<HealthReport>
+    const { cause: named, lagMs, diskLevel: level } = message as Partial<HealthReport>
     if (typeof lagMs !== 'number' || !(lagMs >= 0)) return
     const cause = isDegradation(named) ? named : undefined
     // The peer's own log may be on the disk that hangs.
     if (raft.role === Role.leader && cause !== raft.degradationOf(from)) {
       this.#logChange(from, cause, cause ? describeDegradation(from, cause) : '')
     }
-    raft.step({ type: 'health', id: from, health: { cause, lagMs } })
+    const diskLevel = isDiskLevel(level) ? level : undefined
+    raft.step({ type: 'health', id: from, health: { cause, lagMs, diskLevel } })
   }
 
   #report(to: string, cause: string, lagMs: number): void {
-    const { selfId: from, send } = this.#dependencies
+    const { selfId: from, own, usesReserve, send } = this.#dependencies
     const last = this.#sent.get(to)
-    if (cause === (last?.cause ?? '') && lagMs === (last?.lagMs ?? 0)) return
-    const report: HealthReport = { type: HEALTH_REPORT, from, to, term: 0, cause, lagMs }
+    const diskLevel = usesReserve && own.isDiskFull ? own.diskLevel : undefined
+    const isSame = cause === (last?.cause ?? '') && lagMs === (last?.lagMs ?? 0)
+    if (isSame && diskLevel === last?.diskLevel) return
+    const report: HealthReport = {
+      type: HEALTH_REPORT,
+      from,
+      to,
+      term: 0,
+      cause,
+      lagMs,
+      ...(diskLevel && { diskLevel }),
+    }
     if (send(report)) this.#sent.set(to, report)
   }
 

@@ -5,7 +5,7 @@
  * Invariant: only this object writes the arena.
  */
 
-import { assert, type DebugLog, logEvent, systemClock } from '@ringledger/base'
+import { assert, type DebugLog, type DiskLevel, logEvent, systemClock } from '@ringledger/base'
 import {
   type CatchUpReader,
   type ChangeEnded,
@@ -80,6 +80,8 @@ export interface LedgerCoreHooks
   onDiskFull(full: boolean): void
   /** Like `onDiskFull`, for the disk of a witness that this leader needs for a majority. */
   onWitnessFull?(full: boolean): void
+  /** The level of this replica's disk has changed, or the one at which a majority can write. */
+  onDiskLevel?(own: DiskLevel, ofMajority: DiskLevel): void
   /** The owner's part of this replica's health. Absent: only the disk is watched. */
   watched?: WatchedOwner
   /** `health` has changed, or a replica's `degraded` or `replicating` in `groupView`. */
@@ -153,7 +155,9 @@ export class LedgerCore {
   #transferDeadline = -1
   /** Whole segments below this position are to be deleted; -1: none. */
   #trimBelow = -1
-  #trimCommitted: CommittedBoundary = { position: 0, index: -1 }
+  /** Undefined while the commit position that the store had at its start is enough. */
+  #trimCommitted: CommittedBoundary | undefined
+  readonly #recoveredCommit: number
   #onClosed: () => void = () => {}
   /** The membership configuration last passed to the hub. */
   #members: Membership
@@ -181,6 +185,7 @@ export class LedgerCore {
     this.work = shared.workMemory && openWorkModule(shared.workMemory)
     this.arena.reset(recovered.tail.endPosition)
     this.arena.committed = Math.min(recovered.committedPosition, soundPositionOf(recovered.holes))
+    this.#recoveredCommit = this.arena.committed
     this.#storage = new IoClient(shared.ioPort, this.arena)
     this.files = new LogFileReader(settings.store, environment.disk, (position) =>
       this.#storage.check(position),
@@ -210,6 +215,7 @@ export class LedgerCore {
     this.#groupHealth = new GroupHealth({
       selfId: settings.selfId,
       own: this.health,
+      usesReserve: settings.store.usesReserve === true,
       raft: this.replica.raft,
       clock: environment.clock ?? systemClock,
       payloadScale: environment.payloadScale,
@@ -220,6 +226,7 @@ export class LedgerCore {
         this.#hub.send(report.to, report as unknown as PeerMessage),
       drop: (id, reason) => this.#hub.drop(id, reason),
       onChange: () => hooks.onHealth?.(),
+      onDiskLevel: hooks.onDiskLevel,
     })
   }
 
@@ -307,6 +314,21 @@ export class LedgerCore {
     if (committed.position > this.arena.committed) return
     this.#trimBelow = Math.max(this.#trimBelow, position)
     this.#trimCommitted = committed
+    this.#hooks.touch()
+  }
+
+  /** Like `trim`, for an owner that has applied the log up to `position`, and knows no indexes. */
+  trimApplied(position: number): void {
+    const boundary = { ...this.replica.committedBoundary }
+    const isCovered = position <= boundary.position
+    if (!this.health.isDiskFull) {
+      if (isCovered) this.trim(position, boundary)
+      return
+    }
+    // A full disk cannot wait: the boundary may never reach it, and is unknown without a leader.
+    if (position > this.arena.committed || (!isCovered && position > this.#recoveredCommit)) return
+    this.#trimBelow = Math.max(this.#trimBelow, position)
+    if (isCovered) this.#trimCommitted = boundary
     this.#hooks.touch()
   }
 
@@ -492,7 +514,8 @@ export class LedgerCore {
     // The checkpoint must cover the segments before they are deleted. While commands wait for a
     // slow disk, checkpoints are skipped.
     if (this.#storage.waits) return
-    this.#storage.checkpoint(this.#trimCommitted.position, this.#trimCommitted.index)
+    const committed = this.#trimCommitted
+    if (committed !== undefined) this.#storage.checkpoint(committed.position, committed.index)
     this.#storage.removeBelow(this.#trimBelow)
     this.#trimBelow = -1
   }
@@ -734,6 +757,13 @@ export class LedgerCore {
     })
   }
 
+  #setDiskFull(isFull: boolean): void {
+    this.health.isDiskFull = isFull
+    this.#hooks.onDiskFull(isFull)
+    this.replica.onHealth(this.#settings.selfId, this.health.forRaft)
+    this.#groupHealth.showDiskLevels()
+  }
+
   #makeIoHandlers(): IoEventHandlers {
     const { replica } = this
     const hooks = this.#hooks
@@ -752,20 +782,16 @@ export class LedgerCore {
         replica.onStorageFailed(`${file}: ${error}`)
       },
       onDiskFull: () => {
-        this.health.isDiskFull = true
-        hooks.onDiskFull(true)
-        replica.onDiskFull(true)
+        this.#setDiskFull(true)
         logEvent(
           hooks.log,
-          'the disk is full: new writes are rejected, and writes in flight wait until space is freed',
+          `the disk is full: new ${this.#settings.store.usesReserve ? 'messages' : 'writes'} are rejected until space is freed`,
           'disk.full',
           { path: this.#settings.store.rootDirectory },
         )
       },
       onDiskOk: () => {
-        this.health.isDiskFull = false
-        hooks.onDiskFull(false)
-        replica.onDiskFull(false)
+        this.#setDiskFull(false)
         hooks.log('info', 'the disk has space again: new writes are accepted')
       },
       onClosed: () => this.#onClosed(),

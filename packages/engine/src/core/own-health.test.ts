@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { DiskLevel } from '@ringledger/base'
 import { Lag } from './lag.ts'
 import { OwnHealth } from './own-health.ts'
 
@@ -7,7 +8,12 @@ function replica(electionTimeoutMs = 400) {
   const arena = { appended: 0, durable: 0, committed: 0, dispatched: 0 }
   const syncs = { requested: 0, completed: 0 }
   const thread = { name: 'broker', lagMs: 0 }
-  const storage = { syncs, probe: () => syncs.requested++, flush: () => {} }
+  const storage = {
+    syncs,
+    fullLevel: DiskLevel.EXHAUSTED,
+    probe: () => syncs.requested++,
+    flush: () => {},
+  }
   const owner = { slowestThread: () => thread }
   const health = new OwnHealth({ selfId: 'n1', electionTimeoutMs, arena, storage, owner })
   /** Returns the cause afterwards. The disk completes its work every `syncMs`. */
@@ -19,7 +25,7 @@ function replica(electionTimeoutMs = 400) {
     }
     return health.view.cause
   }
-  return { arena, syncs, thread, health, run }
+  return { arena, syncs, storage, thread, health, run }
 }
 
 const HUNG = Number.POSITIVE_INFINITY
@@ -85,6 +91,16 @@ test('a disk that was full is healthy as soon as it has space', () => {
   assert.equal(run(60_000, HUNG), 'disk_full')
   health.isDiskFull = false
   assert.deepEqual([run(100, 100), health.peakMs], [undefined, 0])
+})
+
+test('a full disk that still has its reserve is watched for lag', () => {
+  const { arena, storage, health, run } = replica()
+  health.isDiskFull = true
+  storage.fullLevel = DiskLevel.FULL
+  arena.appended++
+  assert.deepEqual([run(3_000, HUNG), run(25, HUNG)], ['disk_full', 'slow_disk'])
+  assert.deepEqual(health.forRaft, { cause: 'slow_disk', lagMs: 3_000, diskLevel: DiskLevel.FULL })
+  assert.equal(run(30_000), 'disk_full')
 })
 
 test('registrations must fail for 10 s', () => {

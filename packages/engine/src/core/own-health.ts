@@ -4,7 +4,7 @@
  * - Time is that of this thread's ticks, so a pause of the whole process is not lag.
  * - A slow replica is healthy again only after timely writes, even if it is idle.
  */
-import type { Degradation } from '@ringledger/base'
+import { type Degradation, DiskLevel } from '@ringledger/base'
 import { describeDegradation, lagLimitMs } from '@ringledger/base/internal'
 import type { IoClient } from '@ringledger/io'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
@@ -49,7 +49,7 @@ export interface OwnHealthDependencies {
   readonly selfId: string
   readonly electionTimeoutMs: number
   readonly arena: Pick<LogArena, 'appended' | 'durable' | 'committed' | 'dispatched'>
-  readonly storage: Pick<IoClient, 'syncs' | 'probe' | 'flush'>
+  readonly storage: Pick<IoClient, 'fullLevel' | 'syncs' | 'probe' | 'flush'>
   readonly owner: WatchedOwner | undefined
 }
 
@@ -79,6 +79,19 @@ export class OwnHealth {
     this.limitMs = lagLimitMs(dependencies.electionTimeoutMs)
   }
 
+  get diskLevel(): DiskLevel {
+    return this.isDiskFull ? this.#dependencies.storage.fullLevel : DiskLevel.OK
+  }
+
+  /** What Raft knows about this replica. */
+  get forRaft(): { cause: Degradation | undefined; lagMs: number; diskLevel: DiskLevel } {
+    return { cause: this.#cause(), lagMs: this.stallMs, diskLevel: this.diskLevel }
+  }
+
+  get #lacksSpace(): boolean {
+    return this.diskLevel === DiskLevel.EXHAUSTED
+  }
+
   advance(elapsedMs: number): void {
     this.nowMs += elapsedMs
   }
@@ -103,7 +116,7 @@ export class OwnHealth {
     else this.#slow = { cause: 'stuck_thread', thread: thread.name }
     this.stallMs = lagMs < limitMs ? 0 : lagMs
     this.peakMs = peakMs < NOTICEABLE_MS ? 0 : inSteps(Math.min(peakMs, limitMs))
-    if (this.peakMs > 0 && !this.isDiskFull) this.#probeIfIdle(diskMs)
+    if (this.peakMs > 0 && !this.#lacksSpace) this.#probeIfIdle(diskMs)
     this.#show(inSteps(diskMs), inSteps(Math.max(diskMs, thread.lagMs)))
   }
 
@@ -114,7 +127,7 @@ export class OwnHealth {
 
   /** Work that waits for space says nothing about speed. */
   #measure(lag: Lag, target: number, reached: number): number {
-    return lag.update(target, this.isDiskFull ? target : reached, this.nowMs)
+    return lag.update(target, this.#lacksSpace ? target : reached, this.nowMs)
   }
 
   #probeIfIdle(diskMs: number): void {
@@ -141,8 +154,8 @@ export class OwnHealth {
   }
 
   #cause(): Degradation | undefined {
+    if (this.#slow !== undefined && !this.#lacksSpace) return this.#slow.cause
     if (this.isDiskFull) return 'disk_full'
-    if (this.#slow !== undefined) return this.#slow.cause
     return this.nowMs - this.#registeredMs >= UNREGISTERED_MS ? 'no_name_server' : undefined
   }
 }

@@ -51,6 +51,11 @@ export interface StoreConfig {
   readonly fullAboveRatio?: number
   /** Default: `fullAboveRatio`. */
   readonly fullUntilRatio?: number
+  /**
+   * The owner continues to append some entries to a full disk, and must write files of its own
+   * before it can delete segments. The log then leaves the last bytes to those. Default false.
+   */
+  readonly usesReserve?: boolean
   /** The zero-filled space to keep after the end of the log. Default {@link ZERO_AHEAD_BYTES}. */
   readonly zeroAheadBytes?: number
   /**
@@ -89,6 +94,7 @@ export interface StoreLayout {
   readonly minimumFreeBytes: number
   readonly fullAboveRatio: number
   readonly fullUntilRatio: number
+  readonly usesReserve: boolean
   readonly zeroAheadBytes: number
   readonly markEveryBytes: number
   readonly scrubBytesPerSecond: number
@@ -155,6 +161,7 @@ export function storeLayout(config: StoreConfig): StoreLayout {
     minimumFreeBytes: config.minimumFreeBytes ?? DEFAULT_MINIMUM_FREE_BYTES,
     fullAboveRatio: config.fullAboveRatio ?? 1,
     fullUntilRatio: config.fullUntilRatio ?? config.fullAboveRatio ?? 1,
+    usesReserve: config.usesReserve ?? false,
     zeroAheadBytes: config.zeroAheadBytes ?? ZERO_AHEAD_BYTES,
     markEveryBytes: config.markEveryBytes ?? DEFAULT_MARK_EVERY_BYTES,
     scrubBytesPerSecond: config.scrubBytesPerSecond ?? DEFAULT_SCRUB_BYTES_PER_SECOND,

@@ -270,6 +270,10 @@ export class LogStore {
     this.#checkpointBehind = true
   }
 
+  get committedPosition(): number {
+    return this.#committedPosition
+  }
+
   /** The number of log bytes that recovery would have to scan now. */
   get unmarkedBytes(): number {
     return this.#end.position - this.#markedEnd.position

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { seededRandom } from '@ringledger/base'
+import { DiskLevel, seededRandom } from '@ringledger/base'
 import { fileNameOfOffset, INDEX_UNIT_BYTES } from '@ringledger/protocol'
 import { FakeDisk } from '../disk/disk-fake.ts'
 import { LogFileReader } from '../entries/log-file-reader.ts'
@@ -169,6 +169,50 @@ test('a disk filled by others counts as full above one ratio, until it is below 
     return kinds(io.settle())
   })
   assert.deepEqual(events, [[], ['full'], [], ['ok'], []])
+})
+
+const WITH_RESERVE = { ...CONFIG, usesReserve: true, minimumFreeBytes: 64 * 1024 }
+
+test('the log uses the reserve level by level, and leaves its last part to the owner', () => {
+  const disk = new FakeDisk(seededRandom(3))
+  const io = new StoreFake(WITH_RESERVE, disk)
+  disk.capacityBytes = disk.usedBytes + 80 * 1024
+  const levels = new Set()
+  while (io.store.end.position === io.core.end.position) {
+    io.append(2)
+    io.clock.advance(2000)
+    io.settle()
+    levels.add(io.client.fullLevel)
+  }
+  assert.deepEqual([...levels], Object.values(DiskLevel))
+  assert.ok(disk.freeBytes('') >= 6 * 1024)
+})
+
+test('a store that starts with an exhausted reserve still writes the entry of an election', () => {
+  const disk = new FakeDisk(seededRandom(3))
+  const io = new StoreFake(WITH_RESERVE, disk)
+  disk.capacityBytes = disk.usedBytes + 4096
+  io.append(1)
+  assert.ok(kinds(io.settle()).includes('durable'))
+  assert.equal(io.client.fullLevel, DiskLevel.EXHAUSTED)
+})
+
+test('a deletion does not wait behind a truncation that waits for space', () => {
+  const disk = new FakeDisk(seededRandom(3))
+  const io = new StoreFake(WITH_RESERVE, disk)
+  io.append(100)
+  const { position, index } = io.core.end
+  io.client.checkpoint(position, index)
+  io.settle()
+  disk.capacityBytes = disk.usedBytes
+  io.append(5)
+  const cutAt = io.core.end.position
+  io.append(5)
+  io.client.truncate(cutAt, 1)
+  assert.deepEqual(kinds(io.settle()), ['full'])
+  io.client.removeBelow(position)
+  io.clock.advance(1000)
+  assert.ok(kinds(io.settle()).includes('truncated'))
 })
 
 test('a truncation while the disk is full cancels the waiting writes', () => {

@@ -2,7 +2,7 @@
  * The I/O thread's main loop: reads commands, writes batches of entries and responds with events.
  * Invariants:
  * - Group commit: everything appended during a sync forms the next batch, with no timer or limit.
- * - Commands are executed in order.
+ * - Commands are executed in order, except that a deletion never waits for disk space.
  * - After the first failed write or sync, nothing more is written.
  * - A full disk is not a failure: the batch stays in the arena and is retried.
  */
@@ -22,6 +22,7 @@ import {
 import { DiskError, isNoSpace } from '../disk/disk.ts'
 import { LOCK_REFRESH_MS } from '../disk/lock.ts'
 import { hardStateOf } from '../files/hard-state.ts'
+import { ZERO_STEP_BYTES } from '../files/zero-ahead.ts'
 import type { LogStore } from '../store/log-store.ts'
 import { IoMaintenance, type MaintenanceEvents } from './io-maintenance.ts'
 import {
@@ -31,15 +32,8 @@ import {
   MAX_EVENT_BYTES,
   MAX_EVENT_TEXT_LENGTH,
 } from './io-port.ts'
+import { SPACE_RETRY_MS, SpaceWatch } from './space-watch.ts'
 
-/** If the disk is full, free space is checked again after this time. */
-const SPACE_RETRY_MS = 250
-/**
- * Free space is checked each time the log has grown by this much, and after this time, because
- * other programs use the disk, too.
- */
-const SPACE_CHECK_BYTES: number = 16 * 1024 ** 2
-const SPACE_CHECK_MS = 2_000
 /**
  * For each move of the resume mark, index units are synced this many times, so that no sync takes
  * long.
@@ -70,6 +64,8 @@ export class IoAgent {
   readonly #maintenance: IoMaintenance
   readonly #writeTimes: Histogram
   readonly #writesWake: Int32Array
+  readonly #removeBelow: BigInt64Array
+  readonly #space: SpaceWatch
   /** Everything in the arena before this position may be written. */
   #writeTo: number
   /** There was no space for the waiting batch at the last attempt. */
@@ -82,10 +78,7 @@ export class IoAgent {
   #failure: { file: string; error: string } | undefined
   #failureReported = false
   #closed = false
-  #diskFull = false
   #diskFullReported = false
-  #spaceCheckAt = 0
-  #spaceCheckMs = 0
   #retryMs = 0
   #textMs: number
   #markedMs: number
@@ -100,6 +93,8 @@ export class IoAgent {
     this.#clock = options.clock ?? systemClock
     this.#writeTimes = new Histogram(options.port.writeTimes)
     this.#writesWake = new Int32Array(options.port.writesWake)
+    this.#removeBelow = new BigInt64Array(options.port.removeBelow)
+    this.#space = new SpaceWatch(options.store, options.port)
     this.#writeTo = this.#store.end.position
     this.#textMs = this.#clock.monotonicMs()
     this.#markedMs = this.#textMs
@@ -131,6 +126,7 @@ export class IoAgent {
     let worked = false
     try {
       worked = this.#commands.drain(this.#onCommand) > 0
+      if (this.#held && this.#batchBlocked) this.#removeOutOfTurn()
       if (this.#batchWaits && !this.#stalled) worked = this.#writeBatch() || worked
       if (!this.failed && !this.#closed) worked = this.#upkeep(worked) || worked
     } catch (error) {
@@ -147,7 +143,7 @@ export class IoAgent {
 
   /** The maximum sleep after `duty` found no work. */
   get sleepMs(): number {
-    if (this.#diskFull && !this.failed) return SPACE_RETRY_MS
+    if (this.#space.isFull && !this.failed) return SPACE_RETRY_MS
     const upkeepMs = this.#store.textBehind ? TEXT_INTERVAL_MS : LOCK_REFRESH_MS
     if (this.failed) return upkeepMs
     return Math.min(upkeepMs, this.#maintenance.sleepMs(this.#clock.monotonicMs()))
@@ -240,13 +236,9 @@ export class IoAgent {
       case IoCommand.PROBE.type:
         this.#probe()
         return
-      case IoCommand.REMOVE_BELOW.type: {
-        const first = store.removeBelow(
-          readFrame(commands, IoCommand.REMOVE_BELOW, offset).position,
-        )
-        this.#report(IoEvent.REMOVED, { ...first, soundPosition: store.holes.soundPosition })
+      case IoCommand.REMOVE_BELOW.type:
+        this.#remove(readFrame(commands, IoCommand.REMOVE_BELOW, offset).position)
         return
-      }
       default:
         if (this.#maintenance.carryOut(type, commands, offset)) return
         assert(type === IoCommand.CLOSE.type, 'commands are of the known types')
@@ -261,19 +253,36 @@ export class IoAgent {
    */
   #writeBatch(): boolean {
     const startedMs = this.#clock.monotonicMs()
+    if (!this.#space.fits(this.#writeTo)) return this.#blockBatch()
     try {
       this.#store.append(this.#arena, this.#writeTo)
     } catch (error) {
       if (!isNoSpace(error)) throw error
-      this.#batchBlocked = true
-      this.#enterDiskFull()
-      return false
+      return this.#blockBatch()
     }
     this.#batchBlocked = false
     this.#arena.durable = this.#store.end.position
     if (Atomics.load(this.#writesWake, 0) === 1) this.#core.ring()
     this.#writeTimes.add(this.#clock.monotonicMs() - startedMs)
     return true
+  }
+
+  #blockBatch(): false {
+    this.#batchBlocked = true
+    this.#enterDiskFull()
+    return false
+  }
+
+  #remove(position: number): void {
+    const first = this.#store.removeBelow(position)
+    this.#report(IoEvent.REMOVED, { ...first, soundPosition: this.#store.holes.soundPosition })
+  }
+
+  /** A truncation waits for a blocked batch, which may wait for a deletion that is queued last. */
+  #removeOutOfTurn(): void {
+    if (!this.#store.layout.usesReserve || this.failed || !this.#hasEventCapacity()) return
+    const position = Number(Atomics.exchange(this.#removeBelow, 0, 0n))
+    if (position > 0) this.#remove(Math.min(position, this.#store.committedPosition))
   }
 
   #probe(): void {
@@ -315,10 +324,10 @@ export class IoAgent {
       this.#lockMs = nowMs
       store.refreshLock()
     }
-    if (this.#spaceCheckDue(nowMs)) this.#checkSpace(nowMs)
+    this.#space.checkIfDue(nowMs, this.#batchBlocked)
     try {
       // Under full load, the disk has more important work.
-      if (!busy && !this.#diskFull && store.zeroAhead.due(store.end.position)) {
+      if (!busy && this.#mayZeroAhead()) {
         store.zeroAhead.step()
         return true
       }
@@ -343,6 +352,12 @@ export class IoAgent {
     }
   }
 
+  #mayZeroAhead(): boolean {
+    const { zeroAhead, end } = this.#store
+    if (this.#space.isFull || !zeroAhead.due(end.position)) return false
+    return this.#space.fits(zeroAhead.zeroedTo + ZERO_STEP_BYTES)
+  }
+
   /** While there is nothing else to do, updates everything that the next start will read. */
   #idleUpkeep(nowMs: number): boolean {
     const store = this.#store
@@ -355,34 +370,10 @@ export class IoAgent {
     return false
   }
 
-  #spaceCheckDue(nowMs: number): boolean {
-    if (nowMs >= this.#spaceCheckMs) return true
-    return !this.#diskFull && this.#store.end.position >= this.#spaceCheckAt
-  }
-
-  #checkSpace(nowMs: number): void {
-    const free = this.#store.freeBytes()
-    const needed = this.#store.layout.minimumFreeBytes
-    this.#spaceCheckAt = this.#store.end.position + SPACE_CHECK_BYTES
-    this.#spaceCheckMs = nowMs + (this.#diskFull ? SPACE_RETRY_MS : SPACE_CHECK_MS)
-    const { fullAboveRatio, fullUntilRatio } = this.#store.layout
-    const usedRatio = fullAboveRatio < 1 ? this.#store.usedRatio() : 0
-    if (free < needed || usedRatio > fullAboveRatio) this.#diskFull = true
-    // Hysteresis: free space must exceed the minimum by a margin, so that the state does not flap.
-    // A pending batch detects free space when its retry succeeds.
-    else if (
-      !this.#batchBlocked &&
-      free >= needed + SPACE_CHECK_BYTES &&
-      usedRatio <= fullUntilRatio
-    ) {
-      this.#diskFull = false
-    }
-  }
-
   #enterDiskFull(): void {
-    this.#diskFull = true
-    this.#retryMs = this.#clock.monotonicMs() + SPACE_RETRY_MS
-    this.#spaceCheckMs = this.#retryMs
+    const nowMs = this.#clock.monotonicMs()
+    this.#retryMs = nowMs + SPACE_RETRY_MS
+    this.#space.onNoSpace(nowMs)
   }
 
   /** Records the first failure. From now on, nothing is written. */
@@ -396,7 +387,7 @@ export class IoAgent {
   #reportState(): boolean {
     const failurePending = this.#failure !== undefined && !this.#failureReported
     const diskStatePending =
-      this.#diskFull !== this.#diskFullReported && this.#failure === undefined
+      this.#space.isFull !== this.#diskFullReported && this.#failure === undefined
     if ((!failurePending && !diskStatePending) || this.#closed || !this.#hasEventCapacity())
       return false
     if (this.#failure !== undefined && failurePending) {
@@ -405,8 +396,8 @@ export class IoAgent {
       const error = this.#failure.error.slice(0, MAX_EVENT_TEXT_LENGTH)
       this.#report(IoEvent.FAILED, { file, error })
     } else {
-      this.#diskFullReported = this.#diskFull
-      this.#report(this.#diskFull ? IoEvent.DISK_FULL : IoEvent.DISK_OK, {})
+      this.#diskFullReported = this.#space.isFull
+      this.#report(this.#space.isFull ? IoEvent.DISK_FULL : IoEvent.DISK_OK, {})
     }
     return true
   }

@@ -4,8 +4,7 @@
  * Nothing is sent before `flush`.
  */
 
-import type { ReplicaIdentity } from '@ringledger/base'
-import { assert } from '@ringledger/base'
+import { assert, type DiskLevel, type ReplicaIdentity } from '@ringledger/base'
 import type { HardState } from '@ringledger/protocol'
 import {
   Doorbell,
@@ -87,6 +86,8 @@ export class IoClient {
   readonly #doorbell: Doorbell
   readonly #repairBytes: Buffer
   readonly #writesWake: Int32Array
+  readonly #fullLevel: Int32Array
+  readonly #removeBelow: BigInt64Array
   #repairing = false
   #writeTo = -1
   #truncationsInFlight = 0
@@ -103,7 +104,14 @@ export class IoClient {
     this.#durableSeen = arena.durable
     this.#repairBytes = Buffer.from(port.repair)
     this.#writesWake = new Int32Array(port.writesWake)
+    this.#fullLevel = new Int32Array(port.fullLevel)
+    this.#removeBelow = new BigInt64Array(port.removeBelow)
     this.writesWake = true
+  }
+
+  /** Valid between `onDiskFull` and `onDiskOk`. */
+  get fullLevel(): DiskLevel {
+    return Atomics.load(this.#fullLevel, 0) as DiskLevel
   }
 
   /**
@@ -233,6 +241,7 @@ export class IoClient {
    * Deletes whole segments before `position`, which must be committed. Completes with `onRemoved`.
    */
   removeBelow(position: number): void {
+    Atomics.store(this.#removeBelow, 0, BigInt(Math.floor(position)))
     this.#queue(IoCommand.REMOVE_BELOW, { position })
   }
 

@@ -75,6 +75,10 @@ export interface IoPort {
   readonly suspect: SharedArrayBuffer
   /** Int32: 1 if a write of the log wakes the core thread, 0 if the next turn may notice it. */
   readonly writesWake: SharedArrayBuffer
+  /** Int32: the `DiskLevel` at which the disk is, or last was, full. */
+  readonly fullLevel: SharedArrayBuffer
+  /** Int64: the position of the latest REMOVE_BELOW, which may be queued behind a held command. */
+  readonly removeBelow: SharedArrayBuffer
   /** Milliseconds until a write of the log is durable. The I/O thread counts. */
   readonly writeTimes: HistogramShared
 }
@@ -99,6 +103,8 @@ export function allocateIoPort(maxEntryBytes: number = DEFAULT_REPAIR_BYTES): Io
     repair: new SharedArrayBuffer(maxEntryBytes),
     suspect: new SharedArrayBuffer(8),
     writesWake: new SharedArrayBuffer(4),
+    fullLevel: new SharedArrayBuffer(4),
+    removeBelow: new SharedArrayBuffer(8),
     writeTimes: Histogram.allocate(WRITE_TIME_BOUNDS_MS),
   }
 }

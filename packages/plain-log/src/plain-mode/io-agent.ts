@@ -4,7 +4,8 @@
  * sync terminates the process; a full disk does not.
  */
 
-import { isNoSpace } from '@ringledger/base/internal'
+import { DiskLevel } from '@ringledger/base'
+import { isNoSpace, levelOfFullDisk } from '@ringledger/base/internal'
 import type { Disk } from '@ringledger/io'
 import { Doorbell, Histogram, LogArena, type LogArenaShared } from 'sharedarraybuffer-ringbuffer'
 import { PlainFileWriter } from './file-writer.ts'
@@ -116,7 +117,7 @@ export class PlainIoAgent {
     } catch (error) {
       if (!isNoSpace(error)) throw error
       this.#stuck = true
-      this.#setFull(true)
+      this.#setLevel(DiskLevel.EXHAUSTED)
       return false
     }
     this.#written = to
@@ -151,21 +152,23 @@ export class PlainIoAgent {
     const wasStuck = this.#stuck
     this.#stuck = false
     if (wasStuck && this.#lacks && !this.#write(this.#arena.appended)) return
-    this.#setFull(this.#isFull())
+    this.#setLevel(this.#measureLevel())
   }
 
-  #isFull(): boolean {
+  #measureLevel(): DiskLevel {
     const { disk, config } = this.#dependencies
     const { minimumFreeBytes, fullAboveRatio, fullUntilRatio } = config
-    const limit = this.#words.full ? fullUntilRatio : fullAboveRatio
-    return config.directories.split(',').some((directory) => {
-      return disk.freeBytes(directory) < minimumFreeBytes || disk.usedRatio(directory) > limit
-    })
+    const limit = this.#words.diskLevel === DiskLevel.OK ? fullAboveRatio : fullUntilRatio
+    const directories = config.directories.split(',')
+    const freeBytes = Math.min(...directories.map((one) => disk.freeBytes(one)))
+    const usedRatio = Math.max(...directories.map((one) => disk.usedRatio(one)))
+    if (freeBytes >= minimumFreeBytes && usedRatio <= limit) return DiskLevel.OK
+    return levelOfFullDisk(freeBytes, usedRatio, minimumFreeBytes)
   }
 
-  #setFull(full: boolean): void {
-    if (this.#words.full === full) return
-    this.#words.full = full
+  #setLevel(level: DiskLevel): void {
+    if (this.#words.diskLevel === level) return
+    this.#words.diskLevel = level
     this.#coreBell.ring()
   }
 }

@@ -1,6 +1,7 @@
 /**
  * The memory that the core thread and a plain log's I/O thread share in addition to the log arena.
  */
+import type { DiskLevel } from '@ringledger/base'
 import { WRITE_TIME_BOUNDS_MS } from '@ringledger/io'
 import { Doorbell, Histogram, type HistogramShared } from 'sharedarraybuffer-ringbuffer'
 
@@ -16,12 +17,12 @@ export interface PlainIoShared {
 const WORDS_BYTES = 256
 const WRITTEN_AT = 0
 const CLOSING_AT = 64
-const FULL_AT = 128
+const DISK_LEVEL_AT = 128
 
 export class PlainIoWords {
   readonly #written: BigInt64Array
   readonly #closing: Int32Array
-  readonly #full: Int32Array
+  readonly #diskLevel: Int32Array
 
   static allocate(): PlainIoShared {
     return {
@@ -34,7 +35,7 @@ export class PlainIoWords {
   constructor({ words }: PlainIoShared) {
     this.#written = new BigInt64Array(words, WRITTEN_AT, 1)
     this.#closing = new Int32Array(words, CLOSING_AT, 1)
-    this.#full = new Int32Array(words, FULL_AT, 1)
+    this.#diskLevel = new Int32Array(words, DISK_LEVEL_AT, 1)
   }
 
   /**
@@ -57,12 +58,12 @@ export class PlainIoWords {
     Atomics.store(this.#closing, 0, closing ? 1 : 0)
   }
 
-  /** Set by the I/O thread: the disk is full, so new messages must be rejected. */
-  get full(): boolean {
-    return Atomics.load(this.#full, 0) !== 0
+  /** Set by the I/O thread. */
+  get diskLevel(): DiskLevel {
+    return Atomics.load(this.#diskLevel, 0) as DiskLevel
   }
 
-  set full(full: boolean) {
-    Atomics.store(this.#full, 0, full ? 1 : 0)
+  set diskLevel(level: DiskLevel) {
+    Atomics.store(this.#diskLevel, 0, level)
   }
 }

@@ -4,7 +4,7 @@
  * (ASYNC_FLUSH). Invariant: readers see only committed messages. Implements the same interface as
  * the core thread's Raft log.
  */
-import { logEvent } from '@ringledger/base'
+import { DiskLevel, logEvent } from '@ringledger/base'
 import { Role } from '@ringledger/consensus'
 import type { LedgerCoreHooks } from '@ringledger/engine/internal'
 import { Doorbell, LogArena, type LogArenaShared } from 'sharedarraybuffer-ringbuffer'
@@ -13,7 +13,7 @@ import { PlainOrder } from './plain-order.ts'
 
 export type PlainCoreHooks = Pick<
   LedgerCoreHooks,
-  'touch' | 'onRole' | 'onCommit' | 'onDiskFull' | 'onTransferred' | 'log'
+  'touch' | 'onRole' | 'onCommit' | 'onDiskFull' | 'onDiskLevel' | 'onTransferred' | 'log'
 >
 
 export interface PlainCoreDependencies {
@@ -34,7 +34,7 @@ export class PlainCore {
   readonly #io: PlainIoWords
   readonly #ioBell: Doorbell
   #published: number
-  #full = false
+  #level: DiskLevel = DiskLevel.OK
   #onStored: (() => void) | undefined
 
   constructor(dependencies: PlainCoreDependencies) {
@@ -64,7 +64,7 @@ export class PlainCore {
       arena.committed = position
       hooks.onCommit(position)
     }
-    if (this.#io.full !== this.#full) this.#reportFull()
+    if (this.#io.diskLevel !== this.#level) this.#reportLevel()
     if (this.#stored) this.#onStored?.()
   }
 
@@ -95,17 +95,21 @@ export class PlainCore {
 
   /** Messages waiting for disk space are ignored: they were never acknowledged. */
   get #stored(): boolean {
-    return this.arena.durable >= this.#published || this.#io.full
+    return this.arena.durable >= this.#published || this.#io.diskLevel === DiskLevel.EXHAUSTED
   }
 
-  #reportFull(): void {
+  #reportLevel(): void {
     const { hooks } = this.#dependencies
-    this.#full = this.#io.full
-    hooks.onDiskFull(this.#full)
-    if (this.#full)
+    const wasFull = this.#level !== DiskLevel.OK
+    this.#level = this.#io.diskLevel
+    const isFull = this.#level !== DiskLevel.OK
+    hooks.onDiskLevel?.(this.#level, this.#level)
+    if (isFull === wasFull) return
+    hooks.onDiskFull(isFull)
+    if (isFull)
       logEvent(
         hooks.log,
-        'the disk is full: new writes are rejected until space is freed',
+        'the disk is full: new messages are rejected until space is freed',
         'disk.full',
         { replica: this.#dependencies.selfId },
       )

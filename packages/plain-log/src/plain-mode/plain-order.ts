@@ -4,7 +4,7 @@
  * into the file. Tracks the end of the log. Used only on the core thread.
  */
 import { assert } from '@ringledger/base'
-import { ClaimRefusal, type CommittedBoundary, type LogEnd } from '@ringledger/consensus'
+import { ClaimRefusal, type LogEnd } from '@ringledger/consensus'
 import { PLAIN_LOG_BLANK_BYTES, writePlainLogBlank } from '@ringledger/protocol'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 
@@ -46,10 +46,6 @@ export class PlainOrder {
   get claimedPosition(): number {
     assert(this.#claimedPosition >= 0, 'a message is claimed')
     return this.#claimedPosition
-  }
-
-  get committedBoundary(): CommittedBoundary {
-    return { position: this.committedPosition, index: -1 }
   }
 
   get end(): LogEnd {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { DiskLevel } from '@ringledger/base'
 import { decodeCommand, type RemotingCommand } from '@ringledger/protocol'
 import {
   defaultConsumerGroupConfig,
@@ -450,7 +451,7 @@ test('the runtime statistics say whether the disk is full', (t) => {
   const shown = (): string | undefined =>
     (bodyOf(broker.request({ code: 28 })).table as Record<string, string>).diskFull
   assert.equal(shown(), 'false')
-  broker.diskFull = true
+  broker.port.diskLevel = DiskLevel.EXHAUSTED
   assert.equal(shown(), 'true')
 })
 

@@ -207,11 +207,11 @@ function* append(copies: readonly ResentCopy[], context: BrokerContext): Steps {
     requireServing(context)
     const slot = context.topics.slotOf(topic, 0)
     const bytes = Buffer.concat(ofTopic.map((copy) => copy.bytes))
-    const results = yield* callback<readonly AppendResult[]>((done) => {
+    const result = yield* callback<AppendResult>((done) => {
       if (slot < 0) throw appendFailure('CLOSED')
-      if (!context.port.appendBatch(slot, bytes, done)) throw appendFailure('BUSY')
+      if (!context.port.appendAsOne(slot, bytes, done)) throw appendFailure('BUSY')
     })
-    for (const result of results) if (!result.ok) throw appendFailure(result.code)
+    if (!result.ok) throw appendFailure(result.code)
   }
 }
 

@@ -6,6 +6,7 @@
  */
 
 import type { Clock, EventLog, Random } from '@ringledger/base'
+import type { WriteKind } from '@ringledger/base/internal'
 import type { UniqueIds } from '@ringledger/protocol'
 import type { LiveSettings } from '../../settings/live-settings.ts'
 import type { NodeSettings } from '../../settings/node-settings.ts'
@@ -119,8 +120,8 @@ export interface BrokerContext {
   readonly delayLevelsMs: readonly number[]
   /** Wall time at which this thread started. */
   readonly startedAtMs: number
-  /** This replica's disk has no space for more of the log. */
-  diskFull(): boolean
+  /** This replica's disk has no space for this kind of write; by default, for a new message. */
+  diskFull(kind?: WriteKind): boolean
   /** The number of corrupt entries in this replica's log that are not repaired yet. */
   damagedEntries(): number
   respond(ticket: Ticket, response: Response): void

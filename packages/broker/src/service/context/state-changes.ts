@@ -28,6 +28,14 @@ interface WrittenChange {
 
 /** Changes that may be in flight at once. */
 const MAX_IN_FLIGHT = 10_000
+/** Like the progress of packing, these must be in the log before some segment may be deleted. */
+const FREES_SPACE: ReadonlySet<StateRecord['kind']> = new Set([
+  'delay',
+  'snapshot',
+  'deleteTopic',
+  'deleteGroup',
+  'resetOffset',
+])
 const BUSY: ChangeFailure = { code: 'BUSY', message: 'too many changes are in flight' }
 
 export interface StateChangesDependencies {
@@ -145,10 +153,9 @@ export class StateChanges implements BrokerService {
       return undefined
     }
     const message = encodeStateMessage(record, storeHost, clock.wallMs())
-    // A full disk stays full until the progress of delay levels and of packing is in the log.
-    const isForRetention = record.kind === 'delay' || isHistoryRecord(record)
-    const append = isForRetention ? 'appendForRetention' : 'append'
-    if (!port[append](-1, message, (result) => this.#onAppended(result, onDone))) return BUSY
+    const isForRetention = FREES_SPACE.has(record.kind) || isHistoryRecord(record)
+    const onAppended = (result: AppendResult): void => this.#onAppended(result, onDone)
+    if (!port.append(-1, message, onAppended, isForRetention ? 'retention' : 'record')) return BUSY
     this.#inFlight += 1
     return undefined
   }

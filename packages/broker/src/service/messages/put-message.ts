@@ -5,6 +5,7 @@
  */
 
 import { type ErrorCode, LedgerError } from '@ringledger/base'
+import type { WriteKind } from '@ringledger/base/internal'
 import {
   encodeMessage,
   formatProperties,
@@ -162,10 +163,11 @@ export function appendMessage(
   queueId: number,
   bytes: Buffer,
   onDone: (result: AppendResult) => void,
+  kind: WriteKind = 'message',
 ): void {
   const slot = context.topics.slotOf(topic, queueId)
   if (slot < 0) throw appendFailure('CLOSED')
-  if (!context.port.append(slot, bytes, onDone)) throw appendFailure('BUSY')
+  if (!context.port.append(slot, bytes, onDone, kind)) throw appendFailure('BUSY')
 }
 
 /** The error for the client. Producers try another broker after 14, 2 and 1, but not after 13. */

@@ -62,10 +62,11 @@ export class ReviveQueue extends Replay {
   append(message: Buffer, onDone: OnWritten): boolean {
     const slot = this.#slot
     if (slot < 0) return false
-    return this.#context.port.append(slot, message, (result) => {
+    const onWritten: OnWritten = (result) => {
       if (result.ok) this.#end = Math.max(this.#end, result.queueOffset + 1)
       onDone(result)
-    })
+    }
+    return this.#context.port.append(slot, message, onWritten, 'record')
   }
 
   /** The physical offset of a record; undefined when the queue does not have it, or not yet. */

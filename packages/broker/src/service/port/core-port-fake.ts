@@ -4,7 +4,8 @@
  * the core thread.
  */
 
-import type { Clock, ErrorCode } from '@ringledger/base'
+import { type Clock, DiskLevel, type ErrorCode } from '@ringledger/base'
+import { hasSpaceFor, type WriteKind } from '@ringledger/base/internal'
 import type { MembershipChange } from '@ringledger/consensus'
 import type { RaftGroupView } from '@ringledger/engine/internal'
 import {
@@ -88,8 +89,7 @@ export class FakeCorePort implements CorePort {
   autoCommit = true
   /** Every append is rejected immediately. */
   rejects = false
-  /** Only `appendForRetention` succeeds. */
-  diskFull = false
+  diskLevel: DiskLevel = DiskLevel.OK
   /** Called for each append; if it returns a code, the append fails later with that. */
   failWith: () => ErrorCode | undefined = () => undefined
   /** Only so many messages of each batch reach the log, as when the leader fails in between. */
@@ -98,7 +98,7 @@ export class FakeCorePort implements CorePort {
   readonly #frames: SentFrame[] = []
   readonly #nextOffsets: number[] = []
   readonly #batch = new OpenBatch((messages, { onDone }) =>
-    this.#writeAll(OWN_SLOTS, messages, onDone, this.diskFull),
+    this.#writeAll(OWN_SLOTS, messages, onDone, !hasSpaceFor('copy', this.diskLevel)),
   )
   #events: ((events: CoreEvents) => void)[] = []
   #uncommitted: Uncommitted[] = []
@@ -184,8 +184,13 @@ export class FakeCorePort implements CorePort {
     this.#events.push((events) => events.onClosed(connectionId))
   }
 
-  append(queueSlot: number, message: Buffer, onDone: (result: AppendResult) => void): boolean {
-    return this.#append(queueSlot, message, onDone, this.diskFull)
+  append(
+    queueSlot: number,
+    message: Buffer,
+    onDone: (result: AppendResult) => void,
+    kind: WriteKind = 'message',
+  ): boolean {
+    return this.#append(queueSlot, message, onDone, !hasSpaceFor(kind, this.diskLevel))
   }
 
   appendForRetention(
@@ -243,6 +248,7 @@ export class FakeCorePort implements CorePort {
     queueSlot: number,
     messages: Buffer,
     onDone: (results: readonly AppendResult[]) => void,
+    kind: WriteKind = 'message',
   ): boolean {
     if (this.rejects) return false
     const ends: number[] = []
@@ -250,10 +256,15 @@ export class FakeCorePort implements CorePort {
     const results: AppendResult[] = []
     let start = 0
     for (const end of ends) {
-      this.append(queueSlot, messages.subarray(start, end), (result) => {
-        results.push(result)
-        if (results.length === ends.length) onDone(results)
-      })
+      this.append(
+        queueSlot,
+        messages.subarray(start, end),
+        (result) => {
+          results.push(result)
+          if (results.length === ends.length) onDone(results)
+        },
+        kind,
+      )
       start = end
     }
     return true
@@ -264,9 +275,14 @@ export class FakeCorePort implements CorePort {
     messages: Buffer,
     onDone: (result: AppendResult) => void,
   ): boolean {
-    return this.appendBatch(queueSlot, messages, (results) => {
-      onDone(results.find(({ ok }) => !ok) ?? (results.at(-1) as AppendResult))
-    })
+    return this.appendBatch(
+      queueSlot,
+      messages,
+      (results) => {
+        onDone(results.find(({ ok }) => !ok) ?? (results.at(-1) as AppendResult))
+      },
+      'copy',
+    )
   }
 
   publishTopic(topic: PublishedTopic): void {

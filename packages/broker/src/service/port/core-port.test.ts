@@ -70,9 +70,9 @@ class Recorder {
       onForwardingTarget: (address, forwarded) => this.log.push(`relay ${forwarded} to ${address}`),
     },
     log: {
-      onAppend: (sequence, slot, bytes, start, end, isAsOne) => {
+      onAppend: (sequence, slot, bytes, start, end, kind) => {
         this.appends.push([sequence, slot, bytes.toString('hex', start, end)])
-        if (isAsOne) this.log.push(`${sequence} as one`)
+        if (kind === 'copy') this.log.push(`${sequence} as one`)
       },
       onQueueOffset: (slot, next) => this.log.push(`slot ${slot} ${next}`),
       onCaughtUp: (term) => this.log.push(`caught up ${term}`),

@@ -5,6 +5,7 @@
  */
 
 import { assert, LedgerError } from '@ringledger/base'
+import type { WriteKind } from '@ringledger/base/internal'
 import type { MembershipChange } from '@ringledger/consensus'
 import type { Pieces } from '@ringledger/store/shared'
 import type { Doorbell, SpscRing } from 'sharedarraybuffer-ringbuffer'
@@ -19,7 +20,7 @@ import {
   type ResponseClaim,
   type SendGrant,
 } from '../../shared/core-port-api.ts'
-import { FromBroker } from '../../shared/core-port-frames.ts'
+import { APPEND_FRAMES, FromBroker } from '../../shared/core-port-frames.ts'
 import { type Delivery, maxDeliveryBytes, writeDelivery } from '../../shared/delivery.ts'
 import { claimShortItem, PART_BYTES, writeItem } from '../../shared/frame-parts.ts'
 import type { ForwardedKinds } from '../../shared/leader-requests.ts'
@@ -146,8 +147,13 @@ export class RingCorePort implements CorePort {
     this.#clientWriterOf(connectionId).write(FromBroker.CLOSE, { connectionId })
   }
 
-  append(queueSlot: number, message: Buffer, onDone: (result: AppendResult) => void): boolean {
-    return this.#append(FromBroker.APPEND, queueSlot, message, onDone)
+  append(
+    queueSlot: number,
+    message: Buffer,
+    onDone: (result: AppendResult) => void,
+    kind: WriteKind = 'message',
+  ): boolean {
+    return this.#append(APPEND_FRAMES[kind], queueSlot, message, onDone)
   }
 
   appendForRetention(

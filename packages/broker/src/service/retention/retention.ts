@@ -26,7 +26,7 @@ export interface RetentionDependencies {
   readonly clock: Clock
   /** Used part of the log's disk and of that of the rest of the store, 0 to 1. */
   usedRatios(): { readonly log: number; readonly rest: number }
-  diskFull(): boolean
+  diskFull(kind: 'copy'): boolean
   /** The position of the oldest possibly open transaction; Infinity if there is none. */
   openTransactionPosition(): number
   /** The same for the record of a pop whose messages may be in a history. */
@@ -174,8 +174,8 @@ export class Retention implements BrokerService {
       const fromPosition = batch.at(-1) ?? store.logFirstPosition
       this.#blocked = { fromPosition, endPositions: expired.slice(batch.length), isUrgent }
     }
-    // A half message cannot be copied on a full disk, so waiting for the copy would never end.
-    const openPosition = diskFull() ? Number.POSITIVE_INFINITY : openTransactionPosition()
+    // Without space for the copy of a half message, waiting for it would never end.
+    const openPosition = diskFull('copy') ? Number.POSITIVE_INFINITY : openTransactionPosition()
     const ends = batch.filter((end) => end <= openPosition)
     if (ends.length < batch.length) this.#abandonPosition = batch.at(-1) as number
     // Also on a full disk: the leader keeps these records within about a segment of the log's end.

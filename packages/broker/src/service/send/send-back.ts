@@ -202,12 +202,19 @@ function append(
 ): Response | undefined {
   routeDelayed(message, context.delayLevelsMs.length)
   const bytes = encodeCopy(context, message)
-  appendMessage(context, message.topic, message.queueId, bytes, (result) => {
-    if (result.ok) context.stats.add(StatName.SNDBCK_PUT_NUMS, statKey, 1)
-    if (result.ok && dead) context.stats.add(StatName.DLQ_PUT_NUMS, statKey, 1)
-    const response = result.ok ? SUCCESS : failureResponse(context, appendFailure(result.code))
-    context.respond(ticket, response)
-  })
+  appendMessage(
+    context,
+    message.topic,
+    message.queueId,
+    bytes,
+    (result) => {
+      if (result.ok) context.stats.add(StatName.SNDBCK_PUT_NUMS, statKey, 1)
+      if (result.ok && dead) context.stats.add(StatName.DLQ_PUT_NUMS, statKey, 1)
+      const response = result.ok ? SUCCESS : failureResponse(context, appendFailure(result.code))
+      context.respond(ticket, response)
+    },
+    'copy',
+  )
   return undefined
 }
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { DiskLevel } from '@ringledger/base'
 import { ResponseCode } from '@ringledger/protocol'
 import {
   at,
@@ -113,9 +114,9 @@ test('a full disk pauses the rewriting of open pops', (t) => {
     if (!message.includes('REVIVE_LOG')) return append.call(broker.port, slot, message, onDone)
     assert.ok(broker.clock.monotonicMs() > rejectedAtMs, 'it retries without a pause')
     rejectedAtMs = broker.clock.monotonicMs()
-    broker.port.diskFull = true
+    broker.port.diskLevel = DiskLevel.EXHAUSTED
     const isAccepted = append.call(broker.port, slot, message, onDone)
-    broker.port.diskFull = false
+    broker.port.diskLevel = DiskLevel.OK
     return isAccepted
   })
   sendNumbers(broker, 100, 160, 1)
@@ -142,10 +143,10 @@ test('retention keeps the record of an open pop, which is rewritten so that the 
   deleteAll()
   assert.ok(broker.store.logFirstPosition < poppedAt)
   assert.equal(broker.agent.context.retention.obstacle, 'pops')
-  broker.diskFull = true
+  broker.port.diskLevel = DiskLevel.EXHAUSTED
   broker.advance(10_000)
   assert.ok(broker.store.logFirstPosition < poppedAt, 'a full disk deletes the record')
-  broker.diskFull = false
+  broker.port.diskLevel = DiskLevel.OK
   sendNumbers(broker, 100, 160, 1)
   deleteAll()
   assert.equal(broker.store.logFirstPosition, poppedAt)

@@ -75,7 +75,12 @@ export function cancelTimer(
     name: message.properties.get(PropertyName.TIMER_DEL_UNIQKEY) ?? '',
     write: (preparedTransactionOffset, onWritten) => {
       const bytes = encodeOutgoing(context, { ...message, preparedTransactionOffset })
-      return context.port.append(context.topics.slotOf(SystemTopic.TIMER, 0), bytes, onWritten)
+      return context.port.append(
+        context.topics.slotOf(SystemTopic.TIMER, 0),
+        bytes,
+        onWritten,
+        'record',
+      )
     },
     onDone,
   })

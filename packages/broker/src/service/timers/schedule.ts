@@ -284,10 +284,10 @@ export class DelaySchedule implements BrokerService {
     )
   }
 
-  /** A full disk accepts no delivery, so there even a due message is carried forward. */
+  /** While the disk has no space for deliveries, even a due message is carried forward. */
   #mustCarry(level: LevelState): boolean {
     if (this.#carryLeftBytes <= 0 || level.duePosition >= this.#carryBelowPosition) return false
-    return leftMs(level) > SOON_MS || this.#context.diskFull()
+    return leftMs(level) > SOON_MS || this.#context.diskFull('copy')
   }
 
   #hasCapacity(): boolean {

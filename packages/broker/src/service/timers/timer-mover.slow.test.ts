@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { seededRandom } from '@ringledger/base'
+import { DiskLevel, seededRandom } from '@ringledger/base'
 import type { TestBroker } from '../broker-agent-fake.ts'
 import {
   commit,
@@ -212,13 +212,13 @@ test('a full disk is freed although its oldest segment has messages that are due
   send(broker, 'delayed', { DELAY: 15 })
   send(broker, 'timer', { TIMER_DELAY_SEC: 1200 })
   writeSegments(broker, [0, 0, 0, 0, 0])
-  broker.diskFull = broker.port.diskFull = true
+  broker.port.diskLevel = DiskLevel.EXHAUSTED
   broker.advance(HOUR_MS)
   broker.usedRatios = { log: 0.95, rest: 0.1 }
   settle(broker, 10)
   assert.ok(broker.store.logFirstPosition >= 3 * SEGMENT_BYTES)
   assert.deepEqual(delivered(broker), [])
-  broker.diskFull = broker.port.diskFull = false
+  broker.port.diskLevel = DiskLevel.OK
   settle(broker, 1)
   assert.deepEqual(delivered(broker).sort(), ['delayed', 'timer'])
 })

@@ -216,7 +216,7 @@ export class TimerMover implements BrokerService {
     const copy = waiting.copyTo(SystemTopic.TIMER, 0)
     const { properties } = copy
     const isSoon = Number(properties.get(PropertyName.TIMER_OUT_MS)) < clock.wallMs() + SOON_MS
-    if (isSoon && !this.#context.diskFull()) return
+    if (isSoon && !this.#context.diskFull('copy')) return
     const times = Number(properties.get(PropertyName.TIMER_ROLL_TIMES) ?? 0)
     properties.set(PropertyName.TIMER_ROLL_TIMES, String(times + 1))
     copy.preparedTransactionOffset = timerMark(true, queueOffset)

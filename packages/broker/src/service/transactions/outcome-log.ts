@@ -83,9 +83,14 @@ export class OutcomeLog extends Replay {
     const { port, topics } = this.#context
     const slot = topics.slotOf(SystemTopic.TRANS_OP_HALF, 0)
     if (slot < 0) return
-    port.append(slot, encodeChecked(this.#context, halfOffsets), (result) => {
-      if (result.ok) this.#note(result.queueOffset, halfOffsets)
-    })
+    port.append(
+      slot,
+      encodeChecked(this.#context, halfOffsets),
+      (result) => {
+        if (result.ok) this.#note(result.queueOffset, halfOffsets)
+      },
+      'record',
+    )
   }
 
   /** Half messages below `offset` were deleted, and their open transactions with them. */

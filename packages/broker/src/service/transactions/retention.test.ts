@@ -1,6 +1,8 @@
 /** Open transactions in segments that retention wants to delete. */
+
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { DiskLevel } from '@ringledger/base'
 import { offsetMessageIdOfHost, SystemTopic } from '@ringledger/protocol'
 import type { TestBroker } from '../broker-agent-fake.ts'
 import { send } from '../timers/timer-world-fake.ts'
@@ -102,7 +104,7 @@ test('a transaction that ended just before a failover does not keep the log', (t
 test('a full disk is freed although a transaction is open, and the log says so', (t) => {
   const broker = withLog(t, (writing) => sendHalf(writing, 'open', PATIENT))
   broker.usedRatios = { log: 0.95, rest: 0.1 }
-  broker.diskFull = true
+  broker.port.diskLevel = DiskLevel.EXHAUSTED
   broker.port.failWith = () => 'DISK_FULL'
   rounds(broker)
   assert.ok(broker.store.logFirstPosition >= 3 * SEGMENT_BYTES)
