@@ -66,6 +66,8 @@ export const GATE: Suite = {
     seeds(BROKER_SIM, 500_000, 2),
     seeds(BROKER_SIM, 1_000_000, 2),
     seeds(BROKER_SIM, 100_000_000, 12),
+    seeds(BROKER_SIM, 150_000_000, 2),
+    seeds(BROKER_SIM, 200_000_000, 4),
     `${seeds(MODEL, 1, 200)} --coverage`,
   ],
   paths: [],
@@ -141,6 +143,8 @@ export const SUITES: readonly Suite[] = [
       seeds(BROKER_SIM, 400_000, 4),
       seeds(BROKER_SIM, 500_002, 6),
       seeds(BROKER_SIM, 100_000_012, 12),
+      seeds(BROKER_SIM, 150_000_002, 4),
+      seeds(BROKER_SIM, 200_000_004, 8),
     ],
     paths: [
       'packages/ring',

@@ -2,7 +2,8 @@
  * The kinds of worlds that the simulations make, and the seeds that belong to each. Invariant: no
  * family has a seed that another one of its simulation has, or that a suite runs.
  */
-import { FIRST_GRAY_SEED } from './broker/gray/scenario.ts'
+import { FIRST_AGED_SEED } from './broker/aged/age.ts'
+import { FIRST_GRAY_CLUSTER_SEED, FIRST_GRAY_SEED } from './broker/gray/scenario.ts'
 
 export interface Family {
   readonly name: string
@@ -48,6 +49,11 @@ function witnessSeedAt(position: number): number | undefined {
   return (half * MILLION) / 2 + BLOCKS_IN_HALF * BLOCK_SEEDS + quarter + Math.floor(inBlock / 4)
 }
 
+/** The suites use the first million. */
+function familyFrom(firstSeed: number, name: string): Family {
+  return { name, script: 'sim:broker', seedAt: (position) => firstSeed + MILLION + position }
+}
+
 export const FAMILIES: readonly Family[] = [
   { name: 'log', script: 'sim', seedAt: (position) => MILLION + position },
   { name: 'log-witness', script: 'sim', seedAt: (position) => 1.5 * MILLION + position },
@@ -58,9 +64,7 @@ export const FAMILIES: readonly Family[] = [
     ),
   ),
   { name: 'broker-witness', script: 'sim:broker', seedAt: witnessSeedAt },
-  {
-    name: 'broker-gray',
-    script: 'sim:broker',
-    seedAt: (position) => FIRST_GRAY_SEED + MILLION + position,
-  },
+  familyFrom(FIRST_GRAY_SEED, 'broker-gray'),
+  familyFrom(FIRST_GRAY_CLUSTER_SEED, 'cluster-gray'),
+  familyFrom(FIRST_AGED_SEED, 'aged'),
 ]

@@ -7,7 +7,7 @@ import { loadWorld } from './broker/loader.ts'
 import { FAMILIES } from './families.ts'
 import { SeedPositions } from './seed-positions.ts'
 
-const { scenarioOf, FIRST_CLUSTER_SEED } = await loadWorld('')
+const { scenarioOf } = await loadWorld('')
 const POSITIONS = [0, 1, 24_999, 25_000, 49_999, 50_000, 99_999, 100_000, 200_000, 1_000_000]
 
 function newPath(context) {
@@ -20,11 +20,12 @@ test('each family has seeds of its own, with the features that its name says', (
   const seen = new Set()
   for (const { name, seedAt } of FAMILIES.filter(({ script }) => script === 'sim:broker')) {
     for (const seed of POSITIONS.map(seedAt).filter((one) => one !== undefined)) {
-      const { backup, tiering, groupAddress, hasWitness, gray } = scenarioOf(seed)
-      const kind = seed < FIRST_CLUSTER_SEED ? 'broker' : 'cluster'
+      const { backup, tiering, groupAddress, hasWitness, gray, groups, age } = scenarioOf(seed)
+      const kind = groups === 1 ? 'broker' : 'cluster'
       const bucket = tiering ? 'history' : backup && 'backup'
       const parts = hasWitness ? ['broker', 'witness'] : [kind, groupAddress && 'address', bucket]
-      assert.equal(gray ? 'broker-gray' : parts.filter(Boolean).join('-'), name)
+      const features = gray ? `${kind}-gray` : parts.filter(Boolean).join('-')
+      assert.equal(age.position > 0 ? 'aged' : features, name)
       assert.ok(!seen.has(seed), `${seed} comes twice`)
       seen.add(seed)
     }

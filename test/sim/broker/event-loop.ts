@@ -79,6 +79,8 @@ export class EventLoop {
   events = 0
   /** How long the present event has waited for a slow disk. Only its own clock shows that. */
   blockedMs = 0
+  /** What the monotonic clocks show when the run begins. */
+  uptimeMs = 0
   onNetworkEvent: EventHandler = () => {}
   readonly #scheduler: Scheduler
   #ready: Task[] = []
@@ -215,7 +217,7 @@ export class EventLoop {
 
   #monotonicMs(): number {
     if (this.#withinSlotMs < SLOT_MS - 1) this.#withinSlotMs += READING_MS
-    return this.nowMs + this.blockedMs
+    return this.uptimeMs + this.nowMs + this.blockedMs
   }
 
   #timeout(run: () => void, delayMs: number): Task {

@@ -102,6 +102,8 @@ export class History {
   readonly exchanges: Exchange[] = []
   /** The names of routed messages whose transactions the broker has abandoned. */
   readonly abandoned: Set<string> = new Set()
+  /** Of the topics whose queues do not begin at 0. */
+  readonly firstOffsets: Map<string, number> = new Map()
   /** Retention has deleted the log below this position on some replica. */
   deletedBelow = 0
   /** Some replica has applied the log up to here. */
@@ -123,7 +125,24 @@ export class History {
     this.#clocks = clocks
   }
 
-  /** By offset. */
+  firstOffsetOf(topic: string): number {
+    return this.firstOffsets.get(topic) ?? 0
+  }
+
+  /** The place of an offset in the list of its queue. Offsets can be too large for an array. */
+  indexOf(topic: string, queueOffset: number): number {
+    return Math.max(0, queueOffset - this.firstOffsetOf(topic))
+  }
+
+  unitAt(topic: string, queueId: number, queueOffset: number): Unit | undefined {
+    return this.unitsOf(topic, queueId)[queueOffset - this.firstOffsetOf(topic)]
+  }
+
+  endOffsetOf(topic: string, queueId: number): number {
+    return this.firstOffsetOf(topic) + this.unitsOf(topic, queueId).length
+  }
+
+  /** By `indexOf`. */
   unitsOf(topic: string, queueId: number): Unit[] {
     const key = `${topic} ${queueId}`
     const units = this.#queues.get(key) ?? []
@@ -249,7 +268,7 @@ export class QueueReader {
   /** Leaves the queues that a start has not opened to their first use by the broker. */
   skipKnown(): void {
     this.#store.queues.forEachEnd((topic, queueId, maxOffset) => {
-      const known = this.#history.unitsOf(topic, queueId).length
+      const known = this.#history.endOffsetOf(topic, queueId)
       this.#nextOffsetsOf(topic)[queueId] = Math.min(known, maxOffset)
     })
   }
@@ -281,7 +300,7 @@ export class QueueReader {
 
   #readQueue(queue: ConsumeQueue, readOffset: number): void {
     const { topic, queueId, maxOffset } = queue
-    const units = this.#history.unitsOf(topic, queueId)
+    const history = this.#history
     let next = Math.max(readOffset, queue.localMinOffset)
     const found: Omit<Unit, 'sent'>[] = []
     queue.read(next, maxOffset - next, (queueOffset, position, sizeBytes, tagsCode) => {
@@ -295,9 +314,10 @@ export class QueueReader {
     if (isShort && !mayHaveGaps) ensure(false, `units are missing from ${where()}`)
     for (const unit of found) {
       for (; next < unit.queueOffset; next++) {
-        if (units[next] !== undefined) ensure(false, `the message is missing from ${where()}`)
+        if (history.unitAt(topic, queueId, next) === undefined) continue
+        ensure(false, `the message is missing from ${where()}`)
       }
-      const known = units[next] ?? this.#add(topic, unit, units)
+      const known = history.unitAt(topic, queueId, next) ?? this.#add(topic, unit)
       if (known === undefined) {
         this.#readPosition = -1
         break
@@ -319,7 +339,7 @@ export class QueueReader {
   }
 
   /** Undefined: this replica cannot read the message now. */
-  #add(topic: string, found: Omit<Unit, 'sent'>, units: Unit[]): Unit | undefined {
+  #add(topic: string, found: Omit<Unit, 'sent'>): Unit | undefined {
     const isOfClients =
       SENT_TO.has(topic) || ENDS_IN.test(topic) || topic === SystemTopic.TRANS_CHECK_MAX_TIME
     let sent: Sent | undefined
@@ -338,7 +358,8 @@ export class QueueReader {
         this.#history.abandoned.add(nameOf(message))
     }
     const unit = { ...found, sent }
-    units[unit.queueOffset] = unit
+    const index = this.#history.indexOf(topic, unit.queueOffset)
+    this.#history.unitsOf(topic, unit.queueId)[index] = unit
     if (sent !== undefined) this.#history.onStored(topic, unit, sent)
     return unit
   }

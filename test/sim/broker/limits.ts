@@ -24,6 +24,7 @@ export const SHIPPED_WINDOW: number = 2 ** 20
 export const WINDOW = '../../hot-path/src/layout.ts SEEN_KEYS_LIMIT'
 export const EAGER_QUEUES = 'store/broker-store.ts DEFAULT_EAGER_QUEUES'
 export const SCRUB_REST = 'store/repair/queue-scrub.ts REST_MS'
+export const LOCK_RELEASE = 'service/locks/lock-log.ts RELEASE_MS'
 export const RING_RESERVE = 'shared/broker-port.ts CONNECTIONS_BYTES'
 /** A reserve that leaves 8 KiB of a request ring for requests. */
 const NEARLY_ALL_OF_RING = 7 * MIB - 136 * KIB

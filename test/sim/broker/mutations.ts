@@ -6,6 +6,7 @@
 
 import { edited } from '../../support/planted-bugs.ts'
 import { mutationNamed } from '../mutate.ts'
+import { AGED_MUTATIONS } from './aged/mutations.ts'
 import { CLUSTER_MUTATIONS } from './cluster/mutations.ts'
 import { GRAY_MUTATIONS } from './gray/mutations.ts'
 import { SHIPPED_WINDOW, sourcePath, WINDOW } from './limits.ts'
@@ -672,6 +673,7 @@ const WITHOUT_BUCKET: readonly BrokerMutation[] = [
   ...IN_ROLLING_RESTARTS,
   ...QUOTA_MUTATIONS,
   ...GRAY_MUTATIONS,
+  ...AGED_MUTATIONS,
 ]
 
 export const BROKER_MUTATIONS: readonly BrokerMutation[] = [
@@ -690,6 +692,7 @@ export const HUNTS: Readonly<Record<string, readonly BrokerMutation[]>> = {
   history: HISTORY_MUTATIONS,
   quotas: QUOTA_MUTATIONS,
   gray: GRAY_MUTATIONS,
+  aged: AGED_MUTATIONS,
   cluster: CLUSTER_MUTATIONS,
 }
 

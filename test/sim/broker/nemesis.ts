@@ -284,8 +284,9 @@ export class Nemesis {
     if (process?.log === undefined || store === undefined) return
     const provenEnd = process.log.end.position - process.log.unsyncedIndexBytes
     const end = Math.min(provenEnd, store.dispatchedPosition) - 2 * settings.maxMessageSize
-    if (end <= 0) return
-    const position = randomBetween(this.#random, 0, end)
+    const first = this.#world.scenario.age.position
+    if (end <= first) return
+    const position = randomBetween(this.#random, first, end)
     const offset = position % settings.mappedFileSizeCommitLog
     const path = `${settings.storePathDLedgerCommitLog}/${`${position - offset}`.padStart(20, '0')}`
     disk.flipBit(path, offset, randomBetween(this.#random, 0, 8))

@@ -40,6 +40,7 @@ export class SimNode implements ProcessHost {
   readonly corruptUnits: Set<Unit> = new Set()
   /** The process ends in the middle of a change of the disk, when so many more have been done. */
   #changesLeft = Number.POSITIVE_INFINITY
+  #starts = 0
   #ending: Ending = Ending.kill
 
   constructor(world: ReplicaEnvironment, number: number) {
@@ -81,6 +82,7 @@ export class SimNode implements ProcessHost {
     if (this.process !== undefined) return
     this.world.say(this.name, 'starts')
     this.world.count('starts')
+    this.#starts++
     this.process = new SimProcess(this)
   }
 
@@ -139,7 +141,9 @@ export class SimNode implements ProcessHost {
 
   onLog(level: string, line: string): void {
     this.world.say(this.name, `${level}: ${line}`)
-    ensure(this.hasBadDerivedFiles || !REBUILD.test(line), `${this.name} has lost files: ${line}`)
+    // An aged store begins with a log and no queues.
+    const mayRebuild = this.hasBadDerivedFiles || this.#starts === 1
+    ensure(mayRebuild || !REBUILD.test(line), `${this.name} has lost files: ${line}`)
   }
 
   #onError(error: unknown): void {

@@ -100,7 +100,7 @@ export class OrderedConsumers implements Model {
     const name = last.sent?.name
     this.#world.say('ordered', `gets ${hold.units.map(({ sent }) => sent?.name).join(' ')}`)
     const passed = queue
-      .slice(0, last.queueOffset)
+      .slice(0, queue.indexOf(last))
       .find((unit) => this.#isOpen(unit) && !hold.units.includes(unit))
     ensure(passed === undefined, `${name} is popped before ${passed?.sent?.name} is acknowledged`)
     const other = this.#holds.get(queue)
@@ -159,7 +159,7 @@ export class OrderedConsumers implements Model {
 }
 
 function unitOf(units: readonly Unit[], queueOffset: number, body: string): Unit {
-  const unit = units[queueOffset]
+  const unit = units.find((one) => one?.queueOffset === queueOffset)
   ensure(unit?.sent?.body === body, `${body.split(' ')[0]} is popped as offset ${queueOffset}`)
   return unit
 }

@@ -102,7 +102,7 @@ export class Producers implements Model {
     const { kind, receipts, copies } = sent
     if (DIRECT.has(kind) || kind === 'reply') {
       const lost = receipts.find(({ queueId, queueOffset, position }) => {
-        const unit = history.unitsOf(sent.topic, queueId)[queueOffset]
+        const unit = history.unitAt(sent.topic, queueId, queueOffset)
         return unit?.sent !== sent || unit.position !== position
       })
       return lost && `is not at offset ${lost.queueOffset} of queue ${lost.queueId}`

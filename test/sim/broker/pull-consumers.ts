@@ -50,9 +50,9 @@ export class PullConsumer implements Model {
   readonly #filter: Filter
   readonly #queue: { consumerGroup: string; topic: string; queueId: number }
   /** Offsets that a broker may have stored. */
-  readonly #offered = new Set<number>([0])
+  readonly #offered = new Set<number>()
   readonly #sentBack: Unit[] = []
-  #offset = 0
+  #offset: number
   /** Until then a commit without a response may still take effect, after a later one. */
   #doubtUntilMs = 0
 
@@ -62,17 +62,16 @@ export class PullConsumer implements Model {
     this.#client = new SimClient(world, `pull${queueId}`)
     this.#filter = pick(world.random, FILTERS)
     this.#queue = { consumerGroup: 'Pull', topic: Topic.MIXED, queueId }
+    this.#offset = world.history.firstOffsetOf(Topic.MIXED)
+    this.#offered.add(this.#offset)
     this.#client.run(() => this.#consume())
-  }
-
-  get #units(): Unit[] {
-    return this.#world.history.unitsOf(Topic.MIXED, this.queueId)
   }
 
   missing(): string | undefined {
     const { history } = this.#world
-    if (this.committedOffset < this.#units.length) {
-      return `${this.#client.name} stays at offset ${this.#offset} of ${this.#units.length}`
+    const endOffset = history.endOffsetOf(Topic.MIXED, this.queueId)
+    if (this.committedOffset < endOffset) {
+      return `${this.#client.name} stays at offset ${this.#offset} of ${endOffset}`
     }
     const lost = this.#sentBack.find((unit) => {
       // docs/guarantees.md: "are due at a time of day, fixed by the leader's clock when they were
@@ -148,7 +147,7 @@ export class PullConsumer implements Model {
     for (let at = 0; at < body.length; at += body.readInt32BE(at)) {
       const message = decodeMessage(body, at)
       const sent = history.sentAs(message)
-      const unit = this.#units[message.queueOffset]
+      const unit = history.unitAt(Topic.MIXED, this.queueId, message.queueOffset)
       ensure(unit?.sent === sent, `${name} gets ${sent.name} at offset ${message.queueOffset}`)
       ensure(this.#filter.passes(sent), `${name} gets ${sent.name} despite its filter`)
       const after = got.at(-1)?.queueOffset ?? this.#offset - 1
@@ -160,7 +159,7 @@ export class PullConsumer implements Model {
     const mayGoBack = code === ResponseCode.PULL_OFFSET_MOVED
     ensure(next >= this.#offset || mayGoBack, `${name} is sent back to offset ${next}`)
     for (let offset = this.#offset; offset < next; offset++) {
-      const unit = this.#units[offset]
+      const unit = history.unitAt(Topic.MIXED, this.queueId, offset)
       ensure(unit?.sent !== undefined, `${name} is sent beyond the end of its queue`)
       const isSkipped = !got.includes(unit) && this.#filter.passes(unit.sent)
       // docs/concepts/delivery.md: "reaches every subscribed consumer group within the retention

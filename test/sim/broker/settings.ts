@@ -4,8 +4,10 @@ import type { Credentials } from '@ringledger/protocol'
 import type { NodeSettings } from '../../../packages/broker/src/settings/node-settings.ts'
 import { testSettings } from '../../../packages/broker/src/settings/settings-fake.ts'
 import type { PackLimits } from '../../../packages/tier/src/index.ts'
+import { type Age, drawAge, FIRST_AGED_SEED, NEW } from './aged/age.ts'
 import {
   drawGray,
+  FIRST_GRAY_CLUSTER_SEED,
   FIRST_GRAY_SEED,
   type GrayScenario,
   LARGE_MESSAGE_BYTES,
@@ -16,6 +18,7 @@ import {
   FULL_THROUGHPUT,
   HISTORY_LIMITS,
   type LimitValues,
+  LOCK_RELEASE,
   RING_RESERVE,
   SCRUB_REST,
 } from './limits.ts'
@@ -169,6 +172,7 @@ export interface Scenario {
   readonly tiering: TieringScenario | undefined
   /** In place of `faults`. */
   readonly gray?: GrayScenario
+  readonly age: Age
   readonly broker: Partial<NodeSettings>
   readonly limits: LimitValues
 }
@@ -204,6 +208,8 @@ export function scenarioOf(seed: number): Scenario {
 }
 
 export function groupScenariosOf(seed: number): Scenario[] {
+  if (seed >= FIRST_AGED_SEED) return agedScenariosOf(seed)
+  if (seed >= FIRST_GRAY_CLUSTER_SEED) return grayClusterScenariosOf(seed)
   if (seed >= FIRST_GRAY_SEED) return [grayScenarioOf(seed)]
   const first = drawScenario(seed, 0)
   const all = Array.from({ length: first.groups }, (_, group) => drawScenario(seed, group))
@@ -226,12 +232,48 @@ export function groupScenariosOf(seed: number): Scenario[] {
   })
 }
 
-/** Has the features of a random ordinary seed. Its fault lasts long, so few have all clients. */
+/** Every fourth has several broker groups. */
+function agedScenariosOf(seed: number): Scenario[] {
+  const random = seededRandom(Math.imul(seed, 0x2c1b3c6d) ^ 0xa9ed)
+  const first = seed % 4 === 3 ? FIRST_CLUSTER_SEED : 0
+  return groupScenariosOf(first + randomBetween(random, 0, FIRST_CLUSTER_SEED)).map((base) => {
+    return { ...base, seed, age: drawAge(random, base.broker.mappedFileSizeCommitLog as number) }
+  })
+}
+
 function grayScenarioOf(seed: number): Scenario {
   const random = seededRandom(Math.imul(seed, 0x2c1b3c6d) ^ 0x62a7)
+  return withGrayFault(scenarioOf(drawOrdinarySeed(random)), seed, random)
+}
+
+/** Half of them have users. */
+function grayClusterScenariosOf(seed: number): Scenario[] {
+  const random = seededRandom(Math.imul(seed, 0x2c1b3c6d) ^ 0x62a7)
+  const hasUsers = random() < 0.5
+  // A multiple of 8 has two broker groups side by side.
+  const all = groupScenariosOf(FIRST_CLUSTER_SEED + (drawOrdinarySeed(random) & ~7)).map((base) => {
+    return withGrayFault(base, seed + base.group * randomBetween(random, 0, 1_000), random)
+  })
+  // One thread runs both, so they share their limits, which must suit large messages.
+  const { limits } = all.find(({ gray }) => gray?.kind === 'largeMessages') ?? (all[0] as Scenario)
+  // Records of locks expire within so long a run. At the shipped period, brokers rest in between.
+  return all.map((own) => ({
+    ...own,
+    seed,
+    hasUsers,
+    limits: { ...limits, [LOCK_RELEASE]: 10_000 },
+  }))
+}
+
+/** Of one broker group, mostly without a bucket. */
+function drawOrdinarySeed(random: Random): number {
   const block = randomBetween(random, 0, FIRST_CLUSTER_SEED / (2 * FIRST_BACKUP_SEED))
   const inBlock = randomBetween(random, 0, FIRST_BACKUP_SEED * (random() < 0.3 ? 2 : 1))
-  const base = scenarioOf(block * 2 * FIRST_BACKUP_SEED + inBlock)
+  return block * 2 * FIRST_BACKUP_SEED + inBlock
+}
+
+/** Keeps the features of `base`. The fault lasts long, so few runs have all clients. */
+function withGrayFault(base: Scenario, seed: number, random: Random): Scenario {
   const voters = pick(random, [3, 3, 5])
   const hasWitness = random() < 0.35
   const members = voters - Number(hasWitness)
@@ -333,6 +375,7 @@ function drawScenario(
     group,
     groups,
     scales,
+    age: NEW,
     members,
     nodes,
     hasWitness,

@@ -4,6 +4,7 @@ import { DEFAULT_INTERVALS } from '../../../packages/store/src/store/dispatch/wr
 import { SimFailure } from '../failure.ts'
 import { Scheduler } from '../scheduler.ts'
 import { Trace } from '../trace.ts'
+import { ageStores } from './aged/store.ts'
 import { BrokerGroup } from './broker-group.ts'
 import { runScaling, runSideBySide } from './cluster/scenarios.ts'
 import type { Shared } from './environment.ts'
@@ -50,6 +51,7 @@ export class World implements Shared {
     DEFAULT_INTERVALS.flushMs = this.scenario.flushMs
     DEFAULT_INTERVALS.syncMs = this.scenario.syncMs
     this.loop = new EventLoop(scheduler, this.random)
+    this.loop.uptimeMs = this.scenario.age.uptimeMs
     this.wires = new Wires(this.loop, (from, to) => this.#isBlocked(from, to))
     this.nameServers = new NameServers(this.wires, nameServersOf(this.scenario))
     const peers = new Peers(scheduler, this.loop)
@@ -93,8 +95,9 @@ export class World implements Shared {
 
   async #runPhases(): Promise<void> {
     this.nameServers.start()
+    for (const group of this.groups) ageStores(group)
     await Promise.all(this.groups.map((group) => group.start()))
-    if (this.scenario.tiering && !this.scenario.scales) {
+    if (this.groups.some(({ tiering }) => tiering) && !this.scenario.scales) {
       await Promise.all(this.groups.map(({ tiering }) => tiering?.setUp()))
     }
     if (this.scenario.scales) return await runScaling(this, this.groups)

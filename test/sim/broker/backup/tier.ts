@@ -48,7 +48,7 @@ export function startTier(
   loop.plan(thread, 0, () => startPulse(data.shared.pulses, 'tier'))
   return (request) => {
     const isProgress = request.kind === 'backup' && request.progress !== undefined
-    if (isProgress) commits.push({ atMs: loop.nowMs, position: arena.committed })
+    if (isProgress) commits.push({ atMs: loop.uptimeMs + loop.nowMs, position: arena.committed })
     if (isProgress && request.progress.term !== first.term) first = request.progress
     const copy = structuredClone(request)
     loop.plan(thread, 0, () => tier.onRequest(copy))

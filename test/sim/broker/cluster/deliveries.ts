@@ -31,7 +31,7 @@ export const Readers = {
   LITE: 'Chatting',
   LOCKING: 'InTurn',
 } as const
-const READERS_OF: Readonly<Record<string, readonly string[]>> = {
+export const READERS_OF: Readonly<Record<string, readonly string[]>> = {
   [Routed.PLAIN]: [Readers.PULL, Readers.POP, Readers.GRPC],
   [Routed.MARKED]: [Readers.PULL],
   [Routed.LISTED]: [Readers.PULL],

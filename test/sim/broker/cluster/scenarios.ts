@@ -45,8 +45,11 @@ export async function runSideBySide(shared: Shared, groups: readonly BrokerGroup
   fixed?.startClients()
   const routing = async (): Promise<void> => {
     await world.loop.pass(world.random() * 2_500)
-    pick(world.random, groups).nemesis.takeAllDown(randomBetween(world.random, 1_000, 5_000))
-    world.nameServers.restartOne(world.random() * 1_000)
+    // The bounds of a gray seed are those of its one fault.
+    if (world.scenario.gray === undefined) {
+      pick(world.random, groups).nemesis.takeAllDown(randomBetween(world.random, 1_000, 5_000))
+      world.nameServers.restartOne(world.random() * 1_000)
+    }
     await fixed?.grow(hosts)
     while (groups.some(({ phase }) => phase === 'trouble')) await world.loop.pass(100)
     await finish(world, fixed)

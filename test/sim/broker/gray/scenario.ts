@@ -3,6 +3,8 @@ import type { Random } from '@ringledger/base'
 
 /** Seeds from here on have one broker group with one lasting fault. */
 export const FIRST_GRAY_SEED = 100_000_000
+/** From here on two, each with a fault of its own, and clients that follow routes. */
+export const FIRST_GRAY_CLUSTER_SEED = 150_000_000
 export const LARGE_MESSAGE_BYTES: number = 384 * 1024
 /** Longer than any fault lasts. */
 const HUNG_MS = 60_000

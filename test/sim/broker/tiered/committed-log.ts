@@ -63,7 +63,7 @@ export interface Life {
   readonly from: number
   /** Messages that were on their way when its predecessor was deleted do not create it. */
   isCreated?: true
-  /** By queue id, then by offset. After such messages, the first offsets are empty. */
+  /** By queue id, then by `History.indexOf`. After such messages, the first offsets are empty. */
   readonly queues: Stored[][]
   periodMs: number
 }
@@ -91,11 +91,12 @@ export class CommittedLog implements LogFollower {
   readonly #isUploaded: (key: string) => boolean
   readonly #lives = new Map<string, Life>()
   #entries: Entry[] = []
-  #end = 0
+  #end: number
 
   constructor(world: Environment, isUploaded: (key: string) => boolean) {
     this.#world = world
     this.#isUploaded = isUploaded
+    this.#end = world.scenario.age.position
   }
 
   /** The present one, which may have no topic yet. */
@@ -105,6 +106,17 @@ export class CommittedLog implements LogFollower {
 
   queueOf(topic: string, queueId: number): readonly Stored[] {
     return this.lifeOf(topic).queues[queueId] ?? []
+  }
+
+  /** The messages of a queue between two offsets. */
+  between(topic: string, queueId: number, fromOffset: number, toOffset: number): Stored[] {
+    const { history } = this.#world
+    const queue = this.queueOf(topic, queueId)
+    return queue.slice(history.indexOf(topic, fromOffset), history.indexOf(topic, toOffset))
+  }
+
+  endOffsetOf(topic: string, queueId: number): number {
+    return this.#world.history.firstOffsetOf(topic) + this.queueOf(topic, queueId).length
   }
 
   /** Whether every replica that has applied it must still serve it. */
@@ -198,7 +210,8 @@ export class CommittedLog implements LogFollower {
       ...{ goneAt: periodMs === 0 ? 0 : NEVER, isRemoved: false, isSkipped: false },
     }
     life.queues[message.queueId] ??= []
-    life.queues[message.queueId]![message.queueOffset] = stored
+    const index = this.#world.history.indexOf(message.topic, message.queueOffset)
+    life.queues[message.queueId]![index] = stored
     this.byPosition.set(stored.position, stored)
     if (isNew && isRetryTopic(message.topic)) this.#countRedelivery(stored)
   }
@@ -248,7 +261,7 @@ export class CommittedLog implements LogFollower {
     // For dead letters the requests count, so that a record which removes more is noticed.
     if (isDlqTopic(config.topicName)) return
     for (const [queueId, ranges] of removedRangesOf(config.attributes)) {
-      const removed = ranges.flatMap((range) => life.queues[queueId]?.slice(...range) ?? [])
+      const removed = ranges.flatMap((range) => this.between(config.topicName, queueId, ...range))
       for (const stored of removed) stored.isRemoved = true
     }
   }
@@ -282,7 +295,7 @@ export class CommittedLog implements LogFollower {
 
   #expire(topic: string, end: number): void {
     for (const [queueId, firstOffset] of this.table.topics.get(topic)?.firstOffsets ?? []) {
-      for (const stored of this.queueOf(topic, queueId).slice(0, firstOffset)) {
+      for (const stored of this.between(topic, queueId, 0, firstOffset)) {
         if (stored === undefined || stored.goneAt <= end) continue
         const mayGo = stored.isSkipped || stored.isRemoved || this.#mayHaveExpired(stored)
         ensure(mayGo, `${stored.name} leaves the history of ${topic} before its time`)

@@ -66,8 +66,8 @@ export class LaggingConsumers {
         offset = (await reader.pull(world.anyNode(), topic, queueId, offset, more)) ?? offset
       })
       this.#problems.push(() => {
-        const { length } = world.log.queueOf(topic, queueId)
-        return offset < length ? `laggard stays at offset ${offset} of ${length}` : undefined
+        const end = world.log.endOffsetOf(topic, queueId)
+        return offset < end ? `laggard stays at offset ${offset} of ${end}` : undefined
       })
     }
   }
@@ -132,7 +132,7 @@ export class LaggingConsumers {
           ...(deliveryAttempt > 1 ? [] : [kept]),
           ...popRetryTopicsOf(kept, Group.GRPC),
         ]
-          .map((topic) => world.log.queueOf(topic, queueId)[queueOffset])
+          .map((topic) => world.log.between(topic, queueId, queueOffset, queueOffset + 1)[0])
           .find((one) => one?.name === messageId && one.message.body.equals(message.body))
         ensure(stored !== undefined, `gRPC delivers ${messageId} at offset ${queueOffset}`)
         if (world.isBelowLog(stored)) world.count('receivedFromHistory')

@@ -94,8 +94,8 @@ export class HistoryQueries {
   async #readQueue(topic: string, queueId: number): Promise<void> {
     const world = this.#world
     if (!world.log.lifeOf(topic).isCreated) return
-    const { length } = world.log.queueOf(topic, queueId)
-    for (let offset = 0; offset < length; ) {
+    const endOffset = world.log.endOffsetOf(topic, queueId)
+    for (let offset = 0; offset < endOffset; ) {
       await this.#insist(`a pull of ${topic}/${queueId} at ${offset}`, async () => {
         const before = offset
         offset = (await this.#reader.pull(world.anyNode(), topic, queueId, offset)) ?? offset

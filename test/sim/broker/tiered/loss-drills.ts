@@ -149,7 +149,7 @@ async function acceptLoss(
     return body!.queues
   }
   const listed = (await ask(false)).flatMap(({ topic, queueId, fromOffset, toOffset }) => {
-    return log.queueOf(topic, queueId).slice(fromOffset, toOffset)
+    return log.between(topic, queueId, fromOffset, toOffset)
   })
   const wrong = listed.find((one) => one && one.packKey !== key && log.isOwed(one))
   ensure(!wrong, `${wrong?.name} is listed as lost, but its pack is intact`)

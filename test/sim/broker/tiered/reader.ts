@@ -57,18 +57,17 @@ export class HistoryReader {
     if (reply?.ext.nextBeginOffset === undefined) return undefined
     const next = Number(reply.ext.nextBeginOffset)
     const got = this.#messagesOf(reply, 'pulledFromHistory')
-    const queue = this.#queueOf(reply, topic, queueId)
-    if (queue === undefined) return next
+    if (this.#queueOf(reply, topic, queueId) === undefined) return next
     const isWanted = ({ message }: Stored): boolean =>
       ext.subscription === '*' || ext.subscription === message.properties.get('TAGS')
-    const passed = queue.slice(offset, next).filter(isWanted)
+    const passed = this.#log.between(topic, queueId, offset, next).filter(isWanted)
     const inOrder = passed.filter((stored) => got.includes(stored))
     const isRight = got.every((stored, at) => stored === inOrder[at])
     ensure(isRight, `a pull of ${about} gets ${got.map(({ name }) => name)}, up to ${next}`)
     const missed = passed.find((stored) => !got.includes(stored) && this.#log.isOwed(stored))
     ensure(!missed, `a pull of ${about} skips ${missed?.name}: ${reply.code} ${reply.remark}`)
     if (reply.code === ResponseCode.PULL_NOT_FOUND && next === offset) {
-      this.#checkAbsence(reply, queue[offset], 'a pull')
+      this.#checkAbsence(reply, this.#log.between(topic, queueId, offset, offset + 1)[0], 'a pull')
     }
     return next
   }
@@ -77,7 +76,9 @@ export class HistoryReader {
     const request = { code: RequestCode.GET_MIN_OFFSET, ext: { topic, queueId } }
     const reply = await this.#ask(node, request, topic)
     if (reply?.code !== ResponseCode.SUCCESS) return false
-    const below = this.#queueOf(reply, topic, queueId)?.slice(0, Number(reply.ext.offset))
+    const below = this.#queueOf(reply, topic, queueId)?.filter(
+      ({ message }) => message.queueOffset < Number(reply.ext.offset),
+    )
     const [hidden] = below?.filter((stored) => this.#log.isOwed(stored)) ?? []
     ensure(!hidden, `the minimum offset ${reply.ext.offset} hides ${hidden?.name}`)
     return true
@@ -264,9 +265,10 @@ export class HistoryReader {
     // messages that were stored around a backward step."
     if (timesMs.some((timeMs, at) => timeMs < (timesMs[at - 1] ?? 0))) return
     if (!this.#log.isInTimeOrder(wanted)) return
-    const [wrong] = queue.filter((stored, at) => {
+    const [wrong] = queue.filter((stored) => {
+      const isBelow = stored.message.queueOffset < offset
       const isLater = stored.message.storeTimestampMs >= storeTimestampMs
-      const isMisplaced = at < offset ? isLater : !isLater && stored.position < reply.applied
+      const isMisplaced = isBelow ? isLater : !isLater && stored.position < reply.applied
       return isMisplaced && this.#log.isOwed(stored)
     })
     ensure(!wrong, `the time of ${wanted.name} gives offset ${offset}, despite ${wrong?.name}`)
