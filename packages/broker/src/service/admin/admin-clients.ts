@@ -22,6 +22,7 @@ import { keepsOwnOffsets } from '../groups/broadcasting.ts'
 import type { Member } from '../groups/consumer-groups.ts'
 import { mixedSubscriptions } from '../groups/mixed-subscriptions.ts'
 import type { Subscription } from '../groups/subscription.ts'
+import { isDeletedGroup } from '../stats/deleted-groups.ts'
 
 export function subscriptionData(subscription: Subscription): SubscriptionData {
   return {
@@ -161,7 +162,9 @@ export const handleWhoConsumes: SlicedHandler<'clock' | 'groups' | 'popConsumers
     }
     const groupsOf = (topic: string): Lazy => {
       const names = subscribers.get(topic) ?? []
-      state.forEachGroupOfTopic(topic, (group) => names.push(group))
+      state.forEachGroupOfTopic(topic, (group) => {
+        if (!isDeletedGroup(context, group)) names.push(group)
+      })
       const seen = new Set<string>()
       return Lazy.array(names, (name) => {
         if (!withBroadcasting && keepsOwnOffsets(context, name)) return undefined

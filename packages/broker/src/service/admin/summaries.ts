@@ -29,6 +29,7 @@ import {
   topicLag,
   withRetryTopics,
 } from '../stats/consumer-lag.ts'
+import { isDeletedGroup } from '../stats/deleted-groups.ts'
 import { readersOf } from '../stats/message-accounting.ts'
 import { StatName } from '../stats/stats.ts'
 import { remainingIn } from '../topics/removed-messages.ts'
@@ -56,7 +57,7 @@ const handleTopicSummaries: SlicedHandler = function* (request, context) {
     for (const group of groups) {
       yield
       if (!mayGet(request, consumerGroupNeed(group, ['Get']), context)) continue
-      if (!isConsumed(context, topic, group)) continue
+      if (isDeletedGroup(context, group) || !isConsumed(context, topic, group)) continue
       const progress = yield* progressOf(group, [topic], context)
       outTps += progress.outTps
       lag += progress.lag
@@ -93,6 +94,7 @@ const handleConsumerGroupSummaries: SlicedHandler = function* (request, context)
     yield
     const isShown = seesAll || mayGet(request, consumerGroupNeed(group, ['Get']), context)
     if (isSystemGroup(group) || !isShown) continue
+    if (isDeletedGroup(context, group) && !subscriptionGroups.isRejected(group)) continue
     const topics =
       wanted === undefined
         ? yield* consumedTopics(context, group)

@@ -49,6 +49,30 @@ test('popped messages count until they are acknowledged, also in retry and after
   assert.deepEqual(lagOf(broker), [0, 0, 0])
 })
 
+test('a deleted consumer group lags in no list, until a new one continues with its offsets', (t) => {
+  const broker = popLeader(t)
+  for (let number = 0; number < 5; number++) send(broker, `m${number}`)
+  ack(broker, pop(broker, { maxMsgNums: '1' })[0])
+  assert.deepEqual(lagOf(broker), [4, 0, 0])
+  const ask = (code: number, ext = {}) => String(broker.request({ code, ext })?.body)
+  const reports = (): boolean[] => {
+    broker.metricPieces.length = 0
+    broker.agent.metrics.request(10_000)
+    broker.run()
+    return [
+      /consumer_lag.*"G"/.test([...exposition(joinPieces(broker.metricPieces), {})].join('')),
+      ask(RequestCode.GET_TOPIC_SUMMARIES).includes(',4]'),
+      ask(RequestCode.GET_CONSUMER_GROUP_SUMMARIES, { topic: 'T' }).includes('"G"'),
+      ask(RequestCode.QUERY_TOPIC_CONSUME_BY_WHO, { topic: 'T' }).includes('"G"'),
+    ]
+  }
+  assert.deepEqual(reports(), [true, true, true, true])
+  ask(RequestCode.DELETE_SUBSCRIPTIONGROUP, { groupName: 'G' })
+  assert.deepEqual(reports(), [false, false, false, false])
+  pop(broker, { maxMsgNums: '1' })
+  assert.deepEqual(lagOf(broker), [3, 1, 0])
+})
+
 test('ordered messages in flight count once', (t) => {
   const broker = popLeader(t)
   for (let number = 0; number < 5; number++) send(broker, `m${number}`)

@@ -22,6 +22,7 @@ import { namesIn } from '../topics/lite-names.ts'
 import { poppedTopicOf } from '../topics/pop-retry-topics.ts'
 import { isForeignRetryTopic } from '../topics/retry-owners.ts'
 import { isConsumed, oldestUnconsumed, queueLag, withRetryTopics } from './consumer-lag.ts'
+import { isDeletedGroup } from './deleted-groups.ts'
 import { STEP_ITEMS } from './sample-labels.ts'
 import { storeTimeAt } from './store-time.ts'
 
@@ -173,7 +174,7 @@ function* consumedQueues(
   const { openWork, store } = context
   const added = new QueueMap<true>()
   for (const { topic, group, offsets } of store.state.offsetPairs()) {
-    if (topic === STATE_TOPIC) continue
+    if (topic === STATE_TOPIC || isDeletedGroup(context, group)) continue
     if (isForeignRetryTopic(context, topic, group)) continue
     yield { topic, group, queueIds: [...offsets.keys()] }
     for (const name of withRetryTopics(context, group, [retryTopicOf(group), topic])) {
