@@ -203,6 +203,12 @@ function isLast(goal: MembershipGoal, view: RaftGroupView, change: MembershipCha
   return nextStep(goal, { ...view, members }, false).kind === 'done'
 }
 
+/** Infinite for every other step. */
+function behindBytesOfPromoted(step: MembershipStep, { members }: RaftGroupView): number {
+  const id = step.kind === 'change' && step.change.kind === 'promote' ? step.change.id : undefined
+  return members.find((one) => one.id === id)?.behindBytes ?? Number.POSITIVE_INFINITY
+}
+
 /** The interface through which steps are sent to the leader. */
 export interface MembershipControl {
   /** The leader's view; undefined while there is no leader or it does not respond. */
@@ -233,6 +239,7 @@ export async function reachGoal(
   let isFirst = true
   let rejectedMs: number | undefined
   let leaderMs = performance.now()
+  let leastBehindBytes = Number.POSITIVE_INFINITY
   for (;;) {
     const view = await control.view()
     if (view === undefined || !view.leads) {
@@ -258,6 +265,10 @@ export async function reachGoal(
     if (step.kind === 'handOver') rejection = await control.transferLeadership()
     isFirst = false
     const nowMs = performance.now()
+    // On a slow link, a learner may need longer for its last bytes than a rejection is tolerated.
+    const behindBytes = behindBytesOfPromoted(step, view)
+    if (behindBytes < leastBehindBytes) rejectedMs = undefined
+    leastBehindBytes = Math.min(leastBehindBytes, behindBytes)
     rejectedMs = rejection === '' ? undefined : (rejectedMs ?? nowMs)
     if (rejectedMs !== undefined && nowMs - rejectedMs > REJECTED_MS) {
       throw new LedgerError('BAD_REQUEST', rejection)
