@@ -79,7 +79,7 @@ export class Broker implements ReplicaEnvironment {
   async settle(): Promise<void> {
     await awaitNoProblem(this.loop, () => {
       if (this.nodes.filter(({ isServing }) => isServing).length !== 1) return 'no replica leads'
-      const late = this.nodes.find(({ process }) => {
+      const late = this.nodes.slice(0, this.scenario.members).find(({ process }) => {
         return !process?.isStarted || process.isClosing || !process.registration?.isAdmitted
       })
       return late ? `${late.name} is not admitted` : this.witness?.problem

@@ -10,6 +10,8 @@ import { RequestCode } from '@ringledger/protocol'
 import type { TopicAccounting } from '@ringledger/protocol/internal'
 import type { FindingKind } from '../../../packages/cli/src/mqadmin/doctor/kinds.ts'
 import { awaitNoProblem } from '../broker/environment.ts'
+import { Host, Thread } from '../broker/event-loop.ts'
+import { balanceGroupAddress } from '../broker/group-address.ts'
 import type { SimNode } from '../broker/node.ts'
 import { ADMIN, APPLICATION, type Scenario } from '../broker/settings.ts'
 import { Ending } from '../ending.ts'
@@ -20,6 +22,7 @@ import { scenariosOf } from '../model/setup.ts'
 import { Advice, type Choices, wordsOf } from './advice.ts'
 import { Consumer, GROUP, Producer, QUEUES, TOPIC } from './applications.ts'
 import { attachConfigFile, editConfigFile, type Replica, type Settings } from './config-files.ts'
+import { lowered, type Thresholds } from './thresholds.ts'
 
 /** In virtual time. Some findings last for 2 min after their cause. */
 const PATIENCE_MS = 200_000
@@ -35,6 +38,7 @@ export interface Case {
   readonly settings?: Scenario['broker']
   /** Changes anything else in the scenario of broker-a. */
   readonly scenario?: (drawn: Scenario) => Partial<Scenario>
+  readonly thresholds?: Thresholds
   /** Messages may be counted instead of delivered. */
   readonly losesMessages?: boolean
   /** Provokes the finding, gets it from `drill.advice`, and follows it. */
@@ -49,6 +53,7 @@ export async function runCase(own: Case, seed: number, print?: (line: string) =>
     const scenario = { ...drawn, broker: { ...drawn.broker, ...own.settings } }
     return { ...scenario, ...(at === 0 && own.scenario?.(scenario)) }
   })
+  lowered.thresholds = own.thresholds ?? {}
   const directory = mkdtempSync(join(tmpdir(), 'remedies-'))
   try {
     const drill = new Drill(own, new Cluster(scenarios, print), directory)
@@ -129,6 +134,23 @@ export class Drill {
     })
   }
 
+  /** A rolling restart of the data replicas of broker-a, as the manual describes it. */
+  async restartAll(settings: Settings): Promise<void> {
+    for (const node of [...this.followers, this.leader]) {
+      await this.restart(node, settings)
+      await this.mqadmin('doctor --wait 60')
+    }
+  }
+
+  /** Runs a command, and kills it after a while. */
+  async interrupt(line: string, afterMs: number): Promise<void> {
+    const thread = new Thread(new Host('10.0.9.8'))
+    this.cluster.loop.spawn(thread, () => this.mqadmin(line))
+    await this.pass(afterMs)
+    thread.isDead = true
+    this.cluster.wires.closeAll(thread.host, 0)
+  }
+
   /** Runs a command that must succeed, and resolves with its output. Remedies use `follow`. */
   async mqadmin(line: string | readonly string[]): Promise<string> {
     const words = typeof line === 'string' ? wordsOf(line) : line
@@ -151,6 +173,18 @@ export class Drill {
     const words = advice.command(part, choices)
     this.followed.get(advice)?.push(words.join(' '))
     return new Advice(advice.kind, advice.problem, await this.mqadmin(words))
+  }
+
+  /** For a finding that each broker group has: follows all that one run of `doctor` prints. */
+  async followAll(part: string, choices?: Choices): Promise<void> {
+    const all = await this.#awaitDoctor('a broker group has no finding', (found) => {
+      const own = found.filter(({ kind }) => kind === this.#case.kind)
+      return own.length >= this.cluster.brokers.length ? own : undefined
+    })
+    for (const advice of all) {
+      this.followed.set(advice, [])
+      await this.follow(advice, part, choices)
+    }
   }
 
   async awaitHealth(): Promise<void> {
@@ -177,6 +211,7 @@ export class Drill {
 
   async #setUp(): Promise<void> {
     const { accessKey, secretKey } = APPLICATION
+    balanceGroupAddress(this.broker)
     await this.cluster.start()
     for (const command of [
       `createUser -u ${accessKey} -p ${secretKey}`,

@@ -6,7 +6,9 @@ import { readdirSync } from 'node:fs'
 import { test } from 'node:test'
 import { loadWorld } from '../broker/loader.ts'
 import type { Case } from './drill.ts'
+import { makeThresholdsVariable } from './thresholds.ts'
 
+makeThresholdsVariable()
 await loadWorld('')
 const { runCase } = await import('./drill.ts')
 const seed = Number(process.env.SEED ?? 1)

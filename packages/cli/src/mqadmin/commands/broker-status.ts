@@ -2,13 +2,14 @@
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, brokerOrCluster, trueOrFalse } from '../command.ts'
-import { clusterBrokers } from '../queries.ts'
+import { clusterBrokers, onlyBrokerGroup } from '../queries.ts'
 import { runtimeInfo } from '../replica-states.ts'
 import type { View } from '../view.ts'
 
 interface Options {
   readonly brokerAddr?: string
   readonly clusterName?: string
+  readonly brokerName?: string
 }
 
 const WHICH = [
@@ -45,6 +46,7 @@ export const updateBrokerConfig: AdminCommand<ChangeOptions> = {
   summary: 'Change a setting of running brokers, and write it to their configuration files.',
   options: [
     ...WHICH,
+    { flags: '--brokerName <name>', description: 'every replica of this broker group' },
     {
       flags: '-k, --key <setting>',
       description: 'name of the setting, as in broker.conf',
@@ -59,7 +61,7 @@ export const updateBrokerConfig: AdminCommand<ChangeOptions> = {
   ],
   example: 'updateBrokerConfig -c RaftCluster -k fileReservedTime -v 48',
   async run(admin, options) {
-    brokerOrCluster(options)
+    if (options.brokerName === undefined) brokerOrCluster(options)
     const { key, value } = options
     const addresses = await addressesOf(admin, options)
     const question = {
@@ -118,6 +120,9 @@ async function fieldsOfEach(
 
 async function addressesOf(admin: Admin, options: Options): Promise<string[]> {
   if (options.brokerAddr !== undefined) return [options.brokerAddr]
-  const brokers = await clusterBrokers(admin, options.clusterName)
+  const brokers =
+    options.brokerName === undefined
+      ? await clusterBrokers(admin, options.clusterName)
+      : [await onlyBrokerGroup(admin, options)]
   return brokers.flatMap((broker) => [...broker.addresses.values()])
 }

@@ -4,6 +4,8 @@ import { accountsAt, type Skipped, skippedView, totalsOf, unlessFailed } from '.
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, ON_BROKERS, OPTION, trueOrFalse } from '../command.ts'
 import type { Account } from '../consumer-groups.ts'
+import { pendingQueuesIn } from '../dead-letter-queue.ts'
+import { amount } from '../doctor/facts.ts'
 import { findRoute, leadersOf } from '../queries.ts'
 import { resetOffsetByTime } from './consumer-group-change.ts'
 import { deleteTopic } from './topic-change.ts'
@@ -32,6 +34,8 @@ export const deleteSubGroup: AdminCommand<DeleteOptions> = {
     const { groupName, clusterName, removeOffset = false } = options
     const targets = await leadersOf(admin, options)
     const skipped = skippedView([await unconsumedOf(admin, targets, options)], undefined)
+    const deadLetters =
+      clusterName === undefined ? 0 : await deadLettersOf(admin, targets, groupName)
     for (const address of targets) {
       // RocketMQ 4 uses a different field name.
       const ext = { groupName, cleanOffset: removeOffset, removeOffset }
@@ -52,12 +56,35 @@ export const deleteSubGroup: AdminCommand<DeleteOptions> = {
       }
     }
     const also = topics.length === 0 ? '' : `, and ${topics.join(' and ')}`
-    const text = `deleted the consumer group ${groupName} (${targets.join(', ')})${also}${kept}`
+    const letters =
+      deadLetters === 0 ? '' : ` with ${amount(deadLetters, 'dead letter', 'dead letters')}`
+    const text = `deleted the consumer group ${groupName} (${targets.join(', ')})${also}${letters}${kept}`
     return {
-      json: { groupName, brokers: targets, topics, ...skipped.json },
+      json: {
+        groupName,
+        brokers: targets,
+        topics,
+        ...(deadLetters > 0 && { deadLetters }),
+        ...skipped.json,
+      },
       sections: [{ kind: 'text', text }, ...skipped.sections],
     }
   },
+}
+
+async function deadLettersOf(
+  admin: Admin,
+  addresses: readonly string[],
+  group: string,
+): Promise<number> {
+  const request = { code: RequestCode.GET_DEAD_LETTERS, ext: { group } }
+  let total = 0
+  for (const address of addresses) {
+    const response = await unlessFailed(admin.invokeBroker(address, request))
+    for (const { count } of response === undefined ? [] : pendingQueuesIn(response.body))
+      total += count
+  }
+  return total
 }
 
 /** With its offsets kept, a consumer group of that name resumes, and loses only its retry topic. */

@@ -10,6 +10,7 @@ import {
   durationText,
   type Finding,
 } from './facts.ts'
+import { settingCommand, startOrDeleteAdvice } from './remedy-commands.ts'
 
 /** Long enough for consumers to restart. */
 const IDLE_MS = 5 * 60_000
@@ -20,8 +21,8 @@ const MANY_WAITING = 10_000
 /** Consumer groups with dead letters that get a finding of their own. */
 const MAX_NAMED = 200
 
-export function findIdleConsumerGroups({ groups }: ClusterFacts): Finding[] {
-  return groups
+export function findIdleConsumerGroups(cluster: ClusterFacts): Finding[] {
+  return cluster.groups
     .filter(({ group, members }) => members === 0 && !isSystemGroup(group))
     .filter(({ waiting, waitingLater, oldestMs }) => {
       if (oldestMs !== undefined) return oldestMs >= IDLE_MS || waitingLater >= MANY_WAITING
@@ -30,7 +31,7 @@ export function findIdleConsumerGroups({ groups }: ClusterFacts): Finding[] {
     .map((facts) => ({
       kind: 'nobodyConsumes',
       problem: `${facts.group} has no consumer: ${backlog(facts)}`,
-      advice: `start its consumers, or delete the consumer group with: mqadmin deleteSubGroup -g ${shellWord(facts.group)}`,
+      advice: startOrDeleteAdvice(cluster, facts.broker, facts.group),
       group: facts.group,
     }))
 }
@@ -90,8 +91,7 @@ export function findPopLimits({ nodes }: ClusterFacts): Finding[] {
       .map((group) => ({
         kind: 'popLimit',
         problem: `${group} has too many unacknowledged messages at ${broker}: its pops are rejected`,
-        advice:
-          'check why its consumers do not acknowledge; if they need so many, raise maxOpenPops',
+        advice: `check why its consumers do not acknowledge. If they need so many, raise the limit: ${settingCommand(broker, 'maxOpenPops', '<count>')}`,
         group,
       })),
   )
@@ -133,7 +133,7 @@ export function findLaggingConsumerGroups({ groups }: ClusterFacts): Finding[] {
     .map((facts) => ({
       kind: 'groupBehind',
       problem: `${facts.group} is lagging with ${amount(facts.members, 'consumer', 'consumers')}: ${backlog(facts)}`,
-      advice: `find the stalled queue with: mqadmin consumerProgress -g ${shellWord(facts.group)}`,
+      advice: `restart a consumer that hangs, or add consumers. Find the stalled queue with: mqadmin consumerProgress -g ${shellWord(facts.group)}`,
       group: facts.group,
     }))
 }
@@ -149,7 +149,7 @@ export function findDeadLetters({ deadLetters }: ClusterFacts): Finding[] {
   const findings = deadLetters.slice(0, MAX_NAMED).map<Finding>(({ group, messages }) => ({
     kind: 'deadLetters',
     problem: `${group} has ${amount(messages, 'dead letter', 'dead letters')}`,
-    advice: `list ${messages === 1 ? 'it' : 'them'} with: mqadmin deadLetterList -g ${shellWord(group)}, then use resendDeadLetters or discardDeadLetters`,
+    advice: `list ${messages === 1 ? 'it' : 'them'} with: mqadmin deadLetterList -g ${shellWord(group)}, and correct the cause. To deliver again: mqadmin resendDeadLetters -g ${shellWord(group)} --yes. To give up: mqadmin discardDeadLetters -g ${shellWord(group)} --yes`,
     topic: dlqTopicOf(group),
     group,
   }))

@@ -6,7 +6,14 @@
 import { shellWord } from '@ringledger/base/internal'
 import { replicaName } from '../replica-names.ts'
 import { byBroker, type ClusterFacts, durationText, type Finding, type NodeFacts } from './facts.ts'
-import { isFollowed, leaderIn, type Replica, replicasOf, spareOf } from './group-state.ts'
+import {
+  asFollower,
+  isFollowed,
+  leaderIn,
+  type Replica,
+  replicasOf,
+  spareOf,
+} from './group-state.ts'
 
 export function findNoBroker({ nodes, nameServers, expected }: ClusterFacts): Finding[] {
   const there = byBroker(nodes)
@@ -66,7 +73,7 @@ function unresponsiveText(members: readonly NodeFacts[]): string {
 }
 
 function recoveryAdvice(members: readonly NodeFacts[]): string {
-  const isGroup = members.length > 2 && members.every(({ selfId }) => /^n\d/.test(selfId ?? ''))
+  const isGroup = members.length > 1 && members.every(({ selfId }) => /^n\d/.test(selfId ?? ''))
   if (!isGroup) return 'restart it; its log shows why it exited'
   const most = Math.floor(members.length / 2) + 1
   return `restart at least ${most} of its ${members.length} replicas; their logs show why they exited`
@@ -83,8 +90,7 @@ export function findMissingLeaders({ nodes }: ClusterFacts): Finding[] {
         return {
           kind: 'noLeader',
           problem: `${broker} has no reachable leader: ${silent.name} leads, but does not respond to this host`,
-          advice:
-            'if applications fail too, transfer the leadership to a healthy follower with: mqadmin electMaster -b <id>',
+          advice: transferAdvice(broker, replicas),
         }
       }
       return {
@@ -95,10 +101,22 @@ export function findMissingLeaders({ nodes }: ClusterFacts): Finding[] {
     })
 }
 
+function transferAdvice(broker: string, replicas: readonly Replica[]): string {
+  const successor = replicas.find(({ votes, state, node }) => {
+    return votes && state === 'up' && node !== undefined && node.runtime?.raftRecovering !== 'true'
+  })
+  if (successor?.node === undefined)
+    return 'no follower can take over: check its log and the firewall of its client port'
+  return `if applications fail too, transfer the leadership to ${successor.id} with: mqadmin electMaster --brokerName ${shellWord(broker)} -b ${shellWord(asFollower(successor.node).id)}`
+}
+
 function electionAdvice(replicas: readonly Replica[]): string {
   const isSilent = ({ node, degraded }: Replica): boolean => !node && !degraded
   if (replicas.length <= 1 || spareOf(replicas, isSilent) < 0) {
-    return 'a broker group elects one within seconds if a majority of its replicas are running and connected'
+    // Without a leader, nobody reports whether a witness runs.
+    const silent = replicas.filter(isSilent).map(({ name }) => name)
+    const check = silent.length === 0 ? '' : `: check ${silent.join(' and ')}`
+    return `a broker group elects one within seconds if a majority of its replicas are running and connected${check}`
   }
   const slow = replicas.filter(({ votes, degraded }) => votes && degraded === 'slow_disk')
   const suspects = slow.length > 0 ? slow : replicas.filter((one) => one.votes && !isSilent(one))
@@ -116,5 +134,5 @@ function blockedAdvice(members: readonly NodeFacts[]): string | undefined {
   if (reporter === undefined) return undefined
   const said = `${replicaName(reporter.selfId, reporter.address)} reports: ${reporter.runtime?.raftBlocked}`
   if (stuck === undefined) return said
-  return `${said}. With that broker stopped: mqadmin store ${FORCE} -c <broker.conf>`
+  return `${said}. For that, stop all replicas, and run on the host of that store: mqadmin store ${FORCE} -c <broker.conf>. Then start only that replica, and add new ones`
 }

@@ -22,7 +22,7 @@ const REMEDIES: Readonly<Record<Degradation, string>> = {
   slow_dispatch: 'compare its CPU and disk with those of the other replicas, or reduce the load',
   no_name_server: 'check namesrvAddr and the firewall on its host; its log has the error',
 }
-const NO_RESTART = 'Restart no other replica until it has recovered'
+const NO_RESTART = 'Stop no other replica until it has recovered'
 
 export function findDegradedReplicas({ nodes }: ClusterFacts): Finding[] {
   return [...byBroker(nodes)].flatMap(([broker, members]) => {
