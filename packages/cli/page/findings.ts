@@ -30,6 +30,11 @@ interface Props {
 /** `doctor` words its findings in English, so each gets a heading in the page's language. */
 const HEADINGS: Readonly<Record<string, Text>> = {
   aclFilesDiffer: 'ACL files differ',
+  aclsDiffer: 'Broker groups differ',
+  consumerGroupsDiffer: 'Broker groups differ',
+  quotasDiffer: 'Broker groups differ',
+  topicsDiffer: 'Broker groups differ',
+  usersDiffer: 'Broker groups differ',
   backup: 'Backup',
   certificateEnds: 'Certificate expires',
   clocksApart: 'Clocks differ',

@@ -54,6 +54,7 @@ export const CHINESE = {
   'client trace: {type}': '客户端轨迹：{type}',
   'Clients switch to the new leader within a fraction of a second.':
     '客户端会在一秒内切换到新的 Leader。',
+  'Broker groups differ': 'Broker组之间不一致',
   'Clocks differ': '时钟不同步',
   Cluster: '集群',
   concurrent: '并发投递',

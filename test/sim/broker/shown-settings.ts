@@ -14,5 +14,8 @@ export function showSettings(settings: NodeSettings): void {
     namesrvAddr: nameServers.join(';'),
     preferredLeaderId: preferredLeaderIds.join(';'),
   })
-  Object.assign(settings, { configuration: Object.fromEntries(shown) })
+  const authenticationEnabled = String(settings.access?.authenticationEnabled ?? false)
+  Object.assign(settings, {
+    configuration: { ...Object.fromEntries(shown), authenticationEnabled },
+  })
 }

@@ -48,6 +48,8 @@ export function requestedConsumerGroupConfig(data: JsonObject): ConsumerGroupCon
   })
 }
 
+export { parseRetention } from '@ringledger/store/state'
+
 /** Whether the configuration is that of an automatically created consumer group. */
 export function hasDefaultSettings(data: JsonObject): boolean {
   const config = requestedConsumerGroupConfig(data)

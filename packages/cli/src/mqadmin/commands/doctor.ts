@@ -30,6 +30,7 @@ import {
   findPopLimits,
   findSameClientIds,
 } from '../doctor/consumer-findings.ts'
+import { findDifferences } from '../doctor/difference-findings.ts'
 import { findDeadBrokerGroups, findMissingLeaders, findNoBroker } from '../doctor/down-findings.ts'
 import { examine } from '../doctor/examine.ts'
 import type { ClusterFacts, Finding } from '../doctor/facts.ts'
@@ -85,6 +86,7 @@ const CHECKS: readonly Check[] = [
   findExpiredMessages,
   findExpiringMessages,
   findStrandedMessages,
+  findDifferences,
   findMixedSubscriptions,
   findNearLimits,
   findRejectedSends,

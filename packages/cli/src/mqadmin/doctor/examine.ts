@@ -17,9 +17,11 @@ import { progressAt } from '../replica-health.ts'
 import { NOT_LISTED, runtimeInfo } from '../replica-states.ts'
 import { withoutRemovedReplicas } from './broker-group-findings.ts'
 import { accountingFacts, type Backlogs, backlogsOf, consumerGroupFacts } from './consumer-lag.ts'
+import { findDifferences } from './difference-findings.ts'
 import { byBroker, type ClusterFacts, type NodeFacts } from './facts.ts'
 import { groupAddressesOf, tryGroupAddresses } from './group-addresses.ts'
 import { asFollower, reportsRole, withReportedLeaders } from './group-state.ts'
+import { metadataOf, withUnreportedBacklogs } from './metadata.ts'
 import { nameServersWithout } from './name-server-findings.ts'
 import { orNothing } from './or-nothing.ts'
 
@@ -47,6 +49,7 @@ export async function examine(
   const leaders = nodes.filter(({ id, runtime }) => withConsumers && id === 0 && runtime)
   const first = await backlogsOf(admin, leaders)
   const deadLetters = await deadLettersOf(admin, first)
+  const metadata = await metadataOf(admin, leaders)
   const routed = Array.from(groupAddressesOf(nameServers), ([broker, address]) => ({
     broker,
     address,
@@ -65,7 +68,10 @@ export async function examine(
   const mayHaveFailedOver = later.some(
     (node) => node.id === 0 && node.runtime && nameServersWithout(node, nameServers).length > 0,
   )
-  return {
+  return await withUnreportedBacklogs(admin, {
+    // A command may just have been on its way from one broker group to the next.
+    metadata:
+      findDifferences({ metadata }).length > 0 ? await metadataOf(admin, leaders) : metadata,
     throttled: quotas === undefined ? [] : usagesOf(quotas).filter((one) => one.throttling),
     nameServers: mayHaveFailedOver ? await queryNameServers(admin, cluster) : nameServers,
     known,
@@ -77,7 +83,7 @@ export async function examine(
     mixed,
     ...(await accountingFacts(admin, second)),
     deadLetters,
-  }
+  })
 }
 
 /** The second sample decides who leads and who replicates, because a restart may follow it. */

@@ -6,6 +6,8 @@ import type { KnownBrokers } from '../known-brokers.ts'
 import type { Broker } from '../queries.ts'
 import type { BrokerUsage } from '../quota-usage.ts'
 import { replicaName } from '../replica-names.ts'
+import type { Topic } from '../scaling/tables.ts'
+import type { GroupsOfTopics } from '../topic-consumer-groups.ts'
 import type { FindingKind } from './kinds.ts'
 
 /** Values by name, as brokers report them. */
@@ -60,6 +62,22 @@ export interface GroupAddressFailure {
   readonly cause: string
 }
 
+export type Fields = Readonly<Record<string, unknown>>
+
+/** The tables of one broker group. One that cannot be read is undefined. */
+export interface Metadata extends Broker {
+  /** Of the leader. */
+  readonly address: string
+  readonly config: Values
+  readonly topics: ReadonlyMap<string, Topic> | undefined
+  readonly groups: ReadonlyMap<string, Fields> | undefined
+  readonly readers: GroupsOfTopics | undefined
+  readonly users: ReadonlyMap<string, Fields> | undefined
+  /** By user: the entries of all its policies. */
+  readonly acls: ReadonlyMap<string, readonly Fields[]> | undefined
+  readonly quotas: ReadonlyMap<string, Values> | undefined
+}
+
 export interface ClusterFacts {
   readonly nameServers: readonly {
     readonly address: string
@@ -84,6 +102,8 @@ export interface ClusterFacts {
   readonly accounts?: readonly (Account & { readonly group: string })[]
   /** The totals of expired and skipped messages, the largest first. */
   readonly missed?: readonly MissedFacts[]
+  /** For each cluster with several broker groups: their tables. */
+  readonly metadata?: readonly (readonly Metadata[])[]
   /** Whom a quota has just delayed or rejected. */
   readonly throttled?: readonly BrokerUsage[]
   readonly deadLetters: readonly { readonly group: string; readonly messages: number }[]

@@ -4,9 +4,11 @@
  */
 export const FINDING_KINDS = [
   'aclFilesDiffer',
+  'aclsDiffer',
   'backup',
   'certificateEnds',
   'clocksApart',
+  'consumerGroupsDiffer',
   'consumerLimit',
   'damage',
   'deadLetters',
@@ -37,8 +39,11 @@ export const FINDING_KINDS = [
   'peersOutdated',
   'popLimit',
   'quota',
+  'quotasDiffer',
   'sameClientId',
   'settingsDiffer',
+  'topicsDiffer',
+  'usersDiffer',
   'witnessDisk',
 ] as const
 
