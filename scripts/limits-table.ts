@@ -15,15 +15,19 @@ export function limitsDoc(): string {
 
 <!-- Generated from packages/base/src/limits.ts by npm run docs. -->
 
-All clients of a server share these capacities. The [metrics](../operate/metrics.md) \`ringledger_limit_used\` and
-\`ringledger_limit_capacity\` show each of them, with its name in the label \`limit\`. From ${LIMIT_WARNING_RATIO * 100}% on,
-[\`mqadmin doctor\`](../operate/doctor.md) prints the remedy, and the alert \`LimitNearlyReached\` fires.
+All clients of a server share these capacities. From ${LIMIT_WARNING_RATIO * 100}% on,
+\`mqadmin doctor\` prints the remedy, and the alert \`LimitNearlyReached\` fires. It reads the
+metrics \`ringledger_limit_used\` and \`ringledger_limit_capacity\`, whose label \`limit\` has the
+name. Name servers export no metrics, so only \`doctor\` shows their limits.
 
 | Name | Limit on | Capacity | At the limit | Remedy |
 |---|---|---|---|---|
 ${rows.join('\n')}
 
-Other pages describe the [size limits of a message](../concepts/delivery.md#size-limits), [quotas](../operate/quotas.md) and a
-[full disk](../operate/troubleshooting.md#full-disk).
+Queues of requests in flight are bounded too. A full one responds with \`SYSTEM_BUSY\`, empties by
+itself, and shows in \`ringledger_busy_answers_total\`. A full cache costs only time.
+
+See docs/concepts/delivery.md for the size limits of a message, docs/operate/quotas.md for rates,
+and docs/operate/troubleshooting.md for a full disk.
 `
 }

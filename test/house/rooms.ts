@@ -117,6 +117,7 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
       'service/context',
     ],
     'service/send': [
+      'service/quotas',
       'service/lite',
       'service/transactions',
       'service/timers',

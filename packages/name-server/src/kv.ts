@@ -3,17 +3,18 @@
  * server can also read and write. Invariants: a change is on disk before it is acknowledged, and a
  * change that cannot be stored leaves the table in memory unchanged.
  */
+
 import { readFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { LedgerError, makeDirectory } from '@ringledger/base'
-import { onDisk, replaceFile } from '@ringledger/base/internal'
+import { LIMITS, onDisk, replaceFile } from '@ringledger/base/internal'
 import { parseLenientJson } from '@ringledger/protocol'
 
 /** The namespace of ordered topics: topic → number of queues per broker, `brokerA:4;brokerB:4`. */
 export const ORDER_TOPIC_NAMESPACE = 'ORDER_TOPIC_CONFIG'
 
 /** Limit for all namespaces, keys and values together. */
-const MAX_TABLE_CHARACTERS = 4 * 1024 * 1024
+const MAX_TABLE_CHARACTERS = LIMITS.nameServerKvCharacters.capacity
 
 type Table = Map<string, Map<string, string>>
 
@@ -43,6 +44,10 @@ export class KvConfig {
       throw error
     }
     return new KvConfig(path, readTable(text, path))
+  }
+
+  get characters(): number {
+    return this.#characters
   }
 
   get(namespace: string, key: string): string | undefined {

@@ -61,6 +61,8 @@ export interface Registration {
   readonly takesSends: boolean
   /** Absent: the broker does not know group addresses. */
   readonly replica?: ReplicaRouting
+  /** It is not a part of a split registration. Only RingLedger's brokers say so. */
+  readonly hasAllTopics?: true
   readonly dataVersion: DataVersion
   readonly topics: ReadonlyMap<string, TopicQueues>
   /** How many topics of the body were ignored because of an invalid name or number. */
@@ -115,6 +117,7 @@ export function readRegistration(request: RemotingCommand): Registration {
     takesSends: extBool(ext, 'followersTakeSends', false),
     selfId: SELF_ID.test(ext.dLegerSelfId ?? '') ? ext.dLegerSelfId : undefined,
     ...(ext.followerId !== undefined && { replica: readReplica(ext) }),
+    ...(ext.hasAllTopics === 'true' && { hasAllTopics: true }),
     ...body,
   }
 }

@@ -209,6 +209,14 @@ describe('routes', () => {
     assert.deepEqual([...routes.topics.keys()], ['A', 'N'])
   })
 
+  it('removes the retry topics that a leader has deleted, but not for a split registration', () => {
+    routes.register(registration({ topics: ['A', 'B', 'C', '%RETRY%g'] }), 1)
+    routes.register(registration({ counter: 2 }), 1)
+    assert.equal(routes.limitUsages()[0].used, 4)
+    routes.register(registration({ counter: 3, hasAllTopics: true }), 1)
+    assert.deepEqual([...routes.topics.keys()], ['A', 'B', 'C'])
+  })
+
   it('ignores the topics of slaves', () => {
     routes.register(registration({}), 1)
     const slave = registration({ brokerId: 1, brokerAddr: '10.0.0.2:1', topics: ['X', 'Y'] })

@@ -4,8 +4,10 @@
  * address of every live broker is in the tables; there are no broker names without addresses,
  * topics without queues or clusters without broker names.
  */
+
 import { type Clock, LedgerError } from '@ringledger/base'
-import { type DataVersion, isWriteable, TopicPerm } from '@ringledger/protocol'
+import { LIMITS, type LimitUsage } from '@ringledger/base/internal'
+import { type DataVersion, isRetryTopic, isWriteable, TopicPerm } from '@ringledger/protocol'
 import type { NameServerSettings } from './config.ts'
 import { sameDataVersion } from './data-version.ts'
 import { DepartedBrokers } from './departed-brokers.ts'
@@ -58,9 +60,9 @@ export interface RouteLimits {
 }
 
 export const DEFAULT_ROUTE_LIMITS: RouteLimits = {
-  maxBrokerNames: 4_096,
+  maxBrokerNames: LIMITS.nameServerBrokerGroups.capacity,
   maxReplicas: 64,
-  maxTopics: 500_000,
+  maxTopics: LIMITS.nameServerTopics.capacity,
 }
 
 export class Routes {
@@ -123,6 +125,14 @@ export class Routes {
     if (brokerId === MASTER_ID) this.#complete.add(broker)
     this.#putLive(registration, connectionId)
     return this.#registeredOutcome(broker, brokerId)
+  }
+
+  limitUsages(): LimitUsage[] {
+    const { maxBrokerNames, maxTopics } = this.#limits
+    return [
+      { name: 'nameServerTopics', used: this.#topics.size, capacity: maxTopics },
+      { name: 'nameServerBrokerGroups', used: this.#brokers.size, capacity: maxBrokerNames },
+    ]
   }
 
   #checkLimits(registration: Registration, known: BrokerEntry | undefined): void {
@@ -235,6 +245,11 @@ export class Routes {
     if (this.#settings.deleteTopicWithBrokerRegistration && topics.size > 1) {
       for (const topic of [...this.#topics.keys()]) {
         if (!topics.has(topic)) this.#deleteQueues(topic, brokerName)
+      }
+    } else if (changed && registration.hasAllTopics && registration.brokerId === MASTER_ID) {
+      // Brokers delete retry topics themselves, so no tool removes their routes.
+      for (const topic of this.#topics.keys()) {
+        if (isRetryTopic(topic) && !topics.has(topic)) this.#deleteQueues(topic, brokerName)
       }
     }
   }

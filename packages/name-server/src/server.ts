@@ -3,6 +3,7 @@
  * or disconnected brokers. Invariants: a one-way request gets no response, and no request, however
  * malformed, stops the process.
  */
+
 import {
   type Clock,
   DebugLog,
@@ -17,6 +18,7 @@ import {
   systemClock,
 } from '@ringledger/base'
 import type { ConfigOrigin } from '@ringledger/base/internal'
+import { MAX_CONNECTIONS, usageOf } from '@ringledger/base/internal'
 import {
   type Connection,
   RemotingListener,
@@ -88,7 +90,6 @@ export interface RunningNameServer {
   close(): Promise<void>
 }
 
-const DEFAULT_MAX_CONNECTIONS = 100_000
 /** Requests are small. */
 const READ_BUFFER_BYTES = 4 * 1024
 const DEFAULTS = defaultValues(startSchema)
@@ -138,6 +139,10 @@ class NameServer implements RunningNameServer {
       clock,
       log: this.#log,
       startedMs: clock.monotonicMs(),
+      limitUsages: () => [
+        ...this.#context.routes.limitUsages(),
+        usageOf('nameServerKvCharacters', kv.characters),
+      ],
     }
     this.#classifier = new ClientClassifier(this.#timers)
     this.#waitingRoutes = new WaitingRoutes(this.#timers, (topic) =>
@@ -312,7 +317,7 @@ function listenerOptions(options: NameServerOptions, log: LogSink): RemotingList
   return {
     host: options.host ?? DEFAULTS.bindAddress,
     port: options.listenPort ?? DEFAULTS.listenPort,
-    maxConnections: options.maxConnections ?? DEFAULT_MAX_CONNECTIONS,
+    maxConnections: options.maxConnections ?? MAX_CONNECTIONS,
     idleMs: idleMsOf(options),
     readBufferBytes: READ_BUFFER_BYTES,
     tls: options.tls,

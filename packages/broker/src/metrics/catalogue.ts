@@ -353,7 +353,7 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
     'consumer_group',
   ),
   ringledger_limit_used: gauge(
-    'How much of a [capacity limit](../reference/limits.md) this replica uses.',
+    'How much of a capacity limit this replica uses (docs/reference/limits.md).',
     'limit',
   ),
   ringledger_limit_capacity: gauge('The value at which that limit is reached.', 'limit'),

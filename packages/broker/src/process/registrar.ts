@@ -203,10 +203,11 @@ class NameServerLink {
     const client = (this.#client ??= await this.#connect())
     const ownId = this.#ownId(registration.brokerId)
     let master: string | undefined
-    for (const body of this.#bodies.get(registration)) {
+    const bodies = this.#bodies.get(registration)
+    for (const body of bodies) {
       // It would come back after it was removed.
       if (this.#closed) return
-      const command = registerCommand(ownId, body, this.#options)
+      const command = registerCommand(ownId, body, bodies.length === 1, this.#options)
       const timeoutMs = this.#timeoutMs + body.length / SLOWEST_BYTES_PER_MS
       const response = await client.request(this.#signed(command), timeoutMs)
       if (response.code !== 0) throw new Error(`code ${response.code} ${response.remark ?? ''}`)
@@ -412,7 +413,12 @@ function replicaFields(options: RegistrarOptions): Record<string, string> {
   }
 }
 
-function registerCommand(brokerId: number, body: Buffer, options: RegistrarOptions): RequestInit {
+function registerCommand(
+  brokerId: number,
+  body: Buffer,
+  hasAllTopics: boolean,
+  options: RegistrarOptions,
+): RequestInit {
   return {
     code: RequestCode.REGISTER_BROKER,
     ext: {
@@ -429,6 +435,7 @@ function registerCommand(brokerId: number, body: Buffer, options: RegistrarOptio
       ...(options.selfId === undefined ? {} : { dLegerSelfId: options.selfId }),
       ...(options.takesSends === true ? { followersTakeSends: 'true' } : {}),
       ...replicaFields(options),
+      ...(hasAllTopics && { hasAllTopics: 'true' }),
       compressed: 'false',
       bodyCrc32: '0',
     },

@@ -16,6 +16,7 @@ import type { BrokerReport } from './context/report.ts'
 import { type AnyHandler, SlicedRequests } from './context/sliced-requests.ts'
 import { DeletedNames } from './deleted-names.ts'
 import { FailoverAlias } from './failover-alias/failover-alias.ts'
+import { GroupExpiry } from './groups/group-expiry.ts'
 import { InitialOffsets } from './groups/initial-offsets.ts'
 import { RetryTopics } from './groups/retry-topics.ts'
 import { GrpcService } from './grpc/grpc-service.ts'
@@ -127,7 +128,8 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     context.clusterRoutes,
     context.topics,
   ]
-  return { ...bucket, pop, transactions, delayedRetries, all, sliced, orderTopics, failoverAlias }
+  const openWork = { ...bucket, grpc, pop, transactions, delayedRetries }
+  return { ...openWork, all, sliced, orderTopics, failoverAlias }
 }
 
 function bucketServices(
@@ -142,12 +144,13 @@ function bucketServices(
   }
 }
 
-/** How long the messages of single topics stay readable. */
+/** How long the messages of single topics stay readable, and unused retry topics exist. */
 function topicLifetimes(context: BrokerContext): BrokerService[] {
   return [
     new RetryHistoryKeeper(context),
     new TopicRetention(context),
     new RemovedMessages(context),
+    new GroupExpiry(context),
   ]
 }
 

@@ -10,14 +10,24 @@ import type { Needs } from './context/context.ts'
 import { groupsWithConsumers, mixedSubscriptions } from './groups/mixed-subscriptions.ts'
 
 const SCAN_MS = 10_000
+/** Every pull may name another light queue, so these must not accumulate for long. */
+const RELEASE_MS = 1_000
 
 type ClientExpiryContext = Needs<
-  'clock' | 'groups' | 'popConsumers' | 'port' | 'producers' | 'rebalanceNotifier' | 'settings'
+  | 'clock'
+  | 'groups'
+  | 'popConsumers'
+  | 'port'
+  | 'producers'
+  | 'rebalanceNotifier'
+  | 'settings'
+  | 'store'
 >
 
 export class ClientExpiry implements BrokerService {
   readonly runsOn = 'every node'
   readonly #context: ClientExpiryContext
+  #releaseAtMs = 0
   nextMs = 0
 
   constructor(context: ClientExpiryContext) {
@@ -25,6 +35,10 @@ export class ClientExpiry implements BrokerService {
   }
 
   duty(nowMs: number): boolean {
+    if (nowMs >= this.#releaseAtMs) {
+      this.#releaseAtMs = nowMs + RELEASE_MS
+      this.#context.store.queues.releaseUnusedLightQueues()
+    }
     if (nowMs < this.nextMs) return false
     this.nextMs = nowMs + SCAN_MS
     const { groups, popConsumers, producers, port, settings } = this.#context

@@ -9,6 +9,7 @@ import {
   LogRateLimiter,
   type Random,
 } from '@ringledger/base'
+import { LIMITS } from '@ringledger/base/internal'
 import type { SendMeters } from '@ringledger/hot-path/internal'
 import {
   decodeCommand,
@@ -81,7 +82,7 @@ import { Topics } from './topics/topics.ts'
 import { openTransactionPosition } from './transactions/outcome-log.ts'
 
 /** Limit of concurrent long polls; further requests get an empty response immediately. */
-const MAX_PULL_LONG_POLLS = 50_000
+const MAX_PULL_LONG_POLLS = LIMITS.longPolls.capacity
 /** Bodies that wait for a topic's creation. */
 const MAX_DEFERRED_BYTES = 64 * 1024 * 1024
 /** The largest response body: the frame limit minus space for the header. */

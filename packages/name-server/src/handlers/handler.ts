@@ -2,7 +2,9 @@
  * Types of the request handlers, which are plain functions. When one throws a LedgerError, the
  * client gets code 1.
  */
+
 import type { Clock, EventLog } from '@ringledger/base'
+import type { LimitUsage } from '@ringledger/base/internal'
 import type { RemotingCommand } from '@ringledger/protocol'
 import type { ClientClassifier } from '../failover-alias/client-classifier.ts'
 import type { KnownBrokers } from '../known-brokers.ts'
@@ -20,6 +22,7 @@ export interface HandlerContext {
   readonly log: EventLog
   /** When the server was created, in monotonic milliseconds. */
   readonly startedMs: number
+  limitUsages(): LimitUsage[]
 }
 
 export interface Requester {

@@ -2,7 +2,9 @@
  * Requests 105, 106, 206, 216, 217, 224, 304 and 311 to 313: routes, the cluster table and topic
  * lists.
  */
+
 import { LedgerError } from '@ringledger/base'
+import { formatLimitUsages } from '@ringledger/base/internal'
 import {
   asJsonObject,
   extBool,
@@ -85,8 +87,10 @@ function absentBrokers(
 }
 
 /** 106 GET_BROKER_CLUSTER_INFO */
-export const brokerClusterInfo: Handler = ({ language }, context) =>
-  response(clusterInfo(context.routes, language === 'JAVA'))
+export const brokerClusterInfo: Handler = ({ ext, language }, context) => ({
+  ...response(clusterInfo(context.routes, language === 'JAVA')),
+  ...(ext.withLimits === 'true' && { ext: { limits: formatLimitUsages(context.limitUsages()) } }),
+})
 
 /** 206 GET_ALL_TOPIC_LIST_FROM_NAMESERVER */
 export const allTopicList: Handler = (_request, context) => {

@@ -2,7 +2,9 @@
  * The replicated tables of users, ACLs and users' quotas. Invariants: a deleted user has no ACL
  * and no quota, and the tables stay within their limits.
  */
+
 import { LedgerError } from '@ringledger/base'
+import { LIMITS } from '@ringledger/base/internal'
 import {
   type AclRow,
   readAcl,
@@ -26,7 +28,7 @@ export const ACCESS_KINDS = ['users', 'deleteUser', 'rights', 'deleteRights'] as
 type AccessKind = (typeof ACCESS_KINDS)[number]
 
 /** Any request may need a user's ACL, so all are kept in memory. */
-const MAX_USERS = 10_000
+const MAX_USERS = LIMITS.users.capacity
 
 export interface AccessContent {
   readonly accessVersion: DataVersion
@@ -98,8 +100,9 @@ export class AccessTables {
       const isFull = added > 0 && this.#users.size + added > MAX_USERS
       if (isFull) return `the limit of ${MAX_USERS} users is reached`
       const isNew = record.quotas?.some(({ username }) => !this.#quotas.has(username))
-      const hasNoCapacity = isNew && this.#quotas.size >= MAX_USERS
-      return hasNoCapacity ? `the limit of ${MAX_USERS} quotas is reached` : undefined
+      const { capacity } = LIMITS.userQuotas
+      const hasNoCapacity = isNew && this.#quotas.size >= capacity
+      return hasNoCapacity ? `the limit of ${capacity} quotas is reached` : undefined
     }
     if (record.kind !== 'rights') return undefined
     const stranger = record.acls.find(({ subject }) => !this.#users.has(usernameOf(subject) ?? ''))

@@ -14,7 +14,13 @@ import { UNIT_MS } from './delay-levels.ts'
 
 export type { DataVersion, TopicConfig } from '@ringledger/protocol'
 export { HISTORY_RETENTION }
-export type ConsumerGroupConfig = SubscriptionGroupConfig
+export type ConsumerGroupConfig = SubscriptionGroupConfig & {
+  /**
+   * A broadcasting consumer has created it, and no operator has changed it, so it may expire. A
+   * release that does not know this field drops it, and so keeps the consumer group.
+   */
+  isTransient?: true
+}
 
 /** Every replica keeps state for each queue, so their number is limited. */
 export const MAX_QUEUES_PER_TOPIC = 16_384
@@ -103,6 +109,11 @@ export function defaultConsumerGroupConfig(groupName: string): ConsumerGroupConf
   }
 }
 
+/** The configuration as tools see it, and as it is stored after an operator's change. */
+export function asPermanent({ isTransient, ...config }: ConsumerGroupConfig): ConsumerGroupConfig {
+  return config
+}
+
 type Fields = Record<string, unknown>
 
 export function isObject(value: unknown): value is Fields {
@@ -152,6 +163,7 @@ export function readConsumerGroupConfig(value: unknown): ConsumerGroupConfig | s
   }
   if (!isRetryPolicy(config.groupRetryPolicy))
     return `consumer group ${groupName}: unknown groupRetryPolicy`
+  if (value.isTransient === true) config.isTransient = true
   const isEndless = config.retryMaxTimes < 0 || config.retryMaxTimes > ENDLESS_RETRIES
   return isEndless ? { ...config, retryMaxTimes: ENDLESS_RETRIES } : config
 }

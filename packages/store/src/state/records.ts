@@ -31,7 +31,8 @@ export type StateRecord =
   /** `address`: where clients of the new leader connect. */
   | { kind: 'barrier'; term: number; nodeId: string; address?: string; restored?: RestoredGroup }
   | { kind: 'topic'; config: TopicConfig }
-  | { kind: 'deleteTopic'; topic: string }
+  /** `wasUnused`: no message was ever sent to the topic. */
+  | { kind: 'deleteTopic'; topic: string; wasUnused?: true }
   | { kind: 'group'; config: ConsumerGroupConfig }
   | { kind: 'deleteGroup'; group: string; cleanOffset: boolean }
   /** Committed offsets; at most MAX_OFFSETS_PER_RECORD entries. */
@@ -107,7 +108,11 @@ export function readRecord(value: unknown): StateRecord | string {
     }
     case 'deleteTopic':
       return isName(value.topic)
-        ? { kind: 'deleteTopic', topic: value.topic }
+        ? {
+            kind: 'deleteTopic',
+            topic: value.topic,
+            ...(value.wasUnused === true && { wasUnused: true }),
+          }
         : 'deleteTopic requires a valid topic name'
     case 'group': {
       const config = readConsumerGroupConfig(value.config)

@@ -18,6 +18,9 @@ export interface Registration {
   readonly topics: ReadonlyMap<string, string>
 }
 
+/** Leaves room in a frame of 16 MiB for the header and the mappings of static topics. */
+const MAX_TOPICS_BYTES = 15 * 1024 * 1024
+
 type Member = readonly [topic: string, config: string]
 
 /** Of the JSON of a TopicConfig. Undefined for an ordinary topic. */
@@ -41,16 +44,31 @@ export class RegistrationBodies {
   /** The bodies must be sent in order. */
   get(registration: Registration): readonly Buffer[] {
     if (this.#of === registration) return this.#bodies
-    const members = [...registration.topics]
-    const bodies: Buffer[] = []
-    for (let at = 0; at === 0 || at < members.length; at += this.#maxTopics) {
-      const part = members.slice(at, at + this.#maxTopics)
-      bodies.push(bodyOf(registration, bodies.length, part, this.#brokerName))
-    }
+    const bodies = partsOf(registration, this.#maxTopics).map((members, part) =>
+      bodyOf(registration, part, members, this.#brokerName),
+    )
     this.#of = registration
     this.#bodies = bodies
     return bodies
   }
+}
+
+/** Retry topics are created beyond the limit on topics, so all topics may not fit into a frame. */
+function partsOf({ topics }: Registration, maxTopics: number): Member[][] {
+  let part: Member[] = []
+  const parts = [part]
+  let partBytes = 0
+  for (const [name, config] of topics) {
+    const sizeBytes = name.length + Buffer.byteLength(config) + '"":,'.length
+    if (part.length >= maxTopics || partBytes + sizeBytes > MAX_TOPICS_BYTES) {
+      part = []
+      parts.push(part)
+      partBytes = 0
+    }
+    part.push([name, config])
+    partBytes += sizeBytes
+  }
+  return parts
 }
 
 /**

@@ -320,8 +320,12 @@ describe('the replicated state', () => {
       1,
       2,
     )
-    state.check({ kind: 'offsets', entries: [['A', 'g', 1, 9]] })
-    rejected({ kind: 'offsets', entries: [['A', 'g', 2, 9]] }, /consumer offsets is reached/)
+    assert.ok(state.isAtOffsetLimit)
+    state.check({ kind: 'resetOffset', topic: 'A', group: 'g', entries: [[1, 9]] })
+    rejected(
+      { kind: 'resetOffset', topic: 'A', group: 'new', entries: [[1, 9]] },
+      /consumer offsets is reached/,
+    )
   })
 })
 

@@ -1,16 +1,23 @@
 /**
  * The tables that every replica derives from the log's state records: topics, consumer groups,
  * consumer offsets, delay progress, users, ACLs and history. Invariants: the tables reflect exactly
- * the records below `appliedPosition`; reapplying one of those has no effect; no table exceeds its
- * limit (`check` rejects such records).
+ * the records below `appliedPosition`; reapplying one of those has no effect; a limit rejects
+ * only new topics, consumer groups and subscriptions, never what existing consumers need.
  */
 
 import { LedgerError } from '@ringledger/base'
 import { LIMITS } from '@ringledger/base/internal'
-import { groupNameProblem, isRetryTopic, topicNameProblem } from '@ringledger/protocol'
+import {
+  groupNameProblem,
+  groupOfRetryOrDlqTopic,
+  isRetryTopic,
+  isSystemGroup,
+  isSystemTopic,
+  RETRY_TOPIC_PREFIX,
+  topicNameProblem,
+} from '@ringledger/protocol'
 import { AccessTables, isAccessRecord } from './access-tables.ts'
 import type { ConsumerGroupConfig, DataVersion, TopicConfig } from './configs.ts'
-import { isCountRow } from './count-rows.ts'
 import { GroupTopics } from './group-topics.ts'
 import { historyRows, isHistoryRecord } from './history-rows.ts'
 import { HistoryTable } from './history-table.ts'
@@ -32,8 +39,11 @@ export interface StateLimits {
 export const DEFAULT_STATE_LIMITS: StateLimits = {
   topics: LIMITS.topics.capacity,
   groups: LIMITS.consumerGroups.capacity,
-  offsets: 2_000_000,
+  offsets: LIMITS.consumerOffsets.capacity,
 }
+
+/** Beyond the limits, for the topics and consumer groups of the broker itself and of the tools. */
+const SYSTEM_RESERVE = 100
 
 type TableName = 'topics' | 'groups' | 'offsets' | 'delayOffsets' | 'deletions'
 
@@ -42,11 +52,11 @@ export class ReplicatedState {
   readonly history: HistoryTable = new HistoryTable()
   readonly deletions: TopicDeletions = new TopicDeletions()
   readonly groupTopics: GroupTopics = new GroupTopics()
+  readonly limits: StateLimits
   readonly #topics = new Map<string, TopicConfig>()
   readonly #groups = new Map<string, ConsumerGroupConfig>()
   readonly #offsets = new OffsetTable()
   readonly #delayOffsets = new Map<number, number>()
-  readonly #limits: StateLimits
   readonly #nowMs: () => number
   #topicsVersion = firstVersion()
   #groupsVersion = firstVersion()
@@ -64,7 +74,7 @@ export class ReplicatedState {
     limits: StateLimits = DEFAULT_STATE_LIMITS,
     nowMs: () => number = Date.now,
   ) {
-    this.#limits = limits
+    this.limits = { ...limits }
     this.#nowMs = nowMs
     if (content !== undefined) this.#load(content)
   }
@@ -75,6 +85,15 @@ export class ReplicatedState {
 
   get groups(): ReadonlyMap<string, ConsumerGroupConfig> {
     return this.#groups
+  }
+
+  get offsetCount(): number {
+    return this.#offsets.entryCount
+  }
+
+  /** Enforced before an offset joins a record, which it shares with other consumer groups. */
+  get isAtOffsetLimit(): boolean {
+    return this.offsetCount >= this.limits.offsets
   }
 
   get topicsVersion(): DataVersion {
@@ -210,7 +229,8 @@ export class ReplicatedState {
     if (record.kind === 'topic' || record.kind === 'deleteTopic' || isHistoryRecord(record)) {
       this.history.apply(record, position, endPosition)
     }
-    if (record.kind === 'deleteTopic') this.deletions.note(record.topic, position)
+    if (record.kind === 'deleteTopic' && !record.wasUnused)
+      this.deletions.note(record.topic, position)
     const restored = record.kind === 'barrier' ? record.restored : undefined
     if (restored !== undefined && noteRestored(this.#offsets, restored, position)) {
       this.#offsetsVersion = this.#next(this.#offsetsVersion)
@@ -390,38 +410,44 @@ export class ReplicatedState {
     const known = readRecord(record)
     if (typeof known === 'string') return known
     if (isAccessRecord(known)) return this.access.problemOf(known)
-    const { topics, groups, offsets } = this.#limits
+    const { topics, groups, offsets } = this.limits
     switch (known.kind) {
       case 'topic': {
         const { topicName } = known.config
         const isNew = !this.#topics.has(topicName)
-        if (isNew && this.#topics.size >= topics) return `the limit of ${topics} topics is reached`
+        const isFull = this.#topics.size >= topics + (isSystemTopic(topicName) ? SYSTEM_RESERVE : 0)
+        if (isNew && isFull && !this.#isForDelivery(topicName))
+          return `the limit of ${topics} topics is reached`
         return isNew ? newTopicProblem(topicName) : this.history.problemOf(known.config)
       }
       case 'group': {
         const { groupName } = known.config
         const isNew = !this.#groups.has(groupName)
-        if (isNew && this.#groups.size >= groups)
-          return `the limit of ${groups} consumer groups is reached`
+        const isFull = this.#groups.size >= groups + (isSystemGroup(groupName) ? SYSTEM_RESERVE : 0)
+        if (isNew && isFull) return `the limit of ${groups} consumer groups is reached`
         // RocketMQ 4.9 allowed longer consumer group names.
         return isNew ? groupNameProblem(groupName) : undefined
       }
-      case 'offsets': {
-        const added = known.entries.filter(
-          ([topic, group, queueId]) =>
-            !isCountRow(queueId) && !this.#offsets.has(topic, group, queueId),
-        )
-        return this.#offsets.entryCount + added.length > offsets
-          ? `the limit of ${offsets} consumer offsets is reached`
-          : undefined
-      }
       case 'resetOffset':
-        return this.#offsets.entryCount + known.entries.length > offsets
+        return this.isAtOffsetLimit &&
+          !isRetryTopic(known.topic) &&
+          !this.hasOffsets(known.topic, known.group)
           ? `the limit of ${offsets} consumer offsets is reached`
           : undefined
       default:
         return undefined
     }
+  }
+
+  /** A retry or dead letter topic of an existing consumer group. */
+  #isForDelivery(name: string): boolean {
+    if (this.#groups.has(groupOfRetryOrDlqTopic(name) ?? '')) return true
+    if (!isRetryTopic(name)) return false
+    const pair = name.slice(RETRY_TOPIC_PREFIX.length)
+    return pair.matchAll(/[_+]/g).some(({ index }) => {
+      const [group, topic] = [pair.slice(0, index), pair.slice(index + 1)]
+      return this.#topics.has(topic) && (this.#groups.has(group) || this.hasOffsets(topic, group))
+    })
   }
 
   *#allOffsets(): Generator<[string, string, number, number]> {

@@ -2,8 +2,14 @@
  * Flow control for reads of cold data: set thresholds (2001), remove one (2002), show all (2003). A
  * threshold is an attribute of its consumer group, so it is replicated and survives a failover.
  */
+
 import { jsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
-import { COLD_READ_THRESHOLD, coldReadThresholdOf, type StateRecord } from '@ringledger/store/state'
+import {
+  asPermanent,
+  COLD_READ_THRESHOLD,
+  coldReadThresholdOf,
+  type StateRecord,
+} from '@ringledger/store/state'
 import { requireServing, respondWhenApplied } from '../context/change-responses.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
@@ -69,7 +75,7 @@ function groupChange(
     throw new RequestError(ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST, remark)
   }
   const attributes = changedAttributes(config.attributes, change, GROUP_RULES)
-  return { kind: 'group', config: { ...config, attributes } }
+  return { kind: 'group', config: { ...asPermanent(config), attributes } }
 }
 
 function invalid(remark: string): RequestError {

@@ -13,7 +13,7 @@ import {
   requireExt,
   type SubscriptionGroupConfig,
 } from '@ringledger/protocol'
-import type { StateRecord } from '@ringledger/store/state'
+import { asPermanent, type StateRecord } from '@ringledger/store/state'
 import { applied, requireServing, respondWhenApplied } from '../context/change-responses.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { bodyObject, RequestError, SUCCESS } from '../context/request.ts'
@@ -102,7 +102,7 @@ export const handleConsumerGroupConfig: Handler<'subscriptionGroups'> = ({ ext }
       `No group in this broker. group: ${group}`,
     )
   }
-  const response = { code: ResponseCode.SUCCESS, body: jsonBody(config) }
+  const response = { code: ResponseCode.SUCCESS, body: jsonBody(asPermanent(config)) }
   return known === undefined ? { ...response, ext: { [NEW_GROUP_FIELD]: 'true' } } : response
 }
 
@@ -117,7 +117,7 @@ export const handleAllConsumerGroups: SlicedHandler<'store' | 'subscriptionGroup
   const response = yield* jsonResponse({
     dataVersion: groupsVersion,
     forbiddenTable: {},
-    subscriptionGroupTable: Lazy.object(page, (config) => [config.groupName, config]),
+    subscriptionGroupTable: Lazy.object(page, (config) => [config.groupName, asPermanent(config)]),
   })
   return { ...response, ext: { totalGroupNum: String(all.length) } }
 }

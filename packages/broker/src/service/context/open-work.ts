@@ -72,6 +72,7 @@ export interface OpenWork {
     /** Undefined on a follower, and until a new leader has replayed them. */
     readonly checkpoints: OpenCheckpoints | undefined
   }
+  readonly grpc: { readonly clientCount: number }
   readonly backup: { readonly view: BackupView | undefined }
   readonly history: { readonly view: HistoryView | undefined }
 

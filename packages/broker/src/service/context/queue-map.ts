@@ -42,6 +42,13 @@ export class QueueMap<Value> {
     this.#topics.delete(topic)
   }
 
+  deleteGroup(group: string): void {
+    for (const [topic, groups] of this.#topics) {
+      this.#size -= groups.get(group)?.size ?? 0
+      if (groups.delete(group) && groups.size === 0) this.#topics.delete(topic)
+    }
+  }
+
   clear(): void {
     this.#topics.clear()
     this.#size = 0

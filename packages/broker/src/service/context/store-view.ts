@@ -40,6 +40,7 @@ export type TimersView = Pick<
 export interface QueuesView {
   find(topic: string, queueId: number): QueueView | undefined
   obtain(topic: string, queueId: number): QueueView
+  releaseUnusedLightQueues(): void
   maxOffset(topic: string, queueId: number): number
   minOffset(topic: string, queueId: number): number
   keptMinOffset(topic: string, queueId: number): number

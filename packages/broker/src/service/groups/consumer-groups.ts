@@ -3,7 +3,9 @@
  * this replica and not persisted. Invariants: a closed connection has no record; consumers that
  * agree share one declaration; consumers, subscriptions and waiting pulls are bounded.
  */
+
 import type { Clock } from '@ringledger/base'
+import { LIMITS } from '@ringledger/base/internal'
 import { filterKey, type Subscription } from './subscription.ts'
 import { SubscriptionHistory } from './subscription-history.ts'
 
@@ -89,12 +91,12 @@ export interface ConsumerGroupLimits {
 }
 
 export const DEFAULT_CONSUMER_GROUP_LIMITS: ConsumerGroupLimits = {
-  maxGroups: 50_000,
-  maxMembers: 200_000,
+  maxGroups: LIMITS.consumerGroups.capacity,
+  maxMembers: LIMITS.consumers.capacity,
   maxSubscriptionsPerGroup: 5_000,
 }
 
-const MAX_BYTES = 128 * 1024 * 1024
+const MAX_BYTES = LIMITS.subscriptionBytes.capacity
 /** A subscription, besides its texts. */
 const ENTRY_BYTES = 400
 const MAX_WAITING_PULLS = 100_000
@@ -125,6 +127,14 @@ export class ConsumerGroups {
 
   get size(): number {
     return this.#groups.size
+  }
+
+  get consumerCount(): number {
+    return this.#consumerCount
+  }
+
+  get subscriptionBytes(): number {
+    return this.#sizeBytes
   }
 
   all(): Iterable<ConsumerGroup> {

@@ -8,7 +8,7 @@ import {
   ResponseCode,
   requireExt,
 } from '@ringledger/protocol'
-import type { Handler } from '../context/context.ts'
+import type { Handler, Needs } from '../context/context.ts'
 import { changeError, failureResponse } from '../context/failures.ts'
 import { RequestError, SUCCESS } from '../context/request.ts'
 import { appendFailure } from '../messages/put-message.ts'
@@ -59,6 +59,19 @@ function mayLackOffsets(topic: string): RequestError {
   )
 }
 
+/** @throws RequestError when the limit on consumer offsets keeps the consumer group out. */
+export function requireOffsetCapacity(
+  { offsets, store }: Needs<'offsets' | 'store'>,
+  topic: string,
+  group: string,
+): void {
+  if (offsets.mayStore(topic, group)) return
+  throw new RequestError(
+    ResponseCode.SYSTEM_ERROR,
+    `${group} cannot have offsets in ${topic}: the limit of ${store.state.limits.offsets} consumer offsets is reached`,
+  )
+}
+
 export const handleUpdateOffset: Handler = ({ ext, ticket }, context) => {
   const group = requireExt(ext, 'consumerGroup')
   const topic = requireExt(ext, 'topic')
@@ -77,6 +90,7 @@ export const handleUpdateOffset: Handler = ({ ext, ticket }, context) => {
   }
   // RocketMQ's tools also reset offsets with this request, and only while no consumer is online.
   if (context.groups.get(group) === undefined) requireOffsetsOnBroker(context, group)
+  requireOffsetCapacity(context, topic, group)
   if (offset < 0) throw new RequestError(ResponseCode.INVALID_PARAMETER, 'the offset is negative')
   const nowMs = context.clock.monotonicMs()
   context.readers.notePull(topic, group, queueId, nowMs)

@@ -19,6 +19,7 @@ import {
   RequestCode,
   ResponseCode,
   requireExt,
+  retryTopicOf,
   textMember,
 } from '@ringledger/protocol'
 import type { TopicConfig } from '@ringledger/store/state'
@@ -26,7 +27,7 @@ import type { RequestOrigin } from '../context/authorize.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { failureResponse, filtersDisabled } from '../context/failures.ts'
 import { bodyObject, RequestError, type Response, SUCCESS } from '../context/request.ts'
-import type { ConsumerGroupHeartbeat, Member } from './consumer-groups.ts'
+import { BROADCASTING, type ConsumerGroupHeartbeat, type Member } from './consumer-groups.ts'
 import { retryTopicConfig } from './retry-topics.ts'
 import {
   EXPRESSION_TAG,
@@ -109,7 +110,10 @@ export function joinConsumerGroups(
   for (const consumer of consumers) {
     attempt(() => {
       const heartbeat = consumer()
-      const config = context.subscriptionGroups.findOrCreate(heartbeat.name)
+      const config = context.subscriptionGroups.findOrCreate(
+        heartbeat.name,
+        mayExpire(heartbeat, context),
+      )
       // As in RocketMQ, the heartbeat succeeds, and pulls report the missing consumer group.
       if (config === undefined) return
       if (registerConsumer(heartbeat, member, fingerprint, context)) changed = true
@@ -122,6 +126,14 @@ export function joinConsumerGroups(
   const response = failure ?? heartbeatResponse(changed)
   if (missing.length === 0 || !context.role.serving) return response
   return respondAfter(missing, request, response, context)
+}
+
+/** For a new consumer group. A retry topic that precedes it is somebody else's work. */
+function mayExpire(
+  { name, messageModel }: ConsumerGroupHeartbeat,
+  { topics }: Needs<'topics'>,
+): boolean {
+  return messageModel === BROADCASTING && topics.get(retryTopicOf(name)) === undefined
 }
 
 /** True when the client should send its subscriptions in full next time. */

@@ -232,6 +232,7 @@ export class InitialOffsets implements BrokerService {
         boundTopicOf(store.state.groups.get(group)) === topic
       for (const queueId of needsNone ? [] : queueIds) {
         if (offsets.query(topic, group, queueId) >= 0) continue
+        if (!offsets.mayStore(topic, group)) break
         if (!offsets.update(topic, group, queueId, 0, clock.monotonicMs())) return false
       }
       growth.groups.delete(group)

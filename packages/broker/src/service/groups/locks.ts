@@ -2,6 +2,7 @@
  * Queue locks of orderly consumers, in the leader's memory; `service/locks` persists them in the
  * log. Invariant: at most one client of a consumer group holds an unexpired lock on a queue.
  */
+import { LIMITS } from '@ringledger/base/internal'
 import type { BrokerService } from '../context/broker-service.ts'
 
 export interface LockedQueue {
@@ -33,7 +34,7 @@ const NO_CONNECTION = -1
  */
 export const RESTORED_LOCK_EXPIRY_MS = 33_000
 const SCAN_MS = 10_000
-const MAX_LOCKS = 1_000_000
+const MAX_LOCKS = LIMITS.queueLocks.capacity
 
 export class QueueLocks implements BrokerService {
   readonly runsOn = 'leader'

@@ -4,6 +4,7 @@
  * is applied; only the leader has an overlay; after an administrator's reset, a queue keeps that
  * offset until its consumer has received it.
  */
+import { isRetryTopic, isSystemTopic } from '@ringledger/protocol'
 import {
   type Count,
   type CountKind,
@@ -17,6 +18,7 @@ import type { BrokerService } from '../context/broker-service.ts'
 import { QueueMap } from '../context/queue-map.ts'
 import type { ChangeFailure, OnChange, StateChanges } from '../context/state-changes.ts'
 import type { QueueView } from '../context/store-view.ts'
+import { isLiteQueue } from '../topics/lite-names.ts'
 import { AnnouncedResets } from './announced-resets.ts'
 import { MissedMessages } from './missed-messages.ts'
 import { StaleOffsets, type StaleOffsetsEnvironment } from './stale-offsets.ts'
@@ -51,7 +53,7 @@ interface PendingReset {
 
 type StoredOffsets = Pick<
   ReplicatedState,
-  'offset' | 'hasOffsets' | 'forEachOffset' | 'noteFirstOffset' | 'offsetPairs'
+  'isAtOffsetLimit' | 'offset' | 'hasOffsets' | 'forEachOffset' | 'noteFirstOffset' | 'offsetPairs'
 >
 
 export class ConsumerOffsets implements BrokerService {
@@ -113,6 +115,12 @@ export class ConsumerOffsets implements BrokerService {
     return this.#state.hasOffsets(topic, group) || this.#unstored.ofPair(topic, group) !== undefined
   }
 
+  /** At the limit of offsets, only a consumer group that is new to a topic is kept out. */
+  mayStore(topic: string, group: string): boolean {
+    if (!this.#state.isAtOffsetLimit || this.hasAny(topic, group)) return true
+    return isRetryTopic(topic) || isSystemTopic(topic) || isLiteQueue(topic)
+  }
+
   /** The pair of each first offset that is not in the log yet. */
   unstoredPairs(): Iterable<{ readonly topic: string; readonly group: string }> {
     return this.#unstored.values()
@@ -131,7 +139,7 @@ export class ConsumerOffsets implements BrokerService {
   }
 
   /**
-   * Leader only. False: too many offsets are unwritten, or the consumer group is pinned. Ignored
+   * Leader only. False: there are too many offsets, or the consumer group is pinned. Ignored
    * while a reset is pending. `skipped`: the messages that an operator skips with this offset.
    */
   update(
@@ -146,6 +154,7 @@ export class ConsumerOffsets implements BrokerService {
     const pending = this.#overlay.get(topic, group, queueId)
     const before = pending?.offset ?? this.#state.offset(topic, group, queueId)
     if (before === offset) return true
+    if (before < 0 && !this.mayStore(topic, group)) return false
     const isFull = this.#overlay.size >= MAX_DIRTY || group === this.pinnedGroup
     if (pending === undefined && isFull) return false
     const rows = this.missed.rowsForMove(topic, group, queueId, before, offset, skipped)

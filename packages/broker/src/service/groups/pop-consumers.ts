@@ -3,6 +3,7 @@
  * for their gRPC clients, and followers for the clients connected to them. Invariant: an entry
  * expires when its connection closes, or after a period without pops.
  */
+import { LIMITS } from '@ringledger/base/internal'
 import type { Member } from './consumer-groups.ts'
 import type { Subscription } from './subscription.ts'
 
@@ -10,7 +11,7 @@ import type { Subscription } from './subscription.ts'
 const SILENT_MS = 180_000
 /** A running consumer usually pops again within this time. */
 const POLLING_MS = 60_000
-const MAX_MEMBERS = 100_000
+const MAX_MEMBERS = LIMITS.proxiedConsumers.capacity
 const MAX_TOPICS = 1_000
 
 export type PopClient = Pick<Member, 'connectionId' | 'clientId' | 'language' | 'version'>
@@ -32,6 +33,10 @@ export class PopConsumers {
   readonly #connections = new Map<number, Map<string, PopMember>>()
   readonly #byGroup = new Map<string, Set<PopMember>>()
   #count = 0
+
+  get size(): number {
+    return this.#count
+  }
 
   note(client: PopClient, group: string, subscription: Subscription, nowMs: number): void {
     const key = `${group} ${client.clientId}`

@@ -4,11 +4,13 @@
  * for its user while that user is connected, and for a while after the last heartbeat; the number
  * of entries is bounded.
  */
+
 import { hash } from 'node:crypto'
+import { LIMITS } from '@ringledger/base/internal'
 import type { Caller } from '../context/request.ts'
 import type { Member } from './consumer-groups.ts'
 
-const MAX_PRODUCERS = 200_000
+const MAX_PRODUCERS = LIMITS.producers.capacity
 /** Outlasts a reconnect or a restart, and lets a client that keeps its id change its user. */
 export const ID_RESERVATION_MS: number = 10 * 60_000
 

@@ -50,7 +50,7 @@ export class RecentReaders implements BrokerService {
 
   /** For a pull, or an offset commit: the consumer may pull from a follower. */
   notePull(topic: string, group: string, queueId: number, nowMs: number): void {
-    const reads = this.#note(group, nowMs)
+    const reads = this.#note(topic, group, nowMs)
     if (reads === undefined) return
     if (topic === reads.retryTopic) reads.retryPulledMs.set(queueId, nowMs)
     else {
@@ -60,7 +60,7 @@ export class RecentReaders implements BrokerService {
   }
 
   notePop(topic: string, group: string, nowMs: number): void {
-    const reads = this.#note(group, nowMs)
+    const reads = this.#note(topic, group, nowMs)
     const ofTopic = reads && this.#readsOf(reads, topic)
     if (reads !== undefined && ofTopic !== undefined) reads.poppedMs = ofTopic.poppedMs = nowMs
   }
@@ -132,8 +132,11 @@ export class RecentReaders implements BrokerService {
     this.#entryCount = 0
   }
 
-  #note(group: string, nowMs: number): GroupReads | undefined {
+  #note(topic: string, group: string, nowMs: number): GroupReads | undefined {
     if (!this.#role.serving) return undefined
+    // These are not stored, so no deletion would remove them.
+    if (group.startsWith(LIGHT_TOPIC_PREFIX) && topic.startsWith(LIGHT_TOPIC_PREFIX))
+      return undefined
     if (this.#entryCount >= MAX_ENTRIES) this.#clear()
     let reads = this.#groups.get(group)
     if (reads === undefined) {

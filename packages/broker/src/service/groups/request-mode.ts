@@ -4,7 +4,7 @@
  * read.
  */
 import { topicNameProblem } from '@ringledger/protocol'
-import type { ConsumerGroupConfig } from '@ringledger/store/state'
+import { asPermanent, type ConsumerGroupConfig } from '@ringledger/store/state'
 
 export interface RequestMode {
   readonly mode: 'PULL' | 'POP'
@@ -27,7 +27,7 @@ export function withRequestMode(
 ): ConsumerGroupConfig {
   const { [PREFIX + topic]: _replaced, ...attributes } = group.attributes
   if (mode === 'POP') attributes[PREFIX + topic] = `${mode},${shareCount}`
-  return { ...group, attributes }
+  return { ...asPermanent(group), attributes }
 }
 
 /** The attributes that hold request modes, which administrators do not set directly. */

@@ -3,9 +3,15 @@
  * creation, at most one per consumer group is in flight, and requests never wait for it.
  */
 import type { Clock } from '@ringledger/base'
-import { groupNameProblem, isSystemGroup, LIGHT_TOPIC_PREFIX } from '@ringledger/protocol'
+import {
+  groupNameProblem,
+  isSystemGroup,
+  LIGHT_TOPIC_PREFIX,
+  ResponseCode,
+} from '@ringledger/protocol'
 import { type ConsumerGroupConfig, defaultConsumerGroupConfig } from '@ringledger/store/state'
 import type { NodeSettings } from '../../settings/node-settings.ts'
+import { RequestError } from '../context/request.ts'
 import type { RoleView } from '../context/role.ts'
 import type { StateChanges } from '../context/state-changes.ts'
 
@@ -23,10 +29,13 @@ export interface SubscriptionGroupsDependencies {
 }
 
 export class SubscriptionGroups {
+  /** For `GroupExpiry`: since when each transient consumer group is unused. A use removes it. */
+  readonly idleSinceMs: Map<string, number> = new Map()
   readonly #dependencies: SubscriptionGroupsDependencies
   readonly #creating = new Set<string>()
   /** By missing consumer group: when a consumer last asked for it, oldest first. */
   readonly #rejectedAtMs = new Map<string, number>()
+  readonly #expiring = new Set<string>()
 
   constructor(dependencies: SubscriptionGroupsDependencies) {
     this.#dependencies = dependencies
@@ -47,12 +56,14 @@ export class SubscriptionGroups {
   /**
    * The consumer group's configuration, or the default while its creation is in flight. Undefined
    * if it does not exist and cannot be created.
+   * @throws RequestError at the limit of consumer groups, and during the moment of its expiry
    */
-  findOrCreate(group: string): ConsumerGroupConfig | undefined {
+  findOrCreate(group: string, isTransient = false): ConsumerGroupConfig | undefined {
     const known = this.get(group)
+    if (known?.isTransient) this.#noteUse(group)
     if (known !== undefined) return known
     const config = this.wouldBe(group)
-    if (config !== undefined) this.#create(config)
+    if (config !== undefined) this.#create(isTransient ? { ...config, isTransient } : config)
     else if (groupNameProblem(group) === undefined) this.#noteRejection(group)
     return config
   }
@@ -84,6 +95,16 @@ export class SubscriptionGroups {
     this.#rejectedAtMs.delete(group)
   }
 
+  /** Deletes a transient consumer group. `onDeleted` is not called if that fails. */
+  expire(group: string, onDeleted: () => void): void {
+    const record = { kind: 'deleteGroup', group, cleanOffset: true } as const
+    const rejection = this.#dependencies.changes.propose(record, (failure) => {
+      this.#expiring.delete(group)
+      if (failure === undefined) onDeleted()
+    })
+    if (rejection === undefined) this.#expiring.add(group)
+  }
+
   /**
    * The configuration that first use would create. Undefined if the name is invalid or automatic
    * creation is off; the consumer groups of RocketMQ's tools are always created.
@@ -105,6 +126,14 @@ export class SubscriptionGroups {
     return isLight && !group.includes('@') ? defaultConsumerGroupConfig(group) : undefined
   }
 
+  /** The deletion would take the offsets and retries of a consumer that returns just then. */
+  #noteUse(group: string): void {
+    this.idleSinceMs.delete(group)
+    if (!this.#expiring.has(group)) return
+    const remark = `the unused consumer group ${group} is being deleted; a retry creates it again`
+    throw new RequestError(ResponseCode.SYSTEM_BUSY, remark)
+  }
+
   #create(config: ConsumerGroupConfig): void {
     const group = config.groupName
     if (!this.#dependencies.role.serving) return
@@ -114,5 +143,10 @@ export class SubscriptionGroups {
       this.#creating.delete(group),
     )
     if (failure === undefined) this.#creating.add(group)
+    // Its consumers would otherwise receive messages, and be unable to commit or retry them.
+    else if (failure.code === 'BAD_REQUEST') {
+      const remark = `the consumer group ${group} cannot be created: ${failure.message}`
+      throw new RequestError(ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST, remark)
+    }
   }
 }

@@ -4,6 +4,7 @@
  * identified by user and client id, because behind a load balancer its calls arrive on any
  * connection, and several clients share one.
  */
+import { LIMITS } from '@ringledger/base/internal'
 import { RequestCode } from '@ringledger/protocol'
 import { FilterType, framed, type Proto, proto } from '../../shared/grpc/schema.ts'
 import { GrpcCode, GrpcError, OK, type Status, statusOf } from '../../shared/grpc/status.ts'
@@ -18,7 +19,7 @@ import { withBrokerGroups } from './broker-groups.ts'
 import { agreedSettings } from './client-settings.ts'
 import type { GrpcCall } from './grpc-call.ts'
 
-const MAX_CLIENTS = 200_000
+const MAX_CLIENTS = LIMITS.grpcClients.capacity
 const MAX_ON_CONNECTION = 1_000
 const MAX_TOPICS = 5_000
 const MAX_KNOWN = 10_000
@@ -49,6 +50,10 @@ export class GrpcClients {
   readonly #known = new Map<string, Membership>()
   /** The connections of producers. */
   readonly producers: Set<number> = new Set()
+
+  get size(): number {
+    return this.#byKey.size
+  }
 
   onClosed(connectionId: number): void {
     const clients = this.#on(connectionId)

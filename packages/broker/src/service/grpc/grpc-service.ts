@@ -63,6 +63,10 @@ export class GrpcService implements BrokerService {
     }
   }
 
+  get clientCount(): number {
+    return this.#clients.size
+  }
+
   /** The connections of gRPC producers. */
   get producers(): ReadonlySet<number> {
     return this.#clients.producers

@@ -3,7 +3,9 @@
  * polls. Invariants: a subscribed queue reports its messages; a pop is in the deadline heap and its
  * client's set, or in neither; the numbers of subscriptions and long polls are bounded.
  */
+
 import type { Clock } from '@ringledger/base'
+import { LIMITS } from '@ringledger/base/internal'
 import type { StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Ticket } from '../context/request.ts'
@@ -13,10 +15,10 @@ import type { WatchedQueue } from '../pull/pull-long-polls.ts'
 import { namesIn } from '../topics/lite-names.ts'
 
 /** RocketMQ's `maxLiteSubscriptionCount`. */
-export const MAX_SUBSCRIPTIONS = 100_000
+export const MAX_SUBSCRIPTIONS: number = LIMITS.liteSubscriptions.capacity
 /** Includes clients without a subscription. */
-export const MAX_CLIENTS = 100_000
-const MAX_LONG_POLLS = 50_000
+export const MAX_CLIENTS: number = LIMITS.liteClients.capacity
+const MAX_LONG_POLLS = LIMITS.longPolls.capacity
 /** A client expires after this time without a request. */
 const SILENCE_MS = 180_000
 const CHECK_MS = 30_000
@@ -314,9 +316,9 @@ export class LiteClients implements BrokerService {
 
   /** A lite topic may have been deleted while a message to it was in flight. */
   #joinMissed(): void {
-    this.#dependencies.store.queues.forEachEnd((topic) => {
+    this.#dependencies.store.queues.forEachEnd((topic, _queueId, maxOffset) => {
       const parent = namesIn(topic)?.parent
-      if (parent !== undefined) this.onSend(parent, topic)
+      if (parent !== undefined && maxOffset > 0) this.onSend(parent, topic)
     })
   }
 

@@ -25,7 +25,7 @@ export function nameLiteQueue(
     )
   }
   const queueName = liteQueueOf(config.topicName, liteTopic)
-  if (!lightQueues.admits(queueName)) {
+  if (!lightQueues.hasCapacityFor(queueName)) {
     throw new RequestError(
       ResponseCode.LMQ_QUOTA_EXCEEDED,
       `[LMQ_CONSUME_QUEUE_NUM_EXCEEDED] the limit of ${settings.maxLmqConsumeQueueNum} light queues (maxLmqConsumeQueueNum) is reached`,

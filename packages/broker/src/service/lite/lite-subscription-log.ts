@@ -184,7 +184,7 @@ export class LiteSubscriptionLog {
       left -= 1
       names.delete(name)
       const queueName = liteQueueOf(parent, name)
-      if (lightQueues.admits(queueName)) liteClients.subscribe(client, queueName)
+      if (lightQueues.isValid(queueName)) liteClients.subscribe(client, queueName)
     }
     client.unrecorded.clear()
     client.recordOffset = recordOffset

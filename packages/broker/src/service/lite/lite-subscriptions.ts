@@ -199,7 +199,7 @@ function subscribe(
       'lite topics require enableLmq=true and enableMultiDispatch=true in the broker configuration',
     )
   }
-  if (!lightQueues.admits(queueName)) {
+  if (!lightQueues.hasCapacityFor(queueName)) {
     stats.limitHits.note(client.group, 'lightQueues', clock.monotonicMs())
     throw new RequestError(
       ResponseCode.LMQ_QUOTA_EXCEEDED,

@@ -315,6 +315,7 @@ test('administrators see lite topics, their groups and clients', (t) => {
 
 test('invalid requests are rejected with their reason', (t) => {
   const broker = leader(t, { settings: { maxLmqConsumeQueueNum: 1 } })
+  send(broker, 'a', 'x')
   const rejections: [ReturnType<typeof send>, number, RegExp][] = [
     [send(broker, '', 'x'), 13, /must name its lite topic/],
     [send(broker, 'a/b', 'x'), 13, /only letters, digits/],
@@ -410,6 +411,7 @@ test('a pop fails: another client of the group that waits gets its messages', (t
 
 test('a consumer group that a limit has rejected is reported for two minutes', (t) => {
   const broker = leader(t, { settings: { maxLmqConsumeQueueNum: 1 } })
+  send(broker, 'a', 'x')
   assert.equal(subscribe(broker, 'c1', ['a', 'b'])?.code, 2017)
   assert.equal(ask(broker, 28, {}).table.limitedGroups, 'G:lightQueues')
   broker.advance(120_000)

@@ -119,17 +119,42 @@ export class LightQueues implements BrokerService {
     this.#names = undefined
   }
 
-  /**
-   * Returns false for an invalid name, or at the limit of light queues. An ordinary topic that was
-   * created with such a name while light queues were disabled stays an ordinary topic.
-   */
-  admits(name: string): boolean {
-    if (!isLightName(name) || this.#dependencies.topics.get(name) !== undefined) return false
+  /** An ordinary topic that got such a name while light queues were disabled stays ordinary. */
+  isValid(name: string): boolean {
+    return isLightName(name) && this.#dependencies.topics.get(name) === undefined
+  }
+
+  /** False for an invalid name, or a new one at the limit. Only a message uses up capacity. */
+  hasCapacityFor(name: string): boolean {
+    if (!this.isValid(name)) return false
     this.#names ??= this.#countNames()
-    if (this.#names.has(name)) return true
-    if (this.#names.size >= this.#dependencies.settings.maxLmqConsumeQueueNum) return false
-    this.#names.add(name)
+    const { maxLmqConsumeQueueNum } = this.#dependencies.settings
+    return this.#names.has(name) || this.#names.size < maxLmqConsumeQueueNum
+  }
+
+  /** The same, and counts the queue. */
+  admits(name: string): boolean {
+    if (!this.hasCapacityFor(name)) return false
+    this.#names?.add(name)
     return true
+  }
+
+  /** The light queues that this message would create, for `release`. */
+  newNames({ properties }: Dispatched): string[] {
+    const wanted = this.isOn ? properties.get(PropertyName.INNER_MULTI_DISPATCH) : undefined
+    if (!wanted) return []
+    this.#names ??= this.#countNames()
+    return wanted.split(SEPARATOR).filter((name) => !this.#names?.has(name))
+  }
+
+  /** Their first message was rejected. */
+  release(names: readonly string[]): void {
+    for (const name of names) {
+      const { inFlight = 0, stored = 0 } = this.#counters.get(name) ?? {}
+      if (inFlight > 0 || stored > 0) continue
+      this.#counters.delete(name)
+      this.#names?.delete(name)
+    }
   }
 
   /** Whether a message for this queue is in flight or not dispatched yet. */
@@ -197,8 +222,8 @@ export class LightQueues implements BrokerService {
 
   #countNames(): Set<string> {
     const names = new Set(this.#counters.keys())
-    this.#dependencies.store.queues.forEachEnd((topic) => {
-      if (topic.startsWith(LIGHT_TOPIC_PREFIX)) names.add(topic)
+    this.#dependencies.store.queues.forEachEnd((topic, _queueId, maxOffset) => {
+      if (maxOffset > 0 && topic.startsWith(LIGHT_TOPIC_PREFIX)) names.add(topic)
     })
     return names
   }

@@ -1,4 +1,5 @@
 /** Parses and validates the parameters of POP_MESSAGE (200050) and NOTIFICATION (200054). */
+
 import {
   extBool,
   extInt,

@@ -5,6 +5,7 @@
  * pops, and `PeekHandler` serves the read-only requests. Invariant: only the leader serves POP, and
  * only after replaying earlier leaders' checkpoints. docs/design/pop.md describes failover.
  */
+
 import { assert, type ErrorCode } from '@ringledger/base'
 import { extBool, extInt, RequestCode, ResponseCode, requireExt } from '@ringledger/protocol'
 import type { StateRecord } from '@ringledger/store/state'
@@ -17,6 +18,7 @@ import type { BrokerContext, Handler, Needs } from '../context/context.ts'
 import { failureResponse, respondLater } from '../context/failures.ts'
 import type { OpenCheckpoints } from '../context/open-work.ts'
 import { type BrokerRequest, RequestError, type Response, type Ticket } from '../context/request.ts'
+import { requireOffsetCapacity } from '../groups/consumer-offset.ts'
 import { tagSubscription } from '../groups/subscription.ts'
 import { DeferredRequests } from '../messages/deferred-requests.ts'
 import { appendFailure } from '../messages/put-message.ts'
@@ -404,6 +406,7 @@ export class PopDelivery {
       if (!connections.has(ticket.connectionId)) return undefined
       if (this.#log.isClosed) throw appendFailure('NOT_LEADER')
       if (topics.get(topicName) === undefined) throw appendFailure('CLOSED')
+      requireOffsetCapacity(this.#context, topicName, pop.group)
       // Ordered messages that are popped again need no further checkpoint.
       if (this.#log.quota.isFull(pop.group) && !pop.isOrdered) return NOTHING
       const delayMs = quotas.receiveDelayMs(pop, isFirst)

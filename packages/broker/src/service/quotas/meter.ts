@@ -71,13 +71,17 @@ export class Meter {
     this.#shared?.setCosts(this.address, 1000 / limits.messages, 1000 / limits.bytes)
   }
 
-  /** Returns `spentUntilMs`. */
-  charge(messages: number, bytes: number, nowMs: number): number {
+  addUsage(messages: number, bytes: number): void {
     this.#own.messages += messages
     this.#own.bytes += bytes
+  }
+
+  /** Returns `spentUntilMs`. With the sign -1, it takes a charge back. */
+  charge(messages: number, bytes: number, nowMs: number, sign: 1 | -1 = 1): number {
     if (!this.isLimited) return Number.NEGATIVE_INFINITY
     const { limits } = this
-    const costMs = Math.max(messages * (1000 / limits.messages), bytes * (1000 / limits.bytes))
+    const costMs =
+      sign * Math.max(messages * (1000 / limits.messages), bytes * (1000 / limits.bytes))
     if (this.#shared !== undefined) return this.#shared.spend(this.address, nowMs, costMs)
     this.#spentUntilMs = spend(this.#spentUntilMs, nowMs, costMs, QUOTA_BURST_MS)
     return this.#spentUntilMs
@@ -104,6 +108,8 @@ export class Meter {
   }
 
   close(): void {
+    // A late refund must not reach the next owner of the address.
+    this.limits = NO_LIMITS
     this.#shared?.release(this.address)
   }
 }

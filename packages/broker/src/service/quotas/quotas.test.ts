@@ -209,3 +209,23 @@ test("a user's value precedes the default, super users are exempt, and both are 
   assert.deepEqual([...broker.store.state.access.quotas.values()], stored)
   assert.equal(stored.length, 2)
 })
+
+test('a send that is rejected, at once or by the log, is not charged', (t) => {
+  const broker = popLeader(t, { maxMessageSize: 10_000 })
+  setTopic(broker, '+quota.send.bytes=100')
+  const attempt = (sizeBytes, more = {}) => {
+    const ext = { ...sendHeader('T'), ...more }
+    return broker.request({ code: Code.SEND_MESSAGE_V2, ext, body: Buffer.alloc(sizeBytes) })?.code
+  }
+  assert.equal(attempt(10_001), ResponseCode.MESSAGE_ILLEGAL)
+  assert.equal(attempt(5_000, { e: '9' }), ResponseCode.INVALID_PARAMETER)
+  assert.equal(attempt(5_000, { m: 'true' }), ResponseCode.MESSAGE_ILLEGAL)
+  broker.port.failWith = () => 'DISK_FULL'
+  assert.equal(attempt(5_000), ResponseCode.SERVICE_NOT_AVAILABLE)
+  broker.port.failWith = () => undefined
+  assert.equal(attempt(90), ResponseCode.SUCCESS)
+  const { quotas, topics } = broker.agent.context
+  const { totals } = quotas.meters.ofTopic(topics.get('T'))
+  assert.deepEqual(totals, { messages: 1, bytes: 90, delayed: 0, rejected: 0, dropped: 0 })
+  assert.equal(attempt(20), undefined, 'the refunds have not raised the quota')
+})

@@ -33,6 +33,15 @@ export interface Receiver {
   readonly caller?: Caller | undefined
 }
 
+export interface SendCharge {
+  /** The monotonic time before which the send gets no success; 0: no delay. */
+  readonly dueMs: number
+  /** Call it when the send is stored. */
+  readonly addUsage: () => void
+  /** Call it when the send has failed. Absent if no quota applies. */
+  readonly refund?: () => void
+}
+
 interface ResponseLimits {
   readonly maxMessages: number
   readonly maxBytes: number
@@ -66,22 +75,43 @@ export class Quotas implements BrokerService {
     }
   }
 
-  /** Returns the monotonic time before which the send gets no success; 0: no delay. */
+  /** Charges before the outcome is known, so that sends in flight count against the next one. */
   chargeSend(
     topic: string,
     { caller, ticket }: Sender,
     messages: number,
     bodyBytes: number,
-  ): number {
-    const nowMs = this.#dependencies.clock.monotonicMs()
+  ): SendCharge {
+    const { clock } = this.#dependencies
+    const meters = this.#sendMeters(topic, caller)
+    const addUsage = (): void => {
+      for (const meter of meters) meter?.addUsage(messages, bodyBytes)
+    }
+    if (!meters.some((meter) => meter?.isLimited)) return { dueMs: 0, addUsage }
+    const nowMs = clock.monotonicMs()
+    const delaying: (Meter | undefined)[] = []
     let dueMs = 0
-    for (const meter of this.#sendMeters(topic, caller)) {
+    for (const meter of meters) {
       const spentUntilMs = meter?.charge(messages, bodyBytes, nowMs) ?? nowMs
       if (spentUntilMs <= nowMs || ticket.oneWay) continue
-      meter?.count('delayed')
+      delaying.push(meter)
       dueMs = Math.max(dueMs, Math.ceil(spentUntilMs / QUOTA_STEP_MS) * QUOTA_STEP_MS)
     }
-    return Math.min(dueMs, nowMs + MAX_QUOTA_DELAY_MS)
+    const limits = meters.map((meter) => meter?.limits)
+    return {
+      dueMs: Math.min(dueMs, nowMs + MAX_QUOTA_DELAY_MS),
+      addUsage: () => {
+        addUsage()
+        for (const meter of delaying) meter?.count('delayed')
+      },
+      refund: () => {
+        for (const [at, meter] of meters.entries()) {
+          // A change of the limits has forgiven the debt already.
+          if (meter?.limits === limits[at])
+            meter?.charge(messages, bodyBytes, clock.monotonicMs(), -1)
+        }
+      },
+    }
   }
 
   respondAt(dueMs: number, responseBytes: number, respond: () => void): void {
@@ -119,11 +149,9 @@ export class Quotas implements BrokerService {
 
   chargeReceive(receiver: Receiver, messages: number, sizeBytes: number): void {
     for (const meter of this.#receiveMeters(receiver)) {
-      meter?.charge(
-        messages,
-        sizeBytes,
-        meter.isLimited ? this.#dependencies.clock.monotonicMs() : 0,
-      )
+      meter?.addUsage(messages, sizeBytes)
+      if (meter?.isLimited)
+        meter.charge(messages, sizeBytes, this.#dependencies.clock.monotonicMs())
     }
   }
 

@@ -27,7 +27,7 @@ import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { RequestOrigin } from '../context/authorize.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'
 import { failureResponse, topicText } from '../context/failures.ts'
-import { type BrokerRequest, RequestError, type Ticket } from '../context/request.ts'
+import { type BrokerRequest, RequestError, type Response, type Ticket } from '../context/request.ts'
 import { nameLiteQueue } from '../lite/lite-sends.ts'
 import type { OutgoingMessage } from '../messages/put-message.ts'
 import {
@@ -38,6 +38,7 @@ import {
   routeDelayed,
 } from '../messages/put-message.ts'
 import { sendResponse } from '../messages/send-response.ts'
+import type { SendCharge } from '../quotas/quotas.ts'
 import { cancelTimer } from '../timers/recall.ts'
 import {
   dropTimerProperties,
@@ -106,7 +107,21 @@ export function sendMessage(
   checkTopic(send.topic, context)
   authorizeProperties(origin, unpaid, context)
   checkKind(unpaid, context)
-  const pending = charged(unpaid, origin, context)
+  const { body } = unpaid
+  // It is rejected below. Even a brief charge of that size would make the fast path reject others.
+  if (body.length > context.settings.maxMessageSize) return sendToTopic(unpaid, context)
+  const messages = send.batch ? Math.max(1, countBatchElements(body, 0, body.length)) : 1
+  const charge = context.quotas.chargeSend(send.topic, origin, messages, body.length)
+  try {
+    return sendToTopic(charged(unpaid, charge, context), context)
+  } catch (error) {
+    charge.refund?.()
+    throw error
+  }
+}
+
+function sendToTopic(pending: PendingSend, context: BrokerContext): undefined {
+  const { send } = pending
   const config = context.topics.get(send.topic)
   if (config !== undefined) {
     const source = retrySourceOf(pending)
@@ -127,22 +142,26 @@ export function sendMessage(
   return sendAfterCreation(created, pending, context)
 }
 
-/** Above a quota, the message is stored as usual, but the response waits. */
+/** Above a quota, the message is stored as usual, but the response waits. A failure is refunded. */
 function charged(
   pending: PendingSend,
-  origin: RequestOrigin,
-  { quotas }: Needs<'quotas'>,
+  { dueMs, addUsage, refund }: SendCharge,
+  { quotas, respond }: Needs<'quotas' | 'respond'>,
 ): PendingSend {
-  const { send, body, onStored } = pending
-  const messages = send.batch ? Math.max(1, countBatchElements(body, 0, body.length)) : 1
-  const dueMs = quotas.chargeSend(send.topic, origin, messages, body.length)
-  if (dueMs === 0) return pending
+  const { ticket, onStored: succeed } = pending
   // The ticket has a copy of the request.
-  const keptBytes = body.length
-  return {
-    ...pending,
-    onStored: (stored) => quotas.respondAt(dueMs, keptBytes, () => onStored(stored)),
+  const keptBytes = pending.body.length
+  const onStored = (stored: StoredSend): void => {
+    addUsage()
+    if (dueMs === 0) succeed(stored)
+    else quotas.respondAt(dueMs, keptBytes, () => succeed(stored))
   }
+  if (refund === undefined) return { ...pending, onStored }
+  const onResponse = (failure: Response): void => {
+    refund()
+    respond(ticket, failure)
+  }
+  return { ...pending, onStored, ticket: { ...ticket, onResponse } }
 }
 
 /** @throws RequestError when clients may not send to this topic. */
@@ -368,6 +387,22 @@ function stampProperties(
 function append(
   message: OutgoingMessage,
   queueId: number,
+  receiver: Pick<PendingSend, 'ticket' | 'onStored'>,
+  context: BrokerContext,
+): undefined {
+  const newLightQueues = context.lightQueues.newNames(message)
+  try {
+    return routeAndAppend(message, queueId, newLightQueues, receiver, context)
+  } catch (error) {
+    context.lightQueues.release(newLightQueues)
+    throw error
+  }
+}
+
+function routeAndAppend(
+  message: OutgoingMessage,
+  queueId: number,
+  newLightQueues: readonly string[],
   { ticket, onStored }: Pick<PendingSend, 'ticket' | 'onStored'>,
   context: BrokerContext,
 ): undefined {
@@ -380,6 +415,7 @@ function append(
   const bytes = encodeOutgoing(context, message, context.lightQueues.laterBytes(message))
   const onDone = (result: AppendResult): void => {
     places?.settle(result.ok)
+    if (!result.ok) context.lightQueues.release(newLightQueues)
     if (result.ok) {
       const { queueOffset, physicalOffset } = result
       onStored({ queueId, queueOffset, physicalOffsets: [physicalOffset], uniqueKey, recallHandle })

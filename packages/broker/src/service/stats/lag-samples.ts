@@ -99,6 +99,10 @@ export class StoreTimes {
     for (const known of Object.values(this.#known)) known.deleteTopic(topic)
   }
 
+  forgetGroup(group: string): void {
+    for (const known of Object.values(this.#known)) known.deleteGroup(group)
+  }
+
   /** Undefined: the read budget is used up, and a later scrape will have the value. */
   get(
     { topic, queueId }: Pick<QueueView, 'topic' | 'queueId'>,

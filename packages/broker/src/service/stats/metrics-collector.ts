@@ -9,7 +9,6 @@ import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { oncePerClient } from '../context/once-per-client.ts'
 import { entryStoreTime } from '../context/store-view.ts'
-import { isLiteQueue } from '../topics/lite-names.ts'
 import { accountingSamples } from './accounting-samples.ts'
 import { lagSamples, StoreTimes } from './lag-samples.ts'
 import { limitUsages } from './limit-usage.ts'
@@ -59,8 +58,8 @@ export class MetricsCollector implements BrokerService {
   }
 
   onRecord(record: StateRecord): void {
-    if (record.kind === 'deleteTopic' && !isLiteQueue(record.topic))
-      this.#storeTimes.forget(record.topic)
+    if (record.kind === 'deleteTopic') this.#storeTimes.forget(record.topic)
+    else if (record.kind === 'deleteGroup') this.#storeTimes.forgetGroup(record.group)
   }
 
   /** Ignored while an earlier collection is in progress. */

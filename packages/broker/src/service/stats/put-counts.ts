@@ -41,7 +41,7 @@ export class PutCounts {
     let bytes = 0
     const hasMore = queues.takeAdded(limit, (added) => {
       if (!isCounted) return
-      this.#count(added)
+      if (!added.isTopicDeleted) this.#count(added)
       messages += added.messages
       bytes += added.bytes
     })

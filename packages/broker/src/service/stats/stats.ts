@@ -4,6 +4,7 @@
  * count only in the broker's totals), and a counter that is unchanged for a day is dropped.
  */
 
+import { LIMITS } from '@ringledger/base/internal'
 import { MESSAGE_SIZE_BOUNDS } from '@ringledger/store/shared'
 import { TRANSACTION_TIME_BOUNDS } from '../../metrics/bounds.ts'
 import { DayTotals } from './day-totals.ts'
@@ -38,7 +39,7 @@ export type StatName = (typeof StatName)[keyof typeof StatName]
 
 /** Key of counters for the whole broker. */
 export const WHOLE_BROKER = ''
-const MAX_KEYS = 100_000
+const MAX_KEYS = LIMITS.statistics.capacity
 /** Time between two samples. */
 export const SAMPLE_MS = 10_000
 const COUNTERS_PER_STEP = 500
@@ -140,6 +141,10 @@ export class BrokerStats {
   #unsampled: Iterator<[string, Counter], undefined> | undefined
   /** The longest time of a read since each of the last samples. */
   readonly #readTimesMs: number[] = [0]
+
+  get size(): number {
+    return this.#counters.size
+  }
 
   /** Adds to one counter; `times` is the number of events. */
   add(name: StatName, key: string, value: number, times = 1): void {
@@ -310,7 +315,8 @@ export class BrokerStats {
   #counterOf(name: StatName, key: string): Counter | undefined {
     const full = `${name}:${key}`
     const known = this.#counters.get(full)
-    if (known !== undefined || this.#counters.size >= MAX_KEYS) return known
+    const isFull = this.#counters.size >= MAX_KEYS && key !== WHOLE_BROKER
+    if (known !== undefined || isFull) return known
     const counter = new Counter(name, key, this.#tick)
     this.#counters.set(full, counter)
     return counter

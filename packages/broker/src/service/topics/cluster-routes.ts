@@ -3,7 +3,9 @@
  * concurrent lookups of a topic share one query, a route is refreshed while it is in use, and a
  * lookup waits only briefly.
  */
+
 import type { Clock } from '@ringledger/base'
+import { LIMITS } from '@ringledger/base/internal'
 import { isWriteable } from '@ringledger/protocol'
 import type { AbsentBrokers } from '@ringledger/protocol/internal'
 import type { StateRecord } from '@ringledger/store/state'
@@ -20,7 +22,7 @@ const HOLD_MS = 700
 /** A name server delays a route by up to 2 s during an election, and clients wait for 3 s. */
 const KEY_HOLD_MS = 2_500
 const LOOK_MS = 100
-const MAX_TOPICS = 20_000
+const MAX_TOPICS = LIMITS.routedTopics.capacity
 const MAX_WAITING = 20_000
 const NOBODY: AbsentBrokers = new Map()
 
@@ -124,6 +126,10 @@ export class ClusterRoutes implements BrokerService {
     if (wanted === undefined) return
     wanted.askAtMs = this.#nextMs = this.#clock.monotonicMs()
     wanted.doubtedMs ??= wanted.askAtMs
+  }
+
+  get size(): number {
+    return this.#routes.size
   }
 
   get nextMs(): number {

@@ -22,6 +22,6 @@ export function topicToRead(
   if (known !== undefined || !isLightTopic(topic)) return known
   const { lightQueues, store } = context
   const exists = store.queues.find(topic, 0) !== undefined
-  if (!exists && !(lightQueues.isOn && lightQueues.admits(topic))) return undefined
+  if (!exists && !(lightQueues.isOn && lightQueues.isValid(topic))) return undefined
   return { ...defaultTopicConfig(topic, 1), perm: READ_ONLY }
 }

@@ -3,6 +3,7 @@
  * client's calls arrive on any connection, and at other threads and replicas too. Invariant: a
  * client's messages stay invisible while it is known or likely to be alive, and no longer.
  */
+import { LIMITS } from '@ringledger/base/internal'
 import type { Call } from '@ringledger/grpc'
 import { type RemotingCommand, RequestCode } from '@ringledger/protocol'
 import { clientKeyOf, type ReceivedMessages } from '../../shared/grpc/call-header.ts'
@@ -28,7 +29,7 @@ const SILENT_MS = 500
 const BALANCED_SILENT_MS = 120_000
 /** There a response can get lost while the client lives on, which then never acknowledges. */
 const BALANCED_RENEWAL_LIMIT_MS = 3 * 3_600_000
-const MAX_SESSIONS = 200_000
+const MAX_SESSIONS = LIMITS.grpcClients.capacity
 
 export class ClientSessions {
   readonly #sessions = new Map<string, ClientSession>()

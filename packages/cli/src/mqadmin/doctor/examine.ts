@@ -127,13 +127,14 @@ async function queryNameServers(
   admin: Admin,
   cluster: string | undefined,
 ): Promise<ClusterFacts['nameServers']> {
-  const question = { code: RequestCode.GET_BROKER_CLUSTER_INFO }
+  const question = { code: RequestCode.GET_BROKER_CLUSTER_INFO, ext: { withLimits: 'true' } }
   const responses = await admin.invokeEachNameServer(question)
   return inParallel(responses, MAX_CONCURRENT_REQUESTS, async ({ address, response }) => {
     const brokers = response && readBrokers(response.body)
     return {
       address,
       certificateEndsAtMs: response && (await admin.certificateEndsAtMs(address)),
+      limits: response?.ext.limits,
       brokers: brokers?.filter((broker) => cluster === undefined || broker.cluster === cluster),
     }
   })

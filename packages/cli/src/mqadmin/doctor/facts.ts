@@ -83,6 +83,8 @@ export interface ClusterFacts {
     readonly address: string
     /** Undefined if it does not respond. */
     readonly brokers: readonly Broker[] | undefined
+    /** For `parseLimitUsages`. */
+    readonly limits?: string | undefined
     readonly certificateEndsAtMs?: number | undefined
   }[]
   /** The name servers' records, including broker groups that are down. */

@@ -11,6 +11,8 @@ export class AddedMessages {
   readonly topic: string
   /** For `RecentLog`. */
   readonly logShare = { lastPosition: 0, sparseBytes: 0 }
+  /** Its last messages count only for the broker, and not for a new topic of the same name. */
+  isTopicDeleted = false
   readonly #changed: AddedMessages[]
   #messages = 0
   #bytes = 0

@@ -6,6 +6,7 @@
  */
 import { join } from 'node:path'
 import { assert, LedgerError } from '@ringledger/base'
+import { LIGHT_TOPIC_PREFIX } from '@ringledger/protocol'
 import type { AddedMessages } from './added-messages.ts'
 import { ConsumeQueue } from './consume-queue.ts'
 import type { ListMark } from './queue-list.ts'
@@ -33,6 +34,8 @@ export class ConsumeQueues {
   #saved: SavedQueues | undefined
   /** Rows that the queue list lacks: those of deleted topics. */
   #rows = new RowWriter()
+  /** Light queues that may exist only because a reader waits for their first message. */
+  readonly #provisional = new Set<ConsumeQueue>()
   #flushing: WritableQueue[] = []
   #syncing: WritableQueue[] = []
 
@@ -184,7 +187,7 @@ export class ConsumeQueues {
 
   /**
    * Returns the queue, creating it in memory if necessary. Validate topic and queue id first,
-   * because a queue stays until its topic is deleted.
+   * because a queue stays until its topic is deleted. An empty light queue needs `waiters` to stay.
    */
   obtain(topic: string, queueId: number): ConsumeQueue {
     const known = this.find(topic, queueId)
@@ -195,7 +198,21 @@ export class ConsumeQueues {
     const queues = this.#table.add(topic)
     queues.queues.set(queueId, queue)
     queues.isStoredOnce = this.isDeduplicatedTopic(topic)
+    if (topic.startsWith(LIGHT_TOPIC_PREFIX)) this.#provisional.add(queue)
     return queue
+  }
+
+  /** Forgets the light queues that never had a message, and for which nobody waits any more. */
+  releaseUnusedLightQueues(): void {
+    for (const queue of this.#provisional) {
+      const isEmpty = queue.maxOffset === 0 && !queue.deleted
+      if (isEmpty && queue.waiters > 0) continue
+      this.#provisional.delete(queue)
+      if (!isEmpty || this.#table.byName(queue.topic)?.queues.size !== 1) continue
+      queue.drop()
+      this.#table.remove(queue.topic)
+      this.#storage.forgetTopic(queue.topic)
+    }
   }
 
   /** Reloads the attributes of a topic, or of all topics. */

@@ -151,6 +151,8 @@ export class QueueStorage {
 
   /** The topic was deleted. */
   forgetTopic(topic: string): void {
+    const added = this.#addedByTopic.get(topic)
+    if (added !== undefined) added.isTopicDeleted = true
     this.#addedByTopic.delete(topic)
     this.batchTopics.delete(topic)
     this.unsyncedDirectories.delete(join(this.directory, topic))
