@@ -160,6 +160,7 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
       'service/context',
     ],
     'service/timers': ['service/messages', 'service/stats', 'service/context'],
+    'service/stats': ['service/groups', 'service/messages', 'service/topics', 'service/context'],
     'service/groups': [
       'service/filters',
       'service/messages',
@@ -168,7 +169,6 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
       'service/context',
     ],
     'service/messages': ['service/topics', 'service/context'],
-    'service/stats': ['service/messages', 'service/topics', 'service/context'],
     'service/topics': ['service/quotas', 'service/context'],
     'service/quotas': ['service/context'],
     'service/leadership': ['service/context'],

@@ -2,6 +2,8 @@
  * A binary min-heap of items with deadlines. Each item stores its position in `heapIndex`, so it
  * can be removed in O(log n) and is not retained until its deadline.
  */
+import { assert } from '@ringledger/base'
+
 export interface Deadlined {
   readonly deadlineMs: number
   /** Set by the heap; -1 while the item is in none. */
@@ -41,6 +43,20 @@ export class DeadlineHeap<T extends Deadlined> {
     if (last === undefined || last === item) return
     this.#rise(index, last)
     this.#sink(last.heapIndex, last)
+  }
+
+  has(item: T): boolean {
+    return this.#items[item.heapIndex] === item
+  }
+
+  /** Finds an item whose deadline was changed in place, or that was added twice. */
+  checkInvariants(): void {
+    for (let index = 0; index < this.#items.length; index++) {
+      const { heapIndex, deadlineMs } = this.#items[index] as T
+      const parent = this.#items[Math.max(0, index - 1) >> 1] as T
+      assert(heapIndex === index, 'an item knows its position in the heap')
+      assert(parent.deadlineMs <= deadlineMs, 'the heap is ordered by deadline')
+    }
   }
 
   #rise(from: number, item: T): void {

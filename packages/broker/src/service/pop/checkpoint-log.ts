@@ -7,6 +7,7 @@
  * records.
  */
 
+import { assert } from '@ringledger/base'
 import { decodeMessage } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { Needs } from '../context/context.ts'
@@ -276,6 +277,24 @@ export class CheckpointLog {
     const waiting = this.#replacing.get(checkpoint)
     waiting?.push(onWritten)
     return waiting !== undefined
+  }
+
+  /** `ordered`: the open checkpoints of ordered queues. */
+  checkInvariants(ordered: readonly Checkpoint[]): void {
+    const unordered = this.table.checkInvariants()
+    this.quota.checkInvariants([...unordered, ...ordered])
+    const released = this.#context.offsets.query(
+      reviveTopicOf(this.#context),
+      REVIVE_GROUP,
+      QUEUE_ID,
+    )
+    for (const { recordOffset } of unordered) {
+      assert(recordOffset > released, 'the next leader replays every open checkpoint')
+    }
+    for (const [checkpoint, { mask, isWritten }] of this.#marks) {
+      assert(!isWritten, 'no acknowledgement joins a record in flight')
+      assert((checkpoint.openMask & mask) === 0, 'an acknowledged message is not open')
+    }
   }
 
   /** Fails all pending callbacks. */

@@ -5,6 +5,7 @@
  * deadline heap is also in the table; every checkpoint in the table counts against its quota.
  */
 
+import { assert } from '@ringledger/base'
 import { type Deadlined, DeadlineHeap } from '../../shared/deadline-heap.ts'
 import type { Needs } from '../context/context.ts'
 import { QueueMap } from '../context/queue-map.ts'
@@ -289,6 +290,26 @@ export class CheckpointTable {
     return this.#deadlines.takeDue(nowMs)
   }
 
+  /** Returns the checkpoints, for the check of their quota. */
+  checkInvariants(): Checkpoint[] {
+    const all = this.matching(() => true)
+    assert(all.length === this.#size, 'the table counts its checkpoints')
+    this.#deadlines.checkInvariants()
+    const scheduled = all.filter((checkpoint) => this.#deadlines.has(checkpoint))
+    assert(
+      scheduled.length === this.#deadlines.size,
+      'a checkpoint with a deadline is in the table',
+    )
+    for (const { id, order, isDone, hasPending } of all) {
+      assert(id >= 0 && order === undefined, 'the table has only committed, unordered checkpoints')
+      assert(!isDone || hasPending, 'a checkpoint leaves the table with its last acknowledgement')
+    }
+    for (const { id, isDone, hasPending } of this.#byFormerReceipt.values()) {
+      assert(id < 0 || !isDone || hasPending, 'a former receipt ends with its checkpoint')
+    }
+    return all
+  }
+
   #unlink(checkpoint: Checkpoint): void {
     const { queue, startOffset, next } = checkpoint
     const checkpoints = this.#queues.get(queue.topic, queue.group, queue.queueId)?.checkpoints
@@ -381,6 +402,18 @@ export class PopQuota {
     const { maxOpenPops } = this.#context.settings
     if (this.#size >= maxOpenPops * (1 + RESERVE_RATIO)) return true
     return this.countOf(group) >= Math.max(MIN_SHARE, maxOpenPops - this.#size)
+  }
+
+  /** `open`: all open checkpoints, ordered or not. */
+  checkInvariants(open: readonly Checkpoint[]): void {
+    assert(open.length === this.#size, 'every open checkpoint counts against the quota')
+    const byGroup = Map.groupBy(open, ({ queue }) => queue.group)
+    for (const [group, { count }] of this.#shares) {
+      assert(
+        count === byGroup.get(group)?.length,
+        "a share counts its consumer group's checkpoints",
+      )
+    }
   }
 
   /** Returns and logs the remark for a request that exceeds the consumer group's quota. */

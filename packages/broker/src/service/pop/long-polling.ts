@@ -4,6 +4,7 @@
  * in one watch, the deadline heap and its connection's set, or in none of them; a watch counts once
  * in the `waiters` of its queues; the number of suspended pops is bounded.
  */
+import { assert } from '@ringledger/base'
 import type { StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Ticket } from '../context/request.ts'
@@ -178,6 +179,22 @@ export class PopLongPolls implements BrokerService {
       return true
     }
     return this.#dropWoken((pop) => pop.ticket === ticket).length > 0
+  }
+
+  checkInvariants(): void {
+    const byWatch = Array.from(this.#watches.values(), ({ pops }) => pops)
+    this.#polls.checkInvariants(byWatch, this.#byConnection.values())
+    assert(this.size <= this.#maxSuspended, 'the suspended pops are bounded')
+    for (const watch of this.#watches.values()) {
+      const notices = [...watch.pops].filter(({ isNotice }) => isNotice)
+      assert(notices.length === watch.noticeCount, 'a watch counts its notification requests')
+      const isWoken = watch.queues.every((queue) => this.#byQueue.get(queue)?.has(watch))
+      assert(isWoken, 'each queue of a watch wakes it')
+    }
+    for (const [queue, watches] of this.#byQueue) {
+      assert(queue.waiters >= watches.size, 'a queue counts its watches')
+      for (const { pops } of watches) assert(pops.size > 0, 'a watch ends with its last pop')
+    }
   }
 
   #dropWoken(isGone: (pop: PopLongPoll) => boolean): readonly PopLongPoll[] {

@@ -5,6 +5,7 @@
  * unacknowledged message.
  */
 
+import { assert } from '@ringledger/base'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import { DeadlineHeap } from '../../shared/deadline-heap.ts'
 import type { Needs } from '../context/context.ts'
@@ -226,6 +227,19 @@ export class OrderedQueues implements ScanPositions {
     for (const checkpoint of this.#open.values()) {
       if (isGone(checkpoint)) this.#drop(checkpoint.queue)
     }
+  }
+
+  /** Returns the open checkpoints, for the check of their quota. */
+  checkInvariants(): Checkpoint[] {
+    const all = [...this.#open.values()]
+    this.#closedUntil.checkInvariants()
+    const blocking = all.filter((checkpoint) => this.#closedUntil.has(checkpoint))
+    assert(blocking.length === this.#closedUntil.size, 'only its newest checkpoint blocks a queue')
+    for (const { order, offsets } of all) {
+      assert(order?.visibleAtMs.length === offsets.length, 'each ordered message has a timeout')
+    }
+    for (const { id } of this.#retried) assert(id < 0, 'a retried pop waits only for its commit')
+    return all
   }
 
   #wake({ queue: { topic, group, queueId } }: Checkpoint): void {

@@ -6,6 +6,7 @@
  * delivered; a consumer offset never passes a message whose checkpoint has not committed.
  */
 
+import { assert } from '@ringledger/base'
 import {
   ByteRange,
   encodeMessage,
@@ -496,6 +497,12 @@ export class PopPositions {
   forget(isGone: (reservation: PopReservation) => boolean): void {
     for (const [key, reservation] of this.#reservations)
       if (isGone(reservation)) this.#reservations.delete(key)
+  }
+
+  checkInvariants(): void {
+    for (const { inFlight } of this.#reservations.values()) {
+      assert(inFlight.length > 0, 'a reservation ends with its last checkpoint in flight')
+    }
   }
 
   /** Stops offset updates after this replica has lost leadership. */

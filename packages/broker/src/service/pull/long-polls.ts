@@ -2,6 +2,7 @@
  * Long polls ordered by deadline, and those that are ready to resume. Invariant: a request resumes
  * once, in `duty`, or never if it was dropped.
  */
+import { assert } from '@ringledger/base'
 import { type Deadlined, DeadlineHeap } from '../../shared/deadline-heap.ts'
 
 export interface LongPoll extends Deadlined {
@@ -48,6 +49,20 @@ export class LongPolls<Request extends LongPoll> {
     const gone = this.#ready.filter(isGone)
     if (gone.length > 0) this.#ready = this.#ready.filter((request) => !isGone(request))
     return gone
+  }
+
+  /** Each of the owner's `indexes` must list exactly the suspended requests. */
+  checkInvariants(...indexes: Iterable<ReadonlySet<Request>>[]): void {
+    this.#deadlines.checkInvariants()
+    for (const { heapIndex } of this.#ready) assert(heapIndex < 0, 'a woken poll has no deadline')
+    for (const index of indexes) {
+      let count = 0
+      for (const requests of index) {
+        count += requests.size
+        for (const one of requests) assert(this.#deadlines.has(one), 'a listed poll is suspended')
+      }
+      assert(count === this.size, 'a suspended poll is listed once')
+    }
   }
 
   /** Resumes woken and expired requests. Returns false if there were none. */

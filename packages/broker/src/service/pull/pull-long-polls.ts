@@ -3,6 +3,7 @@
  * connection's set, and one queue's set or that of the delayed pulls, or in none of them; a queue's
  * `waiters` is the size of its set; the number of suspended pulls is bounded.
  */
+import { assert } from '@ringledger/base'
 import type { StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Ticket } from '../context/request.ts'
@@ -119,6 +120,15 @@ export class PullLongPolls implements BrokerService {
   wakeAll(): void {
     for (const pulls of this.#byQueue.values()) for (const pull of pulls) this.#polls.wake(pull)
     for (const pull of this.#delayed) this.#polls.wake(pull)
+  }
+
+  checkInvariants(): void {
+    const byQueue = [...this.#byQueue.values(), this.#delayed]
+    this.#polls.checkInvariants(byQueue, this.#byConnection.values())
+    assert(this.size <= this.#maxSuspended, 'the suspended pulls are bounded')
+    for (const [queue, pulls] of this.#byQueue) {
+      assert(pulls.size > 0 && queue.waiters >= pulls.size, 'a queue counts its suspended pulls')
+    }
   }
 
   #forget(pull: SuspendedPull): void {
