@@ -5,7 +5,11 @@
  */
 import { shellWord } from '@ringledger/base/internal'
 import { asJsonObject, parseJsonBody, RequestCode } from '@ringledger/protocol'
-import { MAX_LISTED_TOPICS, type StrandedMessages } from '@ringledger/protocol/internal'
+import {
+  MAX_LISTED_TOPICS,
+  type StrandedMessages,
+  unconsumedIn,
+} from '@ringledger/protocol/internal'
 import type { Admin } from './admin.ts'
 import { isUnsupported } from './at-leader.ts'
 import {
@@ -215,6 +219,38 @@ export function accountSections(accounts: readonly Account[]): Section[] {
     }),
   )
   return lines.length === 0 ? [table] : [table, { kind: 'text', text: lines.join('\n') }]
+}
+
+/** A topic with unconsumed messages that none of the running consumers subscribes to. */
+export function isLeftUnconsumed(account: Account): boolean {
+  return !account.isSubscribed && unconsumedIn(account) > 0
+}
+
+/** Its consumer may have crashed, or the application no longer needs the topic. */
+export async function unsubscribedAccounts(
+  admin: Admin,
+  brokers: readonly Broker[],
+  group: string,
+): Promise<Account[]> {
+  const found: Account[] = []
+  for (const broker of brokers) {
+    const address = respondingAddress(broker)
+    if (address === undefined) continue
+    const own = await unlessFailed(accountsAt(admin, { broker: broker.name, address }, group))
+    found.push(...(own ?? []).filter(isLeftUnconsumed))
+  }
+  return found
+}
+
+export function unsubscribedSections(accounts: readonly Account[]): Section[] {
+  if (accounts.length === 0) return []
+  const lines = accounts.map((one) => {
+    const count = messagesText(unconsumedIn(one), one.isUpperBound, 'unconsumed ')
+    const expired = one.newlyExpired > 0 ? ` (${numberText(one.newlyExpired)} expired)` : ''
+    return `  ${count} of ${one.topic} on ${one.broker}${expired}`
+  })
+  const head = 'the lag leaves out topics that no running consumer subscribes to:'
+  return [{ kind: 'text', text: [head, ...lines].join('\n') }]
 }
 
 /** The unconsumed messages of one consumer group that a change removes. */

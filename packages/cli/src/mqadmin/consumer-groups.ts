@@ -44,6 +44,8 @@ export interface ConsumerGroupProgress {
   queues: QueueProgress[]
   /** A broker could not count all messages in flight and in retry. */
   isLowerBound?: boolean
+  /** Its consumers keep their offsets themselves, so brokers report no queues. */
+  isBroadcasting?: boolean
 }
 
 /** A consumer group's offsets on these brokers. Brokers without the topic are skipped. */
@@ -73,6 +75,7 @@ export async function progressAt(
     if (response.code !== ResponseCode.SUCCESS) continue
     const stats = asJsonObject(parseJsonBody(response.body) ?? {}, 'the consume statistics')
     progress.consumeTps += Number(stats.consumeTps ?? 0)
+    if (stats.isBroadcasting === true) progress.isBroadcasting = true
     if (stats.isLagComplete === false) progress.isLowerBound = true
     for (const [queue, value] of queueEntries(response.body, 'offsetTable')) {
       progress.queues.push(readProgress(queue, asJsonObject(value, 'a queue')))

@@ -11,6 +11,8 @@ import {
   type Totals,
   timeLeftText,
   totalsOf,
+  unsubscribedAccounts,
+  unsubscribedSections,
 } from '../accounting.ts'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, separated, trueOrFalse } from '../command.ts'
@@ -92,7 +94,11 @@ async function oneGroup(admin: Admin, group: string, options: ProgressOptions): 
     ...(owners === undefined ? {} : { client: owners.get(queueKey(queue)) }),
   }))
   const waiting = totalDiff(progress)
-  const { isLowerBound } = progress
+  const { isLowerBound, isBroadcasting } = progress
+  const unsubscribed =
+    accounts && options.topicName === undefined
+      ? await unsubscribedAccounts(admin, brokers, group)
+      : []
   const heads = ['Topic', 'Broker', '>Queue', '>Broker offset', '>Consumer offset']
   return {
     json: {
@@ -102,6 +108,8 @@ async function oneGroup(admin: Admin, group: string, options: ProgressOptions): 
       isLowerBound,
       queues,
       accounting: accounts,
+      ...(isBroadcasting && { isBroadcasting }),
+      ...(unsubscribed.length > 0 && { unsubscribed }),
     },
     sections: [
       {
@@ -126,7 +134,9 @@ async function oneGroup(admin: Admin, group: string, options: ProgressOptions): 
           queue.retrying,
           formatTime(queue.lastTimestamp),
         ]),
-        empty: `the consumer group ${group} has no offsets on any broker: it has consumed nothing yet`,
+        empty: isBroadcasting
+          ? `the consumer group ${group} is broadcasting: each consumer keeps its own offsets`
+          : `the consumer group ${group} has no offsets on any broker: it has consumed nothing yet`,
       },
       {
         kind: 'fields',
@@ -137,6 +147,7 @@ async function oneGroup(admin: Admin, group: string, options: ProgressOptions): 
         ],
       },
       ...accountSections(accounts ?? []),
+      ...unsubscribedSections(unsubscribed),
       ...(isLowerBound ? [LOWER_BOUND] : []),
     ],
   }
