@@ -15,7 +15,7 @@ async function startNamed(drill: Drill, text: string): Promise<void> {
   await awaitLeader(drill)
 }
 
-/** Repeats `doctor` until the replica has found out why it is not elected. */
+/** A replica needs a few election timeouts to find out why it is not elected. */
 async function reportedAdvice(drill: Drill) {
   await drill.pass(5_000)
   return await drill.advice(/no reachable leader/)
@@ -124,6 +124,7 @@ export const CASES: readonly Case[] = [
       advice.says(/the stores of n0, n2 are empty.* stop all replicas.* start only that replica/)
       const words = advice.command('force-new-group', { 'broker.conf': 'FILE' })
       assert.deepEqual(words, ['store', 'force-new-group', '-c', 'FILE'])
+      drill.followed.get(advice)?.push(words.join(' '))
       for (const node of drill.broker.nodes) drill.kill(node)
       // The command opens real files, so this is the function behind it, on the simulated disk.
       const voters = [{ id: survivor.name, address: `${survivor.host.address}:40911` }]

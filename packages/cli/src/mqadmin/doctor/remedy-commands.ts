@@ -1,6 +1,7 @@
 /** Commands that several findings advise. Invariant: they run with any number of broker groups. */
 import { shellWord } from '@ringledger/base/internal'
 import type { ClusterFacts } from './facts.ts'
+import { leaderIn } from './group-state.ts'
 
 export function clusterOf({ nameServers, known }: ClusterFacts, broker: string): string {
   const listed = nameServers.flatMap(({ brokers }) => brokers ?? [])
@@ -12,14 +13,19 @@ export function settingCommand(broker: string, key: string, valueWords: string):
   return `mqadmin updateBrokerConfig --brokerName ${shellWord(broker)} -k ${shellWord(key)} -v ${valueWords}`
 }
 
-/** `changeWords`: as for `-a`, with placeholders. */
+/**
+ * Addresses the leader, because `-c` would create the topic on the broker groups that lack it.
+ * `changeWords`: as for `-a`, with placeholders.
+ */
 export function attributeCommand(
-  facts: ClusterFacts,
+  { nodes }: ClusterFacts,
   broker: string,
   topic: string,
   changeWords: string,
 ): string {
-  return `mqadmin updateTopic -c ${shellWord(clusterOf(facts, broker))} -t ${shellWord(topic)} -a ${changeWords}`
+  const leader = leaderIn(nodes.filter((node) => node.broker === broker))
+  const addressWords = leader === undefined ? '<leader>' : shellWord(leader.address)
+  return `mqadmin updateTopic -b ${addressWords} -t ${shellWord(topic)} -a ${changeWords}`
 }
 
 export function startOrDeleteAdvice(facts: ClusterFacts, broker: string, group: string): string {
