@@ -288,3 +288,14 @@ test('random failures and failovers: exactly the committed messages arrive, once
     assert.equal(state.offset(OP_TOPIC, 'CID_RMQ_SYS_TRANS', 0), opMessages)
   }
 })
+
+test('on IPv6, queue offset and message id suffice, because Go misreads the physical offset', (t) => {
+  const broker = transactionLeader(t, { brokerIP1: 'fd00::11' })
+  const misread = ['17', '-6144092014192636707', '1311768467463790320']
+  for (const commitLogOffset of misread) {
+    const half = sendHalf(broker, commitLogOffset)
+    assert.equal(end(broker, half, COMMIT, { commitLogOffset, msgId: 'another' }), 1)
+    assert.equal(end(broker, half, COMMIT, { commitLogOffset }), 0)
+  }
+  assert.deepEqual(delivered(broker), misread)
+})

@@ -24,6 +24,7 @@ import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext, Handler } from '../context/context.ts'
 import { failureResponse } from '../context/failures.ts'
 import { type BrokerRequest, RequestError, type Response, SUCCESS } from '../context/request.ts'
+import { unitOf } from '../context/store-view.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import { realQueueOf } from '../messages/real-queue.ts'
 import { StatName } from '../stats/stats.ts'
@@ -38,6 +39,7 @@ const ROLLBACK = MessageSysFlag.TRANSACTION_ROLLBACK_TYPE
 /** Requests that wait for the outcomes, for their half messages, or for earlier writes. */
 const MAX_WAITING = 65_536
 const RESUMED_PER_DUTY = 512
+const IPV6_HOST_BYTES = 20
 const ONE_WAY_FLAG = 2
 const END_FIELDS = [
   'commitOrRollback',
@@ -45,6 +47,7 @@ const END_FIELDS = [
   'tranStateTableOffset',
   'commitLogOffset',
   'fromTransactionCheck',
+  'msgId',
 ] as const
 
 interface LeaderState {
@@ -54,6 +57,16 @@ interface LeaderState {
   readonly waiting: EndRequest[]
 }
 
+/**
+ * The Go client reads the physical offset from the digits that it has in an IPv4 offset message id.
+ * On IPv6 they are part of the address, so the queue offset and the unique key identify the message.
+ */
+interface Fallback {
+  readonly uniqueKey: string | undefined
+  /** The end of the log when the request arrived. The half message is before it. */
+  readonly endPosition: number
+}
+
 export interface EndRequest {
   readonly origin: RequestOrigin
   readonly producerGroup: string
@@ -61,6 +74,7 @@ export interface EndRequest {
   readonly physicalOffset: number
   /** Offsets alone could fit a transaction of another broker group. Absent: not compared. */
   readonly uniqueKey?: string
+  readonly fallback?: Fallback | undefined
   readonly isCommit: boolean
   /** The request is the producer's reply to a check-back. */
   readonly fromCheck: boolean
@@ -173,6 +187,7 @@ export class Transactions implements BrokerService {
       producerGroup,
       halfOffset,
       physicalOffset,
+      fallback: this.#isIpv6 ? this.#fallbackTo(header.text('msgId')) : undefined,
       isCommit: true,
       fromCheck: false,
     })
@@ -187,6 +202,7 @@ export class Transactions implements BrokerService {
       producerGroup: requireExt(ext, 'producerGroup'),
       halfOffset: extLong(ext, 'tranStateTableOffset'),
       physicalOffset: extLong(ext, 'commitLogOffset'),
+      fallback: this.#isIpv6 ? this.#fallbackTo(ext.msgId) : undefined,
       isCommit: outcome === COMMIT,
       fromCheck: extBool(ext, 'fromTransactionCheck', false),
     }
@@ -196,12 +212,29 @@ export class Transactions implements BrokerService {
     return undefined
   }
 
+  get #isIpv6(): boolean {
+    return this.#context.storeHost.length === IPV6_HOST_BYTES
+  }
+
+  #fallbackTo(uniqueKey: string | undefined): Fallback {
+    return { uniqueKey, endPosition: this.#context.store.appendedPosition }
+  }
+
+  #halfOf({ physicalOffset, halfOffset, fallback }: EndRequest): MessageView | undefined {
+    const { queues } = this.#context.store
+    const unit = fallback?.uniqueKey && unitOf(queues.find(SystemTopic.TRANS_HALF, 0), halfOffset)
+    if (!unit || unit.physicalOffset === physicalOffset)
+      return readHalf(this.#context, physicalOffset)
+    const half = readHalf(this.#context, unit.physicalOffset)
+    return half?.properties.get(PropertyName.UNIQ_KEY) === fallback.uniqueKey ? half : undefined
+  }
+
   /** Authorizes the topic of the half message. The result goes to the ticket. */
   endTransaction(end: EndRequest): void {
     const { ticket } = end.origin
     const read = (): MessageView | undefined => {
       if (this.#leading === undefined || this.#mustWait(end)) return undefined
-      const half = readHalf(this.#context, end.physicalOffset)
+      const half = this.#halfOf(end)
       if (half !== undefined) this.#leading.completions.preload(half)
       return half
     }
@@ -220,10 +253,13 @@ export class Transactions implements BrokerService {
    * A half message may be acknowledged, because other replicas have synced it, before this replica
    * has dispatched it. Most requests are one-way, so a rejection would leave them to a check-back.
    */
-  #mustWait({ physicalOffset }: EndRequest): boolean {
+  #mustWait({ physicalOffset, halfOffset, fallback }: EndRequest): boolean {
     if (this.#leading === undefined) return false
     if (!this.#leading.outcomes.isRead || !this.#leading.completions.hasCapacity) return true
     const { store } = this.#context
+    if (fallback !== undefined && halfOffset >= store.queues.maxOffset(SystemTopic.TRANS_HALF, 0)) {
+      return store.dispatchedPosition < fallback.endPosition
+    }
     return physicalOffset >= store.dispatchedPosition && physicalOffset < store.appendedPosition
   }
 
