@@ -471,3 +471,19 @@ test("an empty poll of Go's push consumer never ends with 'not found'", (t) => {
   broker.agent.drain()
   assert.equal(statusOf(true, { language: 'GO' }), FAILED)
 })
+
+test("a reader of another consumer group's dead letters has attempts of its own", (t) => {
+  const topic = '%DLQ%billing'
+  const broker = grpcLeader(t, {}, { topicName: topic })
+  const receive = () => postCall(broker, 'ReceiveMessage', receiving({ topic }))
+  const attempts = (opaque) => received(responseTo(broker, opaque)).map(({ attempt }) => attempt)
+  const first = receive()
+  broker.run()
+  const ext = { a: 'P', b: topic, c: 'TBW102', d: '1', e: '0', f: '0', g: '1', h: '0', j: '17' }
+  assert.equal(broker.request({ code: 310, ext, body: 'dead' }).code, 0)
+  assert.deepEqual(attempts(first), [1])
+  broker.advance(40_000)
+  const second = receive()
+  broker.run()
+  assert.deepEqual(attempts(second), [2])
+})

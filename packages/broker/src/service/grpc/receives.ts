@@ -3,6 +3,7 @@
  * its consumer group's retries goes to the dead-letter queue instead.
  */
 import {
+  isDlqTopic,
   isReadable,
   isRetryTopic,
   MessageSysFlag,
@@ -175,8 +176,10 @@ function receivedMessagesOf(
       }
       const body = isFull ? undefined : decompressed(bytes, start)
       decompressedBytes += body?.length ?? 0
-      // An ordered queue counts its own deliveries, and a retry brings the earlier ones.
-      const earlier = counts && !isRetryTopic(topic) ? 0 : msgReconsumeTimes(bytes, start)
+      // An ordered queue counts its own deliveries, and a retry brings the earlier ones. Those of a
+      // dead letter were another consumer group's.
+      const isFirstCopy = isDlqTopic(topic) || (counts !== undefined && !isRetryTopic(topic))
+      const earlier = isFirstCopy ? 0 : msgReconsumeTimes(bytes, start)
       const attempt = earlier + (counts?.[at] ?? 0) + 1
       found.push({
         topic,
@@ -239,7 +242,7 @@ function deliver(
 
 /** Whether the messages need no further decision, and their own fields are what the client gets. */
 function isOrdinary({ topic, counts, bytes }: DeliveredQueue, maxAttempts: number): boolean {
-  if (counts !== undefined || isLightTopic(topic)) return false
+  if (counts !== undefined || isLightTopic(topic) || isDlqTopic(topic)) return false
   for (let start = 0; start < bytes.length; start += msgTotalSize(bytes, start)) {
     const isCompressed = (msgSysFlag(bytes, start) & MessageSysFlag.COMPRESSED) !== 0
     if (isCompressed || msgReconsumeTimes(bytes, start) >= maxAttempts) return false

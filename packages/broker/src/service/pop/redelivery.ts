@@ -6,6 +6,7 @@
 
 import {
   checkMessage,
+  isDlqTopic,
   isRetryTopic,
   msgPhysicalOffset,
   offsetMessageIdOfHost,
@@ -354,6 +355,8 @@ export class RedeliveryCopies {
 
   #copyOf(original: MessageView): MessageCopy {
     const copy = plainCopy(original, this.#topic, 0)
+    // The attempts of the consumer group that gave up do not count against a dead letter's reader.
+    if (isDlqTopic(original.topic)) copy.reconsumeTimes = 0
     copy.reconsumeTimes += this.#attempts
     return copy
   }
