@@ -5,6 +5,7 @@
 import { statSync } from 'node:fs'
 import { readAclFiles } from '@ringledger/broker/acl-files'
 import type { FileAccount, Permission } from '@ringledger/broker/internal'
+import { SystemTopic } from '@ringledger/protocol'
 import { UsageError } from './errors.ts'
 
 export interface OldAccount {
@@ -37,7 +38,13 @@ const ACTIONS = { PUB: 'Pub', SUB: 'Sub' } as const
 export function readOldAcl(path: string): OldAcl {
   const { accounts, openTo, problems, warnings } = rulesAt(path)
   if (problems.length > 0) throw new UsageError(problems.join('\n'))
-  return { accounts: accounts.map(accountOf), openTo, warnings }
+  const untraced = accounts
+    .filter(({ isAdmin, topics }) => !isAdmin && topics.get(SystemTopic.TRACE)?.length === 0)
+    .map(
+      ({ accessKey }) =>
+        `${accessKey} has ${SystemTopic.TRACE}=DENY, which RocketMQ 4 ignores for sends; its message traces will now be rejected`,
+    )
+  return { accounts: accounts.map(accountOf), openTo, warnings: [...warnings, ...untraced] }
 }
 
 function rulesAt(path: string): ReturnType<typeof readAclFiles> {
@@ -63,6 +70,8 @@ function accountOf(account: FileAccount): OldAccount {
       ...named('Group', account.groups),
       ...(defaultTopic === undefined ? [] : [right('Default', 'Topic:*', defaultTopic)]),
       ...(defaultGroup === undefined ? [] : [right('Default', 'Group:*', defaultGroup)]),
+      // RocketMQ 4 lets every account send traces.
+      ...(isAdmin ? [] : [right('Default', `Topic:${SystemTopic.TRACE}`, ['PUB'])]),
     ],
   }
 }

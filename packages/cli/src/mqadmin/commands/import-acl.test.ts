@@ -65,6 +65,7 @@ test("RocketMQ 4's own file is read as it was meant", () => {
         allow('Custom', 'Group:groupC', 'Sub'),
         { policyType: 'Default', resource: 'Topic:*', actions: ['All'], decision: 'Deny' },
         allow('Default', 'Group:*', 'Sub'),
+        allow('Default', 'Topic:RMQ_SYS_TRACE_TOPIC', 'Pub'),
       ],
     })
     const { accessKey, secretKey, isAdmin, openTo: own } = second!
