@@ -57,6 +57,8 @@ import { SharedPortClaim } from './shared-port-claim.ts'
 import { finishBackup, startTier } from './start-tier.ts'
 import { waitForStore } from './wait-for-store.ts'
 
+/** A hanging thread or a missing majority must not keep a leader from stopping. */
+const MAX_FLUSH_MS = 1_000
 /** Repeated, because a held connection may reach the leader after the first announcement. */
 const ANNOUNCE_STOP_MS = 100
 
@@ -99,6 +101,7 @@ export class BrokerProcess implements RunningBroker {
   #onServing: () => void = () => {}
   #onFailed: (error: Error) => void = () => {}
   #onTransferred: (() => void) | undefined
+  #onOffsetsFlushed = (): void => {}
   #onDrained: () => void = () => {}
   #onElected: () => void = () => {}
   #brokerBell: Doorbell | undefined
@@ -397,6 +400,7 @@ export class BrokerProcess implements RunningBroker {
   }
 
   async #closeClients(): Promise<void> {
+    await this.#flushOffsets()
     await this.#drainBroker()
     await this.#networkWorkers.drain()
     await this.#closeThread(this.#core)
@@ -491,6 +495,9 @@ export class BrokerProcess implements RunningBroker {
         if (note.event !== 'applied') break
         this.#serveIfFollowing()
         this.#registration.update()
+        break
+      case 'offsetsFlushed':
+        this.#onOffsetsFlushed()
         break
       case 'drained':
         this.#onDrained()
@@ -647,6 +654,7 @@ export class BrokerProcess implements RunningBroker {
    * for an election.
    */
   async #transferLeadership(): Promise<void> {
+    await this.#flushOffsets()
     const core = this.#core
     if (core === undefined || this.#role !== 'leader' || isAlone(this.#settings)) return
     const transferred = new Promise<void>((resolve) => {
@@ -654,6 +662,17 @@ export class BrokerProcess implements RunningBroker {
     })
     this.#post(core, { kind: 'transfer' })
     await Promise.race([transferred, whenEnded(core)])
+  }
+
+  /** A consumer that has just shut down will not send its last one-way commit again. */
+  async #flushOffsets(): Promise<void> {
+    if (this.#broker === undefined || this.#role !== 'leader') return
+    const flushed = Promise.withResolvers<void>()
+    const timer = setTimeout(flushed.resolve, MAX_FLUSH_MS)
+    this.#onOffsetsFlushed = flushed.resolve
+    this.#tellBroker({ kind: 'flushOffsets' })
+    await flushed.promise
+    clearTimeout(timer)
   }
 
   /** Forwards the requests of clients with a stale route, until they refresh it. */

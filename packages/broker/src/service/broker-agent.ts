@@ -66,6 +66,7 @@ export class BrokerAgent {
   #hasLeft = false
   #caughtUpTerm = -1
   #drainedByMs = 0
+  #onOffsetsFlushed: (() => void) | undefined
 
   constructor(dependencies: AgentDependencies) {
     this.context = createContext(dependencies, this.#role, () => this.services)
@@ -170,6 +171,7 @@ export class BrokerAgent {
   #runServices(nowMs: number): boolean {
     const { store, port, clock, held } = this.context
     this.#serveWhenCaughtUp()
+    if (this.#onOffsetsFlushed !== undefined) this.#beginFlush(this.#onOffsetsFlushed, nowMs)
     let hasMore = false
     for (const service of this.#running) {
       if (!service.duty(nowMs)) continue
@@ -227,6 +229,23 @@ export class BrokerAgent {
     const waiting =
       held.size + popLongPolls.size + liteClients.heldCount + deduplicator.waitingCount
     return waiting === 0 && changes.size === 0 && !isBecomingLeader
+  }
+
+  /**
+   * Calls back when the offsets that consumers have sent so far are committed, or cannot be. The
+   * flush begins in the next duty, after the requests that are still in the rings.
+   */
+  flushOffsets(onDone: () => void): void {
+    this.#onOffsetsFlushed = onDone
+    this.wakeServices()
+  }
+
+  #beginFlush(onDone: () => void, nowMs: number): void {
+    this.#onOffsetsFlushed = undefined
+    if (this.#role.serving) {
+      this.context.offsets.sync(onDone, nowMs)
+      this.context.offsets.flushSoon(nowMs)
+    } else onDone()
   }
 
   /** Connections are about to close: all long polls complete in the next duty. */

@@ -162,6 +162,8 @@ export class BrokerThread {
     if (command?.kind === 'lookedUp') agent?.onLookedUp(command.id, command.result)
     if (command?.kind === 'metrics') agent?.metrics.request(command.maxSeries)
     if (command?.kind === 'standby') this.#standby?.onCommand(command)
+    if (command?.kind === 'flushOffsets')
+      agent?.flushOffsets(() => this.#environment.note({ kind: 'offsetsFlushed' }))
     if (command?.kind === 'drain') {
       this.#isDraining = true
       agent?.drain()

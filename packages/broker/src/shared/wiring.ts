@@ -213,6 +213,7 @@ export type BrokerNote =
   | { kind: 'changeGroups'; id: number; change: BrokerGroupChange }
   /** All pending requests have received a response. */
   | { kind: 'drained' }
+  | { kind: 'offsetsFlushed' }
   | StandbyNote
   | TierRequest
   | { kind: 'closed' }
@@ -220,6 +221,8 @@ export type BrokerNote =
 
 /** Main thread to broker thread, which reads them when its bell rings. */
 export type BrokerCommand =
+  /** This leader is about to stop, and must write the consumer offsets that it has in memory. */
+  | { kind: 'flushOffsets' }
   | { kind: 'drain' }
   | { kind: 'close' }
   /** No metric may have more series than `maxSeries`. */

@@ -30,7 +30,7 @@ interface Transfer {
   hasStarted: boolean
 }
 
-type Context = Needs<'respond' | 'clock' | 'port' | 'role' | 'settings'>
+type Context = Needs<'respond' | 'clock' | 'offsets' | 'port' | 'role' | 'settings'>
 
 export class LeaderTransfer implements BrokerService {
   readonly runsOn = 'every node'
@@ -115,12 +115,17 @@ export class LeaderTransfer implements BrokerService {
   }
 
   #start(transfer: Transfer): void {
-    const { clock, port } = this.#context
+    const { clock, offsets, port, role } = this.#context
     if (clock.monotonicMs() >= Math.min(transfer.expiresAtMs, transfer.deadlineMs)) {
       this.#fail('the request expired before this broker could handle it')
       return
     }
     transfer.hasStarted = true
+    if (role.serving) {
+      // The successor receives the whole log, but no offsets that are only in memory.
+      offsets.flushSoon(clock.monotonicMs())
+      offsets.duty(clock.monotonicMs())
+    }
     port.transfer(transfer.brokerId)
     // The rest of this round may wait for the disk.
     port.flush()
