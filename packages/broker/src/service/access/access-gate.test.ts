@@ -58,6 +58,7 @@ class World {
     })
     const world = this
     const grants = new Grants({
+      clock: new FakeClock(0),
       settings: { ...SETTINGS, ...settings },
       tables: {
         get version() {

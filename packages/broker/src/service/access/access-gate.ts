@@ -84,9 +84,9 @@ export class AccessGate implements RequestGate {
     const { caller, code } = request
     const { authenticationEnabled, authenticationWhitelist } = this.#dependencies.settings
     // A gRPC call is admitted under a different code than that of its operation.
-    const lacksUser =
-      caller === undefined && authenticationEnabled && !authenticationWhitelist.includes(code)
-    const reason = lacksUser ? UNSIGNED : this.#denial(caller, code, need)
+    const needsUser = authenticationEnabled && !authenticationWhitelist.includes(code)
+    const user = needsUser ? this.#currentUser(caller) : undefined
+    const reason = typeof user === 'string' ? user : this.#denial(caller, code, need)
     if (reason === undefined) return
     this.#rejections.note(request, caller?.username ?? '', reason)
     throw rejection(reason)
@@ -146,17 +146,25 @@ export class AccessGate implements RequestGate {
     }
   }
 
-  /** Looks the user up again: a transaction check may come long after the producer's heartbeat. */
+  /**
+   * Looks the user up again, or says why there is none. A long poll waits after its admission, and
+   * a transaction check may come long after the producer's heartbeat.
+   */
+  #currentUser(caller: Caller | undefined): UserRow | string {
+    if (caller === undefined) return UNSIGNED
+    const user = this.#dependencies.users.get(caller.username)
+    if (user === undefined) return `User:${caller.username} is not found.`
+    return user.userStatus === 'disable' ? `User:${caller.username} is disabled.` : user
+  }
+
   #denial(caller: Caller | undefined, code: number, need: Need): string | undefined {
     if (!this.#needsPermissions(code)) return undefined
-    if (caller === undefined) return UNSIGNED
+    const user = this.#currentUser(caller)
+    if (typeof user === 'string') return user
     const { users } = this.#dependencies
-    const { username, host } = caller
-    const user = users.get(username)
-    if (user === undefined) return `User:${username} is not found.`
-    if (user.userStatus === 'disable') return `User:${username} is disabled.`
+    const host = caller?.host
     if (user.userType === 'Super') return undefined
-    const verdict = users.permissionsOf(username)?.verdict(need, host) ?? 'no policy'
+    const verdict = users.permissionsOf(user.username)?.verdict(need, host) ?? 'no policy'
     return verdict === 'allowed' ? undefined : denialText(user, need, host, verdict)
   }
 }

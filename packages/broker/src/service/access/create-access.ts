@@ -31,7 +31,7 @@ export function createAccess(dependencies: Dependencies): Access | undefined {
   const { access, aclFiles } = settings
   if (access === undefined) return undefined
   const tables = store.state.access
-  const grants = new Grants({ settings: access, tables, port, connections, meters })
+  const grants = new Grants({ settings: access, clock, tables, port, connections, meters })
   const common = {
     grants,
     settings: access,

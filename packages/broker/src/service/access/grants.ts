@@ -2,6 +2,7 @@
  * Remembers the access gate's decisions for the fast paths of sends and of scanned requests.
  * Invariant: any change to users or ACLs revokes all grants before its response is sent.
  */
+import type { Clock } from '@ringledger/base'
 import { RequestCode } from '@ringledger/protocol'
 import type { AccessTables, DataVersion } from '@ringledger/store/state'
 import { isSend } from '../../shared/leader-requests.ts'
@@ -12,6 +13,7 @@ import { RequestGrants, type Resources } from './request-grants.ts'
 import { SendGrants, type SendGrantsDependencies, type Signer } from './send-grants.ts'
 
 export interface GrantsDependencies extends SendGrantsDependencies {
+  readonly clock: Clock
   readonly tables: Pick<AccessTables, 'version'>
   readonly meters?: Pick<Meters, 'ofUser'>
 }
@@ -19,6 +21,9 @@ export interface GrantsDependencies extends SendGrantsDependencies {
 export class Grants implements BrokerService {
   readonly runsOn = 'every node'
   readonly nextMs: number = Number.POSITIVE_INFINITY
+  /** Monotonic time of the last change to users or permissions. */
+  withdrawnAtMs: number = Number.NEGATIVE_INFINITY
+  readonly #clock: Clock
   readonly #tables: Pick<AccessTables, 'version'>
   readonly #meters: GrantsDependencies['meters']
   readonly #sends: SendGrants
@@ -26,6 +31,7 @@ export class Grants implements BrokerService {
   #version: DataVersion
 
   constructor(dependencies: GrantsDependencies) {
+    this.#clock = dependencies.clock
     this.#tables = dependencies.tables
     this.#meters = dependencies.meters
     this.#version = dependencies.tables.version
@@ -90,6 +96,7 @@ export class Grants implements BrokerService {
 
   /** Revokes all grants. */
   withdraw(): void {
+    this.withdrawnAtMs = this.#clock.monotonicMs()
     this.#sends.withdraw()
     this.#requests.withdraw()
   }

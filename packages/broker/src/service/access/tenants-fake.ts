@@ -109,13 +109,14 @@ export class Tenants {
     method: string,
     write: (writer: MessageWriter) => void,
     clientId = 'own-client',
+    timeoutMs = 200,
   ): RemotingCommand | undefined {
     const writer = new MessageWriter().begin()
     write(writer)
     const dateTime = '20260101T000000Z'
     const signature = createHmac('sha1', `${user}-password`).update(dateTime).digest('hex')
     const authorization = `MQv2-HMAC-SHA1 Credential=${user}, SignedHeaders=x, Signature=${signature}`
-    const ext = { method, clientId, dateTime, authorization, timeoutMs: '200' }
+    const ext = { method, clientId, dateTime, authorization, timeoutMs: String(timeoutMs) }
     return this.#request(user, RequestCode.GRPC_CALL, ext, Buffer.from(writer.finish()))
   }
 

@@ -6,7 +6,7 @@
 import { groupOfRetryOrDlqTopic, isRetryTopic } from '@ringledger/protocol'
 import type { Action } from '@ringledger/store/state'
 import type { Need } from '../access/permissions.ts'
-import type { BrokerRequest } from './request.ts'
+import type { BrokerRequest, Caller, Ticket } from './request.ts'
 
 /** What stays valid of a request after its handler has returned. */
 export type RequestOrigin = Pick<BrokerRequest, 'code' | 'ticket' | 'caller'>
@@ -26,6 +26,29 @@ export function authorize(
   { access }: { readonly access: { readonly gate: Authorizer } | undefined },
 ): void {
   access?.gate.demand(request, need)
+}
+
+interface RevocableAccess {
+  readonly gate: Authorizer
+  readonly grants: { readonly withdrawnAtMs: number }
+}
+
+/**
+ * Authorizes a pull or a pop again if permissions may have changed while it waited. Call it before
+ * each search for messages. @throws RequestError
+ */
+export function reauthorizeConsumer(
+  ticket: Ticket,
+  caller: Caller | undefined,
+  group: string,
+  topic: string,
+  { access }: { readonly access: RevocableAccess | undefined },
+): void {
+  if (access === undefined) return
+  if (ticket.receivedMs !== undefined && ticket.receivedMs > access.grants.withdrawnAtMs) return
+  const origin = { code: ticket.code, ticket, caller }
+  access.gate.demand(origin, consumerGroupNeed(group, ['Sub']))
+  access.gate.demand(origin, topicNeed(topic, ['Sub']))
 }
 
 /** Marks the need of a read that returns nothing of a message. */

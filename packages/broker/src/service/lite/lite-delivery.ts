@@ -8,6 +8,7 @@ import { ResponseCode } from '@ringledger/protocol'
 import { defaultTopicConfig } from '@ringledger/store/state'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import { afterReads } from '../context/after-reads.ts'
+import { reauthorizeConsumer } from '../context/authorize.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { failureResponse, respondLater } from '../context/failures.ts'
 import type { Response, Ticket } from '../context/request.ts'
@@ -61,12 +62,12 @@ export class LiteDelivery {
   /** Responds immediately or after a long poll. */
   pop(pop: LitePop, ticket: Ticket, isFirst = true): void {
     if (ticket.oneWay) return
-    const { connections, role } = this.#context
-    const { quotas } = this.#context
+    const { connections, quotas, role } = this.#context
     const { term } = role
     const read = (): Found | undefined => {
       if (!connections.has(ticket.connectionId)) return undefined
       if (!role.serving || role.term !== term) throw appendFailure('NOT_LEADER')
+      reauthorizeConsumer(ticket, pop.caller, pop.group, pop.parent, this.#context)
       const client = this.#clientOf(pop, ticket)
       const delayMs = quotas.receiveDelayMs(pop, isFirst)
       return delayMs > 0

@@ -12,7 +12,7 @@ import type { StateRecord } from '@ringledger/store/state'
 import type { MetricSamples } from '../../metrics/samples.ts'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import { afterReads } from '../context/after-reads.ts'
-import type { RequestOrigin } from '../context/authorize.ts'
+import { type RequestOrigin, reauthorizeConsumer } from '../context/authorize.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'
 import { failureResponse, respondLater } from '../context/failures.ts'
@@ -407,6 +407,7 @@ export class PopDelivery {
       if (this.#log.isClosed) throw appendFailure('NOT_LEADER')
       if (topics.get(topicName) === undefined) throw appendFailure('CLOSED')
       requireOffsetCapacity(this.#context, topicName, pop.group)
+      this.#reauthorize(pop, ticket)
       // Ordered messages that are popped again need no further checkpoint.
       if (this.#log.quota.isFull(pop.group) && !pop.isOrdered) return NOTHING
       const delayMs = quotas.receiveDelayMs(pop, isFirst)
@@ -426,6 +427,16 @@ export class PopDelivery {
       else this.#reject(pop, ticket, this.#log.quota.reject(pop.group))
       return undefined
     })
+  }
+
+  #reauthorize({ caller, group, topic, queueId }: Pop, ticket: Ticket): void {
+    try {
+      reauthorizeConsumer(ticket, caller, group, topic.topicName, this.#context)
+    } catch (error) {
+      // A message wakes only one pop, and another user of the consumer group may be waiting.
+      this.#context.popLongPolls.wakeOne(topic.topicName, group, queueId)
+      throw error
+    }
   }
 
   #scanOf({ isOrdered }: PopRequest): PopScan {

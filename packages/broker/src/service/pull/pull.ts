@@ -9,6 +9,7 @@ import { isAlone } from '../../settings/node-settings.ts'
 import type { PullHeader } from '../../shared/delivery.ts'
 import type { PullRequest } from '../../shared/pull-header.ts'
 import { afterReads } from '../context/after-reads.ts'
+import { reauthorizeConsumer } from '../context/authorize.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'
 import { failureResponse, respondLater } from '../context/failures.ts'
 import { RequestError, type Response, type Ticket } from '../context/request.ts'
@@ -226,6 +227,7 @@ function servePull(
   let remark = COLD_READS
   const read = (): number | undefined => {
     if (!context.connections.has(ticket.connectionId)) return undefined
+    reauthorizeConsumer(ticket, checked.caller, pull.group, pull.topic, context)
     // It may have been deleted while the pull waited.
     if (topicToRead(context, pull.topic) === undefined) throw topicMissing(pull.topic)
     const queue = context.store.queues.find(pull.topic, pull.queueId)

@@ -134,6 +134,9 @@ export class AclFileGate implements RequestGate, BrokerService {
     // Only requests from allowlisted addresses are admitted without a user.
     if (caller === undefined) return
     const account = this.#accounts.get(caller.username)
+    if (account === undefined && this.#dependencies.users.get(caller.username) === undefined) {
+      throw this.#rejected(request, caller.username, unknownText(caller.username))
+    }
     if (account === undefined) this.#others.demand(request, need)
     const reason = account && rejectionOf(account, code, [need])
     if (reason !== undefined) throw this.#rejected(request, caller.username, reason)
