@@ -49,6 +49,8 @@ interface Totals {
 }
 
 const EVERY_MS = 2_000
+/** The interval of the brokers' own samples. */
+const STEP_MS = 10_000
 const KEPT_SECONDS = 3_600
 
 let watched: Watched = { rates: [[], [], [], []] }
@@ -82,7 +84,12 @@ async function addEarlier(): Promise<void> {
   const history = await read<{ samples: number[][] }>('throughputHistory').catch(() => undefined)
   const [[firstSeconds = Date.now() / 1_000]] = watched.rates
   const earlier = (history?.samples ?? [])
-    .map(([atMs = 0, put = 0, got = 0, sendMs = 0]) => [atMs / 1_000, put, got, sendMs || null])
+    .flatMap(([atMs = 0, put = 0, got = 0, sendMs = 0], at, all) => {
+      const point = [atMs / 1_000, put, got, sendMs || null]
+      // A chart would draw a line across the time that no leader remembers.
+      const hasGap = (all[at + 1]?.[0] ?? firstSeconds * 1_000 - STEP_MS) - atMs > 2 * STEP_MS
+      return hasGap ? [point, [(atMs + STEP_MS) / 1_000, null, null, null]] : [point]
+    })
     .filter(([seconds]) => (seconds as number) < firstSeconds)
   const rates = watched.rates.map((later, at) => [...earlier.map((one) => one[at]), ...later])
   watched = { ...watched, rates: rates as never }

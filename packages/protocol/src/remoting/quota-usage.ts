@@ -40,4 +40,6 @@ export type ThroughputSample = readonly [
   inPerSecond: number,
   outPerSecond: number,
   sendP99Ms: number,
+  /** Only a leader counts sends. Earlier releases omit it. */
+  wasLeader?: boolean,
 ]

@@ -9,7 +9,7 @@ import type { Handler, Needs } from '../context/context.ts'
 import { STEP_ITEMS } from './sample-labels.ts'
 import { SAMPLE_MS, StatName, WHOLE_BROKER } from './stats.ts'
 
-type Context = Needs<'clock' | 'putCounts' | 'requestTimes' | 'stats'>
+type Context = Needs<'clock' | 'putCounts' | 'requestTimes' | 'role' | 'stats'>
 
 const HISTORY_SAMPLES: number = 3_600_000 / SAMPLE_MS
 
@@ -45,13 +45,19 @@ export class StatsSampler implements BrokerService {
   }
 
   #keep(atMs: number, put: number, get: number): void {
-    const { clock, requestTimes } = this.#context
+    const { clock, requestTimes, role } = this.#context
     const last = this.#last
     this.#last = { atMs, put, get }
     if (last === undefined) return
     const rateOf = (count: number): number => Math.round((count * 10_000) / (atMs - last.atMs)) / 10
     const sendP99Ms = Math.round(requestTimes.sendLatency.recentMs(0.99) * 100) / 100
-    this.#history.push([clock.wallMs(), rateOf(put - last.put), rateOf(get - last.get), sendP99Ms])
+    this.#history.push([
+      clock.wallMs(),
+      rateOf(put - last.put),
+      rateOf(get - last.get),
+      sendP99Ms,
+      role.serving,
+    ])
     if (this.#history.length > HISTORY_SAMPLES) this.#history.shift()
   }
 }

@@ -15,6 +15,7 @@ import {
   reportsOf,
   usagesOf,
 } from '../quota-usage.ts'
+import { clusterThroughput } from '../throughput-history.ts'
 import { columns, type Section } from '../view.ts'
 
 interface UpdateOptions {
@@ -27,8 +28,6 @@ interface UpdateOptions {
 
 const CLUSTER = { flags: '-c, --clusterName <cluster>', description: 'only this cluster' }
 const HEAVIEST = 10
-/** The time between two samples of a replica. */
-const STEP_MS = 10_000
 const TITLES = { user: 'Users', topic: 'Topics', consumerGroup: 'Consumer groups' } as const
 
 async function replicasOf(admin: Admin, cluster: string | undefined): Promise<Replica[]> {
@@ -149,20 +148,6 @@ const updateQuota: AdminCommand<UpdateOptions> = {
   },
 }
 
-/** Replicas sample at different moments, so each step takes a replica's newest sample in it. */
-function summed(histories: readonly (readonly ThroughputSample[])[]): ThroughputSample[] {
-  const steps = new Map<number, ThroughputSample>()
-  for (const samples of histories) {
-    const own = new Map(samples.map((one) => [Math.floor(one[0] / STEP_MS) * STEP_MS, one]))
-    for (const [atMs, [, put, got, p99Ms]] of own) {
-      const [, puts = 0, gots = 0, highestMs = 0] = steps.get(atMs) ?? []
-      steps.set(atMs, [atMs, puts + put, gots + got, Math.max(highestMs, p99Ms)])
-    }
-  }
-  // The newest step lacks the replicas that sample later in it.
-  return [...steps.values()].sort(([left], [right]) => left - right).slice(0, -1)
-}
-
 const throughputHistory: AdminCommand<{ readonly clusterName?: string }> = {
   name: 'throughputHistory',
   summary:
@@ -174,7 +159,7 @@ const throughputHistory: AdminCommand<{ readonly clusterName?: string }> = {
     const replicas = await replicasOf(admin, clusterName)
     const found = await reportsOf<{ samples: ThroughputSample[] }>(admin, replicas, request)
     const { reports, unreachable, unsupported } = found
-    const samples = summed(reports.map(({ body }) => body.samples))
+    const samples = clusterThroughput(reports.map(({ broker, body }) => ({ broker, ...body })))
     const table: Section = {
       kind: 'table',
       columns: columns('Time', '>In/s', '>Out/s', '>Send p99, ms'),
