@@ -5,6 +5,7 @@
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { replaceFile } from '@ringledger/base/internal'
+import { splitTopicGroup, toStoredName } from '@ringledger/protocol/internal'
 import { readConfigFile, type Table, tableOf } from './config-file.ts'
 
 const OFFSETS = 'consumerOffset.json'
@@ -34,6 +35,7 @@ function offsetsWithLightQueues(root: string): Table | undefined {
   const file = currentOffsetsFile(root) === LMQ_OFFSETS && readConfigFile(root, LMQ_OFFSETS)
   if (!file) return undefined
   const light = Object.entries(tableOf(file.lmqOffsetTable))
+    .map(([key, offset]) => [splitTopicGroup(key).map(toStoredName).join('@'), offset] as const)
     .filter(([key, offset]) => /^[^@]+@[^@]+$/.test(key) && Number(offset) >= 0)
     .map(([key, offset]) => [key, { 0: offset }])
   const offsetTable = { ...tableOf(file.offsetTable), ...Object.fromEntries(light) }

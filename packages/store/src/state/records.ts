@@ -7,11 +7,13 @@
 import { LedgerError } from '@ringledger/base'
 import {
   encodeMessage,
+  LIGHT_TOPIC_PREFIX,
   MessageSysFlag,
   messageParts,
   messageSize,
   SystemTopic,
 } from '@ringledger/protocol'
+import { fromStoredName, toStoredName } from '@ringledger/protocol/internal'
 import { ACCESS_KINDS, type AccessRecord, readAccessRecord } from './access-tables.ts'
 import {
   type ConsumerGroupConfig,
@@ -23,7 +25,7 @@ import {
 } from './configs.ts'
 import { checkHistoryRecord, type HistoryRecord, isHistoryRecord } from './history-rows.ts'
 import type { RestoredGroup } from './restore-point.ts'
-import { readSnapshotPart, type SnapshotPart } from './snapshot.ts'
+import { type OffsetRow, readSnapshotPart, type SnapshotPart } from './snapshot.ts'
 
 export const STATE_TOPIC: string = SystemTopic.STATE
 
@@ -66,7 +68,7 @@ const MAX_DELAY_LEVEL = 256
 export function encodeStateMessage(record: StateRecord, storeHost: Buffer, nowMs: number): Buffer {
   const parts = messageParts({
     topic: STATE_TOPIC,
-    body: JSON.stringify(record),
+    body: storedText(record),
     sysFlag: MessageSysFlag.TRANSACTION_ROLLBACK_TYPE,
     bornTimestampMs: nowMs,
     storeTimestampMs: nowMs,
@@ -82,7 +84,32 @@ export function encodeStateMessage(record: StateRecord, storeHost: Buffer, nowMs
 export function decodeStateRecord(text: string): StateRecord {
   const record = readRecord(parse(text))
   if (typeof record === 'string') throw new LedgerError('CORRUPT', `state record: ${record}`)
-  return record
+  return text.includes(LIGHT_TOPIC_PREFIX) ? withNames(record, fromStoredName) : record
+}
+
+function storedText(record: StateRecord): string {
+  const text = JSON.stringify(record)
+  return text.includes('@') ? JSON.stringify(withNames(record, toStoredName)) : text
+}
+
+/** Converts the names that become keys of the offset table. */
+function withNames(record: StateRecord, convert: (name: string) => string): StateRecord {
+  const converted = (rows: readonly OffsetRow[]): OffsetRow[] =>
+    rows.map(([topic, group, queueId, offset]) => [convert(topic), convert(group), queueId, offset])
+  switch (record.kind) {
+    case 'offsets':
+      return { ...record, entries: converted(record.entries) }
+    case 'resetOffset':
+      return { ...record, topic: convert(record.topic), group: convert(record.group) }
+    case 'deleteTopic':
+      return { ...record, topic: convert(record.topic) }
+    case 'deleteGroup':
+      return { ...record, group: convert(record.group) }
+    case 'snapshot':
+      return record.offsets ? { ...record, offsets: converted(record.offsets) } : record
+    default:
+      return record
+  }
 }
 
 function parse(text: string): unknown {
@@ -180,7 +207,7 @@ function readOffsets(
 }
 
 function isName(value: unknown): value is string {
-  return typeof value === 'string' && value !== '' && !value.includes('@')
+  return typeof value === 'string' && value !== '' && !toStoredName(value).includes('@')
 }
 
 function isOffsetEntry(entry: unknown): boolean {

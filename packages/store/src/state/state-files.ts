@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { type EventLog, LedgerError } from '@ringledger/base'
 import { type Disk, NodeDisk, readText, replaceTextInSteps } from '@ringledger/io/readers'
 import { parseLenientJson } from '@ringledger/protocol'
+import { fromStoredName, toStoredName } from '@ringledger/protocol/internal'
 import { TABLES_NOTE } from '../constants.ts'
 import { type AccessContent, readAccessFile } from './access-tables.ts'
 import { ChecksummedText, verifyChecksummed } from './checksummed-json.ts'
@@ -298,7 +299,10 @@ function* offsetsFile({ offsetsVersion }: Versions, { pairs, offsetsOf }: Frozen
   }
   yield* table('groupTopicMap', '{}', topicsOf, (row) => member(...row))
   yield* table('offsetTable', '{}', pairs, (pair) =>
-    member(`${pair.topic}@${pair.group}`, Object.fromEntries(offsetsOf(pair))),
+    member(
+      `${toStoredName(pair.topic)}@${toStoredName(pair.group)}`,
+      Object.fromEntries(offsetsOf(pair)),
+    ),
   )
 }
 
@@ -372,7 +376,7 @@ function readOffsets(table: unknown): [string, string, number, number][] {
       throw new LedgerError('CORRUPT', `config/${OFFSETS}: "${key}" is not topic@group`)
     }
     for (const [queueId, offset] of numberPairs(OFFSETS, ofPair)) {
-      offsets.push([topic, group, queueId, offset])
+      offsets.push([fromStoredName(topic), fromStoredName(group), queueId, offset])
     }
   }
   return offsets

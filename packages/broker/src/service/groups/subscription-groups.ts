@@ -9,6 +9,7 @@ import {
   LIGHT_TOPIC_PREFIX,
   ResponseCode,
 } from '@ringledger/protocol'
+import { STORED_AT_SIGN } from '@ringledger/protocol/internal'
 import { type ConsumerGroupConfig, defaultConsumerGroupConfig } from '@ringledger/store/state'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import { RequestError } from '../context/request.ts'
@@ -118,12 +119,13 @@ export class SubscriptionGroups {
   }
 
   /**
-   * As in RocketMQ, consumer groups of light queues (`%LMQ%…`) have no stored configuration. An `@`
-   * would invalidate the record that has their offsets, and with it those of others.
+   * As in RocketMQ, consumer groups of light queues (`%LMQ%…`) have no stored configuration.
    */
   #lightGroup(group: string): ConsumerGroupConfig | undefined {
     const isLight = this.#dependencies.settings.enableLmq && group.startsWith(LIGHT_TOPIC_PREFIX)
-    return isLight && !group.includes('@') ? defaultConsumerGroupConfig(group) : undefined
+    return isLight && !group.includes(STORED_AT_SIGN)
+      ? defaultConsumerGroupConfig(group)
+      : undefined
   }
 
   /** The deletion would take the offsets and retries of a consumer that returns just then. */

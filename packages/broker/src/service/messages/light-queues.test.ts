@@ -55,7 +55,7 @@ test('a message is also in the light queues that it names', (t) => {
   assert.equal(send(broker, 'm0', { [NAMES]: '%LMQ%a,%LMQ%b' })?.code, 0)
   assert.equal(send(broker, 'm1', { [NAMES]: '%LMQ%b', [OFFSETS]: '77' })?.code, 0)
   assert.equal(send(broker, 'm2', {})?.code, 0)
-  assert.equal(send(broker, 'm3', { [NAMES]: 'plain,%LMQ%x/y,%LMQ%a' })?.code, 0)
+  assert.equal(send(broker, 'm3', { [NAMES]: 'plain,,%LMQ%a' })?.code, 0)
   assert.deepEqual(shown(broker, '%LMQ%a'), [
     [0, 'm0', '0,0'],
     [1, 'm3', ',,1'],
@@ -199,4 +199,24 @@ test('a pull waits for the first message of a light queue', (t) => {
   assert.equal(broker.request({ code: 14, ext: offset })?.ext.offset, '1')
   const progress = broker.request({ code: 208, ext: offset })
   assert.match(progress?.body?.toString() ?? '', /%LMQ%new.*"brokerOffset":1,"consumerOffset":1/)
+})
+
+test('a send is rejected if one of its light queues cannot exist', (t) => {
+  const broker = leader(t)
+  for (const name of ['%LMQ%', '%LMQ%x/y', '%LMQ%x\\y', '%LMQ%x\ty', `%LMQ%${'x'.repeat(251)}`]) {
+    for (const kind of [{}, { DELAY: '1' }, { TRAN_MSG: 'true', PGROUP: 'P' }]) {
+      assert.equal(send(broker, 'm', { [NAMES]: `%LMQ%a,${name}`, ...kind })?.code, 13, name)
+    }
+  }
+  assert.equal(send(broker, 'mail', { [NAMES]: '%LMQ%ann@example.org' })?.code, 0)
+  assert.deepEqual(shown(broker, '%LMQ%ann@example.org'), [[0, 'mail', '0']])
+})
+
+test('a delayed message reaches its light queue although the limit was reached meanwhile', (t) => {
+  const broker = leader(t, { ...ON, maxLmqConsumeQueueNum: 1 })
+  assert.equal(send(broker, 'late', { [NAMES]: '%LMQ%a', DELAY: '1' })?.code, 0)
+  broker.follow(2)
+  assert.equal(send(broker.lead(3), 'now', { [NAMES]: '%LMQ%b' })?.code, 0)
+  broker.advance(1_000)
+  assert.deepEqual(shown(broker, '%LMQ%a'), [[0, 'late', '0']])
 })

@@ -1,8 +1,8 @@
 /**
  * Assigns offsets in light queues (LMQ). A message names its queues in INNER_MULTI_DISPATCH and
  * gets its offset in each as INNER_MULTI_QUEUE_OFFSET, from which every replica builds the queues.
- * Invariants: offsets in a light queue are unique; the number of light queues stays within the
- * configured limit. A failed write may leave a gap.
+ * Invariants: offsets in a light queue are unique; a send that would exceed the limit of light
+ * queues is rejected. A failed write may leave a gap.
  */
 
 import {
@@ -21,8 +21,8 @@ import type { StoreView } from '../context/store-view.ts'
 import type { Topics } from '../topics/topics.ts'
 
 const SEPARATOR = ','
-/** The name becomes a directory, and a part of keys with `@` in them. */
-const NAME = /^%LMQ%[^/@\p{Cc}]+$/u
+/** The name becomes a directory. */
+const NAME = /^%LMQ%[^/\\\p{Cc}]+$/u
 const MAX_NAME_BYTES = 255
 /** An offset and a separator. */
 const MAX_OFFSET_BYTES = 17
@@ -169,7 +169,13 @@ export class LightQueues implements BrokerService {
   /** @throws RequestError when one of the message's light queues cannot be created. */
   check({ topic, properties }: Dispatched): void {
     for (const name of this.#wanted(topic, properties)) {
-      if (!isLightName(name) || this.admits(name)) continue
+      if (!name.startsWith(LIGHT_TOPIC_PREFIX) || this.admits(name)) continue
+      if (!isLightName(name)) {
+        throw new RequestError(
+          ResponseCode.MESSAGE_ILLEGAL,
+          `${name} cannot be a light queue: a name must continue after ${LIGHT_TOPIC_PREFIX}, with at most ${MAX_NAME_BYTES} bytes in all, and no slash, backslash or control character`,
+        )
+      }
       const { settings, topics } = this.#dependencies
       const reason =
         topics.get(name) === undefined
@@ -189,7 +195,10 @@ export class LightQueues implements BrokerService {
   place(message: Dispatched): LightOffsets | undefined {
     const names = this.#wanted(message.topic, message.properties)
     if (names.length === 0) return undefined
-    const counters = names.map((name) => (this.admits(name) ? this.#counterOf(name) : undefined))
+    // The limit applied to its send. A message that has waited since then was acknowledged.
+    const counters = names.map((name) =>
+      this.isValid(name) ? this.#counterOf(name) : undefined,
+    )
     const offsets = counters.map((counter) => counter?.next ?? '')
     message.properties.set(PropertyName.INNER_MULTI_QUEUE_OFFSET, offsets.join(SEPARATOR))
     message.preparedTransactionOffset ??= LIGHT_MARK
@@ -216,6 +225,7 @@ export class LightQueues implements BrokerService {
       const next = this.#dependencies.store.queues.maxOffset(name, 0)
       counter = { next, stored: next, inFlight: 0 }
       this.#counters.set(name, counter)
+      this.#names?.add(name)
     }
     return counter
   }
