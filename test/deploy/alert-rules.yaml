@@ -142,6 +142,24 @@ tests:
               summary: Consumers of g have different subscriptions to T, and miss messages
               description: "NONE: c. TAG paid: a,b. Give each application its own consumer group."
 
+  - name: transactions that are open, abandoned, and then resumed
+    interval: 1m
+    input_series:
+      - series: ringledger_pending_messages{cluster="C", node_id="a", member="n0", topic="T", kind="half"}
+        values: 10x7 stale
+      - series: ringledger_pending_messages{cluster="C", node_id="a", member="n0", topic="T", kind="abandoned"}
+        values: _x8 10x5 stale
+    alert_rule_test:
+      - { alertname: AbandonedTransactions, eval_time: 5m }
+      - alertname: AbandonedTransactions
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: C, topic: T }
+            exp_annotations:
+              summary: 10 transactions of T were abandoned without an outcome
+              description: mqadmin doctor prints the remedy.
+      - { alertname: AbandonedTransactions, eval_time: 16m }
+
   - name: stranded messages that expire, and a failover afterwards
     interval: 1m
     input_series:

@@ -215,6 +215,12 @@ groups:
         annotations:
           summary: "{{ $labels.consumer_group }} cannot receive up to {{ $value }} messages of {{ $labels.topic }}: {{ $labels.reason }}"
           description: mqadmin doctor prints the remedy.
+      - alert: AbandonedTransactions
+        expr: sum by (cluster, topic) (ringledger_pending_messages{kind="abandoned"}) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} transactions of {{ $labels.topic }} were abandoned without an outcome"
+          description: mqadmin doctor prints the remedy.
       - alert: MessagesExpireSoon
         expr: >-
           min by (cluster, consumer_group, topic)

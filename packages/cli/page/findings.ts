@@ -53,6 +53,7 @@ const HEADINGS: Readonly<Record<string, Text>> = {
   memberNotReplicating: 'Replica not replicating',
   memberUnreachable: 'Replica unreachable',
   oneCopy: 'Only one copy',
+  transactionsAbandoned: 'Abandoned transactions',
   witnessDisk: 'Witness disk filling up',
   messagesExpired: 'Messages expired',
   messagesExpireSoon: 'Messages expire soon',

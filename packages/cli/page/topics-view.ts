@@ -8,6 +8,7 @@ import { changedValues, confirmChange, type Field, showDialog, showWarnings } fr
 import { html } from './html.ts'
 import { t } from './language.ts'
 import { type Column, keyMetrics, renderResponse, table } from './parts.ts'
+import { type Pending, pendingLosses, pendingMetrics, uncountedText } from './pending.ts'
 import { gaps, type Metric, type Summary, SummaryList, totals } from './summary-list.ts'
 import { size, tenths, time, whole } from './texts.ts'
 import { useCluster } from './throughput.ts'
@@ -113,6 +114,7 @@ export interface TopicStatus {
     readonly lastUpdateTimestamp: number
   }[]
   readonly groups: readonly string[]
+  readonly pending?: Pending
   /** Absent in responses of older servers. */
   readonly attributes?: Attributes
   /** For each broker group on which the topic has one. */
@@ -160,7 +162,7 @@ export function TopicView({
     <div class="row">
       <h1>${topic}</h1>
       <a href=${`#/messages?topic=${encodeURIComponent(topic)}`}>${t('Messages')}</a>
-      ${!isReadOnly && route && topicButtons(topic, route, attributes, changed)}
+      ${!isReadOnly && route && topicButtons(topic, route, attributes, response.value?.pending, changed)}
     </div>
     ${attributesText(response.value?.attributes)}
     ${renderResponse(response, topicStatus)}`
@@ -189,7 +191,13 @@ export function attributeChange(before: Attributes, text: string): string {
   ].join(',')
 }
 
-function topicStatus({ topic, queues, groups, history = [] }: TopicStatus): ComponentChild {
+function topicStatus({
+  topic,
+  queues,
+  groups,
+  history = [],
+  pending,
+}: TopicStatus): ComponentChild {
   const total = queues.reduce((sum, { minOffset, maxOffset }) => sum + maxOffset - minOffset, 0)
   const hasHistory = history.length > 0
   const columns = hasHistory ? HISTORY_COLUMNS : QUEUE_COLUMNS
@@ -206,13 +214,15 @@ function topicStatus({ topic, queues, groups, history = [] }: TopicStatus): Comp
   const gap =
     history.some(({ hasGap }) => hasGap) &&
     html`<p class="bad">${t('The history has a gap, which an operator has accepted.')}</p>`
+  const uncounted = uncountedText(pending)
   const metrics = keyMetrics([
     ['Messages', whole(total)],
+    ...pendingMetrics(pending),
     ['Queues', whole(queues.length)],
     ['Consumer groups', whole(groups.length)],
     ...(hasHistory ? [['History', size(historyBytes)] as const] : []),
   ])
-  return html`${metrics}${gap}<${Readers} topic=${topic} names=${groups} />
+  return html`${metrics}${uncounted && html`<p>${uncounted}</p>`}${gap}<${Readers} topic=${topic} names=${groups} />
     <section class="card"><h2>${t('Queue details')}</h2>
       ${table(columns, rows, t('This topic has no queues.'))}</section>`
 }
@@ -221,6 +231,7 @@ function topicButtons(
   topic: string,
   route: Route,
   attributes: Attributes,
+  pending: Pending | undefined,
   done: () => void,
 ): ComponentChild {
   const clusterName = route.brokerDatas[0]?.cluster
@@ -234,11 +245,12 @@ function topicButtons(
     action: t('Change'),
     done,
   }
+  const loss = hasHistory
+    ? t('Its messages become unreadable, and its history is discarded.')
+    : t('Its messages become unreadable.')
   const drop = {
     title: t('Delete {name}?', { name: topic }),
-    text: hasHistory
-      ? t('Its messages become unreadable, and its history is discarded.')
-      : t('Its messages become unreadable.'),
+    text: [loss, ...pendingLosses(pending)].join(' '),
     action: t('Delete'),
     isDanger: true,
     done: () => {

@@ -8,6 +8,7 @@ export const CHINESE = {
   'A part of the log or the key index is unreadable.': '部分日志或索引无法读取。',
   'A replica or leader is missing or unhealthy; diagnosing …':
     '有副本或 Leader 缺失或异常，正在诊断……',
+  'Abandoned transactions': '已放弃回查的事务',
   'Access key': 'AccessKey',
   acknowledged: '已确认',
   'ACL files differ': 'ACL 文件不一致',
@@ -30,6 +31,7 @@ export const CHINESE = {
   'Bytes/s': '字节数/秒',
   Cancel: '取消',
   Close: '关闭',
+  'Delayed messages': '延时消息',
   Direction: '方向',
   Limit: '上限',
   'Messages/s': '消息数/秒',
@@ -85,6 +87,7 @@ export const CHINESE = {
   Backup: '备份',
   'Backup: no restore is known to work.': '备份：尚无已确认可恢复的备份。',
   'Backup: a restore would lack up to {seconds} s.': '备份：恢复时最多缺少 {seconds} 秒的数据。',
+  'Timer messages': '定时消息',
   'To upload: {size}. Failed requests: {count}.': '待上传：{size}。失败的请求：{count}。',
   'Data corruption': '数据损坏',
   'Dead letters': '死信消息',
@@ -207,6 +210,7 @@ export const CHINESE = {
   'Only this consumer group receives it.': '只有该消费者组会收到它。',
   'Only {group} receives them again, and they leave this list.':
     '只有 {group} 会再次收到这些消息，之后它们将从本列表中移除。',
+  'Open transactions': '未决事务',
   'ordered (FIFO)': '顺序投递（FIFO）',
   'Out/s': '消费 TPS',
   'Outbound messages/s': '消费 TPS',
@@ -214,6 +218,9 @@ export const CHINESE = {
   'Outdated membership': '成员配置已过时',
   'Page {page} of {pages}': '第 {page} / {pages} 页',
   'Pending: {count}': '待处理：{count} 条',
+  'Pending messages could not be counted in full on {names}.':
+    '未能完整统计 {names} 上的待投递消息。',
+  'Pending messages that lose their topic: {count}.': '将失去主题的待投递消息：{count} 条。',
   Permission: '权限',
   'Permission denied: {reason}': '没有权限：{reason}',
   popped: '已通过 POP 投递',

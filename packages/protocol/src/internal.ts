@@ -15,4 +15,5 @@ export type {
   TopicAccounting,
 } from './remoting/message-accounting.ts'
 export { isExpiringSoon, MAX_LISTED_TOPICS, unconsumedIn } from './remoting/message-accounting.ts'
+export * from './remoting/pending-messages.ts'
 export * from './remoting/quota-usage.ts'

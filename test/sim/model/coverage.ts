@@ -18,7 +18,8 @@ const EXCLUDED: Readonly<Record<string, string>> = {
   'internal to a broker: gRPC steps cause it': 'GRPC_CALL GRPC_CALL_FOR_LEADER',
   'sends bodies that the model cannot tell apart': 'clusterRT checkMsgSendRT',
   'replies reach a producer, not a consumer group': 'SEND_REPLY_MESSAGE SEND_REPLY_MESSAGE_V2',
-  'needs an abandoned transaction': 'RESUME_CHECK_HALF_MESSAGE',
+  'test/sim/remedies abandons transactions':
+    'RESUME_CHECK_HALF_MESSAGE DISCARD_ABANDONED_TRANSACTIONS abandonedTransactions',
   'is an ordinary send to the retry topic, as with does=resend': 'resendDeadLetter',
   'is made of generated requests': 'copyUser copyAcl importAcl',
   'starts or ends processes, or works on their files':

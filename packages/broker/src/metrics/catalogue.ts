@@ -369,6 +369,11 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
     'Requests that a quota has `delayed` or `rejected`, and one-way sends that it has `dropped`.',
     ...['kind', 'name', 'direction', 'outcome'],
   ),
+  ringledger_pending_messages: gauge(
+    'On the leader: acknowledged messages that are not in their topic yet. The kind is `timer`, `delayed`, `half` or `abandoned`. Absent while 0.',
+    'topic',
+    'kind',
+  ),
   ringledger_consumer_stranded_messages: gauge(
     'On the leader: stored messages that the configuration keeps from the consumer group. Like the next two, an upper bound with a filter, and absent while 0.',
     'consumer_group',

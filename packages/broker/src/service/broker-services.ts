@@ -27,6 +27,7 @@ import { RouteChange } from './leadership/route-change.ts'
 import { LiteExpiry } from './lite/lite-expiry.ts'
 import { LiteService } from './lite/lite-service.ts'
 import { LockService } from './locks/lock-service.ts'
+import { PendingMessages } from './pending/pending-messages.ts'
 import { PopMigration } from './pop/pop-migration.ts'
 import { PopService } from './pop/pop-service.ts'
 import { QuotaUsages } from './quotas/quota-usage.ts'
@@ -158,6 +159,7 @@ function statistics(context: BrokerContext, delayedRetries: DelayedRetries): Lis
   return [
     new StatsSampler(context),
     delayedRetries,
+    new PendingMessages(context),
     new ExpiredPops(context),
     new QuotaUsages(context),
   ]

@@ -59,7 +59,10 @@ export class UnsupportedError extends AdminError {}
 export function isUnsupported(error: unknown): boolean {
   if (!(error instanceof RejectedError)) return false
   const isUnknown = error.code === ResponseCode.REQUEST_CODE_NOT_SUPPORTED
-  return isUnknown || /^request \d+ is for super users/.test(error.reason)
+  return (
+    isUnknown ||
+    /^request (\d+ is for super users|code \d+ requires a super user)/.test(error.reason)
+  )
 }
 
 function isTemporary(error: unknown): error is AdminError {

@@ -203,6 +203,10 @@ export const RequestCode = {
   GET_QUOTAS: 900_050,
   UPDATE_USER_QUOTA: 900_051,
   GET_THROUGHPUT_HISTORY: 900_052,
+  /** RingLedger only: messages that wait in system topics. */
+  GET_PENDING_MESSAGES: 900_080,
+  GET_ABANDONED_TRANSACTIONS: 900_081,
+  DISCARD_ABANDONED_TRANSACTIONS: 900_082,
   BATCH_ACK_MESSAGE: 200_151,
 } as const
 

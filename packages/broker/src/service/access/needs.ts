@@ -17,6 +17,7 @@ import {
   ResponseCode,
   replyTopicOf,
   SYSTEM_TOPIC_PREFIX,
+  SystemTopic,
 } from '@ringledger/protocol'
 import type { Action, ResourceType } from '@ringledger/store/state'
 import { consumerGroupNeed, metadataNeed, topicNeed } from '../context/authorize.ts'
@@ -181,6 +182,18 @@ const endTransaction: Rule = ({ ext }, world) => {
   return topic === undefined ? [] : [topicNeed(topic, ['Pub'])]
 }
 
+/** Without a topic, the response is about the whole broker group. */
+const oneTopicOrAll: Rule = ({ ext }, { clusterName }) => [
+  ext.topic
+    ? topicNeed(ext.topic, ['Get'])
+    : { type: 'Cluster', name: clusterName, actions: ['Get'] },
+]
+
+/** The list shows keys. Without a topic, it needs the permission to read all such messages. */
+const abandonedTransactions: Rule = ({ ext }) => [
+  topicNeed(ext.topic || SystemTopic.TRANS_CHECK_MAX_TIME, ['Get']),
+]
+
 const consumeStats: Rule = ({ ext }) => {
   const topics = `${ext.topic ?? ''};${ext.topicList ?? ''}`
   return needsInHeader({ ...ext, topics }, { group: 'consumerGroup', topics: 'topics' }, ['Get'])
@@ -282,6 +295,8 @@ const OF_TOPICS_AND_GROUPS: readonly (readonly [number, Rule])[] = [
   // The handler omits the consumer groups that the user may not see.
   [Code.QUERY_MESSAGE_TIMELINE, fields(byTopic, 'Get')],
   [Code.QUERY_HELD_MESSAGES, fields(byTopic, 'Get')],
+  [Code.GET_PENDING_MESSAGES, metadata(oneTopicOrAll)],
+  [Code.GET_ABANDONED_TRANSACTIONS, abandonedTransactions],
   [Code.GET_TOPIC_STATS_INFO, metadata(fields(byTopic, 'Get'))],
   [Code.QUERY_TOPIC_CONSUME_BY_WHO, metadata(fields(byTopic, 'Get'))],
   [Code.RESUME_CHECK_HALF_MESSAGE, both(fields(byTopic, 'Update'), messageWithId('Update'))],
@@ -325,6 +340,7 @@ const OF_TOPICS_AND_GROUPS: readonly (readonly [number, Rule])[] = [
 ]
 
 const CHANGES_CLUSTER: readonly number[] = [
+  Code.DISCARD_ABANDONED_TRANSACTIONS,
   Code.UPDATE_BROKER_CONFIG,
   Code.CLEAN_EXPIRED_CONSUMEQUEUE,
   Code.CLEAN_UNUSED_TOPIC,

@@ -126,9 +126,12 @@ function historyState({ openWork, store }: Needs<'openWork' | 'store'>): Table {
 
 /** For `mqadmin drain` and `doctor`. */
 function unfinished({ store, openWork }: Needs<'openWork' | 'store'>): Table {
+  const abandoned = store.queues.find(SystemTopic.TRANS_CHECK_MAX_TIME, 0)
   return {
     waitingTimers: String(store.timers.size),
     openTransactions: String(openWork().transactions.openCount ?? 0),
+    // Includes those that were resumed, committed or discarded since.
+    storedAbandonedTransactions: String(abandoned ? abandoned.maxOffset - abandoned.minOffset : 0),
     unacknowledgedPops: String(openWork().pop.openPops),
     popLimitedGroups: openWork().pop.limitedGroups.join(','),
   }

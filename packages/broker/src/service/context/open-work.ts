@@ -61,6 +61,8 @@ export interface OpenWork {
   readonly transactions: {
     /** Undefined on a follower. */
     readonly openCount: number | undefined
+    /** Grows when this leader resumes or commits an abandoned transaction. */
+    readonly resolvedPosition: number
     /** By the half message's queue offset. Undefined until a new leader has replayed the outcomes. */
     isOpen(halfOffset: number): boolean | undefined
   }

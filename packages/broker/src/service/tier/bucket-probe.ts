@@ -2,9 +2,11 @@
  * Has the tier thread write, read and delete an object before a topic gets a history. Invariants:
  * one probe is in flight at most, and every request gets its result before its client gives up.
  */
+
+import type { Clock } from '@ringledger/base'
+import type { NodeSettings } from '../../settings/node-settings.ts'
 import { hasBackup } from '../../settings/object-store-keys.ts'
 import type { BrokerService } from '../context/broker-service.ts'
-import type { Needs } from '../context/context.ts'
 import type { BrokerReport } from '../context/report.ts'
 
 /** Admin tools wait for 5 s. */
@@ -14,19 +16,24 @@ const VALID_MS = 60_000
 const MAX_WAITING = 10_000
 const LATE = `a write, a read and a deletion have not ended within ${WAIT_MS / 1_000} s; try again`
 
+interface Dependencies {
+  readonly clock: Clock
+  readonly settings: NodeSettings
+}
+
 type Done = (problem: string) => void
 
 export class BucketProbe implements BrokerService {
   readonly runsOn = 'every node'
   nextMs: number = Number.POSITIVE_INFINITY
-  readonly #context: Needs<'clock' | 'settings'>
+  readonly #context: Dependencies
   readonly #report: Pick<BrokerReport, 'probeBucket'>
   readonly #waiting: Done[] = []
   #isInFlight = false
   #problem = LATE
   #validToMs = Number.NEGATIVE_INFINITY
 
-  constructor(context: Needs<'clock' | 'settings'>, report: Pick<BrokerReport, 'probeBucket'>) {
+  constructor(context: Dependencies, report: Pick<BrokerReport, 'probeBucket'>) {
     this.#context = context
     this.#report = report
   }

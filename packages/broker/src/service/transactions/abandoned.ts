@@ -1,9 +1,13 @@
 /**
  * Abandoned transactions, whose producer never reported an outcome. Their messages are kept in
- * TRANS_CHECK_MAX_TIME_TOPIC, from which RESUME_CHECK_HALF_MESSAGE (323) reopens them.
+ * TRANS_CHECK_MAX_TIME_TOPIC, from which RESUME_CHECK_HALF_MESSAGE (323) reopens them. One is
+ * reported until it is resumed, committed, discarded, or deleted by retention.
  */
 
 import {
+  extLong,
+  jsonBody,
+  offsetMessageIdOfHost,
   PropertyName,
   parseOffsetMessageId,
   ResponseCode,
@@ -12,17 +16,27 @@ import {
   SystemTopic,
   TopicPerm,
 } from '@ringledger/protocol'
-import { type MessageCopy, MessageView } from '@ringledger/protocol/internal'
+import {
+  type AbandonedPage,
+  type AbandonedTransaction,
+  type MessageCopy,
+  MessageView,
+} from '@ringledger/protocol/internal'
 import { messagesWithKey } from '@ringledger/store'
-import { defaultTopicConfig } from '@ringledger/store/state'
+import { defaultTopicConfig, type StateRecord } from '@ringledger/store/state'
+import { applied, requireServing } from '../context/change-responses.ts'
 import type { Needs } from '../context/context.ts'
 import { failureResponse } from '../context/failures.ts'
 import { type BrokerRequest, RequestError, type Response, SUCCESS } from '../context/request.ts'
+import { loaded, type SlicedHandler } from '../context/sliced-requests.ts'
 import { appendFailure, appendMessage, encodeCopy } from '../messages/put-message.ts'
 import { readStoredMessage } from '../messages/read-message.ts'
-import { movedHalf } from './half-message.ts'
+import { readWaiting } from '../messages/read-or-repair.ts'
+import { movedHalf, wasCommitted } from './half-message.ts'
+import { GROUP, savedOffset } from './outcome-log.ts'
 
 const TOPIC = SystemTopic.TRANS_CHECK_MAX_TIME
+const PAGE_MESSAGES = 128
 
 export function abandoned(half: MessageView, checks: number): MessageCopy {
   return movedHalf(half, TOPIC, checks)
@@ -40,6 +54,7 @@ export function hasAbandonedTopic({ topics }: Needs<'topics'>): boolean {
 export function resumeCheck(
   { ext, ticket }: BrokerRequest,
   context: Needs<'respond' | 'log' | 'port' | 'role' | 'store' | 'storeHost' | 'topics'>,
+  onResumed: () => void,
 ): Response | undefined {
   if (!context.role.serving) throw appendFailure('NOT_LEADER')
   const msgId = requireExt(ext, 'msgId')
@@ -54,10 +69,70 @@ export function resumeCheck(
   if (wasResumed(message, context)) return SUCCESS
   const half = encodeCopy(context, movedHalf(message, SystemTopic.TRANS_HALF, 0))
   appendMessage(context, SystemTopic.TRANS_HALF, 0, half, (result) => {
+    if (result.ok) onResumed()
     const response = result.ok ? SUCCESS : failureResponse(context, appendFailure(result.code))
     context.respond(ticket, response)
   })
   return undefined
+}
+
+/** Earlier messages of the topic were discarded or have expired. */
+export function firstAbandonedOffset({ store }: Needs<'store'>): number {
+  return savedOffset(store, TOPIC)
+}
+
+/** For a message of the topic: whether its transaction was neither resumed nor committed late. */
+export function isUnresolved(message: MessageView, context: Needs<'store'>): boolean {
+  return !wasResumed(message, context) && !wasCommitted(context, message)
+}
+
+export const listAbandoned: SlicedHandler = function* ({ ext }, context) {
+  requireServing(context)
+  const endOffset = context.store.queues.maxOffset(TOPIC, 0)
+  const from = Math.max(extLong(ext, 'fromOffset', 0), firstAbandonedOffset(context))
+  const nextOffset = Math.min(from + PAGE_MESSAGES, endOffset)
+  const transactions: AbandonedTransaction[] = []
+  for (let offset = from; offset < nextOffset; offset++) {
+    const found = yield* loaded(context, () => abandonedAt(offset, context))
+    if (found !== undefined && (!ext.topic || found.topic === ext.topic)) transactions.push(found)
+    yield
+  }
+  const page: AbandonedPage = { transactions, nextOffset, endOffset }
+  return { ...SUCCESS, body: jsonBody(page) }
+}
+
+function abandonedAt(
+  offset: number,
+  context: Needs<'log' | 'settings' | 'store' | 'storeHost' | 'topics'>,
+): AbandonedTransaction | undefined {
+  const message = readWaiting(context, TOPIC, 0, offset)
+  if (message === 'gone') return undefined
+  if (message === 'unreadable') {
+    const remark = `message ${offset} of ${TOPIC} is corrupt, and awaits its repair`
+    throw new RequestError(ResponseCode.SYSTEM_BUSY, remark)
+  }
+  const { properties } = message
+  const topic = properties.get(PropertyName.REAL_TOPIC) ?? ''
+  if (context.topics.get(topic) === undefined || !isUnresolved(message, context)) return undefined
+  return {
+    topic,
+    producerGroup: properties.get(PropertyName.PRODUCER_GROUP) ?? '',
+    messageId: properties.get(PropertyName.UNIQ_KEY) ?? '',
+    keys: properties.get(PropertyName.KEYS) ?? '',
+    offsetMessageId: offsetMessageIdOfHost(context.storeHost, message.physicalOffset),
+    abandonedAtMs: message.storeTimestampMs,
+  }
+}
+
+/** Ends the reports about the messages below `endOffset`. They stay in the log. */
+export const discardAbandoned: SlicedHandler = function* ({ ext }, context) {
+  const endOffset = Math.min(extLong(ext, 'endOffset'), context.store.queues.maxOffset(TOPIC, 0))
+  const recordOf = (offset: number): StateRecord | undefined =>
+    offset > firstAbandonedOffset(context)
+      ? { kind: 'offsets', entries: [[TOPIC, GROUP, 0, offset]] }
+      : undefined
+  yield* applied([endOffset], recordOf, context)
+  return SUCCESS
 }
 
 /** Whether the transaction was abandoned, and no administrator has reopened it. */

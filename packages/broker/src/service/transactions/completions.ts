@@ -46,6 +46,8 @@ interface Ending {
 }
 
 export class TransactionCompletions {
+  /** The end of the log when an abandoned transaction was last committed. */
+  lateCommitPosition = 0
   readonly #context: TransactionCompletionsContext
   readonly #outcomes: OutcomeLog
   /** By offset of the half message. */
@@ -269,6 +271,7 @@ export class TransactionCompletions {
       // Older ones are in the key index by now.
       if (this.#late.size >= MAX_LATE) this.#late.clear()
       this.#late.add(halfOffset)
+      this.lateCommitPosition = this.#context.store.appendedPosition
       this.#abandoned.delete(halfOffset)
     }
   }

@@ -11,7 +11,8 @@ import { forward, Replay } from '../messages/replay.ts'
 import { encodeChecked, OpProgress, readOp } from './op-messages.ts'
 import { OutcomeTable } from './outcome-table.ts'
 
-const GROUP = 'CID_RMQ_SYS_TRANS'
+/** Its consumer offsets are the broker's progress in the system topics of transactions. */
+export const GROUP = 'CID_RMQ_SYS_TRANS'
 const READ_PER_DUTY = 512
 /** Progress is saved after this time. */
 const SAVE_MS = 1_000
@@ -28,7 +29,7 @@ export function openTransactionPosition({ queues, state }: StoreView): number {
   return unitOf(halves, floor)?.physicalOffset ?? 0
 }
 
-function savedOffset({ queues, state }: StoreView, topic: string): number {
+export function savedOffset({ queues, state }: StoreView, topic: string): number {
   const saved = state.offset(topic, GROUP, 0)
   return Math.min(Math.max(saved, queues.minOffset(topic, 0)), queues.maxOffset(topic, 0))
 }

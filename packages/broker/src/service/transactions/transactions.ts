@@ -21,14 +21,15 @@ import type { MetricSamples } from '../../metrics/samples.ts'
 import { afterReads } from '../context/after-reads.ts'
 import { authorize, type RequestOrigin, topicNeed } from '../context/authorize.ts'
 import type { BrokerService } from '../context/broker-service.ts'
-import type { BrokerContext, Handler } from '../context/context.ts'
+import type { BrokerContext } from '../context/context.ts'
 import { failureResponse } from '../context/failures.ts'
 import { type BrokerRequest, RequestError, type Response, SUCCESS } from '../context/request.ts'
+import type { AnyHandler } from '../context/sliced-requests.ts'
 import { unitOf } from '../context/store-view.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import { realQueueOf } from '../messages/real-queue.ts'
 import { StatName } from '../stats/stats.ts'
-import { resumeCheck } from './abandoned.ts'
+import { discardAbandoned, listAbandoned, resumeCheck } from './abandoned.ts'
 import { CheckBack } from './check-back.ts'
 import { TransactionCompletions } from './completions.ts'
 import { ownImmunityMs, readHalf, toCommitted } from './half-message.ts'
@@ -83,20 +84,30 @@ export interface EndRequest {
 export class Transactions implements BrokerService {
   readonly runsOn = 'leader'
   readonly checksGrants = true
-  readonly handlers: ReadonlyMap<number, Handler>
+  readonly handlers: ReadonlyMap<number, AnyHandler>
   readonly #context: BrokerContext
   readonly #header = new HeaderScanner(RequestCode.END_TRANSACTION, END_FIELDS)
   #leading: LeaderState | undefined
+  #resumedPosition = 0
 
   constructor(context: BrokerContext) {
     this.#context = context
-    this.handlers = new Map<number, Handler>([
-      [RequestCode.END_TRANSACTION, (request) => this.#onEnd(request)],
-      [RequestCode.RESUME_CHECK_HALF_MESSAGE, (request) => resumeCheck(request, context)],
+    const onResumed = (): void => {
+      this.#resumedPosition = context.store.appendedPosition
+    }
+    this.handlers = new Map<number, AnyHandler>([
+      [RequestCode.END_TRANSACTION, (request: BrokerRequest) => this.#onEnd(request)],
+      [
+        RequestCode.RESUME_CHECK_HALF_MESSAGE,
+        (request: BrokerRequest) => resumeCheck(request, context, onResumed),
+      ],
+      [RequestCode.GET_ABANDONED_TRANSACTIONS, listAbandoned],
+      [RequestCode.DISCARD_ABANDONED_TRANSACTIONS, discardAbandoned],
     ])
   }
 
   start(): void {
+    this.#resumedPosition = 0
     const outcomes = new OutcomeLog(this.#context)
     // The last leader may not have saved its progress.
     if (outcomes.ownFrom > 0) outcomes.saveLater(this.#context.settings.transactionCheckInterval)
@@ -141,6 +152,11 @@ export class Transactions implements BrokerService {
   get openCount(): number | undefined {
     const end = this.#context.store.queues.maxOffset(SystemTopic.TRANS_HALF, 0)
     return this.#leading?.outcomes.table.countOpen(end)
+  }
+
+  /** The end of the log when this leader last resumed or committed an abandoned transaction. */
+  get resolvedPosition(): number {
+    return Math.max(this.#resumedPosition, this.#leading?.completions.lateCommitPosition ?? 0)
   }
 
   isOpen(halfOffset: number): boolean | undefined {

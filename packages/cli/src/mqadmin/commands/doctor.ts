@@ -51,6 +51,7 @@ import {
   roundTripHint,
 } from '../doctor/replica-findings.ts'
 import { findCorruption, findFillingDisks } from '../doctor/store-findings.ts'
+import { findAbandonedTransactions } from '../doctor/transaction-findings.ts'
 import { findWitnessProblems } from '../doctor/witness-findings.ts'
 import { ExitCode, NoNameServerError } from '../errors.ts'
 import type { TextSink, View } from '../view.ts'
@@ -95,6 +96,7 @@ const CHECKS: readonly Check[] = [
   findConsumerLimits,
   findIdleConsumerGroups,
   findLaggingConsumerGroups,
+  findAbandonedTransactions,
   findDeadLetters,
 ]
 

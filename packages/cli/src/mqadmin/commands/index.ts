@@ -2,6 +2,7 @@
 
 import type { AdminCommand } from '../command.ts'
 import { migrate } from '../upgrade/migrate-command.ts'
+import { abandonedTransactions } from './abandoned-transactions.ts'
 import { copyAcl, createAcl, deleteAcl, getAcl, listAcl, updateAcl } from './acl.ts'
 import { addBroker, removeBroker } from './broker-process.ts'
 import { brokerStatus, getBrokerConfig, updateBrokerConfig } from './broker-status.ts'
@@ -146,5 +147,6 @@ export const commands: readonly AdminCommand[] = [
   resendDeadLetters,
   discardDeadLetters,
   resendDeadLetter,
+  abandonedTransactions,
   ...liteCommands,
 ].map(namingMissingBrokerGroups)

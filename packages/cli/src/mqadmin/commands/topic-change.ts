@@ -3,6 +3,7 @@ import { RequestCode, ResponseCode, TopicSysFlag } from '@ringledger/protocol'
 import { countsByGroup, skippedView } from '../accounting.ts'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, count, ON_BROKERS, OPTION, oneOf, trueOrFalse } from '../command.ts'
+import { pendingOf, pendingSections } from '../pending-messages.ts'
 import { clusterBrokers, leaderOf, leadersOf } from '../queries.ts'
 import {
   NEW_TOPIC,
@@ -158,6 +159,7 @@ export const deleteTopic: AdminCommand<{ topic: string; clusterName: string }> =
       ({ waiting = 0, stranded = 0 }) => waiting + stranded,
     )
     const skipped = skippedView(counts, topic)
+    const pending = await pendingOf(admin, brokers, topic)
     for (const address of leaders) {
       await admin.invokeBroker(address, {
         code: RequestCode.DELETE_TOPIC_IN_BROKER,
@@ -170,8 +172,12 @@ export const deleteTopic: AdminCommand<{ topic: string; clusterName: string }> =
     await admin.updateAllNameServers({ code: RequestCode.DELETE_KV_CONFIG, ext: order })
     const text = `deleted the topic ${topic} from ${clusterName} (${leaders.join(', ')})`
     return {
-      json: { topic, cluster: clusterName, brokers: leaders, ...skipped.json },
-      sections: [{ kind: 'text', text }, ...skipped.sections],
+      json: { topic, cluster: clusterName, brokers: leaders, ...skipped.json, pending },
+      sections: [
+        { kind: 'text', text },
+        ...skipped.sections,
+        ...pendingSections('pending messages that have lost their topic', pending),
+      ],
     }
   },
 }

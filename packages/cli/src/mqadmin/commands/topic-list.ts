@@ -19,6 +19,7 @@ import type { Admin } from '../admin.ts'
 import { type AdminCommand, OPTION } from '../command.ts'
 import { amount, sizeText } from '../doctor/facts.ts'
 import { RejectedError } from '../errors.ts'
+import { pendingOf, pendingSections } from '../pending-messages.ts'
 import { type Broker, clusterBrokers, compare, respondingAddress, routeOf } from '../queries.ts'
 import { formatTime } from '../time.ts'
 import { consumerGroupsOfTopic, consumerGroupsOfTopics } from '../topic-consumer-groups.ts'
@@ -117,7 +118,7 @@ function permissionText(perm: number): string {
 
 export const topicStatus: AdminCommand<{ topic: string; cluster?: string }> = {
   name: 'topicStatus',
-  summary: 'Show the minimum and maximum offset of each queue of a topic, and its history.',
+  summary: 'Show the offsets of each queue of a topic, its pending messages, and its history.',
   options: [
     OPTION.topic,
     { flags: '-c, --cluster <cluster>', description: 'query the brokers of this cluster' },
@@ -146,15 +147,17 @@ export const topicStatus: AdminCommand<{ topic: string; cluster?: string }> = {
       for (const group of await consumerGroupsOfTopic(admin, address, topic)) groups.add(group)
       attributes = { ...attributes, ...own }
     }
-    const json = { topic, queues, groups: [...groups].sort(compare), attributes }
-    if (history.length === 0) return { json, sections: [queueTable(queues, false)] }
+    const pending = await pendingOf(admin, brokers, topic)
+    const notes = pendingSections('pending messages', pending)
+    const json = { topic, queues, groups: [...groups].sort(compare), attributes, pending }
+    if (history.length === 0) return { json, sections: [queueTable(queues, false), ...notes] }
     const without = brokersOf(queues).difference(brokersOf(history))
     const cause = isRetryTopic(topic) ? 'none of its retries needs one' : 'it lacks the attribute'
     const lines = without.values().map((name) => `no history on ${name}: ${cause}`)
     const text = [...history.map(historyText), ...lines].join('\n')
     return {
       json: { ...json, history },
-      sections: [queueTable(queues, true), { kind: 'text', text }],
+      sections: [queueTable(queues, true), ...notes, { kind: 'text', text }],
     }
   },
 }

@@ -24,6 +24,7 @@ import { asFollower, reportsRole, withReportedLeaders } from './group-state.ts'
 import { metadataOf, withUnreportedBacklogs } from './metadata.ts'
 import { nameServersWithout } from './name-server-findings.ts'
 import { orNothing } from './or-nothing.ts'
+import { abandonedFacts } from './transaction-findings.ts'
 
 /** The interval between the two samples of offsets and backlogs. */
 const SAMPLE_INTERVAL_MS = 2_000
@@ -79,6 +80,7 @@ export async function examine(
     nodes: later,
     groupAddresses,
     lookMs,
+    abandoned: await abandonedFacts(admin, leaders),
     groups,
     mixed,
     ...(await accountingFacts(admin, second)),

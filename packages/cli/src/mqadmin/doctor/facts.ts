@@ -108,7 +108,18 @@ export interface ClusterFacts {
   readonly metadata?: readonly (readonly Metadata[])[]
   /** Whom a quota has just delayed or rejected. */
   readonly throttled?: readonly BrokerUsage[]
+  readonly abandoned?: readonly AbandonedFacts[]
   readonly deadLetters: readonly { readonly group: string; readonly messages: number }[]
+}
+
+/** The abandoned transactions of one topic on one broker group. */
+export interface AbandonedFacts {
+  readonly broker: string
+  /** Of the leader. */
+  readonly address: string
+  readonly topic: string
+  readonly messages: number
+  readonly isExact: boolean
 }
 
 export interface Finding {

@@ -43,6 +43,7 @@ export const FINDING_KINDS = [
   'sameClientId',
   'settingsDiffer',
   'topicsDiffer',
+  'transactionsAbandoned',
   'usersDiffer',
   'witnessDisk',
 ] as const

@@ -1,0 +1,122 @@
+/**
+ * Abandoned transactions, and a random sequence after each step of which `topicStatus` must count
+ * exactly the pending messages of docs/operate/pending-messages.md.
+ */
+import assert from 'node:assert/strict'
+import { MessageSysFlag, RequestCode } from '@ringledger/protocol'
+import { pick } from '../../broker/settings.ts'
+import type { Broker } from '../../model/cluster.ts'
+import { CLUSTER } from '../../model/script.ts'
+import { HOUR_MS } from '../../model/setup.ts'
+import { TOPIC } from '../applications.ts'
+import type { Case, Drill } from '../drill.ts'
+
+const SETTINGS = { transactionCheckInterval: 200, transactionTimeOut: 100, transactionCheckMax: 2 }
+const ABANDONED_AFTER_MS = 2_000
+const TRANSACTION = { TRAN_MSG: 'true', PGROUP: 'P' }
+const PROPERTIES = {
+  timer: { TIMER_DELAY_SEC: '3600' },
+  delayed: { DELAY: '1' },
+  half: { ...TRANSACTION, CHECK_IMMUNITY_TIME_IN_SECONDS: '3600' },
+  abandoned: TRANSACTION,
+}
+const STEPS = 30
+
+type Kind = keyof typeof PROPERTIES
+
+async function send(drill: Drill, broker: Broker, kind: Kind, topic = TOPIC): Promise<void> {
+  await drill.producer.send(broker, 2, { topic, properties: PROPERTIES[kind] })
+  if (kind === 'abandoned') await drill.pass(ABANDONED_AFTER_MS)
+}
+
+/** The producer returns, and commits whatever is checked back. */
+async function startProducer({ producer: { client }, cluster }: Drill): Promise<void> {
+  client.onRequest = ({ code, ext }, address) => {
+    if (code !== RequestCode.CHECK_TRANSACTION_STATE) return
+    const commitOrRollback = MessageSysFlag.TRANSACTION_COMMIT_TYPE
+    const outcome = { ...ext, commitOrRollback, producerGroup: 'P', fromTransactionCheck: true }
+    void client.ask(address, { code: RequestCode.END_TRANSACTION, ext: outcome })
+  }
+  const body = { clientID: 'producer', producerDataSet: [{ groupName: 'P' }] }
+  for (const { address } of cluster.brokers)
+    await client.ask(address, { code: RequestCode.HEART_BEAT, body })
+}
+
+/** On a topic without consumers. */
+async function runSequence(drill: Drill): Promise<void> {
+  const { random, brokers } = drill.cluster
+  const topic = 'Reminders'
+  const expected = { timer: 0, delayed: 0, half: 0, abandoned: 0, incomplete: [] }
+  const run = async (line: string) =>
+    JSON.parse(await drill.mqadmin(`${line} -c ${CLUSTER} --json`))
+  const add = (kind: Kind) => async () => {
+    await send(drill, pick(random, brokers), kind, topic)
+    expected[kind] += 2
+  }
+  const failOver = () => pick(random, brokers).failOver(pick(random, ['kill', 'stop', 'power']))
+  const age = async (byMs: number) => {
+    drill.cluster.age(byMs)
+    await drill.pass(ABANDONED_AFTER_MS)
+    expected.abandoned += expected.half
+    Object.assign(expected, { timer: 0, delayed: 0, half: 0 })
+  }
+  const recreate = async () => {
+    assert.deepEqual((await run(`deleteTopic -t ${topic}`)).pending, expected)
+    await run(`updateTopic -t ${topic}`)
+    Object.assign(expected, { timer: 0, delayed: 0 })
+  }
+  const discard = async () => {
+    assert.equal((await run('abandonedTransactions --discard --yes')).discarded, expected.abandoned)
+    expected.abandoned = 0
+  }
+  // Retention must move a timer message to delete the old segments.
+  const expire = async () => {
+    await age(2 * HOUR_MS)
+    await discard()
+    await drill.consumer.consume()
+    const properties = { TIMER_DELAY_SEC: `${71 * 3_600}` }
+    await drill.producer.send(drill.broker, 1, { topic, properties })
+    await drill.producer.send(drill.broker, 12, { topic, sizeBytes: 4_000 })
+    const before = drill.leader.store?.logFirstPosition
+    await age(70 * HOUR_MS)
+    await drill.pass(5_000)
+    assert.notEqual(drill.leader.store?.logFirstPosition, before)
+    assert.deepEqual((await run(`topicStatus -t ${topic}`)).pending, { ...expected, timer: 1 })
+    await age(2 * HOUR_MS)
+  }
+  const adds = Object.keys(PROPERTIES).map((kind) => add(kind as Kind))
+  const steps = [...adds, ...adds, failOver, failOver, () => age(2 * HOUR_MS), recreate, discard]
+  await run(`updateTopic -t ${topic}`)
+  for (let step = 1; step <= STEPS; step++) {
+    await (step % (STEPS / 2) === 0 ? expire : pick(random, steps))()
+    assert.deepEqual((await run(`topicStatus -t ${topic}`)).pending, expected, `step ${step}`)
+  }
+}
+
+export const CASES: readonly Case[] = [
+  {
+    kind: 'transactionsAbandoned',
+    name: 'they are resumed after random sends, failovers, deletions and retention',
+    settings: { ...SETTINGS, fileReservedTime: 48 },
+    async run(drill) {
+      await runSequence(drill)
+      for (const broker of drill.cluster.brokers) await send(drill, broker, 'abandoned')
+      await drill.broker.failOver('kill')
+      await drill.consumer.consume()
+      await startProducer(drill)
+      await drill.follow(await drill.advice(/broker-a has abandoned 2 /), '--resume')
+      await drill.follow(await drill.advice(/broker-b has abandoned 2 /), '--resume')
+    },
+  },
+  {
+    kind: 'transactionsAbandoned',
+    name: 'they are discarded',
+    settings: SETTINGS,
+    losesMessages: true,
+    async run(drill) {
+      await send(drill, drill.broker, 'abandoned')
+      const result = await drill.follow(await drill.advice(), '--discard')
+      drill.consumer.reportedLosses = Number(result.says(/discarded (\d+)/))
+    },
+  },
+]
