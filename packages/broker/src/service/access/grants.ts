@@ -2,7 +2,7 @@
  * Remembers the access gate's decisions for the fast paths of sends and of scanned requests.
  * Invariant: any change to users or ACLs revokes all grants before its response is sent.
  */
-import type { Clock } from '@ringledger/base'
+import { assert, type Clock } from '@ringledger/base'
 import { RequestCode } from '@ringledger/protocol'
 import type { AccessTables, DataVersion } from '@ringledger/store/state'
 import { isSend } from '../../shared/leader-requests.ts'
@@ -85,6 +85,12 @@ export class Grants implements BrokerService {
 
   onClosed(connectionId: number): void {
     this.#requests.onClosed(connectionId)
+  }
+
+  checkInvariants(): void {
+    const isCurrent = this.#version === this.#tables.version
+    assert(isCurrent || this.#requests.size === 0, 'no grant outlives a change of permissions')
+    this.#requests.checkInvariants()
   }
 
   #followTables(): void {

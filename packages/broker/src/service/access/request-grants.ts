@@ -5,6 +5,7 @@
  * Invariants: every request's signature is verified; a grant never rejects, so the gate decides
  * whatever does not match one; the number of grants is bounded.
  */
+import { assert } from '@ringledger/base'
 import { RequestCode } from '@ringledger/protocol'
 import type { BrokerRequest, Caller } from '../context/request.ts'
 import { isHeaderSigned } from './header-signature.ts'
@@ -91,6 +92,12 @@ export class RequestGrants {
   onClosed(connectionId: number): void {
     for (const { size } of this.#byConnection.get(connectionId)?.values() ?? []) this.#count -= size
     this.#byConnection.delete(connectionId)
+  }
+
+  checkInvariants(): void {
+    const byGroup = this.#byConnection.values().flatMap((groups) => groups.values())
+    const count = byGroup.reduce((sum, { size }) => sum + size, 0)
+    assert(count === this.#count && count <= MAX_REQUEST_GRANTS, 'grants are counted and bounded')
   }
 
   withdraw(): void {

@@ -3,6 +3,7 @@
  * is a generator that yields after each item. Invariant: all of them together get one slice per
  * duty, so other requests never wait longer than that.
  */
+import { assert } from '@ringledger/base'
 import { ResponseCode } from '@ringledger/protocol'
 import type { BrokerService } from './broker-service.ts'
 import type { BrokerContext, Handler, Needs } from './context.ts'
@@ -83,6 +84,11 @@ export class SlicedRequests implements BrokerService {
       this.#advance(task)
     }
     return true
+  }
+
+  checkInvariants(): void {
+    assert(this.#suspendedCount >= 0, 'a suspended request resumes once')
+    assert(new Set(this.#running).size === this.#running.length, 'a request has one turn per round')
   }
 
   #advance(task: Task): void {

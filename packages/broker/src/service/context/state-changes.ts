@@ -4,7 +4,7 @@
  * there a change takes effect in the next duty, and is saved with the tables as in Apache RocketMQ.
  */
 
-import { type Clock, type ErrorCode, LedgerError } from '@ringledger/base'
+import { assert, type Clock, type ErrorCode, LedgerError } from '@ringledger/base'
 import {
   encodeStateMessage,
   isHistoryRecord,
@@ -122,6 +122,13 @@ export class StateChanges implements BrokerService {
   /** What is appended to it now follows the deletion, and so belongs to a new topic of that name. */
   isBeingDeleted(topic: string): boolean {
     return this.#ofTopics.get(topic)?.some(({ kind }) => kind === 'deleteTopic') === true
+  }
+
+  checkInvariants(): void {
+    assert(this.#inFlight <= MAX_IN_FLIGHT, 'state changes are bounded')
+    assert(this.#written.length <= this.#inFlight, 'a written change is in flight until it applies')
+    const heldCount = this.#ofTopics.size + this.#groupDeletions.size
+    assert(heldCount <= this.#inFlight, 'only a change in flight holds a topic or consumer group')
   }
 
   #losesOffsets(topic: string, group: string): boolean {

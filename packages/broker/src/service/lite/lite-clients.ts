@@ -4,8 +4,8 @@
  * client's set, or in neither; the numbers of subscriptions and long polls are bounded.
  */
 
-import type { Clock } from '@ringledger/base'
 import { LIMITS } from '@ringledger/base/internal'
+import { assert, type Clock } from '@ringledger/base'
 import type { StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Ticket } from '../context/request.ts'
@@ -213,6 +213,11 @@ export class LiteClients implements BrokerService {
     }
   }
 
+  /** A message wakes only one pop of a wildcard consumer group. A rejected pop passes that on. */
+  wakeWholeGroup(group: string): void {
+    for (const client of this.#wholeGroups) if (client.group === group) this.#wakeOne(client.id)
+  }
+
   /** Marks all subscribed queues of these clients as possibly having messages. */
   wakeClients(clients: Iterable<LiteClient>): void {
     for (const client of clients)
@@ -227,6 +232,25 @@ export class LiteClients implements BrokerService {
     if (pops === undefined) this.#pops.set(pop.clientId, new Set([pop]))
     else pops.add(pop)
     return true
+  }
+
+  checkInvariants(): void {
+    let subscriptionCount = 0
+    for (const client of this.#clients.values()) {
+      if (!client.isWholeGroup) subscriptionCount += client.queues.size
+      for (const name of client.queues) {
+        assert(
+          this.#queues.get(name)?.clients.has(client) === true,
+          'a queue knows its subscribers',
+        )
+      }
+    }
+    assert(subscriptionCount === this.#subscriptionCount, 'lite subscriptions are counted')
+    for (const { queue, clients } of this.#queues.values()) {
+      assert(clients.size > 0 && queue.waiters > 0, 'a subscribed queue reports its messages')
+    }
+    const popCount = this.#pops.values().reduce((sum, { size }) => sum + size, 0)
+    assert(popCount <= this.#polls.size, 'every waiting lite pop has a deadline')
   }
 
   wakeAll(): void {

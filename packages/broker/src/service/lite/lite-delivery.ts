@@ -67,7 +67,7 @@ export class LiteDelivery {
     const read = (): Found | undefined => {
       if (!connections.has(ticket.connectionId)) return undefined
       if (!role.serving || role.term !== term) throw appendFailure('NOT_LEADER')
-      reauthorizeConsumer(ticket, pop.caller, pop.group, pop.parent, this.#context)
+      this.#reauthorize(pop, ticket)
       const client = this.#clientOf(pop, ticket)
       const delayMs = quotas.receiveDelayMs(pop, isFirst)
       return delayMs > 0
@@ -83,6 +83,15 @@ export class LiteDelivery {
       else this.#wait(pop, client?.id ?? pop.clientId, ticket, found)
       return undefined
     })
+  }
+
+  #reauthorize({ caller, group, parent }: LitePop, ticket: Ticket): void {
+    try {
+      reauthorizeConsumer(ticket, caller, group, parent, this.#context)
+    } catch (error) {
+      this.#context.liteClients.wakeWholeGroup(group)
+      throw error
+    }
   }
 
   /** The client whose subscriptions apply; undefined if it has not subscribed yet. */

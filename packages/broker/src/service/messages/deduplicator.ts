@@ -3,6 +3,7 @@
  * holder of its key's claim, so no other message with that key is in flight, and the log does not
  * already contain the same message.
  */
+import { assert } from '@ringledger/base'
 import { keyIndexHash, keyIndexKey, type StoredMessage } from '@ringledger/protocol'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { StoreView } from '../context/store-view.ts'
@@ -180,6 +181,11 @@ export class Deduplicator implements BrokerService {
   onReplaced(): void {
     this.#earlier = this.#dependencies.readEarlier()
     this.#dependencies.onEarlierKnown()
+  }
+
+  checkInvariants(): void {
+    assert(this.#claims.size <= MAX_CLAIMS, 'claims are bounded')
+    assert(this.waitingCount <= this.#claims.size, 'only the holder of a claim looks for its key')
   }
 
   #runLookupsUpTo(position: number): boolean {

@@ -5,6 +5,7 @@
  * queues is rejected. A failed write may leave a gap.
  */
 
+import { assert } from '@ringledger/base'
 import {
   isRetryTopic,
   LIGHT_TOPIC_PREFIX,
@@ -112,6 +113,13 @@ export class LightQueues implements BrokerService {
     this.#deleted.delete(record.topic)
     if (this.#counters.get(record.topic)?.inFlight === 0) {
       this.#deleted.set(record.topic, this.#dependencies.store.appendedPosition)
+    }
+  }
+
+  checkInvariants(): void {
+    for (const { next, stored, inFlight } of this.#counters.values()) {
+      assert(inFlight >= 0 && stored <= next, 'no offset of a light queue is assigned twice')
+      assert(inFlight > 0 || stored === next, 'failed writes give their offsets back')
     }
   }
 

@@ -5,6 +5,7 @@
  * when a report first needs it. Invariants: nothing is read while nobody asks for lag; one step
  * takes about a millisecond; memory is bounded.
  */
+import { assert } from '@ringledger/base'
 import { decodeMessage, isRetryTopic, PropertyName, SystemTopic } from '@ringledger/protocol'
 import type { ReadWait } from '@ringledger/store'
 import { carriedMarkOf, type StateRecord } from '@ringledger/store/state'
@@ -109,6 +110,16 @@ export class DelayedRetries implements BrokerService {
       this.#step()
     }
     return !this.#isCounting && this.#levels.every(({ next, end }) => next >= end)
+  }
+
+  checkInvariants(): void {
+    const inLevels = this.#levels.reduce(
+      (sum, { offsets, first }) => sum + offsets.length - first,
+      0,
+    )
+    const counted = this.#counters.values().reduce((sum, { count }) => sum + count, 0)
+    assert(inLevels + this.#carried.size === counted, 'each delayed retry counts for one queue')
+    assert(counted === this.#tracked, 'each delayed retry counts against the limit')
   }
 
   #step(): void {

@@ -220,3 +220,22 @@ test('messages of a level that was removed keep their log, and arrive at their t
   assert.deepEqual(delivered(broker), ['ten seconds'])
   assert.equal(broker.store.oldestDelayedPosition, Number.POSITIVE_INFINITY)
 })
+
+test('the retry of a whole duty does not repeat the messages that were written after it', (t) => {
+  const broker = leader(t)
+  const bodies = Array.from({ length: 300 }, (_, at) => `m${at}`)
+  for (const body of bodies) assert.ok(sendDelayed(broker, 1, body))
+  // The failure of the first duty's writes is reported only after those of the second.
+  const { port, agent } = broker
+  port.poll = () => 0
+  broker.clock.advance(1_000)
+  port.failWith = () => 'BUSY'
+  agent.duty()
+  port.failWith = () => undefined
+  agent.duty()
+  Reflect.deleteProperty(port, 'poll')
+  broker.run()
+  assert.equal(delivered(broker).length, 44)
+  broker.advance(1_000)
+  assert.deepEqual(delivered(broker).slice(44), bodies.slice(0, 256))
+})

@@ -9,6 +9,7 @@
  * (`carried-delays.ts`).
  */
 
+import { assert } from '@ringledger/base'
 import { msgStoreTimestamp, SystemTopic } from '@ringledger/protocol'
 import type { MessageView } from '@ringledger/protocol/internal'
 import { PENDING, type ReadWait } from '@ringledger/store'
@@ -181,6 +182,20 @@ export class DelaySchedule implements BrokerService {
     const nowMs = this.#context.clock.monotonicMs()
     for (const level of this.#levels) earliestMs = Math.min(earliestMs, this.#dueOf(level, nowMs))
     return earliestMs
+  }
+
+  checkInvariants(): void {
+    if (this.#levels.length === 0) return
+    let inFlight = 0
+    for (const level of this.#levels) {
+      inFlight += level.inFlight
+      assert(level.floor <= level.next, 'no written message of a level is written again')
+      assert(level.failedAt < 0 || level.floor <= level.failedAt, 'progress passes no failed write')
+      assert(level.failedAt < 0 || level.inFlight > 0, 'a level resumes after its last write')
+      assert(!level.isRecordInFlight || level.inFlight === 0, 'progress is recorded between writes')
+    }
+    assert(inFlight === this.#inFlight && inFlight <= MAX_IN_FLIGHT, 'delayed writes are bounded')
+    assert((inFlight === 0) === (this.#inFlightBytes === 0), 'only writes in flight hold bytes')
   }
 
   /** Often there are none, and then the clock need not be read. */
@@ -382,6 +397,11 @@ export class DelaySchedule implements BrokerService {
       else if (offset === level.floor) level.floor += 1
       else level.ahead.add(offset)
       while (level.ahead.size > 0 && level.ahead.delete(level.floor)) level.floor += 1
+    }
+    if (level.floor > level.next) {
+      // A retry has reached messages that were written before, and `ahead` no longer has them.
+      level.next = level.floor
+      level.hasSkipped = true
     }
     if (level.inFlight > 0 || level.failedAt < 0) return
     level.next = level.failedAt

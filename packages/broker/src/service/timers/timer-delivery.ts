@@ -5,6 +5,7 @@
  * writes in flight is bounded.
  */
 
+import { assert } from '@ringledger/base'
 import { SystemTopic } from '@ringledger/protocol'
 import type { MessageView } from '@ringledger/protocol/internal'
 import { PENDING, type ReadWait, timerDueMs } from '@ringledger/store'
@@ -114,6 +115,21 @@ export class TimerDelivery implements BrokerService {
     const hasMore = store.reads.attempt(this.#windowWait, () => window.advance(nowMs)) === true
     const hasWritten = this.#writeDue(window, nowMs)
     return this.#makeReady(window, nowMs) || hasWritten || hasMore
+  }
+
+  checkInvariants(): void {
+    if (this.#window === undefined) {
+      assert(this.#ready.size === 0, 'only the leader has timer messages ready')
+      return
+    }
+    this.#window.checkInvariants()
+    const { count, sizeBytes } = this.#writes
+    assert(this.#ready.size <= MAX_READY, 'prefetched timer messages are bounded')
+    assert(count >= 0 && (count === 0) === (sizeBytes === 0), 'only writes in flight hold bytes')
+    assert(
+      count <= this.#context.recalls.heldCount,
+      'each delivery locks its message against recalls',
+    )
   }
 
   #writeDue(window: TimerWindow, nowMs: number): boolean {

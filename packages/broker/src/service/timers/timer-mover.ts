@@ -5,6 +5,7 @@
  * space. Messages with a delay level count too; `DelaySchedule` carries them forward.
  */
 
+import { assert } from '@ringledger/base'
 import { PropertyName, SystemTopic } from '@ringledger/protocol'
 import type { MessageView } from '@ringledger/protocol/internal'
 import { PENDING, type ReadWait } from '@ringledger/store'
@@ -110,6 +111,12 @@ export class TimerMover implements BrokerService {
     const search = (this.#search ??= this.#beginSearch(nowMs))
     if (search !== undefined) reads.attempt(this.#wait, () => this.#searchOn(search, nowMs))
     return search !== undefined
+  }
+
+  checkInvariants(): void {
+    assert(this.#search === undefined || this.#moving === undefined, 'a move follows its search')
+    const count = this.#inFlight + this.#chosen.length
+    assert(this.#inFlight >= 0 && count <= MOVED_PER_DUTY, 'one batch of timers moves at a time')
   }
 
   #beginSearch(nowMs: number): Search | undefined {

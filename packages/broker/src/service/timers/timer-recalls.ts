@@ -3,6 +3,7 @@
  * Invariant: a message whose recall was confirmed is never delivered.
  */
 
+import { assert } from '@ringledger/base'
 import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/protocol'
 import { messagesWithKey, orWhenCorrupt, PENDING, type ReadWait } from '@ringledger/store'
 import { carriedMarkOf, doneOffsetOfMark, isWaitingMark, timerMark } from '@ringledger/store/state'
@@ -59,6 +60,10 @@ export class TimerRecalls implements BrokerService {
     return this.#inFlight.has(queueOffset)
   }
 
+  get heldCount(): number {
+    return this.#inFlight.size
+  }
+
   /** Locks the message for a move or a delivery, until `release`. */
   hold(queueOffset: number): void {
     this.#inFlight.set(queueOffset, true)
@@ -110,6 +115,16 @@ export class TimerRecalls implements BrokerService {
       this.#released.delete(queueOffset)
     }
     return count > 0
+  }
+
+  checkInvariants(): void {
+    assert(this.#waiting.length + this.#blocked.length <= MAX_WAITING, 'recalls are bounded')
+    for (const { targets } of this.#blocked) {
+      assert(
+        targets.some((one) => this.#inFlight.has(one)),
+        'a write will release a blocked recall',
+      )
+    }
   }
 
   add(recall: Recall): void {

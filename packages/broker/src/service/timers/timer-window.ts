@@ -6,6 +6,7 @@
  * Messages leave by second, and within a second in the order of the log. In the order of their
  * milliseconds, a burst that is larger than the caches would cost a random read for each message.
  */
+import { assert } from '@ringledger/base'
 import type { TimersView } from '../context/store-view.ts'
 import { TimerHeap, type TimerKey } from './timer-heap.ts'
 
@@ -80,6 +81,12 @@ export class TimerWindow {
     }
     if (this.#search !== undefined) this.#searchOn(this.#search)
     return this.#search !== undefined || this.#read < maxOffset
+  }
+
+  checkInvariants(): void {
+    const search = this.#search
+    assert(!this.#heap.isFull, 'the window has space for the next timer message')
+    assert(search === undefined || search.to <= this.#read, 'a refill covers no unread message')
   }
 
   #begin(nowMs: number): void {

@@ -4,6 +4,7 @@
  * follows the message in one batch, so it never commits without it.
  */
 
+import { assert } from '@ringledger/base'
 import { PropertyName, SystemTopic } from '@ringledger/protocol'
 import type { MessageCopy, MessageView } from '@ringledger/protocol/internal'
 import { orWhenCorrupt } from '@ringledger/store'
@@ -148,6 +149,15 @@ export class TransactionCompletions {
     this.#isClosed = true
     const failure = appendFailure('LEADERSHIP_LOST')
     for (const ending of this.#inFlight.values()) this.#finish(ending, failure)
+  }
+
+  checkInvariants(): void {
+    for (const { halfOffset, writes } of this.#inFlight.values()) {
+      const isRepeated = writes !== 'late' && this.#abandoned.has(halfOffset)
+      assert(!isRepeated, 'only a late commit follows the abandonment of a transaction')
+      assert(!this.#late.has(halfOffset), 'an abandoned transaction is committed once')
+    }
+    assert(this.#owed.length === 0 || Number.isFinite(this.#retryAtMs), 'owed outcomes are retried')
   }
 
   #join(ending: Ending, result: MessageCopy | undefined, onEnded: OnEnded): void {

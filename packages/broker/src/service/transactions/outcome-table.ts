@@ -3,6 +3,8 @@
  * of check-backs. Takes two bytes per message from the oldest open transaction on, and nothing for
  * long runs that have ended. Invariant: every transaction below `floor` has ended.
  */
+import { assert } from '@ringledger/base'
+
 const CHUNK_OFFSETS = 256
 const ENDED = 0xffff
 const MAX_CHECKS = 0xfffe
@@ -85,6 +87,15 @@ export class OutcomeTable {
       if (index >= firstWhole) count -= CHUNK_OFFSETS - (chunk?.open ?? 0)
     }
     return count
+  }
+
+  checkInvariants(): void {
+    assert(!this.#isMarked(this.#floor), 'the floor is the oldest open transaction')
+    for (const [index, chunk] of this.#chunks) {
+      assert((index + 1) * CHUNK_OFFSETS > this.#floor, 'nothing is kept below the floor')
+      const open = chunk?.marks.reduce((sum, mark) => sum + (mark === ENDED ? 0 : 1), 0)
+      assert(open === chunk?.open && open !== 0, 'a chunk counts its open transactions')
+    }
   }
 
   #chunkOf(offset: number): Chunk {

@@ -4,6 +4,7 @@
  * Invariant: no transaction is completed before all earlier outcomes are known.
  */
 
+import { assert } from '@ringledger/base'
 import {
   extBool,
   extInt,
@@ -140,6 +141,18 @@ export class Transactions implements BrokerService {
     const { outcomes, completions, checkBack } = leading
     if (!outcomes.isRead) return outcomes.nextMs
     return Math.min(outcomes.nextMs, completions.nextMs, checkBack.nextMs)
+  }
+
+  checkInvariants(): void {
+    const { role, store } = this.#context
+    assert((this.#leading !== undefined) === role.serving, 'only the leader tracks transactions')
+    if (this.#leading === undefined) return
+    const { outcomes, completions, waiting } = this.#leading
+    outcomes.table.checkInvariants()
+    completions.checkInvariants()
+    const end = store.queues.maxOffset(SystemTopic.TRANS_HALF, 0)
+    assert(outcomes.table.floor <= end, 'only stored transactions have ended')
+    assert(waiting.length <= MAX_WAITING, 'waiting outcomes are bounded')
   }
 
   measure(samples: MetricSamples): void {
