@@ -153,6 +153,7 @@ export function TopicView({
   const response = useResponse<TopicStatus>('topicStatus', { topic }, 5_000)
   const { value: route, again: readRoute } = useResponse<Route>('topicRoute', { topic }, 5_000)
   const attributes = response.value?.attributes ?? {}
+  const pending = response.value?.pending
   const changed = (): void => {
     response.again()
     readRoute()
@@ -162,7 +163,7 @@ export function TopicView({
     <div class="row">
       <h1>${topic}</h1>
       <a href=${`#/messages?topic=${encodeURIComponent(topic)}`}>${t('Messages')}</a>
-      ${!isReadOnly && route && topicButtons(topic, route, attributes, response.value?.pending, changed)}
+      ${!isReadOnly && route && topicButtons(topic, route, attributes, pending, changed)}
     </div>
     ${attributesText(response.value?.attributes)}
     ${renderResponse(response, topicStatus)}`
@@ -222,7 +223,8 @@ function topicStatus({
     ['Consumer groups', whole(groups.length)],
     ...(hasHistory ? [['History', size(historyBytes)] as const] : []),
   ])
-  return html`${metrics}${uncounted && html`<p>${uncounted}</p>`}${gap}<${Readers} topic=${topic} names=${groups} />
+  return html`${metrics}${uncounted && html`<p>${uncounted}</p>`}${gap}
+    <${Readers} topic=${topic} names=${groups} />
     <section class="card"><h2>${t('Queue details')}</h2>
       ${table(columns, rows, t('This topic has no queues.'))}</section>`
 }

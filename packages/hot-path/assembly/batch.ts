@@ -3,7 +3,13 @@
  * length-prefixed body and length-prefixed properties. A batch is validated completely before any
  * of it is appended.
  */
-import { BATCH_KEY_BYTES, BATCH_KEYS, MAX_BATCH_MESSAGES, NEEDS_SIGNATURES } from '../src/layout'
+import {
+  BATCH_KEY_BYTES,
+  BATCH_KEYS,
+  HAS_LIGHT_QUEUES,
+  MAX_BATCH_MESSAGES,
+  NEEDS_SIGNATURES,
+} from '../src/layout'
 import {
   appendMessage,
   beginEntry,
@@ -40,7 +46,8 @@ let fixedEntryBytes: u32 = 0
 export function readBatch(start: usize, end: usize, topicBytes: u32): u64 {
   if (<i32>keyBytes > BATCH_KEY_BYTES || !isPlainKey()) return 0
   // A grant covers one topic, and dispatch of a plain log follows any queue offsets that it finds.
-  const checksQueues = cell(NEEDS_SIGNATURES) !== 0 || headerBytes === 0
+  const checksQueues =
+    cell(NEEDS_SIGNATURES) !== 0 || headerBytes === 0 || cell(HAS_LIGHT_QUEUES) !== 0
   let logBytes: u64 = 0
   batchMessages = 0
   fixedEntryBytes = headerBytes + fixedMessageBytes + topicBytes

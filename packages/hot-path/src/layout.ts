@@ -68,6 +68,8 @@ export const CHECKED_CHAIN_CRC = 0x10b8
 export const MAX_ENTRY_BYTES = 0x10c0
 /** 1 on a broker with authentication. */
 export const NEEDS_SIGNATURES = 0x10d0
+/** 1 on a broker with light queues. */
+export const HAS_LIGHT_QUEUES = 0x11d8
 /** 1: the sends are translated gRPC calls, whose signature covers only a timestamp. */
 export const IS_GRPC = 0x11f8
 export const GRANT_MASK = 0x10d8

@@ -15,6 +15,7 @@ import {
   BROKER_PROPERTIES_BYTES,
   CHAIN_CRC,
   CONNECTION_ID,
+  HAS_LIGHT_QUEUES,
   HASH_SEED,
   IS_DENIED,
   IS_GRPC,
@@ -97,6 +98,8 @@ export interface SendWorkOptions {
   readonly segmentBytes: number
   /** Messages lie in the log as they are, without entries around them. */
   readonly isPlain: boolean
+  /** A batch that names light queues is then left to the broker thread. */
+  readonly hasLightQueues?: boolean
   /** What the broker adds to each message's properties. */
   readonly brokerProperties: Buffer
   /** For recall handles. Absent: the module takes no timer messages. */
@@ -170,6 +173,7 @@ export class SendWork {
     cells[ARENA_BYTES / 8] = options.arenaBytes
     cells[MAX_ENTRY_BYTES / 8] = options.maxEntryBytes
     cells[SEGMENT_BYTES / 8] = options.segmentBytes
+    cells[HAS_LIGHT_QUEUES / 8] = options.hasLightQueues ? 1 : 0
     cells[IS_PLAIN / 8] = options.isPlain ? 1 : 0
     this.#writeBrokerProperties()
     this.#writeNames()

@@ -10,6 +10,7 @@ import { PendingKind } from './pending-sends.ts'
 
 export interface BrokerThreadPathOptions {
   readonly isPlain?: boolean
+  readonly enableLmq?: boolean
   /** Of the broker, and of all clients. */
   readonly address?: string
 }
@@ -20,9 +21,18 @@ export class BrokerThreadPath {
   readonly log: SendWorld
   readonly #address: string
 
-  constructor({ isPlain = false, address = '127.0.0.1' }: BrokerThreadPathOptions = {}) {
+  constructor({
+    isPlain = false,
+    enableLmq = false,
+    address = '127.0.0.1',
+  }: BrokerThreadPathOptions = {}) {
     this.#address = address
-    this.broker = new TestBroker({ brokerIP1: address, maxMessageSize: 16_384 }).lead()
+    this.broker = new TestBroker({
+      brokerIP1: address,
+      maxMessageSize: 16_384,
+      enableLmq,
+      enableMultiDispatch: enableLmq,
+    }).lead()
     const { broker } = this
     for (const [number, topic] of TOPICS.entries()) {
       this.createTopic(topic, 4 + number, number === 1 ? 4 : 6)
@@ -44,9 +54,16 @@ export class BrokerThreadPath {
   /** A world that knows the broker's topics and addresses. */
   world(isPlain: boolean): SendWorld {
     const { storeHost, clock, settings } = this.broker
-    const { brokerName } = settings
+    const { brokerName, enableLmq: hasLightQueues } = settings
     const hostOf = (id: number): Buffer => encodeHost(this.#address, 40_000 + id)
-    const world = new SendWorld({ nowMs: clock.wallMs(), storeHost, brokerName, isPlain, hostOf })
+    const world = new SendWorld({
+      nowMs: clock.wallMs(),
+      storeHost,
+      brokerName,
+      isPlain,
+      hasLightQueues,
+      hostOf,
+    })
     this.tellTopics(world)
     return world
   }

@@ -290,3 +290,14 @@ test('a change of the settings reaches the sends that wait in a system topic', (
   assert.deepEqual(taken('rejectTransactionMessage=true'), [true, false, false])
   assert.deepEqual(taken('timerWheelEnable=false'), [false, false, false])
 })
+
+test('a batch that names a light queue is rejected, because it would not reach it', (t) => {
+  const { module, broker } = ways(t, { enableLmq: true })
+  const properties = Buffer.from('INNER_MULTI_DISPATCH\u0001%LMQ%a\u0002')
+  const body = encodeBatch([{ flag: 0, body: Buffer.from('x'), properties }])
+  const ext = { a: 'P', b: 'orders', c: 'TBW102', d: '4', e: '0', f: '0', g: '1', h: '0' }
+  const batch = encodeCommand({ code: 320, opaque: 1, ext, body })
+  module.receive(CONNECTION, batch)
+  assert.deepEqual(module.left, [batch])
+  assert.equal(broker.receive(CONNECTION, batch)[0]?.code, ResponseCode.MESSAGE_ILLEGAL)
+})

@@ -86,6 +86,7 @@ interface WorldOptions {
   readonly isProtected?: boolean
   readonly isGrpc?: boolean
   readonly isPlain?: boolean
+  readonly hasLightQueues?: boolean
   readonly storeHost?: Buffer
   readonly brokerName?: string
   /** Address of the client with this id. */
@@ -133,6 +134,7 @@ export class SendWorld implements DeclinedFrames {
       maxEntryBytes: MAX_ENTRY_BYTES,
       segmentBytes: SEGMENT_BYTES,
       isPlain,
+      hasLightQueues: options.hasLightQueues === true,
       brokerProperties: BROKER_PROPERTIES,
       brokerName: options.brokerName ?? 'broker-a',
       answerTail: ext.last,

@@ -3,7 +3,7 @@ import { SendWork, type WorkModule } from '@ringledger/hot-path'
 import { formatProperties, sendExtConstants, TopicPerm, UniqueIds } from '@ringledger/protocol'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
-import { isPlain, type NodeSettings } from '../settings/node-settings.ts'
+import { hasLightQueues, isPlain, type NodeSettings } from '../settings/node-settings.ts'
 import { grantKey } from '../shared/core-port-api.ts'
 import { addressTail, ownHost } from '../shared/own-host.ts'
 import { storeHostOf } from '../shared/store-host.ts'
@@ -25,6 +25,7 @@ export function makeSendWork(
     maxEntryBytes: arena.maxEntryBytes,
     segmentBytes: ledgerSettingsOf(settings).segmentBytes,
     isPlain: isPlain(settings),
+    hasLightQueues: hasLightQueues(settings),
     brokerProperties: brokerProperties(settings),
     brokerName: settings.brokerName,
     answerTail: sendExtConstants(settings.regionId, settings.traceOn).last,

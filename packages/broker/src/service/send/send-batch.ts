@@ -16,11 +16,13 @@ import {
   ResponseCode,
 } from '@ringledger/protocol'
 import type { TopicConfig } from '@ringledger/store/state'
+import { hasLightQueues } from '../../settings/node-settings.ts'
 import type { Needs } from '../context/context.ts'
 import { failureResponse } from '../context/failures.ts'
 import { RequestError } from '../context/request.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import { sendResponse } from '../messages/send-response.ts'
+import { isLightTopic } from '../topics/light-topics.ts'
 import type { PendingSend } from './send-request.ts'
 
 /** The most messages per batch; the response lists an id for each. */
@@ -46,6 +48,7 @@ export function sendBatch(
   if (count < 1) throw illegal('the batch is malformed')
   if (count > MAX_BATCH_MESSAGES)
     throw illegal(`a batch can have at most ${MAX_BATCH_MESSAGES} messages`)
+  if (hasLightQueues(context.settings)) rejectLightQueues(body)
   const uniqueKey = properties.get(PropertyName.UNIQ_KEY)
   const messages = encodeElements(config, queueId, pending, context)
   const slot = context.topics.slotOf(config.topicName, queueId)
@@ -68,6 +71,19 @@ export function sendBatch(
   })
   if (!isAccepted) throw appendFailure('BUSY')
   return undefined
+}
+
+/** Batches are not dispatched to light queues, so an acknowledgement would be untrue. */
+function rejectLightQueues(body: Buffer): void {
+  if (!body.includes(PropertyName.INNER_MULTI_DISPATCH)) return
+  forEachBatchElement(body, 0, body.length, (_flag, _bodyStart, _bodyEnd, start, end) => {
+    const properties = parseProperties(body.toString('utf8', start, end))
+    // A consumer forwards a message that its light queues already have.
+    if (properties.has(PropertyName.INNER_MULTI_QUEUE_OFFSET)) return
+    if (properties.get(PropertyName.INNER_MULTI_DISPATCH)?.split(',').some(isLightTopic)) {
+      throw illegal('a batch cannot be dispatched to light queues: send its messages one by one')
+    }
+  })
 }
 
 /** All messages of the batch in their stored form, back to back. */

@@ -61,7 +61,7 @@ interface LeaderState {
 
 /**
  * The Go client reads the physical offset from the digits that it has in an IPv4 offset message id.
- * On IPv6 they are part of the address, so the queue offset and the unique key identify the message.
+ * On IPv6 they are part of the address, so queue offset and unique key identify the message.
  */
 interface Fallback {
   readonly uniqueKey: string | undefined

@@ -1,4 +1,5 @@
 /** Abandoned transactions: no consumer group has their messages as lag, so no other check sees them. */
+import { shellWord } from '@ringledger/base/internal'
 import type { Admin } from '../admin.ts'
 import { pendingAt } from '../pending-messages.ts'
 import {
@@ -29,7 +30,7 @@ export async function abandonedFacts(
 
 export function findAbandonedTransactions({ abandoned = [] }: ClusterFacts): Finding[] {
   return abandoned.map(({ broker, address, topic, messages, isExact }) => {
-    const command = `mqadmin abandonedTransactions -b ${address}`
+    const command = `mqadmin abandonedTransactions -b ${shellWord(address)}`
     const count = `${isExact ? '' : 'at least '}${numberText(messages)}`
     return {
       kind: 'transactionsAbandoned',
@@ -38,7 +39,7 @@ export function findAbandonedTransactions({ abandoned = [] }: ClusterFacts): Fin
         `${broker} has abandoned ${count} ${messages === 1 ? 'transaction' : 'transactions'} of ${topic}: ` +
         'no producer reported an outcome, so nothing was delivered',
       advice:
-        `start the producer, and then run ${command} -t ${topic} --resume. ` +
+        `start the producer, and then run ${command} -t ${shellWord(topic)} --resume. ` +
         `To give up those of all topics instead: ${command} --discard --yes`,
     }
   })
