@@ -4,8 +4,8 @@
  * client's set, or in neither; the numbers of subscriptions and long polls are bounded.
  */
 
-import { LIMITS } from '@ringledger/base/internal'
 import { assert, type Clock } from '@ringledger/base'
+import { LIMITS } from '@ringledger/base/internal'
 import type { StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Ticket } from '../context/request.ts'

@@ -196,6 +196,16 @@ export class LightQueues implements BrokerService {
     }
   }
 
+  /** The same, but uses up no capacity, because the transaction may be rolled back. */
+  checkHalf(message: Dispatched): void {
+    const names = this.newNames(message)
+    try {
+      this.check(message)
+    } finally {
+      this.release(names)
+    }
+  }
+
   /**
    * Writes the message's offsets into its properties. Append the message before the next call.
    * Returns undefined if it is in no light queue.
@@ -204,9 +214,7 @@ export class LightQueues implements BrokerService {
     const names = this.#wanted(message.topic, message.properties)
     if (names.length === 0) return undefined
     // The limit applied to its send. A message that has waited since then was acknowledged.
-    const counters = names.map((name) =>
-      this.isValid(name) ? this.#counterOf(name) : undefined,
-    )
+    const counters = names.map((name) => (this.isValid(name) ? this.#counterOf(name) : undefined))
     const offsets = counters.map((counter) => counter?.next ?? '')
     message.properties.set(PropertyName.INNER_MULTI_QUEUE_OFFSET, offsets.join(SEPARATOR))
     message.preparedTransactionOffset ??= LIGHT_MARK

@@ -302,7 +302,7 @@ function store(config: TopicConfig, pending: PendingSend, context: BrokerContext
   // It marks POP retries, which only the broker writes.
   if (isRetryTopic(config.topicName)) message.properties.delete(PropertyName.FIRST_POP_TIME)
   if (isHalf(pending)) {
-    context.lightQueues.check(message)
+    context.lightQueues.checkHalf(message)
     return append(toHalfMessage(message, send.producerGroup), queueId, receiver, context)
   }
   const deadLetter = isRetryTopic(config.topicName)

@@ -2,7 +2,9 @@
  * Collects the broker thread's metrics. For each scrape it iterates over the tables in steps of
  * about 1 ms, so that a scrape never blocks clients.
  */
+
 import { isDlqTopic, isRetryTopic, isSystemGroup, isSystemTopic } from '@ringledger/protocol'
+import { splitTopicGroup } from '@ringledger/protocol/internal'
 import type { StateRecord } from '@ringledger/store/state'
 import { MetricSamples, type SamplePiece } from '../../metrics/samples.ts'
 import type { BrokerService } from '../context/broker-service.ts'
@@ -133,7 +135,7 @@ export class MetricsCollector implements BrokerService {
   }
 
   #addTotal(samples: MetricSamples, name: StatName, key: string, value: number): void {
-    const [topic = '', group = ''] = key.split('@')
+    const [topic, group] = splitTopicGroup(key)
     const isDead = name === StatName.DLQ_PUT_NUMS
     if (!isDead && (isRetryTopic(topic) || isDlqTopic(topic))) return
     const isSystem = String(isSystemTopic(topic) || isSystemGroup(group))

@@ -5,6 +5,7 @@
  */
 
 import { LIMITS } from '@ringledger/base/internal'
+import { splitTopicGroup } from '@ringledger/protocol/internal'
 import { MESSAGE_SIZE_BOUNDS } from '@ringledger/store/shared'
 import { TRANSACTION_TIME_BOUNDS } from '../../metrics/bounds.ts'
 import { DayTotals } from './day-totals.ts'
@@ -270,7 +271,7 @@ export class BrokerStats {
     this.#counters.delete(key)
     this.#totals.clear()
     if (name !== StatName.GROUP_GET_NUMS) return
-    const [topic = '', group = ''] = pair.split('@')
+    const [topic, group] = splitTopicGroup(pair)
     const ofTopic = this.#pulled.get(topic)
     if (ofTopic?.delete(group) && ofTopic.size === 0) this.#pulled.delete(topic)
   }
