@@ -15,6 +15,7 @@ const RELEASE_MS = 1_000
 
 type ClientExpiryContext = Needs<
   | 'clock'
+  | 'connections'
   | 'groups'
   | 'popConsumers'
   | 'port'
@@ -60,6 +61,14 @@ export class ClientExpiry implements BrokerService {
       }
       yield
     }
+  }
+
+  checkInvariants(): void {
+    const { connections, groups, popConsumers, producers } = this.#context
+    const isOpen = (connectionId: number): boolean => connections.has(connectionId)
+    groups.checkInvariants(isOpen)
+    producers.checkInvariants(isOpen)
+    popConsumers.checkInvariants()
   }
 
   onClosed(connectionId: number): void {

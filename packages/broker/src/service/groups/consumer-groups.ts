@@ -4,7 +4,7 @@
  * agree share one declaration; consumers, subscriptions and waiting pulls are bounded.
  */
 
-import type { Clock } from '@ringledger/base'
+import { assert, type Clock } from '@ringledger/base'
 import { LIMITS } from '@ringledger/base/internal'
 import { filterKey, type Subscription } from './subscription.ts'
 import { SubscriptionHistory } from './subscription-history.ts'
@@ -270,6 +270,32 @@ export class ConsumerGroups {
     })
     if (!isSent) endWait(undefined)
     return isSent
+  }
+
+  checkInvariants(isOpen: (connectionId: number) => boolean): void {
+    const all = new Set<Consumer>()
+    let sizeBytes = 0
+    for (const [connectionId, consumers] of this.#consumers) {
+      assert(isOpen(connectionId), 'a closed connection has no consumer')
+      for (const consumer of consumers.values()) {
+        const { declaration, group, report } = consumer
+        const shared = declaration && this.get(group)?.declarations.get(declaration.key)
+        assert(shared === declaration, 'consumers that agree share one declaration')
+        all.add(consumer)
+        sizeBytes += bytesOf(report)
+      }
+    }
+    assert(all.size === this.#consumerCount, 'every consumer counts against the limit')
+    for (const { members, declarations } of this.#groups.values()) {
+      assert(members.size > 0, 'a consumer group ends with its last consumer')
+      for (const member of members.values()) assert(all.has(member), 'a member is connected')
+      for (const declaration of declarations.values()) {
+        const { consumers } = declaration
+        assert(consumers.size > 0 && consumers.isSubsetOf(all), 'a declaration is in use')
+        sizeBytes += bytesOf(declaration)
+      }
+    }
+    assert(sizeBytes === this.#sizeBytes, 'the memory of subscriptions is counted')
   }
 
   /** Undefined: there are too many consumers. */

@@ -2,6 +2,7 @@
  * Queue locks of orderly consumers, in the leader's memory; `service/locks` persists them in the
  * log. Invariant: at most one client of a consumer group holds an unexpired lock on a queue.
  */
+import { assert } from '@ringledger/base'
 import { LIMITS } from '@ringledger/base/internal'
 import type { BrokerService } from '../context/broker-service.ts'
 
@@ -100,6 +101,11 @@ export class QueueLocks implements BrokerService {
     for (const queue of queues) if (locks?.delete(keyOf(queue))) this.#count -= 1
     const lockedAtMs = atMs + RESTORED_LOCK_EXPIRY_MS - LOCK_EXPIRY_MS
     this.confirm(group, clientId, this.lock(group, clientId, queues, lockedAtMs))
+  }
+
+  checkInvariants(): void {
+    const count = this.#groups.values().reduce((sum, { size }) => sum + size, 0)
+    assert(count === this.#count, 'every lock counts against the limit')
   }
 
   /** Returns the queues that `clientId` had locked. */

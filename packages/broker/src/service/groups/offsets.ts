@@ -4,6 +4,7 @@
  * is applied; only the leader has an overlay; after an administrator's reset, a queue keeps that
  * offset until its consumer has received it.
  */
+import { assert } from '@ringledger/base'
 import { isRetryTopic, isSystemTopic } from '@ringledger/protocol'
 import {
   type Count,
@@ -16,6 +17,7 @@ import {
 } from '@ringledger/store/state'
 import type { BrokerService } from '../context/broker-service.ts'
 import { QueueMap } from '../context/queue-map.ts'
+import type { RoleView } from '../context/role.ts'
 import type { ChangeFailure, OnChange, StateChanges } from '../context/state-changes.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { isLiteQueue } from '../topics/lite-names.ts'
@@ -65,6 +67,7 @@ export class ConsumerOffsets implements BrokerService {
   readonly announced: AnnouncedResets = new AnnouncedResets()
   readonly #state: StoredOffsets
   readonly #changes: StateChanges
+  readonly #role: RoleView
   readonly #overlay = new QueueMap<PendingOffset>()
   readonly #dirty = new Set<PendingOffset>()
   /** The overlay's entries that began without a stored offset. */
@@ -87,6 +90,7 @@ export class ConsumerOffsets implements BrokerService {
     this.missed = new MissedMessages(environment.store, this)
     this.#state = state
     this.#changes = changes
+    this.#role = environment.role
     this.onReplaced()
   }
 
@@ -345,6 +349,27 @@ export class ConsumerOffsets implements BrokerService {
     this.#resetting.clear()
     for (const onDone of this.#takeSyncs()) {
       onDone({ code: 'LEADERSHIP_LOST', message: 'this replica is no longer the leader' })
+    }
+  }
+
+  checkInvariants(): void {
+    assert(this.#role.serving || this.#overlay.size === 0, 'only the leader has unwritten offsets')
+    let [dirtyCount, unstoredCount] = [0, 0]
+    for (const pending of this.#overlay.values()) {
+      const { topic, group, queueId, offset, dirty, recordsInFlight } = pending
+      assert(Number.isSafeInteger(offset) && offset >= 0, 'an offset fits into a record')
+      assert(dirty || recordsInFlight > 0, 'an offset leaves the overlay once it is applied')
+      assert(dirty === this.#dirty.has(pending), 'a changed offset waits to be written')
+      const isResetting = !isCountRow(queueId) && this.#resetting.has(topic, group, queueId)
+      assert(!isResetting, 'nothing overwrites a reset in flight')
+      if (dirty) dirtyCount += 1
+      if (this.#unstored.get(topic, group, queueId) === pending) unstoredCount += 1
+    }
+    assert(dirtyCount === this.#dirty.size, 'only offsets of the overlay are written')
+    assert(unstoredCount === this.#unstored.size, 'an unstored offset is in the overlay')
+    assert(dirtyCount === 0 || Number.isFinite(this.#flushAtMs), 'a flush follows every change')
+    for (const { topic, group, queueId, offset } of this.#resets.values()) {
+      assert(this.query(topic, group, queueId) === offset, 'a reset holds until it is received')
     }
   }
 

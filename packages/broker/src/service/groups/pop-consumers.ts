@@ -3,6 +3,8 @@
  * for their gRPC clients, and followers for the clients connected to them. Invariant: an entry
  * expires when its connection closes, or after a period without pops.
  */
+
+import { assert } from '@ringledger/base'
 import { LIMITS } from '@ringledger/base/internal'
 import type { Member } from './consumer-groups.ts'
 import type { Subscription } from './subscription.ts'
@@ -85,6 +87,21 @@ export class PopConsumers {
   dropConnection(connectionId: number): void {
     for (const one of this.#connections.get(connectionId)?.values() ?? []) this.#remove(one)
     this.#connections.delete(connectionId)
+  }
+
+  checkInvariants(): void {
+    let count = 0
+    for (const members of this.#connections.values()) {
+      count += members.size
+      for (const one of members.values()) {
+        assert(
+          this.#byGroup.get(one.group)?.has(one) === true,
+          'its consumer group lists a consumer',
+        )
+      }
+    }
+    const listedCount = this.#byGroup.values().reduce((sum, { size }) => sum + size, 0)
+    assert(count === this.#count && listedCount === count, 'every POP consumer is counted once')
   }
 
   #add(client: PopClient, group: string, key: string): PopMember | undefined {

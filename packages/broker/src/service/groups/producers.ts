@@ -6,6 +6,7 @@
  */
 
 import { hash } from 'node:crypto'
+import { assert } from '@ringledger/base'
 import { LIMITS } from '@ringledger/base/internal'
 import type { Caller } from '../context/request.ts'
 import type { Member } from './consumer-groups.ts'
@@ -88,6 +89,18 @@ export class Producers {
     for (const group of [...(this.#clients.get(connectionId)?.groups ?? [])]) {
       this.unregister(connectionId, group)
     }
+  }
+
+  checkInvariants(isOpen: (connectionId: number) => boolean): void {
+    let count = 0
+    for (const [group, producers] of this.#groups) {
+      count += producers.size
+      for (const id of producers.keys()) {
+        assert(isOpen(id), 'a closed connection has no producer')
+        assert(this.#clients.get(id)?.groups.has(group) === true, 'its client lists a producer')
+      }
+    }
+    assert(count === this.#count, 'every producer counts against the limit')
   }
 
   /** Connections without a heartbeat since `beforeMs` for one of their groups. */

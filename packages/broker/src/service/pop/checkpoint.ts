@@ -229,6 +229,13 @@ export class CheckpointTable {
     this.addFormer(checkpoint)
   }
 
+  /** For a due checkpoint, which acknowledgements may have finished or rescheduled meanwhile. */
+  retryAt(checkpoint: Checkpoint, deadlineMs: number): void {
+    this.#deadlines.remove(checkpoint)
+    checkpoint.deadlineMs = deadlineMs
+    if (!checkpoint.isDone) this.add(checkpoint)
+  }
+
   /** From now on its former receipt finds this one. */
   addFormer(checkpoint: Checkpoint): void {
     const key = formerKeyOf(checkpoint)

@@ -86,6 +86,8 @@ export class OrderedQueues implements ScanPositions {
   }
 
   skipTo(topic: string, group: string, queueId: number, nextOffset: number): void {
+    // A record's result may arrive after the loss of leadership.
+    if (this.#log.isClosed) return
     const { offsets, clock } = this.#context
     offsets.update(topic, group, queueId, nextOffset, clock.monotonicMs())
   }

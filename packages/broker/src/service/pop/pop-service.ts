@@ -164,6 +164,13 @@ export class PopService implements BrokerService {
     return waiting.size > 0 ? 0 : Math.min(log.nextMs, ordered.nextMs, revive.nextMs, mover.nextMs)
   }
 
+  checkInvariants(): void {
+    if (this.#leading === undefined) return
+    const { log, ordered, positions } = this.#leading
+    positions.checkInvariants()
+    log.checkInvariants(ordered.checkInvariants())
+  }
+
   get openPops(): number {
     const leading = this.#leading
     if (leading === undefined) return 0

@@ -68,3 +68,19 @@ test('long messages are redelivered a few at a time, so that the log has capacit
   broker.run()
   assert.equal(popAll(broker).length, count)
 })
+
+test('a pop that is acknowledged while its retry topic is created does not stay open', (t) => {
+  const broker = popLeader(t)
+  send(broker, 'm', 'short')
+  const [popped] = pop(broker)
+  const { topics } = broker.agent.context
+  const create = t.mock.method(topics, 'create', () => undefined)
+  broker.advance(INVISIBLE_MS)
+  assert.equal(ack(broker, popped), 0)
+  const [config, onCreated] = create.mock.calls[0].arguments
+  create.mock.restore()
+  topics.create(config, onCreated)
+  broker.run()
+  assert.equal(broker.agent.services.pop.openPops, 0)
+  broker.agent.checkInvariants()
+})

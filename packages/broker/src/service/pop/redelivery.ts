@@ -116,6 +116,8 @@ export class Redelivery {
   }
 
   #revive(checkpoint: Checkpoint, nowMs: number, mayFetch = false): void {
+    // A failed acknowledgement may have rescheduled it while it waited for the bucket.
+    this.#log.table.settle(checkpoint)
     // If a message cannot be redelivered now, all that are still open are retried at this time.
     checkpoint.deadlineMs = nowMs + RETRY_MS
     const { topic, group } = checkpoint.queue
@@ -124,8 +126,7 @@ export class Redelivery {
     const source = poppedTopicOf(topic, group)
     if (!isTopicReady(this.#context, fresh, source)) {
       this.#prepare(fresh, source, (isThere) => {
-        if (isThere) checkpoint.deadlineMs = nowMs
-        this.#log.table.add(checkpoint)
+        this.#log.table.retryAt(checkpoint, isThere ? nowMs : nowMs + RETRY_MS)
       })
       return
     }
@@ -141,10 +142,7 @@ export class Redelivery {
       if (log.isClosed) return
       if (outcome === 'found') this.#writeCopies(checkpoint, retryTopic)
       else if (outcome === 'in history') this.#unfetched.add(checkpoint)
-      else if (!checkpoint.isDone) {
-        checkpoint.deadlineMs = this.#context.clock.monotonicMs() + FETCH_RETRY_MS
-        log.table.add(checkpoint)
-      }
+      else log.table.retryAt(checkpoint, this.#context.clock.monotonicMs() + FETCH_RETRY_MS)
     }
     count(1)
     this.#context.store.reads.load({ read, use, isUrgent: true })
