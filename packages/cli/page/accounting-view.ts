@@ -17,6 +17,7 @@ export interface Account {
   readonly expired: number
   readonly skipped: number
   readonly isUpperBound: boolean
+  readonly isSubscribed?: boolean
   readonly expiry?: { readonly leftMs: number }
 }
 
@@ -35,7 +36,7 @@ export function accounting(accounts: readonly Account[] = []): ComponentChild {
   const shown = accounts.filter((one) => countsOf(one).some((count) => count > 0))
   if (shown.length === 0) return undefined
   const rows = shown.map((one) => [
-    one.topic,
+    one.isSubscribed === false ? t('{topic} (no subscriber)', { topic: one.topic }) : one.topic,
     ...countsOf(one).map((count) => countText(count, one)),
     one.expiry === undefined ? '–' : time(Date.now() + one.expiry.leftMs),
     one.broker,

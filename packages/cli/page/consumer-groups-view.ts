@@ -31,6 +31,7 @@ interface Progress {
   readonly diffTotal: number
   readonly isLowerBound?: boolean
   readonly accounting?: readonly Account[]
+  readonly unsubscribed?: readonly Account[]
   readonly queues: readonly {
     readonly topic: string
     readonly broker: string
@@ -223,7 +224,7 @@ export function ConsumerGroupView({
       ${renderResponse(connections, members)}</section>
     <section class="card"><h2>${t('Queue details')}</h2>
       ${renderResponse(progress, waiting)}</section>
-    ${accounting(progress.value?.accounting)}`
+    ${accounting(progress.value?.accounting?.concat(progress.value.unsubscribed ?? []))}`
 }
 
 function metricsOf({ diffTotal, consumeTps, isLowerBound, queues }: Progress): ComponentChild {

@@ -181,6 +181,8 @@ export const CHINESE = {
   'Messages expire soon': '消息即将过期',
   'Messages expired': '消息已过期',
   'No broker': '没有 Broker',
+  'Consumer rejected': '消费者被拒绝',
+  '{topic} (no subscriber)': '{topic}（无订阅者）',
   'Same client id': '客户端ID重复',
   'Subscriptions differ': '订阅关系不一致',
   'Compare the subscriptions': '对比订阅关系',

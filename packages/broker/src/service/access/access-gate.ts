@@ -13,6 +13,7 @@ import { clientHost, isForwarded } from './client-host.ts'
 import type { Grants } from './grants.ts'
 import { needsOf, type RuleEnvironment } from './needs.ts'
 import type { Need } from './permissions.ts'
+import { RejectedConsumers } from './rejected-consumers.ts'
 import { Rejections } from './rejections.ts'
 import { accessKeyOf, hasSignatureOf } from './request-signer.ts'
 import type { Users } from './users.ts'
@@ -32,6 +33,7 @@ export interface AccessGateDependencies {
 export interface RequestGate extends Authorizer {
   /** Requests rejected since startup. */
   readonly rejections: number
+  readonly rejectedConsumers: RejectedConsumers
   /** Differs between replicas whose ACL files have different rules. */
   readonly filesDigest?: string
   /** The user who signed the request; undefined if none is required. @throws RequestError */
@@ -46,10 +48,12 @@ export interface RequestGate extends Authorizer {
 export type ClientCommand = Pick<RemotingCommand, 'flag' | 'remark' | 'ext'>
 
 export class AccessGate implements RequestGate {
+  readonly rejectedConsumers: RejectedConsumers
   readonly #dependencies: AccessGateDependencies
   readonly #rejections: Rejections
 
-  constructor(dependencies: AccessGateDependencies) {
+  constructor(dependencies: AccessGateDependencies, rejectedConsumers?: RejectedConsumers) {
+    this.rejectedConsumers = rejectedConsumers ?? new RejectedConsumers(dependencies, this)
     this.#dependencies = dependencies
     this.#rejections = new Rejections(dependencies)
   }
@@ -64,9 +68,10 @@ export class AccessGate implements RequestGate {
 
   /** @throws RequestError NO_PERMISSION */
   admit(request: BrokerRequest, command: ClientCommand): Caller | undefined {
+    let caller: Caller | undefined
     try {
       const user = this.#authenticate(request)
-      const caller = user && this.#callerOf(user, request, command)
+      caller = user && this.#callerOf(user, request, command)
       if (this.#needsPermissions(request.code)) this.#authorize(caller, request)
       if (user !== undefined && caller !== undefined && !isForwarded(command)) {
         this.#dependencies.grants.onAdmitted(user, caller, request)
@@ -75,7 +80,9 @@ export class AccessGate implements RequestGate {
     } catch (error) {
       const username = accessKeyOf(request)
       const isRejection = error instanceof RequestError && error.code === ResponseCode.NO_PERMISSION
-      if (isRejection) this.#rejections.note(request, username, error.message)
+      if (!isRejection) throw error
+      this.#rejections.note(request, username, error.message)
+      this.rejectedConsumers.noteRequest(request, caller)
       throw error
     }
   }

@@ -70,3 +70,19 @@ for (const [kind, poll] of Object.entries(LONG_POLLS)) {
     })
   }
 }
+
+for (const kind of ['pull', 'pop', 'gRPC receive']) {
+  test(`a rejected ${kind} is reported with its user and the missing permission`, (t) => {
+    const tenants = new Tenants()
+    t.after(() => tenants.close())
+    tenants.must('bank', RequestCode.AUTH_DELETE_ACL, {
+      subject: 'User:shop',
+      resource: 'Topic:Own',
+    })
+    LONG_POLLS[kind](tenants)
+    assert.deepEqual(
+      tenants.broker.agent.context.access.gate.rejectedConsumers.recent(() => true),
+      [{ group: 'OwnGroup', user: 'shop', resource: 'Topic:Own', actions: [], isInFile: false }],
+    )
+  })
+}

@@ -82,7 +82,12 @@ export class GrpcCall {
   /** `code`: the equivalent remoting request, as allowlists name it. @throws RequestError */
   authorize(code: number, ...needs: Need[]): void {
     const { ticket, caller } = this.request
-    for (const need of needs) authorize({ code, ticket, caller }, need, this.context)
+    try {
+      for (const need of needs) authorize({ code, ticket, caller }, need, this.context)
+    } catch (error) {
+      this.context.access?.gate.rejectedConsumers.noteNeeds(caller, code, needs)
+      throw error
+    }
   }
 
   /** @throws GrpcError, RequestError */

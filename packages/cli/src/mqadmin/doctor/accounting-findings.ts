@@ -3,9 +3,10 @@
  * each has a remedy that ends it, so the totals of the past are only a hint.
  */
 import { shellWord } from '@ringledger/base/internal'
-import { isExpiringSoon } from '@ringledger/protocol/internal'
+import { isExpiringSoon, unconsumedIn } from '@ringledger/protocol/internal'
 import { countText, messagesText, timeLeftText } from '../accounting.ts'
 import { amount, type ClusterFacts, type Finding } from './facts.ts'
+import { groupsWithRejections } from './rejected-consumers.ts'
 
 const MAX_HINTED = 5
 
@@ -21,13 +22,16 @@ export function findStrandedMessages({ accounts = [] }: ClusterFacts): Finding[]
   )
 }
 
-export function findExpiredMessages({ accounts = [] }: ClusterFacts): Finding[] {
-  return accounts
+export function findExpiredMessages(facts: ClusterFacts): Finding[] {
+  const rejected = groupsWithRejections(facts)
+  return (facts.accounts ?? [])
     .filter(({ newlyExpired }) => newlyExpired > 0)
     .map(({ group, topic, broker, newlyExpired, isUpperBound }) => ({
       kind: 'messagesExpired',
       problem: `${messagesText(newlyExpired, isUpperBound)} of ${topic} on ${broker} expired before ${group} consumed them`,
-      advice: `start its consumers, or delete the consumer group with: mqadmin deleteSubGroup -g ${shellWord(group)}`,
+      advice: rejected.has(group)
+        ? 'give its rejected consumers access'
+        : `start its consumers, or delete the consumer group with: mqadmin deleteSubGroup -g ${shellWord(group)}`,
       topic,
       group,
     }))
@@ -44,6 +48,20 @@ export function findExpiringMessages({ accounts = [] }: ClusterFacts): Finding[]
       topic,
       group,
     }))
+}
+
+/** Only a hint: a crashed consumer looks like an application that no longer needs the topic. */
+export function unsubscribedHint({ unsubscribed = [] }: ClusterFacts): string {
+  const pairs = [...Map.groupBy(unsubscribed, ({ group, topic }) => `${group} in ${topic}`)]
+  if (pairs.length === 0) return ''
+  const parts = pairs.slice(0, MAX_HINTED).map(([pair, accounts]) => {
+    const count = accounts.reduce((sum, one) => sum + unconsumedIn(one), 0)
+    const isUpperBound = accounts.some((one) => one.isUpperBound)
+    return `${pair} (${countText(count, isUpperBound)})`
+  })
+  if (pairs.length > MAX_HINTED) parts.push('and others')
+  const command = `mqadmin consumerProgress -g ${shellWord(unsubscribed[0]?.group ?? '')}`
+  return `hint: no running consumer subscribes to the unconsumed messages of ${parts.join(', ')}\n  start the missing consumers, unless the topic is no longer needed. For details: ${command}\n`
 }
 
 /** Empty if no consumer group has missed a message. */

@@ -9,7 +9,9 @@ import {
   type ConsumerGroupFacts,
   durationText,
   type Finding,
+  listIn,
 } from './facts.ts'
+import { groupsWithRejections } from './rejected-consumers.ts'
 import { settingCommand, startOrDeleteAdvice } from './remedy-commands.ts'
 
 /** Long enough for consumers to restart. */
@@ -22,8 +24,9 @@ const MANY_WAITING = 10_000
 const MAX_NAMED = 200
 
 export function findIdleConsumerGroups(cluster: ClusterFacts): Finding[] {
+  const rejected = groupsWithRejections(cluster)
   return cluster.groups
-    .filter(({ group, members }) => members === 0 && !isSystemGroup(group))
+    .filter(({ group, members }) => members === 0 && !isSystemGroup(group) && !rejected.has(group))
     .filter(({ waiting, waitingLater, oldestMs }) => {
       if (oldestMs !== undefined) return oldestMs >= IDLE_MS || waitingLater >= MANY_WAITING
       return waitingLater > waiting || waitingLater >= MANY_WAITING
@@ -71,16 +74,6 @@ export function findSameClientIds({ nodes }: ClusterFacts): Finding[] {
     }
   }
   return [...findings.values()]
-}
-
-/** Empty for a broker that reports no such list. */
-function listIn(json: string | undefined): unknown[] {
-  try {
-    const list: unknown = JSON.parse(json || '[]')
-    return Array.isArray(list) ? list : []
-  } catch {
-    return []
-  }
 }
 
 export function findPopLimits({ nodes }: ClusterFacts): Finding[] {

@@ -9,7 +9,7 @@ import {
   parseLenientJson,
   RequestCode,
 } from '@ringledger/protocol'
-import { accountsAt, unlessFailed } from '../accounting.ts'
+import { accountsAt, isLeftUnconsumed, unlessFailed } from '../accounting.ts'
 import type { Admin } from '../admin.ts'
 import { consumerGroupConnections } from '../consumer-groups.ts'
 import { inParallel } from '../parallel.ts'
@@ -82,8 +82,9 @@ export async function backlogsOf(
       Array.from(summaries.rows, ([group, { lag = 0 }]) => ({ node, group, messages: lag })),
     )
     for (const [group, row] of summaries.rows) {
-      const { deadLetters: count = 0, expired = 0, skipped = 0 } = row
-      if (expired + skipped + urgencyOf(row) > 0) accounted.push({ node, group, row })
+      const { deadLetters: count = 0, expired = 0, skipped = 0, unsubscribed = 0 } = row
+      if (expired + skipped + unsubscribed + urgencyOf(row) > 0)
+        accounted.push({ node, group, row })
       if (count > 0) deadLetters.set(group, (deadLetters.get(group) ?? 0) + count)
     }
   }
@@ -99,14 +100,14 @@ function urgencyOf({ stranded = 0, newlyExpired = 0, expiringTopics = 0 }: Metri
 export async function accountingFacts(
   admin: Admin,
   { accounted }: Backlogs,
-): Promise<Required<Pick<ClusterFacts, 'accounts' | 'missed'>>> {
+): Promise<Required<Pick<ClusterFacts, 'accounts' | 'missed' | 'unsubscribed'>>> {
   const urgent = accounted
-    .filter(({ row }) => urgencyOf(row) > 0)
+    .filter(({ row }) => urgencyOf(row) + (row.unsubscribed ?? 0) > 0)
     .sort((left, right) => urgencyOf(right.row) - urgencyOf(left.row))
     .slice(0, MAX_GROUPS)
   const accounts = await inParallel(urgent, MAX_CONCURRENT_REQUESTS, async ({ node, group }) => {
     const own = (await orNothing(accountsAt(admin, node, group))) ?? []
-    return own.filter(({ isSubscribed }) => isSubscribed).map((one) => ({ ...one, group }))
+    return own.map((one) => ({ ...one, group }))
   })
   const missed = accounted
     .map(({ node: { broker }, group, row: { expired = 0, skipped = 0, upperBoundTopics = 0 } }) => {
@@ -114,7 +115,11 @@ export async function accountingFacts(
     })
     .filter(({ expired, skipped }) => expired + skipped > 0)
     .sort((left, right) => right.expired - left.expired || right.skipped - left.skipped)
-  return { accounts: accounts.flat(), missed }
+  return {
+    accounts: accounts.flat().filter(({ isSubscribed }) => isSubscribed),
+    unsubscribed: accounts.flat().filter(isLeftUnconsumed),
+    missed,
+  }
 }
 
 async function backlogsPerQueue(admin: Admin, node: NodeFacts): Promise<WaitingGroup[]> {

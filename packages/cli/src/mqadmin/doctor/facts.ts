@@ -106,6 +106,8 @@ export interface ClusterFacts {
   readonly missed?: readonly MissedFacts[]
   /** For each cluster with several broker groups: their tables. */
   readonly metadata?: readonly (readonly Metadata[])[]
+  /** Topics with unconsumed messages that a running consumer group does not subscribe to. */
+  readonly unsubscribed?: readonly (Account & { readonly group: string })[]
   /** Whom a quota has just delayed or rejected. */
   readonly throttled?: readonly BrokerUsage[]
   readonly abandoned?: readonly AbandonedFacts[]
@@ -139,6 +141,16 @@ export interface Finding {
 /** The replicas of each broker group. */
 export function byBroker(nodes: readonly NodeFacts[]): Map<string, NodeFacts[]> {
   return Map.groupBy(nodes, ({ broker }) => broker)
+}
+
+/** Empty for a broker that reports no such list. */
+export function listIn(json: string | undefined): unknown[] {
+  try {
+    const list: unknown = JSON.parse(json || '[]')
+    return Array.isArray(list) ? list : []
+  } catch {
+    return []
+  }
 }
 
 /** `broker-a n1 (10.0.0.12)`. */

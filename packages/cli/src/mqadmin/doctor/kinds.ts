@@ -10,6 +10,7 @@ export const FINDING_KINDS = [
   'clocksApart',
   'consumerGroupsDiffer',
   'consumerLimit',
+  'consumerRejected',
   'damage',
   'deadLetters',
   'diskFull',

@@ -87,6 +87,26 @@ class World {
 
 const EXCEPTION = '1 org.apache.rocketmq.acl.common.AclException'
 
+test('a rejected consumer is reported until it has the permission, or stops', () => {
+  const file = (perm) =>
+    `accounts:\n${account('shop', 'defaultGroupPerm: SUB', `topicPerms: [orders=${perm}]`)}`
+  const world = new World(file('PUB'))
+  const pull = (credentials) =>
+    world.ask(RequestCode.PULL_MESSAGE, { consumerGroup: 'G', topic: 'orders' }, credentials)
+  const recent = () => world.gate.rejectedConsumers.recent(() => true)
+  pull(secretOf('shop'))
+  const [{ actions, ...rejected }] = recent()
+  assert.deepEqual(rejected, { group: 'G', user: 'shop', resource: 'Topic:orders', isInFile: true })
+  assert.ok(actions.includes('Pub'))
+  write(places.file, file('PUB|SUB'))
+  world.gate.duty(world.gate.nextMs)
+  assert.deepEqual(recent(), [])
+  pull({ accessKey: 'shop', secretKey: 'wrong' })
+  assert.deepEqual(recent(), [{ group: 'G', user: 'shop' }])
+  world.clock.advance(120_000)
+  assert.deepEqual(recent(), [])
+})
+
 test("a signed request has its account's permissions, and others get the reason", () => {
   const shop = account('shop', 'topicPerms: [orders=PUB]')
   const world = new World(`accounts:\n${shop}${account('boss', 'admin: true')}`)

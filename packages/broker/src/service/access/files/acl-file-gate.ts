@@ -19,6 +19,7 @@ import { clientHost, isForwarded } from '../client-host.ts'
 import type { Grants } from '../grants.ts'
 import { needsOf } from '../needs.ts'
 import type { Need } from '../permissions.ts'
+import { RejectedConsumers } from '../rejected-consumers.ts'
 import { Rejections } from '../rejections.ts'
 import { accessKeyOf, hasSignatureOf } from '../request-signer.ts'
 import { rejectionOf } from './account-permissions.ts'
@@ -40,6 +41,7 @@ const RELOAD_INTERVAL_MS = 5_000
 
 export class AclFileGate implements RequestGate, BrokerService {
   readonly runsOn = 'every node'
+  readonly rejectedConsumers: RejectedConsumers
   readonly #dependencies: Dependencies
   readonly #others: AccessGate
   readonly #rejections: Rejections
@@ -52,7 +54,8 @@ export class AclFileGate implements RequestGate, BrokerService {
   /** @throws LedgerError BAD_CONFIG if the files cannot be used */
   constructor(dependencies: Dependencies) {
     this.#dependencies = dependencies
-    this.#others = new AccessGate(dependencies)
+    this.rejectedConsumers = new RejectedConsumers(dependencies, this)
+    this.#others = new AccessGate(dependencies, this.rejectedConsumers)
     this.#rejections = new Rejections(dependencies)
     this.#stamp = stampOf(dependencies.places)
     this.#use(readUsableAclFiles(dependencies.places))
@@ -105,6 +108,10 @@ export class AclFileGate implements RequestGate, BrokerService {
     this.#dependencies.grants.withdraw()
   }
 
+  isInFile(username: string): boolean {
+    return this.#accounts.has(username)
+  }
+
   secretOf(username: string): string | undefined {
     return this.#accounts.get(username)?.secretKey ?? this.#others.secretOf(username)
   }
@@ -126,6 +133,9 @@ export class AclFileGate implements RequestGate, BrokerService {
       if (!isForwarded(command)) this.#dependencies.grants.onAdmitted(user, caller, request)
       return caller
     }
+    const isSigned = account !== undefined && hasSignatureOf(account.secretKey, request)
+    const signer = isSigned ? { username: name, isSuper: account.isAdmin, host } : undefined
+    this.rejectedConsumers.noteRequest(request, signer)
     throw this.#rejected(request, name, reason ?? '')
   }
 
