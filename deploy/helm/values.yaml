@@ -11,14 +11,13 @@ image:
 clusterName: DefaultCluster
 
 # One StatefulSet each. broker-a has the name of the release, any other RELEASE-NAME. Each takes:
-#   replicas       1, 3 or 5; default 3. With a witness, 2 or 4
+#   replicas       1, 3 or 5; default 3. With a witness, 2 or 4; default 2, or as installed
 #   witness        true adds a witness (docs/operate/witness.md), in the StatefulSet NAME-witness
 #   settings       like broker.settings, for this broker group
 #   externalHost   see external
 #   backupClaim    instead of backup.claim
 brokerGroups:
-  broker-a:
-    replicas: 3
+  broker-a: {}
 
 # An upgrade that changes the replicas of a broker group must repeat the new number here, because
 # the Raft membership has to be changed too.
@@ -48,6 +47,9 @@ broker:
 
 # For the broker groups that have one. Place it at a third site with nodeSelector.
 witness:
+  # A job restarts it at the end of an upgrade or a rollback, with a Role for that one pod. With
+  # false, delete the pod yourself.
+  updateJob: true
   # It holds everything that is written while a data replica is down.
   storage:
     size: 20Gi

@@ -83,6 +83,23 @@ describe('the chart', { skip: missingTools('helm') }, () => {
     assert.deepEqual(find('NetworkPolicy', 'mq').spec.ingress[1].from, [{ podSelector: selector }])
   })
 
+  test('gives a new broker group with a witness three voters, and updates the witness', () => {
+    const brokerGroups = { 'broker-a': { witness: true } }
+    const find = render({ brokerGroups })
+    const [peers] = /^dLegerPeers=.*/m.exec(atob(find('Secret', 'mq').data['broker.conf']))
+    assert.deepEqual(peers.match(/n\d(?=-)/g), ['n0', 'n1', 'n9'])
+    assert.equal(find('StatefulSet', 'mq').spec.replicas, 2)
+    const name = 'mq-witness-update'
+    assert.match(find('Job', name).metadata.annotations['helm.sh/hook'], /post-upgrade/)
+    const deleting = find('Role', name).rules.filter(({ verbs }) => verbs.includes('delete'))
+    assert.deepEqual(
+      deleting.map(({ resourceNames }) => resourceNames),
+      [['mq-witness-0']],
+    )
+    for (const values of [{ witness: { updateJob: false } }, { maintenance: 'mq-1' }])
+      assert.equal(render({ brokerGroups, ...values })('Job', name), undefined)
+  })
+
   test('lets a full disk reject sends in a new release, unless the values say otherwise', () => {
     const ruleOf = (settings, ...flags) => {
       const { data } = render({ broker: { settings } }, ...flags)('Secret', 'mq')

@@ -5,7 +5,11 @@ import { lacksRelease, releasedCheckout } from '../harness/released.ts'
 import { Cluster, noCluster } from './cluster.ts'
 
 const EVERYTHING = {
-  brokerGroups: { 'broker-a': { externalHost: 'a.example' }, b: { externalHost: '192.0.2.12' } },
+  brokerGroups: {
+    'broker-a': { externalHost: 'a.example' },
+    b: { externalHost: '192.0.2.12' },
+    w: { externalHost: 'w.example', witness: true },
+  },
   users: { shop: { permissions: [{ resources: ['Topic:orders'], actions: ['Pub'] }] } },
   tls: { existingSecret: 'tls', peerSecret: 'peers' },
   external: { enabled: true, sourceRanges: ['192.0.2.0/24'] },
@@ -61,6 +65,17 @@ describe('the chart on a control plane', { skip: noCluster() }, () => {
     assert.equal(await rejectsAfter(`${helm}; ${helm}`), true)
     const asOlderChart = 'kubectl annotate secret disk ringledger/full-disk-'
     assert.equal(await rejectsAfter(`${asOlderChart}; ${helm}; ${helm}`), false)
+  })
+
+  test('a witness gets two data replicas, but an installed broker group keeps its three', async () => {
+    const replicasAfter = async (name, options = '') => {
+      const witness = '--set brokerGroups.broker-a.witness=true'
+      await cluster.sh(`helm upgrade -i ${name} deploy/helm --no-hooks ${witness} ${options}`)
+      return (await cluster.get(`statefulset ${name}`)).spec.replicas
+    }
+    assert.deepEqual([await replicasAfter('fresh'), await replicasAfter('fresh')], [2, 2])
+    await replicasAfter('four', '--set brokerGroups.broker-a.replicas=3')
+    assert.equal(await replicasAfter('four'), 3)
   })
 
   describe('an upgrade of the last release while pods are down', { skip: lacksRelease() }, () => {

@@ -45,7 +45,9 @@ export async function startControlPlane(directory: string): Promise<void> {
   run('kube-apiserver', {
     'etcd-servers': ETCD,
     'cert-dir': 'certificates',
-    'bind-address': '127.0.0.1',
+    // Pods reach it too. The cluster's network namespace has no link to the outside.
+    'bind-address': '0.0.0.0',
+    'authorization-mode': 'RBAC',
     'advertise-address': NODE_ADDRESS,
     'endpoint-reconciler-type': 'none',
     'token-auth-file': 'tokens',

@@ -1,8 +1,16 @@
 /** What the kubelet does for a pod with one container: volumes, restarts, probes, status, stop. */
-import { chmodSync, chownSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  chownSync,
+  copyFileSync,
+  mkdirSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { eventually } from '../harness/eventually.ts'
-import { call, pathOf, type Resource } from './api.ts'
+import { call, pathOf, type Resource, SERVER } from './api.ts'
 import { Container, type ContainerSpec, type Mount } from './container.ts'
 import { NODE_ADDRESS, type NodeNetwork } from './node-network.ts'
 import { startProbe } from './probe.ts'
@@ -131,7 +139,10 @@ export class Pod {
 
   async #containerSpec(): Promise<ContainerSpec> {
     const { spec, metadata } = this.#pod
-    const env: Record<string, string> = {}
+    const env: Record<string, string> = {
+      KUBERNETES_SERVICE_HOST: NODE_ADDRESS,
+      KUBERNETES_SERVICE_PORT: new URL(SERVER).port,
+    }
     for (const variable of this.#spec.env ?? []) env[variable.name] = await this.#valueOf(variable)
     const root = join(this.#node, 'images', this.#spec.image)
     const mounts: Mount[] = []
@@ -163,7 +174,7 @@ export class Pod {
   }
 
   /** Returns its directory. Unlike the kubelet, this does not update the files of a Secret. */
-  async #volume({ name, secret, persistentVolumeClaim }: Resource): Promise<string> {
+  async #volume({ name, secret, projected, persistentVolumeClaim }: Resource): Promise<string> {
     const claim =
       persistentVolumeClaim &&
       (await this.#get('persistentvolumeclaims', persistentVolumeClaim.claimName))
@@ -173,6 +184,7 @@ export class Pod {
     const { fsGroup = 0 } = this.#pod.spec.securityContext
     if (mkdirSync(path, { recursive: true })) chownSync(path, 0, fsGroup)
     chmodSync(path, claim ? 0o2770 : 0o777)
+    if (projected) await this.#writeServiceAccount(path)
     if (secret === undefined) return path
     const { data } = await this.#get('secrets', secret.secretName)
     for (const item of secret.items ?? Object.keys(data).map((key) => ({ key, path: key }))) {
@@ -181,6 +193,14 @@ export class Pod {
       chownSync(file, 0, fsGroup)
     }
     return path
+  }
+
+  /** The only projected volume is the one that Kubernetes adds for access to its API. */
+  async #writeServiceAccount(directory: string): Promise<void> {
+    const account = pathOf(this.#pod, 'serviceaccounts', this.#pod.spec.serviceAccountName)
+    const { status } = await call('POST', `${account}/token`, { spec: {} })
+    writeFileSync(join(directory, 'token'), status.token)
+    copyFileSync(join(this.#node, 'certificates/apiserver.crt'), join(directory, 'ca.crt'))
   }
 
   #get(kind: string, name: string): Promise<Resource> {

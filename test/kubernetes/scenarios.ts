@@ -131,13 +131,13 @@ async function replicas(release: Release): Promise<void> {
 async function witness(release: Release): Promise<void> {
   const heading = 'A witness'
   release.setValuesOf(heading)
-  await release.follow(heading, 1)
+  await release.follow(heading)
   await replacing(release, "pods -l 'app in (ringledger, ringledger-witness)'", async () => {
     await release.follow('Updates')
-    await release.follow(heading, 0)
   })
   assert.equal(await membersOf(release), 2)
   assert.match(await release.admin('mqadmin clusterList'), /n9 .* voting .* 2$/m)
+  await lostMajority(release, 'ringledger-witness-0')
 }
 
 /** What was acknowledged from `first` on and until the end of `action` may be lost. */
@@ -165,12 +165,12 @@ async function restore(release: Release): Promise<void> {
   assert.doesNotMatch(await release.admin('mqadmin topicList'), /after-backup/)
 }
 
-async function lostMajority(release: Release): Promise<void> {
+async function lostMajority(release: Release, third = 'ringledger-2'): Promise<void> {
   const first = release.traffic.sent.length
   await release.traffic.verify()
   await givingUp(release, first, async () => {
-    await release.cluster.sh(`kubectl delete pvc data-ringledger-0 data-ringledger-2 --wait=false
-      kubectl delete pod ringledger-0 ringledger-2`)
+    await release.cluster.sh(`kubectl delete pvc data-ringledger-0 data-${third} --wait=false
+      kubectl delete pod ringledger-0 ${third}`)
     await release.follow('Lost majority')
   })
 }

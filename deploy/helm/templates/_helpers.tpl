@@ -13,11 +13,19 @@
 {{- if not (kindIs "invalid" $own) }}
 {{- $isFirst := eq $name "broker-a" }}
 {{- $set := ternary $.Release.Name (printf "%s-%s" $.Release.Name $name) $isFirst }}
+{{- /* Earlier charts gave a witness three data replicas, and scaling changes no Raft membership. */}}
+{{- $replicas := $own.replicas | default 3 }}
+{{- if and $own.witness (not $own.replicas) }}
+{{- $installed := lookup "apps/v1" "StatefulSet" $.Release.Namespace $set }}
+{{- /* The volumes of an uninstalled release remain. */}}
+{{- $third := lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (printf "data-%s-2" $set) }}
+{{- $replicas = dig "metadata" "annotations" "ringledger/replicas" (empty $third | ternary 2 3) $installed | int }}
+{{- end }}
 {{- $groups = append $groups (dict
   "name" $name
   "set" $set
   "file" (ternary "broker.conf" (printf "%s.conf" $name) $isFirst)
-  "replicas" ($own.replicas | default 3)
+  "replicas" $replicas
   "witnessSet" ($own.witness | default false | ternary (printf "%s-witness" $set) "")
   "settings" (mergeOverwrite (deepCopy $common) ($own.settings | default dict))
   "externalHost" ($own.externalHost | default "")

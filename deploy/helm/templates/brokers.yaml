@@ -183,7 +183,7 @@ spec:
   serviceName: {{ .witnessSet }}
   replicas: {{ ternary 0 1 .inMaintenance }}
   podManagementPolicy: Parallel
-  # Two StatefulSets would update at the same time, and leave one replica of three.
+  # Two StatefulSets would update at the same time, and leave one replica of three. A job updates this one.
   updateStrategy: { type: OnDelete }
   selector:
     matchLabels: { app: {{ .witnessSet }} }
