@@ -21,4 +21,4 @@ export type {
 export { Verifications } from './history/verification.ts'
 export type { AccessKeys, ObjectStore, ObjectStoreSettings } from './objects/object-store.ts'
 export { openObjectStore } from './objects/open-store.ts'
-export { probeBucket } from './objects/probe.ts'
+export { bucketProber } from './objects/probe.ts'

@@ -4,11 +4,11 @@ import { type Disk, damageReporter, LogFileReader } from '@ringledger/io/readers
 import {
   BackupWriter,
   BucketPacks,
+  bucketProber,
   HistoryUploader,
   type ObjectStore,
   type PackLimits,
   type PackWorkers,
-  probeBucket,
   Verifications,
 } from '@ringledger/tier'
 import type { LookupResult, PackLookupKind } from '@ringledger/tier/history'
@@ -51,8 +51,8 @@ export class TierThread {
     })
     this.#note = note
     this.#arena = arena
-    this.#verifications = new Verifications(store, limits)
-    this.#probe = () => probeBucket(store, settings.brokerName)
+    this.#probe = bucketProber(store, settings.brokerName)
+    this.#verifications = new Verifications(store, this.#probe, limits)
     this.#backup = new BackupWriter({
       store,
       log: openLog(),
@@ -89,6 +89,8 @@ export class TierThread {
       const { id, request } = message
       const respond = (result: LookupResult): void => this.#note({ kind: 'lookedUp', id, result })
       if (request.kind === 'verify') respond(this.#verifications.poll(request))
+      else if (request.kind === 'probe')
+        void this.#probe().then((problem) => respond({ kind: 'probe', problem }))
       else void this.#packs.lookup<PackLookupKind>(request).then(respond)
     }
   }

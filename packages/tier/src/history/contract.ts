@@ -26,6 +26,14 @@ export interface PackRun extends PackRange {
 /** A topic's span. Its id is its `fromPosition`, under which packs file its messages. */
 export interface SpanRun extends PackRun {
   readonly spanId: number
+  /** Only for an expiry. */
+  readonly inherited?: InheritedPacks | undefined
+}
+
+/** The packs of a class below `endPack` are a predecessor's, and have no message after `storedMs`. */
+export interface InheritedPacks {
+  readonly endPack: number
+  readonly storedMs: number
 }
 
 interface QueueRequest {
@@ -59,6 +67,8 @@ export interface LookupRequests {
     readonly after: readonly SpanRun[]
     readonly queueId: number
   }
+  /** Writes, reads, lists and deletes now. */
+  probe: object
   /** The first request with an id starts a verification, and later ones ask for its progress. */
   verify: {
     readonly id: string
@@ -108,11 +118,13 @@ export interface LookupResults {
   key: { readonly count: number; readonly bytes: Uint8Array; readonly loss?: string }
   /** Without a message there, 0 and Infinity. Undefined: a lost pack may have the first one. */
   edges: { readonly endOffset: number; readonly firstOffset: number | undefined }
+  /** Empty if the bucket works. */
+  probe: { readonly problem: string }
   verify: Verified
 }
 
 export type LookupKind = keyof LookupRequests
-export type PackLookupKind = Exclude<LookupKind, 'verify'>
+export type PackLookupKind = Exclude<LookupKind, 'probe' | 'verify'>
 export type LookupRequest<Kind extends LookupKind = LookupKind> = {
   [One in Kind]: { readonly kind: One } & LookupRequests[One]
 }[Kind]

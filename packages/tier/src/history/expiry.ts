@@ -4,6 +4,7 @@
  * history moves at most twice as fast as time passes, so that a wrong clock cannot erase months.
  */
 import { type Packs, type SpanRun, spanRunsOf } from './contract.ts'
+import type { Inheritance } from './inherited-packs.ts'
 import type { HistoryRows, TopicExpiry, TopicRow } from './uploader-messages.ts'
 
 const MAX_PACE_MS = 3_600_000
@@ -54,9 +55,12 @@ export async function findExpiry(
   topic: TopicRow,
   classes: HistoryRows['classes'],
   { wallMs, elapsedMs }: { wallMs: number; elapsedMs: number },
+  inheritance: Inheritance,
 ): Promise<TopicExpiry | undefined> {
   const { name, id, retentionMs, trimmedRetentionMs } = topic
-  let spans = spanRunsOf(topic, classes)
+  let spans = spanRunsOf(topic, classes).map(
+    (span): SpanRun => ({ ...span, inherited: inheritance.get(span.classId) }),
+  )
   const oldestMs = (await packs.firstPackStoredMs(spans)) ?? Number.POSITIVE_INFINITY
   let beforeMs = wallMs - retentionMs
   if (retentionMs >= trimmedRetentionMs) beforeMs = Math.min(beforeMs, oldestMs + 1 + 2 * elapsedMs)

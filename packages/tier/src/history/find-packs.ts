@@ -1,10 +1,11 @@
 /** Tells a restore whether a prefix has a history, and a leader whether it has its own. */
 
 import { LedgerError } from '@ringledger/base'
-import { GROUP_DIRECTORY } from '../backup/keys.ts'
+import { GROUP_DIRECTORY, START_DIRECTORY } from '../backup/keys.ts'
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import { listAll, type OnFailure, retried } from '../objects/retries.ts'
 import { type PackWriter, packKey, packRunsOf, withoutLost, writerOf } from './contract.ts'
+import type { Inheritance } from './inherited-packs.ts'
 import { orFailure } from './pack-search.ts'
 import type { HistoryRows } from './uploader-messages.ts'
 
@@ -20,11 +21,14 @@ export async function hasPacks(store: ObjectStore): Promise<boolean> {
 
 /**
  * Any one pack identifies the bucket, so the loss of others stops no upload. It tries the newest
- * of each run, and older ones at growing distances. @throws LedgerError CONFLICT, ObjectStoreError
+ * of each run, and older ones at growing distances. A predecessor may have deleted all of its
+ * packs. Then its backup identifies the bucket, and packs that have expired here too need none.
+ * @throws LedgerError CONFLICT, ObjectStoreError
  */
 export async function requirePacks(
   store: ObjectStore,
   { topics, classes }: HistoryRows,
+  { inheritance, wallMs }: { readonly inheritance: Inheritance; readonly wallMs: number },
   onFailure: OnFailure,
 ): Promise<void> {
   const runs = withoutLost(packRunsOf(topics, classes), classes)
@@ -44,6 +48,16 @@ export async function requirePacks(
     }
   }
   if (missing === undefined) return
+  if (runs.every(({ classId, endPack }) => endPack <= (inheritance.get(classId)?.endPack ?? 0))) {
+    const areExpired = topics.every(({ spans, retentionMs }) =>
+      spans.every(
+        ({ classId }) => (inheritance.get(classId)?.storedMs ?? 0) < wallMs - retentionMs,
+      ),
+    )
+    const [predecessorId] = missing.split('/')
+    if (areExpired) return
+    if ((await listAll(store, `${predecessorId}/${START_DIRECTORY}`, onFailure)).length > 0) return
+  }
   throw new LedgerError(
     'CONFLICT',
     `${store.location} lacks the pack ${missing} and the older ones. Set the bucket and the prefix ` +

@@ -1,7 +1,7 @@
 /**
  * Finds the packs at the start of a topic's history that have only old messages. Invariants: it
  * checks the time of each pack or group that it passes, so one wrong time expires no other pack; a
- * lost pack is passed only once a later one shows that its messages are old.
+ * lost pack is passed only once a later one, or the log, shows that its messages are old.
  */
 import { ObjectStoreError } from '../objects/object-store.ts'
 import type { Expiry, SpanRun } from './contract.ts'
@@ -26,14 +26,21 @@ export async function firstPackStoredMs(
   spans: readonly SpanRun[],
 ): Promise<number | undefined> {
   let time: 'maxStoredMs' | 'minStoredMs' = 'maxStoredMs'
+  let inheritedMs: number | undefined
   for (const span of spans) {
     for (let next = span.firstPack; next < span.endPack; next++) {
       const pack = await orIfLost(search.open(span, next))
-      if (pack !== undefined) return pack.summary[time]
+      if (pack !== undefined)
+        return Math.min(pack.summary[time], inheritedMs ?? Number.POSITIVE_INFINITY)
+      inheritedMs ??= inheritedMsOf(span, next)
       time = 'minStoredMs'
     }
   }
-  return undefined
+  return inheritedMs
+}
+
+function inheritedMsOf({ inherited }: SpanRun, pack: number): number | undefined {
+  return inherited !== undefined && pack < inherited.endPack ? inherited.storedMs : undefined
 }
 
 export async function findExpiry(
@@ -82,6 +89,9 @@ async function oldPacksOf(
       next = index === undefined ? next + 1 : last + 1
       if (pack === undefined) {
         lost.set(spanId, { spanId, endPack: next })
+        if ((inheritedMsOf(span, next - 1) ?? beforeMs) >= beforeMs) continue
+        passed.push(...lost.values())
+        lost.clear()
         continue
       }
       if (pack.summary.minStoredMs >= beforeMs) return passed

@@ -14,6 +14,7 @@ import { type OpenPack, type Packs, packKey, type SpanRow } from './contract.ts'
 import { ExpirySchedule, findExpiry, paceMsOf } from './expiry.ts'
 import { requirePacks } from './find-packs.ts'
 import { collectGarbage } from './garbage.ts'
+import { findInheritance, type Inheritance } from './inherited-packs.ts'
 import type {
   HistoryProgress,
   HistoryRows,
@@ -117,6 +118,7 @@ class TermUploader {
   readonly #dependencies: TermDependencies
   readonly #scan: LogScan
   readonly #schedule: ExpirySchedule
+  readonly #inheritance: Promise<Inheritance>
   readonly #running = new Set<Task>()
   /** A task runs again if it got more work while it was ending. */
   readonly #wanted = new Set<Task>()
@@ -142,6 +144,7 @@ class TermUploader {
     this.#schedule = new ExpirySchedule(first.monotonicMs)
     this.#progress = first
     this.#rows = first.rows
+    this.#inheritance = findInheritance(log, first.rows, first)
   }
 
   get problem(): string {
@@ -315,7 +318,9 @@ class TermUploader {
   async #findBucket(): Promise<boolean> {
     if (this.#progress.backupState === 'unknown') return false
     if (this.#isBucketFound) return true
-    await requirePacks(this.#dependencies.store, this.#rows, this.#dependencies.onFailure)
+    const { store, onFailure } = this.#dependencies
+    const inheritance = await this.#inheritance
+    await requirePacks(store, this.#rows, { inheritance, wallMs: this.#progress.wallMs }, onFailure)
     this.#isBucketFound = true
     this.#dependencies.report()
     return true
@@ -327,12 +332,19 @@ class TermUploader {
     const due = this.#schedule.due(topics, monotonicMs)
     // In another bucket, all packs would look lost.
     if (due.length === 0 || !(await this.#findBucket())) return
+    const inheritance = await this.#inheritance
     while (due.length > 0 && !this.#hasEnded) {
       const found: TopicExpiry[] = []
       const checked = due.splice(0, EXPIRIES_PER_CHANGE)
       for (const topic of checked) {
         const times = { wallMs, elapsedMs: this.#schedule.elapsedMs(topic, monotonicMs) }
-        const expiry = await findExpiry(this.#dependencies.packs, topic, classes, times)
+        const expiry = await findExpiry(
+          this.#dependencies.packs,
+          topic,
+          classes,
+          times,
+          inheritance,
+        )
         if (expiry !== undefined) found.push(expiry)
       }
       if (found.length > 0) await this.#record({ kind: 'expired', topics: found })

@@ -1,7 +1,7 @@
 /**
  * Proves on demand that a backup can be restored and that every pack can be read. Invariants: it
- * only reads, and past every cache; a pack counts as lost only if the service says that it is
- * missing, or its bytes stay wrong; a verification that nobody asks for any more ends.
+ * reads past every cache, and writes only a probe; a pack counts as lost only if it is missing or
+ * wrong both before and after a successful probe; a verification that nobody asks for any more ends.
  */
 import { LedgerError } from '@ringledger/base'
 import { readBackup } from '../backup/backup-reader.ts'
@@ -19,13 +19,17 @@ const PACKS_AT_ONCE = 16
 const BLOCKS_AT_ONCE = 256
 
 type Request = LookupRequest<'verify'>
+/** Resolves with the reason why the bucket does not work now, or with ''. */
+type Probe = () => Promise<string>
 
 export class Verifications {
   readonly #store: ObjectStore
   readonly #limits: PackLimits
+  readonly #probe: Probe
   readonly #running = new Map<string, { one: Verification; timer: ReturnType<typeof setTimeout> }>()
 
-  constructor(store: ObjectStore, limits: Partial<PackLimits> = {}) {
+  constructor(store: ObjectStore, probe: Probe, limits: Partial<PackLimits> = {}) {
+    this.#probe = probe
     this.#store = store
     this.#limits = { ...PACK_LIMITS, ...limits, cacheBytes: 0 }
   }
@@ -41,7 +45,7 @@ export class Verifications {
       this.#end(ended[0])
     }
     clearTimeout(known?.timer)
-    const one = known?.one ?? new Verification(this.#store, this.#limits, request)
+    const one = known?.one ?? new Verification(this.#store, this.#probe, this.#limits, request)
     this.#running.set(id, { one, timer: setTimeout(() => this.#end(id), ABANDONED_MS) })
     return { kind: 'verify', ...structuredClone(one.verified) }
   }
@@ -58,10 +62,11 @@ class Verification {
   readonly verified: Verified
   readonly #store: ObjectStore
   readonly #reader: PackReader
+  readonly #probe: Probe
   readonly #isDeep: boolean
   #isAbandoned = false
 
-  constructor(store: ObjectStore, limits: PackLimits, request: Request) {
+  constructor(store: ObjectStore, probe: Probe, limits: PackLimits, request: Request) {
     const packCount = request.runs.reduce((sum, run) => sum + run.endPack - run.firstPack, 0)
     this.verified = {
       isDone: false,
@@ -74,6 +79,7 @@ class Verification {
     }
     this.#store = store
     this.#reader = new PackReader(store, limits)
+    this.#probe = probe
     this.#isDeep = request.isDeep
     void this.#run(request)
   }
@@ -116,7 +122,7 @@ class Verification {
     let open: LostPacks | undefined
     for (let from = run.firstPack; from < run.endPack && !this.#isAbandoned; from += width) {
       const numbers = numbersIn(from, Math.min(from + width, run.endPack))
-      const results = await Promise.all(numbers.map((pack) => orFailure(this.#read(run, pack))))
+      const results = await this.#readAll(run, numbers)
       for (const [at, result] of results.entries()) {
         if (!(result instanceof ObjectStoreError)) {
           if (open !== undefined) open.beforeMs = result.summary.minStoredMs
@@ -132,6 +138,17 @@ class Verification {
         verified.checkedPacks += 1
       }
     }
+  }
+
+  /** Behind a proxy that responds in place of the service, every pack would look lost. */
+  async #readAll(run: PackRun, numbers: readonly number[]): Promise<(Pack | ObjectStoreError)[]> {
+    const read = (number: number) => orFailure(this.#read(run, number))
+    const isLost = (result: unknown): boolean => result instanceof ObjectStoreError && result.isLoss
+    const results = await Promise.all(numbers.map(read))
+    if (!results.some(isLost)) return results
+    const problem = await this.#probe()
+    if (problem !== '') throw new ObjectStoreError('other', 'the test of the bucket', problem)
+    return await Promise.all(results.map((one, at) => (isLost(one) ? read(numbers[at]!) : one)))
   }
 
   /** Unless it is deep, only the head and the last block, which a truncated pack lacks. */

@@ -2,17 +2,30 @@ import assert from 'node:assert/strict'
 import { mock, test } from 'node:test'
 import { ObjectStoreError } from './object-store.ts'
 import { FakeObjectStore } from './object-store-fake.ts'
-import { probeBucket } from './probe.ts'
+import { bucketProber, probeBucket } from './probe.ts'
 
-test('a probe needs a write, a read and a deletion, and leaves nothing behind', async () => {
+test('a probe needs a write, a read, a listing and a deletion, and leaves nothing behind', async () => {
   const store = new FakeObjectStore()
   assert.equal(await probeBucket(store, 'a'), '')
   assert.equal(store.objects.size, 0)
-  for (const operation of ['put', 'get', 'delete']) {
+  for (const operation of ['put', 'get', 'list', 'delete']) {
     store[operation] = () => Promise.reject(new ObjectStoreError('denied', operation, 'denied'))
     assert.equal(await probeBucket(store, 'a'), `${operation} failed: denied`)
     delete store[operation]
   }
+})
+
+test('probes that overlap do not delete the object of each other', async () => {
+  const store = new FakeObjectStore()
+  const probe = bucketProber(store, 'a')
+  const later = []
+  const onPut = mock.method(store, 'put')
+  onPut.mock.mockImplementationOnce((...values) => {
+    later.push(probe(), probe())
+    return FakeObjectStore.prototype.put.apply(store, values)
+  })
+  assert.deepEqual([await probe(), ...(await Promise.all(later))], ['', '', ''])
+  assert.equal(onPut.mock.callCount(), 2)
 })
 
 test('the object of an earlier probe does not hide a write without an effect', async () => {

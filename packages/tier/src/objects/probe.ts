@@ -6,6 +6,20 @@ const CONTENT = Buffer.from(
   'RingLedger has tested its access with this object. It may be deleted.\n',
 )
 
+/** Probes share their object, so one runs at a time. Each result is from after its call. */
+export function bucketProber(store: ObjectStore, brokerName: string): () => Promise<string> {
+  let last = Promise.resolve('')
+  let waiting: Promise<string> | undefined
+  return () => {
+    waiting ??= last.then(() => {
+      waiting = undefined
+      return probeBucket(store, brokerName)
+    })
+    last = waiting
+    return waiting
+  }
+}
+
 /** Resolves with the first failure, or with ''. Broker groups that share a prefix differ in name. */
 export async function probeBucket(store: ObjectStore, brokerName: string): Promise<string> {
   const key = `probe-${encodeURIComponent(brokerName)}`
@@ -18,6 +32,8 @@ export async function probeBucket(store: ObjectStore, brokerName: string): Promi
       const cause = 'the object differs from its upload'
       throw new ObjectStoreError('corrupt', `GET ${store.location}/${key}`, cause)
     })
+    // One page shows that listings work. The prefix may have any number of foreign objects.
+    await retried(() => store.list(''))
     await remove(store, key)
     return ''
   } catch (error) {

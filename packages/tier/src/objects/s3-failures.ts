@@ -11,6 +11,14 @@ interface SdkError extends Error {
 /** S3 rejects a signature whose time differs by more than 15 minutes. */
 const MAX_SKEW_MS: number = 15 * 60_000
 
+export const NOT_S3 =
+  'the response is not from S3; check objectStoreEndpoint, and any proxy before it'
+
+/** No object has this type. A web server honours ranges of its pages too. */
+export function isPage(contentType = ''): boolean {
+  return contentType.startsWith('text/html')
+}
+
 export function explainS3Failure(
   error: SdkError,
   settings: ObjectStoreSettings,
@@ -20,6 +28,7 @@ export function explainS3Failure(
   const known = knownCause(error, settings)
   const [text = ''] = message.split('\n')
   if (known !== undefined) return [known[0], `${known[1]} (${name})`]
+  if (status === 416 && isPage(error.$response?.headers?.['content-type'])) return ['other', NOT_S3]
   if (status === 416) return ['corrupt', `the object ends before the requested range (${name})`]
   if (status === 503 || status === 429) return ['throttled', `the service is overloaded (${name})`]
   if (status !== undefined) return ['other', `${text} (${name}, HTTP ${status})`]
@@ -52,6 +61,14 @@ function knownCause(
       return ['credentials', 'the service does not know the access key; check objectStoreAccessKey']
     case 'SignatureDoesNotMatch':
       return ['credentials', 'the secret key is wrong; check objectStoreSecretKey']
+    case 'ExpiredToken':
+    case 'ExpiredTokenException':
+    case 'TokenRefreshRequired':
+    case 'InvalidToken':
+    case 'InvalidTokenId':
+    case 'InvalidSecurityToken':
+    case 'SecurityTokenExpired':
+      return ['credentials', 'the session token is expired or invalid; renew the temporary keys']
     case 'CredentialsProviderError':
       return [
         'credentials',
@@ -67,6 +84,9 @@ function knownCause(
       return ['region', `the bucket is not in the region ${region}; ${remedy}`]
     }
     default:
-      return undefined
+      // Compatible services have further names for a key that they no longer accept.
+      return isRejected || $metadata?.httpStatusCode === 401
+        ? ['denied', 'access is denied; check the keys, and any proxy before the service']
+        : undefined
   }
 }

@@ -15,7 +15,7 @@ import {
   ObjectStoreError,
   type ObjectStoreSettings,
 } from './object-store.ts'
-import { explainS3Failure } from './s3-failures.ts'
+import { explainS3Failure, isPage, NOT_S3 } from './s3-failures.ts'
 
 /** A request may take this long, plus the time for its bytes at the lowest throughput. */
 const BASE_TIMEOUT_MS = 10_000
@@ -23,7 +23,6 @@ const MIN_BYTES_PER_MS = 256
 /** While keys stay wrong, they are read again at most this often. */
 const RELOAD_MS = 5_000
 const RETIRE_MS = 600_000
-const NOT_S3 = 'the response is not from S3; check objectStoreEndpoint, and any proxy before it'
 
 type Checksums = Pick<Sdk.PutObjectCommandInput, 'ContentMD5' | 'ChecksumCRC32'>
 type Options = { readonly abortSignal: AbortSignal }
@@ -131,10 +130,10 @@ export class S3Store implements ObjectStore {
     return this.#request('GET', key, range?.sizeBytes ?? 0, async (options) => {
       const command = new this.#sdk.GetObjectCommand({ ...this.#place(key), Range })
       const response = await this.#client.send(command, options)
-      const { Body, ContentRange, ContentType = '', ETag } = response
+      const { Body, ContentRange, ContentType, ETag } = response
       if (range === undefined) {
         const bytes = (await Body?.transformToByteArray()) ?? new Uint8Array()
-        if (ContentType.startsWith('text/html')) throw new Error(NOT_S3)
+        if (isPage(ContentType)) throw new Error(NOT_S3)
         return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
       }
       // The SDK would copy the body twice.
@@ -142,10 +141,11 @@ export class S3Store implements ObjectStore {
       // HTTP allows a server to send the whole object instead of a range.
       const from = ContentRange === undefined ? range.offset : 0
       const sizeBytes = await copyBody(Body, from, bytes)
+      if (isPage(ContentType)) throw new Error(NOT_S3)
       const isExact = sizeBytes === from + bytes.length
       if (ContentRange === undefined) {
         const isObject = ETag !== undefined || (isExact && from === 0)
-        if (!isObject || ContentType.startsWith('text/html')) throw new Error(NOT_S3)
+        if (!isObject) throw new Error(NOT_S3)
         if (sizeBytes >= from + bytes.length) return bytes
       } else if (isExact && ContentRange.startsWith(`bytes ${span}/`)) return bytes
       const cause = `the response is not the range ${span}`

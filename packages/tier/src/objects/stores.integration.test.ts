@@ -22,12 +22,12 @@ const SETTINGS = {
 const DIGITS = Buffer.from('123456789')
 const MD5_ETAG = '"25f9e794323b453885f5181f1b624d0b"'
 
-async function s3(t, respond, baseTimeoutMs = 600_000) {
+async function s3(t, respond, baseTimeoutMs = 600_000, settings = {}) {
   const server = createServer(respond).listen(0, '127.0.0.1')
   await once(server, 'listening')
   t.after(() => server.close().closeAllConnections())
   const endpoint = `http://127.0.0.1:${server.address().port}`
-  return new S3Store(sdk, { ...SETTINGS, endpoint }, baseTimeoutMs)
+  return new S3Store(sdk, { ...SETTINGS, ...settings, endpoint }, baseTimeoutMs)
 }
 
 test('a directory stores private objects, but only in a bucket that exists', async (t) => {
@@ -55,6 +55,9 @@ test("the errors of Amazon's API name their cause", async (t) => {
     [400, 'AuthorizationHeaderMalformed', 'region', /not in the region us-east-1/],
     [403, 'RequestTimeTooSkewed', 'clock', /the clock of this host/],
     [403, 'AccessDenied', 'denied', /access is denied/],
+    [400, 'ExpiredToken', 'credentials', /renew the temporary keys/],
+    [400, 'InvalidToken', 'credentials', /renew the temporary keys/],
+    [401, 'Unauthorized', 'denied', /check the keys/],
     [416, 'InvalidRange', 'corrupt', /ends before the requested range/],
     [503, 'SlowDown', 'throttled', /overloaded/],
     [500, 'InternalError', 'other', /InternalError, HTTP 500/],
@@ -118,6 +121,27 @@ test("a proxy's page with the status 200 is no upload, deletion or object", asyn
     assert.rejects(store.get('d/1'), failure),
     assert.rejects(store.get('d/1', { offset: 0, sizeBytes: 9 }), failure),
   ])
+})
+
+test("a range of a proxy's page is neither an object nor a corrupt one", async (t) => {
+  for (const status of [206, 416]) {
+    const store = await s3(t, (_request, response) => {
+      const headers = { 'content-type': 'text/html', 'content-range': 'bytes 0-8/9' }
+      response.writeHead(status, headers).end('Back soon')
+    })
+    for (const sizeBytes of [9, 100])
+      await assert.rejects(store.get('d/1', { offset: 0, sizeBytes }), { code: 'other' })
+  }
+})
+
+test('an expired token makes the store read its keys again', async (t) => {
+  const respond = ({ headers }, response) =>
+    headers.authorization.includes('renewed/')
+      ? response.writeHead(204).end()
+      : response.writeHead(400).end('<Error><Code>ExpiredToken</Code></Error>')
+  const currentKeys = () => ({ accessKey: 'renewed', secretKey: 'secret' })
+  const store = await s3(t, respond, undefined, { currentKeys })
+  assert.equal(await store.delete('d/1'), true)
 })
 
 test('only an upload or a deletion that its response does not confirm is read back', async (t) => {

@@ -226,6 +226,10 @@ export class Bucket implements BucketAccess {
 
   #checkRequest(sender: Sender, operation: Operation, key: string): void {
     if (isProbe(key)) return
+    // A probe lists the prefix, and a restored broker group looks for its predecessor's backup.
+    // docs/design/backup.md: "A broker group writes and deletes only below its own id"
+    const isOfOther = key.endsWith('/start/') && !key.startsWith(sender.groupId())
+    if (operation === 'list' && (key === '' || isOfOther)) return
     if (this.#packs !== undefined && isAboutPacks(key)) {
       this.#packs.checkRequest(sender.groupId(), operation, key)
       return

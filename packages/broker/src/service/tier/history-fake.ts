@@ -115,7 +115,8 @@ export class FakeHistory {
       const found = this.packed.filter(({ message }) => message.physicalOffset === request.position)
       return { kind: 'position', bytes: bytesOf(found) }
     }
-    if (request.kind === 'edges' || request.kind === 'verify') return OUTAGE
+    if (request.kind === 'edges' || request.kind === 'probe' || request.kind === 'verify')
+      return OUTAGE
     const own = this.packed.filter((one) => request.spans.some((s) => s.spanId === one.spanId))
     if (request.kind === 'key') {
       const matches = ({ message: { properties, storeTimestampMs, physicalOffset } }: Packed) =>

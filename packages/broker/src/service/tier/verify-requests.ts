@@ -94,6 +94,12 @@ function* accept(
   lost: readonly LostPacks[],
   losses: readonly [HistoryTopic, Loss][],
 ): Steps {
+  // The verification may be hours old.
+  const { problem } = yield* lookedUp<'probe'>(context, { kind: 'probe' })
+  if (problem !== '') {
+    const reason = `nothing was given up, because the bucket does not work now: ${problem}`
+    throw new RequestError(ResponseCode.SYSTEM_ERROR, reason)
+  }
   for (const [row, loss] of losses) {
     yield* applied([...gapRecords(row, loss)], (record) => record, context)
     // After the records, so that messages below a new first offset are not counted twice.
