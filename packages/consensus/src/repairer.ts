@@ -1,8 +1,9 @@
 /**
  * Repairs this replica's corrupt entries, from memory if they are still there and otherwise from
- * peers. It also serves intact entries to peers. Invariants:
+ * peers, or with what its owner offers. It also serves intact entries to peers. Invariants:
  * - The store, not this class, decides whether a copy is correct.
  * - At most one request and one repair are in progress.
+ * - An empty response means that the peer has no intact copy.
  * - There is a backoff before a request to the same peer is repeated.
  */
 import { type LogSink, logEvent } from '@ringledger/base'
@@ -24,6 +25,18 @@ export interface DamagedEntry {
   readonly endPosition: number
   readonly index: number
   readonly term: number
+}
+
+/** A corrupt entry that a whole round of requests has not repaired. */
+export interface UnrepairedEntry extends DamagedEntry {
+  /** The peers that may have a copy, because they have not responded. */
+  readonly silentIds: readonly string[]
+}
+
+interface Offer {
+  readonly position: number
+  readonly bytes: Uint8Array
+  done(rejection: string): void
 }
 
 export interface RepairStorage {
@@ -50,6 +63,8 @@ export interface RepairerOptions {
 interface Wanted extends DamagedEntry {
   /** Peers that had no good copy. */
   readonly tried: Set<string>
+  /** Those of them that have responded, since they last connected. */
+  readonly lacking: Set<string>
   /** The tick from which peers may be tried again. */
   nextTick: number
   isLogged: boolean
@@ -61,6 +76,9 @@ export class Repairer {
   #ticks = 0
   #requested: { position: number; peer: string; untilTick: number } | undefined
   #served = 0
+  readonly #offers: Offer[] = []
+  /** The store is verifying it. */
+  #offered: Offer | undefined
 
   constructor(options: RepairerOptions, corrupt: readonly DamagedEntry[] = []) {
     this.#options = options
@@ -72,16 +90,53 @@ export class Repairer {
     return this.#wanted.size
   }
 
+  /** In log order. */
+  get unrepaired(): UnrepairedEntry[] {
+    return [...this.#wanted.values()]
+      .filter(({ isLogged }) => isLogged)
+      .sort((left, right) => left.position - right.position)
+      .map(({ position, endPosition, index, term, lacking }) => {
+        const silentIds = this.#peerIds.filter((id) => !lacking.has(id))
+        return { position, endPosition, index, term, silentIds }
+      })
+  }
+
+  isDamaged(index: number): boolean {
+    return this.#wanted.values().some((wanted) => wanted.index === index)
+  }
+
+  /** Bytes from another source than a peer. `done` gets the store's rejection, or ''. */
+  offer(position: number, bytes: Uint8Array, done: Offer['done']): void {
+    this.#offers.push({ position, bytes, done })
+    this.#next()
+  }
+
+  get #peerIds(): readonly string[] {
+    const { peerIds } = this.#options
+    return typeof peerIds === 'function' ? peerIds() : peerIds
+  }
+
   damaged(entry: DamagedEntry): void {
     if (this.#wanted.has(entry.position)) return
-    this.#wanted.set(entry.position, { ...entry, tried: new Set(), nextTick: 0, isLogged: false })
+    this.#wanted.set(entry.position, {
+      ...entry,
+      tried: new Set(),
+      lacking: new Set(),
+      nextTick: 0,
+      isLogged: false,
+    })
     this.#next()
   }
 
   /** The store's result for the last copy: why it was rejected, or '' if the entry is repaired. */
   onRepaired(position: number, rejection: string): void {
     const wanted = this.#wanted.get(position)
-    if (rejection === '') {
+    const offered = this.#offered
+    this.#offered = undefined
+    if (offered !== undefined) {
+      if (rejection === '') this.#wanted.delete(position)
+      offered.done(rejection)
+    } else if (rejection === '') {
       this.#wanted.delete(position)
       if (wanted !== undefined) {
         this.#options.log('info', `repaired entry ${wanted.index} at position ${position}`)
@@ -95,6 +150,7 @@ export class Repairer {
         { peer: from, index: wanted.index, position },
       )
       wanted.tried.add(from)
+      wanted.lacking.add(from)
     }
     this.#requested = undefined
     this.#next()
@@ -117,6 +173,7 @@ export class Repairer {
   onPeerConnected(id: string): void {
     for (const wanted of this.#wanted.values()) {
       wanted.tried.delete(id)
+      wanted.lacking.delete(id)
       wanted.nextTick = 0
     }
     this.#next()
@@ -146,7 +203,14 @@ export class Repairer {
 
   #next(): void {
     const { storage } = this.#options
-    if (this.#wanted.size === 0 || this.#requested !== undefined || storage.repairing) return
+    if (this.#requested !== undefined || storage.repairing) return
+    this.#offered = this.#offers.shift()
+    if (this.#offered !== undefined) {
+      storage.repair(this.#offered.position, this.#offered.bytes)
+      storage.flush()
+      return
+    }
+    if (this.#wanted.size === 0) return
     for (const wanted of this.#wanted.values()) {
       if (this.#ticks < wanted.nextTick) continue
       if (this.#fromMemory(wanted) || this.#request(wanted)) return
@@ -168,9 +232,8 @@ export class Repairer {
   }
 
   #request({ position, endPosition, tried }: Wanted): boolean {
-    const { selfId, peerIds, canAsk } = this.#options
-    const ids = typeof peerIds === 'function' ? peerIds() : peerIds
-    const peer = ids.find((id) => !tried.has(id) && canAsk(id))
+    const { selfId, canAsk } = this.#options
+    const peer = this.#peerIds.find((id) => !tried.has(id) && canAsk(id))
     if (peer === undefined) return false
     this.#requested = { position, peer, untilTick: this.#ticks + RESPONSE_TICKS }
     this.#options.send(peer, {
@@ -195,7 +258,7 @@ export class Repairer {
     logEvent(
       this.#options.log,
       `entry ${index} at position ${position} is corrupt, and no connected replica has an intact copy; retrying. ` +
-        'Start the other replicas or, if all of them have lost the entry, restore a backup',
+        'Keep this disk, and start the other replicas. For a broker, mqadmin doctor names further remedies',
       'disk.repair_unavailable',
       { index, position },
     )
@@ -208,6 +271,7 @@ export class Repairer {
     const wanted = this.#wanted.get(asked.position)
     const wantedBytes = wanted === undefined ? 0 : wanted.endPosition - wanted.position
     if (bytes.length === 0 || bytes.length !== wantedBytes) {
+      wanted?.lacking.add(from)
       this.#onNoResponse()
       this.#next()
       return
@@ -225,7 +289,8 @@ export class Repairer {
       sizeBytes >= ENTRY_HEADER_BYTES &&
       sizeBytes <= arena.maxEntryBytes &&
       endPosition <= arena.durable
-    if (!isPossible || this.#served >= MAX_SERVED) {
+    if (isPossible && this.#served >= MAX_SERVED) return
+    if (!isPossible) {
       this.#respond(from, ask, undefined)
       return
     }

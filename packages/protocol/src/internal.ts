@@ -1,5 +1,6 @@
 /** For RingLedger's own packages. This entry point is not published. */
 
+export * from './dledger/tombstone.ts'
 export * from './light-names.ts'
 export { type MessageCopy, MessageView } from './message/copy.ts'
 export type { Properties, ReadonlyProperties } from './message/property-bytes.ts'

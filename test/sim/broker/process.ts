@@ -382,7 +382,10 @@ export class SimProcess {
     if (note.kind === 'startReader') this.#startReader()
     if (note.kind === 'backup' || note.kind === 'history' || note.kind === 'lookup')
       this.#tellTier?.(note)
-    if (note.kind === 'probeBucket') this.#tellTier?.(note)
+    if (note.kind === 'probeBucket' || note.kind === 'findEntry') this.#tellTier?.(note)
+    if (note.kind === 'unrepaired' || note.kind === 'entryReplaced') this.#tell(note)
+    if (note.kind === 'replaceEntry')
+      node.world.loop.plan(this.threads.core, 0, () => this.core?.replaceEntry(note))
     if (note.kind === 'lookup') this.lookupCount++
     if (note.kind === 'serving') node.world.count('leaders')
     node.world.loop.plan(this.threads.main, 0, () => {

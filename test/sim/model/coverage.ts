@@ -25,6 +25,7 @@ const EXCLUDED: Readonly<Record<string, string>> = {
   'starts or ends processes, or works on their files':
     'ADD_BROKER REMOVE_BROKER addBroker removeBroker migrate upgrade store UPDATE_NAMESRV_CONFIG ' +
     'updateNamesrvConfig',
+  'needs a corrupt disk, as in sim/remedies/only-copy.test.ts': 'GIVE_UP_ENTRY giveUpEntry',
   'sim:broker changes the membership': 'CHANGE_MEMBERS addMember removeMember replaceMember',
   'sim:broker adds and removes broker groups':
     'SETTLE_ROUTES spread drain forgetBroker UPDATE_AND_CREATE_STATIC_TOPIC',

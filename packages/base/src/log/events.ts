@@ -172,7 +172,11 @@ export const LOG_EVENTS = {
   'disk.repair_unavailable': {
     level: 'error',
     meaning:
-      'No connected replica has an intact copy of an entry. Start the others, or restore a backup.',
+      'No connected replica has an intact copy of an entry. Keep this disk, start the others, and run `mqadmin doctor`.',
+  },
+  'disk.entry_given_up': {
+    level: 'warn',
+    meaning: 'An operator has given up a corrupt entry. Its message is lost.',
   },
   'store.out_of_space': {
     level: 'warn',

@@ -43,6 +43,7 @@ import { BrokerPort } from '../shared/broker-port.ts'
 import { MEMBERS_CHANGED, PROGRESS_REPORTED, STANDING_CHANGED } from '../shared/core-port-api.ts'
 import { type AppendError, requestLimitBytes } from '../shared/core-port-frames.ts'
 import { DispatchBackpressure } from '../shared/dispatch-backpressure.ts'
+import type { ReplaceEntry } from '../shared/entry-repairs.ts'
 import { ownAddress } from '../shared/own-host.ts'
 import { PulseWatch } from '../shared/pulses.ts'
 import { deliverySources } from '../shared/reader-port.ts'
@@ -71,6 +72,7 @@ import { barrierHooks } from './barrier.ts'
 import { BulkSends } from './bulk-sends.ts'
 import { CoreAgent, type CoreClients } from './core-agent.ts'
 import type { CoreLog, RaftLog } from './core-log.ts'
+import { EntryReplacer } from './entry-replacer.ts'
 import { FollowerReadiness } from './follower-readiness.ts'
 import { LogAppender } from './log-appender.ts'
 import { makeGrants, makeSendWork, topicMirror } from './make-bulk-sends.ts'
@@ -125,6 +127,7 @@ export class CoreThread {
   readonly #ledger: CoreLog
   /** The same log, unless in plain mode. */
   #group: RaftLog | undefined
+  #replacer: EntryReplacer | undefined
   /** Only when the clients' sockets belong to this thread. */
   #clientPort: ClientPort | undefined
   #gate: ClientGate | undefined
@@ -205,6 +208,10 @@ export class CoreThread {
     this.#throttled.drain()
   }
 
+  replaceEntry(command: ReplaceEntry): void {
+    this.#replacer?.replace(command)
+  }
+
   preferLeader(id: string): void {
     this.#group?.preferLeader(id)
   }
@@ -273,8 +280,10 @@ export class CoreThread {
         if (grownBytes < WARM_BYTES) releaseStartMemory()
       }
       const ofRaft = { ...hooks, onFirstRest, watched: new PulseWatch(shared.pulses) }
-      this.#group = new LedgerCore(ledger, shared, recovered, this.#turn, ofRaft, environment)
-      return this.#group
+      const group = new LedgerCore(ledger, shared, recovered, this.#turn, ofRaft, environment)
+      this.#group = group
+      this.#replacer = new EntryReplacer(group, this.#clock, this.#note)
+      return group
     }
     return new PlainCore({
       selfId: settings.dLegerSelfId,
@@ -378,6 +387,7 @@ export class CoreThread {
   }
 
   #reportCorruption(): void {
+    this.#replacer?.report()
     const entries = this.#group?.damagedEntries ?? 0
     if (Atomics.exchange(this.#corruptWord, 0, entries) === entries) return
     this.#note({ kind: 'damaged', entries })

@@ -18,6 +18,7 @@ port.on('message', (command: CoreCommand) => {
   else if (command.kind === 'leaveGroupAddress') void core.leaveGroupAddress()
   else if (command.kind === 'announceStop') core.announceStop()
   else if (command.kind === 'unregistered') core.setUnregistered(command.isUnregistered)
+  else if (command.kind === 'replaceEntry') core.replaceEntry(command)
   else if (command.kind === 'drain') core.drain()
   else if (command.kind === 'close') void core.close().then(() => port.close())
   else core.onClientCommand(command)

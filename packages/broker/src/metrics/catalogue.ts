@@ -305,6 +305,7 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
   ringledger_damaged_entries: gauge('Corrupt log entries that are not yet repaired.'),
   ringledger_damage_found_total: counter('Occurrences of corruption found on this disk.'),
   ringledger_damage_repaired_total: counter('Occurrences of corruption that were repaired.'),
+  ringledger_damage_given_up_total: counter('Corrupt entries that an operator has given up here.'),
   ringledger_backup_age_seconds: gauge(
     'On the leader: a restore from the bucket lacks at most the commits of this time. Absent while no restore is known to work.',
   ),

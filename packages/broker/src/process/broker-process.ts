@@ -449,6 +449,11 @@ export class BrokerProcess implements RunningBroker {
       case 'damaged':
         this.#corruptEntries = note.entries
         break
+      case 'unrepaired':
+      case 'entryReplaced':
+        this.#broker?.postMessage(note)
+        this.#brokerBell?.ring()
+        break
       case 'members':
         this.#onMembers(note.members)
         break
@@ -502,6 +507,10 @@ export class BrokerProcess implements RunningBroker {
       case 'drained':
         this.#onDrained()
         break
+      case 'replaceEntry':
+        this.#post(this.#core, note)
+        break
+      case 'findEntry':
       case 'backup':
       case 'history':
       case 'lookup':

@@ -31,6 +31,7 @@ import { PendingMessages } from './pending/pending-messages.ts'
 import { PopMigration } from './pop/pop-migration.ts'
 import { PopService } from './pop/pop-service.ts'
 import { QuotaUsages } from './quotas/quota-usage.ts'
+import { EntryRepair } from './repair/entry-repair.ts'
 import { SnapshotWriter } from './retention/snapshot-writer.ts'
 import { TopicRetention } from './retention/topic-retention.ts'
 import { DelayedRetries } from './stats/delayed-retries.ts'
@@ -60,6 +61,7 @@ export interface BrokerServices extends OpenWork {
   readonly failoverAlias: FailoverAlias
   readonly backup: ContinuousBackup
   readonly history: HistoryKeeper
+  readonly repair: EntryRepair
 }
 
 export function brokerServices(context: BrokerContext, report: BrokerReport): BrokerServices {
@@ -118,6 +120,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     bucket.backup,
     context.bucketProbe,
     bucket.history,
+    bucket.repair,
     ...topicLifetimes(context),
     context.locks,
     new LockService(context),
@@ -137,11 +140,12 @@ function bucketServices(
   context: BrokerContext,
   report: BrokerReport,
   sliced: SlicedRequests,
-): Pick<BrokerServices, 'backup' | 'history'> {
+): Pick<BrokerServices, 'backup' | 'history' | 'repair'> {
   const backup = new ContinuousBackup(context, report)
   return {
     backup,
     history: new HistoryKeeper(context, report, backup, sliced),
+    repair: new EntryRepair(context, report, sliced),
   }
 }
 

@@ -160,6 +160,12 @@ export class BrokerThread {
     if (command?.kind === 'historyChange')
       agent?.services.history.onChange(command.term, command.id, command.change)
     if (command?.kind === 'lookedUp') agent?.onLookedUp(command.id, command.result)
+    if (
+      command?.kind === 'unrepaired' ||
+      command?.kind === 'entryReplaced' ||
+      command?.kind === 'entryFound'
+    )
+      agent?.services.repair.onReport(command)
     if (command?.kind === 'metrics') agent?.metrics.request(command.maxSeries)
     if (command?.kind === 'standby') this.#standby?.onCommand(command)
     if (command?.kind === 'flushOffsets')
@@ -325,6 +331,9 @@ export class BrokerThread {
         backup: (progress) => note({ kind: 'backup', progress }),
         history: (progress) => note({ kind: 'history', progress }),
         probeBucket: () => note({ kind: 'probeBucket' }),
+        findEntry: (search) => note({ kind: 'findEntry', search }),
+        replaceEntry: (position, replacement) =>
+          note({ kind: 'replaceEntry', position, replacement }),
         lookUp: (id, request) => note({ kind: 'lookup', id, request }),
         metrics: (piece, isLast, workMs) => note({ kind: 'metrics', piece, isLast, workMs }),
         log: (level, line, event) => this.#log(level, line, event),

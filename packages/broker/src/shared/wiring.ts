@@ -10,6 +10,8 @@ import type { GroupRouting } from '@ringledger/network'
 import type { LegacyLog, PlainIoShared, PlainRecovered } from '@ringledger/plain-log'
 import type {
   BackupStatus,
+  EntrySearch,
+  FoundEntry,
   HistoryProgress,
   HistoryStatus,
   LogProgress,
@@ -21,6 +23,7 @@ import type { SamplePiece } from '../metrics/samples.ts'
 import type { NodeSettings } from '../settings/node-settings.ts'
 import type { BrokerGroupChange, BrokerGroupChanged } from './broker-group-changes.ts'
 import type { ClusterQuestions, ClusterResponses } from './cluster-questions.ts'
+import type { RepairReport, ReplaceEntry } from './entry-repairs.ts'
 import type { ReaderShared } from './reader-port.ts'
 
 /** Memory between one network worker and the core and broker threads. */
@@ -106,6 +109,7 @@ export type TierRequest =
   | { kind: 'history'; progress: HistoryProgress | undefined }
   | { kind: 'lookup'; id: number; request: LookupRequest }
   | { kind: 'probeBucket' }
+  | { kind: 'findEntry'; search: EntrySearch }
 
 /** Tier thread to broker thread, through the main thread. */
 export type TierReport =
@@ -114,6 +118,7 @@ export type TierReport =
   | { kind: 'historyChange'; term: number; id: number; change: UploaderChange }
   | { kind: 'lookedUp'; id: number; result: LookupResult }
   | { kind: 'bucketProbed'; problem: string }
+  | { kind: 'entryFound'; found: FoundEntry }
 
 /** The messages that a lookup has found pass two threads without a copy. */
 export function transferListOf(report: TierReport): ArrayBuffer[] {
@@ -161,6 +166,7 @@ export type CoreNote =
   | { kind: 'health'; health: HealthView }
   /** The number of corrupt log entries that are not yet repaired. */
   | { kind: 'damaged'; entries: number }
+  | RepairReport
   | { kind: 'transferred'; done: boolean; reason: string }
   | { kind: 'members'; members: readonly ReplicaView[]; leads: boolean }
   | { kind: 'closed' }
@@ -177,6 +183,7 @@ export type ClientPortCommand =
 /** Main thread to core thread. */
 export type CoreCommand =
   | ClientPortCommand
+  | ReplaceEntry
   | { kind: 'transfer' }
   | { kind: 'leaveGroupAddress' }
   /** Asks the leader to drain the connections that this replica forwards. */
@@ -216,6 +223,7 @@ export type BrokerNote =
   | { kind: 'offsetsFlushed' }
   | StandbyNote
   | TierRequest
+  | ReplaceEntry
   | { kind: 'closed' }
   | LogNote
 
@@ -237,6 +245,7 @@ export type BrokerCommand =
   | { kind: 'groupsChanged'; id: number; result: BrokerGroupChanged }
   | StandbyCommand
   | TierReport
+  | RepairReport
 
 /** Network worker to main thread. */
 export type NetworkNote =

@@ -5,6 +5,7 @@ import {
   BackupWriter,
   BucketPacks,
   bucketProber,
+  findEntry,
   HistoryUploader,
   type ObjectStore,
   type PackLimits,
@@ -29,6 +30,7 @@ export interface TierEnvironment {
 
 export class TierThread {
   readonly #note: TierEnvironment['note']
+  readonly #store: ObjectStore
   readonly #arena: LogArena
   readonly #backup: BackupWriter
   readonly #packs: BucketPacks
@@ -51,6 +53,7 @@ export class TierThread {
     })
     this.#note = note
     this.#arena = arena
+    this.#store = store
     this.#probe = bucketProber(store, settings.brokerName)
     this.#verifications = new Verifications(store, this.#probe, limits)
     this.#backup = new BackupWriter({
@@ -85,6 +88,10 @@ export class TierThread {
     else if (message.kind === 'history') this.#uploader.onProgress(message.progress)
     else if (message.kind === 'probeBucket') {
       void this.#probe().then((problem) => this.#note({ kind: 'bucketProbed', problem }))
+    } else if (message.kind === 'findEntry') {
+      void findEntry(this.#store, message.search).then((found) =>
+        this.#note({ kind: 'entryFound', found }),
+      )
     } else {
       const { id, request } = message
       const respond = (result: LookupResult): void => this.#note({ kind: 'lookedUp', id, result })

@@ -557,6 +557,11 @@ export class LedgerCore {
     return this.#repairer.count
   }
 
+  /** For an owner that has further sources for a corrupt entry than the peers. */
+  get repairs(): Pick<Repairer, 'isDamaged' | 'offer' | 'unrepaired'> {
+    return this.#repairer
+  }
+
   /** The other replicas on a leader; otherwise empty. */
   get peers(): readonly PeerStatus[] {
     return this.replica.raft.status().peers

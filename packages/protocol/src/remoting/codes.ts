@@ -199,6 +199,8 @@ export const RequestCode = {
   /** RingLedger extensions: check the backup and the packs, and give up the lost ones. */
   VERIFY_BUCKET: 900_042,
   ACCEPT_LOST_PACKS: 900_043,
+  /** RingLedger extension: gives up a corrupt log entry of which no copy is left. */
+  GIVE_UP_ENTRY: 900_045,
   /** RingLedger extensions: quotas with their usage, and a replica's throughput in the last hour. */
   GET_QUOTAS: 900_050,
   UPDATE_USER_QUOTA: 900_051,

@@ -62,6 +62,8 @@ export class BrokerStore {
   readonly seenKeys: SeenKeys
   /** Consume queues and key index are being rebuilt from the start of the log. */
   readonly rebuilding: boolean
+  /** Because of an entry that is given up, a leader must write a snapshot at or after this. */
+  snapshotWantedFrom = 0
   readonly #options: ResolvedStoreOptions
   readonly #listener: StoreListener
   readonly #keeper: StateKeeper
@@ -581,6 +583,10 @@ export class BrokerStore {
       onMessage: (queue, queueOffset, tagsCode) =>
         this.#listener.onMessage(queue, queueOffset, tagsCode),
       onState: (...record) => this.#keeper.onState(...record),
+      onTombstone: (endPosition) => {
+        if (this.#keeper.onTombstone(endPosition))
+          this.snapshotWantedFrom = Math.max(this.snapshotWantedFrom, endPosition)
+      },
       onDelayMark: (...mark) => this.#keeper.onDelayMark(...mark),
       onTimerDone: (queueOffset) => this.timers.add(queueOffset),
       onCarried: (queueOffset) => {

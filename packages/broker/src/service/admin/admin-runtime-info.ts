@@ -66,6 +66,7 @@ export const handleRuntimeInfo: SlicedHandler = function* ({ ext }, context) {
     ...delayProgress(context),
     ...unfinished(context),
     ...backupState(context),
+    ...context.openWork().repair.runtimeInfo,
     ...historyState(context),
     ...(ext.withLastDue === 'true' ? { lastDueMs: String(lastDueMs(context)) } : {}),
     ...sendTimes(context),

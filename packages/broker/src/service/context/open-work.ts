@@ -77,6 +77,8 @@ export interface OpenWork {
   readonly grpc: { readonly clientCount: number }
   readonly backup: { readonly view: BackupView | undefined }
   readonly history: { readonly view: HistoryView | undefined }
+  /** On every replica: runtime statistics about the first entry that nothing has repaired. */
+  readonly repair: { readonly runtimeInfo: Readonly<Record<string, string>> }
 
   readonly delayedRetries: {
     /** Updates the counts by one bounded step. False: counting continues in the background. */

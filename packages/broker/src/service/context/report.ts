@@ -1,9 +1,10 @@
 import type { DebugSink, LogSink } from '@ringledger/base'
-import type { HistoryProgress, LogProgress } from '@ringledger/tier'
+import type { EntrySearch, HistoryProgress, LogProgress } from '@ringledger/tier'
 import type { LookupRequest } from '@ringledger/tier/history'
 import type { SamplePiece } from '../../metrics/samples.ts'
 import type { BrokerGroupChange } from '../../shared/broker-group-changes.ts'
 import type { ClusterQuestions } from '../../shared/cluster-questions.ts'
+import type { Replacement } from '../../shared/entry-repairs.ts'
 
 /**
  * The broker thread's reports to the main thread, which registers the replica with name servers and
@@ -30,6 +31,9 @@ export interface BrokerReport {
   lookUp?(id: number, request: LookupRequest): void
   /** The result comes to `BucketProbe.onProbed`, unless the broker has no bucket. */
   probeBucket?(): void
+  /** The results of these two come to `EntryRepair.onReport`. */
+  findEntry?(search: EntrySearch): void
+  replaceEntry?(position: number, replacement: Replacement): void
   log: LogSink
   /** Absent: no debug output. */
   debugLog?: DebugSink

@@ -91,6 +91,8 @@ export interface StoreView {
   syncSoon(): void
   /** The tables lack records that are no longer in the log, so a snapshot is needed. */
   readonly lacksState: boolean
+  /** Because of an entry that is given up, a leader must write a snapshot at or after this. */
+  snapshotWantedFrom: number
   /** Queries the key index; the newest message comes first. */
   findByKey(
     topic: string,

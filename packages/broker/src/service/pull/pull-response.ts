@@ -131,6 +131,6 @@ export function unreadableResponse(
     code: ResponseCode.SYSTEM_ERROR,
     remark:
       `the message of ${topic}, queue ${queueId}, offset ${queueOffset} cannot be read on this replica ` +
-      'now: see its log for the corruption and its repair; another replica has the message',
+      'now: see its log and mqadmin doctor for the corruption and its repair',
   }
 }

@@ -25,7 +25,12 @@ const RETRY_MS = 1_000
 export interface SnapshotWriterDependencies {
   readonly store: Pick<
     StoreView,
-    'state' | 'queues' | 'dispatchedPosition' | 'lacksState' | 'logFirstPosition'
+    | 'state'
+    | 'queues'
+    | 'dispatchedPosition'
+    | 'lacksState'
+    | 'logFirstPosition'
+    | 'snapshotWantedFrom'
   >
   readonly changes: Pick<StateChanges, 'propose' | 'topicsBeingDeleted'>
   readonly role: RoleView
@@ -78,6 +83,11 @@ export class SnapshotWriter implements BrokerService {
     const { dispatchedPosition } = store
     const newest = Math.max(store.state.snapshotPosition, this.#position)
     if (store.lacksState && this.#position < store.logFirstPosition) return true
+    if (
+      Math.max(0, newest) < store.snapshotWantedFrom &&
+      store.snapshotWantedFrom <= dispatchedPosition
+    )
+      return true
     const inNewSegment =
       Math.floor(dispatchedPosition / segmentBytes) > Math.floor(newest / segmentBytes)
     return inNewSegment && dispatchedPosition - newest >= SHARE * this.#sizeBytes

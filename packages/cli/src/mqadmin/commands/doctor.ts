@@ -30,6 +30,7 @@ import {
   findPopLimits,
   findSameClientIds,
 } from '../doctor/consumer-findings.ts'
+import { findCorruption } from '../doctor/damage-findings.ts'
 import { findDifferences } from '../doctor/difference-findings.ts'
 import { findDeadBrokerGroups, findMissingLeaders, findNoBroker } from '../doctor/down-findings.ts'
 import { examine } from '../doctor/examine.ts'
@@ -50,7 +51,7 @@ import {
   findUnreachableReplicas,
   roundTripHint,
 } from '../doctor/replica-findings.ts'
-import { findCorruption, findFillingDisks } from '../doctor/store-findings.ts'
+import { findFillingDisks } from '../doctor/store-findings.ts'
 import { findAbandonedTransactions } from '../doctor/transaction-findings.ts'
 import { findWitnessProblems } from '../doctor/witness-findings.ts'
 import { ExitCode, NoNameServerError } from '../errors.ts'

@@ -23,6 +23,7 @@ import { electMaster } from './elect-master.ts'
 import { exportConfigs, exportMetadata } from './exports.ts'
 import { forgetBroker } from './forget-broker.ts'
 import { updateSubGroupList, updateTopicList } from './from-file.ts'
+import { giveUpEntry } from './give-up-entry.ts'
 import { importAcl } from './import-acl.ts'
 import { liteCommands } from './lite-topics.ts'
 import { addMember, removeMember, replaceMember } from './members.ts'
@@ -78,6 +79,7 @@ export const commands: readonly AdminCommand[] = [
   removeMember,
   replaceMember,
   forgetBroker,
+  giveUpEntry,
   deleteExpiredCommitLog,
   cleanExpiredCQ,
   cleanUnusedTopic,

@@ -1,9 +1,11 @@
 /** Findings about a broker group's replicas: down, lagging, clock skew, or differing settings. */
 
+import { witnessProblem } from '@ringledger/base'
 import { shellWord } from '@ringledger/base/internal'
 import { peersIn } from '../replica-names.ts'
 import { NOT_LISTED } from '../replica-states.ts'
 import { witnessIdsIn } from '../witnesses.ts'
+import { hasCorruption } from './damage-findings.ts'
 import {
   byBroker,
   type ClusterFacts,
@@ -100,12 +102,34 @@ export function findOutdatedPeers({ nodes }: ClusterFacts): Finding[] {
     const hasWitness =
       dLegerWitnesses !== '' || outdated.some(({ config }) => config?.dLegerWitnesses)
     if (outdated.length === 0) return []
+    const settings = [
+      `dLegerPeers=${dLegerPeers}`,
+      ...(hasWitness ? [`dLegerWitnesses=${dLegerWitnesses}`] : []),
+      ...dependentSettings(groupOf(members), outdated),
+    ]
+    // A witness has no client port, so its settings are unknown.
+    const where = dLegerWitnesses === '' ? '' : ' there and on each witness'
     return {
       kind: 'peersOutdated',
       problem: `${broker}: the membership has changed, and dLegerPeers is outdated in broker.conf of ${outdated.map(memberId).join(', ')}`,
-      advice: `before the next start, set: dLegerPeers=${dLegerPeers}${hasWitness ? ` and dLegerWitnesses=${dLegerWitnesses}` : ''}`,
+      advice: `before the next start, set${where}: ${settings.join(' and ')}`,
     }
   })
+}
+
+/** Those without which a broker would reject the new membership at its start. */
+function dependentSettings(group: Values, outdated: readonly NodeFacts[]): string[] {
+  const peers = peersIn(group.dLegerPeers)
+  const witnessIds = witnessIdsIn(group)
+  const mayLead = (id: string): boolean => peers.has(id) && !witnessIds.includes(id)
+  const preferredIds = outdated
+    .map(({ config }) => config?.preferredLeaderId?.match(/[^\s;,]+/g) ?? [])
+    .find((ids) => !ids.every(mayLead))
+  return [
+    // Only a forced removal leaves so few data replicas, and no broker group may be founded so.
+    ...(witnessProblem(peers.size, witnessIds.length) === '' ? [] : ['joinsGroup=true']),
+    ...(preferredIds ? [`preferredLeaderId=${preferredIds.filter(mayLead).join(';')}`] : []),
+  ]
 }
 
 function sorted(values: Values): string {
@@ -152,7 +176,9 @@ export function findLaggingReplicas({ nodes, lookMs }: ClusterFacts): Finding[] 
         advice:
           perSecond > 0
             ? 'wait before you restart another replica'
-            : 'compare its disk, CPU and network with those of the other replicas',
+            : hasCorruption(leader)
+              ? "it cannot pass the leader's corrupt entry: follow the advice for that"
+              : 'compare its disk, CPU and network with those of the other replicas',
       }
     })
   })

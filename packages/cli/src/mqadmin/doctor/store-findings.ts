@@ -1,6 +1,5 @@
 /** Findings about a broker's storage: disk usage and corrupt log entries. */
 import {
-  amount,
   type ClusterFacts,
   type Finding,
   type NodeFacts,
@@ -105,15 +104,4 @@ function rejectPercent(config: Values): number {
   const value = Number(config.diskSpaceWarningLevelRatio) || DEFAULT_REJECT_PERCENT
   // Some brokers report a fraction instead of a percentage.
   return value <= 1 ? Math.round(value * 100) : value
-}
-
-export function findCorruption({ nodes }: ClusterFacts): Finding[] {
-  return nodes
-    .filter(({ runtime }) => Number(runtime?.damagedEntries ?? 0) > 0)
-    .map((node) => ({
-      kind: 'damage',
-      problem: `${nameOf(node)}: ${amount(Number(node.runtime?.damagedEntries), 'entry', 'entries')} of the log cannot be read`,
-      advice:
-        'corrupt entries are repaired automatically from other replicas; if this persists, check the disk (smartctl) and replace it',
-    }))
 }

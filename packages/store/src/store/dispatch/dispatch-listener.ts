@@ -6,6 +6,8 @@ export interface DispatchListener {
   onMessage(queue: ConsumeQueue, queueOffset: number, tagsCode: number): void
   /** A committed state record, in log order. */
   onState(text: string, position: number, endPosition: number): void
+  /** The entry that ends here was given up. It may have been a state record. */
+  onTombstone?(endPosition: number): void
   /** A delivered delayed message with its mark (`delay-levels.ts`), in log order. */
   onDelayMark(mark: number, position: number, endPosition: number): void
   /** A dispatched message completed the timer message with this queue offset. */

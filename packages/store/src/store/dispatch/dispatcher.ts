@@ -220,6 +220,10 @@ export class Dispatcher {
       case PlanKind.PREPARED:
         if (!this.#stateOnly) this.#addKeys()
         break
+      case PlanKind.TOMBSTONE:
+        this.#listener.onTombstone?.(end)
+        if (!this.#stateOnly) this.#stateEnd = end
+        break
       case PlanKind.STATE:
         this.#listener.onState(plan.stateText, position, end)
         if (!this.#stateOnly) this.#stateEnd = end

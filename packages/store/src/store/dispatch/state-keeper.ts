@@ -1,7 +1,8 @@
 /**
  * Applies dispatched state records to the replicated tables, and saves the tables. They are
- * incomplete if the log starts after their applied position. Invariant: incomplete tables are never
- * saved. A snapshot from the log replaces them, and every startup that finds them incomplete
+ * incomplete if the log starts, or has a tombstone, after their applied position.
+ * Invariant: incomplete tables are never saved.
+ * A snapshot from the log replaces them, and every startup that finds them incomplete
  * searches for one again.
  */
 import type { Clock, EventLog } from '@ringledger/base'
@@ -105,6 +106,14 @@ export class StateKeeper {
     if (this.state.appliedPosition < position) this.#lackingTo = position
   }
 
+  /** The entry that ends here was given up. True: the tables lack whatever it has changed. */
+  onTombstone(endPosition: number): boolean {
+    if (this.#replaying === Replay.SNAPSHOT_ROWS || this.state.appliedPosition >= endPosition)
+      return false
+    this.#lackingTo = Math.max(this.#lackingTo, endPosition)
+    return true
+  }
+
   onState(text: string, position: number, endPosition: number): void {
     const record = decodeStateRecord(text)
     if (this.#replaying === Replay.SNAPSHOT_ROWS) {
@@ -151,8 +160,9 @@ export class StateKeeper {
     this.state.resetTo(from)
     this.#replay(from, to, Replay.SNAPSHOT_ROWS)
     this.#replay(from, to, Replay.ALL)
-    this.#foundSnapshot = -1
-    this.#lackingTo = -1
+    // After a tombstone behind this snapshot, only a later one completes the tables.
+    if (this.#foundSnapshot === from) this.#foundSnapshot = -1
+    if (this.#lackingTo <= from) this.#lackingTo = -1
     this.#options.log(`restored metadata from the snapshot at log position ${from}`)
     this.#store.onStateReplaced()
   }

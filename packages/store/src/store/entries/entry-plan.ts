@@ -20,6 +20,7 @@ import {
   parseProperties,
   SystemTopic,
 } from '@ringledger/protocol'
+import { isTombstone } from '@ringledger/protocol/internal'
 import { carriedMarkOf } from '../../state/carried-delays.ts'
 import { STATE_TOPIC } from '../../state/records.ts'
 import { isWaitingMark } from '../../state/timer-marks.ts'
@@ -37,6 +38,8 @@ export const PlanKind = {
   PREPARED: 3,
   /** Nothing to dispatch: a rolled-back message, or invalid bytes in a plain log. */
   SKIPPED: 4,
+  /** An operator has given up the entry that was here. */
+  TOMBSTONE: 5,
 } as const
 export type PlanKind = (typeof PlanKind)[keyof typeof PlanKind]
 
@@ -126,7 +129,9 @@ export class EntryPlan {
     this.carriedMark = this.#carriedMarkOf(bytes)
     if (this.kind === PlanKind.STATE) {
       this.stateText = bytes.toString('utf8', this.message.bodyStart, this.message.bodyEnd)
-    } else if (this.kind !== PlanKind.SKIPPED && !stateOnly) {
+    } else if (this.kind === PlanKind.SKIPPED) {
+      if (isTombstone(bytes, start, bodyBytes)) this.kind = PlanKind.TOMBSTONE
+    } else if (!stateOnly) {
       this.#parseMessage(bytes)
       // Every message that a broker added to light queues has a mark in this field.
       if (this.message.preparedTransactionOffset !== 0) this.#parseLightQueues(bytes)

@@ -25,6 +25,7 @@ import {
   msgStoreTimestamp,
   msgTotalSize,
 } from '@ringledger/protocol'
+import { isTombstone } from '@ringledger/protocol/internal'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { type FoundMessages, Pieces, Source } from '../cache/pieces.ts'
 import { Reads } from '../cache/reads.ts'
@@ -307,8 +308,8 @@ export class MessageReader {
   }
 
   /**
-   * Copies one stored message. False when it is not committed or deleted, or when no message of
-   * this size starts there. @throws CorruptLogError
+   * Copies one stored message. False when it is not committed, deleted or given up, or when no
+   * message of this size starts there. @throws CorruptLogError
    */
   read(physicalOffset: number, sizeBytes: number, target: Buffer, targetOffset: number): boolean {
     if (sizeBytes < MIN_MESSAGE_BYTES || targetOffset + sizeBytes > target.length) return false
@@ -316,6 +317,7 @@ export class MessageReader {
     const source = this.#copy(physicalOffset, sizeBytes, target, targetOffset)
     if (source === undefined) return false
     this.readCounts[source] += 1
+    if (isTombstone(target, targetOffset, sizeBytes)) return false
     return isMessageOf(target, targetOffset, sizeBytes) || this.#discard(physicalOffset, sizeBytes)
   }
 

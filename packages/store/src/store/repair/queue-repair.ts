@@ -46,6 +46,7 @@ export class QueueRepair {
    */
   repairUnit(queue: ConsumeQueue, queueOffset: number, end: number): boolean {
     try {
+      if (this.#dropIfGivenUp(queue, queueOffset)) return true
       const found =
         this.#withRightTagsCode(queue, queueOffset) ?? this.#search(queue, queueOffset, end)
       if (found === undefined || this.#isSame(queue, queueOffset, found)) return false
@@ -60,6 +61,18 @@ export class QueueRepair {
       return false
     }
     this.#noteRepair(queue, queueOffset)
+    return true
+  }
+
+  /** A replica that has dispatched the tombstone instead of the message has a filler there too. */
+  #dropIfGivenUp(queue: ConsumeQueue, queueOffset: number): boolean {
+    const unit = this.#unit
+    // The read buffer may have the bytes from before the replacement.
+    this.#walk.forget()
+    if (!queue.unitAt(queueOffset, unit) || !this.#tryParse(unit)) return false
+    const { kind, message } = this.#plan
+    if (kind !== PlanKind.TOMBSTONE || message.sizeBytes !== unit.sizeBytes) return false
+    queue.rewriteUnit(queueOffset, unit.physicalOffset, CQ_FILLER_SIZE, 0)
     return true
   }
 
