@@ -50,7 +50,7 @@ export function* lossAt(context: LossContext, position: number): Steps<EntryLoss
     })
     if (fromOffset === toOffset) continue
     const waiting = [...readersOf(context, topic)]
-      .map((group) => [group, Math.max(fromOffset, offsets.query(topic, group, queueId))] as const)
+      .map((group) => [group, Math.max(fromOffset, offsets.firstUnconsumed(topic, group, queueId))] as const)
       .filter(([, offset]) => offset < toOffset)
     queues.push({ topic, queueId, fromOffset, toOffset, waiting })
   }

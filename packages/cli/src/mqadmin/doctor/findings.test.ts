@@ -19,6 +19,7 @@ import {
   findLaggingConsumerGroups,
   findPopLimits,
 } from './consumer-findings.ts'
+import { findCorruption } from './damage-findings.ts'
 import { findDeadBrokerGroups, findMissingLeaders, findNoBroker } from './down-findings.ts'
 import type { ClusterFacts, Finding, NodeFacts, Values } from './facts.ts'
 import {
@@ -27,7 +28,7 @@ import {
   findUnregisteredBrokers,
 } from './name-server-findings.ts'
 import { findDegradedReplicas } from './replica-findings.ts'
-import { findCorruption, findFillingDisks } from './store-findings.ts'
+import { findFillingDisks } from './store-findings.ts'
 import { findWitnessProblems } from './witness-findings.ts'
 
 const MIB = 1024 ** 2

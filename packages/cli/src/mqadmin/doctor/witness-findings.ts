@@ -9,7 +9,7 @@ export function findWitnessProblems({ nodes }: ClusterFacts): Finding[] {
       findings.push({
         kind: 'oneCopy',
         problem: `${broker}: older messages have one copy, on ${runtime.dLegerSelfId}; the witness has only the newest`,
-        advice: 'restart or replace the missing data replica, and wait until it has caught up',
+        advice: `keep the disk of ${runtime.dLegerSelfId}. Restart the missing data replica, also with an empty store, or add one, and wait until it has caught up`,
       })
     }
     for (const { id, disk, connected } of witnessesIn(runtime)) {

@@ -1,0 +1,143 @@
+/** A bucket that is unavailable, that a proxy responds for, or that has lost packs. */
+import assert from 'node:assert/strict'
+import { ledgerSettingsOf } from '../../../../packages/broker/src/settings/ledger-settings.ts'
+import { writeNewGroup } from '../../../../packages/io/src/backup/restore-log.ts'
+import { planRestore, readBackup } from '../../../../packages/tier/src/index.ts'
+import { HOUR_MS } from '../../model/setup.ts'
+import type { Advice } from '../advice.ts'
+import type { Case, Drill } from '../drill.ts'
+import {
+  expireLog,
+  keepHistory,
+  loseDisk,
+  packsIn,
+  type TroubledBucket,
+  troubleBucket,
+  WORKS,
+} from '../storage.ts'
+
+const layout = 'replicas=3 witness bucket'
+
+/** A backlog that only the bucket has. */
+async function archiveBacklog(drill: Drill): Promise<TroubledBucket> {
+  const bucket = await troubleBucket(drill)
+  await keepHistory(drill)
+  await drill.producer.send(drill.broker, 6)
+  await (await expireLog(drill))()
+  await drill.broker.failOver('power')
+  return bucket
+}
+
+/** Runs the command as it is printed, and then as its output says. */
+async function confirm(drill: Drill, advice: Advice, part: string): Promise<void> {
+  const words = advice.command(part)
+  drill.followed.get(advice).push(words.join(' '))
+  assert.match((await drill.cluster.mqadmin(words)).output, /--yes/)
+  await drill.mqadmin([...words, '--yes'])
+}
+
+/** The predecessor has deleted all packs since the backup, which is restored after `days`. */
+async function restoreWithoutPacks(drill: Drill, days: number): Promise<void> {
+  const bucket = await archiveBacklog(drill)
+  await drill.pass(5_000)
+  const { leader, broker } = drill
+  const [groupId] = packsIn(bucket)[0].split('/')
+  const store = broker.bucket.connect()
+  loseDisk(drill, leader)
+  const log = readBackup(store, await planRestore(store, `${groupId}/`))
+  await writeNewGroup(ledgerSettingsOf(leader.settings).store, log, leader.disk)
+  for (const key of packsIn(bucket)) bucket.objects.delete(key)
+  drill.cluster.age(days * 24 * HOUR_MS)
+  leader.hasBadDerivedFiles = true
+  leader.start()
+  await broker.settle()
+  await drill.producer.send(broker, 4)
+  await (await expireLog(drill))()
+  await drill.consumer.consume()
+}
+
+export const CASES: Case[] = [
+  {
+    kind: 'backup',
+    name: 'the bucket is unavailable across a failover',
+    layout,
+    async run(drill) {
+      const bucket = await troubleBucket(drill)
+      bucket.faultOf = () => 'throttle'
+      await drill.broker.failOver('kill')
+      const advice = await drill.advice(/SlowDown/)
+      advice.says(/clients are not affected, and the leader keeps trying/)
+      await drill.producer.send(drill.broker, 2)
+      bucket.faultOf = WORKS
+      await drill.awaitHealth()
+      await drill.mqadmin(`tier verify -b ${drill.broker.name} --deep`)
+    },
+  },
+  ...[false, true].map(
+    (skips): Case => ({
+      kind: 'history',
+      name: `uploads fail, and the operator ${skips ? 'accepts a gap' : 'corrects the cause'}`,
+      layout,
+      losesMessages: skips,
+      async run(drill) {
+        const bucket = await archiveBacklog(drill)
+        bucket.faultOf = () => 'throttle'
+        await drill.producer.send(drill.broker, 4)
+        const deleted = await expireLog(drill)
+        const advice = await drill.advice(/SlowDown/)
+        if (skips) {
+          await confirm(drill, advice, 'tier skip')
+          await deleted()
+        } else advice.says(/correct the cause/)
+        bucket.faultOf = WORKS
+        await deleted()
+        await drill.consumer.consume()
+      },
+    }),
+  ),
+  {
+    kind: 'historyReads',
+    name: 'a proxy makes intact packs look corrupt',
+    layout,
+    async run(drill) {
+      const bucket = await archiveBacklog(drill)
+      bucket.faultOf = (operation) => (operation === 'get' ? 'truncate' : 'page')
+      await drill.consumer.consume()
+      const words = [...(await drill.advice()).command('tier lost'), '--yes']
+      for (const broken of ['put', 'get', 'list']) {
+        bucket.faultOf = (operation, key) => {
+          if (key.endsWith('.pack')) return 'truncate'
+          return operation === broken ? 'page' : undefined
+        }
+        assert.match((await drill.cluster.mqadmin(words)).output, /the packs cannot be checked/)
+      }
+      bucket.faultOf = WORKS
+      await drill.pass(5_000)
+      await drill.consumer.consume()
+    },
+  },
+  {
+    kind: 'historyReads',
+    name: 'a restored broker group lacks packs that have not expired',
+    layout: 'replicas=1 bucket',
+    losesMessages: true,
+    async run(drill) {
+      await restoreWithoutPacks(drill, 1)
+      await confirm(drill, await drill.advice(), 'tier lost')
+      await drill.consumer.consume()
+    },
+  },
+  {
+    kind: 'historyReads',
+    name: 'a restored broker group lacks packs that have expired, and needs no operator',
+    layout: 'replicas=1 bucket',
+    losesMessages: true,
+    async run(drill) {
+      await restoreWithoutPacks(drill, 91)
+      const advice = await drill.advice()
+      advice.says(/its consumers wait and retry/)
+      await drill.pass(10_000)
+      await drill.consumer.consume()
+    },
+  },
+]
