@@ -14,6 +14,7 @@ import { allocateShared } from '../../../packages/broker/src/process/allocate-sh
 import { ReaderThread } from '../../../packages/broker/src/reader/reader-thread.ts'
 import { BrokerThread } from '../../../packages/broker/src/service/broker-thread.ts'
 import type { NodeSettings } from '../../../packages/broker/src/settings/node-settings.ts'
+import { isRepairReport } from '../../../packages/broker/src/shared/entry-repairs.ts'
 import { startPulse } from '../../../packages/broker/src/shared/pulses.ts'
 import type {
   BrokerCommand,
@@ -383,7 +384,7 @@ export class SimProcess {
     if (note.kind === 'backup' || note.kind === 'history' || note.kind === 'lookup')
       this.#tellTier?.(note)
     if (note.kind === 'probeBucket' || note.kind === 'findEntry') this.#tellTier?.(note)
-    if (note.kind === 'unrepaired' || note.kind === 'entryReplaced') this.#tell(note)
+    if (isRepairReport(note)) this.#tell(note)
     if (note.kind === 'replaceEntry')
       node.world.loop.plan(this.threads.core, 0, () => this.core?.replaceEntry(note))
     if (note.kind === 'lookup') this.lookupCount++

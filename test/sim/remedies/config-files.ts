@@ -49,7 +49,12 @@ function load(replica: Replica, homeDirectory: string): void {
   const host = { hostName: replica.name, address, addresses: [address], homeDirectory }
   const environment = { ...host, variables: {}, cores: 2, memoryBytes: 2 ** 31 }
   const { settings } = loadBrokerConfig(replica.settings.configFile, {}, environment)
-  for (const key of [...Object.keys(writtenIn(replica)), 'peers', 'nameServers']) {
+  for (const key of [
+    ...Object.keys(writtenIn(replica)),
+    'peers',
+    'nameServers',
+    'preferredLeaderIds',
+  ]) {
     Reflect.set(replica.settings, key, Reflect.get(settings, key))
   }
   showSettings(replica.settings)

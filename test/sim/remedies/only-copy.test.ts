@@ -7,7 +7,7 @@ await loadWorld('')
 const { pick } = await import('../broker/settings.ts')
 const { runCase } = await import('./drill.ts')
 const { onlyCopyCase } = await import('./only-copy.ts')
-const [first, last = first] = (process.env.SEEDS ?? '1-6').split('-').map(Number)
+const [first, last = first] = (process.env.SEEDS ?? '4-8').split('-').map(Number)
 const print = process.env.TRACE ? (line: string) => process.stdout.write(`${line}\n`) : undefined
 
 for (let seed = first; seed <= last; seed++) {

@@ -114,9 +114,13 @@ async function writeEntries(drill: Drill): Promise<Entry[]> {
   await sendFiller(drill)
   await drill.pass(SAVED_MS)
   await broker.failOver('power')
+  return entriesOf(leader, from, to)
+}
+
+function entriesOf(node: SimNode, from: number, to: number): Entry[] {
   const entries: Entry[] = []
   for (let position = from; position < to; ) {
-    const rest = leader.disk.content(pathOf(leader, position)).subarray(position % SEGMENT_BYTES)
+    const rest = node.disk.content(pathOf(node, position)).subarray(position % SEGMENT_BYTES)
     const bytes = Buffer.from(rest.subarray(0, rest.readInt32BE(4)))
     if (bytes.readInt32BE(0) === MAGIC_NORMAL) {
       const { topic, body } = decodeMessage(bytes, ENTRY_HEADER_BYTES)
@@ -177,6 +181,23 @@ async function followDoctor(drill: Drill, areReplaced: () => boolean): Promise<n
     const result = await drill.cluster.mqadmin([...words, '--yes'])
     if (result.output.includes('the entry is given up')) givenUpCount++
   }
+}
+
+/** A replica that finds corruption at its start does not lead, so the entry is given up without a leader. */
+export async function corruptTail(drill: Drill): Promise<void> {
+  const { leader, producer, broker } = drill
+  const from = leader.store.dispatchedPosition
+  await producer.send(broker, 4)
+  await drill.pass(SAVED_MS)
+  const entries = entriesOf(leader, from, leader.store.dispatchedPosition)
+  corrupt(drill, [leader], entries, { part: 'body', victim: /^Orders/ })
+  // Without this mark, a start verifies the whole log.
+  drill.kill(leader)
+  leader.disk.remove(`/store/dledger-${leader.name}/ringledger-durable`)
+  leader.start()
+  await drill.advice()
+  assert.equal(broker.leader, undefined)
+  assert.equal(await followDoctor(drill, () => true), 1)
 }
 
 /** Stops the followers, corrupts a message, and checks that `--yes` alone does not give it up. */

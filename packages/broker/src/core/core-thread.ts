@@ -335,7 +335,7 @@ export class CoreThread {
         this.#showMembers()
       },
       onFound: ({ repaired }) => this.#counters.countCorruption(true, repaired),
-      onRepaired: () => this.#counters.countCorruption(false, true),
+      onRepaired: (position) => this.#onRepaired(position),
       onResetBegins: () => Atomics.store(this.#logStartWord, 0, BigInt(LOG_RESETTING)),
       onLogReset: (firstPosition) => {
         Atomics.store(this.#logStartWord, 0, BigInt(firstPosition))
@@ -384,6 +384,11 @@ export class CoreThread {
       logPathsOf(settings),
       (...message) => this.#group?.sendForeign(...message) ?? false,
     )
+  }
+
+  #onRepaired(position: number): void {
+    if (this.#replacer?.hasTombstoneAt(position)) this.#note({ kind: 'tombstone', position })
+    else this.#counters.countCorruption(false, true)
   }
 
   #reportCorruption(): void {

@@ -16,7 +16,12 @@ import {
   msgStoreTimestamp,
   SystemTopic,
 } from '@ringledger/protocol'
-import { type EntryChecksums, rebuildHeader, writeTombstone } from '@ringledger/protocol/internal'
+import {
+  type EntryChecksums,
+  isTombstone,
+  rebuildHeader,
+  writeTombstone,
+} from '@ringledger/protocol/internal'
 import type {
   RepairReport,
   ReplaceEntry,
@@ -28,7 +33,7 @@ const MAX_REPORTED = 100
 /** An entry's header, and its message up to the store time. */
 const HEAD_BYTES = ENTRY_HEADER_BYTES + MIN_MESSAGE_BYTES
 
-type Log = Pick<LedgerCore, 'damagedEntries' | 'files' | 'repairs' | 'replica'>
+type Log = Pick<LedgerCore, 'arena' | 'damagedEntries' | 'files' | 'repairs' | 'replica'>
 
 export class EntryReplacer {
   readonly #log: Log
@@ -65,6 +70,22 @@ export class EntryReplacer {
     } catch (error) {
       if (!(error instanceof LedgerError)) throw error
       done(error.message)
+    }
+  }
+
+  /** For an entry that the I/O thread has just verified. If a read fails, the queue scrub finds it. */
+  hasTombstoneAt(position: number): boolean {
+    try {
+      const sizeBytes = entrySize(viewOf(this.#read(position, ENTRY_HEADER_BYTES)), 0)
+      if (sizeBytes < HEAD_BYTES || sizeBytes > this.#log.arena.maxEntryBytes) return false
+      return isTombstone(
+        this.#read(position, sizeBytes),
+        ENTRY_HEADER_BYTES,
+        sizeBytes - ENTRY_HEADER_BYTES,
+      )
+    } catch (error) {
+      if (error instanceof LedgerError) return false
+      throw error
     }
   }
 

@@ -450,6 +450,7 @@ export class BrokerProcess implements RunningBroker {
         this.#corruptEntries = note.entries
         break
       case 'unrepaired':
+      case 'tombstone':
       case 'entryReplaced':
         this.#broker?.postMessage(note)
         this.#brokerBell?.ring()

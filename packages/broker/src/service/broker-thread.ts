@@ -22,6 +22,7 @@ import { hasLightQueues, isPlain } from '../settings/node-settings.ts'
 import { START_OVER_BYTES } from '../shared/core-port-frames.ts'
 import { usedRatioOf } from '../shared/disk-state.ts'
 import { delaysSends } from '../shared/dispatch-backpressure.ts'
+import { isRepairReport } from '../shared/entry-repairs.ts'
 import { pulseOf } from '../shared/pulses.ts'
 import { StartProgress } from '../shared/start-progress.ts'
 import {
@@ -160,11 +161,7 @@ export class BrokerThread {
     if (command?.kind === 'historyChange')
       agent?.services.history.onChange(command.term, command.id, command.change)
     if (command?.kind === 'lookedUp') agent?.onLookedUp(command.id, command.result)
-    if (
-      command?.kind === 'unrepaired' ||
-      command?.kind === 'entryReplaced' ||
-      command?.kind === 'entryFound'
-    )
+    if (command !== undefined && (isRepairReport(command) || command.kind === 'entryFound'))
       agent?.services.repair.onReport(command)
     if (command?.kind === 'metrics') agent?.metrics.request(command.maxSeries)
     if (command?.kind === 'standby') this.#standby?.onCommand(command)

@@ -21,5 +21,12 @@ export interface ReplaceEntry {
 export type RepairReport =
   /** The first ones in the log, whenever they change. */
   | { readonly kind: 'unrepaired'; readonly entries: readonly UnrepairedEntry[] }
+  /** A tombstone is in the log, perhaps as the copy from a peer. */
+  | { readonly kind: 'tombstone'; readonly position: number }
   /** `rejection` is empty if the replacement is durable. */
   | { readonly kind: 'entryReplaced'; readonly rejection: string }
+
+export function isRepairReport(message: { readonly kind: string }): message is RepairReport {
+  const { kind } = message
+  return kind === 'unrepaired' || kind === 'tombstone' || kind === 'entryReplaced'
+}

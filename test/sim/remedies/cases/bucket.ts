@@ -91,6 +91,7 @@ export const CASES: Case[] = [
         } else advice.says(/correct the cause/)
         bucket.faultOf = WORKS
         await deleted()
+        await drill.pass(5_000)
         await drill.consumer.consume()
       },
     }),

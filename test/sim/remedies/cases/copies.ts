@@ -1,7 +1,7 @@
 /** Corrupt entries, the last copy beside a witness, and the settings after a membership change. */
 import assert from 'node:assert/strict'
 import type { Case } from '../drill.ts'
-import { onlyCopyCase, withCopyOutOfReach } from '../only-copy.ts'
+import { corruptTail, onlyCopyCase, withCopyOutOfReach } from '../only-copy.ts'
 import { loseDisk, sendFiller, troubleBucket, WORKS } from '../storage.ts'
 
 const WITNESSED = 'replicas=3 witness'
@@ -12,6 +12,13 @@ export const CASES: Case[] = [
   onlyCopyCase('a message without a copy is given up', { ...ONE_BIT, victim: /^Orders/ }),
   onlyCopyCase('a topic outlives its record', { ...ONE_BIT, victim: /"topicName":"Kept"/ }),
   onlyCopyCase('a deleted topic stays deleted', { ...ONE_BIT, victim: /"deleteTopic"/ }),
+  {
+    kind: 'damage',
+    name: 'the only replica cannot lead',
+    layout: 'replicas=1',
+    losesMessages: true,
+    run: corruptTail,
+  },
   {
     kind: 'damage',
     name: 'the replica with the intact copy is down',

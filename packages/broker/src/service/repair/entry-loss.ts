@@ -1,6 +1,6 @@
 /**
  * Works out which messages a corrupt entry has, and accounts for them once it is given up. The entry
- * cannot be trusted, so the consume queues tell. Invariant: each consumer group that had not passed
+ * cannot be trusted, so the consume queues tell. Invariant: each consumer group that had not consumed
  * such a message counts it once.
  */
 import { ENTRY_HEADER_BYTES, MAX_INNER_BATCH } from '@ringledger/protocol'
@@ -9,16 +9,17 @@ import type { HistoryRecord } from '@ringledger/store/state'
 import { applied } from '../context/change-responses.ts'
 import type { Needs } from '../context/context.ts'
 import { loaded, type Steps } from '../context/sliced-requests.ts'
+import { openPopsIn } from '../stats/expired-pops.ts'
 import { accountedTopicOf, addOtherMissed, readersOf } from '../stats/message-accounting.ts'
 
-export type LossContext = Needs<'changes' | 'clock' | 'offsets' | 'role' | 'store'>
+export type LossContext = Needs<'changes' | 'clock' | 'offsets' | 'openWork' | 'role' | 'store'>
 
 interface LostMessages {
   readonly topic: string
   readonly queueId: number
   readonly fromOffset: number
   readonly toOffset: number
-  /** The consumer groups that have not passed them, each with the first one that it lacks. */
+  /** The consumer groups that have not consumed them, each with the first one that it lacks. */
   readonly waiting: readonly (readonly [group: string, offset: number])[]
 }
 
@@ -50,7 +51,11 @@ export function* lossAt(context: LossContext, position: number): Steps<EntryLoss
     })
     if (fromOffset === toOffset) continue
     const waiting = [...readersOf(context, topic)]
-      .map((group) => [group, Math.max(fromOffset, offsets.firstUnconsumed(topic, group, queueId))] as const)
+      .map((group) => {
+        const next = Math.max(fromOffset, offsets.firstUnconsumed(topic, group, queueId))
+        const isPopped = openPopsIn(context, { topic, group, queueId }, fromOffset, toOffset) > 0
+        return [group, isPopped ? fromOffset : next] as const
+      })
       .filter(([, offset]) => offset < toOffset)
     queues.push({ topic, queueId, fromOffset, toOffset, waiting })
   }

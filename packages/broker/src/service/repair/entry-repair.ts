@@ -86,6 +86,8 @@ export class EntryRepair implements BrokerService {
   onReport(report: RepairReport | { kind: 'entryFound'; found: FoundEntry }): void {
     if (report.kind === 'entryFound') this.#onFound(report.found)
     else if (report.kind === 'entryReplaced') this.#onReplaced(report.rejection)
+    else if (report.kind === 'tombstone')
+      this.#sliced.run(this.#alone(this.#forget(report.position)))
     else {
       this.#entries = report.entries
       for (const position of this.#attempts.keys())
@@ -146,6 +148,16 @@ export class EntryRepair implements BrokerService {
       (left, right) => this.#retryAtMs(left) - this.#retryAtMs(right),
     )
     if (entry !== undefined && this.#retryAtMs(entry) <= nowMs) yield* this.#repair(entry)
+  }
+
+  /** A follower reads no timer message, so the unit of a lost one would stop its retention. */
+  *#forget(position: number): Steps<undefined> {
+    try {
+      yield* dropUnits(this.#context, yield* lossAt(this.#context, position))
+    } catch (error) {
+      // A reader or the queue scrub drops them later.
+      if (!(error instanceof LedgerError)) throw error
+    }
   }
 
   /** True: the entry is intact again. */

@@ -3,7 +3,12 @@
  * Invariant: the log is authoritative; a corrected unit is always derived from its message.
  */
 import { type EventLog, LedgerError } from '@ringledger/base'
-import { type ConsumeQueueUnit, CQ_FILLER_SIZE, ENTRY_HEADER_BYTES } from '@ringledger/protocol'
+import {
+  type ConsumeQueueUnit,
+  CQ_FILLER_SIZE,
+  ENTRY_HEADER_BYTES,
+  SystemTopic,
+} from '@ringledger/protocol'
 import { EntryPlan, PlanKind } from '../entries/entry-plan.ts'
 import { LogWalk } from '../entries/log-walk.ts'
 import type { LogFiles } from '../log/log-files.ts'
@@ -91,6 +96,12 @@ export class QueueRepair {
    */
   checkEntry(position: number, end: number): number {
     let next = this.#parse(position, end)
+    if (this.#plan.kind === PlanKind.TOMBSTONE) {
+      // Readers drop the other units, but only the leader reads a timer message.
+      const timers = this.#options.queues.find(SystemTopic.TIMER, 0)
+      if (timers !== undefined) this.#dropIfGivenUp(timers, findOldestReadable(timers, position))
+      return next
+    }
     if (this.#plan.alsoIn.length > 0) {
       this.#checkLightQueues()
       next = this.#parse(position, end)
