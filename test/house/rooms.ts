@@ -174,7 +174,7 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
     'service/quotas': ['service/context'],
     'service/leadership': ['service/context'],
     'service/tier': ['service/stats', 'service/context'],
-    'service/repair': ['service/stats', 'service/context'],
+    'service/repair': ['service/scan', 'service/stats', 'service/context'],
     'service/retention': ['service/context'],
     'service/port': ['service/context'],
     'service/filters': [],

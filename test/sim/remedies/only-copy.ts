@@ -187,14 +187,13 @@ async function followDoctor(drill: Drill, areReplaced: () => boolean): Promise<n
 export async function corruptTail(drill: Drill): Promise<void> {
   const { leader, producer, broker } = drill
   const from = leader.store.dispatchedPosition
+  // A start verifies the log from this mark on, which lags behind under load.
+  leader.process.log.advanceMark = () => {}
   await producer.send(broker, 4)
   await drill.pass(SAVED_MS)
   const entries = entriesOf(leader, from, leader.store.dispatchedPosition)
   corrupt(drill, [leader], entries, { part: 'body', victim: /^Orders/ })
-  // Without this mark, a start verifies the whole log.
-  drill.kill(leader)
-  leader.disk.remove(`/store/dledger-${leader.name}/ringledger-durable`)
-  leader.start()
+  await drill.restart(leader)
   await drill.advice()
   assert.equal(broker.leader, undefined)
   assert.equal(await followDoctor(drill, () => true), 1)

@@ -1,7 +1,7 @@
 /**
- * Reports the corrupt entries that no peer has repaired, and builds the replacements that the broker
- * thread requests. Invariant: the I/O thread verifies each against the checksum chain, like a copy
- * from a peer, and overwrites nothing but a known corrupt entry.
+ * Reports the corrupt entries that no peer has repaired, and builds the replacements that the
+ * broker thread requests. Invariant: the I/O thread verifies each against the checksum chain, like
+ * a copy from a peer, and overwrites nothing but a known corrupt entry.
  */
 import { type Clock, LedgerError } from '@ringledger/base'
 import type { LedgerCore } from '@ringledger/engine/internal'

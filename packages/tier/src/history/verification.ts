@@ -1,7 +1,8 @@
 /**
  * Proves on demand that a backup can be restored and that every pack can be read. Invariants: it
  * reads past every cache, and writes only a probe; a pack counts as lost only if it is missing or
- * wrong both before and after a successful probe; a verification that nobody asks for any more ends.
+ * wrong both before and after a successful probe; a verification that nobody asks for any more
+ * ends.
  */
 import { LedgerError } from '@ringledger/base'
 import { readBackup } from '../backup/backup-reader.ts'

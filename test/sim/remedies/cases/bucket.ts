@@ -88,6 +88,8 @@ export const CASES: Case[] = [
         if (skips) {
           await confirm(drill, advice, 'tier skip')
           await deleted()
+          // The leader would still upload the pack in its memory, whose messages are counted.
+          await drill.broker.failOver('kill')
         } else advice.says(/correct the cause/)
         bucket.faultOf = WORKS
         await deleted()

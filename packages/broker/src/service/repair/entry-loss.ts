@@ -1,7 +1,7 @@
 /**
- * Works out which messages a corrupt entry has, and accounts for them once it is given up. The entry
- * cannot be trusted, so the consume queues tell. Invariant: each consumer group that had not consumed
- * such a message counts it once.
+ * Works out which messages a corrupt entry has, and accounts for them once it is given up. The
+ * entry cannot be trusted, so the consume queues tell. Invariant: each consumer group that had not
+ * consumed such a message counts it once.
  */
 import { ENTRY_HEADER_BYTES, MAX_INNER_BATCH } from '@ringledger/protocol'
 import { findOldestReadable } from '@ringledger/store'
@@ -9,6 +9,7 @@ import type { HistoryRecord } from '@ringledger/store/state'
 import { applied } from '../context/change-responses.ts'
 import type { Needs } from '../context/context.ts'
 import { loaded, type Steps } from '../context/sliced-requests.ts'
+import { recover } from '../scan/found-messages.ts'
 import { openPopsIn } from '../stats/expired-pops.ts'
 import { accountedTopicOf, addOtherMissed, readersOf } from '../stats/message-accounting.ts'
 
@@ -75,10 +76,10 @@ export function* recordGaps(context: LossContext, loss: EntryLoss): Steps {
 }
 
 /** Call it when the tombstone is in the log. */
-export function* dropUnits({ store }: LossContext, { queues }: EntryLoss): Steps {
+export function* dropUnits(context: LossContext, { queues }: EntryLoss): Steps {
   for (const { topic, queueId, fromOffset, toOffset } of queues) {
     for (let offset = fromOffset; offset < toOffset; offset++) {
-      store.repairUnit(topic, queueId, offset)
+      recover(context, { topic, queueId, queueOffset: offset })
       yield
     }
   }

@@ -1,7 +1,7 @@
 /**
  * Repairs the corrupt entries that no peer has, from their own body or from the bucket, and serves
- * GIVE_UP_ENTRY (docs/design/damage.md). Invariants: one repair runs at a time; an entry is given up
- * only on request, after a last attempt, and while a copy may exist only with `force`.
+ * GIVE_UP_ENTRY (docs/design/damage.md). Invariants: one repair runs at a time; an entry is given
+ * up only on request, after a last attempt, and while a copy may exist only with `force`.
  */
 import { LedgerError } from '@ringledger/base'
 import { extBool, jsonBody, RequestCode, ResponseCode, requireExt } from '@ringledger/protocol'

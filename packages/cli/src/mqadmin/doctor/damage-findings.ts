@@ -39,7 +39,7 @@ function remedyOf(node: NodeFacts): string {
       ...steps,
       `It follows when the leader, ${leaderId}, has repaired or given up the entry, or when the entry expires`,
     ].join('. ')
-  const command = `mqadmin giveUpEntry -b ${shellWord(node.address)} -p ${position}`
+  const command = `mqadmin giveUpEntry -b ${shellWord(node.address)} -p ${shellWord(position)}`
   const condition = steps.length === 0 ? 'No intact copy was found, so' : 'If that is impossible,'
   return [...steps, `${condition} list what is lost, and give it up, with: ${command}`].join('. ')
 }

@@ -1,9 +1,8 @@
 /**
  * Applies dispatched state records to the replicated tables, and saves the tables. They are
- * incomplete if the log starts, or has a tombstone, after their applied position.
- * Invariant: incomplete tables are never saved.
- * A snapshot from the log replaces them, and every startup that finds them incomplete
- * searches for one again.
+ * incomplete if the log starts, or has a tombstone, after their applied position. Invariant:
+ * incomplete tables are never saved. A snapshot from the log replaces them, and every startup that
+ * finds them incomplete searches for one again.
  */
 import type { Clock, EventLog } from '@ringledger/base'
 import type { Disk } from '@ringledger/io/readers'
