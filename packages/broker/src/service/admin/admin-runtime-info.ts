@@ -246,6 +246,7 @@ function identity(
     brokerVersion: String(OWN_VERSION),
     brokerActive: 'true',
     bootTimestamp: String(startedAtMs),
+    wallClockMs: String(clock.wallMs()),
     startAcceptSendRequestTimeStamp: '0',
     runtime: durationText(Math.max(runtimeSeconds, 0)),
     raftRole: role.role,
