@@ -68,7 +68,8 @@ test('consumerProgress shows the missed messages, the time left and the remedy',
   assert.ok(
     out.includes(`To deliver them: mqadmin updateTopic -b ${broker.address} -t orders -r 6`),
   )
-  assert.doesNotMatch(out, /dropped/)
+  assert.doesNotMatch(out, /^dropped/m)
+  assert.match(out, /no running consumer subscribes to:\n +up to 37 unconsumed messages of dropped/)
   const list = await cluster.run('consumerProgress', '--groups', 'billing')
   assert.match(list.out, /Stranded\s+Expired\s+Skipped\n.*up to 30\s+up to 7\s+0$/m)
 })
@@ -103,6 +104,7 @@ test('doctor names the consumer group, the topic, the number and the time left',
   const admin = { invokeBroker: async () => responds({ topics: [ORDERS] })() }
   const [account] = await accountsAt(admin, { broker: 'a', address: 'h:1' }, 'billing')
   const facts = {
+    ...{ nameServers: [], known: new Map(), nodes: [] },
     accounts: [{ ...account, group: 'billing' }],
     missed: [{ broker: 'a', group: 'billing', expired: 7, skipped: 0, isUpperBound: false }],
   }
@@ -113,7 +115,7 @@ test('doctor names the consumer group, the topic, the number and the time left',
   assert.match(findings.findExpiringMessages(facts)[0].problem, /expires in 3 hours$/)
   assert.match(findings.missedHint(facts), /^hint: .* billing on a \(7 expired, 0 skipped\)$/m)
   const expiry = { leftMs: 18 * HOUR_MS, retentionMs: 72 * HOUR_MS }
-  const resumed = { accounts: [{ ...facts.accounts[0], newlyExpired: 0, expiry }] }
+  const resumed = { ...facts, accounts: [{ ...facts.accounts[0], newlyExpired: 0, expiry }] }
   assert.deepEqual(findings.findExpiredMessages(resumed), [])
   assert.deepEqual(findings.findExpiringMessages(resumed), [])
 })

@@ -84,7 +84,10 @@ function explain(
   const updateGroup = `mqadmin updateSubGroup -b ${shellWord(address)} -g ${shellWord(group)}`
   switch (reason) {
     case 'BROKER_NOT_READABLE':
-      return { cause: 'the broker forbids reads', remedy: 'restart it with brokerPermission=6' }
+      return {
+        cause: 'the broker forbids reads',
+        remedy: 'restart its replicas one at a time with brokerPermission=6',
+      }
     case 'CONSUMER_GROUP_MISSING':
       return {
         cause: 'the consumer group does not exist there',

@@ -1,6 +1,6 @@
 /** Consumer groups that are idle, lag, disagree, hold too many pops or have dead letters. */
 import assert from 'node:assert/strict'
-import { RequestCode } from '@ringledger/protocol'
+import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { HOUR_MS } from '../../model/setup.ts'
 import { messagesIn } from '../../model/site.ts'
 import { Consumer, GROUP, TOPIC } from '../applications.ts'
@@ -21,6 +21,13 @@ async function popOne({ consumer, broker }: Drill): Promise<number> {
   }
   const { body } = await consumer.client.ask(broker.address, { code: RequestCode.POP_MESSAGE, ext })
   return messagesIn(body).length
+}
+
+async function maySubscribe({ consumer, broker }: Drill, liteTopic: string): Promise<boolean> {
+  const whose = { clientId: 'lite', group: 'Lite', topic: 'Chats' }
+  const body = { subscriptionSet: [{ ...whose, action: 'PARTIAL_ADD', liteTopicSet: [liteTopic] }] }
+  const request = { code: RequestCode.LITE_SUBSCRIPTION_CTL, body }
+  return (await consumer.client.ask(broker.address, request)).code === ResponseCode.SUCCESS
 }
 
 export const CASES: readonly Case[] = [
@@ -99,6 +106,21 @@ export const CASES: readonly Case[] = [
       while ((await popOne(drill)) > 0);
       await drill.follow(await drill.advice(), 'updateBrokerConfig', { count: 10_000 })
       assert.equal(await popOne(drill), 1)
+    },
+  },
+  {
+    kind: 'consumerLimit',
+    name: 'the limit on light queues is raised',
+    layout: 'replicas=1',
+    settings: { maxLmqConsumeQueueNum: 1 },
+    async run(drill) {
+      await drill.mqadmin('updateTopic -c C -t Chats -a +message.type=LITE')
+      await drill.mqadmin('updateSubGroup -c C -g Lite --attributes +lite.bind.topic=Chats')
+      const properties = { __LITE_TOPIC: 'first' }
+      await drill.producer.send(drill.broker, 1, { topic: 'Chats', properties })
+      assert.equal(await maySubscribe(drill, 'second'), false)
+      await drill.follow(await drill.advice(), 'updateBrokerConfig', { number: 100 })
+      assert.equal(await maySubscribe(drill, 'second'), true)
     },
   },
   {

@@ -5,10 +5,13 @@
 import { shellWord } from '@ringledger/base/internal'
 import { isExpiringSoon, unconsumedIn } from '@ringledger/protocol/internal'
 import { countText, messagesText, timeLeftText } from '../accounting.ts'
-import { amount, type ClusterFacts, type Finding } from './facts.ts'
+import type { Account } from '../consumer-groups.ts'
+import { amount, type ClusterFacts, durationText, type Finding } from './facts.ts'
 import { groupsWithRejections } from './rejected-consumers.ts'
+import { attributeCommand, settingCommand, startOrDeleteAdvice } from './remedy-commands.ts'
 
 const MAX_HINTED = 5
+const HOUR_MS = 3_600_000
 
 export function findStrandedMessages({ accounts = [] }: ClusterFacts): Finding[] {
   return accounts.flatMap(({ group, topic, broker, stranded, isUpperBound }) =>
@@ -26,28 +29,42 @@ export function findExpiredMessages(facts: ClusterFacts): Finding[] {
   const rejected = groupsWithRejections(facts)
   return (facts.accounts ?? [])
     .filter(({ newlyExpired }) => newlyExpired > 0)
-    .map(({ group, topic, broker, newlyExpired, isUpperBound }) => ({
+    .map(({ group, topic, broker, newlyExpired, isUpperBound, consumers }) => ({
       kind: 'messagesExpired',
       problem: `${messagesText(newlyExpired, isUpperBound)} of ${topic} on ${broker} expired before ${group} consumed them`,
       advice: rejected.has(group)
         ? 'give its rejected consumers access'
-        : `start its consumers, or delete the consumer group with: mqadmin deleteSubGroup -g ${shellWord(group)}`,
+        : consumers === 0
+          ? startOrDeleteAdvice(facts, broker, group)
+          : `its consumers are connected, but do not read ${topic} in time: restart those that hang, or add consumers`,
       topic,
       group,
     }))
 }
 
-export function findExpiringMessages({ accounts = [] }: ClusterFacts): Finding[] {
-  return accounts
+export function findExpiringMessages(facts: ClusterFacts): Finding[] {
+  return (facts.accounts ?? [])
     .filter(({ expiry }) => isExpiringSoon(expiry))
-    .map(({ group, topic, broker, expiry }) => ({
-      kind: 'messagesExpireSoon',
-      problem: `the oldest message of ${topic} on ${broker} that ${group} has not consumed expires ${timeLeftText(expiry?.leftMs ?? 0)}`,
-      advice:
-        "let the consumer group catch up, or raise fileReservedTime or the topic's retention period",
-      topic,
-      group,
-    }))
+    .map((account) => {
+      const { group, topic, broker, expiry } = account
+      return {
+        kind: 'messagesExpireSoon',
+        problem: `the oldest message of ${topic} on ${broker} that ${group} has not consumed expires ${timeLeftText(expiry?.leftMs ?? 0)}`,
+        advice: `let the consumer group catch up, or raise the retention period from ${durationText((expiry?.retentionMs ?? 0) / 1_000)}: ${retentionCommand(facts, account)}`,
+        topic,
+        group,
+      }
+    })
+}
+
+/** A topic's own period is shorter than the log's, and that of its history is longer. */
+function retentionCommand(facts: ClusterFacts, { broker, topic, expiry }: Account): string {
+  const leader = facts.nodes.find((node) => node.broker === broker && node.id === 0)
+  const beyondLogMs =
+    Number(expiry?.retentionMs) - Number(leader?.config?.fileReservedTime) * HOUR_MS
+  if (!beyondLogMs) return settingCommand(broker, 'fileReservedTime', '<hours>')
+  const attribute = beyondLogMs < 0 ? 'retention.time' : 'tiered.retention.time'
+  return attributeCommand(facts, broker, topic, `+${attribute}=<hours>h`)
 }
 
 /** Only a hint: a crashed consumer looks like an application that no longer needs the topic. */
@@ -66,7 +83,8 @@ export function unsubscribedHint({ unsubscribed = [] }: ClusterFacts): string {
 
 /** Empty if no consumer group has missed a message. */
 export function missedHint({ missed = [] }: ClusterFacts): string {
-  if (missed.length === 0) return ''
+  const [worst] = missed
+  if (worst === undefined) return ''
   const parts = missed
     .slice(0, MAX_HINTED)
     .map(({ group, broker, expired, skipped, isUpperBound }) => {
@@ -76,5 +94,5 @@ export function missedHint({ missed = [] }: ClusterFacts): string {
     missed.length > MAX_HINTED
       ? ` and ${amount(missed.length - MAX_HINTED, 'other', 'others')}`
       : ''
-  return `hint: messages were never consumed by ${parts.join(', ')}${more}\n  mqadmin consumerProgress lists them\n`
+  return `hint: messages were never consumed by ${parts.join(', ')}${more}\n  for the numbers by topic: mqadmin consumerProgress -g ${shellWord(worst.group)}\n`
 }

@@ -1,7 +1,8 @@
 /** Findings about a broker group's replicas: down, lagging, clock skew, or differing settings. */
 
 import { witnessProblem } from '@ringledger/base'
-import { shellWord } from '@ringledger/base/internal'
+import { liveKeys, shellWord } from '@ringledger/base/internal'
+import { brokerSchema } from '@ringledger/broker/settings'
 import { peersIn } from '../replica-names.ts'
 import { NOT_LISTED } from '../replica-states.ts'
 import { witnessIdsIn } from '../witnesses.ts'
@@ -25,6 +26,7 @@ import {
   replicasOf,
   spareOf,
 } from './group-state.ts'
+import { settingCommand } from './remedy-commands.ts'
 
 /** A follower with less replication lag catches up within moments. */
 const BEHIND_BYTES = 16 * 1024 * 1024
@@ -33,7 +35,7 @@ const COUNT_WORDS = ['no', 'one', 'two', 'three', 'four', 'five', 'six', 'seven'
 
 /** Settings that may differ between replicas: identity, and host or thread tuning. */
 const OWN_SETTING =
-  /^(brokerIP|brokerId$|brokerRole$|listenPort$|groupListenPort$|bindAddress$|haListenPort$|haMasterAddress$|fastListenPort$|dLegerSelfId$|namesrvAddr$|rocketmqHome$|storePath|metrics|threads$|sendMessageThreadPoolNums$|logArenaSizeBytes$|oldCommitLogWithout$|directLogWrites$|scrubBytesPerSecond$|.*ThreadPoolNums$|.*[pP]assword|.*[sS]ecret|brokerConfigPath$|joinsGroup$)/
+  /^(brokerIP|brokerId$|brokerRole$|listenPort$|groupListenPort$|bindAddress$|haListenPort$|haMasterAddress$|fastListenPort$|dLegerSelfId$|namesrvAddr$|rocketmqHome$|storePath|metrics|threads$|sendMessageThreadPoolNums$|logArenaSizeBytes$|readCacheSizeBytes$|clientMemorySizeBytes$|oldCommitLogWithout$|directLogWrites$|scrubBytesPerSecond$|.*ThreadPoolNums$|.*[pP]assword|.*[sS]ecret|brokerConfigPath$|joinsGroup$)/
 
 export function findMissingReplicas({ nodes }: ClusterFacts): Finding[] {
   return [...byBroker(nodes)].flatMap(([broker, members]) => {
@@ -67,17 +69,28 @@ function marginText(replicas: readonly Replica[], members: readonly NodeFacts[])
 }
 
 export function findJoiningReplicas({ nodes }: ClusterFacts): Finding[] {
-  return nodes.flatMap(({ broker, joining = new Map() }) =>
+  return nodes.flatMap(({ broker, joining = new Map(), progress }) =>
     [...joining].map(([id, { isConnected, behindBytes }]) => ({
       kind: 'memberJoining',
       problem: isConnected
         ? `${broker}: ${id} is joining, with ${numberText(behindBytes / 1024 ** 2)} MiB left to replicate`
         : `${broker}: ${id} is joining, but has not connected yet`,
       advice: isConnected
-        ? 'wait until it has caught up'
-        : `start it with joinsGroup=true, or cancel with: mqadmin removeMember -i ${shellWord(id)}`,
+        ? `wait until it has caught up${resumeAdvice(
+            broker,
+            progress?.find((one) => one.id === id),
+          )}`
+        : `start it with joinsGroup=true, or cancel with: mqadmin removeMember --brokerName ${shellWord(broker)} -i ${shellWord(id)}`,
     })),
   )
+}
+
+/** The command promotes a learner, not the leader. */
+function resumeAdvice(broker: string, learner: Replica['progress']): string {
+  if (learner === undefined) return ''
+  const { id, address, witness } = learner
+  const kindWords = witness ? ' --witness' : ''
+  return `. If its addition was interrupted, give it its vote with: mqadmin addMember --brokerName ${shellWord(broker)} -i ${shellWord(id)} -m ${shellWord(address)}${kindWords}`
 }
 
 /** Name servers keep a record of removed replicas, which must not be reported as down. */
@@ -220,8 +233,9 @@ export function findClocksApart({ nodes }: ClusterFacts): Finding[] {
   ]
 }
 
-/** Derived from the start time and the uptime that a broker reports, to the second. */
+/** Other brokers report only their start time and uptime, which a step of the clock can falsify. */
 function clockAheadMs({ runtime, askedAtMs }: NodeFacts): number | undefined {
+  if (runtime?.wallClockMs !== undefined) return Number(runtime.wallClockMs) - askedAtMs
   const match = /(\d+) days, (\d+) hours, (\d+) minutes, (\d+) seconds/.exec(runtime?.runtime ?? '')
   const bootMs = Number(runtime?.bootTimestamp)
   if (match === null || !(bootMs > 0)) return undefined
@@ -249,11 +263,19 @@ export function findDifferentSettings({ nodes }: ClusterFacts): Finding[] {
       return {
         kind: 'settingsDiffer',
         problem: `${broker}: ${key} differs between the replicas (${parts.join('; ')})`,
-        advice:
-          "the leader's value applies, so a failover changes it: set the same value on all replicas",
+        advice: `the leader's value applies, so a failover changes it. ${alignAdvice(broker, key, members)}`,
       }
     })
   })
+}
+
+function alignAdvice(broker: string, key: string, members: readonly NodeFacts[]): string {
+  if (liveKeys(brokerSchema).includes(key)) {
+    return `Set one value on all replicas: ${settingCommand(broker, key, '<value>')}`
+  }
+  return spareOf(replicasOf(members), isImpaired) > 0
+    ? `Set the same ${key} in each broker.conf, and restart those replicas one at a time`
+    : `Set the same ${key} in each broker.conf for the next start. Stopping a replica now would stop writes`
 }
 
 /** Each replica reads its own ACL files, and those of the leader take effect. */
@@ -269,7 +291,7 @@ export function findDifferentAclFiles({ nodes }: ClusterFacts): Finding[] {
       kind: 'aclFilesDiffer',
       problem: `${broker}: plain_acl.yml differs between the replicas (${groups.join('; ')})`,
       advice:
-        "the leader's file applies, so a failover changes permissions: make the files identical, or migrate them with mqadmin importAcl",
+        "the leader's file applies, so a failover changes permissions: make the files identical; replicas reload them automatically",
     }
   })
 }

@@ -1,6 +1,6 @@
 /** Findings about consumer groups: no consumers, lag, limits, and dead letters. */
 import { visible } from '@ringledger/base'
-import { shellWord } from '@ringledger/base/internal'
+import { isLimitName, shellWord } from '@ringledger/base/internal'
 import { asJsonObject, dlqTopicOf, isSystemGroup } from '@ringledger/protocol'
 import { variantText } from '../consumer-groups.ts'
 import {
@@ -11,6 +11,7 @@ import {
   type Finding,
   listIn,
 } from './facts.ts'
+import { remedyFor } from './limit-findings.ts'
 import { groupsWithRejections } from './rejected-consumers.ts'
 import { settingCommand, startOrDeleteAdvice } from './remedy-commands.ts'
 
@@ -91,27 +92,19 @@ export function findPopLimits({ nodes }: ClusterFacts): Finding[] {
 }
 
 /** By the names that brokers report in `limitedGroups`. */
-const LIMITS: Readonly<Record<string, readonly [effect: string, advice: string]>> = {
-  consumers: [
-    'its heartbeats are rejected',
-    'a broker serves 50,000 consumer groups and 200,000 consumers: stop unused ones',
-  ],
-  liteSubscriptions: [
-    'its subscriptions to lite topics are rejected',
-    'a broker holds 100,000 subscriptions: unsubscribe from unused lite topics',
-  ],
-  lightQueues: [
-    'its subscriptions to new lite topics are rejected',
-    'set lite.topic.expiration on the parent topic, or raise maxLmqConsumeQueueNum',
-  ],
+const EFFECTS: Readonly<Record<string, string>> = {
+  consumers: 'its heartbeats are rejected',
+  liteSubscriptions: 'its subscriptions to lite topics are rejected',
+  lightQueues: 'its subscriptions to new lite topics are rejected',
 }
 
-export function findConsumerLimits({ nodes }: ClusterFacts): Finding[] {
-  return nodes.flatMap(({ broker, runtime }) =>
+export function findConsumerLimits(facts: ClusterFacts): Finding[] {
+  return facts.nodes.flatMap(({ broker, runtime }) =>
     (runtime?.limitedGroups ?? '').split(',').flatMap((hit) => {
       const [, group, limit = ''] = /^(.+):(\w+)$/.exec(hit) ?? []
       if (group === undefined) return []
-      const [effect, advice] = LIMITS[limit] ?? ['requests are rejected', "see the broker's log"]
+      const effect = EFFECTS[limit] ?? 'requests are rejected'
+      const advice = isLimitName(limit) ? remedyFor(facts, broker, limit) : "see the broker's log"
       const problem = `${group} has reached a limit at ${broker}: ${effect}`
       return { kind: 'consumerLimit', problem, advice, group }
     }),

@@ -105,9 +105,10 @@ export async function accountingFacts(
     .filter(({ row }) => urgencyOf(row) + (row.unsubscribed ?? 0) > 0)
     .sort((left, right) => urgencyOf(right.row) - urgencyOf(left.row))
     .slice(0, MAX_GROUPS)
-  const accounts = await inParallel(urgent, MAX_CONCURRENT_REQUESTS, async ({ node, group }) => {
+  const accounts = await inParallel(urgent, MAX_CONCURRENT_REQUESTS, async (entry) => {
+    const { node, group, row } = entry
     const own = (await orNothing(accountsAt(admin, node, group))) ?? []
-    return own.map((one) => ({ ...one, group }))
+    return own.map((one) => ({ ...one, group, consumers: row.consumers ?? 0 }))
   })
   const missed = accounted
     .map(({ node: { broker }, group, row: { expired = 0, skipped = 0, upperBoundTopics = 0 } }) => {

@@ -101,7 +101,7 @@ export interface ClusterFacts {
   /** By consumer group. */
   readonly mixed?: ReadonlyMap<string, readonly SubscriptionVariant[]>
   /** Of the consumer groups with stranded, newly expired or soon expiring messages. */
-  readonly accounts?: readonly (Account & { readonly group: string })[]
+  readonly accounts?: readonly (Account & { readonly group: string; readonly consumers: number })[]
   /** The totals of expired and skipped messages, the largest first. */
   readonly missed?: readonly MissedFacts[]
   /** For each cluster with several broker groups: their tables. */
