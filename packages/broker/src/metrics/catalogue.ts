@@ -86,7 +86,7 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
     ...LAG,
   ),
   rocketmq_consumer_lag_latency_milliseconds: gauge(
-    'Age of the oldest message at or after the consumer offset; 0 if there is none.',
+    'Age of the oldest unconsumed message, on the leader also of unacknowledged pops; 0 if there is none.',
     ...LAG,
   ),
   rocketmq_consumer_queueing_latency_milliseconds: gauge(
@@ -388,6 +388,11 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
   ),
   ringledger_consumer_skipped_messages: gauge(
     'On the leader: the total of unconsumed messages that operators skipped. It survives a failover.',
+    'consumer_group',
+    'topic',
+  ),
+  ringledger_consumer_unsubscribed_messages: gauge(
+    'On the leader: unconsumed messages of a topic that none of the running consumers subscribes to. They are not part of the lag.',
     'consumer_group',
     'topic',
   ),

@@ -3,7 +3,7 @@
  * own retention, and only the leader knows the open pops. A number that is 0 has no series.
  */
 import { isSystemGroup } from '@ringledger/protocol'
-import type { Expiry } from '@ringledger/protocol/internal'
+import { type Expiry, unconsumedIn } from '@ringledger/protocol/internal'
 import type { MetricSamples } from '../../metrics/samples.ts'
 import type { Needs } from '../context/context.ts'
 import { earlierExpiry } from './expiry.ts'
@@ -42,6 +42,8 @@ function* allSamples(context: Context, times: StoreTimes, samples: MetricSamples
     for (const account of yield* accountsOf(context, group)) {
       const { topic, stranded, expired, skipped, isSubscribed } = account.totals
       yield
+      const left = isSubscribed ? 0 : unconsumedIn(account.totals)
+      if (left > 0) samples.add('ringledger_consumer_unsubscribed_messages', left, group, topic)
       if (!isSubscribed) continue
       for (const { reason, messages } of stranded) {
         samples.add('ringledger_consumer_stranded_messages', messages, group, topic, reason)

@@ -172,6 +172,23 @@ test('the age of the lag is that of the oldest message in flight', (t) => {
   assert.equal(metric(broker, AGE), 0)
 })
 
+test('a topic stays visible while the consumer group reads only other ones', (t) => {
+  const broker = leader(t)
+  send(broker, 2)
+  deleteLog(broker)
+  send(broker, 3)
+  const subscriptionDataSet = [{ topic: 'Other', subString: '*' }]
+  const heartbeat = {
+    clientID: 'client',
+    consumerDataSet: [{ groupName: 'G', subscriptionDataSet }],
+  }
+  must(broker, Code.HEART_BEAT, {}, JSON.stringify(heartbeat))
+  assert.deepEqual([summary(broker).lag, summary(broker).unsubscribed], [0, 5])
+  assert.equal(metric(broker, 'ringledger_consumer_unsubscribed_messages'), 5)
+  subscribe(broker, 'G', '*')
+  assert.deepEqual([summary(broker).lag, summary(broker).unsubscribed], [3, 0])
+})
+
 test('stale commits do not undo a replay that the consumer was told of', (t) => {
   const broker = leader(t)
   send(broker, 10)
