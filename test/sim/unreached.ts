@@ -74,6 +74,16 @@ export const UNREACHED: readonly Unreached[] = [
     ],
   },
   {
+    reason: 'only brokers write to the reserve of a full disk, and their simulation does',
+    places: [
+      'consensus/src/core/raft.ts diskLevelOf',
+      'engine/src/core/ledger-core.ts trimApplied',
+      'io/src/store/log-store.ts committedPosition',
+      'io/src/thread/io-agent.ts #removeOutOfTurn',
+      'io/src/thread/space-watch.ts fits',
+    ],
+  },
+  {
     reason: 'stores and peers of Apache or of a89bdad, which test/upgrade runs',
     places: [
       'consensus/src/core/membership-change.ts rejectionOf',

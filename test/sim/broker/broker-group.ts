@@ -16,6 +16,7 @@ import { Clocks } from './clocks.ts'
 import { awaitNoProblem, type Model, type Phase, type Shared } from './environment.ts'
 import type { EventLoop } from './event-loop.ts'
 import { checkIndex, checkRestoredState, checkSameState, unrepairedIn } from './final-checks.ts'
+import { keepDisksFull } from './full-disks.ts'
 import { GrayEpisode } from './gray/episode.ts'
 import { balanceGroupAddress, restartOneByOne } from './group-address.ts'
 import { History, QueueReader, Topic } from './history.ts'
@@ -170,10 +171,12 @@ export class BrokerGroup implements Cluster {
     await (episode?.run() ?? this.#strikeRepeatedly())
     this.#enter('calm')
     nemesis.healAll()
+    const freeDisks = keepDisksFull(this)
     // Until the last stall has ended, a request without a response can still take effect.
     await this.loop.pass(SILENCE_MS)
     const missing = (): string | undefined => models.map((one) => one.missing()).find(Boolean)
     await this.#await(() => this.#lagging() ?? missing() ?? this.openTransactions())
+    if (freeDisks !== undefined) await freeDisks()
     episode?.stop()
     this.#enter('idle')
     await this.#await(() => this.#unrepaired())

@@ -108,7 +108,7 @@ export class History {
   deletedBelow = 0
   /** Some replica has applied the log up to here. */
   appliedPosition = 0
-  /** On a full disk, retention drops open transactions, and locks are granted without a record. */
+  /** With no reserve, retention drops open transactions, and locks are granted without a record. */
   hasFilledDisk = false
   /** During a rolling restart no send may time out. */
   isRestarting = false

@@ -184,7 +184,11 @@ const IN_LOCAL_CODE: readonly BrokerMutation[] = [
     'a full disk rejects the records of packs, so it stays full after an outage',
     /stays full after an outage/,
     inDrill('fullDisk'),
-    ['service/context/state-changes.ts', 'isHistoryRecord(record)', 'false'],
+    [
+      'service/context/state-changes.ts',
+      "isForRetention ? 'retention' : 'record'",
+      "isHistoryRecord(record) ? 'message' : 'record'",
+    ],
   ),
   bug(
     'just-deleted-message-skipped',

@@ -178,6 +178,14 @@ export const FORMER_DEFECTS: readonly BrokerMutation[] = [
       seed.broker.mappedFileSizeCommitLog === 16_384,
   ),
   bug(
+    'full-disk-rejects-pops',
+    'POP consumers cannot drain a full disk',
+    'service/messages/revive-queue.ts',
+    "'record'",
+    "'message'",
+    ({ faults }) => faults.fullDisk > 0,
+  ),
+  bug(
     'locks-not-restored',
     'after a failover two consumers hold one queue',
     'service/locks/lock-log.ts',

@@ -163,9 +163,10 @@ export class Nemesis {
     },
     fullDisk: (node, lastsMs) => {
       const { disk } = node
-      this.#world.history.hasFilledDisk = node.hasDiskFault = true
+      node.hasDiskFault = true
       this.#set(disk, 'shownUsedRatio', UsedRatio.FULL, 0, lastsMs)
       if (this.#random() < 0.5) return
+      this.#world.history.hasFilledDisk = true
       this.#set(disk, 'capacityBytes', disk.usedBytes + 2_048, Number.POSITIVE_INFINITY, lastsMs)
     },
     slowDisk: (node, lastsMs) => this.#set(node, 'slowDiskMs', lastsMs / 10, 0, lastsMs),

@@ -149,7 +149,7 @@ export const LOG_EVENTS = {
   'disk.full': {
     level: 'error',
     meaning:
-      'The disk is full, and writes are rejected or wait. Free space; the replica resumes automatically.',
+      'The disk is full. New messages are rejected, and other writes once the reserve is used up. Free space; the replica resumes automatically.',
   },
   'disk.store_locked': {
     level: 'warn',

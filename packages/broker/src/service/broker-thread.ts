@@ -5,13 +5,14 @@
 
 import {
   type Clock,
+  type DiskLevel,
   type EventLog,
   eventLogOf,
   type LogEvent,
   type LogLevel,
   type Random,
 } from '@ringledger/base'
-import { isNoSpace } from '@ringledger/base/internal'
+import { hasSpaceFor, isNoSpace } from '@ringledger/base/internal'
 import { openWorkModule } from '@ringledger/hot-path'
 import { SendMeters } from '@ringledger/hot-path/internal'
 import type { Disk } from '@ringledger/io/readers'
@@ -319,7 +320,8 @@ export class BrokerThread {
       everyMemberKeepsHistory: () => isPlain(settings) || Atomics.load(historyKeptWord, 0) !== 0,
       fastSendTimes: new Histogram(shared.sendTimes),
       sendMeters: shared.workMemory && new SendMeters(shared.workMemory),
-      diskFull: () => Atomics.load(diskFullWord, 0) !== 0,
+      diskFull: (kind = 'message') =>
+        !hasSpaceFor(kind, Atomics.load(diskFullWord, 0) as DiskLevel),
       report: {
         topicsChanged: (names) => note(topicsNote(store.state, settings.brokerPermission, names)),
         serving: (term) => note({ kind: 'serving', term, leader: true }),

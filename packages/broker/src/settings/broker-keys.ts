@@ -299,7 +299,7 @@ class StoreSchema {
     max: 100_000_000,
   })
   readonly minimumFreeDiskBytes: Setting<number> = integerSetting({
-    doc: "With less free space on the log's disk, sends are rejected with code 14 and leadership moves to a follower with more space. Accepted messages are still written; consume queues, the key index and metadata use part of the reserve. RingLedger only.",
+    doc: "With less free space on the log's disk, sends are rejected with code 14 and leadership moves to a follower with more space. Consumers continue on this reserve: retries down to half of it, and pops and acknowledgements down to a quarter, or to 64 MiB if that is less. RingLedger only.",
     unit: 'bytes',
     defaultValue: 256 * MIB,
     min: 0,

@@ -130,7 +130,7 @@ export function transferListOf(report: TierReport): ArrayBuffer[] {
 export const MAX_PENDING_SENDS = 32_768
 /** A cache line. */
 export const CORE_STATE_BYTES = 128
-/** Byte offset in `coreState` of a word that is 1 while this replica's disk is full. */
+/** Byte offset in `coreState` of a word with this replica's `DiskLevel`, 0 unless it is full. */
 export const DISK_FULL_WORD_AT = 64
 /** Byte offset in `coreState` of the number of corrupt entries that are not yet repaired. */
 export const CORRUPT_WORD_AT = 68

@@ -31,8 +31,12 @@ const NEVER = Number.POSITIVE_INFINITY
 
 export function onHealth(state: RaftState, id: NodeId, health: Health): void {
   state.health.set(id, health)
-  const isFull = (health.diskLevel ?? DiskLevel.OK) !== DiskLevel.OK
-  if (id !== state.config.selfId || isFull === state.diskFull) return
+  if (id !== state.config.selfId || health.diskLevel === undefined) return
+  setDiskFull(state, health.diskLevel !== DiskLevel.OK)
+}
+
+export function setDiskFull(state: RaftState, isFull: boolean): void {
+  if (isFull === state.diskFull) return
   state.diskFull = isFull
   state.yieldedTimeouts = 0
   if (state.role === Role.leader) transferIfDue(state)

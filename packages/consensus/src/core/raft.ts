@@ -82,7 +82,7 @@ import type {
   RecoveredLog,
   Vote,
 } from './messages.ts'
-import { isOutpacedBy, onHealth, tickPlacement } from './placement.ts'
+import { isOutpacedBy, onHealth, setDiskFull, tickPlacement } from './placement.ts'
 import { idleTicks } from './quiescence.ts'
 import { RaftState } from './state.ts'
 import { type RaftStatus, Role } from './status.ts'
@@ -160,6 +160,11 @@ export class Raft {
   get floorPosition(): number {
     const state = this.#state
     return state.config.isWitness ? state.floorPosition : floorOf(state)
+  }
+
+  /** As that replica last reported it. */
+  diskLevelOf(id: NodeId): DiskLevel | undefined {
+    return this.#state.health.get(id)?.diskLevel
   }
 
   /** The level that decides which writes this replica accepts as the leader. */
@@ -418,6 +423,9 @@ export class Raft {
         break
       case 'stalled':
         onStalled(state)
+        break
+      case 'diskFull':
+        setDiskFull(state, message.full)
         break
       case 'health':
         onHealth(state, message.id, message.health)

@@ -43,9 +43,15 @@ export class GroupHealth {
     this.followers = new FollowerWatch(dependencies)
   }
 
-  viewOf(id: string): Pick<ReplicaView, 'degraded' | 'replicating' | 'roundTripMs'> {
-    const degraded = this.#dependencies.raft.degradationOf(id)
-    return { ...(degraded && { degraded }), ...this.followers.viewOf(id) }
+  viewOf(id: string): Pick<ReplicaView, 'degraded' | 'diskLevel' | 'replicating' | 'roundTripMs'> {
+    const { raft, usesReserve } = this.#dependencies
+    const degraded = raft.degradationOf(id)
+    const diskLevel = usesReserve ? raft.diskLevelOf(id) : undefined
+    return {
+      ...(degraded && { degraded }),
+      ...(diskLevel && { diskLevel }),
+      ...this.followers.viewOf(id),
+    }
   }
 
   /** Call it right after Raft's tick, which sends the heartbeats. */

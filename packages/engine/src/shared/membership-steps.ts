@@ -4,7 +4,7 @@
  * - Every step is derived from the current configuration, so repeating the request after a crash of
  *   the caller or the leader resumes the change.
  */
-import { type Degradation, LedgerError, witnessProblem } from '@ringledger/base'
+import { type Degradation, type DiskLevel, LedgerError, witnessProblem } from '@ringledger/base'
 import type { MembershipChange } from '@ringledger/consensus'
 
 export type { MembershipChange }
@@ -25,6 +25,8 @@ export interface ReplicaView {
   readonly disk?: WitnessDisk
   /** As it last reported; absent while it is healthy or disconnected. Valid on every replica. */
   readonly degraded?: Degradation
+  /** Likewise, while a broker's disk is full. Absent for releases before 0.4.0. */
+  readonly diskLevel?: DiskLevel
   /**
    * It responds, and has stored what was committed a few seconds ago. Only on the leader, for its
    * peers, like the next. Leaders before 0.4.0 report neither.

@@ -188,6 +188,10 @@ export const RequestCode = {
   GET_CONSUMER_GROUP_SUMMARIES: 900_015,
   /** RingLedger extension: a consumer group's waiting, stranded, expired and skipped messages. */
   GET_MESSAGE_ACCOUNTING: 900_016,
+  /** RingLedger extensions: what a deletion would lose, and the deletion of consumed segments. */
+  GET_EXPIRING_MESSAGES: 900_070,
+  GET_CONSUMED_POSITION: 900_071,
+  DELETE_CONSUMED_COMMITLOG: 900_072,
   /** RingLedger extensions: a message's timeline, and timer, delayed and half messages by key. */
   QUERY_MESSAGE_TIMELINE: 900_020,
   QUERY_HELD_MESSAGES: 900_021,

@@ -258,6 +258,8 @@ function identity(
       raftRecovering: String(role.standing.isRecovering),
     }),
     diskFull: String(diskFull()),
+    // Each `DiskLevel` rejects one more kind.
+    diskLevel: String((['message', 'copy', 'record'] as const).filter(diskFull).length),
     damagedEntries: String(damagedEntries()),
     release: releaseText(),
     ...membership(context),
@@ -360,14 +362,13 @@ function logState({ store }: Needs<'store'>): Table {
   }
 }
 
-function diskState({ settings }: Needs<'settings'>): Table {
-  const log = diskUsageOf(settings.storePathDLedgerCommitLog)
-  const others = diskUsageOf(settings.storePathRootDir)
-  const { freeBytes, totalBytes } = log
+function diskState({ retention, settings }: Needs<'retention' | 'settings'>): Table {
+  const { log, rest } = retention.usedRatios
+  const { freeBytes, totalBytes } = diskUsageOf(settings.storePathDLedgerCommitLog)
   return {
-    commitLogDiskRatio: ratioText(log.usedRatio),
-    [`commitLogDiskRatio_${settings.storePathDLedgerCommitLog}`]: ratioText(log.usedRatio),
-    consumeQueueDiskRatio: ratioText(others.usedRatio),
+    commitLogDiskRatio: ratioText(log),
+    [`commitLogDiskRatio_${settings.storePathDLedgerCommitLog}`]: ratioText(log),
+    consumeQueueDiskRatio: ratioText(rest),
     commitLogDirCapacity: `Total : ${sizeText(totalBytes)}, Free : ${sizeText(freeBytes)}.`,
   }
 }

@@ -9,6 +9,7 @@ import { ADMIN_CONFIG_HANDLERS } from './admin-config.ts'
 import { ADMIN_CONSUME_STATS_HANDLERS } from './admin-consume-stats.ts'
 import { ADMIN_CONSUMER_GROUP_HANDLERS } from './admin-consumer-group.ts'
 import { ADMIN_OFFSET_HANDLERS } from './admin-offset.ts'
+import { ADMIN_RETENTION_HANDLERS } from './admin-retention.ts'
 import { ADMIN_RUNTIME_HANDLERS } from './admin-runtime-info.ts'
 import { ADMIN_STATIC_TOPIC_HANDLERS } from './admin-static-topic.ts'
 import { ADMIN_STORE_HANDLERS } from './admin-store.ts'
@@ -27,6 +28,7 @@ export const ADMIN_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map<number, A
   ...ADMIN_CONSUME_STATS_HANDLERS,
   ...ADMIN_CONSUMER_GROUP_HANDLERS,
   ...ADMIN_OFFSET_HANDLERS,
+  ...ADMIN_RETENTION_HANDLERS,
   ...ADMIN_RUNTIME_HANDLERS,
   ...ADMIN_STATIC_TOPIC_HANDLERS,
   ...ADMIN_STORE_HANDLERS,

@@ -6,7 +6,9 @@
  * deleted only if the disk is full; the active segment is never deleted; a segment is hidden from
  * readers before it is deleted.
  */
+
 import type { Clock, EventLog } from '@ringledger/base'
+import type { StateRecord } from '@ringledger/store/state'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import { entryStoreTime, type StoreView } from '../context/store-view.ts'
@@ -26,7 +28,7 @@ export interface RetentionDependencies {
   readonly clock: Clock
   /** Used part of the log's disk and of that of the rest of the store, 0 to 1. */
   usedRatios(): { readonly log: number; readonly rest: number }
-  diskFull(kind: 'copy'): boolean
+  diskFull(kind: 'message' | 'copy'): boolean
   /** The position of the oldest possibly open transaction; Infinity if there is none. */
   openTransactionPosition(): number
   /** The same for the record of a pop whose messages may be in a history. */
@@ -62,6 +64,8 @@ export class Retention implements BrokerService {
   readonly #cleaner: QueueCleaner
   #nextRoundMs: number
   #manualRounds = 0
+  /** An administrator's request to delete the log below a position, expired or not. */
+  #consumed = { position: 0, rounds: 0 }
   /** End positions of the segments that this round deletes. */
   #ends: number[] = []
   #nextEndMs = 0
@@ -91,6 +95,37 @@ export class Retention implements BrokerService {
   deleteExpiredNow(): void {
     this.#manualRounds = MANUAL_ROUNDS
     this.#nextRoundMs = this.#dependencies.clock.monotonicMs()
+  }
+
+  /** Deletes the segments below a position up to which the leader has found the log consumed. */
+  deleteConsumedNow(position: number): void {
+    this.#consumed = { position, rounds: MANUAL_ROUNDS }
+    this.#nextRoundMs = this.#dependencies.clock.monotonicMs()
+  }
+
+  /** A reset makes consumed messages unconsumed again. */
+  onRecord({ kind }: StateRecord): void {
+    if (kind !== 'resetOffset' || this.#consumed.position === 0) return
+    this.#consumed = { position: 0, rounds: 0 }
+    this.#ends = []
+  }
+
+  /** The whole segments below a position. `isAll`: only the one that is being written follows. */
+  segmentsBelow(position: number): { endPosition: number; sizeBytes: number; isAll: boolean } {
+    const { logFirstPosition, dispatchedPosition } = this.#dependencies.store
+    const ends = this.#dependencies.segments.list().map(({ endPosition }) => endPosition)
+    const complete = ends.slice(0, -1).filter((end) => end <= dispatchedPosition)
+    const endPosition = Math.max(logFirstPosition, complete.findLast((end) => end <= position) ?? 0)
+    const isAll = endPosition >= (complete.at(-1) ?? 0)
+    return { endPosition, sizeBytes: endPosition - logFirstPosition, isAll }
+  }
+
+  get openTransactionPosition(): number {
+    return this.#dependencies.openTransactionPosition()
+  }
+
+  get usedRatios(): { readonly log: number; readonly rest: number } {
+    return this.#dependencies.usedRatios()
   }
 
   /** Deletes the files of consume queues and key index that only point to deleted messages. */
@@ -135,15 +170,23 @@ export class Retention implements BrokerService {
     const { log, rest } = this.#dependencies.usedRatios()
     const usedRatio = Math.max(log, rest)
     const isUrgent = usedRatio > settings.diskSpaceCleanForciblyRatio / 100
-    const lacksSpace = isUrgent || usedRatio < 0 || usedRatio > settings.diskMaxUsedSpaceRatio / 100
+    // A small disk can be full by `minimumFreeDiskBytes` below every ratio.
+    const lacksSpace =
+      isUrgent ||
+      this.#dependencies.diskFull('message') ||
+      usedRatio < 0 ||
+      usedRatio > settings.diskMaxUsedSpaceRatio / 100
     const hour = new Date(clock.wallMs()).getHours()
     const isManual = this.#manualRounds > 0
     if (isManual) this.#manualRounds -= 1
+    if (this.#consumed.rounds > 0) this.#consumed.rounds -= 1
+    else this.#consumed.position = 0
+    const deletesExpired = lacksSpace || isManual || isHour(settings.deleteWhen, hour)
     if (lacksSpace) this.#why = `disk usage is ${Math.round(usedRatio * 100)}%`
-    else if (isManual) this.#why = 'requested by an administrator'
-    else if (isHour(settings.deleteWhen, hour)) this.#why = `deleteWhen hour ${hour}`
+    else if (isManual || this.#consumed.position > 0) this.#why = 'requested by an administrator'
+    else if (deletesExpired) this.#why = `deleteWhen hour ${hour}`
     else return
-    this.#choose(isUrgent)
+    this.#choose(isUrgent, deletesExpired)
     if (this.#ends.length > 0 || !lacksSpace) return
     this.obstacle = this.#findObstacle()
     this.#logStuck()
@@ -161,15 +204,17 @@ export class Retention implements BrokerService {
   }
 
   /** Oldest first, up to the first segment that must stay. */
-  #choose(isUrgent: boolean): void {
+  #choose(isUrgent: boolean, deletesExpired: boolean): void {
     const { settings, store, diskFull, openTransactionPosition } = this.#dependencies
-    const due = this.#expiredEnds(isUrgent)
+    const due = this.#dueEnds(isUrgent, deletesExpired)
+    const consumed = due.filter((end) => end <= this.#consumed.position)
+    const maxCount = Math.max(settings.deleteFileBatchMax, consumed.length)
     // Moving timer messages out of the other segments would only fill the disk.
     const expired = due.filter((end) => end <= store.state.history.packedTo)
     if (expired.length < due.length) this.awaitedPackPosition = due.at(-1) as number
     const limit = store.deletableTo
-    const batch = expired.filter((end) => end <= limit).slice(0, settings.deleteFileBatchMax)
-    if (batch.length < Math.min(expired.length, settings.deleteFileBatchMax)) {
+    const batch = expired.filter((end) => end <= limit).slice(0, maxCount)
+    if (batch.length < Math.min(expired.length, maxCount)) {
       store.syncSoon()
       const fromPosition = batch.at(-1) ?? store.logFirstPosition
       this.#blocked = { fromPosition, endPositions: expired.slice(batch.length), isUrgent }
@@ -184,8 +229,8 @@ export class Retention implements BrokerService {
     this.#isHeldByPop = this.#ends.length < ends.length
   }
 
-  /** The end positions of the oldest segments that are due for deletion by age or disk usage. */
-  #expiredEnds(isUrgent: boolean): number[] {
+  /** The end positions of the oldest segments that are due by age, disk usage or request. */
+  #dueEnds(isUrgent: boolean, deletesExpired: boolean): number[] {
     const { settings, store, segments, clock } = this.#dependencies
     const wallMs = clock.wallMs()
     const expiredMs = wallMs - settings.fileReservedTime * HOUR_MS
@@ -201,7 +246,8 @@ export class Retention implements BrokerService {
       const mayRead = isUrgent && ends.length < settings.deleteFileBatchMax
       const isDue =
         atOnce ||
-        modifiedMs <= expiredMs ||
+        endPosition <= this.#consumed.position ||
+        (deletesExpired && modifiedMs <= expiredMs) ||
         (mayRead && isStoredBy(store, from, endPosition, expiredMs))
       if (!isDue) break
       ends.push(endPosition)

@@ -1,6 +1,6 @@
 /** How long retention still keeps a consumer group's unconsumed messages. */
 import type { Expiry } from '@ringledger/protocol/internal'
-import { historyRetentionMs, retentionMs } from '@ringledger/store/state'
+import { historyRetentionMs, retentionMs, type TopicConfig } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
 
@@ -14,17 +14,19 @@ export function earlierExpiry(
   storedMs: number,
 ): Expiry | undefined {
   if (storedMs <= 0) return known
-  const periodMs = retentionPeriodMs(context, queue.topic)
+  const periodMs = retentionPeriodMs(
+    context.settings.fileReservedTime,
+    context.store.state.topics.get(queue.topic),
+  )
   const leftMs = Math.max(0, Math.min(periodMs, storedMs + periodMs - context.clock.wallMs()))
   return known !== undefined && known.leftMs <= leftMs ? known : { leftMs, retentionMs: periodMs }
 }
 
-function retentionPeriodMs(
-  { settings, store }: Needs<'settings' | 'store'>,
-  topic: string,
+export function retentionPeriodMs(
+  logHours: number,
+  config: Pick<TopicConfig, 'attributes'> | undefined,
 ): number {
-  const logMs = settings.fileReservedTime * HOUR_MS
-  const config = store.state.topics.get(topic)
+  const logMs = logHours * HOUR_MS
   if (config === undefined) return logMs
   return Math.min(
     retentionMs(config) ?? Number.POSITIVE_INFINITY,

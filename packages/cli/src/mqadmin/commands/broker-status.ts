@@ -1,7 +1,9 @@
 /** brokerStatus, getBrokerConfig and updateBrokerConfig: runtime statistics and broker settings. */
+
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, brokerOrCluster, trueOrFalse } from '../command.ts'
+import { announceLosses, LOSS_OPTIONS, type LossOptions, settingWarnings } from '../loss-warning.ts'
 import { clusterBrokers, onlyBrokerGroup } from '../queries.ts'
 import { runtimeInfo } from '../replica-states.ts'
 import type { View } from '../view.ts'
@@ -36,7 +38,7 @@ export const getBrokerConfig: AdminCommand<Options> = {
 /** The broker applied the value, but could not write it to its configuration file. */
 const UNTIL_RESTART = ResponseCode.FLUSH_DISK_TIMEOUT
 
-interface ChangeOptions extends Options {
+interface ChangeOptions extends Options, LossOptions {
   readonly key: string
   readonly value: string
 }
@@ -58,12 +60,16 @@ export const updateBrokerConfig: AdminCommand<ChangeOptions> = {
       description: 'has no effect: -c always changes every broker',
       parse: trueOrFalse,
     },
+    ...LOSS_OPTIONS,
   ],
   example: 'updateBrokerConfig -c RaftCluster -k fileReservedTime -v 48',
-  async run(admin, options) {
+  async run(admin, options, progress) {
     if (options.brokerName === undefined) brokerOrCluster(options)
     const { key, value } = options
     const addresses = await addressesOf(admin, options)
+    const losses = await settingWarnings(admin, addresses, options)
+    const preview = await announceLosses(losses, options, progress)
+    if (preview !== undefined) return preview
     const question = {
       code: RequestCode.UPDATE_BROKER_CONFIG,
       body: Buffer.from(`${key}=${value}\n`),

@@ -2,11 +2,13 @@
  * deleteExpiredCommitLog and cleanExpiredCQ: delete old files now, without waiting for the hour in
  * deleteWhen.
  */
+
 import { RequestCode } from '@ringledger/protocol'
 import { type AdminCommand, brokerOrCluster } from '../command.ts'
+import { announceLosses, expiryWarnings, LOSS_OPTIONS, type LossOptions } from '../loss-warning.ts'
 import { clusterBrokers } from '../queries.ts'
 
-interface Options {
+interface Options extends LossOptions {
   readonly brokerAddr?: string
   readonly clusterName?: string
 }
@@ -25,15 +27,17 @@ export const cleanExpiredCQ: AdminCommand<Options> = command(
 
 /** Builds a command that goes to leaders and followers, because each replica has its own files. */
 function command(name: string, summary: string, code: number): AdminCommand<Options> {
+  const deletesMessages = code === RequestCode.DELETE_EXPIRED_COMMITLOG
   return {
     name,
     summary,
     options: [
       { flags: '-b, --brokerAddr <address>', description: 'one broker, host:port' },
       { flags: '-c, --clusterName <cluster>', description: 'every broker of the cluster' },
+      ...(deletesMessages ? LOSS_OPTIONS : []),
     ],
     example: `${name} -c RaftCluster`,
-    async run(admin, options) {
+    async run(admin, options, progress) {
       brokerOrCluster(options)
       const addresses =
         options.brokerAddr === undefined
@@ -41,6 +45,9 @@ function command(name: string, summary: string, code: number): AdminCommand<Opti
               ...broker.addresses.values(),
             ])
           : [options.brokerAddr]
+      const losses = deletesMessages ? await expiryWarnings(admin, addresses, {}, options) : []
+      const preview = await announceLosses(losses, options, progress)
+      if (preview !== undefined) return preview
       for (const address of addresses) await admin.invokeBroker(address, { code })
       return {
         json: { brokers: addresses },

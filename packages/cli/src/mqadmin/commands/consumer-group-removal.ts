@@ -1,4 +1,5 @@
 /** deleteSubGroup and skipAccumulatedMessage: delete a consumer group, or skip its backlog. */
+
 import { dlqTopicOf, RequestCode, retryTopicOf } from '@ringledger/protocol'
 import { accountsAt, type Skipped, skippedView, totalsOf, unlessFailed } from '../accounting.ts'
 import type { Admin } from '../admin.ts'
@@ -6,11 +7,17 @@ import { type AdminCommand, ON_BROKERS, OPTION, trueOrFalse } from '../command.t
 import type { Account } from '../consumer-groups.ts'
 import { pendingQueuesIn } from '../dead-letter-queue.ts'
 import { amount } from '../doctor/facts.ts'
+import {
+  announceLosses,
+  deletionWarnings,
+  LOSS_OPTIONS,
+  type LossOptions,
+} from '../loss-warning.ts'
 import { findRoute, leadersOf } from '../queries.ts'
 import { resetOffsetByTime } from './consumer-group-change.ts'
 import { deleteTopic } from './topic-change.ts'
 
-interface DeleteOptions {
+interface DeleteOptions extends LossOptions {
   readonly groupName: string
   readonly brokerAddr?: string
   readonly clusterName?: string
@@ -28,12 +35,20 @@ export const deleteSubGroup: AdminCommand<DeleteOptions> = {
       description: 'true: also delete its offsets (default: false)',
       parse: trueOrFalse,
     },
+    ...LOSS_OPTIONS,
   ],
   example: 'deleteSubGroup -c RaftCluster -g my_group -r true',
-  async run(admin, options) {
+  async run(admin, options, progress) {
     const { groupName, clusterName, removeOffset = false } = options
     const targets = await leadersOf(admin, options)
-    const skipped = skippedView([await unconsumedOf(admin, targets, options)], undefined)
+    const counts = [await unconsumedOf(admin, targets, options)]
+    const skipped = skippedView(counts, undefined)
+    const losses = skippedView(counts, undefined, 'this would skip').json.warnings ?? []
+    if (clusterName !== undefined) {
+      losses.push(...(await deletionWarnings(admin, targets, dlqTopicOf(groupName), options)))
+    }
+    const preview = await announceLosses(losses, options, progress)
+    if (preview !== undefined) return preview
     const deadLetters =
       clusterName === undefined ? 0 : await deadLettersOf(admin, targets, groupName)
     for (const address of targets) {

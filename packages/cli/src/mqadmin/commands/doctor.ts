@@ -45,12 +45,7 @@ import {
   findUnroutedLeaders,
 } from '../doctor/name-server-findings.ts'
 import { findRejectedSends, quotaHint } from '../doctor/quota-findings.ts'
-import {
-  findDegradedReplicas,
-  findStalledReplication,
-  findUnreachableReplicas,
-  roundTripHint,
-} from '../doctor/replica-findings.ts'
+import { findDegradedReplicas, findStalledReplication, findUnreachableReplicas, roundTripHint, findReservesInUse } from '../doctor/replica-findings.ts'
 import { findFillingDisks } from '../doctor/store-findings.ts'
 import { findAbandonedTransactions } from '../doctor/transaction-findings.ts'
 import { findWitnessProblems } from '../doctor/witness-findings.ts'
@@ -68,6 +63,7 @@ const CHECKS: readonly Check[] = [
   findDeadGroupAddresses,
   findMissingReplicas,
   findDegradedReplicas,
+  findReservesInUse,
   findStalledReplication,
   findUnreachableReplicas,
   findWitnessProblems,
@@ -167,6 +163,8 @@ interface CheckResult {
   /** `3 brokers respond` */
   readonly summary: string
   readonly hint?: string
+  /** Full disks that `--wait` names, but does not wait for. */
+  readonly tolerated?: readonly Finding[]
 }
 
 async function check(
@@ -180,6 +178,7 @@ async function check(
     return {
       findings: checks.flatMap((find) => find(facts)),
       hint: roundTripHint(facts) + missedHint(facts) + quotaHint(facts),
+      tolerated: findReservesInUse(facts),
       summary: responding === 1 ? '1 broker responds' : `${responding} brokers respond`,
     }
   } catch (error) {
@@ -193,9 +192,10 @@ async function waitForServers(admin: Admin, options: Options, progress: TextSink
   const endMs = performance.now() + (options.wait ?? 0) * 1_000
   let said = { kinds: '', atMs: 0 }
   for (;;) {
-    const { findings, summary } = await check(admin, options, SERVER_CHECKS)
+    const { findings, summary, tolerated = [] } = await check(admin, options, SERVER_CHECKS)
     const nowMs = performance.now()
     if (findings.length === 0 || nowMs >= endMs) {
+      for (const { problem } of tolerated) progress.write(`warning: ${problem}\n`)
       return viewOf(findings, `Every server is up and has caught up: ${summary}.`)
     }
     const kinds = findings.map(({ kind }) => kind).join()

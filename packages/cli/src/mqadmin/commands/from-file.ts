@@ -2,6 +2,7 @@
  * updateTopicList and updateSubGroupList: create or update the topics or consumer groups that a
  * JSON file lists. An entry keeps the settings that it does not name.
  */
+
 import { readFileSync } from 'node:fs'
 import { decodeUtf8, decodeUtf16 } from '@ringledger/base/internal'
 import {
@@ -15,6 +16,12 @@ import {
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, ON_BROKERS } from '../command.ts'
 import { RejectedError, UsageError } from '../errors.ts'
+import {
+  announceLosses,
+  attributeWarnings,
+  LOSS_OPTIONS,
+  type LossOptions,
+} from '../loss-warning.ts'
 import { inParallel } from '../parallel.ts'
 import { leadersOf } from '../queries.ts'
 import {
@@ -27,7 +34,7 @@ import { currentConfig } from './consumer-group-change.ts'
 
 const MAX_CONCURRENT_REQUESTS = 16
 
-interface Options {
+interface Options extends LossOptions {
   readonly filename: string
   readonly brokerAddr?: string
   readonly clusterName?: string
@@ -41,6 +48,7 @@ export const updateTopicList: AdminCommand<Options> = fromFile({
   nameField: 'topicName',
   fields: '[{"topicName":"T1","readQueueNums":8,"writeQueueNums":8,"perm":6}]',
   complete: completeTopic,
+  lossesOf: topicLosses,
 })
 
 export const updateSubGroupList: AdminCommand<Options> = fromFile({
@@ -61,6 +69,8 @@ interface Kind {
   readonly nameField: string
   readonly fields: string
   complete(admin: Admin, address: string, entry: JsonObject): Promise<Completed>
+  /** Absent if such a change deletes no message. */
+  readonly lossesOf?: typeof topicLosses
 }
 
 interface Completed {
@@ -78,6 +88,29 @@ async function completeTopic(admin: Admin, address: string, given: JsonObject): 
     entry,
     warnings: await strandingWarnings(admin, address, topic, before, settingsIn(entry)),
   }
+}
+
+async function topicLosses(
+  admin: Admin,
+  brokers: readonly string[],
+  entries: readonly JsonObject[],
+  options: LossOptions,
+): Promise<string[]> {
+  const losses = await inParallel(entries, MAX_CONCURRENT_REQUESTS, (entry) => {
+    // A file may name an attribute without its sign.
+    const attributes = Object.entries(entry.attributes ?? {})
+      .map(([name, value]) =>
+        name.startsWith('-') ? name : `+${name.replace(/^\+/, '')}=${value}`,
+      )
+      .join()
+    return attributeWarnings(
+      admin,
+      brokers,
+      { topic: String(entry.topicName), attributes },
+      options,
+    )
+  })
+  return losses.flat()
 }
 
 async function completeConsumerGroup(
@@ -113,6 +146,7 @@ function fromFile({
   nameField,
   fields,
   complete,
+  lossesOf,
 }: Kind): AdminCommand<Options> {
   return {
     name,
@@ -120,11 +154,15 @@ function fromFile({
     options: [
       { flags: '-f, --filename <path>', description: 'JSON file', required: true },
       ...ON_BROKERS,
+      ...(lossesOf ? LOSS_OPTIONS : []),
     ],
     example: `${name} -c RaftCluster -f ${what.replace(/ .*/, '')}.json`,
-    async run(admin, options) {
+    async run(admin, options, progress) {
       const entries = entriesIn(options.filename, nameField)
       const brokers = await leadersOf(admin, options)
+      const losses = (await lossesOf?.(admin, brokers, entries, options)) ?? []
+      const preview = await announceLosses(losses, options, progress)
+      if (preview !== undefined) return preview
       const warnings: string[] = []
       for (const broker of brokers) {
         const all = await inParallel(entries, MAX_CONCURRENT_REQUESTS, (entry) =>

@@ -1,5 +1,6 @@
 /** Every command of mqadmin, in the order of the help text. */
 
+import { deleteConsumedCommitLog } from './delete-consumed.ts'
 import type { AdminCommand } from '../command.ts'
 import { migrate } from '../upgrade/migrate-command.ts'
 import { abandonedTransactions } from './abandoned-transactions.ts'
@@ -81,6 +82,7 @@ export const commands: readonly AdminCommand[] = [
   forgetBroker,
   giveUpEntry,
   deleteExpiredCommitLog,
+  deleteConsumedCommitLog,
   cleanExpiredCQ,
   cleanUnusedTopic,
   getNamesrvConfig,

@@ -201,7 +201,7 @@ test('disks that fill up, and corruption', () => {
     problems(findDiskProblems(facts({ nodes: [member(0, runtime, config)] })))
   assert.deepEqual(of({ commitLogDiskRatio: '0.60' }), [])
   assert.deepEqual(of({ commitLogDiskRatio: '0.80' }, { deleteWhen: '04;16' }), [
-    'broker-a n0 (10.0.0.1): disk 80 %: the broker deletes expired messages now, and every day at 04 and 16, and rejects writes at 90 %',
+    'broker-a n0 (10.0.0.1): disk 80 %: the broker deletes expired messages now, and every day at 04 and 16, and rejects sends at 90 %',
   ])
   assert.match(of({ commitLogDiskRatio: '0.88' })[0] ?? '', /deletes the oldest messages now/)
   assert.match(of({ commitLogDiskRatio: '0.97', diskFull: 'true' })[0] ?? '', /the disk is full/)

@@ -2,6 +2,7 @@
  * Combines what the replicas of one broker group report into one state for each replica. Invariant:
  * a replica is `down` only if neither this host nor a peer has a sign of life from it.
  */
+import { DiskLevel } from '@ringledger/base'
 import type { Degradation } from '@ringledger/base/internal'
 import type { ReplicaView } from '@ringledger/engine/membership-steps'
 import { degradationsIn, isReplicating } from '../replica-health.ts'
@@ -88,7 +89,7 @@ export function replicasOf(members: readonly NodeFacts[]): Replica[] {
         ? replicaName(node.selfId, node.address)
         : replicaName(id, configured.get(id) ?? ''),
       votes: !isLearner(id, group.dLegerLearners),
-      degraded: isFull ? 'disk_full' : (progress?.degraded ?? causes.get(id)),
+      degraded: progress?.degraded ?? causes.get(id) ?? (isFull ? 'disk_full' : undefined),
       node,
       progress,
     }
@@ -129,9 +130,19 @@ export function spareOf(
   return Math.floor((voters.length - 1) / 2) - voters.filter(isLost).length
 }
 
+/** Whether its only trouble is a full disk, with which it still counts towards a majority. */
+export function usesReserve({
+  degraded,
+  progress,
+}: Pick<Replica, 'degraded' | 'progress'>): boolean {
+  if (degraded !== 'disk_full' || progress?.diskLevel === undefined) return false
+  return progress.diskLevel < DiskLevel.EXHAUSTED && isReplicating(progress) && !progress.recovering
+}
+
 /** Whether a commit cannot count on the replica now. */
 export function isImpaired({ state, degraded, progress }: Replica): boolean {
   if (progress !== undefined && (progress.recovering || !isReplicating(progress))) return true
-  if (degraded !== undefined) return degraded !== 'no_name_server'
+  if (degraded !== undefined)
+    return degraded !== 'no_name_server' && !usesReserve({ degraded, progress })
   return state === 'down' || state === 'notReplicating'
 }

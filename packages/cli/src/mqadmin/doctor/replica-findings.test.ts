@@ -86,6 +86,13 @@ test('a full disk keeps its kinds, and prevents a restart', () => {
   assert.deepEqual(kinds({ views, witness: 'n2' }), ['witnessDisk'])
 })
 
+test('a full disk prevents no restart while its reserve lasts and it replicates', () => {
+  const of = (more) => kinds({ views: { n2: { degraded: 'disk_full', ...more } } })
+  assert.deepEqual([of({ diskLevel: 1 }), of({ diskLevel: 2 })], [[], []])
+  assert.deepEqual(of({ diskLevel: 3 }), ['diskFull'])
+  assert.deepEqual(of({ diskLevel: 1, replicating: false }), ['diskFull'])
+})
+
 test('a stuck replica is to be restarted only if the others are a healthy majority', () => {
   const n2 = { degraded: 'stuck_thread' }
   assert.match(findings({ views: { n2 } })[0].advice, /restart n2/)

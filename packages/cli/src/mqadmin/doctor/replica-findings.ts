@@ -6,7 +6,15 @@ import { type Degradation, describeDegradation, isDegradation } from '@ringledge
 import { roundTripText } from '../replica-health.ts'
 import { isCatchingUp } from './broker-group-findings.ts'
 import { byBroker, type ClusterFacts, type Finding } from './facts.ts'
-import { isImpaired, leaderIn, memberId, type Replica, replicasOf, spareOf } from './group-state.ts'
+import {
+  isImpaired,
+  leaderIn,
+  memberId,
+  type Replica,
+  replicasOf,
+  spareOf,
+  usesReserve,
+} from './group-state.ts'
 import { fullDiskFinding } from './store-findings.ts'
 import { witnessDiskFinding } from './witness-findings.ts'
 
@@ -24,10 +32,19 @@ const REMEDIES: Readonly<Record<Degradation, string>> = {
 }
 const NO_RESTART = 'Stop no other replica until it has recovered'
 
-export function findDegradedReplicas({ nodes }: ClusterFacts): Finding[] {
+export function findDegradedReplicas(facts: ClusterFacts): Finding[] {
+  return degradedAmong(facts, (replica) => !usesReserve(replica))
+}
+
+/** These do not hold up a rolling restart, which may be what brings the larger disks. */
+export function findReservesInUse(facts: ClusterFacts): Finding[] {
+  return degradedAmong(facts, usesReserve)
+}
+
+function degradedAmong({ nodes }: ClusterFacts, isWanted: (one: Replica) => boolean): Finding[] {
   return [...byBroker(nodes)].flatMap(([broker, members]) => {
     const replicas = replicasOf(members)
-    return replicas.flatMap((replica) => degradedFinding(broker, replica, replicas) ?? [])
+    return replicas.filter(isWanted).flatMap((one) => degradedFinding(broker, one, replicas) ?? [])
   })
 }
 
@@ -44,6 +61,7 @@ function degradedFinding(
       broker,
       id,
       'is full: sends are rejected while a data replica is missing',
+      replicas,
     )
   }
   // A later release may have further causes.

@@ -1,4 +1,7 @@
 /** Findings about a broker's storage: disk usage and corrupt log entries. */
+import { settingCommand } from './remedy-commands.ts'
+import { DISK_LEVEL_EFFECTS, isDiskLevel, shellWord } from '@ringledger/base/internal'
+import { DiskLevel } from '@ringledger/base'
 import {
   type ClusterFacts,
   type Finding,
@@ -17,11 +20,31 @@ export function fullDiskFinding(node: NodeFacts): Finding {
   const { usedPercent, cause, remedy } = diskOf(node)
   return {
     kind: 'diskFull',
-    problem: `${nameOf(node)}: the disk is full (${usedPercent} % in use), new messages are rejected${cause}`,
-    advice:
-      remedy ??
-      'free space, or lower fileReservedTime with: mqadmin updateBrokerConfig, then: mqadmin deleteExpiredCommitLog',
+    problem: `${nameOf(node)}: the disk is full (${usedPercent} % in use), ${effectOn(node)}${cause}`,
+    advice: remedy,
   }
+}
+
+function effectOn(node: NodeFacts): string {
+  const level = Number(latestOf(node)?.diskLevel)
+  if (!isDiskLevel(level) || level === DiskLevel.OK) return 'new messages are rejected'
+  if (node.id === 0) return DISK_LEVEL_EFFECTS[level]
+  return level === DiskLevel.EXHAUSTED
+    ? 'its reserve is used up, and it stops replicating'
+    : 'it replicates until its reserve is used up'
+}
+
+/** No step of it deletes an unconsumed message. */
+function freeingAdvice(node: NodeFacts): string {
+  // The commands need 0.4.0, which also added this field.
+  if (latestOf(node)?.diskLevel === undefined) {
+    return 'add disk space. A lower fileReservedTime also deletes unconsumed messages'
+  }
+  const shorten = settingCommand(node.broker, 'fileReservedTime', '<hours>')
+  return (
+    `let the consumers catch up, and delete what all of them have consumed: mqadmin deleteConsumedCommitLog --brokerName ${shellWord(node.broker)}. ` +
+    `If that frees too little, add disk space, or count the unconsumed messages that a shorter retention period would delete: ${shorten} --dryRun`
+  )
 }
 
 export function findFillingDisks({ nodes }: ClusterFacts): Finding[] {
@@ -33,14 +56,16 @@ export function findFillingDisks({ nodes }: ClusterFacts): Finding[] {
     return {
       kind: 'diskUse',
       problem: `${nameOf(node)}: disk ${usedPercent} %: ${whatHappens(config, usedPercent)}${cause}`,
-      advice: remedy ?? 'add disk space, or shorten the retention period (fileReservedTime)',
+      advice: remedy,
     }
   })
 }
 
 function diskOf(node: NodeFacts) {
   const runtime = latestOf(node) ?? {}
-  const [reason, remedy] = obstacleOf(runtime, node.config ?? {})
+  const [reason, freeing = freeingAdvice(node)] = obstacleOf(runtime, node.config ?? {})
+  const protection = `To reject sends instead of deleting unconsumed messages: ${settingCommand(node.broker, 'cleanFileForciblyEnable', 'false')}`
+  const remedy = node.config?.cleanFileForciblyEnable === 'true' ? `${freeing}. ${protection}` : freeing
   const cause = reason === undefined ? '' : `. Nothing can be deleted: ${reason}`
   return { usedPercent: Math.round(Number(runtime.commitLogDiskRatio) * 100), cause, remedy }
 }
@@ -61,7 +86,7 @@ function obstacleOf(runtime: Values, config: Values): [reason?: string, remedy?:
     case 'history':
       return [
         'the oldest segment has history that is not in the bucket yet',
-        'the leader uploads it: if this persists, restore its access to the bucket, or accept a gap with: mqadmin tier skip',
+        'the leader uploads it: if this persists, restore its access to the bucket, or add disk space',
       ]
     case 'pops':
       return [
@@ -76,7 +101,6 @@ function obstacleOf(runtime: Values, config: Values): [reason?: string, remedy?:
     case 'unexpired':
       return [
         `no segment is older than the retention period of ${config.fileReservedTime ?? 72} hours`,
-        'add disk space, or lower fileReservedTime with: mqadmin updateBrokerConfig',
       ]
     case 'lastSegment':
       return [
@@ -97,7 +121,7 @@ function whatHappens(config: Values, usedPercent: number): string {
     usedPercent >= force && config.cleanFileForciblyEnable !== 'false'
       ? 'deletes the oldest messages now, even if they have not expired'
       : `deletes expired messages now, and every day at ${hours}`
-  return `the broker ${deletes}, and rejects writes at ${reject} %`
+  return `the broker ${deletes}, and rejects sends at ${reject} %`
 }
 
 function rejectPercent(config: Values): number {

@@ -1,0 +1,157 @@
+/**
+ * Requests that free disk space without a surprise: the leader tells up to where the log is
+ * consumed, and how many unconsumed messages a deletion would take. Each replica deletes its own.
+ */
+
+import {
+  extLong,
+  jsonBody,
+  RequestCode,
+  ResponseCode,
+  requireExt,
+  SystemTopic,
+} from '@ringledger/protocol'
+import { orWhenCorrupt } from '@ringledger/store'
+import type { BrokerContext, Handler } from '../context/context.ts'
+import { RequestError } from '../context/request.ts'
+import {
+  type AnyHandler,
+  loaded,
+  type SlicedHandler,
+  type Steps,
+  sorted,
+} from '../context/sliced-requests.ts'
+import { type QueueView, unitOf } from '../context/store-view.ts'
+import { retentionPeriodMs } from '../stats/expiry.ts'
+import { changedAttributes } from './admin-topic-attributes.ts'
+import { type Backlog, forEachBacklog } from './unconsumed.ts'
+
+/** The largest counts that a response names. Its total covers all. */
+const MAX_ROWS = 20
+
+/** `ignoredTopics` do not hold the log back. The response counts their messages instead. */
+const handleConsumedPosition: SlicedHandler = function* ({ ext }, context) {
+  const { retention, store } = context
+  const ignored = new Set(ext.ignoredTopics?.split(','))
+  // A message that moves to another queue during the search arrives beyond this position.
+  let position = store.dispatchedPosition
+  let holder: { topic: string; group: string } | undefined
+  const holdAt = (at: number, topic: string, group: string): void => {
+    if (at < position) [position, holder] = [at, { topic, group }]
+  }
+  holdAt(
+    yield* loaded(context, () => retention.openTransactionPosition),
+    SystemTopic.TRANS_HALF,
+    '',
+  )
+  yield* forEachBacklog(
+    context,
+    (topic) => !ignored.has(topic),
+    ({ queue, topic, group, oldestOffset }) => {
+      const offset = Math.max(oldestOffset, queue.loggedMinOffset)
+      if (offset < queue.maxOffset) holdAt(positionOf(context, queue, offset), topic, group)
+    },
+  )
+  const { endPosition, isAll } = retention.segmentsBelow(position)
+  const unconsumed = yield* count(
+    context,
+    (topic) => ignored.has(topic),
+    ({ queue }) => offsetAt(queue, endPosition),
+  )
+  const body = jsonBody({ position: endPosition, holder: isAll ? undefined : holder, unconsumed })
+  return { code: ResponseCode.SUCCESS, body }
+}
+
+/** A corrupt unit must not make a message look newer, so it holds back the whole log. */
+function positionOf({ store }: BrokerContext, queue: QueueView, offset: number): number {
+  const unit = unitOf(queue, offset)
+  const isIntact =
+    unit !== undefined &&
+    orWhenCorrupt(-1, () => store.reader.sizeAt(unit.physicalOffset)) === unit.sizeBytes
+  return isIntact ? unit.physicalOffset : 0
+}
+
+/** The first queue offset whose message is at or after the position. */
+function offsetAt(queue: QueueView, position: number): number {
+  let [low, high] = [queue.loggedMinOffset, queue.maxOffset]
+  while (low < high) {
+    const middle = Math.floor((low + high) / 2)
+    if ((unitOf(queue, middle)?.physicalOffset ?? 0) < position) low = middle + 1
+    else high = middle
+  }
+  return low
+}
+
+/**
+ * Counts what would have expired now with another `fileReservedTime`, or with a change to the
+ * `attributes` of one `topic`. It is an upper bound, because segments and packs expire as a whole.
+ */
+const handleExpiringMessages: SlicedHandler = function* ({ ext }, context) {
+  const { clock, settings, store } = context
+  const hours =
+    ext.fileReservedTime === undefined
+      ? settings.fileReservedTime
+      : extLong(ext, 'fileReservedTime')
+  const current = store.state.topics.get(ext.topic ?? '')
+  const changed = current && {
+    attributes: changedAttributes(current.attributes, ext.attributes ?? ''),
+  }
+  const isShorter =
+    retentionPeriodMs(hours, changed) < retentionPeriodMs(settings.fileReservedTime, current)
+  const isWanted = (topic: string): boolean =>
+    ext.topic === undefined || (topic === ext.topic && isShorter)
+  const wallMs = clock.wallMs()
+  const unconsumed = yield* count(context, isWanted, ({ queue, topic }) => {
+    const periodMs = retentionPeriodMs(hours, changed ?? store.state.topics.get(topic))
+    return periodMs <= 0
+      ? queue.maxOffset
+      : store.history.offsetByTime(queue, wallMs - periodMs, 'lower')
+  })
+  return { code: ResponseCode.SUCCESS, body: jsonBody({ unconsumed }) }
+}
+
+/** A message counts once for each consumer group that has not consumed it. */
+function* count(
+  context: BrokerContext,
+  isWanted: (topic: string) => boolean,
+  firstKeptOffset: (backlog: Backlog) => number,
+): Steps<object> {
+  const counts = new Map<string, { topic: string; group: string; messages: number }>()
+  let total = 0
+  yield* forEachBacklog(context, isWanted, (backlog) => {
+    const { topic, group } = backlog
+    const messages = backlog.countBelow(firstKeptOffset(backlog))
+    if (messages === 0) return
+    const key = `${topic} ${group}`
+    counts.set(key, { topic, group, messages: messages + (counts.get(key)?.messages ?? 0) })
+    total += messages
+  })
+  const rows = yield* sorted([...counts.values()], (left, right) => right.messages - left.messages)
+  return { total, rows: rows.slice(0, MAX_ROWS) }
+}
+
+const handleDeleteConsumed: Handler<'retention' | 'settings'> = (
+  { ext },
+  { retention, settings },
+) => {
+  // A position means nothing in the log of another broker group, which may have taken the address.
+  if (requireExt(ext, 'brokerName') !== settings.brokerName) {
+    throw new RequestError(
+      ResponseCode.SYSTEM_ERROR,
+      `this replica belongs to ${settings.brokerName}`,
+    )
+  }
+  const position = extLong(ext, 'position')
+  const { sizeBytes } = retention.segmentsBelow(position)
+  if (ext.dryRun !== 'true') retention.deleteConsumedNow(position)
+  return { code: ResponseCode.SUCCESS, ext: { sizeBytes: String(sizeBytes) } }
+}
+
+export const ADMIN_RETENTION_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map<
+  number,
+  AnyHandler
+>([
+  [RequestCode.GET_CONSUMED_POSITION, handleConsumedPosition],
+  [RequestCode.GET_EXPIRING_MESSAGES, handleExpiringMessages],
+  [RequestCode.DELETE_CONSUMED_COMMITLOG, handleDeleteConsumed],
+])
