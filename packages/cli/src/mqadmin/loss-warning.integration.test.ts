@@ -56,7 +56,7 @@ test('the messages of ignored topics are deleted only with --yes', async (t) => 
   const confirmed = await run('deleteConsumedCommitLog --ignoreTopics T --yes')
   assert.match(counted.err, WARNING)
   assert.deepEqual([counted.code, confirmed.code], [1, 0])
-  const dryRuns = leader.asked(Code.DELETE_CONSUMED_COMMITLOG).map(({ ext }) => ext.dryRun)
+  const dryRuns = leader.asked(Code.DELETE_CONSUMED_COMMITLOG).map((ext) => ext.dryRun)
   assert.deepEqual(dryRuns, ['true', 'false'])
 })
 

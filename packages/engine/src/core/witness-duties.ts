@@ -40,6 +40,8 @@ export class WitnessDuties {
   #segmentPosition = 0
   #fullWitnessId: string | undefined
   #term = -1
+  /** A broker's witness: tools take it for full until it reports again. */
+  #hasReportedNoSpace = false
   #nextMs = 0
   /** Leader: the highest floor of its term. Witnesses have deleted what is below it. */
   #floorPosition = 0
@@ -75,6 +77,7 @@ export class WitnessDuties {
 
   /** A follower that rests gets no ticks, and the floor can rise while its log is idle. */
   get needsTick(): boolean {
+    if (this.#hasReportedNoSpace) return true
     return this.#isWitness && this.#trimPosition > this.#segmentPosition
   }
 
@@ -152,6 +155,7 @@ export class WitnessDuties {
     this.#nextMs = nowMs + REPORT_EVERY_MS
     const freeBytes = unlessFailed(() => this.#usableBytes())
     if (freeBytes === undefined) return
+    this.#hasReportedNoSpace = freeBytes === 0 && settings.store.usesReserve === true
     const report: DiskReport = { type: DISK_REPORT, from: settings.selfId, to, term: 0, freeBytes }
     send(report)
   }

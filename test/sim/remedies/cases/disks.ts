@@ -60,7 +60,7 @@ export const CASES: readonly Case[] = [
   },
   {
     kind: 'diskFull',
-    name: 'a follower without a free byte deletes segments, and catches up',
+    name: 'a follower that has used up its reserve deletes segments, and catches up',
     layout: 'replicas=3 witness',
     settings: { ...KEEPS, minimumFreeDiskBytes: 16 * SEGMENT_BYTES },
     async run(drill) {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { DiskLevel } from '@ringledger/base'
-import { RequestCode as Code } from '@ringledger/protocol'
+import { RequestCode as Code, parseLenientJson } from '@ringledger/protocol'
 import { ack, pop, popLeader, popRequest, send } from '../pop/pop-client-fake.ts'
 
 const SEGMENT_BYTES = 16 * 1024
@@ -23,7 +23,7 @@ function withBacklog(t) {
   const ask = (code, ext = {}) => {
     const response = broker.request({ code, ext })
     assert.equal(response?.code, 0, response?.remark)
-    return JSON.parse(`${response.body}` || '{}')
+    return parseLenientJson(`${response.body}` || '{}')
   }
   const deleteBelow = (position) => {
     const { brokerName } = broker.agent.context.settings
