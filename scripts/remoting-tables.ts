@@ -28,9 +28,18 @@ const NOTES: ReadonlyMap<number, string> = new Map<number, string>([
   ],
   [RequestCode.CLEAN_UNUSED_TOPIC, 'success: there is nothing to clean'],
   [RequestCode.DELETE_EXPIRED_COMMITLOG, 'on the replica that receives it'],
-  [RequestCode.GET_EXPIRING_MESSAGES, 'RingLedger only: the unconsumed messages that a retention period would delete'],
-  [RequestCode.GET_CONSUMED_POSITION, 'RingLedger only: up to where every consumer group has consumed the log'],
-  [RequestCode.DELETE_CONSUMED_COMMITLOG, 'RingLedger only: deletes the segments below that position, on the replica that receives it'],
+  [
+    RequestCode.GET_EXPIRING_MESSAGES,
+    'RingLedger only: the unconsumed messages that a retention period would delete',
+  ],
+  [
+    RequestCode.GET_CONSUMED_POSITION,
+    'RingLedger only: up to where every consumer group has consumed the log',
+  ],
+  [
+    RequestCode.DELETE_CONSUMED_COMMITLOG,
+    'RingLedger only: deletes the segments below that position, on the replica that receives it',
+  ],
   [RequestCode.QUERY_TOPIC_CONSUME_BY_WHO, 'without `topic`: the consumer groups of every topic'],
   [RequestCode.GET_CONSUMER_RUNNING_INFO, 'forwarded to the client'],
   [RequestCode.CONSUME_MESSAGE_DIRECTLY, 'forwarded to the client'],

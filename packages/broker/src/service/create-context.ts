@@ -9,7 +9,7 @@ import {
   LogRateLimiter,
   type Random,
 } from '@ringledger/base'
-import { LIMITS } from '@ringledger/base/internal'
+import { LIMITS, type WriteKind } from '@ringledger/base/internal'
 import type { SendMeters } from '@ringledger/hot-path/internal'
 import {
   decodeCommand,
@@ -109,8 +109,8 @@ export interface AgentDependencies {
   everyMemberReadsUsers(): boolean
   /** The same for the history of topics. */
   everyMemberKeepsHistory(): boolean
-  /** This replica's disk has no space for more of the log. */
-  diskFull(): boolean
+  /** This replica's disk has no space for this kind of write; by default, for a new message. */
+  diskFull(kind?: WriteKind): boolean
   /** Corrupt entries of this replica's log that are not repaired yet. */
   damagedEntries(): number
   /** Latency in milliseconds of fast-path sends, which do not reach this thread. */

@@ -78,7 +78,7 @@ test('resets, purges and deletions say how many unconsumed messages they skip', 
   const { cluster, broker } = await started(t)
   const lastLine = async (command: string) => {
     const { out, err } = await cluster.run(...command.split(' '))
-    return (out + err).trimEnd().split('\n').at(-1)
+    return (err + out).trimEnd().split('\n').at(-1)
   }
   const { out } = await cluster.run(...'cloneGroupOffset -s absent -d billing -t orders'.split(' '))
   assert.match(out, /^copied nothing: absent has no offsets in orders /)

@@ -1,6 +1,6 @@
 /**
  * Says how many unconsumed messages a command would delete. Invariant: the count is printed before
- * anything changes. Only a terminal is asked for confirmation, so scripts work as with Apache's tool.
+ * anything changes. Only a terminal is asked for confirmation, so that scripts keep working.
  */
 import { asJsonObject, parseJsonBody, RequestCode } from '@ringledger/protocol'
 import { messagesText, unlessFailed } from './accounting.ts'
@@ -125,4 +125,14 @@ export async function attributeWarnings(
 ): Promise<string[]> {
   if (!change.attributes.includes('retention.time')) return []
   return await expiryWarnings(admin, addresses, change, options)
+}
+
+/** The same for the deletion of a topic. */
+export function deletionWarnings(
+  admin: Admin,
+  addresses: readonly string[],
+  topic: string,
+  options: LossOptions,
+): Promise<string[]> {
+  return expiryWarnings(admin, addresses, { topic, isDeleted: 'true' }, options)
 }

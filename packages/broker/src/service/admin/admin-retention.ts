@@ -84,10 +84,19 @@ function offsetAt(queue: QueueView, position: number): number {
 
 /**
  * Counts what would have expired now with another `fileReservedTime`, or with a change to the
- * `attributes` of one `topic`. It is an upper bound, because segments and packs expire as a whole.
+ * `attributes` of one `topic`, or if that `isDeleted`. It is an upper bound, because segments and
+ * packs expire as a whole, and filters are not applied.
  */
 const handleExpiringMessages: SlicedHandler = function* ({ ext }, context) {
   const { clock, settings, store } = context
+  if (ext.isDeleted === 'true') {
+    const unconsumed = yield* count(
+      context,
+      (topic) => topic === ext.topic,
+      ({ queue }) => queue.maxOffset,
+    )
+    return { code: ResponseCode.SUCCESS, body: jsonBody({ unconsumed }) }
+  }
   const hours =
     ext.fileReservedTime === undefined
       ? settings.fileReservedTime

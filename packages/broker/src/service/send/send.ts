@@ -5,6 +5,7 @@
  */
 import {
   countBatchElements,
+  isDlqTopic,
   isForbiddenToSend,
   isRetryTopic,
   isWriteable,
@@ -408,6 +409,8 @@ function routeAndAppend(
   context: BrokerContext,
 ): undefined {
   const uniqueKey = message.properties.get(PropertyName.UNIQ_KEY)
+  // Orderly consumers, and those whose send-back has failed, send their retries themselves.
+  const kind = isRetryTopic(message.topic) || isDlqTopic(message.topic) ? 'copy' : 'message'
   context.lightQueues.check(message)
   routeDelayed(message, context.delayLevelsMs.length)
   routeTimer(message, context)
@@ -428,6 +431,6 @@ function routeAndAppend(
   }
   const isRecall = message.topic === SystemTopic.TIMER && isTimerCancellation(message.properties)
   if (isRecall) cancelTimer(context, message, onDone)
-  else appendMessage(context, message.topic, message.queueId, bytes, onDone)
+  else appendMessage(context, message.topic, message.queueId, bytes, onDone, kind)
   places?.take()
 }

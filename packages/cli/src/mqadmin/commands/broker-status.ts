@@ -7,6 +7,7 @@ import { announceLosses, LOSS_OPTIONS, type LossOptions, settingWarnings } from 
 import { clusterBrokers, onlyBrokerGroup } from '../queries.ts'
 import { runtimeInfo } from '../replica-states.ts'
 import type { View } from '../view.ts'
+import { settingsIn } from './name-server-settings.ts'
 
 interface Options {
   readonly brokerAddr?: string
@@ -92,16 +93,6 @@ export const updateBrokerConfig: AdminCommand<ChangeOptions> = {
 export async function brokerConfig(admin: Admin, address: string): Promise<Record<string, string>> {
   const response = await admin.invokeBroker(address, { code: RequestCode.GET_BROKER_CONFIG })
   return settingsIn(response.body)
-}
-
-/** Parses the settings in a response, one `key=value` per line. */
-export function settingsIn(body: Buffer): Record<string, string> {
-  const settings: Record<string, string> = {}
-  for (const line of body.toString('utf8').split('\n')) {
-    const split = line.indexOf('=')
-    if (split > 0) settings[line.slice(0, split)] = line.slice(split + 1)
-  }
-  return settings
 }
 
 async function fieldsOfEach(

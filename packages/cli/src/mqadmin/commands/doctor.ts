@@ -45,7 +45,13 @@ import {
   findUnroutedLeaders,
 } from '../doctor/name-server-findings.ts'
 import { findRejectedSends, quotaHint } from '../doctor/quota-findings.ts'
-import { findDegradedReplicas, findStalledReplication, findUnreachableReplicas, roundTripHint, findReservesInUse } from '../doctor/replica-findings.ts'
+import {
+  findDegradedReplicas,
+  findReservesInUse,
+  findStalledReplication,
+  findUnreachableReplicas,
+  roundTripHint,
+} from '../doctor/replica-findings.ts'
 import { findFillingDisks } from '../doctor/store-findings.ts'
 import { findAbandonedTransactions } from '../doctor/transaction-findings.ts'
 import { findWitnessProblems } from '../doctor/witness-findings.ts'

@@ -1,6 +1,5 @@
 /** Every command of mqadmin, in the order of the help text. */
 
-import { deleteConsumedCommitLog } from './delete-consumed.ts'
 import type { AdminCommand } from '../command.ts'
 import { migrate } from '../upgrade/migrate-command.ts'
 import { abandonedTransactions } from './abandoned-transactions.ts'
@@ -18,6 +17,7 @@ import { cloneGroupOffset, setConsumeMode } from './consumer-group-offsets.ts'
 import { deleteSubGroup, skipAccumulatedMessage } from './consumer-group-removal.ts'
 import { resendDeadLetter } from './dead-letters.ts'
 import { deadLetterList, discardDeadLetters, resendDeadLetters } from './dead-letters-bulk.ts'
+import { deleteConsumedCommitLog } from './delete-consumed.ts'
 import { doctor } from './doctor.ts'
 import { drain } from './drain.ts'
 import { electMaster } from './elect-master.ts'

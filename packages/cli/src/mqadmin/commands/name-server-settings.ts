@@ -8,7 +8,6 @@ import { type AdminCommand, OPTION, type OptionSpec, oneOf } from '../command.ts
 import { settingsSection } from '../consumer-groups.ts'
 import { AdminError, UsageError } from '../errors.ts'
 import type { View } from '../view.ts'
-import { settingsIn } from './broker-status.ts'
 
 /** The KV namespace in which name servers list ordered topics. */
 export const ORDER_NAMESPACE = 'ORDER_TOPIC_CONFIG'
@@ -144,4 +143,14 @@ export const updateOrderConf: AdminCommand<OrderOptions> = {
 function queuesOfBrokers(text: string): string {
   if (/^[^:;\s]+:\d+(;[^:;\s]+:\d+)*$/.test(text)) return text
   throw new UsageError(`'${text}' is not brokerName1:queues;brokerName2:queues`)
+}
+
+/** Parses the settings in a response, one `key=value` per line. */
+export function settingsIn(body: Buffer): Record<string, string> {
+  const settings: Record<string, string> = {}
+  for (const line of body.toString('utf8').split('\n')) {
+    const split = line.indexOf('=')
+    if (split > 0) settings[line.slice(0, split)] = line.slice(split + 1)
+  }
+  return settings
 }

@@ -1,8 +1,16 @@
 /** updateTopic and deleteTopic: change topics. */
+
 import { RequestCode, ResponseCode, TopicSysFlag } from '@ringledger/protocol'
 import { countsByGroup, skippedView } from '../accounting.ts'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, count, ON_BROKERS, OPTION, oneOf, trueOrFalse } from '../command.ts'
+import {
+  announceLosses,
+  attributeWarnings,
+  deletionWarnings,
+  LOSS_OPTIONS,
+  type LossOptions,
+} from '../loss-warning.ts'
 import { pendingOf, pendingSections } from '../pending-messages.ts'
 import { clusterBrokers, leaderOf, leadersOf } from '../queries.ts'
 import {
@@ -16,7 +24,7 @@ import {
 import { columns } from '../view.ts'
 import { ORDER_NAMESPACE } from './name-server-settings.ts'
 
-interface UpdateOptions {
+interface UpdateOptions extends LossOptions {
   readonly topic: string
   readonly brokerAddr?: string
   readonly clusterName?: string
@@ -62,16 +70,21 @@ export const updateTopic: AdminCommand<UpdateOptions> = {
       parse: trueOrFalse,
     },
     { flags: '-a, --attributes <changes>', description: '+name=value,-name' },
+    ...LOSS_OPTIONS,
   ],
   example: 'updateTopic -c RaftCluster -t TopicTest -r 8 -w 8',
-  async run(admin, options) {
+  async run(admin, options, progress) {
     const { topic, attributes = '' } = options
     const targets = await leadersOf(admin, options)
+    const losses = await attributeWarnings(admin, targets, { topic, attributes }, options)
+    const preview = await announceLosses(losses, options, progress)
+    if (preview !== undefined) return preview
     const current = await Promise.all(targets.map((one) => topicSettingsAt(admin, one, topic)))
     // A broker group that lacks the topic gets the settings of the others.
     const template = current.find((settings) => settings !== undefined) ?? NEW_TOPIC
     const written = new Map<string, TopicSettings>()
-    const warnings: string[] = []
+    // The console shows no progress.
+    const warnings = progress === undefined ? losses : []
     for (const [at, address] of targets.entries()) {
       const settings = changed(current[at] ?? template, options)
       warnings.push(...(await strandingWarnings(admin, address, topic, current[at], settings)))
@@ -141,15 +154,17 @@ async function updateOrderList(
   await admin.updateAllNameServers({ code: RequestCode.PUT_KV_CONFIG, ext: { ...ext, value } })
 }
 
-export const deleteTopic: AdminCommand<{ topic: string; clusterName: string }> = {
+export const deleteTopic: AdminCommand<{ topic: string; clusterName: string } & LossOptions> = {
   name: 'deleteTopic',
   summary: 'Delete a topic from a cluster. Its messages become unreadable, including its history.',
   options: [
     OPTION.topic,
     { flags: '-c, --clusterName <cluster>', description: 'from this cluster', required: true },
+    ...LOSS_OPTIONS,
   ],
   example: 'deleteTopic -c RaftCluster -t TopicTest',
-  async run(admin, { topic, clusterName }) {
+  async run(admin, options, progress) {
+    const { topic, clusterName } = options
     const brokers = await clusterBrokers(admin, clusterName)
     const leaders = brokers.map(leaderOf)
     const counts = await countsByGroup(
@@ -160,6 +175,18 @@ export const deleteTopic: AdminCommand<{ topic: string; clusterName: string }> =
     )
     const skipped = skippedView(counts, topic)
     const pending = await pendingOf(admin, brokers, topic)
+    // The accounting includes retries, but knows nothing about a topic without a consumer group.
+    const losses =
+      skippedView(counts, topic, 'this would skip').json.warnings ??
+      (await deletionWarnings(admin, leaders, topic, options))
+    for (const section of pendingSections(
+      'pending messages that would lose their topic',
+      pending,
+    )) {
+      if (section.kind === 'text') losses.push(section.text)
+    }
+    const preview = await announceLosses(losses, options, progress)
+    if (preview !== undefined) return preview
     for (const address of leaders) {
       await admin.invokeBroker(address, {
         code: RequestCode.DELETE_TOPIC_IN_BROKER,

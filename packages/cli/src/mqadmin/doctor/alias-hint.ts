@@ -4,7 +4,7 @@
  */
 import { RequestCode } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
-import { settingsIn } from '../commands/broker-status.ts'
+import { settingsIn } from '../commands/name-server-settings.ts'
 import { AdminError } from '../errors.ts'
 
 /** Empty if no name server has the alias, or this user may not read their settings. */

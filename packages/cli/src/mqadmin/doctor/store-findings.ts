@@ -1,7 +1,7 @@
 /** Findings about a broker's storage: disk usage and corrupt log entries. */
-import { settingCommand } from './remedy-commands.ts'
-import { DISK_LEVEL_EFFECTS, isDiskLevel, shellWord } from '@ringledger/base/internal'
+
 import { DiskLevel } from '@ringledger/base'
+import { DISK_LEVEL_EFFECTS, isDiskLevel, shellWord } from '@ringledger/base/internal'
 import {
   type ClusterFacts,
   type Finding,
@@ -11,6 +11,7 @@ import {
   type Values,
 } from './facts.ts'
 import { latestOf } from './group-state.ts'
+import { settingCommand } from './remedy-commands.ts'
 
 /** RocketMQ's defaults, for brokers that do not report their settings. */
 const DEFAULT_CLEAN_PERCENT = 75
@@ -65,7 +66,8 @@ function diskOf(node: NodeFacts) {
   const runtime = latestOf(node) ?? {}
   const [reason, freeing = freeingAdvice(node)] = obstacleOf(runtime, node.config ?? {})
   const protection = `To reject sends instead of deleting unconsumed messages: ${settingCommand(node.broker, 'cleanFileForciblyEnable', 'false')}`
-  const remedy = node.config?.cleanFileForciblyEnable === 'true' ? `${freeing}. ${protection}` : freeing
+  const remedy =
+    node.config?.cleanFileForciblyEnable === 'true' ? `${freeing}. ${protection}` : freeing
   const cause = reason === undefined ? '' : `. Nothing can be deleted: ${reason}`
   return { usedPercent: Math.round(Number(runtime.commitLogDiskRatio) * 100), cause, remedy }
 }
