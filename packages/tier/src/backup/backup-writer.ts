@@ -375,18 +375,20 @@ class TermBackup {
     await log.files.readAsync(from, to, own)
     const range = { offset: from - object.from, sizeBytes: own.length }
     const get = (): Promise<Buffer> => store.get(this.#directory + logKey(object), range)
-    try {
-      return own.equals(await retried(get, this.#onFailure))
-    } catch (error) {
+    const isLocal = object.from >= this.#progress.firstPosition
+    const stored = await retried(get, this.#onFailure).catch((error) => {
       const isTruncated = error instanceof ObjectStoreError && error.code === 'corrupt'
-      if (!isTruncated || object.from < this.#progress.firstPosition) throw error
-      // The checksum in its key still tells whether it had this log.
-      const whole = Buffer.alloc(to - object.from)
-      await log.files.readAsync(object.from, to, whole)
-      if (crcOf(whole) !== object.crc) return false
-      await this.#put(logKey(object), whole, object.crc)
-      return true
-    }
+      if (!isTruncated || !isLocal) throw error
+      return undefined
+    })
+    if (stored?.equals(own)) return true
+    if (!isLocal) return false
+    // The checksum in its key still tells whether it had this log. A tombstone keeps that too.
+    const whole = Buffer.alloc(to - object.from)
+    await log.files.readAsync(object.from, to, whole)
+    if (crcOf(whole) !== object.crc) return false
+    if (stored === undefined) await this.#put(logKey(object), whole, object.crc)
+    return true
   }
 
   /** Without a start, nothing can be restored before the next one, which is complete later. */

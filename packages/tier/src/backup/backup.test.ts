@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { seededRandom } from '@ringledger/base'
 import { FakeDisk, LogFileReader } from '@ringledger/io'
 import { sealEntry, storeTimestampAt, writeEntryHeader } from '@ringledger/protocol'
+import { writeTombstone } from '@ringledger/protocol/internal'
 import { writeNewGroup } from '../../../io/src/backup/restore-log.ts'
 import { ObjectStoreError } from '../objects/object-store.ts'
 import { FakeObjectStore } from '../objects/object-store-fake.ts'
@@ -165,6 +166,15 @@ test('a broker group whose disks were rolled back adds nothing to the backup of 
     assert.match(problem, /has entries that this log does not have/)
   }
   assert.deepEqual(await restored(store), part(0, 6))
+})
+
+test('a tombstone for an entry that the bucket has is no other past', async () => {
+  const store = new FakeObjectStore()
+  await (await leader(store))(0, 2)
+  const bytes = entries(1)
+  writeTombstone(bytes.subarray(0, ENTRY_BYTES), { physicalOffset: 48, storeTimestampMs: 1 })
+  assert.equal((await (await leader(store, { bytes }))(0, 4)).problem, '')
+  assert.deepEqual(await restored(store), part(0, 4))
 })
 
 test('a rollback is also noticed in a listing without order, or with empty pages', async () => {
