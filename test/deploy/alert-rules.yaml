@@ -398,3 +398,28 @@ tests:
             exp_annotations:
               summary: "n1 of a is connected, but does not keep up with the log"
               description: Restart no other replica. "mqadmin doctor" says why.
+
+  - name: one limit stays nearly reached, and another one only briefly
+    interval: 30s
+    input_series:
+      - { series: 'ringledger_limit_used{cluster="C", node_id="a", limit="topics"}', values: 40x20 }
+      - {
+          series: 'ringledger_limit_capacity{cluster="C", node_id="a", limit="topics"}',
+          values: 50x20,
+        }
+      - {
+          series: 'ringledger_limit_used{cluster="C", node_id="a", limit="longPolls"}',
+          values: 50x4 39x15,
+        }
+      - {
+          series: 'ringledger_limit_capacity{cluster="C", node_id="a", limit="longPolls"}',
+          values: 50x20,
+        }
+    alert_rule_test:
+      - alertname: LimitNearlyReached
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: C, node_id: a, limit: topics }
+            exp_annotations:
+              summary: a uses 80% of its limit topics
+              description: mqadmin doctor prints the remedy.

@@ -67,6 +67,7 @@ const HEADINGS: Readonly<Record<string, Text>> = {
   oldAddress: 'Outdated address',
   peersOutdated: 'Outdated membership',
   quota: 'Quota exceeded',
+  limit: 'Limit',
   popLimit: 'Limit reached',
   consumerLimit: 'Limit reached',
   sameClientId: 'Same client id',

@@ -34,6 +34,7 @@ export class TopicCells {
   readonly #seed = randomInt(0x7fffffff)
   #cellCount = 0
   #namesBytes = 0
+  #usedCount = 0
 
   constructor(module: WorkModule, area: TopicArea) {
     this.#module = module
@@ -73,6 +74,7 @@ export class TopicCells {
     const { cellsAt, maskAt } = this.#area
     this.#cellCount = cellCount
     this.#namesBytes = 0
+    this.#usedCount = 0
     cells[maskAt / 8] = cellCount - 1
     bytes.fill(0, cellsAt, cellsAt + cellCount * TOPIC_CELL_BYTES)
     for (const topic of this.#topics.values()) this.#insert(topic)
@@ -83,7 +85,7 @@ export class TopicCells {
     const { cellsAt, namesAt } = this.#area
     const nameAt = namesAt + this.#namesBytes
     topic.cell = 0
-    const isCrowded = this.#topics.size * 2 > this.#cellCount
+    const isCrowded = this.#usedCount * 2 >= this.#cellCount
     if (
       isCrowded ||
       this.#namesBytes + topic.bytes.length + NAME_SLACK_BYTES > MAX_TOPIC_NAMES_BYTES
@@ -91,6 +93,7 @@ export class TopicCells {
       return
     }
     this.#namesBytes += topic.bytes.length + NAME_SLACK_BYTES
+    this.#usedCount += 1
     topic.bytes.copy(bytes, nameAt)
     const mask = this.#cellCount - 1
     let place = (run.hashName(nameAt, topic.bytes.length, this.#seed) & mask) >>> 0

@@ -14,11 +14,12 @@ import {
   isLogged,
   LogRateLimiter,
   type LogSink,
+  openFileLimit,
   sinkOf,
   systemClock,
 } from '@ringledger/base'
 import type { ConfigOrigin } from '@ringledger/base/internal'
-import { MAX_CONNECTIONS, usageOf } from '@ringledger/base/internal'
+import { connectionsWithinFiles, MAX_CONNECTIONS, usageOf } from '@ringledger/base/internal'
 import {
   type Connection,
   RemotingListener,
@@ -90,6 +91,8 @@ export interface RunningNameServer {
   close(): Promise<void>
 }
 
+/** File descriptors that connections must leave to the process. */
+const OWN_FILES = 128
 /** Requests are small. */
 const READ_BUFFER_BYTES = 4 * 1024
 const DEFAULTS = defaultValues(startSchema)
@@ -131,6 +134,8 @@ class NameServer implements RunningNameServer {
     this.#timers = options.timers ?? systemTimers
     this.#lines = new LogRateLimiter(this.#log, { clock, usesTimer: true })
     const kv = KvConfig.open(options.kvConfigPath)
+    const { maxConnections = MAX_CONNECTIONS } = options
+    const capacity = Math.min(maxConnections, connectionsWithinFiles(openFileLimit(), OWN_FILES))
     this.#context = {
       routes: new Routes(clock, settings, options.limits ?? DEFAULT_ROUTE_LIMITS),
       kv,
@@ -141,6 +146,7 @@ class NameServer implements RunningNameServer {
       startedMs: clock.monotonicMs(),
       limitUsages: () => [
         ...this.#context.routes.limitUsages(),
+        { name: 'connections', used: this.#connections.size, capacity },
         usageOf('nameServerKvCharacters', kv.characters),
       ],
     }
@@ -318,6 +324,7 @@ function listenerOptions(options: NameServerOptions, log: LogSink): RemotingList
     host: options.host ?? DEFAULTS.bindAddress,
     port: options.listenPort ?? DEFAULTS.listenPort,
     maxConnections: options.maxConnections ?? MAX_CONNECTIONS,
+    ownFiles: OWN_FILES,
     idleMs: idleMsOf(options),
     readBufferBytes: READ_BUFFER_BYTES,
     tls: options.tls,

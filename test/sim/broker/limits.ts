@@ -115,7 +115,12 @@ export const HISTORY_LIMITS: readonly Limit[] = [
 export const MODEL_LIMITS: readonly Limit[] = [
   limit('service/groups/recent-readers.ts', 'SWITCHED_AFTER_MS', SWITCHED_AFTER_MS),
 ]
-const OPTIONAL_LIMITS = [...HISTORY_LIMITS, ...MODEL_LIMITS]
+/** Only for the test of remedies. */
+export const EXPIRY_LIMITS: readonly Limit[] = [
+  limit('service/groups/group-expiry.ts', 'GROUP_EXPIRY_MS', 3_000),
+  limit('service/groups/group-expiry.ts', 'CHECK_MS', 500),
+]
+const OPTIONAL_LIMITS = [...EXPIRY_LIMITS, ...HISTORY_LIMITS, ...MODEL_LIMITS]
 
 /** Periods of routing, scaling and gRPC, and the backup's limits, which every seed shortens alike. */
 export const ROUTE_INTERVAL_MS = 3_500

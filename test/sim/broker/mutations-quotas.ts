@@ -48,6 +48,13 @@ export const QUOTA_MUTATIONS: readonly BrokerMutation[] = [
     ],
   ),
   bug(
+    'rejected-send-charged',
+    'an illegal send uses up the quota of the others',
+    /within their quota are throttled/,
+    MODULE,
+    [SEND, 'charge.refund?.()', 'undefined'],
+  ),
+  bug(
     'throttled-pull-skips',
     'a pull that a quota has held continues behind its message',
     /skips|never/,

@@ -46,6 +46,7 @@ export class QuotaTenant {
     const limits = `+quota.send.messages=${SEND.messages},+quota.send.bytes=${SEND.bytes}`
     await this.#succeed(createTopic(TOPIC, limits))
     await this.#succeed(createGroup(GROUP, { '+quota.receive.bytes': `${RECEIVE_BYTES}` }))
+    await this.#sendIllegal()
     const startMs = this.#world.loop.nowMs
     await this.#stayWithin()
     await this.#exceed(startMs)
@@ -53,6 +54,13 @@ export class QuotaTenant {
     await this.#consume()
     await this.#checkCharges()
     this.#world.count('quotaTenants')
+  }
+
+  /** It must cost nothing, or the next sends are throttled. */
+  async #sendIllegal(): Promise<void> {
+    const request = sendTo(TOPIC, 'x'.repeat(LARGE_BYTES))
+    const { code } = await this.#ask({ ...request, ext: { ...request.ext, e: 99 } })
+    ensure(code === ResponseCode.INVALID_PARAMETER, `a send to a missing queue gets ${code}`)
   }
 
   async #stayWithin(): Promise<void> {

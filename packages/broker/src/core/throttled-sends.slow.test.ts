@@ -85,7 +85,9 @@ function decide(quotas, { sender, messages, bytes }) {
   } catch (error) {
     return error.message
   }
-  return quotas.chargeSend('orders', sender, messages, bytes)
+  const { dueMs, addUsage } = quotas.chargeSend('orders', sender, messages, bytes)
+  addUsage()
+  return dueMs
 }
 
 for (let seed = 1; seed <= 6; seed++) {

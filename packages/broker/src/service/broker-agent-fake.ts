@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { FakeClock, seededRandom } from '@ringledger/base'
 import { hasSpaceFor } from '@ringledger/base/internal'
-import { type Disk, NodeDisk, OpenMode, withFile } from '@ringledger/io/readers'
+import { NodeDisk, OpenMode, withFile } from '@ringledger/io/readers'
 import {
   encodeCommand,
   encodeHost,
@@ -75,16 +75,10 @@ export class TestBroker {
   segments: LogSegment[] = []
   usedRatios: { log: number; rest: number } = { log: 0.5, rest: 0.5 }
   readonly #directory: string
-  readonly #files: Disk
   #opaque = 100
   #others: SentFrame[] = []
 
-  constructor(
-    override: Partial<NodeSettings> = {},
-    logBytes?: number,
-    files: Disk = new NodeDisk(),
-  ) {
-    this.#files = files
+  constructor(override: Partial<NodeSettings> = {}, logBytes?: number) {
     this.#directory = mkdtempSync(join(tmpdir(), 'broker-agent-'))
     const configFile = this.pathOf('broker.conf')
     writeFileSync(configFile, '')
@@ -121,7 +115,6 @@ export class TestBroker {
     const store = BrokerStore.open(
       {
         rootDirectory: this.#directory,
-        disk: this.#files,
         arena,
         files: { read: (...args) => this.#readLog(...args) },
         rangeReader: this.disk,
@@ -193,7 +186,7 @@ export class TestBroker {
 
   #readRange({ path, position, sizeBytes }: RangeRead, target: Buffer): number {
     if (path === LOG_FILE.path) return this.#readLog(position, target, 0, sizeBytes)
-    const disk = this.#files
+    const disk = new NodeDisk()
     if (!disk.exists(path)) return 0
     return withFile(disk, path, OpenMode.READ, (file) =>
       file.readAt(target, 0, sizeBytes, position),

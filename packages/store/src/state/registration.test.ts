@@ -25,3 +25,13 @@ test('each part of a registration has the mappings of its static topics', () => 
     { Shared: { ...own, topic: 'Shared', epoch: 6, totalQueues: 12, currIdMap: { 1: 1, 9: 9 } } },
   ])
 })
+
+test('topics that do not fit into one frame are registered in parts', () => {
+  const config = JSON.stringify({ padding: 'x'.repeat(1_000_000) })
+  const topics = new Map(Array.from({ length: 20 }, (_, at) => [`T${at}`, config]))
+  const registration = { brokerId: 0, stateVersion: 1, counter: 1, timestampMs: 1, topics }
+  const counts = new RegistrationBodies(1_000).get(registration).map((body) => {
+    return Object.keys(JSON.parse(String(body)).topicConfigSerializeWrapper.topicConfigTable).length
+  })
+  assert.deepEqual(counts, [15, 5])
+})

@@ -11,6 +11,7 @@ import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { oncePerClient } from '../context/once-per-client.ts'
 import { entryStoreTime } from '../context/store-view.ts'
+import { isLightTopic } from '../topics/light-topics.ts'
 import { accountingSamples } from './accounting-samples.ts'
 import { lagSamples, StoreTimes } from './lag-samples.ts'
 import { limitUsages } from './limit-usage.ts'
@@ -138,6 +139,8 @@ export class MetricsCollector implements BrokerService {
     const [topic, group] = splitTopicGroup(key)
     const isDead = name === StatName.DLQ_PUT_NUMS
     if (!isDead && (isRetryTopic(topic) || isDlqTopic(topic))) return
+    // A transaction can end after its topic's deletion, and a snapshot deletes without a record.
+    if (!isLightTopic(topic) && this.#context.topics.get(topic) === undefined) return
     const isSystem = String(isSystemTopic(topic) || isSystemGroup(group))
     switch (name) {
       case StatName.TOPIC_PUT_NUMS:

@@ -14,17 +14,29 @@ export class QueueReaders {
   /** A lower bound. It is exact until `#slowestUntilMs`. */
   #slowestOffset = Number.POSITIVE_INFINITY
   #slowestUntilMs = 0
+  #fullUntilMs = 0
 
   note(group: string, nextOffset: number, nowMs: number): void {
     const reader = this.#readers.get(group)
     if (reader !== undefined) {
       reader.nextOffset = nextOffset
       reader.readAtMs = nowMs
-    } else if (this.#readers.size < MAX_READERS) {
+    } else if (this.#hasCapacity(nowMs)) {
       this.#readers.set(group, { nextOffset, readAtMs: nowMs })
     }
     this.#slowestOffset = Math.min(this.#slowestOffset, nextOffset)
     this.#slowestUntilMs = 0
+  }
+
+  /** Consumer groups that are gone must not keep the present ones out. */
+  #hasCapacity(nowMs: number): boolean {
+    if (this.#readers.size >= MAX_READERS && nowMs >= this.#fullUntilMs) {
+      this.#fullUntilMs = nowMs + FORGET_MS
+      for (const [group, { readAtMs }] of this.#readers) {
+        if (nowMs - readAtMs >= FORGET_MS) this.#readers.delete(group)
+      }
+    }
+    return this.#readers.size < MAX_READERS
   }
 
   /** Called for every message, so it looks at the consumer groups only if one may be behind. */
