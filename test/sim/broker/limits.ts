@@ -140,7 +140,7 @@ const PERIODS: readonly Limit[] = [
   limit('sockets/grpc/renewals.ts', 'FIRST_AFTER_MS', 1_000),
   limit('sockets/grpc/renewals.ts', 'RENEW_AFTER_MS', 3_000),
   limit('sockets/grpc/client-sessions.ts', 'BALANCED_SILENT_MS', 6_000),
-  limit('sockets/grpc/client-sessions.ts', 'BALANCED_RENEWAL_LIMIT_MS', 3_000),
+  limit('sockets/grpc/renewals.ts', 'RENEWAL_LIMIT_MS', 3_000),
 ]
 
 const setters = new Map<string, (value?: number) => void>()

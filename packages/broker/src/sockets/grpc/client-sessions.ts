@@ -27,8 +27,6 @@ export interface SessionConnection {
 const SILENT_MS = 500
 /** Behind a load balancer, which gives this thread only some of the client's calls. */
 const BALANCED_SILENT_MS = 120_000
-/** There a response can get lost while the client lives on, which then never acknowledges. */
-const BALANCED_RENEWAL_LIMIT_MS = 3 * 3_600_000
 const MAX_SESSIONS = LIMITS.grpcClients.capacity
 
 export class ClientSessions {
@@ -123,8 +121,7 @@ export class ClientSession {
       nowMs: () => performance.now(),
       changeTime: (request, onDone) => this.#carrier?.changeTime(this.#header, request, onDone),
     })
-    const limitMs = this.#isDirect ? Number.POSITIVE_INFINITY : BALANCED_RENEWAL_LIMIT_MS
-    this.#renewals.add(received, limitMs)
+    this.#renewals.add(received)
     if (this.#silence === undefined) this.#watch(BALANCED_SILENT_MS)
   }
 

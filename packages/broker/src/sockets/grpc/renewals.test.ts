@@ -3,8 +3,6 @@ import { test } from 'node:test'
 import { proto } from '../../shared/grpc/schema.ts'
 import { Renewals } from './renewals.ts'
 
-const FOR_EVER = Number.POSITIVE_INFINITY
-
 /** Seconds and handle of a request for another time. */
 function readChange(message) {
   const request = proto.decode('ChangeInvisibleDurationRequest', message)
@@ -32,7 +30,7 @@ function setUp(t) {
 
 test('a message is renewed until the client is done with it or has gone', (t) => {
   const { renewals, asked, responses, pass } = setUp(t)
-  renewals.add({ group: 'G', topic: 'T', handles: ['a', 'b'] }, FOR_EVER)
+  renewals.add({ group: 'G', topic: 'T', handles: ['a', 'b'] })
   pass(3_000)
   renewals.done('b')
   pass(1_000)
@@ -40,7 +38,7 @@ test('a message is renewed until the client is done with it or has gone', (t) =>
   responses[0]('renewed')
   pass(40_000)
   assert.deepEqual(asked, ['60 a', '60 a'], 'the leader knows the message by its first handle')
-  renewals.add({ group: 'G', topic: 'T', handles: ['c'] }, FOR_EVER)
+  renewals.add({ group: 'G', topic: 'T', handles: ['c'] })
   renewals.done('a')
   responses[1]('renewed')
   renewals.close()
@@ -51,19 +49,19 @@ test('a message is renewed until the client is done with it or has gone', (t) =>
 
 test('a renewal that fails is repeated', (t) => {
   const { renewals, asked, responses, pass } = setUp(t)
-  renewals.add({ group: 'G', topic: 'T', handles: ['a'] }, FOR_EVER)
+  renewals.add({ group: 'G', topic: 'T', handles: ['a'] })
   pass(4_000)
   responses[0]('failed')
   pass(500)
   assert.deepEqual(asked, ['60 a', '60 a'])
 })
 
-test('renewals end at their limit', (t) => {
+test('renewals end after 3 hours', (t) => {
   const { renewals, asked, responses, pass } = setUp(t)
-  renewals.add({ group: 'G', topic: 'T', handles: ['a'] }, 30_000)
-  for (const ms of [4_000, 40_000, 40_000]) {
+  renewals.add({ group: 'G', topic: 'T', handles: ['a'] })
+  for (const ms of [4_000, ...Array(300).fill(40_000)]) {
     pass(ms)
     responses.shift()?.('renewed')
   }
-  assert.deepEqual([asked, renewals.size], [['60 a', '60 a'], 0])
+  assert.deepEqual([asked.length, renewals.size], [1 + (3 * 3_600) / 40, 0])
 })

@@ -10,6 +10,8 @@ import { proto } from '../../shared/grpc/schema.ts'
 /** A message that is not renewed is redelivered 10 s after it was received. */
 const FIRST_AFTER_MS = 4_000
 const RENEW_AFTER_MS = 40_000
+/** As in Apache's proxy. A listener may hang, or a load balancer may have lost the response. */
+const RENEWAL_LIMIT_MS = 3 * 3_600_000
 /** After a renewal that has failed, as while there is no leader. */
 const RETRY_AFTER_MS = 500
 const MAX_FAILURES = 20
@@ -58,9 +60,8 @@ export class Renewals {
     return this.#held.size
   }
 
-  /** `limitMs`: for so long at most they are renewed. */
-  add({ group, topic, handles, liteTopics }: ReceivedMessages, limitMs: number): void {
-    const untilMs = this.#dependencies.nowMs() + limitMs
+  add({ group, topic, handles, liteTopics }: ReceivedMessages): void {
+    const untilMs = this.#dependencies.nowMs() + RENEWAL_LIMIT_MS
     for (const [place, handle] of handles.entries()) {
       if (this.#held.size >= MAX_MESSAGES) return
       const liteTopic = liteTopics?.[place]
