@@ -70,6 +70,7 @@ const HEADINGS: Readonly<Record<string, Text>> = {
   limit: 'Limit',
   popLimit: 'Limit reached',
   consumerLimit: 'Limit reached',
+  consumerRejected: 'Consumer rejected',
   sameClientId: 'Same client id',
   settingsDiffer: 'Settings differ',
 }
@@ -114,6 +115,7 @@ function remedy({ kind, advice, group }: Finding): ComponentChild {
   const plain = [
     'popLimit',
     'consumerLimit',
+    'consumerRejected',
     'messagesStranded',
     'messagesExpireSoon',
     'sameClientId',

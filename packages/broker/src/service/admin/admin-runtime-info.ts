@@ -22,7 +22,8 @@ import { regrouped, SEND_TIME_BOUNDS_MS } from '../../metrics/bounds.ts'
 import { isPlain } from '../../settings/node-settings.ts'
 import { formatPeers } from '../../settings/peers.ts'
 import { diskUsageOf } from '../../shared/disk-state.ts'
-import type { Needs } from '../context/context.ts'
+import type { BrokerContext, Needs } from '../context/context.ts'
+import type { Caller } from '../context/request.ts'
 import type { RoleView } from '../context/role.ts'
 import type { AnyHandler, SlicedHandler, Steps } from '../context/sliced-requests.ts'
 import { loaded } from '../context/sliced-requests.ts'
@@ -30,6 +31,7 @@ import { groupsWithConsumers, mixedSubscriptions } from '../groups/mixed-subscri
 import { type SameClientId, sameClientIdIn } from '../groups/same-client-ids.ts'
 import { limitUsages } from '../stats/limit-usage.ts'
 import { StatName, WHOLE_BROKER } from '../stats/stats.ts'
+import { consumersOfGroup } from './admin-clients.ts'
 
 type Table = Record<string, string>
 
@@ -40,7 +42,7 @@ const MAX_SAME_IDS = 50
 const DAY_SECONDS = 86_400
 const MAX_LOOKED_AT = 200_000
 
-export const handleRuntimeInfo: SlicedHandler = function* ({ ext }, context) {
+export const handleRuntimeInfo: SlicedHandler = function* ({ ext, caller }, context) {
   yield* context.putCounts.refresh()
   const mixed: string[] = []
   const sameIds: SameClientId[] = []
@@ -56,6 +58,7 @@ export const handleRuntimeInfo: SlicedHandler = function* ({ ext }, context) {
     ...keyed,
     mixedSubscriptionGroups: mixed.join(','),
     sameClientIds: sameIds.length === 0 ? '' : JSON.stringify(sameIds),
+    ...rejectedConsumers(caller, context),
     ...identity(context),
     ...messageTotals(context),
     ...logState(context),
@@ -123,6 +126,21 @@ function historyState({ openWork, store }: Needs<'openWork' | 'store'>): Table {
       historyFailedRequests: String(view.failedRequests),
     }),
   }
+}
+
+/** It names users, so of RocketMQ 4's accounts only administrators get it. */
+function rejectedConsumers(caller: Caller | undefined, context: BrokerContext): Table {
+  const gate = context.access?.gate
+  const need = {
+    type: 'Cluster',
+    name: context.settings.brokerClusterName,
+    actions: ['Get'],
+  } as const
+  if (!gate?.allows(caller, RequestCode.GET_BROKER_RUNTIME_INFO, need)) return {}
+  const rejected = gate.rejectedConsumers.recent((group) => {
+    return context.store.state.groups.has(group) && consumersOfGroup(group, context).length === 0
+  })
+  return rejected.length === 0 ? {} : { rejectedConsumers: JSON.stringify(rejected) }
 }
 
 /** For `mqadmin drain` and `doctor`. */

@@ -8,6 +8,7 @@ import {
   findExpiringMessages,
   findStrandedMessages,
   missedHint,
+  unsubscribedHint,
 } from '../doctor/accounting-findings.ts'
 import { aliasHint } from '../doctor/alias-hint.ts'
 import { findBackupProblems } from '../doctor/backup-findings.ts'
@@ -45,6 +46,7 @@ import {
   findUnroutedLeaders,
 } from '../doctor/name-server-findings.ts'
 import { findRejectedSends, quotaHint } from '../doctor/quota-findings.ts'
+import { findRejectedConsumers } from '../doctor/rejected-consumers.ts'
 import {
   findDegradedReplicas,
   findReservesInUse,
@@ -91,6 +93,7 @@ const CHECKS: readonly Check[] = [
   findExpiringMessages,
   findStrandedMessages,
   findDifferences,
+  findRejectedConsumers,
   findMixedSubscriptions,
   findNearLimits,
   findRejectedSends,
@@ -183,7 +186,7 @@ async function check(
     const responding = facts.nodes.filter(({ runtime }) => runtime !== undefined).length
     return {
       findings: checks.flatMap((find) => find(facts)),
-      hint: roundTripHint(facts) + missedHint(facts) + quotaHint(facts),
+      hint: roundTripHint(facts) + missedHint(facts) + unsubscribedHint(facts) + quotaHint(facts),
       tolerated: findReservesInUse(facts),
       summary: responding === 1 ? '1 broker responds' : `${responding} brokers respond`,
     }

@@ -1,0 +1,99 @@
+/** Consumers that run, or whose consumer group does, while their messages stay unconsumed. */
+import assert from 'node:assert/strict'
+import { RequestCode, ResponseCode } from '@ringledger/protocol'
+import { APPLICATION } from '../../broker/settings.ts'
+import { Client } from '../../model/client.ts'
+import { CLUSTER } from '../../model/script.ts'
+import { GROUP, TOPIC } from '../applications.ts'
+import type { Case } from '../drill.ts'
+
+const USER = APPLICATION.accessKey
+
+export const CASES: readonly Case[] = [
+  {
+    kind: 'consumerRejected',
+    name: 'a user that may only send gets the permission to consume too',
+    layout: 'replicas=1',
+    async run(drill) {
+      const user = `-c ${CLUSTER} -s User:${USER}`
+      await drill.consumer.stop()
+      await drill.mqadmin(`createAcl ${user} -r Topic:${TOPIC} -a Pub -d Allow`)
+      await drill.mqadmin(`deleteAcl ${user} -r Topic:*`)
+      await drill.pass(300_000)
+      const kinds = async () => (await drill.cluster.doctor()).findings.map(({ kind }) => kind)
+      assert.ok((await kinds()).includes('nobodyConsumes'))
+      await drill.consumer.connect()
+      assert.deepEqual(await kinds(), ['consumerRejected'])
+      const advice = await drill.advice(new RegExp(`${GROUP}.*${USER}.*Sub on Topic:${TOPIC}`))
+      await drill.follow(advice, 'updateAcl')
+      await drill.consumer.connect()
+      assert.deepEqual(await kinds(), [])
+    },
+  },
+  {
+    kind: 'consumerRejected',
+    name: 'a consumer gets the right secret key',
+    async run(drill) {
+      await drill.consumer.stop()
+      const client = new Client(drill.cluster, 'mistyped', { accessKey: USER, secretKey: 'typo' })
+      const request = {
+        code: RequestCode.GET_CONSUMER_LIST_BY_GROUP,
+        ext: { consumerGroup: GROUP },
+      }
+      assert.equal(
+        (await client.ask(drill.broker.address, request)).code,
+        ResponseCode.NO_PERMISSION,
+      )
+      const advice = await drill.advice(/secret key is wrong/)
+      advice.says(/give the consumer the access key and the secret key/)
+      await drill.consumer.connect()
+    },
+  },
+  {
+    kind: 'groupBehind',
+    name: 'a listener that hangs with its messages in flight is restarted',
+    layout: 'replicas=1',
+    async run(drill) {
+      const { broker, consumer, producer } = drill
+      await consumer.consume()
+      await producer.send(broker, 1)
+      const ext = {
+        consumerGroup: GROUP,
+        topic: TOPIC,
+        queueId: -1,
+        maxMsgNums: 32,
+        invisibleTime: 620_000,
+        pollTime: 0,
+        bornTime: 0,
+        initMode: 0,
+      }
+      await consumer.client.ask(broker.address, { code: RequestCode.POP_MESSAGE, ext })
+      await drill.pass(600_000)
+      await consumer.connect()
+      const advice = await drill.advice(/1 message on broker-a, the oldest 10 min/)
+      await drill.follow(advice, 'consumerProgress')
+      advice.says(/restart a consumer that hangs/)
+      await consumer.stop()
+      await drill.pass(20_000)
+      await consumer.consume()
+    },
+  },
+  {
+    kind: 'hint',
+    name: 'the crashed consumer of one of two topics is started',
+    async run(drill) {
+      await drill.mqadmin(`updateTopic -c ${CLUSTER} -t Refunds -r 1 -w 1`)
+      await drill.consumer.stop()
+      const other = drill.addConsumer(GROUP, 'Refunds')
+      await other.consume()
+      const advice = await drill.advice(/no running consumer subscribes.*Billing in Orders/)
+      const progress = await drill.follow(advice, 'consumerProgress')
+      progress.says(/2 unconsumed messages of Orders on broker-b/)
+      advice.says(/start the missing consumers/)
+      await other.stop()
+      drill.consumers.delete(other)
+      await drill.consumer.consume()
+      assert.doesNotMatch((await drill.cluster.doctor()).hints, /Billing/)
+    },
+  },
+]
