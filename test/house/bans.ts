@@ -67,8 +67,9 @@ export const BANS: readonly Ban[] = [
     name: 'sleep in a test',
     pattern: /\bsetTimeout\(\s*(resolve|done|r|res|ok)\b|timers\/promises|\bsleep\(|\bdelay\(/g,
     view: 'uncommented',
-    // These two give the shipped code its timers in virtual time.
-    where: (path) => isTest(path) && !/^test\/sim\/broker\/(loader|timers)\.ts$/.test(path),
+    // Two give the shipped code its timers in virtual time. A slow client is made of pauses.
+    where: (path) =>
+      isTest(path) && !/^test\/(sim\/broker\/(loader|timers)|load\/paced-clients)\.ts$/.test(path),
     instead:
       'wait for the event itself (a reply, once(), a promise): a sleep is too short or too long',
   },

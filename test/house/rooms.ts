@@ -99,6 +99,7 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
     'service/lite': [
       'service/pop',
       'service/pull',
+      'service/scan',
       'service/groups',
       'service/messages',
       'service/topics',

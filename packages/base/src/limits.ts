@@ -19,6 +19,14 @@ export interface Limit {
 export const LIMIT_WARNING_RATIO = 0.8
 
 export const LIMITS = {
+  clientMemory: {
+    what: 'bytes held for clients',
+    capacity: 'the fullest share of `clientMemorySizeBytes`',
+    unit: 'bytes',
+    effect:
+      'large requests and responses wait, and clients that have stopped reading are disconnected',
+    remedy: 'repair slow clients, or raise clientMemorySizeBytes and restart the replica',
+  },
   topics: {
     what: 'topics',
     capacity: 50_000,

@@ -73,6 +73,7 @@ const HEADINGS: Readonly<Record<string, Text>> = {
   consumerRejected: 'Consumer rejected',
   sameClientId: 'Same client id',
   settingsDiffer: 'Settings differ',
+  slowClients: 'Slow clients',
 }
 /** The most urgent come first. Hundreds of others must not push the replicas off the screen. */
 const FIRST_FINDINGS = 5

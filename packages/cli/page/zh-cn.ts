@@ -299,6 +299,7 @@ export const CHINESE = {
   Sent: '发送时间',
   sent: '已发送',
   'sent back for retry': '已退回重试',
+  'Slow clients': '慢客户端',
   'Settings differ': '配置不一致',
   Show: '查看',
   'Show all {count}': '显示全部 {count} 项',

@@ -55,6 +55,8 @@ export class RemotingClient {
   onRequest: ((command: RemotingCommand, reply: Reply) => void) | undefined
   /** Called once after an open connection has closed. */
   onClose: ((reason: string) => void) | undefined
+  /** Called when `unsentBytes` has fallen to 0 from more than the socket's high-water mark. */
+  onDrain: (() => void) | undefined
 
   readonly #options: RemotingClientOptions
   readonly #pending = new Map<number, Pending>()
@@ -77,6 +79,11 @@ export class RemotingClient {
 
   get connected(): boolean {
     return this.#open && this.#socket?.destroyed === false
+  }
+
+  /** Bytes of requests that the kernel has not accepted yet. */
+  get unsentBytes(): number {
+    return this.#socket?.writableLength ?? 0
   }
 
   /** Until when the certificate of the server is valid; undefined for a server in clear text. */
@@ -175,6 +182,7 @@ export class RemotingClient {
       const timer = setTimeout(() => socket.destroy(timedOut(this.#address, timeoutMs)), timeoutMs)
       this.#socket = socket
       socket.setNoDelay(true)
+      socket.on('drain', () => this.onDrain?.())
       socket.on('error', (error) => {
         failure = error
         this.#closeReason ||= error.message

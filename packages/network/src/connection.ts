@@ -2,14 +2,28 @@
  * One client connection. Invariants:
  * - The handler receives whole frames, in order, of at most 16 MiB.
  * - While a client has too many responses unread (the high-water mark), nothing is read from it.
+ * - Large frames and unread responses count against the memory budget until the connection closes.
  * - `onClose` is called exactly once.
  */
 
 import type { BlockList, Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
 import type { LogRateLimiter } from '@ringledger/base'
-import { MAX_FRAME_BYTES } from '@ringledger/protocol'
-import { FrameReader, NEED_MORE, NOT_A_FRAME, type ReadBudget } from './frame-reader.ts'
+import {
+  encodeCommand,
+  isOneway,
+  isResponse,
+  MAX_FRAME_BYTES,
+  RESPONSE_FLAG,
+  type RemotingCommand,
+  ResponseCode,
+} from '@ringledger/protocol'
+import { FrameReader, NEED_MORE, NOT_A_FRAME, ReadBudget } from './frame-reader.ts'
+import { LargeFrame } from './memory/large-frame.ts'
+import { GUARANTEED_BYTES, Share } from './memory/memory-budget.ts'
+import { ThreadMemory } from './memory/reservations.ts'
+import { sendProgressOf } from './memory/send-progress.ts'
+import { UnreadResponses } from './memory/unread-responses.ts'
 import { Outbox } from './outbox.ts'
 import type { ReadBuffers } from './read-buffers.ts'
 import { hostBytes, hostText } from './remote-host.ts'
@@ -36,6 +50,10 @@ export const NO_HTTP2 = 'gRPC clients are sent to another replica'
 const PAUSED_BY_CALLER = 1
 const PAUSED_BY_HANDLER = 2
 const PAUSED_BY_OUTBOX = 4
+const PAUSED_BY_MEMORY = 8
+/** The reader gets large frames in pieces, so it grows only by reads that were in flight. */
+const UNCOUNTED = new ReadBudget(Number.POSITIVE_INFINITY)
+const TOO_SLOW = 'the request arrives too slowly, and other clients wait for its memory'
 
 /**
  * Receives one frame, starting with its length field. The buffer is valid only during the call.
@@ -57,6 +75,8 @@ export interface Http2Taker {
   closed(): void
   /** Asks the client to use a new connection for its next calls. */
   goAway?(): void
+  /** Grows whenever the client lets responses pass that flow control had blocked. */
+  readonly unblockedBytes?: number
 }
 
 /** Sees the remoting frames of a connection. The bytes are valid only during the calls. */
@@ -74,6 +94,8 @@ export interface ConnectionHandlers {
    */
   onFrames?(connection: Connection, buffer: Buffer, start: number, end: number): number
   onOpen?(connection: Connection): void
+  /** Whether a large request with this header gets memory before those that wait for it. */
+  isUrgent?(header: RemotingCommand): boolean
   /** If absent, HTTP/2 clients are rejected. */
   onHttp2?(connection: Connection): Http2Taker
   /** Called once for each connection that was opened. */
@@ -81,7 +103,7 @@ export interface ConnectionHandlers {
 }
 
 export interface ConnectionLimits {
-  /** If more response bytes than this are unsent, reading pauses. */
+  /** If more response bytes than this are unsent, reading pauses; earlier if memory is short. */
   readonly outboxHighWaterBytes: number
   /**
    * If more response bytes than this are unsent, the connection is closed. The requests read before
@@ -89,8 +111,8 @@ export interface ConnectionLimits {
    */
   readonly outboxMaxBytes: number
   /**
-   * Limit for the unsent responses of all connections together. A connection that exceeds it is
-   * closed if it also exceeds its own high-water mark.
+   * Limit for the unsent responses of all connections together. A connection that exceeds it with a
+   * large response is closed if it also exceeds its own high-water mark.
    */
   readonly backlogMaxBytes: number
   readonly readBufferBytes: number
@@ -101,7 +123,12 @@ export interface ConnectionContext {
   readonly turn: Turn
   readonly handlers: ConnectionHandlers
   readonly limits: ConnectionLimits
-  readonly budget: ReadBudget
+  /** Absent: the first connection creates it, from `budget` and `limits`. */
+  memory?: ThreadMemory
+  /** @deprecated Only its size is used, and only without `memory`. */
+  readonly budget?: ReadBudget
+  /** @deprecated `memory` counts unread responses. */
+  readonly backlog?: { totalBytes: number }
   /** Absent where sockets cannot read into a common buffer. */
   readonly buffers: ReadBuffers | undefined
   /** Absent if the port takes only clear text. */
@@ -116,8 +143,6 @@ export interface ConnectionContext {
   readonly lines: LogRateLimiter
   /** The number of the current check for idle connections. */
   readonly sweep: { count: number }
-  /** Unread responses of all connections together. Small amounts are not counted. */
-  readonly backlog: { totalBytes: number }
 }
 
 /**
@@ -152,7 +177,7 @@ export class Connection implements ByteTaker {
   /** The id of the follower that forwards the connection; empty if there is none or it is older. */
   forwarderId = ''
 
-  readonly #context: ConnectionContext
+  readonly #context: ConnectionContext & { readonly memory: ThreadMemory }
   readonly #reader: FrameReader
   #socket: Socket | undefined
   #outbox: Outbox | undefined
@@ -165,19 +190,25 @@ export class Connection implements ByteTaker {
   #paused = 0
   #taken = false
   #lastSweep: number
-  /** The part of this connection in the shared backlog. */
+  /** The frame that is being read, if it is larger than the read buffer. */
+  #large: LargeFrame | undefined
+  /** Most connections never need it. */
+  #unread: UnreadResponses | undefined
+  /** The outbox's part of the unread responses. Small amounts are not counted. */
   #backlogBytes = 0
   #closeReason = ''
 
   constructor(id: number, context: ConnectionContext) {
     this.id = id
-    this.#context = context
+    const { budget = UNCOUNTED, limits } = context
+    const memory = context.memory ?? ThreadMemory.alone(budget.maxBytes, limits.backlogMaxBytes)
+    this.#context = Object.assign(context, { memory })
     this.#lastSweep = context.sweep.count
     this.#reader = new FrameReader({
       keptBytes: context.limits.readBufferBytes,
       ...(context.buffers !== undefined && { buffers: context.buffers }),
-      budget: context.budget,
-      frameLength: (buffer, start, end) => this.#frameLength(buffer, start, end),
+      budget: UNCOUNTED,
+      frameLength: (buffer, start, end) => this.#pieceLength(buffer, start, end),
       onFrame: (buffer, start, end) => this.#offer(buffer, start, end),
       onFrames:
         context.handlers.onFrames && ((buffer, start, end) => this.#offerMany(buffer, start, end)),
@@ -228,8 +259,8 @@ export class Connection implements ByteTaker {
     if (this.#observer !== undefined) this.observe(this.#observer)
     socket.setNoDelay(true)
     socket.on('drain', () => {
-      this.#countBacklog(0)
-      this.#unpause(PAUSED_BY_OUTBOX)
+      this.#countBacklog(this.outbox.queuedBytes)
+      if (this.#backlogBytes === 0) this.#unpause(PAUSED_BY_OUTBOX)
     })
     socket.on('error', (error) => this.#noteReason(error.message))
     socket.on('end', () => closeInOrder(socket))
@@ -251,7 +282,41 @@ export class Connection implements ByteTaker {
 
   /** No request is partly read or postponed, and the kernel has all responses. */
   get isBetweenRequests(): boolean {
-    return this.#paused === 0 && this.#reader.firstByte < 0 && this.outbox.queuedBytes === 0
+    const isInFrame = this.#reader.firstByte >= 0 || this.#large !== undefined
+    return this.#paused === 0 && !isInFrame && this.outbox.queuedBytes === 0
+  }
+
+  /** The server does not read from the client, for a reason other than unread responses. */
+  get isHeldUp(): boolean {
+    return (this.#paused & ~PAUSED_BY_OUTBOX) !== 0
+  }
+
+  /** Counts responses that wait for the client, such as those behind HTTP/2's flow control. */
+  countUnread(changeBytes: number): void {
+    if (changeBytes === 0 || this.closed) return
+    const { limits, memory, sweep } = this.#context
+    this.#unread ??= new UnreadResponses(memory.budget, this.id, {
+      progressMark: () => this.#progressMark(),
+      onProgress: () => {
+        this.#lastSweep = sweep.count
+      },
+      onStalled: () => this.#closeUnread(),
+    })
+    this.#unread.add(changeBytes)
+    const { sizeBytes } = this.#unread
+    if (changeBytes < 0 || sizeBytes <= limits.outboxHighWaterBytes) return
+    // The last resort, for responses that were built without asking the budget.
+    const isOverTotal =
+      changeBytes > GUARANTEED_BYTES &&
+      memory.budget.usedBytes(Share.RESPONSES) > limits.backlogMaxBytes
+    if (isOverTotal || sizeBytes > limits.outboxMaxBytes) this.#closeUnread()
+  }
+
+  /** Logs that a request has lost its reservation. */
+  logSlowRequest(): void {
+    const client = this.#remoteAddress
+    const line = `rejected a request from ${client}: ${TOO_SLOW}`
+    this.#context.lines.log(line, 'network.slow_request', { client })
   }
 
   /** From now on, remoting frames are handled one at a time and shown to `observer`. */
@@ -302,7 +367,7 @@ export class Connection implements ByteTaker {
   /** Passes the waiting responses to the kernel, and resets the connection. */
   reset(reason: string): void {
     if (this.closed || this.#socket === undefined || this.#socket.destroyed) return
-    this.#outbox?.flush()
+    this.#outbox?.flushAll()
     this.#noteReason(reason)
     this.#reader.close()
     reset(this.#socket)
@@ -312,7 +377,7 @@ export class Connection implements ByteTaker {
    * Passes everything to the kernel and closes. What the kernel does not accept at once is lost.
    */
   closeAfterSend(reason: string): void {
-    this.#outbox?.flush()
+    this.#outbox?.flushAll()
     const socket = this.#socket
     if (!(socket instanceof TLSSocket) || socket.writableLength === 0) {
       this.close(reason)
@@ -332,7 +397,7 @@ export class Connection implements ByteTaker {
     this.#noteReason(reason)
     this.#pause(PAUSED_BY_CALLER)
     if (this.#socket !== undefined) closeInOrder(this.#socket)
-    this.#outbox?.flush()
+    this.#outbox?.flushAll()
     this.#socket?.end(() => this.#socket?.destroy())
   }
 
@@ -359,6 +424,8 @@ export class Connection implements ByteTaker {
    * the last `maxSweeps` checks.
    */
   sweepIdle(maxSweeps: number): void {
+    // A client that waits for memory is not idle.
+    if (this.#large !== undefined && this.isHeldUp) this.#lastSweep = this.#context.sweep.count
     const quietSweeps = this.#context.sweep.count - this.#lastSweep
     if (quietSweeps >= maxSweeps) {
       this.close('idle')
@@ -391,6 +458,40 @@ export class Connection implements ByteTaker {
     this.#context.handlers.onOpen?.(this)
   }
 
+  /** The size of what the reader offers next: a whole frame, or a piece of a large one. */
+  #pieceLength(buffer: Buffer, start: number, end: number): number {
+    if (this.#large !== undefined) return Math.min(this.#large.missingBytes, end - start)
+    const sizeBytes = this.#frameLength(buffer, start, end)
+    const { readBufferBytes } = this.#context.limits
+    if (sizeBytes <= readBufferBytes || sizeBytes <= end - start) return sizeBytes
+    // Merely announcing a frame reserves nothing.
+    if (end - start < readBufferBytes / 2) return NEED_MORE
+    this.#large = this.#newLargeFrame(sizeBytes)
+    if (!this.#large.reserve(buffer.subarray(start, end))) this.#paused |= PAUSED_BY_MEMORY
+    return end - start
+  }
+
+  #newLargeFrame(sizeBytes: number): LargeFrame {
+    const { memory, handlers } = this.#context
+    return new LargeFrame(sizeBytes, {
+      connectionId: this.id,
+      reservations: memory.requests,
+      awaitsClient: () => !this.isHeldUp,
+      isUrgent: (header) => handlers.isUrgent?.(header) === true,
+      onGranted: () => this.#unpause(PAUSED_BY_MEMORY),
+      onDropped: (header) => this.#rejectSlow(header),
+    })
+  }
+
+  #rejectSlow(header: RemotingCommand | undefined): void {
+    this.logSlowRequest()
+    if (header === undefined || this.isHttp2) this.close(TOO_SLOW)
+    else if (!isOneway(header) && !isResponse(header)) {
+      const response = { code: ResponseCode.SYSTEM_BUSY, flag: RESPONSE_FLAG, remark: TOO_SLOW }
+      this.outbox.write(encodeCommand({ ...response, opaque: header.opaque }))
+    }
+  }
+
   /** HTTP/2 begins with `PRI `, which would be the length of a frame of 1.3 GiB. */
   #frameLength(buffer: Buffer, start: number, end: number): number {
     if (this.#http2 !== undefined) return http2FrameLength(buffer, start, end)
@@ -408,6 +509,27 @@ export class Connection implements ByteTaker {
 
   #offer(buffer: Buffer, start: number, end: number): boolean {
     if (this.#paused !== 0) return false
+    const large = this.#large
+    if (large === undefined) return this.#handle(buffer, start, end)
+    const frame = large.add(buffer, start, end)
+    if (frame === undefined) {
+      if (large.missingBytes > 0) return true
+    } else {
+      const isTaken =
+        this.#context.handlers.onFrames !== undefined &&
+        this.#handleMany(frame, 0, frame.length) > 0
+      if (!isTaken && !this.#handle(frame, 0, frame.length)) return false
+    }
+    this.#endLargeFrame()
+    return true
+  }
+
+  #endLargeFrame(): void {
+    this.#large?.release()
+    this.#large = undefined
+  }
+
+  #handle(buffer: Buffer, start: number, end: number): boolean {
     this.#taken = true
     if (this.#http2 !== undefined) {
       this.#http2.take(buffer, start, end)
@@ -422,7 +544,11 @@ export class Connection implements ByteTaker {
   }
 
   #offerMany(buffer: Buffer, start: number, end: number): number {
-    if (this.#paused !== 0) return start
+    if (this.#paused !== 0 || this.#large !== undefined) return start
+    return this.#handleMany(buffer, start, end)
+  }
+
+  #handleMany(buffer: Buffer, start: number, end: number): number {
     if (this.#http2 !== undefined) return this.#http2.take(buffer, start, end)
     if (this.#observer !== undefined) return start
     const next = this.#context.handlers.onFrames!(this, buffer, start, end)
@@ -435,18 +561,16 @@ export class Connection implements ByteTaker {
     if (failure === 'none') {
       this.#socket?.pause()
     } else if (failure !== 'closed') {
-      this.#reject(failure)
+      this.#rejectBadFrame()
     }
     return false
   }
 
-  #reject(failure: 'not-a-frame' | 'no-memory'): void {
+  #rejectBadFrame(): void {
     const reason =
-      failure === 'no-memory'
-        ? 'the buffer memory for large frames is exhausted'
-        : this.#reader.firstByte === TLS_HANDSHAKE && !this.#taken
-          ? 'the client uses TLS, but this port does not'
-          : `invalid frame length (limit ${MAX_FRAME_BYTES} bytes)`
+      this.#reader.firstByte === TLS_HANDSHAKE && !this.#taken
+        ? 'the client uses TLS, but this port does not'
+        : `invalid frame length (limit ${MAX_FRAME_BYTES} bytes)`
     const client = this.#remoteAddress
     this.#context.lines.log(`closed the connection of ${client}: ${reason}`, 'network.bad_frame', {
       client,
@@ -472,26 +596,37 @@ export class Connection implements ByteTaker {
   }
 
   #onBacklog(queuedBytes: number): void {
-    const { limits, backlog, lines, sweep } = this.#context
-    const { outboxHighWaterBytes, outboxMaxBytes, backlogMaxBytes } = limits
+    const { limits, memory, sweep } = this.#context
     this.#lastSweep = sweep.count
-    // The socket emits 'drain' only if its own high-water mark was exceeded.
-    const socketMark = this.#socket!.writableHighWaterMark
-    this.#countBacklog(queuedBytes > socketMark ? queuedBytes : 0)
-    if (queuedBytes <= Math.max(outboxHighWaterBytes, socketMark)) return
-    if (queuedBytes > outboxMaxBytes || backlog.totalBytes > backlogMaxBytes) {
-      const client = this.#remoteAddress
-      const unread = `${queuedBytes} bytes of responses unread (${backlog.totalBytes} on all connections)`
-      lines.log(`closed the connection of ${client}: ${unread}`, 'network.slow_client', { client })
-      this.close('responses unread')
-    } else {
+    this.#countBacklog(queuedBytes)
+    if (this.#backlogBytes === 0) return
+    const allowanceBytes = memory.budget.allowanceBytes(Share.RESPONSES, 0)
+    if (queuedBytes > Math.min(limits.outboxHighWaterBytes, allowanceBytes)) {
       this.#pause(PAUSED_BY_OUTBOX)
     }
   }
 
-  #countBacklog(bytes: number): void {
-    this.#context.backlog.totalBytes += bytes - this.#backlogBytes
-    this.#backlogBytes = bytes
+  #countBacklog(queuedBytes: number): void {
+    const beforeBytes = this.#backlogBytes
+    // Otherwise no 'drain' would report that the bytes have left.
+    this.#backlogBytes = this.#socket!.writableNeedDrain ? queuedBytes : 0
+    this.countUnread(this.#backlogBytes - beforeBytes)
+  }
+
+  #progressMark(): number {
+    if (this.#backlogBytes > 0) return sendProgressOf(this.#socket!)
+    // The client's window updates may be waiting in the socket.
+    return this.isHeldUp ? Number.NaN : (this.#http2?.unblockedBytes ?? 0)
+  }
+
+  #closeUnread(): void {
+    if (this.#socket!.destroyed) return
+    const { lines, memory } = this.#context
+    const client = this.#remoteAddress
+    const totalBytes = memory.budget.usedBytes(Share.RESPONSES)
+    const unread = `${this.#unread?.sizeBytes} bytes of responses unread (${totalBytes} on all connections)`
+    lines.log(`closed the connection of ${client}: ${unread}`, 'network.slow_client', { client })
+    this.close('responses unread')
   }
 
   #noteReason(reason: string): void {
@@ -502,7 +637,8 @@ export class Connection implements ByteTaker {
     if (this.closed) return
     this.closed = true
     this.#reader.close()
-    this.#countBacklog(0)
+    this.#endLargeFrame()
+    this.#unread?.add(-this.#unread.sizeBytes)
     this.#http2?.closed()
     this.#context.handlers.onClose?.(this, this.#closeReason || 'closed by the client')
   }

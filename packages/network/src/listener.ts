@@ -5,18 +5,19 @@
  * - Idle connections are closed. One timer checks all of them.
  * - After `close`, nothing remains on the event loop.
  */
+
 import { createServer, type Server, type Socket } from 'node:net'
 import { logEvent, openFileLimit } from '@ringledger/base'
+import { connectionsWithinFiles, MAX_CONNECTIONS } from '@ringledger/base/internal'
 import {
   Connection,
   type ConnectionContext,
   type ConnectionHandlers,
   NO_HTTP2,
 } from './connection.ts'
-import { ReadBudget } from './frame-reader.ts'
-
 import { type ListenAddress, listenOn } from './listen.ts'
 import { connectionLogLimiter, type NetworkLog, silentLog } from './log.ts'
+import { ThreadMemory } from './memory/reservations.ts'
 import { ReadBuffers } from './read-buffers.ts'
 import { readAccepted, takeoverWorks } from './socket-reader.ts'
 import { TlsAcceptor, type TlsAcceptorOptions } from './tls/acceptor.ts'
@@ -47,14 +48,14 @@ export interface RemotingListenerOptions extends ListenAddress {
   readonly readBufferBytes?: number
   /** The memory of all connections together for frames that do not fit into the read buffer. */
   readonly maxLargeFrameBytes?: number
+  /** A budget that the listener shares with others. It replaces `maxLargeFrameBytes`. */
+  readonly memory?: ThreadMemory
   /** Absent: all clients speak in clear text. */
   readonly tls?: TlsServerSettings | undefined
   /** For tests. */
   readonly tlsOptions?: Partial<TlsAcceptorOptions>
 }
 
-/** So many quiet ones take about a gigabyte. Before that, most processes run out of files. */
-const DEFAULT_MAX_CONNECTIONS = 100_000
 /** Fewer than these may surprise an operator. */
 const MANY_CONNECTIONS = 10_000
 const DEFAULT_OWN_FILES = 128
@@ -68,6 +69,7 @@ const READS_AT_ONCE = process.platform !== 'win32'
 const DEFAULT_MAX_LARGE_FRAME_BYTES = 128 * 1024 * 1024
 /** Idle connections may be closed late by a twelfth of the idle time. */
 const SWEEPS_PER_IDLE_TIME = 12
+const MAX_SKIPPED_IDS = 1_000
 
 export class RemotingListener {
   readonly turn: Turn
@@ -76,7 +78,7 @@ export class RemotingListener {
   readonly #connections = new Set<Connection>()
   readonly #options: RemotingListenerOptions
   readonly #handlers: ConnectionHandlers
-  readonly #context: ConnectionContext
+  readonly #context: ConnectionContext & { readonly memory: ThreadMemory }
   readonly #log: NetworkLog
   readonly #maxConnections: number
   /** One for each port, the first of them for `port`. */
@@ -105,11 +107,10 @@ export class RemotingListener {
       lines,
 
       sweep: { count: 0 },
-      backlog: { totalBytes: 0 },
       buffers: READS_AT_ONCE
         ? new ReadBuffers(options.readBufferBytes ?? DEFAULT_READ_BUFFER_BYTES)
         : undefined,
-      budget: new ReadBudget(options.maxLargeFrameBytes ?? DEFAULT_MAX_LARGE_FRAME_BYTES),
+      memory: options.memory ?? ownMemory(options),
       limits: {
         outboxHighWaterBytes: options.outboxHighWaterBytes ?? DEFAULT_OUTBOX_HIGH_WATER_BYTES,
         outboxMaxBytes: options.outboxMaxBytes ?? DEFAULT_OUTBOX_MAX_BYTES,
@@ -126,6 +127,7 @@ export class RemotingListener {
         ...(handlers.onHttp2 !== undefined && {
           onHttp2: (connection) => handlers.onHttp2!(connection),
         }),
+        isUrgent: (header) => handlers.isUrgent?.(header) === true,
         onOpen: (connection) => handlers.onOpen?.(connection),
         onClose: (connection, reason) => this.#onClose(connection, reason),
       },
@@ -190,7 +192,7 @@ export class RemotingListener {
 
   /** Once for all listeners that share the clients. */
   #warnOfFewFiles(): void {
-    const { maxConnections = DEFAULT_MAX_CONNECTIONS, connectionIds } = this.#options
+    const { maxConnections = MAX_CONNECTIONS, connectionIds } = this.#options
     const clients = this.#maxConnections * (connectionIds?.step ?? 1)
     if (clients >= Math.min(maxConnections, MANY_CONNECTIONS)) return
     if (connectionIds !== undefined && connectionIds.first !== connectionIds.step) return
@@ -263,11 +265,21 @@ export class RemotingListener {
       accepted.destroy()
       return
     }
-    const connection = new Connection(this.#nextId, this.#context)
+    const connection = new Connection(this.#takeId(), this.#context)
     connection.isForGroup = isForGroup
-    this.#nextId += this.#options.connectionIds?.step ?? 1
     this.#connections.add(connection)
     connection.attach(readAccepted(accepted, connection, this.#takeover))
+  }
+
+  /** Skips ids under which the budget counts another client, whose bytes would hold this one back. */
+  #takeId(): number {
+    const { budget } = this.#context.memory
+    const step = this.#options.connectionIds?.step ?? 1
+    let id = this.#nextId
+    for (let skipped = 0; skipped < MAX_SKIPPED_IDS && budget.isIdTaken(id); skipped++) id += step
+    this.#nextId = id + step
+    budget.countConnection(id, 1)
+    return id
   }
 
   /** Closes the oldest connection that has sent no frame; false if there is none. */
@@ -284,6 +296,7 @@ export class RemotingListener {
 
   #onClose(connection: Connection, reason: string): void {
     this.#connections.delete(connection)
+    this.#context.memory.budget.countConnection(connection.id, -1)
     if (connection.opened) this.#handlers.onClose?.(connection, reason)
     if (this.#connections.size === 0) this.#onEmpty?.()
   }
@@ -292,6 +305,13 @@ export class RemotingListener {
     this.#context.sweep.count++
     for (const connection of this.#connections) connection.sweepIdle(SWEEPS_PER_IDLE_TIME)
   }
+}
+
+function ownMemory({
+  maxLargeFrameBytes = DEFAULT_MAX_LARGE_FRAME_BYTES,
+  backlogMaxBytes = DEFAULT_BACKLOG_MAX_BYTES,
+}: RemotingListenerOptions): ThreadMemory {
+  return ThreadMemory.alone(maxLargeFrameBytes, backlogMaxBytes)
 }
 
 function limitOf(options: RemotingListenerOptions): number {
@@ -303,9 +323,9 @@ function limitOf(options: RemotingListenerOptions): number {
  * so connections are rejected before that. At a very low limit, half are reserved.
  */
 function connectionsWithin(options: RemotingListenerOptions): number {
-  const { maxConnections = DEFAULT_MAX_CONNECTIONS, ownFiles = DEFAULT_OWN_FILES } = options
+  const { maxConnections = MAX_CONNECTIONS, ownFiles = DEFAULT_OWN_FILES } = options
   const files = limitOf(options)
-  const share = (files - Math.min(ownFiles, files / 2)) / (options.connectionIds?.step ?? 1)
+  const share = connectionsWithinFiles(files, ownFiles) / (options.connectionIds?.step ?? 1)
   return Math.min(maxConnections, Math.floor(share))
 }
 

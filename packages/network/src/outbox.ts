@@ -1,6 +1,6 @@
 /**
  * The write buffer of one socket. Invariants:
- * - There is one `socket.write` per event loop turn.
+ * - There is one `socket.write` per event loop turn, except for long writes with TLS.
  * - Bytes passed to the socket do not change until the kernel has accepted them. The buffer is
  *   therefore reused only if the kernel accepted them immediately.
  */
@@ -10,6 +10,10 @@ import type { Flushable, Turn } from './turn.ts'
 const MIN_BUFFER_BYTES = 2048
 const MAX_EXPECTED_BYTES: number = 1024 * 1024
 const NO_BYTES: Buffer = Buffer.alloc(0)
+/** A TLS socket keeps an encrypted copy of each write, so it gets at most this much at a time. */
+const TLS_WRITE_BYTES = 256 * 1024
+/** A short write in a much larger buffer is copied, because it might keep that buffer alive. */
+const MAX_UNUSED_BYTES = 64 * 1024
 
 /**
  * The thread's unused buffers by size, a power of two. A connection has a buffer only during a turn
@@ -39,11 +43,18 @@ export class Outbox implements Flushable {
   #queuedForFlush = false
   /** What the last turn sent. The next buffer has at least this size, so that it need not grow. */
   #lastBytes = 0
+  readonly #isTls: boolean
+  /** What a TLS socket has not been given yet, and how much of the first buffer it has. */
+  readonly #withheld: Buffer[] = []
+  #withheldBytes = 0
+  #passedBytes = 0
 
   constructor(socket: Socket, turn: Turn, owner: OutboxOwner) {
     this.#socket = socket
     this.#turn = turn
     this.#owner = owner
+    this.#isTls = 'encrypted' in socket
+    if (this.#isTls) socket.on('drain', () => this.#passWithheld())
   }
 
   /**
@@ -80,19 +91,25 @@ export class Outbox implements Flushable {
     const ready = this.bytes.subarray(0, usedBytes)
     // Bytes that join a queue may wait for a long time. Copy them, so that they do not keep the
     // whole buffer, which can then be reused.
-    const joinsQueue = this.#socket.writableLength > 0
-    this.#socket.write(joinsQueue ? Buffer.from(ready) : ready)
+    const isCopied = this.queuedBytes > 0 || this.bytes.length > 4 * usedBytes + MAX_UNUSED_BYTES
+    this.#write(isCopied ? Buffer.from(ready) : ready)
     this.onWritten?.(ready)
-    const backlogBytes = this.#socket.writableLength
-    if (joinsQueue || backlogBytes === 0) release(this.bytes)
+    const backlogBytes = this.#withheldBytes + this.#socket.writableLength
+    if (isCopied || backlogBytes === 0) release(this.bytes)
     this.bytes = NO_BYTES
     this.#lastBytes = Math.min(usedBytes, MAX_EXPECTED_BYTES)
     if (backlogBytes > 0) this.#owner.onBacklog(backlogBytes)
   }
 
-  /** Bytes that the kernel has not accepted yet. */
+  /** Before the socket is ended: passes on everything, however much it is. */
+  flushAll(): void {
+    this.flush()
+    this.#passWithheld(true)
+  }
+
+  /** The memory of writes that the kernel has not wholly accepted yet. */
   get queuedBytes(): number {
-    return this.#usedBytes + this.#socket.writableLength
+    return this.#usedBytes + this.#withheldBytes + this.#socket.writableLength
   }
 
   /** Frees the buffer of a claim that was not committed. For connections that have become quiet. */
@@ -102,9 +119,36 @@ export class Outbox implements Flushable {
     this.#lastBytes = 0
   }
 
+  #write(bytes: Buffer): void {
+    if (!this.#isTls) {
+      this.#socket.write(bytes)
+      return
+    }
+    this.#withheld.push(bytes)
+    this.#withheldBytes += bytes.length
+    this.#passWithheld()
+  }
+
+  #passWithheld(passesAll = false): void {
+    const socket = this.#socket
+    while (this.#withheldBytes > 0 && socket.writable && (passesAll || !socket.writableNeedDrain)) {
+      const first = this.#withheld[0] as Buffer
+      socket.write(first.subarray(this.#passedBytes, this.#passedBytes + TLS_WRITE_BYTES))
+      this.#passedBytes += TLS_WRITE_BYTES
+      if (this.#passedBytes < first.length) continue
+      this.#withheld.shift()
+      this.#withheldBytes -= first.length
+      this.#passedBytes = 0
+    }
+  }
+
   #grow(neededBytes: number): void {
     let sizeBytes = MIN_BUFFER_BYTES
     while (sizeBytes < neededBytes || sizeBytes < this.#lastBytes) sizeBytes *= 2
+    // No spare is this large, so rounding up would only waste memory.
+    if (sizeBytes > MAX_SPARE_BYTES_PER_SIZE) {
+      sizeBytes = Math.max(neededBytes + MIN_BUFFER_BYTES, 2 * this.#usedBytes)
+    }
     const bytes = spares.get(sizeBytes)?.pop() ?? Buffer.allocUnsafeSlow(sizeBytes)
     if (this.#usedBytes > 0) this.bytes.copy(bytes, 0, 0, this.#usedBytes)
     release(this.bytes)

@@ -34,6 +34,7 @@ import { type PullConsumer, startPullConsumers } from './pull-consumers.ts'
 import { QuotaTenant } from './quota-tenant.ts'
 import { brokerNameOf, type Scenario } from './settings.ts'
 import type { Wires } from './sockets.ts'
+import { StalledClients } from './stalled-clients.ts'
 import { CommittedLog } from './tiered/committed-log.ts'
 import { Tiering } from './tiered/tiering.ts'
 import { Timelines } from './timelines.ts'
@@ -131,13 +132,16 @@ export class BrokerGroup implements Cluster {
 
   /** Runs the clients under faults, and checks the result. */
   async work(operator: Operator): Promise<Timelines> {
+    const hasTinyBudget = this.scenario.broker.clientMemorySizeBytes !== undefined
+    const stalled = hasTinyBudget ? new StalledClients(this, this.nodes) : undefined
+    if (stalled !== undefined) await stalled.start()
     this.#enter('trouble')
     const producers = new Producers(this)
     const pulls = startPullConsumers(this)
     const others = [new PopConsumers(this), new OrderedConsumers(this), new LockingConsumers(this)]
     const models = [operator, producers, ...pulls, ...others]
     operator.start()
-    await this.#endure(models)
+    await this.#endure(models, stalled)
     this.#checkReplicas(operator, pulls)
     const timelines = new Timelines(this)
     timelines.check(this.leader as SimNode)
@@ -162,7 +166,7 @@ export class BrokerGroup implements Cluster {
     this.#checkReplicas(undefined, [])
   }
 
-  async #endure(own: readonly Model[]): Promise<void> {
+  async #endure(own: readonly Model[], stalled?: StalledClients): Promise<void> {
     const { nemesis, bucket, tiering } = this
     const episode = this.scenario.gray && new GrayEpisode(this, this.scenario.gray)
     const models = [...own, tiering, episode].filter((one) => one !== undefined)
@@ -179,6 +183,7 @@ export class BrokerGroup implements Cluster {
     if (freeDisks !== undefined) await freeDisks()
     episode?.stop()
     this.#enter('idle')
+    if (stalled !== undefined) await stalled.stop()
     await this.#await(() => this.#unrepaired())
     await this.#awaitSilence()
   }

@@ -12,6 +12,7 @@ import { GRAY_MUTATIONS } from './gray/mutations.ts'
 import { SHIPPED_WINDOW, sourcePath, WINDOW } from './limits.ts'
 import type { BrokerMutation, Suits } from './mutation-types.ts'
 import { HISTORY_MUTATIONS } from './mutations-history.ts'
+import { MEMORY_MUTATIONS } from './mutations-memory.ts'
 import { QUOTA_MUTATIONS } from './mutations-quotas.ts'
 import {
   type Fault,
@@ -680,6 +681,7 @@ const WITHOUT_BUCKET: readonly BrokerMutation[] = [
   ...IN_READS,
   ...IN_ROLLING_RESTARTS,
   ...QUOTA_MUTATIONS,
+  ...MEMORY_MUTATIONS,
   ...GRAY_MUTATIONS,
   ...AGED_MUTATIONS,
 ]
@@ -699,6 +701,7 @@ export const HUNTS: Readonly<Record<string, readonly BrokerMutation[]>> = {
   backup: IN_BACKUP,
   history: HISTORY_MUTATIONS,
   quotas: QUOTA_MUTATIONS,
+  memory: MEMORY_MUTATIONS,
   gray: GRAY_MUTATIONS,
   aged: AGED_MUTATIONS,
   cluster: CLUSTER_MUTATIONS,

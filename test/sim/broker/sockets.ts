@@ -77,8 +77,6 @@ class Server extends EventEmitter {
 
 export class Socket extends EventEmitter {
   readonly thread: Thread
-  readonly writableLength = 0
-  readonly writableHighWaterMark = 65_536
   writableEnded = false
   readableEnded = false
   destroyed = false
@@ -93,6 +91,8 @@ export class Socket extends EventEmitter {
   /** Written before the connection was open. */
   readonly #early: Buffer[] = []
   #isPaused = false
+  /** Written to this socket since `stopReading`; undefined while it reads. */
+  #unreadBytes: number | undefined
 
   constructor(thread: Thread) {
     super()
@@ -132,9 +132,37 @@ export class Socket extends EventEmitter {
     const copy = Buffer.from(bytes)
     if (this.writableEnded) return
     if (this.#peer === undefined) return void this.#early.push(copy)
+    if (this.#peer.#unreadBytes !== undefined) this.#peer.#unreadBytes += copy.length
     const cut = random() < 0.05 ? randomBetween(random, 0, copy.length) : 0
     if (cut > 0) this.#send(copy.subarray(0, cut), wires.latencyMs())
     this.#send(copy.subarray(cut), wires.latencyMs())
+  }
+
+  /** As if the kernel's buffers were full: what the other end writes stays in its memory. */
+  stopReading(): this {
+    this.#unreadBytes = 0
+    this.pause()
+    return this
+  }
+
+  readAgain(): void {
+    const peer = this.#peer
+    this.#unreadBytes = undefined
+    this.resume()
+    if (peer !== undefined) wires.loop.plan(peer.thread, 0, () => peer.emit('drain'))
+  }
+
+  /** What the other end holds for this one. */
+  get unreadBytes(): number {
+    return this.#peer?.destroyed === false ? (this.#unreadBytes ?? 0) : 0
+  }
+
+  get writableLength(): number {
+    return this.#peer?.unreadBytes ?? 0
+  }
+
+  get writableNeedDrain(): boolean {
+    return this.writableLength > 0
   }
 
   setNoDelay(): void {}
@@ -183,6 +211,11 @@ export class Socket extends EventEmitter {
   }
 
   abort(noticeMs: number): void {
+    const peer = this.#peer
+    // A blocked write fails, even if its socket is not being read.
+    if (peer !== undefined && this.#unreadBytes !== undefined) {
+      wires.loop.plan(peer.thread, noticeMs, () => peer.destroy(new Error('write ECONNRESET')))
+    }
     this.#send(END, noticeMs)
     this.destroyed = true
     wires.sockets.delete(this)

@@ -1,4 +1,5 @@
 /** One run: broker groups, name servers and clients, from one seed. */
+
 import { type Random, seededRandom } from '@ringledger/base'
 import { DEFAULT_INTERVALS } from '../../../packages/store/src/store/dispatch/write-back.ts'
 import { SimFailure } from '../failure.ts'
@@ -14,6 +15,7 @@ import { NameServers } from './name-servers.ts'
 import { Peers } from './peers.ts'
 import { groupScenariosOf, nameServersOf, type Scenario, scenarioOf } from './settings.ts'
 import { Wires } from './sockets.ts'
+import { withTinyBudget } from './stalled-clients.ts'
 
 export { FIRST_CLUSTER_SEED, scenarioOf }
 
@@ -40,7 +42,7 @@ export class World implements Shared {
   readonly #counts: Record<string, number> = { runs: 1 }
 
   constructor(seed: number, print?: (line: string) => void) {
-    const scenarios = groupScenariosOf(seed)
+    const scenarios = groupScenariosOf(seed).map(withTinyBudget)
     scheduler.reset()
     this.#print = print
     this.random = seededRandom(Math.imul(seed, 0x9e3779b1) ^ 0xb20ce2)

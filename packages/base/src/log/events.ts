@@ -311,6 +311,11 @@ export const LOG_EVENTS = {
     level: 'warn',
     meaning: 'A client did not read its responses and was disconnected. Check the client.',
   },
+  'network.slow_request': {
+    level: 'warn',
+    meaning:
+      'A large request was rejected because it hardly advanced while other clients waited for its memory. Check the client and its network.',
+  },
   'network.handshake_failed': {
     level: 'warn',
     meaning:

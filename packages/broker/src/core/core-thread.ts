@@ -25,6 +25,7 @@ import {
 import { openWorkModule, waitingSendArrays } from '@ringledger/hot-path'
 import { type LegacyLogExchange, openLegacyLogExchange } from '@ringledger/migration/responder'
 import { Turn } from '@ringledger/network'
+import { MemoryBudget, ThreadMemory } from '@ringledger/network/internal'
 import { PlainCore } from '@ringledger/plain-log/core'
 import { ENTRY_HEADER_BYTES, type SendExtConstants, sendExtConstants } from '@ringledger/protocol'
 import { LOG_RESETTING } from '@ringledger/store/shared'
@@ -463,6 +464,7 @@ export class CoreThread {
     const brokerPort = new BrokerPort({
       fromBroker: new SpscRing(shared.brokerToCore),
       toBroker: new SpscRing(shared.coreToBroker),
+      budget: new MemoryBudget(shared.clientMemory),
       brokerBell,
     })
     const settings = this.#settings
@@ -524,7 +526,9 @@ export class CoreThread {
     const settings = this.#settings
     const connections = new Map<number, ClientConnection>()
     const bulk = makeBulk(connections)
+    const memory = new ThreadMemory(new MemoryBudget(shared.clientMemory))
     const forwarder = new RequestForwarder({
+      memory: memory.requests,
       connections,
       credentials: settings.access?.innerCredentials,
       tls: settings.tls?.client,
@@ -537,7 +541,7 @@ export class CoreThread {
       connections,
       sources: deliverySources(shared),
       requestLimitBytes: requestLimitBytes(settings),
-      grpc: grpcLimits(settings),
+      grpc: grpcLimits(settings, memory),
       touch: () => this.#agent.touch(),
       log: (level, line, event) => this.#log(level, line, event),
     })
@@ -547,7 +551,7 @@ export class CoreThread {
       port: settings.listenPort,
       turn: this.#turn,
       tls: settings.tls?.server,
-      ...clientLimits(settings, 1),
+      ...clientLimits(memory),
       log: (level, line, event) => this.#log(level, line, event),
     })
     return { clients: gate, connections, bulk }

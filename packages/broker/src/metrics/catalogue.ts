@@ -283,6 +283,11 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
     'Memory that the read cache uses, for the recent log and for pages of files.',
     'part',
   ),
+  ringledger_client_memory_bytes: gauge(
+    'Memory held for clients, by share of clientMemorySizeBytes: requests, responses or deferred.',
+    'share',
+  ),
+  ringledger_slow_clients: gauge('Connections that have had unread responses for at least 10 s.'),
   ringledger_read_cache_limit_bytes: gauge('Size of the read cache (readCacheSizeBytes).'),
   ringledger_waiting_reads: gauge('Requests and background tasks that wait for the disk.'),
   ringledger_disk_read_seconds: histogram(

@@ -2,8 +2,10 @@
  * Wires up one network worker of `threads=separate`: client sockets on the ports that all workers
  * share, and the rings to the core and broker threads.
  */
+
 import type { LogEvent, LogLevel } from '@ringledger/base'
 import { Turn } from '@ringledger/network'
+import { MemoryBudget, ThreadMemory } from '@ringledger/network/internal'
 import { Doorbell, SpscRing } from 'sharedarraybuffer-ringbuffer'
 import { BrokerPort } from '../shared/broker-port.ts'
 import { requestLimitBytes } from '../shared/core-port-frames.ts'
@@ -27,6 +29,7 @@ export class NetworkThread {
   readonly #data: NetworkWorkerData
   readonly #note: (note: NetworkNote) => void
   readonly #turn = new Turn()
+  readonly #memory: ThreadMemory
   readonly #clientPort: ClientPort
   readonly #agent: NetworkAgent
   readonly #bell: { close(): void }
@@ -34,6 +37,7 @@ export class NetworkThread {
   constructor(data: NetworkWorkerData, note: (note: NetworkNote) => void) {
     this.#data = data
     this.#note = note
+    this.#memory = new ThreadMemory(new MemoryBudget(data.shared.clientMemory))
     const own = data.shared.networkWorkers[data.number] as NetworkWorkerShared
     const { agent, gate } = this.#makeAgent(own)
     this.#agent = agent
@@ -82,7 +86,7 @@ export class NetworkThread {
       turn: this.#turn,
       tls: settings.tls?.server,
       connectionIds: { first: workers + number, step: workers },
-      ...clientLimits(settings, workers),
+      ...clientLimits(this.#memory),
       log: (level, line, event) => this.#log(level, line, event),
     })
   }
@@ -94,6 +98,7 @@ export class NetworkThread {
     const brokerPort = new BrokerPort({
       fromBroker: new SpscRing(own.fromBroker),
       toBroker: new SpscRing(own.toBroker),
+      budget: this.#memory.budget,
       brokerBell,
     })
     const reads = new SocketReads({
@@ -108,6 +113,7 @@ export class NetworkThread {
       brokerPort,
       sends: reads,
       forwarder: new RequestForwarder({
+        memory: this.#memory.requests,
         connections,
         credentials: settings.access?.innerCredentials,
         tls: settings.tls?.client,
@@ -116,7 +122,7 @@ export class NetworkThread {
       connections,
       sources: deliverySources(shared),
       requestLimitBytes: requestLimitBytes(settings),
-      grpc: grpcLimits(settings),
+      grpc: grpcLimits(settings, this.#memory),
       touch: () => this.#agent.touch(),
       log: (level, line, event) => this.#log(level, line, event),
     })

@@ -1,4 +1,5 @@
 /** Allocates the memory that the threads of one broker share. */
+
 import { allocateLedgerShared } from '@ringledger/engine/memory'
 import { PlainIoWords } from '@ringledger/plain-log'
 import { Doorbell, Histogram, SpscRing } from 'sharedarraybuffer-ringbuffer'
@@ -6,6 +7,7 @@ import { SEND_TIME_BOUNDS_MS } from '../metrics/bounds.ts'
 import { allocateCoreCounters, allocateRejections } from '../metrics/core-counters.ts'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
 import type { NodeSettings } from '../settings/node-settings.ts'
+import { allocateClientMemory } from '../shared/client-memory.ts'
 import {
   PORT_RING_BYTES,
   RESPONSE_RING_BYTES,
@@ -26,6 +28,7 @@ export function allocateShared(settings: NodeSettings): BrokerShared {
     ...allocateLedgerShared(ledgerSettingsOf(settings)),
     brokerBell,
     reader: allocateReader(settings.readCacheSizeBytes, brokerBell),
+    clientMemory: allocateClientMemory(settings.clientMemorySizeBytes),
     coreToBroker: SpscRing.allocate(workers === 0 ? requestRingBytes(settings) : PORT_RING_BYTES),
     brokerToCore: SpscRing.allocate(PORT_RING_BYTES),
     networkWorkers: Array.from({ length: workers }, () => allocateNetworkWorker(settings)),

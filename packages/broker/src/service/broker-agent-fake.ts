@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import { FakeClock, seededRandom } from '@ringledger/base'
 import { hasSpaceFor } from '@ringledger/base/internal'
 import { NodeDisk, OpenMode, withFile } from '@ringledger/io/readers'
+import { MemoryBudget } from '@ringledger/network/internal'
 import {
   encodeCommand,
   encodeHost,
@@ -27,6 +28,7 @@ import type { SamplePiece } from '../metrics/samples.ts'
 import { hasLightQueues, type NodeSettings } from '../settings/node-settings.ts'
 import { testSettings } from '../settings/settings-fake.ts'
 import type { BrokerGroupChange } from '../shared/broker-group-changes.ts'
+import { allocateClientMemory } from '../shared/client-memory.ts'
 import type { ClusterQuestions } from '../shared/cluster-questions.ts'
 import { FORWARDED_FLAG } from '../shared/leader-requests.ts'
 import { scannedPull } from '../shared/pull-header-fake.ts'
@@ -150,6 +152,7 @@ export class TestBroker {
       everyMemberKeepsHistory: () => this.everyMemberKeepsHistory,
       diskFull: (kind = 'message') => !hasSpaceFor(kind, this.port.diskLevel),
       damagedEntries: () => 0,
+      budget: new MemoryBudget(allocateClientMemory(this.settings.clientMemorySizeBytes)),
       fastSendTimes: new Histogram(Histogram.allocate(SEND_TIME_BOUNDS_MS)),
       report: {
         topicsChanged: () => {

@@ -16,6 +16,7 @@ import { hasSpaceFor, isNoSpace } from '@ringledger/base/internal'
 import { openWorkModule } from '@ringledger/hot-path'
 import { SendMeters } from '@ringledger/hot-path/internal'
 import type { Disk } from '@ringledger/io/readers'
+import { MemoryBudget } from '@ringledger/network/internal'
 import { BrokerStore } from '@ringledger/store'
 import { parseDelayLevels } from '@ringledger/store/state'
 import { Doorbell, Histogram, LogArena, SpscRing } from 'sharedarraybuffer-ringbuffer'
@@ -230,6 +231,7 @@ export class BrokerThread {
         bell: new Doorbell(worker.bell),
       })),
       ownBell: this.#environment.bell,
+      budget: new MemoryBudget(shared.clientMemory),
       accessChanges: new Int32Array(shared.coreState, ACCESS_CHANGES_WORD_AT, 1),
       takesDeliveries: shared.workMemory !== undefined,
       closed: () => this.takeCommand(),
@@ -318,6 +320,7 @@ export class BrokerThread {
       }),
       everyMemberReadsUsers: () => isPlain(settings) || Atomics.load(usersReadWord, 0) !== 0,
       everyMemberKeepsHistory: () => isPlain(settings) || Atomics.load(historyKeptWord, 0) !== 0,
+      budget: new MemoryBudget(shared.clientMemory),
       fastSendTimes: new Histogram(shared.sendTimes),
       sendMeters: shared.workMemory && new SendMeters(shared.workMemory),
       diskFull: (kind = 'message') =>

@@ -11,6 +11,7 @@ import {
 } from '@ringledger/base'
 import { LIMITS, type WriteKind } from '@ringledger/base/internal'
 import type { SendMeters } from '@ringledger/hot-path/internal'
+import type { MemoryBudget } from '@ringledger/network/internal'
 import {
   decodeCommand,
   encodeCommand,
@@ -36,12 +37,7 @@ import { addressTail, ownHost } from '../shared/own-host.ts'
 import { type Response, type Ticket, writeResponse } from '../shared/response-frames.ts'
 import { storeHostOf } from '../shared/store-host.ts'
 import { createAccess } from './access/create-access.ts'
-import {
-  type BrokerContext,
-  ByteBudget,
-  type Needs,
-  type StoreWithHistory,
-} from './context/context.ts'
+import type { BrokerContext, Needs, StoreWithHistory } from './context/context.ts'
 import type { OpenWork } from './context/open-work.ts'
 import type { BrokerReport } from './context/report.ts'
 import type { RoleView } from './context/role.ts'
@@ -71,6 +67,7 @@ import { Meters } from './quotas/meters.ts'
 import { Quotas } from './quotas/quotas.ts'
 import type { LogSegments } from './retention/log-segments.ts'
 import { Retention } from './retention/retention.ts'
+import { ResponseMemory } from './scan/response-memory.ts'
 import { PutCounts } from './stats/put-counts.ts'
 import { RequestTimes } from './stats/request-times.ts'
 import { BrokerStats, StatName, WHOLE_BROKER } from './stats/stats.ts'
@@ -83,8 +80,6 @@ import { openTransactionPosition } from './transactions/outcome-log.ts'
 
 /** Limit of concurrent long polls; further requests get an empty response immediately. */
 const MAX_PULL_LONG_POLLS = LIMITS.longPolls.capacity
-/** Bodies that wait for a topic's creation. */
-const MAX_DEFERRED_BYTES = 64 * 1024 * 1024
 /** The largest response body: the frame limit minus space for the header. */
 const MAX_RESPONSE_BODY_BYTES = 16 * 1024 * 1024 - 128 * 1024
 const SUCCESS = 0
@@ -96,6 +91,7 @@ export interface AgentDependencies {
   readonly clock: Clock
   readonly random: Random
   readonly port: CorePort
+  readonly budget: MemoryBudget
   readonly store: StoreView
   readonly report: BrokerReport
   /** What the broker group migrates from earlier brokers, if any. */
@@ -139,7 +135,7 @@ export function createContext(
   const calls = new ClientCalls({ port, clock, connections })
   const stats = new BrokerStats()
   const requestTimes = new RequestTimes(clock, dependencies.fastSendTimes)
-
+  const memory = new ResponseMemory(local.budget, clock)
   requestTimes.logTo(debugLogOf(dependencies), connections)
   return {
     settings,
@@ -178,13 +174,13 @@ export function createContext(
     putCounts: new PutCounts({ queues: store.queues, stats, sizes: stats.messageSizes, role }),
     requestTimes,
     retention: createRetention(dependencies),
-    deferred: new ByteBudget(MAX_DEFERRED_BYTES),
+    memory,
     uniqueIds: new UniqueIds(addressTail(ownHost(settings)), dependencies.processId, random),
     delayLevelsMs: parseDelayLevels(settings.messageDelayLevel),
     startedAtMs: clock.wallMs(),
     diskFull: dependencies.diskFull,
     damagedEntries: dependencies.damagedEntries,
-    respond: createResponder({ port, connections, stats, requestTimes, log }),
+    respond: createResponder({ port, memory, connections, stats, requestTimes, log }),
     log,
   }
 }
@@ -282,10 +278,14 @@ function createTopics(
 
 /** Creates the function that sends responses, except to one-way requests and closed connections. */
 function createResponder(
-  dependencies: Pick<BrokerContext, 'port' | 'connections' | 'stats' | 'requestTimes' | 'log'>,
+  dependencies: Pick<
+    BrokerContext,
+    'port' | 'memory' | 'connections' | 'stats' | 'requestTimes' | 'log'
+  >,
 ): BrokerContext['respond'] {
-  const { port, connections, stats, requestTimes } = dependencies
-  return (ticket, response) => {
+  const { port, memory, connections, stats, requestTimes } = dependencies
+  return (ticket, wanted) => {
+    const response = memory.admitted(ticket, wanted)
     if (ticket.onResponse !== undefined) {
       ticket.onResponse(response)
       return

@@ -234,6 +234,13 @@ class GroupSchema {
     min: MIB,
     max: 1024 * MIB,
   })
+  readonly clientMemorySizeBytes: Setting<number> = integerSetting({
+    doc: 'Memory for requests in progress and unread responses. When it runs short, the clients that hold most have to wait. It is used only as needed. 0: an eighth of the memory of the host or container, divided among the broker groups of the process; at most 1 GiB. Values below 96 MiB count as 96 MiB. RingLedger only.',
+    unit: 'bytes',
+    defaultValue: 0,
+    min: 0,
+    max: 2 * 1024 * MIB,
+  })
   readonly readCacheSizeBytes: Setting<number> = integerSetting({
     doc: 'Memory for consumers that are further behind than the arena: copies of the recent log, and a cache for reads from disk. It is used only as needed. 0: an eighth of the memory of the host or container, divided among the broker groups of the process; at most 4 GiB. Values below 16 MiB count as 16 MiB. RingLedger only.',
     unit: 'bytes',

@@ -8,6 +8,7 @@ import { assert } from '@ringledger/base'
 import type { WriteKind } from '@ringledger/base/internal'
 import type { MembershipChange } from '@ringledger/consensus'
 import type { RaftGroupView } from '@ringledger/engine/internal'
+import type { MemoryBudget } from '@ringledger/network/internal'
 import {
   type Doorbell,
   type FrameShape,
@@ -16,6 +17,7 @@ import {
   type SpscRing,
   writeFrame,
 } from 'sharedarraybuffer-ringbuffer'
+import { countInRing } from './client-memory.ts'
 import {
   type CountedGrant,
   PROGRESS_REPORTED,
@@ -29,6 +31,7 @@ import {
   PULL_SCAN_AT,
   ToBroker,
 } from './core-port-frames.ts'
+import { DeliveryFrame, deliveredBytes } from './delivery.ts'
 import { type FrameWriter, itemCapacityBytes, PartJoiner, writeItem } from './frame-parts.ts'
 import type { ForwardedKinds } from './leader-requests.ts'
 import { PULL_SCAN_BYTES, scanPull, writePullScan } from './pull-header.ts'
@@ -117,6 +120,7 @@ export class BrokerPort {
   readonly #writer: ReservedWriter
   readonly #joiner: PartJoiner
   readonly #brokerBell: Doorbell
+  readonly #budget: MemoryBudget | undefined
   /** Capacity needed by the smallest request that was rejected since the last `canRetry`. */
   #wantedBytes = Number.POSITIVE_INFINITY
   #deliveredBytes = 0
@@ -126,7 +130,13 @@ export class BrokerPort {
   /** Deliveries that wait for capacity on their way back. Requests are rejected before that. */
   readonly #returned: Buffer[] = []
 
-  constructor(parts: { fromBroker: SpscRing; toBroker: SpscRing; brokerBell: Doorbell }) {
+  constructor(parts: {
+    fromBroker: SpscRing
+    toBroker: SpscRing
+    brokerBell: Doorbell
+    budget?: MemoryBudget
+  }) {
+    this.#budget = parts.budget
     this.#in = parts.fromBroker
     this.#out = parts.toBroker
     this.#writer = new ReservedWriter(parts.toBroker)
@@ -318,6 +328,9 @@ export class BrokerPort {
     }
     if (type === FromBroker.DELIVERY) {
       const responseBytes = clients.onDelivery(this.#in, offset)
+      const { view } = this.#in
+      const connectionId = view.getFloat64(offset + DeliveryFrame.CONNECTION_ID_AT, true)
+      countInRing(this.#budget, connectionId, -deliveredBytes(view, offset))
       this.#deliveredBytes += responseBytes
       if (responseBytes > 0) return
       this.#returned.push(Buffer.from(this.#in.bytes.subarray(offset, offset + sizeBytes)))
@@ -328,8 +341,10 @@ export class BrokerPort {
     const bytes = joiner.add(offset, sizeBytes)
     if (bytes === undefined) return
     const { id, start, end } = joiner
-    if (type === FromBroker.RESPONSE) clients.onResponse(id, bytes, start, end)
-    else clients.onReturnedSend(id, bytes.subarray(start, end))
+    if (type === FromBroker.RESPONSE) {
+      clients.onResponse(id, bytes, start, end)
+      countInRing(this.#budget, id, start - end)
+    } else clients.onReturnedSend(id, bytes.subarray(start, end))
   }
 
   #onLogFrame(type: number, offset: number, sizeBytes: number, log: LogCommands): void {

@@ -103,6 +103,17 @@ function writeName(bytes: Buffer, at: number, name: string): number {
   return name.length
 }
 
+/** The size of the messages of the delivery at `start`. */
+export function deliveredBytes(view: DataView, start: number): number {
+  const { MESSAGES_AT, MESSAGE_COUNT_AT, RECORD_BYTES } = DeliveryFrame
+  const end = start + MESSAGES_AT + view.getFloat64(start + MESSAGE_COUNT_AT, true) * RECORD_BYTES
+  let sizeBytes = 0
+  for (let at = start + MESSAGES_AT; at < end; at += RECORD_BYTES) {
+    sizeBytes += view.getFloat64(at + 16, true)
+  }
+  return sizeBytes
+}
+
 export function readPullHeader(view: DataView, start: number): PullHeader {
   const at = start + DeliveryFrame.HEADER_AT
   return {

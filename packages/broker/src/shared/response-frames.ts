@@ -27,6 +27,19 @@ export interface Ticket {
   readonly receivedMs?: number
   /** A copy of a send. If leadership moves before it is appended, the next leader gets it. */
   readonly frame?: Buffer | undefined
+  /** Of a forwarded receive. */
+  readonly credit?: Credit
+}
+
+/** How many bytes of messages the replica that has the client's connection takes. */
+export interface Credit {
+  readonly sizeBytes: number
+  /** That replica has set the memory aside, so the request must not wait for new messages. */
+  readonly isReserved: boolean
+  /** Monotonic time at which the client's long poll ends. */
+  readonly deadlineMs: number
+  /** Responds that the request must be repeated, with a credit for a message of this size. */
+  ask(neededBytes: number): void
 }
 
 export interface Response {

@@ -58,6 +58,8 @@ export interface BrokerShared extends LedgerShared {
   /** Used only by a plain log. */
   readonly plainIo: PlainIoShared
   readonly reader: ReaderShared
+  /** A `MemoryBudget`. */
+  readonly clientMemory: SharedArrayBuffer
   /** See pulses.ts. */
   readonly pulses: SharedArrayBuffer
 }

@@ -7,6 +7,7 @@ import { PORT_RING_BYTES, requestLimitBytes } from '../shared/core-port-frames.t
 import type { ClientConnection } from './client-connection.ts'
 import { ClientGate } from './client-gate.ts'
 import { FakeConnection } from './connection-fake.ts'
+import { testMemory } from './memory-fake.ts'
 import { RequestForwarder } from './request-forwarder.ts'
 
 const LIMIT_BYTES = requestLimitBytes({ maxMessageSize: 4 * 1024 * 1024 })
@@ -29,7 +30,11 @@ function setUp() {
   const gate = new ClientGate({
     brokerPort,
     sends,
-    forwarder: new RequestForwarder({ connections, touch: () => {} }),
+    forwarder: new RequestForwarder({
+      connections,
+      memory: testMemory().requests,
+      touch: () => {},
+    }),
     connections,
     sources: [Buffer.alloc(0), Buffer.alloc(0), Buffer.alloc(0)],
     requestLimitBytes: LIMIT_BYTES,

@@ -6,12 +6,18 @@
  */
 import { assert, eventLogOf, LogRateLimiter, type LogSink, systemClock } from '@ringledger/base'
 import type { Connection } from '@ringledger/network'
-import { decodeCommand, encodeCommand, isOneway, ResponseCode } from '@ringledger/protocol'
+import {
+  decodeCommand,
+  encodeCommand,
+  isOneway,
+  type RemotingCommand,
+  ResponseCode,
+} from '@ringledger/protocol'
 import type { SpscRing } from 'sharedarraybuffer-ringbuffer'
 import type { BrokerPort, ClientCommands } from '../shared/broker-port.ts'
 import { DeliveryFrame, type DeliverySources } from '../shared/delivery.ts'
 import { writeDeliveryResponse } from '../shared/delivery-writer.ts'
-import type { ForwardedKinds } from '../shared/leader-requests.ts'
+import { type ForwardedKinds, wasForwarded } from '../shared/leader-requests.ts'
 import type { ClientConnection } from './client-connection.ts'
 import type { DeclinedFrames, FastSends } from './fast-sends.ts'
 import { GrpcClient, type GrpcLimits } from './grpc/grpc-client.ts'
@@ -78,6 +84,11 @@ export class ClientGate implements ClientCommands, DeclinedFrames {
     this.#paused.delete(known)
     this.#dependencies.brokerPort.closed(connection.id)
     this.#dependencies.touch()
+  }
+
+  /** A forwarded request has had its turn at the other replica, and holds up those behind it. */
+  isUrgent(header: RemotingCommand): boolean {
+    return wasForwarded(header)
   }
 
   endLongPolls(connection: ClientConnection): void {

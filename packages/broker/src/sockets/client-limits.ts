@@ -1,38 +1,23 @@
 /**
- * Resource limits for clients. The memory for incoming frames and unread responses scales with
- * `maxMessageSize`, so that the same number of maximum-size messages always fits. Connections leave
- * enough file descriptors for the store.
+ * Resource limits for clients. All memory limits follow from the budget. Connections leave enough
+ * file descriptors for the store.
  */
 import type { RemotingListenerOptions } from '@ringledger/network'
-import { requestLimitBytes } from '../shared/core-port-frames.ts'
-
-const MIB = 1024 * 1024
-const USUAL_REQUEST_BYTES = 6 * MIB
-/** Of one connection. */
-const UNREAD_RESPONSE_BYTES = 32 * MIB
-/** Of all connections of a process together. */
-const ALL_BYTES = 128 * MIB
-/** A listener can always take a few of the longest frames. */
-const MIN_SHARE_BYTES = 32 * MIB
-/** 256 consume queues, the files of log and key index, ports, other servers, and the threads. */
-const OWN_FILES = 384
+import { Share, type ThreadMemory } from '@ringledger/network/internal'
+import { OWN_FILES } from '../shared/connection-capacity.ts'
 
 type ClientLimits = Pick<
   RemotingListenerOptions,
-  'ownFiles' | 'outboxMaxBytes' | 'backlogMaxBytes' | 'maxLargeFrameBytes'
+  'ownFiles' | 'outboxMaxBytes' | 'backlogMaxBytes' | 'memory'
 >
 
-/** For one of `listeners` that share the clients. */
-export function clientLimits(
-  settings: { maxMessageSize: number },
-  listeners: number,
-): ClientLimits {
-  const factor = requestLimitBytes(settings) / USUAL_REQUEST_BYTES
-  const shareBytes = factor * Math.max(MIN_SHARE_BYTES, ALL_BYTES / listeners)
+export function clientLimits(memory: ThreadMemory): ClientLimits {
+  const shareBytes = memory.budget.capacityBytes(Share.RESPONSES)
+  // Fetching stops well below both, so only responses that cannot be held back reach them.
   return {
     ownFiles: OWN_FILES,
-    outboxMaxBytes: factor * UNREAD_RESPONSE_BYTES,
-    backlogMaxBytes: shareBytes,
-    maxLargeFrameBytes: shareBytes,
+    memory,
+    outboxMaxBytes: shareBytes,
+    backlogMaxBytes: 2 * shareBytes,
   }
 }

@@ -41,9 +41,14 @@ export class FakeConnection implements ClientConnection {
   readonly remoteAddress: string = '10.1.2.3:4711'
   closeReason = ''
   resumed = 0
+  unreadBytes = 0
 
   constructor(id: number) {
     this.id = id
+  }
+
+  countUnread(changeBytes: number): void {
+    this.unreadBytes += changeBytes
   }
 
   resume(): void {

@@ -11,6 +11,7 @@ import {
 } from '@ringledger/protocol'
 import { FORWARDED_FLAG } from '../shared/leader-requests.ts'
 import { FakeConnection } from './connection-fake.ts'
+import { testMemory } from './memory-fake.ts'
 import { ForwardResult, RequestForwarder } from './request-forwarder.ts'
 
 /** A leader that keeps the requests it gets. The test responds to them. */
@@ -50,6 +51,7 @@ class Client extends FakeConnection {
     const touch = (): void => void this.#touched.dispatchEvent(new Event('touch'))
     this.forwarder = new RequestForwarder({
       connections: new Map([[5, this]]),
+      memory: testMemory().requests,
       leaderLimitMs,
       touch,
     })
@@ -159,16 +161,43 @@ test('when the leader goes, a send that reached it may be stored, the next one w
   ])
 })
 
-test('the number of sends that wait for the leader is limited', async (t) => {
+test('a flood takes half of the slots, and other clients continue', async (t) => {
   const { client, leader, take } = await setUp(t)
   assert.ok(await take(send(0)))
   let taken = 1
   while (client.offer(send(taken)) === ForwardResult.YES) taken++
-  assert.equal(taken, 4_096)
+  assert.equal(taken, 2_048)
   assert.equal(client.forwarder.canRetry(), false)
   await leader.has(1)
   leader.respond(0, ResponseCode.SUCCESS, {})
   assert.ok(await take(send(taken)))
+  const frame = send(1)
+  for (let id = 10; id < 30; id++) {
+    const other = new FakeConnection(id)
+    const before = taken
+    while (client.forwarder.take(other, frame, 0, frame.length) === ForwardResult.YES) taken++
+    assert.ok(taken > before, `client ${id} is starved`)
+  }
+  assert.ok(taken <= 4_096 + 20)
+})
+
+test('large sends have their own connection, and one client keeps its order', async (t) => {
+  const { client, forwarder, leader, take } = await setUp(t)
+  const body = Buffer.alloc(100_000)
+  const large = encodeCommand({ code: RequestCode.SEND_MESSAGE_V2, opaque: 2, body })
+  assert.ok(await take(send(1)))
+  assert.equal(client.offer(large), ForwardResult.LATER)
+  await leader.has(1)
+  leader.respond(0, ResponseCode.SUCCESS, {})
+  assert.ok((await take(large)) && (await take(send(3))))
+  await leader.has(3)
+  const small = send(4)
+  forwarder.take(new FakeConnection(6), small, 0, small.length)
+  await leader.has(4)
+  assert.deepEqual(
+    leader.requests.map(({ connection }) => connection.id),
+    [1, 2, 2, 1],
+  )
 })
 
 const GIVE_BACK = RequestCode.CONSUMER_SEND_MSG_BACK

@@ -5,7 +5,9 @@
  * to the leader, it waits in its socket for a bounded time; the client gets the leader's response,
  * or an error stating that the request may or may not take effect.
  */
-import { RemotingClient, type TlsClientSettings } from '@ringledger/network'
+
+import type { RemotingClient, TlsClientSettings } from '@ringledger/network'
+import type { Reservations } from '@ringledger/network/internal'
 import {
   type CommandInit,
   type Credentials,
@@ -28,10 +30,14 @@ import {
   wasForwarded,
 } from '../shared/leader-requests.ts'
 import type { ClientConnection } from './client-connection.ts'
+import { ForwardingSlots, MAX_SMALL_REQUEST_BYTES } from './forwarding-slots.ts'
+import { LeaderConnection } from './leader-connection.ts'
 import { HOLD_MS } from './send-hold.ts'
 
 export interface RequestForwarderDependencies {
   readonly connections: ReadonlyMap<number, ClientConnection>
+  /** Counts the requests that wait for the leader. */
+  readonly memory: Pick<Reservations, 'add'>
   /** With authentication, these credentials sign the client's address for the leader. */
   readonly credentials?: Credentials | undefined
   /** Absent: plaintext. */
@@ -42,14 +48,11 @@ export interface RequestForwarderDependencies {
   touch(): void
 }
 
-const MAX_PENDING = 4_096
-const MAX_PENDING_BYTES = 32 * 1024 * 1024
-const CONNECT_TIMEOUT_MS = 500
 const RECONNECT_MS = 20
 const RESPONSE_TIMEOUT_MS = 3_000
 /** The leader keeps a request for messages for 20 s at most. */
 const POLL_TIMEOUT_MS = 20_000 + RESPONSE_TIMEOUT_MS
-/** Further long polls count against `MAX_PENDING`. */
+/** Further long polls need a slot, like other requests. */
 const MAX_POLLS = 50_000
 
 /** The outcome of offering a request. */
@@ -61,28 +64,6 @@ export const ForwardResult = {
   LATER: 2,
 } as const
 export type ForwardResult = (typeof ForwardResult)[keyof typeof ForwardResult]
-
-/** A connection to the leader. */
-class LeaderConnection {
-  readonly client: RemotingClient
-  pending = 0
-  retired = false
-
-  constructor(tls: TlsClientSettings | undefined) {
-    this.client = new RemotingClient({ connectTimeoutMs: CONNECT_TIMEOUT_MS, tls })
-  }
-
-  /** Closes the connection once all requests on it have their responses. */
-  retire(): void {
-    this.retired = true
-    if (this.pending === 0) void this.client.close()
-  }
-
-  done(): void {
-    this.pending--
-    if (this.retired) this.retire()
-  }
-}
 
 export class RequestForwarder {
   readonly #dependencies: RequestForwarderDependencies
@@ -98,13 +79,15 @@ export class RequestForwarder {
   #limit: NodeJS.Timeout | undefined
   /** The leader was not reached in time: this replica handles requests until it is. */
   #gaveUp = false
-  #pending = 0
-  #pendingBytes = 0
+  readonly #slots: ForwardingSlots
+  /** A request has found no capacity, and none was freed since. */
+  #isFull = false
   #polls = 0
   #onIdle: () => void = () => {}
 
   constructor(dependencies: RequestForwarderDependencies) {
     this.#dependencies = dependencies
+    this.#slots = new ForwardingSlots(dependencies.memory)
   }
 
   /** The leader's client address, `host:port`; empty: forward nothing. */
@@ -129,7 +112,7 @@ export class RequestForwarder {
 
   /** No forwarded request waits for its response, apart from long polls. */
   get isIdle(): boolean {
-    return this.#pending === 0
+    return this.#slots.isEmpty
   }
 
   /** This replica is a leader that forwards all sends to another broker group. */
@@ -146,32 +129,34 @@ export class RequestForwarder {
       this.#connect()
       return this.#gaveUp ? ForwardResult.NO : ForwardResult.LATER
     }
-    if (isLongPoll(command) && this.#polls < MAX_POLLS) {
+    const sizeBytes = end - start
+    if (isLongPoll(command) && this.#polls < MAX_POLLS && sizeBytes <= MAX_SMALL_REQUEST_BYTES) {
       this.#poll(leader, command, connection)
       return ForwardResult.YES
     }
-    if (!this.#hasCapacity()) return ForwardResult.LATER
-    const sizeBytes = end - start
-    this.#pending++
-    this.#pendingBytes += sizeBytes
-    leader.pending++
-    void this.#forward(leader, this.#withAddress(command, connection)).then((response) => {
-      this.#pending--
-      this.#pendingBytes -= sizeBytes
-      leader.done()
+    const link = leader.linkFor(connection.id, command, sizeBytes)
+    if (link === undefined || !this.#slots.take(connection.id, sizeBytes)) {
+      this.#isFull = true
+      return ForwardResult.LATER
+    }
+    leader.begin(connection.id, command, link)
+    void this.#forward(link, this.#withAddress(command, connection)).then((response) => {
+      this.#slots.release(connection.id, sizeBytes)
+      this.#isFull = false
+      leader.end(connection.id, command)
       if (response !== undefined) this.#respond(connection.id, command, response)
       this.#dependencies.touch()
-      if (this.#pending === 0) this.#onIdle()
+      if (this.#slots.isEmpty) this.#onIdle()
     })
     return ForwardResult.YES
   }
 
   #poll(leader: LeaderConnection, command: RemotingCommand, connection: ClientConnection): void {
     this.#polls++
-    leader.pending++
-    void this.#forward(leader, this.#withAddress(command, connection)).then((response) => {
+    leader.begin(connection.id, command, leader.client)
+    void this.#forward(leader.client, this.#withAddress(command, connection)).then((response) => {
       this.#polls--
-      leader.done()
+      leader.end(connection.id, command)
       if (response !== undefined) this.#respond(connection.id, command, response)
       this.#dependencies.touch()
     })
@@ -182,18 +167,17 @@ export class RequestForwarder {
     if (this.#address === '' || this.#gaveUp) return true
     // After a leader change, the next request opens the connection.
     if (this.#leader === undefined) return this.#reconnects === undefined
-    return this.#leader.client.connected && this.#hasCapacity()
-  }
-
-  #hasCapacity(): boolean {
-    return this.#pending < MAX_PENDING && this.#pendingBytes < MAX_PENDING_BYTES
+    return this.#leader.client.connected && !this.#isFull
   }
 
   /** Starts to connect, unless that is in progress. */
   #connect(): void {
     if (!this.#gaveUp) this.#limit ??= setTimeout(() => this.#giveUp(), this.#limitMs).unref()
     if (this.#leader !== undefined || this.#reconnects !== undefined) return
-    const leader = new LeaderConnection(this.#dependencies.tls)
+    const leader = new LeaderConnection(this.#dependencies.tls, () => {
+      this.#isFull = false
+      this.#dependencies.touch()
+    })
     this.#leader = leader
     this.#open.add(leader)
     leader.client.onClose = () => this.#onEnd(leader)
@@ -204,6 +188,7 @@ export class RequestForwarder {
     leader.client.connect(this.#address).then(
       () => {
         if (leader !== this.#leader) return
+        this.#isFull = false
         this.#endWait()
         this.#dependencies.touch()
       },
@@ -217,6 +202,7 @@ export class RequestForwarder {
 
   #onEnd(leader: LeaderConnection): void {
     this.#open.delete(leader)
+    leader.retire()
     if (leader !== this.#leader) return
     this.#leader = undefined
     // If the leader has died, the broker group soon elects another one.
@@ -255,24 +241,21 @@ export class RequestForwarder {
     this.#isClosed = true
     await new Promise<void>((resolve) => {
       this.#onIdle = resolve
-      if (this.#pending === 0) resolve()
+      if (this.#slots.isEmpty) resolve()
     })
-    await Promise.all([...this.#open].map(({ client }) => client.close()))
+    await Promise.all([...this.#open].map((leader) => leader.close()))
   }
 
   /** Returns the response for the client, unless the request is one-way. */
-  async #forward(
-    leader: LeaderConnection,
-    command: RemotingCommand,
-  ): Promise<Response | undefined> {
+  async #forward(link: RemotingClient, command: RemotingCommand): Promise<Response | undefined> {
     const { code, ext, body, language, version, remark } = command
     const flag = forwardedFlag(command.flag)
     const request = { code, ext, body, language, version, flag, remark }
     const isPoll = isLongPoll(command)
     const timeoutMs = isPoll ? POLL_TIMEOUT_MS : RESPONSE_TIMEOUT_MS
     try {
-      if (!isOneway(command)) return await leader.client.request(request, timeoutMs)
-      leader.client.oneway(request)
+      if (!isOneway(command)) return await link.request(request, timeoutMs)
+      link.oneway(request)
       return undefined
     } catch {
       if (isOneway(command)) return undefined
@@ -312,13 +295,13 @@ export function isForLeader(frame: Buffer, start: number, end: number): boolean 
 }
 
 /**
- * Copies the request out of the frame; undefined if it is not for the leader, or must stay here.
+ * The request, whose body is valid only as long as the frame; undefined if it is not for the
+ * leader, or must stay here.
  */
 function readForLeader(frame: Buffer, start: number, end: number): RemotingCommand | undefined {
   try {
     const command = decodeCommand(frame.subarray(start, end))
-    if (!needsLeader(command.code) || !mayForward(command)) return undefined
-    return { ...command, body: Buffer.from(command.body) }
+    return needsLeader(command.code) && mayForward(command) ? command : undefined
   } catch {
     return undefined
   }

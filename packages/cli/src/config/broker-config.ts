@@ -128,6 +128,7 @@ function fillIn(values: BrokerKeys, environment: ConfigEnvironment): BrokerKeys 
   if (keys.threads === 'auto') keys.threads = environment.cores >= 4 ? 'separate' : 'folded'
   keys.sendMessageThreadPoolNums = networkThreads(keys, environment)
   keys.readCacheSizeBytes = readCacheSizeBytes(keys, environment)
+  keys.clientMemorySizeBytes = clientMemorySizeBytes(keys, environment)
   // RocketMQ rounds up to whole units of 20 bytes, too.
   keys.mappedFileSizeConsumeQueue = Math.ceil(keys.mappedFileSizeConsumeQueue / 20) * 20
   return keys
@@ -190,9 +191,20 @@ function networkThreads(keys: BrokerKeys, { cores, brokerGroups = 1 }: ConfigEnv
 }
 
 function readCacheSizeBytes(keys: BrokerKeys, environment: ConfigEnvironment): number {
-  const { memoryBytes, brokerGroups = 1 } = environment
-  const shareBytes = Math.min(Math.floor(memoryBytes / 8 / brokerGroups / MIB), 4_096) * MIB
-  return Math.max(16 * MIB, keys.readCacheSizeBytes || shareBytes)
+  return Math.max(16 * MIB, keys.readCacheSizeBytes || eighthOfMemory(environment, 4_096))
+}
+
+/** With less than the minimum, a frame of 16 MiB could wait for as long as smaller ones arrive. */
+function clientMemorySizeBytes(keys: BrokerKeys, environment: ConfigEnvironment): number {
+  return Math.max(96 * MIB, keys.clientMemorySizeBytes || eighthOfMemory(environment, 1_024))
+}
+
+/** In bytes, for one broker group. */
+function eighthOfMemory(
+  { memoryBytes, brokerGroups = 1 }: ConfigEnvironment,
+  maxMib: number,
+): number {
+  return Math.min(Math.floor(memoryBytes / 8 / brokerGroups / MIB), maxMib) * MIB
 }
 
 function toSettings(

@@ -59,7 +59,7 @@ test('a blocked response resumes when there is capacity', () => {
 })
 
 test('messages larger than all windows pass, concurrently', async (t) => {
-  const { client, budget } = startEcho({ maxWaitingBytes: 32 * 1_024 * 1_024 })
+  const { client, budget } = startEcho()
   t.after(() => client.destroy())
   const messages = [1, 2, 3, 4].map((n) => prefixed(Buffer.alloc(900_000 * n, n)))
   const responses = await Promise.all(messages.map((message) => ask(client, message)))
@@ -105,17 +105,54 @@ test('a call without a whole message gets a response, too', async (t) => {
   assert.equal((await ask(client, half)).last['grpc-message'], 'the message is incomplete')
 })
 
-test('messages that never end occupy no more than the budget', async (t) => {
-  const { client, budget } = startEcho({ budget: new CountedBudget(50_000) })
+test('concurrent messages that exceed the budget wait for each other, and all pass', async (t) => {
+  const memory = new CountedBudget(500_000)
+  const { client } = startEcho({ memory })
   t.after(() => client.destroy())
-  const halves = [1, 2, 3].map(() => {
-    const stream = client.request(PATH)
-    stream.write(prefixed(Buffer.alloc(40_000)).subarray(0, 30_000))
-    return stream
-  })
-  const [first] = await Promise.race(halves.map((stream) => once(stream, 'response')))
-  assert.equal(Number(first['grpc-status']), GrpcStatus.RESOURCE_EXHAUSTED)
-  assert.equal(budget.usedBytes, 0)
+  const messages = [1, 2, 3, 4].map((n) => prefixed(Buffer.alloc(400_000, n)))
+  const responses = await Promise.all(messages.map((message) => ask(client, message)))
+  for (const [at, { body }] of responses.entries()) assert.ok(body.equals(messages[at]))
+  assert.deepEqual([memory.peakBytes, memory.usedBytes], [400_005, 0])
+})
+
+test('a message that waits for memory does not hold up small calls', async (t) => {
+  const { client, handler } = startEcho({ memory: new CountedBudget(0) })
+  t.after(() => client.destroy())
+  client.request(PATH).end(prefixed(Buffer.alloc(400_000)))
+  assert.equal((await ask(client, prefixed(Buffer.alloc(60_000)))).body.length, 60_005)
+  assert.equal(handler.calls.length, 1)
+})
+
+test('a waiting message whose client ignores the window is rejected', () => {
+  const { sink, send, flush, failures } = byHand({ memory: new CountedBudget(0) })
+  const message = prefixed(Buffer.alloc(400_000))
+  send(FrameType.HEADERS, FrameFlag.END_HEADERS, 1, HEADERS)
+  for (let at = 0; at < 70_000; at += 10_000) {
+    send(FrameType.DATA, 0, 1, message.subarray(at, at + 10_000))
+  }
+  flush()
+  assert.ok(sink.takeAll().includes('too many incomplete messages'))
+  assert.deepEqual(failures, [])
+})
+
+test('messages are reassembled however their data is split', () => {
+  const sizes = fc.array(fc.integer({ min: 0, max: 40 }), { minLength: 1 })
+  fc.assert(
+    fc.property(sizes, fc.integer({ min: 1, max: 60 }), (sizesBytes, partBytes) => {
+      const memory = new CountedBudget(20)
+      const { handler, send, flush } = byHand({ memory })
+      const received = []
+      handler.respond = (_call, message) => received.push(Buffer.from(message))
+      const messages = sizesBytes.map((sizeBytes, at) => Buffer.alloc(sizeBytes, at))
+      const data = Buffer.concat(messages.map(prefixed))
+      send(FrameType.HEADERS, FrameFlag.END_HEADERS, 1, HEADERS)
+      for (let at = 0; at < data.length; at += partBytes) {
+        send(FrameType.DATA, 0, 1, data.subarray(at, at + partBytes))
+      }
+      flush()
+      assert.deepEqual([received, memory.usedBytes], [messages, 0])
+    }),
+  )
 })
 
 /** A connection that gets frames by hand. */
@@ -123,10 +160,14 @@ function byHand(limits = {}) {
   const sink = new FakeSink()
   const handler = new EchoHandler()
   const failures = []
+  const blocked = { sizeBytes: 0 }
   const server = new Http2Connection({
     sink,
     handler,
-    limits: { ...FAKE_LIMITS, budget: new CountedBudget(1e6), ...limits },
+    limits: { ...FAKE_LIMITS, memory: new CountedBudget(1e6), ...limits },
+    onBlocked: (changeBytes) => {
+      blocked.sizeBytes += changeBytes
+    },
     onFailure: (reason) => failures.push(reason),
   })
   const feed = feederOf(server)
@@ -136,7 +177,7 @@ function byHand(limits = {}) {
     writeFrame(client, type, flags, id, payload)
   }
   const flush = () => feed(client.takeAll())
-  return { server, feed, sink, handler, failures, send, flush }
+  return { server, feed, sink, handler, failures, blocked, send, flush }
 }
 
 /** POST, http, /, in HPACK's static table. */
@@ -172,15 +213,17 @@ test('a call whose data has another length than was said is reset, whatever the 
   }
 })
 
-test('a client that opens no window has its responses kept up to a limit', () => {
-  const { handler, failures, send, flush } = byHand({ maxWaitingBytes: 200_000 })
+test('a client that opens no window has its responses counted until it closes', () => {
+  const { server, handler, blocked, send, flush } = byHand()
   handler.respond = (call) => call.write(prefixed(Buffer.alloc(100_000)))
   for (const id of [1, 3, 5, 7]) {
     send(FrameType.HEADERS, FrameFlag.END_HEADERS, id, HEADERS)
     send(FrameType.DATA, 0, id, prefixed(Buffer.of(1)))
   }
   flush()
-  assert.deepEqual(failures, ['HTTP/2: the client does not read its responses'])
+  assert.equal(blocked.sizeBytes, 4 * 100_005 - 65_535)
+  server.close()
+  assert.equal(blocked.sizeBytes, 0)
   assert.deepEqual(handler.cancelled.length > 0, true)
 })
 

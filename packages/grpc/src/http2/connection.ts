@@ -1,7 +1,7 @@
 /**
  * The server side of one gRPC connection over HTTP/2 (RFC 9113). All calls of a socket read are
  * delivered before the read returns. Neither side exceeds the other's flow-control window. Whatever
- * a client does, its memory use and the work per read are bounded.
+ * a client does, the work per read is bounded, and its messages count against the owner's memory.
  */
 import { type Call, type CallHandler, GrpcStatus, MESSAGE_PREFIX_BYTES } from '../call.ts'
 import { areRequestHeaders, type Header, HeaderKind } from '../hpack/header.ts'
@@ -9,6 +9,7 @@ import { HeaderError, HeaderReader } from '../hpack/header-reader.ts'
 import { FrameError, payloadOf } from './frame-check.ts'
 import {
   type ByteSink,
+  FIRST_WINDOW_BYTES,
   FRAME_HEADER_BYTES,
   FrameFlag,
   FrameType,
@@ -20,12 +21,11 @@ import {
   writeFrame,
   writeNumberFrame,
 } from './frames.ts'
-import { type MemoryBudget, MessageReader } from './message-reader.ts'
+import { type MessageLimits, MessageReader, type Problem } from './message-reader.ts'
 import { Stream, type StreamOwner } from './stream.ts'
 import { StreamTable } from './stream-table.ts'
 
 const MAX_STREAM_ID = 0x7fff_ffff
-const FIRST_WINDOW_BYTES = 65_535
 const MAX_WINDOW_BYTES = 2 ** 31 - 1
 const MAX_STREAMS = 4_096
 const MAX_HEADER_BLOCK_BYTES = 32 * 1_024
@@ -38,18 +38,14 @@ const NO_PAYLOAD = Buffer.alloc(0)
 const UNUSUAL_FLAGS = FrameFlag.PADDED | FrameFlag.PRIORITY
 const NOT_CONTINUED = 'expected a CONTINUATION frame'
 
-export interface ConnectionLimits {
-  readonly maxMessageBytes: number
-  /** Response bytes that are blocked by the client's flow-control window. */
-  readonly maxWaitingBytes: number
-  /** For messages that arrive in parts. */
-  readonly budget: MemoryBudget
-}
+export type ConnectionLimits = MessageLimits
 
 export interface Http2ConnectionDependencies {
   readonly sink: ByteSink
   readonly handler: CallHandler
   readonly limits: ConnectionLimits
+  /** The memory of responses that the client's flow-control window blocks has changed. */
+  onBlocked(changeBytes: number): void
   /** The client broke the protocol or a limit: close the connection once the sink is empty. */
   onFailure(reason: string): void
 }
@@ -64,11 +60,11 @@ interface OpenHeaders {
 export class Http2Connection implements StreamOwner {
   readonly sink: ByteSink
   window: number = FIRST_WINDOW_BYTES
+  unblockedBytes = 0
   readonly #dependencies: Http2ConnectionDependencies
   readonly #headers = new HeaderReader()
   readonly #streams = new StreamTable<Stream>()
-  /** So that no message has to wait for a window update, which would cost a round trip. */
-  readonly #ownStreamWindow: number
+  /** Large, because the windows of the streams bound the memory. */
   readonly #ownWindow: number
   #streamWindow = FIRST_WINDOW_BYTES
   #unreportedBytes = 0
@@ -84,12 +80,11 @@ export class Http2Connection implements StreamOwner {
   constructor(dependencies: Http2ConnectionDependencies) {
     this.#dependencies = dependencies
     this.sink = dependencies.sink
-    this.#ownStreamWindow = dependencies.limits.maxMessageBytes + MAX_FRAME_BYTES
-    this.#ownWindow = 4 * this.#ownStreamWindow
+    this.#ownWindow = 4 * (dependencies.limits.maxMessageBytes + MAX_FRAME_BYTES)
     const settings = Buffer.alloc(18)
     const wanted = [
       [Setting.MAX_CONCURRENT_STREAMS, MAX_STREAMS],
-      [Setting.INITIAL_WINDOW_SIZE, this.#ownStreamWindow],
+      [Setting.INITIAL_WINDOW_SIZE, FIRST_WINDOW_BYTES],
       [Setting.MAX_HEADER_LIST_SIZE, MAX_HEADER_BLOCK_BYTES],
     ] as const
     for (const [place, [setting, value]] of wanted.entries()) {
@@ -136,10 +131,7 @@ export class Http2Connection implements StreamOwner {
 
   onWaiting(changeBytes: number): void {
     this.#waitingBytes += changeBytes
-    if (this.#waitingBytes <= this.#dependencies.limits.maxWaitingBytes || this.#isClosed) return
-    this.#fail(
-      new FrameError(Http2Error.ENHANCE_YOUR_CALM, 'the client does not read its responses'),
-    )
+    this.#dependencies.onBlocked(changeBytes)
   }
 
   onEnded(stream: Stream): void {
@@ -325,15 +317,19 @@ export class Http2Connection implements StreamOwner {
       return
     }
     const isLast = (flags & FrameFlag.END_STREAM) !== 0
-    stream.unreportedBytes += sizeBytes
+    stream.ownWindow -= sizeBytes
     stream.receivedBytes += end - start
-    if (!isLast && stream.unreportedBytes > this.#ownStreamWindow / 2) {
-      writeNumberFrame(this.sink, FrameType.WINDOW_UPDATE, id, stream.unreportedBytes)
-      stream.unreportedBytes = 0
-    }
     const isWrong = isLast && !stream.hasSaidLength
     if (!stream.isOver && !isWrong) this.#readMessages(stream, bytes, start, end)
     if (isLast) this.#onClientDone(stream)
+    else this.#openWindow(stream)
+  }
+
+  #openWindow(stream: Stream): void {
+    const moreBytes = (stream.messages?.windowBytes ?? FIRST_WINDOW_BYTES) - stream.ownWindow
+    if (moreBytes < FIRST_WINDOW_BYTES / 2 || stream.isOver) return
+    stream.ownWindow += moreBytes
+    writeNumberFrame(this.sink, FrameType.WINDOW_UPDATE, stream.id, moreBytes)
   }
 
   #readMessages(stream: Stream, bytes: Buffer, start: number, end: number): void {
@@ -343,14 +339,26 @@ export class Http2Connection implements StreamOwner {
       handler.onMessage(stream, bytes, start + MESSAGE_PREFIX_BYTES, end)
       return
     }
-    stream.messages ??= new MessageReader(stream.header('grpc-encoding'))
-    const problem = stream.messages.take(bytes, start, end, limits, (message, from, to) => {
-      stream.hasMessage = true
-      if (!stream.isOver) handler.onMessage(stream, message, from, to)
+    stream.messages ??= this.#newReader(stream)
+    stream.messages.take(bytes.subarray(start, end))
+  }
+
+  #newReader(stream: Stream): MessageReader {
+    const { handler, limits } = this.#dependencies
+    return new MessageReader(stream.header('grpc-encoding'), limits, {
+      onMessage: (message) => {
+        stream.hasMessage = true
+        if (!stream.isOver) handler.onMessage(stream, message, 0, message.length)
+      },
+      onGranted: () => this.#openWindow(stream),
+      onProblem: (problem) => this.#reject(stream, problem),
     })
-    if (problem === undefined || stream.isOver) return
+  }
+
+  #reject(stream: Stream, { status, reason, isTooLong }: Problem): void {
+    if (stream.isOver) return
+    const { handler } = this.#dependencies
     handler.onCancel(stream)
-    const { status, reason, isTooLong } = problem
     const response = isTooLong ? handler.onTooLong?.(stream, reason) : undefined
     if (response === undefined) stream.end(status, reason)
     else stream.respond(response, 0, response.length)
@@ -391,7 +399,7 @@ export class Http2Connection implements StreamOwner {
   }
 
   #remove(stream: Stream): void {
-    stream.messages?.forget(this.#dependencies.limits.budget)
+    stream.messages?.close()
     this.#streams.delete(stream.id)
   }
 

@@ -4,25 +4,37 @@ import { duplexPair } from 'node:stream'
 import { type Call, type CallHandler, prefixed } from '../call.ts'
 import { type ConnectionLimits, Http2Connection } from './connection.ts'
 import type { ByteSink } from './frames.ts'
-import type { MemoryBudget } from './message-reader.ts'
+import type { MessageMemory, PartialMessage, Reservation } from './message-reader.ts'
 
-/** Counts what is taken. */
-export class CountedBudget implements MemoryBudget {
+/** Grants reservations in order, up to a total. */
+export class CountedBudget implements MessageMemory {
   usedBytes = 0
+  peakBytes = 0
   readonly #maxBytes: number
+  readonly #waiting = new Set<() => void>()
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes
   }
 
-  take(sizeBytes: number): boolean {
-    if (this.usedBytes + sizeBytes > this.#maxBytes) return false
-    this.usedBytes += sizeBytes
-    return true
-  }
-
-  giveBack(sizeBytes: number): void {
-    this.usedBytes -= sizeBytes
+  reserve(sizeBytes: number, message: PartialMessage): Reservation {
+    const take = (): boolean => {
+      if (this.usedBytes + sizeBytes > this.#maxBytes) return false
+      this.usedBytes += sizeBytes
+      this.peakBytes = Math.max(this.peakBytes, this.usedBytes)
+      return true
+    }
+    const retry = (): void => {
+      reservation.isGranted = take()
+      if (reservation.isGranted && this.#waiting.delete(retry)) message.onGranted()
+    }
+    const release = (): void => {
+      if (!this.#waiting.delete(retry)) this.usedBytes -= sizeBytes
+      for (const next of this.#waiting) next()
+    }
+    const reservation = { isGranted: take(), release }
+    if (!reservation.isGranted) this.#waiting.add(retry)
+    return reservation
   }
 }
 
@@ -84,9 +96,8 @@ export function feederOf(server: Pick<Http2Connection, 'take'>): (chunk: Buffer)
   }
 }
 
-export const FAKE_LIMITS: Omit<ConnectionLimits, 'budget'> = {
+export const FAKE_LIMITS: Omit<ConnectionLimits, 'memory'> = {
   maxMessageBytes: 4 * 1_024 * 1_024,
-  maxWaitingBytes: 8 * 1_024 * 1_024,
 }
 
 export interface Echo {
@@ -106,7 +117,8 @@ export function startEcho(limits: Partial<ConnectionLimits> = {}): Echo {
   const server = new Http2Connection({
     sink,
     handler,
-    limits: { ...FAKE_LIMITS, budget, ...limits },
+    limits: { ...FAKE_LIMITS, memory: budget, ...limits },
+    onBlocked: () => {},
     onFailure: (reason) => failures.push(reason),
   })
   const feed = feederOf(server)

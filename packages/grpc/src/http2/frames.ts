@@ -3,6 +3,8 @@
 export const FRAME_HEADER_BYTES = 9
 /** HTTP/2's own limit, which this side keeps: longer frames would only delay others. */
 export const MAX_FRAME_BYTES = 16_384
+/** The flow-control window with which a connection and each of its streams begin. */
+export const FIRST_WINDOW_BYTES = 65_535
 export const PREFACE = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'
 
 export const FrameType = {

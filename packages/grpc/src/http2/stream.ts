@@ -6,6 +6,7 @@ import { type Call, GrpcStatus } from '../call.ts'
 import type { Header } from '../hpack/header.ts'
 import {
   type ByteSink,
+  FIRST_WINDOW_BYTES,
   FRAME_HEADER_BYTES,
   FrameFlag,
   FrameType,
@@ -22,7 +23,9 @@ export interface StreamOwner {
   readonly sink: ByteSink
   /** How many bytes the client takes on all streams together. */
   window: number
-  /** Data waits for the client, or waits no more. */
+  /** All bytes that were sent after they had waited. */
+  unblockedBytes: number
+  /** The memory of the data that waits for the client has changed. */
   onWaiting(changeBytes: number): void
   /** Everything is sent. */
   onEnded(stream: Stream): void
@@ -42,8 +45,8 @@ export class Stream implements Call {
   messages: MessageReader | undefined
   /** How many bytes the client takes; below 0 after it has lowered its settings. */
   window: number
-  /** Received, and not given back to the client's window yet. */
-  unreportedBytes = 0
+  /** How many bytes the client may still send. */
+  ownWindow: number = FIRST_WINDOW_BYTES
   receivedBytes = 0
   hasMessage = false
   /** The client will send nothing more. */
@@ -55,6 +58,8 @@ export class Stream implements Call {
   #hasBegun = false
   /** Most responses fit into the window. */
   #waiting: Buffer[] | undefined
+  /** Of the first waiting buffer, which stays in memory as a whole. */
+  #sentBytes = 0
   #lastHeaders: Buffer | undefined
 
   constructor(id: number, headers: readonly Header[], window: number, owner: StreamOwner) {
@@ -126,12 +131,12 @@ export class Stream implements Call {
     const waiting = this.#waiting ?? []
     while (waiting.length > 0) {
       const next = waiting[0] as Buffer
-      const sentBytes = this.#send(next)
-      this.#owner.onWaiting(-sentBytes)
-      if (sentBytes < next.length) {
-        waiting[0] = next.subarray(sentBytes)
-        return
-      }
+      const sentBytes = this.#send(next.subarray(this.#sentBytes))
+      this.#sentBytes += sentBytes
+      this.#owner.unblockedBytes += sentBytes
+      if (this.#sentBytes < next.length) return
+      this.#sentBytes = 0
+      this.#owner.onWaiting(-next.length)
       waiting.shift()
     }
     this.#waiting = undefined
@@ -165,6 +170,11 @@ export class Stream implements Call {
   /** Sends as much as the window allows, and returns the byte count. */
   #send(data: Uint8Array): number {
     const { sink } = this.#owner
+    const allBytes = Math.min(data.length, this.window, this.#owner.window)
+    // The sink then grows once, and not beyond what is needed.
+    if (allBytes > MAX_FRAME_BYTES) {
+      sink.claim(allBytes + Math.ceil(allBytes / MAX_FRAME_BYTES) * FRAME_HEADER_BYTES)
+    }
     let sentBytes = 0
     while (sentBytes < data.length) {
       const capacity = Math.min(this.window, this.#owner.window, MAX_FRAME_BYTES)

@@ -1,6 +1,6 @@
 /**
  * A gRPC connection on a simulated socket, with as much of HTTP/2 as a call needs: literal headers,
- * and windows so large that they never close.
+ * and windows that are never updated, and by default so large that they never close.
  */
 import { MESSAGE_PREFIX_BYTES, PREFACE } from '../../../../packages/grpc/src/index.ts'
 import { dialSocket, type Socket } from '../sockets.ts'
@@ -25,26 +25,26 @@ interface Stream {
 
 export class GrpcChannel {
   isClosed = false
-  readonly #socket: Socket
+  readonly socket: Socket
   readonly #streams = new Map<number, Stream>()
   /** What was written before the connection was open. */
   #early: Buffer[] | undefined = [Buffer.from(PREFACE)]
   #rest: Buffer = Buffer.alloc(0)
   #nextId = 1
 
-  constructor(address: string) {
+  constructor(address: string, streamWindowBytes: number = WINDOW_BYTES) {
     const [host = '', port] = address.split(':')
     const taker = { feed: (chunk: Buffer) => this.#feed(chunk) }
-    this.#socket = dialSocket(taker as never, { host, port: Number(port) } as never, () => {
-      this.#socket.write(Buffer.concat(this.#early ?? []))
+    this.socket = dialSocket(taker as never, { host, port: Number(port) } as never, () => {
+      this.socket.write(Buffer.concat(this.#early ?? []))
       this.#early = undefined
     })
-    this.#socket.on('error', () => {})
-    this.#socket.on('close', () => {
+    this.socket.on('error', () => {})
+    this.socket.on('close', () => {
       this.isClosed = true
       for (const id of [...this.#streams.keys()]) this.#end(id)
     })
-    const setting = Buffer.concat([Buffer.of(0, INITIAL_WINDOW_SETTING), word(WINDOW_BYTES)])
+    const setting = Buffer.concat([Buffer.of(0, INITIAL_WINDOW_SETTING), word(streamWindowBytes)])
     this.#write(Frame.SETTINGS, 0, 0, setting)
     this.#write(Frame.WINDOW_UPDATE, 0, 0, word(WINDOW_BYTES))
   }
@@ -72,13 +72,13 @@ export class GrpcChannel {
 
   close(): void {
     this.isClosed = true
-    this.#socket.destroy()
+    this.socket.destroy()
   }
 
   #write(type: number, flags: number, id: number, payload: Buffer): void {
     const header = Buffer.concat([word(payload.length * 256 + type), Buffer.of(flags), word(id)])
     const frame = Buffer.concat([header, payload])
-    if (this.#early === undefined) this.#socket.write(frame)
+    if (this.#early === undefined) this.socket.write(frame)
     else this.#early.push(frame)
   }
 

@@ -29,6 +29,7 @@ import type { AnyHandler, SlicedHandler, Steps } from '../context/sliced-request
 import { loaded } from '../context/sliced-requests.ts'
 import { groupsWithConsumers, mixedSubscriptions } from '../groups/mixed-subscriptions.ts'
 import { type SameClientId, sameClientIdIn } from '../groups/same-client-ids.ts'
+import { slowClientFields } from '../stats/client-memory.ts'
 import { limitUsages } from '../stats/limit-usage.ts'
 import { StatName, WHOLE_BROKER } from '../stats/stats.ts'
 import { consumersOfGroup } from './admin-clients.ts'
@@ -65,6 +66,7 @@ export const handleRuntimeInfo: SlicedHandler = function* ({ ext, caller }, cont
     ...diskState(context),
     deletionBlockedBy: context.retention.obstacle,
     limitedGroups: context.stats.limitHits.recent(context.clock.monotonicMs()).join(','),
+    ...slowClientFields(context),
     limits: formatLimitUsages(limitUsages(context)),
     ...delayProgress(context),
     ...unfinished(context),

@@ -31,6 +31,7 @@ import type { PriorityOrder } from '../pull/priority-order.ts'
 import type { PullLongPolls } from '../pull/pull-long-polls.ts'
 import type { Quotas } from '../quotas/quotas.ts'
 import type { Retention } from '../retention/retention.ts'
+import type { ResponseMemory } from '../scan/response-memory.ts'
 import type { PutCounts } from '../stats/put-counts.ts'
 import type { RequestTimes } from '../stats/request-times.ts'
 import type { BrokerStats } from '../stats/stats.ts'
@@ -112,8 +113,8 @@ export interface BrokerContext {
   openWork(): OpenWork
   readonly requestTimes: RequestTimes
   readonly retention: Retention
-  /** Bytes that requests keep in memory while they wait for a state change. */
-  readonly deferred: ByteBudget
+  /** The memory budget for clients. */
+  readonly memory: ResponseMemory
   /** Makes the property UNIQ_KEY for messages that have none. */
   readonly uniqueIds: UniqueIds
   /** Delay of each level, level 1 first. */
@@ -127,25 +128,4 @@ export interface BrokerContext {
   respond(ticket: Ticket, response: Response): void
   /** Rate limited. */
   log: EventLog
-}
-
-/** A bounded count of reserved bytes. */
-export class ByteBudget {
-  readonly #limitBytes: number
-  #usedBytes = 0
-
-  constructor(limitBytes: number) {
-    this.#limitBytes = limitBytes
-  }
-
-  /** Returns false, and reserves nothing, if the limit would be exceeded. */
-  reserve(sizeBytes: number): boolean {
-    if (this.#usedBytes + sizeBytes > this.#limitBytes) return false
-    this.#usedBytes += sizeBytes
-    return true
-  }
-
-  release(sizeBytes: number): void {
-    this.#usedBytes -= sizeBytes
-  }
 }

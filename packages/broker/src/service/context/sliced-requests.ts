@@ -59,7 +59,7 @@ export class SlicedRequests implements BrokerService {
     return (request) => {
       const { ticket, body } = request
       const count = this.#waiting.length + this.#running.length + this.#suspendedCount
-      if (count >= MAX_REQUESTS || !this.#context.deferred.reserve(body.length)) {
+      if (count >= MAX_REQUESTS || !this.#context.memory.budget.defer(body.length)) {
         throw new RequestError(ResponseCode.SYSTEM_BUSY, 'too many admin requests are in progress')
       }
       const steps = handler({ ...request, body: Buffer.from(body) }, this.#context)
@@ -105,7 +105,7 @@ export class SlicedRequests implements BrokerService {
       if (task.ticket === undefined) throw error
       response = failureResponse(this.#context, error)
     }
-    this.#context.deferred.release(task.bodyBytes)
+    this.#context.memory.budget.releaseDeferred(task.bodyBytes)
     if (response && task.ticket) this.#context.respond(task.ticket, response)
   }
 

@@ -103,7 +103,9 @@ export class GrpcService implements BrokerService {
     const waiting = this.#receiving.get(ticket.connectionId)?.get(ext.callName ?? '')
     if (waiting !== undefined) {
       waiting.isCancelled = true
-      if (waiting.poll !== undefined && this.#context.popLongPolls.cancel(waiting.poll)) {
+      const { held, popLongPolls } = this.#context
+      const { poll } = waiting
+      if (poll !== undefined && (popLongPolls.cancel(poll) || held.cancel(poll))) {
         waiting.respond(Buffer.alloc(0))
       }
     }

@@ -2,6 +2,7 @@
  * ReceiveMessage: pops messages and converts them to gRPC messages. A message that has exhausted
  * its consumer group's retries goes to the dead-letter queue instead.
  */
+
 import {
   isDlqTopic,
   isReadable,
@@ -13,6 +14,7 @@ import {
   RequestCode,
   ResponseCode,
 } from '@ringledger/protocol'
+import { NO_MEMORY_REMARK } from '../../shared/client-memory.ts'
 import type { ReceivedMessages } from '../../shared/grpc/call-header.ts'
 import {
   encodeReceive,
@@ -30,6 +32,8 @@ import {
   statusOf,
 } from '../../shared/grpc/status.ts'
 import { decompressed } from '../../shared/grpc/stored-messages.ts'
+import type { Credit } from '../../shared/response-frames.ts'
+import type { RequestOrigin } from '../context/authorize.ts'
 import type { PoppedMessage } from '../pop/acknowledgements.ts'
 import { MAX_MESSAGES_PER_POP } from '../pop/checkpoint.ts'
 import { checkId } from '../pop/pop-request.ts'
@@ -43,6 +47,7 @@ import {
   releaseForRedelivery,
 } from './acknowledgements.ts'
 import { withBrokerGroups } from './broker-groups.ts'
+import { creditOf, remainingWaitMs } from './forwarded-credit.ts'
 import type { GrpcCall } from './grpc-call.ts'
 import { receivesBetweenVisits } from './queue-rotation.ts'
 
@@ -108,11 +113,10 @@ function pop(call: GrpcCall, wanted: ReceiveRequest, code: number, shares: numbe
   const invisibleMs = autoRenew ? UNRENEWED_MS : checkInvisibleDuration(wanted.invisibleDuration, 1)
   const maxMessages = Math.max(1, Math.min(wanted.batchSize, MAX_MESSAGES_PER_POP))
   const attemptId = checkId('the attempt id', wanted.attemptId || undefined)
-  const waitMs = Math.ceil(pollTimeOf(call, wanted) / shares)
-  const origin = call.origin(code, (response) => {
-    const isEmpty = response.code === ResponseCode.POLLING_TIMEOUT
-    call.reply(isEmpty ? emptyStatus(call, wanted) : statusOf(response))
-  })
+  const pollMs = remainingWaitMs(call, Math.ceil(pollTimeOf(call, wanted) / shares))
+  const credit = creditOf(call, pollMs)
+  const waitMs = credit?.isReserved ? 0 : pollMs
+  const origin = originOf(call, wanted, code, credit)
   const onPopped = (popped: Popped): void => {
     call.attempt(() => deliver(call, wanted, popped, invisibleMs))
   }
@@ -142,6 +146,24 @@ function pop(call: GrpcCall, wanted: ReceiveRequest, code: number, shares: numbe
     attemptId,
   }
   operations.pop.pop(parameters, origin, onPopped)
+}
+
+/** Handles every outcome other than messages. */
+function originOf(
+  call: GrpcCall,
+  wanted: ReceiveRequest,
+  code: number,
+  credit: Credit | undefined,
+): RequestOrigin {
+  const origin = call.origin(code, (response) => {
+    const isEmpty = response.code === ResponseCode.POLLING_TIMEOUT
+    const wouldWait = isEmpty || response.code === ResponseCode.POLLING_FULL
+    const hasTime = credit?.isReserved && call.context.clock.monotonicMs() < credit.deadlineMs
+    // The long poll continues without the reservation.
+    if (wouldWait && hasTime && response.remark !== NO_MEMORY_REMARK) credit.ask(0)
+    else call.reply(isEmpty ? emptyStatus(call, wanted) : statusOf(response))
+  })
+  return credit === undefined ? origin : { ...origin, ticket: { ...origin.ticket, credit } }
 }
 
 function pollTimeOf({ context, leftMs }: GrpcCall, wanted: ReceiveRequest): number {

@@ -3,9 +3,11 @@
  * with the checkpoints of ordered queues. Invariant: a client receives messages only after their
  * checkpoint has committed, and the next ones only after all are acknowledged or have timed out.
  */
+
 import type { ErrorCode } from '@ringledger/base'
 import { ResponseCode } from '@ringledger/protocol'
 import { defaultTopicConfig } from '@ringledger/store/state'
+import { NO_MEMORY_REMARK } from '../../shared/client-memory.ts'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import { afterReads } from '../context/after-reads.ts'
 import { reauthorizeConsumer } from '../context/authorize.ts'
@@ -14,6 +16,7 @@ import { failureResponse, respondLater } from '../context/failures.ts'
 import type { Response, Ticket } from '../context/request.ts'
 import { type Subscription, tagSubscription } from '../groups/subscription.ts'
 import { appendFailure } from '../messages/put-message.ts'
+import { holdBack } from '../pop/held-back-pops.ts'
 import type { OrderedQueues } from '../pop/ordered-queues.ts'
 import type { PopRequest } from '../pop/pop-request.ts'
 import {
@@ -24,6 +27,7 @@ import {
   type ScannedQueue,
 } from '../pop/pop-scan.ts'
 import { ORDERED_QUEUE_ID } from '../pop/receipt.ts'
+import { allowanceAfter } from '../scan/response-memory.ts'
 import { takesWholeParent } from '../topics/lite-names.ts'
 import type { LiteClient } from './lite-clients.ts'
 import type { LitePop, LitePopParameters } from './lite-requests.ts'
@@ -41,6 +45,8 @@ interface Found {
   delayMs: number
   /** It is a quota that does so, and for all messages. */
   isOverQuota?: boolean
+  /** The lite topic whose next message does not fit into the client's memory. */
+  heldBack?: { readonly queueName: string; readonly neededBytes: number }
 }
 
 interface DeliveredLiteQueue extends ScannedQueue {
@@ -72,13 +78,14 @@ export class LiteDelivery {
       const delayMs = quotas.receiveDelayMs(pop, isFirst)
       return delayMs > 0
         ? { client, queues: [], delayMs, isOverQuota: true }
-        : this.#find(pop, client)
+        : this.#find(pop, client, ticket)
     }
     afterReads(this.#context, ticket, read, (found) => {
       if (found === undefined) return undefined
       const { client, queues } = found
       const { quota } = this.#ordered
       if (client !== undefined && queues.length > 0) this.#deliver(pop, client, queues, ticket)
+      else if (found.heldBack !== undefined) this.#holdBack(pop, ticket, found.heldBack)
       else if (quota.isFull(pop.group)) this.#reject(pop, ticket, quota.reject(pop.group))
       else this.#wait(pop, client?.id ?? pop.clientId, ticket, found)
       return undefined
@@ -109,7 +116,7 @@ export class LiteDelivery {
   }
 
   /** Runs as an attempt, which aborts only as long as it has found nothing. */
-  #find(pop: LitePop, client: LiteClient | undefined): Found {
+  #find(pop: LitePop, client: LiteClient | undefined, ticket: Ticket): Found {
     const found: Found = { client, queues: [], delayMs: 0 }
     if (client === undefined) return found
     const unread: string[] = []
@@ -119,12 +126,22 @@ export class LiteDelivery {
       maxBytes: settings.maxTransferBytesOnMessageInMemory,
     }
     let { maxMessages: left, maxBytes: leftBytes } = quotas.capped(pop, most)
+    let allowance = this.#context.memory.allowanceOf(ticket)
     try {
       for (const queueName of candidates(pop, client)) {
         if (left <= 0 || leftBytes <= 0) break
         if (this.#ordered.exceedsQuota(queueName, pop.group, 0)) continue
         const mayWait = found.queues.length === 0
-        const scanned = this.#scan.run(asOrdered(pop, queueName, left), ONLY_ORDER, mayWait)
+        const scanned = this.#scan.run(
+          asOrdered(pop, queueName, left),
+          ONLY_ORDER,
+          mayWait,
+          allowance,
+        )
+        if (scanned.neededBytes) {
+          found.heldBack = { queueName, neededBytes: scanned.neededBytes }
+          break
+        }
         client.readyQueues.delete(queueName)
         found.delayMs ||= scanned.delayMs
         const [queue] = scanned.queues
@@ -137,6 +154,7 @@ export class LiteDelivery {
         found.queues.push(queue)
         left -= queue.offsets.length
         leftBytes -= queue.bytes.length
+        allowance = allowanceAfter(allowance, queue.bytes.length)
       }
     } finally {
       for (const queueName of unread) client.readyQueues.add(queueName)
@@ -145,13 +163,9 @@ export class LiteDelivery {
   }
 
   #deliver(pop: LitePop, client: LiteClient, found: readonly ScannedQueue[], ticket: Ticket): void {
-    const { clock, deferred } = this.#context
+    const { clock, memory } = this.#context
     const sizeBytes = found.reduce((sum, { bytes }) => sum + bytes.length, 0)
-    if (!deferred.reserve(sizeBytes)) {
-      for (const { topic } of found) client.readyQueues.add(topic)
-      this.#scan.release(found)
-      throw appendFailure('BUSY')
-    }
+    memory.count(ticket, sizeBytes)
     this.#context.quotas.chargeReceive(pop, messageCountOf(found), sizeBytes)
     const { attemptId } = pop
     // The client may retry before it gets this response.
@@ -169,7 +183,7 @@ export class LiteDelivery {
         }
         waiting -= 1
         if (waiting > 0) return
-        deferred.release(sizeBytes)
+        memory.count(ticket, -sizeBytes)
         if (delivered.length > 0) this.#respond(pop, popTimeMs, delivered)
         else this.#context.respond(ticket, failureResponse(this.#context, appendFailure(failure)))
         this.#scan.release(found)
@@ -190,6 +204,18 @@ export class LiteDelivery {
   #reject(pop: LitePop, ticket: Ticket, remark: string): void {
     const { respond: response, clock } = this.#context
     response(ticket, { code: ResponseCode.POLLING_FULL, remark, ext: headOf(pop, clock.wallMs()) })
+  }
+
+  #holdBack(
+    pop: LitePop,
+    ticket: Ticket,
+    { queueName, neededBytes }: NonNullable<Found['heldBack']>,
+  ): void {
+    const { deadlineMs, group } = pop
+    const resume = (): void => this.#resume(pop, ticket, false)
+    const wakeAnother = (): void => this.#context.liteClients.wake(queueName, group)
+    if (holdBack({ ticket, neededBytes, deadlineMs, resume, wakeAnother }, this.#context)) return
+    this.#reject(pop, ticket, NO_MEMORY_REMARK)
   }
 
   #wait(pop: LitePop, clientId: string, ticket: Ticket, { delayMs, isOverQuota }: Found): void {

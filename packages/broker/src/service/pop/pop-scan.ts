@@ -29,9 +29,10 @@ import { type Subscription, tagSubscription } from '../groups/subscription.ts'
 import { ReadBuffers } from '../messages/read-buffers.ts'
 import { isBatchOf } from '../messages/read-message.ts'
 import { readsByPriority } from '../pull/priority-order.ts'
-import { findMessages } from '../scan/find-messages.ts'
+import { findMessages, HELD_BACK } from '../scan/find-messages.ts'
 import { copyFound, isCopiedAtOnce, recover } from '../scan/found-messages.ts'
 import { type PullLimits, PullScan } from '../scan/pull-scan.ts'
+import { type Allowance, allowanceAfter } from '../scan/response-memory.ts'
 import { isLiteQueue } from '../topics/lite-names.ts'
 import { MAX_MESSAGES_PER_POP, type PoppedQueue } from './checkpoint.ts'
 import type { PopOffsetRecovery, ReadPosition } from './checkpoint-log.ts'
@@ -73,6 +74,8 @@ export interface PopScanResult {
   readonly delayMs: number
   /** It is a quota that does so, and for all messages. */
   readonly isOverQuota?: boolean
+  /** Above 0: the scan has stopped at a message of this size, because of its allowance. */
+  readonly neededBytes?: number
 }
 
 export function messageCountOf(queues: readonly ScannedQueue[]): number {
@@ -114,6 +117,8 @@ export class PopScan {
   #restCount = 0
   #hasUnread = false
   #delayMs = 0
+  #allowance: Allowance | undefined
+  #neededBytes = 0
   /** A pop that has messages does not wait for the disk to get more. */
   #mayWait = true
   #isCut = false
@@ -137,10 +142,15 @@ export class PopScan {
   }
 
   /** Runs as an attempt. Without `mayWait` it never aborts, and takes only what is in memory. */
-  run(pop: PopRequest, { retryDice, queueDice }: ScanOrder, mayWait = true): PopScanResult {
+  run(
+    pop: PopRequest,
+    { retryDice, queueDice }: ScanOrder,
+    mayWait = true,
+    allowance?: Allowance,
+  ): PopScanResult {
     const { topics, settings } = this.#context
     const byPriority = !pop.isOrdered && readsByPriority(pop, this.#context)
-    this.#begin(mayWait, byPriority)
+    this.#begin(mayWait, byPriority, allowance)
     const retryFirst = byPriority
       ? settings.popFromRetryProbabilityForPriority
       : settings.popFromRetryProbability
@@ -169,7 +179,9 @@ export class PopScan {
     return this.#finish()
   }
 
-  #begin(mayWait: boolean, byPriority: boolean): void {
+  #begin(mayWait: boolean, byPriority: boolean, allowance?: Allowance): void {
+    this.#allowance = allowance
+    this.#neededBytes = 0
     this.#delayMs = 0
     this.#mayWait = mayWait
     this.#isCut = false
@@ -189,6 +201,7 @@ export class PopScan {
       restCount: this.#restCount,
       hasUnread: this.#hasUnread,
       delayMs: this.#delayMs,
+      neededBytes: this.#neededBytes,
     }
   }
 
@@ -250,6 +263,7 @@ export class PopScan {
     return {
       maxMessages: maxMessages - this.#messageCount,
       maxBytes: maxBytes - this.#sizeBytes,
+      allowance: this.#allowance && allowanceAfter(this.#allowance, this.#sizeBytes),
     }
   }
 
@@ -297,6 +311,12 @@ export class PopScan {
         this.#context,
         this.#isWaiting,
       )
+      if (delayMs === HELD_BACK) {
+        // Otherwise the small messages of other queues could pass a large one forever.
+        this.#isCut = true
+        this.#neededBytes = scan.neededBytes
+        return from
+      }
       if (delayMs > 0) {
         this.#delayMs = delayMs
         return from

@@ -10,6 +10,7 @@ import { assert, type ErrorCode } from '@ringledger/base'
 import { extBool, extInt, RequestCode, ResponseCode, requireExt } from '@ringledger/protocol'
 import type { StateRecord } from '@ringledger/store/state'
 import type { MetricSamples } from '../../metrics/samples.ts'
+import { NO_MEMORY_REMARK } from '../../shared/client-memory.ts'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import { afterReads } from '../context/after-reads.ts'
 import { type RequestOrigin, reauthorizeConsumer } from '../context/authorize.ts'
@@ -41,6 +42,7 @@ import {
 import { Checkpoint, MAX_MESSAGES_PER_POP } from './checkpoint.ts'
 import { CheckpointLog } from './checkpoint-log.ts'
 import { EarlyReceipts } from './early-receipts.ts'
+import { holdBack } from './held-back-pops.ts'
 import { OrderedQueues } from './ordered-queues.ts'
 import {
   checkGroup,
@@ -424,12 +426,14 @@ export class PopDelivery {
         maxBytes: settings.maxTransferBytesOnMessageInMemory,
       }
       const limits = quotas.capped(pop, most)
-      return scan.run(limits === most ? pop : { ...pop, ...limits }, order)
+      const allowance = this.#context.memory.allowanceOf(ticket)
+      return scan.run(limits === most ? pop : { ...pop, ...limits }, order, true, allowance)
     }
     afterReads(this.#context, ticket, read, (found) => {
       // The message that woke this pop is still there for others.
       if (found === undefined) popLongPolls.wakeOne(topicName, pop.group, pop.queueId)
       else if (found.queues.length > 0) this.#deliver(pop, ticket, found)
+      else if (found.neededBytes) this.#holdBack(pop, ticket, found.neededBytes)
       else if (!this.#log.quota.isFull(pop.group)) this.#wait(pop, ticket, found)
       else this.#reject(pop, ticket, this.#log.quota.reject(pop.group))
       return undefined
@@ -455,6 +459,15 @@ export class PopDelivery {
     const { respond: response, clock } = this.#context
     const head = { popTimeMs: clock.wallMs(), reviveQueueId: reviveQueueOf(pop), restCount: 0 }
     response(ticket, { ...emptyResponse(pop, head, ResponseCode.POLLING_FULL), remark })
+  }
+
+  #holdBack(pop: Pop, ticket: Ticket, neededBytes: number): void {
+    const { topic, group, queueId, deadlineMs } = pop
+    const resume = (): void => this.#resume(pop, ticket, false)
+    const wakeAnother = (): void =>
+      this.#context.popLongPolls.wakeOne(topic.topicName, group, queueId)
+    if (holdBack({ ticket, neededBytes, deadlineMs, resume, wakeAnother }, this.#context)) return
+    this.#reject(pop, ticket, NO_MEMORY_REMARK)
   }
 
   #wait(pop: Pop, ticket: Ticket, found: PopScanResult): void {
@@ -497,13 +510,10 @@ export class PopDelivery {
   }
 
   #deliver(pop: Pop, ticket: Ticket, found: PopScanResult): void {
-    const { clock, deferred, popLongPolls } = this.#context
+    const { clock, memory, popLongPolls } = this.#context
     const scan = this.#scanOf(pop)
     const sizeBytes = found.queues.reduce((sum, { bytes }) => sum + bytes.length, 0)
-    if (!deferred.reserve(sizeBytes)) {
-      scan.release(found.queues)
-      throw appendFailure('BUSY')
-    }
+    memory.count(ticket, sizeBytes)
     this.#context.quotas.chargeReceive(pop, messageCountOf(found.queues), sizeBytes)
     const popTimeMs = clock.wallMs()
     const delivered: DeliveredQueue[] = []
@@ -512,7 +522,7 @@ export class PopDelivery {
     const finish = (): void => {
       waiting -= 1
       if (waiting > 0) return
-      deferred.release(sizeBytes)
+      memory.count(ticket, -sizeBytes)
       if (delivered.length === 0) {
         this.#context.respond(ticket, failureResponse(this.#context, appendFailure(failure)))
       } else this.#respond(pop, popTimeMs, delivered, found.restCount)

@@ -26,6 +26,10 @@ export class Connections {
     this.#byId.delete(id)
   }
 
+  ids(): Iterable<number> {
+    return this.#byId.keys()
+  }
+
   has(id: number): boolean {
     return this.#byId.has(id)
   }

@@ -7,8 +7,10 @@
 import { assert, LedgerError } from '@ringledger/base'
 import type { WriteKind } from '@ringledger/base/internal'
 import type { MembershipChange } from '@ringledger/consensus'
+import type { MemoryBudget } from '@ringledger/network/internal'
 import type { Pieces } from '@ringledger/store/shared'
 import type { Doorbell, SpscRing } from 'sharedarraybuffer-ringbuffer'
+import { countInRing } from '../../shared/client-memory.ts'
 import {
   type AppendBatch,
   type AppendResult,
@@ -21,7 +23,12 @@ import {
   type SendGrant,
 } from '../../shared/core-port-api.ts'
 import { APPEND_FRAMES, FromBroker } from '../../shared/core-port-frames.ts'
-import { type Delivery, maxDeliveryBytes, writeDelivery } from '../../shared/delivery.ts'
+import {
+  type Delivery,
+  deliveredBytes,
+  maxDeliveryBytes,
+  writeDelivery,
+} from '../../shared/delivery.ts'
 import { claimShortItem, PART_BYTES, writeItem } from '../../shared/frame-parts.ts'
 import type { ForwardedKinds } from '../../shared/leader-requests.ts'
 import { OffsetMap } from '../../shared/offset-map.ts'
@@ -51,6 +58,8 @@ export interface CorePortDependencies {
   /** Counts changes to users and ACLs; shared by all threads. */
   readonly accessChanges: Int32Array
   readonly takesDeliveries: boolean
+  /** Counts the responses in the rings. The threads at their other ends need it too. */
+  readonly budget?: MemoryBudget
   /** True once the other threads may have exited, so that a full ring would stay full. */
   closed?(): boolean
 }
@@ -64,6 +73,7 @@ export class RingCorePort implements CorePort {
   readonly #writers: readonly PortWriter[]
   readonly #readers: readonly PortReader[]
   readonly #accessChanges: Int32Array
+  readonly #budget: MemoryBudget | undefined
   readonly #pendingAppends = new OffsetMap<(result: AppendResult) => void>()
   readonly #batch = new OpenBatch((messages, { onDone }) =>
     this.#write(FromBroker.APPEND_AS_ONE, OWN_SLOTS, messages, onDone),
@@ -77,6 +87,7 @@ export class RingCorePort implements CorePort {
     const { core, networkWorkers, ownBell, accessChanges, closed } = dependencies
     this.takesDeliveries = dependencies.takesDeliveries
     this.#accessChanges = accessChanges
+    this.#budget = dependencies.budget
     const all = [core, ...networkWorkers]
     const beforeWait = (): void => {
       this.#publish()
@@ -108,6 +119,7 @@ export class RingCorePort implements CorePort {
   claimResponse(connectionId: number, sizeBytes: number): ResponseClaim {
     const writer = this.#clientWriterOf(connectionId)
     this.#responding = writer
+    countInRing(this.#budget, connectionId, sizeBytes)
     if (sizeBytes > PART_BYTES) {
       const large = Buffer.allocUnsafeSlow(sizeBytes)
       this.#largeResponse = large
@@ -137,9 +149,11 @@ export class RingCorePort implements CorePort {
     const { ring } = writer
     const offset = writer.claim(FromBroker.DELIVERY, maxDeliveryBytes(delivery, pieces))
     ring.commit(writeDelivery(ring.bytes, ring.view, offset, delivery, pieces))
+    countInRing(this.#budget, delivery.connectionId, deliveredBytes(ring.view, offset))
   }
 
   send(connectionId: number, frame: Buffer): void {
+    countInRing(this.#budget, connectionId, frame.length)
     writeItem(this.#clientWriterOf(connectionId), FromBroker.RESPONSE, connectionId, 0, frame)
   }
 

@@ -1,5 +1,6 @@
 /**
- * Long polls and delays of pulls. Invariants: a suspended pull is in the deadline heap, its
+ * Long polls of pulls, and the delays of pulls and of pops that wait for memory.
+ * Invariants: a suspended pull is in the deadline heap, its
  * connection's set, and one queue's set or that of the delayed pulls, or in none of them; a queue's
  * `waiters` is the size of its set; the number of suspended pulls is bounded.
  */
@@ -109,6 +110,17 @@ export class PullLongPolls implements BrokerService {
     this.#byConnection.delete(connectionId)
     const woken = this.#polls.dropWoken((pull) => pull.ticket.connectionId === connectionId)
     return [...suspended, ...woken].map(({ ticket }) => ticket)
+  }
+
+  /** Drops a request without responding. Returns false if it is not suspended. */
+  cancel(ticket: Ticket): boolean {
+    for (const pull of this.#byConnection.get(ticket.connectionId) ?? []) {
+      if (pull.ticket !== ticket) continue
+      this.#polls.drop(pull)
+      this.#forget(pull)
+      return true
+    }
+    return false
   }
 
   #wakeTopic(topic: string): void {

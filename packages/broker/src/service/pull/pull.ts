@@ -17,7 +17,7 @@ import type { QueueView } from '../context/store-view.ts'
 import type { OnReport } from '../groups/consumer-groups.ts'
 import { askForReport } from '../groups/running-info.ts'
 import type { Receiver } from '../quotas/quotas.ts'
-import { findMessages } from '../scan/find-messages.ts'
+import { findMessages, HELD_BACK } from '../scan/find-messages.ts'
 import { type PullLimits, PullScan } from '../scan/pull-scan.ts'
 import { StatName, WHOLE_BROKER } from '../stats/stats.ts'
 import { topicToRead } from '../topics/light-topics.ts'
@@ -208,6 +208,7 @@ const scan = new PullScan()
 const BEFORE_RESTORE = 'OFFSET_BEFORE_RESTORE'
 const COLD_READS = 'COLD_READ_FLOW_CONTROL'
 const OVER_QUOTA = 'RECEIVE_QUOTA_EXCEEDED'
+const NO_MEMORY = 'CLIENT_MEMORY_FLOW_CONTROL'
 
 /**
  * `resumedUntilMs`: the deadline of a long poll that a message has woken. `delayedUntilMs`: how
@@ -240,7 +241,7 @@ function servePull(
       remark = OVER_QUOTA
       return quotaMs
     }
-    const delayMs = findMessages(scan, queue, checked, limitsOf(checked, context), context)
+    const delayMs = findMessages(scan, queue, checked, limitsOf(checked, ticket, context), context)
     if (delayMs > 0) return delayMs
     context.offsets.stale.notePull(pull, scan.nextBeginOffset, ticket.connectionId)
     noteFilteredMessages(scan, checked, ticket, context)
@@ -248,6 +249,14 @@ function servePull(
   }
   return afterReads(context, ticket, read, (delayMs) => {
     if (delayMs === undefined) return undefined
+    if (delayMs === HELD_BACK) {
+      const pollEndMs = waiting === 'allowed' ? deadlineOf(checked, context) : resumedUntilMs
+      const untilMs = delayedUntilMs ?? Math.max(pollEndMs, startMs + MAX_FLOW_CONTROL_MS)
+      const retryMs = context.memory.retryDelayMs(ticket, scan.neededBytes, untilMs - startMs)
+      const hold = { delayMs: retryMs, untilMs, remark: NO_MEMORY }
+      // The wait counts as its long poll, which must not begin again.
+      return delayPull(checked, ticket, context, waiting === 'allowed' ? 'over' : waiting, hold)
+    }
     if (delayMs > 0) {
       const untilMs = delayedUntilMs ?? startMs + MAX_FLOW_CONTROL_MS
       return delayPull(checked, ticket, context, waiting, { delayMs, untilMs, remark })
@@ -277,7 +286,7 @@ function rewindsStaleOffset(
   return true
 }
 
-/** The consumer group or the user is above its quota, or its threshold for cold data. */
+/** The consumer is above its quota or its threshold for cold data, or memory is short. */
 function delayPull(
   checked: CheckedPull,
   ticket: Ticket,
@@ -350,13 +359,15 @@ function receiverOf({ pull, caller }: CheckedPull): Receiver {
 
 function limitsOf(
   checked: CheckedPull,
-  { settings, quotas }: Needs<'quotas' | 'settings'>,
+  ticket: Ticket,
+  { memory, settings, quotas }: Needs<'memory' | 'quotas' | 'settings'>,
 ): PullLimits {
   const { pull } = checked
-  return quotas.capped(receiverOf(checked), {
+  const { maxMessages, maxBytes } = quotas.capped(receiverOf(checked), {
     maxMessages: Math.min(pull.maxMessages, settings.maxTransferCountOnMessageInMemory),
     maxBytes: Math.min(pull.maxBytes, settings.maxTransferBytesOnMessageInMemory),
   })
+  return { maxMessages, maxBytes, allowance: memory.allowanceOf(ticket) }
 }
 
 function deadlineOf({ pull }: CheckedPull, context: Needs<'clock' | 'settings' | 'role'>): number {

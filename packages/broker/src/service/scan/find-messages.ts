@@ -4,7 +4,7 @@
  * consumer group's flow control, and followed by read-ahead.
  */
 
-import { ResponseCode } from '@ringledger/protocol'
+import { MAX_FRAME_BYTES, ResponseCode } from '@ringledger/protocol'
 import { QueueReaders } from '@ringledger/store'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
@@ -21,6 +21,9 @@ const NEAR_UNITS = 1_024
 /** A consumer that has had a backlog keeps it until it is this close to the end. */
 const CAUGHT_UP_UNITS = 64
 
+/** In place of a delay: the messages exceed the allowance. See `scan.neededBytes`. */
+export const HELD_BACK: number = Number.POSITIVE_INFINITY
+
 const first = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
 
 export interface WantedMessages {
@@ -31,17 +34,18 @@ export interface WantedMessages {
 /**
  * Returns 0 with the result in `scan`, whose messages are in memory. Otherwise flow control
  * applies: nothing was scanned, and the consumer group may read cold again after so many
- * milliseconds.
+ * milliseconds, or the result is `HELD_BACK`.
  */
 export function findMessages(
   scan: PullScan,
   queue: QueueView | undefined,
   wanted: WantedMessages,
-  limits: PullLimits,
+  wantedLimits: PullLimits,
   context: Needs<'clock' | 'log' | 'random' | 'store'>,
   mayWait = true,
 ): number {
   const { pull, subscription } = wanted
+  const limits = shortened(wantedLimits)
   if (queue?.isInHistory(pull.queueOffset) && pull.queueOffset >= queue.minOffset) {
     return findInHistory(scan, queue, wanted, limits, context, mayWait)
   }
@@ -60,9 +64,14 @@ export function findMessages(
   let coldBytes: number
   if (subscription.filter?.condition === undefined) {
     scan.run(queue, pull.queueOffset, subscription, limits)
+    if (holdsBack(scan, limits)) return HELD_BACK
     coldBytes = reader.require(scan)
     if (queue && scan.unverified.length > 0) coldBytes += verifySkipped(scan, queue, context)
-  } else coldBytes = runFiltered(scan, queue, wanted, limits, context)
+  } else {
+    if (holdsBackUnread(scan, queue, pull.queueOffset, limits)) return HELD_BACK
+    coldBytes = runFiltered(scan, queue, wanted, limits, context)
+    if (holdsBack(scan, limits)) return HELD_BACK
+  }
   if (queue && mayBeShared(context, pull.topic, pull.group)) {
     dropForeignRetries(scan, queue, pull.group, context)
   }
@@ -76,6 +85,36 @@ export function findMessages(
     readAhead.advance(queue, pull.group, pull.queueOffset, next, isWanted)
   }
   return 0
+}
+
+function shortened(limits: PullLimits): PullLimits {
+  const { allowance, maxBytes } = limits
+  if (allowance === undefined || allowance.isAllOrNothing || allowance.allowedBytes >= maxBytes) {
+    return limits
+  }
+  return { ...limits, maxBytes: allowance.allowedBytes }
+}
+
+/** Discards the result of a scan that exceeds the allowance. */
+function holdsBack(scan: PullScan, { allowance }: PullLimits): boolean {
+  if (allowance === undefined || scan.totalBytes <= allowance.allowedBytes) return false
+  scan.neededBytes = scan.sizesBytes[0] as number
+  scan.clear(scan.queue)
+  return true
+}
+
+/** An SQL92 filter would read the next message at every attempt, only to hold it back. */
+function holdsBackUnread(
+  scan: PullScan,
+  queue: QueueView | undefined,
+  queueOffset: number,
+  { allowance }: PullLimits,
+): boolean {
+  if (allowance === undefined || !queue?.unitAt(queueOffset, first)) return false
+  if (first.sizeBytes <= allowance.allowedBytes || first.sizeBytes > MAX_FRAME_BYTES) return false
+  scan.neededBytes = first.sizeBytes
+  scan.clear(queue)
+  return true
 }
 
 function findInHistory(
@@ -94,7 +133,9 @@ function findInHistory(
   }
   const run = history.runAt(queue, offset)
   if (mayWait) reads.awaitTurn()
-  coldReads.add(group, scanHistory(scan, queue, { run, offset }, subscription, limits))
+  const coldBytes = scanHistory(scan, queue, { run, offset }, subscription, limits)
+  if (holdsBack(scan, limits)) return HELD_BACK
+  coldReads.add(group, coldBytes)
   if (mayBeShared(context, queue.topic, group)) dropForeignRetries(scan, queue, group, context)
   // Not for a reader that only looks at a few messages.
   const isWellInto = 8 * (scan.nextBeginOffset - run.fromOffset) >= run.endOffset - run.fromOffset

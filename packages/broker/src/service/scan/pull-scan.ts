@@ -4,6 +4,7 @@
  * returned once; as in RocketMQ, each of its messages counts against the limit. All pulls share one
  * instance, so nothing is allocated per message.
  */
+
 import {
   type ConsumeQueueUnit,
   MAX_FRAME_BYTES,
@@ -14,6 +15,7 @@ import {
 import type { QueueView } from '../context/store-view.ts'
 import { passesTags, type Subscription } from '../groups/subscription.ts'
 import type { HistoryRun } from '../tier/history-run.ts'
+import type { Allowance } from './response-memory.ts'
 
 /** Units scanned per pull, unless it requests more messages than that. */
 const MIN_SCANNED_UNITS = 800
@@ -27,6 +29,8 @@ export interface SkippedUnit extends Readonly<ConsumeQueueUnit> {
 }
 
 export interface PullLimits {
+  /** Unlike `maxBytes`, it also applies to the first message. `findMessages` enforces it. */
+  readonly allowance?: Allowance | undefined
   readonly maxMessages: number
   readonly maxBytes: number
 }
@@ -53,6 +57,8 @@ export class PullScan {
   maxOffset = 0
   /** Queue offset of the corrupt unit at which the scan stopped, or -1. */
   corruptOffset = -1
+  /** After `HELD_BACK`: the size of the next message. */
+  neededBytes = 0
   /** Rejected by their tag codes, for which no checksum vouches. See `verifySkipped`. */
   readonly unverified: SkippedUnit[] = []
 

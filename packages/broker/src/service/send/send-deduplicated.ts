@@ -43,7 +43,7 @@ export function sendDeduplicated(
     repeats: (stored) => repeats(config, { ...pending, body }, stored, context),
   }
   const { ticket, onStored } = pending
-  const { deferred, deduplicator } = context
+  const { memory, deduplicator } = context
   const respond = (given: Response): void => context.respond(ticket, given)
   const first: Ticket = {
     ...ticket,
@@ -57,11 +57,11 @@ export function sendDeduplicated(
     onStored(stored)
   }
   const keptBytes = pending.body.length
-  if (!deferred.reserve(keptBytes)) throw appendFailure('BUSY')
+  if (!memory.budget.defer(keptBytes)) throw appendFailure('BUSY')
   let isWaiting = true
   const stopWaiting = (): void => {
     isWaiting = false
-    deferred.release(keptBytes)
+    memory.budget.releaseDeferred(keptBytes)
   }
   deduplicator.claim(wanted, {
     write: () => {

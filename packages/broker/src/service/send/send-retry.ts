@@ -32,22 +32,22 @@ export interface Continuation {
 export function withTopic(
   config: TopicConfig,
   bodyBytes: number,
-  context: Needs<'respond' | 'deferred'> & RetryHistoryContext,
+  context: Needs<'respond' | 'memory'> & RetryHistoryContext,
   continuation: Continuation,
 ): void {
   if (isTopicReady(context, config, continuation.source)) {
     proceed(config, continuation.body, context, continuation)
     return
   }
-  if (!context.deferred.reserve(bodyBytes)) throw appendFailure('BUSY')
+  if (!context.memory.budget.defer(bodyBytes)) throw appendFailure('BUSY')
   const body = Buffer.from(continuation.body)
   const failure = prepareTopic(context, config, continuation.source, (outcome) => {
-    context.deferred.release(bodyBytes)
+    context.memory.budget.releaseDeferred(bodyBytes)
     if (outcome === undefined) proceed(config, body, context, continuation)
     else context.respond(continuation.ticket, continuation.onError(changeError(outcome)))
   })
   if (failure === undefined) return
-  context.deferred.release(bodyBytes)
+  context.memory.budget.releaseDeferred(bodyBytes)
   throw changeError(failure)
 }
 

@@ -1,7 +1,9 @@
 /** How much of each capacity limit this replica uses, for the metrics and `mqadmin doctor`. */
+
 import { type LimitUsage, usageOf } from '@ringledger/base/internal'
 import { connectionCapacity } from '../../shared/connection-capacity.ts'
 import type { BrokerContext } from '../context/context.ts'
+import { clientMemoryUsage } from './client-memory.ts'
 
 export function limitUsages(context: BrokerContext): LimitUsage[] {
   const { groups, held, lightQueues, liteClients, popLongPolls, role, settings } = context
@@ -10,6 +12,7 @@ export function limitUsages(context: BrokerContext): LimitUsage[] {
   // Only the leader counts them.
   const lightQueueCount = role.serving && lightQueues.isOn ? lightQueues.count : 0
   return [
+    clientMemoryUsage(context),
     { name: 'topics', used: state.topics.size, capacity: state.limits.topics },
     { name: 'consumerGroups', used: state.groups.size, capacity: state.limits.groups },
     { name: 'consumerOffsets', used: state.offsetCount, capacity: state.limits.offsets },

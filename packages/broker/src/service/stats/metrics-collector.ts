@@ -13,6 +13,7 @@ import { oncePerClient } from '../context/once-per-client.ts'
 import { entryStoreTime } from '../context/store-view.ts'
 import { isLightTopic } from '../topics/light-topics.ts'
 import { accountingSamples } from './accounting-samples.ts'
+import { addClientMemorySamples } from './client-memory.ts'
 import { lagSamples, StoreTimes } from './lag-samples.ts'
 import { limitUsages } from './limit-usage.ts'
 import { addReadSamples } from './read-samples.ts'
@@ -95,6 +96,7 @@ export class MetricsCollector implements BrokerService {
     for (const service of this.#services) service.measure?.(samples)
     addTimes(context, samples)
     addReadSamples(context, samples)
+    addClientMemorySamples(context, samples)
     for (const { name, used, capacity } of limitUsages(context)) {
       samples.add('ringledger_limit_used', used, name)
       samples.add('ringledger_limit_capacity', capacity, name)

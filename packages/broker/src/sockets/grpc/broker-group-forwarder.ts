@@ -3,10 +3,12 @@
  * every call gets a response, which states if the call may have taken effect; calls to one broker
  * group keep their order; the calls in flight are bounded in number and size.
  */
+
 import { RemotingClient, type TlsClientSettings } from '@ringledger/network'
 import { type Credentials, type RemotingCommand, ResponseCode } from '@ringledger/protocol'
 import { hostIn, vouchFor } from '../../shared/forwarded-address.ts'
 import { FORWARDED_FLAG, isLongPoll } from '../../shared/leader-requests.ts'
+import { MAX_SMALL_REQUEST_BYTES } from '../forwarding-slots.ts'
 
 export type ForwardedCall = Pick<RemotingCommand, 'code' | 'ext' | 'body' | 'language' | 'version'>
 export type CallResponse = Pick<RemotingCommand, 'code' | 'ext' | 'body' | 'remark'>
@@ -22,6 +24,8 @@ export interface BrokerGroupForwarderDependencies {
 
 const MAX_CALLS = 50_000
 const MAX_BYTES = 32 * 1_024 * 1_024
+/** In addition, so that large calls cannot lock small ones out. */
+const SMALL_CALLS_BYTES = 8 * 1_024 * 1_024
 const CONNECT_TIMEOUT_MS = 1_000
 /** The other broker group may have to elect a leader first. */
 const RESPONSE_TIMEOUT_MS = 6_000
@@ -61,7 +65,8 @@ export class BrokerGroupForwarder {
     from: string,
   ): Promise<CallResponse> {
     if (this.#isClosed) return failure(ResponseCode.SERVICE_NOT_AVAILABLE, 'the broker is stopping')
-    if (this.#calls >= MAX_CALLS || this.#sizeBytes >= MAX_BYTES) {
+    const extraBytes = call.body.length <= MAX_SMALL_REQUEST_BYTES ? SMALL_CALLS_BYTES : 0
+    if (this.#calls >= MAX_CALLS || this.#sizeBytes >= MAX_BYTES + extraBytes) {
       return failure(ResponseCode.SYSTEM_BUSY, 'too many calls wait for other broker groups')
     }
     // A broker closes a connection on which a producer has fallen silent, so those have their own.

@@ -14,6 +14,7 @@ import {
 } from '@ringledger/protocol'
 import { proto } from '../../shared/grpc/schema.ts'
 import { FakeConnection } from '../connection-fake.ts'
+import { testMemory } from '../memory-fake.ts'
 import { languageOf, versionOf } from './client-release.ts'
 import { GrpcClient } from './grpc-client.ts'
 import { grpcLimits } from './grpc-limits.ts'
@@ -37,7 +38,7 @@ function setUp(t, access?) {
       return end
     },
   }
-  const limits = grpcLimits({ maxMessageSize: 1_000, access })
+  const limits = grpcLimits({ maxMessageSize: 1_000, access }, testMemory())
   const client = new GrpcClient(connection, gate, limits)
   const flush = () => {
     const { outbox } = connection

@@ -5,16 +5,17 @@
  * meanwhile; each call gets one response; the broker sees the connection close only when no more
  * requests are made on behalf of its clients.
  */
+
 import { randomUUID } from 'node:crypto'
 import {
   type Call,
   type CallHandler,
   GrpcStatus,
   Http2Connection,
-  type MemoryBudget,
   timeoutOf,
 } from '@ringledger/grpc'
 import type { Connection, Http2Taker } from '@ringledger/network'
+import type { ThreadMemory } from '@ringledger/network/internal'
 import {
   decodeCommand,
   encodeCommand,
@@ -25,6 +26,7 @@ import {
   RequestCode,
   ResponseCode,
 } from '@ringledger/protocol'
+import { NO_MEMORY_REMARK } from '../../shared/client-memory.ts'
 import {
   clientKeyOf,
   type Forwarding,
@@ -38,7 +40,9 @@ import { handlesIn, receivedIn } from './call-handles.ts'
 import { OPAQUE_AT, originalRequest, SendSignature } from './carried-calls.ts'
 import { languageOf, versionOf } from './client-release.ts'
 import type { ClientSession, ClientSessions, SessionConnection } from './client-sessions.ts'
+import { PartialMessages } from './partial-messages.ts'
 import type { PlainSends, PlainTopic } from './plain-sends.ts'
+import { ReceiveCredits } from './receive-credits.ts'
 import { type OnRenewed, redeliveryRequest } from './renewals.ts'
 import { ResponseOutbox } from './response-outbox.ts'
 import { bodyOf, forClient, merged, statusIn } from './responses.ts'
@@ -55,8 +59,7 @@ export interface FrameGate {
 /** What the connections of one thread share. */
 export interface GrpcLimits {
   readonly maxMessageBytes: number
-  readonly maxWaitingBytes: number
-  readonly budget: MemoryBudget
+  readonly memory: ThreadMemory
   readonly sends: PlainSends
   readonly sessions: ClientSessions
   readonly forwarder: Pick<BrokerGroupForwarder, 'forward' | 'isIdle' | 'close'>
@@ -100,6 +103,13 @@ const ENDED: CallResponse = {
   ext: {},
   body: NO_BODY,
 }
+const NO_MEMORY: CallResponse = {
+  ...ENDED,
+  code: ResponseCode.SYSTEM_BUSY,
+  remark: NO_MEMORY_REMARK,
+}
+/** A shorter request is not counted while it waits for its response, which a long poll may delay. */
+const MIN_COUNTED_BYTES = 4 * 1_024
 /** Shared, because each response is read and written before the next one. */
 const stored = new StoredResponse()
 
@@ -116,6 +126,8 @@ interface Pending {
   readonly onResponse: ((response: CallResponse) => void) | undefined
   /** The replicas of the broker group that has it now, if that is another one. */
   replicas: readonly string[] | undefined
+  /** A receive that no broker has now, because it waits for memory here. */
+  awaitsCredit: boolean
 }
 
 export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, SessionConnection {
@@ -141,17 +153,23 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
   #state: 'open' | 'lingering' | 'gone' = 'open'
   /** Frames that wait for capacity. */
   #frames: Buffer[] = []
+  readonly #credits: ReceiveCredits
+  /** Of the frames in `#pending`. */
+  #pendingBytes = 0
+  /** What the budget knows of those and of `#frames`. */
+  #countedBytes = 0
 
   constructor(connection: Connection, gate: FrameGate, limits: GrpcLimits) {
     this.#connection = connection
     this.#gate = gate
     this.#limits = limits
-    const { maxWaitingBytes, budget } = limits
+    this.#credits = new ReceiveCredits(connection.id, limits.memory)
     const maxMessageBytes = limits.maxMessageBytes + MESSAGE_OVERHEAD_BYTES
     this.#http2 = new Http2Connection({
       sink: connection.outbox,
       handler: this,
-      limits: { maxMessageBytes, maxWaitingBytes, budget },
+      limits: { maxMessageBytes, memory: new PartialMessages(connection, limits.memory) },
+      onBlocked: (changeBytes) => connection.countUnread(changeBytes),
       onFailure: (reason) => connection.closeAfterFlush(reason),
     })
   }
@@ -166,6 +184,10 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
 
   get remoteHost(): Buffer {
     return this.#connection.remoteHost
+  }
+
+  get unblockedBytes(): number {
+    return this.#http2.unblockedBytes
   }
 
   take(bytes: Buffer, start: number, end: number): number {
@@ -183,6 +205,8 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
     this.onReadEnd()
     this.#state = this.#isNeeded ? 'lingering' : 'gone'
     if (this.#state === 'gone') this.#frames = []
+    this.#credits.releaseAll()
+    this.#countRequests()
   }
 
   get lingers(): boolean {
@@ -197,6 +221,7 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
     if (!this.lingers || this.#isNeeded) return
     this.#state = 'gone'
     this.#frames = []
+    this.#countRequests()
     this.#gate.onClose(this)
   }
 
@@ -229,6 +254,7 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
     if (method === RECEIVE) {
       header.callName = `${NODE_NAME} ${this.id} ${call.id}`
       header.takesStored = 'true'
+      header.creditBytes = String(this.#credits.unreservedBytes(call.id))
     }
     const request = bytes.subarray(start, end)
     const session = this.#limits.sessions.find(header)
@@ -291,9 +317,14 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
 
   /** Cancels a receive, whose messages would reach nobody. They may be in flight already. */
   #giveUp(pending: Pending): void {
-    const { method, header, replicas } = pending
+    const { method, header, replicas, call } = pending
     pending.call = undefined
     if (method !== RECEIVE) return
+    if (call !== undefined) this.#credits.release(call.id)
+    if (pending.awaitsCredit) {
+      this.#forget(pending)
+      return
+    }
     const cancel = { ...header, method: 'Cancel' }
     if (replicas === undefined) this.#send(cancel, NO_BODY, undefined)
     else void this.#forward(replicas, cancel, NO_BODY)
@@ -314,6 +345,26 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
 
   /** Gives the broker all requests of one read together, as other connections do. */
   onReadEnd(): void {
+    this.#offerAll()
+    this.#countRequests()
+  }
+
+  /** Requests stay counted after their reservation has ended, so no more are read meanwhile. */
+  #countRequests(): void {
+    let sizeBytes = this.#state === 'gone' ? 0 : this.#pendingBytes
+    for (const frames of this.#frames) sizeBytes += frames.length
+    if (sizeBytes === this.#countedBytes) return
+    this.#limits.memory.requests.add(this.id, sizeBytes - this.#countedBytes)
+    this.#countedBytes = sizeBytes
+  }
+
+  #forget({ opaque, frame }: Pending): void {
+    if (!this.#pending.delete(opaque) || frame.length < MIN_COUNTED_BYTES) return
+    this.#pendingBytes -= frame.length
+    this.#countRequests()
+  }
+
+  #offerAll(): void {
     const { sends } = this.#limits
     if (sends.usedBytes > 0) {
       const { bytes, usedBytes } = sends
@@ -330,7 +381,7 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
       this.#frames.length === 1 ? (this.#frames[0] as Buffer) : Buffer.concat(this.#frames)
     this.#frames = []
     const end = this.#offer(all, all.length)
-    if (end < all.length) this.#frames.unshift(Buffer.from(all.subarray(end)))
+    if (end < all.length) this.#frames.unshift(end === 0 ? all : Buffer.from(all.subarray(end)))
   }
 
   /** Returns the start of the first frame without capacity. Reading then pauses. */
@@ -366,7 +417,9 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
       call,
       onResponse,
       replicas: undefined,
+      awaitsCredit: false,
     })
+    if (frame.length >= MIN_COUNTED_BYTES) this.#pendingBytes += frame.length
     this.#frames.push(frame)
   }
 
@@ -440,10 +493,17 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
   }
 
   #finish(pending: Pending, reply: CallResponse): void {
-    const { opaque, method, header, call } = pending
+    const { method, header, call } = pending
+    if (method === RECEIVE && call !== undefined) {
+      if (reply.ext.neededBytes !== undefined) {
+        this.#repeatWithCredit(pending, call, reply.ext)
+        return
+      }
+      this.#credits.onResponse(call.id, reply.body.length)
+    }
     const { response, renewed } = forClient(reply, header.language)
     const isAdmitted = response.code === ResponseCode.SUCCESS
-    this.#pending.delete(opaque)
+    this.#forget(pending)
     pending.onResponse?.(response)
     if (call === undefined) {
       if (method !== RECEIVE || !isAdmitted) return
@@ -455,6 +515,19 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
     if (isAdmitted) this.#onAdmitted(pending, call, renewed)
     call.write(bodyOf(response, header.language))
     if (method !== TELEMETRY) call.end()
+  }
+
+  #repeatWithCredit(pending: Pending, call: Call, { neededBytes, waitMs }: Ext): void {
+    pending.awaitsCredit = true
+    this.#credits.renew(call.id, naturalOf(neededBytes), naturalOf(waitMs), (fields) => {
+      if (fields === undefined) {
+        this.#finish(pending, NO_MEMORY)
+        return
+      }
+      this.#forget(pending)
+      this.#send({ ...pending.header, ...fields }, requestIn(pending), call)
+      this.onReadEnd()
+    })
   }
 
   /** The signature of the call is right, so it may change the state of its client. */
@@ -484,6 +557,10 @@ function headerOf(call: Call, method: string): Record<string, string> {
   const timeoutMs = timeoutOf(call.header('grpc-timeout'))
   if (timeoutMs < Number.MAX_SAFE_INTEGER) header.timeoutMs = String(Math.floor(timeoutMs))
   return header
+}
+
+function naturalOf(text: string | undefined): number {
+  return Math.max(0, Number(text) | 0)
 }
 
 function requestOf(ext: Ext, body: Buffer): ForwardedCall {

@@ -2,11 +2,13 @@
  * Two broker groups with users, for tests of gRPC: the real connections, sessions and broker
  * threads, without sockets or HTTP/2. The user `shop` may do everything, only from `CLIENT_HOST`.
  */
+
 import assert from 'node:assert/strict'
 import { createHmac } from 'node:crypto'
 import type { TestContext } from 'node:test'
 import { type Call, MESSAGE_PREFIX_BYTES } from '@ringledger/grpc'
 import type { Connection } from '@ringledger/network'
+import { ThreadMemory } from '@ringledger/network/internal'
 import { encodeCommand, isResponse, RequestCode, signed } from '@ringledger/protocol'
 import { TestBroker } from '../../service/broker-agent-fake.ts'
 import type { NodeSettings } from '../../settings/node-settings.ts'
@@ -180,7 +182,8 @@ export class FakeGroup {
     }
     const forwarder = { forward, isIdle: true, close: async () => {} }
     // There is no core thread, so no send is translated for it.
-    this.limits = { ...grpcLimits(this.broker.settings), forwarder, signatures: 'optional' }
+    const memory = new ThreadMemory(this.broker.agent.context.memory.budget)
+    this.limits = { ...grpcLimits(this.broker.settings, memory), forwarder, signatures: 'optional' }
     return this.limits
   }
 

@@ -54,6 +54,7 @@ import {
   findUnreachableReplicas,
   roundTripHint,
 } from '../doctor/replica-findings.ts'
+import { findSlowClients } from '../doctor/slow-client-findings.ts'
 import { findFillingDisks } from '../doctor/store-findings.ts'
 import { findAbandonedTransactions } from '../doctor/transaction-findings.ts'
 import { findWitnessProblems } from '../doctor/witness-findings.ts'
@@ -95,6 +96,7 @@ const CHECKS: readonly Check[] = [
   findDifferences,
   findRejectedConsumers,
   findMixedSubscriptions,
+  findSlowClients,
   findNearLimits,
   findRejectedSends,
   findPopLimits,

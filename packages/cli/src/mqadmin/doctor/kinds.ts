@@ -43,6 +43,7 @@ export const FINDING_KINDS = [
   'quotasDiffer',
   'sameClientId',
   'settingsDiffer',
+  'slowClients',
   'topicsDiffer',
   'transactionsAbandoned',
   'usersDiffer',
