@@ -4,6 +4,7 @@ import { gzipSync } from 'node:zlib'
 import { FakeClock } from '@ringledger/base'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { CorruptLogError, Reads } from '@ringledger/store'
+import { defaultTopicConfig } from '@ringledger/store/state'
 import { exposition } from '../../metrics/exposition.ts'
 import { joinPieces } from '../../metrics/samples.ts'
 import { TestBroker } from '../broker-agent-fake.ts'
@@ -88,6 +89,8 @@ test('with 10,000 topics the text stays small', (t) => {
   t.after(() => broker.close())
   const { stats } = broker.agent.context
   for (let number = 0; number < 10_000; number++) {
+    const config = defaultTopicConfig(`topic-with-a-usual-name-${number}`, 1)
+    broker.store.state.change({ kind: 'topic', config })
     stats.add('TOPIC_PUT_NUMS', `topic-with-a-usual-name-${number}`, number)
     stats.pulled(`topic-with-a-usual-name-${number}`, 'group', 1, number)
   }
