@@ -247,8 +247,23 @@ export class QueueRepair {
       queue.unitAt(queueOffset, unit) &&
       unit.physicalOffset === expected.physicalOffset &&
       unit.sizeBytes === expected.sizeBytes &&
-      unit.tagsCode === expected.tagsCode
+      (unit.tagsCode === expected.tagsCode || this.#hasRemovedDelay(queue, unit, expected))
     )
+  }
+
+  /**
+   * Only the unit still knows the delay of a level that was removed from `messageDelayLevel`.
+   * Delays are whole seconds, which exposes a flipped bit.
+   */
+  #hasRemovedDelay(
+    queue: ConsumeQueue,
+    unit: ConsumeQueueUnit,
+    expected: ConsumeQueueUnit,
+  ): boolean {
+    const { delayLevelsMs } = this.#options
+    if (queue.topic !== SystemTopic.SCHEDULE || queue.queueId < delayLevelsMs.length) return false
+    const delayMs = unit.tagsCode - expected.tagsCode + (delayLevelsMs.at(-1) ?? 0)
+    return delayMs >= 0 && delayMs % 1_000 === 0
   }
 
   /** Whether the unit points to a message that has this queue offset. */
