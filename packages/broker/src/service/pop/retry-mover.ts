@@ -13,7 +13,7 @@ import type { BrokerContext } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import { StatName } from '../stats/stats.ts'
 import { isTopicReady, prepareTopic } from '../topics/retry-history.ts'
-import { isForeignRetryTopic } from '../topics/retry-owners.ts'
+import { hasOtherUser, isForeignRetryTopic } from '../topics/retry-owners.ts'
 import { type MovedRetry, retryForPop, retryForPull } from './moved-retry.ts'
 import { type PopPositions, PopScan, type PopScanResult, type ScannedQueue } from './pop-scan.ts'
 import { popRetryTopicsOf } from './receipt.ts'
@@ -112,7 +112,8 @@ export class RetryMover {
     const { offsets, store, topics } = this.#context
     const queue = topics.get(topic) && store.queues.find(topic, queueId)
     if (queue === undefined) return false
-    return queue.maxOffset > Math.max(offsets.query(topic, group, queueId), queue.minOffset)
+    // Expired retries are reported until the offset has passed them, and no consumer does that.
+    return queue.maxOffset > Math.max(offsets.query(topic, group, queueId), 0)
   }
 
   /** Undefined if the retries must stay where they are. */
@@ -127,7 +128,12 @@ export class RetryMover {
       return (retry) => retryForPop(retry, group, context)
     }
     const to = readers.retryQueuesAfterPop(group, source).find((id) => id < pulled.readQueueNums)
-    if (to === undefined || isForeignRetryTopic(context, topic, group)) return undefined
+    if (to === undefined) return undefined
+    // Once all its retries have expired, nothing in the topic shows whose they were.
+    const { queues } = context.store
+    const isEmpty = queues.minOffset(topic, queueId) === queues.maxOffset(topic, queueId)
+    const isOwn = isEmpty && !hasOtherUser(context, topic, group)
+    if (!isOwn && isForeignRetryTopic(context, topic, group)) return undefined
     return (retry) => retryForPull(retry, { group, source, queueId: to }, context)
   }
 
