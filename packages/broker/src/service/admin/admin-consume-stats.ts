@@ -37,6 +37,7 @@ import {
   type SubscriptionContext,
   withRetryTopics,
 } from '../stats/consumer-lag.ts'
+import { addLiteTopics } from '../stats/message-accounting.ts'
 import { StatName } from '../stats/stats.ts'
 import { keptStoreTimeAt } from '../stats/store-time.ts'
 import { topicToRead } from '../topics/light-topics.ts'
@@ -103,6 +104,7 @@ export const handleConsumeStats: SlicedHandler = function* ({ ext }, context) {
   const withLag = extBool(ext, 'withLag', false)
   const completeness = withLag && { isLagComplete: refreshLag(context) }
   const topics = yield* requestedTopics(ext, group, context)
+  if (withLag && !ext.topic && !ext.topicList) yield* addLiteTopics(context, group, topics)
   const entries: QueueProgress[] = []
   const isBroadcasting = keepsOwnOffsets(context, group)
   let tps = 0

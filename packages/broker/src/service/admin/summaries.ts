@@ -30,7 +30,7 @@ import {
   withRetryTopics,
 } from '../stats/consumer-lag.ts'
 import { isDeletedGroup } from '../stats/deleted-groups.ts'
-import { readersOf } from '../stats/message-accounting.ts'
+import { addLiteTopics, readersOf } from '../stats/message-accounting.ts'
 import { StatName } from '../stats/stats.ts'
 import { remainingIn } from '../topics/removed-messages.ts'
 import { ACCOUNTING_COLUMNS, accountingRow } from './admin-accounting.ts'
@@ -97,7 +97,7 @@ const handleConsumerGroupSummaries: SlicedHandler = function* (request, context)
     if (isDeletedGroup(context, group) && !subscriptionGroups.isRejected(group)) continue
     const topics =
       wanted === undefined
-        ? yield* consumedTopics(context, group)
+        ? yield* addLiteTopics(context, group, yield* consumedTopics(context, group))
         : [wanted].filter((topic) => isConsumed(context, topic, group))
     const { outTps, lag } = yield* progressOf(group, topics, context)
     const hasLetters = store.state.groupTopics.hasDeadLetterQueue(group)

@@ -109,14 +109,7 @@ export function* accountOf(
   const { store } = context
   const names = new Set([...known, ...existingPopRetryTopics(store.state, topic, group)])
   const isLite = topic === boundTopicOf(store.state.groups.get(group))
-  // Subscriptions end with their clients. Without a client, any lite topic may be the group's.
-  const isUnknown = isLite && context.liteClients.ofGroup(group).length === 0
-  // A subscribed one has no consumer offset before its first pop.
-  for (const { topic: name } of isLite ? queuesBelow(topic, context) : []) {
-    if (isUnknown || isSubscribedTo(context, group, name) || context.offsets.hasAny(name, group))
-      names.add(name)
-    yield
-  }
+  if (isLite) yield* addLiteTopics(context, group, names)
   const totals: TopicAccounting = {
     ...{ topic, waiting: 0, stranded: [], expired: 0, newlyExpired: 0, skipped: 0 },
     isUpperBound: !isLite && mayFilter(context, group, topic),
@@ -145,6 +138,24 @@ export function* accountOf(
   }
   yield
   return account
+}
+
+/** Adds those of a lite consumer group, which has no consumer offset in one before its first pop. */
+export function* addLiteTopics(
+  context: Needs<'liteClients' | 'offsets' | 'store'>,
+  group: string,
+  names: Set<string>,
+): Generator<undefined, Set<string>> {
+  const parent = boundTopicOf(context.store.state.groups.get(group))
+  if (parent === undefined) return names
+  // Subscriptions end with their clients. Without a client, any lite topic may be the group's.
+  const isUnknown = context.liteClients.ofGroup(group).length === 0
+  for (const { topic: name } of queuesBelow(parent, context)) {
+    if (isUnknown || isSubscribedTo(context, group, name) || context.offsets.hasAny(name, group))
+      names.add(name)
+    yield
+  }
+  return names
 }
 
 function addUnconsumed(
