@@ -115,6 +115,10 @@ export const CASES: readonly Case[] = [
     losesMessages: true,
     async run(drill) {
       await send(drill, drill.broker, 'abandoned')
+      await drill.consumer.consume()
+      const { output } = await drill.cluster.mqadmin(['drain', '-b', 'broker-a', '--stop'])
+      assert.match(output, /mqadmin: broker-a has no backlog, but has abandoned transactions/)
+      await drill.mqadmin('spread -b broker-a --now')
       const result = await drill.follow(await drill.advice(), '--discard')
       drill.consumer.reportedLosses = Number(result.says(/discarded (\d+)/))
     },

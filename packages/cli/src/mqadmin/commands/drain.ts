@@ -12,7 +12,9 @@ import type { Admin } from '../admin.ts'
 import { type AdminCommand, separated } from '../command.ts'
 import { AdminError } from '../errors.ts'
 import { knownBrokers } from '../known-brokers.ts'
+import { pendingAt } from '../pending-messages.ts'
 import { type Broker, leaderOf, listedBrokers } from '../queries.ts'
+import { runtimeInfo } from '../replica-states.ts'
 import {
   copyAccess,
   copyConsumerGroups,
@@ -99,7 +101,8 @@ export const drain: AdminCommand<Options> = {
       if (plan.open.length > 0 || closedMs === 0) closedMs = performance.now()
       return await remainingAt(admin, plan.group, skipped, plan.others.filter(hasLeader))
     }
-    const done = (text: string): View => view(brokerName, text + [...warnings].join(''), true)
+    const done = (text: string, isEmpty = true): View =>
+      view(brokerName, text + [...warnings].join(''), isEmpty)
     const first = await look()
     // The console does not wait.
     if (progress === undefined) {
@@ -110,6 +113,10 @@ export const drain: AdminCommand<Options> = {
     const last = await untilReportedDone(brokerName, look, () => closedMs, say)
     say('')
     requireEmpty(brokerName, last)
+    const { group } = await brokerGroupAndOthers(admin, brokerName)
+    const abandoned = await abandonedTransactionsAt(admin, group)
+    if (abandoned !== undefined && options.stop) throw abandoned
+    if (abandoned !== undefined) return done(`${abandoned.message}: ${abandoned.hint}`, false)
     return done(await finish(admin, options))
   },
 }
@@ -133,6 +140,23 @@ async function finish(admin: Admin, options: Options): Promise<string> {
     'Remove its configuration file from the start command on each host, or it starts again at the next restart'
   const left = kept === undefined ? '' : ` Nothing serves or deletes ${kept} in the bucket now.`
   return `${brokerName} is stopped. ${files}.${left}`
+}
+
+/** Waiting does not resolve them, but a stop would lose them. Undefined if there are none. */
+async function abandonedTransactionsAt(
+  admin: Admin,
+  group: Broker,
+): Promise<AdminError | undefined> {
+  const address = leaderOf(group)
+  const { storedAbandonedTransactions = '0' } = await runtimeInfo(admin, address)
+  if (storedAbandonedTransactions === '0') return undefined
+  const { counts, isComplete } = await pendingAt(admin, address)
+  const hasAny = counts.some(({ kind, messages }) => kind === 'abandoned' && messages > 0)
+  if (!hasAny && isComplete) return undefined
+  return new AdminError(
+    `${group.name} has no backlog, but ${hasAny ? 'has' : 'may have'} abandoned transactions`,
+    `resume or discard them, and repeat this command. List them with: mqadmin abandonedTransactions -b ${shellWord(address)}`,
+  )
 }
 
 /** Undefined if it has none. @throws AdminError if a stop would lose it without consent */

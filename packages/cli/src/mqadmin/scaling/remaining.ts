@@ -1,4 +1,5 @@
 /** Measures the work that remains on a broker group before it can be stopped without loss. */
+import { shellWord } from '@ringledger/base/internal'
 import {
   asJsonObject,
   groupOfRetryOrDlqTopic,
@@ -11,7 +12,7 @@ import {
   ResponseCode,
   retryTopicOf,
 } from '@ringledger/protocol'
-import { accountsOf } from '../accounting.ts'
+import { accountsAt, accountsOf, totalsOf } from '../accounting.ts'
 import type { Admin } from '../admin.ts'
 import { isUnsupported } from '../at-leader.ts'
 import { consumerGroupConnections, consumerGroupProgress, totalDiff } from '../consumer-groups.ts'
@@ -60,7 +61,7 @@ export async function remainingAt(
 ): Promise<Remaining> {
   const address = leaderOf(broker)
   const topics = await topicNames(admin, address)
-  const backlog = await backlogAt(admin, broker, others, skipped, () => true)
+  const backlog = await backlogAt(admin, broker, others, skipped)
   const runtime = await runtimeInfo(admin, address, undefined, { withLastDue: 'true' })
   // Only the leader tracks pops and transactions.
   if ((runtime.raftRole ?? 'leader') !== 'leader') {
@@ -108,14 +109,15 @@ export async function backlogIn(
   return { waiting, absent, obstacles }
 }
 
-/** `counts` selects the topics. */
+/** Without `selects` it has all topics, also those that no running consumer subscribes to. */
 async function backlogAt(
   admin: Admin,
   broker: Broker,
   others: readonly Broker[],
   skipped: ReadonlySet<string>,
-  counts: (topic: string, group: string) => boolean,
+  selects?: (topic: string, group: string) => boolean,
 ): Promise<Backlog> {
+  const counts = selects ?? (() => true)
   const address = leaderOf(broker)
   const configs = await consumerGroupsAt(admin, address)
   const wanted = [
@@ -151,8 +153,9 @@ async function backlogAt(
       some.reduce((sum, one) => sum + one.messages, 0)
     // The lag covers only the read queues. Messages in the others may have an earlier reason.
     const hidden = sumOf(stranded.filter(({ reason }) => reason === 'QUEUE_NOT_READABLE'))
-    const lag = unread + hidden + totalDiff({ consumeTps: 0, queues: counted })
-    return [group, Math.max(lag, sumOf(stranded))] as const
+    const lag = hidden + totalDiff({ consumeTps: 0, queues: counted })
+    const left = selects ? 0 : await leftBehind(admin, broker, group, obstacles)
+    return [group, left + Math.max(lag, unread, sumOf(stranded))] as const
   })
   const behind = lags.filter(([, count]) => count > 0)
   const members = await inParallel(behind, GROUPS_AT_ONCE, ([group]) => {
@@ -164,6 +167,28 @@ async function backlogAt(
     absent: behind.filter((_, at) => members[at] === undefined).map(([group]) => group),
     obstacles,
   }
+}
+
+/** Counts the messages of topics whose consumers may have crashed, and adds them to `obstacles`. */
+async function leftBehind(
+  admin: Admin,
+  broker: Broker,
+  group: string,
+  obstacles: string[],
+): Promise<number> {
+  const address = leaderOf(broker)
+  let total = 0
+  for (const account of (await accountsAt(admin, { broker: broker.name, address }, group)) ?? []) {
+    const { topic, waiting, isSubscribed } = account
+    const count = isSubscribed ? 0 : waiting + totalsOf([account]).stranded
+    if (count === 0) continue
+    total += count
+    const skip = `mqadmin resetOffsetByTime -b ${shellWord(address)} -g ${shellWord(group)} -t ${shellWord(topic)} -s now`
+    obstacles.push(
+      `no consumer of ${group} subscribes to ${topic} (to give up its messages: ${skip})`,
+    )
+  }
+  return total
 }
 
 /** A consumer group that only other broker groups have may still have messages on this one. */
@@ -189,7 +214,7 @@ function liteParentOf(topic: string): string | undefined {
   return topic.startsWith(`${LIGHT_TOPIC_PREFIX}$`) ? topic.split('$')[1] : undefined
 }
 
-/** Those of lite topics in which the consumer group has no offset yet. */
+/** Those of lite topics without a consumer offset, which the lag of older releases lacks. */
 async function unreadLiteMessages(admin: Admin, address: string, group: string): Promise<number> {
   const { body } = await admin.invokeBroker(address, {
     code: RequestCode.GET_LITE_GROUP_INFO,
