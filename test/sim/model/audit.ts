@@ -6,7 +6,7 @@
 import { RequestCode } from '@ringledger/protocol'
 import type { TopicAccounting } from '@ringledger/protocol/internal'
 import { ensure } from '../failure.ts'
-import type { Debt, Group } from './model.ts'
+import { type Group, namesOf, owed } from './model.ts'
 import { CLUSTER } from './script.ts'
 import { BROADCASTING_GROUP, FIXED_KINDS, INVISIBLE_MS, type Service } from './service.ts'
 import { hasFilter, type Site } from './site.ts'
@@ -17,7 +17,7 @@ const READ_WRITE = 6
 const MAX_ROUNDS = 8
 
 /** The sums over the topics of a consumer group. */
-type Figures = Record<'waiting' | 'stranded' | 'expired' | 'skipped', number>
+type Figures = Record<'waiting' | 'stranded' | 'expired' | 'newlyExpired' | 'skipped', number>
 
 export class Audit {
   readonly #sites: readonly Site[]
@@ -68,6 +68,7 @@ export class Audit {
 
   async finish(): Promise<void> {
     for (const line of ['commit', 'age 1', `wait ${INVISIBLE_MS + 200}`]) await this.#step(line)
+    for (const line of ['age 0.25', 'doctor overdue']) await this.#step(line)
     for (const service of this.#services.values()) {
       if (this.#leavesRetries(service)) await this.#step(`consume ${service.group} as=pull`)
     }
@@ -84,7 +85,8 @@ export class Audit {
     }
     const remedies = this.#remedies()
     for (const line of remedies) await this.#step(line)
-    if (remedies.size > 0 || stranded.values().some(Boolean)) await this.#drain(false)
+    const hasExpired = this.#figures.values().some(({ newlyExpired }) => newlyExpired > 0)
+    if (remedies.size > 0 || hasExpired || stranded.values().some(Boolean)) await this.#drain(false)
     for (const [, group] of this.#groups()) {
       const figures = this.#figures.get(group)
       if (figures === undefined) continue
@@ -95,6 +97,8 @@ export class Audit {
       ensure(isRight || !before.has(group), `${what}, and the accounting said ${announced}`)
       checkLosses(group, figures)
     }
+    for (const line of [`stop ${BROADCASTING_GROUP}`, 'age 0.25', 'doctor consumed'])
+      await this.#step(line)
   }
 
   /**
@@ -133,18 +137,25 @@ export class Audit {
 
   #unfinished({ model }: Site, group: Group, mayStrand: boolean): string | undefined {
     const missing = owed(group).filter((debt) => !mayStrand || !model.mayBeStranded(group, debt))
-    const { waiting = 0, stranded = 0 } = this.#figures.get(group) ?? {}
+    const { waiting = 0, stranded = 0, newlyExpired = 0 } = this.#figures.get(group) ?? {}
     if (missing.length > 0) return `${group.name} never gets ${namesOf(missing)}`
     // Retries of the other kind "also wait while `%RETRY%<consumer group>` is not readable".
     if (mayStrand && model.holdsRetries(group)) return undefined
     if (waiting > 0) return `${waiting} messages wait for ${group.name}, which gets none`
     if (stranded > 0 && !mayStrand) return `${stranded} messages of ${group.name} stay stranded`
+    if (newlyExpired > 0 && !mayStrand) return `${group.name} never passes its expired messages`
     return undefined
   }
 
   #remedies(): Set<string> {
     const lines = new Set<string>()
-    for (const { model } of this.#sites) {
+    for (const [at, { model }] of this.#sites.entries()) {
+      if (model.settings.brokerPermission !== READ_WRITE) {
+        lines.add(`restart broker=${at} brokerPermission=${READ_WRITE}`)
+      }
+      for (const group of model.groups.keys().filter((name) => model.lacksGroup(name))) {
+        lines.add(`mqadmin updateSubGroup -c ${CLUSTER} -g ${group}`)
+      }
       for (const [topic, { readQueueNums, perm }] of model.topics) {
         const isHidden = model.messages
           .values()
@@ -164,16 +175,24 @@ export class Audit {
   }
 }
 
-async function figuresOf({ admin, broker }: Site, { name }: Group): Promise<Figures> {
+async function figuresOf(
+  { admin, broker, model }: Site,
+  { name, topics }: Group,
+): Promise<Figures> {
   type Accounting = { isComplete: boolean; topics: TopicAccounting[] }
-  const request = { code: RequestCode.GET_MESSAGE_ACCOUNTING, ext: { consumerGroup: name } }
+  // Without the consumer group, a broker group counts only the topics that it is asked for.
+  const known = [...topics].flatMap(([topic, state]) => (state === 'subscribed' ? topic : []))
+  const topicList = [...known, `%RETRY%${name}`].join(';')
+  const ext = { consumerGroup: name, ...(model.lacksGroup(name) && { topicList }) }
+  const request = { code: RequestCode.GET_MESSAGE_ACCOUNTING, ext }
   let accounting = await admin.read<Accounting>(broker.address, request)
   for (let attempt = 0; accounting?.isComplete === false && attempt < 20; attempt++) {
     accounting = await admin.read<Accounting>(broker.address, request)
   }
   ensure(accounting?.isComplete === true, `${broker.name} has no accounting of ${name}`)
   broker.say('accounting', JSON.stringify(accounting.topics))
-  const sums = { waiting: 0, stranded: 0, expired: 0, skipped: 0 }
+  const sums = { waiting: 0, stranded: 0, expired: 0, newlyExpired: 0, skipped: 0 }
+  for (const { newlyExpired } of accounting.topics) sums.newlyExpired += newlyExpired
   for (const { topic, waiting, stranded, expired, skipped, isUpperBound } of accounting.topics) {
     const mayBeFiltered = hasFilter(name) && !topic.startsWith('%') && waiting > 0
     ensure(isUpperBound || !mayBeFiltered, `the figures of ${name} are not called upper bounds`)
@@ -207,15 +226,4 @@ function checkLosses(group: Group, figures: Figures): void {
     const atMost = group.isExact ? group.atMost[figure] : Number.POSITIVE_INFINITY
     ensure(figures[figure] <= atMost, `at most ${atMost} ${figure}, but ${says}`)
   }
-}
-
-/** The messages that must still arrive. */
-function owed({ debts }: Group): Debt[] {
-  return [...debts.values()].filter(({ state, exemptions }) => {
-    return state === 'waiting' && exemptions.size === 0
-  })
-}
-
-function namesOf(debts: readonly Debt[]): string {
-  return `[${debts.map(({ message }) => message.name).join(' ')}]`
 }

@@ -3,8 +3,9 @@ import type { SourceEdit } from '../../support/planted-bugs.ts'
 
 export const SEQUENCES_PER_BUG = 200
 const SERVICE = 'packages/broker/src/service'
+const MQADMIN = 'packages/cli/src/mqadmin'
 
-export const BUGS: Readonly<Record<string, SourceEdit>> = {
+export const BUGS: Readonly<Record<string, SourceEdit | SourceEdit[]>> = {
   'reset-outlives-topic': {
     file: `${SERVICE}/groups/offsets.ts`,
     find: 'if (isDeleted(reset)) this.#resets.delete(reset.topic, reset.group, reset.queueId)',
@@ -40,4 +41,58 @@ export const BUGS: Readonly<Record<string, SourceEdit>> = {
     find: 'if (backlog + popped === 0) return',
     replace: 'if (queueId >= context.store.state.topics.get(name)?.readQueueNums) return',
   },
+  'missing-group-unseen': [
+    {
+      file: `${MQADMIN}/doctor/metadata.ts`,
+      find: 'suspects.slice(0, MAX_GROUPS)',
+      replace: '[]',
+    },
+    {
+      file: `${SERVICE}/groups/subscription-groups.ts`,
+      find: 'this.#noteRejection(group)',
+      replace: ';',
+    },
+  ],
+  'missing-group-without-lag': {
+    file: `${MQADMIN}/accounting.ts`,
+    find: 'while (unknown.length > 0)',
+    replace: 'while (false)',
+  },
+  'missing-group-drained': {
+    file: `${MQADMIN}/scaling/remaining.ts`,
+    find: 'await withForeignGroups(admin, configs.keys(), broker, others)',
+    replace: 'new Set(configs.keys())',
+  },
+  'total-without-broker-group': {
+    file: `${MQADMIN}/commands/missing-broker-groups.ts`,
+    find: 'EXEMPT.has(command.name)',
+    replace: 'true',
+  },
+  'reset-undone-by-stale-commit': {
+    file: `${SERVICE}/groups/announced-resets.ts`,
+    find: '(isRecent || undoesSkip)',
+    replace: 'false',
+  },
+  'removed-delay-level': {
+    file: `${SERVICE}/timers/schedule.ts`,
+    find: 'Math.max(delayLevelsMs.length, store.storedDelayLevels)',
+    replace: 'delayLevelsMs.length',
+  },
+  'broadcast-progress': {
+    file: `${SERVICE}/admin/admin-consume-stats.ts`,
+    find: 'const isBroadcasting = keepsOwnOffsets(context, group)',
+    replace: 'const isBroadcasting = false',
+  },
+  'broadcast-lag-after-spread': [
+    {
+      file: 'packages/broker/src/process/cluster-view.ts',
+      find: "withBroadcasting: 'false'",
+      replace: "withBroadcasting: 'true'",
+    },
+    {
+      file: `${SERVICE}/groups/broadcasting.ts`,
+      find: 'if (!groups.isBroadcasting(group)) return false',
+      replace: "if (groups.get(group)?.messageModel !== 'BROADCASTING') return false",
+    },
+  ],
 }

@@ -1,4 +1,4 @@
-/** A client process of a script, which speaks remoting and gRPC. It makes one request at a time. */
+/** A client process of a script, which speaks remoting and gRPC. */
 import { RemotingClient } from '@ringledger/network'
 import {
   type Credentials,

@@ -10,7 +10,7 @@ const READ_ONLY_COMMAND = /^(get|query|list|print|export)|(List|Status|Summary|S
 
 const EXCLUDED: Readonly<Record<string, string>> = {
   'only reads':
-    'NOTIFICATION doctor statsAll topicRoute allocateMQ consumerProgress producer messageTimeline ' +
+    'NOTIFICATION statsAll topicRoute allocateMQ producer messageTimeline ' +
     'consumeMessage completion quotas throughputHistory',
   'changes no state of a broker group':
     'CONSUME_MESSAGE_DIRECTLY TRIGGER_LITE_DISPATCH triggerLiteDispatch context',
@@ -27,8 +27,7 @@ const EXCLUDED: Readonly<Record<string, string>> = {
     'updateNamesrvConfig',
   'needs a corrupt disk, as in sim/remedies/only-copy.test.ts': 'GIVE_UP_ENTRY giveUpEntry',
   'sim:broker changes the membership': 'CHANGE_MEMBERS addMember removeMember replaceMember',
-  'sim:broker adds and removes broker groups':
-    'SETTLE_ROUTES spread drain forgetBroker UPDATE_AND_CREATE_STATIC_TOPIC',
+  'sim:broker adds and removes broker groups': 'forgetBroker UPDATE_AND_CREATE_STATIC_TOPIC',
   'sim:broker has outages and restores of the bucket':
     'SKIP_HISTORY ADOPT_HISTORY VERIFY_BUCKET ACCEPT_LOST_PACKS tier',
 }

@@ -32,7 +32,7 @@ const STEPS: readonly (readonly [weight: number, template: string])[] = [
   [3, 'age {30|80|80} busy'],
   [1, 'fillDisk broker={0|1}'],
   [3, 'failover {kill|stop|power} broker={0|1}'],
-  [2, 'check'],
+  [2, 'check; doctor'],
   [3, `mqadmin updateTopic ${C} -t $T {-r $Q|-w $Q|-w 0|-r 1 -w 1|-r 2 -w 2|-r 4 -w 4}`],
   [1, `mqadmin updateTopicList ${C} -t $T {-r $Q|-w $Q|-p 6}`],
   [1, `mqadmin {updateTopic|updateTopicPerm} ${C} -t $T -p {2|4|6|6}`],
@@ -73,6 +73,30 @@ const QUOTA_STEPS: readonly string[] = [
   `mqadmin updateSubGroup ${C} -g G --attributes +quota.receive.{messages={10|30}|bytes=4KiB}`,
   `mqadmin updateQuota ${C} --default -a +quota.{send.messages=3|receive.messages=20}`,
 ]
+
+/** Work that outlasts a restart. */
+const PENDING =
+  '{send $T {delayed|delayed|timer|open} late|consume $G topic=$T does={postpone|crash}}'
+const RESTART = 'restart broker={0|1}'
+const RESTART_STEPS: readonly string[] = [
+  `${RESTART} levels={2|3|3|18}`,
+  `${RESTART} levels={2|3|3|18}`,
+  `${RESTART} {autoCreateSubscriptionGroup=$B|autoCreateTopicEnable=$B|timerMaxDelaySec=60}`,
+  `${RESTART} {brokerPermission={2|4|6}|enableRetryTopicV2=$B}`,
+]
+
+const CLUSTER_STEPS: readonly string[] = [
+  'spread broker={0|1|1} {now|now|}',
+  '{|consume $G topic=$T;} drain broker=0',
+  'send $T {plain|plain|timer late|open} broker=1; {|consume $G topic=$T;} drain broker=1',
+  'consume {$G|Broadcast} topic=T',
+  'mqadmin {deleteSubGroup|updateSubGroup} -b @{0|1} -g $G',
+  `{mqadmin {createUser -u guest -p secret|updateQuota --default -a +quota.send.bytes=1MiB} -b @0|doctor}`,
+  `{${RESTART_STEPS.join('|')}}`,
+  SEND,
+]
+/** The commands that may go to one broker group only. */
+const FOR_ONE = /^mqadmin (updateTopic|updateSubGroup|\w+User|\w+Acl) (?!.* L(ite)? )/
 
 const LITE_PARENT = `mqadmin updateTopic ${C} -t L -r 2 -w 2 -a +message.type=LITE`
 
@@ -118,7 +142,39 @@ export function scriptOf(seed: number): string[] {
   // The consumers return at once or days later, and new messages must arrive whatever came before.
   if (random() < 0.3) lines.push('age 80 busy')
   if (random() < 0.7) lines.push(fill(SEND))
-  return seed % 4 === 1 ? withQuotas(lines, seededRandom(seed)) : lines
+  if (seed % 4 === 1) return withQuotas(lines, seededRandom(seed))
+  if (seed % 4 === 2) return withRestarts(lines, random, fill)
+  return seed % 4 === 3 ? withSecondBrokerGroup(lines, random, fill) : lines
+}
+
+type Fill = (template: string) => string
+
+function withRestarts(lines: string[], random: Random, fill: Fill): string[] {
+  for (let left = randomBetween(random, 1, 3); left > 0; left--) {
+    const added = fill(`${PENDING}; ${one(random, RESTART_STEPS)}`).split('; ')
+    lines.splice(randomBetween(random, 2, lines.length + 1), 0, ...added)
+  }
+  return lines.with(0, `${lines[0]} levels=18`)
+}
+
+/** In half of these scripts, it gets its first topic only after the consumers have started. */
+function withSecondBrokerGroup(script: string[], random: Random, fill: Fill): string[] {
+  const [setup = '', create = '', ...rest] = script
+  // Each step costs more, so there are fewer.
+  const lines = rest.slice(0, 12).map((line) => {
+    return FOR_ONE.test(line) ? line.replace(C, fill(`{${C}|-b @{0|1}}`)) : line
+  })
+  for (let left = 4; left > 0; left--) {
+    const added = fill(one(random, CLUSTER_STEPS)).split('; ')
+    lines.splice(randomBetween(random, 0, lines.length + 1), 0, ...added)
+  }
+  const first = fill(`${setup.replace(' brokers=2', '')} brokers=2 levels=18 {|closed}`)
+  const groups = (first.includes('closed') ? ['G', 'Broadcast'] : []).map((group) => {
+    return fill(`mqadmin updateSubGroup {-b @0|-b @0|-b @0|${C}} -g ${group}`)
+  })
+  if (random() < 0.5) return [first, create, ...groups, ...lines]
+  const growth = fill(`consume {$G|Broadcast} topic=T; {spread broker=1 now|${create}}`).split('; ')
+  return [first, create.replace(C, '-b @0'), ...groups, ...growth, ...lines]
 }
 
 /** The rates are so low that sends are delayed, and responses are cut to a few messages. */

@@ -32,6 +32,8 @@ export interface Message {
   dueMs: number
   /** It is certainly in its queue. */
   hasArrived: boolean
+  /** No earlier than its arrival. */
+  arrivedMs?: number
   /** It is in one of the first so many queues. */
   queuesBound: number
   /** Why no consumer may get it. */
@@ -80,6 +82,8 @@ export class Model {
   readonly groups: Map<string, Group> = new Map()
   readonly messages: Map<string, Message> = new Map()
   logRetentionMs: number = 72 * HOUR_MS
+  /** Settings of broker.conf that decide who can receive a message. */
+  readonly settings = { autoCreateSubscriptionGroup: true, brokerPermission: 6 }
   readonly #passes: (group: string, tag: string) => boolean
   #nowMs = 0
   #calmSinceMs = 0
@@ -99,6 +103,7 @@ export class Model {
         message.queuesBound = Math.max(message.queuesBound, config?.readQueueNums ?? 0)
         message.hasArrived = wallMs > Math.max(message.dueMs, this.#calmSinceMs) + ARRIVAL_MS
       }
+      if (message.hasArrived) message.arrivedMs ??= wallMs
       const historyMs = durationMs(config?.attributes?.['tiered.retention.time'])
       if (historyMs === undefined) message.hasHistory = false
       const keptMs = Math.max(this.logRetentionMs, message.hasHistory ? (historyMs ?? 0) : 0)
@@ -176,8 +181,7 @@ export class Model {
     if (group.topics.get(topic) === 'subscribed') return group
     group.topics.set(topic, 'subscribed')
     const messages = [...this.#due()].filter((one) => one.topic === topic && !one.isDeleted)
-    const mayStartAtEnd =
-      startsAtEnd && messages.some((one) => mayHaveLeft(one) || this.#isOld(one))
+    const mayStartAtEnd = startsAtEnd && messages.some((one) => mayHaveLeft(one) || this.isOld(one))
     for (const debt of group.debts.values()) {
       const { message } = debt
       if (message.topic !== topic || message.isDeleted) continue
@@ -229,7 +233,7 @@ export class Model {
       if (debt.state !== 'dead') continue
       debt.state = 'waiting'
       debt.place = 'retry'
-      if (!this.#isOld(debt.message)) continue
+      if (!this.isOld(debt.message)) continue
       debt.exemptions.add(Exemptions.deadLetterRetention)
       debt.isDoubtful = true
     }
@@ -340,12 +344,21 @@ export class Model {
     return !((this.topics.get(`%RETRY%${name}`)?.perm ?? READ) & READ)
   }
 
+  /** "The broker group lacks the consumer group, and has `autoCreateSubscriptionGroup=false`". */
+  lacksGroup(name: string): boolean {
+    return !this.settings.autoCreateSubscriptionGroup && !this.groupConfigs.has(name)
+  }
+
+  /** Whether the present configuration keeps all queues of the topic from the consumer group. */
+  isClosed({ name }: Group, topic: string): boolean {
+    if (this.lacksGroup(name) || this.groupConfigs.get(name)?.consumeEnable === false) return true
+    return !(this.settings.brokerPermission & (this.topics.get(topic)?.perm ?? 0) & READ)
+  }
+
   /** Whether the present configuration may keep it from the consumer group. */
   mayBeStranded(group: Group, { message, place }: Debt): boolean {
     const topic = this.topics.get(message.topic)
-    const config = this.groupConfigs.get(group.name)
-    if (topic === undefined || config?.consumeEnable === false || !(topic.perm & READ)) return true
-
+    if (topic === undefined || this.isClosed(group, message.topic)) return true
     if (place !== 'queue' && this.holdsRetries(group)) return true
     return place !== 'retry' && message.queuesBound > topic.readQueueNums
   }
@@ -356,7 +369,7 @@ export class Model {
   }
 
   /** The local log may have lost it. */
-  #isOld({ hasMetFullDisk, dueMs }: Message): boolean {
+  isOld({ hasMetFullDisk, dueMs }: Message): boolean {
     return hasMetFullDisk === true || this.#nowMs - dueMs >= this.logRetentionMs
   }
 
@@ -396,4 +409,15 @@ function exempt(group: Group, debt: Debt, reason: Exemption): void {
 function durationMs(text: string | undefined): number | undefined {
   if (text === undefined) return undefined
   return Number.parseInt(text, 10) * HOUR_MS * (text.endsWith('d') ? 24 : 1)
+}
+
+/** The messages that must still arrive. */
+export function owed({ debts }: Group): Debt[] {
+  return [...debts.values()].filter(({ state, exemptions }) => {
+    return state === 'waiting' && exemptions.size === 0
+  })
+}
+
+export function namesOf(debts: readonly Debt[]): string {
+  return `[${debts.map(({ message }) => message.name).join(' ')}]`
 }

@@ -47,10 +47,22 @@ export class Operator {
     await this.#services.get(stopped ?? '')?.stop(this.#sites)
     const { exitCode } = await this.#mqadmin(step.words)
     await this.#cluster.settle()
-    for (const site of this.#sites) {
+    for (const site of this.#targetsOf(step)) {
       site.model.advance(this.#cluster.loop.wallMs(), command !== 'electMaster')
       await this.#tell(site, step, exitCode === 0)
     }
+  }
+
+  /** `-b @1` stands for the leader of the second broker group. */
+  #siteAt(word = ''): Site | undefined {
+    return word.startsWith('@')
+      ? this.#sites[Number(word.slice(1)) % this.#sites.length]
+      : undefined
+  }
+
+  #targetsOf(step: Step): readonly Site[] {
+    const site = this.#siteAt(step.flag('-b'))
+    return site === undefined ? this.#sites : [site]
   }
 
   async #tell(site: Site, step: Step, hasSucceeded: boolean): Promise<void> {
@@ -59,6 +71,7 @@ export class Operator {
     const command = step.word(0)
     if (command === 'updateBrokerConfig' && step.flag('-k') === 'fileReservedTime') {
       model.logRetentionMs = Math.min(model.logRetentionMs, Number(step.flag('-v')) * HOUR_MS)
+      site.configure({ fileReservedTime: Number(step.flag('-v')) })
     } else if (command === 'resetOffsetByTime' || command === 'skipAccumulatedMessage') {
       if (!model.topics.has(topic) || (await site.readGroup(group)) === undefined) return
       if (step.flag('-s') !== '0') model.skip(group, topic, Exemptions.reset)
@@ -75,6 +88,7 @@ export class Operator {
     else if (command === 'electMaster') model.onFailover()
     else if (command === 'resendDeadLetters') model.resendDeadLetters(group)
     else if (command === 'discardDeadLetters') model.discardDeadLetters(group)
+    else if (command === 'deleteSubGroup' && step.has('-b')) model.groupConfigs.delete(group)
     else if (command === 'deleteSubGroup') {
       model.deleteGroup(group, step.flag('-r') !== 'true')
       site.deadLetterOffsets.delete(group)
@@ -93,21 +107,24 @@ export class Operator {
     for (const [flag, field] of Object.entries(isTopic ? TOPIC_FLAGS : GROUP_FLAGS)) {
       if (step.has(flag)) named[field] = JSON.parse(step.flag(flag) as string)
     }
-    const before = await Promise.all(this.#sites.map(read))
+    const sites = this.#targetsOf(step)
+    const before = await Promise.all(sites.map(read))
     const { exitCode } = await (step.word(0).endsWith('List')
       ? this.#withFile(step, { [isTopic ? 'topicName' : 'groupName']: name, ...named })
       : this.#mqadmin(step.words))
-    for (const [at, site] of this.#sites.entries()) {
+    for (const [at, site] of sites.entries()) {
       site.model.advance(this.#cluster.loop.wallMs())
       const old = before[at]
       const now = await read(site)
       // The broker has created a new consumer group's retry topic since the command looked for it.
       const isTooEarly = exitCode !== 0 && old === undefined && name.startsWith('%RETRY%')
       if (isTooEarly && now?.perm === READ_WRITE) return this.#update(step, isTopic)
-      const wanted = { ...(old ?? now), ...named }
+      // A broker group that lacks a consumer group gets the settings of the others.
+      const base = step.word(0) === 'updateSubGroup' ? (old ?? before.find(Boolean)) : old
+      const wanted = { ...(base ?? now), ...named }
       if (isTopic) wanted.attributes = changed(old?.attributes as Fields, step.flag('-a'))
       else if (step.has('--attributes')) {
-        wanted.attributes = changed(old?.attributes as Fields, step.flag('--attributes'))
+        wanted.attributes = changed(base?.attributes as Fields, step.flag('--attributes'))
       }
       const isKept = exitCode !== 0 && isDeepStrictEqual(now, old)
       const isOnOthers = old === undefined && now === undefined && step.word(0).endsWith('Perm')
@@ -130,7 +147,9 @@ export class Operator {
   }
 
   async #mqadmin(words: readonly string[]): Promise<CommandResult> {
-    const result = await this.#cluster.mqadmin(words)
+    const result = await this.#cluster.mqadmin(
+      words.map((word) => this.#siteAt(word)?.broker.address ?? word),
+    )
     ensure(result.exitCode !== USAGE_EXIT_CODE, `invalid command line: ${result.output}`)
     return result
   }

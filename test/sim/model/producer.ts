@@ -53,7 +53,7 @@ export class Producer {
       const writable = queues?.writable ?? (kind === 'lite' ? 0 : DEFAULT_QUEUES)
       if (writable === 0) return
       const queueId = (step.number('queue', 0) + at) % writable
-      const draft = (): Draft => this.#draft(kind, step.has('late'))
+      const draft = (): Draft => this.#draft(site, kind, step.has('late'))
       if (kind === 'grpc') await this.#sendGrpc(site, topic, draft())
       else if (kind === 'mqadmin') await this.#sendByCommand(site, topic, queueId, draft())
       else {
@@ -68,13 +68,13 @@ export class Producer {
     for (const transaction of this.#open.splice(0)) await this.#end(transaction, COMMIT)
   }
 
-  #draft(kind: string, isLate: boolean): Draft {
+  #draft(site: Site, kind: string, isLate: boolean): Draft {
     const body = `m${++this.#count}`
     const properties: Record<string, string> = { UNIQ_KEY: body, TAGS: this.#count % 3 ? 'A' : 'B' }
     let dueMs = this.#cluster.loop.wallMs()
     if (kind === 'lite') properties.__LITE_TOPIC = LITE_TOPICS[this.#count % 3] as string
     else if (kind === 'delayed') {
-      properties.DELAY = isLate ? '1' : '2'
+      properties.DELAY = isLate ? `${site.lateLevel}` : '2'
       dueMs += DELAY_LEVELS_MS[isLate ? 0 : 1] as number
     } else if (kind === 'timer' || kind === 'recalled') {
       dueMs += isLate || kind === 'recalled' ? HOUR_MS : 700

@@ -4,6 +4,7 @@
  */
 
 export const CLUSTER = 'C'
+export const TOPICS: readonly string[] = ['T', 'U', 'L']
 export const LITE_GROUP: string = `mqadmin updateSubGroup -c ${CLUSTER} -g Lite --attributes +lite.bind.topic=L`
 
 export class Step {

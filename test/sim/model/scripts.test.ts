@@ -20,6 +20,10 @@ const SCRIPTS = {
     send L lite; mqadmin updateTopicPerm -c C -t L -p 2`,
   'a lite topic waits for consumers that are gone': `cluster; ${LITE}; consume Lite topic=L;
     send L lite; wait 220000; check`,
+  'a lite topic has a lag before its first pop': `cluster; ${LITE}; consume Lite topic=L;
+    send L lite`,
+  'drain waits for a topic that no running consumer subscribes to': `cluster brokers=2;
+    send U plain; consume G topic=T; mqadmin resetOffsetByTime -g G -t U -s 0; drain`,
   'a pop stays open after a replay and a purge': `cluster; send T plain;
     consume G topic=T as=grpc does=crash;
     mqadmin resetOffsetByTime -g G -t T -s 0; mqadmin purgeTopic -t T --yes; check`,
@@ -34,6 +38,10 @@ const SCRIPTS = {
     mqadmin updateTopic -c C -t T -r 4 -w 4; consume G topic=T as=grpc;
     mqadmin wipeWritePerm -b broker-a; mqadmin updateSubGroup -c C -g G -s false; fillDisk broker=1;
     mqadmin addWritePerm -b broker-a; send T grpc`,
+  'the scrub keeps the time of a message whose delay level was removed': `cluster levels=18;
+    send T delayed late; restart levels=3; wait 1200; restart; consume G topic=T`,
+  'an expired retry is no finding once the other kind of consumer runs': `cluster; send T plain;
+    consume G topic=T as=grpc does=crash; wait 1200; age 80 busy; consume G as=pull`,
 }
 
 for (const [name, script] of Object.entries(SCRIPTS)) {

@@ -1,6 +1,7 @@
 /** Runs the script of a seed, and notes which requests and commands it has used. */
 import { RemotingClient } from '@ringledger/network'
 import { requestName } from '@ringledger/protocol'
+import { drain } from '../../../packages/cli/src/mqadmin/commands/drain.ts'
 import { Cluster } from './cluster.ts'
 import { scriptOf } from './generate.ts'
 import { runScript } from './sequence.ts'
@@ -26,6 +27,11 @@ RemotingClient.prototype.request = function (this: RemotingClient, ...values) {
 Cluster.prototype.mqadmin = function (this: Cluster, words) {
   used.add(words[0] as string)
   return mqadmin.call(this, words)
+}
+const { run } = drain
+drain.run = (...values) => {
+  used.add(drain.name)
+  return run(...values)
 }
 
 export async function runSeed(seed: number): Promise<SeedResult> {

@@ -4,13 +4,16 @@ import { UsedRatio } from '../broker/nemesis.ts'
 import { APPLICATION } from '../broker/settings.ts'
 import { ensure, SimFailure } from '../failure.ts'
 import { Audit } from './audit.ts'
+import { shareSubscriptions } from './backlogs.ts'
 import { Cluster } from './cluster.ts'
 import { Operator } from './operator.ts'
 import { Producer } from './producer.ts'
+import { type Phase, Reports } from './reports.ts'
 import { CLUSTER, LITE_GROUP, Step } from './script.ts'
 import { type Conduct, FIXED_KINDS, INVISIBLE_MS, type Kind, Service } from './service.ts'
 import { CLEAN_INTERVAL_MS, HOUR_MS, SEGMENT_BYTES, scenariosOf } from './setup.ts'
 import { Site } from './site.ts'
+import { Topology } from './topology.ts'
 
 const FILLER_BYTES = 3_500
 /** Retention's first round follows a start by so long. */
@@ -42,6 +45,8 @@ class Sequence {
   readonly #producer: Producer
   readonly #operator: Operator
   readonly #audit: Audit
+  readonly #reports: Reports
+  readonly #topology: Topology
   readonly #isConfigured: boolean
 
   constructor(cluster: Cluster, setup: Step) {
@@ -50,6 +55,8 @@ class Sequence {
     this.#sites = cluster.brokers.map((broker) => new Site(cluster, broker))
     this.#producer = new Producer(cluster, this.#sites)
     this.#operator = new Operator(cluster, this.#sites, this.#services)
+    this.#reports = new Reports(cluster, this.#sites, this.#services)
+    this.#topology = new Topology(cluster, this.#sites)
     this.#audit = new Audit(this.#sites, this.#services, (line) => this.#step(new Step(line)))
   }
 
@@ -80,8 +87,10 @@ class Sequence {
       site.model.advance(loop.wallMs())
       if (step.verb !== 'send' && step.verb !== 'wait') await site.readDeadLetters()
     }
+    if (step.verb === 'mqadmin') this.#reports.onCommand(step)
     await this.#perform(step)
-    const wasCalm = !['failover', 'age', 'fillDisk'].includes(step.verb)
+    shareSubscriptions(this.#sites)
+    const wasCalm = !['failover', 'restart', 'age', 'fillDisk'].includes(step.verb)
     for (const { model } of this.#sites) model.advance(loop.wallMs(), wasCalm)
   }
 
@@ -98,6 +107,10 @@ class Sequence {
       failover: () => site.broker.failOver(step.word(0)).then(() => site.model.onFailover()),
       fillDisk: () => this.#fillDisk(site),
       check: () => this.#audit.check(),
+      doctor: () => this.#reports.check((step.word(0) || 'running') as Phase),
+      restart: () => this.#topology.restart(site, step),
+      spread: () => this.#topology.spread(site, step),
+      drain: () => this.#topology.drain(site),
     }
     return (verbs[step.verb] ?? (() => Promise.reject(new Error(`no step ${step.verb}`))))()
   }
@@ -120,7 +133,12 @@ class Sequence {
       for (const topic of site.model.groups.get(group)?.topics.keys() ?? [])
         service.topics.add(topic)
     }
+    const hasQueues = ({ model }: Site): boolean =>
+      service.topics.values().some((one) => model.topics.has(one))
     for (const site of service.topics.size > 0 ? this.#sites : []) {
+      // A client knows only the broker groups in the routes of its topics and of its retry topic.
+      const isRouted = hasQueues(site) || !this.#sites.some(hasQueues)
+      if (!isRouted && (await site.readGroup(group)) === undefined) continue
       await service.consume(site, step.option('does', 'ack') as Conduct, step.has('briefly'))
     }
   }

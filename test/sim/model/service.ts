@@ -48,6 +48,8 @@ interface Turn {
   readonly conduct: Conduct
   /** It stops after one small batch of each queue. */
   readonly isBrief: boolean
+  /** It pulls on while they are in flight, each for up to 200 ms. */
+  readonly commits: Promise<unknown>[]
 }
 
 export class Service {
@@ -85,7 +87,7 @@ export class Service {
 
   /** Consumes all of its topics on one broker group. */
   async consume(site: Site, conduct: Conduct, isBrief: boolean): Promise<void> {
-    const turn = { site, conduct, isBrief }
+    const turn = { site, conduct, isBrief, commits: [] }
     const retryTopic = `%RETRY%${this.group}`
     const pulls = this.kind !== 'grpc' && this.kind !== 'lite'
     if (pulls) await this.#ask(site, this.#heartbeat())
@@ -97,6 +99,7 @@ export class Service {
     }
     // Java's push consumers pull their retry topic also in POP mode.
     if (pulls && this.#readsRetries) await this.#pullAll(turn, retryTopic)
+    await Promise.all(turn.commits)
   }
 
   get #readsRetries(): boolean {
@@ -139,11 +142,13 @@ export class Service {
     const queue = { consumerGroup: this.group, topic, queueId }
     const isRetryTopic = topic.startsWith('%')
     const { expression, type } = filterOf(isRetryTopic ? '' : this.group)
+    const commit = (commitOffset: number) =>
+      this.#ask(site, { code: RequestCode.UPDATE_CONSUMER_OFFSET, ext: { ...queue, commitOffset } })
     let offset = this.#offsets.get(key) ?? (await this.#startOffset(site, queue))
     for (let round = 0, continues = true; continues; round++) {
       ensure(round < MAX_REQUESTS, `${this.group} never reaches the end of ${key}`)
       if (isRetryTopic) this.#noteRetryPull(site, key)
-      const { code, ext, body } = await this.#ask(site, {
+      const { code, ext, body, remark } = await this.#ask(site, {
         code: this.kind === 'litePull' ? RequestCode.LITE_PULL_MESSAGE : RequestCode.PULL_MESSAGE,
         ext: {
           ...{ ...queue, queueOffset: offset, maxMsgNums: isBrief ? 1 : 32, commitOffset: 0 },
@@ -155,6 +160,11 @@ export class Service {
       if (!isRetryTopic) site.model.subscribe(this.group, topic, false)
       const before = offset
       offset = Number(ext.nextBeginOffset)
+      if (remark === 'OFFSET_RESET' && this.kind === 'pull') {
+        // Java's 4.x consumer commits its old offset once more, and then takes the queue anew.
+        await commit(before)
+        offset = await this.#startOffset(site, queue)
+      }
       continues = code === PULL_OFFSET_MOVED || code === PULL_RETRY_IMMEDIATELY
       continues ||= code === SUCCESS && !isBrief
       for (const message of messagesIn(body)) {
@@ -165,8 +175,7 @@ export class Service {
       }
       this.#offsets.set(key, offset)
       if (this.kind === 'broadcast' || (offset === before && round > 0)) continue
-      const commit = { ...queue, commitOffset: offset }
-      await this.#ask(site, { code: RequestCode.UPDATE_CONSUMER_OFFSET, ext: commit })
+      turn.commits.push(commit(offset))
     }
   }
 
@@ -191,7 +200,7 @@ export class Service {
     const debt = this.#deliver(site, `${message.body}`, topic)
     if (!misbehaves(conduct, debt)) return consumed(debt)
     if (conduct === 'crash' || (this.kind !== 'pull' && this.kind !== 'pop')) return false
-    const delayLevel = conduct === 'reject' ? -1 : conduct === 'postpone' ? 1 : 0
+    const delayLevel = conduct === 'reject' ? -1 : conduct === 'postpone' ? site.lateLevel : 0
     const sendBack = {
       code: RequestCode.CONSUMER_SEND_MSG_BACK,
       ext: {

@@ -7,8 +7,8 @@ import { FIRST_HISTORY_SEED, type Scenario, scenarioOf } from '../broker/setting
 import { CLUSTER, type Step } from './script.ts'
 
 export const HOUR_MS = 3_600_000
-/** Retries begin at the third. The first one outlasts many steps. */
-export const DELAY_LEVELS_MS: readonly number[] = [HOUR_MS, 1_000, 1_000]
+/** Retries begin at the third. The first and the last one outlast many steps. */
+export const DELAY_LEVELS_MS: readonly number[] = [HOUR_MS, ...Array(16).fill(1_000), HOUR_MS]
 export const SEGMENT_BYTES: number = 16 * 1024
 export const CLEAN_INTERVAL_MS = 250
 
@@ -18,6 +18,12 @@ function configuredSettings(): Scenario['broker'] {
   const options = { dir: '', cluster: CLUSTER, group: 'broker-a', open: true }
   const text = serverFiles(servers, planBrokerGroups(servers, options), options).get('broker.conf')
   return { cleanFileForciblyEnable: !text?.includes('cleanFileForciblyEnable=false') }
+}
+
+export function delayLevelsText(count: number): string {
+  return DELAY_LEVELS_MS.slice(0, count)
+    .map((delayMs) => `${delayMs / 1000}s`)
+    .join(' ')
 }
 
 export function scenariosOf(step: Step): Scenario[] {
@@ -36,7 +42,8 @@ export function scenariosOf(step: Step): Scenario[] {
     mappedFileSizeConsumeQueue: 400,
     maxIndexNum: 1_024,
     readCacheSizeBytes: 96 * 1024,
-    messageDelayLevel: DELAY_LEVELS_MS.map((delayMs) => `${delayMs / 1000}s`).join(' '),
+    messageDelayLevel: delayLevelsText(step.number('levels', 3)),
+    autoCreateSubscriptionGroup: !step.has('closed'),
     transactionCheckMax: 1_000,
     cleanResourceInterval: CLEAN_INTERVAL_MS,
     deleteWhen: Array.from({ length: 24 }, (_, hour) => hour).join(';'),

@@ -1,9 +1,13 @@
 /** One broker group together with its model, as the actors of a script use them. */
 import { decodeMessage, RequestCode, type StoredMessage } from '@ringledger/protocol'
 import { ADMIN } from '../broker/settings.ts'
+import { showSettings } from '../broker/shown-settings.ts'
+import { ensure } from '../failure.ts'
 import { Client } from './client.ts'
 import type { Broker, Cluster } from './cluster.ts'
 import { type GroupConfig, Model, type TopicConfig } from './model.ts'
+import { TOPICS } from './script.ts'
+import { DELAY_LEVELS_MS } from './setup.ts'
 
 interface Filter {
   readonly expression: string
@@ -43,6 +47,22 @@ export class Site {
   constructor(cluster: Cluster, broker: Broker) {
     this.broker = broker
     this.admin = new Client(cluster, 'admin', ADMIN)
+    this.configure({})
+  }
+
+  /** A delay level of one hour: the highest one, unless that has been removed. */
+  get lateLevel(): number {
+    const levels = this.broker.nodes[0]?.settings.messageDelayLevel.split(' ').length
+    return levels === DELAY_LEVELS_MS.length ? levels : 1
+  }
+
+  /** Edits the broker.conf of all replicas. */
+  configure(changes: object): void {
+    for (const { settings } of this.broker.nodes) {
+      showSettings(Object.assign(settings, changes))
+      const { autoCreateSubscriptionGroup, brokerPermission } = settings
+      Object.assign(this.model.settings, { autoCreateSubscriptionGroup, brokerPermission })
+    }
   }
 
   /** Tells the model the configuration, which the operator checks against its commands. */
@@ -53,14 +73,27 @@ export class Site {
     return config
   }
 
+  /** After a command or a consumer may have created some. */
+  async readConfigs(): Promise<void> {
+    for (const topic of TOPICS) await this.readTopic(topic)
+    await this.readGroups()
+  }
+
   async readGroup(group: string): Promise<GroupConfig | undefined> {
+    await this.readGroups()
+    return this.model.groupConfigs.get(group)
+  }
+
+  async readGroups(): Promise<void> {
     // The request for a single consumer group would create it.
     const request = { code: RequestCode.GET_ALL_SUBSCRIPTIONGROUP_CONFIG }
     type Table = { subscriptionGroupTable: Record<string, GroupConfig> }
     const table = await this.admin.read<Table>(this.broker.address, request)
-    const config = table?.subscriptionGroupTable[group]
-    if (config !== undefined) this.model.groupConfigs.set(group, config)
-    return config
+    ensure(table !== undefined, `${this.broker.name} does not list its consumer groups`)
+    this.model.groupConfigs.clear()
+    for (const [name, config] of Object.entries(table.subscriptionGroupTable)) {
+      this.model.groupConfigs.set(name, config)
+    }
   }
 
   /** How many messages the topic has ever had in its queues. */
