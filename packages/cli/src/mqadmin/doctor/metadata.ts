@@ -103,11 +103,11 @@ export async function withUnreportedBacklogs(
       if (!account.isSubscribed || !places.has(`${broker} ${topic}`)) continue
       const isSame = (one: { group: string; broker: string }): boolean =>
         one.group === group && one.broker === broker
-      if (!accounts.some((one) => isSame(one) && one.topic === topic))
-        accounts.push({ ...account, group })
-      if (waiting === 0) continue
       const connections = await unlessFailed(consumerGroupConnections(admin, addresses, group))
       const members = connections?.members.length ?? 0
+      const isKnown = accounts.some((one) => isSame(one) && one.topic === topic)
+      if (!isKnown) accounts.push({ ...account, group, consumers: members })
+      if (waiting === 0) continue
       // One finding is enough for a consumer group on a broker group, so the older backlog stays.
       const own = {
         broker,
