@@ -9,6 +9,8 @@ const KEEPS = { cleanFileForciblyEnable: false }
 const LARGE = { sizeBytes: SEGMENT_BYTES / 5 }
 /** Until a replica has looked at its disk. */
 const NOTICED_MS = 5_500
+/** Until consume queues and tables no longer need the log. */
+const SYNCED_MS = 30_000
 
 /** From now on the disk has this usage, and each segment more or less changes it by 1%. */
 function setUsage({ disk }: Replica, ratio: number): void {
@@ -77,6 +79,26 @@ export const CASES: readonly Case[] = [
       await awaitNoProblem(cluster.loop, () => (lagBytes() > 0 ? 'it stays behind' : undefined))
       // A disk counts as full until 16 MiB are free, which is more than this one has.
       follower.disk.capacityBytes = Number.POSITIVE_INFINITY
+    },
+  },
+  {
+    kind: 'diskFull',
+    name: 'another program takes the last byte of all disks',
+    settings: KEEPS,
+    async run(drill) {
+      const { broker, cluster, consumer, producer } = drill
+      await producer.send(broker, 50, LARGE)
+      await drill.pass(SYNCED_MS)
+      await fillAll(drill, 0.91)
+      for (const { disk } of broker.nodes) disk.capacityBytes = disk.usedBytes
+      const advice = await drill.advice(/pops and acknowledgements are rejected/)
+      await consumer.consume()
+      await drill.follow(advice, 'deleteConsumedCommitLog')
+      await awaitNoProblem(cluster.loop, () => {
+        const full = broker.nodes.find(({ disk }) => disk.freeBytes('') < 5 * SEGMENT_BYTES)
+        return full && `${full.name} frees nothing`
+      })
+      for (const { disk } of broker.nodes) disk.capacityBytes = Number.POSITIVE_INFINITY
     },
   },
   {

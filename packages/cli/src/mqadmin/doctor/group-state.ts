@@ -131,18 +131,17 @@ export function spareOf(
 }
 
 /** Whether its only trouble is a full disk, with which it still counts towards a majority. */
-export function usesReserve({
-  degraded,
-  progress,
-}: Pick<Replica, 'degraded' | 'progress'>): boolean {
-  if (degraded !== 'disk_full' || progress?.diskLevel === undefined) return false
+export function usesReserve({ degraded, node, progress }: Replica): boolean {
+  if (degraded !== 'disk_full') return false
+  if (node?.id === 0) return Number(latestOf(node)?.diskLevel) < DiskLevel.EXHAUSTED
+  if (progress?.diskLevel === undefined) return false
   return progress.diskLevel < DiskLevel.EXHAUSTED && isReplicating(progress) && !progress.recovering
 }
 
 /** Whether a commit cannot count on the replica now. */
-export function isImpaired({ state, degraded, progress }: Replica): boolean {
+export function isImpaired(replica: Replica): boolean {
+  const { state, degraded, progress } = replica
   if (progress !== undefined && (progress.recovering || !isReplicating(progress))) return true
-  if (degraded !== undefined)
-    return degraded !== 'no_name_server' && !usesReserve({ degraded, progress })
+  if (degraded !== undefined) return degraded !== 'no_name_server' && !usesReserve(replica)
   return state === 'down' || state === 'notReplicating'
 }

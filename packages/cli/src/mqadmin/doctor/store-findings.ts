@@ -30,6 +30,7 @@ function effectOn(node: NodeFacts): string {
   const level = Number(latestOf(node)?.diskLevel)
   if (!isDiskLevel(level) || level === DiskLevel.OK) return 'new messages are rejected'
   if (node.id === 0) return DISK_LEVEL_EFFECTS[level]
+  if (level === DiskLevel.LOW) return 'new messages are rejected while the majority needs it'
   return level === DiskLevel.EXHAUSTED
     ? 'its reserve is used up, and it stops replicating'
     : 'it replicates until its reserve is used up'
