@@ -184,7 +184,7 @@ export const FORMER_DEFECTS: readonly BrokerMutation[] = [
     'service/messages/revive-queue.ts',
     "'record'",
     "'message'",
-    ({ faults }) => faults.fullDisk > 0,
+    ({ faults, nodes }) => nodes === 1 && faults.fullDisk > 0,
   ),
   bug(
     'locks-not-restored',

@@ -87,7 +87,7 @@ export const CASES: readonly Case[] = [
     settings: KEEPS,
     async run(drill) {
       const { broker, cluster, consumer, producer } = drill
-      await producer.send(broker, 50, LARGE)
+      await producer.send(broker, 80, LARGE)
       await drill.pass(SYNCED_MS)
       await fillAll(drill, 0.91)
       for (const { disk } of broker.nodes) disk.capacityBytes = disk.usedBytes

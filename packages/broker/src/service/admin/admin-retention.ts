@@ -139,10 +139,9 @@ function* count(
   return { total, rows: rows.slice(0, MAX_ROWS) }
 }
 
-const handleDeleteConsumed: Handler<'retention' | 'settings'> = (
-  { ext },
-  { retention, settings },
-) => {
+const handleDeleteConsumed: Handler<
+  'changes' | 'clock' | 'offsets' | 'retention' | 'role' | 'settings'
+> = ({ ext }, { changes, clock, offsets, retention, role, settings }) => {
   // A position means nothing in the log of another broker group, which may have taken the address.
   if (requireExt(ext, 'brokerName') !== settings.brokerName) {
     throw new RequestError(
@@ -152,7 +151,13 @@ const handleDeleteConsumed: Handler<'retention' | 'settings'> = (
   }
   const position = extLong(ext, 'position')
   const { sizeBytes } = retention.segmentsBelow(position)
-  if (ext.dryRun !== 'true') retention.deleteConsumedNow(position)
+  const deletes = ext.dryRun !== 'true'
+  if (deletes && role.serving) {
+    // The first replica with space takes over, and would count these messages as expired.
+    changes.urgeOffsets()
+    offsets.flushSoon(clock.monotonicMs())
+  }
+  if (deletes) retention.deleteConsumedNow(position)
   return { code: ResponseCode.SUCCESS, ext: { sizeBytes: String(sizeBytes) } }
 }
 

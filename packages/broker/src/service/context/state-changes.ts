@@ -36,6 +36,7 @@ const FREES_SPACE: ReadonlySet<StateRecord['kind']> = new Set([
   'deleteGroup',
   'resetOffset',
 ])
+const URGENT_OFFSETS_MS = 10_000
 const BUSY: ChangeFailure = { code: 'BUSY', message: 'too many changes are in flight' }
 
 export interface StateChangesDependencies {
@@ -56,6 +57,7 @@ export class StateChanges implements BrokerService {
   /** Written, but perhaps not applied here; in log order, as appends complete in that order. */
   #written: WrittenChange[] = []
   #inFlight = 0
+  #offsetsUrgentUntilMs = Number.NEGATIVE_INFINITY
   /** The changes and deletions of each topic that are in flight, in log order. */
   readonly #ofTopics = new Map<string, StateRecord[]>()
   /** By consumer group: the deletions in flight that remove its offsets. */
@@ -73,6 +75,11 @@ export class StateChanges implements BrokerService {
   /** The number of changes in flight. */
   get size(): number {
     return this.#inFlight
+  }
+
+  /** For a short time, consumer offsets are written even if the disk's reserve is used up. */
+  urgeOffsets(): void {
+    this.#offsetsUrgentUntilMs = this.#dependencies.clock.monotonicMs() + URGENT_OFFSETS_MS
   }
 
   /** Topics whose deletion is in flight or not applied here yet. */
@@ -160,7 +167,10 @@ export class StateChanges implements BrokerService {
       return undefined
     }
     const message = encodeStateMessage(record, storeHost, clock.wallMs())
-    const isForRetention = FREES_SPACE.has(record.kind) || isHistoryRecord(record)
+    const isForRetention =
+      FREES_SPACE.has(record.kind) ||
+      (record.kind === 'offsets' && clock.monotonicMs() < this.#offsetsUrgentUntilMs) ||
+      isHistoryRecord(record)
     const onAppended = (result: AppendResult): void => this.#onAppended(result, onDone)
     if (!port.append(-1, message, onAppended, isForRetention ? 'retention' : 'record')) return BUSY
     this.#inFlight += 1
