@@ -36,6 +36,16 @@ export const BUGS: Readonly<Record<string, SourceEdit | SourceEdit[]>> = {
     find: "['cleanFileForciblyEnable', 'false'],",
     replace: '',
   },
+  'full-disk-rejects-pops': {
+    file: `${SERVICE}/messages/revive-queue.ts`,
+    find: "onWritten, 'record')",
+    replace: 'onWritten)',
+  },
+  'remedy-deletes-backlog': {
+    file: `${SERVICE}/admin/admin-retention.ts`,
+    find: 'if (at < position)',
+    replace: 'if (false)',
+  },
   'unread-queues': {
     file: `${SERVICE}/stats/message-accounting.ts`,
     find: 'if (backlog + popped === 0) return',

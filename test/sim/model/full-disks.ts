@@ -7,13 +7,17 @@ import type { Cluster } from './cluster.ts'
 import { CLUSTER } from './script.ts'
 import { CLEAN_INTERVAL_MS } from './setup.ts'
 
-export async function whileDisksAreFull(cluster: Cluster, consume: () => Promise<void>) {
+export async function whileDisksAreFull(
+  cluster: Cluster,
+  deletes: boolean,
+  consume: () => Promise<void>,
+) {
   const nodes = cluster.brokers.flatMap((broker) => broker.nodes).filter(({ process }) => process)
   const leaders = nodes.filter(({ isServing }) => isServing)
   const followers = nodes.filter(({ isServing }) => !isServing)
   // In this order no leader makes way for a follower.
   for (const some of [followers, leaders]) await setUsage(cluster, some, UsedRatio.FULL)
-  await deleteConsumed(cluster)
+  if (deletes) await deleteConsumed(cluster)
   const { say } = cluster
   // Every response to a client passes here.
   cluster.say = (who, text) => {
@@ -25,7 +29,7 @@ export async function whileDisksAreFull(cluster: Cluster, consume: () => Promise
   }
   await consume()
   cluster.say = say
-  await deleteConsumed(cluster)
+  if (deletes) await deleteConsumed(cluster)
   for (const some of [leaders, followers]) await setUsage(cluster, some, 0)
 }
 

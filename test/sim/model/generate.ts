@@ -142,6 +142,8 @@ export function scriptOf(seed: number): string[] {
   // The consumers return at once or days later, and new messages must arrive whatever came before.
   if (random() < 0.3) lines.push('age 80 busy')
   if (random() < 0.7) lines.push(fill(SEND))
+  // It is last, because the model does not know which consumed messages can still be replayed.
+  if (seed % 4 === 0 && setup.includes('configured')) lines.push('drainDisks')
   if (seed % 4 === 1) return withQuotas(lines, seededRandom(seed))
   if (seed % 4 === 2) return withRestarts(lines, random, fill)
   return seed % 4 === 3 ? withSecondBrokerGroup(lines, random, fill) : lines

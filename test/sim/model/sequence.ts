@@ -1,4 +1,5 @@
 /** Runs one script against the real brokers, and then the audit. */
+
 import { RequestCode } from '@ringledger/protocol'
 import { UsedRatio } from '../broker/nemesis.ts'
 import { APPLICATION } from '../broker/settings.ts'
@@ -6,11 +7,19 @@ import { ensure, SimFailure } from '../failure.ts'
 import { Audit } from './audit.ts'
 import { shareSubscriptions } from './backlogs.ts'
 import { Cluster } from './cluster.ts'
+import { whileDisksAreFull } from './full-disks.ts'
 import { Operator } from './operator.ts'
 import { Producer } from './producer.ts'
 import { type Phase, Reports } from './reports.ts'
 import { CLUSTER, LITE_GROUP, Step } from './script.ts'
-import { type Conduct, FIXED_KINDS, INVISIBLE_MS, type Kind, Service } from './service.ts'
+import {
+  BROADCASTING_GROUP,
+  type Conduct,
+  FIXED_KINDS,
+  INVISIBLE_MS,
+  type Kind,
+  Service,
+} from './service.ts'
 import { CLEAN_INTERVAL_MS, HOUR_MS, SEGMENT_BYTES, scenariosOf } from './setup.ts'
 import { Site } from './site.ts'
 import { Topology } from './topology.ts'
@@ -105,6 +114,7 @@ class Sequence {
       wait: () => this.#cluster.loop.pass(Number(step.word(0))),
       age: () => this.#age(step),
       failover: () => site.broker.failOver(step.word(0)).then(() => site.model.onFailover()),
+      drainDisks: () => this.#drainDisks(),
       fillDisk: () => this.#fillDisk(site),
       check: () => this.#audit.check(),
       doctor: () => this.#reports.check((step.word(0) || 'running') as Phase),
@@ -166,6 +176,23 @@ class Sequence {
     await this.#cluster.loop.pass(2 * CLEAN_INTERVAL_MS)
     site.model.advance(this.#cluster.loop.wallMs())
     if (!this.#isConfigured) site.model.forceDeletion()
+  }
+
+  /** With full disks, the consumed log is deleted and all consumers run. Nothing may be lost. */
+  async #drainDisks(): Promise<void> {
+    // Shrinking may drop `configured`, and the default settings delete unconsumed messages.
+    if (!this.#isConfigured) return
+    for (const site of this.#sites) await this.#roll(site)
+    // docs/operate/troubleshooting.md: "is unknown, and holds nothing back"
+    const areKnown = this.#sites
+      .flatMap(({ model }) => [...model.groups.values()])
+      .every(
+        ({ name, topics }) =>
+          name !== BROADCASTING_GROUP && !topics.values().some((state) => state === 'wanted'),
+      )
+    await whileDisksAreFull(this.#cluster, areKnown, async () => {
+      for (const group of this.#services.keys()) await this.#step(new Step(`consume ${group}`))
+    })
   }
 
   async #roll({ admin, broker }: Site): Promise<void> {

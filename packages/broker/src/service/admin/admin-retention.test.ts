@@ -97,6 +97,21 @@ test('a topic that nobody reads holds the log back, or is counted if it is ignor
   assert.deepEqual(unconsumed.rows, [{ topic: 'T', group: '', messages: below.length }])
 })
 
+test('a connected consumer without offsets holds the log back, also if it is broadcasting', (t) => {
+  const { broker, ask } = withBacklog(t)
+  for (const one of pop(broker)) ack(broker, one)
+  const subscriptionDataSet = [{ topic: 'T', subString: '*', expressionType: 'TAG', subVersion: 1 }]
+  const consumer = {
+    groupName: 'All',
+    messageModel: 'BROADCASTING',
+    consumeType: 'CONSUME_PASSIVELY',
+    subscriptionDataSet,
+  }
+  const body = JSON.stringify({ clientID: 'c', consumerDataSet: [consumer], producerDataSet: [] })
+  broker.request({ code: Code.HEART_BEAT, body })
+  assert.deepEqual(ask(Code.GET_CONSUMED_POSITION).holder, { topic: 'T', group: 'All' })
+})
+
 test('an offset reset cancels a deletion that still waits', (t) => {
   const { broker, ask, deleteBelow, firstPositionLater } = withBacklog(t)
   for (const one of pop(broker)) ack(broker, one)
