@@ -38,6 +38,8 @@ export interface Message {
   queuesBound: number
   /** Why no consumer may get it. */
   forbidden?: string
+  /** The broker has rejected the outcome of its transaction, which therefore stays open. */
+  isUnresolved?: boolean
   hasHistory?: boolean
   hasMetFullDisk?: boolean
   /** Why it may have left its queue, and why its retries may be gone too. */

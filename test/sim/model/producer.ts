@@ -166,6 +166,7 @@ export class Producer {
     const request = { code: RequestCode.END_TRANSACTION, ext }
     const dueMs = this.#cluster.loop.wallMs()
     const { code } = await this.#client.ask(site.broker.address, request)
+    message.isUnresolved = code !== ResponseCode.SUCCESS
     const isCommitted = code === ResponseCode.SUCCESS && commitOrRollback === COMMIT
     if (isCommitted && site.model.topics.has(message.topic)) message.dueMs = dueMs
     else site.model.cancel(message, 'was not committed to a topic')

@@ -147,6 +147,11 @@ export class Reports {
       })
       return !isDeepStrictEqual(first, second)
     }
+    if (kind === 'transactionsAbandoned') {
+      return this.#sites.some(({ model }) =>
+        model.messages.values().some((one) => one.isUnresolved),
+      )
+    }
     if (kind === 'deadLetters') {
       return backlogs.some(({ site, group }) => group.name === name && mayHaveLetters(site, group))
     }
