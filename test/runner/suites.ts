@@ -90,7 +90,13 @@ export const SUITES: readonly Suite[] = [
   },
   {
     name: 'clients',
-    files: ['test/clients/', 'test/console/', 'test/examples/', 'test/procedures/'],
+    files: [
+      'test/clients/',
+      'test/console/',
+      'test/examples/',
+      'test/procedures/',
+      'test/sim/remedies/remedies.test.ts',
+    ],
     programs: [],
     paths: [
       'packages/protocol',
