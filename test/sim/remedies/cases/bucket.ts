@@ -132,13 +132,15 @@ export const CASES: Case[] = [
   },
   {
     kind: 'historyReads',
-    name: 'a restored broker group lacks packs that have expired, and needs no operator',
+    name: 'a restored broker group lacks packs that then expire, and needs no operator',
     layout: 'replicas=1 bucket',
     losesMessages: true,
     async run(drill) {
-      await restoreWithoutPacks(drill, 91)
+      await restoreWithoutPacks(drill, 80)
       const advice = await drill.advice()
       advice.says(/its consumers wait and retry/)
+      // The next pack is then only two weeks old.
+      drill.cluster.age(11 * 24 * HOUR_MS)
       await drill.pass(10_000)
       await drill.consumer.consume()
     },

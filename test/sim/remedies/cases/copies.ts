@@ -40,7 +40,11 @@ export const CASES: Case[] = [
         const bucket = await troubleBucket(drill)
         const advice = await withCopyOutOfReach(drill, () => (bucket.faultOf = () => 'page'))
         advice.says(/Restore access to the bucket/)
-        if (isForced) await drill.mqadmin([...advice.command('giveUpEntry'), '--yes', '--force'])
+        if (isForced) {
+          const output = await drill.mqadmin([...advice.command('giveUpEntry'), '--yes', '--force'])
+          // A power loss can have taken its unit, and then only the command and a metric report it.
+          if (output.includes('which no consumer group can count')) drill.consumer.reportedLosses++
+        }
         bucket.faultOf = WORKS
         await drill.pass(15_000)
         await drill.consumer.consume()
