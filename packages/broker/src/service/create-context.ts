@@ -159,7 +159,7 @@ export function createContext(
     lightQueues: new LightQueues({ settings, store, topics }),
     deduplicator,
     recalls: new TimerRecalls(store),
-    offsets: createOffsets(dependencies, changes, groups, role),
+    offsets: createOffsets(dependencies, changes, groups, role, connections),
     readers: new RecentReaders(role),
     openWork,
     locks: new QueueLocks(),
@@ -190,9 +190,11 @@ function createOffsets(
   changes: StateChanges,
   groups: ConsumerGroups,
   role: RoleView,
+  connections: Connections,
 ): ConsumerOffsets {
   return new ConsumerOffsets(store.state, changes, {
     clock,
+    connections,
     groups,
     role,
     store,

@@ -162,6 +162,25 @@ test('each broadcasting consumer continues at the restore point, also before its
   }
 })
 
+test('a reader without heartbeats continues exactly where its closed connection has ended', (t) => {
+  const broker = restored(t)
+  const group = { consumerGroup: 'Late' }
+  for (const connectionId of [2, 3]) broker.connect(connectionId)
+  assert.deepEqual(pull(broker, 4, group, 2), [SUCCESS, 7])
+  const correctionAt = (offset) =>
+    broker.agent.context.offsets.stale.correctionOf(
+      { topic: 'T', group: 'Late', queueId: 0 },
+      offset,
+      3,
+      'pull',
+    )
+  assert.equal(correctionAt(7), 4)
+  broker.port.close(2)
+  broker.run()
+  assert.deepEqual([6, 7, 8].map(correctionAt), [4, -1, 4])
+  assert.deepEqual(pull(broker, 7, group, 3), [SUCCESS, 10])
+})
+
 test('tools read at any offset, and reset to one that they have looked up', (t) => {
   const broker = restored(t)
   assert.deepEqual(pull(broker, 9, { consumerGroup: 'TOOLS_CONSUMER' }), [SUCCESS, 12])

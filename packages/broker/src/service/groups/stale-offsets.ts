@@ -28,6 +28,7 @@ export interface ConsumerQueue {
 
 export interface StaleOffsetsEnvironment {
   readonly clock: Clock
+  readonly connections: { has(id: number): boolean; addressOf(id: number): string }
   readonly groups: ConsumerGroups
   readonly role: RoleView
   readonly store: StoreView
@@ -53,6 +54,8 @@ export class StaleOffsets implements BrokerService {
   #firstNewOffsets = new WeakMap<QueueView, number>()
   /** By consumer group, or by client if it broadcasts: how far pulls have read a queue. */
   readonly #pulledTo = new Map<string, number>()
+  /** By queue, consumer group and host: the connection of the last pull without a heartbeat. */
+  readonly #pulledBy = new Map<string, number>()
   /** By connection, queue and kind: the response to the last offset lookup. */
   readonly #lookedUp = new Map<string, number>()
 
@@ -79,6 +82,7 @@ export class StaleOffsets implements BrokerService {
     this.#restoredMs = clock.monotonicMs() - Math.max(0, clock.wallMs() - point.atMs)
     this.#firstNewOffsets = new WeakMap()
     this.#pulledTo.clear()
+    this.#pulledBy.clear()
     this.#lookedUp.clear()
     this.duty(clock.monotonicMs())
   }
@@ -87,6 +91,7 @@ export class StaleOffsets implements BrokerService {
     if (this.#position < 0 || nowMs - this.#restoredMs < CHECK_IDLE_MS) return false
     this.#position = -1
     this.#pulledTo.clear()
+    this.#pulledBy.clear()
     this.#lookedUp.clear()
     return false
   }
@@ -112,6 +117,7 @@ export class StaleOffsets implements BrokerService {
       const isIdle = stored >= 0 && stored <= firstNew
       const isKnown =
         offset <= (this.#pulledTo.get(this.#keyOf(consumer, connectionId)) ?? -1) ||
+        this.#hasReconnected(consumer, offset, connectionId) ||
         this.#hasLookedUp(consumer, offset, connectionId)
       if (isKnown || !(isIdle || this.#checksAll)) return -1
     }
@@ -132,6 +138,8 @@ export class StaleOffsets implements BrokerService {
     if (this.#position < 0 || !this.#context.role.serving) return
     const key = this.#keyOf(consumer, connectionId)
     remember(this.#pulledTo, key, Math.max(nextOffset, this.#pulledTo.get(key) ?? 0))
+    if (this.#context.groups.get(consumer.group) === undefined)
+      remember(this.#pulledBy, this.#hostKeyOf(consumer, connectionId), connectionId)
   }
 
   /** New consumers and resets by tools continue at an offset that they have looked up. */
@@ -145,6 +153,23 @@ export class StaleOffsets implements BrokerService {
     const known = this.#context.groups.get(group)
     if (known !== undefined) return known.messageModel === BROADCASTING
     return this.#offsets.query(topic, group, queueId) < 0
+  }
+
+  /**
+   * A reader without heartbeats has no id, so each new connection would return it to the restore
+   * point. It is recognized if it continues exactly where a closed connection of its host ended.
+   */
+  #hasReconnected(consumer: ConsumerQueue, offset: number, connectionId: number): boolean {
+    const { connections, groups } = this.#context
+    const formerId = this.#pulledBy.get(this.#hostKeyOf(consumer, connectionId))
+    if (formerId === undefined || connections.has(formerId)) return false
+    if (groups.get(consumer.group) !== undefined) return false
+    return offset === this.#pulledTo.get(this.#keyOf(consumer, formerId))
+  }
+
+  #hostKeyOf({ topic, group, queueId }: ConsumerQueue, connectionId: number): string {
+    const address = this.#context.connections.addressOf(connectionId)
+    return `${topic} ${queueId} ${group} ${address.slice(0, address.lastIndexOf(':'))}`
   }
 
   #hasLookedUp(consumer: ConsumerQueue, offset: number, connectionId: number): boolean {
