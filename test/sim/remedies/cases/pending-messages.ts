@@ -48,7 +48,7 @@ async function runSequence(drill: Drill): Promise<void> {
   const topic = 'Reminders'
   const expected = { timer: 0, delayed: 0, half: 0, abandoned: 0, incomplete: [] }
   const run = async (line: string) =>
-    JSON.parse(await drill.mqadmin(`${line} -c ${CLUSTER} --json`))
+    JSON.parse((await drill.mqadmin(`${line} -c ${CLUSTER} --json`)).replace(/^warning: .*/gm, ''))
   const add = (kind: Kind) => async () => {
     await send(drill, pick(random, brokers), kind, topic)
     expected[kind] += 2
