@@ -1,10 +1,7 @@
 import assert from 'node:assert/strict'
-import { Readable } from 'node:stream'
 import { test } from 'node:test'
 import { RequestCode as Code, jsonBody } from '@ringledger/protocol'
 import { FakeCluster } from './cluster-fake.ts'
-import { progressOf } from './confirmation.ts'
-import { announceLosses } from './loss-warning.ts'
 
 const unconsumed = { total: 7, rows: [{ topic: 'T', group: 'G', messages: 5 }] }
 const WARNING = /would delete up to 7 unconsumed messages: 5 of T for G, and 2 more/
@@ -58,21 +55,4 @@ test('the messages of ignored topics are deleted only with --yes', async (t) => 
   assert.deepEqual([counted.code, confirmed.code], [1, 0])
   const dryRuns = leader.asked(Code.DELETE_CONSUMED_COMMITLOG).map((ext) => ext.dryRun)
   assert.deepEqual(dryRuns, ['true', 'false'])
-})
-
-test('only a terminal is asked for confirmation', async () => {
-  const announce = (typed, isTTY, options = {}) => {
-    const input = Object.assign(Readable.from([typed]), { isTTY })
-    const sink = { isTTY: true, write: () => {} }
-    const progress = progressOf({ stdin: () => input, stdout: sink, stderr: sink })
-    return announceLosses(['a loss'], options, progress)
-  }
-  await assert.rejects(announce('no\n', true), /not confirmed/)
-  for (const continuing of [
-    ['yes\n', true],
-    ['no\n', false],
-    ['no\n', true, { yes: true }],
-  ]) {
-    assert.equal(await announce(...continuing), undefined)
-  }
 })

@@ -1,6 +1,6 @@
 /**
  * Says how many unconsumed messages a command would delete. Invariant: the count is printed before
- * anything changes. Only a terminal is asked for confirmation, so that scripts keep working.
+ * anything changes. Nobody is asked for confirmation, because scripts run these commands.
  */
 import { asJsonObject, parseJsonBody, RequestCode } from '@ringledger/protocol'
 import { messagesText, unlessFailed } from './accounting.ts'
@@ -14,31 +14,23 @@ import type { TextSink, View } from './view.ts'
 
 export interface LossOptions {
   readonly dryRun?: boolean
-  readonly yes?: boolean
 }
 
 export const LOSS_OPTIONS: readonly OptionSpec[] = [
   { flags: '--dryRun', description: 'only count the unconsumed messages that this would delete' },
-  { flags: '-y, --yes', description: 'do not ask before deleting unconsumed messages' },
 ]
 
-/**
- * Resolves with the result of a dry run, or with undefined if the command may continue.
- * @throws AdminError if the operator declines
- */
-export async function announceLosses(
+/** Returns the result of a dry run, or undefined if the command continues. */
+export function announceLosses(
   warnings: readonly string[],
-  { dryRun, yes }: LossOptions,
+  { dryRun }: LossOptions,
   progress: TextSink | undefined,
-): Promise<View | undefined> {
+): View | undefined {
   if (dryRun === true) {
     const text = warnings.join('\n') || 'this would delete no unconsumed message now'
     return { json: { changed: false, warnings }, sections: [{ kind: 'text', text }] }
   }
   for (const warning of warnings) progress?.write(`warning: ${warning}\n`)
-  if (warnings.length > 0 && yes !== true && (await progress?.confirm?.()) === false) {
-    throw new AdminError('not confirmed; nothing was changed', 'type "yes", or pass --yes')
-  }
   return undefined
 }
 

@@ -2,7 +2,6 @@
  * `mqadmin`, with the commands and option letters of Apache's. Prints tables for people, and with
  * `--json` JSON for programs.
  */
-
 import { LedgerError, releaseText } from '@ringledger/base'
 import { Command, CommanderError } from 'commander'
 import { Admin, DEFAULT_NAME_SERVER, nameServersFrom } from './admin.ts'
@@ -10,7 +9,6 @@ import { type AdminCommand, type OptionSpec, trueOrFalse } from './command.ts'
 import { commands } from './commands/index.ts'
 import { replaced } from './commands/replaced.ts'
 import { tierCommands } from './commands/tier.ts'
-import { progressOf } from './confirmation.ts'
 import { addContexts, type Connection, connectionFor } from './contexts.ts'
 import { credentialsFrom, tlsFrom } from './credentials.ts'
 import { AdminError, ExitCode, UsageError } from './errors.ts'
@@ -121,7 +119,7 @@ function addCommand(
     const nameServers = nameServersFrom(connection.namesrvAddr, environment)
     const admin = new Admin(nameServers, { credentials, tls })
     try {
-      const view = await run(admin, given as never, progressOf(io))
+      const view = await run(admin, given as never, io.stderr)
       show(view, io.stdout, given.json === true)
       io.exitWith(view.exitCode ?? ExitCode.OK)
     } finally {

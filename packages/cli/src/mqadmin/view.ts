@@ -38,8 +38,6 @@ export interface View {
 export interface TextSink {
   write(text: string): unknown
   readonly isTTY?: boolean
-  /** Asks the operator whether to continue. Absent if nobody is at a terminal. */
-  confirm?(): Promise<boolean>
 }
 
 /** Where a command writes: its result to `stdout`, progress and errors to `stderr`. */

@@ -112,6 +112,15 @@ test('a connected consumer without offsets holds the log back, also if it is bro
   assert.deepEqual(ask(Code.GET_CONSUMED_POSITION).holder, { topic: 'T', group: 'All' })
 })
 
+test('a consumer group that is rejected because it does not exist here holds the log back', (t) => {
+  const { broker, ask } = withBacklog(t)
+  for (const one of pop(broker)) ack(broker, one)
+  Object.assign(broker.agent.context.settings, { autoCreateSubscriptionGroup: false })
+  assert.notEqual(broker.request(popRequest({ consumerGroup: 'Missing' })).code, 0)
+  const { position, holder } = ask(Code.GET_CONSUMED_POSITION)
+  assert.deepEqual([position, holder], [0, { topic: '', group: 'Missing' }])
+})
+
 test('an offset reset cancels a deletion that still waits', (t) => {
   const { broker, ask, deleteBelow, firstPositionLater } = withBacklog(t)
   for (const one of pop(broker)) ack(broker, one)

@@ -52,6 +52,8 @@ const handleConsumedPosition: SlicedHandler = function* ({ ext }, context) {
       if (offset < queue.maxOffset) holdAt(positionOf(context, queue, offset), topic, group)
     },
   )
+  // Its consumers are turned away, so their topics are unknown.
+  for (const group of context.subscriptionGroups.rejected()) holdAt(0, '', group)
   const { endPosition, isAll } = retention.segmentsBelow(position)
   const unconsumed = yield* count(
     context,

@@ -69,7 +69,7 @@ export const updateBrokerConfig: AdminCommand<ChangeOptions> = {
     const { key, value } = options
     const addresses = await addressesOf(admin, options)
     const losses = await settingWarnings(admin, addresses, options)
-    const preview = await announceLosses(losses, options, progress)
+    const preview = announceLosses(losses, options, progress)
     if (preview !== undefined) return preview
     const question = {
       code: RequestCode.UPDATE_BROKER_CONFIG,

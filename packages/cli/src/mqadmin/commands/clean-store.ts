@@ -46,7 +46,7 @@ function command(name: string, summary: string, code: number): AdminCommand<Opti
             ])
           : [options.brokerAddr]
       const losses = deletesMessages ? await expiryWarnings(admin, addresses, {}, options) : []
-      const preview = await announceLosses(losses, options, progress)
+      const preview = announceLosses(losses, options, progress)
       if (preview !== undefined) return preview
       for (const address of addresses) await admin.invokeBroker(address, { code })
       return {

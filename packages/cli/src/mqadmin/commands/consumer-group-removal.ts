@@ -47,7 +47,7 @@ export const deleteSubGroup: AdminCommand<DeleteOptions> = {
     if (clusterName !== undefined) {
       losses.push(...(await deletionWarnings(admin, targets, dlqTopicOf(groupName), options)))
     }
-    const preview = await announceLosses(losses, options, progress)
+    const preview = announceLosses(losses, options, progress)
     if (preview !== undefined) return preview
     const deadLetters =
       clusterName === undefined ? 0 : await deadLettersOf(admin, targets, groupName)

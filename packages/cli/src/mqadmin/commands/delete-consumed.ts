@@ -22,10 +22,11 @@ import type { TextSink } from '../view.ts'
 interface Options extends LossOptions {
   readonly brokerName?: string
   readonly clusterName?: string
+  readonly yes?: boolean
   readonly ignoreTopics?: readonly string[]
 }
 
-/** The reader of the oldest unconsumed message. `group` is empty if there is none. */
+/** The reader of the oldest unconsumed message. An empty field is unknown. */
 interface Holder {
   readonly topic: string
   readonly group: string
@@ -137,6 +138,8 @@ function linesOf({ broker, changed, holder, consumedBytes, failures }: Outcome):
 
 function holderText({ topic, group }: Holder): string {
   if (topic === SystemTopic.TRANS_HALF) return 'an open transaction'
+  if (topic === '')
+    return `messages that ${group} may want, which does not exist here. Create that consumer group, or stop its consumers`
   const otherwise = `To count them and give them up, add the topic: --ignoreTopics ${shellWord(topic)}`
   if (group !== '') return `messages of ${topic} that ${group} has not committed. ${otherwise}`
   if (isDlqTopic(topic)) return `pending dead letters. Resend or discard them. ${otherwise}`

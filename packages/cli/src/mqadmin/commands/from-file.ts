@@ -161,7 +161,7 @@ function fromFile({
       const entries = entriesIn(options.filename, nameField)
       const brokers = await leadersOf(admin, options)
       const losses = (await lossesOf?.(admin, brokers, entries, options)) ?? []
-      const preview = await announceLosses(losses, options, progress)
+      const preview = announceLosses(losses, options, progress)
       if (preview !== undefined) return preview
       const warnings: string[] = []
       for (const broker of brokers) {

@@ -77,7 +77,7 @@ export const updateTopic: AdminCommand<UpdateOptions> = {
     const { topic, attributes = '' } = options
     const targets = await leadersOf(admin, options)
     const losses = await attributeWarnings(admin, targets, { topic, attributes }, options)
-    const preview = await announceLosses(losses, options, progress)
+    const preview = announceLosses(losses, options, progress)
     if (preview !== undefined) return preview
     const current = await Promise.all(targets.map((one) => topicSettingsAt(admin, one, topic)))
     // A broker group that lacks the topic gets the settings of the others.
@@ -185,7 +185,7 @@ export const deleteTopic: AdminCommand<{ topic: string; clusterName: string } & 
     )) {
       if (section.kind === 'text') losses.push(section.text)
     }
-    const preview = await announceLosses(losses, options, progress)
+    const preview = announceLosses(losses, options, progress)
     if (preview !== undefined) return preview
     for (const address of leaders) {
       await admin.invokeBroker(address, {

@@ -1,6 +1,6 @@
 /** `mqadmin store`: disaster recovery on the files of the broker on this host. */
-
 import { existsSync } from 'node:fs'
+import { createInterface } from 'node:readline'
 import type { NodeSettings } from '@ringledger/broker'
 import {
   type BackupInfo,
@@ -16,7 +16,6 @@ import { parsePeers } from '@ringledger/broker/settings'
 import { type Command, Option } from 'commander'
 import { readOverrides } from '../../commands/server-arguments.ts'
 import { loadBrokerGroupConfigs } from '../../config/broker-group-configs.ts'
-import { askToContinue } from '../confirmation.ts'
 import { AdminError, UsageError } from '../errors.ts'
 import { listed } from '../scaling/progress.ts'
 import { asAdminError } from '../upgrade/failures.ts'
@@ -242,10 +241,19 @@ async function force(settings: NodeSettings, options: ForceArguments, io: AdminI
 async function confirm(
   { warning }: SurvivorReport,
   { yes }: ForceArguments,
-  io: AdminIo,
+  { stdin, stderr }: AdminIo,
 ): Promise<boolean> {
-  io.stderr.write(`${warning}\n`)
-  return yes === true || (await askToContinue(io))
+  stderr.write(`${warning}\n`)
+  if (yes === true) return true
+  if (stdin === undefined) return false
+  stderr.write('This cannot be undone. Type "yes" to continue: ')
+  const lines = createInterface({ input: stdin() })
+  try {
+    for await (const line of lines) return line.trim() === 'yes'
+    return false
+  } finally {
+    lines.close()
+  }
 }
 
 async function confirmMoved(settings: NodeSettings): Promise<View> {
