@@ -78,11 +78,6 @@ export const BUGS: Readonly<Record<string, SourceEdit | SourceEdit[]>> = {
     find: 'EXEMPT.has(command.name)',
     replace: 'true',
   },
-  'reset-undone-by-stale-commit': {
-    file: `${SERVICE}/groups/announced-resets.ts`,
-    find: '(isRecent || undoesSkip)',
-    replace: 'false',
-  },
   'removed-delay-level': {
     file: `${SERVICE}/timers/schedule.ts`,
     find: 'Math.max(delayLevelsMs.length, store.storedDelayLevels)',

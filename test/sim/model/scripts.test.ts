@@ -10,6 +10,8 @@ const LITE =
 const SCRIPTS = {
   'an offset reset outlives a restart of the broker': `cluster; send T plain; consume G topic=T;
     mqadmin resetOffsetByTime -g G -t T -s 0; failover kill`,
+  'a stale commit does not undo a replay': `cluster; send T plain; consume G topic=T;
+    mqadmin resetOffsetByTime -g G -t T -s 0`,
   'a timer message that is about to be due avoids a removed queue': `cluster; consume G topic=T;
     send T timer queue=3; wait 300; mqadmin updateTopic -c C -t T -r 1 -w 1`,
   'first offsets survive a leadership transfer': `cluster replicas=3; mqadmin updateTopic -c C -t T;
