@@ -7,7 +7,7 @@
 import { type Claim, GUARANTEED_BYTES, type ThreadMemory } from '@ringledger/network/internal'
 import { GRPC_DEFERRED_RATIO } from './partial-messages.ts'
 
-/** The default of `maxTransferBytesOnMessageInMemory`. */
+/** A whole batch of messages, at the default settings. */
 const BATCH_BYTES = 256 * 1024
 
 /** What a receive adds to its header, which `forwarded-credit.ts` reads. */

@@ -129,7 +129,8 @@ test('updateBrokerConfig changes every node of the cluster', async (t) => {
     out,
     `${first}: fileReservedTime=48\n${second}: fileReservedTime=48 until the next start\n`,
   )
-  const bodies = brokers.flatMap(({ requests }) => requests.map(({ body }) => body.toString()))
+  const changes = brokers.flatMap(({ requests }) => requests.filter((one) => one.code === 25))
+  const bodies = changes.map(({ body }) => body.toString())
   assert.deepEqual(bodies, ['fileReservedTime=48\n', 'fileReservedTime=48\n'])
 })
 

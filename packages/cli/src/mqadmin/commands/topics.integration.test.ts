@@ -248,5 +248,8 @@ test('while brokers are down, nobody is told that there is no topic', async (t) 
   const { address } = await cluster.addBroker('b', 0, ['B'])
   await cluster.unregister('b', address)
   const { err } = await cluster.run('topicRoute', '-t', 'B')
-  assert.match(err, /^mqadmin: no running broker has the topic B\n.* on b, which is down/)
+  assert.match(
+    err,
+    /^warning: .* b is down.*\nmqadmin: no running broker has the topic B\n.* on b, which is down/,
+  )
 })
