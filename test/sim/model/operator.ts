@@ -74,6 +74,12 @@ export class Operator {
       site.configure({ fileReservedTime: Number(step.flag('-v')) })
     } else if (command === 'resetOffsetByTime' || command === 'skipAccumulatedMessage') {
       if (!model.topics.has(topic) || (await site.readGroup(group)) === undefined) return
+      // The command fails at the first broker group that lacks the consumer group.
+      const earlier = this.#sites.slice(0, this.#sites.indexOf(site)).map((one) => one.model)
+      const isCutShort = earlier.some(
+        (one) => one.topics.has(topic) && !one.groupConfigs.has(group),
+      )
+      if (isCutShort && !hasSucceeded) return
       if (step.flag('-s') !== '0') model.skip(group, topic, Exemptions.reset)
       else if (hasSucceeded || this.#sites.length > 1) model.replay(group, topic)
     } else if (command === 'resendDeadLetters' && !hasSucceeded) {
