@@ -69,6 +69,7 @@ export async function crowdReplicas(
   await prepare(cluster.addressOf(leader))
   const workerData = { ...size, addresses, groups: GROUPS, queues: QUEUES, bodyBytes: BODY_BYTES }
   const worker = new Worker(new URL('./crowd.worker.ts', import.meta.url), { workerData })
+  await once(worker, 'message')
   const end = new AbortController()
   const tenants = addresses.flatMap((address, place) =>
     Object.keys(PROTOCOLS).map((protocol) => runQuietly(address, place, protocol, end.signal)),
@@ -110,6 +111,8 @@ async function prepare(address: string): Promise<void> {
   for (let at = 0; at < 2 * QUEUES; at++) await store('Large', at, body)
   const medium = body.subarray(0, 32 * 1024)
   await Promise.all(Array.from({ length: 128 }, (_, at) => store('Medium', at, medium)))
+  // The first consumer makes the leader start its reader thread.
+  await producer.receive('Large', 0, 'quiet')
   producer.close()
 }
 
@@ -135,6 +138,8 @@ async function runQuietly(address: string, place: number, protocol: string, end:
   }
   while (!end.aborted && !client.isClosed) {
     result.sendMs.push(await measure(() => client.send(topic, 0, body)))
+    // The send may have been given up.
+    if (end.aborted) break
     result.receiveMs.push(await measure(() => client.receive(topic, 0, 'quiet')))
     await stayIdle(QUIET_PAUSE_MS)
   }
@@ -156,6 +161,7 @@ export function disconnectedIn({ crowd, quiet }: MemoryResult): number {
 export function reportOf(result: MemoryResult): string {
   const { crowd, quiet, peakBytes, hasSameLeader } = result
   const times = (sortedMs: number[]) => [0.5, 0.99, 1].map((at) => percentileMs(sortedMs, at))
+  const allMs = quiet.flatMap(({ sendMs, receiveMs }) => [...sendMs, ...receiveMs])
   const peaks = peakBytes.map((bytes, at) => `${PLACES[at]} ${Math.round(bytes / MIB)} MiB`)
   return [
     `peak resident memory: ${peaks.join(', ')}`,
@@ -164,7 +170,7 @@ export function reportOf(result: MemoryResult): string {
     `disconnected clients that made progress: ${disconnectedIn(result)}`,
     ...crowd.disconnected.slice(0, 10).map((client) => `  ${client}`),
     `the leader has ${hasSameLeader ? 'stayed' : 'changed'}`,
-    'quiet tenant, p50/p99/max in ms:',
+    `quiet tenant, p50/p99/max in ms: ${times(allMs.sort((a, b) => a - b)).join('/')}`,
     ...quiet.map(
       ({ name, sendMs, receiveMs, failures }) =>
         `  ${name}: send ${times(sendMs).join('/')}, receive ${times(receiveMs).join('/')}; ` +

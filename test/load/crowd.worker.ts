@@ -31,12 +31,12 @@ export interface CrowdResult {
 }
 
 const RETRY_MS = 1_000
-const CONNECTIONS_AT_ONCE = 20
-const CONNECT_EVERY_MS = 100
+const HEARTBEAT_MS = 30_000
+const CLIENTS_AT_ONCE = 20
+const START_EVERY_MS = 100
 
 const { addresses, consumers, producers, seconds, groups, queues, bodyBytes }: CrowdData =
   workerData
-const endMs = performance.now() + seconds * 1_000
 const body = randomBytes(bodyBytes)
 const result: CrowdResult = { stored: 0, rejected: 0, slowResponses: 0, disconnected: [] }
 
@@ -62,8 +62,7 @@ async function consume(client: PacedClient, number: number, queueId: number): Pr
 }
 
 /** Stores one message, and repeats a rejected send until the time is up. */
-async function produce(number: number): Promise<void> {
-  const client = open(number, 'fast')
+async function produce(client: PacedClient, number: number): Promise<void> {
   while (!(await client.send('Large', number % queues, body))) {
     result.rejected++
     if (client.isClosed || performance.now() >= endMs) return
@@ -72,11 +71,28 @@ async function produce(number: number): Promise<void> {
   result.stored++
 }
 
-for (let number = 0; number < consumers; number++) {
-  const client = open(number, number % 4 < 2 ? 'stalled' : 'slow')
-  for (let queueId = 0; queueId < queues; queueId++) void consume(client, number, queueId)
-  if (number % CONNECTIONS_AT_ONCE === 0) await stayIdle(CONNECT_EVERY_MS)
+async function connectAll(count: number, paceOf: (number: number) => Pace): Promise<PacedClient[]> {
+  const clients: PacedClient[] = []
+  const connectSome = async (): Promise<void> => {
+    while (clients.length < count) {
+      const client = open(clients.length, paceOf(clients.length))
+      clients.push(client)
+      await client.greet()
+      setInterval(() => void client.greet(), HEARTBEAT_MS)
+    }
+  }
+  await Promise.all(Array.from({ length: CLIENTS_AT_ONCE }, connectSome))
+  return clients
 }
-await Promise.all(Array.from({ length: producers }, (_, number) => produce(number)))
+
+const consuming = await connectAll(consumers, (number) => (number % 4 < 2 ? 'stalled' : 'slow'))
+const producing = await connectAll(producers, () => 'fast')
+parentPort?.postMessage('connected')
+const endMs = performance.now() + seconds * 1_000
+for (const [number, client] of consuming.entries()) {
+  for (let queueId = 0; queueId < queues; queueId++) void consume(client, number, queueId)
+  if (number % CLIENTS_AT_ONCE === 0) await stayIdle(START_EVERY_MS)
+}
+await Promise.all(producing.map(produce))
 await stayIdle(Math.max(0, endMs - performance.now()))
 parentPort?.postMessage(result)

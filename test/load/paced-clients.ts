@@ -29,9 +29,11 @@ export interface ClientOptions {
   onDisconnect?(port: number | undefined, readBytes: number): void
 }
 
-/** Both calls resolve with whether they have succeeded. */
+/** Sends and receives resolve with whether they have succeeded. */
 export interface PacedClient {
   readonly isClosed: boolean
+  /** Resolves when the broker has responded on this connection. */
+  greet(): Promise<unknown>
   send(topic: string, queueId: number, body: Buffer): Promise<boolean>
   receive(topic: string, queueId: number, group: string): Promise<boolean>
   close(): void
@@ -88,6 +90,10 @@ export class PacedRemotingClient implements PacedClient {
 
   get isClosed(): boolean {
     return this.#socket.destroyed
+  }
+
+  greet(): Promise<unknown> {
+    return this.#call(RequestCode.GET_MAX_OFFSET, { topic: 'TBW102', queueId: '0' }, NO_BYTES)
   }
 
   async send(topic: string, queueId: number, body: Buffer): Promise<boolean> {
@@ -171,6 +177,10 @@ export class PacedGrpcClient implements PacedClient {
 
   get isClosed(): boolean {
     return this.#session.destroyed || this.#session.closed
+  }
+
+  greet(): Promise<unknown> {
+    return this.#call('Heartbeat', Buffer.from(framed('Response', {})))
   }
 
   send(name: string, queueId: number, body: Buffer): Promise<boolean> {

@@ -410,13 +410,13 @@ export class Connection implements ByteTaker {
     if (this.#sniffer !== undefined) {
       return this.#enter(this.#reader.place().subarray(0, sizeBytes))
     }
-    return this.#reader.received(sizeBytes) || this.#afterStop()
+    return this.#reader.received(sizeBytes) ? this.#mayReadMore() : this.#afterStop()
   }
 
   feed(chunk: Buffer): boolean {
     this.#lastSweep = this.#context.sweep.count
     if (this.#sniffer !== undefined) return this.#enter(chunk)
-    return this.#reader.feed(chunk) || this.#afterStop()
+    return this.#reader.feed(chunk) ? this.#mayReadMore() : this.#afterStop()
   }
 
   /**
@@ -554,6 +554,16 @@ export class Connection implements ByteTaker {
     const next = this.#context.handlers.onFrames!(this, buffer, start, end)
     this.#taken ||= next > start
     return next
+  }
+
+  /** Node.js reads up to 2 MiB from each socket per turn, for which all other clients would wait. */
+  #mayReadMore(): boolean {
+    if (!this.#context.memory.requests.isInFlood(this.id) || this.#large?.isUrgent) return true
+    this.#socket?.pause()
+    setImmediate(() => {
+      if (this.#paused === 0) this.#socket?.resume()
+    })
+    return false
   }
 
   #afterStop(): false {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { Share } from '@ringledger/network/internal'
 import { type RemotingCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { TestBroker, TestRequest } from './broker-agent-fake.ts'
 import { MAX_WAITING_PER_CONNECTION } from './context/after-reads.ts'
@@ -142,9 +143,11 @@ test('a filter scans a cold backlog without skipping anything', (t) => {
 
 test('many consumers of 4 MiB messages finish with the smallest cache', (t) => {
   const broker = withBacklog(t, 6, 4 * MIB - 1_024)
-  const opaques = upTo(18).map((at) =>
-    broker.post(pullRequest(at % 6, { consumerGroup: `G${at}` })),
-  )
+  const opaques = upTo(18).map((at) => {
+    const connectionId = 100 + at
+    broker.connect(connectionId)
+    return broker.post({ ...pullRequest(at % 6, { consumerGroup: `G${at}` }), connectionId })
+  })
   broker.run()
   const numbers = opaques.flatMap((opaque) => numbersIn(broker.responseFor(opaque)))
   assert.deepEqual(numbers, [...upTo(6), ...upTo(6), ...upTo(6)])
@@ -259,4 +262,26 @@ test('an invalid threshold changes nothing', (t) => {
     assert.notEqual(setThreshold(broker, body)?.code, 0, body)
   }
   assert.equal(broker.store.state.groups.has('H'), false)
+})
+
+test('large messages count against the memory budget while they are read', (t) => {
+  const broker = leader(t)
+  for (const body of ['0 '.padEnd(4 * MIB), '1 '.padEnd(4 * MIB), '2']) {
+    assert.equal(broker.request(sendRequest('', body))?.code, 0)
+  }
+  broker.makeCold()
+  const { budget } = broker.agent.context.memory
+  assert.deepEqual(numbersIn(broker.request(pullRequest(2))), [2])
+  broker.disk.isPaused = true
+  for (let connectionId = 100; connectionId < 200; connectionId++) {
+    broker.connect(connectionId)
+    broker.post({ ...pullRequest(connectionId % 2), connectionId })
+  }
+  broker.run()
+  assert.ok(broker.store.reads.waitingCount * 4 * MIB <= budget.capacityBytes(Share.RESPONSES))
+  assert.ok(budget.usedBytes(Share.RESPONSES) >= 4 * MIB)
+  for (let connectionId = 100; connectionId < 200; connectionId++) broker.disconnect(connectionId)
+  broker.disk.isPaused = false
+  broker.run()
+  assert.equal(budget.usedBytes(Share.RESPONSES), 0)
 })

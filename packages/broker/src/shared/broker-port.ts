@@ -8,7 +8,7 @@ import { assert } from '@ringledger/base'
 import type { WriteKind } from '@ringledger/base/internal'
 import type { MembershipChange } from '@ringledger/consensus'
 import type { RaftGroupView } from '@ringledger/engine/internal'
-import type { MemoryBudget } from '@ringledger/network/internal'
+import { type MemoryBudget, Share } from '@ringledger/network/internal'
 import {
   type Doorbell,
   type FrameShape,
@@ -96,6 +96,8 @@ const SHORT_REQUEST_GROWTH = 5
 
 /** Responses that one turn builds. More would delay sends, and with `threads=folded` Raft. */
 const DELIVERY_BYTES_PER_DRAIN = 512 * 1024
+/** While half of the memory for responses is used, the ring may hold seconds of such turns. */
+const CROWDED_DRAIN_FACTOR = 16
 
 const HAS_RESERVE = 'the ring to the broker thread has reserve capacity'
 
@@ -274,13 +276,20 @@ export class BrokerPort {
   drain(receivers: BrokerPortReceivers): number {
     this.#deliveredBytes = 0
     this.#hasNewReturns = false
+    const mostBytes = DELIVERY_BYTES_PER_DRAIN * (this.#isCrowded ? CROWDED_DRAIN_FACTOR : 1)
     return this.#in.drain((type, offset, sizeBytes) => {
-      if (type === FromBroker.DELIVERY && this.#deliveredBytes >= DELIVERY_BYTES_PER_DRAIN) {
+      if (type === FromBroker.DELIVERY && this.#deliveredBytes >= mostBytes) {
         return false
       }
       this.#onFrame(type, offset, sizeBytes, receivers)
       return true
     })
+  }
+
+  get #isCrowded(): boolean {
+    const budget = this.#budget
+    if (budget === undefined) return false
+    return 2 * budget.usedBytes(Share.RESPONSES) > budget.capacityBytes(Share.RESPONSES)
   }
 
   /** The last drain has left work for which nobody rings. */

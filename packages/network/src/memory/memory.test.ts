@@ -41,8 +41,8 @@ class Client extends EventEmitter {
   }
   /** Sends up to so many of the unsent bytes, as long as the server reads. */
   send(sizeBytes = this.unsent.length) {
-    for (let left = sizeBytes; left > 0 && !this.isPaused; left -= 32 * KIB) {
-      const chunk = this.unsent.subarray(0, Math.min(left, 32 * KIB))
+    for (let left = sizeBytes; left > 0 && !this.isPaused; left -= 64 * KIB) {
+      const chunk = this.unsent.subarray(0, Math.min(left, 64 * KIB))
       this.unsent = this.unsent.subarray(chunk.length)
       this.connection.feed(chunk)
     }
@@ -84,7 +84,7 @@ test('interleaved large frames that exceed the budget all arrive, within the bud
   const { budget, connect, pass } = setUp(t, 4 * MIB)
   const frames = [request(MIB), request(10), request(100 * KIB)]
   const clients = Array.from({ length: 16 }, () => connect(...frames))
-  for (let round = 0; round < 200; round++) {
+  for (let round = 0; round < 600; round++) {
     for (const client of clients) client.send(200 * KIB)
     assert.ok(budget.usedBytes(Share.REQUESTS) <= 4 * MIB)
     pass(0.01)

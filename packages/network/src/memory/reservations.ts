@@ -14,6 +14,7 @@ const MIN_PROGRESS_BYTES = 256 * 1024
 const OVERTAKING_RATIO = 1 / 8
 /** One overtaker takes at most this part of what is left for overtakers. */
 const OVERTAKER_RATIO = 1 / 4
+const MIN_PACED_BYTES = 256 * 1024
 
 export interface Claim {
   readonly connectionId: number
@@ -96,6 +97,11 @@ export class Reservations {
     // Not at once: the caller may be about to count a copy of the same bytes.
     this.#isScheduled = true
     setImmediate(this.#grantWaiting)
+  }
+
+  /** Whether the connection is one of so many with large requests that others wait for memory. */
+  isInFlood(connectionId: number): boolean {
+    return this.#isShort && (this.#heldBytes.get(connectionId) ?? 0) >= MIN_PACED_BYTES
   }
 
   #fits({ connectionId, sizeBytes, isUrgent }: Claim): boolean {

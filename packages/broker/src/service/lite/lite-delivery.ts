@@ -9,7 +9,6 @@ import { ResponseCode } from '@ringledger/protocol'
 import { defaultTopicConfig } from '@ringledger/store/state'
 import { NO_MEMORY_REMARK } from '../../shared/client-memory.ts'
 import type { AppendResult } from '../../shared/core-port-api.ts'
-import { afterReads } from '../context/after-reads.ts'
 import { reauthorizeConsumer } from '../context/authorize.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { failureResponse, respondLater } from '../context/failures.ts'
@@ -27,6 +26,7 @@ import {
   type ScannedQueue,
 } from '../pop/pop-scan.ts'
 import { ORDERED_QUEUE_ID } from '../pop/receipt.ts'
+import { afterFetch } from '../scan/after-fetch.ts'
 import { allowanceAfter } from '../scan/response-memory.ts'
 import { takesWholeParent } from '../topics/lite-names.ts'
 import type { LiteClient } from './lite-clients.ts'
@@ -80,7 +80,7 @@ export class LiteDelivery {
         ? { client, queues: [], delayMs, isOverQuota: true }
         : this.#find(pop, client, ticket)
     }
-    afterReads(this.#context, ticket, read, (found) => {
+    afterFetch(this.#context, ticket, read, (found) => {
       if (found === undefined) return undefined
       const { client, queues } = found
       const { quota } = this.#ordered

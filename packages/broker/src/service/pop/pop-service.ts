@@ -25,6 +25,7 @@ import { DeferredRequests } from '../messages/deferred-requests.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import type { OnWritten } from '../messages/revive-queue.ts'
 import type { Receiver } from '../quotas/quotas.ts'
+import { afterFetch } from '../scan/after-fetch.ts'
 import {
   AckRequests,
   changedResponse,
@@ -429,7 +430,7 @@ export class PopDelivery {
       const allowance = this.#context.memory.allowanceOf(ticket)
       return scan.run(limits === most ? pop : { ...pop, ...limits }, order, true, allowance)
     }
-    afterReads(this.#context, ticket, read, (found) => {
+    afterFetch(this.#context, ticket, read, (found) => {
       // The message that woke this pop is still there for others.
       if (found === undefined) popLongPolls.wakeOne(topicName, pop.group, pop.queueId)
       else if (found.queues.length > 0) this.#deliver(pop, ticket, found)

@@ -3,12 +3,12 @@
  * some. Every replica serves pulls. Invariant: only the leader reports an offset as invalid,
  * because a follower may simply be lagging.
  */
+
 import { PullSysFlag, ResponseCode } from '@ringledger/protocol'
 import type { TopicConfig } from '@ringledger/store/state'
 import { isAlone } from '../../settings/node-settings.ts'
 import type { PullHeader } from '../../shared/delivery.ts'
 import type { PullRequest } from '../../shared/pull-header.ts'
-import { afterReads } from '../context/after-reads.ts'
 import { reauthorizeConsumer } from '../context/authorize.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'
 import { failureResponse, respondLater } from '../context/failures.ts'
@@ -17,6 +17,7 @@ import type { QueueView } from '../context/store-view.ts'
 import type { OnReport } from '../groups/consumer-groups.ts'
 import { askForReport } from '../groups/running-info.ts'
 import type { Receiver } from '../quotas/quotas.ts'
+import { afterFetch } from '../scan/after-fetch.ts'
 import { findMessages, HELD_BACK } from '../scan/find-messages.ts'
 import { type PullLimits, PullScan } from '../scan/pull-scan.ts'
 import { StatName, WHOLE_BROKER } from '../stats/stats.ts'
@@ -247,7 +248,7 @@ function servePull(
     noteFilteredMessages(scan, checked, ticket, context)
     return 0
   }
-  return afterReads(context, ticket, read, (delayMs) => {
+  return afterFetch(context, ticket, read, (delayMs) => {
     if (delayMs === undefined) return undefined
     if (delayMs === HELD_BACK) {
       const pollEndMs = waiting === 'allowed' ? deadlineOf(checked, context) : resumedUntilMs

@@ -11,6 +11,7 @@ import type { QueueView } from '../context/store-view.ts'
 import { passesTags, type Subscription } from '../groups/subscription.ts'
 import { MAX_JITTER_MS } from '../quotas/quotas.ts'
 import { isForeign, isForeignAt, mayBeShared } from '../topics/retry-owners.ts'
+import { noteAdmitted } from './after-fetch.ts'
 import { scanHistory } from './history-scan.ts'
 import { type ReadQueue, runFiltered } from './pull-filter.ts'
 import type { PullLimits, PullScan } from './pull-scan.ts'
@@ -51,8 +52,17 @@ export function findMessages(
   }
   const { coldReads, readAhead, reader, reads } = context.store
   reader.noteConsumer()
+  const hasNext = queue?.unitAt(pull.queueOffset, first)
+  if (hasNext && exceedsAllowance(first, subscription, limits)) {
+    scan.clear(queue)
+    scan.neededBytes = first.sizeBytes
+    return HELD_BACK
+  }
+  const isAdmitted = hasNext && first.sizeBytes <= (limits.allowance?.allowedBytes ?? 0)
+  noteAdmitted(isAdmitted ? first.sizeBytes : 0)
   const isBacklog =
-    queue?.unitAt(pull.queueOffset, first) &&
+    queue !== undefined &&
+    hasNext &&
     (!reader.isAtTail(first.physicalOffset) ||
       (queue.maxOffset - pull.queueOffset > CAUGHT_UP_UNITS && readAhead.knows(queue, pull.group)))
   const delayMs = isBacklog ? coldReads.delayMs(pull.group) : 0
@@ -68,7 +78,6 @@ export function findMessages(
     coldBytes = reader.require(scan)
     if (queue && scan.unverified.length > 0) coldBytes += verifySkipped(scan, queue, context)
   } else {
-    if (holdsBackUnread(scan, queue, pull.queueOffset, limits)) return HELD_BACK
     coldBytes = runFiltered(scan, queue, wanted, limits, context)
     if (holdsBack(scan, limits)) return HELD_BACK
   }
@@ -103,18 +112,18 @@ function holdsBack(scan: PullScan, { allowance }: PullLimits): boolean {
   return true
 }
 
-/** An SQL92 filter would read the next message at every attempt, only to hold it back. */
-function holdsBackUnread(
-  scan: PullScan,
-  queue: QueueView | undefined,
-  queueOffset: number,
+/**
+ * Decides by the next unit alone. A consumer that is held back then takes no turn from those with a
+ * backlog, and an SQL92 filter does not read the message at every attempt.
+ */
+function exceedsAllowance(
+  { sizeBytes, tagsCode }: typeof first,
+  subscription: Subscription,
   { allowance }: PullLimits,
 ): boolean {
-  if (allowance === undefined || !queue?.unitAt(queueOffset, first)) return false
-  if (first.sizeBytes <= allowance.allowedBytes || first.sizeBytes > MAX_FRAME_BYTES) return false
-  scan.neededBytes = first.sizeBytes
-  scan.clear(queue)
-  return true
+  if (allowance === undefined || sizeBytes <= allowance.allowedBytes) return false
+  // A larger size is corrupt, which the scan reports.
+  return sizeBytes <= MAX_FRAME_BYTES && passesTags(subscription, tagsCode)
 }
 
 function findInHistory(

@@ -15,7 +15,7 @@ const FORWARDED_BYTES = 8 * 1024 * 1024
 const MIN_RETRY_MS = 10
 const MAX_RETRY_MS = 10_000
 /** Between two attempts of the same lane. */
-const SPACING_MS = 2
+const SPACING_MS = 5
 /** Requests take turns within their lane. The other lanes are for sizes, by powers of 8. */
 const BEHIND_LANE = -1
 const FORWARDED_LANE = -2

@@ -40,6 +40,8 @@ export type BlockingReason =
 const AHEAD_SHARE = 1 / 4
 const DEMAND_SHARE = 3 / 8
 const URGENT_SHARE = 1 / 2
+/** A reader that needs no more of the cache does not queue behind those of large messages. */
+const OVERTAKING_SHARE = 1 / 1024
 /** Every step of a search repeats all earlier ones, so a long search is cheaper in one go. */
 const MAX_STEPS = 512
 
@@ -461,8 +463,9 @@ export class Reads {
     if (pages.length > wait.neededPages) wait.steps += 1
     wait.neededPages = Math.max(wait.neededPages, pages.length)
     const isOversized = pages.length > cache.slotCount * URGENT_SHARE || wait.steps > MAX_STEPS
+    const overtakes = this.#queued.size > 0 && pages.length <= cache.slotCount * OVERTAKING_SHARE
     // A consumer at the tail can only miss units of its queue.
-    const isUrgent = wait.isUrgent || !missesLog
+    const isUrgent = wait.isUrgent || !missesLog || overtakes
     const isBehindOthers = isFirstMiss && !isUrgent && this.#queued.size > 0
     if (!isOversized) this.#waits.add(wait)
     const fits = !isBehindOthers && cache.pinnedCount <= this.#limitOf(wait, isUrgent, cache)
