@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
 import { type TestContext, test } from 'node:test'
 import { RemotingClient } from '@ringledger/network'
+import { RequestCode } from '@ringledger/protocol'
 import { STEADY_LEADER, useCluster } from '../harness/cluster.ts'
+import { eventually } from '../harness/eventually.ts'
 import { pullRequest } from '../harness/pull-request.ts'
 import { flood, Load } from '../load/load.ts'
 import { NO_PROC, residentBytes } from '../load/process-memory.ts'
@@ -70,13 +71,19 @@ test('a client that never reads its responses blocks only itself', LIMITS, async
   const socket = await dial(leader.address)
   socket.pause()
   const hundred = Buffer.concat(Array.from({ length: 100 }, () => pull))
-  // Ends when the broker takes no more requests or has closed; what was not sent stays in this
-  // process.
-  const rejected = once(socket, 'close').then(() => true)
-  while (socket.write(hundred)) {
-    const written = new Promise<boolean>((resolve) => socket.write('', () => resolve(false)))
-    if (await Promise.race([rejected, written])) break
+  // Ends when the broker takes no more requests; what was not sent stays in this process.
+  const writeMore = (error?: Error | null): void => {
+    if (!error) socket.write(hundred, (failure) => setImmediate(writeMore, failure))
   }
+  writeMore()
+  const admin = new RemotingClient()
+  await admin.connect(leader.address)
+  const isNamed = async (): Promise<true | undefined> => {
+    const { body } = await admin.request({ code: RequestCode.GET_BROKER_RUNTIME_INFO }, 60_000)
+    return body.includes(`:${socket.localPort}=`) || undefined
+  }
+  await eventually(isNamed, { what: 'the report of a slow client' })
+  await admin.close()
   await leader.end(128 * MIB)
   socket.destroy()
 })
