@@ -67,7 +67,7 @@ export function keepMemorySmall(): void {
 }
 
 /**
- * For the program that owns the process, if it caches many buffers. By default V8 counts new
+ * For the program that owns the process, if it holds many buffers. By default V8 counts new
  * buffers against the limit of the small heap, and so makes a full collection for every 10 MB.
  * With this, the limit grows with the live buffers. Other versions of V8 may reject the flag.
  */

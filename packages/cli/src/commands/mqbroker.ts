@@ -48,7 +48,7 @@ export async function mqbrokerMain(argv: readonly string[]): Promise<number | un
 
 async function start(configs: readonly BrokerConfig[], warnings: readonly string[]): Promise<void> {
   // Before the threads start, because it changes how their heaps account for buffers.
-  if (configs.some(({ settings }) => settings.objectStoreBucket !== '')) growHeapWithBuffers()
+  if (configs.some(({ settings }) => !isWitness(settings))) growHeapWithBuffers()
   const log = await openLog()
   sayRelease(log)
   if (!('zstd' in process.versions)) {
