@@ -71,6 +71,8 @@ export class BrokerGroup implements Cluster {
   readonly witness: SimWitness | undefined
   readonly nemesis: Nemesis
   phase: Phase = 'setup'
+  /** The lasting fault of another broker group may keep their common clients running for long. */
+  commonClientsHaveLeft: Promise<void> | undefined
   readonly #shared: Shared
   /** Of its lines in the trace. */
   readonly #prefix: string
@@ -184,6 +186,7 @@ export class BrokerGroup implements Cluster {
     episode?.stop()
     this.#enter('idle')
     if (stalled !== undefined) await stalled.stop()
+    if (episode !== undefined) await this.commonClientsHaveLeft
     await this.#await(() => this.#unrepaired())
     await this.#awaitSilence()
   }

@@ -61,11 +61,16 @@ const CALLS: readonly IllegalCall[] = [
 
 export function startIllegalCalls(world: Outside): void {
   const client = new SimGrpcClient(world, 'grpcMistaken', Routed.PLAIN)
+  // In a seed with large messages, that body is legal.
+  const takesLarge = world.groups.some(({ scenario }) => scenario.gray?.kind === 'largeMessages')
+  const calls = CALLS.filter(
+    ([, , code]) => !takesLarge || code !== GrpcCode.MESSAGE_BODY_TOO_LARGE,
+  )
   client.process.run(async () => {
     for (; world.phase === 'trouble'; await client.process.pause(700)) {
       const queue = pick(world.random, client.queues)
       if (queue === undefined) continue
-      const [method, request, expected] = pick(world.random, CALLS)
+      const [method, request, expected] = pick(world.random, calls)
       const [response] = await client.call(client.addressOf(queue), method, request, 'Response')
       const code = response?.status.code ?? GrpcCode.INTERNAL_SERVER_ERROR
       // A broker group knows the application's user only after `spread`.

@@ -56,6 +56,7 @@ export async function runSideBySide(shared: Shared, groups: readonly BrokerGroup
   }
   const routed = routing()
   const lives = groups.map(async (group, at) => {
+    group.commonClientsHaveLeft = routed
     const operator = operators[at]
     if (operator === undefined) return await group.workForOthers(routed)
     const timelines = await group.work(operator)

@@ -33,7 +33,7 @@ export class GrayEpisode implements Model {
   constructor(group: Cluster, gray: GrayScenario) {
     this.#group = group
     this.#gray = gray
-    this.#expected = expectationsOf(gray)
+    this.#expected = expectationsOf(gray, group.scenario.groups > 1)
     this.#canary = new Canary(group)
   }
 

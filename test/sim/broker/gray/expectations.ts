@@ -13,6 +13,8 @@ const BOUNDS_MS = { healthy: 4_000, hung: 8_000, slow: 20_000 } as const
  * its tables in between, which the small limits of the simulation make frequent.
  */
 const SYNCS_IN_A_ROW = { vote: 20, allDisks: 50 } as const
+/** The clients that follow routes fill further segments and queues, each with its own syncs. */
+const SYNCS_FOR_ROUTED_CLIENTS = 10
 
 const CAUSES: Partial<Record<GrayKind, readonly Degradation[]>> = {
   disk: ['slow_disk'],
@@ -31,7 +33,7 @@ export interface Expectations {
   readonly causes: readonly Degradation[]
 }
 
-export function expectationsOf(gray: GrayScenario): Expectations {
+export function expectationsOf(gray: GrayScenario, hasRoutedClients: boolean): Expectations {
   const { kind, role, severityMs } = gray
   if (kind === 'largeMessages') {
     const boundMs = BOUNDS_MS.healthy + 2 * severityMs
@@ -40,7 +42,8 @@ export function expectationsOf(gray: GrayScenario): Expectations {
   const mayNameVictims = severityMs > HARMLESS_MS
   if (kind === 'vote' || kind === 'allDisks') {
     // Every majority has a slow disk.
-    const boundMs = BOUNDS_MS.hung + SYNCS_IN_A_ROW[kind] * severityMs
+    const syncs = SYNCS_IN_A_ROW[kind] + (hasRoutedClients ? SYNCS_FOR_ROUTED_CLIENTS : 0)
+    const boundMs = BOUNDS_MS.hung + syncs * severityMs
     return { boundMs, leaderStays: kind === 'allDisks', mayNameVictims, causes: [] }
   }
   // The narrowest link still delivers.
