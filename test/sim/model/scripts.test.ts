@@ -44,6 +44,9 @@ const SCRIPTS = {
     send T delayed late; restart levels=3; wait 1200; restart; consume G topic=T`,
   'an expired retry is no finding once the other kind of consumer runs': `cluster; send T plain;
     consume G topic=T as=grpc does=crash; wait 1200; age 80 busy; consume G as=pull`,
+  'cloned offsets hold the log before their consumer group exists': `cluster configured;
+    send U plain; consume G topic=U; mqadmin cloneGroupOffset -s G -d H -t U; send U plain count=4;
+    drainDisks`,
 }
 
 for (const [name, script] of Object.entries(SCRIPTS)) {

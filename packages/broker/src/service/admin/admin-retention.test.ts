@@ -159,3 +159,10 @@ test('a shorter retention period counts the older messages that are waiting or i
     assert.equal(ask(Code.GET_EXPIRING_MESSAGES, change).unconsumed.total, count)
   }
 })
+
+test('a longer retention period costs nothing, even if messages have expired already', (t) => {
+  const { broker, ask } = withBacklog(t)
+  broker.agent.context.settings.fileReservedTime = 0
+  assert.equal(ask(Code.GET_EXPIRING_MESSAGES, {}).unconsumed.total, 20)
+  assert.equal(ask(Code.GET_EXPIRING_MESSAGES, { fileReservedTime: '1' }).unconsumed.total, 0)
+})

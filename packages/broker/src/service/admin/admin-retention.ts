@@ -107,10 +107,15 @@ const handleExpiringMessages: SlicedHandler = function* ({ ext }, context) {
   const changed = current && {
     attributes: changedAttributes(current.attributes, ext.attributes ?? ''),
   }
-  const isShorter =
-    retentionPeriodMs(hours, changed) < retentionPeriodMs(settings.fileReservedTime, current)
+  const isShorter = (topic: string): boolean => {
+    const config = store.state.topics.get(topic)
+    const beforeMs = retentionPeriodMs(settings.fileReservedTime, config)
+    return retentionPeriodMs(hours, changed ?? config) < beforeMs
+  }
+  // A change costs nothing of a topic whose period stays, so its history need not be searched.
+  const isChange = ext.topic !== undefined || ext.fileReservedTime !== undefined
   const isWanted = (topic: string): boolean =>
-    ext.topic === undefined || (topic === ext.topic && isShorter)
+    !isChange || (topic === (ext.topic ?? topic) && isShorter(topic))
   const wallMs = clock.wallMs()
   const unconsumed = yield* count(context, isWanted, ({ queue, topic }) => {
     const periodMs = retentionPeriodMs(hours, changed ?? store.state.topics.get(topic))

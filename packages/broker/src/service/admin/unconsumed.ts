@@ -94,7 +94,7 @@ function groupsOf(
   name: string,
   subscribers: ReadonlyMap<string, readonly string[]>,
 ): string[] {
-  const { liteClients, settings, store, subscriptionGroups } = context
+  const { liteClients, offsets, settings, store, subscriptionGroups } = context
   // Retention itself keeps what is pending in the broker's own queues.
   if (isSystemTopic(name) && !READABLE_SYSTEM_TOPICS.has(name)) return []
   const boundTo = (group: string) => boundTopicOf(store.state.groups.get(group))
@@ -105,8 +105,11 @@ function groupsOf(
     const isUnknown = liteClients.ofGroup(group).length === 0
     return boundTo(group) === parent && (isUnknown || isSubscribedTo(context, group, name))
   })
+  // Offsets without a consumer group count too: they were cloned or kept for a later one.
+  const isKnown = (group: string): boolean =>
+    subscriptionGroups.get(group) !== undefined || offsets.hasAny(name, group)
   const groups = [...new Set([...readersOf(context, name), ...subscribed])].filter(
-    (group) => subscriptionGroups.get(group) !== undefined && boundTo(group) !== name,
+    (group) => isKnown(group) && boundTo(group) !== name,
   )
   const needsNoReader =
     name === SystemTopic.TRACE ||
