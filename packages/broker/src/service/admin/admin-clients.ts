@@ -162,11 +162,10 @@ export const handleWhoConsumes: SlicedHandler<'clock' | 'groups' | 'popConsumers
     }
     const groupsOf = (topic: string): Lazy => {
       const names = subscribers.get(topic) ?? []
-      state.forEachGroupOfTopic(topic, (group) => {
-        if (!isDeletedGroup(context, group)) names.push(group)
-      })
+      state.forEachGroupOfTopic(topic, (group) => names.push(group))
       const seen = new Set<string>()
       return Lazy.array(names, (name) => {
+        if (isDeletedGroup(context, name) && groups.get(name) === undefined) return undefined
         if (!withBroadcasting && keepsOwnOffsets(context, name)) return undefined
         return seen.size < seen.add(name).size ? name : undefined
       })
