@@ -190,7 +190,15 @@ class Sequence {
         ({ name, topics }) =>
           name !== BROADCASTING_GROUP && !topics.values().some((state) => state === 'wanted'),
       )
-    await whileDisksAreFull(this.#cluster, areKnown, async () => {
+    // So is a deleted consumer group whose application returns below.
+    const hasDeleted = [...this.#services].some(([name, { topics }]) =>
+      this.#sites.some(({ model }) =>
+        topics
+          .values()
+          .some((one) => model.topics.has(one) && !model.groups.get(name)?.topics.has(one)),
+      ),
+    )
+    await whileDisksAreFull(this.#cluster, areKnown && !hasDeleted, async () => {
       for (const group of this.#services.keys()) await this.#step(new Step(`consume ${group}`))
     })
   }
