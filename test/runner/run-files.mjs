@@ -15,6 +15,9 @@ const UNIT_HEAP = [
   '--external-memory-accounted-in-global-limit',
   '--initial-old-space-size=256',
   '--min-semi-space-size=32',
+  // Node.js deadlocks at its exit if a compiler thread waits for a collection (nodejs/node#54918).
+  '--expose-gc',
+  "--import=data:text/javascript,process.on('exit', () => gc())",
 ]
 
 const [json, ...names] = process.argv.slice(2)
