@@ -44,6 +44,8 @@ export interface MemoryResult {
   /** In the order of `PLACES`. */
   readonly peakBytes: readonly number[]
   readonly hasSameLeader: boolean
+  /** The greatest replication lag of the follower. A pull there waits for it. */
+  readonly followerLagBytes: number
 }
 
 /** The replicas see this limit as they would in a container, and derive their sizes from it. */
@@ -74,14 +76,29 @@ export async function crowdReplicas(
   const tenants = addresses.flatMap((address, place) =>
     Object.keys(PROTOCOLS).map((protocol) => runQuietly(address, place, protocol, end.signal)),
   )
+  const lag = greatestLagBytes(cluster.addressOf(leader), follower, end.signal)
   try {
     const [crowd] = await once(worker, 'message').finally(() => end.abort())
     const quiet = await Promise.all(tenants)
     const peakBytes = [leader, follower, other].map((id) => peakResidentBytes(cluster.pidOf(id)))
-    return { crowd, quiet, peakBytes, hasSameLeader: (await cluster.leader()) === leader }
+    const hasSameLeader = (await cluster.leader()) === leader
+    return { crowd, quiet, peakBytes, hasSameLeader, followerLagBytes: await lag }
   } finally {
     await worker.terminate()
   }
+}
+
+async function greatestLagBytes(leader: string, id: string, end: AbortSignal): Promise<number> {
+  const admin = new RemotingClient({ connectTimeoutMs: REQUEST_MS })
+  await admin.connect(leader)
+  let lagBytes = 0
+  for (; !end.aborted; await stayIdle(5 * QUIET_PAUSE_MS)) {
+    const { code, body } = await admin.request({ code: RequestCode.GET_MEMBERS }, REQUEST_MS)
+    const members = code === 0 ? JSON.parse(body.toString()).members : []
+    lagBytes = Math.max(lagBytes, members.find((one) => one.id === id)?.behindBytes ?? 0)
+  }
+  await admin.close()
+  return lagBytes
 }
 
 /** Creates topics and consumer groups, and a backlog. */
@@ -170,6 +187,7 @@ export function reportOf(result: MemoryResult): string {
     `disconnected clients that made progress: ${disconnectedIn(result)}`,
     ...crowd.disconnected.slice(0, 10).map((client) => `  ${client}`),
     `the leader has ${hasSameLeader ? 'stayed' : 'changed'}`,
+    `greatest replication lag of the follower: ${Math.round(result.followerLagBytes / MIB)} MiB`,
     `quiet tenant, p50/p99/max in ms: ${times(allMs.sort((a, b) => a - b)).join('/')}`,
     ...quiet.map(
       ({ name, sendMs, receiveMs, failures }) =>
