@@ -47,6 +47,9 @@ const SCRIPTS = {
   'cloned offsets hold the log before their consumer group exists': `cluster configured;
     send U plain; consume G topic=U; mqadmin cloneGroupOffset -s G -d H -t U; send U plain count=4;
     drainDisks`,
+  'doctor finds the retries on a broker group that lacks their consumer group': `cluster brokers=2;
+    mqadmin updateTopic -c C -t T; send T plain broker=0; consume G topic=T does=postpone;
+    mqadmin deleteSubGroup -b @0 -g G`,
 }
 
 for (const [name, script] of Object.entries(SCRIPTS)) {

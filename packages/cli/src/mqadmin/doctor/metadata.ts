@@ -3,7 +3,7 @@
  * finds the backlogs that only such a comparison shows. Invariant: a table that cannot be read is
  * undefined, and never taken for an empty one.
  */
-import { parseJsonBody, RequestCode } from '@ringledger/protocol'
+import { parseJsonBody, RequestCode, retryTopicOf } from '@ringledger/protocol'
 import { accountsOf, unlessFailed } from '../accounting.ts'
 import type { Admin } from '../admin.ts'
 import { objectsIn, permissionsAt } from '../commands/acl.ts'
@@ -79,7 +79,10 @@ function unreportedIn(cluster: readonly Metadata[]): Map<string, Set<string>> {
     for (const topic of own.topics?.keys() ?? []) {
       const all = new Set(cluster.flatMap((one) => readersOf(one, topic)))
       for (const group of all.difference(new Set(readersOf(own, topic)))) {
-        found.set(group, (found.get(group) ?? new Set<string>()).add(`${own.name} ${topic}`))
+        const places = found.get(group) ?? new Set<string>()
+        // A deletion on one broker group leaves its retry topic there.
+        for (const name of [topic, retryTopicOf(group)]) places.add(`${own.name} ${name}`)
+        found.set(group, places)
       }
     }
   }
