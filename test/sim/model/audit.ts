@@ -5,6 +5,7 @@
  */
 import { RequestCode } from '@ringledger/protocol'
 import type { TopicAccounting } from '@ringledger/protocol/internal'
+import { SWITCHED_AFTER_MS } from '../broker/limits.ts'
 import { ensure } from '../failure.ts'
 import { type Group, namesOf, owed } from './model.ts'
 import { CLUSTER } from './script.ts'
@@ -67,7 +68,9 @@ export class Audit {
   }
 
   async finish(): Promise<void> {
-    for (const line of ['commit', 'age 1', `wait ${INVISIBLE_MS + 200}`]) await this.#step(line)
+    // A retry is new when its pop times out, and when a sweep moves it between pull and POP.
+    const settledMs = Math.max(INVISIBLE_MS, SWITCHED_AFTER_MS + 1_000) + 200
+    for (const line of ['commit', 'age 1', `wait ${settledMs}`]) await this.#step(line)
     for (const line of ['age 0.25', 'doctor overdue']) await this.#step(line)
     for (const service of this.#services.values()) {
       if (this.#leavesRetries(service)) await this.#step(`consume ${service.group} as=pull`)

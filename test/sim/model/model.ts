@@ -268,7 +268,9 @@ export class Model {
     const group = this.groups.get(target) as Group
     group.isExact = false
     // There may have been no offsets to copy.
-    if (!states.includes('subscribed')) group.topics.set(topic, 'wanted')
+    if (states.includes('subscribed')) return
+    group.topics.set(topic, 'wanted')
+    for (const debt of group.debts.values()) debt.isDoubtful ||= debt.message.topic === topic
   }
 
   /** A reset to the first message. */
