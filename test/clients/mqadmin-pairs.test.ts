@@ -41,7 +41,7 @@ const SHOWN = [
   ['topicRoute -t T -l', /^(TestCluster) +(TestGroup) +\{(0)=(\S+)\} +(\d+) +(\d+) /gm],
   ['topicStatus -t T', /^(TestGroup) +(\d+) +(\d+) +(\d+) /gm],
   ['topicClusterList -t T', /^(\S+)$/gm],
-  ['brokerStatus -b ADDRESS', /^(\w+) *: ((?!.*(?:\d\.\d|Time|Offset))\S+)$/gm],
+  ['brokerStatus -b ADDRESS', /^(?!wallClockMs)(\w+) *: ((?!.*(?:\d\.\d|Time|Offset))\S+)$/gm],
   ['getBrokerConfig -b ADDRESS', /^(\w+) += +(\S+)$/gm],
   ['getNamesrvConfig', /^(\w+) += +(\S+)$/gm],
   ['brokerConsumeStats -b ADDRESS', /^(T) +(G) +(TestGroup) +(\d) +(\d+) +(\d+) +(\d+) /gm],
