@@ -315,7 +315,8 @@ function reasonOf(error: LedgerError): string {
   const cause = error.cause as NodeJS.ErrnoException | undefined
   if (cause?.code === 'ECONNREFUSED') return 'nothing is listening there'
   if (cause?.code === 'ENOTFOUND') return 'the host name is unknown'
-  if (/ended: closed by the server$/.test(error.message)) {
+  // A server that closes the connection with a second request unread resets it.
+  if (/ended: (closed by the server|\w+ (ECONNRESET|EPIPE))$/.test(error.message)) {
     return 'the server closed the connection without a response; it may require TLS (--tls) or a client certificate'
   }
   return error.message
