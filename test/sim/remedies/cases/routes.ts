@@ -4,7 +4,7 @@ import { FOREVER_MS } from '../faults.ts'
 
 const SECOND = '10.0.1.2:9876'
 
-/** The second name server misses that a follower has moved away from an address. */
+/** A follower changes its port during a network partition, so the second name server keeps a stale route. */
 async function moveUnnoticed(drill: Drill): Promise<void> {
   const [moved] = drill.followers
   const ends = [moved.host.address, '10.0.1.2']
