@@ -17,7 +17,7 @@ spec:
   restartPolicy: Never
   containers:
     - name: store
-      image: ringledger:0.3.0
+      image: ringledger:0.4.0
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false
