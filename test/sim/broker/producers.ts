@@ -318,7 +318,7 @@ export class Producers implements Model {
     const ext = { producerGroup: 'P', topic: sent.topic, recallHandle }
     const response = await client.ask({ code: RequestCode.RECALL_MESSAGE, ext }, sent.name)
     if (response?.code !== ResponseCode.SUCCESS) return
-    // docs/guarantees.md: "a recall fails if its message was delivered early, unless retention has
+    // docs/limitations.md: "a recall fails if its message was delivered early, unless retention has
     // deleted it since"
     const isKnown = sent.copies.some((copy) => !history.isDeleted(copy))
     ensure(!isKnown, `the recall of ${sent.name} is acknowledged after its delivery`)

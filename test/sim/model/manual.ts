@@ -21,7 +21,7 @@ export const Exemptions = {
   },
   fullDisk: {
     page: OVERVIEW,
-    sentence: "with RocketMQ's default, one that is more than 85% full loses its oldest segments",
+    sentence: 'as in RocketMQ, a disk that is more than 85% full loses its oldest segments',
     countedAs: 'expired',
   },
   topicRetention: {

@@ -34,8 +34,9 @@ scrape_configs:
   [\`metricsPromExporterPort\`](settings.md#metrics) fixes the port.
 - The names are those of RocketMQ 5.5, so existing dashboards and rules keep working.
 - Client traffic is counted on the leader, so sum it over the replicas. After a failover the new
-  leader counts from 0, as after a restart. Followers also report consumer lag, so take its \`max\`
-  over the replicas.
+  leader counts from 0, as after a restart.
+- Followers also report consumer lag, but theirs can be stale. Use the leader's, as the alert rules
+  do: add \`and on (cluster, node_id, member) ringledger_takes_writes == 1\` to the query.
 - A response that takes more than 5 ms of CPU time, as with thousands of topics, is cached for 100
   times as long.
 

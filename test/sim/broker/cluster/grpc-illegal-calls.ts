@@ -77,7 +77,7 @@ export function startIllegalCalls(world: Outside): void {
       const isUnknownUser = code === GrpcCode.UNAUTHORIZED || code === GrpcCode.FORBIDDEN
       // The client's own `NotifyClientTermination` ends a receive that waits for a leader.
       const isEnded = response?.status.text.endsWith('the client has shut down') === true
-      // docs/operate/grpc.md: "A call that cannot be authorized, forwarded or served gets that
+      // docs/limitations.md: "A call that cannot be authorized, forwarded or served gets that
       // error, even if it is also invalid."
       const isFault =
         code >= GrpcCode.TOO_MANY_REQUESTS || isEnded || (isUnknownUser && world.scenario.hasUsers)
