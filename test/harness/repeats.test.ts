@@ -9,7 +9,7 @@ const PLACE = { topic: 't', group: GROUP, queueId: 0 }
 /** A pop of the messages 5 and 6, with what followed in the log. */
 function popped(...later) {
   const messages = { ...PLACE, offsets: [5, 6], popTimeMs: 1_000, invisibleMs: 60_000 }
-  const records = [{ kind: 'check point', record: { messages, doneMask: 0 } }, ...later]
+  const records = [{ kind: 'checkpoint', record: { messages, doneMask: 0 } }, ...later]
   return new PopHistory(
     records.map((record, at) => ({ record, recordOffset: at, storedMs: 1_000 + at })),
   )
@@ -22,7 +22,7 @@ function done(mask) {
 /** The proxy releases a member's messages. */
 function shortened(mask) {
   const messages = { ...PLACE, offsets: [6], popTimeMs: 2_000, invisibleMs: 1_000 }
-  return { kind: 'check point', record: { messages, doneMask: 0, replaces: { id: 0, mask } } }
+  return { kind: 'checkpoint', record: { messages, doneMask: 0, replaces: { id: 0, mask } } }
 }
 
 function got(member, receipt) {
@@ -62,7 +62,7 @@ test('a message may come twice if a member left that had not acknowledged it', (
 
 test('a message may come twice if its leader died, and its consumer came to it too late', () => {
   const messages = { ...PLACE, offsets: [5, 6], popTimeMs: 1_000, invisibleMs: 400 }
-  const record = { kind: 'check point', record: { messages, doneMask: 0 } }
+  const record = { kind: 'checkpoint', record: { messages, doneMask: 0 } }
   const pops = new PopHistory([{ record, recordOffset: 0, storedMs: 1_000 }])
   assert.deepEqual(reasons({ pops, copies: ['a'], killedMs: 1_200 }), ['too late'])
   assert.deepEqual(reasons({ pops, copies: ['a'], killedMs: 900 }), ['unknown'], 'of the next one')

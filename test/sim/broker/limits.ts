@@ -47,7 +47,7 @@ export const LIMITS: readonly Limit[] = [
   limit('service/pop/checkpoint-log.ts', 'MIN_RECORDS_BEHIND', 8, 16, 20_000),
   limit('service/pop/checkpoint-log.ts', 'READ_PER_DUTY', 2, 512),
   limit('service/pop/checkpoint-log.ts', 'MAX_MARKS_PER_RECORD', 1, 2_000),
-  limit('service/pop/checkpoint.ts', 'MIN_SHARE', 4),
+  limit('service/pop/open-pop-limit.ts', 'MIN_SHARE', 4),
   limit('service/pop/redelivery.ts', 'MAX_IN_FLIGHT', 2, 1_024),
   limit('service/timers/schedule.ts', 'MAX_IN_FLIGHT', 2, 4_096),
   limit('service/timers/timer-delivery.ts', 'MAX_IN_FLIGHT', 2, 8_192),

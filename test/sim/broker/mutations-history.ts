@@ -274,12 +274,12 @@ const IN_LOCAL_CODE: readonly BrokerMutation[] = [
     /cannot be acknowledged/,
     OVERTAKEN,
     [
-      'service/pop/acknowledgements.ts',
+      'service/pop/ack-request.ts',
       '[queues.keptMinOffset(topic, queueId), queues.maxOffset(topic, queueId)]',
       '[queues.find(topic, queueId)?.loggedMinOffset ?? 0, queues.maxOffset(topic, queueId)]',
     ],
     [
-      'service/pop/acknowledgements.ts',
+      'service/pop/fast-acks.ts',
       'store.queues.keptMinOffset(topic, queueId)',
       'store.queues.find(topic, queueId)?.loggedMinOffset ?? 0',
     ],

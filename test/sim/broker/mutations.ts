@@ -131,7 +131,7 @@ export const FORMER_DEFECTS: readonly BrokerMutation[] = [
     'open-pops-rewritten-for-ever',
     'an idle leader with many open pops never stops writing',
     'service/pop/checkpoint-log.ts',
-    'RECORDS_BEHIND_PER_OPEN * this.quota.size',
+    'RECORDS_BEHIND_PER_OPEN * this.limit.size',
     '0',
     (seed) =>
       ALONE(seed) &&
@@ -149,7 +149,7 @@ export const FORMER_DEFECTS: readonly BrokerMutation[] = [
   bug(
     'one-group-takes-all-pops',
     'a consumer group that never acknowledges starves the others',
-    'service/pop/checkpoint.ts',
+    'service/pop/open-pop-limit.ts',
     'this.countOf(group) >= Math.max(MIN_SHARE, maxOpenPops - this.#size)',
     'this.#size >= maxOpenPops',
     (seed) =>
@@ -229,7 +229,7 @@ const IN_DELIVERY: readonly BrokerMutation[] = [
   bug(
     'pop-offsets-not-restored',
     'a new leader pops again what the saved consumer offset has not passed',
-    'service/pop/checkpoint-log.ts',
+    'service/pop/offset-recovery.ts',
     'nextOffset > knownOffset',
     'false',
   ),

@@ -21,12 +21,9 @@ import {
 import { afterReads } from '../context/after-reads.ts'
 import { respondLater } from '../context/failures.ts'
 import { physicalOffsetAt } from '../messages/read-message.ts'
-import {
-  checkPopped,
-  inLiteTopic,
-  type PoppedMessage,
-  VOID_RECEIPT,
-} from '../pop/acknowledgements.ts'
+import type { PoppedMessage } from '../pop/ack-request.ts'
+import { checkPopped, inLiteTopic } from '../pop/ack-request.ts'
+import { VOID_RECEIPT } from '../pop/acknowledgements.ts'
 import { MAX_INVISIBLE_MS } from '../pop/pop-request.ts'
 import { sendBack } from '../send/send-back.ts'
 import { boundTopicOf } from '../topics/lite-names.ts'
@@ -257,7 +254,7 @@ export function forwardMessage(call: GrpcCall): void {
   const handle = readHandle(request.receiptHandle, topic.name, group.name)
   if (forwardToOwner(call, topic.name, handle.brokerName, INVALID)) return
   const message = messageOf(call, handle, liteTopic)
-  call.operations.pop.whenRead(call.origin(code).ticket, ({ acks }) => {
+  call.operations.pop.whenReplayed(call.origin(code).ticket, ({ acks }) => {
     const failure = acks.isOpen(message) ? undefined : closedStatus(call, message, liteTopic)
     if (acks.isVoid(message)) call.reply(VOID)
     else if (failure !== undefined) call.reply(failure)

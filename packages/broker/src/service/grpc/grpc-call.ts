@@ -28,7 +28,7 @@ import type { Transactions } from '../transactions/transactions.ts'
 
 /** The operations that belong to a service; the others are functions of the context. */
 export interface Operations {
-  readonly pop: Pick<PopService, 'pop' | 'acknowledge' | 'changeInvisibleTime' | 'whenRead'>
+  readonly pop: Pick<PopService, 'pop' | 'acknowledge' | 'changeInvisibleTime' | 'whenReplayed'>
   readonly lite: Pick<LiteService, 'pop' | 'changeSubscriptions'>
   readonly transactions: Pick<Transactions, 'endTransaction'>
 }

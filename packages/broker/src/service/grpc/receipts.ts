@@ -4,7 +4,7 @@
  * broker.
  */
 import { GrpcCode, GrpcError } from '../../shared/grpc/status.ts'
-import type { PoppedMessage } from '../pop/acknowledgements.ts'
+import type { PoppedMessage } from '../pop/ack-request.ts'
 import { markedTopic, type Receipt, receiptText } from '../pop/receipt.ts'
 
 /** The topic may be a retry topic. */

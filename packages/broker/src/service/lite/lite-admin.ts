@@ -10,7 +10,7 @@ import type { Handler, Needs } from '../context/context.ts'
 import { RequestError, SUCCESS } from '../context/request.ts'
 import type { AnyHandler, SlicedHandler } from '../context/sliced-requests.ts'
 import type { QueueView } from '../context/store-view.ts'
-import { checkLiteConsumerGroup, invalid } from '../pop/acknowledgements.ts'
+import { checkLiteConsumerGroup, invalid } from '../pop/ack-request.ts'
 import { topicMissing } from '../pull/pull-request.ts'
 import { storeTimeAt } from '../stats/store-time.ts'
 import {

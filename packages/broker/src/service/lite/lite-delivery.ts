@@ -18,13 +18,10 @@ import { appendFailure } from '../messages/put-message.ts'
 import { holdBack } from '../pop/held-back-pops.ts'
 import type { OrderedQueues } from '../pop/ordered-queues.ts'
 import type { PopRequest } from '../pop/pop-request.ts'
-import {
-  flowControlRemark,
-  messageCountOf,
-  type Popped,
-  PopScan,
-  type ScannedQueue,
-} from '../pop/pop-scan.ts'
+import type { Popped } from '../pop/pop-responses.ts'
+import { flowControlRemark } from '../pop/pop-responses.ts'
+import type { ScannedQueue } from '../pop/pop-scan.ts'
+import { messageCountOf, PopScan } from '../pop/pop-scan.ts'
 import { ORDERED_QUEUE_ID } from '../pop/receipt.ts'
 import { afterFetch } from '../scan/after-fetch.ts'
 import { allowanceAfter } from '../scan/response-memory.ts'
@@ -83,10 +80,10 @@ export class LiteDelivery {
     afterFetch(this.#context, ticket, read, (found) => {
       if (found === undefined) return undefined
       const { client, queues } = found
-      const { quota } = this.#ordered
+      const { limit } = this.#ordered
       if (client !== undefined && queues.length > 0) this.#deliver(pop, client, queues, ticket)
       else if (found.heldBack !== undefined) this.#holdBack(pop, ticket, found.heldBack)
-      else if (quota.isFull(pop.group)) this.#reject(pop, ticket, quota.reject(pop.group))
+      else if (limit.isFull(pop.group)) this.#reject(pop, ticket, limit.reject(pop.group))
       else this.#wait(pop, client?.id ?? pop.clientId, ticket, found)
       return undefined
     })
@@ -130,7 +127,7 @@ export class LiteDelivery {
     try {
       for (const queueName of candidates(pop, client)) {
         if (left <= 0 || leftBytes <= 0) break
-        if (this.#ordered.exceedsQuota(queueName, pop.group, 0)) continue
+        if (this.#ordered.exceedsLimit(queueName, pop.group, 0)) continue
         const mayWait = found.queues.length === 0
         const scanned = this.#scan.run(
           asOrdered(pop, queueName, left),
@@ -202,8 +199,8 @@ export class LiteDelivery {
   }
 
   #reject(pop: LitePop, ticket: Ticket, remark: string): void {
-    const { respond: response, clock } = this.#context
-    response(ticket, { code: ResponseCode.POLLING_FULL, remark, ext: headOf(pop, clock.wallMs()) })
+    const { respond, clock } = this.#context
+    respond(ticket, { code: ResponseCode.POLLING_FULL, remark, ext: headOf(pop, clock.wallMs()) })
   }
 
   #holdBack(

@@ -4,7 +4,7 @@ import { authorize, consumerGroupNeed, type RequestOrigin } from '../context/aut
 import type { Needs } from '../context/context.ts'
 import { type BrokerRequest, RequestError } from '../context/request.ts'
 import { appendFailure } from '../messages/put-message.ts'
-import { checkLiteConsumerGroup, invalid } from '../pop/acknowledgements.ts'
+import { checkLiteConsumerGroup, invalid } from '../pop/ack-request.ts'
 import {
   checkId,
   checkInvisibleTime,
@@ -12,7 +12,7 @@ import {
   type PopRequest,
   waitOf,
 } from '../pop/pop-request.ts'
-import type { OnPopped } from '../pop/pop-scan.ts'
+import type { OnPopped } from '../pop/pop-responses.ts'
 import { topicMissing } from '../pull/pull-request.ts'
 import { isLiteParent } from '../topics/lite-names.ts'
 

@@ -14,7 +14,7 @@ import { type BrokerRequest, SUCCESS, type Ticket } from '../context/request.ts'
 import type { AnyHandler } from '../context/sliced-requests.ts'
 import { DeferredRequests } from '../messages/deferred-requests.ts'
 import { appendFailure } from '../messages/put-message.ts'
-import type { OnPopped } from '../pop/pop-scan.ts'
+import type { OnPopped } from '../pop/pop-responses.ts'
 import type { PopService } from '../pop/pop-service.ts'
 import { LITE_ADMIN_HANDLERS } from './lite-admin.ts'
 import { LiteDelivery, litePopResponse } from './lite-delivery.ts'
@@ -89,7 +89,7 @@ export class LiteService implements BrokerService {
       deadlineMs: this.#context.clock.monotonicMs() + wanted.waitMs,
       onPopped,
     }
-    this.#pop.whenRead(ticket, () => this.#leading?.delivery.pop(pop, ticket))
+    this.#pop.whenReplayed(ticket, () => this.#leading?.delivery.pop(pop, ticket))
   }
 
   #onPop(request: BrokerRequest): undefined {
@@ -121,7 +121,7 @@ export class LiteService implements BrokerService {
   }
 
   #apply(changes: readonly SubscriptionChange[], ticket: Ticket, log: LiteSubscriptionLog): void {
-    const { respond: response, liteClients, offsets } = this.#context
+    const { respond, liteClients, offsets } = this.#context
     const moves = changes.flatMap((change) =>
       applyChange(change, ticket.connectionId, this.#context),
     )
@@ -131,7 +131,7 @@ export class LiteService implements BrokerService {
       failure ??= failed
       waiting -= 1
       if (waiting > 0) return
-      response(ticket, failure === undefined ? SUCCESS : failureResponse(this.#context, failure))
+      respond(ticket, failure === undefined ? SUCCESS : failureResponse(this.#context, failure))
     }
     for (const { queueName, group, offset } of moves) {
       waiting += 1

@@ -17,7 +17,7 @@ import {
 } from '@ringledger/protocol'
 import type { Needs } from '../context/context.ts'
 import { type BrokerRequest, bodyObject, RequestError } from '../context/request.ts'
-import { checkLiteConsumerGroup, invalid } from '../pop/acknowledgements.ts'
+import { checkLiteConsumerGroup, invalid } from '../pop/ack-request.ts'
 import { checkId } from '../pop/pop-request.ts'
 import { isLiteName, liteQueueOf, namesIn, takesWholeParent } from '../topics/lite-names.ts'
 import { type LiteClient, MAX_CLIENTS } from './lite-clients.ts'

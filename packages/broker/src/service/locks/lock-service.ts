@@ -119,13 +119,13 @@ export class LockService implements BrokerService {
   }
 
   #unlock({ ticket, group, clientId, queues: requested }: LockRequest): void {
-    const { role, locks, respond: response } = this.#context
+    const { role, locks, respond } = this.#context
     if (!role.serving) throw appendFailure('NOT_LEADER')
     const queues = locks.unlock(group, clientId, requested)
     this.#log.write({ group, clientId, isLocked: false, queues }, (failure) => {
       // The queues are free while this replica leads; the next leader would await the expiry.
       if (failure === undefined || failure === 'DISK_FULL' || failure === 'BUSY') {
-        response(ticket, SUCCESS)
+        respond(ticket, SUCCESS)
       } else this.#reject(ticket, failure)
     })
   }

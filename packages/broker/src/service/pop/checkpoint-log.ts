@@ -1,10 +1,8 @@
 /**
- * Persists the leader's POP checkpoints and recovers them after a failover. `CheckpointLog` writes
- * checkpoints and acknowledgements to the revive topic and replays those of earlier leaders;
- * `RecordOrder` tracks the oldest record still needed, which is saved as a consumer offset, as in
- * RocketMQ; `PopOffsetRecovery` rebuilds the consumer groups' offsets from the records. Invariants:
- * a message is acknowledged once its record has committed; a new leader replays a bounded number of
- * records.
+ * Writes the leader's POP checkpoints and acknowledgements to the revive topic, and replays those
+ * of earlier leaders. `RecordOrder` tracks the oldest record still needed, which is saved as a
+ * consumer offset, as in RocketMQ. Invariants: a message is acknowledged once its record has
+ * committed; a new leader replays a bounded number of records.
  */
 
 import { assert } from '@ringledger/base'
@@ -13,22 +11,18 @@ import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { Needs } from '../context/context.ts'
 import { unitOf } from '../context/store-view.ts'
 import { isApacheRecord, REVIVE_GROUP } from '../messages/migrated-pops.ts'
-import { checkedUnit } from '../messages/read-or-repair.ts'
 import { type OnWritten, ReviveQueue, reviveTopicOf } from '../messages/revive-queue.ts'
-import {
-  Checkpoint,
-  CheckpointTable,
-  type OrderState,
-  type PoppedQueue,
-  PopQuota,
-} from './checkpoint.ts'
+import { Checkpoint, type OrderState, type PoppedQueue } from './checkpoint.ts'
+import { CheckpointTable } from './checkpoint-table.ts'
 import { GroupCommit } from './group-commit.ts'
+import { PopOffsetRecovery } from './offset-recovery.ts'
+import { OpenPopLimit } from './open-pop-limit.ts'
 import {
   type CheckpointRecord,
   type DoneMark,
   encodeCheckpoint,
   encodeDone,
-  encodeMoved,
+  encodeReset,
   type OffsetReset,
   reviveRecordOf,
 } from './revive-records.ts'
@@ -78,7 +72,7 @@ export function openPopPosition(context: Needs<'settings' | 'store'>): number {
 }
 
 export class CheckpointLog {
-  readonly quota: PopQuota
+  readonly limit: OpenPopLimit
   readonly table: CheckpointTable
   /** Leadership was lost. */
   isClosed = false
@@ -101,7 +95,7 @@ export class CheckpointLog {
   /** Consumer offsets according to the records of earlier leaders. */
   readonly recovery: PopOffsetRecovery
   /** Offset resets that happened during replay. */
-  #moved: OffsetReset[] = []
+  #resets: OffsetReset[] = []
   /** Deletions that happened during replay. */
   readonly #deleted: ((queue: PoppedQueue) => boolean)[] = []
   #saveAtMs = Number.POSITIVE_INFINITY
@@ -109,8 +103,8 @@ export class CheckpointLog {
 
   constructor(context: CheckpointLogContext) {
     this.#context = context
-    this.quota = new PopQuota(context)
-    this.table = new CheckpointTable(this.quota)
+    this.limit = new OpenPopLimit(context)
+    this.table = new CheckpointTable(this.limit)
     this.#queue = new ReviveQueue(context, QUEUE_ID)
     this.#batches = new GroupCommit(this.#queue)
     this.recovery = new PopOffsetRecovery(context)
@@ -118,13 +112,13 @@ export class CheckpointLog {
   }
 
   /** The records of earlier leaders have been replayed. */
-  get isRead(): boolean {
+  get isReplayed(): boolean {
     return this.#queue.isRead
   }
 
   get nextMs(): number {
-    const otherMs = this.isRead ? this.#saveAtMs : this.#queue.nextReadMs
-    const hasBatch = this.#batches.hasRecords || (this.isRead && this.#hasMarks)
+    const otherMs = this.isReplayed ? this.#saveAtMs : this.#queue.nextReadMs
+    const hasBatch = this.#batches.hasRecords || (this.isReplayed && this.#hasMarks)
     return hasBatch ? Math.min(this.#batches.dueMs, otherMs) : otherMs
   }
 
@@ -134,11 +128,11 @@ export class CheckpointLog {
 
   /** Continues the replay; afterwards writes the next batch and saves progress. */
   duty(nowMs: number): boolean {
-    if (!this.isRead) {
+    if (!this.isReplayed) {
       const hasRead = this.#queue.readMore(READ_PER_DUTY, (recordOffset, bytes) =>
-        this.#readOne(recordOffset, bytes),
+        this.#replayOne(recordOffset, bytes),
       )
-      if (this.isRead) this.#finishReading()
+      if (this.isReplayed) this.#finishReplay()
       this.#batches.flush(nowMs)
       return hasRead
     }
@@ -152,14 +146,14 @@ export class CheckpointLog {
   }
 
   /** Logs an offset reset, because the next leader may have restarted since and must know of it. */
-  noteMoved(moved: OffsetReset): void {
-    if (!this.isRead) this.#moved.push(moved)
-    this.#append(encodeMoved(this.#context, moved), () => {})
+  noteReset(reset: OffsetReset): void {
+    if (!this.isReplayed) this.#resets.push(reset)
+    this.#append(encodeReset(this.#context, reset), () => {})
   }
 
   /** Ends the open pops of a deleted topic or consumer group without a redelivery. */
   abandon(isDeleted: (queue: PoppedQueue) => boolean): void {
-    if (!this.isRead) this.#deleted.push(isDeleted)
+    if (!this.isReplayed) this.#deleted.push(isDeleted)
     for (const checkpoint of this.table.matching(isDeleted)) {
       if (!checkpoint.isDone) this.timedOut(checkpoint, checkpoint.openMask)
     }
@@ -282,7 +276,7 @@ export class CheckpointLog {
   /** `ordered`: the open checkpoints of ordered queues. */
   checkInvariants(ordered: readonly Checkpoint[]): void {
     const unordered = this.table.checkInvariants()
-    this.quota.checkInvariants([...unordered, ...ordered])
+    this.limit.checkInvariants([...unordered, ...ordered])
     const released = this.#context.offsets.query(
       reviveTopicOf(this.#context),
       REVIVE_GROUP,
@@ -360,7 +354,7 @@ export class CheckpointLog {
   #writeOldAgain(): void {
     const { end } = this.#queue
     const oldest = this.#order.oldest() ?? end
-    const maxBehind = MIN_RECORDS_BEHIND + RECORDS_BEHIND_PER_OPEN * this.quota.size
+    const maxBehind = MIN_RECORDS_BEHIND + RECORDS_BEHIND_PER_OPEN * this.limit.size
     const below = Math.max(end - maxBehind + 1, this.#agedEnd())
     if (oldest >= below) return
     for (const checkpoint of this.#order.openBelow(below, WRITTEN_AGAIN_AT_ONCE)) {
@@ -383,7 +377,7 @@ export class CheckpointLog {
     const { settings, store } = this.#context
     if (store.state.history.topics.size === 0) return 0
     const position = store.dispatchedPosition
-    const stepBytes = settings.mappedFileSizeCommitLog / 2 + BYTES_BEHIND_PER_OPEN * this.quota.size
+    const stepBytes = settings.mappedFileSizeCommitLog / 2 + BYTES_BEHIND_PER_OPEN * this.limit.size
     if (position - this.#ageMark.position >= stepBytes) {
       this.#ageMark = { position, end: this.#queue.end, agedEnd: this.#ageMark.end }
     }
@@ -397,13 +391,13 @@ export class CheckpointLog {
     this.#saveAtMs = isSaved && next >= end ? Number.POSITIVE_INFINITY : nowMs + SAVE_MS
   }
 
-  #readOne(recordOffset: number, bytes: Buffer): void {
+  #replayOne(recordOffset: number, bytes: Buffer): void {
     const message = decodeMessage(bytes, 0)
     if (isApacheRecord(message)) return
     const read = reviveRecordOf(message)
     if (read?.kind === 'done') for (const mark of read.marks) this.#apply(mark)
-    if (read?.kind === 'moved') this.recovery.forget(read.moved)
-    if (read?.kind !== 'check point') return
+    if (read?.kind === 'reset') this.recovery.forget(read.reset)
+    if (read?.kind !== 'checkpoint') return
     const recordedAt = message.physicalOffset
     const { record } = read
     if (record.replaces !== undefined) this.#apply(record.replaces)
@@ -434,9 +428,9 @@ export class CheckpointLog {
     this.#byId.get(id)?.markDone(mask)
   }
 
-  #finishReading(): void {
-    for (const moved of this.#moved) this.recovery.forget(moved)
-    this.#moved = []
+  #finishReplay(): void {
+    for (const reset of this.#resets) this.recovery.forget(reset)
+    this.#resets = []
     for (const checkpoint of this.#byId.values()) {
       if (!checkpoint.isDone && checkpoint.order === undefined) this.table.add(checkpoint)
     }
@@ -503,143 +497,4 @@ export class RecordOrder {
   #isNewest(at: number): boolean {
     return this.#checkpoints[at]?.recordOffset === this.#recordOffsets[at]
   }
-}
-
-/** A consumer group's next offset in a queue. */
-export interface ReadPosition extends PoppedQueue {
-  readonly nextOffset: number
-}
-
-/** A range of offsets that was popped. */
-interface Piece {
-  /** All earlier offsets had committed checkpoints at that time. */
-  readonly recordedTo: number
-  readonly fromOffset: number
-  readonly nextOffset: number
-  /** Physical offset of the record. */
-  readonly notedAt: number
-}
-
-interface NotedQueue extends PoppedQueue {
-  readonly pieces: Piece[]
-}
-
-interface NotedCheckpoint {
-  readonly checkpoint: Checkpoint
-  readonly notedAt: number
-}
-
-type KnownOffset = (topic: string, group: string, queueId: number) => number
-
-/**
- * Recovers consumer offsets from the checkpoints of earlier leaders, whose last offset updates may
- * be missing. Invariants: a recovered offset never passes a message without a checkpoint; a record
- * does not apply to a topic that was recreated, or an offset that was reset, after it.
- */
-export class PopOffsetRecovery {
-  readonly #context: Needs<'store'>
-  readonly #queues = new Map<string, NotedQueue>()
-  /** For ordered queues, which have one checkpoint at a time. */
-  readonly #ordered = new Map<string, NotedCheckpoint>()
-
-  constructor(context: Needs<'store'>) {
-    this.#context = context
-  }
-
-  note(record: CheckpointRecord, notedAt: number): void {
-    const { messages, nextOffset, isMoved } = record
-    if (nextOffset === undefined) return
-    // A record of an older version continues where the last piece ended.
-    const fromOffset = record.fromOffset ?? 0
-    const recordedTo = record.recordedTo ?? fromOffset
-    const { topic, group, queueId } = messages
-    const key = keyOf(messages)
-    let queue = this.#queues.get(key)
-    if (queue === undefined || isMoved) {
-      queue = { topic, group, queueId, pieces: [] }
-      this.#queues.set(key, queue)
-    }
-    const { pieces } = queue
-    const last = pieces.at(-1)
-    // Consecutive pieces are nearly always contiguous.
-    const isNext = last !== undefined && last.fromOffset <= fromOffset
-    if (isNext && fromOffset <= last.nextOffset && last.nextOffset <= nextOffset) {
-      pieces.pop()
-      const joined = { recordedTo: Math.max(last.recordedTo, recordedTo), nextOffset, notedAt }
-      pieces.push({ ...joined, fromOffset: last.fromOffset })
-    } else pieces.push({ recordedTo, fromOffset, nextOffset, notedAt })
-  }
-
-  /** The newest checkpoint of a queue counts. */
-  noteOrdered(checkpoint: Checkpoint, notedAt: number): void {
-    const key = keyOf(checkpoint.queue)
-    const last = this.#ordered.get(key)?.checkpoint
-    // An old one may have been written again while the next one was in flight.
-    if (last !== undefined && last.id > checkpoint.id) {
-      checkpoint.finish()
-      return
-    }
-    if (last !== checkpoint) last?.finish()
-    this.#ordered.set(key, { checkpoint, notedAt })
-  }
-
-  /** Discards what was recorded for these queues so far. */
-  forget({ group, topic, queueIds }: OffsetReset): void {
-    const isMeant = (queue: PoppedQueue): boolean =>
-      queue.group === group &&
-      (topic === undefined || queue.topic === topic) &&
-      (queueIds === undefined || queueIds.includes(queue.queueId))
-    for (const [key, queue] of this.#queues) if (isMeant(queue)) this.#queues.delete(key)
-    for (const [key, { checkpoint }] of this.#ordered) {
-      if (!isMeant(checkpoint.queue)) continue
-      checkpoint.finish()
-      this.#ordered.delete(key)
-    }
-  }
-
-  /** Recovered offsets that are ahead of those from `known`. Only the first call returns them. */
-  takePositions(known: KnownOffset): ReadPosition[] {
-    const positions: ReadPosition[] = []
-    for (const queue of this.#queues.values()) {
-      const { topic, group, queueId } = queue
-      const pieces = queue.pieces
-        .filter(({ nextOffset, notedAt }) => this.#hadMessage(queue, nextOffset - 1, notedAt))
-        .sort((a, b) => a.fromOffset - b.fromOffset)
-      const knownOffset = known(topic, group, queueId)
-      let nextOffset = knownOffset
-      for (const { recordedTo } of pieces) nextOffset = Math.max(nextOffset, recordedTo)
-      for (const piece of pieces) {
-        // A record in between was not written, so no consumer received those messages.
-        if (piece.fromOffset > nextOffset) break
-        nextOffset = Math.max(nextOffset, piece.nextOffset)
-      }
-      if (nextOffset > knownOffset) positions.push({ topic, group, queueId, nextOffset })
-    }
-    this.#queues.clear()
-    return positions
-  }
-
-  takeOrdered(): Checkpoint[] {
-    const ordered: Checkpoint[] = []
-    for (const { checkpoint, notedAt } of this.#ordered.values()) {
-      const lastOffset = checkpoint.offsets.at(-1) as number
-      if (this.#hadMessage(checkpoint.queue, lastOffset, notedAt)) ordered.push(checkpoint)
-      else checkpoint.finish()
-    }
-    this.#ordered.clear()
-    return ordered
-  }
-
-  /** False if the topic was deleted or recreated. */
-  #hadMessage({ topic, queueId }: PoppedQueue, offset: number, notedAt: number): boolean {
-    const queue = this.#context.store.queues.find(topic, queueId)
-    if (queue === undefined || queue.maxOffset <= offset) return false
-    const unit = checkedUnit(this.#context, queue, offset, (one) => one.physicalOffset < notedAt)
-    // Retention may have deleted the unit.
-    return unit === undefined || unit.physicalOffset < notedAt
-  }
-}
-
-function keyOf({ topic, group, queueId }: PoppedQueue): string {
-  return `${topic}@${group}@${queueId}`
 }

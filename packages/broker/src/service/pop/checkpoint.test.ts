@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import { Checkpoint, CheckpointTable } from './checkpoint.ts'
+import { Checkpoint } from './checkpoint.ts'
+import { CheckpointTable } from './checkpoint-table.ts'
 
 test('property: the table finds what was added, and only that, until it is removed', () => {
   const step = fc.record({

@@ -12,8 +12,10 @@ import type { Needs } from '../context/context.ts'
 import { QueueMap } from '../context/queue-map.ts'
 import type { OnWritten } from '../messages/revive-queue.ts'
 import { isLiteQueue } from '../topics/lite-names.ts'
-import { Checkpoint, type OrderState, type PoppedQueue, type PopQuota } from './checkpoint.ts'
+import type { OrderState, PoppedQueue } from './checkpoint.ts'
+import { Checkpoint } from './checkpoint.ts'
 import type { CheckpointLog } from './checkpoint-log.ts'
+import type { OpenPopLimit } from './open-pop-limit.ts'
 import type { PopRequest } from './pop-request.ts'
 import type { ScannedQueue, ScanPositions } from './pop-scan.ts'
 import { poppedTopicOf } from './receipt.ts'
@@ -24,7 +26,7 @@ export class OrderedQueues implements ScanPositions {
   readonly #context: OrderedQueuesContext
   readonly #log: CheckpointLog
   readonly #open = new QueueMap<Checkpoint>()
-  readonly #closedUntil = new DeadlineHeap<Checkpoint>()
+  readonly #blockedUntil = new DeadlineHeap<Checkpoint>()
   /** Uncommitted checkpoints whose clients have already retried the pop. */
   readonly #retried = new Set<Checkpoint>()
 
@@ -60,25 +62,25 @@ export class OrderedQueues implements ScanPositions {
 
   /** Monotonic time at which the next blocked queue's invisible time expires. */
   get nextMs(): number {
-    return this.#closedUntil.nextMs
+    return this.#blockedUntil.nextMs
   }
 
   /** Wakes pops that wait for a queue whose invisible time has expired. */
   duty(nowMs: number): void {
-    let open = this.#closedUntil.takeDue(nowMs)
+    let open = this.#blockedUntil.takeDue(nowMs)
     while (open !== undefined) {
       this.#wake(open)
-      open = this.#closedUntil.takeDue(nowMs)
+      open = this.#blockedUntil.takeDue(nowMs)
     }
   }
 
-  get quota(): PopQuota {
-    return this.#log.quota
+  get limit(): OpenPopLimit {
+    return this.#log.limit
   }
 
-  /** Whether a pop would need another checkpoint beyond the consumer group's quota. */
-  exceedsQuota(topic: string, group: string, queueId: number): boolean {
-    return this.quota.isFull(group) && !this.#open.has(topic, group, queueId)
+  /** Whether a pop would need another checkpoint beyond the consumer group's limit. */
+  exceedsLimit(topic: string, group: string, queueId: number): boolean {
+    return this.limit.isFull(group) && !this.#open.has(topic, group, queueId)
   }
 
   next(topic: string, group: string, queueId: number): number {
@@ -92,11 +94,14 @@ export class OrderedQueues implements ScanPositions {
     offsets.update(topic, group, queueId, nextOffset, clock.monotonicMs())
   }
 
-  isClosed({ group, attemptId }: PopRequest, topic: string, queueId: number): boolean {
+  applyReset(topic: string, group: string, queueId: number): void {
     if (this.#context.offsets.takeReset(topic, group, queueId) !== undefined)
       this.#drop({ topic, group, queueId })
+  }
+
+  isBlocked({ group, attemptId }: PopRequest, topic: string, queueId: number): boolean {
     const last = this.#open.get(topic, group, queueId)
-    if (last === undefined) return this.quota.isFull(group)
+    if (last === undefined) return this.limit.isFull(group)
     const isSamePop = attemptId !== undefined && last.order?.attemptId === attemptId
     if (last.id < 0) {
       if (isSamePop) this.#retried.add(last)
@@ -171,14 +176,14 @@ export class OrderedQueues implements ScanPositions {
     if (checkpoint.isDone && !checkpoint.hasPending) {
       this.#drop({ topic, group, queueId })
       this.#wake(checkpoint)
-    } else this.#close(checkpoint)
+    } else this.#block(checkpoint)
   }
 
   /**
-   * The queue stays closed for this message until the monotonic time `untilMs`. False: nothing was
+   * The queue stays blocked for this message until the monotonic time `untilMs`. False: nothing was
    * written.
    */
-  keepClosed(
+  keepBlocked(
     checkpoint: Checkpoint,
     offset: number,
     untilMs: number,
@@ -216,7 +221,7 @@ export class OrderedQueues implements ScanPositions {
     const isAccepted = this.#log.write(checkpoint, { messages, id, doneMask, order }, (result) => {
       if (result.ok) {
         checkpoint.order = order
-        if (this.openIn(messages) === checkpoint) this.#close(checkpoint)
+        if (this.openIn(messages) === checkpoint) this.#block(checkpoint)
       }
       onWritten(result)
     })
@@ -231,12 +236,12 @@ export class OrderedQueues implements ScanPositions {
     }
   }
 
-  /** Returns the open checkpoints, for the check of their quota. */
+  /** Returns the open checkpoints, for the check of their limit. */
   checkInvariants(): Checkpoint[] {
     const all = [...this.#open.values()]
-    this.#closedUntil.checkInvariants()
-    const blocking = all.filter((checkpoint) => this.#closedUntil.has(checkpoint))
-    assert(blocking.length === this.#closedUntil.size, 'only its newest checkpoint blocks a queue')
+    this.#blockedUntil.checkInvariants()
+    const blocking = all.filter((checkpoint) => this.#blockedUntil.has(checkpoint))
+    assert(blocking.length === this.#blockedUntil.size, 'only its newest checkpoint blocks a queue')
     for (const { order, offsets } of all) {
       assert(order?.visibleAtMs.length === offsets.length, 'each ordered message has a timeout')
     }
@@ -255,31 +260,31 @@ export class OrderedQueues implements ScanPositions {
   #put(checkpoint: Checkpoint): void {
     const { topic, group, queueId } = checkpoint.queue
     const last = this.#open.get(topic, group, queueId)
-    if (last === undefined) this.quota.add(group)
-    else this.#closedUntil.remove(last)
+    if (last === undefined) this.limit.add(group)
+    else this.#blockedUntil.remove(last)
     this.#open.set(topic, group, queueId, checkpoint)
-    this.#close(checkpoint)
+    this.#block(checkpoint)
   }
 
   /** Blocks the queue until the last of its open messages becomes visible. */
-  #close(checkpoint: Checkpoint): void {
+  #block(checkpoint: Checkpoint): void {
     const { offsets, order } = checkpoint
     let untilMs = 0
     for (const [at, offset] of offsets.entries()) {
       if (!checkpoint.isOutstanding(offset)) continue
       untilMs = Math.max(untilMs, order?.visibleAtMs[at] ?? 0)
     }
-    this.#closedUntil.remove(checkpoint)
+    this.#blockedUntil.remove(checkpoint)
     checkpoint.deadlineMs = untilMs
-    this.#closedUntil.add(checkpoint)
+    this.#blockedUntil.add(checkpoint)
   }
 
   #drop({ topic, group, queueId }: PoppedQueue): void {
     const checkpoint = this.#open.get(topic, group, queueId)
     if (checkpoint === undefined) return
     this.#open.delete(topic, group, queueId)
-    this.quota.remove(checkpoint.queue.group)
-    this.#closedUntil.remove(checkpoint)
+    this.limit.remove(checkpoint.queue.group)
+    this.#blockedUntil.remove(checkpoint)
     checkpoint.finish()
   }
 }

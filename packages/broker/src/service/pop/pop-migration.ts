@@ -135,7 +135,7 @@ export class PopMigration implements MigratedPops {
 
   writeSome(onDone: (ok: boolean) => void): boolean {
     const log = this.#log
-    if (!log.isRead) return false
+    if (!log.isReplayed) return false
     if (this.#unwritten.length === 0) this.#convertOldest()
     let waiting = 1
     let ok = true
@@ -172,7 +172,7 @@ export class PopMigration implements MigratedPops {
     }
   }
 
-  /** Then it is finished, or was found in its revive queue. */
+  /** A checkpoint that has left the timer topic is finished, or was found in its revive queue. */
   #hasLeftTimer({ timer }: ApacheCheckpoint): boolean {
     if (timer === undefined) return false
     for (const { physicalOffset } of messagesWithKey(this.#context, timer.topic, timer.key)) {

@@ -1,28 +1,19 @@
 /**
- * Finds the messages of a pop and builds its response. `PopScan` reads the topic's queues, from a
- * random one or by priority, and the retry topics, which sometimes come first. `PopPositions`
- * tracks each consumer group's next offset, and `PopResponses` encodes the result with the fields
- * from which clients build receipts. Invariants: only messages that this replica could read are
- * delivered; a consumer offset never passes a message whose checkpoint has not committed.
+ * Finds the messages of a pop. It reads the topic's queues, from a random one or by priority, and
+ * the retry topics, which sometimes come first. Invariant: only messages that this replica could
+ * read are delivered.
  */
 
-import { assert } from '@ringledger/base'
 import {
   ByteRange,
-  encodeMessage,
   findProperty,
-  MAX_PROPERTIES_BYTES,
-  MessageRewriter,
-  messageSize,
   msgPropertiesRange,
-  msgTotalSize,
   PropertyName,
   ResponseCode,
 } from '@ringledger/protocol'
 import { PENDING } from '@ringledger/store'
 import type { TopicConfig } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
-import type { Response } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { beginsAtFirst } from '../groups/initial-offsets.ts'
 import { type Subscription, tagSubscription } from '../groups/subscription.ts'
@@ -34,21 +25,16 @@ import { copyFound, isCopiedAtOnce, recover } from '../scan/found-messages.ts'
 import { type PullLimits, PullScan } from '../scan/pull-scan.ts'
 import { type Allowance, allowanceAfter } from '../scan/response-memory.ts'
 import { isLiteQueue } from '../topics/lite-names.ts'
-import { MAX_MESSAGES_PER_POP, type PoppedQueue } from './checkpoint.ts'
-import type { PopOffsetRecovery, ReadPosition } from './checkpoint-log.ts'
-import type { PopParameters, PopRequest } from './pop-request.ts'
-import { popRetryTopicsOf, type Receipt, receiptText, topicMark } from './receipt.ts'
+import { MAX_MESSAGES_PER_POP } from './checkpoint.ts'
+import type { PopPositions } from './pop-positions.ts'
+import type { PopRequest } from './pop-request.ts'
+import { popRetryTopicsOf } from './receipt.ts'
 
 const MAX_STARTS = 2
 /** The queues of one pop whose history is fetched together. */
 const MAX_FETCHED_QUEUES = 8
 const TAGS = Buffer.from(PropertyName.TAGS)
 const range = new ByteRange()
-
-/** Capacity for the messages of a typical pop. */
-const MIN_BODY_BYTES = 64 * 1024
-const MAX_KEPT_BYTES = 512 * 1024
-const NOTHING = Buffer.alloc(0)
 
 export interface ScannedQueue {
   readonly topic: string
@@ -89,8 +75,8 @@ export interface ScanOrder {
 }
 
 /** A consumer group's next offset in each queue, and which queues are blocked for it. */
-export interface ScanPositions extends Pick<PopPositions, 'next' | 'skipTo'> {
-  isClosed?(pop: PopRequest, topic: string, queueId: number): boolean
+export interface ScanPositions extends Pick<PopPositions, 'applyReset' | 'next' | 'skipTo'> {
+  isBlocked?(pop: PopRequest, topic: string, queueId: number): boolean
 }
 
 type PopScanContext = Needs<
@@ -170,9 +156,16 @@ export class PopScan {
   /** The consumer group's next messages in one queue, without a filter. Runs as an attempt. */
   runQueue(group: string, topic: TopicConfig, queueId: number): PopScanResult {
     const pop = {
-      ...{ group, topic, queueId, subscription: this.#everything, fromFirst: true },
-      ...{ maxMessages: MAX_MESSAGES_PER_POP, invisibleMs: 0, deadlineMs: 0 },
-      ...{ isOrdered: false, attemptId: undefined },
+      group,
+      topic,
+      queueId,
+      subscription: this.#everything,
+      fromFirst: true,
+      maxMessages: MAX_MESSAGES_PER_POP,
+      invisibleMs: 0,
+      deadlineMs: 0,
+      isOrdered: false,
+      attemptId: undefined,
     }
     this.#begin(true, false)
     this.#take(pop, topic.topicName, queueId)
@@ -231,12 +224,13 @@ export class PopScan {
   }
 
   #take(pop: PopRequest, topic: string, queueId: number): void {
+    this.#positions.applyReset(topic, pop.group, queueId)
     const queue = this.#context.store.queues.find(topic, queueId)
     if (queue === undefined || queue.maxOffset === 0) {
       this.#beginEmpty(pop, topic, queueId)
       return
     }
-    if (this.#positions.isClosed?.(pop, topic, queueId)) return
+    if (this.#positions.isBlocked?.(pop, topic, queueId)) return
     let offset = this.#positions.next(topic, pop.group, queueId)
     const { reads } = this.#context.store
     if (offset < 0) offset = reads.blocking('first offset', () => this.#firstOffset(pop, queue))
@@ -425,298 +419,4 @@ function hasTag(bytes: Buffer, messageAt: number, tags: readonly string[]): bool
   const { start, end } = msgPropertiesRange(bytes, messageAt, range)
   const tag = findProperty(bytes, start, end, TAGS, range)
   return tag !== undefined && tags.includes(bytes.toString('utf8', tag.start, tag.end))
-}
-
-export interface PopReservation {
-  readonly topic: string
-  readonly group: string
-  readonly queueId: number
-  nextOffset: number
-  /** Start offsets of the checkpoints in flight. */
-  readonly inFlight: number[]
-}
-
-/**
- * A consumer group's next offset to pop in each queue. The consumer offset advances when the
- * checkpoint commits; until then only this class knows the position. Invariant: the offset in the
- * log never passes a message whose checkpoint is not in the log.
- */
-export class PopPositions {
-  readonly #context: Needs<'clock' | 'offsets'>
-  readonly #reservations = new Map<string, PopReservation>()
-  /** Queues with an offset reset that no checkpoint has recorded yet. */
-  readonly #moved = new Set<string>()
-  #isClosed = false
-
-  constructor(context: Needs<'clock' | 'offsets'>) {
-    this.#context = context
-  }
-
-  /** The next offset to pop; -1 when the consumer group has none. */
-  next(topic: string, group: string, queueId: number): number {
-    const { offsets } = this.#context
-    const key = keyOf(topic, group, queueId)
-    if (offsets.takeReset(topic, group, queueId) !== undefined) {
-      this.#reservations.delete(key)
-      this.#moved.add(key)
-    }
-    const known = offsets.query(topic, group, queueId)
-    return Math.max(known, this.#reservations.get(key)?.nextOffset ?? -1)
-  }
-
-  /** Skips the messages before `nextOffset`. */
-  skipTo(topic: string, group: string, queueId: number, nextOffset: number): void {
-    const reservation = this.#reservations.get(keyOf(topic, group, queueId))
-    if (reservation !== undefined)
-      reservation.nextOffset = Math.max(reservation.nextOffset, nextOffset)
-    else this.#commit({ topic, group, queueId, nextOffset })
-  }
-
-  /** Reserves a range. Call `written` or `failed` with the outcome of its checkpoint. */
-  take(
-    { topic, group, queueId }: PoppedQueue,
-    { fromOffset, nextOffset }: { readonly fromOffset: number; readonly nextOffset: number },
-  ): PopReservation {
-    const key = keyOf(topic, group, queueId)
-    let reservation = this.#reservations.get(key)
-    if (reservation === undefined) {
-      reservation = { topic, group, queueId, nextOffset, inFlight: [] }
-      this.#reservations.set(key, reservation)
-    }
-    reservation.nextOffset = nextOffset
-    reservation.inFlight.push(fromOffset)
-    return reservation
-  }
-
-  /** Whether the offset was reset since the consumer group's last checkpoint in this queue. */
-  takeMoved(topic: string, group: string, queueId: number): boolean {
-    return this.#moved.size > 0 && this.#moved.delete(keyOf(topic, group, queueId))
-  }
-
-  written(reservation: PopReservation, fromOffset: number): void {
-    this.#end(reservation, fromOffset)
-  }
-
-  /** The messages from `fromOffset` on are popped again. */
-  failed(reservation: PopReservation, fromOffset: number): void {
-    reservation.nextOffset = Math.min(reservation.nextOffset, fromOffset)
-    this.#end(reservation, fromOffset)
-  }
-
-  /**
-   * Restores offsets from earlier leaders' checkpoints; their last offset updates may be missing.
-   */
-  restore(recovery: PopOffsetRecovery): void {
-    const { offsets } = this.#context
-    const known = (topic: string, group: string, queueId: number): number =>
-      offsets.query(topic, group, queueId)
-    for (const position of recovery.takePositions(known)) this.#commit(position)
-  }
-
-  /** For a deleted topic or consumer group, whose offsets in-flight checkpoints would recreate. */
-  forget(isGone: (reservation: PopReservation) => boolean): void {
-    for (const [key, reservation] of this.#reservations)
-      if (isGone(reservation)) this.#reservations.delete(key)
-  }
-
-  checkInvariants(): void {
-    for (const { inFlight } of this.#reservations.values()) {
-      assert(inFlight.length > 0, 'a reservation ends with its last checkpoint in flight')
-    }
-  }
-
-  /** Stops offset updates after this replica has lost leadership. */
-  close(): void {
-    this.#isClosed = true
-  }
-
-  #commit({ topic, group, queueId, nextOffset }: ReadPosition): void {
-    const { offsets, clock } = this.#context
-    if (!this.#isClosed) offsets.update(topic, group, queueId, nextOffset, clock.monotonicMs())
-  }
-
-  #isCurrent(reservation: PopReservation): boolean {
-    return (
-      this.#reservations.get(keyOf(reservation.topic, reservation.group, reservation.queueId)) ===
-      reservation
-    )
-  }
-
-  /** Checkpoints with lower offsets may still be in flight, or in flight again. */
-  #end(reservation: PopReservation, fromOffset: number): void {
-    const { topic, group, queueId, inFlight } = reservation
-    inFlight.splice(inFlight.indexOf(fromOffset), 1)
-    if (!this.#isCurrent(reservation)) return
-    this.#commit({
-      topic,
-      group,
-      queueId,
-      nextOffset: Math.min(reservation.nextOffset, ...inFlight),
-    })
-    if (inFlight.length === 0) this.#reservations.delete(keyOf(topic, group, queueId))
-  }
-}
-
-function keyOf(topic: string, group: string, queueId: number): string {
-  return `${topic}@${group}@${queueId}`
-}
-
-export interface PopHead {
-  readonly popTimeMs: number
-  readonly reviveQueueId: number
-  readonly restCount: number
-}
-
-export interface DeliveredQueue extends ScannedQueue {
-  /** How often each message was popped before, if they are consumed in order. */
-  readonly counts?: readonly number[] | undefined
-}
-
-/** The result of a pop. The bytes of its messages are valid only during the callback. */
-export interface Popped extends PopHead {
-  readonly queues: readonly DeliveredQueue[]
-}
-
-export type OnPopped = (popped: Popped) => void
-
-type RequestedPop = Pick<PopParameters, 'topic' | 'invisibleMs' | 'clientAheadMs' | 'isOrdered'>
-
-/** The time after `popTime` at which the client's clock reaches the end of the invisibility. */
-function reportedInvisibleMs(pop: Pick<RequestedPop, 'invisibleMs' | 'clientAheadMs'>): number {
-  return pop.invisibleMs + (pop.clientAheadMs ?? 0)
-}
-
-/** Builds pop responses. Their bodies share memory, so send each before building the next. */
-export class PopResponses {
-  readonly #brokerName: string
-  readonly #rewriter = new MessageRewriter()
-  #body = NOTHING
-  #bodyBytes = 0
-
-  constructor(brokerName: string) {
-    this.#brokerName = brokerName
-  }
-
-  make(pop: RequestedPop, popped: Popped): Response {
-    const ext = foundExt(pop, popped)
-    return {
-      code: ResponseCode.SUCCESS,
-      remark: 'FOUND',
-      ext,
-      body: this.#bodyOf(pop, popped),
-    }
-  }
-
-  #bodyOf(pop: RequestedPop, { queues, popTimeMs, reviveQueueId }: Popped): Buffer {
-    const topicName = pop.topic
-    const [first] = queues
-    if (queues.length === 1 && first?.topic === topicName) return first.bytes
-    this.#bodyBytes = 0
-    for (const queue of queues) {
-      const startOffset = queue.offsets[0] as number
-      const receipt = {
-        startOffset,
-        popTimeMs,
-        invisibleMs: reportedInvisibleMs(pop),
-        reviveQueueId,
-      }
-      if (queue.topic === topicName) this.#add(queue.bytes, 0, queue.bytes.length)
-      else this.#addRedelivered(queue, Buffer.from(topicName), receipt)
-    }
-    const body = this.#body.subarray(0, this.#bodyBytes)
-    if (this.#body.length > MAX_KEPT_BYTES) this.#body = NOTHING
-    return body
-  }
-
-  /** Adds redelivered messages under the requested topic's name, each with its receipt. */
-  #addRedelivered(
-    { topic, queueId, offsets, bytes, counts }: DeliveredQueue,
-    requestedTopic: Buffer,
-    of: Receipt,
-  ): void {
-    let at = 0
-    for (const [index, offset] of offsets.entries()) {
-      const text = receiptText(of, topic, this.#brokerName, queueId, offset)
-      const property = Buffer.from(`${PropertyName.POP_CK}\u0001${text}\u0002`)
-      const end = at + msgTotalSize(bytes, at)
-      const parts = this.#rewriter.read(bytes, at)
-      const propertiesBytes = parts.propertiesEnd - parts.propertiesStart + 1 + property.length
-      if (propertiesBytes <= MAX_PROPERTIES_BYTES) {
-        parts.topic = requestedTopic
-        parts.topicStart = 0
-        parts.topicEnd = requestedTopic.length
-        parts.brokerProperties = property
-        // Clients ignore `orderCountInfo` for a message that brings its receipt.
-        parts.reconsumeTimes += counts?.[index] ?? 0
-        this.#ensureCapacity(messageSize(parts))
-        this.#bodyBytes += encodeMessage(this.#body, this.#bodyBytes, parts)
-      } else {
-        // A message that keeps its retry topic's name needs no receipt property.
-        this.#add(bytes, at, end)
-      }
-      at = end
-    }
-  }
-
-  #add(bytes: Buffer, start: number, end: number): void {
-    this.#ensureCapacity(end - start)
-    this.#bodyBytes += bytes.copy(this.#body, this.#bodyBytes, start, end)
-  }
-
-  #ensureCapacity(sizeBytes: number): void {
-    const neededBytes = this.#bodyBytes + sizeBytes
-    if (neededBytes <= this.#body.length) return
-    const larger = Buffer.allocUnsafeSlow(Math.max(MIN_BODY_BYTES, 2 * neededBytes))
-    this.#body.copy(larger, 0, 0, this.#bodyBytes)
-    this.#body = larger
-  }
-}
-
-/** Clients parse the numeric fields of empty responses too. */
-export function emptyResponse(pop: PopRequest, head: PopHead, code: number): Response {
-  const ext = { ...headExt(pop, head), startOffsetInfo: '', msgOffsetInfo: '' }
-  return { code, remark: 'NO_MESSAGE_IN_QUEUE', ext }
-}
-
-function foundExt(pop: RequestedPop, popped: Popped): Record<string, string> {
-  const { queues } = popped
-  const ext = headExt(pop, popped)
-  ext.startOffsetInfo = queues
-    .map(({ topic, queueId, offsets }) => `${topicMark(topic)} ${queueId} ${offsets[0]}`)
-    .join(';')
-  ext.msgOffsetInfo = queues
-    .map(({ topic, queueId, offsets }) => `${topicMark(topic)} ${queueId} ${offsets.join(',')}`)
-    .join(';')
-  if (pop.isOrdered) ext.orderCountInfo = countInfo(queues)
-  return ext
-}
-
-/** A count for each message that was popped before, and the lowest one of each queue. */
-function countInfo(delivered: readonly DeliveredQueue[]): string {
-  const parts: string[] = []
-  for (const { topic, queueId, offsets, counts = [] } of delivered) {
-    const mark = topicMark(topic)
-    for (const [at, count] of counts.entries()) {
-      if (count > 0) parts.push(`${mark} qo${queueId}%${offsets[at]} ${count}`)
-    }
-    parts.push(`${mark} ${queueId} ${Math.min(...counts)}`)
-  }
-  return parts.join(';')
-}
-
-function headExt(
-  pop: Pick<RequestedPop, 'invisibleMs' | 'clientAheadMs'>,
-  { popTimeMs, reviveQueueId, restCount }: PopHead,
-): Record<string, string> {
-  return {
-    popTime: String(popTimeMs),
-    invisibleTime: String(reportedInvisibleMs(pop)),
-    reviveQid: String(reviveQueueId),
-    restNum: String(restCount),
-  }
-}
-
-/** The remark for a pop that flow control has kept from its messages. */
-export function flowControlRemark(group: string): string {
-  return `consumer group ${group} has reached its threshold for reads of cold data`
 }

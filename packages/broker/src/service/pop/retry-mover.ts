@@ -14,8 +14,10 @@ import { RequestError } from '../context/request.ts'
 import { StatName } from '../stats/stats.ts'
 import { isTopicReady, prepareTopic } from '../topics/retry-history.ts'
 import { hasOtherUser, isForeignRetryTopic } from '../topics/retry-owners.ts'
+import { queueKeyOf } from './checkpoint.ts'
 import { type MovedRetry, retryForPop, retryForPull } from './moved-retry.ts'
-import { type PopPositions, PopScan, type PopScanResult, type ScannedQueue } from './pop-scan.ts'
+import type { PopPositions } from './pop-positions.ts'
+import { PopScan, type PopScanResult, type ScannedQueue } from './pop-scan.ts'
 import { popRetryTopicsOf } from './receipt.ts'
 
 /** Also the pause after a failure. */
@@ -84,8 +86,8 @@ export class RetryMover {
         this.#sweepAtMs = nowMs + SWEEP_MS
         return
       }
-      if (move === undefined || this.#moving.has(keyOf(move))) continue
-      this.#moving.add(keyOf(move))
+      if (move === undefined || this.#moving.has(queueKeyOf(move))) continue
+      this.#moving.add(queueKeyOf(move))
       this.#ready.push(move)
     }
   }
@@ -208,14 +210,10 @@ export class RetryMover {
 
   #end(move: Move, continues: boolean): void {
     if (continues) this.#ready.push(move)
-    else this.#moving.delete(keyOf(move))
+    else this.#moving.delete(queueKeyOf(move))
   }
 }
 
 function newTopicOf({ topic }: MovedRetry): TopicConfig {
   return defaultTopicConfig(topic, 1, TopicPerm.READ_WRITE)
-}
-
-function keyOf({ topic, group, queueId }: Move): string {
-  return `${topic}@${group}@${queueId}`
 }

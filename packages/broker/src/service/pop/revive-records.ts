@@ -17,7 +17,7 @@ const CHECKPOINT_TAG = 'ck'
 /** RocketMQ skips it. It finds these messages by the consumer offset, which has not passed them. */
 const ORDERED_TAG = 'ordered'
 const DONE_TAG = 'done'
-const MOVED_TAG = 'moved'
+const RESET_TAG = 'moved'
 
 /** Messages of one checkpoint that are done. */
 export interface DoneMark {
@@ -39,7 +39,7 @@ export interface CheckpointRecord {
   /** The consumer group's offset after this pop. Absent: the record does not advance it. */
   readonly nextOffset?: number | undefined
   /** The offset was reset, so the offsets in earlier records no longer apply. */
-  readonly isMoved?: boolean | undefined
+  readonly followsReset?: boolean | undefined
   /** The message of another checkpoint that moves to this one. */
   readonly replaces?: DoneMark | undefined
   readonly order?: OrderState | undefined
@@ -56,13 +56,13 @@ export interface OffsetReset {
 }
 
 export type ReviveRecord =
-  | { readonly kind: 'check point'; readonly record: CheckpointRecord }
-  | { readonly kind: 'moved'; readonly moved: OffsetReset }
+  | { readonly kind: 'checkpoint'; readonly record: CheckpointRecord }
+  | { readonly kind: 'reset'; readonly reset: OffsetReset }
   | { readonly kind: 'done'; readonly marks: readonly DoneMark[] }
 
 export function encodeCheckpoint(context: Encoding, record: CheckpointRecord): Buffer {
   const { messages, id, doneMask, fromOffset, nextOffset, recordedTo } = record
-  const { isMoved, replaces, order } = record
+  const { followsReset, replaces, order } = record
   const isSuspended = order?.isSuspended ?? record.isSuspended
   const { topic, group, queueId, offsets, popTimeMs, invisibleMs, former } = messages
   const startOffset = offsets[0] as number
@@ -81,7 +81,7 @@ export function encodeCheckpoint(context: Encoding, record: CheckpointRecord): B
     from: fromOffset,
     upTo: recordedTo === fromOffset ? undefined : recordedTo,
     next: nextOffset,
-    moved: isMoved,
+    moved: followsReset,
     done: replaces === undefined ? undefined : marksText([replaces]),
     former: former === undefined ? undefined : [former.startOffset, former.popTimeMs],
     attempt: order?.attemptId,
@@ -99,9 +99,9 @@ export function encodeDone(context: Encoding, marks: readonly DoneMark[]): Buffe
 }
 
 /** Older versions skip this record. */
-export function encodeMoved(context: Encoding, { group, topic, queueIds }: OffsetReset): Buffer {
+export function encodeReset(context: Encoding, { group, topic, queueIds }: OffsetReset): Buffer {
   const body = { c: group, t: topic, q: queueIds }
-  return encodeReviveRecord(context, 0, MOVED_TAG, JSON.stringify(body))
+  return encodeReviveRecord(context, 0, RESET_TAG, JSON.stringify(body))
 }
 
 /** Undefined for anything else in the topic: clients may write to it. */
@@ -112,21 +112,21 @@ export function reviveRecordOf({
   const tag = properties.get(PropertyName.TAGS)
   const text = body.toString('utf8')
   if (tag === DONE_TAG) return { kind: 'done', marks: readMarks(text) }
-  if (tag !== CHECKPOINT_TAG && tag !== ORDERED_TAG && tag !== MOVED_TAG) return undefined
+  if (tag !== CHECKPOINT_TAG && tag !== ORDERED_TAG && tag !== RESET_TAG) return undefined
   try {
     const json = JSON.parse(text) as Record<string, unknown>
-    if (tag === MOVED_TAG) return readMoved(json)
+    if (tag === RESET_TAG) return readReset(json)
     const record = readCheckpoint(json)
     if (record === undefined) return undefined
-    if (tag === CHECKPOINT_TAG) return { kind: 'check point', record }
+    if (tag === CHECKPOINT_TAG) return { kind: 'checkpoint', record }
     const order = readOrder(json, record.messages.offsets.length)
-    return order === undefined ? undefined : { kind: 'check point', record: { ...record, order } }
+    return order === undefined ? undefined : { kind: 'checkpoint', record: { ...record, order } }
   } catch {
     return undefined
   }
 }
 
-function readMoved({
+function readReset({
   c: group,
   t: topic,
   q: queueIds,
@@ -135,7 +135,7 @@ function readMoved({
   if (topic !== undefined && typeof topic !== 'string') return undefined
   const isList = Array.isArray(queueIds) && queueIds.every(isCount)
   if (queueIds !== undefined && !isList) return undefined
-  return { kind: 'moved', moved: { group, topic, queueIds } }
+  return { kind: 'reset', reset: { group, topic, queueIds } }
 }
 
 function readCheckpoint(json: Record<string, unknown>): CheckpointRecord | undefined {
@@ -156,7 +156,7 @@ function readCheckpoint(json: Record<string, unknown>): CheckpointRecord | undef
     fromOffset: isCount(json.from) ? json.from : undefined,
     recordedTo: isCount(json.upTo) ? json.upTo : undefined,
     nextOffset: isCount(json.next) ? json.next : undefined,
-    isMoved: json.moved === true,
+    followsReset: json.moved === true,
     replaces: typeof done === 'string' ? readMarks(done)[0] : undefined,
     isSuspended: json.sp === true,
   }

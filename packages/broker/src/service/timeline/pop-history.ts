@@ -3,10 +3,11 @@
  * so they are scanned from the message's position on, once for all consumer groups. Invariant: the
  * scan is bounded, and each history says whether the scan reached the end for it.
  */
+
 import type { Needs } from '../context/context.ts'
 import type { Steps } from '../context/sliced-requests.ts'
 import { reviveTopicOf } from '../messages/revive-queue.ts'
-import type { PoppedQueue } from '../pop/checkpoint.ts'
+import { type PoppedQueue, queueKeyOf } from '../pop/checkpoint.ts'
 import { type CheckpointRecord, type DoneMark, reviveRecordOf } from '../pop/revive-records.ts'
 import { firstAfter, messageAt, step, unitsOf } from './copies.ts'
 
@@ -91,7 +92,7 @@ export class PopHistoryScan {
     const history: PopHistory = { pops: [], done: undefined, ...flags }
     const target = { copy, history, from, until: from + WINDOW_RECORDS }
     this.#targets.push(target)
-    append(this.#byQueue, keyOf(copy), target)
+    append(this.#byQueue, queueKeyOf(copy), target)
     return history
   }
 
@@ -132,8 +133,8 @@ export class PopHistoryScan {
     const logged = { timeMs: found.message.storeTimestampMs, physicalOffset }
     const read = reviveRecordOf(found.message)
     if (read?.kind === 'done') for (const mark of read.marks) this.#onDone(mark, logged)
-    if (read?.kind !== 'check point') return
-    for (const target of this.#byQueue.get(keyOf(read.record.messages)) ?? []) {
+    if (read?.kind !== 'checkpoint') return
+    for (const target of this.#byQueue.get(queueKeyOf(read.record.messages)) ?? []) {
       const { from, history } = target
       // A rewritten checkpoint may be older than the copy, in a topic that was recreated.
       if ((read.record.id ?? recordOffset) < from || history.done !== undefined) continue
@@ -177,10 +178,6 @@ export class PopHistoryScan {
 
 function isEnded({ done }: PopHistory): boolean {
   return done !== undefined
-}
-
-function keyOf({ topic, group, queueId }: PoppedQueue): string {
-  return `${topic}@${group}@${queueId}`
 }
 
 function append<Key>(map: Map<Key, Target[]>, key: Key, target: Target): void {

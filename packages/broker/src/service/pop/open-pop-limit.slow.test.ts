@@ -7,7 +7,7 @@ import { testSettings } from '../../settings/settings-fake.ts'
 import type { TestBroker } from '../broker-agent-fake.ts'
 import * as lite from '../lite/lite-client-fake.ts'
 import { reviveTopicOf } from '../messages/revive-queue.ts'
-import { PopQuota } from './checkpoint.ts'
+import { OpenPopLimit } from './open-pop-limit.ts'
 import {
   ack,
   changeTimeRequest,
@@ -97,17 +97,17 @@ test('stuck groups in any order leave capacity for a further one, and memory sta
   const context = { clock: new FakeClock(), log: () => {}, settings: testSettings({ maxOpenPops }) }
   for (let seed = 1; seed <= 5; seed++) {
     const random = seededRandom(seed)
-    const quota = new PopQuota(context)
+    const limit = new OpenPopLimit(context)
     const take = (group: string, count: number): void => {
-      for (let left = count; left > 0 && !quota.isFull(group); left--) quota.add(group)
+      for (let left = count; left > 0 && !limit.isFull(group); left--) limit.add(group)
     }
     for (let step = 0; step < 300; step++) {
       take(`stuck${Math.floor(random() * 40)}`, random() * maxOpenPops)
     }
     take('healthy', 100)
-    assert.equal(quota.countOf('healthy'), 100, `seed ${seed}`)
+    assert.equal(limit.countOf('healthy'), 100, `seed ${seed}`)
     for (let number = 0; number < 1_000; number++) take(`more${number}`, maxOpenPops)
-    assert.equal(quota.size, 45_000)
+    assert.equal(limit.size, 45_000)
   }
 })
 

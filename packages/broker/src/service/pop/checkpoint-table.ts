@@ -1,0 +1,180 @@
+/**
+ * The leader's open checkpoints of unordered pops, by receipt and by deadline. Invariants: a
+ * checkpoint in the deadline heap is also in the table; every checkpoint in the table counts
+ * against the limit of open pops.
+ */
+
+import { assert } from '@ringledger/base'
+import { DeadlineHeap } from '../../shared/deadline-heap.ts'
+import { QueueMap } from '../context/queue-map.ts'
+import { type Checkpoint, type FormerReceipt, type PoppedQueue, queueKeyOf } from './checkpoint.ts'
+import type { OpenPopLimit } from './open-pop-limit.ts'
+
+/** A consumer group's open checkpoints in one queue. */
+interface OpenQueue extends PoppedQueue {
+  /** By start offset; `next` chains checkpoints with the same start offset. */
+  readonly checkpoints: Map<number, Checkpoint>
+}
+
+export class CheckpointTable {
+  readonly #queues = new QueueMap<OpenQueue>()
+  /** Keyed by the former receipt and the offset of the checkpoint's only message. */
+  readonly #byFormerReceipt = new Map<string, Checkpoint>()
+  readonly #deadlines = new DeadlineHeap<Checkpoint>()
+  readonly #limit: Pick<OpenPopLimit, 'add' | 'remove'>
+  #size = 0
+
+  constructor(limit: Pick<OpenPopLimit, 'add' | 'remove'>) {
+    this.#limit = limit
+  }
+
+  get size(): number {
+    return this.#size
+  }
+
+  /** Monotonic time of the next redelivery. */
+  get nextMs(): number {
+    return this.#deadlines.nextMs
+  }
+
+  /** Adding a checkpoint that is already in the table reschedules its deadline. */
+  add(checkpoint: Checkpoint): void {
+    const queue = this.#obtain(checkpoint.queue)
+    const { checkpoints } = queue
+    const first = checkpoints.get(checkpoint.startOffset)
+    let known = first
+    while (known !== undefined && known !== checkpoint) known = known.next
+    if (known === undefined) {
+      checkpoint.queue = queue
+      checkpoint.next = first
+      checkpoints.set(checkpoint.startOffset, checkpoint)
+      this.#size += 1
+      this.#limit.add(queue.group)
+    }
+    if (checkpoint.heapIndex < 0) this.#deadlines.add(checkpoint)
+    this.addFormer(checkpoint)
+  }
+
+  /** For a due checkpoint, which acknowledgements may have finished or rescheduled meanwhile. */
+  retryAt(checkpoint: Checkpoint, deadlineMs: number): void {
+    this.#deadlines.remove(checkpoint)
+    checkpoint.deadlineMs = deadlineMs
+    if (!checkpoint.isDone) this.add(checkpoint)
+  }
+
+  /** From now on its former receipt finds this one. */
+  addFormer(checkpoint: Checkpoint): void {
+    const key = formerKeyOf(checkpoint)
+    if (key !== undefined) this.#byFormerReceipt.set(key, checkpoint)
+  }
+
+  find(queue: PoppedQueue, startOffset: number, popTimeMs: number): Checkpoint | undefined {
+    let found = this.#queues
+      .get(queue.topic, queue.group, queue.queueId)
+      ?.checkpoints.get(startOffset)
+    while (found !== undefined && found.popTimeMs !== popTimeMs) found = found.next
+    return found
+  }
+
+  queues(): Iterable<PoppedQueue> {
+    return this.#queues.values()
+  }
+
+  forEachOf(queue: PoppedQueue, visit: (checkpoint: Checkpoint) => void): void {
+    for (const first of this.#queues
+      .get(queue.topic, queue.group, queue.queueId)
+      ?.checkpoints.values() ?? []) {
+      for (let one: Checkpoint | undefined = first; one !== undefined; one = one.next) visit(one)
+    }
+  }
+
+  /** Of all queues that match. */
+  matching(isMeant: (queue: PoppedQueue) => boolean): Checkpoint[] {
+    const found: Checkpoint[] = []
+    for (const queue of this.#queues.values()) {
+      if (isMeant(queue)) this.forEachOf(queue, (checkpoint) => found.push(checkpoint))
+    }
+    return found
+  }
+
+  /** The checkpoint that has this message now, following a change of its invisible time. */
+  findNewest(queue: PoppedQueue, receipt: FormerReceipt, offset: number): Checkpoint | undefined {
+    const { startOffset, popTimeMs } = receipt
+    const changed = this.#byFormerReceipt.get(formerKey(queue, receipt, offset))
+    return changed ?? this.find(queue, startOffset, popTimeMs)
+  }
+
+  remove(checkpoint: Checkpoint): void {
+    this.#deadlines.remove(checkpoint)
+    const former = formerKeyOf(checkpoint)
+    if (former !== undefined && this.#byFormerReceipt.get(former) === checkpoint) {
+      this.#byFormerReceipt.delete(former)
+    }
+    this.#unlink(checkpoint)
+  }
+
+  /** Cancels the deadline of a finished checkpoint. Receipts still find it until `remove`. */
+  settle(checkpoint: Checkpoint): void {
+    this.#deadlines.remove(checkpoint)
+  }
+
+  /** The checkpoint stays in the table, but is not due again until `add`. */
+  takeDue(nowMs: number): Checkpoint | undefined {
+    return this.#deadlines.takeDue(nowMs)
+  }
+
+  /** Returns the checkpoints, for the check of their limit. */
+  checkInvariants(): Checkpoint[] {
+    const all = this.matching(() => true)
+    assert(all.length === this.#size, 'the table counts its checkpoints')
+    this.#deadlines.checkInvariants()
+    const scheduled = all.filter((checkpoint) => this.#deadlines.has(checkpoint))
+    assert(
+      scheduled.length === this.#deadlines.size,
+      'a checkpoint with a deadline is in the table',
+    )
+    for (const { id, order, isDone, hasPending } of all) {
+      assert(id >= 0 && order === undefined, 'the table has only committed, unordered checkpoints')
+      assert(!isDone || hasPending, 'a checkpoint leaves the table with its last acknowledgement')
+    }
+    for (const { id, isDone, hasPending } of this.#byFormerReceipt.values()) {
+      assert(id < 0 || !isDone || hasPending, 'a former receipt ends with its checkpoint')
+    }
+    return all
+  }
+
+  #unlink(checkpoint: Checkpoint): void {
+    const { queue, startOffset, next } = checkpoint
+    const checkpoints = this.#queues.get(queue.topic, queue.group, queue.queueId)?.checkpoints
+    const first = checkpoints?.get(startOffset)
+    if (checkpoints === undefined || first === undefined) return
+    let before = first
+    while (before !== checkpoint && before.next !== checkpoint) {
+      if (before.next === undefined) return
+      before = before.next
+    }
+    if (before !== checkpoint) before.next = next
+    else if (next !== undefined) checkpoints.set(startOffset, next)
+    else checkpoints.delete(startOffset)
+    checkpoint.next = undefined
+    this.#size -= 1
+    this.#limit.remove(queue.group)
+    if (checkpoints.size === 0) this.#queues.delete(queue.topic, queue.group, queue.queueId)
+  }
+
+  #obtain({ topic, group, queueId }: PoppedQueue): OpenQueue {
+    const known = this.#queues.get(topic, group, queueId)
+    if (known !== undefined) return known
+    const queue = { topic, group, queueId, checkpoints: new Map<number, Checkpoint>() }
+    this.#queues.set(topic, group, queueId, queue)
+    return queue
+  }
+}
+
+function formerKeyOf({ queue, former, startOffset }: Checkpoint): string | undefined {
+  return former === undefined ? undefined : formerKey(queue, former, startOffset)
+}
+
+function formerKey(queue: PoppedQueue, receipt: FormerReceipt, offset: number): string {
+  return `${offset} ${receipt.popTimeMs} ${receipt.startOffset} ${queueKeyOf(queue)}`
+}

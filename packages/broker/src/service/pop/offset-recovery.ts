@@ -1,0 +1,140 @@
+/**
+ * Recovers consumer offsets from the checkpoints of earlier leaders, whose last offset updates may
+ * be missing. Invariants: a recovered offset never passes a message without a checkpoint; a record
+ * does not apply to a topic that was recreated, or an offset that was reset, after it.
+ */
+
+import type { Needs } from '../context/context.ts'
+import { checkedUnit } from '../messages/read-or-repair.ts'
+import { type Checkpoint, type PoppedQueue, queueKeyOf } from './checkpoint.ts'
+import type { CheckpointRecord, OffsetReset } from './revive-records.ts'
+
+/** A consumer group's next offset in a queue. */
+export interface ReadPosition extends PoppedQueue {
+  readonly nextOffset: number
+}
+
+/** A range of offsets that was popped. */
+interface Piece {
+  /** All earlier offsets had committed checkpoints at that time. */
+  readonly recordedTo: number
+  readonly fromOffset: number
+  readonly nextOffset: number
+  /** Physical offset of the record. */
+  readonly notedAt: number
+}
+
+interface NotedQueue extends PoppedQueue {
+  readonly pieces: Piece[]
+}
+
+interface NotedCheckpoint {
+  readonly checkpoint: Checkpoint
+  readonly notedAt: number
+}
+
+type KnownOffset = (topic: string, group: string, queueId: number) => number
+
+export class PopOffsetRecovery {
+  readonly #context: Needs<'store'>
+  readonly #queues = new Map<string, NotedQueue>()
+  /** For ordered queues, which have one checkpoint at a time. */
+  readonly #ordered = new Map<string, NotedCheckpoint>()
+
+  constructor(context: Needs<'store'>) {
+    this.#context = context
+  }
+
+  note(record: CheckpointRecord, notedAt: number): void {
+    const { messages, nextOffset, followsReset } = record
+    if (nextOffset === undefined) return
+    // A record of an older version continues where the last piece ended.
+    const fromOffset = record.fromOffset ?? 0
+    const recordedTo = record.recordedTo ?? fromOffset
+    const { topic, group, queueId } = messages
+    const key = queueKeyOf(messages)
+    let queue = this.#queues.get(key)
+    if (queue === undefined || followsReset) {
+      queue = { topic, group, queueId, pieces: [] }
+      this.#queues.set(key, queue)
+    }
+    const { pieces } = queue
+    const last = pieces.at(-1)
+    // Consecutive pieces are nearly always contiguous.
+    const isNext = last !== undefined && last.fromOffset <= fromOffset
+    if (isNext && fromOffset <= last.nextOffset && last.nextOffset <= nextOffset) {
+      pieces.pop()
+      const joined = { recordedTo: Math.max(last.recordedTo, recordedTo), nextOffset, notedAt }
+      pieces.push({ ...joined, fromOffset: last.fromOffset })
+    } else pieces.push({ recordedTo, fromOffset, nextOffset, notedAt })
+  }
+
+  /** The newest checkpoint of a queue counts. */
+  noteOrdered(checkpoint: Checkpoint, notedAt: number): void {
+    const key = queueKeyOf(checkpoint.queue)
+    const last = this.#ordered.get(key)?.checkpoint
+    // An old one may have been written again while the next one was in flight.
+    if (last !== undefined && last.id > checkpoint.id) {
+      checkpoint.finish()
+      return
+    }
+    if (last !== checkpoint) last?.finish()
+    this.#ordered.set(key, { checkpoint, notedAt })
+  }
+
+  /** Discards what was recorded for these queues so far. */
+  forget({ group, topic, queueIds }: OffsetReset): void {
+    const isMeant = (queue: PoppedQueue): boolean =>
+      queue.group === group &&
+      (topic === undefined || queue.topic === topic) &&
+      (queueIds === undefined || queueIds.includes(queue.queueId))
+    for (const [key, queue] of this.#queues) if (isMeant(queue)) this.#queues.delete(key)
+    for (const [key, { checkpoint }] of this.#ordered) {
+      if (!isMeant(checkpoint.queue)) continue
+      checkpoint.finish()
+      this.#ordered.delete(key)
+    }
+  }
+
+  /** Recovered offsets that are ahead of those from `known`. Only the first call returns them. */
+  takePositions(known: KnownOffset): ReadPosition[] {
+    const positions: ReadPosition[] = []
+    for (const queue of this.#queues.values()) {
+      const { topic, group, queueId } = queue
+      const pieces = queue.pieces
+        .filter(({ nextOffset, notedAt }) => this.#hadMessage(queue, nextOffset - 1, notedAt))
+        .sort((a, b) => a.fromOffset - b.fromOffset)
+      const knownOffset = known(topic, group, queueId)
+      let nextOffset = knownOffset
+      for (const { recordedTo } of pieces) nextOffset = Math.max(nextOffset, recordedTo)
+      for (const piece of pieces) {
+        // A record in between was not written, so no consumer received those messages.
+        if (piece.fromOffset > nextOffset) break
+        nextOffset = Math.max(nextOffset, piece.nextOffset)
+      }
+      if (nextOffset > knownOffset) positions.push({ topic, group, queueId, nextOffset })
+    }
+    this.#queues.clear()
+    return positions
+  }
+
+  takeOrdered(): Checkpoint[] {
+    const ordered: Checkpoint[] = []
+    for (const { checkpoint, notedAt } of this.#ordered.values()) {
+      const lastOffset = checkpoint.offsets.at(-1) as number
+      if (this.#hadMessage(checkpoint.queue, lastOffset, notedAt)) ordered.push(checkpoint)
+      else checkpoint.finish()
+    }
+    this.#ordered.clear()
+    return ordered
+  }
+
+  /** False if the topic was deleted or recreated. */
+  #hadMessage({ topic, queueId }: PoppedQueue, offset: number, notedAt: number): boolean {
+    const queue = this.#context.store.queues.find(topic, queueId)
+    if (queue === undefined || queue.maxOffset <= offset) return false
+    const unit = checkedUnit(this.#context, queue, offset, (one) => one.physicalOffset < notedAt)
+    // Retention may have deleted the unit.
+    return unit === undefined || unit.physicalOffset < notedAt
+  }
+}
