@@ -1,4 +1,5 @@
 /** The JSON response to QUERY_MESSAGE_TIMELINE. Times are milliseconds since the epoch. */
+import type { BlockedKey } from '@ringledger/protocol/internal'
 
 /** What happened to the message before consumer groups could see it. */
 export type MessageStatus =
@@ -93,6 +94,8 @@ export interface GroupOutcome extends Outcome<DeliveryStatus> {
   readonly copyMs?: number | undefined
   /** Absent while no consumer is online. */
   readonly consumeType?: string | undefined
+  /** With WAITING: an earlier message of its key, or in queue order of its queue, is blocked. */
+  readonly blockedBy?: BlockedKey | undefined
 }
 
 export interface BrokerTimeline {
