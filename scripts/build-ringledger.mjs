@@ -39,6 +39,7 @@ const ENTRIES = [
   'cli/src/commands/mqbroker.ts',
   'cli/src/commands/mqnamesrv.ts',
   'cli/src/commands/mqshutdown.ts',
+  'cli/src/dev/main.ts',
   'cli/src/quick-start/quick-start.ts',
   'ledger-cli/src/main.ts',
 ]
@@ -46,10 +47,12 @@ const ENTRIES = [
 const MAIN_THREADS = [
   'cli/src/commands/mqbroker.ts',
   'cli/src/commands/mqnamesrv.ts',
+  'cli/src/dev/main.ts',
   'cli/src/mqadmin/main.ts',
 ]
 /** What programs import, see `exports` in package.json. Only these have declarations. */
 const IMPORTED = [
+  'cli/src/dev/index.ts',
   'engine/src/index.ts',
   'ledger-cli/src/client/index.ts',
   'ledger-cli/src/server/index.ts',

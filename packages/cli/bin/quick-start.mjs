@@ -1,4 +1,6 @@
 #!/usr/bin/env node
 import { launch } from './launch.mjs'
 
-await launch(import.meta.url, 'src/quick-start/quick-start.ts', 'quickStartMain')
+// Application tests wait for `dev`, so it does not load the other commands.
+if (process.argv[2] === 'dev') await launch(import.meta.url, 'src/dev/main.ts', 'devMain')
+else await launch(import.meta.url, 'src/quick-start/quick-start.ts', 'quickStartMain')

@@ -11,23 +11,24 @@ export interface Logger extends FieldLogger {
 }
 
 const STDOUT = 1
+export const STDERR = 2
 
-/** Opens a log that writes to stdout. It passes every level: the servers apply `logLevel`. */
-export async function openLog(): Promise<Logger> {
-  if (process.env.RINGLEDGER_LOG !== 'json') return textLog({})
+/** Opens a log on a file descriptor. It passes every level: the servers apply `logLevel`. */
+export async function openLog(descriptor: number = STDOUT): Promise<Logger> {
+  if (process.env.RINGLEDGER_LOG !== 'json') return textLog(descriptor, {})
   const { pino } = await import('pino')
-  return pino({ level: 'debug' }, pino.destination({ dest: STDOUT, sync: true })) as Logger
+  return pino({ level: 'debug' }, pino.destination({ dest: descriptor, sync: true })) as Logger
 }
 
-function textLog(common: object): Logger {
+function textLog(descriptor: number, common: object): Logger {
   const at = (level: string) => (fields: object, message: string) =>
-    writeFully(formatLine(Date.now(), level, message, { ...common, ...fields }))
+    writeFully(descriptor, formatLine(Date.now(), level, message, { ...common, ...fields }))
   return {
     debug: at('DEBUG'),
     info: at('INFO'),
     warn: at('WARN'),
     error: at('ERROR'),
-    child: (fields) => textLog({ ...common, ...fields }),
+    child: (fields) => textLog(descriptor, { ...common, ...fields }),
   }
 }
 
@@ -66,9 +67,9 @@ function stacksOf(error: unknown): string[] {
 }
 
 /** Ignores a closed pipe, so that a broker continues when the reader of its log has ended. */
-function writeFully(text: string): void {
+function writeFully(descriptor: number, text: string): void {
   try {
-    writeSync(STDOUT, text)
+    writeSync(descriptor, text)
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code
     if (code !== 'EPIPE' && code !== 'EAGAIN') throw error

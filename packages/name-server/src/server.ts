@@ -80,6 +80,8 @@ export interface NameServerOptions {
   tls?: TlsServerSettings
   /** Only these may change anything. Absent: everybody. */
   users?: readonly Credentials[] | undefined
+  /** Called after each registration request of a broker, which may have changed the routes. */
+  onRegistered?: () => void
   log?: Log
   clock?: Clock
   timers?: Timers
@@ -96,6 +98,10 @@ const OWN_FILES = 128
 /** Requests are small. */
 const READ_BUFFER_BYTES = 4 * 1024
 const DEFAULTS = defaultValues(startSchema)
+const REGISTRATIONS: readonly number[] = [
+  RequestCode.REGISTER_BROKER,
+  RequestCode.REGISTER_TOPIC_IN_NAMESRV,
+]
 const NO_BODY = Buffer.alloc(0)
 
 /** Starts a name server. @throws LedgerError PORT_BUSY, or CORRUPT for an invalid KV file. */
@@ -115,6 +121,7 @@ class NameServer implements RunningNameServer {
   readonly #waitingRoutes: WaitingRoutes
   readonly #classifier: ClientClassifier
   readonly #users: readonly Credentials[] | undefined
+  readonly #onRegistered: (() => void) | undefined
   /** For lines that any client can cause. */
   readonly #lines: LogRateLimiter
   #cancelScan = (): void => {}
@@ -131,6 +138,7 @@ class NameServer implements RunningNameServer {
     this.#log = eventLogOf(log)
     this.#debug = new DebugLog(sink, () => settings.logLevel === 'debug', clock)
     this.#users = options.users
+    this.#onRegistered = options.onRegistered
     this.#timers = options.timers ?? systemTimers
     this.#lines = new LogRateLimiter(this.#log, { clock, usesTimer: true })
     const kv = KvConfig.open(options.kvConfigPath)
@@ -252,6 +260,7 @@ class NameServer implements RunningNameServer {
     }
     this.#reply(request, connection, receivedMs)
     if (request.code === RequestCode.REGISTER_BROKER) this.#waitingRoutes.onRegistered()
+    if (REGISTRATIONS.includes(request.code)) this.#onRegistered?.()
   }
 
   #sendRoute(request: RemotingCommand, connection: Connection, receivedMs?: number): void {

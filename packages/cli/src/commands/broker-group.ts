@@ -43,7 +43,7 @@ export class BrokerGroup {
    * replicas, `changeGroups` for an admin request to add or remove a broker group.
    * @throws LedgerError as `startBroker` does
    */
-  async start(onWaits: () => void, changeGroups: ChangeBrokerGroups): Promise<RunningBroker> {
+  async start(onWaits?: () => void, changeGroups?: ChangeBrokerGroups): Promise<RunningBroker> {
     const { settings } = this.config
     keepToOwner(settings)
     const host = new AdvertisedHost(settings.brokerIP1, firstAddress(), this.#log)

@@ -1,17 +1,18 @@
 /** `console`: serves the web console for monitoring and managing a cluster. */
 
+import { once } from 'node:events'
+import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import type { serve as Serve } from '@hono/node-server'
 import { LedgerError } from '@ringledger/base'
 import { formatHostPort, listenAddressFor } from '@ringledger/base/internal'
 import { limitHttpConnections } from '@ringledger/network/internal'
 import { type Command, InvalidArgumentError } from 'commander'
 import { firstAddress } from '../config/environment.ts'
-import { prepareFiles } from '../console/page-files.ts'
+import type { ConsoleSettings } from '../console/console-app.ts'
 import { DEFAULT_NAME_SERVER, nameServersFrom } from '../mqadmin/admin.ts'
 import { credentialsFrom, tlsFrom } from '../mqadmin/credentials.ts'
 import { UsageError } from '../mqadmin/errors.ts'
-import { announce, sayFailure } from './lifecycle.ts'
+import { announce, type Closeable, sayFailure } from './lifecycle.ts'
 
 export const DEFAULT_CONSOLE_PORT = 9877
 const HOST = '127.0.0.1'
@@ -52,16 +53,22 @@ export function consoleCommand(command: Command): Command {
 export async function runConsole(options: ConsoleOptions): Promise<number> {
   try {
     const nameServers = nameServersFrom(options.namesrvAddr, process.env)
-    // Loaded only now: the quick start's other commands need only the options.
-    const { consoleApp } = await import('../console/console-app.ts')
-    const app = consoleApp({
+    const settings = {
       nameServers,
       names: options.name ?? [],
       isReadOnly: options.readOnly === true,
       credentials: credentialsFrom(options.credentials, process.env),
       tls: tlsFrom(options.tls === true, process.env),
-    })
-    return await listen(app.fetch, options, nameServers.addresses.join(';'))
+    }
+    const server = await serveConsole(settings, options)
+    const stopped = Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')])
+    await server.load()
+    const cluster = nameServers.addresses.join(';')
+    process.stdout.write(`The console of ${cluster} is at ${server.url} (Ctrl-C stops it)\n`)
+    announce('listening')
+    await stopped
+    await server.close()
+    return 0
   } catch (error) {
     if (error instanceof UsageError)
       return sayFailure('console', new LedgerError('BAD_CONFIG', error.message))
@@ -69,37 +76,46 @@ export async function runConsole(options: ConsoleOptions): Promise<number> {
   }
 }
 
-async function listen(
-  fetch: Parameters<typeof Serve>[0]['fetch'],
-  { port, host }: ConsoleOptions,
-  cluster: string,
-): Promise<number> {
-  const { serve } = await import('@hono/node-server')
-  return await new Promise((resolve, reject) => {
-    const hostname = listenAddressFor(host, [firstAddress()])
-    const server = serve({ fetch, port, hostname }, (address: AddressInfo) => {
-      const shown = host === '0.0.0.0' || host === '::' ? 'localhost' : host
-      const url = `http://${formatHostPort({ host: shown, port: address.port })}`
-      process.stdout.write(`The console of ${cluster} is at ${url} (Ctrl-C stops it)\n`)
-      announce('listening')
-      setImmediate(prepareFiles)
-    })
-    limitHttpConnections(server, MAX_CONNECTIONS)
-    server.on('error', (error: NodeJS.ErrnoException) => {
+export interface RunningConsole extends Closeable {
+  readonly url: string
+  /** Loads the console's code, which otherwise costs no time or memory until the first request. */
+  load(): Promise<unknown>
+}
+
+/** @throws LedgerError PORT_BUSY */
+export async function serveConsole(
+  settings: ConsoleSettings,
+  { port, host }: Pick<ConsoleOptions, 'port' | 'host'>,
+): Promise<RunningConsole> {
+  const hostname = listenAddressFor(host, [firstAddress()])
+  let listener: Promise<RequestListener> | undefined
+  const load = (): Promise<RequestListener> => (listener ??= loadListener(settings, hostname))
+  const server = createServer(async (request, response) => (await load())(request, response))
+  limitHttpConnections(server, MAX_CONNECTIONS)
+  await new Promise<void>((resolve, reject) => {
+    server.listen(port, hostname, resolve).on('error', (error: NodeJS.ErrnoException) => {
       const isBusy = error.code === 'EADDRINUSE'
       const text = `port ${port} is in use; choose another one with --port`
       reject(isBusy ? new LedgerError('PORT_BUSY', text, { cause: error }) : error)
     })
-    for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-      process.once(signal, () => {
-        server.close(() => resolve(0))
-        if ('closeAllConnections' in server) server.closeAllConnections()
-      })
-    }
   })
+  const shown = host === '0.0.0.0' || host === '::' ? 'localhost' : host
+  return {
+    url: `http://${formatHostPort({ host: shown, port: (server.address() as AddressInfo).port })}`,
+    load,
+    close: () => new Promise((resolve) => server.close(() => resolve()).closeAllConnections()),
+  }
 }
 
-function readPort(text: string): number {
+async function loadListener(settings: ConsoleSettings, hostname: string): Promise<RequestListener> {
+  const { getRequestListener } = await import('@hono/node-server')
+  const { consoleApp } = await import('../console/console-app.ts')
+  const { prepareFiles } = await import('../console/page-files.ts')
+  setImmediate(prepareFiles)
+  return getRequestListener(consoleApp(settings).fetch, { hostname })
+}
+
+export function readPort(text: string): number {
   const port = Number(text)
   if (Number.isInteger(port) && port >= 0 && port <= 65_535) return port
   throw new InvalidArgumentError('It must be a port from 0 to 65535.')

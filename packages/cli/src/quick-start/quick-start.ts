@@ -8,6 +8,7 @@ import {
 } from '../commands/configure/configure.ts'
 import { type ConsoleOptions, consoleCommand, runConsole } from '../commands/console.ts'
 import { sayFailure } from '../commands/lifecycle.ts'
+import { DEV_SUMMARY } from '../dev/options.ts'
 import { clean, kill, logs, restart, start, status, stop } from './commands.ts'
 import {
   type ClusterLayout,
@@ -73,6 +74,8 @@ export async function quickStartMain(argv: readonly string[]): Promise<number> {
         exitCode = await runAction(action, id, options)
       })
   addClusterCommands(add)
+  // Only for the help text: the launcher runs this command itself.
+  program.command('dev').description(DEV_SUMMARY)
   consoleCommand(program.command('console')).action(async (options: ConsoleOptions) => {
     exitCode = await runConsole(options)
   })

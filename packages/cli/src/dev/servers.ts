@@ -1,0 +1,178 @@
+/**
+ * A name server, one replica and the console in this process. Invariant: when `start` resolves, the
+ * name server has the route of every declared topic, so a client's first request succeeds.
+ */
+import { join } from 'node:path'
+import { LedgerError, logEvent, sinkOf } from '@ringledger/base'
+import { formatHostPort } from '@ringledger/base/internal'
+import { type NodeSettings, type RunningBroker, startBroker } from '@ringledger/broker'
+import { runNameServer } from '@ringledger/name-server'
+import { probePort } from '@ringledger/network'
+import { BrokerGroup } from '../commands/broker-group.ts'
+import { serveConsole } from '../commands/console.ts'
+import type { Closeable } from '../commands/lifecycle.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
+import type { ConsoleSettings } from '../console/console-app.ts'
+import type { Logger } from '../log.ts'
+import { Admin } from '../mqadmin/admin.ts'
+import { updateSubGroup } from '../mqadmin/commands/consumer-group-change.ts'
+import { updateTopic } from '../mqadmin/commands/topic-change.ts'
+import { RejectedError } from '../mqadmin/errors.ts'
+import { findRoute, listedBrokers } from '../mqadmin/queries.ts'
+import type { BrokerAddresses } from './index.ts'
+import type { DevOptions } from './options.ts'
+import { devConfig, localAddress } from './settings.ts'
+
+/** Many test processes may start at once on a busy machine. */
+const REQUEST_TIMEOUT_MS = 60_000
+/** Another process can take a free port between the probe and its use. */
+const MAX_ATTEMPTS = 5
+
+export class DevServers {
+  readonly #options: DevOptions
+  readonly #directory: string
+  readonly #log: Logger
+  readonly #running: Closeable[] = []
+  readonly #failure = Promise.withResolvers<never>()
+  #registration = Promise.withResolvers<void>()
+
+  constructor(options: DevOptions, directory: string, log: Logger) {
+    this.#options = options
+    this.#directory = directory
+    this.#log = log
+  }
+
+  /** Rejects when a thread of the replica has failed. */
+  get whenFailed(): Promise<never> {
+    return this.#failure.promise
+  }
+
+  /** @throws LedgerError as `startBroker` does, and BAD_CONFIG for a rejected declaration */
+  async start(): Promise<BrokerAddresses> {
+    const { port, brokerPort, consolePort } = this.#options
+    for (let attempt = 1; ; attempt++) {
+      const nameServer = await this.#probe('--port', port)
+      const broker = await this.#probe('--broker-port', brokerPort)
+      if (consolePort !== 0) await this.#probe('--console-port', consolePort)
+      let peer = broker
+      while (Math.abs(peer - broker) <= 2) peer = await this.#probe('--host', 0)
+      const config = devConfig(this.#options, this.#directory, { nameServer, broker, peer })
+      try {
+        return await this.#startOn(nameServer, config)
+      } catch (error) {
+        if (!isPortBusy(error) || attempt === MAX_ATTEMPTS) throw error
+        await this.close()
+      }
+    }
+  }
+
+  async close(): Promise<void> {
+    for (const server of this.#running.splice(0).reverse()) await server.close()
+  }
+
+  async #probe(option: string, port: number): Promise<number> {
+    try {
+      return await probePort({ host: this.#options.host, port })
+    } catch (error) {
+      if (!isPortBusy(error)) throw error
+      const text = `port ${port} is in use; choose another one with ${option}, or 0 for a free one`
+      throw new LedgerError('PORT_BUSY', text, { cause: error })
+    }
+  }
+
+  async #startOn(nameServerPort: number, config: BrokerConfig): Promise<BrokerAddresses> {
+    const { settings, warnings } = config
+    const { host, consolePort } = this.#options
+    for (const line of warnings) logEvent(sinkOf(this.#log), line, 'config.warning')
+    await this.#startNameServer(nameServerPort, settings)
+    const access: ConsoleSettings = {
+      nameServers: { addresses: settings.nameServers, source: 'option' },
+      tls: settings.tls?.client,
+      names: [settings.brokerIP1],
+      isReadOnly: false,
+    }
+    const page = await serveConsole(access, { host, port: consolePort })
+    this.#running.push(page)
+    await (await this.#startReplica(config)).whenServing
+    const admin = new Admin(access.nameServers, {
+      credentials: settings.access?.firstUsers[0],
+      tls: access.tls,
+      timeoutMs: REQUEST_TIMEOUT_MS,
+    })
+    try {
+      await this.#declare(admin, localAddress(this.#options, settings.listenPort))
+      await this.#awaitRoutes(admin)
+    } finally {
+      await admin.close()
+    }
+    return {
+      nameServer: localAddress(this.#options, nameServerPort),
+      endpoint: formatHostPort({ host: settings.brokerIP1, port: settings.listenPort }),
+      consoleUrl: page.url,
+    }
+  }
+
+  async #startNameServer(listenPort: number, settings: NodeSettings): Promise<void> {
+    const { logLevel, tls, access } = settings
+    const server = await runNameServer({
+      listenPort,
+      host: this.#options.host,
+      kvConfigPath: join(this.#directory, 'kvConfig.json'),
+      settings: { logLevel },
+      ...(tls !== undefined && { tls: tls.server }),
+      users: access?.innerCredentials && access.firstUsers,
+      log: this.#log,
+      onRegistered: () => this.#registration.resolve(),
+    })
+    this.#running.push(server)
+  }
+
+  async #startReplica(config: BrokerConfig): Promise<RunningBroker> {
+    const group = new BrokerGroup(config, this.#log, startBroker)
+    const broker = await group.start()
+    this.#running.push(group)
+    broker.whenFailed.catch(this.#failure.reject)
+    return broker
+  }
+
+  async #declare(admin: Admin, brokerAddr: string): Promise<void> {
+    for (const { name, type, attributes } of this.#options.topic) {
+      const all = type === undefined ? attributes : [['message.type', type], ...attributes]
+      const changes = all.map(([key, value]) => `+${key}=${value}`).join(',')
+      await updateTopic
+        .run(admin, { brokerAddr, topic: name, attributes: changes })
+        .catch(failing(`the topic "${name}"`))
+    }
+    for (const { name, type, attributes } of this.#options.group) {
+      await updateSubGroup
+        .run(admin, {
+          brokerAddr,
+          groupName: name,
+          consumeMessageOrderly: type === 'FIFO',
+          attributes: Object.fromEntries(attributes.map(([key, value]) => [`+${key}`, value])),
+        })
+        .catch(failing(`the consumer group "${name}"`))
+    }
+  }
+
+  async #awaitRoutes(admin: Admin): Promise<void> {
+    for (;;) {
+      this.#registration = Promise.withResolvers()
+      const [broker] = await listedBrokers(admin)
+      const routes = await Promise.all(this.#options.topic.map((one) => findRoute(admin, one.name)))
+      if (broker?.addresses.has(0) && !routes.includes(undefined)) return
+      await this.#registration.promise
+    }
+  }
+}
+
+function failing(subject: string): (error: Error) => never {
+  return (error) => {
+    const reason = error instanceof RejectedError ? error.reason : error.message
+    throw new LedgerError('BAD_CONFIG', `cannot create ${subject}: ${reason}`, { cause: error })
+  }
+}
+
+function isPortBusy(error: unknown): boolean {
+  return error instanceof LedgerError && error.code === 'PORT_BUSY'
+}
