@@ -10,6 +10,7 @@ import { threadCosts } from '../load/thread-times.ts'
 import { QUEUES } from '../scenario/measure-send.ts'
 import type { MetricsSnapshot } from '../suite/scenario.ts'
 import type { KindBroker } from './broker.ts'
+import { startCounting } from './counts.ts'
 import { sendGrpc } from './grpc-sends.ts'
 import { sendRemoting } from './remoting-sends.ts'
 import { physicalOffsets, RETRY_DELAY_MS, receiveAndReject, sendBack } from './retries.ts'
@@ -67,13 +68,15 @@ export async function measureCell(
 ): Promise<MetricsSnapshot> {
   const load = await prepare(broker, cell, seconds)
   let done!: Done
+  const countsPer = await startCounting(broker)
   const { estimatedLimitPerSecond: _, ...costs } = await threadCosts(broker.pid, async () => {
     done = await load()
     return done.messages
   })
   const { messages, acknowledged, failed } = done
   const visibleShare = messages / acknowledged
-  return { ...costs, messagesPerSecond: messages / done.seconds, visibleShare, failed }
+  const counts = await countsPer(messages)
+  return { ...costs, ...counts, messagesPerSecond: messages / done.seconds, visibleShare, failed }
 }
 
 /** Does what is not to be measured, and returns the load. */

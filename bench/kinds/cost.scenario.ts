@@ -5,7 +5,12 @@
 import { LAYOUT_VARIABLE } from '../../test/harness/thread-layout.ts'
 import { someOf } from '../suite/arguments.ts'
 import { median, medians } from '../suite/median.ts'
-import type { Context, MetricsSnapshot, Scenario } from '../suite/scenario.ts'
+import {
+  type Context,
+  type MetricsSnapshot,
+  numberParameter,
+  type Scenario,
+} from '../suite/scenario.ts'
 import { ACCESS_MODES, type AccessMode, type KindBroker, startBroker } from './broker.ts'
 import { type Cell, exists, KIND_NAMES, measureCell, PROTOCOLS, settingsFor } from './cells.ts'
 
@@ -16,17 +21,17 @@ interface Variant {
   readonly rounds: MetricsSnapshot[]
 }
 
-const WARM_SECONDS = 3
 const QUICK_SECONDS = 0.1
 
 export const scenario: Scenario = {
-  title: 'CPU time per message and thread, by kind, protocol, and with users or TLS',
+  title: 'CPU time and counts per message, by kind, protocol, and with users or TLS',
   plots: [],
   parameters: {
     kinds: KIND_NAMES.join(),
     protocols: PROTOCOLS.join(),
     access: 'plain,users,tls',
     replicas: '1',
+    warmSeconds: '3',
   },
   run: async (context) => {
     const { kinds, protocols } = context.parameters
@@ -63,9 +68,9 @@ async function measureVariants(cell: Cell, context: Context): Promise<Variant[]>
       for (const checkout of new Set([undefined, context.checkout])) {
         context.show(`${cell.protocol} ${cell.kind}, ${mode}: starting`)
         const settings = { ...common, ...(checkout === undefined && context.settings) }
-        const broker = await startBroker({ mode, nodes, settings, checkout })
+        const broker = await startBroker({ mode, nodes, settings, checkout, isCounted: true })
         variants.push({ mode, checkout, broker, rounds: [] })
-        if (!quick) await measureCell(broker, cell, WARM_SECONDS)
+        if (!quick) await measureCell(broker, cell, numberParameter(context, 'warmSeconds'))
       }
     }
     for (let round = 1; round <= context.rounds; round++) {

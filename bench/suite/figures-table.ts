@@ -14,6 +14,7 @@ const UNITS: readonly Unit[] = [
   { ending: 'Us', text: ' µs', show: (value) => digits(value) },
   { ending: 'Seconds', text: ' s', show: (value) => digits(value) },
   { ending: 'Bytes', text: ' MiB', show: (value) => digits(value / MIB) },
+  { ending: 'Each', text: '/msg', show: (value) => digits(value) },
   { ending: 'Share', text: ' %', show: (value) => digits(value * 100) },
 ]
 const COUNT: Unit = { ending: '', text: '', show: (value) => grouped(value) }
