@@ -36,7 +36,7 @@ function untilListed(pattern) {
 test('a witness passes on what the follower lacks, and changes places with a data replica', async (context) => {
   const load = new Load({ nameServer: cluster().nameServer, topic: 'Witnessed' })
   await load.more(SOME)
-  await untilListed(/n2 .* voting .* not growing +2$/m)
+  await untilListed(/n2 .* voting +\d+\.\d+\.\d+.* not growing +2$/m)
   const leader = await cluster().leader()
   const follower = leader === 'n0' ? 'n1' : 'n0'
   await cluster().kill(follower, 'SIGKILL')

@@ -40,6 +40,8 @@ export interface Hello {
   readonly witnesses?: readonly string[]
   /** What the entries are: a broker halts at a library's. Releases up to 0.3.0 omit this field. */
   readonly program?: string
+  /** For operators only, such as `0.4.0+a89bdad`. Releases up to 0.3.0 omit this field. */
+  readonly release?: string
   /** The host:port of a replica that is waiting to be added. Sent only by such a replica. */
   readonly joinsAt?: string
   /**
@@ -79,7 +81,7 @@ export function asHello(value: unknown): Hello | undefined {
   ) {
     return undefined
   }
-  const { identity, greeting, tiered, witnesses, program } = value as Partial<Hello>
+  const { identity, greeting, tiered, witnesses, program, release } = value as Partial<Hello>
   if (witnesses !== undefined && !(Array.isArray(witnesses) && witnesses.every(isName)))
     return undefined
   if (identity !== undefined && !isReplicaIdentity(identity)) return undefined
@@ -96,6 +98,7 @@ export function asHello(value: unknown): Hello | undefined {
     ...(isName(joinsAt) ? { joinsAt } : {}),
     ...(witnesses === undefined ? {} : { witnesses }),
     ...(isName(program) ? { program } : {}),
+    ...(isName(release) ? { release } : {}),
     ...(isName(run) ? { run } : {}),
     ...(typeof greeting === 'string' && /^[ -~]{1,512}$/.test(greeting) ? { greeting } : {}),
     ...(identity === undefined ? {} : { identity }),

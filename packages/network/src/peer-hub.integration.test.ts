@@ -521,7 +521,7 @@ test('history waits for every peer, also with a stored membership, and then requ
   await Promise.all([rejected, connectOlderRelease()])
 })
 
-test('a hub knows which peers understand changes of members', async (t) => {
+test('a hub knows which peers understand changes of members, and their releases', async (t) => {
   const { n0, n1 } = await startPair(t)
   assert.deepEqual([n0.hub.readsMembers('n1'), n1.hub.readsMembers('n0')], [true, true])
   const peers = [{ id: 'n5', host: '127.0.0.1', port: 1 }]
@@ -531,6 +531,8 @@ test('a hub knows which peers understand changes of members', async (t) => {
   olderRelease.resume().write(helloOf({ selfId: 'n5', targetId: 'n0' }))
   await connected
   assert.equal(other.hub.readsMembers('n5'), false)
+  assert.match(n0.hub.releaseOf('n1'), /^\d+\.\d+\.\d+/)
+  assert.equal(other.hub.releaseOf('n5'), undefined)
 })
 
 test('a node that joins knows nobody: a member with a smaller id connects to it', async (t) => {

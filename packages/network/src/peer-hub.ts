@@ -17,6 +17,7 @@ import {
   NO_IDENTITY,
   type Random,
   type ReplicaIdentity,
+  releaseText,
 } from '@ringledger/base'
 import { shellWord } from '@ringledger/base/internal'
 
@@ -130,6 +131,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
   #witnessIds: readonly string[]
   readonly #tls: PeerTls | undefined
   readonly #run: string = randomUUID()
+  readonly #release: string = releaseText()
   /**
    * Whether this replica uses the membership configuration in the log, or is waiting to be added.
    */
@@ -279,6 +281,11 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     return [...this.#peers.keys()].filter((id) => this.#unawareOfWitnesses.has(id))
   }
 
+  /** Undefined unless the peer is connected and has named its release. */
+  releaseOf(id: string): string | undefined {
+    return this.#links.get(id)?.release
+  }
+
   isConnected(id: string): boolean {
     return this.#links.get(id)?.up ?? false
   }
@@ -330,6 +337,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     link.reads = hello.reads === true
     link.members = hello.members === true
     link.run = hello.run
+    link.release = hello.release
     if (hello.users === true) this.#readersOfUsers.add(hello.selfId)
     else this.#readersOfUsers.delete(hello.selfId)
     if (hello.tiered === true) this.#keepersOfHistory.add(hello.selfId)
@@ -453,6 +461,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
       ...(this.#isListed ? { listed: true } : {}),
       ...(this.#joinsAt === '' ? {} : { joinsAt: this.#joinsAt }),
       run: this.#run,
+      release: this.#release,
       identity: this.#handlers.identity?.() ?? NO_IDENTITY,
     }
   }

@@ -75,6 +75,7 @@ export class PeerLink implements ByteTaker {
   members = false
   /** See the HELLO; undefined for older releases. */
   run: string | undefined
+  release: string | undefined
   /** Ticks of the owner's clock since the last bytes arrived. */
   silentTicks = 0
 

@@ -19,6 +19,7 @@ export type LedgerHub = Pick<
   everyPeerReadsUsers?(): boolean
   everyPeerKeepsHistory?(): boolean
   peersWithoutWitnesses?(): string[]
+  releaseOf?(id: string): string | undefined
   /** Whether the peer supports membership changes. If absent, every peer does. */
   readsMembers?(id: string): boolean
   /** Applies a new membership configuration. If absent, every replica can reach every other. */

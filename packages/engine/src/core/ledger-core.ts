@@ -397,10 +397,12 @@ export class LedgerCore {
         const behindBytes = peer === undefined ? 0 : Math.max(0, endPosition - peer.matchPosition)
         const connected = isSelf || peer?.connected === true
         const disk = witness && leads ? this.#witnessDuties.diskOf(id) : undefined
+        const release = witness && this.#hub.releaseOf?.(id)
         const view = { id, address: address || this.#addressOf(id), votes, connected, behindBytes }
         return {
           ...view,
           ...(witness && { witness }),
+          ...(release && { release }),
           ...(disk && { disk }),
           ...(peer?.recovering && { recovering: true }),
           ...this.#groupHealth.viewOf(id),

@@ -20,6 +20,8 @@ export interface ReplicaView {
   /** The bytes of the leader's log that are not on its disk. */
   readonly behindBytes: number
   readonly witness?: true
+  /** Of a connected witness, which tools cannot ask themselves. Absent for releases before 0.4.0. */
+  readonly release?: string
   /** It is on a new disk that is not admitted yet. Only on the leader, like the next. */
   readonly recovering?: true
   readonly disk?: WitnessDisk

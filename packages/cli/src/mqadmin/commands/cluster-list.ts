@@ -254,11 +254,12 @@ function loadTable(states: readonly Row[]): Section {
 function witnessTable(states: readonly Row[]): Section[] {
   const rows = states.flatMap(({ broker, runtime }) =>
     witnessesIn(runtime).map((witness): Cell[] => {
-      const { id, address, disk } = witness
+      const { id, address, disk, release } = witness
       const free = disk && `${numberText(disk.freeBytes / 1024 ** 2)} MiB`
       const fullIn =
         disk && (disk.fullInMs < 0 ? 'not growing' : durationText(disk.fullInMs / 1000))
-      return [broker, id, address, witnessState(witness), free, fullIn, runtime?.raftDataCopies]
+      const state = witnessState(witness)
+      return [broker, id, address, state, release, free, fullIn, runtime?.raftDataCopies]
     }),
   )
   const names = columns(
@@ -266,6 +267,7 @@ function witnessTable(states: readonly Row[]): Section[] {
     'Witness',
     'Address',
     'State',
+    'Release',
     '>Free',
     'Full in',
     '>Copies of older messages',

@@ -2,6 +2,7 @@
  * Shows progress with throughput and remaining time: in one overwritten line on a terminal, and as
  * periodic lines elsewhere.
  */
+import { durationText } from '../doctor/facts.ts'
 import type { TextSink } from '../view.ts'
 
 const PLAIN_INTERVAL_MS = 10_000
@@ -49,7 +50,9 @@ export function progressLine(
       ? `${(1024 * gibPerSecond).toFixed(1)} MiB/s`
       : `${gibPerSecond.toFixed(2)} GiB/s`
   const left =
-    bytesPerMs === 0 ? '' : `  ${Math.ceil((totalBytes - doneBytes) / bytesPerMs / 1000)} s left`
+    bytesPerMs === 0 || doneBytes >= totalBytes
+      ? ''
+      : `  ${durationText((totalBytes - doneBytes) / bytesPerMs / 1000)} left`
   const done = `${(doneBytes / GIB).toFixed(2)} of ${(totalBytes / GIB).toFixed(2)} GiB`
   return `${what}  ${percent} %  ${done}  ${throughput}${left}`
 }
