@@ -6,7 +6,7 @@ import { html } from './html.ts'
 import { type Text, t } from './language.ts'
 import { type Column, failure, renderResponse, table } from './parts.ts'
 import { Plot } from './plot.ts'
-import { clock, since, size, tenths, whole } from './texts.ts'
+import { clock, duration, since, size, tenths, whole } from './texts.ts'
 import { type BrokerNode, type ReplicaHealth, useCluster } from './throughput.ts'
 
 export function ClusterView({ isReadOnly }: { isReadOnly: boolean }): ComponentChild {
@@ -96,6 +96,7 @@ interface Witness extends ReplicaHealth {
   readonly address: string
   readonly connected: boolean
   readonly behindBytes: number
+  readonly release?: string
   readonly disk?: { readonly freeBytes: number; readonly fullInMs: number }
 }
 
@@ -105,15 +106,22 @@ function witnessesOf(leader: BrokerNode | undefined): Witness[] {
 
 function witnessRows(leader: BrokerNode | undefined): (readonly unknown[])[] {
   return witnessesOf(leader).map((witness) => {
-    const { id, address, connected, behindBytes, disk } = witness
+    const { id, address, connected, behindBytes, disk, release } = witness
     const name = html`<span title=${address}>${id}</span>`
     if (!connected) return [name, html`<b class="bad">${t('witness, down')}</b>`]
     const space =
       disk === undefined || disk.fullInMs < 0
         ? disk && t('{size} free', { size: size(disk.freeBytes) })
-        : html`<b class="bad">${t('full in {minutes} min', { minutes: whole(disk.fullInMs / 60_000) })}</b>`
+        : html`<b class="bad">${t('full in {duration}', { duration: duration(disk.fullInMs) })}</b>`
     const role = html`<span title=${t('Votes, and keeps only what a data replica still lacks.')}>${t('witness')}</span>`
-    return [name, html`${role} ${health(witness)}`, size(behindBytes), roundTrip(witness), space]
+    return [
+      name,
+      html`${role} ${health(witness)}`,
+      size(behindBytes),
+      roundTrip(witness),
+      space,
+      release,
+    ]
   })
 }
 
@@ -128,8 +136,8 @@ function backup(runtime: Readonly<Record<string, string>>): ComponentChild {
   const age =
     ageMs === undefined
       ? t('Backup: no restore is known to work.')
-      : t('Backup: a restore would lack up to {seconds} s.', {
-          seconds: whole(Math.ceil(Number(ageMs) / 1_000)),
+      : t('Backup: a restore would lack up to {duration}.', {
+          duration: duration(Number(ageMs), Math.ceil),
         })
   const requests = t('To upload: {size}. Failed requests: {count}.', {
     size: size(Number(runtime.backupLagBytes ?? 0)),
@@ -159,7 +167,12 @@ function row(
   isReadOnly: boolean,
 ): readonly unknown[] {
   const { id, address, runtime, refusal } = member
-  const name = html`<span title=${address}>${member.name}</span>`
+  const site = member.siteName && html` <span class="quiet">${member.siteName}</span>`
+  const name = html`<span title=${address}>${member.name}</span>${site}`
+  if (member.fenced === true) {
+    const reason = t('Its broker group was superseded. It keeps its data, and serves no client.')
+    return [name, html`<b class="bad" title=${reason}>${t('fenced')}</b>`]
+  }
   if (member.joining !== undefined) {
     const { isConnected, behindBytes } = member.joining
     const state = isConnected ? t('joining') : t('joining, not connected yet')
@@ -173,10 +186,11 @@ function row(
   }
   if (runtime === undefined) {
     return [
-      html`<b class="bad" title=${address}>${member.name}</b>`,
+      html`<b class="bad" title=${address}>${member.name}</b>${site}`,
       member.degraded === undefined
         ? html`<b class="bad">${member.replicating ? t('unreachable') : t('down')}</b>`
         : health(member),
+      member.standby && standbyLag(member),
     ]
   }
   const disk = Number(runtime.commitLogDiskRatio)
@@ -185,7 +199,7 @@ function row(
   return [
     name,
     html`${role(member)} ${health(member)}`,
-    behind(runtime, leader?.runtime),
+    member.standby ? standbyLag(member) : behind(runtime, leader?.runtime),
     roundTrip(member),
     disk >= 0 ? `${whole(disk * 100)} %` : '',
     runtime.release ?? runtime.brokerVersionDesc,
@@ -194,11 +208,18 @@ function row(
   ]
 }
 
-function role({ id, learner }: BrokerNode): ComponentChild {
+function role({ id, learner, standby }: BrokerNode): ComponentChild {
   if (id === 0) return html`<b class="good">${t('leader')}</b>`
+  if (standby === true)
+    return html`<span title=${t('Replicates the log, and serves no client until its site takes over.')}>${t('standby site')}</span>`
   if (learner === true)
     return html`<span title=${t('Replicates the log without voting.')}>${t('learner')}</span>`
   return id > 0 ? t('follower') : html`<span class="bad">${t('running, no leader')}</span>`
+}
+
+/** A disaster would lose the messages of this time, so it is rounded up. */
+function standbyLag({ behindMs }: BrokerNode): string {
+  return behindMs === undefined ? t('unknown') : duration(behindMs, Math.ceil)
 }
 
 function behind(

@@ -1,6 +1,6 @@
 /** Modal dialogs that confirm a change. The browser keeps the keyboard focus inside them. */
 import { type ComponentChild, render } from 'preact'
-import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { change, type Options } from './cluster-client.ts'
 import { html } from './html.ts'
 import { t } from './language.ts'
@@ -9,7 +9,7 @@ export interface Field {
   readonly name: string
   readonly label: string
   readonly value?: string | number
-  readonly type?: 'text' | 'number' | 'password' | 'datetime-local' | 'area'
+  readonly type?: 'text' | 'number' | 'password' | 'new-password' | 'datetime-local' | 'area'
   /** Values, or values with their labels. */
   readonly choices?: readonly (string | readonly [value: string, label: string])[]
   readonly isOptional?: boolean
@@ -107,11 +107,13 @@ function Dialog({ question, close }: { question: DialogSpec; close(): void }): C
     }
   }
   const { title, text, fields = [], action, isDanger, isNotice } = question
+  // Drawing them again, as after an error, would replace the user's input with the initial values.
+  const inputs = useMemo(() => fields.map(labelled), [question])
   return html`<dialog ref=${dialog} onClose=${close} aria-label=${title}>
     <form onSubmit=${submit}>
       <h2>${title}</h2>
       ${text && html`<p>${text}</p>`}
-      ${fields.map(labelled)}
+      ${inputs}
       ${reported && html`<p><progress value=${reported.share} />${reported.text}</p>`}
       ${error && html`<div role="alert">${error}</div>`}
       <div class="row">
@@ -139,6 +141,10 @@ function input({ name, type = 'text', value, choices, isOptional }: Field): Comp
   }
   if (type === 'area') {
     return html`<textarea name=${name} rows="6" required=${required}>${value}</textarea>`
+  }
+  if (type === 'new-password') {
+    // Browsers ignore "off" for passwords, and would fill in the visitor's own.
+    return html`<input name=${name} type="password" required=${required} autocomplete=${type} />`
   }
   const step = type === 'datetime-local' ? 1 : undefined
   return html`<input name=${name} type=${type} value=${value} step=${step} required=${required}

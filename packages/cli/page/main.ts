@@ -9,17 +9,23 @@ import { DeadLettersView } from './dead-letters-view.ts'
 import { html } from './html.ts'
 import { LANGUAGE, switchLanguage, t } from './language.ts'
 import { MessagesView } from './messages-view.ts'
+import { ProducersView } from './producers-view.ts'
 import { QuotasView } from './quotas-view.ts'
+import { SettingsView } from './settings-view.ts'
 import { SignIn } from './sign-in.ts'
 import { watch } from './throughput.ts'
 import { TopicsView, TopicView } from './topics-view.ts'
+import { UsersView } from './users-view.ts'
 
 const VIEWS = {
   cluster: t('Cluster'),
   topics: t('Topics'),
+  producers: t('Producers'),
   groups: t('Consumers'),
   messages: t('Messages'),
   quotas: t('Quotas'),
+  users: t('Users'),
+  settings: t('Settings'),
 }
 const SIGN_IN = 'sign-in'
 /** In that language itself, so that its readers find it. */
@@ -75,7 +81,7 @@ interface Route {
   readonly query: URLSearchParams
 }
 
-function show({ view, name, part, query }: Route, { isReadOnly }: About): ComponentChild {
+function show({ view, name, part, query }: Route, { isReadOnly, user }: About): ComponentChild {
   if (view === SIGN_IN) return html`<${SignIn} isDemanded=${false} />`
   if (view === 'topics') {
     return name === ''
@@ -93,6 +99,9 @@ function show({ view, name, part, query }: Route, { isReadOnly }: About): Compon
   if (view === 'messages') {
     return html`<${MessagesView} key=${String(query)} query=${query} isReadOnly=${isReadOnly} />`
   }
+  if (view === 'producers') return html`<${ProducersView} />`
+  if (view === 'users') return html`<${UsersView} user=${user} isReadOnly=${isReadOnly} />`
+  if (view === 'settings') return html`<${SettingsView} />`
   if (view === 'quotas') return html`<${QuotasView} />`
   return html`<${ClusterView} isReadOnly=${isReadOnly} />`
 }

@@ -34,7 +34,7 @@ function body(columns: readonly Column[], rows: readonly (readonly unknown[])[])
     cell === '0' ? [styles[at], 'quiet'].join(' ') : styles[at]
   return html`<tbody>${rows.map(
     (row) =>
-      html`<tr>${row.map((cell, at) => html`<td class=${styleOf(cell, at)}>${cell}</td>`)}</tr>`,
+      html`<tr>${columns.map((_, at) => html`<td class=${styleOf(row[at], at)}>${row[at]}</td>`)}</tr>`,
   )}</tbody>`
 }
 

@@ -46,11 +46,18 @@ const SPANS = [
   ['minute', 60],
 ] as const
 
-/** The elapsed time, in the largest unit that fits. */
-export function since(timestampMs: number): string {
-  const seconds = (Date.now() - timestampMs) / 1_000
-  const [unit, unitSeconds] = SPANS.find(([, length]) => seconds >= length) ?? ['second', 1]
-  const count = Math.max(0, Math.floor(seconds / unitSeconds))
+/** In the largest unit that fits twice, so that rounding changes little. */
+export function duration(
+  durationMs: number,
+  round: (count: number) => number = Math.round,
+): string {
+  const seconds = durationMs / 1_000
+  const [unit, unitSeconds] = SPANS.find(([, length]) => seconds >= 2 * length) ?? ['second', 1]
+  const count = Math.max(0, round(seconds / unitSeconds))
   if (Number.isNaN(count)) return ''
   return count.toLocaleString(LOCALE, { style: 'unit', unit, unitDisplay: 'long' })
+}
+
+export function since(timestampMs: number): string {
+  return duration(Date.now() - timestampMs)
 }

@@ -24,6 +24,12 @@ export interface BrokerNode extends ReplicaHealth {
   readonly answers: boolean
   /** The replica replicates the log without voting. */
   readonly learner?: boolean
+  readonly siteName?: string
+  /** The replica is a learner at a standby site, which lacks at most the last `behindMs`. */
+  readonly standby?: boolean
+  readonly behindMs?: number
+  /** Another Raft group has superseded the replica's. */
+  readonly fenced?: boolean
   /** The replica is being added, and has not registered yet. */
   readonly joining?: { readonly isConnected: boolean; readonly behindBytes: number }
   /** Set if the replica is running but rejects this user. */

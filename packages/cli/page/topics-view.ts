@@ -115,6 +115,7 @@ export interface TopicStatus {
   }[]
   readonly groups: readonly string[]
   readonly pending?: Pending
+  readonly estimatedSizeBytes?: number
   /** Absent in responses of older servers. */
   readonly attributes?: Attributes
   /** For each broker group on which the topic has one. */
@@ -150,7 +151,7 @@ export function TopicView({
   topic: string
   isReadOnly: boolean
 }): ComponentChild {
-  const response = useResponse<TopicStatus>('topicStatus', { topic }, 5_000)
+  const response = useResponse<TopicStatus>('topicStatus', { topic, size: true }, 5_000)
   const { value: route, again: readRoute } = useResponse<Route>('topicRoute', { topic }, 5_000)
   const attributes = response.value?.attributes ?? {}
   const pending = response.value?.pending
@@ -198,6 +199,7 @@ function topicStatus({
   groups,
   history = [],
   pending,
+  estimatedSizeBytes: sizeBytes,
 }: TopicStatus): ComponentChild {
   const total = queues.reduce((sum, { minOffset, maxOffset }) => sum + maxOffset - minOffset, 0)
   const hasHistory = history.length > 0
@@ -218,6 +220,7 @@ function topicStatus({
   const uncounted = uncountedText(pending)
   const metrics = keyMetrics([
     ['Messages', whole(total)],
+    ...(sizeBytes === undefined ? [] : [['Estimated size', size(sizeBytes)] as const]),
     ...pendingMetrics(pending),
     ['Queues', whole(queues.length)],
     ['Consumer groups', whole(groups.length)],

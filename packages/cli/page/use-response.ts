@@ -18,19 +18,29 @@ export function useResponse<Response>(
   options: Options = {},
   everyMs?: number,
 ): ResponseState<Response> {
+  const key = command && `${command} ${JSON.stringify(options)}`
+  return useLoaded(key, (signal) => read<Response>(command ?? '', options, signal), everyMs)
+}
+
+/** The same for any requests. They start again when the key changes; without it, there are none. */
+export function useLoaded<Response>(
+  wantedKey: string | undefined,
+  load: (signal: AbortSignal) => Promise<Response>,
+  everyMs?: number,
+): ResponseState<Response> {
   const [state, setState] = useState<{ value?: Response; error?: Rejection; of: string }>({
     of: '',
   })
   const [turn, setTurn] = useState(0)
-  const key = `${command} ${JSON.stringify(options)}`
+  const key = wantedKey ?? ''
   useEffect(() => {
     let isShown = true
     const requests = new AbortController()
     let timer: ReturnType<typeof setTimeout> | undefined
     const ask = async (): Promise<void> => {
-      if (command === undefined) return
+      if (key === '') return
       try {
-        const value = await read<Response>(command, options, requests.signal)
+        const value = await load(requests.signal)
         if (isShown) setState({ value, of: key })
       } catch (error) {
         if (isShown) setState((before) => ({ ...kept(before, key), error: error as Rejection }))

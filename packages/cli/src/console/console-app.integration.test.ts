@@ -11,12 +11,13 @@ async function started(
   t: TestContext,
   handlers: [number, BrokerHandler][] = [],
   isReadOnly = false,
+  credentials = undefined,
 ) {
   const cluster = await FakeCluster.start()
   t.after(() => cluster.close())
   const broker = await cluster.addBroker('broker-a', 0, ['orders'], handlers)
   const nameServers = nameServersFrom(cluster.nameServerAddress, {})
-  const app = consoleApp({ nameServers, isReadOnly })
+  const app = consoleApp({ nameServers, isReadOnly, credentials })
   const get = (path: string, headers = {}) => app.request(`http://127.0.0.1${path}`, { headers })
   const post = (path: string, body: unknown, headers: Record<string, string> = OWN) =>
     app.request(`http://127.0.0.1${path}`, {
@@ -115,6 +116,38 @@ test('a visitor who has not signed in sees no name of a cluster with users', asy
   const signedIn = await post('/api/sign-in', { accessKey: 'shop', secretKey: 'x' })
   const cookie = signedIn.headers.get('set-cookie') ?? ''
   assert.match(await (await get('/api/commands/topicList', { cookie })).text(), /orders/)
+})
+
+test("users are managed only with a visitor's own keys, and no secret is returned", async (t) => {
+  const responding = (text) => () => ({ code: 0, body: Buffer.from(text) })
+  const secrets = 'initAuthenticationUser innerClientAuthenticationCredentials objectStoreSecretKey'
+  const settings = secrets.split(' ').map((name) => `${name}=hush\n`)
+  const handlers = [
+    [26, responding(`${settings.join('')}listenPort=10911\n`)],
+    [28, guarded],
+    [3001, responding('')],
+    [3005, responding('[{"username":"shop","password":"hush"}]')],
+  ]
+  const operator = { accessKey: 'operator', secretKey: 'x' }
+  const { broker, get, post } = await started(t, handlers, false, operator)
+  const user = { clusterName: 'RaftCluster', username: 'shop', password: 'hush' }
+  const list = '/api/commands/listUser?clusterName=RaftCluster'
+  assert.equal((await post('/api/commands/createUser', user)).status, 401)
+  assert.equal((await get(list)).status, 401)
+  const signedIn = await post('/api/sign-in', { accessKey: 'ann', secretKey: 'her secret' })
+  const headers = { ...OWN, cookie: signedIn.headers.get('set-cookie') }
+  const responses = [
+    await post('/api/commands/createUser', user, headers),
+    await get(list, headers),
+    await get('/api/commands/getBrokerConfig?clusterName=RaftCluster'),
+  ]
+  const text = (await Promise.all(responses.map((response) => response.text()))).join()
+  assert.match(text, /"brokers".*"username":"shop".*"listenPort":"10911"/)
+  assert.doesNotMatch(text, /hush/)
+  assert.deepEqual(
+    broker.asked(3001).map(({ AccessKey }) => AccessKey),
+    ['ann'],
+  )
 })
 
 test('until a broker has responded, a visitor sees the outage but no topics', async (t) => {

@@ -20,7 +20,13 @@ import { AdminError, RejectedError, UsageError } from '../mqadmin/errors.ts'
 import { clusterBrokers } from '../mqadmin/queries.ts'
 import { runtimeInfo } from '../mqadmin/replica-states.ts'
 import { AnonymousAccess } from './anonymous-access.ts'
-import { findCommand, optionsOf, type Values } from './console-commands.ts'
+import {
+  findCommand,
+  needsSignIn,
+  optionsOf,
+  type Values,
+  withoutSecrets,
+} from './console-commands.ts'
 import { libraryFile, type PageFile, pageFile } from './page-files.ts'
 import { SharedReads } from './shared-reads.ts'
 import { SignIns } from './sign-ins.ts'
@@ -70,10 +76,14 @@ function addCommands(app: Hono, settings: ConsoleSettings, signIns: SignIns): vo
     if (command === undefined) return context.json({ error: 'unknown command' }, 404)
     const options = optionsOf(command, values)
     const signedIn = signIns.find(getCookie(context, COOKIE))
+    if (signedIn === undefined && needsSignIn(command)) {
+      return context.json({ error: 'sign in to see or change users and ACLs' }, 401)
+    }
     if (signedIn === undefined) await anonymous.check(command.name)
     const credentials = signedIn ?? settings.credentials
     const ask = async (signal?: AbortSignal): Promise<string> => {
-      const run = async (admin: Admin): Promise<unknown> => (await command.run(admin, options)).json
+      const run = async (admin: Admin): Promise<unknown> =>
+        withoutSecrets(command, (await command.run(admin, options)).json)
       return stringifyJson(await withAdmin(settings, credentials, run, signal))
     }
     const question = JSON.stringify([credentials, command.name, values])

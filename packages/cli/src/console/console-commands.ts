@@ -6,7 +6,16 @@ import type { AdminCommand, OptionSpec } from '../mqadmin/command.ts'
 import { commands } from '../mqadmin/commands/index.ts'
 import { UsageError } from '../mqadmin/errors.ts'
 
+const READING_USERS: readonly string[] = ['listUser', 'listAcl']
+const CHANGING_USERS: readonly string[] = [
+  'createUser',
+  'updateUser',
+  'deleteUser',
+  'createAcl',
+  'deleteAcl',
+]
 const READING: readonly string[] = [
+  ...READING_USERS,
   'clusterList',
   'doctor',
   'getBrokerConfig',
@@ -22,6 +31,7 @@ const READING: readonly string[] = [
   'getConsumerConfig',
   'consumerProgress',
   'consumerConnection',
+  'producer',
   'queryMsgById',
   'queryMsgByKey',
   'queryMsgByUniqueKey',
@@ -30,6 +40,7 @@ const READING: readonly string[] = [
   'consumeMessage',
 ]
 const CHANGING: readonly string[] = [
+  ...CHANGING_USERS,
   'electMaster',
   'forgetBroker',
   'updateTopic',
@@ -50,6 +61,25 @@ export type Values = Readonly<Record<string, unknown>>
 export function findCommand(name: string, changes: boolean): AdminCommand | undefined {
   const allowed = changes ? CHANGING : READING
   return allowed.includes(name) ? commands.find((command) => command.name === name) : undefined
+}
+
+/**
+ * The operator's credentials never serve for these. Otherwise every visitor could create a super
+ * user, and with it do far more than the console offers.
+ */
+export function needsSignIn({ name }: AdminCommand): boolean {
+  return READING_USERS.includes(name) || CHANGING_USERS.includes(name)
+}
+
+const SECRET_SETTING =
+  /password|secret|credentials|token$|accessKey|AuthenticationUser$|ExporterHeader/i
+
+/** RingLedger's brokers hide their secret settings themselves, but other brokers may not. */
+export function withoutSecrets({ name }: AdminCommand, json: unknown): unknown {
+  if (name !== 'getBrokerConfig') return json
+  return JSON.parse(JSON.stringify(json), (key, value: unknown) =>
+    typeof value === 'string' && value !== '' && SECRET_SETTING.test(key) ? '******' : value,
+  )
 }
 
 /**

@@ -9,8 +9,8 @@ const { CHINESE } = await import(new URL('zh-cn.ts', PAGE).href)
 const SOURCES = readdirSync(PAGE)
   .filter((name) => name.endsWith('.ts') && name !== 'zh-cn.ts')
   .map((name) => ({ name, code: readFileSync(new URL(name, PAGE), 'utf8') }))
-/** The same in every language. */
-const NAMES = new Set(['RingLedger', 'English'])
+/** The same in every language, or values of the protocol that the page does not show. */
+const NAMES = new Set(['RingLedger', 'English', 'Allow', 'Default', 'Super'])
 
 /** The string literals of `code`, and its templates with ¤ for each interpolation. */
 function literalsOf(code) {

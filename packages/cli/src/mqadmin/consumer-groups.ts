@@ -253,7 +253,7 @@ function text(value: unknown): string | undefined {
   return typeof value === 'string' ? value : undefined
 }
 
-function versionText(version: number): string {
+export function versionText(version: number): string {
   const known = Object.entries(RocketMqVersion).find(([, ordinal]) => ordinal === version)
   return known?.[0] ?? versionName(version) ?? String(version)
 }

@@ -21,12 +21,14 @@ export interface HistorySize {
   readonly retentionMs: number
 }
 
+/** `estimatedSizeBytes` is NaN unless it is requested, and the broker reports it. */
 export async function topicStatsAt(
   admin: Admin,
   address: string,
   topic: string,
-): Promise<{ queues: QueueStatus[]; history?: HistorySize }> {
-  const question = { code: RequestCode.GET_TOPIC_STATS_INFO, ext: { topic } }
+  withSize?: boolean,
+): Promise<{ queues: QueueStatus[]; estimatedSizeBytes: number; history?: HistorySize }> {
+  const question = { code: RequestCode.GET_TOPIC_STATS_INFO, ext: { topic, withSize } }
   const { body } = await admin.invokeBroker(address, question)
   const queues = queueEntries(body, 'offsetTable').map(([{ brokerName, queueId }, value]) => {
     const offsets = asJsonObject(value, 'a queue')
@@ -40,9 +42,13 @@ export async function topicStatsAt(
       lastUpdateTimestamp: Number(lastUpdateTimestamp),
     }
   })
-  const { history } = asJsonObject(parseJsonBody(body), 'the response')
-  if (history === undefined) return { queues }
+  const { history, estimatedSizeBytes } = asJsonObject(parseJsonBody(body), 'the response')
+  const local = { queues, estimatedSizeBytes: Number(estimatedSizeBytes) }
+  if (history === undefined) return local
   const { messageCount, sizeBytes, hasGap, retentionMs } = asJsonObject(history, 'the history')
   const size = { messageCount: Number(messageCount), sizeBytes: Number(sizeBytes) }
-  return { queues, history: { ...size, hasGap: hasGap === true, retentionMs: Number(retentionMs) } }
+  return {
+    ...local,
+    history: { ...size, hasGap: hasGap === true, retentionMs: Number(retentionMs) },
+  }
 }

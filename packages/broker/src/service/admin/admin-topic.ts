@@ -64,6 +64,7 @@ import {
   storedAttributes,
 } from './shown-attributes.ts'
 import { mappingOf } from './static-mapping.ts'
+import { estimatedSizeBytes } from './topic-size.ts'
 
 const MAX_TOPICS_PER_REQUEST = 10_000
 /** Their reads from disk are fetched together. */
@@ -346,7 +347,10 @@ export const handleTopicStats: SlicedHandler<
   yield* context.putCounts.refresh()
   const nowMs = context.clock.monotonicMs()
   const topicPutTps = context.stats.view(StatName.TOPIC_PUT_NUMS, topic, nowMs)?.minute.tps ?? 0
-  return yield* jsonResponse({ offsetTable, topicPutTps, ...(history && { history }) })
+  const size = extBool(ext, 'withSize', false) && {
+    estimatedSizeBytes: yield* estimatedSizeBytes(context, topic),
+  }
+  return yield* jsonResponse({ offsetTable, topicPutTps, ...size, ...(history && { history }) })
 }
 
 export const handleAllTopics: SlicedHandler<'startedAtMs' | 'store' | 'topics'> = function* (

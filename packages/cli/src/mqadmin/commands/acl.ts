@@ -2,6 +2,7 @@
 import { asJsonObject, jsonBody, parseJsonBody, RequestCode } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, ON_BROKERS, type OptionSpec, oneOf } from '../command.ts'
+import { UsageError } from '../errors.ts'
 import { leadersOf } from '../queries.ts'
 import { columns, type View } from '../view.ts'
 import { changeAt, copiedView, type OnBrokers } from './users.ts'
@@ -12,12 +13,18 @@ interface PermissionsOptions extends OnBrokers {
   readonly actions: string
   readonly decision: string
   readonly sourceIp?: string
+  readonly policyType?: string
 }
 
 const subject: OptionSpec = {
   flags: '-s, --subject <user>',
   description: 'the user, as User:name',
   required: true,
+}
+const POLICY_TYPE: OptionSpec = {
+  flags: '--policyType <type>',
+  description: 'Custom if omitted, or Default, which applies where no custom entry matches',
+  parse: oneOf('Custom', 'Default'),
 }
 const PERMISSIONS: readonly OptionSpec[] = [
   subject,
@@ -38,6 +45,7 @@ const PERMISSIONS: readonly OptionSpec[] = [
     parse: oneOf('Allow', 'Deny'),
   },
   { flags: '-i, --sourceIp <list>', description: 'only from these addresses or networks' },
+  POLICY_TYPE,
   ...ON_BROKERS,
 ]
 
@@ -48,14 +56,14 @@ function change(name: string, summary: string, code: number): AdminCommand<Permi
     options: PERMISSIONS,
     example: `${name} -c RaftCluster -s User:shop -r Topic:orders -a Pub,Sub -d Allow`,
     run(admin, options) {
-      const { resources, actions, decision, sourceIp } = options
+      const { resources, actions, decision, sourceIp, policyType = 'Custom' } = options
       const entries = resources.split(',').map((resource) => ({
         resource,
         actions: actions.split(','),
         ...(sourceIp === undefined ? {} : { sourceIps: sourceIp.split(',') }),
         decision,
       }))
-      const policies = [{ policyType: 'Custom', entries }]
+      const policies = [{ policyType, entries }]
       return changeAt(admin, options, {
         code,
         ext: { subject: options.subject },
@@ -76,23 +84,31 @@ export const updateAcl: AdminCommand<PermissionsOptions> = change(
   RequestCode.AUTH_UPDATE_ACL,
 )
 
-export const deleteAcl: AdminCommand<OnBrokers & { subject: string; resources?: string }> = {
+export const deleteAcl: AdminCommand<
+  OnBrokers & { subject: string; resources?: string; policyType?: string }
+> = {
   name: 'deleteAcl',
   summary: 'Revoke permissions from a user.',
   options: [
     subject,
     { flags: '-r, --resources <resource>', description: 'only those on this resource' },
+    POLICY_TYPE,
     ...ON_BROKERS,
   ],
   example: 'deleteAcl -c RaftCluster -s User:shop -r Topic:orders',
-  run: (admin, options) =>
-    changeAt(admin, options, {
+  async run(admin, options) {
+    const { resources, policyType } = options
+    // The broker would delete the entries of both policies.
+    if (policyType && !resources) throw new UsageError('--policyType needs -r')
+    return await changeAt(admin, options, {
       code: RequestCode.AUTH_DELETE_ACL,
       ext: {
         subject: options.subject,
-        ...(options.resources === undefined ? {} : { resource: options.resources }),
+        ...(resources === undefined ? {} : { resource: resources }),
+        ...(policyType === undefined ? {} : { policyType }),
       },
-    }),
+    })
+  },
 }
 
 type Fields = Readonly<Record<string, unknown>>

@@ -5,7 +5,12 @@
 import { asJsonObject, parseJsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, OPTION } from '../command.ts'
-import { type ConnectedClient, consumerGroupConnections, consumersIn } from '../consumer-groups.ts'
+import {
+  type ConnectedClient,
+  consumerGroupConnections,
+  consumersIn,
+  versionText,
+} from '../consumer-groups.ts'
 import { AdminError } from '../errors.ts'
 import { brokersOfGroup, respondingAddresses, routeOf } from '../queries.ts'
 import { queueEntries } from '../queue-keys.ts'
@@ -68,6 +73,7 @@ export const producer: AdminCommand<{ broker: string }> = {
           clientId: String(client.clientId),
           address: String(client.remoteIP).replace(/^\//, ''),
           language: String(client.language),
+          version: versionText(Number(client.version)),
           lastSeen: Number(client.lastUpdateTimestamp),
         }
       }),

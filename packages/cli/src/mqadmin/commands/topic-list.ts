@@ -116,15 +116,16 @@ function permissionText(perm: number): string {
   return (isReadable(perm) ? 'R' : '-') + (isWriteable(perm) ? 'W' : '-')
 }
 
-export const topicStatus: AdminCommand<{ topic: string; cluster?: string }> = {
+export const topicStatus: AdminCommand<{ topic: string; cluster?: string; size?: boolean }> = {
   name: 'topicStatus',
   summary: 'Show the offsets of each queue of a topic, its pending messages, and its history.',
   options: [
     OPTION.topic,
     { flags: '-c, --cluster <cluster>', description: 'query the brokers of this cluster' },
+    { flags: '--size', description: 'also estimate the size of its messages in the log' },
   ],
   example: 'topicStatus -t TopicTest',
-  async run(admin, { topic, cluster }) {
+  async run(admin, { topic, cluster, size }) {
     const brokers =
       cluster === undefined
         ? (await routeOf(admin, topic)).brokers
@@ -132,13 +133,15 @@ export const topicStatus: AdminCommand<{ topic: string; cluster?: string }> = {
     const queues: QueueStatus[] = []
     const history: HistoryStatus[] = []
     const groups = new Set<string>()
+    let sizeBytes = 0
     let attributes: JsonObject = {}
     for (const broker of brokers) {
       const address = respondingAddress(broker)
       if (address === undefined) continue
-      const stats = await topicStatsAt(admin, address, topic)
+      const stats = await topicStatsAt(admin, address, topic, size)
       const own = await attributesOf(admin, address, topic)
       queues.push(...stats.queues)
+      sizeBytes += stats.estimatedSizeBytes
       if (stats.history !== undefined) {
         // That of a retry topic is hidden.
         const period = String(own[HISTORY_RETENTION] ?? periodText(stats.history.retentionMs))
@@ -148,8 +151,19 @@ export const topicStatus: AdminCommand<{ topic: string; cluster?: string }> = {
       attributes = { ...attributes, ...own }
     }
     const pending = await pendingOf(admin, brokers, topic)
-    const notes = pendingSections('pending messages', pending)
-    const json = { topic, queues, groups: [...groups].sort(compare), attributes, pending }
+    const notes = [
+      ...pendingSections('pending messages', pending),
+      ...(size ? [sizeSection(sizeBytes)] : []),
+    ]
+    const estimate = size && !Number.isNaN(sizeBytes) && { estimatedSizeBytes: sizeBytes }
+    const json = {
+      topic,
+      queues,
+      groups: [...groups].sort(compare),
+      attributes,
+      pending,
+      ...estimate,
+    }
     if (history.length === 0) return { json, sections: [queueTable(queues, false), ...notes] }
     const without = brokersOf(queues).difference(brokersOf(history))
     const cause = isRetryTopic(topic) ? 'none of its retries needs one' : 'it lacks the attribute'
@@ -186,6 +200,13 @@ function queueTable(queues: readonly QueueStatus[], hasHistory: boolean): Sectio
     ]),
     empty: 'the topic has no queue',
   }
+}
+
+function sizeSection(sizeBytes: number): Section {
+  const size = Number.isNaN(sizeBytes)
+    ? 'unknown, because a broker does not report it'
+    : `about ${sizeText(sizeBytes)}, counting one replica of each broker group`
+  return { kind: 'text', text: `size in the log: ${size}` }
 }
 
 function periodText(periodMs: number): string {
