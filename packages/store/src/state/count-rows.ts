@@ -23,6 +23,8 @@ const FIRST_ROW_IDS = {
   resetTo: 8_000_000,
   /** The consumer group's filter has rejected all messages from its consumer offset up to here. */
   filteredTo: 9_000_000,
+  /** Up to here, a broadcasting consumer's file may have an offset from before a restore. */
+  staleTo: 10_000_000,
 } as const
 
 export type CountKind = Exclude<keyof typeof FIRST_ROW_IDS, 'resetTo'>
@@ -37,4 +39,8 @@ export function countRowId(kind: CountKind | 'resetTo', queueId: number): number
 
 export function isCountRow(queueId: number): boolean {
   return queueId >= ROW_STEP
+}
+
+export function isStaleRow(queueId: number): boolean {
+  return queueId - (queueId % ROW_STEP) === FIRST_ROW_IDS.staleTo
 }

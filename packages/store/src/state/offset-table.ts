@@ -4,7 +4,7 @@
  * group, so neither lookup scans all pairs.
  */
 import { assert } from '@ringledger/base'
-import { countRowId, isCountRow } from './count-rows.ts'
+import { countRowId, isCountRow, isStaleRow } from './count-rows.ts'
 import { OffsetGaps } from './offset-gaps.ts'
 
 export interface PairOffsets {
@@ -37,6 +37,8 @@ export class OffsetTable {
   readonly #pairs = new Set<PairOffsets>()
   readonly #byTopic: Index = new Map()
   readonly #byGroup: Index = new Map()
+  /** Pairs with only `staleTo` rows. If they were listed, broadcasting consumers would have a lag. */
+  readonly #unlisted = new Set<PairOffsets | undefined>()
   /** While the table is frozen: the former offsets of the pairs that have changed. */
   #former: Map<PairOffsets, ReadonlyMap<number, number>> | undefined
   #entryCount = 0
@@ -55,9 +57,10 @@ export class OffsetTable {
   }
 
   set(topic: string, group: string, queueId: number, offset: number): void {
-    const pair =
-      this.pair(topic, group) ??
-      this.#add({ topic, group, offsets: new Map(), gaps: new OffsetGaps() })
+    const known = this.pair(topic, group)
+    const pair = known ?? this.#add({ topic, group, offsets: new Map(), gaps: new OffsetGaps() })
+    if (!isStaleRow(queueId)) this.#unlisted.delete(pair)
+    else if (known === undefined) this.#unlisted.add(pair)
     if (this.#former?.has(pair) === false) this.#former.set(pair, new Map(rowsOf(pair)))
     if (isCountRow(queueId)) {
       pair.countRows = (pair.countRows ?? new Map()).set(queueId, offset)
@@ -99,13 +102,19 @@ export class OffsetTable {
     return this.#byGroup.get(group)?.values() ?? []
   }
 
-  /** A copy of the index's keys, which is many times faster than visiting the pairs. */
   groupsOf(topic: string): string[] {
-    return [...(this.#byTopic.get(topic)?.keys() ?? [])]
+    return this.#namesIn(this.#byTopic.get(topic))
   }
 
   topicsOf(group: string): string[] {
-    return [...(this.#byGroup.get(group)?.keys() ?? [])]
+    return this.#namesIn(this.#byGroup.get(group))
+  }
+
+  /** A copy of the index's keys, which is many times faster than visiting the pairs. */
+  #namesIn(pairs: ReadonlyMap<string, PairOffsets> | undefined): string[] {
+    const names = [...(pairs?.keys() ?? [])]
+    if (this.#unlisted.size === 0) return names
+    return names.filter((name) => !this.#unlisted.has(pairs?.get(name)))
   }
 
   /** Copies only the list of pairs; a pair's offsets are copied before their first change. */
@@ -133,7 +142,7 @@ export class OffsetTable {
   }
 
   clear(): void {
-    for (const map of [this.#pairs, this.#byTopic, this.#byGroup]) map.clear()
+    for (const map of [this.#pairs, this.#byTopic, this.#byGroup, this.#unlisted]) map.clear()
     this.#entryCount = 0
   }
 
@@ -146,6 +155,7 @@ export class OffsetTable {
 
   #remove(pair: PairOffsets, index: Index, outer: string, inner: string): void {
     this.#pairs.delete(pair)
+    this.#unlisted.delete(pair)
     this.#entryCount -= pair.offsets.size
     const pairs = index.get(outer)
     if (pairs?.size === 1) index.delete(outer)

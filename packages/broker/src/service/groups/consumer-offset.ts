@@ -17,6 +17,8 @@ import { requireOffsetsOnBroker } from './broadcasting.ts'
 import { beginsAtFirst } from './initial-offsets.ts'
 
 const FROM_LAST = 'CONSUME_FROM_LAST_OFFSET'
+/** The version number of 4.4.0, the last client that uses the VIP channel by default. */
+const LAST_VIP_VERSION = 293
 
 export const handleQueryOffset: Handler<
   'clock' | 'groups' | 'lightQueues' | 'offsets' | 'role' | 'settings' | 'store' | 'topics'
@@ -72,7 +74,7 @@ export function requireOffsetCapacity(
   )
 }
 
-export const handleUpdateOffset: Handler = ({ ext, ticket }, context) => {
+export const handleUpdateOffset: Handler = ({ ext, ticket, version }, context) => {
   const group = requireExt(ext, 'consumerGroup')
   const topic = requireExt(ext, 'topic')
   const queueId = extInt(ext, 'queueId')
@@ -101,13 +103,13 @@ export const handleUpdateOffset: Handler = ({ ext, ticket }, context) => {
   ) {
     return { ...SUCCESS, remark: 'Offset has been previously reset' }
   }
-  const correction = context.offsets.stale.correctionOf(
-    queue,
-    offset,
-    ticket.connectionId,
-    'commit',
-  )
-  if (correction >= 0) {
+  const { stale } = context.offsets
+  const correction = stale.correctionOf(queue, offset, ticket, 'commit')
+  const mayUseVip = version <= LAST_VIP_VERSION
+  if (
+    correction >= 0 &&
+    !(mayUseVip && stale.admitsVipCommit(queue, offset, ticket.connectionId))
+  ) {
     throw new RequestError(
       ResponseCode.INVALID_PARAMETER,
       `offset ${offset} may be from before this broker group was restored: pull from offset ` +

@@ -13,6 +13,7 @@ import { CHECK_ALL_MS, CHECK_IDLE_MS } from './stale-offsets.ts'
 
 const { SUCCESS, PULL_OFFSET_MOVED, PULL_RETRY_IMMEDIATELY, INVALID_PARAMETER } = ResponseCode
 const QUEUE = { topic: 'T', queueId: '0' }
+const LATE = { consumerGroup: 'Late' }
 
 /** The backup has 4 messages, of which G has consumed 2. Then 8 new ones arrive. */
 function restored(t, accessMessageInMemoryMaxRatio = 0) {
@@ -41,6 +42,11 @@ function failOver(broker, term, groupId) {
   broker.run()
 }
 
+function close(broker, connectionId) {
+  broker.port.close(connectionId)
+  broker.run()
+}
+
 function send(broker, count, queueId = '0') {
   const ext = { a: 'P', b: 'T', c: 'TBW102', d: '4', e: queueId, f: '0', g: '1', h: '0' }
   for (let at = 0; at < count; at++) {
@@ -54,7 +60,11 @@ function responseToPull(broker, offset, more = {}, connectionId = 1) {
     ...{ commitOffset: '0', suspendTimeoutMillis: '0', subVersion: '0', subscription: '*' },
     ...more,
   }
-  return broker.request({ code: RequestCode.PULL_MESSAGE, ext, connectionId })
+  const opaque = broker.post({ code: RequestCode.PULL_MESSAGE, ext, connectionId })
+  broker.run()
+  // A rewind can wait for a record.
+  for (const passedMs of [1, 20]) broker.advance(passedMs)
+  return broker.responseFor(opaque)
 }
 
 /** Returns the code and the next offset. */
@@ -63,9 +73,9 @@ function pull(broker, offset, more = {}, connectionId = 1) {
   return [response.code, Number(response.ext.nextBeginOffset)]
 }
 
-function commit(broker, offset, consumerGroup = 'G') {
+function commit(broker, offset, consumerGroup = 'G', more = {}) {
   const ext = { ...QUEUE, consumerGroup, commitOffset: `${offset}` }
-  const opaque = broker.post({ code: RequestCode.UPDATE_CONSUMER_OFFSET, ext })
+  const opaque = broker.post({ code: RequestCode.UPDATE_CONSUMER_OFFSET, ext, ...more })
   broker.run()
   broker.advance(200)
   return broker.responseFor(opaque).code
@@ -76,7 +86,7 @@ function join(broker, connectionId, groupName, messageModel, more = {}) {
   const consumeFromWhere = 'CONSUME_FROM_LAST_OFFSET'
   const consumer = { groupName, messageModel, consumeFromWhere, subscriptionDataSet }
   const consumerDataSet = [{ ...consumer, consumeType: 'CONSUME_PASSIVELY', ...more }]
-  const body = JSON.stringify({ clientID: `client${connectionId}`, consumerDataSet })
+  const body = JSON.stringify({ clientID: more.id ?? `client${connectionId}`, consumerDataSet })
   if (connectionId !== 1) broker.connect(connectionId)
   assert.equal(broker.request({ code: RequestCode.HEART_BEAT, body, connectionId }).code, SUCCESS)
 }
@@ -162,23 +172,89 @@ test('each broadcasting consumer continues at the restore point, also before its
   }
 })
 
-test('a reader without heartbeats continues exactly where its closed connection has ended', (t) => {
+test('the prefetch of one consumer validates no offset of another, even with the same id', (t) => {
   const broker = restored(t)
-  const group = { consumerGroup: 'Late' }
-  for (const connectionId of [2, 3]) broker.connect(connectionId)
-  assert.deepEqual(pull(broker, 4, group, 2), [SUCCESS, 7])
-  const correctionAt = (offset) =>
-    broker.agent.context.offsets.stale.correctionOf(
-      { topic: 'T', group: 'Late', queueId: 0 },
-      offset,
-      3,
-      'pull',
-    )
-  assert.equal(correctionAt(7), 4)
-  broker.port.close(2)
-  broker.run()
-  assert.deepEqual([6, 7, 8].map(correctionAt), [4, -1, 4])
-  assert.deepEqual(pull(broker, 7, group, 3), [SUCCESS, 10])
+  join(broker, 1, 'G', 'CLUSTERING')
+  join(broker, 2, 'G', 'CLUSTERING')
+  join(broker, 3, 'G', 'CLUSTERING', { id: 'client1' })
+  broker.connect(4)
+  for (const offset of [2, 5]) pull(broker, offset)
+  for (const connectionId of [2, 3, 4]) {
+    for (const offset of [6, 8]) {
+      assert.deepEqual(pull(broker, offset, {}, connectionId), [PULL_OFFSET_MOVED, 2])
+      assert.equal(commit(broker, offset, 'G', { connectionId }), INVALID_PARAMETER)
+    }
+  }
+  close(broker, 1)
+  assert.deepEqual(pull(broker, 8, {}, 3), [SUCCESS, 11], 'a client that has reconnected continues')
+})
+
+test('a pull consumer of Java 4.4 commits on the VIP channel', (t) => {
+  const broker = restored(t)
+  join(broker, 1, 'G', 'CLUSTERING', { consumeType: 'CONSUME_ACTIVELY' })
+  broker.connect(2)
+  pull(broker, 2)
+  assert.equal(commit(broker, 5, 'G', { connectionId: 2, version: 401 }), INVALID_PARAMETER)
+  assert.equal(commit(broker, 6, 'G', { connectionId: 2, version: 293 }), INVALID_PARAMETER)
+  assert.equal(commit(broker, 5, 'G', { connectionId: 2, version: 293 }), SUCCESS)
+})
+
+test('the stale offset in the file of a broadcasting consumer stays invalid for every leader', (t) => {
+  const broker = restored(t)
+  join(broker, 1, 'Late', 'BROADCASTING')
+  assert.deepEqual(pull(broker, 15, LATE), [PULL_RETRY_IMMEDIATELY, 4])
+  send(broker, 8)
+  for (const [at, laterMs] of [CHECK_ALL_MS, CHECK_IDLE_MS].entries()) {
+    broker.follow(3 + 2 * at)
+    broker.restart(true)
+    broker.advance(laterMs)
+    failOver(broker, 4 + 2 * at, 'a1')
+    join(broker, 2, 'Late', 'BROADCASTING')
+    broker.store.state.forEachTopicOfGroup('Late', (topic) => assert.fail(`it lags in ${topic}`))
+    assert.deepEqual(pull(broker, 16, LATE, 2), [SUCCESS, 19])
+    assert.deepEqual(pull(broker, 15, LATE, 2), [PULL_RETRY_IMMEDIATELY, 4])
+    for (let offset = 4; offset < 17; offset += 3) {
+      assert.deepEqual(pull(broker, offset, LATE, 2), [SUCCESS, offset + 3])
+    }
+  }
+})
+
+test('the prefetch of a broadcasting consumer does not validate the offset in its file', (t) => {
+  const broker = restored(t)
+  join(broker, 1, 'Late', 'BROADCASTING')
+  for (const offset of [8, 4, 7]) pull(broker, offset, LATE)
+  assert.deepEqual(pull(broker, 8, LATE), [PULL_RETRY_IMMEDIATELY, 4])
+  close(broker, 1)
+  join(broker, 2, 'Late', 'BROADCASTING', { id: 'client1' })
+  assert.deepEqual(pull(broker, 8, LATE, 2), [PULL_RETRY_IMMEDIATELY, 4])
+})
+
+test('a reader that connects for every request advances, and commits', (t) => {
+  const broker = restored(t)
+  let lastId = 1
+  const once = (request) => {
+    broker.connect(++lastId)
+    const result = request(lastId)
+    close(broker, lastId)
+    return result
+  }
+  const nextAfter = (offset) => once((id) => pull(broker, offset, LATE, id))[1]
+  assert.deepEqual([4, 6, 8, 7, 10].map(nextAfter), [7, 4, 4, 10, 12])
+  once((id) => pull(broker, 2, {}, id))
+  const code = once((connectionId) => commit(broker, 5, 'G', { connectionId }))
+  assert.equal(code, SUCCESS)
+})
+
+test('a reader skips nothing if its stale offset is where another of its host has ended', (t) => {
+  const broker = restored(t)
+  for (const connectionId of [2, 3, 4]) broker.connect(connectionId)
+  assert.deepEqual(pull(broker, 4, LATE, 2), [SUCCESS, 7])
+  assert.deepEqual(pull(broker, 7, LATE, 3), [PULL_RETRY_IMMEDIATELY, 4])
+  close(broker, 2)
+  const nextAfter = (offset) => pull(broker, offset, LATE, 3)[1]
+  assert.deepEqual([7, 10, 4, 7].map(nextAfter), [10, 4, 7, 10])
+  close(broker, 3)
+  assert.deepEqual(pull(broker, 10, LATE, 4), [PULL_RETRY_IMMEDIATELY, 4])
 })
 
 test('tools read at any offset, and reset to one that they have looked up', (t) => {

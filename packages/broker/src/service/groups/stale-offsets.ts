@@ -2,13 +2,14 @@
  * Detects the offsets that consumers still hold from before a restore (docs/design/restore.md).
  * The restored broker group reuses queue offsets, so a consumer that continued at such an offset
  * would skip new messages. Invariant: while a queue is checked, a pull or commit beyond the stored
- * offset is accepted only as far as this leader has delivered that queue.
+ * offset is accepted only as far as this leader has delivered that queue to that client.
  */
-import type { Clock } from '@ringledger/base'
+import { assert, type Clock } from '@ringledger/base'
 import { isRetryTopic, isSystemGroup } from '@ringledger/protocol'
 import { findOldestReadable } from '@ringledger/store'
-import type { StateRecord } from '@ringledger/store/state'
+import { type Count, countRowId, type StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../context/broker-service.ts'
+import type { Ticket } from '../context/request.ts'
 import type { RoleView } from '../context/role.ts'
 import type { QueueView, StoreView } from '../context/store-view.ts'
 import { BROADCASTING, type ConsumerGroups } from './consumer-groups.ts'
@@ -38,8 +39,24 @@ export interface StaleOffsetsEnvironment {
 
 export type Lookup = 'end' | 'time'
 
+type Use = 'pull' | 'commit'
+
 interface StoredOffsets {
   query(topic: string, group: string, queueId: number): number
+  count(topic: string, group: string, kind: 'staleTo', queueId: number): number
+  mayStore(topic: string, group: string): boolean
+  updateCounts(topic: string, group: string, rows: readonly Count[], nowMs: number): void
+}
+
+/** The last pull of a queue that this leader has served on a connection. */
+interface ServedPull {
+  readonly ticket: Ticket
+  readonly offset: number
+  readonly nextOffset: number
+  /** How far all pulls of the connection have read. */
+  readonly highestOffset: number
+  /** It was accepted only as the sequel of a pull from the same host, and validates nothing. */
+  readonly isProvisional: boolean
 }
 
 export class StaleOffsets implements BrokerService {
@@ -47,15 +64,14 @@ export class StaleOffsets implements BrokerService {
   readonly nextMs: number = Number.POSITIVE_INFINITY
   readonly #context: StaleOffsetsEnvironment
   readonly #offsets: StoredOffsets
-  /** Of the restore point; -1 without one, and when the checks have ended. */
+  /** Of the restore point; -1 without one. */
   #position = -1
   /** Monotonic, so that a later step of the wall clock does not end the checks. */
-  #restoredMs = 0
+  #restoredMs = Number.NEGATIVE_INFINITY
+  #isRecent = false
   #firstNewOffsets = new WeakMap<QueueView, number>()
-  /** By consumer group, or by client if it broadcasts: how far pulls have read a queue. */
-  readonly #pulledTo = new Map<string, number>()
-  /** By queue, consumer group and host: the connection of the last pull without a heartbeat. */
-  readonly #pulledBy = new Map<string, number>()
+  /** By queue and consumer group, and then by connection, by client id and by host. */
+  readonly #pulls = new Map<string, ServedPull>()
   /** By connection, queue and kind: the response to the last offset lookup. */
   readonly #lookedUp = new Map<string, number>()
 
@@ -68,10 +84,10 @@ export class StaleOffsets implements BrokerService {
   onRecord(record: StateRecord): void {
     if (record.kind === 'barrier') this.onReplaced()
     if (record.kind === 'deleteTopic') {
-      forget(this.#pulledTo, 0, record.topic)
+      forget(this.#pulls, 0, record.topic)
       forget(this.#lookedUp, 1, record.topic)
     }
-    if (record.kind === 'deleteGroup' && record.cleanOffset) forget(this.#pulledTo, 2, record.group)
+    if (record.kind === 'deleteGroup' && record.cleanOffset) forget(this.#pulls, 2, record.group)
   }
 
   onReplaced(): void {
@@ -81,29 +97,45 @@ export class StaleOffsets implements BrokerService {
     this.#position = point.position
     this.#restoredMs = clock.monotonicMs() - Math.max(0, clock.wallMs() - point.atMs)
     this.#firstNewOffsets = new WeakMap()
-    this.#pulledTo.clear()
-    this.#pulledBy.clear()
+    this.#isRecent = true
+    this.#pulls.clear()
     this.#lookedUp.clear()
     this.duty(clock.monotonicMs())
   }
 
   duty(nowMs: number): boolean {
-    if (this.#position < 0 || nowMs - this.#restoredMs < CHECK_IDLE_MS) return false
-    this.#position = -1
-    this.#pulledTo.clear()
-    this.#pulledBy.clear()
+    if (!this.#isRecent || nowMs - this.#restoredMs < CHECK_IDLE_MS) return false
+    this.#isRecent = false
+    this.#pulls.clear()
     this.#lookedUp.clear()
     return false
   }
 
+  checkInvariants(): void {
+    assert(this.#position >= 0 || this.#pulls.size === 0, 'pulls are noted only after a restore')
+    for (const { nextOffset, highestOffset } of this.#pulls.values()) {
+      assert(nextOffset <= highestOffset, 'a connection has read as far as its last pull')
+    }
+  }
+
+  /** Whether the broker group was restored within `CHECK_IDLE_MS`. */
+  get isRecent(): boolean {
+    return this.#isRecent
+  }
+
+  /** Infinite if the broker group was never restored. */
+  get sinceRestoreMs(): number {
+    return this.#context.clock.monotonicMs() - this.#restoredMs
+  }
+
   /** The offset at which the consumer must continue; -1 if its own is valid. */
-  correctionOf(
-    consumer: ConsumerQueue,
-    offset: number,
-    connectionId: number,
-    use: 'pull' | 'commit',
-  ): number {
-    if (this.#position < 0 || isSystemGroup(consumer.group)) return -1
+  correctionOf(consumer: ConsumerQueue, offset: number, ticket: Ticket, use: Use): number {
+    const correction = this.#check(consumer, offset, ticket.connectionId, use)
+    return correction < 0 || this.#continuesSinglePull(consumer, offset, ticket) ? -1 : correction
+  }
+
+  #check(consumer: ConsumerQueue, offset: number, connectionId: number, use: Use): number {
+    if (!this.#isChecked(consumer, offset)) return -1
     const { topic, group, queueId } = consumer
     const { store } = this.#context
     const queue = store.queues.find(topic, queueId)
@@ -115,13 +147,27 @@ export class StaleOffsets implements BrokerService {
     if (offset <= start || offset <= (queue?.minOffset ?? 0)) return -1
     if (offset <= (queue?.maxOffset ?? 0)) {
       const isIdle = stored >= 0 && stored <= firstNew
-      const isKnown =
-        offset <= (this.#pulledTo.get(this.#keyOf(consumer, connectionId)) ?? -1) ||
-        this.#hasReconnected(consumer, offset, connectionId) ||
-        this.#hasLookedUp(consumer, offset, connectionId)
-      if (isKnown || !(isIdle || this.#checksAll)) return -1
+      if (!isIdle && !this.#checksAll && !this.#mayBeInFile(consumer, offset)) return -1
+      if (this.#hasReceived(consumer, offset, connectionId, use)) return -1
+      if (this.#hasLookedUp(consumer, offset, connectionId)) return -1
     }
     return start
+  }
+
+  /**
+   * A broadcasting consumer never lowers the offset in its file, and returns to it at its next
+   * start. So the log must have a stale offset before the consumer is rewound, and stops naming it.
+   * Leader only. False: it is being written.
+   */
+  saveStale({ topic, group, queueId }: ConsumerQueue, offset: number): boolean {
+    const { clock, groups, store } = this.#context
+    const offsets = this.#offsets
+    if (!groups.isBroadcasting(group) || !offsets.mayStore(topic, group)) return true
+    if (!Number.isSafeInteger(offset)) return true
+    if (offset > offsets.count(topic, group, 'staleTo', queueId)) {
+      offsets.updateCounts(topic, group, [['staleTo', queueId, offset]], clock.monotonicMs())
+    }
+    return offset <= store.state.offset(topic, group, countRowId('staleTo', queueId))
   }
 
   /**
@@ -134,17 +180,39 @@ export class StaleOffsets implements BrokerService {
   }
 
   /** Only the leader notes pulls, because only it can accept the commits that follow. */
-  notePull(consumer: ConsumerQueue, nextOffset: number, connectionId: number): void {
-    if (this.#position < 0 || !this.#context.role.serving) return
-    const key = this.#keyOf(consumer, connectionId)
-    remember(this.#pulledTo, key, Math.max(nextOffset, this.#pulledTo.get(key) ?? 0))
-    if (this.#context.groups.get(consumer.group) === undefined)
-      remember(this.#pulledBy, this.#hostKeyOf(consumer, connectionId), connectionId)
+  notePull(consumer: ConsumerQueue, offset: number, nextOffset: number, ticket: Ticket): void {
+    if (!this.#isChecked(consumer, offset) || !this.#context.role.serving) return
+    const { connectionId } = ticket
+    const pulls = this.#pulls
+    const key = this.#connectionKey(consumer, connectionId)
+    const last = pulls.get(key)
+    const readTo = last === undefined || last.isProvisional ? 0 : last.highestOffset
+    const highestOffset = Math.max(nextOffset, readTo)
+    const isProvisional = this.#check(consumer, offset, connectionId, 'pull') >= 0
+    const pull = { ticket, offset, nextOffset, highestOffset, isProvisional }
+    remember(pulls, key, pull)
+    const clientKey = this.#clientKey(consumer, connectionId)
+    const isOnlyPull = last === undefined || last.ticket === ticket
+    if (clientKey !== undefined) remember(pulls, clientKey, pull)
+    else if (isOnlyPull) remember(pulls, this.#hostKey(consumer, connectionId), pull)
+    else pulls.delete(this.#hostKey(consumer, connectionId))
+  }
+
+  /**
+   * Java clients up to 4.4.0 commit on a second connection, the VIP channel. A push consumer also
+   * commits with its pulls, but a pull consumer can be recognized only by its host.
+   */
+  admitsVipCommit(consumer: ConsumerQueue, offset: number, connectionId: number): boolean {
+    const known = this.#context.groups.get(consumer.group)
+    if (known?.consumeType !== 'CONSUME_ACTIVELY' || known.members.has(connectionId)) return false
+    const host = this.#hostOf(connectionId)
+    const ids = known.members.keys().filter((id) => this.#hostOf(id) === host)
+    return ids.some((id) => this.#hasReceived(consumer, offset, id, 'commit'))
   }
 
   /** New consumers and resets by tools continue at an offset that they have looked up. */
   noteLookup(by: Lookup, topic: string, queueId: number, offset: number, connection: number): void {
-    if (this.#position < 0) return
+    if (!this.#isRecent) return
     remember(this.#lookedUp, `${connection} ${topic} ${queueId} ${by}`, offset)
   }
 
@@ -155,21 +223,53 @@ export class StaleOffsets implements BrokerService {
     return this.#offsets.query(topic, group, queueId) < 0
   }
 
-  /**
-   * A reader without heartbeats has no id, so each new connection would return it to the restore
-   * point. It is recognized if it continues exactly where a closed connection of its host ended.
-   */
-  #hasReconnected(consumer: ConsumerQueue, offset: number, connectionId: number): boolean {
-    const { connections, groups } = this.#context
-    const formerId = this.#pulledBy.get(this.#hostKeyOf(consumer, connectionId))
-    if (formerId === undefined || connections.has(formerId)) return false
-    if (groups.get(consumer.group) !== undefined) return false
-    return offset === this.#pulledTo.get(this.#keyOf(consumer, formerId))
+  #isChecked(consumer: ConsumerQueue, offset: number): boolean {
+    if (this.#position < 0 || isSystemGroup(consumer.group)) return false
+    return this.#isRecent || this.#mayBeInFile(consumer, offset)
   }
 
-  #hostKeyOf({ topic, group, queueId }: ConsumerQueue, connectionId: number): string {
-    const address = this.#context.connections.addressOf(connectionId)
-    return `${topic} ${queueId} ${group} ${address.slice(0, address.lastIndexOf(':'))}`
+  #mayBeInFile({ topic, group, queueId }: ConsumerQueue, offset: number): boolean {
+    const isLow = offset <= this.#offsets.count(topic, group, 'staleTo', queueId)
+    return isLow && this.#context.groups.isBroadcasting(group)
+  }
+
+  /** What another consumer has received proves nothing: it drops its prefetch at a rebalance. */
+  #hasReceived(consumer: ConsumerQueue, offset: number, connectionId: number, use: Use): boolean {
+    const { connections, groups } = this.#context
+    const { group } = consumer
+    // Without PULL_OFFSET_MOVED, which awaits its heartbeat, it still commits its stale offset.
+    const awaitsHeartbeat = groups.reportOf(connectionId, group) !== undefined
+    if (use === 'commit' && awaitsHeartbeat && this.mayBroadcast(consumer)) return false
+    const own = this.#pulls.get(this.#connectionKey(consumer, connectionId))
+    const mayBeInFile = this.#mayBeInFile(consumer, offset)
+    if (own?.isProvisional) return false
+    if (own !== undefined) {
+      // A push consumer goes back only when it has dropped its prefetch and reloaded its file.
+      const isExact = mayBeInFile && groups.get(group)?.consumeType !== 'CONSUME_ACTIVELY'
+      return isExact
+        ? offset === own.nextOffset || offset === own.offset
+        : offset <= own.highestOffset
+    }
+    // A client id outlives a restart, and two running processes can share one.
+    const former = this.#pulls.get(this.#clientKey(consumer, connectionId) ?? '')
+    if (former === undefined || mayBeInFile) return false
+    return !connections.has(former.ticket.connectionId) && offset <= former.highestOffset
+  }
+
+  /**
+   * A reader that connects for every request has no identity, and would never pass the restore
+   * point. A consumer that is mistaken for it keeps its connection, and its next pull is rewound.
+   */
+  #continuesSinglePull(consumer: ConsumerQueue, offset: number, ticket: Ticket): boolean {
+    const { connections, groups } = this.#context
+    const { connectionId } = ticket
+    const { group } = consumer
+    if (groups.get(group) !== undefined || groups.reportOf(connectionId, group)) return false
+    const own = this.#pulls.get(this.#connectionKey(consumer, connectionId))
+    // A long poll is checked again when it resumes.
+    if (own !== undefined) return own.ticket === ticket
+    const former = this.#pulls.get(this.#hostKey(consumer, connectionId))
+    return former?.nextOffset === offset && !connections.has(former.ticket.connectionId)
   }
 
   #hasLookedUp(consumer: ConsumerQueue, offset: number, connectionId: number): boolean {
@@ -183,7 +283,7 @@ export class StaleOffsets implements BrokerService {
   }
 
   /** Whether it is a push consumer that, without an offset, would start at the first message. */
-  #startsOver({ topic, group, queueId }: ConsumerQueue, use: 'pull' | 'commit'): boolean {
+  #startsOver({ topic, group, queueId }: ConsumerQueue, use: Use): boolean {
     const known = this.#context.groups.get(group)
     // A commit can precede the first heartbeat, and would settle the question.
     if (known === undefined) return use === 'commit'
@@ -197,16 +297,26 @@ export class StaleOffsets implements BrokerService {
   }
 
   get #checksAll(): boolean {
-    const ageMs = this.#context.clock.monotonicMs() - this.#restoredMs
-    return this.#position >= 0 && ageMs < CHECK_ALL_MS
+    return this.sinceRestoreMs < CHECK_ALL_MS
   }
 
-  #keyOf(consumer: ConsumerQueue, connectionId: number): string {
-    const { topic, group, queueId } = consumer
-    const key = `${topic} ${queueId} ${group}`
-    if (!this.mayBroadcast(consumer)) return key
-    const member = this.#context.groups.get(group)?.members.get(connectionId)
-    return `${key} ${member?.clientId ?? connectionId}`
+  /** A heartbeat that shows a consumer to be clustering voids its pulls, so it is rewound as one. */
+  #connectionKey(consumer: ConsumerQueue, connectionId: number): string {
+    return keyOf(consumer, `${connectionId} ${this.mayBroadcast(consumer)}`)
+  }
+
+  #clientKey(consumer: ConsumerQueue, connectionId: number): string | undefined {
+    const member = this.#context.groups.get(consumer.group)?.members.get(connectionId)
+    return member && keyOf(consumer, `client ${member.clientId}`)
+  }
+
+  #hostKey(consumer: ConsumerQueue, connectionId: number): string {
+    return keyOf(consumer, `host ${this.#hostOf(connectionId)}`)
+  }
+
+  #hostOf(connectionId: number): string {
+    const address = this.#context.connections.addressOf(connectionId)
+    return address.slice(0, address.lastIndexOf(':'))
   }
 
   /** The offset of the first message after the restore point that can still be read. */
@@ -222,14 +332,18 @@ export class StaleOffsets implements BrokerService {
   }
 }
 
+function keyOf({ topic, group, queueId }: ConsumerQueue, reader: string): string {
+  return `${topic} ${queueId} ${group} ${reader}`
+}
+
 /** Removes the positions whose key has the name as this word. */
-function forget(positions: Map<string, number>, word: number, name: string): void {
+function forget(positions: Map<string, unknown>, word: number, name: string): void {
   for (const key of positions.keys()) {
     if (key.includes(name) && key.split(' ')[word] === name) positions.delete(key)
   }
 }
 
-function remember(positions: Map<string, number>, key: string, offset: number): void {
+function remember<Value>(positions: Map<string, Value>, key: string, value: Value): void {
   if (positions.size >= MAX_POSITIONS && !positions.has(key)) positions.clear()
-  positions.set(key, offset)
+  positions.set(key, value)
 }

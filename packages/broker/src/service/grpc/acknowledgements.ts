@@ -255,7 +255,11 @@ export function forwardMessage(call: GrpcCall): void {
   if (forwardToOwner(call, topic.name, handle.brokerName, INVALID)) return
   const message = messageOf(call, handle, liteTopic)
   call.operations.pop.whenReplayed(call.origin(code).ticket, ({ acks }) => {
-    const failure = acks.isOpen(message) ? undefined : closedStatus(call, message, liteTopic)
+    // A restore may have given the receipt's offset to another message.
+    const mayBeLost = message.receipt.popTimeMs < (call.context.store.state.restorePoint?.atMs ?? 0)
+    let failure: Status | undefined
+    if (!acks.isOpen(message))
+      failure = mayBeLost ? EXPIRED : closedStatus(call, message, liteTopic)
     if (acks.isVoid(message)) call.reply(VOID)
     else if (failure !== undefined) call.reply(failure)
     else forwardToDeadLetters(call, message, (status) => call.reply(status))

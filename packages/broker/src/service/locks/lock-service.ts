@@ -18,7 +18,7 @@ import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext, Handler } from '../context/context.ts'
 import { failureResponse } from '../context/failures.ts'
 import { type BrokerRequest, bodyObject, SUCCESS, type Ticket } from '../context/request.ts'
-import type { QueueName } from '../groups/locks.ts'
+import { type QueueName, RESTORED_LOCK_EXPIRY_MS } from '../groups/locks.ts'
 import { DeferredRequests } from '../messages/deferred-requests.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import { topicToRead } from '../topics/light-topics.ts'
@@ -106,9 +106,12 @@ export class LockService implements BrokerService {
     const known = wanted.filter(({ topic }) => topicToRead(context, topic) !== undefined)
     // After a failure the locks stay reserved for the client: their record may still commit.
     const nowMs = clock.monotonicMs()
-    const queues = role.serving
-      ? locks.lock(group, clientId, known, nowMs, ticket.connectionId)
-      : []
+    // A restore can lose a grant on which its client still relies.
+    const knowsAllLocks = context.offsets.stale.sinceRestoreMs >= RESTORED_LOCK_EXPIRY_MS
+    const queues =
+      role.serving && knowsAllLocks
+        ? locks.lock(group, clientId, known, nowMs, ticket.connectionId)
+        : []
     this.#log.write({ group, clientId, isLocked: true, queues }, (failure) => {
       // Consumption continues on a full disk, and under overload for those who have their locks.
       if (failure === undefined || failure === 'DISK_FULL') {

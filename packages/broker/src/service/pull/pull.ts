@@ -193,20 +193,21 @@ function waitingOf(pull: PullRequest, { ticket }: PullCall): Waiting {
 /** Some clients attach an offset commit to a pull; only the leader applies it. */
 function commitOffset(
   { pull }: CheckedPull,
-  { connectionId }: Ticket,
+  ticket: Ticket,
   context: Needs<'clock' | 'offsets' | 'role'>,
 ): void {
   if ((pull.sysFlag & PullSysFlag.COMMIT_OFFSET) === 0 || pull.commitOffset < 0) return
   if (!context.role.serving) return
   const { announced, stale } = context.offsets
-  if (stale.correctionOf(pull, pull.commitOffset, connectionId, 'commit') >= 0) return
+  if (stale.correctionOf(pull, pull.commitOffset, ticket, 'commit') >= 0) return
   const nowMs = context.clock.monotonicMs()
-  if (!announced.admitCommit(pull, pull.commitOffset, connectionId, nowMs)) return
+  if (!announced.admitCommit(pull, pull.commitOffset, ticket.connectionId, nowMs)) return
   context.offsets.update(pull.topic, pull.group, pull.queueId, pull.commitOffset, nowMs)
 }
 
 const scan = new PullScan()
 const BEFORE_RESTORE = 'OFFSET_BEFORE_RESTORE'
+const STALE_SAVE_RECHECK_MS = 20
 const COLD_READS = 'COLD_READ_FLOW_CONTROL'
 const OVER_QUOTA = 'RECEIVE_QUOTA_EXCEEDED'
 const NO_MEMORY = 'CLIENT_MEMORY_FLOW_CONTROL'
@@ -233,7 +234,11 @@ function servePull(
     // It may have been deleted while the pull waited.
     if (topicToRead(context, pull.topic) === undefined) throw topicMissing(pull.topic)
     const queue = context.store.queues.find(pull.topic, pull.queueId)
-    if (rewindsStaleOffset(queue, checked, context)) return 0
+    const correction = context.offsets.stale.correctionOf(pull, pull.queueOffset, ticket, 'pull')
+    if (correction >= 0) {
+      remark = BEFORE_RESTORE
+      return rewind(queue, pull, correction, context)
+    }
     const isBehind = pull.queueOffset < (queue?.maxOffset ?? 0)
     const isFirst = delayedUntilMs === undefined
     const quotaMs = isBehind ? context.quotas.receiveDelayMs(receiverOf(checked), isFirst) : 0
@@ -244,7 +249,7 @@ function servePull(
     }
     const delayMs = findMessages(scan, queue, checked, limitsOf(checked, ticket, context), context)
     if (delayMs > 0) return delayMs
-    context.offsets.stale.notePull(pull, scan.nextBeginOffset, ticket.connectionId)
+    context.offsets.stale.notePull(pull, pull.queueOffset, scan.nextBeginOffset, ticket)
     noteFilteredMessages(scan, checked, ticket, context)
     return 0
   }
@@ -269,22 +274,22 @@ function servePull(
 }
 
 /**
- * Whether the offset is from before a restore; `scan` then says where to continue. Only
- * PULL_OFFSET_MOVED lowers the offset that a client commits. A broadcasting client would reload
- * its stale offset from its own file after that response.
+ * Lets `scan` move a consumer from an offset from before a restore to `offset`, or returns how long
+ * that must wait. Only PULL_OFFSET_MOVED lowers the offset that a client commits. A broadcasting
+ * client would reload its stale offset from its own file after that response.
  */
-function rewindsStaleOffset(
+function rewind(
   queue: QueueView | undefined,
-  { pull, connectionId }: CheckedPull,
+  pull: PullRequest,
+  offset: number,
   { offsets: { stale }, role }: Needs<'offsets' | 'role'>,
-): boolean {
-  const offset = stale.correctionOf(pull, pull.queueOffset, connectionId, 'pull')
-  if (offset < 0) return false
+): number {
   const { PULL_RETRY_IMMEDIATELY, PULL_OFFSET_MOVED } = ResponseCode
   const continues = role.serving && stale.mayBroadcast(pull)
   scan.clear(queue)
+  if (continues && !stale.saveStale(pull, pull.queueOffset)) return STALE_SAVE_RECHECK_MS
   scan.end(continues ? PULL_RETRY_IMMEDIATELY : PULL_OFFSET_MOVED, BEFORE_RESTORE, offset)
-  return true
+  return 0
 }
 
 /** The consumer is above its quota or its threshold for cold data, or memory is short. */

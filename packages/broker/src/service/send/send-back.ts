@@ -23,6 +23,7 @@ import { afterReads } from '../context/after-reads.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'
 import { failureResponse } from '../context/failures.ts'
 import { RequestError, type Response, SUCCESS, type Ticket } from '../context/request.ts'
+import { hasId } from '../messages/message-id.ts'
 import { appendFailure, appendMessage, encodeCopy, routeDelayed } from '../messages/put-message.ts'
 import { readKeptMessage } from '../messages/read-message.ts'
 import { accountedTopicOf, addOtherMissed } from '../stats/message-accounting.ts'
@@ -32,8 +33,6 @@ import { deadLetterTopic, withTopic } from './send-retry.ts'
 
 /** Delay level of the first retry; each further one waits a level longer. */
 const FIRST_RETRY_LEVEL = 3
-/** An offset message id ends with the physical offset, in hexadecimal. */
-const OFFSET_DIGITS = 16
 const NO_BODY = Buffer.alloc(0)
 
 export interface SendBack {
@@ -142,12 +141,6 @@ function sendBackRead(
       append(message, ticket, `${originalTopic(original, group)}@${group}`, dead, context),
   })
   return undefined
-}
-
-/** Clients name the unique key, or else the offset message id, whose host may be another replica. */
-function hasId({ properties, storeHost, physicalOffset }: MessageView, id: string): boolean {
-  const offsetDigits = offsetMessageIdOfHost(storeHost, physicalOffset).slice(-OFFSET_DIGITS)
-  return id === properties.get(PropertyName.UNIQ_KEY) || id.toUpperCase().endsWith(offsetDigits)
 }
 
 /** Clients then try to send the message to another broker. */

@@ -27,6 +27,7 @@ import { failureResponse } from '../context/failures.ts'
 import { type BrokerRequest, RequestError, type Response, SUCCESS } from '../context/request.ts'
 import type { AnyHandler } from '../context/sliced-requests.ts'
 import { unitOf } from '../context/store-view.ts'
+import { hasId } from '../messages/message-id.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import { realQueueOf } from '../messages/real-queue.ts'
 import { StatName } from '../stats/stats.ts'
@@ -76,6 +77,8 @@ export interface EndRequest {
   readonly physicalOffset: number
   /** Offsets alone could fit a transaction of another broker group. Absent: not compared. */
   readonly uniqueKey?: string
+  /** After a restore, the offsets of a lost half message could fit a new one. */
+  readonly messageId?: string | undefined
   readonly fallback?: Fallback | undefined
   readonly isCommit: boolean
   /** The request is the producer's reply to a check-back. */
@@ -216,6 +219,7 @@ export class Transactions implements BrokerService {
       producerGroup,
       halfOffset,
       physicalOffset,
+      messageId: this.#context.offsets.stale.isRecent ? header.text('msgId') : undefined,
       fallback: this.#isIpv6 ? this.#fallbackTo(header.text('msgId')) : undefined,
       isCommit: true,
       fromCheck: false,
@@ -231,6 +235,7 @@ export class Transactions implements BrokerService {
       producerGroup: requireExt(ext, 'producerGroup'),
       halfOffset: extLong(ext, 'tranStateTableOffset'),
       physicalOffset: extLong(ext, 'commitLogOffset'),
+      messageId: this.#context.offsets.stale.isRecent ? ext.msgId : undefined,
       fallback: this.#isIpv6 ? this.#fallbackTo(ext.msgId) : undefined,
       isCommit: outcome === COMMIT,
       fromCheck: extBool(ext, 'fromTransactionCheck', false),
@@ -353,6 +358,11 @@ export class Transactions implements BrokerService {
     const { uniqueKey } = end
     if (uniqueKey !== undefined && uniqueKey !== half.properties.get(PropertyName.UNIQ_KEY)) {
       throw rejected('the transaction id belongs to another message')
+    }
+    if (end.messageId && !hasId(half, end.messageId)) {
+      throw rejected(
+        `the half message ${end.messageId} was lost when this broker group was restored`,
+      )
     }
     if (!end.fromCheck && this.#isLate(half)) {
       throw new RequestError(

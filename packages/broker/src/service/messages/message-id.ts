@@ -1,0 +1,12 @@
+/** Recognizes a message by its id, because a restored broker group reuses physical offsets. */
+import { offsetMessageIdOfHost, PropertyName } from '@ringledger/protocol'
+import type { MessageView } from '@ringledger/protocol/internal'
+
+/** An offset message id ends with the physical offset, in hexadecimal. */
+const OFFSET_DIGITS = 16
+
+/** Clients name the unique key, or else the offset message id, whose host may be another replica. */
+export function hasId({ properties, storeHost, physicalOffset }: MessageView, id: string): boolean {
+  const offsetDigits = offsetMessageIdOfHost(storeHost, physicalOffset).slice(-OFFSET_DIGITS)
+  return id === properties.get(PropertyName.UNIQ_KEY) || id.toUpperCase().endsWith(offsetDigits)
+}
