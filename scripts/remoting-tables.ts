@@ -71,6 +71,7 @@ const NOTES: ReadonlyMap<number, string> = new Map<number, string>([
   [RequestCode.GET_PENDING_MESSAGES, 'RingLedger only: timer, delayed and half messages by topic'],
   [RequestCode.GET_ABANDONED_TRANSACTIONS, 'RingLedger only: a page of abandoned transactions'],
   [RequestCode.DISCARD_ABANDONED_TRANSACTIONS, 'RingLedger only: stops reporting them'],
+  [RequestCode.PROMOTE_REPLICA, 'RingLedger only: promotes a replica of a standby site'],
   [RequestCode.GIVE_UP_ENTRY, 'RingLedger only: gives up a corrupt entry that has no copy'],
   [RequestCode.GET_QUOTAS, 'RingLedger only: quotas, and the heaviest senders and receivers'],
   [RequestCode.UPDATE_USER_QUOTA, "RingLedger only: changes a user's quota, or the default"],

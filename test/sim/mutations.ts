@@ -321,9 +321,9 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: 'removed-leader-counts-itself',
     file: `${CORE}membership-change.ts`,
-    find: "  if (kind === 'remove' && id === selfId) return `${id} is the leader: transfer leadership first`\n  if (progress === undefined) return",
+    find: "  if (kind !== 'promote' && id === selfId) return `${id} is the leader: transfer leadership first`\n  if (progress === undefined) return",
     replace:
-      "  if (kind === 'remove' && id === selfId) return ''\n  if (progress === undefined) return",
+      "  if (kind !== 'promote' && id === selfId) return ''\n  if (progress === undefined) return",
     breaks: 'a leader that is no member any more is a part of its majorities',
     seeds: 50,
     from: 3,
@@ -554,7 +554,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: 'last-copy-removed',
     file: `${CORE}membership-change.ts`,
-    find: 'isWitness || change.force',
+    find: 'isWitness || isForced',
     replace: 'true',
     breaks: 'a removal leaves one data replica beside a witness',
     from: 500_003,

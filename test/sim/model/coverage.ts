@@ -27,6 +27,7 @@ const EXCLUDED: Readonly<Record<string, string>> = {
     'updateNamesrvConfig',
   'needs a corrupt disk, as in sim/remedies/only-copy.test.ts': 'GIVE_UP_ENTRY giveUpEntry',
   'sim:broker changes the membership': 'CHANGE_MEMBERS addMember removeMember replaceMember',
+  'sim:broker has standby sites': 'PROMOTE_REPLICA site',
   'sim:broker adds and removes broker groups': 'forgetBroker UPDATE_AND_CREATE_STATIC_TOPIC',
   'sim:broker has outages and restores of the bucket':
     'SKIP_HISTORY ADOPT_HISTORY VERIFY_BUCKET ACCEPT_LOST_PACKS tier',

@@ -21,6 +21,7 @@ import {
 import { isSlow } from '@ringledger/base/internal'
 import type { HealthView, ReplicaView } from '@ringledger/engine/internal'
 import type { Standby } from '@ringledger/migration/start'
+import { ResponseCode } from '@ringledger/protocol'
 import { Doorbell } from 'sharedarraybuffer-ringbuffer'
 import { mainUtilization } from '../metrics/thread-times.ts'
 import { groupListenPortOf } from '../settings/group-address.ts'
@@ -106,6 +107,8 @@ export class BrokerProcess implements RunningBroker {
   #onElected: () => void = () => {}
   #brokerBell: Doorbell | undefined
   #closing = false
+  /** It stops only to start again as a voter, and its broker group is down until then. */
+  #isPromoted = false
   #failure = ''
   #diskFull = false
   #health: HealthView | undefined
@@ -544,6 +547,7 @@ export class BrokerProcess implements RunningBroker {
 
   async #changeGroups(id: number, change: BrokerGroupChange): Promise<void> {
     const result = await this.#program.changeGroups(change)
+    this.#isPromoted ||= change.kind === 'promote' && result.code === ResponseCode.SUCCESS
     this.#tellBroker({ kind: 'groupsChanged', id, result })
   }
 
@@ -638,9 +642,13 @@ export class BrokerProcess implements RunningBroker {
     await this.#transferLeadership()
     this.#closing = true
     this.#threads.expectExits()
-    await this.#registration.close(this.#role === 'leader' ? 'leader' : 'follower')
-    await this.#outlastOldRoutes()
-    await this.#leaveGroupAddress()
+    const unregistered = this.#registration.close(this.#role === 'leader' ? 'leader' : 'follower')
+    // A promoted replica has no clients to move, and half of its name servers are lost.
+    if (!this.#isPromoted) {
+      await unregistered
+      await this.#outlastOldRoutes()
+      await this.#leaveGroupAddress()
+    }
     await this.#metrics?.close()
     await this.#clusterView.close()
     const ioEnded = this.#io === undefined ? Promise.resolve() : whenEnded(this.#io)

@@ -170,6 +170,11 @@ class GroupSchema {
     doc: 'true: this replica joins a running broker group, and waits for mqadmin addMember. It may stay true afterwards. RingLedger only.',
     defaultValue: false,
   })
+  readonly siteName: Setting<string> = textSetting({
+    doc: 'The site of this replica, in a cluster with a standby site (docs/operate/standby.md). dLegerPeers then lists only the replicas of this site. RingLedger only.',
+    defaultValue: '',
+    check: checkName,
+  })
   readonly preferredLeaderId: Setting<string> = textSetting({
     doc: 'Replicas that lead whenever they can, separated by ";", in order of preference.',
     defaultValue: '',

@@ -1,8 +1,19 @@
 /**
- * Admin requests that add a broker group to the process or remove one. Only the program that
- * started the process can execute them.
+ * Admin requests that add a broker group to the process, remove one or restart one. Only the
+ * program that started the process can execute them.
  */
+import type { PeerAddress } from '../settings/peers.ts'
+
+/** The replica that received the request restarts in a broker group that supersedes its own. */
+export interface Promotion {
+  readonly kind: 'promote'
+  /** The committed group id that the operator saw; empty after an unfinished promotion. */
+  readonly groupId: string
+  readonly voters: readonly PeerAddress[]
+}
+
 export type BrokerGroupChange =
+  | Promotion
   | { readonly kind: 'add'; readonly configPath: string }
   | {
       readonly kind: 'remove'

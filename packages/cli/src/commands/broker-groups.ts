@@ -3,6 +3,7 @@
  * others, and is restarted unless its disk failed; a process without any broker group exits.
  */
 import { resolve } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { LedgerError, logEvent, sinkOf } from '@ringledger/base'
 import type { BrokerGroupChange, BrokerGroupChanged, RunningBroker } from '@ringledger/broker'
 import { ResponseCode } from '@ringledger/protocol'
@@ -28,6 +29,8 @@ const LONGEST_PAUSE_MS = 60_000
 const RESPONSE_LIMIT_MS = 3_000
 const LAST_RESPONSE_MS = 200
 
+type Promotion = BrokerGroupChange & { kind: 'promote' }
+
 export interface BrokerGroupsOptions {
   readonly log: Logger
   readonly startBroker: StartBroker
@@ -44,6 +47,8 @@ export class BrokerGroups implements Closeable {
   /** Those that run, or are starting. */
   readonly #running = new Set<BrokerGroup>()
   readonly #pauses = new Map<BrokerGroup, NodeJS.Timeout>()
+  /** Those that are stopping for a promotion, until their stores have been changed. */
+  readonly #promotions = new Map<BrokerGroup, Promise<void>>()
   #hasBegun = false
   #isClosing = false
 
@@ -84,6 +89,7 @@ export class BrokerGroups implements Closeable {
   async close(): Promise<void> {
     this.#isClosing = true
     for (const pause of this.#pauses.values()) clearTimeout(pause)
+    await Promise.allSettled([...this.#promotions.values()])
     await Promise.all([...this.#running].map((group) => group.close()))
   }
 
@@ -102,6 +108,7 @@ export class BrokerGroups implements Closeable {
   /** `asked`: the broker group that received the request. */
   async #change(change: BrokerGroupChange, asked: BrokerGroup): Promise<BrokerGroupChanged> {
     try {
+      if (change.kind === 'promote') return this.#promote(change, asked)
       return change.kind === 'add' ? await this.#add(change) : await this.#remove(change, asked)
     } catch (error) {
       const remark = error instanceof Error ? error.message : String(error)
@@ -158,6 +165,32 @@ export class BrokerGroups implements Closeable {
     if (group === asked) setTimeout(() => void this.#end(group), LAST_RESPONSE_MS)
     else await soon(this.#end(group))
     return { code: ResponseCode.SUCCESS }
+  }
+
+  #promote(promotion: Promotion, group: BrokerGroup): BrokerGroupChanged {
+    if (this.#isClosing || this.#promotions.has(group)) {
+      return { code: ResponseCode.SYSTEM_BUSY, remark: 'this replica is stopping' }
+    }
+    const promoted = this.#stopAndPromote(promotion, group)
+    this.#promotions.set(group, promoted)
+    promoted
+      .finally(() => this.#promotions.delete(group))
+      .then(() => (this.#isClosing ? undefined : this.#startOne(group)))
+      .catch((error: unknown) => this.#startLater(group, error, FIRST_PAUSE_MS))
+    return { code: ResponseCode.SUCCESS }
+  }
+
+  async #stopAndPromote(promotion: Promotion, group: BrokerGroup): Promise<void> {
+    const voters = promotion.voters.map(({ id }) => id).join(', ')
+    const line = `promoting this replica of ${group.name} at an administrator's request`
+    this.#options.log.info({ voters }, line)
+    // It can respond only while it runs.
+    const [{ promoteStore }] = await Promise.all([
+      import('@ringledger/broker/internal'),
+      delay(LAST_RESPONSE_MS),
+    ])
+    await group.close()
+    promoteStore(group.config.settings, promotion)
   }
 
   async #end(group: BrokerGroup): Promise<void> {

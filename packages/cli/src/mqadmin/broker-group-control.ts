@@ -51,8 +51,9 @@ export class BrokerGroupControl implements MembershipControl {
     return this.#send({ code: RequestCode.CHANGE_MEMBERS, ext: { change: kind, ...member } })
   }
 
-  transferLeadership(): Promise<string> {
-    const ext = { brokerId: -1, designateElect: true }
+  /** Without `brokerId`, the leader chooses its successor. */
+  transferLeadership(brokerId = -1): Promise<string> {
+    const ext = { brokerId, designateElect: true }
     return this.#send({ code: RequestCode.CONTROLLER_ELECT_MASTER, ext })
   }
 

@@ -24,8 +24,14 @@ export interface AdminCommand<Options = never> {
   readonly example: string
   /**
    * Long operations report to `progress`. The console passes none, and then commands do not wait.
+   * `confirm` prompts the operator; without it, nothing is confirmed.
    */
-  run(admin: Admin, options: Options, progress?: TextSink): Promise<View>
+  run(
+    admin: Admin,
+    options: Options,
+    progress?: TextSink,
+    confirm?: () => Promise<boolean>,
+  ): Promise<View>
 }
 
 /** Parses a whole number of at least `lowest`. */

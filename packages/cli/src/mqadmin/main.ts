@@ -9,10 +9,12 @@ import { type AdminCommand, type OptionSpec, trueOrFalse } from './command.ts'
 import { commands } from './commands/index.ts'
 import { replaced } from './commands/replaced.ts'
 import { tierCommands } from './commands/tier.ts'
+import { askToContinue } from './confirmation.ts'
 import { addContexts, type Connection, connectionFor } from './contexts.ts'
 import { credentialsFrom, tlsFrom } from './credentials.ts'
 import { AdminError, ExitCode, UsageError } from './errors.ts'
 import { addCompletion } from './shell-completion.ts'
+import { siteCommands } from './site/commands.ts'
 import { addStore } from './store/commands.ts'
 import { addUpgrade } from './upgrade/commands.ts'
 import { type AdminIo, show, type TextSink } from './view.ts'
@@ -63,6 +65,8 @@ export function mqadminProgram(
   for (const command of commands) addCommand(program, command, { ...io, exitWith }, environment)
   const tier = program.command('tier').description('Manage the history of topics in the bucket.')
   for (const command of tierCommands) addCommand(tier, command, { ...io, exitWith }, environment)
+  const site = program.command('site').description('Manage a standby site in another region.')
+  for (const command of siteCommands) addCommand(site, command, { ...io, exitWith }, environment)
   addReplaced(program)
   addUpgrade(program, io, exitWith)
   addStore(program, io)
@@ -119,7 +123,7 @@ function addCommand(
     const nameServers = nameServersFrom(connection.namesrvAddr, environment)
     const admin = new Admin(nameServers, { credentials, tls })
     try {
-      const view = await run(admin, given as never, io.stderr)
+      const view = await run(admin, given as never, io.stderr, () => askToContinue(io))
       show(view, io.stdout, given.json === true)
       io.exitWith(view.exitCode ?? ExitCode.OK)
     } finally {

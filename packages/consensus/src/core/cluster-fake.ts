@@ -274,10 +274,11 @@ export class FakeCluster {
     const leader = leaders[randomBetween(this.random, 0, Math.max(1, leaders.length))]
     if (leader === undefined) return
     const member = leader.raft.status().members.find((one) => one.id === id)
+    const loss = member?.votes && leader.raft.term % 2 === 0 ? 'demote' : 'remove'
     const change: MembershipChange =
       member === undefined
         ? { kind: 'add', id, address: '' }
-        : { kind: member.votes || this.random() < 0.1 ? 'remove' : 'promote', id }
+        : { kind: member.votes || this.random() < 0.1 ? loss : 'promote', id }
     leader.raft.step({ type: 'changeMembers', change })
     leader.act()
   }

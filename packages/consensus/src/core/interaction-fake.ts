@@ -257,7 +257,7 @@ export class Interaction {
   #change(leader: string, kind: string, id: string): void {
     if (kind === 'add') {
       this.#local(leader, { type: 'changeMembers', change: { kind, id, address: `${id}:20911` } })
-    } else if (kind === 'promote' || kind === 'remove') {
+    } else if (kind === 'promote' || kind === 'demote' || kind === 'remove') {
       this.#local(leader, { type: 'changeMembers', change: { kind, id } })
     } else assert(false, `no such change: ${kind}`)
   }

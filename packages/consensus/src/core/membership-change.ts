@@ -4,7 +4,7 @@
  *   and after it intersect.
  * - No change begins before the leader has committed an entry of its own term. Otherwise two
  *   leaders could each make a change unknown to the other.
- * - A leader is always in its own configuration: it never removes itself.
+ * - A leader is always in its own configuration: it never removes or demotes itself.
  */
 
 import { DiskLevel, witnessProblem } from '@ringledger/base'
@@ -42,7 +42,8 @@ function membersAfter({ list }: RaftState, change: MembershipChange): Member[] {
     return [...list.members, { id, address, votes: false, ...(witness && { witness }) }]
   }
   if (kind === 'remove') return list.members.filter((member) => member.id !== id)
-  return list.members.map((member) => (member.id === id ? { ...member, votes: true } : member))
+  const votes = kind === 'promote'
+  return list.members.map((member) => (member.id === id ? { ...member, votes } : member))
 }
 
 function rejectionOf(state: RaftState, change: MembershipChange): string {
@@ -79,11 +80,12 @@ function rejectionOfWitnesses(state: RaftState, change: MembershipChange): strin
       : ''
   }
   const { isWitness } = state.peer(change.id) as Progress
-  if (change.kind === 'promote' ? !isWitness : isWitness || change.force) return ''
+  const isForced = change.kind === 'remove' && change.force
+  if (change.kind === 'promote' ? !isWitness : isWitness || isForced) return ''
   const voters = after.filter(({ votes }) => votes)
   if (voters.length === state.voteCount) return ''
   const problem = problemOf(voters)
-  if (problem === '' || change.kind === 'promote') return problem
+  if (problem === '' || change.kind !== 'remove') return problem
   return `${problem}. Replace ${change.id}, remove a witness first, or force the removal`
 }
 
@@ -97,16 +99,16 @@ function rejectionOfMember(state: RaftState, change: MembershipChange): string {
     if (canBeSaved(membersAfter(state, change))) return ''
     return "the replicas' ids and addresses are too long in total, or contain invalid characters"
   }
-  if (kind === 'remove' && id === selfId) return `${id} is the leader: transfer leadership first`
+  if (kind !== 'promote' && id === selfId) return `${id} is the leader: transfer leadership first`
   if (progress === undefined) return `${id} is not a replica of the Raft group`
-  if (kind === 'remove') return state.voters.includes(progress) ? rejectionOfLoss(state, id) : ''
+  if (kind !== 'promote') return state.voters.includes(progress) ? rejectionOfLoss(state, id) : ''
   if (state.voters.includes(progress)) return `${id} is already a voter`
   if (hasCaughtUp(state, progress)) return ''
   const behindBytes = state.log.endPosition - progress.matchPosition
   return `${id} has not caught up: it is ${behindBytes} bytes behind`
 }
 
-/** Why `id` cannot be removed: the remaining voters need a majority that has caught up. */
+/** Why `id` cannot lose its vote: the remaining voters need a majority that has caught up. */
 function rejectionOfLoss(state: RaftState, id: NodeId): string {
   const others = state.voters.filter((voter) => voter.id !== id)
   // A full witness deletes what it kept for `id` as soon as the change begins.

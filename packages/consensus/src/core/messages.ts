@@ -239,6 +239,8 @@ export type MembershipChange =
   | { readonly kind: 'add'; readonly id: NodeId; readonly address: string; readonly witness?: true }
   /** The learner gets a vote. */
   | { readonly kind: 'promote'; readonly id: NodeId }
+  /** The voter becomes a learner. For majorities that is the same as its removal. */
+  | { readonly kind: 'demote'; readonly id: NodeId }
   /** `force`: even if too few data replicas remain beside the witnesses. */
   | { readonly kind: 'remove'; readonly id: NodeId; readonly force?: true }
 

@@ -101,7 +101,7 @@ export type MembershipStep =
 /**
  * Below this lag, promotion is attempted, and the leader decides whether the replica has caught up.
  */
-const NEAR_BYTES: number = 1024 * 1024
+export const NEAR_BYTES: number = 1024 * 1024
 
 const DONE: MembershipStep = { kind: 'done' }
 

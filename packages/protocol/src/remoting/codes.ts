@@ -177,6 +177,8 @@ export const RequestCode = {
   CHANGE_MEMBERS: 900_004,
   /** RingLedger extension: makes clients pick up added or removed broker groups now. */
   SETTLE_ROUTES: 900_005,
+  /** RingLedger extension: a standby replica restarts as a voter of a new broker group. */
+  PROMOTE_REPLICA: 900_090,
   /** RingLedger extensions: a consumer group's pending dead letters, in batches. */
   GET_DEAD_LETTERS: 900_010,
   RESEND_DEAD_LETTERS: 900_011,

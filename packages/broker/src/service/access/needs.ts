@@ -350,6 +350,7 @@ const CHANGES_CLUSTER: readonly number[] = [
   Code.ADD_BROKER,
   Code.REMOVE_BROKER,
   Code.CHANGE_MEMBERS,
+  Code.PROMOTE_REPLICA,
   Code.SETTLE_ROUTES,
   Code.SKIP_HISTORY,
   Code.ADOPT_HISTORY,

@@ -1,7 +1,7 @@
 /**
  * ADD_BROKER (902) and REMOVE_BROKER (903): start or stop a broker group's replica in this process,
- * like RocketMQ's broker container. Invariant: each request gets exactly one response, within
- * `LIMIT_MS`.
+ * like RocketMQ's broker container. PROMOTE_REPLICA restarts this one. Invariant: each request gets
+ * exactly one response, within `LIMIT_MS`.
  */
 import { extInt, RequestCode, ResponseCode, requireExt } from '@ringledger/protocol'
 import type { BrokerGroupChange, BrokerGroupChanged } from '../../shared/broker-group-changes.ts'
@@ -9,10 +9,13 @@ import type { BrokerService } from '../context/broker-service.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import type { BrokerReport } from '../context/report.ts'
 import { type BrokerRequest, RequestError, type Ticket } from '../context/request.ts'
+import { promotionIn } from '../context/site.ts'
 
 /** RocketMQ's tools wait for five seconds. */
 const LIMIT_MS = 4_500
 const MAX_WAITING = 64
+
+type Context = Needs<'respond' | 'clock' | 'role' | 'settings'>
 
 interface Waiting {
   readonly ticket: Ticket
@@ -21,16 +24,13 @@ interface Waiting {
 
 export class BrokerContainerRequests implements BrokerService {
   readonly runsOn = 'every node'
-  readonly #context: Needs<'respond' | 'clock'>
+  readonly #context: Context
   readonly #ask: BrokerReport['changeGroups']
   /** The oldest first. */
   readonly #waiting = new Map<number, Waiting>()
   #lastId = 0
 
-  constructor(
-    context: Needs<'respond' | 'clock'>,
-    { changeGroups }: Pick<BrokerReport, 'changeGroups'>,
-  ) {
+  constructor(context: Context, { changeGroups }: Pick<BrokerReport, 'changeGroups'>) {
     this.#context = context
     this.#ask = changeGroups
   }
@@ -38,6 +38,7 @@ export class BrokerContainerRequests implements BrokerService {
   readonly handlers: ReadonlyMap<number, Handler> = new Map<number, Handler>([
     [RequestCode.ADD_BROKER, (request: BrokerRequest) => this.#add(request)],
     [RequestCode.REMOVE_BROKER, (request: BrokerRequest) => this.#remove(request)],
+    [RequestCode.PROMOTE_REPLICA, (request: BrokerRequest) => this.#promote(request)],
   ])
 
   get nextMs(): number {
@@ -73,6 +74,10 @@ export class BrokerContainerRequests implements BrokerService {
     const brokerName = requireExt(ext, 'brokerName')
     const brokerId = extInt(ext, 'brokerId')
     this.#change(ticket, { kind: 'remove', clusterName, brokerName, brokerId })
+  }
+
+  #promote(request: BrokerRequest): undefined {
+    this.#change(request.ticket, promotionIn(request, this.#context))
   }
 
   #change(ticket: Ticket, change: BrokerGroupChange): void {

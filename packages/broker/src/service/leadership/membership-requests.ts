@@ -1,6 +1,6 @@
 /**
  * Returns the broker group's membership configuration, and has the leader apply one membership
- * change: add a learner, promote it, or remove a replica. The calling tool plans the sequence
+ * change: add a learner, promote, demote or remove a replica. The calling tool plans the sequence
  * (`MembershipGoal`). Invariant: each request gets a response when the core thread replies, which
  * it always does.
  */
@@ -11,11 +11,12 @@ import { checkNodeId } from '../../settings/value-checks.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { type BrokerRequest, RequestError, type Ticket } from '../context/request.ts'
+import { siteReportOf } from '../context/site.ts'
 
 /** Far more than tools send concurrently. */
 const MAX_WAITING = 1_000
 
-type Context = Needs<'respond' | 'clock' | 'port' | 'settings' | 'store'>
+type Context = Needs<'respond' | 'clock' | 'port' | 'role' | 'settings' | 'store'>
 
 export class MembershipRequests implements BrokerService {
   readonly runsOn = 'every node'
@@ -43,8 +44,9 @@ export class MembershipRequests implements BrokerService {
     if (ticket === undefined) return
     const { clock, store, settings } = this.#context
     const { leaderAddress } = store.state
+    const site = siteReportOf(this.#context)
     const body = Buffer.from(
-      JSON.stringify({ ...view, group: settings.dLegerGroup, leaderAddress }),
+      JSON.stringify({ ...view, group: settings.dLegerGroup, leaderAddress, site }),
     )
     const code = rejection === '' ? ResponseCode.SUCCESS : ResponseCode.SYSTEM_ERROR
     this.#context.respond(ticket, {
@@ -71,11 +73,11 @@ function changeIn({ ext }: BrokerRequest): MembershipChange {
   const { change: kind, id = '', address = '' } = ext
   const problem = checkNodeId(id)
   if (problem !== undefined) throw new RequestError(ResponseCode.INVALID_PARAMETER, problem)
-  if (kind === 'promote') return { kind, id }
+  if (kind === 'promote' || kind === 'demote') return { kind, id }
   if (kind === 'remove') return { kind, id, ...(ext.force === 'true' && { force: true }) }
   if (kind === 'add' && /^\S+:\d{1,5}$/.test(address)) {
     return { kind, id, address, ...(ext.witness === 'true' && { witness: true }) }
   }
-  const text = 'change must be add (with address=host:port), promote or remove'
+  const text = 'change must be add (with address=host:port), promote, demote or remove'
   throw new RequestError(ResponseCode.INVALID_PARAMETER, text)
 }
