@@ -22,9 +22,12 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 24
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       # As root, because it installs tools and creates network namespaces.
       - run: |
           sudo git config --system --add safe.directory '*'
-          sudo env "PATH=$PATH" .ci/run ${SUITE:+"$SUITE"}
+          sudo env "PATH=$PATH" RINGLEDGER_CI_COMPLETE=true .ci/run ${SUITE:+"$SUITE"}
         env:
           SUITE: ${{ inputs.suite }}
