@@ -8,8 +8,10 @@ import { join } from 'node:path'
 import { ProgramCache } from '../support/program-cache.ts'
 import { ROOT } from '../support/run-command.ts'
 
-/** 0.3.0. */
-export const LAST_RELEASE = 'd207757'
+/** 0.3.0+29fb865. */
+export const LAST_RELEASE = '29fb865'
+/** 0.3.0, the last release without witnesses and quotas. */
+export const NO_QUOTAS_RELEASE = 'd207757'
 /** 0.2.0, the last release without tiered storage. */
 export const NO_BUCKET_RELEASE = '6b00491'
 /** The last release without group ids, disk ids and group addresses. */
@@ -18,6 +20,7 @@ export const NO_IDENTITY_RELEASE = '3057885'
 export const FIXED_MEMBERS_RELEASE = 'a89bdad'
 export const RELEASES: readonly string[] = [
   LAST_RELEASE,
+  NO_QUOTAS_RELEASE,
   NO_BUCKET_RELEASE,
   NO_IDENTITY_RELEASE,
   FIXED_MEMBERS_RELEASE,

@@ -5,10 +5,22 @@ import { test } from 'node:test'
 import type { Cluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { ask, createTopic, runtimeInfo, topicRequest } from '../harness/name-server.ts'
-import { lacksRelease, NO_BUCKET_RELEASE, NO_IDENTITY_RELEASE } from '../harness/released.ts'
+import {
+  lacksRelease,
+  NO_BUCKET_RELEASE,
+  NO_IDENTITY_RELEASE,
+  NO_QUOTAS_RELEASE,
+} from '../harness/released.ts'
 import { transferLeadership, upgradeFrom } from './rolling-upgrade.ts'
 
 const HISTORY = '+tiered.retention.time=90d'
+
+test('a rolling upgrade from 0.3.0 loses nothing, and keeps the group id', {
+  skip: lacksRelease(NO_QUOTAS_RELEASE),
+}, async (context) => {
+  const { whileMixed, groupId } = await upgradeFrom(NO_QUOTAS_RELEASE, context)
+  assert.deepEqual(whileMixed, [groupId, groupId, groupId])
+})
 
 test('a rolling upgrade from 0.2.0 loses nothing, and keeps the group id', {
   skip: lacksRelease(NO_BUCKET_RELEASE),

@@ -1,20 +1,20 @@
-/** Quotas that are set during a rolling upgrade do not disturb the replicas of the last release. */
+/** Quotas that are set during a rolling upgrade do not disturb the replicas of 0.3.0. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { CLUSTER_NAME, Cluster, STEADY_LEADER } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { mqadminAt } from '../harness/mqadmin.ts'
-import { LAST_RELEASE, lacksRelease, releasedCheckout } from '../harness/released.ts'
+import { lacksRelease, NO_QUOTAS_RELEASE, releasedCheckout } from '../harness/released.ts'
 import { ROOT } from '../support/run-command.ts'
 
 const ADMIN = { accessKey: 'admin', secretKey: 'admin-secret' }
 
 test('an older replica applies the records of quotas, leads, and ignores the limits', {
-  skip: lacksRelease(),
+  skip: lacksRelease(NO_QUOTAS_RELEASE),
 }, async (context) => {
   const cluster = await Cluster.start({
     nodes: 3,
-    checkout: (id) => (id === 'n1' ? releasedCheckout(LAST_RELEASE) : ROOT),
+    checkout: (id) => (id === 'n1' ? releasedCheckout(NO_QUOTAS_RELEASE) : ROOT),
     settings: {
       ...STEADY_LEADER,
       authenticationEnabled: 'true',
