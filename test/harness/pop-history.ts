@@ -60,6 +60,7 @@ export class PopHistory {
       }
       return
     }
+    if (record.kind !== 'checkpoint') return
     const { messages, id = recordOffset, replaces, order } = record.record
     const returnsMs = messages.popTimeMs + messages.invisibleMs
     const known = this.#byId.get(id)

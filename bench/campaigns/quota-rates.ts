@@ -5,14 +5,14 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import type { Program } from '../harness/client-driver.ts'
-import { CLUSTER_NAME, STEADY_LEADER, useCluster } from '../harness/cluster.ts'
-import { eventually } from '../harness/eventually.ts'
-import { OwnProcess } from '../harness/line-process.ts'
-import { type Load, type LoadEvent, loadEventOf } from '../harness/load.ts'
-import { mqadminAt } from '../harness/mqadmin.ts'
-import { grpcLoad } from '../harness/proxy.ts'
-import { goClient, javaLoad } from '../harness/tools.ts'
+import type { Program } from '../../test/harness/client-driver.ts'
+import { CLUSTER_NAME, STEADY_LEADER, useCluster } from '../../test/harness/cluster.ts'
+import { eventually } from '../../test/harness/eventually.ts'
+import { OwnProcess } from '../../test/harness/line-process.ts'
+import { type Load, type LoadEvent, loadEventOf } from '../../test/harness/load.ts'
+import { mqadminAt } from '../../test/harness/mqadmin.ts'
+import { grpcLoad } from '../../test/harness/proxy.ts'
+import { goClient, javaLoad } from '../../test/harness/tools.ts'
 
 /** Low enough that the Go producer, which waits for each response, reaches it on a busy machine. */
 const RATES = { ack: 24, got: 16 } as const

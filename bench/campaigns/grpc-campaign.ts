@@ -5,22 +5,22 @@
  * for another reason than `repeats.ts` allows, or when a group gets nothing for too long. With
  * `--proxy` the clients come to RocketMQ's proxy, and nothing is said about pauses.
  *
- * `node test/clients/grpc-campaign.ts [java] [nodejs] [python] [go] [--messages 10000] [--proxy]`
+ * `node bench/campaigns/grpc-campaign.ts [java] [nodejs] [python] [go] [--messages 10000] [--proxy]`
  */
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { hostText, RequestCode } from '@ringledger/protocol'
 import { reviveRecordOf } from '../../packages/broker/src/service/pop/revive-records.ts'
-import { ClientDriver } from '../harness/client-driver.ts'
-import { CLUSTER_NAME, Cluster } from '../harness/cluster.ts'
-import { GRPC_CLIENTS } from '../harness/grpc-clients.ts'
-import type { Delivery, Sent } from '../harness/messages.ts'
-import { ask, createTopic } from '../harness/name-server.ts'
-import { PopHistory, type TimedRecord } from '../harness/pop-history.ts'
-import { RocketMqProxy } from '../harness/proxy.ts'
-import { type Copy, type Repeat, repeatsIn } from '../harness/repeats.ts'
-import { readTopic } from '../load/read-topic.ts'
+import { ClientDriver } from '../../test/harness/client-driver.ts'
+import { CLUSTER_NAME, Cluster } from '../../test/harness/cluster.ts'
+import { GRPC_CLIENTS } from '../../test/harness/grpc-clients.ts'
+import type { Delivery, Sent } from '../../test/harness/messages.ts'
+import { ask, createTopic } from '../../test/harness/name-server.ts'
+import { PopHistory, type TimedRecord } from '../../test/harness/pop-history.ts'
+import { RocketMqProxy } from '../../test/harness/proxy.ts'
+import { type Copy, type Repeat, repeatsIn } from '../../test/harness/repeats.ts'
+import { readTopic } from '../../test/load/read-topic.ts'
 
 const SENDERS = 8
 const QUEUES = 4
@@ -200,7 +200,7 @@ function firstDeliveries({ driver }: Run, { topic }: Course): Delivery[] {
 /** Between these messages, the longest first. */
 function pausesOf(deliveries: readonly Delivery[]): { ms: number; after: number }[] {
   return deliveries
-    .map(({ atMs }, at) => ({ ms: (deliveries[at + 1]?.atMs ?? atMs) - atMs, after: at + 1 }))
+    .map(({ atMs = 0 }, at) => ({ ms: (deliveries[at + 1]?.atMs ?? atMs) - atMs, after: at + 1 }))
     .sort((left, right) => right.ms - left.ms)
 }
 

@@ -1,6 +1,6 @@
 /**
  * Measures how long a big store of a killed broker takes until it is served. `node
- * test/upgrade/big-store.ts` makes the store, starts one node on it in DLedger mode, and prints
+ * bench/campaigns/big-store.ts` makes the store, starts one node on it in DLedger mode, and prints
  * when the first old and the first new message came. Options: `--gb 10`; `--without queues` deletes
  * consumequeue/ and index/ first; `--cold` drops the page cache (needs root); `--check` also
  * measures `mqadmin upgrade check`; `--complete` starts three nodes, of which two have the store
@@ -12,16 +12,16 @@ import { cpSync, existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } fr
 import { loadavg, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { Cluster } from '../harness/cluster.ts'
-import { programPath } from '../harness/programs.ts'
+import { Cluster } from '../../test/harness/cluster.ts'
+import { programPath } from '../../test/harness/programs.ts'
 import {
   BIG_QUEUES,
   BIG_SEGMENT_BYTES,
   BIG_TOPICS,
   bigTopic,
   makeBigStore,
-} from './big-plain-store.ts'
-import { BrokerReader } from './broker-reader.ts'
+} from '../../test/upgrade/big-plain-store.ts'
+import { BrokerReader } from '../../test/upgrade/broker-reader.ts'
 
 const GB = 1_000_000_000
 /** Exit code of a check that found the store of a killed broker. */

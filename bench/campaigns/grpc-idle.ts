@@ -3,18 +3,18 @@
  * connected, and the response times of another client's sends. They are consumers of 100 groups,
  * and each of them waits in a long poll, and says every ten seconds that it is there.
  *
- * `node test/clients/grpc-idle.ts [--clients 9900] [--seconds 15]`
+ * `node bench/campaigns/grpc-idle.ts [--clients 9900] [--seconds 15]`
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
-import { sendLoad } from '../../bench/load/send-load.ts'
-import { sendTemplates } from '../../bench/resilience/send-connection.ts'
-import { BROKER_NAME, Cluster } from '../harness/cluster.ts'
-import { consumerSettings, GrpcLoadClient, receiveRequest } from '../harness/grpc-load.ts'
-import { createTopic } from '../harness/name-server.ts'
-import { residentBytes } from '../load/process-memory.ts'
+import { BROKER_NAME, Cluster } from '../../test/harness/cluster.ts'
+import { consumerSettings, GrpcLoadClient, receiveRequest } from '../../test/harness/grpc-load.ts'
+import { createTopic } from '../../test/harness/name-server.ts'
+import { residentBytes } from '../../test/load/process-memory.ts'
+import { sendLoad } from '../load/send-load.ts'
+import { sendTemplates } from '../resilience/send-connection.ts'
 
 const TOPIC = 'Quiet'
 const OTHER_TOPIC = 'Busy'

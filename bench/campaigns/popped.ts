@@ -3,7 +3,7 @@
  * started again meanwhile. Says how late they come, and what memory the nodes needed. Ends with 1
  * when one does not return, or when a node needs more memory than it may.
  *
- * `node test/load/popped.ts [--messages 100000] [--invisible-seconds 60]`
+ * `node bench/campaigns/popped.ts [--messages 100000] [--invisible-seconds 60]`
  */
 import { parseArgs } from 'node:util'
 import { RemotingClient } from '@ringledger/network'
@@ -15,10 +15,10 @@ import {
   ResponseCode,
   type StoredMessage,
 } from '@ringledger/protocol'
-import { Cluster } from '../harness/cluster.ts'
-import { eventually } from '../harness/eventually.ts'
-import { flood } from './load.ts'
-import { peakResidentBytes } from './process-memory.ts'
+import { Cluster } from '../../test/harness/cluster.ts'
+import { eventually } from '../../test/harness/eventually.ts'
+import { flood } from '../../test/load/load.ts'
+import { peakResidentBytes } from '../../test/load/process-memory.ts'
 
 const TOPIC = 'Popped'
 const POPS_AT_ONCE = 8
