@@ -16,3 +16,4 @@ export type { MessageMemory, PartialMessage, Reservation } from './http2/message
 export { Codec, type Decoded, type Draft, type Schema } from './protobuf/codec.ts'
 export { Fields } from './protobuf/fields.ts'
 export { MessageWriter } from './protobuf/message-writer.ts'
+export { readName } from './protobuf/names.ts'

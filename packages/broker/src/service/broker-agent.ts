@@ -113,11 +113,13 @@ export class BrokerAgent {
         }
         this.#router.onFrame(connectionId, frame.subarray(start, end))
       },
+      onCalls: (id, record, start, end) => this.#router.onCalls(id, record, start, end),
       onDeliveryReturned: (delivery) => onDeliveryReturned(delivery, this.context),
       onConnected: (id, remoteAddress, remoteHost, isForGroup) =>
         connections.add({ id, remoteAddress, remoteHost, isForGroup }),
       onClosed: (id) => {
         connections.remove(id)
+        this.#router.onClosed(id)
         for (const service of this.#services) service.onClosed?.(id)
       },
       onEndLongPolls: (id) => this.#endLongPolls(id),

@@ -3,6 +3,7 @@
  * error that a handler throws becomes the response. Invariant: with authentication, no handler sees
  * a request that the access gate has not admitted.
  */
+
 import { LedgerError } from '@ringledger/base'
 import {
   decodeCommand,
@@ -13,13 +14,14 @@ import {
   RequestCode,
   ResponseCode,
 } from '@ringledger/protocol'
+import { CallRecordReader } from '../shared/grpc/call-records.ts'
 import { ignoresFailure, isGrpcCall, isSend, RETURNED_FLAG } from '../shared/leader-requests.ts'
 import type { ClientCommand } from './access/access-gate.ts'
 import { forwardedFrom, isForwarded } from './access/client-host.ts'
 import { afterReads } from './context/after-reads.ts'
 import type { BrokerContext, Handler } from './context/context.ts'
 import { failureResponse } from './context/failures.ts'
-import type { BrokerRequest, Caller, Response } from './context/request.ts'
+import type { BrokerRequest, Caller, Response, Ticket } from './context/request.ts'
 import { CallSignatures } from './grpc/call-signature.ts'
 
 /** Their permission depends on the topic of a stored message, which may have to be fetched. */
@@ -32,10 +34,14 @@ const READS_TO_ADMIT: ReadonlySet<number> = new Set([
 /** The router fills in who signed it. */
 type NewRequest = { -readonly [Name in keyof BrokerRequest]: BrokerRequest[Name] }
 
+type RoutedCommand = ClientCommand & Pick<RemotingCommand, 'code' | 'version' | 'language'>
+
 export class RequestRouter {
   readonly #context: BrokerContext
   readonly #handlers: ReadonlyMap<number, Handler>
   readonly #callSignatures = new CallSignatures()
+  /** By connection. */
+  readonly #callReaders = new Map<number, CallRecordReader>()
 
   constructor(context: BrokerContext, handlers: ReadonlyMap<number, Handler>) {
     this.#context = context
@@ -56,17 +62,41 @@ export class RequestRouter {
       this.#context.calls.onResponse(connectionId, command)
       return
     }
-    const { clock, requestTimes } = this.#context
-    const { code, opaque, version, language, ext, body } = command
+    const { code, opaque } = command
     const ticket = {
       connectionId,
       opaque,
       oneWay: isOneway(command),
       code,
       ignoresFailure: ignoresFailure(command),
-      receivedMs: clock.monotonicMs(),
+      receivedMs: this.#context.clock.monotonicMs(),
       frame: isSend(code) && (command.flag & RETURNED_FLAG) === 0 ? Buffer.from(frame) : undefined,
     }
+    this.#route(ticket, command, command.body)
+  }
+
+  /** Each call of the record is admitted on its own. Returns their number. */
+  onCalls(connectionId: number, record: Buffer, start: number, end: number): number {
+    let reader = this.#callReaders.get(connectionId)
+    if (reader === undefined) {
+      reader = new CallRecordReader()
+      this.#callReaders.set(connectionId, reader)
+    }
+    const receivedMs = this.#context.clock.monotonicMs()
+    return reader.read(record, start, end, (command, opaque, body) => {
+      const { code } = command
+      const ticket = { connectionId, opaque, oneWay: false, code, receivedMs, isFromRecord: true }
+      this.#route(ticket, command, body)
+    })
+  }
+
+  onClosed(connectionId: number): void {
+    this.#callReaders.delete(connectionId)
+  }
+
+  #route(ticket: Ticket, command: RoutedCommand, body: Buffer): void {
+    const { requestTimes } = this.#context
+    const { code, version, language, ext } = command
     requestTimes.handling(ticket)
     const request = {
       ticket,

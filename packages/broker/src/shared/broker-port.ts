@@ -150,11 +150,7 @@ export class BrokerPort {
   request(connectionId: number, frame: Buffer, start: number, end: number): boolean {
     const pullHeadBytes = scanPull(frame, start, end) ? PULL_SCAN_AT + PULL_SCAN_BYTES : 0
     const sizeBytes = pullHeadBytes + end - start
-    const neededBytes = itemCapacityBytes(sizeBytes) + RESERVED_BYTES + CONNECTIONS_BYTES
-    if (this.#out.freeBytes < neededBytes) {
-      this.#wantedBytes = Math.min(this.#wantedBytes, neededBytes)
-      return false
-    }
+    if (!this.#admits(sizeBytes)) return false
     if (pullHeadBytes === 0) {
       writeItem(this.#writer, ToBroker.REQUEST, connectionId, 0, frame, start, end)
       return true
@@ -166,6 +162,20 @@ export class BrokerPort {
     frame.copy(bytes, offset + pullHeadBytes, start, end)
     this.#out.commit()
     return true
+  }
+
+  /** Like `request`, for a record of gRPC calls. */
+  calls(connectionId: number, record: Buffer, sizeBytes: number): boolean {
+    if (!this.#admits(sizeBytes)) return false
+    writeItem(this.#writer, ToBroker.CALLS, connectionId, 0, record, 0, sizeBytes)
+    return true
+  }
+
+  #admits(sizeBytes: number): boolean {
+    const neededBytes = itemCapacityBytes(sizeBytes) + RESERVED_BYTES + CONNECTIONS_BYTES
+    if (this.#out.freeBytes >= neededBytes) return true
+    this.#wantedBytes = Math.min(this.#wantedBytes, neededBytes)
+    return false
   }
 
   /** Whether requests with a total of `sizeBytes` fit now, however short each is. */

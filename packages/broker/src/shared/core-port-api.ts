@@ -63,6 +63,8 @@ export interface CoreEvents {
     end: number,
     pull?: ScannedPull,
   ): void
+  /** A record of gRPC calls, valid during the call only. Returns their number. */
+  onCalls(connectionId: number, record: Buffer, start: number, end: number): number
   /** The client has received nothing for it. */
   onDeliveryReturned(delivery: Delivery): void
   /** `remoteHost`: 4 or 16 bytes of address, then the port as int32. */

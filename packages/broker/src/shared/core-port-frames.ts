@@ -26,13 +26,15 @@ export const ToBroker = {
   END_LONG_POLLS: { type: 10, connectionId: 'i32' },
   /** float64 connection id, the scan of `pull-header.ts`, then the client's frame. */
   PULL: 11,
+  /** An item of `frame-parts.ts`: a record of `grpc/call-records.ts`. */
+  CALLS: 12,
 } as const
 
 export const PULL_SCAN_AT = 8
 
 /** Written by the broker thread. */
 export const FromBroker = {
-  /** An item of `frame-parts.ts`: a complete remoting frame for one connection. */
+  /** An item of `frame-parts.ts`: complete response frames for one connection. */
   RESPONSE: 1,
   /**
    * An item of `frame-parts.ts`: encoded messages back to back. The item's sequence is that of the

@@ -3,9 +3,16 @@
  * fields. Headers are always JSON, which every client reads; ali-ons reads nothing else. Responses
  * are written directly into the ring.
  */
+
 import { assert } from '@ringledger/base'
-import { OWN_VERSION, successResponseBytes, writeSuccessResponse } from '@ringledger/protocol'
+import {
+  OWN_VERSION,
+  ResponseCode,
+  successResponseBytes,
+  writeSuccessResponse,
+} from '@ringledger/protocol'
 import type { CorePort } from './core-port-api.ts'
+import { writeCallResponse } from './grpc/call-records.ts'
 
 const FRAME_HEAD_BYTES = 8
 const RESPONSE_FLAG = 1
@@ -27,6 +34,8 @@ export interface Ticket {
   readonly receivedMs?: number
   /** A copy of a send. If leadership moves before it is appended, the next leader gets it. */
   readonly frame?: Buffer | undefined
+  /** A gRPC call that came in a record, so its response may be binary too. */
+  readonly isFromRecord?: boolean
   /** Of a forwarded receive. */
   readonly credit?: Credit
 }
@@ -53,6 +62,11 @@ export interface Response {
 }
 
 export function writeResponse(port: CorePort, ticket: Ticket, response: Response): void {
+  const body = response.body ?? NO_BODY
+  if (ticket.isFromRecord && response.code === ResponseCode.SUCCESS && response.ext === undefined) {
+    writeCallResponse(port, ticket.connectionId, ticket.opaque, body)
+    return
+  }
   const header = headerText(
     response.code,
     ticket.opaque,
@@ -60,7 +74,6 @@ export function writeResponse(port: CorePort, ticket: Ticket, response: Response
     response.remark,
     response.ext,
   )
-  const body = response.body ?? NO_BODY
   const headerBytes = Buffer.byteLength(header)
   const claim = port.claimResponse(
     ticket.connectionId,

@@ -118,6 +118,20 @@ export class ClientGate implements ClientCommands, DeclinedFrames {
     return false
   }
 
+  get takesCalls(): boolean {
+    const { sends, forwarder } = this.#dependencies
+    return !sends.holding && this.#returned.size === 0 && !forwarder.appliesTo(sends.serving)
+  }
+
+  /** Consumes a record of gRPC calls. False: the connection keeps them until there is capacity. */
+  onCalls(connection: ClientConnection, record: Buffer, sizeBytes: number): boolean {
+    const { touch, brokerPort } = this.#dependencies
+    touch()
+    if (brokerPort.calls(connection.id, record, sizeBytes)) return true
+    this.#paused.add(connection)
+    return false
+  }
+
   /** Passes a frame to the broker thread, or forwards it to the leader. False: no capacity. */
   pass(connection: ClientConnection, frame: Buffer, start: number, end: number): boolean {
     const { sends, forwarder, brokerPort, requestLimitBytes, touch } = this.#dependencies

@@ -2,12 +2,16 @@
  * Reads and writes protobuf messages as objects, by a schema from which their types follow too.
  * Code that runs per message steps through `Fields` instead, with `numbers` from the same schema.
  */
+
 import { LedgerError } from '@ringledger/base'
 import { Fields } from './fields.ts'
 import { MessageWriter } from './message-writer.ts'
+import { readName } from './names.ts'
 
 interface Scalars {
   string: string
+  /** A short string that recurs in many messages. */
+  name: string
   /** A view of the decoded bytes. */
   bytes: Buffer
   /** Any integer or enum. */
@@ -51,78 +55,111 @@ interface Field {
   readonly number: number
   readonly type: string
   readonly label: FieldSpec[2]
+  /** Undefined: the type is a scalar. */
+  readonly layout: Layout | undefined
+}
+
+/** What the schema says about one message. */
+interface Layout {
+  /** The last field first. */
+  readonly fields: readonly Field[]
+  readonly byNumber: readonly (Field | undefined)[]
+  /** The values of absent fields, which all decoded messages share. */
+  readonly defaults: Readonly<Values>
 }
 
 type Values = Record<string, unknown>
 
 const NO_BYTES = Buffer.alloc(0)
-const EMPTY: Values = { string: '', bytes: NO_BYTES, int: 0, bool: false, float: 0, time: 0 }
+const NO_ELEMENTS: readonly unknown[] = Object.freeze([])
+const EMPTY: Values = {
+  string: '',
+  name: '',
+  bytes: NO_BYTES,
+  int: 0,
+  bool: false,
+  float: 0,
+  time: 0,
+}
 /** Two bytes on the wire can become an object, so a message must not have millions. */
 const MAX_ELEMENTS = 100_000
 const FLOAT_BYTES = 4
 
 export class Codec<S extends Schema> {
-  /** By message, with the last field first. */
-  readonly #fields = new Map<string, readonly Field[]>()
+  readonly #schema: S
+  readonly #layouts = new Map<string, Layout>()
   readonly #writer = new MessageWriter()
   #elementsLeft = 0
 
   constructor(schema: S) {
-    for (const [message, specs] of Object.entries(schema)) {
-      const fields = Object.entries(specs).map(([name, [number, type, label]]) => {
-        return { name, number, type, label }
-      })
-      this.#fields.set(message, fields.reverse())
-    }
+    this.#schema = schema
   }
 
   numbers<Name extends keyof S & string>(name: Name): Readonly<Record<keyof S[Name], number>> {
-    const entries = this.#fieldsOf(name).map((field) => [field.name, field.number])
+    const entries = this.#layoutOf(name).fields.map((field) => [field.name, field.number])
     return Object.freeze(Object.fromEntries(entries))
   }
 
   /** Unknown fields are skipped. @throws LedgerError BAD_REQUEST */
   decode<Name extends keyof S & string>(name: Name, bytes: Buffer): Decoded<S, Name> {
     this.#elementsLeft = MAX_ELEMENTS
-    return this.#read(name, new Fields(bytes, 0, bytes.length)) as Decoded<S, Name>
+    return this.#read(this.#layoutOf(name), bytes, 0, bytes.length) as Decoded<S, Name>
   }
 
   /** Without gRPC's prefix. */
   encode<Name extends keyof S & string>(name: Name, message: Draft<S, Name>): Buffer {
-    this.#write(name, message, this.#writer.begin())
+    this.#write(this.#layoutOf(name), message, this.#writer.begin())
     return Buffer.from(this.#writer.finish())
   }
 
-  #fieldsOf(message: string): readonly Field[] {
-    return this.#fields.get(message) as readonly Field[]
+  /** With gRPC's prefix. */
+  encodePrefixed<Name extends keyof S & string>(name: Name, message: Draft<S, Name>): Buffer {
+    this.#write(this.#layoutOf(name), message, this.#writer.begin())
+    return Buffer.from(this.#writer.prefix(0).finish())
   }
 
-  #read(message: string, wire: Fields): Values {
-    const fields = this.#fieldsOf(message)
-    const values: Values = {}
-    for (const { name, label } of fields) values[name] = label === 'repeated' ? [] : undefined
+  #layoutOf(message: string): Layout {
+    return this.#layouts.get(message) ?? this.#addLayout(message)
+  }
+
+  #addLayout(message: string): Layout {
+    const specs = Object.entries(this.#schema[message] as Schema[string]).reverse()
+    const fields = specs.map(([name, [number, type, label]]) => {
+      return { name, number, type, label, layout: type in EMPTY ? undefined : this.#layoutOf(type) }
+    })
+    const byNumber: Field[] = []
+    for (const field of fields) byNumber[field.number] = field
+    const defaults = Object.fromEntries(fields.map((field) => [field.name, defaultOf(field)]))
+    const layout = { fields, byNumber, defaults }
+    this.#layouts.set(message, layout)
+    return layout
+  }
+
+  #read({ byNumber, defaults }: Layout, bytes: Buffer, start: number, end: number): Values {
+    const values: Values = { ...defaults }
+    const wire = new Fields(bytes, start, end)
     while (wire.next()) {
-      const field = fields.find(({ number }) => number === wire.number)
+      const field = byNumber[wire.number]
       if (field === undefined) continue
       this.#elementsLeft -= 1
       if (this.#elementsLeft < 0) {
         throw new LedgerError('BAD_REQUEST', `the message has more than ${MAX_ELEMENTS} fields`)
       }
-      const value = this.#readValue(field.type, wire)
-      if (field.label === 'repeated') (values[field.name] as unknown[]).push(value)
-      else values[field.name] = value
-    }
-    for (const { name, type, label } of fields) {
-      if (label !== undefined) continue
-      values[name] ??= EMPTY[type] ?? this.#read(type, new Fields(NO_BYTES, 0, 0))
+      const { name } = field
+      const value = this.#readValue(field, wire)
+      if (field.label !== 'repeated') values[name] = value
+      else if (values[name] === NO_ELEMENTS) values[name] = [value]
+      else (values[name] as unknown[]).push(value)
     }
     return values
   }
 
-  #readValue(type: string, wire: Fields): unknown {
+  #readValue({ type, layout }: Field, wire: Fields): unknown {
     switch (type) {
       case 'string':
         return wire.text()
+      case 'name':
+        return readName(wire.bytes, wire.start, wire.end)
       case 'bytes':
         return wire.bytes.subarray(wire.start, wire.end)
       case 'int':
@@ -134,12 +171,12 @@ export class Codec<S extends Schema> {
       case 'time':
         return wire.time()
       default:
-        return this.#read(type, wire.inside())
+        return this.#read(layout as Layout, wire.bytes, wire.start, wire.end)
     }
   }
 
-  #write(message: string, values: Values, writer: MessageWriter): void {
-    for (const field of this.#fieldsOf(message)) {
+  #write({ fields }: Layout, values: Values, writer: MessageWriter): void {
+    for (const field of fields) {
       const value = values[field.name]
       if (value === undefined) continue
       if (field.label !== 'repeated') this.#writeValue(field, value, writer)
@@ -147,16 +184,21 @@ export class Codec<S extends Schema> {
     }
   }
 
-  #writeValue({ number, type }: Field, value: unknown, writer: MessageWriter): void {
-    if (type === 'string') writer.text(number, value as string)
+  #writeValue({ number, type, layout }: Field, value: unknown, writer: MessageWriter): void {
+    if (type === 'string' || type === 'name') writer.text(number, value as string)
     else if (type === 'bytes') writer.blob(number, value as Buffer)
     else if (type === 'int' || type === 'bool') writer.int(number, Number(value))
     else if (type === 'float') writer.float(number, value as number)
     else if (type === 'time') writer.time(number, value as number)
     else {
       const from = writer.sizeBytes
-      this.#write(type, value as Values, writer)
+      this.#write(layout as Layout, value as Values, writer)
       writer.wrap(number, from)
     }
   }
+}
+
+function defaultOf({ type, label, layout }: Field): unknown {
+  if (label === undefined) return layout?.defaults ?? EMPTY[type]
+  return label === 'repeated' ? NO_ELEMENTS : undefined
 }

@@ -10,6 +10,7 @@ import {
   GrpcCode,
   GrpcError,
   namedStatus,
+  OK,
   type Status,
   statusOf,
 } from '../../shared/grpc/status.ts'
@@ -36,6 +37,7 @@ export interface Operations {
 type Ext = Readonly<Record<string, string>>
 
 const NO_BODY = Buffer.alloc(0)
+const OK_BODY = framed('Response', { status: OK })
 
 export class GrpcCall {
   readonly context: BrokerContext
@@ -43,7 +45,7 @@ export class GrpcCall {
   readonly request: BrokerRequest
   /** The client no longer waits for the response. */
   isCancelled = false
-  onEnd: () => void = () => {}
+  onEnd: (() => void) | undefined
   /** The ticket of the call's long poll. */
   poll: Ticket | undefined
   #forwarding: Forwarding | undefined
@@ -65,7 +67,7 @@ export class GrpcCall {
     return clientKeyOf({ ...this.request.ext, clientId: this.clientId })
   }
 
-  /** The client's remaining timeout. */
+  /** The client's remaining timeout. Only a receive has it. */
   get leftMs(): number {
     return Number(this.request.ext.timeoutMs ?? Number.POSITIVE_INFINITY)
   }
@@ -95,6 +97,7 @@ export class GrpcCall {
     checkTopicName(topic)
     const problem = groupNameProblem(group)
     if (problem !== undefined) throw new GrpcError(GrpcCode.ILLEGAL_CONSUMER_GROUP, problem)
+    if (this.context.access === undefined) return
     this.authorize(code, consumerGroupNeed(group, ['Sub']), topicNeed(topic, ['Sub']))
   }
 
@@ -123,21 +126,18 @@ export class GrpcCall {
 
   /** Responds with only a status, which is the same field in every response type. */
   reply(status: Status): void {
-    this.respond(framed('Response', { status }))
+    this.respond(status === OK ? OK_BODY : framed('Response', { status }))
   }
 
   /** `body`: messages with their prefixes. */
   respond(body: Buffer, ext?: Ext): void {
     if (this.#hasResponded) return
     this.#hasResponded = true
-    this.onEnd()
+    this.onEnd?.()
     const forwarding = this.#forwarding
     const all = forwarding === undefined ? ext : { ...ext, forward: JSON.stringify(forwarding) }
-    const response = {
-      code: ResponseCode.SUCCESS,
-      body,
-      ...(all === undefined ? {} : { ext: all }),
-    }
+    const code = ResponseCode.SUCCESS
+    const response = all === undefined ? { code, body } : { code, body, ext: all }
     this.context.respond(this.request.ticket, response)
   }
 

@@ -3,6 +3,7 @@
  * physical offset, in the format of RocketMQ's proxy. So a client can switch between a proxy and a
  * broker.
  */
+import { readName } from '@ringledger/grpc'
 import { GrpcCode, GrpcError } from '../../shared/grpc/status.ts'
 import type { PoppedMessage } from '../pop/ack-request.ts'
 import { markedTopic, type Receipt, receiptText } from '../pop/receipt.ts'
@@ -19,21 +20,25 @@ export function handleText(handle: Handle, receipt: Receipt): string {
   return `${receiptText(receipt, topic, brokerName, queueId, offset)} ${physicalOffset}`
 }
 
-/** What the messages that one pop found in one queue have in common. */
-const BEGINNING = /^(\d{1,15}) (\d{1,15}) (\d{1,15}) (\d{1,9}) (\d) (\S+) (\d{1,9}) $/
 const SPACE = 0x20
 const ZERO = 0x30
 const MAX_DIGITS = 15
+const MAX_ID_DIGITS = 9
 const MAX_SHOWN_BYTES = 200
 
-/** Parses handles. For speed, consecutive handles with the same prefix share one `receipt`. */
+/** Parses handles. Consecutive handles of one pop in one queue share their `receipt`. */
 export class HandleReader {
   readonly #bytes: Buffer
   readonly #topic: string
   readonly #group: string
   #last: Handle | undefined
   #lastStart = 0
+  /** Of the last handle without its two offsets. */
   #lastBytes = 0
+  /** The start of the next field. */
+  #at = 0
+  #end = 0
+  #isValid = true
 
   constructor(bytes: Buffer, topic: string, group: string) {
     this.#bytes = bytes
@@ -43,43 +48,67 @@ export class HandleReader {
 
   /** Undefined when `bytes[start..end)` is no handle. */
   read(start: number, end: number): Handle | undefined {
-    const bytes = this.#bytes
-    const physicalAt = startOfNumber(bytes, start, end)
-    const offsetAt = startOfNumber(bytes, start, physicalAt - 1)
-    if (offsetAt < 0) return undefined
-    const like = this.#beginsLikeLast(start, offsetAt) ? this.#last : this.#begin(start, offsetAt)
-    if (like === undefined) return undefined
-    const { topic, group, queueId, receipt, brokerName } = like
-    const offset = numberIn(bytes, offsetAt, physicalAt - 1)
-    const physicalOffset = numberIn(bytes, physicalAt, end)
-    return { topic, group, queueId, offset, receipt, brokerName, physicalOffset }
+    const last = this.#beginsLikeLast(start, end) ? this.#last : undefined
+    this.#at = last === undefined ? start : start + this.#lastBytes
+    this.#end = end
+    this.#isValid = true
+    const group = this.#group
+    const receipt = last?.receipt ?? this.#receipt()
+    const topic = last?.topic ?? markedTopic(this.#topic, group, this.#name())
+    const brokerName = last?.brokerName ?? this.#name()
+    const queueId = last?.queueId ?? this.#number(MAX_ID_DIGITS)
+    const offsetAt = this.#at
+    const offset = this.#number(MAX_DIGITS)
+    const physicalOffset = this.#number(MAX_DIGITS)
+    if (!this.#isValid || topic === undefined || this.#at !== end + 1) return undefined
+    this.#last = { topic, group, queueId, offset, receipt, brokerName, physicalOffset }
+    this.#lastStart = start
+    this.#lastBytes = offsetAt - start
+    return this.#last
   }
 
   #beginsLikeLast(start: number, end: number): boolean {
-    if (end - start !== this.#lastBytes) return false
+    const sizeBytes = this.#lastBytes
+    if (end - start < sizeBytes) return false
     const bytes = this.#bytes
-    const distance = this.#lastStart - start
-    for (let at = start; at < end; at++) if (bytes[at] !== bytes[at + distance]) return false
+    const lastStart = this.#lastStart
+    for (let at = 0; at < sizeBytes; at++)
+      if (bytes[start + at] !== bytes[lastStart + at]) return false
     return true
   }
 
-  #begin(start: number, end: number): Handle | undefined {
-    const found = BEGINNING.exec(this.#bytes.toString('utf8', start, end)) ?? []
-    const [, startOffset, popTimeMs, invisibleMs, reviveQueueId, mark = '', name, queueId] = found
-    const group = this.#group
-    const topic = markedTopic(this.#topic, group, mark)
-    if (topic === undefined || name === undefined) return undefined
-    const receipt = {
-      startOffset: Number(startOffset),
-      popTimeMs: Number(popTimeMs),
-      invisibleMs: Number(invisibleMs),
-      reviveQueueId: Number(reviveQueueId),
+  #receipt(): Receipt {
+    return {
+      startOffset: this.#number(MAX_DIGITS),
+      popTimeMs: this.#number(MAX_DIGITS),
+      invisibleMs: this.#number(MAX_DIGITS),
+      reviveQueueId: this.#number(MAX_ID_DIGITS),
     }
-    const place = { queueId: Number(queueId), offset: 0, physicalOffset: 0 }
-    this.#last = { topic, group, receipt, brokerName: name, ...place }
-    this.#lastStart = start
-    this.#lastBytes = end - start
-    return this.#last
+  }
+
+  #number(maxDigits: number): number {
+    const bytes = this.#bytes
+    const start = this.#at
+    let at = start
+    let value = 0
+    for (; at < this.#end && bytes[at] !== SPACE; at++) {
+      const digit = (bytes[at] as number) - ZERO
+      if (digit < 0 || digit > 9) this.#isValid = false
+      value = value * 10 + digit
+    }
+    if (at === start || at - start > maxDigits) this.#isValid = false
+    this.#at = at + 1
+    return value
+  }
+
+  #name(): string {
+    const bytes = this.#bytes
+    const start = this.#at
+    let at = start
+    while (at < this.#end && bytes[at] !== SPACE) at += 1
+    if (at === start) this.#isValid = false
+    this.#at = at + 1
+    return readName(bytes, start, at)
   }
 }
 
@@ -94,18 +123,4 @@ export function readHandle(text: string, topic: string, group: string): Handle {
 export function invalidHandle(bytes: Buffer): GrpcError {
   const text = bytes.toString('utf8', 0, MAX_SHOWN_BYTES)
   return new GrpcError(GrpcCode.INVALID_RECEIPT_HANDLE, `'${text}' is not a valid receipt handle`)
-}
-
-/** Of the number that ends at `end` and follows a space; -1: there is none. */
-function startOfNumber(bytes: Buffer, start: number, end: number): number {
-  let at = end
-  while (at > start && ((bytes[at - 1] as number) - ZERO) >>> 0 < 10) at -= 1
-  const isNumber = at < end && end - at <= MAX_DIGITS && at > start && bytes[at - 1] === SPACE
-  return isNumber ? at : -1
-}
-
-function numberIn(bytes: Buffer, start: number, end: number): number {
-  let value = 0
-  for (let at = start; at < end; at++) value = value * 10 + (bytes[at] as number) - ZERO
-  return value
 }

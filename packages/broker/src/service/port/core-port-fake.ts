@@ -10,6 +10,7 @@ import type { MembershipChange } from '@ringledger/consensus'
 import type { RaftGroupView } from '@ringledger/engine/internal'
 import {
   decodeCommand,
+  encodeCommand,
   patchMessage,
   type RemotingCommand,
   sealEntry,
@@ -37,6 +38,7 @@ import {
   writeDelivery,
 } from '../../shared/delivery.ts'
 import { writeDeliveryResponse } from '../../shared/delivery-writer.ts'
+import { opaqueOfResponse, RESPONSE_HEAD_BYTES } from '../../shared/grpc/call-records.ts'
 import type { ForwardedKinds } from '../../shared/leader-requests.ts'
 import { OpenBatch } from './open-batch.ts'
 
@@ -49,6 +51,8 @@ const MAX_ENTRY_BYTES = 5 * 1024 * 1024
 export interface SentFrame {
   readonly connectionId: number
   readonly command: RemotingCommand
+  /** Only of a binary response to a gRPC call, whose equivalent `command` is. */
+  readonly bytes?: Buffer
 }
 
 interface Uncommitted {
@@ -170,7 +174,13 @@ export class FakeCorePort implements CorePort {
   send(connectionId: number, frame: Buffer): void {
     if (this.#claimed !== undefined) throw new Error('a claim is open')
     this.responseBytes?.push(Buffer.from(frame))
-    this.#frames.push({ connectionId, command: decodeCommand(Buffer.from(frame)) })
+    const bytes = Buffer.from(frame)
+    const opaque = opaqueOfResponse(bytes, 0)
+    if (opaque === undefined) this.#frames.push({ connectionId, command: decodeCommand(bytes) })
+    else {
+      const response = { code: 0, flag: 1, opaque, body: bytes.subarray(RESPONSE_HEAD_BYTES) }
+      this.#frames.push({ connectionId, command: decodeCommand(encodeCommand(response)), bytes })
+    }
   }
 
   /** As a socket's thread does that knows no other leader. */

@@ -19,6 +19,8 @@ export class PortReader {
   readonly #ring: SpscRing
   readonly #onAppendResult: OnAppendResult
   readonly #requests: PartJoiner
+  /** In this poll. One frame may have hundreds of gRPC calls. */
+  #callCount = 0
 
   constructor(ring: SpscRing, onAppendResult: OnAppendResult) {
     this.#ring = ring
@@ -32,10 +34,12 @@ export class PortReader {
 
   /** Returns the number of frames. */
   poll(events: CoreEvents): number {
-    return this.#ring.drain(
-      (type, offset, sizeBytes) => this.#onFrame(type, offset, sizeBytes, events),
-      MAX_FRAMES_PER_POLL,
-    )
+    this.#callCount = 0
+    return this.#ring.drain((type, offset, sizeBytes) => {
+      if (this.#callCount >= MAX_FRAMES_PER_POLL) return false
+      this.#onFrame(type, offset, sizeBytes, events)
+      return true
+    }, MAX_FRAMES_PER_POLL)
   }
 
   #onFrame(type: number, offset: number, sizeBytes: number, events: CoreEvents): void {
@@ -43,6 +47,9 @@ export class PortReader {
     switch (type) {
       case ToBroker.REQUEST:
         this.#onRequestPart(offset, sizeBytes, events)
+        return
+      case ToBroker.CALLS:
+        this.#onCallsPart(offset, sizeBytes, events)
         return
       case ToBroker.PULL: {
         const { view, bytes } = ring
@@ -104,6 +111,13 @@ export class PortReader {
       default:
         assert(false, `unknown frame type ${type} for the broker thread`)
     }
+  }
+
+  #onCallsPart(offset: number, sizeBytes: number, events: CoreEvents): void {
+    const requests = this.#requests
+    const record = requests.add(offset, sizeBytes)
+    if (record === undefined) return
+    this.#callCount += events.onCalls(requests.id, record, requests.start, requests.end)
   }
 
   #onRequestPart(offset: number, sizeBytes: number, events: CoreEvents): void {

@@ -2,6 +2,27 @@
  * The header fields of `GRPC_CALL`, which carry a gRPC call from the thread that owns the client's
  * socket to the broker thread that handles it, possibly on another replica.
  */
+import { RequestCode } from '@ringledger/protocol'
+
+export type CallFields = Readonly<Record<string, string>>
+
+/** Any replica serves these. */
+const LOCAL_METHODS: ReadonlySet<string> = new Set([
+  'Telemetry',
+  'Heartbeat',
+  'NotifyClientTermination',
+  'QueryRoute',
+  'QueryAssignment',
+])
+
+export function requestCodeOf(method: string): number {
+  return LOCAL_METHODS.has(method) ? RequestCode.GRPC_CALL : RequestCode.GRPC_CALL_FOR_LEADER
+}
+
+/** The fields that every call has when it enters the cluster. `client`: its client's headers. */
+export function headerOf(method: string, client: CallFields): Record<string, string> {
+  return { method, hop: Hop.FIRST, ...client }
+}
 
 /** `MQv2-HMAC-SHA1 Credential=key/region/…, SignedHeaders=x-mq-date-time, Signature=hex` */
 const AUTHORIZATION = /^MQv2-HMAC-SHA1\s+Credential=([^/,\s]*)[^,]*,.*\bSignature=([0-9a-fA-F]+)$/
@@ -16,7 +37,7 @@ export function readAuthorization(header = ''): { accessKey: string; signature: 
  * Names a client's state. The id is the client's own choice, so it counts only together with the
  * user; the key may be trusted once the call's signature is verified.
  */
-export function clientKeyOf(ext: Readonly<Record<string, string>>): string {
+export function clientKeyOf(ext: CallFields): string {
   return `${readAuthorization(ext.authorization).accessKey} ${ext.clientId ?? ''}`
 }
 

@@ -1,5 +1,5 @@
 /** Reads and writes a `Resource`, for code that handles protobuf messages field by field. */
-import type { Fields, MessageWriter } from '@ringledger/grpc'
+import { type Fields, type MessageWriter, readName } from '@ringledger/grpc'
 import { proto } from './schema.ts'
 
 const RESOURCE = proto.numbers('Resource')
@@ -7,7 +7,10 @@ const RESOURCE = proto.numbers('Resource')
 export function nameIn(fields: Fields): string {
   const resource = fields.inside()
   let name = ''
-  while (resource.next()) if (resource.number === RESOURCE.name) name = resource.text()
+  while (resource.next()) {
+    if (resource.number === RESOURCE.name)
+      name = readName(fields.bytes, resource.start, resource.end)
+  }
   return name
 }
 

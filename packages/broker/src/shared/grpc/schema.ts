@@ -2,13 +2,13 @@
  * The protobuf messages of `apache.rocketmq.v2.MessagingService` (rocketmq-apis), with the fields
  * that the broker uses. Field numbers are defined only here.
  */
-import { Codec, type Decoded, type Draft, prefixed } from '@ringledger/grpc'
+import { Codec, type Decoded, type Draft } from '@ringledger/grpc'
 
 const SCHEMA = {
   Status: { code: [1, 'int'], text: [2, 'string'] },
   /** Every response begins like this. */
   Response: { status: [1, 'Status'] },
-  Resource: { namespace: [1, 'string', 'optional'], name: [2, 'string'] },
+  Resource: { namespace: [1, 'string', 'optional'], name: [2, 'name'] },
   Address: { host: [1, 'string'], port: [2, 'int'] },
   Endpoints: { scheme: [1, 'int'], addresses: [2, 'Address', 'repeated'] },
   Broker: { name: [1, 'string'], id: [2, 'int'], endpoints: [3, 'Endpoints', 'optional'] },
@@ -207,7 +207,7 @@ export const proto: Codec<typeof SCHEMA> = new Codec(SCHEMA)
 
 /** A message with gRPC's prefix. */
 export function framed<Name extends MessageName>(name: Name, message: ProtoDraft<Name>): Buffer {
-  return prefixed(proto.encode(name, message))
+  return proto.encodePrefixed(name, message)
 }
 
 export const Encoding = { IDENTITY: 1, GZIP: 2 } as const

@@ -115,7 +115,7 @@ export function writeStatus(
 
 /** One status for several results: theirs, if they agree. */
 export function commonStatus(results: readonly Status[]): Status {
-  const [first = namedStatus(GrpcCode.INTERNAL_SERVER_ERROR, 'there is no result')] = results
+  const first = results[0] ?? namedStatus(GrpcCode.INTERNAL_SERVER_ERROR, 'there is no result')
   if (results.every(({ code }) => code === first.code)) return first
   return namedStatus(GrpcCode.MULTIPLE_RESULTS)
 }

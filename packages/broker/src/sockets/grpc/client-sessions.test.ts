@@ -78,10 +78,7 @@ test('renewals leave a message alone that its consumer has postponed at another 
 test('renewals end when the message is acknowledged at another replica', async (t) => {
   const { cluster, app, message } = await working(t, { isBalanced: true })
   const { sessions } = cluster.a.limits
-  const client = {
-    clientId: 'client',
-    authorization: 'MQv2-HMAC-SHA1 Credential=shop, Signature=0',
-  }
+  const client = { key: 'shop client' }
   cluster.a.newThread()
   await app.ack(message)
   assert.equal(sessions.find(client).hasMessages, true)

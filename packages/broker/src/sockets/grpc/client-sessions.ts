@@ -3,20 +3,20 @@
  * client's calls arrive on any connection, and at other threads and replicas too. Invariant: a
  * client's messages stay invisible while it is known or likely to be alive, and no longer.
  */
+
 import { LIMITS } from '@ringledger/base/internal'
 import type { Call } from '@ringledger/grpc'
 import { type RemotingCommand, RequestCode } from '@ringledger/protocol'
-import { clientKeyOf, type ReceivedMessages } from '../../shared/grpc/call-header.ts'
+import type { ReceivedMessages } from '../../shared/grpc/call-header.ts'
 import { framed } from '../../shared/grpc/schema.ts'
+import type { ClientHeaders } from './client-headers.ts'
 import { type OnRenewed, Renewals } from './renewals.ts'
-
-type Ext = Readonly<Record<string, string>>
 
 /** A connection. It stays usable for `changeTime` while a session is attached to it. */
 export interface SessionConnection {
   readonly sessions: Set<ClientSession>
-  /** Sends the request on behalf of the client whose call had `header`. */
-  changeTime(header: Ext, request: Buffer, onDone: OnRenewed): void
+  /** Sends the request on behalf of the client whose call had these headers. */
+  changeTime(client: ClientHeaders, request: Buffer, onDone: OnRenewed): void
   onDetached(): void
 }
 
@@ -36,16 +36,15 @@ export class ClientSessions {
     return this.#sessions.size
   }
 
-  find(header: Ext): ClientSession | undefined {
-    return this.#sessions.size === 0 ? undefined : this.#sessions.get(clientKeyOf(header))
+  find({ key }: ClientHeaders): ClientSession | undefined {
+    return this.#sessions.get(key)
   }
 
   /** Only for a call whose signature the broker thread has accepted. Undefined: no capacity. */
-  obtain(header: Ext): ClientSession | undefined {
-    const key = clientKeyOf(header)
+  obtain({ key, fields }: ClientHeaders): ClientSession | undefined {
     const known = this.#sessions.get(key)
     if (known !== undefined || this.#sessions.size >= MAX_SESSIONS) return known
-    const session = new ClientSession(header.clientId ?? '', () => this.#sessions.delete(key))
+    const session = new ClientSession(fields.clientId ?? '', () => this.#sessions.delete(key))
     this.#sessions.set(key, session)
     return session
   }
@@ -73,7 +72,7 @@ export class ClientSession {
   #renewals: Renewals | undefined
   /** Of its last receive. Renewals have its signature, and its address. */
   #carrier: SessionConnection | undefined
-  #header: Ext = {}
+  #client: ClientHeaders | undefined
   /** The carrier has had its telemetry too, so the end of that connection is the client's. */
   #isDirect = false
   /** Runs while it has no telemetry stream here. */
@@ -110,16 +109,21 @@ export class ClientSession {
     if (this.#silence !== undefined) this.#watch(isPoll ? BALANCED_SILENT_MS : this.#silentMs)
   }
 
-  onReceived(connection: SessionConnection, header: Ext, received: ReceivedMessages): void {
+  onReceived(
+    connection: SessionConnection,
+    client: ClientHeaders,
+    received: ReceivedMessages,
+  ): void {
     const last = this.#carrier
     this.#isDirect = this.#telemetry.has(connection) || (this.#isDirect && connection === last)
     this.#carrier = connection
-    this.#header = header
+    this.#client = client
     connection.sessions.add(this)
     if (last !== undefined && last !== connection) this.#detach(last)
     this.#renewals ??= new Renewals({
       nowMs: () => performance.now(),
-      changeTime: (request, onDone) => this.#carrier?.changeTime(this.#header, request, onDone),
+      changeTime: (request, onDone) =>
+        this.#carrier?.changeTime(this.#client as ClientHeaders, request, onDone),
     })
     this.#renewals.add(received)
     if (this.#silence === undefined) this.#watch(BALANCED_SILENT_MS)

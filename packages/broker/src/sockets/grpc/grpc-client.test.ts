@@ -12,10 +12,10 @@ import {
   RequestCode,
   versionName,
 } from '@ringledger/protocol'
+import { languageOf, versionOf } from '../../shared/grpc/client-release.ts'
 import { proto } from '../../shared/grpc/schema.ts'
 import { FakeConnection } from '../connection-fake.ts'
 import { testMemory } from '../memory-fake.ts'
-import { languageOf, versionOf } from './client-release.ts'
 import { GrpcClient } from './grpc-client.ts'
 import { grpcLimits } from './grpc-limits.ts'
 

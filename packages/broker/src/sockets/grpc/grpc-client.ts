@@ -1,7 +1,7 @@
 /**
- * Adapts a gRPC connection to the broker's connection interface: calls become remoting requests
- * that follow the same path as all frames, including forwarding to the leader or to other broker
- * groups. Invariants: a request for which there is no capacity stays here, and reading pauses
+ * Adapts a gRPC connection to the broker's connection interface: calls become requests to the
+ * broker thread, or are forwarded to the leader or to other broker groups like all requests.
+ * Invariants: a request for which there is no capacity stays here, and reading pauses
  * meanwhile; each call gets one response; the broker sees the connection close only when no more
  * requests are made on behalf of its clients.
  */
@@ -18,43 +18,35 @@ import type { Connection, Http2Taker } from '@ringledger/network'
 import type { ThreadMemory } from '@ringledger/network/internal'
 import {
   decodeCommand,
-  encodeCommand,
-  FRAME_HEADER_AT,
-  frameHeaderBytes,
   isResponse,
   type RemotingCommand,
   RequestCode,
   ResponseCode,
 } from '@ringledger/protocol'
 import { NO_MEMORY_REMARK } from '../../shared/client-memory.ts'
-import {
-  clientKeyOf,
-  type Forwarding,
-  Hop,
-  type ReceivedMessages,
-} from '../../shared/grpc/call-header.ts'
+import { type Forwarding, Hop, type ReceivedMessages } from '../../shared/grpc/call-header.ts'
+import { METHODS, opaqueOfResponse, RESPONSE_HEAD_BYTES } from '../../shared/grpc/call-records.ts'
 import { GrpcCode, statusOf } from '../../shared/grpc/status.ts'
 import type { ClientConnection } from '../client-connection.ts'
-import type { BrokerGroupForwarder, CallResponse, ForwardedCall } from './broker-group-forwarder.ts'
+import type { BrokerGroupForwarder, CallResponse } from './broker-group-forwarder.ts'
 import { handlesIn, receivedIn } from './call-handles.ts'
 import { OPAQUE_AT, originalRequest, SendSignature } from './carried-calls.ts'
-import { languageOf, versionOf } from './client-release.ts'
+import { ClientHeaders } from './client-headers.ts'
 import type { ClientSession, ClientSessions, SessionConnection } from './client-sessions.ts'
 import { PartialMessages } from './partial-messages.ts'
 import type { PlainSends, PlainTopic } from './plain-sends.ts'
 import { ReceiveCredits } from './receive-credits.ts'
 import { type OnRenewed, redeliveryRequest } from './renewals.ts'
+import {
+  type CallRequest,
+  commandOf,
+  type FrameGate,
+  RequestQueue,
+  sizeOfCall,
+} from './request-queue.ts'
 import { ResponseOutbox } from './response-outbox.ts'
 import { bodyOf, forClient, merged, statusIn } from './responses.ts'
 import { StoredResponse, sendResponse } from './stored-response.ts'
-
-/** The consumer of all clients' frames. */
-export interface FrameGate {
-  /** Takes frames from the front, and returns where the first one begins that it leaves. */
-  onFrames(client: ClientConnection, frames: Buffer, start: number, end: number): number
-  onFrame(client: ClientConnection, frame: Buffer, start: number, end: number): boolean
-  onClose(client: ClientConnection): void
-}
 
 /** What the connections of one thread share. */
 export interface GrpcLimits {
@@ -67,40 +59,27 @@ export interface GrpcLimits {
   readonly signatures: 'required' | 'optional' | 'ignored'
 }
 
-const LENGTH_BYTES = 4
 const MAX_OPAQUE = 0x7fff_fffe
 const SERVICE = '/apache.rocketmq.v2.MessagingService/'
 const SEND = 'SendMessage'
 const SEND_PATH = `${SERVICE}${SEND}`
 const TELEMETRY = 'Telemetry'
 const TERMINATION = 'NotifyClientTermination'
-/** Any replica serves these. */
-const LOCAL_METHODS: ReadonlySet<string> = new Set([
-  TELEMETRY,
-  'Heartbeat',
-  TERMINATION,
-  'QueryRoute',
-  'QueryAssignment',
-])
+const TELEMETRY_PATH = `${SERVICE}${TELEMETRY}`
+/** Yields constants, which compare faster than parts of a path. */
+const METHOD_OF_PATH = new Map(METHODS.map((method) => [`${SERVICE}${method}`, method]))
 const RECEIVE = 'ReceiveMessage'
 /** Properties and numbers beside the body. */
 const MESSAGE_OVERHEAD_BYTES = 256 * 1_024
 /** Unique among all threads with clients, also across brokers. */
 const NODE_NAME = randomUUID()
-const HEADERS = {
-  clientId: 'x-mq-client-id',
-  language: 'x-mq-language',
-  clientVersion: 'x-mq-client-version',
-  authorization: 'authorization',
-  dateTime: 'x-mq-date-time',
-} as const
-
-const HEADER_NAMES = Object.entries(HEADERS)
+const RENEWAL: Ext = { isRenewal: 'true' }
+const NO_FIELDS: Ext = {}
 const NO_BODY = Buffer.alloc(0)
 const ENDED: CallResponse = {
   code: ResponseCode.POLLING_TIMEOUT,
   remark: 'the client has shut down',
-  ext: {},
+  ext: NO_FIELDS,
   body: NO_BODY,
 }
 const NO_MEMORY: CallResponse = {
@@ -116,11 +95,8 @@ const stored = new StoredResponse()
 type Ext = Readonly<Record<string, string>>
 
 /** A request that waits for its response. */
-interface Pending {
+interface Pending extends CallRequest {
   readonly opaque: number
-  readonly method: string
-  readonly header: Ext
-  readonly frame: Buffer
   /** Undefined: the client cancelled it, or this replica made the request. */
   call: Call | undefined
   readonly onResponse: ((response: CallResponse) => void) | undefined
@@ -151,18 +127,20 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
   #ownRequests = 0
   /** `lingering`: the socket is closed, and the broker does not know yet. */
   #state: 'open' | 'lingering' | 'gone' = 'open'
-  /** Frames that wait for capacity. */
-  #frames: Buffer[] = []
+  readonly #queue: RequestQueue
+  /** Of the last call that is made per message. */
+  #client: ClientHeaders | undefined
   readonly #credits: ReceiveCredits
-  /** Of the frames in `#pending`. */
+  /** Of the requests in `#pending`. */
   #pendingBytes = 0
-  /** What the budget knows of those and of `#frames`. */
+  /** What the budget knows of those and of `#queue`. */
   #countedBytes = 0
 
   constructor(connection: Connection, gate: FrameGate, limits: GrpcLimits) {
     this.#connection = connection
     this.#gate = gate
     this.#limits = limits
+    this.#queue = new RequestQueue(this, gate)
     this.#credits = new ReceiveCredits(connection.id, limits.memory)
     const maxMessageBytes = limits.maxMessageBytes + MESSAGE_OVERHEAD_BYTES
     this.#http2 = new Http2Connection({
@@ -204,7 +182,7 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
     for (const session of [...this.sessions]) session.onClosed(this)
     this.onReadEnd()
     this.#state = this.#isNeeded ? 'lingering' : 'gone'
-    if (this.#state === 'gone') this.#frames = []
+    if (this.#state === 'gone') this.#queue.clear()
     this.#credits.releaseAll()
     this.#countRequests()
   }
@@ -220,7 +198,7 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
   onDetached(): void {
     if (!this.lingers || this.#isNeeded) return
     this.#state = 'gone'
-    this.#frames = []
+    this.#queue.clear()
     this.#countRequests()
     this.#gate.onClose(this)
   }
@@ -231,7 +209,7 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
 
   resume(): void {
     this.onReadEnd()
-    if (this.#frames.length === 0) this.#connection.resume()
+    if (this.#queue.isEmpty) this.#connection.resume()
   }
 
   onLeaderRequest(command: RemotingCommand): void {
@@ -245,23 +223,39 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
       call.attachment = topic
       if (topic !== undefined) return
     }
-    const method = path.startsWith(SERVICE) ? path.slice(SERVICE.length) : ''
+    const frequent = METHOD_OF_PATH.get(path)
+    const method = frequent ?? (path.startsWith(SERVICE) ? path.slice(SERVICE.length) : '')
     if (method === '') {
       call.end(GrpcStatus.UNIMPLEMENTED, `unknown method ${path}`)
       return
     }
-    const header = headerOf(call, method)
-    if (method === RECEIVE) {
-      header.callName = `${NODE_NAME} ${this.id} ${call.id}`
-      header.takesStored = 'true'
-      header.creditBytes = String(this.#credits.unreservedBytes(call.id))
-    }
-    const request = bytes.subarray(start, end)
-    const session = this.#limits.sessions.find(header)
+    const client = frequent === undefined ? new ClientHeaders(call) : this.#clientOf(call)
+    const fields = method === RECEIVE ? this.#receiveFields(call) : undefined
+    const message = Buffer.allocUnsafe(end - start)
+    bytes.copy(message, 0, start, end)
+    const session = this.#limits.sessions.find(client)
     // The signature is not checked yet, but a receipt or the connection shows who calls.
-    if (session?.hasMessages) for (const one of handlesIn(method, request)) session.done(one)
+    if (session?.hasMessages) for (const one of handlesIn(method, message)) session.done(one)
     if (session !== undefined && this.sessions.has(session)) session.onCall(method === RECEIVE)
-    this.#send(header, request, call)
+    this.#send({ method, client, fields, message }, call)
+  }
+
+  #clientOf(call: Call): ClientHeaders {
+    if (this.#client?.areOf(call)) return this.#client
+    const client = new ClientHeaders(call)
+    if (client.areShort) this.#client = client
+    return client
+  }
+
+  #receiveFields(call: Call): Ext {
+    const fields: Record<string, string> = {
+      callName: `${NODE_NAME} ${this.id} ${call.id}`,
+      takesStored: 'true',
+      creditBytes: String(this.#credits.unreservedBytes(call.id)),
+    }
+    const timeoutMs = timeoutOf(call.header('grpc-timeout'))
+    if (timeoutMs < Number.MAX_SAFE_INTEGER) fields.timeoutMs = String(Math.floor(timeoutMs))
+    return fields
   }
 
   #translate(call: Call, bytes: Buffer, start: number, end: number): PlainTopic | undefined {
@@ -277,7 +271,8 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
     const call = this.#http2.callOf(frame.readInt32BE(start + OPAQUE_AT))
     // A send that its client has cancelled need not be stored.
     if (call === undefined) return true
-    this.#send(headerOf(call, SEND), request, call)
+    const client = this.#clientOf(call)
+    this.#send({ method: SEND, client, fields: undefined, message: Buffer.from(request) }, call)
     return true
   }
 
@@ -287,29 +282,28 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
   }
 
   onLastMessage(call: Call): void {
-    if (call.path !== `${SERVICE}${TELEMETRY}`) return
+    if (call.path !== TELEMETRY_PATH) return
     this.#onTelemetryEnd(call)
     call.end()
   }
 
   onCancel(call: Call): void {
-    if (call.path === `${SERVICE}${TELEMETRY}`) this.#onTelemetryEnd(call)
+    if (call.path === TELEMETRY_PATH) this.#onTelemetryEnd(call)
     for (const pending of this.#pending.values()) if (pending.call === call) this.#giveUp(pending)
   }
 
   #onTelemetryEnd(call: Call): void {
-    const header = headerOf(call, TELEMETRY)
-    if (this.#limits.sessions.find(header)?.onTelemetryEnd(this, call)) this.#endReceives(header)
+    const client = new ClientHeaders(call)
+    if (this.#limits.sessions.find(client)?.onTelemetryEnd(this, call)) this.#endReceives(client)
   }
 
   /** The client accepts no more messages, but may wait for the responses before it exits. */
-  #endReceives(client: Ext): void {
-    const key = clientKeyOf(client)
+  #endReceives({ key }: ClientHeaders): void {
     for (const pending of this.#pending.values()) {
-      const { call, method, header } = pending
-      if (call === undefined || method !== RECEIVE || clientKeyOf(header) !== key) continue
+      const { call, method, client } = pending
+      if (call === undefined || method !== RECEIVE || client.key !== key) continue
       this.#giveUp(pending)
-      call.write(bodyOf(ENDED, header.language))
+      call.write(bodyOf(ENDED, client.fields.language))
       call.end()
     }
     this.onReadEnd()
@@ -317,7 +311,7 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
 
   /** Cancels a receive, whose messages would reach nobody. They may be in flight already. */
   #giveUp(pending: Pending): void {
-    const { method, header, replicas, call } = pending
+    const { method, client, fields, replicas, call } = pending
     pending.call = undefined
     if (method !== RECEIVE) return
     if (call !== undefined) this.#credits.release(call.id)
@@ -325,15 +319,15 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
       this.#forget(pending)
       return
     }
-    const cancel = { ...header, method: 'Cancel' }
-    if (replicas === undefined) this.#send(cancel, NO_BODY, undefined)
-    else void this.#forward(replicas, cancel, NO_BODY)
+    const cancel = { method: 'Cancel', client, fields, message: NO_BODY }
+    if (replicas === undefined) this.#send(cancel, undefined)
+    else void this.#forward(replicas, cancel)
   }
 
-  changeTime(client: Ext, request: Buffer, onDone: OnRenewed): void {
-    const header = { ...client, method: 'ChangeInvisibleDuration', isRenewal: 'true' }
+  changeTime(client: ClientHeaders, message: Buffer, onDone: OnRenewed): void {
+    const request = { method: 'ChangeInvisibleDuration', client, fields: RENEWAL, message }
     this.#ownRequests += 1
-    this.#send(header, request, undefined, (response) => {
+    this.#send(request, undefined, (response) => {
       const { code } = statusIn(bodyOf(response, undefined))
       const isClosed = code === GrpcCode.INVALID_RECEIPT_HANDLE
       onDone(code === GrpcCode.OK ? 'renewed' : isClosed ? 'closed' : 'failed')
@@ -345,87 +339,64 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
 
   /** Gives the broker all requests of one read together, as other connections do. */
   onReadEnd(): void {
-    this.#offerAll()
+    if (!this.#offerAll() && this.#state === 'open') this.#connection.pause()
     this.#countRequests()
   }
 
   /** Requests stay counted after their reservation has ended, so no more are read meanwhile. */
   #countRequests(): void {
-    let sizeBytes = this.#state === 'gone' ? 0 : this.#pendingBytes
-    for (const frames of this.#frames) sizeBytes += frames.length
+    const sizeBytes = (this.#state === 'gone' ? 0 : this.#pendingBytes) + this.#queue.sizeBytes
     if (sizeBytes === this.#countedBytes) return
     this.#limits.memory.requests.add(this.id, sizeBytes - this.#countedBytes)
     this.#countedBytes = sizeBytes
   }
 
-  #forget({ opaque, frame }: Pending): void {
-    if (!this.#pending.delete(opaque) || frame.length < MIN_COUNTED_BYTES) return
-    this.#pendingBytes -= frame.length
+  #forget(pending: Pending): void {
+    const sizeBytes = sizeOfCall(pending)
+    if (!this.#pending.delete(pending.opaque) || sizeBytes < MIN_COUNTED_BYTES) return
+    this.#pendingBytes -= sizeBytes
     this.#countRequests()
   }
 
-  #offerAll(): void {
+  /** False: some requests wait for capacity. */
+  #offerAll(): boolean {
     const { sends } = this.#limits
     if (sends.usedBytes > 0) {
       const { bytes, usedBytes } = sends
       // Whatever happens meanwhile, they are this client's, and offered once.
       sends.clear()
-      const end = this.#offer(bytes, usedBytes)
-      if (end < usedBytes) {
-        this.#frames.unshift(Buffer.from(bytes.subarray(end, usedBytes)))
-        return
-      }
+      if (!this.#queue.offerFrames(bytes, usedBytes)) return false
     }
-    if (this.#frames.length === 0) return
-    const all =
-      this.#frames.length === 1 ? (this.#frames[0] as Buffer) : Buffer.concat(this.#frames)
-    this.#frames = []
-    const end = this.#offer(all, all.length)
-    if (end < all.length) this.#frames.unshift(end === 0 ? all : Buffer.from(all.subarray(end)))
+    return this.#queue.offerAll()
   }
 
-  /** Returns the start of the first frame without capacity. Reading then pauses. */
-  #offer(frames: Buffer, end: number): number {
-    for (let at = 0; at < end; ) {
-      at = this.#gate.onFrames(this, frames, at, end)
-      if (at === end) break
-      const next = at + LENGTH_BYTES + frames.readInt32BE(at)
-      if (!this.#gate.onFrame(this, frames, at, next)) {
-        if (this.#state === 'open') this.#connection.pause()
-        return at
-      }
-      at = next
-    }
-    return end
-  }
-
+  /** Keeps the request's message. */
   #send(
-    header: Ext,
-    body: Buffer,
+    { method, client, fields, message }: CallRequest,
     call: Call | undefined,
     onResponse?: (response: CallResponse) => void,
   ): void {
     if (this.#state === 'gone') return
-    const opaque = this.#takeOpaque()
-    const frame = encodeCommand({ ...requestOf(header, body), opaque })
-    const { method = '' } = header
-    this.#pending.set(opaque, {
-      opaque,
+    const pending = {
+      opaque: this.#takeOpaque(),
       method,
-      header,
-      frame,
+      client,
+      fields,
+      message,
       call,
       onResponse,
       replicas: undefined,
       awaitsCredit: false,
-    })
-    if (frame.length >= MIN_COUNTED_BYTES) this.#pendingBytes += frame.length
-    this.#frames.push(frame)
+    }
+    this.#pending.set(pending.opaque, pending)
+    const sizeBytes = sizeOfCall(pending)
+    if (sizeBytes >= MIN_COUNTED_BYTES) this.#pendingBytes += sizeBytes
+    this.#queue.add(pending)
   }
 
-  #forward(replicas: readonly string[], header: Ext, body: Buffer): Promise<CallResponse> {
-    const request = requestOf({ ...header, hop: Hop.FORWARDED }, body)
-    return this.#limits.forwarder.forward(replicas, request, this.remoteAddress)
+  #forward(replicas: readonly string[], request: CallRequest, more?: Ext): Promise<CallResponse> {
+    const command = commandOf(request, { ...more, hop: Hop.FORWARDED })
+    return this.#limits.forwarder.forward(replicas, command, this.remoteAddress)
   }
 
   #takeOpaque(): number {
@@ -434,6 +405,14 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
   }
 
   #onFrame(frames: Buffer, start: number, end: number): void {
+    const opaque = opaqueOfResponse(frames, start)
+    if (opaque !== undefined) {
+      const pending = this.#pending.get(opaque)
+      const body = frames.subarray(start + RESPONSE_HEAD_BYTES, end)
+      if (pending !== undefined)
+        this.#finish(pending, { code: ResponseCode.SUCCESS, ext: NO_FIELDS, body })
+      return
+    }
     if (!stored.read(frames, start)) {
       this.#onOtherFrame(frames.subarray(start, end))
       return
@@ -474,26 +453,30 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
   /** `own`: this broker group's response, if it has a part in the call. */
   #onForwarding(pending: Pending, own: CallResponse, forwarding: Forwarding): void {
     const { groups, queueId, registration } = forwarding
-    const { method, header, call } = pending
+    const { method, call } = pending
     if (registration !== undefined) {
-      const body = Buffer.from(registration, 'base64')
-      for (const group of groups) void this.#forward(group, { ...header, method: TELEMETRY }, body)
+      const request = {
+        ...pending,
+        method: TELEMETRY,
+        message: Buffer.from(registration, 'base64'),
+      }
+      for (const group of groups) void this.#forward(group, request)
     }
     if (registration !== undefined || (method === RECEIVE && call === undefined)) {
       this.#finish(pending, own)
       return
     }
     const parts = own.body.length === 0 ? [] : [{ ...own, body: Buffer.from(own.body) }]
-    const routed = queueId === undefined ? header : { ...header, queueId: String(queueId) }
+    const routed = queueId === undefined ? undefined : { queueId: String(queueId) }
     pending.replicas = groups[0]
-    const others = groups.map((group) => this.#forward(group, routed, requestIn(pending)))
+    const others = groups.map((group) => this.#forward(group, pending, routed))
     Promise.all(others)
       .then((more) => this.#finish(pending, merged(method, [...parts, ...more])))
       .catch((error) => this.close(`another broker group's response is unreadable: ${error}`))
   }
 
   #finish(pending: Pending, reply: CallResponse): void {
-    const { method, header, call } = pending
+    const { method, client, call } = pending
     if (method === RECEIVE && call !== undefined) {
       if (reply.ext.neededBytes !== undefined) {
         this.#repeatWithCredit(pending, call, reply.ext)
@@ -501,20 +484,21 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
       }
       this.#credits.onResponse(call.id, reply.body.length)
     }
-    const { response, renewed } = forClient(reply, header.language)
+    const { response, renewed } = forClient(reply, client.fields.language)
     const isAdmitted = response.code === ResponseCode.SUCCESS
     this.#forget(pending)
     pending.onResponse?.(response)
     if (call === undefined) {
       if (method !== RECEIVE || !isAdmitted) return
-      for (const message of receivedIn(requestIn(pending), response.body)) {
-        this.changeTime(header, redeliveryRequest(message), () => {})
+      for (const message of receivedIn(pending.message, response.body)) {
+        this.changeTime(client, redeliveryRequest(message), () => {})
       }
       return
     }
     if (isAdmitted) this.#onAdmitted(pending, call, renewed)
-    call.write(bodyOf(response, header.language))
-    if (method !== TELEMETRY) call.end()
+    const body = bodyOf(response, client.fields.language)
+    if (method === TELEMETRY) call.write(body)
+    else call.respond(body, 0, body.length)
   }
 
   #repeatWithCredit(pending: Pending, call: Call, { neededBytes, waitMs }: Ext): void {
@@ -525,52 +509,29 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
         return
       }
       this.#forget(pending)
-      this.#send({ ...pending.header, ...fields }, requestIn(pending), call)
+      this.#send({ ...pending, fields: { ...pending.fields, ...fields } }, call)
       this.onReadEnd()
     })
   }
 
   /** The signature of the call is right, so it may change the state of its client. */
   #onAdmitted(
-    { method, header }: Pending,
+    { method, client }: Pending,
     call: Call,
     renewed: ReceivedMessages | undefined,
   ): void {
     const { sessions } = this.#limits
     if (method === TELEMETRY) {
-      if (!call.isOver) sessions.obtain(header)?.onTelemetry(this, call)
+      if (!call.isOver) sessions.obtain(client)?.onTelemetry(this, call)
     } else if (method === TERMINATION) {
-      sessions.find(header)?.release()
-      this.#endReceives(header)
+      sessions.find(client)?.release()
+      this.#endReceives(client)
     } else if (renewed !== undefined) {
-      sessions.obtain(header)?.onReceived(this, header, renewed)
-    } else sessions.find(header)?.onCall(false)
+      sessions.obtain(client)?.onReceived(this, client, renewed)
+    } else sessions.find(client)?.onCall(false)
   }
-}
-
-function headerOf(call: Call, method: string): Record<string, string> {
-  const header: Record<string, string> = { method, hop: Hop.FIRST }
-  for (const [field, name] of HEADER_NAMES) {
-    const value = call.header(name)
-    if (value !== undefined) header[field] = value
-  }
-  const timeoutMs = timeoutOf(call.header('grpc-timeout'))
-  if (timeoutMs < Number.MAX_SAFE_INTEGER) header.timeoutMs = String(Math.floor(timeoutMs))
-  return header
 }
 
 function naturalOf(text: string | undefined): number {
   return Math.max(0, Number(text) | 0)
-}
-
-function requestOf(ext: Ext, body: Buffer): ForwardedCall {
-  const isLocal = LOCAL_METHODS.has(ext.method ?? '')
-  const code = isLocal ? RequestCode.GRPC_CALL : RequestCode.GRPC_CALL_FOR_LEADER
-  const [language, version] = [languageOf(ext.language), versionOf(ext.clientVersion)]
-  return { code, ext, body, language, version }
-}
-
-/** The client's message. */
-function requestIn({ frame }: Pending): Buffer {
-  return frame.subarray(FRAME_HEADER_AT + frameHeaderBytes(frame, 0))
 }

@@ -91,7 +91,17 @@ export class Channel {
       broker.deliver(Buffer.from(frames.subarray(start, end)), id)
       return true
     }
-    const gate = { onFrames: (_: unknown, __: Buffer, start: number) => start, onFrame, onClose }
+    const onCalls = (_: unknown, record: Buffer, sizeBytes: number): boolean => {
+      const copy = Buffer.from(record.subarray(0, sizeBytes))
+      broker.port.deliver((events) => {
+        events.onCalls(id, copy, 0, sizeBytes)
+        // The ring is reused as soon as the call is over.
+        copy.fill(0xcc)
+      })
+      return true
+    }
+    const onFrames = (_: unknown, __: Buffer, start: number): number => start
+    const gate = { onFrames, onFrame, takesCalls: true, onCalls, onClose }
     const socket = Object.assign(new FakeConnection(id), { remoteAddress: `${host}:40000` })
     this.client = new GrpcClient(socket as unknown as Connection, gate, limits)
     this.#onClose = onClose
@@ -225,8 +235,8 @@ export class FakeGroup {
       broker.agent.onClusterResponses({ routes: found, consumers: new Map() })
     }
     const frames = broker.frames()
-    for (const { connectionId, command } of frames) {
-      this.connections.get(connectionId)?.outbox.write(encodeCommand(command))
+    for (const { connectionId, command, bytes } of frames) {
+      this.connections.get(connectionId)?.outbox.write(bytes ?? encodeCommand(command))
       if (connectionId !== FORWARDING_CONNECTION) continue
       if (isResponse(command)) this.#forwarded.get(command.opaque)?.(command)
       else for (const other of this.#cluster.groups) other.limits.sessions.tell(command)
