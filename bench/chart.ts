@@ -1,5 +1,9 @@
-/** Writes the README's chart from the results in docs/performance.md (`npm run docs`). */
-import { writeFileSync } from 'node:fs'
+/** Writes the README's chart and the sizing guide from docs/performance.md (`npm run docs`). */
+import { readFileSync, writeFileSync } from 'node:fs'
+import { SIZING_PAGE, sizingPage } from './publish/sizing-page.ts'
 import { comparisonChart } from './suite/tour-picture.ts'
 
-writeFileSync(new URL('../docs/images/throughput.svg', import.meta.url), comparisonChart())
+const root = new URL('..', import.meta.url)
+const page = readFileSync(new URL('docs/performance.md', root), 'utf8')
+writeFileSync(new URL('docs/images/throughput.svg', root), comparisonChart(page))
+writeFileSync(new URL(SIZING_PAGE, root), sizingPage(page))
