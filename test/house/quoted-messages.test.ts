@@ -42,7 +42,8 @@ test('the messages that the operator pages quote are in the sources', () => {
   const sources = productSources()
   const read = (name: string) =>
     quotedMessages(readFileSync(`${ROOT}/docs/operate/${name}`, 'utf8'))
-  assert.ok(read('troubleshooting.md').length > 30, 'the tables of troubleshooting.md are found')
+  assert.ok(read('troubleshooting.md').length > 20, 'the tables of troubleshooting.md are found')
+  assert.ok(read('client-errors.md').length > 40, 'the tables of client-errors.md are found')
   const missing = readdirSync(`${ROOT}/docs/operate`)
     .filter((name) => name.endsWith('.md'))
     .flatMap((name) =>
