@@ -75,13 +75,18 @@ function unpack(tarball, directory) {
   run('tar', ['-xzf', tarball, '-C', directory, '--strip-components=1'], ROOT)
 }
 
+/** The files and folders of the repository that the tarball `ringledger` has. */
+export function packedPaths() {
+  const { files } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
+  const built = files.filter((name) => !SOURCES.test(name))
+  return ['package.json', 'README.md', 'LICENSE', ...built].filter(isHere)
+}
+
 /** Packs a copy of the package's files, together with its libraries. */
 export function packRingledger(directory) {
-  const { files } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
   const copy = mkdtempSync(join(tmpdir(), 'ringledger-pack-'))
   try {
-    const built = files.filter((name) => !SOURCES.test(name))
-    for (const name of ['package.json', 'README.md', 'LICENSE', ...built].filter(isHere)) {
+    for (const name of packedPaths()) {
       cpSync(join(ROOT, name), join(copy, name), { recursive: true })
     }
     copyReleasedPaths(copy)

@@ -13,6 +13,11 @@ export interface RunningConsole {
   close(): Promise<void>
 }
 
+export function launchBrowser(): Promise<Browser> {
+  const executablePath = execFileSync('which', ['chromium'], { encoding: 'utf8' }).trim()
+  return chromium.launch({ executablePath, args: QUIET })
+}
+
 export async function startConsole(nameServer: string): Promise<RunningConsole> {
   const program = programPath('quick-start')
   const server = spawn(process.execPath, [program, 'console', '-n', nameServer, '--port', '0'])
@@ -22,8 +27,7 @@ export async function startConsole(nameServer: string): Promise<RunningConsole> 
     if (url !== '') break
   }
   if (url === '') throw new Error('the console ended')
-  const executablePath = execFileSync('which', ['chromium'], { encoding: 'utf8' }).trim()
-  const browser = await chromium.launch({ executablePath, args: QUIET })
+  const browser = await launchBrowser()
   const close = async (): Promise<void> => {
     await browser.close()
     server.kill()

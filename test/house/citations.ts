@@ -26,7 +26,7 @@ const LINK = /\]\(([^)\s]+)\)/g
 /** A page by its name, outside of a web address. */
 const NAMED_PAGE = /(?<![\w./:-])\/?((?:[\w.-]+\/)*[\w-]+\.md)(#[\w-]+)?/g
 /** A source file that a page names, by its path or the end of it. */
-const NAMED_SOURCE = /`((?:[\w.-]+\/)*[\w-][\w.-]*\.(?:ts|mjs|go|sh))`/g
+const NAMED_SOURCE = /`((?:[\w.-]+\/)*[\w-][\w.-]*\.(?:ts|mjs|go|sh)|packages\/[\w/-]+\.txt)`/g
 /** Names of files that tests look for elsewhere than in the repository. */
 const ELSEWHERE: readonly string[] = ['package/README.md']
 /** Records and rules by their number: nobody can look them up. */
@@ -58,12 +58,7 @@ export function deadCitations(file: TextFile, library: Library): string[] {
   const isPage = file.path.endsWith('.md')
   const prose = isPage ? file.text.replace(LINK, (link) => ' '.repeat(link.length)) : file.text
   if (isPage) {
-    for (const { 1: target, index } of file.text.matchAll(LINK)) {
-      const problem = /^[a-z]+:/.test(target!) ? undefined : linkProblem(file, target!, library)
-      if (problem !== undefined) report(index, problem)
-    }
-  }
-  if (isPage) {
+    found.push(...deadLinks(file, library))
     const paths = [...library.paths]
     for (const { 1: name, index } of prose.matchAll(NAMED_SOURCE)) {
       if (!paths.some((path) => `/${path}`.endsWith(`/${name}`)))
@@ -84,6 +79,14 @@ export function deadCitations(file: TextFile, library: Library): string[] {
   return found.map(
     ([at, what]) => `${file.path}:${file.text.slice(0, at).split('\n').length}: ${what}`,
   )
+}
+
+/** The relative links of a page that lead nowhere, each with its index in the text. */
+export function deadLinks(page: TextFile, library: Library): [number, string][] {
+  return [...page.text.matchAll(LINK)].flatMap(({ 1: target, index }) => {
+    const problem = /^[a-z]+:/.test(target!) ? undefined : linkProblem(page, target!, library)
+    return problem === undefined ? [] : [[index, problem]]
+  })
 }
 
 function linkProblem(file: TextFile, link: string, library: Library): string | undefined {
