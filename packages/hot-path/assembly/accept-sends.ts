@@ -10,6 +10,8 @@ import {
   CONNECTION_ID,
   FIRST_TOPIC_TEXT,
   HASH_SEED,
+  IS_GRPC,
+  KEY_HASH_FLAG,
   LEFT_COUNT,
   LEFT_FRAMES,
   MAX_BODY_BYTES,
@@ -52,9 +54,17 @@ import {
   openRun,
   shareParts,
 } from './append-entries'
-import { appendBatch, batchMessages, firstPhysicalOffset, isPlainKey, readBatch } from './batch'
+import {
+  appendBatch,
+  batchMessages,
+  chargedBatchBytes,
+  firstPhysicalOffset,
+  isPlainKey,
+  readBatch,
+} from './batch'
 import { cell, setCell } from './bytes'
 import { beginHashes, continueHash, isAscii, nonNegative } from './java-hash'
+import { queueOfKey } from './key-queue'
 import {
   isTerminated,
   keyBytes,
@@ -121,7 +131,8 @@ const WITH_KEY_BYTES: u32 = 42
 /** Values of a topic's cell. */
 const QUEUE_SLOT_AT: usize = 8
 const QUEUE_COUNT_AT: usize = 12
-const IS_STORED_ONCE_AT: usize = 16
+/** The lowest bit is set with deduplication, and the others are the key route. */
+const ONCE_AND_ROUTE_AT: usize = 16
 const KEY_PREFIX_HASH_AT: usize = 20
 const WRITE_QUEUES_AT: usize = 24
 const METER_AT: usize = 28
@@ -184,15 +195,17 @@ function takeSend(frame: usize, frameEnd: usize, keptHeader: usize): i32 {
   const mask = <u32>cell(TOPIC_MASK)
   const topic = findTopic(TOPICS, mask, <u32>cell(HASH_SEED), topicStart, topicBytes)
   if (topic === 0) return LEFT
-  if (<u32>queueId >= load<u32>(topic, QUEUE_COUNT_AT) || topicBytes > MAX_TOPIC_BYTES) return LEFT
+  const hasKey = (sysFlag & KEY_HASH_FLAG) !== 0
+  respondedQueueId = hasKey ? keyQueueIn(topic) : queueId
+  if (respondedQueueId >= load<u32>(topic, QUEUE_COUNT_AT) || topicBytes > MAX_TOPIC_BYTES)
+    return LEFT
   topicMeter = load<u32>(topic, METER_AT)
   userMeter = keptHeader === 0 ? 0 : meterOfSigner(keptHeader)
   chargedBytes = bodyBytes
   const exhausted = isExhausted(topicMeter) ? topicMeter : isExhausted(userMeter) ? userMeter : 0
   if (exhausted !== 0) return reject(exhausted, opaque, (flag & ONE_WAY_FLAG) !== 0) ? TAKEN : LEFT
   if (pendingRoom === 0) return NO_ROOM
-  respondedQueueId = queueId
-  const isStoredOnce = load<u32>(topic, IS_STORED_ONCE_AT) !== 0
+  const isStoredOnce = (load<u32>(topic, ONCE_AND_ROUTE_AT) & 1) !== 0
   if (needsRoute) {
     const waitingTopic = isBatch ? NO_ROUTE : route(load<u32>(topic, WRITE_QUEUES_AT))
     if (waitingTopic === NO_ROUTE) return LEFT
@@ -202,12 +215,19 @@ function takeSend(frame: usize, frameEnd: usize, keptHeader: usize): i32 {
     respondedQueueId = routedQueueId
   }
   if (sysFlag & PREPARED_FLAG) return LEFT
-  shareParts(topicStart, topicBytes, respondedQueueId, sysFlag, bornTimestampMs, 0)
+  shareParts(topicStart, topicBytes, respondedQueueId, sysFlag & ~KEY_HASH_FLAG, bornTimestampMs, 0)
   const queueSlot = load<u32>(topic, QUEUE_SLOT_AT) + respondedQueueId
   if (isBatch) return isStoredOnce ? LEFT : takeMany(body, frameEnd, topicBytes, queueSlot)
   const addedBytes = <u32>cell(BROKER_PROPERTIES_BYTES) + (keyStart === 0 ? WITH_KEY_BYTES : 0)
   const onceTopic = isStoredOnce ? topic : 0
   return takeOne(body, frameEnd, topicBytes, queueSlot, onceTopic, BROKER_PROPERTIES, addedBytes)
+}
+
+/** -1: the broker thread must look at the send. */
+function keyQueueIn(topic: usize): i32 {
+  if (cell(IS_GRPC) === 0 || needsRoute) return -1
+  const keyRoute = load<u32>(topic, ONCE_AND_ROUTE_AT) >>> 1
+  return queueOfKey(queueId, keyRoute, load<u32>(topic, WRITE_QUEUES_AT))
 }
 
 /** A delayed, timer or half message, after `route`. */
@@ -303,6 +323,7 @@ function takeMany(body: usize, bodyEnd: usize, topicBytes: u32, queueSlot: u32):
   const slot = pendingNext & (PENDING_SENDS - 1)
   const queueOffset = appendBatch(body, bodyEnd, queueSlot, slot)
   setCell(PENDING_SEQUENCE + (slot << 3), batchMessages)
+  chargedBytes = chargedBatchBytes
   notePending(BATCH_CLIENT, firstPhysicalOffset, queueOffset, 0, keyBytes)
   return TAKEN
 }

@@ -154,6 +154,12 @@ export function shareParts(
   mark = ownMark
 }
 
+/** For a message that does not share these with the others of its send. */
+export function replaceParts(flags: i32, bornMs: i64): void {
+  sysFlag = flags
+  bornTimestampMs = bornMs
+}
+
 /**
  * Appends one message of `messageBytes`, after `beginEntry`. Its properties are [properties,
  * propertiesEnd), a separator if `addsSeparator`, and [added, addedEnd).

@@ -2,11 +2,18 @@
  * Parses and appends batch sends. Each element has its size, magic and checksum (both 0), flag,
  * length-prefixed body and length-prefixed properties. A batch is validated completely before any
  * of it is appended.
+ *
+ * The messages of a translated gRPC call are stored like single sends, with the broker's
+ * properties. Such an element has its born time instead of magic and checksum, and its system flags
+ * instead of the flag.
  */
 import {
   BATCH_KEY_BYTES,
   BATCH_KEYS,
+  BROKER_PROPERTIES,
+  BROKER_PROPERTIES_BYTES,
   HAS_LIGHT_QUEUES,
+  IS_GRPC,
   MAX_BATCH_MESSAGES,
   NEEDS_SIGNATURES,
 } from '../src/layout'
@@ -17,8 +24,9 @@ import {
   fixedMessageBytes,
   headerBytes,
   isEntrySizeAllowed,
+  replaceParts,
 } from './append-entries'
-import { cell, copyOver, readInt32 } from './bytes'
+import { cell, copyOver, readInt32, readInt64 } from './bytes'
 import { specialBytes } from './json'
 import { keyBytes, keyStart, propertiesAt } from './properties'
 
@@ -35,10 +43,15 @@ const MIN_POPPED_PROPERTIES_BYTES: u32 = 100
 
 /** Messages of the batch that was read last. */
 export let batchMessages: u32 = 0
+/** What quotas count of it: a gRPC call's bodies, or all of another batch. */
+export let chargedBatchBytes: u32 = 0
 /** Of the batch that was taken last. */
 export let firstPhysicalOffset: u64 = 0
 /** A message without body and properties, with the header of its entry. */
 let fixedEntryBytes: u32 = 0
+let isGrpc: bool = false
+/** Of the broker's properties in each message. `fixedEntryBytes` includes them. */
+let addedBytes: u32 = 0
 
 /**
  * Bytes that the batch in [start, end) takes in the log; 0 when the broker thread must look at it.
@@ -50,7 +63,10 @@ export function readBatch(start: usize, end: usize, topicBytes: u32): u64 {
     cell(NEEDS_SIGNATURES) !== 0 || headerBytes === 0 || cell(HAS_LIGHT_QUEUES) !== 0
   let logBytes: u64 = 0
   batchMessages = 0
-  fixedEntryBytes = headerBytes + fixedMessageBytes + topicBytes
+  isGrpc = cell(IS_GRPC) !== 0
+  addedBytes = isGrpc ? <u32>cell(BROKER_PROPERTIES_BYTES) : 0
+  chargedBatchBytes = 0
+  fixedEntryBytes = headerBytes + fixedMessageBytes + topicBytes + addedBytes
   for (let at = start; at < end; batchMessages++) {
     const left = <u32>(end - at)
     if (left < ELEMENT_BYTES || batchMessages === MAX_BATCH_MESSAGES) return 0
@@ -59,7 +75,7 @@ export function readBatch(start: usize, end: usize, topicBytes: u32): u64 {
     if (elementBytes < ELEMENT_BYTES || elementBytes > left) return 0
     if (bodyBytes > elementBytes - ELEMENT_BYTES) return 0
     const propertiesBytes = propertiesOf(at + BODY_AT + bodyBytes)
-    if (propertiesBytes > MAX_PROPERTIES_BYTES) return 0
+    if (propertiesBytes + addedBytes > MAX_PROPERTIES_BYTES) return 0
     if (elementBytes !== ELEMENT_BYTES + bodyBytes + propertiesBytes) return 0
     const next = at + elementBytes
     const isSearched = checksQueues || propertiesBytes >= MIN_POPPED_PROPERTIES_BYTES
@@ -67,6 +83,7 @@ export function readBatch(start: usize, end: usize, topicBytes: u32): u64 {
     const entryBytes = fixedEntryBytes + bodyBytes + propertiesBytes
     if (!isEntrySizeAllowed(entryBytes)) return 0
     logBytes += entryBytes
+    chargedBatchBytes += isGrpc ? bodyBytes : elementBytes
     at = next
   }
   return logBytes
@@ -91,7 +108,19 @@ export function appendBatch(start: usize, end: usize, queueSlot: u32, pendingSlo
     const next = at + elementBytes
     const flag = <i32>readInt32(at + 12)
     const messageBytes = entryBytes - headerBytes
-    appendMessage(messageBytes, body, bodyEnd, bodyEnd + 2, next, false, 0, 0, flag, queueOffset)
+    if (isGrpc) replaceParts(flag, readInt64(at + 4))
+    appendMessage(
+      messageBytes,
+      body,
+      bodyEnd,
+      bodyEnd + 2,
+      next,
+      false,
+      BROKER_PROPERTIES,
+      BROKER_PROPERTIES + addedBytes,
+      isGrpc ? 0 : flag,
+      queueOffset,
+    )
     at = next
   }
   return firstOffset

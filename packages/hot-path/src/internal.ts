@@ -1,5 +1,8 @@
 /** For RingLedger's own packages. This entry point is not published. */
+
+export { type KeyRoute, packKeyRoute } from './key-route.ts'
 export {
+  KEY_HASH_FLAG,
   MAX_PACK_ENTRIES_BYTES,
   MAX_PACKED_MESSAGES,
   MAX_QUOTA_DELAY_MS,

@@ -72,6 +72,10 @@ export const NEEDS_SIGNATURES = 0x10d0
 export const HAS_LIGHT_QUEUES = 0x11d8
 /** 1: the sends are translated gRPC calls, whose signature covers only a timestamp. */
 export const IS_GRPC = 0x11f8
+/** In the system flags of such a send: its queue id is the hash of a key. It is never stored. */
+export const KEY_HASH_FLAG = 0x40000000
+/** Of each number in a packed `KeyRoute`. */
+export const KEY_ROUTE_BITS = 15
 export const GRANT_MASK = 0x10d8
 export const GRANT_SEED = 0x10e0
 /** 1: some send was not signed by a user who may send there. */

@@ -1,5 +1,6 @@
 /** Configures the WebAssembly send module from the broker's settings. */
 import { SendWork, type WorkModule } from '@ringledger/hot-path'
+import { packKeyRoute } from '@ringledger/hot-path/internal'
 import { formatProperties, sendExtConstants, TopicPerm, UniqueIds } from '@ringledger/protocol'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
@@ -76,13 +77,14 @@ export function topicMirror(work: SendWork, brokerPermission: number): TopicMirr
       fast,
       perm,
       onceHash,
+      keyRoute,
       waitLimit = 0,
       meter = 0,
     }) => {
       const isWritable = (perm & brokerPermission & TopicPerm.WRITE) !== 0
-      const once = onceHash === undefined ? [0, 0] : [1, onceHash]
-      if (fast && isWritable)
-        work.topics.set(topic, [queueSlotBase, queueCount, ...once, writeQueueNums, meter])
+      const onceAndRoute = (packKeyRoute(keyRoute) << 1) | (onceHash === undefined ? 0 : 1)
+      const cell = [queueSlotBase, queueCount, onceAndRoute, onceHash ?? 0, writeQueueNums, meter]
+      if (fast && isWritable) work.topics.set(topic, cell)
       else work.topics.delete(topic)
       work.setWaitingTopic(topic, queueSlotBase, queueCount, waitLimit)
     },

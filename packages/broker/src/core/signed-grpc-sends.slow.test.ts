@@ -123,7 +123,8 @@ test('the module takes delayed and priority calls, and a delayed one gets its re
       world.receive(1, translate(requestTo('Own', 'x', more), fields))
       world.commit()
       const stored = new StoredResponse()
-      assert.ok(stored.read(world.outboxes.get(1).bytes, 0))
+      const { bytes } = world.outboxes.get(1)
+      assert.ok(stored.read(bytes, 0) && stored.write(bytes, { topic: 'Own' }))
       const { entries } = proto.decode('SendMessageResponse', stored.bytes.subarray(5, stored.end))
       return readRecallHandle(entries[0].recallHandle)?.topic
     })

@@ -151,7 +151,7 @@ export function createContext(
     quotas: new Quotas({ meters, topics: store.state.topics, clock, random, role }),
     changes,
     topics,
-    clusterRoutes: new ClusterRoutes({ clock, ask: (questions) => report.askCluster(questions) }),
+    clusterRoutes: createClusterRoutes(local, topics),
     subscriptionGroups,
     groups,
     popConsumers: new PopConsumers(),
@@ -183,6 +183,14 @@ export function createContext(
     respond: createResponder({ port, memory, connections, stats, requestTimes, log }),
     log,
   }
+}
+
+function createClusterRoutes({ clock, report }: AgentDependencies, topics: Topics): ClusterRoutes {
+  return new ClusterRoutes({
+    clock,
+    ask: (questions) => report.askCluster(questions),
+    onOutdated: (topic) => topics.setKeyRoute(topic, undefined),
+  })
 }
 
 function createOffsets(

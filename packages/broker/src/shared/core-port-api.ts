@@ -8,6 +8,7 @@ import type { ErrorCode } from '@ringledger/base'
 import type { WriteKind } from '@ringledger/base/internal'
 import type { MembershipChange } from '@ringledger/consensus'
 import type { RaftGroupView } from '@ringledger/engine/internal'
+import type { KeyRoute } from '@ringledger/hot-path/internal'
 import type { Pieces } from '@ringledger/store/shared'
 import type { Delivery } from './delivery.ts'
 import type { ForwardedKinds } from './leader-requests.ts'
@@ -108,6 +109,8 @@ export interface PublishedTopic {
   readonly waitLimit?: number
   /** Set with deduplication: `topicPrefixHash`, the seed of the hashes of the topic's keys. */
   readonly onceHash?: number
+  /** Absent: gRPC sends with a key go to the broker thread. */
+  readonly keyRoute?: KeyRoute
   /**
    * The next offset of each queue, by queue id. Present when a leader that already serves gives the
    * topic new slots. The core thread may have used more offsets under the old slots: the larger

@@ -128,5 +128,8 @@ async function send(
     one.isUncertain ||= code >= GrpcCode.INTERNAL_SERVER_ERROR || code === GrpcCode.MULTIPLE_RESULTS
     one.isAcknowledged = code === GrpcCode.OK
   }
-  return message.isAcknowledged ? response?.entries[0] : undefined
+  if (response === undefined || !message.isAcknowledged) return undefined
+  const ids = response.entries.map(({ messageId }) => messageId).join()
+  ensure(ids === batch.map((one) => one.name).join(), `the response to ${name} has the ids ${ids}`)
+  return response.entries[0]
 }

@@ -44,6 +44,14 @@ export const CLUSTER_MUTATIONS = [
     'fifo',
   ),
   bug(
+    'key-route-shifted',
+    'the fast path gives a key another queue than the broker thread',
+    'hot-path/src/key-route.ts',
+    'route.firstQueue',
+    '(route.firstQueue + 1)',
+    'fifo',
+  ),
+  bug(
     'forwarded-key-rehashed',
     'a forwarded key gets another queue than a direct one',
     'broker/src/service/grpc/sends.ts',

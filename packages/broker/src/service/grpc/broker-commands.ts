@@ -8,9 +8,9 @@ import { MessageView } from '../../shared/grpc/message-view.ts'
 import { framed, type Proto, type ProtoDraft } from '../../shared/grpc/schema.ts'
 import { GrpcCode } from '../../shared/grpc/status.ts'
 import { decompressed, writeMessage } from '../../shared/grpc/stored-messages.ts'
+import { transactionIdOf } from '../../shared/grpc/transaction-id.ts'
 import { EMPTY_RUNNING_INFO } from '../groups/running-info.ts'
 import type { ClientRequest, ClientResponse } from '../port/client-calls.ts'
-import { transactionIdOf } from './sends.ts'
 
 const CONSUME_RESULTS: ReadonlyMap<number, string> = new Map<number, string>([
   [GrpcCode.OK, 'CR_SUCCESS'],

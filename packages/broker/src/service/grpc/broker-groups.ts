@@ -4,7 +4,9 @@
  * same queue wherever a message enters.
  */
 import { shellWord } from '@ringledger/base/internal'
+import type { KeyRoute } from '@ringledger/hot-path/internal'
 import { isWriteable, javaHashCode, TopicPerm } from '@ringledger/protocol'
+import type { TopicConfig } from '@ringledger/store/state'
 import type { BrokerRoute, TopicRoute } from '../../shared/cluster-questions.ts'
 import { GrpcCode, GrpcError } from '../../shared/grpc/status.ts'
 import { ownAddress } from '../../shared/own-host.ts'
@@ -15,6 +17,9 @@ export interface BrokerGroup extends BrokerRoute {
   readonly name: string
   readonly isOwn: boolean
 }
+
+/** The last result of `groupsIn` for a topic. Neither a configuration nor a route is ever changed. */
+const lastGroups = new WeakMap<TopicConfig, { route: TopicRoute; groups: readonly BrokerGroup[] }>()
 
 /** Calls `proceed` immediately or after a route lookup. An exception becomes the response. */
 export function withBrokerGroups(
@@ -81,10 +86,12 @@ function groupsIn(
   route: TopicRoute | undefined,
   topic: string,
   { settings, topics }: Needs<'settings' | 'topics'>,
-): BrokerGroup[] {
+): readonly BrokerGroup[] {
+  const config = topics.get(topic)
+  const last = config && lastGroups.get(config)
+  if (last !== undefined && last.route === route) return last.groups
   const { brokerName } = settings
   const routes = new Map(route)
-  const config = topics.get(topic)
   if (config !== undefined) {
     // The local configuration is newer, but `wipeWritePerm` changes only the name servers.
     const { members = [ownAddress(settings)], perm = config.perm } = routes.get(brokerName) ?? {}
@@ -100,9 +107,11 @@ function groupsIn(
       perm: perm & config.perm,
     })
   }
-  return [...routes]
+  const groups = [...routes]
     .map(([name, one]) => ({ ...one, name, isOwn: name === brokerName }))
     .sort((left, right) => (left.name < right.name ? -1 : 1))
+  if (config !== undefined && route !== undefined) lastGroups.set(config, { route, groups })
+  return groups
 }
 
 /**
@@ -137,13 +146,23 @@ export function queueOfKey(
   key: string,
   groups: readonly BrokerGroup[],
 ): { readonly group: BrokerGroup; readonly queueId: number } | undefined {
-  const queues = groups.reduce((sum, { writeQueueNums }) => sum + writeQueueNums, 0)
-  let queueId = consistentHash(key, queues)
+  let queueId = consistentHash(key, queueCountOf(groups))
   for (const group of groups) {
     if (queueId < group.writeQueueNums) return { group, queueId }
     queueId -= group.writeQueueNums
   }
   return undefined
+}
+
+/** What the fast path needs to choose the same queue. Undefined: this broker group has none. */
+export function keyRouteOf(groups: readonly BrokerGroup[]): KeyRoute | undefined {
+  const own = groups.findIndex(({ isOwn }) => isOwn)
+  if (own < 0) return undefined
+  return { queueCount: queueCountOf(groups), firstQueue: queueCountOf(groups.slice(0, own)) }
+}
+
+function queueCountOf(groups: readonly BrokerGroup[]): number {
+  return groups.reduce((sum, { writeQueueNums }) => sum + writeQueueNums, 0)
 }
 
 const MULTIPLIER = 2_862_933_555_777_941_757n

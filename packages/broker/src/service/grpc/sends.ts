@@ -1,12 +1,12 @@
-/**
- * SendMessage, RecallMessage and EndTransaction. A transaction id contains everything needed to
- * commit or roll back, so any replica of any broker group can accept EndTransaction, even after
- * this one has failed.
- */
+/** SendMessage for the calls that the fast path leaves, RecallMessage and EndTransaction. */
 import { PropertyName, RequestCode, SystemTopic } from '@ringledger/protocol'
 import { isSharedStatic } from '@ringledger/store/state'
 import { framed, type ProtoDraft } from '../../shared/grpc/schema.ts'
-import { readMessage, type SentMessage } from '../../shared/grpc/sent-messages.ts'
+import {
+  MAX_SENT_MESSAGES,
+  readMessage,
+  type SentMessage,
+} from '../../shared/grpc/sent-messages.ts'
 import {
   commonStatus,
   GrpcCode,
@@ -15,6 +15,7 @@ import {
   type Status,
   statusOf,
 } from '../../shared/grpc/status.ts'
+import { TRANSACTION_ID, transactionIdOf } from '../../shared/grpc/transaction-id.ts'
 import { sendNeeds } from '../access/needs.ts'
 import { topicNeed } from '../context/authorize.ts'
 import { respondLater } from '../context/failures.ts'
@@ -22,13 +23,14 @@ import { sendMessage as send } from '../send/send.ts'
 import type { StoredSend } from '../send/stored-send.ts'
 import { recall } from '../timers/recall.ts'
 import { readRecallHandle } from '../timers/timer-message.ts'
-import { isLiteName } from '../topics/lite-names.ts'
+import { isLiteName, isLiteParent } from '../topics/lite-names.ts'
 import {
   acceptsSends,
   type BrokerGroup,
   brokerGroupDown,
   consistentHash,
   forwardToOwner,
+  keyRouteOf,
   queueOfKey,
   withAllBrokerGroups,
   withBrokerGroups,
@@ -37,11 +39,8 @@ import { checkTopicName, type GrpcCall } from './grpc-call.ts'
 
 const ANY_QUEUE = -1
 const DEFAULT_QUEUES = 4
-const MAX_MESSAGES = 1_024
 const Resolution = { COMMIT: 1, ROLLBACK: 2 } as const
 const FROM_CHECK = 2
-/** Ids of 0.1 lack the broker group. */
-const TRANSACTION_ID = /^(.+?)(?:\|([^|]+))?:(\d+):(\d+)$/
 
 type SendResult = ProtoDraft<'SendResultEntry'> & { readonly status: Status }
 
@@ -73,6 +72,7 @@ export function sendMessage(call: GrpcCall): void {
     if (open.length === 0 && groups.length > 0) {
       throw new GrpcError(GrpcCode.FORBIDDEN, `found no writable queue of ${topic}`)
     }
+    if (hasKey) topics.setKeyRoute(topic, keyRouteOf(open))
     route(call, messages, open)
   })
   if (!isRouted) messages = messages.map((sent) => ({ ...sent, body: Buffer.from(sent.body) }))
@@ -89,10 +89,10 @@ function grantSends({ context, request }: GrpcCall, topic: string): void {
 function readMessages(call: GrpcCall): SentMessage[] {
   const { messages } = call.decode('SendMessageRequest')
   const topic = messages[0]?.topic.name
-  if (topic === undefined || messages.length > MAX_MESSAGES) {
+  if (topic === undefined || messages.length > MAX_SENT_MESSAGES) {
     throw new GrpcError(
       GrpcCode.MESSAGE_CORRUPTED,
-      `a call must have 1 to ${MAX_MESSAGES} messages`,
+      `a call must have 1 to ${MAX_SENT_MESSAGES} messages`,
     )
   }
   checkTopicName(topic)
@@ -168,7 +168,8 @@ function store(
     if (waiting > 0) return
     const status = commonStatus(entries.map((entry) => entry.status))
     // Lets the thread that owns the client's socket use the fast path for later sends.
-    const isPlain = status === OK && !isSharedStatic(context.topics.get(topic))
+    const config = context.topics.get(topic)
+    const isPlain = status === OK && !isSharedStatic(config) && !isLiteParent(config)
     const ext = isPlain ? { topic, writeQueues: String(writeQueues) } : undefined
     call.respond(framed('SendMessageResponse', { status, entries }), ext)
   }
@@ -210,16 +211,6 @@ function resultOf(messageId: string, stored: StoredSend, brokerName: string): Se
   return { status: OK, messageId, transactionId, offset: queueOffset, recallHandle }
 }
 
-/** The unique key, and where the message is: at which broker group, in its queue, in the log. */
-export function transactionIdOf(
-  id: string,
-  brokerName: string,
-  queueOffset: string | number,
-  physicalOffset: string | number,
-): string {
-  return `${id}|${brokerName}:${queueOffset}:${physicalOffset}`
-}
-
 export function recallMessage(call: GrpcCall): void {
   const request = call.decode('RecallMessageRequest')
   const [topic, handle] = [request.topic.name, request.recallHandle]
@@ -237,7 +228,8 @@ export function recallMessage(call: GrpcCall): void {
 }
 
 export function endTransaction(call: GrpcCall): void {
-  const { transactionId, resolution, source, ...request } = call.decode('EndTransactionRequest')
+  const request = call.decode('EndTransactionRequest')
+  const { transactionId, resolution, source } = request
   const topic = request.topic.name
   checkTopicName(topic)
   call.authorize(RequestCode.END_TRANSACTION, topicNeed(topic, ['Pub']))

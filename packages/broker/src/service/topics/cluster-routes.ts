@@ -4,6 +4,7 @@
  * lookup waits only briefly.
  */
 
+import { isDeepStrictEqual } from 'node:util'
 import type { Clock } from '@ringledger/base'
 import { LIMITS } from '@ringledger/base/internal'
 import { isWriteable } from '@ringledger/protocol'
@@ -46,18 +47,27 @@ interface Waiting {
   readonly isForKey?: boolean
 }
 
+export interface ClusterRoutesDependencies {
+  readonly clock: Clock
+  readonly ask: BrokerReport['askCluster']
+  /** The name servers have given another route, or the topic's is no longer refreshed. */
+  readonly onOutdated?: (topic: string) => void
+}
+
 export class ClusterRoutes implements BrokerService {
   readonly runsOn = 'every node'
   readonly #clock: Clock
   readonly #ask: BrokerReport['askCluster']
+  readonly #onOutdated: ClusterRoutesDependencies['onOutdated']
   readonly #routes = new Map<string, WantedRoute>()
   /** The oldest first. */
   #waiting: Waiting[] = []
   #nextMs = Number.POSITIVE_INFINITY
 
-  constructor({ clock, ask }: { clock: Clock; ask: BrokerReport['askCluster'] }) {
+  constructor({ clock, ask, onOutdated }: ClusterRoutesDependencies) {
     this.#clock = clock
     this.#ask = ask
+    this.#onOutdated = onOutdated
   }
 
   /** Calls back immediately or after a short wait; with undefined if the route is unavailable. */
@@ -140,8 +150,10 @@ export class ClusterRoutes implements BrokerService {
     if (nowMs < this.#nextMs) return false
     const due: string[] = []
     for (const [topic, wanted] of this.#routes) {
-      if (nowMs - wanted.wantedAtMs >= FORGET_MS) this.#routes.delete(topic)
-      else if (nowMs >= wanted.askAtMs) {
+      if (nowMs - wanted.wantedAtMs >= FORGET_MS) {
+        this.#routes.delete(topic)
+        this.#onOutdated?.(topic)
+      } else if (nowMs >= wanted.askAtMs) {
         wanted.askAtMs = nowMs + (wanted.doubtedMs === undefined ? REFRESH_MS : RETRY_MS)
         due.push(topic)
       }
@@ -168,8 +180,10 @@ export class ClusterRoutes implements BrokerService {
     for (const [topic, route] of routes) {
       const wanted = this.#routes.get(topic)
       if (wanted === undefined) continue
+      const before = [wanted.route, wanted.absent]
       wanted.absent = completed(absent?.get(topic) ?? NOBODY, wanted)
       wanted.route = route
+      if (!isDeepStrictEqual(before, [route, wanted.absent])) this.#onOutdated?.(topic)
       wanted.doubtedMs = undefined
       wanted.askAtMs = nowMs + (wanted.absent.size > 0 ? RETRY_MS : REFRESH_MS)
     }

@@ -3,6 +3,7 @@
  * creation on demand. Invariants: a topic is published only after its record is applied here;
  * concurrent requests for the same new topic propose one record.
  */
+import type { KeyRoute } from '@ringledger/hot-path/internal'
 import {
   isForbiddenToSend,
   isRetryTopic,
@@ -53,6 +54,7 @@ export class Topics implements BrokerService {
   readonly #delayLevelCount: number
   readonly #slots = new QueueSlots()
   readonly #creations = new Map<string, OnChange[]>()
+  readonly #keyRoutes = new Map<string, KeyRoute>()
   /** Topics changed since the last report. The first report is sent even if it is empty. */
   #changed = new Set<string>()
   #isReported = false
@@ -162,6 +164,18 @@ export class Topics implements BrokerService {
     }
   }
 
+  /** Lets the core thread map the keys of gRPC sends, until the topic or its route changes. */
+  setKeyRoute(topic: string, route: KeyRoute | undefined): void {
+    const config = this.get(topic)
+    const known = this.#keyRoutes.get(topic)
+    const isSame =
+      known?.queueCount === route?.queueCount && known?.firstQueue === route?.firstQueue
+    if (config === undefined || isSame) return
+    if (route === undefined) this.#keyRoutes.delete(topic)
+    else this.#keyRoutes.set(topic, route)
+    this.#tellCore(config)
+  }
+
   /** Call it when the result of `knowsSentKeys` changes. */
   onSentKeys(): void {
     for (const config of this.all()) if (isDeduplicated(config)) this.#publish(config)
@@ -192,12 +206,15 @@ export class Topics implements BrokerService {
 
   #remove(topic: string): void {
     this.#slots.release(topic)
+    this.#keyRoutes.delete(topic)
     this.#dependencies.meters.dropTopic(topic)
     this.#dependencies.port.removeTopic(topic)
     this.#noteChange(topic)
   }
 
   #publish(config: TopicConfig): void {
+    // The change may end a pause for scaling, after which the route is another one.
+    this.#keyRoutes.delete(config.topicName)
     this.#noteChange(config.topicName)
     this.#tellCore(config)
   }
@@ -213,6 +230,7 @@ export class Topics implements BrokerService {
       ? Array.from({ length: range.count }, (_, id) => this.#dependencies.maxOffset(topic, id))
       : undefined
     const meter = this.#dependencies.meters.ofTopic(config)
+    const keyRoute = this.#keyRoutes.get(topic)
     this.#dependencies.port.publishTopic({
       topic,
       queueSlotBase: range.base,
@@ -224,6 +242,7 @@ export class Topics implements BrokerService {
       ...(meter?.address && { meter: meter.address }),
       ...(waitLimit === undefined ? {} : { waitLimit }),
       ...(isDeduplicated(config) ? { onceHash: topicPrefixHash(topic) } : {}),
+      ...(keyRoute && { keyRoute }),
       ...(nextOffsets === undefined ? {} : { nextOffsets }),
     })
   }

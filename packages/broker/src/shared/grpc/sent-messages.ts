@@ -9,6 +9,8 @@ import { GrpcCode, GrpcError } from './status.ts'
 
 /** Leaves space for the properties that the broker adds. */
 export const MAX_SENT_PROPERTIES_BYTES: number = MAX_PROPERTIES_BYTES - 512
+/** In one call. */
+export const MAX_SENT_MESSAGES = 1_024
 const SYSTEM_PROPERTIES: ReadonlySet<string> = new Set(Object.values(PropertyName))
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they separate properties
 const CONTROL_CHARACTERS = /[\u0000-\u001f\u007f]/

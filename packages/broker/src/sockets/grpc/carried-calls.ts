@@ -1,6 +1,6 @@
 /**
- * The translated frame of a signed, delayed or priority send ends with the call's own bytes, and
- * has the call's signature for the WebAssembly module to verify. Invariant: such a frame is either
+ * The translated frame of any but an unsigned normal message carries the call's own bytes, and has
+ * the call's signature for the WebAssembly module to verify. Invariant: such a frame is either
  * appended by the module or handled as the original call; it never reaches a handler or another
  * replica.
  */
@@ -9,6 +9,7 @@ import {
   ACCESS_KEY_FIELD,
   FRAME_HEADER_AT,
   frameHeaderBytes,
+  RequestCode,
   SerializeType,
   SIGNATURE_FIELD,
 } from '@ringledger/protocol'
@@ -17,7 +18,10 @@ import { readAuthorization } from '../../shared/grpc/call-header.ts'
 /** Where a binary header without a remark has the number of the request, and its fields. */
 export const OPAQUE_AT: number = FRAME_HEADER_AT + 5
 export const FIELDS_AT: number = FRAME_HEADER_AT + 21
-/** The last field: the call's bytes up to the message's body, with which the frame continues. */
+/**
+ * The last field: the call's bytes up to the message's body, with which the frame continues. For a
+ * batch it has all of them.
+ */
 export const CALL_FIELD: Buffer = fieldOf('Call', '')
 /** The only text that the signature covers; see `hot-path/assembly/signature.ts`. */
 const TIMESTAMP_FIELD = 'Timestamp'
@@ -70,11 +74,12 @@ function fieldOf(name: string, value: string): Buffer {
 export function originalRequest(frame: Buffer, start: number, end: number): Buffer | undefined {
   if (frame[start + FORM_AT] !== SerializeType.ROCKETMQ) return undefined
   const bodyAt = start + FRAME_HEADER_AT + frameHeaderBytes(frame, start)
+  const isBatch = frame.readUInt16BE(start + FRAME_HEADER_AT) === RequestCode.SEND_BATCH_MESSAGE
   for (let at = start + FIELDS_AT; at < bodyAt; ) {
     const nameEnd = at + 2 + frame.readUInt16BE(at)
     // The length and the first two letters of its name are unique.
     const isCall = frame.readInt32BE(at) === CALL_FIELD.readInt32BE(0)
-    if (isCall) return frame.subarray(nameEnd + 4, end)
+    if (isCall) return frame.subarray(nameEnd + 4, isBatch ? bodyAt : end)
     at = nameEnd + 4 + frame.readInt32BE(nameEnd)
   }
   return undefined

@@ -26,7 +26,7 @@ import {
 import { NO_MEMORY_REMARK } from '../../shared/client-memory.ts'
 import { type Forwarding, Hop, type ReceivedMessages } from '../../shared/grpc/call-header.ts'
 import { METHODS, opaqueOfResponse, RESPONSE_HEAD_BYTES } from '../../shared/grpc/call-records.ts'
-import { GrpcCode, statusOf } from '../../shared/grpc/status.ts'
+import { GrpcCode } from '../../shared/grpc/status.ts'
 import type { ClientConnection } from '../client-connection.ts'
 import type { BrokerGroupForwarder, CallResponse } from './broker-group-forwarder.ts'
 import { handlesIn, receivedIn } from './call-handles.ts'
@@ -34,7 +34,7 @@ import { OPAQUE_AT, originalRequest, SendSignature } from './carried-calls.ts'
 import { ClientHeaders } from './client-headers.ts'
 import type { ClientSession, ClientSessions, SessionConnection } from './client-sessions.ts'
 import { PartialMessages } from './partial-messages.ts'
-import type { PlainSends, PlainTopic } from './plain-sends.ts'
+import type { PlainSends, TranslatedSend } from './plain-sends.ts'
 import { ReceiveCredits } from './receive-credits.ts'
 import { type OnRenewed, redeliveryRequest } from './renewals.ts'
 import {
@@ -219,9 +219,8 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
   onMessage(call: Call, bytes: Buffer, start: number, end: number): void {
     const { path } = call
     if (path === SEND_PATH) {
-      const topic = this.#translate(call, bytes, start, end)
-      call.attachment = topic
-      if (topic !== undefined) return
+      call.attachment = this.#translate(call, bytes, start, end)
+      if (call.attachment !== undefined) return
     }
     const frequent = METHOD_OF_PATH.get(path)
     const method = frequent ?? (path.startsWith(SERVICE) ? path.slice(SERVICE.length) : '')
@@ -258,7 +257,7 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
     return fields
   }
 
-  #translate(call: Call, bytes: Buffer, start: number, end: number): PlainTopic | undefined {
+  #translate(call: Call, bytes: Buffer, start: number, end: number): TranslatedSend | undefined {
     const { sends, signatures } = this.#limits
     if (signatures === 'ignored') return sends.add(bytes, start, end, call.id)
     const signature = signatures === 'required' ? this.#signature.fieldsOf(call) : undefined
@@ -413,23 +412,20 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
         this.#finish(pending, { code: ResponseCode.SUCCESS, ext: NO_FIELDS, body })
       return
     }
-    if (!stored.read(frames, start)) {
-      this.#onOtherFrame(frames.subarray(start, end))
-      return
-    }
-    const call = this.#http2.callOf(stored.opaque)
-    call?.respond(stored.bytes, 0, stored.end)
+    const call = stored.read(frames, start) ? this.#http2.callOf(stored.opaque) : undefined
+    if (call !== undefined && stored.write(frames, call.attachment as TranslatedSend)) {
+      call.respond(stored.bytes, 0, stored.end)
+    } else this.#onOtherFrame(frames.subarray(start, end))
   }
 
   /** Handles a fast-path send response that `StoredResponse` did not recognize. */
-  #onSent(call: Call, { code, remark, ext }: RemotingCommand): void {
+  #onSent(call: Call, response: RemotingCommand): void {
+    const { code } = response
+    const send = call.attachment as TranslatedSend
     // The topic may have fewer queues than before.
-    const topic = call.attachment as PlainTopic
     const isKnown = code === ResponseCode.SUCCESS || code === ResponseCode.SYSTEM_BUSY
-    if (!isKnown) this.#limits.sends.topics.delete(topic.name)
-    const status = statusOf({ code, remark: remark ?? '' })
-    const { transactionId = '', queueOffset = 0, recallHandle } = ext
-    call.write(sendResponse(transactionId, status, Number(queueOffset), recallHandle))
+    if (!isKnown) this.#limits.sends.topics.delete(send.topic)
+    call.write(sendResponse(response, send))
     call.end()
   }
 

@@ -9,13 +9,18 @@ import type { GrpcLimits } from './grpc-client.ts'
 import { PlainSends } from './plain-sends.ts'
 
 export function grpcLimits(
-  { maxMessageSize, access, tls }: Pick<NodeSettings, 'maxMessageSize' | 'access' | 'tls'>,
+  {
+    brokerName,
+    maxMessageSize,
+    access,
+    tls,
+  }: Pick<NodeSettings, 'brokerName' | 'maxMessageSize' | 'access' | 'tls'>,
   memory: ThreadMemory,
 ): GrpcLimits {
   const sessions = new ClientSessions()
   return {
     maxMessageBytes: maxMessageSize,
-    sends: new PlainSends(maxMessageSize),
+    sends: new PlainSends(maxMessageSize, brokerName),
     sessions,
     forwarder: new BrokerGroupForwarder({
       credentials: access?.innerCredentials,

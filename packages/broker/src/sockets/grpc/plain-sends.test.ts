@@ -122,10 +122,13 @@ test('delayed and priority messages are translated', () => {
 test('what is unusual or wrong is left to the broker thread, and leaves nothing behind', () => {
   const sends = sendsTo(2)
   const wrong = {
-    'a message group': request({ group: 'one' }),
+    'a key and a delay': request({ group: 'one', deliverMs: 1 }),
     'a control character': request({ properties: { colour: 'a\u0002b' } }),
     'a property of the system': request({ properties: { TAGS: 'b' } }),
-    'two messages': Buffer.concat([request(), request()]),
+    'two keys': Buffer.concat([request({ group: 'one' }), request({ group: 'two' })]),
+    'a batch with a delay': Buffer.concat([request(), request({ deliverMs: 1 })]),
+    'too many messages': Buffer.concat(new Array(1_025).fill(request())),
+    'a truncated batch': Buffer.concat([request(), request().subarray(0, -1)]),
     'no protobuf': Buffer.of(0x0a, 0x50),
   }
   for (const [what, message] of Object.entries(wrong)) {

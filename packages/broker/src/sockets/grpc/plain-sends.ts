@@ -1,26 +1,29 @@
 /**
  * Translates gRPC sends into remoting frames, so that they use the same fast path. Invariant: only
- * normal, delayed and priority messages to topics with a known queue count are translated; the
- * broker thread handles all others, and its responses carry the queue count.
+ * valid calls to topics with a known queue count are translated; the broker thread handles all
+ * others and those for lite topics, and its responses carry the queue count.
  *
- * This runs per message, so it copies bytes and creates no strings.
+ * This runs per message, so it copies bytes and avoids strings.
  */
 
 import { isUtf8 } from 'node:buffer'
 import { Fields } from '@ringledger/grpc'
+import { KEY_HASH_FLAG } from '@ringledger/hot-path/internal'
 import {
   encodeBinaryCommand,
   FRAME_HEADER_AT,
+  javaHashCodeOfUtf8,
   MessageSysFlag,
   PropertyName,
   RequestCode,
   SystemTopic,
   writeDecimal,
+  writeInt64,
 } from '@ringledger/protocol'
 import { isText } from '@ringledger/protocol/internal'
 import { MessageType } from '../../shared/grpc/message-types.ts'
 import { Encoding, proto } from '../../shared/grpc/schema.ts'
-import { MAX_SENT_PROPERTIES_BYTES } from '../../shared/grpc/sent-messages.ts'
+import { MAX_SENT_MESSAGES, MAX_SENT_PROPERTIES_BYTES } from '../../shared/grpc/sent-messages.ts'
 import { CALL_FIELD, FIELDS_AT, OPAQUE_AT } from './carried-calls.ts'
 
 const MAX_TOPICS = 10_000
@@ -33,6 +36,10 @@ const FRAME_OVERHEAD_BYTES = 1_024
 const FIELDS_LENGTH_AT = FIELDS_AT - 4
 /** Of a carried call without its body. These bytes are in the frame twice. */
 const MAX_CALL_HEAD_BYTES = 64 * 1_024
+/** The same for a call with several messages, all of whose bytes are. */
+const MAX_BATCH_BYTES = 192 * 1_024
+/** In an element of a batch; see `hot-path/assembly/batch.ts`. */
+const ELEMENT = { BORN_AT: 4, SYS_FLAG_AT: 12, BODY_LENGTH_AT: 16, BODY_AT: 20 } as const
 const NAME_END = 1
 const VALUE_END = 2
 const SPACE = 0x20
@@ -47,8 +54,20 @@ const RESOURCE = proto.numbers('Resource')
 const PROPERTY = proto.numbers('Property')
 const SYSTEM = proto.numbers('SystemProperties')
 
+/** What the response to a translated call needs to know about it. */
+export interface TranslatedSend {
+  readonly topic: string
+  /** Of a half message, for its transaction id. */
+  readonly brokerName?: string
+  /** Of a batch. */
+  readonly messageIds?: readonly string[]
+}
+
+/** What chooses a message's queue. `property`: a delivery time or a priority. */
+type Route = 'none' | 'key' | 'half' | 'property'
+
 /** A topic whose sends this thread may translate. */
-export interface PlainTopic {
+interface PlainTopic {
   readonly name: string
   readonly queues: number
   nextQueue: number
@@ -58,6 +77,8 @@ export interface PlainTopic {
   readonly begin: Buffer
   /** Its name as a property. */
   readonly property: Buffer
+  /** Shared by its calls that need no more than this. */
+  readonly send: TranslatedSend
 }
 
 /** The topics of one thread with clients' sockets. */
@@ -92,6 +113,7 @@ export class PlainTopics {
       isKnown: true,
       begin: encodeBinaryCommand({ code: RequestCode.SEND_MESSAGE_V2, opaque: 0, ext }),
       property: propertyOf(PropertyName.PRODUCER_GROUP, name),
+      send: { topic: name },
     })
   }
 
@@ -117,6 +139,8 @@ const ID_NAME = nameOf(PropertyName.UNIQ_KEY)
 const DELIVERY_NAME = nameOf(PropertyName.TIMER_DELIVER_MS)
 const PRIORITY_NAME = nameOf(PropertyName.PRIORITY)
 const TRACE_NAME = nameOf(PropertyName.TRACE_CONTEXT)
+const GROUP_NAME = nameOf(PropertyName.SHARDING_KEY)
+const PREPARED = propertyOf(PropertyName.TRANSACTION_PREPARED, 'true')
 
 function nameOf(name: string): Buffer {
   return Buffer.concat([Buffer.from(name), Buffer.of(NAME_END)])
@@ -134,13 +158,17 @@ export class PlainSends {
   #at = 0
   #lastTopic: PlainTopic | undefined
   /** Of the message that is read. */
+  #systemStart = 0
+  #systemEnd = 0
+  #hasUserProperties = false
   #bodyStart = 0
   #bodyEnd = 0
   #sysFlag = 0
   #bornMs = 0
-  #hasId = false
-  /** It has a delivery time or a priority, whose errors differ between the protocols. */
-  #isRouted = false
+  #idStart = 0
+  #idEnd = 0
+  #route: Route = 'none'
+  #keyHash = 0
   /** Where the last key ended, which another one may follow. */
   #keysEnd = 0
   #isAscii = true
@@ -150,8 +178,10 @@ export class PlainSends {
   readonly #inner = new Fields(NO_BYTES, 0, 0)
   readonly #innermost = new Fields(NO_BYTES, 0, 0)
   readonly #maxBodyBytes: number
+  readonly #brokerName: string
 
-  constructor(maxBodyBytes: number = Number.POSITIVE_INFINITY) {
+  constructor(maxBodyBytes: number = Number.POSITIVE_INFINITY, brokerName = '') {
+    this.#brokerName = brokerName
     this.#maxBodyBytes = maxBodyBytes
   }
 
@@ -165,24 +195,25 @@ export class PlainSends {
     end: number,
     opaque: number,
     signature?: Buffer,
-  ): PlainTopic | undefined {
+  ): TranslatedSend | undefined {
     const from = this.usedBytes
     // Before the first use, because the broker group may have been drained during a pause.
     if (from === 0) this.topics.expire(performance.now())
-    let topic: PlainTopic | undefined
+    let send: TranslatedSend | undefined
     try {
-      const fields = this.#request.reuse(request, start, end)
-      if (fields.next() && fields.number === REQUEST.messages && fields.end === end) {
-        topic = this.#beginFrame(request, fields.start, end)
-      }
-      if (topic !== undefined && !this.#endFrame(request, start, end, opaque, signature)) {
-        topic = undefined
-      }
+      const first = this.#request.reuse(request, start, end)
+      const topic = first.next() ? this.#findParts(first) : undefined
+      if (topic === undefined || !this.#beginFrame(topic, first, first.end < end)) return undefined
+      if (first.end < end) send = this.#addBatch(topic, request, start, end, signature)
+      else send = this.#addSingle(topic, request, start, end, signature)
     } catch {
       // The broker thread reports the error.
     }
-    this.usedBytes = topic === undefined ? from : this.#at
-    return topic
+    if (send === undefined) return undefined
+    this.bytes.writeUInt32BE(this.#at - from - 4, from)
+    this.bytes.writeInt32BE(opaque, from + OPAQUE_AT)
+    this.usedBytes = this.#at
+    return send
   }
 
   /** The frames are taken. Their bytes stay until the next one is added. */
@@ -191,74 +222,137 @@ export class PlainSends {
     if (this.bytes.length > MAX_KEPT_BYTES) this.bytes = Buffer.allocUnsafeSlow(FIRST_BYTES)
   }
 
-  /** Writes the fields for the message in `bytes[start..end)`. */
-  #beginFrame(bytes: Buffer, start: number, end: number): PlainTopic | undefined {
-    const fields = this.#message.reuse(bytes, start, end)
+  /** Locates the parts of a request's message. Undefined: the broker thread must look at it. */
+  #findParts(message: Fields): PlainTopic | undefined {
+    if (message.number !== REQUEST.messages) return undefined
+    const fields = this.#message.reuse(message.bytes, message.start, message.end)
     let topic: PlainTopic | undefined
-    let systemStart = -1
-    let systemEnd = -1
-    this.#bodyStart = end
-    this.#bodyEnd = end
-    let hasProperties = false
+    this.#systemStart = -1
+    this.#bodyStart = message.end
+    this.#bodyEnd = message.end
+    this.#hasUserProperties = false
     while (fields.next()) {
       const { number } = fields
       if (number === MESSAGE.topic) topic = this.#topicIn(fields)
-      else if (number === MESSAGE.userProperties) hasProperties = true
+      else if (number === MESSAGE.userProperties) this.#hasUserProperties = true
       else if (number === MESSAGE.systemProperties) {
-        if (systemStart >= 0) return undefined
-        systemStart = fields.start
-        systemEnd = fields.end
+        if (this.#systemStart >= 0) return undefined
+        this.#systemStart = fields.start
+        this.#systemEnd = fields.end
       } else if (number === MESSAGE.body) {
         this.#bodyStart = fields.start
         this.#bodyEnd = fields.end
       }
     }
-    if (topic === undefined || systemStart < 0) return undefined
-    if (this.#bodyEnd - this.#bodyStart > this.#maxBodyBytes) return undefined
-    this.#at = this.usedBytes
-    this.#reserve(topic.begin.length + topic.property.length + end - start + FRAME_OVERHEAD_BYTES)
-    this.#copy(topic.begin, 0, topic.begin.length)
-    const propertiesAt = this.#beginField('i')
-    this.#isAscii = true
-    if (hasProperties && !this.#userProperties(fields.reuse(bytes, start, end))) return undefined
-    if (!this.#systemProperties(fields.reuse(bytes, systemStart, systemEnd))) return undefined
-    if (!this.#isAscii && !isUtf8(this.bytes.subarray(propertiesAt, this.#at))) return undefined
-    this.#copy(topic.property, 0, topic.property.length)
-    if (this.#at - propertiesAt > MAX_SENT_PROPERTIES_BYTES) return undefined
-    this.#endField(propertiesAt)
-    topic.nextQueue = (topic.nextQueue + 1) % topic.queues
-    this.#numberField('e', topic.nextQueue)
-    this.#numberField('f', this.#sysFlag)
-    this.#numberField('g', this.#bornMs || Date.now())
-    return topic
+    const isTooLarge = this.#bodyEnd - this.#bodyStart > this.#maxBodyBytes
+    return this.#systemStart < 0 || isTooLarge ? undefined : topic
   }
 
-  /** `bytes[start..end)` is the whole request. False: the broker thread must look at it. */
-  #endFrame(
+  /** Writes the header fields that follow from the call's first message. */
+  #beginFrame(topic: PlainTopic, message: Fields, isBatch: boolean): boolean {
+    this.#at = this.usedBytes
+    this.#reserve(topic.begin.length + message.end - message.start + FRAME_OVERHEAD_BYTES)
+    this.#copy(topic.begin, 0, topic.begin.length)
+    const propertiesAt = this.#beginField('i')
+    if (!this.#properties(topic, message)) return false
+    // Each element has its own.
+    if (isBatch) this.#at = propertiesAt
+    this.#endField(propertiesAt)
+    const hasKey = this.#route === 'key'
+    if (!hasKey) topic.nextQueue = (topic.nextQueue + 1) % topic.queues
+    this.#numberField('e', hasKey ? this.#keyHash : topic.nextQueue)
+    this.#numberField('f', this.#sysFlag | (hasKey ? KEY_HASH_FLAG : 0))
+    this.#numberField('g', this.#bornMs || Date.now())
+    return true
+  }
+
+  /** `bytes[start..end)` is the whole request. */
+  #addSingle(
+    topic: PlainTopic,
     bytes: Buffer,
     start: number,
     end: number,
-    opaque: number,
     signature: Buffer | undefined,
-  ): boolean {
-    const frameAt = this.usedBytes
+  ): TranslatedSend | undefined {
     let copiedFrom = this.#bodyStart
-    if (signature !== undefined || this.#isRouted) {
-      if (this.#bodyEnd !== end || this.#bodyStart - start > MAX_CALL_HEAD_BYTES) return false
-      this.#reserve((signature?.length ?? 0) + CALL_FIELD.length + end - start)
-      if (signature !== undefined) this.#copy(signature, 0, signature.length)
-      this.#word(CALL_FIELD)
-      this.bytes.writeInt32BE(this.#bodyStart - start, this.#at - 4)
+    // The remoting handler would choose another queue, or give another response.
+    if (signature !== undefined || this.#route !== 'none') {
+      if (this.#bodyEnd !== end || this.#bodyStart - start > MAX_CALL_HEAD_BYTES) return undefined
+      this.#beginCall(signature, this.#bodyStart - start, end - start)
       copiedFrom = start
     }
-    const headerBytes = this.#at + this.#bodyStart - copiedFrom - frameAt - FRAME_HEADER_AT
+    this.#endHeader(this.#at + this.#bodyStart - copiedFrom)
     this.#copy(bytes, copiedFrom, this.#bodyEnd)
-    const frame = this.bytes
-    frame.writeUInt32BE(this.#at - frameAt - 4, frameAt)
-    frame.writeUIntBE(headerBytes, frameAt + 5, 3)
-    frame.writeInt32BE(opaque, frameAt + OPAQUE_AT)
-    frame.writeInt32BE(headerBytes + FRAME_HEADER_AT - FIELDS_AT, frameAt + FIELDS_LENGTH_AT)
+    return this.#route === 'half' ? { topic: topic.name, brokerName: this.#brokerName } : topic.send
+  }
+
+  /** The messages go to one queue, so either all have the same key or none has one. */
+  #addBatch(
+    topic: PlainTopic,
+    bytes: Buffer,
+    start: number,
+    end: number,
+    signature: Buffer | undefined,
+  ): TranslatedSend | undefined {
+    const [route, keyHash] = [this.#route, this.#keyHash]
+    if (end - start > MAX_BATCH_BYTES || (route !== 'none' && route !== 'key')) return undefined
+    this.bytes.writeUInt16BE(RequestCode.SEND_BATCH_MESSAGE, this.usedBytes + FRAME_HEADER_AT)
+    this.#beginCall(signature, end - start, end - start)
+    this.#copy(bytes, start, end)
+    this.#endHeader(this.#at)
+    const messageIds: string[] = []
+    for (const message = this.#request.reuse(bytes, start, end); message.next(); ) {
+      if (messageIds.length === MAX_SENT_MESSAGES) return undefined
+      if (this.#findParts(message) !== topic || !this.#element(topic, message)) return undefined
+      if (this.#route !== route || this.#keyHash !== keyHash) return undefined
+      messageIds.push(bytes.toString('utf8', this.#idStart, this.#idEnd))
+    }
+    return { topic: topic.name, messageIds }
+  }
+
+  #element(topic: PlainTopic, message: Fields): boolean {
+    this.#reserve(message.end - message.start + FRAME_OVERHEAD_BYTES)
+    const { bytes } = this
+    const elementAt = this.#at
+    this.#at += ELEMENT.BODY_AT
+    this.#copy(message.bytes, this.#bodyStart, this.#bodyEnd)
+    this.#at += 2
+    const propertiesAt = this.#at
+    if (!this.#properties(topic, message)) return false
+    bytes.writeUInt16BE(this.#at - propertiesAt, propertiesAt - 2)
+    bytes.writeInt32BE(this.#at - elementAt, elementAt)
+    writeInt64(bytes, elementAt + ELEMENT.BORN_AT, this.#bornMs || Date.now())
+    bytes.writeInt32BE(this.#sysFlag, elementAt + ELEMENT.SYS_FLAG_AT)
+    bytes.writeInt32BE(this.#bodyEnd - this.#bodyStart, elementAt + ELEMENT.BODY_LENGTH_AT)
     return true
+  }
+
+  /** Begins the field that carries the first `fieldBytes` of the call. */
+  #beginCall(signature: Buffer | undefined, fieldBytes: number, callBytes: number): void {
+    this.#reserve((signature?.length ?? 0) + CALL_FIELD.length + callBytes)
+    if (signature !== undefined) this.#copy(signature, 0, signature.length)
+    this.#word(CALL_FIELD)
+    this.bytes.writeInt32BE(fieldBytes, this.#at - 4)
+  }
+
+  #endHeader(bodyAt: number): void {
+    const frameAt = this.usedBytes
+    this.bytes.writeUIntBE(bodyAt - frameAt - FRAME_HEADER_AT, frameAt + 5, 3)
+    this.bytes.writeInt32BE(bodyAt - frameAt - FIELDS_AT, frameAt + FIELDS_LENGTH_AT)
+  }
+
+  /** After `#findParts`. False: the broker thread must look at them. */
+  #properties(topic: PlainTopic, { bytes, start, end }: Fields): boolean {
+    const fields = this.#message
+    const from = this.#at
+    this.#isAscii = true
+    if (this.#hasUserProperties && !this.#userProperties(fields.reuse(bytes, start, end)))
+      return false
+    if (!this.#systemProperties(fields.reuse(bytes, this.#systemStart, this.#systemEnd)))
+      return false
+    if (!this.#isAscii && !isUtf8(this.bytes.subarray(from, this.#at))) return false
+    this.#copy(topic.property, 0, topic.property.length)
+    return this.#at - from <= MAX_SENT_PROPERTIES_BYTES
   }
 
   /** Most clients send to the same topic again and again, so its name is compared, not made. */
@@ -318,11 +412,16 @@ export class PlainSends {
   #systemProperties(fields: Fields): boolean {
     this.#sysFlag = 0
     this.#bornMs = 0
-    this.#hasId = false
-    this.#isRouted = false
+    this.#idEnd = this.#idStart
+    this.#route = 'none'
+    this.#keyHash = 0
     this.#keysEnd = 0
-    while (fields.next()) if (!this.#systemProperty(fields)) return false
-    return this.#hasId
+    for (let seen = 0; fields.next(); seen |= 1 << fields.number) {
+      // Only a field's last value counts, and its repetitions could outgrow the reserved space.
+      const isRepeated = (seen & (1 << fields.number)) !== 0 && fields.number !== SYSTEM.keys
+      if (isRepeated || !this.#systemProperty(fields)) return false
+    }
+    return this.#idEnd > this.#idStart
   }
 
   #systemProperty(fields: Fields): boolean {
@@ -333,13 +432,14 @@ export class PlainSends {
       case SYSTEM.keys:
         return this.#key(bytes, start, end)
       case SYSTEM.messageId:
-        this.#hasId = end > start
+        this.#idStart = start
+        this.#idEnd = end
         return this.#property(ID_NAME, bytes, start, end)
       case SYSTEM.bodyEncoding:
-        if (value === Encoding.GZIP) this.#sysFlag = MessageSysFlag.COMPRESSED
+        if (value === Encoding.GZIP) this.#sysFlag |= MessageSysFlag.COMPRESSED
         return true
       case SYSTEM.messageType:
-        return value !== MessageType.TRANSACTION
+        return value !== MessageType.TRANSACTION || this.#routeAsHalf()
       case SYSTEM.bornTimestamp:
         this.#bornMs = this.#timeIn(fields)
         return true
@@ -350,6 +450,7 @@ export class PlainSends {
       case SYSTEM.priority:
         return this.#routeBy(PRIORITY_NAME, value)
       case SYSTEM.messageGroup:
+        return start < end && this.#routeByKey(bytes, start, end)
       case SYSTEM.orphanedTransactionRecoveryDuration:
       case SYSTEM.liteTopic:
         return false
@@ -357,10 +458,26 @@ export class PlainSends {
     return true
   }
 
-  /** False: the number is unusual, or the message has had one. */
+  /** False: the message has a route already, and the broker thread decides between the two. */
+  #claimRoute(route: Route): boolean {
+    if (this.#route !== 'none') return false
+    this.#route = route
+    return true
+  }
+
+  #routeAsHalf(): boolean {
+    this.#sysFlag |= MessageSysFlag.TRANSACTION_PREPARED_TYPE
+    this.#word(PREPARED)
+    return this.#claimRoute('half')
+  }
+
+  #routeByKey(bytes: Buffer, start: number, end: number): boolean {
+    this.#keyHash = javaHashCodeOfUtf8(bytes, start, end)
+    return this.#claimRoute('key') && this.#property(GROUP_NAME, bytes, start, end)
+  }
+
   #routeBy(name: Buffer, value: number): boolean {
-    if (this.#isRouted || value < 0 || !Number.isSafeInteger(value)) return false
-    this.#isRouted = true
+    if (value < 0 || !Number.isSafeInteger(value) || !this.#claimRoute('property')) return false
     this.#word(name)
     this.#at += writeDecimal(this.bytes, this.#at, value)
     this.#byte(VALUE_END)

@@ -3,10 +3,9 @@ import { test } from 'node:test'
 import { MESSAGE_PREFIX_BYTES } from '@ringledger/grpc'
 import fc from 'fast-check'
 import { proto } from '../../shared/grpc/schema.ts'
-import { OK } from '../../shared/grpc/status.ts'
 import { StoredResponse, sendResponse } from './stored-response.ts'
 
-test('a response of the fast path is converted in place, with its recall handle', () => {
+test('a response of the fast path is converted in place, with its recall handle or transaction id', () => {
   const stored = new StoredResponse()
   const text = fc.integer({ min: 1, max: 400 }).map((length) => 'x'.repeat(length))
   const decoded = (bytes: Buffer) => [
@@ -16,12 +15,15 @@ test('a response of the fast path is converted in place, with its recall handle'
   const offset = fc.oneof(fc.nat(200), fc.maxSafeNat())
   const handle = fc.option(text, { nil: undefined, freq: 2 })
   fc.assert(
-    fc.property(text, offset, handle, (id, queueOffset, recallHandle) => {
-      const position = { queueId: '1', msgId: '7F', queueOffset: String(queueOffset) }
-      const ext = JSON.stringify({ ...position, transactionId: id, recallHandle, TRACE_ON: 'true' })
-      const header = `{"code":0,"flag":1,"language":"JAVA","opaque":3,"extFields":${ext}}`
-      assert.ok(stored.read(Buffer.from(`12345678${header}`), 0))
-      const expected = sendResponse(id, OK, queueOffset, recallHandle)
+    fc.property(text, offset, handle, fc.boolean(), (id, queueOffset, recallHandle, isHalf) => {
+      const msgId = '7F00000100002A9F000000A0000001FF'
+      const position = { queueId: '1', msgId, queueOffset: String(queueOffset) }
+      const ext = { ...position, transactionId: id, recallHandle, TRACE_ON: 'true' }
+      const header = `{"code":0,"flag":1,"language":"JAVA","opaque":3,"extFields":${JSON.stringify(ext)}}`
+      const frame = Buffer.from(`12345678${header}`)
+      const send = { topic: 'T', ...(isHalf && !recallHandle && { brokerName: 'bröker' }) }
+      assert.ok(stored.read(frame, 0) && stored.write(frame, send))
+      const expected = sendResponse({ code: 0, ext }, send)
       assert.deepEqual(decoded(stored.bytes.subarray(0, stored.end)), decoded(expected))
     }),
     { seed: 3 },

@@ -4,9 +4,11 @@
  * place.
  */
 import { MESSAGE_PREFIX_BYTES, MessageWriter } from '@ringledger/grpc'
-import { FRAME_HEADER_AT } from '@ringledger/protocol'
+import { FRAME_HEADER_AT, type RemotingCommand } from '@ringledger/protocol'
 import { framed, proto } from '../../shared/grpc/schema.ts'
-import { OK, type Status, writeStatus } from '../../shared/grpc/status.ts'
+import { OK, statusOf, writeStatus } from '../../shared/grpc/status.ts'
+import { transactionIdOf } from '../../shared/grpc/transaction-id.ts'
+import type { TranslatedSend } from './plain-sends.ts'
 
 const OPENING = Buffer.from('{"code":0,"flag":1,"language":"JAVA","opaque":')
 const QUEUE_ID = Buffer.from(',"extFields":{"queueId":"')
@@ -17,8 +19,10 @@ const RECALL_HANDLE = Buffer.from('","recallHandle":"')
 const QUOTE = 0x22
 const COLON = 0x3a
 const BACKSLASH = 0x5c
-/** Of the id and the recall handle together. */
+/** Of the message id, together with the recall handle or the transaction id. */
 const MAX_TEXT_BYTES = 1_024
+/** An offset message id ends with the physical offset, in hexadecimal. */
+const OFFSET_DIGITS = 16
 
 const STATUS = writeStatus(new MessageWriter().begin(), OK).finish()
 const RESULT = proto.numbers('SendResultEntry')
@@ -27,6 +31,7 @@ const SIZED = 2
 const ENTRY = (proto.numbers('SendMessageResponse').entries << 3) | SIZED
 const ID = (RESULT.messageId << 3) | SIZED
 const HANDLE = (RESULT.recallHandle << 3) | SIZED
+const TRANSACTION = (RESULT.transactionId << 3) | SIZED
 const OFFSET = RESULT.offset << 3
 
 /** A reusable parser of send responses. */
@@ -37,6 +42,12 @@ export class StoredResponse {
   end = 0
   #at = 0
   #isKnown = true
+  #offsetIdEnd = 0
+  #queueOffset = 0
+  #idStart = 0
+  #idEnd = 0
+  /** The recall handle ends at `#at`. */
+  #handleStart = 0
 
   /** False: the frame has another layout, and must be decoded in full. */
   read(frames: Buffer, start: number): boolean {
@@ -50,21 +61,51 @@ export class StoredResponse {
     this.#number(frames)
     this.#skip(frames, MESSAGE_ID)
     this.#text(frames)
+    this.#offsetIdEnd = this.#at
     this.#skip(frames, QUEUE_OFFSET)
-    const queueOffset = this.#number(frames)
+    this.#queueOffset = this.#number(frames)
     this.#skip(frames, TRANSACTION_ID)
-    const idStart = this.#at
+    this.#idStart = this.#at
     this.#text(frames)
     if (!this.#isKnown) return false
-    const idEnd = this.#at
+    this.#idEnd = this.#at
     this.#words(frames, RECALL_HANDLE)
-    const handleStart = this.#at
-    const hasHandle = handleStart > idEnd
+    this.#handleStart = this.#at
     this.#isKnown = true
-    if (hasHandle) this.#text(frames)
-    if (!this.#isKnown || this.#at - idStart > MAX_TEXT_BYTES) return false
-    this.#write(frames, idStart, idEnd, queueOffset, handleStart, this.#at)
+    if (this.#handleStart > this.#idEnd) this.#text(frames)
+    return this.#isKnown
+  }
+
+  /** Writes `bytes` for the frame that was read. False: `sendResponse` must do that. */
+  write(frames: Buffer, { brokerName, messageIds }: TranslatedSend): boolean {
+    const transactionId = brokerName === undefined ? '' : this.#transactionId(frames, brokerName)
+    const transactionBytes = transactionId === '' ? 0 : Buffer.byteLength(transactionId)
+    const idBytes = this.#idEnd - this.#idStart
+    const handleBytes = this.#at - this.#handleStart
+    const textBytes =
+      textFieldBytes(idBytes) + textFieldBytes(transactionBytes) + textFieldBytes(handleBytes)
+    if (messageIds !== undefined || textBytes > MAX_TEXT_BYTES) return false
+    this.end = MESSAGE_PREFIX_BYTES
+    this.#copy(STATUS, 0, STATUS.length)
+    this.#field(ENTRY, STATUS.length + textBytes + 1 + varintBytes(this.#queueOffset))
+    this.#copy(STATUS, 0, STATUS.length)
+    if (idBytes > 0) this.#field(ID, idBytes)
+    this.#copy(frames, this.#idStart, this.#idEnd)
+    if (transactionBytes > 0) {
+      this.#field(TRANSACTION, transactionBytes)
+      this.end += this.bytes.write(transactionId, this.end)
+    }
+    this.#field(OFFSET, this.#queueOffset)
+    if (handleBytes > 0) this.#field(HANDLE, handleBytes)
+    this.#copy(frames, this.#handleStart, this.#at)
+    this.bytes.writeUInt32BE(this.end - MESSAGE_PREFIX_BYTES, 1)
     return true
+  }
+
+  #transactionId(frames: Buffer, brokerName: string): string {
+    const id = frames.toString('utf8', this.#idStart, this.#idEnd)
+    const digits = frames.toString('latin1', this.#offsetIdEnd - OFFSET_DIGITS, this.#offsetIdEnd)
+    return transactionIdOf(id, brokerName, this.#queueOffset, Number.parseInt(digits, 16))
   }
 
   #words(frames: Buffer, words: Buffer): void {
@@ -105,28 +146,6 @@ export class StoredResponse {
     this.#at = at
   }
 
-  #write(
-    frames: Buffer,
-    idStart: number,
-    idEnd: number,
-    queueOffset: number,
-    handleStart: number,
-    handleEnd: number,
-  ): void {
-    const handleBytes = handleEnd > handleStart ? textFieldBytes(handleEnd - handleStart) : 0
-    const offsetBytes = 1 + varintBytes(queueOffset)
-    this.end = MESSAGE_PREFIX_BYTES
-    this.#copy(STATUS, 0, STATUS.length)
-    this.#field(ENTRY, STATUS.length + textFieldBytes(idEnd - idStart) + offsetBytes + handleBytes)
-    this.#copy(STATUS, 0, STATUS.length)
-    this.#field(ID, idEnd - idStart)
-    this.#copy(frames, idStart, idEnd)
-    this.#field(OFFSET, queueOffset)
-    if (handleBytes > 0) this.#field(HANDLE, handleEnd - handleStart)
-    this.#copy(frames, handleStart, handleEnd)
-    this.bytes.writeUInt32BE(this.end - MESSAGE_PREFIX_BYTES, 1)
-  }
-
   /** `value`: the field's number, or its length. */
   #field(tag: number, value: number): void {
     const { bytes } = this
@@ -153,17 +172,23 @@ function varintBytes(value: number): number {
 }
 
 function textFieldBytes(textBytes: number): number {
-  return 1 + varintBytes(textBytes) + textBytes
+  return textBytes === 0 ? 0 : 1 + varintBytes(textBytes) + textBytes
 }
 
 /** The same for any response, including that of a failed send. */
 export function sendResponse(
-  messageId: string,
-  status: Status,
-  queueOffset: number,
-  recallHandle: string | undefined,
+  { code, remark = '', ext }: Pick<RemotingCommand, 'code' | 'remark' | 'ext'>,
+  { brokerName, messageIds = [ext.transactionId ?? ''] }: TranslatedSend,
 ): Buffer {
-  const offset = status === OK ? queueOffset : undefined
-  const entries = [{ status, messageId, offset, recallHandle }]
+  const status = statusOf({ code, remark })
+  const { msgId = '', queueOffset = 0, recallHandle } = ext
+  const physicalOffset = Number.parseInt(msgId.slice(-OFFSET_DIGITS), 16)
+  const entries = messageIds.map((messageId, index) => {
+    if (status !== OK) return { status, messageId }
+    const offset = Number(queueOffset) + index
+    const transactionId =
+      brokerName && transactionIdOf(messageId, brokerName, offset, physicalOffset)
+    return { status, messageId, transactionId, offset, recallHandle }
+  })
   return framed('SendMessageResponse', { status, entries })
 }
