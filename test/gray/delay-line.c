@@ -67,6 +67,8 @@ static void receive(int fd, long long delay_us) {
   if (size < DESTINATION_AT + sizeof(in_addr_t) || bytes[IP_AT] >> 4 != 4) return;
   int to = 0;
   while (to < host_count && memcmp(bytes + DESTINATION_AT, &addresses[to], sizeof(in_addr_t))) to++;
+  /* Two hosts may be the routers of their sites. */
+  if (host_count == 2) to = fd == polled[0].fd;
   if (to == host_count || queued_bytes + size > MAX_QUEUED_BYTES) return;
   struct packet *packet = malloc(sizeof *packet + size);
   if (packet == NULL) err(1, "malloc");

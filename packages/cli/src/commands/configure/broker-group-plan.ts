@@ -21,8 +21,8 @@ export interface PlanOptions {
   readonly group: string
   readonly groups?: number
   /** One for each broker group. */
-  readonly floatingIp?: readonly string[]
-  readonly loadBalancer?: string
+  readonly floatingIp?: readonly string[] | undefined
+  readonly loadBalancer?: string | undefined
 }
 
 export interface BrokerGroupPlan {
@@ -105,6 +105,6 @@ function checkLoadBalancer(host: string, servers: readonly string[]): void {
   }
 }
 
-function reject(message: string): never {
+export function reject(message: string): never {
   throw new LedgerError('BAD_CONFIG', message)
 }

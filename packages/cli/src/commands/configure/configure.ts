@@ -7,10 +7,9 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { isIP, isIPv6 } from 'node:net'
-import { join, resolve } from 'node:path'
-import { LedgerError, witnessProblem } from '@ringledger/base'
+import { dirname, join, resolve } from 'node:path'
+import { LedgerError } from '@ringledger/base'
 import { canonicalHost, formatHostPort, formatProperties } from '@ringledger/base/internal'
-import { parsePeers } from '@ringledger/broker/settings'
 import type { Command } from 'commander'
 import { CONFIG_PATHS_KEY } from '../../config/broker-group-configs.ts'
 import { sayFailure } from '../lifecycle.ts'
@@ -19,27 +18,38 @@ import {
   MAX_GROUPS,
   type PlanOptions,
   planBrokerGroups,
+  reject,
 } from './broker-group-plan.ts'
-import { haproxyConfig } from './haproxy.ts'
-import { keepalivedConfig } from './keepalived.ts'
+import {
+  DEFAULT_DIRECTORY,
+  groupAddressFiles,
+  headOf,
+  loadBalancerSettings,
+  NAME_SERVER_PORT,
+  peersOf,
+  portSettings,
+  proxiesOf,
+  type SiteOptions,
+  witnessIdsOf,
+} from './site-settings.ts'
+import { filesIn, standbySiteOf } from './standby-site.ts'
 
-const DEFAULT_DIRECTORY = '/etc/ringledger'
 /** Where the units of systemd expect the package. */
 const COMMANDS = '/opt/ringledger/bin'
 const DATA = '/var/lib/ringledger'
-const NAME_SERVER_PORT = 9876
 const SECRET_BYTES = 18
 
-type Settings = (readonly [string, string])[]
-
-export interface ConfigureOptions extends PlanOptions {
+export interface ConfigureOptions extends PlanOptions, SiteOptions {
   readonly dir: string
   readonly cluster: string
-  readonly nameServers?: readonly string[]
   readonly open?: boolean
-  /** Replica ids or hosts. */
-  readonly witness?: readonly string[]
-  readonly interface?: string
+  /** The hosts of the standby site. */
+  readonly standby?: readonly string[]
+  readonly standbySite?: string
+  readonly standbyFloatingIp?: readonly string[]
+  readonly standbyLoadBalancer?: string
+  /** The directory with the files of the primary site. */
+  readonly standbyOf?: string
 }
 
 export function configureCommand(command: Command): Command {
@@ -71,6 +81,21 @@ export function configureCommand(command: Command): Command {
     )
     .option('--name-servers <host...>', 'hosts of the name servers (default: the broker hosts)')
     .option('--open', 'disable authentication: everybody who reaches the ports has all permissions')
+    .option('--site <name>', 'name of the site of these hosts (docs/operate/standby.md)')
+    .option(
+      '--standby <host,...>',
+      'hosts of a standby site; writes a folder for each site',
+      (text) => text.split(','),
+    )
+    .option('--standby-site <name>', 'name of the standby site')
+    .option('--standby-floating-ip <ip,...>', '--floating-ip of the standby site', (text) =>
+      text.split(','),
+    )
+    .option('--standby-load-balancer <host>', '--load-balancer of the standby site')
+    .option(
+      '--standby-of <directory>',
+      'these hosts are the standby site of the cluster with these files',
+    )
 }
 
 /** Returns the exit code. */
@@ -78,28 +103,98 @@ export function runConfigure(hosts: readonly string[], given: ConfigureOptions):
   const servers = hosts.map(canonicalHost)
   const options = withCanonicalHosts(given)
   try {
-    const groups = planBrokerGroups(servers, options)
-    const files = new Map([
-      ...serverFiles(servers, groups, options),
-      ...groupAddressFiles(servers, groups, options),
-    ])
-    const directory = resolve(options.dir)
-    writeNew(directory, files)
-    const names = [...files.keys()].join(', ')
-    const target = groups.length > 1 ? `${DEFAULT_DIRECTORY} of every host` : 'every host'
-    process.stdout.write(`Wrote ${names} to ${directory}. Copy the folder to ${target}.\n`)
-    process.stdout.write(failoverAdvice(servers, groups, options))
-    process.stdout.write(grpcAdvice(servers, groups))
+    checkSiteOptions(options)
+    if (options.standbyOf !== undefined) writeStandbySite(servers, options.standbyOf, options)
+    else if (options.standby !== undefined) writeBothSites(servers, options.standby, options)
+    else writeOneSite(servers, options)
     return 0
   } catch (error) {
     return sayFailure('configure', error)
   }
 }
 
+function checkSiteOptions(options: ConfigureOptions): void {
+  const { site, standby, standbySite, standbyOf, groups, open } = options
+  const name = [site, standbySite].find((one) => one !== undefined && !/^\w[\w-]{0,62}$/.test(one))
+  if (name !== undefined) reject(`site "${name}": use letters, digits, "-" and "_"`)
+  if (standbyOf !== undefined && (standby ?? groups ?? open) !== undefined) {
+    reject('--standby-of takes the cluster from its files: omit --standby, --groups and --open')
+  }
+  if (standbyOf !== undefined && !site)
+    reject('--standby-of needs --site, the name of the new site')
+  if (standby && !(site && standbySite)) reject('--standby needs --site and --standby-site')
+  if (!standby && (standbySite ?? options.standbyFloatingIp ?? options.standbyLoadBalancer)) {
+    reject('the options of the standby site need --standby with its hosts')
+  }
+}
+
+function writeOneSite(servers: readonly string[], options: ConfigureOptions): void {
+  const groups = planBrokerGroups(servers, options)
+  const files = new Map([
+    ...serverFiles(servers, groups, options),
+    ...groupAddressFiles(servers, groups, options),
+  ])
+  const target = groups.length > 1 ? `${DEFAULT_DIRECTORY} of every host` : 'every host'
+  process.stdout.write(`${writeNew(options.dir, files)} Copy the folder to ${target}.\n`)
+  process.stdout.write(failoverAdvice(servers, groups, options))
+  process.stdout.write(grpcAdvice(servers, groups))
+}
+
+function writeBothSites(
+  servers: readonly string[],
+  standby: readonly string[],
+  options: ConfigureOptions,
+): void {
+  const { witness = [], nameServers = [...servers, ...standby], site, standbySite } = options
+  const isInStandby = (name: string): boolean =>
+    standby.some((host, at) => host === canonicalHost(name) || name === `n${servers.length + at}`)
+  const own = { ...options, nameServers, witness: witness.filter((name) => !isInStandby(name)) }
+  const groups = planBrokerGroups(servers, own)
+  const primary = new Map([
+    ...serverFiles(servers, groups, own),
+    ...groupAddressFiles(servers, groups, own),
+  ])
+  const other = {
+    site: standbySite,
+    nameServers,
+    witness: witness.filter(isInStandby),
+    floatingIp: options.standbyFloatingIp,
+    interface: options.standbyFloatingIp && options.interface,
+    loadBalancer: options.standbyLoadBalancer,
+  }
+  const { files, advice } = standbySiteOf((name) => primary.get(name), standby, other)
+  const all = new Map([
+    ...[...primary].map(([name, text]) => [`${site}/${name}`, text] as const),
+    ...[...files].map(([name, text]) => [`${standbySite}/${name}`, text] as const),
+  ])
+  const copy = `Copy each site's folder to ${DEFAULT_DIRECTORY} of its hosts.`
+  process.stdout.write(`${writeNew(options.dir, all)} ${copy}\n`)
+  process.stdout.write(failoverAdvice(servers, groups, options))
+  process.stdout.write(advice)
+}
+
+function writeStandbySite(
+  servers: readonly string[],
+  directory: string,
+  options: ConfigureOptions,
+): void {
+  const { files, primaryChanges, advice } = standbySiteOf(filesIn(directory), servers, options)
+  const copy = `Copy the folder to ${DEFAULT_DIRECTORY} of every new host.`
+  process.stdout.write(`${writeNew(options.dir, files)} ${copy}\n`)
+  process.stdout.write(
+    "Set these lines in each broker group's file on the existing hosts, and do a rolling restart:\n" +
+      `${formatProperties(primaryChanges)}${advice}`,
+  )
+}
+
 function withCanonicalHosts(options: ConfigureOptions): ConfigureOptions {
   const { nameServers, floatingIp, loadBalancer } = options
+  const { standby, standbyFloatingIp, standbyLoadBalancer } = options
   return {
     ...options,
+    ...(standby && { standby: standby.map(canonicalHost) }),
+    ...(standbyFloatingIp && { standbyFloatingIp: standbyFloatingIp.map(canonicalHost) }),
+    ...(standbyLoadBalancer && { standbyLoadBalancer: canonicalHost(standbyLoadBalancer) }),
     ...(nameServers && { nameServers: nameServers.map(canonicalHost) }),
     ...(floatingIp && { floatingIp: floatingIp.map(canonicalHost) }),
     ...(loadBalancer && { loadBalancer: canonicalHost(loadBalancer) }),
@@ -125,6 +220,7 @@ export function serverFiles(
     const settings = formatProperties([
       ['brokerClusterName', cluster],
       ['brokerName', group.name],
+      ...(options.site === undefined ? [] : [['siteName', options.site] as const]),
       ['namesrvAddr', nameServers],
       ['dLegerPeers', peersOf(servers, group)],
       ...(witnessIds.length > 0 ? [['dLegerWitnesses', witnessIds.join(';')] as const] : []),
@@ -135,8 +231,12 @@ export function serverFiles(
       ...users,
       ...(open ? [] : [['authorizationEnabled', 'true'] as const]),
     ])
-    const head = '# Identical on all hosts: each finds itself in dLegerPeers.\n'
-    const text = `${head}${settings}${loadBalancerSettings(options.loadBalancer)}`
+    const head = headOf(options)
+    const balancers = loadBalancerSettings(
+      options.loadBalancer,
+      proxiesOf(options.standbyLoadBalancer),
+    )
+    const text = `${head}${settings}${balancers}`
     files.set(isOnly ? 'broker.conf' : `${group.name}.conf`, text)
   }
   if (!isOnly) {
@@ -157,66 +257,6 @@ export function serverFiles(
   return files
     .set('namesrv.conf', `# Identical on all hosts.\n${nameServer}`)
     .set('admin.env', `# For the shell of an administrator.\nexport ${variables.join(' ')}\n`)
-}
-
-function peersOf(servers: readonly string[], { peerPort }: BrokerGroupPlan): string {
-  const peers = servers
-    .map((host, at) => `n${at}-${formatHostPort({ host, port: peerPort })}`)
-    .join(';')
-  const read = parsePeers(peers)
-  if (typeof read === 'string') throw new LedgerError('BAD_CONFIG', read)
-  return peers
-}
-
-function witnessIdsOf(servers: readonly string[], { witness = [] }: ConfigureOptions): string[] {
-  const ids = servers.map((_, at) => `n${at}`)
-  const chosen = witness.map((name) => {
-    const id = ids.includes(name) ? name : ids[servers.indexOf(canonicalHost(name))]
-    if (id !== undefined) return id
-    throw new LedgerError(
-      'BAD_CONFIG',
-      `--witness ${name} is neither one of the hosts nor of ${ids.join(', ')}`,
-    )
-  })
-  const witnessIds = ids.filter((id) => chosen.includes(id))
-  const problem = witnessProblem(ids.length, witnessIds.length)
-  if (problem !== '') throw new LedgerError('BAD_CONFIG', `--witness: ${problem}`)
-  return witnessIds
-}
-
-function portSettings(group: BrokerGroupPlan, isOnly: boolean): Settings {
-  const settings: Settings = isOnly ? [] : [['listenPort', String(group.listenPort)]]
-  if (group.groupHost === undefined) return settings
-  return [
-    ...settings,
-    ['groupAddress', formatHostPort({ host: group.groupHost, port: group.groupPort })],
-    // Left at its default, the port would move away from the probes when it is taken.
-    ['metricsPromExporterPort', String(group.probePort)],
-  ]
-}
-
-function loadBalancerSettings(host: string | undefined): string {
-  if (host === undefined) return ''
-  const probes =
-    '# The load balancer probes /-/leader and /-/ready.\nmetricsPromExporterHost=0.0.0.0\n'
-  if (isIP(host) === 0) return probes
-  const warning = '# Remove this if it sends no PROXY header: clients could then forge one.\n'
-  return `${probes}${warning}proxyProtocolFrom=${host}\n`
-}
-
-function groupAddressFiles(
-  servers: readonly string[],
-  groups: readonly BrokerGroupPlan[],
-  options: ConfigureOptions,
-): [string, string][] {
-  const { floatingIp, loadBalancer, interface: device } = options
-  if (floatingIp !== undefined) return [['keepalived.conf', keepalivedConfig(groups, device)]]
-  if (device !== undefined) throw new LedgerError('BAD_CONFIG', '--interface needs --floating-ip')
-  if (loadBalancer === undefined) return []
-  const proxyFrom = isIP(loadBalancer) === 0 ? undefined : loadBalancer
-  return [
-    ['haproxy.cfg', haproxyConfig(groups, servers, proxyFrom, witnessIdsOf(servers, options))],
-  ]
 }
 
 /** What is left to do for the group address, or what a failover costs without one. */
@@ -285,16 +325,20 @@ function newSecret(): string {
   return randomBytes(SECRET_BYTES).toString('base64url')
 }
 
-/** Never overwrites files: they may hold the cluster's secrets. */
-function writeNew(directory: string, files: ReadonlyMap<string, string>): void {
+/** Never overwrites files: they may hold the cluster's secrets. Returns what it has written. */
+function writeNew(path: string, files: ReadonlyMap<string, string>): string {
+  const directory = resolve(path)
   const there = [...files.keys()].find((name) => existsSync(join(directory, name)))
   if (there !== undefined) {
     const message = `${join(directory, there)} exists; remove it, or choose another directory with --dir`
     throw new LedgerError('BAD_CONFIG', message)
   }
   try {
-    mkdirSync(directory, { recursive: true })
-    for (const [name, text] of files) writeFileSync(join(directory, name), text, { mode: 0o600 })
+    for (const [name, text] of files) {
+      mkdirSync(dirname(join(directory, name)), { recursive: true })
+      writeFileSync(join(directory, name), text, { mode: 0o600 })
+    }
+    return `Wrote ${[...files.keys()].join(', ')} to ${directory}.`
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
     const message = `cannot write to ${directory} (${code}); choose another directory with --dir`

@@ -39,6 +39,7 @@ export function haproxyConfig(
   servers: readonly string[],
   proxyFrom: string | undefined,
   witnessIds: readonly string[] = [],
+  firstId = 0,
 ): string {
   const resolverOf = (host: string): string =>
     isIP(host) === 0 ? ' resolvers hosts init-addr libc,none' : ''
@@ -50,9 +51,9 @@ export function haproxyConfig(
     const replicas = [
       ...(source === undefined ? [] : [`source ${source}`]),
       ...servers.flatMap((host, at) =>
-        witnessIds.includes(`n${at}`)
+        witnessIds.includes(`n${firstId + at}`)
           ? []
-          : `server n${at} ${formatHostPort({ host, port: groupPort })} ${options}${resolverOf(host)}`,
+          : `server n${firstId + at} ${formatHostPort({ host, port: groupPort })} ${options}${resolverOf(host)}`,
       ),
     ]
     const leader = [

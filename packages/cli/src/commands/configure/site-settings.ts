@@ -1,0 +1,111 @@
+/** The settings and files that follow from the hosts and the group address of one site. */
+import { isIP } from 'node:net'
+import { LedgerError, witnessProblem } from '@ringledger/base'
+import { canonicalHost, formatHostPort } from '@ringledger/base/internal'
+import { parsePeers } from '@ringledger/broker/settings'
+import type { BrokerGroupPlan } from './broker-group-plan.ts'
+import { haproxyConfig } from './haproxy.ts'
+import { keepalivedConfig } from './keepalived.ts'
+
+export const DEFAULT_DIRECTORY = '/etc/ringledger'
+export const NAME_SERVER_PORT = 9876
+
+export type Settings = (readonly [string, string])[]
+
+export interface SiteOptions {
+  readonly site?: string | undefined
+  readonly nameServers?: readonly string[] | undefined
+  /** Replica ids or hosts. */
+  readonly witness?: readonly string[] | undefined
+  readonly floatingIp?: readonly string[] | undefined
+  readonly interface?: string | undefined
+  readonly loadBalancer?: string | undefined
+  /** The number in the id of the first host's replicas. Default: 0. */
+  readonly firstId?: number
+}
+
+export function headOf({ site }: SiteOptions): string {
+  const hosts = site === undefined ? 'all hosts' : `all hosts of the site ${site}`
+  return `# Identical on ${hosts}: each finds itself in dLegerPeers.\n`
+}
+
+export function peersOf(
+  servers: readonly string[],
+  { peerPort }: BrokerGroupPlan,
+  firstId = 0,
+): string {
+  const peers = servers
+    .map((host, at) => `n${firstId + at}-${formatHostPort({ host, port: peerPort })}`)
+    .join(';')
+  const read = parsePeers(peers)
+  if (typeof read === 'string') throw new LedgerError('BAD_CONFIG', read)
+  return peers
+}
+
+export function witnessIdsOf(
+  servers: readonly string[],
+  { witness = [], firstId = 0 }: SiteOptions,
+): string[] {
+  const ids = servers.map((_, at) => `n${firstId + at}`)
+  const chosen = witness.map((name) => {
+    const id = ids.includes(name) ? name : ids[servers.indexOf(canonicalHost(name))]
+    if (id !== undefined) return id
+    throw new LedgerError(
+      'BAD_CONFIG',
+      `--witness ${name} is neither one of the hosts nor of ${ids.join(', ')}`,
+    )
+  })
+  const witnessIds = ids.filter((id) => chosen.includes(id))
+  const problem = witnessProblem(ids.length, witnessIds.length)
+  if (problem !== '') throw new LedgerError('BAD_CONFIG', `--witness: ${problem}`)
+  return witnessIds
+}
+
+export function portSettings(group: BrokerGroupPlan, isOnly: boolean): Settings {
+  const settings: Settings = isOnly ? [] : [['listenPort', String(group.listenPort)]]
+  if (group.groupHost === undefined) return settings
+  return [
+    ...settings,
+    ['groupAddress', formatHostPort({ host: group.groupHost, port: group.groupPort })],
+    // Left at its default, the port would move away from the probes when it is taken.
+    ['metricsPromExporterPort', String(group.probePort)],
+  ]
+}
+
+/** `others`: the other site's load balancers, whose connections its replicas forward here. */
+export function loadBalancerSettings(
+  host: string | undefined,
+  others: readonly string[] = [],
+): string {
+  const probes =
+    host === undefined
+      ? ''
+      : '# The load balancer probes /-/leader and /-/ready.\nmetricsPromExporterHost=0.0.0.0\n'
+  const trusted = [...new Set([...others, ...proxiesOf(host)])].sort()
+  if (trusted.length === 0) return probes
+  const warning = '# Remove this if it sends no PROXY header: clients could then forge one.\n'
+  return `${probes}${warning}proxyProtocolFrom=${trusted.join(';')}\n`
+}
+
+/** Only a load balancer with an IP address sends the PROXY header. */
+export function proxiesOf(loadBalancer = ''): string[] {
+  return isIP(loadBalancer) === 0 ? [] : [loadBalancer]
+}
+
+export function groupAddressFiles(
+  servers: readonly string[],
+  groups: readonly BrokerGroupPlan[],
+  options: SiteOptions,
+): [string, string][] {
+  const { floatingIp, loadBalancer, interface: device } = options
+  if (floatingIp !== undefined) return [['keepalived.conf', keepalivedConfig(groups, device)]]
+  if (device !== undefined) throw new LedgerError('BAD_CONFIG', '--interface needs --floating-ip')
+  if (loadBalancer === undefined) return []
+  const [proxyFrom] = proxiesOf(loadBalancer)
+  return [
+    [
+      'haproxy.cfg',
+      haproxyConfig(groups, servers, proxyFrom, witnessIdsOf(servers, options), options.firstId),
+    ],
+  ]
+}

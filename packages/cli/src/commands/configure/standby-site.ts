@@ -1,0 +1,195 @@
+/**
+ * Derives the files of a standby site from those of the primary site. Invariant: only settings that
+ * name a host, a replica or a site differ, so the standby behaves like the primary after a takeover.
+ */
+import { readFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import {
+  formatHostPort,
+  formatProperties,
+  parseProperties,
+  splitList,
+} from '@ringledger/base/internal'
+import { parsePeers } from '@ringledger/broker/settings'
+import { CONFIG_PATHS_KEY } from '../../config/broker-group-configs.ts'
+import { type BrokerGroupPlan, planBrokerGroups, reject } from './broker-group-plan.ts'
+import {
+  DEFAULT_DIRECTORY,
+  groupAddressFiles,
+  headOf,
+  loadBalancerSettings,
+  NAME_SERVER_PORT,
+  peersOf,
+  portSettings,
+  proxiesOf,
+  type Settings,
+  type SiteOptions,
+  witnessIdsOf,
+} from './site-settings.ts'
+
+const NOT_INHERITED =
+  /^(brokerIP\d|dLegerSelfId|dLegerWitnesses|preferredLeaderId|groupAddress|groupListenPort|proxyProtocolFrom|migrationPort|oldCommitLogWithout)$/
+const LISTEN_KEYS = ['bindAddress', 'metricsPromExporterHost']
+const ON_EVERY_HOST = ['0.0.0.0', '::', '127.0.0.1', '::1']
+
+/** Returns the text of one of the primary site's files; undefined if it has none of that name. */
+type ReadFile = (name: string) => string | undefined
+type Keys = ReadonlyMap<string, string>
+
+export interface StandbySite {
+  /** The text of each file by its name. */
+  readonly files: ReadonlyMap<string, string>
+  /** What a primary site that was configured alone must set. */
+  readonly primaryChanges: Settings
+  readonly advice: string
+}
+
+export function filesIn(directory: string): ReadFile {
+  return (name) => {
+    try {
+      return readFileSync(join(directory, name), 'utf8')
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException
+      return code === 'ENOENT'
+        ? undefined
+        : reject(`cannot read ${join(directory, name)} (${code})`)
+    }
+  }
+}
+
+/** @throws LedgerError BAD_CONFIG */
+export function standbySiteOf(
+  read: ReadFile,
+  servers: readonly string[],
+  given: SiteOptions,
+): StandbySite {
+  const main = keysIn(read, 'broker.conf')
+  const listed = main
+    .get(CONFIG_PATHS_KEY)
+    ?.split(':')
+    .map((path) => basename(path.trim()))
+    .filter(Boolean)
+  const names = listed ?? ['broker.conf']
+  const primary = names.map((name) => keysIn(read, name))
+  const options = { ...given, firstId: firstIdAfter(primary, servers) }
+  const groups = plansOf(primary, servers, options)
+  const listOf = (key: string): string[] => [
+    ...new Set([main, ...primary].flatMap((keys) => splitList(keys.get(key) ?? ''))),
+  ]
+  const [primaryName = given.site === 'main' ? 'first' : 'main'] = listOf('siteName')
+  if (primaryName === given.site) reject(`both sites are named ${primaryName}`)
+  if (listOf('namesrvAddr').length === 0) reject("the primary site's files have no namesrvAddr")
+  const nameServer = keysIn(read, 'namesrv.conf')
+  const port = Number(nameServer.get('listenPort') ?? NAME_SERVER_PORT)
+  const added = (given.nameServers ?? servers).map((host) => formatHostPort({ host, port }))
+  const nameServers = [...new Set([...listOf('namesrvAddr'), ...added])].join(';')
+  const files = new Map<string, string>()
+  for (const [at, group] of groups.entries()) {
+    const keys = new Map(primary[at]).set('namesrvAddr', nameServers)
+    files.set(names[at] as string, brokerFile(keys, servers, group, options))
+  }
+  if (listed !== undefined) {
+    const paths = listed.map((name) => join(DEFAULT_DIRECTORY, name)).join(':')
+    files.set('broker.conf', formatProperties([[CONFIG_PATHS_KEY, paths]]))
+  }
+  files.set('namesrv.conf', formatProperties(inherited(nameServer)))
+  const variables = read('admin.env')?.replace(/NAMESRV_ADDR=\S*/, `NAMESRV_ADDR='${nameServers}'`)
+  if (variables !== undefined) files.set('admin.env', variables)
+  const primaryChanges: Settings = [
+    ['siteName', primaryName],
+    ['namesrvAddr', nameServers],
+  ]
+  for (const proxy of proxiesOf(given.loadBalancer)) {
+    primaryChanges.push([
+      'proxyProtocolFrom',
+      [...listOf('proxyProtocolFrom'), proxy].sort().join(';'),
+    ])
+  }
+  return {
+    files: new Map([...files, ...groupAddressFiles(servers, groups, options)]),
+    primaryChanges,
+    advice: adviceOf(nameServers, listOf('groupAddress')[0], groups[0] as BrokerGroupPlan),
+  }
+}
+
+function keysIn(read: ReadFile, name: string): Keys {
+  const text = read(name) ?? reject(`the directory of the primary site has no ${name}`)
+  const { entries, problems } = parseProperties(Buffer.from(text))
+  for (const { line, message } of problems) reject(`${name}:${line}: ${message}`)
+  return new Map(entries.map(({ key, value }) => [key, value]))
+}
+
+function peersIn(keys: Keys) {
+  const peers = parsePeers(keys.get('dLegerPeers') ?? '')
+  return typeof peers === 'string' ? reject(`dLegerPeers of the primary site: ${peers}`) : peers
+}
+
+/** A replica's broker id follows from the number in its id, so the sites must not share a number. */
+function firstIdAfter(primary: readonly Keys[], servers: readonly string[]): number {
+  const peers = primary.flatMap(peersIn)
+  const shared = peers.find(({ host }) => servers.includes(host))
+  if (shared !== undefined) reject(`${shared.host} is a host of the primary site`)
+  return 1 + Math.max(...peers.map(({ id }) => Number(id.slice(1))))
+}
+
+function plansOf(
+  primary: readonly Keys[],
+  servers: readonly string[],
+  options: SiteOptions,
+): BrokerGroupPlan[] {
+  const plans = planBrokerGroups(servers, { ...options, group: 'broker-a', groups: primary.length })
+  return plans.map((plan, at) => {
+    const keys = primary[at] as Keys
+    const { groupHost: host, groupPort: port } = plan
+    if (host !== undefined && keys.get('groupAddress') === formatHostPort({ host, port })) {
+      reject(`${host} is the group address of the primary site; each site needs its own`)
+    }
+    return {
+      ...plan,
+      name: keys.get('brokerName') ?? reject("the primary site's files have no brokerName"),
+      peerPort: peersIn(keys)[0]?.port ?? plan.peerPort,
+      probePort: Number(keys.get('metricsPromExporterPort') ?? plan.probePort),
+    }
+  })
+}
+
+function inherited(keys: Keys): Settings {
+  return [...keys].filter(([key, value]) =>
+    LISTEN_KEYS.includes(key) ? ON_EVERY_HOST.includes(value) : !NOT_INHERITED.test(key),
+  )
+}
+
+function brokerFile(
+  primary: Keys,
+  servers: readonly string[],
+  group: BrokerGroupPlan,
+  options: SiteOptions,
+): string {
+  const { site = '', firstId, loadBalancer } = options
+  const keys = new Map([...inherited(primary), ...portSettings(group, true)])
+    .set('siteName', site)
+    .set('dLegerPeers', peersOf(servers, group, firstId))
+    .set('joinsGroup', 'true')
+  const witnessIds = witnessIdsOf(servers, options)
+  if (witnessIds.length > 0) keys.set('dLegerWitnesses', witnessIds.join(';'))
+  if (loadBalancer !== undefined) keys.delete('metricsPromExporterHost')
+  const proxies = splitList(primary.get('proxyProtocolFrom') ?? '')
+  return `${headOf(options)}${formatProperties(keys)}${loadBalancerSettings(loadBalancer, proxies)}`
+}
+
+function adviceOf(
+  nameServers: string,
+  primaryAddress: string | undefined,
+  { groupHost: host, groupPort: port }: BrokerGroupPlan,
+): string {
+  const grpc =
+    host === undefined || primaryAddress === undefined
+      ? 'gRPC clients need a group address in each site.'
+      : `gRPC clients must list the group addresses of both sites: ${primaryAddress};${formatHostPort({ host, port })}`
+  return [
+    `Remoting clients must list the name servers of both sites: ${nameServers}`,
+    grpc,
+    'When both sites run, start replication on a standby host (docs/operate/standby.md):',
+    `  mqadmin site add --config ${DEFAULT_DIRECTORY}/broker.conf\n`,
+  ].join('\n')
+}
