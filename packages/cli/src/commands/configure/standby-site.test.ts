@@ -46,9 +46,9 @@ test('two sites share secrets and name servers, but no replica or group address'
   assert.deepEqual(own(east), ['east', 'n0', 'n2', false, '10.0.0.10:11001'])
   assert.deepEqual(own(west), ['west', 'n3', 'n5', true, '10.1.0.10:11001'])
   assert.deepEqual(west.access, east.access)
-  for (const { namesrvAddr, configuration, listenPort } of [east, west]) {
+  for (const { namesrvAddr, tls, listenPort } of [east, west]) {
     assert.deepEqual(
-      [namesrvAddr, configuration.proxyProtocolFrom, listenPort],
+      [namesrvAddr, tls.server.loadBalancers.join(';'), listenPort],
       [NAME_SERVERS, '10.0.0.10;10.1.0.10', 10921],
     )
   }
