@@ -2,6 +2,7 @@
  * A store's identity: its Raft group, and the incarnation of the replica's disk. Consensus decides
  * it, io saves it and network exchanges it, without importing each other.
  */
+import { areSuccessions, type Succession } from './succession.ts'
 
 export const Standing = {
   /**
@@ -28,6 +29,8 @@ export interface ReplicaIdentity {
   readonly groupCommitted: boolean
   /** The Raft group continues the log of another one, and must never connect to that one. */
   readonly restored: boolean
+  /** The Raft groups that it replaces. The claims apply once `groupId` is final. */
+  readonly supersedes?: readonly Succession[]
 }
 
 /** Of a replica that has no store yet. */
@@ -64,5 +67,6 @@ export function isReplicaIdentity(value: unknown): value is ReplicaIdentity {
   if (!isIdentifier(diskId) || !isIdentifier(groupId)) return false
   if (typeof groupCommitted !== 'boolean' || typeof restored !== 'boolean') return false
   if (groupCommitted && groupId === '') return false
+  if ('supersedes' in value && !areSuccessions(value.supersedes)) return false
   return typeof standing === 'string' && Object.hasOwn(Standing, standing)
 }

@@ -23,6 +23,7 @@ export {
   restoreBroker,
   topicsWithHistory,
 } from './process/disaster-recovery.ts'
+export * from './process/fenced-store.ts'
 export { promoteStore } from './process/promotion.ts'
 export type { FileAccount, Permission } from './service/access/files/acl-yaml.ts'
 export type { SiteReport } from './service/context/site.ts'

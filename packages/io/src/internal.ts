@@ -1,2 +1,8 @@
 /** For RingLedger's own packages. This entry point is not published. */
+
+export * from './backup/fenced-store.ts'
 export { restoreFromLog } from './backup/restore-log.ts'
+export { entriesAfterFork } from './entries/after-fork.ts'
+export { readFence, saveFence } from './files/fence-file.ts'
+export { peekIdentity } from './files/identity-file.ts'
+export { nothingToSupersede, type Supersede } from './store/new-group.ts'

@@ -11,6 +11,7 @@ import {
   type KnownBroker,
   parseKnownBroker,
 } from '@ringledger/protocol'
+import type { ReplicaOrigin } from '@ringledger/protocol/internal'
 import type { KvConfig } from './kv.ts'
 
 /** More than any cluster has; the limit keeps invented names from filling the table. */
@@ -26,6 +27,7 @@ export interface Registered {
   readonly brokerId: number
   /** `dLegerSelfId`, from brokers that send it. */
   readonly selfId?: string | undefined
+  readonly origin?: ReplicaOrigin
 }
 
 export class KnownBrokers {
@@ -40,10 +42,25 @@ export class KnownBrokers {
     this.#log = log
   }
 
-  registered({ clusterName, brokerName, brokerAddr, brokerId, selfId }: Registered): void {
+  registered({ clusterName, brokerName, brokerAddr, brokerId, selfId, origin }: Registered): void {
     const known = this.#find(brokerName)
     const members = withMember(known?.members ?? {}, brokerAddr, selfId ?? String(brokerId))
-    this.#write(brokerName, { cluster: clusterName, members })
+    const sites = Object.entries({ ...known?.sites, [brokerAddr]: origin?.siteName ?? '' }).filter(
+      ([address, site]) => site !== '' && address in members,
+    )
+    const fenced = known?.fenced?.filter((address) => address !== brokerAddr && address in members)
+    this.#write(brokerName, {
+      cluster: clusterName,
+      members,
+      sites: sites.length > 0 ? Object.fromEntries(sites) : undefined,
+      fenced: fenced?.length ? fenced : undefined,
+    })
+  }
+
+  fenced(brokerName: string, address: string): void {
+    const known = this.#find(brokerName)
+    if (known?.members[address] === undefined) return
+    this.#write(brokerName, { ...known, fenced: [...new Set(known.fenced).add(address)] })
   }
 
   /** No replica of the broker group is registered any more. */

@@ -3,7 +3,7 @@
  * Invariant: names, counts, sizes and numbers are validated before they reach the route tables.
  */
 import { crc32, inflateSync } from 'node:zlib'
-import { LedgerError } from '@ringledger/base'
+import { isIdentifier, LedgerError } from '@ringledger/base'
 import {
   asJsonObject,
   type DataVersion,
@@ -18,6 +18,7 @@ import {
   type QueueMappingInfo,
   type RemotingCommand,
 } from '@ringledger/protocol'
+import type { ReplicaOrigin } from '@ringledger/protocol/internal'
 import { readDataVersion } from './data-version.ts'
 import { requireAddress, requireName } from './fields.ts'
 import { isPlainName, isTopicName } from './names.ts'
@@ -61,6 +62,8 @@ export interface Registration {
   readonly takesSends: boolean
   /** Absent: the broker does not know group addresses. */
   readonly replica?: ReplicaRouting
+  /** Absent for Apache's brokers, and for releases before 0.4.0. */
+  readonly origin?: ReplicaOrigin
   /** It is not a part of a split registration. Only RingLedger's brokers say so. */
   readonly hasAllTopics?: true
   readonly dataVersion: DataVersion
@@ -117,8 +120,21 @@ export function readRegistration(request: RemotingCommand): Registration {
     takesSends: extBool(ext, 'followersTakeSends', false),
     selfId: SELF_ID.test(ext.dLegerSelfId ?? '') ? ext.dLegerSelfId : undefined,
     ...(ext.followerId !== undefined && { replica: readReplica(ext) }),
+    ...((ext.groupId || ext.siteName) && { origin: readOrigin(ext) }),
     ...(ext.hasAllTopics === 'true' && { hasAllTopics: true }),
     ...body,
+  }
+}
+
+/** @throws LedgerError BAD_REQUEST */
+export function readOrigin(ext: Readonly<Record<string, string>>): ReplicaOrigin {
+  const { groupId = '', dLegerSelfId: selfId = '' } = ext
+  if (!isIdentifier(groupId)) throw new LedgerError('BAD_REQUEST', 'groupId is not a valid id')
+  return {
+    ...(SELF_ID.test(selfId) && { selfId }),
+    groupId,
+    ...(ext.siteName && { siteName: requireName(ext, 'siteName') }),
+    ...(ext.standby === 'true' && { standby: true }),
   }
 }
 

@@ -26,7 +26,7 @@ export interface RouteOptions {
   /** Return only brokers of this zone, ignoring case, and those without a master. */
   zoneName?: string | undefined
   orderTopicConf?: string | undefined
-  /** For tools: the addresses as they are registered, as in the cluster table. */
+  /** For tools: the addresses as they are registered, without the group address. */
   asRegistered?: boolean
   /** For RingLedger's own programs: add the field `groupAddress`. */
   withGroupAddress?: boolean
@@ -57,7 +57,11 @@ export function routeOf(
       !isWriteable(queues.perm)
     const isAvoided = mayAvoid && routes.isWithoutLeader(broker)
     const addresses =
-      options.asRegistered || isAvoided ? broker.addresses : routes.clientAddresses(broker)
+      options.asRegistered || isAvoided
+        ? routes.servingAddresses(broker)
+        : routes.clientAddresses(broker)
+    // Only its standby site is left. Java clients fail on a broker without an address.
+    if (addresses.size === 0) continue
     const groupAddress = options.withGroupAddress ? routes.groupAddressOf(broker) : undefined
     brokerDatas.push(brokerView({ ...broker, addresses }, acting, groupAddress))
     queueDatas.push({
@@ -148,7 +152,14 @@ export function clusterInfo(routes: Routes, asRouted = false): ClusterInfo {
     if (asRouted && groupAddress !== undefined && broker.addresses.has(MASTER_ID)) {
       const addresses = new Map(broker.addresses).set(MASTER_ID, groupAddress)
       brokers.push([name, brokerView({ ...broker, addresses }, false)])
-    } else brokers.push([name, brokerView(broker, false, asRouted ? undefined : groupAddress)])
+    } else if (asRouted) brokers.push([name, brokerView(broker, false)])
+    else {
+      const replicas = routes.directory.originsOf(name)
+      brokers.push([
+        name,
+        { ...brokerView(broker, false, groupAddress), ...(replicas && { replicas }) },
+      ])
+    }
   }
   const clusters: [string, string[]][] = []
   for (const [name, brokerNames] of routes.clusters) clusters.push([name, [...brokerNames].sort()])

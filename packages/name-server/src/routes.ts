@@ -8,10 +8,12 @@
 import { type Clock, LedgerError } from '@ringledger/base'
 import { LIMITS, type LimitUsage } from '@ringledger/base/internal'
 import { type DataVersion, isRetryTopic, isWriteable, TopicPerm } from '@ringledger/protocol'
+import type { ReplicaOrigin } from '@ringledger/protocol/internal'
 import type { NameServerSettings } from './config.ts'
 import { sameDataVersion } from './data-version.ts'
 import { DepartedBrokers } from './departed-brokers.ts'
 import type { Registration, ReplicaRouting, TopicQueues } from './registration.ts'
+import { ReplicaDirectory } from './replica-directory.ts'
 
 export const MASTER_ID = 0
 /** Several rounds of split votes on a busy host fit into this. */
@@ -36,6 +38,7 @@ interface LiveBroker {
   haServerAddr: string
   takesSends: boolean
   replica: ReplicaRouting | undefined
+  origin: ReplicaOrigin | undefined
   connectionId: number
 }
 
@@ -67,6 +70,7 @@ export const DEFAULT_ROUTE_LIMITS: RouteLimits = {
 
 export class Routes {
   readonly departed: DepartedBrokers
+  readonly directory: ReplicaDirectory
   readonly #clock: Clock
   readonly #settings: NameServerSettings
   readonly #limits: RouteLimits
@@ -89,15 +93,19 @@ export class Routes {
     this.#clock = clock
     this.#settings = settings
     this.#limits = limits
+    this.directory = new ReplicaDirectory(limits)
     this.departed = new DepartedBrokers(limits.maxTopics)
   }
 
   /**
    * Enters a registration that came on `connectionId`; docs/reference/remoting.md has the rules.
-   * @throws LedgerError BUSY when a table is full; then nothing is changed.
+   * @throws LedgerError BUSY when a table is full; then no route is changed.
    */
   register(registration: Registration, connectionId: number): RegisterOutcome {
-    const { brokerName, brokerAddr, brokerId } = registration
+    const { brokerName, brokerAddr, brokerId, origin } = registration
+    const expiresMs = this.#clock.monotonicMs() + registration.timeoutMs
+    if (origin === undefined) this.directory.remove(registration)
+    else this.directory.put({ brokerName, brokerAddr, connectionId, expiresMs, origin })
     const known = this.#brokers.get(brokerName)
     const holder = known?.addresses.get(brokerId)
     if (known !== undefined && holder !== undefined && holder !== brokerAddr) {
@@ -176,7 +184,7 @@ export class Routes {
       broker.cluster = clusterName
     }
     this.#clusterSet(broker.cluster).add(brokerName)
-    broker.zoneName = registration.zoneName
+    if (!registration.origin?.standby) broker.zoneName = registration.zoneName
     broker.enableActingMaster = registration.enableActingMaster ?? false
     for (const [id, address] of broker.addresses) {
       if (address === brokerAddr && id !== brokerId) this.#removeAddress(broker, id)
@@ -211,7 +219,16 @@ export class Routes {
   mayLack(topic: string, brokerName: string): boolean {
     const broker = this.#brokers.get(brokerName)
     if (broker === undefined) return true
+    if (this.servingAddresses(broker).size === 0) return true
     return !this.#complete.has(broker) && !this.#topics.get(topic)?.has(brokerName)
+  }
+
+  /** Of a broker group that the topic's route lacks; undefined if their number is unknown. */
+  absentWriteQueues(topic: string, brokerName: string): number | undefined {
+    const queues = this.#topics.get(topic)?.get(brokerName)
+    if (queues !== undefined) return isWriteable(queues.perm) ? queues.writeQueueNums : 0
+    const broker = this.#brokers.get(brokerName)
+    return broker && this.#complete.has(broker) ? 0 : this.departed.queuesOf(brokerName, topic)
   }
 
   #clusterSet(clusterName: string): Set<string> {
@@ -278,6 +295,7 @@ export class Routes {
       haServerAddr: registration.haServerAddr,
       takesSends: registration.takesSends,
       replica: registration.replica,
+      origin: registration.origin,
       connectionId,
     }
     this.#live.set(key, live)
@@ -317,6 +335,7 @@ export class Routes {
    */
   unregister(identity: BrokerIdentity): void {
     const { brokerName, brokerAddr } = identity
+    this.directory.remove(identity)
     this.#dropLive(liveKey(brokerName, brokerAddr))
     const broker = this.#brokers.get(brokerName)
     if (broker === undefined) return
@@ -340,6 +359,7 @@ export class Routes {
 
   /** Unregisters the brokers whose latest registration came on this connection; returns them. */
   connectionClosed(connectionId: number): BrokerIdentity[] {
+    this.directory.removeIf((replica) => replica.connectionId === connectionId)
     const keys = this.#liveByConnection.get(connectionId)
     if (keys === undefined) return []
     const gone: BrokerIdentity[] = []
@@ -355,6 +375,7 @@ export class Routes {
   /** Unregisters brokers that have been silent for longer than their timeout; returns them. */
   expire(): (BrokerIdentity & { connectionId: number })[] {
     const nowMs = this.#clock.monotonicMs()
+    this.directory.removeIf(({ expiresMs }) => expiresMs < nowMs)
     const silent = [...this.#live.values()].filter(
       (live) => live.lastUpdateMs + live.timeoutMs < nowMs,
     )
@@ -368,10 +389,19 @@ export class Routes {
     if (live !== undefined) live.lastUpdateMs = this.#clock.monotonicMs()
   }
 
+  /** The addresses by id, without those of a standby site. */
+  servingAddresses({ brokerName, addresses }: Readonly<BrokerEntry>): Map<number, string> {
+    const isStandby = (address: string): boolean =>
+      this.#live.get(liveKey(brokerName, address))?.origin?.standby === true
+    return new Map(
+      [...addresses].filter(([id, address]) => id === MASTER_ID || !isStandby(address)),
+    )
+  }
+
   /** The addresses by id for topic routes. A replica that is partitioned from the leader is left out. */
   clientAddresses(broker: Readonly<BrokerEntry>): Map<number, string> {
     const leader = broker.addresses.get(MASTER_ID)
-    const named = new Map(broker.addresses)
+    const named = this.servingAddresses(broker)
     for (const [id, address] of leader === undefined ? [] : broker.addresses) {
       if (id !== MASTER_ID && this.#replicaAt(broker, address)?.isLeaderless) named.delete(id)
     }
@@ -384,16 +414,22 @@ export class Routes {
   }
 
   /**
-   * The group address, if all replicas of this broker group, and no others, have registered it:
-   * otherwise it may lead to a replica that does not listen, or to another log.
+   * The group address, if all replicas at the leader's site, and no other broker group, have
+   * registered it: otherwise it may lead to a replica that does not listen, or to another log.
    */
   groupAddressOf(broker: Readonly<BrokerEntry>): string | undefined {
-    const { brokerName, addresses } = broker
-    const groupAddress =
-      this.#replicaAt(broker, addresses.values().next().value)?.groupAddress ?? ''
+    const { brokerName } = broker
+    const serving = [...this.servingAddresses(broker)]
+      .sort(([left], [right]) => left - right)
+      .map(([, address]) => this.#live.get(liveKey(brokerName, address)))
+    const [first] = serving
+    const groupAddress = first?.replica?.groupAddress ?? ''
+    const isShared = serving
+      .filter((live) => live?.origin?.siteName === first?.origin?.siteName)
+      .every((live) => live?.replica?.groupAddress === groupAddress)
     const sharers = [...(this.#liveByGroupAddress.get(groupAddress) ?? [])]
     const isOwn = sharers.every((live) => live.brokerName === brokerName)
-    return isOwn && sharers.length === addresses.size ? groupAddress : undefined
+    return isOwn && isShared && groupAddress !== '' ? groupAddress : undefined
   }
 
   /**
@@ -403,7 +439,9 @@ export class Routes {
   isWithoutLeader(broker: Readonly<BrokerEntry>): boolean {
     if (broker.addresses.has(MASTER_ID)) return false
     if (this.#clock.monotonicMs() - broker.leaderLostMs < LONGEST_ELECTION_MS) return false
-    return [...broker.addresses.values()].some((one) => this.#replicaAt(broker, one)?.isLeaderless)
+    return this.servingAddresses(broker)
+      .values()
+      .some((one) => this.#replicaAt(broker, one)?.isLeaderless)
   }
 
   #replicaAt(
@@ -426,7 +464,7 @@ export class Routes {
     const takers = [...addresses]
       .filter(([, address]) => {
         const live = this.#live.get(liveKey(brokerName, address))
-        return live?.takesSends && !live.replica?.isLeaderless
+        return live?.takesSends && !live.replica?.isLeaderless && !live.origin?.standby
       })
       .sort(([left], [right]) => left - right)
     const [, address] = takers.find(([id]) => id !== MASTER_ID) ?? takers[0] ?? []

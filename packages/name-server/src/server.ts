@@ -53,6 +53,7 @@ import { type Log, silentLog } from './log.ts'
 import { DEFAULT_ROUTE_LIMITS, type RouteLimits, Routes } from './routes.ts'
 import { SettingsStore } from './settings-store.ts'
 import { signatureProblem } from './signatures.ts'
+import { SupersededGroups } from './superseded-groups.ts'
 import { systemTimers, type Timers } from './timers.ts'
 import { LEADER_WAIT_MS, WaitingRoutes } from './waiting-routes.ts'
 
@@ -148,6 +149,8 @@ class NameServer implements RunningNameServer {
       routes: new Routes(clock, settings, options.limits ?? DEFAULT_ROUTE_LIMITS),
       kv,
       knownBrokers: new KnownBrokers(kv, clock, this.#log),
+      superseded: new SupersededGroups(kv, this.#log),
+      disconnect: (id, reason) => this.#connections.get(id)?.close(reason),
       settings: new SettingsStore(settings, fixedProperties(options), originOf(options)),
       clock,
       log: this.#log,

@@ -19,3 +19,4 @@ export type {
 export { isExpiringSoon, MAX_LISTED_TOPICS, unconsumedIn } from './remoting/message-accounting.ts'
 export * from './remoting/pending-messages.ts'
 export * from './remoting/quota-usage.ts'
+export * from './remoting/replica-origin.ts'

@@ -2,7 +2,7 @@
  * Stands in for a broker's main thread, which starts real workers: passes the notes of the other
  * threads to the shipped registrar, cluster view and client routing, and their results back.
  */
-import { isSlow } from '@ringledger/base/internal'
+import { isSlow, type Succession } from '@ringledger/base/internal'
 import type { ReplicaView } from '@ringledger/engine/internal'
 import { ClientRouting } from '../../../packages/broker/src/process/client-routing.ts'
 import { ClusterView } from '../../../packages/broker/src/process/cluster-view.ts'
@@ -26,6 +26,8 @@ interface RegistrationDependencies {
   tell(command: BrokerCommand): void
   tellPorts(command: ClientPortCommand): void
   onUnregistered(isUnregistered: boolean): void
+  /** A peer or a name server has passed on a claim: see `Fence.onClaim`. */
+  onSuperseded?(succession: Succession): void
 }
 
 export class Registration {
@@ -42,6 +44,7 @@ export class Registration {
   #version: { counter: number; timestampMs: number } | undefined
   readonly #topics = new Map<string, string>()
   readonly #selfId: string
+  readonly #onSuperseded: RegistrationDependencies['onSuperseded']
   readonly #registrar: Registrar
   readonly #coreWatch: CoreWatch
   readonly #clusterView: ClusterView
@@ -51,13 +54,14 @@ export class Registration {
 
   constructor(
     settings: NodeSettings,
-    { routesClients, tell, tellPorts, onUnregistered }: RegistrationDependencies,
+    { routesClients, tell, tellPorts, onUnregistered, onSuperseded }: RegistrationDependencies,
   ) {
     const { nameServers, brokerName, brokerIP1, listenPort, groupAddress } = settings
     const credentials = settings.access?.innerCredentials
     this.#selfId = settings.dLegerSelfId
     this.#isMember = !settings.joinsGroup
     this.#tell = tell
+    this.#onSuperseded = onSuperseded
     this.#tellPorts = tellPorts
     this.#coreWatch = new CoreWatch(settings, () => {})
     this.#clusterView = new ClusterView({ nameServers, brokerName, credentials })
@@ -68,6 +72,8 @@ export class Registration {
       selfId: this.#selfId,
       brokerAddress: `${brokerIP1}:${listenPort}`,
       haServerAddress: `${brokerIP1}:${listenPort + 1}`,
+      siteName: settings.siteName,
+      onSuperseded,
       takesSends: settings.followersTakeSends,
       periodMs: settings.registerNameServerPeriod,
       // All name servers of a run have the same settings.
@@ -93,7 +99,11 @@ export class Registration {
   }
 
   onNote(note: CoreNote | BrokerNote): void {
-    if (note.kind === 'standing') this.isAdmitted = !note.isRecovering
+    if (note.kind === 'standing') {
+      this.isAdmitted = !note.isRecovering
+      const hasChanged = this.#registrar.identify(note.groupId, note.supersedes)
+      if (hasChanged && note.supersedes.length > 0) this.#registrar.repeat()
+    } else if (note.kind === 'superseded') this.#onSuperseded?.(note.succession)
     else if (note.kind === 'health') this.#isOutpaced = note.health.isOutpaced === true
     else if (note.kind === 'greeting') this.#clientRouting?.onGreeting(note.id, note.greeting)
     else if (note.kind === 'followerStops') {
@@ -128,6 +138,10 @@ export class Registration {
       this.role = note.role
       this.term = note.term
       this.leaderId = note.leaderId
+    } else if (note.kind === 'standbySite') {
+      const isStandby = note.progress !== undefined
+      if (isStandby === this.#registrar.isStandby) return false
+      this.#registrar.isStandby = isStandby
     } else if (note.kind === 'topics') {
       this.#version = note
       for (const [topic, config] of note.changed) {
@@ -156,7 +170,8 @@ export class Registration {
 
   #register(): void {
     if (this.#version === undefined || !this.#isMember || this.#isClosed) return
-    if (this.leaderId === '' || (this.role === 'leader' && !this.isServing)) return
+    if (this.leaderId === '' && !this.#registrar.isStandby) return
+    if (this.role === 'leader' && !this.isServing) return
     const { counter, timestampMs } = this.#version
     const version = { stateVersion: this.term, counter, timestampMs }
     this.#registrar.register({ brokerId: this.#brokerId, ...version, topics: this.#topics })

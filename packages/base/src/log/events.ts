@@ -108,6 +108,21 @@ export const LOG_EVENTS = {
     meaning:
       'The replica lost acknowledged entries, and does not vote until it has them again. Keep the others running; check its disk.',
   },
+  'raft.replica_fenced': {
+    level: 'error',
+    meaning:
+      'Another broker group has superseded this one. The replica serves nothing and deletes nothing. Run `mqadmin store export-fenced`, then `make-standby`.',
+  },
+  'raft.succession_rejected': {
+    level: 'error',
+    meaning:
+      'A claim to supersede this broker group was not made with its credentials, and is ignored. If the claim is genuine, stop this replica.',
+  },
+  'raft.split_brain': {
+    level: 'error',
+    meaning:
+      'A name server has replicas of two group ids under this broker name. Run `mqadmin doctor`.',
+  },
   'raft.replica_removed': {
     level: 'warn',
     meaning: 'The replica was removed from its broker group. Stop it, or add it again.',
@@ -445,6 +460,11 @@ export const LOG_EVENTS = {
     level: 'warn',
     meaning:
       'A former leader registered after its successor and was ignored. Expected during a failover.',
+  },
+  'namesrv.broker_superseded': {
+    level: 'warn',
+    meaning:
+      'A group id was superseded, so its replicas are rejected from now on. Expected after a promotion.',
   },
   'namesrv.topics_ignored': {
     level: 'warn',

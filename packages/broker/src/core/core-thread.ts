@@ -21,6 +21,7 @@ import {
   LedgerCore,
   type LedgerCoreHooks,
   type LedgerSurroundings,
+  type RaftGroupView,
 } from '@ringledger/engine/internal'
 import { openWorkModule, waitingSendArrays } from '@ringledger/hot-path'
 import { type LegacyLogExchange, openLegacyLogExchange } from '@ringledger/migration/responder'
@@ -81,6 +82,7 @@ import { NetworkWorkerPort } from './network-worker-port.ts'
 import { PendingSends } from './pending-sends.ts'
 import { SendResponses } from './send-responses.ts'
 import { SendTimes } from './send-times.ts'
+import { lastStoredMsOf, StandbySiteWatch } from './standby-site-watch.ts'
 import { ThrottledSends } from './throttled-sends.ts'
 import { TopicTable } from './topic-table.ts'
 import { TransferRequests } from './transfer-requests.ts'
@@ -129,6 +131,7 @@ export class CoreThread {
   /** The same log, unless in plain mode. */
   #group: RaftLog | undefined
   #replacer: EntryReplacer | undefined
+  #standbySite: StandbySiteWatch | undefined
   /** Only when the clients' sockets belong to this thread. */
   #clientPort: ClientPort | undefined
   #gate: ClientGate | undefined
@@ -273,6 +276,7 @@ export class CoreThread {
         this.#clock,
       ),
       greeting: () => forwardingKey && `${ownAddress(settings)} ${forwardingKey}`,
+      onSuperseded: (succession) => this.#note({ kind: 'superseded', succession }),
       onGreeting: (id, greeting) => this.#note({ kind: 'greeting', id, greeting }),
     }
     if ('tail' in recovered) {
@@ -284,6 +288,7 @@ export class CoreThread {
       const group = new LedgerCore(ledger, shared, recovered, this.#turn, ofRaft, environment)
       this.#group = group
       this.#replacer = new EntryReplacer(group, this.#clock, this.#note)
+      this.#standbySite = this.#makeStandbySite(group)
       return group
     }
     return new PlainCore({
@@ -294,6 +299,20 @@ export class CoreThread {
       io: shared.plainIo,
       endPosition: recovered.endPosition,
       hooks,
+    })
+  }
+
+  #makeStandbySite(group: LedgerCore): StandbySiteWatch {
+    const { raft } = group.replica
+    return new StandbySiteWatch({
+      selfId: this.#settings.dLegerSelfId,
+      siteName: this.#settings.siteName,
+      clock: this.#clock,
+      raft,
+      knowsCommit: () =>
+        group.replica.leading && raft.commitPosition > raft.status().termStartPosition,
+      lastStoredMs: () => lastStoredMsOf(group),
+      send: (message) => group.sendForeign(message.to, message, []),
     })
   }
 
@@ -319,6 +338,8 @@ export class CoreThread {
           this.#group?.groupView.members.flatMap(({ id, witness }) => (witness ? [] : id)),
         )
         countReplicas(settings, ids.add(nodeId).size)
+        // This comes first, because the membership makes the replica register.
+        this.#reportStandbySite()
         this.#showMembers()
         this.#askMembers(MEMBERS_CHANGED, undefined)
       },
@@ -370,6 +391,7 @@ export class CoreThread {
       return
     }
     if (this.#transfers.onMessage(from, message)) return
+    if (this.#standbySite?.onMessage(from, message)) return
     // The bytes are only valid during this call.
     const kept = Buffer.from(bytes)
     this.#legacyLogs ??= this.#serveLegacyLogs()
@@ -402,6 +424,7 @@ export class CoreThread {
   #onTick(): void {
     this.#reportCorruption()
     this.#reportStanding()
+    this.#reportStandbySite()
     this.#reportReadiness()
     const areRead = this.#group?.everyMemberReadsUsers ?? true
     Atomics.store(this.#usersReadWord, 0, areRead ? 1 : 0)
@@ -409,6 +432,23 @@ export class CoreThread {
     this.#ticks += 1
     const isShown = this.#group?.replica.leading && this.#ticks % MEMBERS_EVERY_TICKS === 0
     if (isShown) this.#showMembers()
+  }
+
+  #reportStandbySite(): void {
+    const watch = this.#standbySite
+    if (this.#group === undefined || !watch?.update()) return
+    this.#readiness.isAtStandbySite = watch.isConfirmed
+    // It may register next, and needs its group id for that.
+    this.#reportStanding()
+    this.#note({ kind: 'standbySite', progress: watch.progress })
+    this.#reportProgress(this.#group.groupView)
+  }
+
+  #reportProgress(view: RaftGroupView): void {
+    this.#agent.onMembers(PROGRESS_REPORTED, '', {
+      ...view,
+      standbySite: this.#standbySite?.progress,
+    })
   }
 
   #reportReadiness(): void {
@@ -426,7 +466,7 @@ export class CoreThread {
     if (this.#group === undefined) return
     const { groupId, blocked, replica } = this.#group
     // A new disk that has met nobody yet has no vote either.
-    const { standing } = replica.raft.identity
+    const { standing, supersedes = [] } = replica.raft.identity
     const isRecovering = standing === 'recovering' || standing === 'new'
     const before = this.#standing
     const isSame = groupId === before.groupId && blocked === before.blocked
@@ -434,7 +474,7 @@ export class CoreThread {
     this.#standing = { groupId, blocked, isRecovering }
     const view = { ...this.#group.groupView, standing: this.#standing }
     this.#agent.onMembers(STANDING_CHANGED, '', view)
-    this.#note({ kind: 'standing', isRecovering })
+    this.#note({ kind: 'standing', isRecovering, groupId, supersedes })
   }
 
   /** For metrics: the replicas, and on a leader their replication progress. */
@@ -449,7 +489,7 @@ export class CoreThread {
       .join()
     if (view === undefined || (health === this.#reportedHealth && !hasWitness)) return
     this.#reportedHealth = health
-    this.#agent.onMembers(PROGRESS_REPORTED, '', view)
+    this.#reportProgress(view)
   }
 
   /** The process exits on this note, so it is delayed until this turn's peer messages are sent. */

@@ -1,7 +1,7 @@
 /**
  * Decides whether a follower counts towards a majority, so that another replica may stop.
- * Invariant: a ready follower votes, and has stored and dispatched what its leader had committed
- * about a second ago.
+ * Invariant: a ready follower votes or belongs to a standby site, and has stored and dispatched
+ * what its leader had committed about a second ago.
  */
 import { DiskLevel, Standing } from '@ringledger/base'
 import type { Raft } from '@ringledger/consensus'
@@ -17,6 +17,8 @@ const MAX_LAG_MS = 1_000
 export class FollowerReadiness {
   /** A full disk counts towards a majority for as long as its reserve lasts. */
   diskLevel: DiskLevel = DiskLevel.OK
+  /** A replica of a standby site never votes, and is ready when it has caught up. */
+  isAtStandbySite = false
   #problem: string | undefined
   #isBehind = true
   /** A commit position that this replica still lacks, and when it first saw that. */
@@ -52,7 +54,8 @@ export class FollowerReadiness {
       return 'this replica has a new store, and votes only after it has replicated the log'
     }
     if (isHealing) return 'this replica votes only after it has recovered lost or corrupt entries'
-    if (!isVoter) return 'this replica is not a voter; mqadmin addMember makes it one'
+    if (!isVoter && !this.isAtStandbySite)
+      return 'this replica is not a voter; mqadmin addMember makes it one'
     if (this.diskLevel === DiskLevel.EXHAUSTED)
       return 'the disk is full, and its reserve is used up'
     return this.#isBehind ? "this replica is catching up with the leader's log" : ''

@@ -95,6 +95,7 @@ export class WitnessThread {
         this.#diskFailed = true
       },
       onHalted: (reason) => this.#note({ kind: 'halted', reason, diskFailed: this.#diskFailed }),
+      onSuperseded: (succession) => this.#note({ kind: 'superseded', succession }),
       onCommit: () => {},
       onTransferred: () => {},
       log,

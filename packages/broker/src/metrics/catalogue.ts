@@ -245,6 +245,17 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
     'On the leader: replication lag, the bytes of the log that are not yet on the disk of the other replica.',
     'peer',
   ),
+  ringledger_learner_behind_seconds: gauge(
+    'On the leader: age of the oldest commit that a learner lacks, such as a replica of a standby site. It starts again at a failover.',
+    'peer',
+  ),
+  ringledger_standby_behind_seconds: gauge(
+    'On a replica of a standby site: a promotion would lose at most the commits of this time. Without any entry, the uptime.',
+  ),
+  ringledger_split_brain: gauge('1 while a name server has two group ids under this broker name.'),
+  ringledger_fenced: gauge(
+    '1 on a replica whose broker group is superseded. It has no metrics of Raft, the store or clients.',
+  ),
   ringledger_peer_replicating: gauge(
     'On the leader: 1 if the other replica responds, and has stored what was committed a few seconds ago.',
     'peer',

@@ -18,7 +18,7 @@ import {
   workerUrl,
   writeNote,
 } from '@ringledger/base'
-import { isSlow } from '@ringledger/base/internal'
+import { isSlow, type Succession } from '@ringledger/base/internal'
 import type { HealthView, ReplicaView } from '@ringledger/engine/internal'
 import type { Standby } from '@ringledger/migration/start'
 import { ResponseCode } from '@ringledger/protocol'
@@ -69,6 +69,7 @@ interface Program {
   readonly tellProgress: TellProgress
   readonly changeGroups: ChangeBrokerGroups
   readonly debugLog: DebugSink | undefined
+  onSuperseded(succession: Succession): void
 }
 
 /** How long a failed broker may take to send its last responses. */
@@ -123,6 +124,7 @@ export class BrokerProcess implements RunningBroker {
   #leaderId = ''
   #isRecovering = false
   #followerProblem = ''
+  #standbySite: NodeState['standbySite']
   #deposedMs = Number.NEGATIVE_INFINITY
   readonly #leftGroupAddress = Promise.withResolvers<void>()
   #servingTerm = -1
@@ -171,6 +173,7 @@ export class BrokerProcess implements RunningBroker {
       mayRegister: () => !this.#closing && this.#isMember && !this.#standby?.isWaiting,
       tellBroker: (command) => this.#tellBroker(command),
       onOtherLeader: (address) => this.#onOtherLeader(address),
+      onSuperseded: program.onSuperseded,
       onUnregistered: () => this.#reportRegistration(),
     })
     this.#portClaim = this.#makePortClaim()
@@ -305,6 +308,13 @@ export class BrokerProcess implements RunningBroker {
     await this.#threads.terminate()
   }
 
+  /** Stops like a crash: an orderly shutdown would still write, upload and delete. */
+  async abort(): Promise<void> {
+    this.#closing = true
+    await this.#threads.terminate()
+    await this.#abandon()
+  }
+
   #startError(error: unknown): unknown {
     if (!(error instanceof LedgerError) || error.code !== 'DISK_FULL') return error
     const where = this.#settings.storePathRootDir
@@ -426,7 +436,15 @@ export class BrokerProcess implements RunningBroker {
         break
       case 'standing':
         this.#isRecovering = note.isRecovering
+        this.#registration.identify(note.groupId, note.supersedes)
         this.#serveIfFollowing()
+        break
+      case 'superseded':
+        this.#program.onSuperseded(note.succession)
+        break
+      case 'standbySite':
+        this.#standbySite = note.progress
+        this.#registration.setStandby(note.progress !== undefined)
         break
       case 'readiness':
         this.#followerProblem = note.problem
@@ -600,6 +618,10 @@ export class BrokerProcess implements RunningBroker {
     this.#registration.onRole()
   }
 
+  get isRegistering(): boolean {
+    return this.#registration.registrar.isRegistering
+  }
+
   status(): BrokerStatus {
     return { ...this.#state(), mainUtilization: this.#utilization() }
   }
@@ -622,6 +644,8 @@ export class BrokerProcess implements RunningBroker {
       damagedEntries: this.#corruptEntries,
       members: this.#members,
       failure: this.#failure,
+      ...(this.#standbySite && { standbySite: this.#standbySite }),
+      ...(this.#registration.registrar.isSplit && { isSplitBrain: true }),
     }
   }
 

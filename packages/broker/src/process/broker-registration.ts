@@ -4,7 +4,7 @@
  */
 
 import type { LogSink } from '@ringledger/base'
-import { formatHostPort } from '@ringledger/base/internal'
+import { formatHostPort, type Succession } from '@ringledger/base/internal'
 import type { ReplicaView } from '@ringledger/engine/internal'
 import type { Registration } from '@ringledger/store/state'
 import { followerBrokerId, isAlone, isPlain, type NodeSettings } from '../settings/node-settings.ts'
@@ -27,6 +27,7 @@ export interface RegistrationDependencies {
   mayRegister(): boolean
   tellBroker(command: BrokerCommand): void
   onOtherLeader(address: string): void
+  onSuperseded(succession: Succession): void
   /** Whether the registration fails at every name server. */
   onUnregistered(isUnregistered: boolean): void
 }
@@ -63,6 +64,8 @@ export class BrokerRegistration {
       onRegistered: (isRouted) => void this.#storeHost.onRegistered(isRouted),
       onReachability: () => dependencies.onUnregistered(this.registrar.isUnregistered),
       zoneName: settings.zoneName,
+      siteName: settings.siteName,
+      onSuperseded: dependencies.onSuperseded,
       takesSends: !isAlone(settings) && settings.followersTakeSends,
       credentials: settings.access?.innerCredentials,
       tls: settings.tls?.client,
@@ -104,7 +107,21 @@ export class BrokerRegistration {
         this.#succession = undefined
         if (this.#dependencies.state().role !== 'leader') this.#registerAs(this.#followerId)
       }, SUCCESSOR_FIRST_MS)
-    } else if (leaderId !== '') this.#registerAs(this.#followerId)
+    } else if (this.registrar.isStandby && this.#topicsVersion === undefined) {
+      // Tools must know its site while it replicates the log for the first time.
+      if (this.#dependencies.mayRegister()) this.announce()
+    } else if (leaderId !== '' || this.registrar.isStandby) this.#registerAs(this.#followerId)
+  }
+
+  identify(groupId: string, supersedes: readonly Succession[]): void {
+    if (this.registrar.identify(groupId, supersedes)) this.registrar.repeat()
+  }
+
+  /** A replica of a standby site registers even without a leader, so that it can be promoted. */
+  setStandby(isStandby: boolean): void {
+    if (this.registrar.isStandby === isStandby) return
+    this.registrar.isStandby = isStandby
+    this.update()
   }
 
   onRole(): void {

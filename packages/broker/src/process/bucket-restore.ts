@@ -7,7 +7,7 @@ import { basename, dirname, join, relative, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { LedgerError } from '@ringledger/base'
 import type { BackupInfo, TransferOptions } from '@ringledger/io'
-import { restoreFromLog } from '@ringledger/io/internal'
+import { nothingToSupersede, restoreFromLog } from '@ringledger/io/internal'
 import {
   findBackup,
   GROUP_DIRECTORY,
@@ -21,9 +21,10 @@ import {
 } from '@ringledger/tier'
 import type { NodeSettings } from '../settings/node-settings.ts'
 import { objectStoreOf, parseBucketUrl } from '../settings/object-store-keys.ts'
-import { restoreTargetOf } from './disaster-recovery.ts'
+import { restoreTargetOf, type SupersedeOption } from './disaster-recovery.ts'
+import { supersedeWith } from './succession.ts'
 
-export interface BucketRestoreRequest extends TransferOptions, RestoreLimit {
+export interface BucketRestoreRequest extends TransferOptions, RestoreLimit, SupersedeOption {
   /** `s3://BUCKET[/PREFIX]`. The endpoint and the credentials are those of the settings. */
   readonly from: string
   readonly replace?: boolean | undefined
@@ -71,6 +72,9 @@ export async function restoreBrokerFromBucket(
     const configured = `mappedFileSizeCommitLog is ${settings.mappedFileSizeCommitLog}`
     throw new LedgerError('BAD_CONFIG', `${configured}, but ${from} needs ${source.segmentBytes}`)
   }
+  const groupId = basename(from)
+  if (request.supersede && !GROUP_DIRECTORY.test(`${groupId}/`)) throw nothingToSupersede(from)
+  const supersede = request.supersede ? { ...supersedeWith(settings), groupId } : undefined
   const sizeBytes = end.position - start.position
   const outcome: BucketRestorePlan = {
     from,
@@ -96,7 +100,7 @@ export async function restoreBrokerFromBucket(
     }
     return outcome
   }
-  const log = await restoreFromLog(config, { ...request, from, broker, sizeBytes, read })
+  const log = await restoreFromLog(config, { ...request, from, broker, sizeBytes, read, supersede })
   return { ...outcome, firstIndex: log.firstIndex, lastIndex: log.end.index }
 }
 

@@ -25,6 +25,7 @@ import { readTableSnapshot, topicsWithHistoryIn } from '@ringledger/store/state'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
 import { isPlain, isWitness, type NodeSettings } from '../settings/node-settings.ts'
 import { type PeerAddress, withWitnesses } from '../settings/peers.ts'
+import { supersedeWith } from './succession.ts'
 
 const PLAIN_LOCK = 'ringledger-lock'
 /** Below storePathRootDir. They describe the log that a restore replaces. */
@@ -41,6 +42,11 @@ export const DERIVED: readonly string[] = [
   'ringledger-unread',
 ]
 
+export interface SupersedeOption {
+  /** The new broker group fences the one whose log it continues. */
+  readonly supersede?: boolean | undefined
+}
+
 export async function backupBroker(
   settings: NodeSettings,
   request: Omit<BackupRequest, 'broker'>,
@@ -55,10 +61,11 @@ export async function backupBroker(
 
 export async function restoreBroker(
   settings: NodeSettings,
-  request: Omit<RestoreRequest, 'broker'>,
+  request: Omit<RestoreRequest, 'broker' | 'supersede'> & SupersedeOption,
 ): Promise<BackupInfo> {
   const { config, broker } = restoreTargetOf(settings)
-  return await restoreStore(config, { ...request, broker })
+  const supersede = request.supersede ? supersedeWith(settings) : undefined
+  return await restoreStore(config, { ...request, broker, supersede })
 }
 
 export function restoreTargetOf(settings: NodeSettings): {
@@ -87,6 +94,7 @@ export async function forceBroker(
   settings: NodeSettings,
   voters: readonly PeerAddress[] | undefined,
   confirm: ForceRequest['confirm'],
+  options: SupersedeOption = {},
 ): Promise<ForceResult> {
   const { members, selfId } = ledgerSettingsOf(settings)
   const chosen = voters ?? members.filter(({ id }) => id === selfId)
@@ -98,14 +106,16 @@ export async function forceBroker(
   )
   const problem = witnessProblem(listed.length, listed.filter(({ witness }) => witness).length)
   if (problem !== '') throw new LedgerError('BAD_CONFIG', problem)
-  return await forceStore(storeOf(settings), { voters: listed, confirm })
+  const supersede = options.supersede ? supersedeWith(settings) : undefined
+  return await forceStore(storeOf(settings), { voters: listed, confirm, supersede })
 }
 
 export async function confirmBrokerMoved(settings: NodeSettings): Promise<void> {
   await confirmStoreMoved(storeOf(settings))
 }
 
-function storeOf(settings: NodeSettings): StoreConfig {
+/** @throws LedgerError BAD_CONFIG unless it is a data replica with a Raft log */
+export function storeOf(settings: NodeSettings): StoreConfig {
   if (isPlain(settings)) {
     throw new LedgerError(
       'BAD_CONFIG',

@@ -57,6 +57,11 @@ export function addWitnessSamples(
   addProcess(samples, metrics.place)
 }
 
+export function addFencedSamples(samples: MetricSamples, place: number): void {
+  samples.add('ringledger_fenced', 1)
+  addProcess(samples, place)
+}
+
 function addProcess(samples: MetricSamples, place: number): void {
   for (const [thread, seconds] of threadSeconds(place)) {
     samples.add('ringledger_thread_seconds_total', seconds, thread)
@@ -82,7 +87,16 @@ function addGroup(samples: MetricSamples, metrics: NodeMetrics<unknown>): void {
     samples.add('ringledger_degraded', Number(cause === health?.cause), cause)
   }
   samples.add('ringledger_pending_write_seconds', (health?.pendingWriteMs ?? 0) / 1000)
+  samples.add('ringledger_split_brain', Number(status.isSplitBrain === true))
+  if (status.standbySite !== undefined) {
+    const untilMs = status.standbySite.completeUntilMs || performance.timeOrigin
+    samples.add('ringledger_standby_behind_seconds', Math.max(0, Date.now() - untilMs) / 1000)
+  }
   if (role !== 'leader') return
+  for (const { id, behindMs } of status.members) {
+    if (behindMs !== undefined)
+      samples.add('ringledger_learner_behind_seconds', behindMs / 1000, id)
+  }
   for (const { id, connected, behindBytes, votes, replicating, roundTripMs } of status.members) {
     if (id === settings.dLegerSelfId) continue
     samples.add('ringledger_peer_connected', Number(connected), id)

@@ -1,5 +1,6 @@
 /** The main thread's view of its replica. */
 import type { HealthView, ReplicaView } from '@ringledger/engine/internal'
+import type { StandbyProgress } from '@ringledger/engine/membership-steps'
 
 export interface NodeState {
   role: string
@@ -21,6 +22,27 @@ export interface NodeState {
   members: readonly ReplicaView[]
   /** Why this replica left its broker group or is stopping; empty while it is healthy. */
   failure: string
+  /** Only on a replica of a standby site. */
+  standbySite?: StandbyProgress
+  /** A name server has another group id under this broker name too. */
+  isSplitBrain?: true
+}
+
+/** Of a replica whose threads do not run. */
+export function idleState(role: string): NodeState {
+  return {
+    role,
+    term: 0,
+    leaderId: '',
+    serving: false,
+    listenPort: 0,
+    peerPort: 0,
+    work: '',
+    diskFull: false,
+    damagedEntries: 0,
+    members: [],
+    failure: '',
+  }
 }
 
 export interface BrokerStatus extends NodeState {

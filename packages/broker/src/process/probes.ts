@@ -1,6 +1,7 @@
 /**
  * The results of the HTTP probes. Invariant: a replica is ready only if it counts towards a
- * majority, because orchestrators stop the next replica on that signal.
+ * majority or is a caught-up replica of a standby site, because orchestrators stop
+ * the next replica on that signal.
  */
 import { isSlow } from '@ringledger/base/internal'
 import type { Probes } from '../metrics/metrics-server.ts'
@@ -57,6 +58,7 @@ function unreadyReason(state: State): string {
   const { serving, work, failure, isStopping } = state
   const followerProblem = slowReason(state) || state.followerProblem
   if (failure !== '' || isStopping) return failure || STOPPING
+  if (state.role === 'fenced') return 'this replica is fenced: its broker group is superseded'
   if (serving || (follows(state) && followerProblem === '')) return ''
   if (work !== '') return `starting: ${work}`
   if (follows(state)) return followerProblem

@@ -8,6 +8,7 @@ import { type Disk, forceNewGroup, NodeDisk, readIdentity } from '@ringledger/io
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
 import type { NodeSettings } from '../settings/node-settings.ts'
 import type { Promotion } from '../shared/broker-group-changes.ts'
+import { supersedeWith } from './succession.ts'
 
 /** @throws LedgerError BAD_REQUEST, IN_USE, CORRUPT */
 export function promoteStore(
@@ -20,5 +21,5 @@ export function promoteStore(
   if (identity?.groupCommitted && identity.groupId !== groupId) {
     throw new LedgerError('BAD_REQUEST', 'the promotion was skipped: the group id has changed')
   }
-  forceNewGroup(store, addressesOf(voters), disk)
+  forceNewGroup(store, addressesOf(voters), disk, { ...supersedeWith(settings), groupId })
 }

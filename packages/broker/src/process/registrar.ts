@@ -5,6 +5,7 @@
  * delays another one.
  */
 import { type LogSink, logEvent } from '@ringledger/base'
+import { parseSuccessions, type Succession } from '@ringledger/base/internal'
 import { RemotingClient, type RequestInit, type TlsClientSettings } from '@ringledger/network'
 import { type Credentials, parseLenientJson, RequestCode, signed } from '@ringledger/protocol'
 import { mappingIn, type Registration, RegistrationBodies } from '@ringledger/store/state'
@@ -35,6 +36,14 @@ export interface RegistrarOptions extends RegisteredAddresses {
   /** A name server has begun or ceased to accept registrations: see `isUnregistered`. */
   onReachability?(): void
   zoneName?: string | undefined
+  siteName?: string
+  /** The replica belongs to a standby site, and must be in no topic route. */
+  isStandby?: boolean
+  /** Empty or absent until the Raft group has a committed id. */
+  groupId?: string
+  supersedes?: readonly Succession[]
+  /** A name server has rejected the group id with this claim, whose proof is not verified. */
+  onSuperseded?(succession: Succession): void
   /** The replica forwards sends while it is a follower. */
   takesSends?: boolean
   /** A name server with authentication accepts only signed registrations. */
@@ -83,6 +92,8 @@ class NameServerLink {
    * of its own, because the name server removes one broker for each connection that closes.
    */
   #groupLink: NameServerLink | undefined
+  /** The name server has another group id under this broker name too. */
+  #isSplit = false
   #running = false
   #closed = false
   #reachable: boolean | undefined
@@ -92,6 +103,10 @@ class NameServerLink {
     this.#address = address
     this.#options = options
     this.#bodies = bodies
+  }
+
+  get isSplit(): boolean {
+    return this.#isSplit && !this.isFailing
   }
 
   get isFailing(): boolean {
@@ -210,7 +225,10 @@ class NameServerLink {
       const command = registerCommand(ownId, body, bodies.length === 1, this.#options)
       const timeoutMs = this.#timeoutMs + body.length / SLOWEST_BYTES_PER_MS
       const response = await client.request(this.#signed(command), timeoutMs)
+      for (const claim of parseSuccessions(response.ext.superseded))
+        this.#options.onSuperseded?.(claim)
       if (response.code !== 0) throw new Error(`code ${response.code} ${response.remark ?? ''}`)
+      this.#reportSplit(response.ext.splitBrain === 'true')
       this.#options.onStandIns?.(this.#address, response.ext.standIns === 'true')
       this.#isPlainServer = response.ext.replicaRouting !== 'true'
       const isUnused = !this.#options.groupAddress || response.ext.groupAddressUnused === 'true'
@@ -293,6 +311,15 @@ class NameServerLink {
     return client
   }
 
+  #reportSplit(isSplit: boolean): void {
+    if (isSplit && !this.#isSplit) {
+      const { log, brokerName } = this.#options
+      const line = `split brain: name server ${this.#address} has two group ids for ${brokerName}`
+      logEvent(log, line, 'raft.split_brain', { nameServer: this.#address })
+    }
+    this.#isSplit = isSplit
+  }
+
   #report(reachable: boolean, problem: string): void {
     if (this.#reachable === reachable) return
     this.#reachable = reachable
@@ -329,6 +356,31 @@ export class Registrar {
   /** Whether the last attempt has failed at every name server. */
   get isUnregistered(): boolean {
     return this.#links.length > 0 && this.#links.every((link) => link.isFailing)
+  }
+
+  get isRegistering(): boolean {
+    return this.#last !== undefined
+  }
+
+  /** Whether a name server has reported another group id under this broker name. */
+  get isSplit(): boolean {
+    return this.#links.some((link) => link.isSplit)
+  }
+
+  /** Applies from the next registration on. Returns whether the group id has changed. */
+  identify(groupId: string, supersedes: readonly Succession[]): boolean {
+    const hasChanged = (this.#options.groupId ?? '') !== groupId
+    Object.assign(this.#options, { groupId, supersedes })
+    return hasChanged
+  }
+
+  get isStandby(): boolean {
+    return this.#options.isStandby === true
+  }
+
+  /** Applies from the next registration on. */
+  set isStandby(isStandby: boolean) {
+    this.#options.isStandby = isStandby
   }
 
   /** Repeats the last registration, if there is one. */
@@ -413,6 +465,16 @@ function replicaFields(options: RegistrarOptions): Record<string, string> {
   }
 }
 
+function originFields(options: RegistrarOptions): Record<string, string> {
+  const { groupId, supersedes = [], siteName, isStandby } = options
+  return {
+    ...(groupId && { groupId }),
+    ...(groupId && supersedes.length > 0 && { supersedes: JSON.stringify(supersedes) }),
+    ...(siteName && { siteName }),
+    ...(isStandby && { standby: 'true' }),
+  }
+}
+
 function registerCommand(
   brokerId: number,
   body: Buffer,
@@ -435,6 +497,7 @@ function registerCommand(
       ...(options.selfId === undefined ? {} : { dLegerSelfId: options.selfId }),
       ...(options.takesSends === true ? { followersTakeSends: 'true' } : {}),
       ...replicaFields(options),
+      ...originFields(options),
       ...(hasAllTopics && { hasAllTopics: 'true' }),
       compressed: 'false',
       bodyCrc32: '0',

@@ -1,9 +1,10 @@
 /** Starts one replica of a broker group from the main thread: a data replica, or a witness. */
 import type { DebugSink, LogSink } from '@ringledger/base'
 import { ResponseCode } from '@ringledger/protocol'
-import { isWitness, type NodeSettings } from '../settings/node-settings.ts'
+import { isPlain, isWitness, type NodeSettings } from '../settings/node-settings.ts'
 import type { ChangeBrokerGroups } from '../shared/broker-group-changes.ts'
 import type { TellProgress } from '../shared/start-progress.ts'
+import { FenceableReplica, type StartReplica } from './fenceable-replica.ts'
 import type { BrokerStatus, RunningBroker } from './node-state.ts'
 
 export type { BrokerStatus, RunningBroker }
@@ -29,17 +30,29 @@ export async function startBroker(
   debugLog?: DebugSink,
 ): Promise<RunningBroker> {
   const place = ++replicasStarted
-  // Imported here, so that a witness does not spend memory on the code of a broker.
-  if (isWitness(settings)) {
-    const { WitnessProcess } = await import('./witness-process.ts')
-    const witness = new WitnessProcess(settings, log, debugLog, place)
-    await witness.start(tellProgress)
-    return witness
+  const start: StartReplica = async (own, onSuperseded) => {
+    // Imported here, so that a witness does not spend memory on the code of a broker.
+    if (isWitness(own)) {
+      const { WitnessProcess } = await import('./witness-process.ts')
+      const witness = new WitnessProcess(own, log, debugLog, place, onSuperseded)
+      await witness.start(tellProgress)
+      return witness
+    }
+    const { BrokerProcess } = await import('./broker-process.ts')
+    const broker = new BrokerProcess(own, log, {
+      place,
+      tellProgress,
+      changeGroups,
+      debugLog,
+      onSuperseded,
+    })
+    await broker.start(onWaits)
+    return broker
   }
-  const { BrokerProcess } = await import('./broker-process.ts')
-  const broker = new BrokerProcess(settings, log, { place, tellProgress, changeGroups, debugLog })
-  await broker.start(onWaits)
-  return broker
+  if (isPlain(settings)) return await start(settings, () => {})
+  const replica = new FenceableReplica(settings, log, place, start)
+  await replica.start()
+  return replica
 }
 
 async function rejectChange(): ReturnType<ChangeBrokerGroups> {

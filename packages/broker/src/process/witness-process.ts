@@ -13,6 +13,7 @@ import {
   workerUrl,
   writeNote,
 } from '@ringledger/base'
+import type { Succession } from '@ringledger/base/internal'
 import { allocateLedgerShared } from '@ringledger/engine/memory'
 import { startIoWorker } from '@ringledger/io'
 import { mainUtilization } from '../metrics/thread-times.ts'
@@ -27,7 +28,7 @@ import { BrokerMetrics } from './broker-metrics.ts'
 import { BrokerThreads } from './broker-threads.ts'
 import { CoreWatch } from './core-watch.ts'
 import { addWitnessSamples } from './node-samples.ts'
-import type { BrokerStatus, NodeState, RunningBroker } from './node-state.ts'
+import { type BrokerStatus, idleState, type NodeState, type RunningBroker } from './node-state.ts'
 import { waitForStore } from './wait-for-store.ts'
 
 /** Half of it takes what a leader has in flight. Only the I/O thread reads a witness's arena. */
@@ -46,19 +47,8 @@ export class WitnessProcess implements RunningBroker {
   readonly whenServing: Promise<void> = this.#serving.promise
   readonly whenFailed: Promise<never> = this.#failed.promise
   readonly #utilization = mainUtilization()
-  readonly #state: NodeState = {
-    role: 'follower',
-    term: 0,
-    leaderId: '',
-    serving: false,
-    listenPort: 0,
-    peerPort: 0,
-    work: '',
-    diskFull: false,
-    damagedEntries: 0,
-    members: [],
-    failure: '',
-  }
+  readonly #state: NodeState = idleState('follower')
+  readonly #onSuperseded: (succession: Succession) => void
   #followerProblem = 'this witness is starting'
   #workers: { readonly io: Worker; readonly core: Worker } | undefined
   #isClosing = false
@@ -69,7 +59,9 @@ export class WitnessProcess implements RunningBroker {
     log: LogSink,
     debugLog: DebugSink | undefined,
     place: number,
+    onSuperseded: (succession: Succession) => void,
   ) {
+    this.#onSuperseded = onSuperseded
     // Without a group address, the metrics do not check one.
     this.#settings = { ...withListenAddresses(settings), groupAddress: '' }
     this.#log = (level, line, event) => {
@@ -102,11 +94,15 @@ export class WitnessProcess implements RunningBroker {
       await waitForStore(this.#settings, this.#log, tellProgress)
       await this.#startThreads()
     } catch (error) {
-      this.#isClosing = true
-      await this.#metrics?.close()
-      await this.#threads.terminate()
+      await this.abort()
       throw error
     }
+  }
+
+  /** Stops like a crash. */
+  abort(): Promise<void> {
+    this.#isClosing = true
+    return this.close()
   }
 
   async #startThreads(): Promise<void> {
@@ -159,6 +155,7 @@ export class WitnessProcess implements RunningBroker {
     else if (note.kind === 'health') state.health = note.health
     else if (note.kind === 'damaged') state.damagedEntries = note.entries
     else if (note.kind === 'members') this.#onMembers(note.members)
+    else if (note.kind === 'superseded') this.#onSuperseded(note.succession)
     else if (note.kind === 'halted') {
       const code = note.diskFailed ? 'DISK_FAILED' : 'CLOSED'
       this.#threads.fail(`the replica left its broker group: ${note.reason}`, code)

@@ -129,6 +129,7 @@ export class BrokerAgent {
       },
       onMembers: (question, rejection, view) => {
         if (view.standing !== undefined) this.#role.standing = view.standing
+        if (question === PROGRESS_REPORTED) this.#role.standbySite = view.standbySite
         if (question === MEMBERS_CHANGED) this.#onMembers(view.members)
         if (question === MEMBERS_CHANGED || question === PROGRESS_REPORTED) {
           this.#role.progress = view.leads ? view.members : []

@@ -3,7 +3,9 @@
  * passed in workerData or by postMessage.
  */
 import type { LogNote } from '@ringledger/base'
+import type { Succession } from '@ringledger/base/internal'
 import type { HealthView, LedgerShared, ReplicaView } from '@ringledger/engine/internal'
+import type { StandbyProgress } from '@ringledger/engine/membership-steps'
 import type { Recovered } from '@ringledger/io'
 import type { StandbyCommand, StandbyNote } from '@ringledger/migration/standby-port'
 import type { GroupRouting } from '@ringledger/network'
@@ -157,7 +159,11 @@ export type CoreNote =
   /** A peer has connected. `greeting`: where it accepts forwarded connections, if it does. */
   | { kind: 'greeting'; id: string; greeting: string | undefined }
   /** `isRecovering`: the store is a new disk that has no vote yet. */
-  | { kind: 'standing'; isRecovering: boolean }
+  | { kind: 'standing'; isRecovering: boolean; groupId: string; supersedes: readonly Succession[] }
+  /** A peer's claim, whose proof is not verified yet. */
+  | { kind: 'superseded'; succession: Succession }
+  /** Undefined: the replica no longer belongs to a standby site. */
+  | { kind: 'standbySite'; progress: StandbyProgress | undefined }
   /** Why this follower does not count towards a majority; empty if it does. */
   | { kind: 'readiness'; problem: string }
   | { kind: 'followerStops'; id: string }

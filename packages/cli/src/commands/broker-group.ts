@@ -61,6 +61,7 @@ export class BrokerGroup {
     this.#broker = broker
     if (this.config.settings !== settings) this.shareProcess()
     this.#stopFollowing = host.follow((address) => broker.moveTo(address))
+    if (broker.status().role === 'fenced') return broker
     const id = settings.dLegerSelfId
     const own = settings.peers.find((peer) => peer.id === id)
     if (own?.witness) {

@@ -60,7 +60,7 @@ export function readMessages(body: Buffer): MessageFacts[] {
   return messages
 }
 
-function factsOf(message: StoredMessage): MessageFacts {
+export function factsOf(message: StoredMessage): MessageFacts {
   const offsetMessageId = offsetMessageIdOfHost(message.storeHost, message.physicalOffset)
   const { properties } = message
   const body = readableBody(message)

@@ -7,6 +7,7 @@
  *   before they receive that entry, so every later leader has it.
  */
 import { type ReplicaIdentity, Standing } from '@ringledger/base'
+import { formatSuccessions } from '@ringledger/base/internal'
 import { beginRecovery } from './admission.ts'
 import type { NodeId } from './config.ts'
 import { changeIdentity, counts, isRecovering } from './identity.ts'
@@ -149,8 +150,11 @@ export function adoptGroupId(state: RaftState, leader: ReplicaIdentity): void {
   const own = state.identity
   if (groupId === '' || (own.groupCommitted && !groupCommitted)) return
   const isKnown = own.groupId === groupId && own.groupCommitted === groupCommitted
-  if (isKnown && own.restored === restored) return
+  // The leader's log has won, so its claims have the right fork.
+  const { supersedes = own.supersedes } = leader
+  const hasClaims = formatSuccessions(supersedes) === formatSuccessions(own.supersedes)
+  if (isKnown && own.restored === restored && hasClaims) return
   // This disk helped bootstrap a different Raft group from the existing one.
   if (groupCommitted && own.groupId !== '' && own.groupId !== groupId) beginRecovery(state)
-  changeIdentity(state, { groupId, groupCommitted, restored })
+  changeIdentity(state, { groupId, groupCommitted, restored, ...(supersedes && { supersedes }) })
 }

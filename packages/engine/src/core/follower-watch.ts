@@ -30,6 +30,8 @@ interface Follower {
   readonly lag: Lag
   isReplicating: boolean
   roundTripMs?: number | undefined
+  /** Only of a learner. */
+  behindMs?: number | undefined
   /** One at a time is timed. */
   timed?: Heartbeat | undefined
 }
@@ -43,14 +45,15 @@ export class FollowerWatch {
     this.#dependencies = dependencies
   }
 
-  viewOf(id: string): Pick<ReplicaView, 'replicating' | 'roundTripMs'> {
+  viewOf(id: string): Pick<ReplicaView, 'replicating' | 'roundTripMs' | 'behindMs'> {
     const { raft, clock } = this.#dependencies
     const follower = raft.role === Role.leader ? this.#followers.get(id) : undefined
     if (follower === undefined) return {}
-    const { isReplicating: replicating, roundTripMs, timed } = follower
-    if (roundTripMs === undefined) return { replicating }
+    const { isReplicating: replicating, roundTripMs, behindMs, timed } = follower
+    const view = { replicating, ...(behindMs !== undefined && { behindMs }) }
+    if (roundTripMs === undefined) return view
     const waitedMs = timed ? clock.monotonicMs() - timed.sentMs : 0
-    return { replicating, roundTripMs: Math.round(Math.max(roundTripMs, waitedMs) * 100) / 100 }
+    return { ...view, roundTripMs: Math.round(Math.max(roundTripMs, waitedMs) * 100) / 100 }
   }
 
   onReply(from: string, round: number): void {
@@ -77,6 +80,7 @@ export class FollowerWatch {
       const isReplicating = isResponding && lagMs < limitMs && !peer.recovering
       hasChanged ||= isReplicating !== follower.isReplicating
       follower.isReplicating = isReplicating
+      follower.behindMs = peer.votes ? undefined : lagMs
       this.#time(follower, peer)
       if (isResponding && peer.votes && commitMs >= limitMs) this.#dropIfLate(follower, peer.id)
     }

@@ -43,7 +43,9 @@ export class GroupHealth {
     this.followers = new FollowerWatch(dependencies)
   }
 
-  viewOf(id: string): Pick<ReplicaView, 'degraded' | 'diskLevel' | 'replicating' | 'roundTripMs'> {
+  viewOf(
+    id: string,
+  ): Pick<ReplicaView, 'degraded' | 'diskLevel' | 'replicating' | 'roundTripMs' | 'behindMs'> {
     const { raft, usesReserve } = this.#dependencies
     const degraded = raft.degradationOf(id)
     const diskLevel = usesReserve ? raft.diskLevelOf(id) : undefined

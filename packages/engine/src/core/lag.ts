@@ -14,10 +14,21 @@ export class Lag {
     while (marks[0] !== undefined && Math.min(marks[0].position, target) <= reached) marks.shift()
     const last = marks.at(-1)
     if (target > (last?.position ?? reached)) {
-      if (last !== undefined && marks.length === MAX_MARKS) last.position = target
-      else marks.push({ position: target, sinceMs: nowMs })
+      if (marks.length === MAX_MARKS) this.#thin(nowMs)
+      marks.push({ position: target, sinceMs: nowMs })
     }
     return nowMs - (marks[0]?.sinceMs ?? nowMs)
+  }
+
+  /** Merges neighbouring marks, which overstates a long lag by less than 1% of its peak. */
+  #thin(nowMs: number): void {
+    const marks = this.#marks
+    const spanMs = (nowMs - (marks[0]?.sinceMs ?? nowMs)) / (MAX_MARKS / 2)
+    for (const mark of marks.splice(0)) {
+      const last = marks.at(-1)
+      if (last === undefined || mark.sinceMs - last.sinceMs > spanMs) marks.push(mark)
+      else last.position = mark.position
+    }
   }
 }
 

@@ -5,7 +5,15 @@
  * Invariant: only this object writes the arena.
  */
 
-import { assert, type DebugLog, type DiskLevel, logEvent, systemClock } from '@ringledger/base'
+import {
+  assert,
+  type DebugLog,
+  type DiskLevel,
+  logEvent,
+  type ReplicaIdentity,
+  systemClock,
+} from '@ringledger/base'
+import type { Succession } from '@ringledger/base/internal'
 import {
   type CatchUpReader,
   type ChangeEnded,
@@ -116,6 +124,8 @@ export interface LedgerCoreHooks
   greeting?(): string | undefined
   onGreeting?(id: string, greeting: string | undefined): void
   needsHistory?(): boolean
+  /** A peer claims that its Raft group replaces this one. The owner verifies the proof. */
+  onSuperseded?(succession: Succession): void
   /** The result of `scrub`. */
   onScrubbed?(): void
   log: NetworkLog
@@ -675,13 +685,7 @@ export class LedgerCore {
       onGreeting: (id, greeting) => this.#hooks.onGreeting?.(id, greeting),
       needsHistory: () => this.#hooks.needsHistory?.() ?? false,
       identity: () => this.replica.raft.identity,
-      checkIdentity: (id, identity) => {
-        const conflict = identityConflict(this.replica.raft.identity, identity)
-        if (conflict === undefined) return undefined
-        this.#happens()
-        this.replica.onPeerRejected(id, conflict)
-        return conflict
-      },
+      checkIdentity: (id, identity) => this.#checkIdentity(id, identity),
       onConnected: (id, identity) => {
         this.#happens()
         const readsLists = this.#hub.readsMembers?.(id) ?? true
@@ -703,6 +707,22 @@ export class LedgerCore {
         this.#repairer.onPeerDisconnected(id)
       },
     }
+  }
+
+  #checkIdentity(id: string, theirs: ReplicaIdentity | undefined): string | undefined {
+    const ours = this.replica.raft.identity
+    const conflict = identityConflict(ours, theirs)
+    if (conflict === undefined) return undefined
+    // Replicas are forced one by one, so neither side halts for being in the minority meanwhile.
+    if (ours.supersedes?.some(({ groupId }) => groupId === theirs?.groupId)) {
+      return `${id} belongs to the superseded Raft group ${theirs?.groupId}`
+    }
+    const claim = theirs?.supersedes?.find(({ groupId }) => groupId === ours.groupId)
+    if (claim !== undefined && !theirs?.groupCommitted) return conflict
+    if (claim !== undefined) this.#hooks.onSuperseded?.(claim)
+    this.#happens()
+    this.replica.onPeerRejected(id, conflict)
+    return claim === undefined ? conflict : `the Raft group of ${id} supersedes ${ours.groupId}`
   }
 
   /**

@@ -36,6 +36,8 @@ export interface ReplicaView {
   readonly replicating?: boolean
   /** Of the last heartbeat, including its wait behind entries; absent while it is disconnected. */
   readonly roundTripMs?: number
+  /** Of a learner: the age of the oldest commit that it lacks, counted from this leader's election. */
+  readonly behindMs?: number
 }
 
 export interface WitnessDisk {
@@ -64,6 +66,14 @@ export interface RaftGroupView {
   readonly supportsWitnesses?: true
   /** Only between the threads of a broker. */
   readonly standing?: ReplicaStanding
+  /** Likewise, on a replica of a standby site. */
+  readonly standbySite?: StandbyProgress | undefined
+}
+
+export interface StandbyProgress {
+  /** The replica has everything that was acknowledged before this wall time; 0 if unknown. */
+  readonly completeUntilMs: number
+  readonly hearsLeader: boolean
 }
 
 /** A replica's own status in the Raft group. */

@@ -15,7 +15,12 @@ import { HardStateFile } from '../files/hard-state.ts'
 import { IdentityFile } from '../files/identity-file.ts'
 import { SlotFileState } from '../files/slot-file.ts'
 import { originOf } from '../store/incarnation.ts'
-import { confirmMovedStore, forceNewGroup, rejectWitness } from '../store/new-group.ts'
+import {
+  confirmMovedStore,
+  forceNewGroup,
+  rejectWitness,
+  type Supersede,
+} from '../store/new-group.ts'
 import { withStoredSegmentBytes } from './backup.ts'
 import { withDiskErrors } from './copy-file.ts'
 import { rejectPartialRestore, withStoppedStore } from './offline.ts'
@@ -46,6 +51,7 @@ export interface SurvivorReport {
 export interface ForceRequest {
   /** Undefined: the replica goes by its configuration. */
   readonly voters: readonly MemberAddress[] | undefined
+  readonly supersede?: Supersede | undefined
   /** Called before anything is changed. Nothing is unless it returns true. */
   readonly confirm?: ((report: SurvivorReport) => boolean | Promise<boolean>) | undefined
 }
@@ -62,9 +68,10 @@ export function forceStore(config: StoreConfig, request: ForceRequest): Promise<
     const layout = existingStore(config)
     return withStoppedStore(layout, [layout.dataDirectory], async (disk) => {
       const voters = request.voters?.map(({ id, address }) => `${id}-${address}`)
-      const report = inspect(layout, voters ?? [config.selfId])
+      const report = inspect(layout, voters ?? [config.selfId], request.supersede !== undefined)
       const isForced = request.confirm === undefined || (await request.confirm(report)) === true
-      if (isForced) forceNewGroup(withStoredSegmentBytes(config), request.voters, disk)
+      if (isForced)
+        forceNewGroup(withStoredSegmentBytes(config), request.voters, disk, request.supersede)
       return { ...report, isForced }
     })
   })
@@ -115,7 +122,11 @@ function existingStore(config: StoreConfig): StoreLayout {
   return layout
 }
 
-function inspect(layout: StoreLayout, voters: readonly string[]): SurvivorReport {
+function inspect(
+  layout: StoreLayout,
+  voters: readonly string[],
+  supersedes: boolean,
+): SurvivorReport {
   const { lastIndex, lastTerm, committedIndex } = readProgress(layout)
   const facts = {
     directory: layout.directory,
@@ -127,7 +138,7 @@ function inspect(layout: StoreLayout, voters: readonly string[]): SurvivorReport
     isCatchingUp: isCatchingUp(layout),
     voters,
   }
-  return { ...facts, warning: warningOf(facts) }
+  return { ...facts, warning: warningOf(facts, supersedes) }
 }
 
 function lastWriteOf({ dataDirectory }: StoreLayout): string {
@@ -137,7 +148,7 @@ function lastWriteOf({ dataDirectory }: StoreLayout): string {
   return last === undefined ? '' : statSync(last.path).mtime.toISOString()
 }
 
-function warningOf(facts: Omit<SurvivorReport, 'warning'>): string {
+function warningOf(facts: Omit<SurvivorReport, 'warning'>, supersedes: boolean): string {
   const { directory, lastIndex, lastTerm, committedIndex, lastWriteAt, voters } = facts
   const lines =
     lastIndex < 0
@@ -160,8 +171,11 @@ function warningOf(facts: Omit<SurvivorReport, 'warning'>): string {
     )
   }
   lines.push(
-    '- The old replicas are rejected permanently. If a majority of them restarts, it continues ' +
-      'as a separate Raft group: keep them stopped.',
+    supersedes
+      ? '- The old replicas are fenced permanently once they reach a new replica or a name server ' +
+          'that knows one. Until then, a majority of them can still serve its own clients.'
+      : '- The old replicas are rejected permanently. If a majority of them restarts, it continues ' +
+          'as a separate Raft group: keep them stopped.',
     `Voters of the new Raft group: ${voters.join(', ')}.`,
   )
   return lines.join('\n')

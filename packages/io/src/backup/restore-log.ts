@@ -19,7 +19,7 @@ import { IndexWriter } from '../files/index-table.ts'
 import { MarkFile, MarkState } from '../files/resume-mark.ts'
 import { SegmentFiles } from '../files/segment-files.ts'
 import { resetLog } from '../store/log-reset.ts'
-import { forceNewGroup } from '../store/new-group.ts'
+import { forceNewGroup, type Supersede } from '../store/new-group.ts'
 import { Meter, type TransferOptions, withDiskErrors } from './copy-file.ts'
 import { checkSpace } from './restore-checks.ts'
 import { type TargetRequest, withRestoreTarget } from './restore-target.ts'
@@ -35,6 +35,7 @@ export interface LogRestoreRequest extends TargetRequest, TransferOptions {
   readonly from: string
   /** The log has at most this size. */
   readonly sizeBytes: number
+  readonly supersede?: Supersede | undefined
   read(): LogPieces
 }
 
@@ -57,7 +58,7 @@ export function restoreFromLog(
       const meter = new Meter(request, sizeBytes * (deletesStore ? 2 : 1))
       if (deletesStore) for await (const { bytes } of request.read()) meter.add(bytes.length)
       await clear(from)
-      return await writeNewGroup(config, request.read(), disk, meter)
+      return await writeNewGroup(config, request.read(), disk, meter, request.supersede)
     }),
   )
 }
@@ -68,6 +69,7 @@ export async function writeNewGroup(
   pieces: LogPieces,
   disk: Disk,
   meter?: Meter,
+  supersede?: Supersede,
 ): Promise<RestoredLog> {
   const layout = storeLayout(config)
   const data = new SegmentFiles(disk, layout.dataDirectory, layout.segmentBytes)
@@ -91,7 +93,7 @@ export async function writeNewGroup(
   } finally {
     for (const file of [data, index, hardState, mark]) file.close()
   }
-  forceNewGroup(config, undefined, disk)
+  forceNewGroup(config, undefined, disk, supersede)
   return log
 }
 

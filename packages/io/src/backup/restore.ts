@@ -11,7 +11,7 @@ import { type StoreConfig, type StoreLayout, storeLayout } from '../files/config
 import { IndexWriter } from '../files/index-table.ts'
 import { MarkFile, MarkState } from '../files/resume-mark.ts'
 import { SegmentFiles } from '../files/segment-files.ts'
-import { forceNewGroup } from '../store/new-group.ts'
+import { forceNewGroup, nothingToSupersede, type Supersede } from '../store/new-group.ts'
 import { checkLog } from './check-log.ts'
 import { Meter, type TransferOptions, withDiskErrors } from './copy-file.ts'
 import {
@@ -35,6 +35,8 @@ export type RestoreMode = 'replica' | 'new-group'
 export interface RestoreRequest extends TransferOptions, TargetRequest {
   readonly from: string
   readonly as: RestoreMode
+  /** Only for `new-group`. */
+  readonly supersede?: Supersede | undefined
 }
 
 /**
@@ -68,6 +70,7 @@ function checkFit(info: BackupInfo, config: StoreConfig, request: RestoreRequest
       `${from} is a backup of ${info.brokerName}, so it cannot become a replica of ${broker.brokerName}`,
     )
   }
+  if (request.supersede !== undefined && info.groupId === '') throw nothingToSupersede(from)
   if (config.segmentBytes !== undefined && config.segmentBytes !== info.segmentBytes) {
     throw new LedgerError(
       'BAD_CONFIG',
@@ -93,7 +96,7 @@ class Restore {
 
   async run({ existing, deletesStore, clear }: RestoreTarget): Promise<void> {
     const { files } = this.#manifest
-    const { from, as } = this.#request
+    const { from, as, supersede } = this.#request
     checkApart(from, existing)
     if (deletesStore && as === 'replica')
       checkGroup(from, this.#manifest.info, this.#layout, this.#disk)
@@ -106,7 +109,7 @@ class Restore {
     await this.#copyFiles(meter)
     await this.#buildIndex(meter)
     markAsNewDisk(this.#layout, this.#disk)
-    if (as === 'new-group') forceNewGroup(this.#config, undefined, this.#disk)
+    if (as === 'new-group') forceNewGroup(this.#config, undefined, this.#disk, supersede)
   }
 
   #places(): Record<Part, string | undefined> {

@@ -310,6 +310,12 @@ export class LogFileReader {
     return this.#locator.byIndex(next) && place.position > position ? next : -1
   }
 
+  /** Whether the index lists an entry at or after `position`, intact or not. */
+  isIndexed(position: number): boolean {
+    const table = this.#table
+    return table.indexAt(Number.POSITIVE_INFINITY, 0) >= 0 && table.unit.position >= position
+  }
+
   /**
    * As many whole entries after `from` as fit into `maxBytes`, but at least one, and none beyond
    * `limit`. There may be fewer near a corrupt index unit. `from` must be the end of an entry or

@@ -4,9 +4,9 @@
  * power loss, a torn write and one corrupt copy.
  */
 import { assert, isReplicaIdentity, type ReplicaIdentity } from '@ringledger/base'
-import { type Disk, OpenMode } from '../disk/disk.ts'
+import type { Disk } from '../disk/disk.ts'
 import type { StoreLayout } from './config.ts'
-import { newestPayload, SLOT_FILE_BYTES, SlotFile, SlotFileState } from './slot-file.ts'
+import { peekPayload, SlotFile, SlotFileState } from './slot-file.ts'
 
 const IDENTITY_MAGIC = 0x52_4c_49_44
 
@@ -72,15 +72,7 @@ export class IdentityFile {
 
 /** Reads without a lock and changes nothing. Undefined if there is no readable record. */
 export function peekIdentity(disk: Disk, layout: StoreLayout): ReplicaIdentity | undefined {
-  if (!disk.exists(layout.identityPath)) return undefined
-  const bytes = Buffer.alloc(SLOT_FILE_BYTES)
-  const file = disk.open(layout.identityPath, OpenMode.READ)
-  try {
-    file.readAt(bytes, 0, bytes.length, 0)
-  } finally {
-    file.close()
-  }
-  const payload = newestPayload(bytes)
+  const payload = peekPayload(disk, layout.identityPath)
   return payload && decode(payload).identity
 }
 

@@ -214,3 +214,16 @@ export function rejectLost(path: string, what: string): LedgerError {
       'voted for or acknowledged. Move its directory away and restart it empty.',
   )
 }
+
+/** Reads without a lock and changes nothing. Undefined if there is no readable record. */
+export function peekPayload(disk: Disk, path: string): Buffer | undefined {
+  if (!disk.exists(path)) return undefined
+  const bytes = Buffer.alloc(SLOT_FILE_BYTES)
+  const file = disk.open(path, OpenMode.READ)
+  try {
+    file.readAt(bytes, 0, bytes.length, 0)
+  } finally {
+    file.close()
+  }
+  return newestPayload(bytes)
+}

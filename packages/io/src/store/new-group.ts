@@ -3,6 +3,7 @@
  * increases the store's voting status in its former Raft group.
  */
 import { LedgerError, NO_IDENTITY, type ReplicaIdentity } from '@ringledger/base'
+import { MAX_SUCCESSIONS, type Succession, withEarlierFork } from '@ringledger/base/internal'
 import type { Disk } from '../disk/disk.ts'
 import { NodeDisk } from '../disk/disk-node.ts'
 import { type MemberAddress, type StoreConfig, storeLayout } from '../files/config.ts'
@@ -10,6 +11,14 @@ import { IdentityFile, peekIdentity } from '../files/identity-file.ts'
 import type { Recovered } from '../files/recovered.ts'
 import { originOf } from './incarnation.ts'
 import { openStore } from './recovery.ts'
+
+/** Makes a new Raft group the successor of the one whose log it continues. */
+export interface Supersede {
+  /** The predecessor, by default the store's own Raft group. */
+  readonly groupId?: string
+  /** See `Succession.proof`. */
+  prove(groupId: string): string
+}
 
 /** As it was saved; undefined if the store has none. It may be in use. */
 export function readIdentity(
@@ -29,6 +38,7 @@ export function forceNewGroup(
   config: StoreConfig,
   members?: readonly MemberAddress[],
   disk: Disk = new NodeDisk(),
+  supersede?: Supersede,
 ): Recovered {
   rejectWitness(config, disk)
   requireStore(config, disk)
@@ -46,7 +56,8 @@ export function forceNewGroup(
       const what = `the log in ${store.layout.directory} was reset and has no entry yet`
       throw new LedgerError('BAD_REQUEST', `${what}: use another replica's store or a backup`)
     }
-    store.saveIdentity({ ...NO_IDENTITY, diskId: disk.uniqueId(), restored: true })
+    const claims = supersede && { supersedes: successionsOf(recovered, supersede) }
+    store.saveIdentity({ ...NO_IDENTITY, diskId: disk.uniqueId(), restored: true, ...claims })
     const { term, votedFor } = recovered.hardState
     // Position 0 precedes every membership change of the new Raft group.
     const voters = members?.map(({ id, address, witness }) => ({
@@ -68,6 +79,25 @@ export function forceNewGroup(
     throw error
   }
   return recovered
+}
+
+/** Includes the predecessor's own claims, so that forcing a store twice loses none. */
+function successionsOf(
+  { identity = NO_IDENTITY, tail }: Recovered,
+  supersede: Supersede,
+): Succession[] {
+  const { groupId = identity.groupId, prove } = supersede
+  const fork = { endPosition: tail.endPosition, lastTerm: tail.lastTerm }
+  const all = (identity.supersedes ?? []).map((earlier) => withEarlierFork(earlier, fork))
+  const isNew = groupId !== '' && all.every((earlier) => earlier.groupId !== groupId)
+  if (isNew) all.unshift({ groupId, ...fork, proof: prove(groupId) })
+  if (all.length === 0) throw nothingToSupersede('the store')
+  return all.slice(0, MAX_SUCCESSIONS)
+}
+
+export function nothingToSupersede(source: string): LedgerError {
+  const remedy = 'omit "supersede", and keep the former replicas stopped'
+  return new LedgerError('BAD_REQUEST', `${source} has no group id to supersede: ${remedy}`)
 }
 
 /**

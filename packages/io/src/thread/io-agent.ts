@@ -8,6 +8,7 @@
  */
 
 import { assert, type Clock, isReplicaIdentity, systemClock } from '@ringledger/base'
+import { parseSuccessions } from '@ringledger/base/internal'
 import type { ChainEnd } from '@ringledger/protocol'
 import {
   Doorbell,
@@ -213,7 +214,8 @@ export class IoAgent {
         return
       }
       case IoCommand.IDENTITY.type: {
-        const identity = readFrame(commands, IoCommand.IDENTITY, offset)
+        const { successions, ...rest } = readFrame(commands, IoCommand.IDENTITY, offset)
+        const identity = successions ? { ...rest, supersedes: parseSuccessions(successions) } : rest
         assert(isReplicaIdentity(identity), 'the core thread sends whole identities')
         store.saveIdentity(identity)
         return

@@ -165,7 +165,8 @@ export class IoClient {
 
   /** The identity is durable before any later command. There is no response. */
   saveIdentity(identity: ReplicaIdentity): void {
-    this.#queue(IoCommand.IDENTITY, identity)
+    const successions = identity.supersedes ? JSON.stringify(identity.supersedes) : ''
+    this.#queue(IoCommand.IDENTITY, { ...identity, successions })
   }
 
   /** This node has everything again that it had lost. */

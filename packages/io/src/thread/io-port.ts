@@ -28,6 +28,8 @@ export const IoCommand = {
     diskId: 'text',
     standing: 'text',
     groupId: 'text',
+    /** JSON, or empty. */
+    successions: 'text',
   },
   PROBE: { type: 13 },
 } as const

@@ -2,17 +2,62 @@
  * Requests 103, 104, 205, 322, 327, 901 and 904: registration and heartbeats of brokers, and their
  * write permission.
  */
+
+import { parseSuccessions } from '@ringledger/base/internal'
 import { parseJsonBody, ResponseCode } from '@ringledger/protocol'
 import { readDataVersion, sameDataVersion } from '../data-version.ts'
 import { requireAddress, requireName } from '../fields.ts'
 import { ORDER_TOPIC_NAMESPACE } from '../kv.ts'
-import { readRegistration } from '../registration.ts'
+import {
+  BROKER_TIMEOUT_MS,
+  type Registration,
+  readOrigin,
+  readRegistration,
+} from '../registration.ts'
 import { brokerMemberGroup, jsonBody } from '../route-view.ts'
-import { type Handler, type Reply, SUCCESS } from './handler.ts'
+import {
+  type Handler,
+  type HandlerContext,
+  type Reply,
+  type Requester,
+  SUCCESS,
+} from './handler.ts'
 
 /** 103 REGISTER_BROKER */
 export const registerBroker: Handler = (request, context, requester) => {
   const registration = readRegistration(request)
+  const { brokerName, origin } = registration
+  if (origin === undefined) return enter(registration, context, requester)
+  supersede(brokerName, request.ext.supersedes, context)
+  const succession = context.superseded.find(origin.groupId)
+  if (succession !== undefined) {
+    const remark = `the group id ${origin.groupId} of ${brokerName} is superseded`
+    const ext = { superseded: JSON.stringify([succession]) }
+    return { code: ResponseCode.NO_PERMISSION, remark, ext }
+  }
+  const reply = enter(registration, context, requester)
+  if (!context.routes.directory.isSplit(brokerName)) return reply
+  return { ...reply, ext: { ...reply.ext, splitBrain: 'true' } }
+}
+
+/** Saves the claims, and removes the superseded replicas from the routes. */
+function supersede(brokerName: string, claims: string | undefined, context: HandlerContext): void {
+  const { routes, superseded, knownBrokers } = context
+  for (const claim of parseSuccessions(claims)) {
+    superseded.add(brokerName, claim)
+    const removed = routes.directory.removeIf(
+      ({ origin }) => origin.groupId === claim.groupId && !origin.fenced,
+    )
+    for (const replica of removed) {
+      routes.unregister(replica)
+      if (!routes.brokers.has(replica.brokerName)) knownBrokers.gone(replica.brokerName)
+      // The replica then registers again at once, and learns of its successor.
+      context.disconnect(replica.connectionId, 'its broker group is superseded')
+    }
+  }
+}
+
+function enter(registration: Registration, context: HandlerContext, requester: Requester): Reply {
   const { brokerName, brokerAddr, brokerId, refusedTopics } = registration
   if (refusedTopics > 0) {
     const fields = { brokerName, brokerAddr, refusedTopics }
@@ -123,9 +168,18 @@ export const brokerMembers: Handler = (request, context) => {
   return { code: ResponseCode.SUCCESS, body: jsonBody(group) }
 }
 
-/** 904 BROKER_HEARTBEAT */
-export const brokerHeartbeat: Handler = (request, context) => {
+/** 904 BROKER_HEARTBEAT. A fenced replica sends it instead of a registration. */
+export const brokerHeartbeat: Handler = (request, context, { connectionId }) => {
   const brokerName = requireName(request.ext, 'brokerName')
-  context.routes.refresh(brokerName, requireAddress(request.ext, 'brokerAddr'))
+  const brokerAddr = requireAddress(request.ext, 'brokerAddr')
+  if (request.ext.superseded === undefined) {
+    context.routes.refresh(brokerName, brokerAddr)
+    return SUCCESS
+  }
+  const origin = { ...readOrigin(request.ext), fenced: true } as const
+  supersede(brokerName, request.ext.superseded, context)
+  const expiresMs = context.clock.monotonicMs() + BROKER_TIMEOUT_MS
+  context.routes.directory.put({ brokerName, brokerAddr, connectionId, expiresMs, origin })
+  context.knownBrokers.fenced(brokerName, brokerAddr)
   return SUCCESS
 }

@@ -9,19 +9,21 @@ import type { RemotingCommand } from '@ringledger/protocol'
 import type { ClientClassifier } from '../failover-alias/client-classifier.ts'
 import type { KnownBrokers } from '../known-brokers.ts'
 import type { KvConfig } from '../kv.ts'
-
 import type { Routes } from '../routes.ts'
 import type { SettingsStore } from '../settings-store.ts'
+import type { SupersededGroups } from '../superseded-groups.ts'
 
 export interface HandlerContext {
   readonly routes: Routes
   readonly kv: KvConfig
   readonly knownBrokers: KnownBrokers
+  readonly superseded: SupersededGroups
   readonly settings: SettingsStore
   readonly clock: Clock
   readonly log: EventLog
   /** When the server was created, in monotonic milliseconds. */
   readonly startedMs: number
+  disconnect(connectionId: number, reason: string): void
   limitUsages(): LimitUsage[]
 }
 

@@ -81,7 +81,7 @@ function absentBrokers(
   if (asking === undefined) return {}
   const absent = knownBrokers
     .absentBeside(asking, (name) => routes.mayLack(topic, name))
-    .map((name) => [name, routes.departed.queuesOf(name, topic)] as const)
+    .map((name) => [name, routes.absentWriteQueues(topic, name)] as const)
     .filter(([, queues]) => queues !== 0)
   return absent.length === 0 ? {} : { ext: { absentBrokers: formatAbsentBrokers(new Map(absent)) } }
 }

@@ -4,6 +4,7 @@
  * `objectKeyMap`.
  */
 import { TopicPerm } from '../names.ts'
+import type { ReplicaOrigin } from './replica-origin.ts'
 
 export interface MessageQueue {
   brokerName: string
@@ -109,6 +110,8 @@ export interface BrokerData {
   enableActingMaster: boolean
   /** Only for RingLedger's own programs: the group address that clients get as the master. */
   groupAddress?: string
+  /** Likewise, by address: in the cluster table, with sites, fenced replicas or a split brain. */
+  replicas?: Record<string, ReplicaOrigin>
   zoneName?: string
 }
 

@@ -10,28 +10,47 @@ export interface KnownBroker {
   readonly cluster: string
   /** By address for clients: `dLegerSelfId`, or the broker id of a broker that does not tell it. */
   readonly members: Readonly<Record<string, string>>
+  /** By address: the `siteName` of those that have one. */
+  readonly sites?: Readonly<Record<string, string>> | undefined
+  /** The addresses of those that were fenced, and have not registered since. */
+  readonly fenced?: readonly string[] | undefined
   /**
    * Since when none of them is registered; undefined: one is, or the name server did not see it.
    */
   readonly goneAtMs?: number | undefined
 }
 
-export function formatKnownBroker({ cluster, members, goneAtMs }: KnownBroker): string {
-  return JSON.stringify({ cluster, members, goneAtMs })
+export function formatKnownBroker({
+  cluster,
+  members,
+  sites,
+  fenced,
+  goneAtMs,
+}: KnownBroker): string {
+  return JSON.stringify({ cluster, members, sites, fenced, goneAtMs })
 }
 
 /** Undefined: anybody can write the KV configuration, and this is none of ours. */
 export function parseKnownBroker(text: string): KnownBroker | undefined {
   try {
     const value = parseLenientJson(text) as Partial<KnownBroker> | null
-    const { cluster, members, goneAtMs } = value ?? {}
+    const { cluster, members, sites, fenced, goneAtMs } = value ?? {}
     if (typeof cluster !== 'string' || typeof members !== 'object' || members === null) {
       return undefined
     }
-    const named = Object.entries(members).map(([address, name]) => [address, String(name)])
     const gone = typeof goneAtMs === 'number' ? { goneAtMs } : {}
-    return { cluster, members: Object.fromEntries(named), ...gone }
+    return {
+      cluster,
+      members: textsOf(members),
+      ...(sites && { sites: textsOf(sites) }),
+      ...(Array.isArray(fenced) && { fenced: fenced.map(String) }),
+      ...gone,
+    }
   } catch {
     return undefined
   }
+}
+
+function textsOf(table: object): Record<string, string> {
+  return Object.fromEntries(Object.entries(table).map(([key, value]) => [key, String(value)]))
 }

@@ -284,6 +284,7 @@ function identity(
     release: releaseText(),
     ...membership(context),
     ...degradations(role),
+    ...siteState(context),
     ...(access?.gate.filesDigest && { aclFilesDigest: access.gate.filesDigest }),
   }
 }
@@ -310,6 +311,24 @@ function membership({
   const shown = new Map(liveSettings.entries())
   const { dLegerSelfId = '', dLegerPeers = '' } = Object.fromEntries(shown)
   return { dLegerSelfId, dLegerPeers, ...witnesses(settings.peers, role) }
+}
+
+function siteState({
+  settings: { siteName },
+  role,
+  clock,
+}: Needs<'clock' | 'role' | 'settings'>): Table {
+  const { standbySite } = role
+  const untilMs = Math.floor(standbySite?.completeUntilMs ?? 0)
+  return {
+    ...(siteName && { siteName }),
+    ...(standbySite && {
+      standby: 'true',
+      standbyCompleteUntilMs: String(untilMs),
+      standbyHearsLeader: String(standbySite.hearsLeader),
+    }),
+    ...(untilMs > 0 && { standbyBehindMs: String(Math.max(0, clock.wallMs() - untilMs)) }),
+  }
 }
 
 /** A stalled replica responds to no tool, so every replica also reports on its peers. */

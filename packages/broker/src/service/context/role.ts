@@ -1,5 +1,6 @@
 /** This replica's Raft role, as last reported to the broker thread. */
 import type { ReplicaStanding, ReplicaView } from '@ringledger/engine/internal'
+import type { StandbyProgress } from '@ringledger/engine/membership-steps'
 import type { RoleName } from '../../shared/core-port-api.ts'
 
 export interface RoleView {
@@ -23,6 +24,8 @@ export interface RoleView {
   readonly degraded?: readonly ReplicaView[]
   /** Undefined in plain mode, and until there is something to report. */
   readonly standing?: ReplicaStanding | undefined
+  /** Only on a replica of a standby site. */
+  readonly standbySite?: StandbyProgress | undefined
 }
 
 export class RoleState implements RoleView {
@@ -37,6 +40,7 @@ export class RoleState implements RoleView {
   progress: readonly ReplicaView[] = []
   degraded: readonly ReplicaView[] = []
   standing: ReplicaStanding | undefined
+  standbySite: StandbyProgress | undefined
   /** Where the leader's own first entry ends. */
   barrierEnd = 0
 }

@@ -72,5 +72,7 @@ export function brokerIdWhenDraining(sysFlag: number, { settings, role, clock }:
 }
 
 function servingReplicas({ settings, role }: Pick<Context, 'settings' | 'role'>): { id: string }[] {
-  return role.members.length > 0 ? dataReplicas(role.members) : dataReplicas(settings.peers)
+  // A learner may belong to a standby site, which is in no route.
+  const voters = role.members.filter(({ votes }) => votes)
+  return voters.length > 0 ? dataReplicas(voters) : dataReplicas(settings.peers)
 }

@@ -12,6 +12,7 @@ import { withProgress } from './with-progress.ts'
 export interface BucketArguments {
   readonly from: string
   readonly replace?: boolean
+  readonly supersede?: boolean
   readonly until?: string
   readonly untilPosition?: string
   readonly dryRun?: boolean
@@ -23,12 +24,13 @@ export async function restoreFromBucket(
   io: AdminIo,
   nextStep: Section,
 ): Promise<View> {
-  const { from, replace, dryRun: isDryRun } = options
+  const { from, replace, supersede, dryRun: isDryRun } = options
   const limit = limitOf(options)
   const info = await withProgress(from, io, (onProgress) =>
     restoreBrokerFromBucket(settings, {
       from,
       replace,
+      supersede,
       isDryRun,
       ...limit,
       onProgress,

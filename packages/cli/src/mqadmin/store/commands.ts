@@ -1,6 +1,5 @@
 /** `mqadmin store`: disaster recovery on the files of the broker on this host. */
 import { existsSync } from 'node:fs'
-import { createInterface } from 'node:readline'
 import type { NodeSettings } from '@ringledger/broker'
 import {
   type BackupInfo,
@@ -9,7 +8,6 @@ import {
   confirmBrokerMoved,
   forceBroker,
   restoreBroker,
-  type SurvivorReport,
   topicsWithHistory,
 } from '@ringledger/broker/internal'
 import { parsePeers } from '@ringledger/broker/settings'
@@ -21,6 +19,8 @@ import { listed } from '../scaling/progress.ts'
 import { asAdminError } from '../upgrade/failures.ts'
 import { type AdminIo, type Section, show, type View } from '../view.ts'
 import { type BucketArguments, restoreFromBucket } from './bucket-restore.ts'
+import { confirm, notConfirmed } from './confirmation.ts'
+import { exportFenced, makeStandby } from './fenced-store.ts'
 import { withProgress } from './with-progress.ts'
 
 interface StoreArguments {
@@ -39,6 +39,7 @@ interface RestoreArguments extends StoreArguments, BucketArguments {
 
 interface ForceArguments extends StoreArguments {
   readonly voters?: string
+  readonly supersede?: boolean
   readonly yes?: boolean
 }
 
@@ -78,31 +79,66 @@ With an older copy, acknowledged messages can be lost.
 Example:
   mqadmin store confirm-moved -c /etc/ringledger/broker.conf`
 
+const EXPORT_HELP = `
+Writes one JSON document per line, for all broker groups of the file. The broker may be running.
+Replicas can differ in their last messages, so keep the largest export of each broker group.
+
+Example:
+  mqadmin store export-fenced -c /etc/ringledger/broker.conf --to /backup/fenced.jsonl`
+
+const STANDBY_HELP = `
+Deletes the fenced stores of all broker groups of the file, after a prompt. Stop the broker first.
+After its next start it waits to be added, as with joinsGroup=true.
+
+Example:
+  mqadmin store make-standby -c /etc/ringledger/broker.conf`
+
+const SUPERSEDE = 'fence the former broker group permanently, in case its replicas return'
+
+function addSubcommand<Arguments>(
+  store: Command,
+  io: AdminIo,
+  name: string,
+  help: string,
+  run: (all: NodeSettings[], options: Arguments, io: AdminIo) => Promise<View>,
+): Command {
+  return store
+    .command(name)
+    .argument('[key=value...]', "the broker's arguments that override its file")
+    .requiredOption('-c, --config <broker.conf>', 'the configuration file of the broker')
+    .option('--brokerName <name>', 'which broker group, if the file lists several')
+    .option('--json', 'print one JSON document')
+    .addHelpText('after', help)
+    .action(async (overrides: string[], options: Arguments & StoreArguments) => {
+      try {
+        show(
+          await run(settingsOf(options, overrides), options, io),
+          io.stdout,
+          options.json === true,
+        )
+      } catch (error) {
+        throw asAdminError(error)
+      }
+    })
+}
+
 export function addStore(program: Command, io: AdminIo): void {
   const store = program
     .command('store')
-    .description('Disaster recovery on this host: backup, restore, force-new-group, confirm-moved.')
+    .description(
+      'Disaster recovery on this host: backup, restore, force-new-group, confirm-moved, export-fenced, make-standby.',
+    )
   const add = <Arguments extends StoreArguments>(
     name: string,
     help: string,
     run: (settings: NodeSettings, options: Arguments, io: AdminIo) => Promise<View>,
   ): Command =>
-    store
-      .command(name)
-      .argument('[key=value...]', "the broker's arguments that override its file")
-      .requiredOption('-c, --config <broker.conf>', 'the configuration file of the broker')
-      .option('--brokerName <name>', 'which broker group, if the file lists several')
-      .option('--json', 'print one JSON document')
-      .addHelpText('after', help)
-      .action(async (overrides: string[], options: Arguments) => {
-        try {
-          const settings = settingsOf(options, overrides)
-          if (name !== 'restore') requireStore(settings)
-          show(await run(settings, options, io), io.stdout, options.json === true)
-        } catch (error) {
-          throw asAdminError(error)
-        }
-      })
+    addSubcommand(store, io, name, help, (all, options: Arguments) => {
+      const [settings] = all
+      if (settings === undefined || all.length > 1) throw chooseOne(options, all)
+      if (name !== 'restore') requireStore(settings)
+      return run(settings, options, io)
+    })
   add('backup', BACKUP_HELP, backup)
     .description('Write a consistent, verified backup of a running or stopped replica.')
     .requiredOption('--to <directory>', 'a directory that is empty or does not exist')
@@ -127,23 +163,36 @@ export function addStore(program: Command, io: AdminIo): void {
       'from a bucket: show and verify what would be restored, and change nothing',
     )
     .option('--replace', 'delete the existing store, after the backup has been verified')
+    .option('--supersede', `with --as new-group: ${SUPERSEDE}`)
   add('force-new-group', FORCE_HELP, force)
     .description('Force a new broker group from a surviving replica.')
     .option('--voters <list>', 'as in dLegerPeers (default: this replica alone)')
+    .option('--supersede', SUPERSEDE)
     .option('-y, --yes', 'do not ask for confirmation')
   add('confirm-moved', MOVED_HELP, confirmMoved).description(
     'Declare that a store was moved, not rolled back, so that its replica keeps its vote.',
   )
+  addSubcommand(store, io, 'export-fenced', EXPORT_HELP, exportFenced)
+    .description('Export the messages of a fenced replica that its successor lacks.')
+    .requiredOption('--to <file>', 'a file that does not exist')
+  addSubcommand(store, io, 'make-standby', STANDBY_HELP, makeStandby)
+    .description('Empty the store of a fenced replica, so that it can join its successor.')
+    .option('-y, --yes', 'do not ask for confirmation')
 }
 
-function settingsOf({ config, brokerName }: StoreArguments, overrides: string[]): NodeSettings {
+function settingsOf(options: StoreArguments, overrides: string[]): NodeSettings[] {
+  const { config, brokerName } = options
   const all = loadBrokerGroupConfigs([config], readOverrides(overrides)).map(
     ({ settings }) => settings,
   )
-  const [chosen, another] = all.filter((one) => (brokerName ?? one.brokerName) === one.brokerName)
-  if (chosen !== undefined && another === undefined) return chosen
+  const chosen = all.filter((one) => (brokerName ?? one.brokerName) === one.brokerName)
+  if (chosen.length === 0) throw chooseOne(options, all)
+  return chosen
+}
+
+function chooseOne({ config }: StoreArguments, all: readonly NodeSettings[]): UsageError {
   const names = all.map((one) => one.brokerName).join(', ')
-  throw new UsageError(`${config} configures ${names}; choose one with --brokerName`)
+  return new UsageError(`${config} configures ${names}; choose one with --brokerName`)
 }
 
 function requireStore({ storePathRootDir }: NodeSettings): void {
@@ -173,7 +222,8 @@ async function restore(
   options: RestoreArguments,
   io: AdminIo,
 ): Promise<View> {
-  const { from, as, replace } = options
+  const { from, as, replace, supersede } = options
+  if (supersede && as !== 'new-group') throw new UsageError('--supersede needs --as new-group')
   if (from.startsWith('s3:')) {
     if (as === 'new-group')
       return await restoreFromBucket(settings, options, io, nextStepOf(settings, as))
@@ -189,7 +239,7 @@ async function restore(
     throw new UsageError('--until, --until-position and --dry-run need --from s3://BUCKET[/PREFIX]')
   }
   const info = await withProgress(from, io, (onProgress) => {
-    return restoreBroker(settings, { from, as, replace, onProgress })
+    return restoreBroker(settings, { from, as, replace, supersede, onProgress })
   })
   const topics = topicsWithHistory(settings.storePathRootDir)
   if (topics.length > 0) {
@@ -226,34 +276,19 @@ function fieldsOf(info: BackupInfo): Section {
 async function force(settings: NodeSettings, options: ForceArguments, io: AdminIo): Promise<View> {
   const voters = options.voters === undefined ? undefined : parsePeers(options.voters)
   if (typeof voters === 'string') throw new UsageError(`--voters: ${voters}`)
-  const result = await forceBroker(settings, voters, (report) => confirm(report, options, io))
-  if (!result.isForced) {
-    throw new AdminError('not confirmed; nothing was changed', 'type "yes", or pass --yes')
-  }
+  const result = await forceBroker(
+    settings,
+    voters,
+    ({ warning }) => confirm(warning, options, io),
+    options,
+  )
+  if (!result.isForced) throw notConfirmed()
   const next =
     result.voters.length === 1
       ? 'It is the only voter; add replicas with "mqadmin addMember".'
       : 'The new broker group elects a leader once all its voters are running, each forced or empty.'
   const text = `${settings.dLegerSelfId} has left its old broker group. Start the broker. ${next}`
   return { json: result, sections: [{ kind: 'text', text }] }
-}
-
-async function confirm(
-  { warning }: SurvivorReport,
-  { yes }: ForceArguments,
-  { stdin, stderr }: AdminIo,
-): Promise<boolean> {
-  stderr.write(`${warning}\n`)
-  if (yes === true) return true
-  if (stdin === undefined) return false
-  stderr.write('This cannot be undone. Type "yes" to continue: ')
-  const lines = createInterface({ input: stdin() })
-  try {
-    for await (const line of lines) return line.trim() === 'yes'
-    return false
-  } finally {
-    lines.close()
-  }
 }
 
 async function confirmMoved(settings: NodeSettings): Promise<View> {

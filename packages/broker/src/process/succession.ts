@@ -1,0 +1,86 @@
+/**
+ * Makes and verifies claims of succession (docs/design/standby.md). Invariant: a replica with
+ * credentials is fenced only by a claim that was made with them, whoever has passed it on.
+ */
+import { scryptSync, timingSafeEqual } from 'node:crypto'
+import { type LogSink, logEvent } from '@ringledger/base'
+import type { Succession } from '@ringledger/base/internal'
+import { type Disk, DiskError, type StoreLayout, storeLayout } from '@ringledger/io'
+import { peekIdentity, readFence, type Supersede, saveFence } from '@ringledger/io/internal'
+import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
+import type { NodeSettings } from '../settings/node-settings.ts'
+
+const PROOF_BYTES = 16
+
+/** Anybody can read a proof at a name server, so it comes from a hash that is slow to invert. */
+export function supersedeWith({ access }: Pick<NodeSettings, 'access'>): Supersede {
+  const secret = access?.innerCredentials?.secretKey
+  return {
+    prove: (groupId) =>
+      secret ? scryptSync(secret, `supersedes ${groupId}`, PROOF_BYTES).toString('hex') : '',
+  }
+}
+
+export interface FenceDependencies {
+  readonly settings: NodeSettings
+  readonly disk: Disk
+  readonly log: LogSink
+  /** Called once, but not for a store that was fenced before this start. */
+  onFenced(): void
+}
+
+export class Fence {
+  /** Set once the replica is fenced. */
+  succession: Succession | undefined
+  readonly #dependencies: FenceDependencies
+  readonly #layout: StoreLayout
+  #expected = { groupId: '', proof: '' }
+
+  constructor(dependencies: FenceDependencies) {
+    this.#dependencies = dependencies
+    this.#layout = storeLayout(ledgerSettingsOf(dependencies.settings).store)
+    this.succession = ifReadable(() => readFence(dependencies.disk, this.#layout))
+  }
+
+  /** Of the store; empty if it has none. */
+  get groupId(): string {
+    return ifReadable(() => peekIdentity(this.#dependencies.disk, this.#layout))?.groupId ?? ''
+  }
+
+  onClaim(claim: Succession): void {
+    if (this.succession !== undefined || claim.groupId !== this.groupId) return
+    if (!this.#isProven(claim)) return
+    const { disk, log, onFenced } = this.#dependencies
+    this.succession = claim
+    try {
+      saveFence(disk, this.#layout, claim)
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      const line = `saving the fence failed, so the next start must learn of it again: ${error.message}`
+      logEvent(log, line, 'raft.replica_fenced', { replica: this.#layout.selfId })
+    }
+    onFenced()
+  }
+
+  #isProven({ groupId, proof }: Succession): boolean {
+    const { settings, log } = this.#dependencies
+    const isFirst = this.#expected.groupId !== groupId
+    if (isFirst) this.#expected = { groupId, proof: supersedeWith(settings).prove(groupId) }
+    const [expected, given] = [Buffer.from(this.#expected.proof), Buffer.from(proof)]
+    if (expected.length === 0) return true
+    if (expected.length === given.length && timingSafeEqual(expected, given)) return true
+    const line = `ignoring a claim to supersede the group id ${groupId}: it was made with other credentials`
+    if (isFirst) logEvent(log, line, 'raft.succession_rejected', { replica: settings.dLegerSelfId })
+    return false
+  }
+}
+
+/** The I/O thread reports an unreadable store, with its remedy. */
+function ifReadable<Value>(read: () => Value): Value | undefined {
+  try {
+    return read()
+  } catch (error) {
+    if (error instanceof DiskError) return undefined
+    throw error
+  }
+}
