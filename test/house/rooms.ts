@@ -108,6 +108,7 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
     ],
     'service/locks': ['service/groups', 'service/messages', 'service/topics', 'service/context'],
     'service/pop': [
+      'service/filters',
       'service/pull',
       'service/scan',
       'service/groups',

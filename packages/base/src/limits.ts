@@ -138,6 +138,13 @@ export const LIMITS = {
     remedy:
       'check why consumers do not acknowledge, or raise the limit: mqadmin updateBrokerConfig --brokerName <broker> -k maxOpenPops -v <number>',
   },
+  keyOrderMessages: {
+    what: 'unfinished messages in the windows of key order',
+    capacity: '`maxKeyOrderMessages`',
+    effect: 'the consumer groups that have most get fewer keys at once',
+    remedy:
+      'resolve the blocked keys, or raise the limit: mqadmin updateBrokerConfig --brokerName <broker> -k maxKeyOrderMessages -v <number>',
+  },
   routedTopics: {
     what: 'topics used through gRPC or server-side rebalancing in the last 2 min',
     capacity: 20_000,

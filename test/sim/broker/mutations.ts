@@ -131,7 +131,7 @@ export const FORMER_DEFECTS: readonly BrokerMutation[] = [
     'open-pops-rewritten-for-ever',
     'an idle leader with many open pops never stops writing',
     'service/pop/checkpoint-log.ts',
-    'RECORDS_BEHIND_PER_OPEN * this.limit.size',
+    'RECORDS_BEHIND_PER_OPEN * this.#openCount',
     '0',
     (seed) =>
       ALONE(seed) &&
@@ -236,16 +236,16 @@ const IN_DELIVERY: readonly BrokerMutation[] = [
   bug(
     'ordered-hold-not-restored',
     'a new leader opens a queue that an ordered consumer holds',
-    'service/pop/ordered-queues.ts',
-    '!checkpoint.isDone',
-    'false',
+    'service/pop/order/order-recovery.ts',
+    'hadMessage(this.#context, queue, lastOffset, notedAt)',
+    'delivery.isDone',
   ),
   bug(
     'ordered-offset-skips',
     'one acknowledgement moves an ordered group past the whole pop',
-    'service/pop/ordered-queues.ts',
-    'this.skipTo(topic, group, queueId, nextOf(checkpoint))',
-    'this.skipTo(topic, group, queueId, (checkpoint.offsets.at(-1) as number) + 1)',
+    'service/pop/order/windows.ts',
+    'this.commit(queue, firstUnfinished)',
+    'this.commit(queue, window.delivery.offsets.at(-1) + 1)',
     ALONE,
   ),
   bug(

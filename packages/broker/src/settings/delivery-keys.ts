@@ -75,6 +75,13 @@ export class DeliverySchema {
     defaultValue: false,
     isLive: true,
   })
+  readonly maxKeyOrderMessages: Setting<number> = integerSetting({
+    doc: 'Maximum number of unfinished messages that the leader tracks for consumer groups with `order.level=key`. One consumer group gets at most half of what the others leave.',
+    defaultValue: 400_000,
+    min: 1_000,
+    max: 4_000_000,
+    isLive: true,
+  })
   readonly maxOpenPops: Setting<number> = integerSetting({
     doc: 'Maximum number of POP requests with unacknowledged messages that the leader tracks. One consumer group gets at most half of what the others leave.',
     defaultValue: 400_000,

@@ -19,9 +19,9 @@ export const AGED_MUTATIONS: readonly BrokerMutation[] = [
     /its queue is held/,
     hasClients,
     [
-      'service/pop/ordered-queues.ts',
-      'new Checkpoint(messages, this.#context.clock.monotonicMs())',
-      'new Checkpoint(messages, this.#context.clock.monotonicMs() >>> 0)',
+      'service/pop/order/ordered-queues.ts',
+      'new Checkpoint(messages, nowMs)',
+      'new Checkpoint(messages, nowMs >>> 0)',
     ],
   ),
 ]

@@ -3,7 +3,7 @@
  * `+name=value` sets one, `-name` removes one, and commas separate several.
  */
 import { ResponseCode, topicNameProblem } from '@ringledger/protocol'
-import { SENDS_PAUSED } from '@ringledger/protocol/internal'
+import { ORDER_LEVEL, SENDS_PAUSED } from '@ringledger/protocol/internal'
 import {
   COLD_READ_THRESHOLD,
   type Direction,
@@ -51,6 +51,7 @@ export const GROUP_RULES: ReadonlyMap<string, AttributeRule> = new Map([
   ['lite.sub.wildcard', { changeable: true, problem: wildcardProblem }],
   // RocketMQ keeps this one in the memory of each broker.
   [COLD_READ_THRESHOLD, { changeable: true, problem: thresholdProblem }],
+  [ORDER_LEVEL, { changeable: true, problem: oneOf('queue', 'key') }],
   ...quotaRules('receive'),
 ])
 

@@ -126,7 +126,7 @@ function backlogOf(context: BrokerContext, queue: QueueView, group: string): Bac
   const committed = isTracked ? context.offsets.firstUnconsumed(name, group, queueId) : -1
   const next = Math.max(committed, minOffset)
   const countBelow = (offset: number): number =>
-    Math.max(0, offset - next) +
+    context.offsets.missed.unfinishedIn(queue, group, next, offset) +
     openPopsIn(context, { topic: name, group, queueId }, oldestOffset, Math.min(offset, next))
   return { queue, topic: namesIn(name)?.parent ?? name, group, oldestOffset, countBelow }
 }

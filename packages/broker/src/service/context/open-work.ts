@@ -24,7 +24,29 @@ export interface GroupQueue {
   readonly queueId: number
 }
 
+/** `ready`: the delivery has timed out, or its retry is due. */
+export type DeliveryState = 'inflight' | 'retrying' | 'ready'
+
+export interface UnfinishedMessage {
+  readonly offset: number
+  /** Monotonic time from which it is delivered again. */
+  readonly deadlineMs: number
+  /** Undefined before its first delivery. */
+  stateAt(nowMs: number): DeliveryState | undefined
+}
+
+/** The read-only part of a `KeyWindow`. In key order, messages above the consumer offset finish. */
+export interface OpenWindow {
+  isFinished(offset: number): boolean
+  /** Counts only messages that the consumer offset has not passed. */
+  finishedIn(fromOffset: number, toOffset: number): number
+  headAt(offset: number): UnfinishedMessage | undefined
+  delivered(): Iterable<UnfinishedMessage>
+}
+
 export interface OpenCheckpoints {
+  /** Only in key order, whose checkpoints `forEach` omits. */
+  windowOf(queue: GroupQueue): OpenWindow | undefined
   /** The queues that have unordered checkpoints. It may be read across duties. */
   queues(): Iterable<GroupQueue>
   /** Visits the checkpoints, ordered or not, that may have unacknowledged messages of a queue. */
@@ -69,7 +91,9 @@ export interface OpenWork {
   readonly pop: {
     /** Pops with messages that are not acknowledged yet. */
     readonly openPops: number
-    /** Consumer groups that have reached their quota of such pops, and get no further messages. */
+    /** The messages in the windows of key order. */
+    readonly keyOrderMessages: number
+    /** Consumer groups that have reached their limit of such pops, and get no further messages. */
     readonly limitedGroups: string[]
     /** Undefined on a follower, and until a new leader has replayed them. */
     readonly checkpoints: OpenCheckpoints | undefined

@@ -6,6 +6,7 @@
  */
 import { isSystemGroup, retryTopicOf } from '@ringledger/protocol'
 import type { Count, CountKind } from '@ringledger/store/state'
+import type { GroupQueue, OpenWindow } from '../context/open-work.ts'
 import type { QueueView, StoreView } from '../context/store-view.ts'
 import { poppedTopicOf } from '../topics/pop-retry-topics.ts'
 import { hasOtherUser } from '../topics/retry-users.ts'
@@ -24,6 +25,8 @@ interface Offsets {
 const NO_ROWS: readonly Count[] = []
 
 export class MissedMessages {
+  /** Set by the POP service, which is created later. */
+  windowOf: (queue: GroupQueue) => OpenWindow | undefined = () => undefined
   readonly #store: StoreView
   readonly #offsets: Offsets
 
@@ -38,6 +41,12 @@ export class MissedMessages {
     if (this.#offsets.hasAny(topic, group)) return true
     const isOwn = topic === retryTopicOf(group) || poppedTopicOf(topic, group) !== topic
     return isOwn && !hasOtherUser({ store: this.#store }, topic, group)
+  }
+
+  /** The messages of a range above the consumer offset, without those that key order has finished. */
+  unfinishedIn({ topic, queueId }: QueueView, group: string, from: number, to: number): number {
+    if (from >= to) return 0
+    return to - from - (this.windowOf({ topic, group, queueId })?.finishedIn(from, to) ?? 0)
   }
 
   /** The stored counts plus the current gap. */
@@ -62,7 +71,7 @@ export class MissedMessages {
       this.#offsets.firstUnconsumed(topic, group, queueId),
       this.#minOffsetOf(queue),
     )
-    return Math.max(0, Math.min(offset, queue.maxOffset) - next)
+    return this.unfinishedIn(queue, group, next, Math.min(offset, queue.maxOffset))
   }
 
   /** Before a consumer group's first offset in a topic: what the topic lacks is not its loss. */
@@ -121,8 +130,8 @@ export class MissedMessages {
 
   #gapBelow(queue: QueueView, group: string, to: number): Missed {
     const from = this.#countedTo(queue, group)
-    const skipped = Math.max(0, Math.min(to, queue.removedOffset) - from)
-    return { expired: Math.max(0, to - from - skipped), skipped }
+    const skipped = this.unfinishedIn(queue, group, from, Math.min(to, queue.removedOffset))
+    return { expired: this.unfinishedIn(queue, group, from, to) - skipped, skipped }
   }
 
   /** The messages below it were consumed or counted, or are older than the consumer group. */

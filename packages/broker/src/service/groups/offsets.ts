@@ -296,6 +296,13 @@ export class ConsumerOffsets implements BrokerService {
     return offset
   }
 
+  /** Leader only. Writes the offset unchanged, which tells all replicas that its reset was taken. */
+  confirm(topic: string, group: string, queueId: number, nowMs: number): void {
+    if (this.hasPendingReset(topic, group, queueId)) return
+    this.#put(topic, group, queueId, this.query(topic, group, queueId))
+    this.flushSoon(nowMs)
+  }
+
   /** The consumer has not got the reset offset yet, so its commits do not count. */
   hasPendingReset(topic: string, group: string, queueId: number): boolean {
     return this.#resets.has(topic, group, queueId) || this.#resetting.has(topic, group, queueId)

@@ -4,6 +4,7 @@
  * leader that has never seen the client.
  */
 
+import { orderLevelOf } from '@ringledger/protocol/internal'
 import { type ConsumerGroupConfig, defaultConsumerGroupConfig } from '@ringledger/store/state'
 import type { Proto, ProtoDraft } from '../../shared/grpc/schema.ts'
 import { MAX_MESSAGES_PER_POP } from '../pop/checkpoint.ts'
@@ -47,7 +48,8 @@ export function agreedSettings(
     subscription: {
       ...subscription,
       ...(boundTopicOf(config) === undefined ? {} : lite),
-      fifo: config.consumeMessageOrderly,
+      // In key order the broker alone keeps the order, and the client runs a batch concurrently.
+      fifo: orderLevelOf(config) === 'queue',
       receiveBatchSize: MAX_MESSAGES_PER_POP,
       longPollingTimeout: LONG_POLL_MS,
     },

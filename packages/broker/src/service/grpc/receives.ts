@@ -121,13 +121,24 @@ function pop(call: GrpcCall, wanted: ReceiveRequest, code: number, shares: numbe
     call.attempt(() => deliver(call, wanted, popped, invisibleMs))
   }
   call.poll = origin.ticket
+  // The consumer group may not exist yet: the pop creates it.
+  const isOrdered = call.context.subscriptionGroups.get(group)?.consumeMessageOrderly ?? false
+  // Go's push consumer continues with its batch while it retries a failed message.
+  const needsDistinctKeys = isOrdered && autoRenew && request.ext.language === 'GO'
   if (code === RequestCode.POP_LITE_MESSAGE) {
-    const lite = { group, parent: topic, clientId, maxMessages, invisibleMs, waitMs, attemptId }
+    const lite = {
+      group,
+      parent: topic,
+      clientId,
+      maxMessages,
+      invisibleMs,
+      waitMs,
+      attemptId,
+      needsDistinctKeys,
+    }
     operations.lite.pop(lite, origin, onPopped)
     return
   }
-  // The consumer group may not exist yet: the pop creates it.
-  const isOrdered = call.context.subscriptionGroups.get(group)?.consumeMessageOrderly ?? false
   const { ticket, language, version } = request
   const parameters = {
     group,
@@ -144,6 +155,8 @@ function pop(call: GrpcCall, wanted: ReceiveRequest, code: number, shares: numbe
     fromFirst: false,
     isOrdered,
     attemptId,
+    pushConsumer: isOrdered && autoRenew ? checkId('the client id', clientId) : undefined,
+    needsDistinctKeys,
   }
   operations.pop.pop(parameters, origin, onPopped)
 }

@@ -16,13 +16,13 @@ import type { Response, Ticket } from '../context/request.ts'
 import { type Subscription, tagSubscription } from '../groups/subscription.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import { holdBack } from '../pop/held-back-pops.ts'
-import type { OrderedQueues } from '../pop/ordered-queues.ts'
+import type { OrderedQueues } from '../pop/order/ordered-queues.ts'
 import type { PopRequest } from '../pop/pop-request.ts'
 import type { Popped } from '../pop/pop-responses.ts'
 import { flowControlRemark } from '../pop/pop-responses.ts'
-import type { ScannedQueue } from '../pop/pop-scan.ts'
 import { messageCountOf, PopScan } from '../pop/pop-scan.ts'
 import { ORDERED_QUEUE_ID } from '../pop/receipt.ts'
+import type { ScannedQueue } from '../pop/scanned-messages.ts'
 import { afterFetch } from '../scan/after-fetch.ts'
 import { allowanceAfter } from '../scan/response-memory.ts'
 import { takesWholeParent } from '../topics/lite-names.ts'
@@ -259,7 +259,8 @@ function asOrdered(pop: LitePop, queueName: string, maxMessages: number): PopReq
     group,
     topic: defaultTopicConfig(queueName, 1),
     queueId: 0,
-    maxMessages,
+    // A lite topic is one key.
+    maxMessages: pop.needsDistinctKeys ? 1 : maxMessages,
     invisibleMs,
     deadlineMs,
     subscription: EVERYTHING,

@@ -17,7 +17,10 @@ import { topicMissing } from '../pull/pull-request.ts'
 import { isLiteParent } from '../topics/lite-names.ts'
 
 export interface LitePopParameters
-  extends Pick<PopRequest, 'group' | 'maxMessages' | 'invisibleMs' | 'attemptId'> {
+  extends Pick<
+    PopRequest,
+    'group' | 'maxMessages' | 'invisibleMs' | 'attemptId' | 'needsDistinctKeys'
+  > {
   readonly clientId: string
   readonly parent: string
   readonly waitMs: number

@@ -12,12 +12,11 @@ import { failureResponse } from '../context/failures.ts'
 import { type Response, SUCCESS } from '../context/request.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import type { OnWritten } from '../messages/revive-queue.ts'
-import { isLiteQueue } from '../topics/lite-names.ts'
 import type { PoppedMessage, TimeChange } from './ack-request.ts'
 import { Checkpoint } from './checkpoint.ts'
 import type { CheckpointLog, OpenMarks } from './checkpoint-log.ts'
 import type { EarlyReceipts } from './early-receipts.ts'
-import type { OrderedQueues } from './ordered-queues.ts'
+import type { OrderedQueues } from './order/ordered-queues.ts'
 import type { PopPositions } from './pop-positions.ts'
 import { ORDERED_QUEUE_ID, type Receipt } from './receipt.ts'
 
@@ -83,9 +82,9 @@ export class AckRequests {
       const next = this.#positions.next(topic, group, queueId)
       return isInTime && next >= 0 && offset >= next
     }
-    // An orderly receipt is in time until the queue is popped again.
-    const isLate = !isInTime && this.#ordered.openIn(message) !== undefined
-    return !isLate && offset >= this.#ordered.next(topic, group, queueId)
+    // An orderly receipt is in time until its key is popped again.
+    const isLate = !isInTime && this.#ordered.deliveryOf(message, offset) !== undefined
+    return !isLate && !this.#ordered.isFinished(message, offset)
   }
 
   /**
@@ -155,19 +154,19 @@ export class AckRequests {
       if (!this.#log.awaitDone(checkpoint, message.offset, onDone)) onDone()
       return undefined
     }
-    const marks = this.#log.done(checkpoint, bit, (result) => {
-      if (result.ok && checkpoint.order !== undefined) this.#ordered.onDone(checkpoint)
-      onDone(result)
-    })
-    return checkpoint.order === undefined ? { message, checkpoint, marks } : undefined
+    const marks = this.#log.done(checkpoint, bit, onDone)
+    return { message, checkpoint, marks }
   }
 
   /** Adds the message to the pending record. Returns false if it does not belong there. */
-  #acknowledgeToo({ receipt, offset }: PoppedMessage, open: OpenRecord): boolean {
+  #acknowledgeToo(message: PoppedMessage, open: OpenRecord): boolean {
+    const { receipt, offset } = message
     // Messages of one batch element share their receipt.
     if (receipt !== open.message.receipt) return false
     const bit = open.checkpoint.openBit(offset)
     if (bit === 0) return false
+    // Each key of a pop times out on its own, and may be in a later one already.
+    if (open.checkpoint.order !== undefined && this.#find(message) !== open.checkpoint) return false
     this.#log.doneToo(open.checkpoint, bit, open.marks)
     return true
   }
@@ -188,7 +187,8 @@ export class AckRequests {
       return
     }
     const old = this.#find(message)
-    const bit = old === undefined || wasChangedByConsumer(old, change) ? 0 : old.openBit(offset)
+    const bit =
+      old === undefined || wasChangedByConsumer(old, offset, change) ? 0 : old.openBit(offset)
     if (receipt.reviveQueueId === ORDERED_QUEUE_ID) {
       this.#keepBlocked(message, bit === 0 ? undefined : old, change, onChanged, fail)
       return
@@ -229,11 +229,12 @@ export class AckRequests {
   #keepBlocked(
     message: PoppedMessage,
     checkpoint: Checkpoint | undefined,
-    { invisibleMs, isSuspended }: TimeChange,
+    change: TimeChange,
     onChanged: OnChanged,
     fail: OnResponse,
   ): void {
-    const { topic, offset, receipt } = message
+    const { offset, receipt } = message
+    const { invisibleMs } = change
     const { clock } = this.#context
     const elapsedMs = Math.max(0, clock.wallMs() - receipt.popTimeMs)
     const changed = { ...receipt, invisibleMs: elapsedMs + invisibleMs }
@@ -246,12 +247,7 @@ export class AckRequests {
       if (result.ok) onChanged(changed, true)
       else fail(this.#failure(result.code))
     }
-    // In other queues RocketMQ ignores the suspend flag.
-    const isAccepted =
-      isSuspended && isLiteQueue(topic)
-        ? this.#ordered.suspend(checkpoint, untilMs, onWritten)
-        : this.#ordered.keepBlocked(checkpoint, offset, untilMs, onWritten)
-    if (!isAccepted) fail(this.#failure('BUSY'))
+    this.#ordered.changeTime(checkpoint, offset, untilMs, change, onWritten)
   }
 
   #reportFinished(
@@ -275,7 +271,7 @@ export class AckRequests {
     const { receipt } = message
     const { popTimeMs, reviveQueueId } = receipt
     if (reviveQueueId === ORDERED_QUEUE_ID) {
-      return this.#ordered.find(message.topic, message.group, message.queueId, popTimeMs)
+      return this.#ordered.find(message, message.offset, popTimeMs)
     }
     return this.#log.table.findNewest(message, receipt, message.offset)
   }
@@ -284,9 +280,14 @@ export class AckRequests {
 /**
  * Whether a renewal would undo a change that the consumer made, possibly through another replica.
  */
-function wasChangedByConsumer(checkpoint: Checkpoint, { renewedMs }: TimeChange): boolean {
+function wasChangedByConsumer(
+  checkpoint: Checkpoint,
+  offset: number,
+  { renewedMs }: TimeChange,
+): boolean {
   if (renewedMs === undefined) return false
   const { former, invisibleMs, writtenOrder } = checkpoint
+  if (((writtenOrder?.changedMask ?? 0) & checkpoint.bitOf(offset)) !== 0) return true
   return writtenOrder?.isSuspended === true || (former !== undefined && invisibleMs !== renewedMs)
 }
 

@@ -17,14 +17,17 @@ import { CheckpointTable } from './checkpoint-table.ts'
 import { GroupCommit } from './group-commit.ts'
 import { PopOffsetRecovery } from './offset-recovery.ts'
 import { OpenPopLimit } from './open-pop-limit.ts'
+import { OrderRecovery } from './order/order-recovery.ts'
 import {
   type CheckpointRecord,
   type DoneMark,
   encodeCheckpoint,
   encodeDone,
   encodeReset,
+  encodeWindow,
   type OffsetReset,
   reviveRecordOf,
+  type WindowRecord,
 } from './revive-records.ts'
 
 const QUEUE_ID = 0
@@ -54,6 +57,14 @@ export interface OpenMarks {
   isWritten: boolean
 }
 
+/** What the log needs of ordered consumption. */
+export interface OrderedRecords {
+  /** Each needs the records from an offset on, even if their checkpoints are done. */
+  readonly keyWindows: ReadonlySet<{ readonly firstRecord: number }>
+  /** A record that acknowledges these messages or changes their time has committed or failed. */
+  onChanged(checkpoint: Checkpoint, mask: number): void
+}
+
 type CheckpointLogContext = Needs<
   'clock' | 'log' | 'offsets' | 'port' | 'settings' | 'store' | 'storeHost' | 'topics'
 >
@@ -76,6 +87,9 @@ export class CheckpointLog {
   readonly table: CheckpointTable
   /** Leadership was lost. */
   isClosed = false
+  ordered: OrderedRecords | undefined
+  /** The offset of the first record that this leader has replayed. */
+  replayedFrom: number
   readonly #context: CheckpointLogContext
   readonly #queue: ReviveQueue
   readonly #batches: GroupCommit
@@ -85,6 +99,8 @@ export class CheckpointLog {
   readonly #marksWritten = new Map<Checkpoint, OpenMarks[]>()
   /** Checkpoints whose first record is in flight, with the callbacks that wait for it. */
   readonly #replacing = new Map<Checkpoint, OnWritten[]>()
+  /** Ordered checkpoints with changed invisible times, which the next batch writes once each. */
+  readonly #rewrites = new Map<Checkpoint, OnWritten[]>()
   #writtenAgain = 0
   /** The records below `end` precede `position`; those below `agedEnd` precede it by far. */
   #ageMark = { position: 0, end: 0, agedEnd: 0 }
@@ -94,6 +110,7 @@ export class CheckpointLog {
   readonly #byId = new Map<number, Checkpoint>()
   /** Consumer offsets according to the records of earlier leaders. */
   readonly recovery: PopOffsetRecovery
+  readonly orderRecovery: OrderRecovery
   /** Offset resets that happened during replay. */
   #resets: OffsetReset[] = []
   /** Deletions that happened during replay. */
@@ -108,7 +125,13 @@ export class CheckpointLog {
     this.#queue = new ReviveQueue(context, QUEUE_ID)
     this.#batches = new GroupCommit(this.#queue)
     this.recovery = new PopOffsetRecovery(context)
-    this.#ageMark.end = this.#queue.end
+    this.orderRecovery = new OrderRecovery(context)
+    this.replayedFrom = this.#ageMark.end = this.#queue.end
+  }
+
+  /** The offset after the newest committed record. */
+  get end(): number {
+    return this.#queue.end
   }
 
   /** The records of earlier leaders have been replayed. */
@@ -118,7 +141,8 @@ export class CheckpointLog {
 
   get nextMs(): number {
     const otherMs = this.isReplayed ? this.#saveAtMs : this.#queue.nextReadMs
-    const hasBatch = this.#batches.hasRecords || (this.isReplayed && this.#hasMarks)
+    const hasBatch =
+      this.#batches.hasRecords || this.#rewrites.size > 0 || (this.isReplayed && this.#hasMarks)
     return hasBatch ? Math.min(this.#batches.dueMs, otherMs) : otherMs
   }
 
@@ -136,6 +160,7 @@ export class CheckpointLog {
       this.#batches.flush(nowMs)
       return hasRead
     }
+    if (this.#rewrites.size > 0 && nowMs >= this.#batches.dueMs) this.#writeRewrites()
     // Encoded as late as possible, so that all acknowledgements of a batch share one record.
     const hasMarks = this.#hasMarks && nowMs >= this.#batches.dueMs
     if (hasMarks) this.#writeMarks()
@@ -188,6 +213,39 @@ export class CheckpointLog {
       }
       onWritten(result)
     })
+  }
+
+  /** False: nothing was written, and `onWritten` will not be called. */
+  writeWindow(record: WindowRecord, onWritten: OnWritten): boolean {
+    return this.#append(encodeWindow(this.#context, record), onWritten)
+  }
+
+  /** Writes the checkpoint's `writtenOrder` with the next batch. It then becomes its `order`. */
+  rewrite(checkpoint: Checkpoint, onWritten: OnWritten): void {
+    const waiting = this.#rewrites.get(checkpoint)
+    if (waiting === undefined) this.#rewrites.set(checkpoint, [onWritten])
+    else waiting.push(onWritten)
+  }
+
+  #writeRewrites(): void {
+    for (const [checkpoint, waiting] of this.#rewrites) {
+      this.#rewrites.delete(checkpoint)
+      const { messages, id, doneMask, writtenOrder: order } = checkpoint
+      const onDone: OnWritten = (result) => {
+        const before = checkpoint.order
+        if (result.ok) checkpoint.order = order
+        else if (checkpoint.writtenOrder === order) checkpoint.writtenOrder = before
+        // A rejection overtakes the commits of earlier records.
+        if (result.ok && checkpoint.writtenOrder === before) checkpoint.writtenOrder = order
+        this.ordered?.onChanged(checkpoint, checkpoint.outstandingMask)
+        for (const onWritten of waiting) onWritten(result)
+      }
+      // A reset may have ended it, and its record would bring it back.
+      if (checkpoint.outstandingMask === 0) this.confirmLeadership(onDone)
+      else if (!this.write(checkpoint, { messages, id, doneMask, order }, onDone)) {
+        onDone({ ok: false, code: 'BUSY' })
+      }
+    }
   }
 
   /** Marks messages as done. Their record is written with the next batch. */
@@ -294,6 +352,7 @@ export class CheckpointLog {
   /** Fails all pending callbacks. */
   close(): void {
     this.isClosed = true
+    this.#writeRewrites()
     this.#batches.close()
     const marks = this.#marks
     this.#marks = new Map()
@@ -343,8 +402,8 @@ export class CheckpointLog {
   /** Handles the result of writing a record that marks these messages as done. */
   #onMarked(checkpoint: Checkpoint, mask: number, { ok }: AppendResult): void {
     checkpoint.endPending(mask, ok)
-    if (checkpoint.order !== undefined) return
-    if (!ok) this.table.add(checkpoint)
+    if (checkpoint.order !== undefined) this.ordered?.onChanged(checkpoint, mask)
+    else if (!ok) this.table.add(checkpoint)
     else if (checkpoint.isDone && !checkpoint.hasPending) this.table.remove(checkpoint)
   }
 
@@ -352,13 +411,11 @@ export class CheckpointLog {
    * Rewrites old checkpoints, so that a new leader need not replay from the oldest open message.
    */
   #writeOldAgain(): void {
-    const { end } = this.#queue
-    const oldest = this.#order.oldest() ?? end
-    const maxBehind = MIN_RECORDS_BEHIND + RECORDS_BEHIND_PER_OPEN * this.limit.size
-    const below = Math.max(end - maxBehind + 1, this.#agedEnd())
+    const oldest = this.#order.oldest() ?? this.end
+    const below = this.staleBelow()
     if (oldest >= below) return
     for (const checkpoint of this.#order.openBelow(below, WRITTEN_AGAIN_AT_ONCE)) {
-      const { messages, id, doneMask, order, isSuspended } = checkpoint
+      const { messages, id, doneMask, writtenOrder: order, isSuspended } = checkpoint
       const record = { messages, id, doneMask, order, isSuspended }
       const isWritten = this.write(checkpoint, record, (result) => {
         this.#writtenAgain -= 1
@@ -372,12 +429,22 @@ export class CheckpointLog {
     }
   }
 
+  /** What still needs a record below this offset must be written again. */
+  staleBelow(): number {
+    const maxBehind = MIN_RECORDS_BEHIND + RECORDS_BEHIND_PER_OPEN * this.#openCount
+    return Math.max(this.end - maxBehind + 1, this.#agedEnd())
+  }
+
+  get #openCount(): number {
+    return this.limit.size + (this.ordered?.keyWindows.size ?? 0)
+  }
+
   /** The records below this offset would soon hold back retention; see `openPopPosition`. */
   #agedEnd(): number {
     const { settings, store } = this.#context
     if (store.state.history.topics.size === 0) return 0
     const position = store.dispatchedPosition
-    const stepBytes = settings.mappedFileSizeCommitLog / 2 + BYTES_BEHIND_PER_OPEN * this.limit.size
+    const stepBytes = settings.mappedFileSizeCommitLog / 2 + BYTES_BEHIND_PER_OPEN * this.#openCount
     if (position - this.#ageMark.position >= stepBytes) {
       this.#ageMark = { position, end: this.#queue.end, agedEnd: this.#ageMark.end }
     }
@@ -386,19 +453,22 @@ export class CheckpointLog {
 
   #save(nowMs: number): void {
     const { end } = this.#queue
-    const next = this.#order.oldest() ?? end
+    let next = this.#order.oldest() ?? end
+    for (const { firstRecord } of this.ordered?.keyWindows ?? []) next = Math.min(next, firstRecord)
     const isSaved = this.#queue.release(next, nowMs)
     this.#saveAtMs = isSaved && next >= end ? Number.POSITIVE_INFINITY : nowMs + SAVE_MS
   }
 
   #replayOne(recordOffset: number, bytes: Buffer): void {
+    this.replayedFrom = Math.min(this.replayedFrom, recordOffset)
     const message = decodeMessage(bytes, 0)
     if (isApacheRecord(message)) return
     const read = reviveRecordOf(message)
     if (read?.kind === 'done') for (const mark of read.marks) this.#apply(mark)
-    if (read?.kind === 'reset') this.recovery.forget(read.reset)
-    if (read?.kind !== 'checkpoint') return
+    if (read?.kind === 'reset') this.#forget(read.reset)
     const recordedAt = message.physicalOffset
+    if (read?.kind === 'window') this.orderRecovery.noteSection(read.window, recordedAt)
+    if (read?.kind !== 'checkpoint') return
     const { record } = read
     if (record.replaces !== undefined) this.#apply(record.replaces)
     this.recovery.note(record, recordedAt)
@@ -419,9 +489,14 @@ export class CheckpointLog {
     if (record.order !== undefined) {
       checkpoint.order = shifted(record.order, nowMs - Math.max(wallMs, message.bornTimestampMs))
       checkpoint.writtenOrder = checkpoint.order
-      this.recovery.noteOrdered(checkpoint, recordedAt)
+      this.orderRecovery.noteDelivery(checkpoint, record.section, recordedAt)
     }
     this.#order.push(checkpoint, recordOffset)
+  }
+
+  #forget(reset: OffsetReset): void {
+    this.recovery.forget(reset)
+    this.orderRecovery.forget(reset)
   }
 
   #apply({ id, mask }: DoneMark): void {
@@ -429,7 +504,7 @@ export class CheckpointLog {
   }
 
   #finishReplay(): void {
-    for (const reset of this.#resets) this.recovery.forget(reset)
+    for (const reset of this.#resets) this.#forget(reset)
     this.#resets = []
     for (const checkpoint of this.#byId.values()) {
       if (!checkpoint.isDone && checkpoint.order === undefined) this.table.add(checkpoint)

@@ -34,19 +34,26 @@ export interface FormerReceipt {
   readonly popTimeMs: number
 }
 
-/** Only for ordered consumption. Both lists are parallel to the offsets. */
+/** Only for ordered consumption. The lists are parallel to the offsets. */
 export interface OrderState {
   /** The client's id for its pop, which it reuses when it retries after a lost response. */
   readonly attemptId: string | undefined
   /** How often each message was popped before. */
   readonly counts: readonly number[]
   /**
-   * Until when each message blocks its queue: monotonic time in memory, wall time in the log.
+   * Until when each message blocks its key: monotonic time in memory, wall time in the log.
    * `CheckpointLog` converts between the two.
    */
   readonly visibleAtMs: readonly number[]
   /** The client suspended the queue, so this pop does not count as an attempt. */
   readonly isSuspended?: boolean | undefined
+  /** Wall time of each message's first pop. Absent: this is the first for all of them. */
+  readonly firstPopMs?: readonly number[] | undefined
+  /** The messages whose invisible time the consumer has changed itself. */
+  readonly changedMask?: number | undefined
+  /** Only in key order, like the next. */
+  readonly windowId?: number | undefined
+  readonly pushConsumer?: string | undefined
 }
 
 /** Checkpoints can be very numerous, so each allocates few objects. */
@@ -150,15 +157,19 @@ export class Checkpoint implements Deadlined {
     this.#pendingMask &= ~mask
   }
 
-  /** Whether the message is open, or would be again if a pending record failed. */
-  isOutstanding(offset: number): boolean {
-    return ((this.openMask | this.#pendingMask) & this.bitOf(offset)) !== 0
+  /** The messages that are open, or would be again if a pending record failed. */
+  get outstandingMask(): number {
+    return (this.openMask | this.#pendingMask) >>> 0
   }
 
-  /** Marks all messages as done, because another checkpoint has replaced this one. */
-  finish(): void {
-    this.#pendingMask = 0
-    this.#doneMask = fullMask(this.#count) | 0
+  isOutstanding(offset: number): boolean {
+    return (this.outstandingMask & this.bitOf(offset)) !== 0
+  }
+
+  /** Marks messages as done without a record, as when another checkpoint has replaced this one. */
+  finish(mask = -1): void {
+    this.#pendingMask &= ~mask
+    this.#doneMask |= mask & fullMask(this.#count)
   }
 
   openOffsets(): number[] {

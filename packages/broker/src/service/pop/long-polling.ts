@@ -30,6 +30,7 @@ export interface PopLongPoll extends LongPoll {
   readonly subscription: Subscription
   /** A notification request, which does not consume messages. */
   readonly isNotice?: boolean
+  readonly pushConsumer?: string | undefined
 }
 
 interface Watch {
@@ -108,9 +109,15 @@ export class PopLongPolls implements BrokerService {
 
   /**
    * Call when the consumer group probably has messages left in this queue (-1: in any queue). Wakes
-   * all notification requests and one pop that can read the queue.
+   * all notification requests and one pop that can read the queue. `mayTake` selects among push
+   * consumers.
    */
-  wakeOne(topic: string, group: string, queueId: number): void {
+  wakeOne(
+    topic: string,
+    group: string,
+    queueId: number,
+    mayTake?: (pushConsumer: string) => boolean,
+  ): void {
     const watch = this.#watches.get(keyOf(topic, group))
     if (watch === undefined) return
     const asked = new Set<number>()
@@ -120,6 +127,7 @@ export class PopLongPolls implements BrokerService {
       const takesAny = pop.queueId < 0
       const isMeant = takesAny || queueId < 0 || pop.queueId === queueId
       if (!isMeant) continue
+      if (pop.pushConsumer !== undefined && mayTake?.(pop.pushConsumer) === false) continue
       if (!pop.isNotice) {
         if (isTaken || asked.has(pop.queueId)) continue
         asked.add(pop.queueId)
@@ -259,13 +267,13 @@ function keyOf(topic: string, group: string): string {
 
 export type WaitingRequest = Pick<
   PopRequest,
-  'group' | 'topic' | 'queueId' | 'deadlineMs' | 'subscription'
+  'group' | 'topic' | 'queueId' | 'deadlineMs' | 'subscription' | 'pushConsumer'
 >
 
 /** Long-polls all queues that the request may read. Returns false at the limit of long polls. */
 export function startLongPoll(
   { popLongPolls, store, topics }: Needs<'popLongPolls' | 'store' | 'topics'>,
-  { group, topic, queueId, deadlineMs, subscription }: WaitingRequest,
+  { group, topic, queueId, deadlineMs, subscription, pushConsumer }: WaitingRequest,
   ticket: Ticket,
   resume: () => void,
   isNotice = false,
@@ -282,6 +290,7 @@ export function startLongPoll(
     deadlineMs,
     heapIndex: -1,
     isNotice,
+    pushConsumer,
     resume,
   }
   return popLongPolls.hold(poll, retryTopics, () => {

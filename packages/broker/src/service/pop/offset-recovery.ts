@@ -6,8 +6,8 @@
 
 import type { Needs } from '../context/context.ts'
 import { checkedUnit } from '../messages/read-or-repair.ts'
-import { type Checkpoint, type PoppedQueue, queueKeyOf } from './checkpoint.ts'
-import type { CheckpointRecord, OffsetReset } from './revive-records.ts'
+import { type PoppedQueue, queueKeyOf } from './checkpoint.ts'
+import { type CheckpointRecord, isResetBy, type OffsetReset } from './revive-records.ts'
 
 /** A consumer group's next offset in a queue. */
 export interface ReadPosition extends PoppedQueue {
@@ -28,18 +28,11 @@ interface NotedQueue extends PoppedQueue {
   readonly pieces: Piece[]
 }
 
-interface NotedCheckpoint {
-  readonly checkpoint: Checkpoint
-  readonly notedAt: number
-}
-
 type KnownOffset = (topic: string, group: string, queueId: number) => number
 
 export class PopOffsetRecovery {
   readonly #context: Needs<'store'>
   readonly #queues = new Map<string, NotedQueue>()
-  /** For ordered queues, which have one checkpoint at a time. */
-  readonly #ordered = new Map<string, NotedCheckpoint>()
 
   constructor(context: Needs<'store'>) {
     this.#context = context
@@ -69,31 +62,9 @@ export class PopOffsetRecovery {
     } else pieces.push({ recordedTo, fromOffset, nextOffset, notedAt })
   }
 
-  /** The newest checkpoint of a queue counts. */
-  noteOrdered(checkpoint: Checkpoint, notedAt: number): void {
-    const key = queueKeyOf(checkpoint.queue)
-    const last = this.#ordered.get(key)?.checkpoint
-    // An old one may have been written again while the next one was in flight.
-    if (last !== undefined && last.id > checkpoint.id) {
-      checkpoint.finish()
-      return
-    }
-    if (last !== checkpoint) last?.finish()
-    this.#ordered.set(key, { checkpoint, notedAt })
-  }
-
   /** Discards what was recorded for these queues so far. */
-  forget({ group, topic, queueIds }: OffsetReset): void {
-    const isMeant = (queue: PoppedQueue): boolean =>
-      queue.group === group &&
-      (topic === undefined || queue.topic === topic) &&
-      (queueIds === undefined || queueIds.includes(queue.queueId))
-    for (const [key, queue] of this.#queues) if (isMeant(queue)) this.#queues.delete(key)
-    for (const [key, { checkpoint }] of this.#ordered) {
-      if (!isMeant(checkpoint.queue)) continue
-      checkpoint.finish()
-      this.#ordered.delete(key)
-    }
+  forget(reset: OffsetReset): void {
+    for (const [key, queue] of this.#queues) if (isResetBy(reset, queue)) this.#queues.delete(key)
   }
 
   /** Recovered offsets that are ahead of those from `known`. Only the first call returns them. */
@@ -102,7 +73,9 @@ export class PopOffsetRecovery {
     for (const queue of this.#queues.values()) {
       const { topic, group, queueId } = queue
       const pieces = queue.pieces
-        .filter(({ nextOffset, notedAt }) => this.#hadMessage(queue, nextOffset - 1, notedAt))
+        .filter(({ nextOffset, notedAt }) =>
+          hadMessage(this.#context, queue, nextOffset - 1, notedAt),
+        )
         .sort((a, b) => a.fromOffset - b.fromOffset)
       const knownOffset = known(topic, group, queueId)
       let nextOffset = knownOffset
@@ -117,24 +90,18 @@ export class PopOffsetRecovery {
     this.#queues.clear()
     return positions
   }
+}
 
-  takeOrdered(): Checkpoint[] {
-    const ordered: Checkpoint[] = []
-    for (const { checkpoint, notedAt } of this.#ordered.values()) {
-      const lastOffset = checkpoint.offsets.at(-1) as number
-      if (this.#hadMessage(checkpoint.queue, lastOffset, notedAt)) ordered.push(checkpoint)
-      else checkpoint.finish()
-    }
-    this.#ordered.clear()
-    return ordered
-  }
-
-  /** False if the topic was deleted or recreated. */
-  #hadMessage({ topic, queueId }: PoppedQueue, offset: number, notedAt: number): boolean {
-    const queue = this.#context.store.queues.find(topic, queueId)
-    if (queue === undefined || queue.maxOffset <= offset) return false
-    const unit = checkedUnit(this.#context, queue, offset, (one) => one.physicalOffset < notedAt)
-    // Retention may have deleted the unit.
-    return unit === undefined || unit.physicalOffset < notedAt
-  }
+/** False if the topic was deleted or recreated after the record at the position `notedAt`. */
+export function hadMessage(
+  context: Needs<'store'>,
+  { topic, queueId }: PoppedQueue,
+  offset: number,
+  notedAt: number,
+): boolean {
+  const queue = context.store.queues.find(topic, queueId)
+  if (queue === undefined || queue.maxOffset <= offset) return false
+  const unit = checkedUnit(context, queue, offset, (one) => one.physicalOffset < notedAt)
+  // Retention may have deleted the unit.
+  return unit === undefined || unit.physicalOffset < notedAt
 }

@@ -20,7 +20,7 @@ import { Checkpoint } from './checkpoint.ts'
 import type { CheckpointLog } from './checkpoint-log.ts'
 import { holdBack } from './held-back-pops.ts'
 import { startLongPoll } from './long-polling.ts'
-import type { OrderedQueues } from './ordered-queues.ts'
+import type { OrderedQueues } from './order/ordered-queues.ts'
 import type { PopPositions } from './pop-positions.ts'
 import type { PopRequest } from './pop-request.ts'
 import {
@@ -29,8 +29,9 @@ import {
   flowControlRemark,
   type OnPopped,
 } from './pop-responses.ts'
-import { messageCountOf, PopScan, type PopScanResult, type ScannedQueue } from './pop-scan.ts'
+import { messageCountOf, PopScan, type PopScanResult } from './pop-scan.ts'
 import { ORDERED_QUEUE_ID } from './receipt.ts'
+import type { ScannedQueue } from './scanned-messages.ts'
 
 /** All checkpoints are in queue 0 of the revive topic. */
 const REVIVE_QUEUE_ID = 0

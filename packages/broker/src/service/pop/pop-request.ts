@@ -50,6 +50,10 @@ export interface PopRequest {
   readonly isOrdered: boolean
   /** The client reuses this id when it retries after a lost response. */
   readonly attemptId: string | undefined
+  /** The client id of a gRPC push consumer. In key order, these share the keys of a queue. */
+  readonly pushConsumer?: string | undefined
+  /** The client continues with its batch after a failure, so a batch must not repeat a key. */
+  readonly needsDistinctKeys?: boolean | undefined
 }
 
 /** The protocol-independent parameters of a long poll. */
@@ -68,7 +72,14 @@ export interface PopParameters
   extends PollParameters,
     Pick<
       PopRequest,
-      'maxMessages' | 'invisibleMs' | 'clientAheadMs' | 'fromFirst' | 'isOrdered' | 'attemptId'
+      | 'maxMessages'
+      | 'invisibleMs'
+      | 'clientAheadMs'
+      | 'fromFirst'
+      | 'isOrdered'
+      | 'attemptId'
+      | 'pushConsumer'
+      | 'needsDistinctKeys'
     > {}
 
 export function readPop(

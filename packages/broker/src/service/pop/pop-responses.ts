@@ -11,8 +11,8 @@ import {
 } from '@ringledger/protocol'
 import type { Response } from '../context/request.ts'
 import type { PopParameters, PopRequest } from './pop-request.ts'
-import type { ScannedQueue } from './pop-scan.ts'
 import { type Receipt, receiptText, topicMark } from './receipt.ts'
+import type { ScannedQueue } from './scanned-messages.ts'
 
 /** Capacity for the messages of a typical pop. */
 const MIN_BODY_BYTES = 64 * 1024

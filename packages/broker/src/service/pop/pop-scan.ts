@@ -4,13 +4,7 @@
  * read are delivered.
  */
 
-import {
-  ByteRange,
-  findProperty,
-  msgPropertiesRange,
-  PropertyName,
-  ResponseCode,
-} from '@ringledger/protocol'
+import { ResponseCode } from '@ringledger/protocol'
 import { PENDING } from '@ringledger/store'
 import type { TopicConfig } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
@@ -26,29 +20,23 @@ import { type PullLimits, PullScan } from '../scan/pull-scan.ts'
 import { type Allowance, allowanceAfter } from '../scan/response-memory.ts'
 import { isLiteQueue } from '../topics/lite-names.ts'
 import { MAX_MESSAGES_PER_POP } from './checkpoint.ts'
+import { HeadReader } from './order/head-reader.ts'
+import type { KeyWindow } from './order/key-window.ts'
+import { keyOfMessage } from './order/message-key.ts'
+import type { Windows } from './order/windows.ts'
 import type { PopPositions } from './pop-positions.ts'
 import type { PopRequest } from './pop-request.ts'
 import { popRetryTopicsOf } from './receipt.ts'
+import { hasTag, offsetAfterMissing, type ScannedQueue } from './scanned-messages.ts'
 
 const MAX_STARTS = 2
 /** The queues of one pop whose history is fetched together. */
 const MAX_FETCHED_QUEUES = 8
-const TAGS = Buffer.from(PropertyName.TAGS)
-const range = new ByteRange()
-
-export interface ScannedQueue {
-  readonly topic: string
-  readonly queueId: number
-  readonly offsets: readonly number[]
-  /** The messages, concatenated. */
-  readonly bytes: Buffer
-  /** The buffer behind `bytes`, valid until `release`. */
-  readonly buffer: Buffer
-  /** The consumer group's offset before this pop. */
-  readonly fromOffset: number
-  /** The consumer group's offset after this pop. */
-  readonly nextOffset: number
-}
+/** In key order, a pop looks ahead in each queue by so many batches. It continues in a later round. */
+const MAX_LOOK_AHEADS = 8
+/** Fits into a pooled buffer. */
+const LOOK_AHEAD_BYTES = 64 * 1024
+const NO_BYTES = Buffer.alloc(0)
 
 export interface PopScanResult {
   readonly queues: readonly ScannedQueue[]
@@ -77,6 +65,8 @@ export interface ScanOrder {
 /** A consumer group's next offset in each queue, and which queues are blocked for it. */
 export interface ScanPositions extends Pick<PopPositions, 'applyReset' | 'next' | 'skipTo'> {
   isBlocked?(pop: PopRequest, topic: string, queueId: number): boolean
+  /** Only for ordered pops. */
+  readonly windows?: Windows
 }
 
 type PopScanContext = Needs<
@@ -96,6 +86,7 @@ export class PopScan {
   readonly #positions: ScanPositions
   readonly #buffers = new ReadBuffers()
   readonly #scan = new PullScan()
+  #heads: HeadReader | undefined
   readonly #everything: Subscription = tagSubscription('', '*', 0) as Subscription
   #found: ScannedQueue[] = []
   #messageCount = 0
@@ -240,11 +231,71 @@ export class PopScan {
       this.#restCount += Math.max(0, queue.maxOffset - offset)
       return
     }
-    const read = (): number => this.#read(pop, queue, offset, limits)
-    const next = this.#isWaiting ? read() : reads.prefetch(read)
+    const read = (): number => {
+      const window = this.#positions.windows?.forScan(pop.group, queue, offset)
+      if (window !== undefined) return this.#readKeys(pop, queue, window, limits)
+      return queue.maxOffset - this.#read(pop, queue, offset, limits)
+    }
+    const restCount = this.#isWaiting ? read() : reads.prefetch(read)
     // Later queues may have a lower priority.
-    if (next === PENDING) this.#isCut = true
-    this.#restCount += Math.max(0, queue.maxOffset - (next === PENDING ? offset : next))
+    if (restCount === PENDING) this.#isCut = true
+    this.#restCount += Math.max(0, restCount === PENDING ? queue.maxOffset - offset : restCount)
+  }
+
+  /** Takes the first messages of ready keys. Returns how many messages are left for other pops. */
+  #readKeys(pop: PopRequest, queue: QueueView, window: KeyWindow, limits: PullLimits): number {
+    const windows = this.#positions.windows as Windows
+    this.#heads ??= new HeadReader(this.#context, windows, this.#buffers)
+    const share = this.#heads.shareOf(pop, window)
+    this.#lookAhead(pop, queue, window, Math.min(share, limits.maxMessages))
+    const { found, ...obstacles } = this.#heads.read(pop, queue, window, limits, share)
+    windows.afterScan(window)
+    const { neededBytes, unfetchedOffset } = obstacles
+    if (found !== undefined) this.#keep(found)
+    if (neededBytes > 0) this.#holdBack(neededBytes)
+    if (unfetchedOffset !== undefined) this.#unfetched.push({ queue, offset: unfetchedOffset })
+    this.#delayMs ||= obstacles.delayMs
+    this.#hasUnread ||= obstacles.hasSkipped
+    // The next pop continues in queue order.
+    this.#hasUnread ||= window.isDraining && window.passedTo === window.cursor
+    return window.availableBelow(queue.maxOffset) - (found?.offsets.length ?? 0)
+  }
+
+  /** Reads further messages into the window until so many keys are ready. */
+  #lookAhead(pop: PopRequest, queue: QueueView, window: KeyWindow, keyCount: number): void {
+    for (let count = 0; window.ready.size < keyCount; count++) {
+      const from = window.readOffset
+      const maxMessages = window.readableCount(MAX_MESSAGES_PER_POP)
+      if (maxMessages === 0 || from >= queue.maxOffset) return
+      if (count === MAX_LOOK_AHEADS) {
+        this.#hasUnread = true
+        return
+      }
+      const limits = { maxMessages, maxBytes: LOOK_AHEAD_BYTES }
+      const read = (): number => this.#read(pop, queue, from, limits, window)
+      // Keys that are ready do not wait for the disk.
+      if (window.ready.size === 0) read()
+      else this.#context.store.reads.prefetch(read)
+      if (window.readOffset === from) return
+    }
+  }
+
+  #keep(found: ScannedQueue): void {
+    this.#found.push(found)
+    this.#messageCount += found.offsets.length
+    this.#sizeBytes += found.bytes.length
+  }
+
+  /** Ends the scan, or the small messages of other queues could pass a large one forever. */
+  #holdBack(neededBytes: number): void {
+    this.#isCut = true
+    this.#neededBytes = neededBytes
+  }
+
+  #skip(group: string, queue: QueueView, nextOffset: number, window?: KeyWindow): void {
+    if (window === undefined) this.#positions.skipTo(queue.topic, group, queue.queueId, nextOffset)
+    else window.add([], NO_BYTES, nextOffset)
+    if (nextOffset < queue.maxOffset) this.#hasUnread = true
   }
 
   /** Whether the pop waits for what it cannot have at once. */
@@ -287,13 +338,20 @@ export class PopScan {
     return offset
   }
 
-  /** Returns the consumer group's next offset. */
-  #read(pop: PopRequest, queue: QueueView, from: number, limits: PullLimits): number {
+  /** Returns the next offset to read. With a window, the messages go there and not to the pop. */
+  #read(
+    pop: PopRequest,
+    queue: QueueView,
+    from: number,
+    limits: PullLimits,
+    window?: KeyWindow,
+  ): number {
     if (this.#mustFetch(pop, queue, from)) return from
     const scan = this.#scan
     const { topic, queueId } = queue
-    const isRetry = topic !== pop.topic.topicName
-    const subscription = isRetry ? this.#everything : pop.subscription
+    // Retries and the entries of a window have passed the filter before.
+    const hasPassed = topic !== pop.topic.topicName || from < (window?.cursor ?? 0)
+    const subscription = hasPassed ? this.#everything : pop.subscription
     let queueOffset = from
     for (let start = 0; start < MAX_STARTS; start++) {
       const pull = { group: pop.group, topic, queueId, queueOffset }
@@ -303,12 +361,10 @@ export class PopScan {
         { pull, subscription },
         limits,
         this.#context,
-        this.#isWaiting,
+        this.#isWaiting && !window?.ready.size,
       )
       if (delayMs === HELD_BACK) {
-        // Otherwise the small messages of other queues could pass a large one forever.
-        this.#isCut = true
-        this.#neededBytes = scan.neededBytes
+        this.#holdBack(scan.neededBytes)
         return from
       }
       if (delayMs > 0) {
@@ -322,11 +378,9 @@ export class PopScan {
       const place = { topic, queueId, queueOffset: scan.corruptOffset }
       if (recover(this.#context, place) === 'repaired') this.#hasUnread = true
     }
-    if (scan.code === ResponseCode.SUCCESS) return this.#readFound(pop, queue, from, subscription)
-    if (scan.nextBeginOffset !== from) {
-      this.#positions.skipTo(topic, pop.group, queueId, scan.nextBeginOffset)
-      if (scan.nextBeginOffset < queue.maxOffset) this.#hasUnread = true
-    }
+    if (scan.code === ResponseCode.SUCCESS)
+      return this.#readFound(pop, queue, from, subscription, window)
+    if (scan.nextBeginOffset !== from) this.#skip(pop.group, queue, scan.nextBeginOffset, window)
     return scan.nextBeginOffset
   }
 
@@ -346,14 +400,16 @@ export class PopScan {
   }
 
   #readFound(
-    { group }: PopRequest,
+    { group, needsDistinctKeys }: PopRequest,
     queue: QueueView,
     from: number,
     { tags }: Subscription,
+    window: KeyWindow | undefined,
   ): number {
     const scan = this.#scan
     const { topic, queueId } = queue
     const offsets: number[] = []
+    const keys = needsDistinctKeys && window === undefined ? new Set<number>() : undefined
     let capacityBytes = 0
     for (let at = 0; at < scan.count; at++) capacityBytes += scan.sizesBytes[at] as number
     const buffer = this.#buffers.take(capacityBytes)
@@ -367,7 +423,7 @@ export class PopScan {
       const queueOffset = scan.queueOffsets[at] as number
       const messageBytes = scan.sizesBytes[at] as number
       if (!isCopied && !copyFound(this.#context, queue, scan, at, buffer, sizeBytes)) {
-        nextOffset = this.#offsetAfterMissing(queue, queueOffset, physicalOffset)
+        nextOffset = offsetAfterMissing(this.#context, queue, queueOffset, physicalOffset)
         break
       }
       // Otherwise the next unit is corrupt, and points to this message too.
@@ -379,44 +435,21 @@ export class PopScan {
         isCopied = false
         continue
       }
+      if (keys !== undefined && keys.size === keys.add(keyOfMessage(buffer, sizeBytes)).size) {
+        nextOffset = queueOffset
+        break
+      }
       offsets.push(queueOffset)
       sizeBytes += messageBytes
     }
-    if (offsets.length > 0) {
+    if (offsets.length > 0 && window === undefined) {
       const bytes = buffer.subarray(0, sizeBytes)
-      const fromOffset = from
-      this.#found.push({ topic, queueId, offsets, bytes, buffer, fromOffset, nextOffset })
-      this.#messageCount += offsets.length
-      this.#sizeBytes += sizeBytes
-    } else {
-      this.#buffers.give(buffer)
-      if (nextOffset > from) {
-        this.#positions.skipTo(topic, group, queueId, nextOffset)
-        if (nextOffset < queue.maxOffset) this.#hasUnread = true
-      }
+      this.#keep({ topic, queueId, offsets, bytes, buffer, fromOffset: from, nextOffset })
+      return nextOffset
     }
+    if (offsets.length > 0) window?.add(offsets, buffer, nextOffset)
+    else if (nextOffset > from) this.#skip(group, queue, nextOffset, window)
+    this.#buffers.give(buffer)
     return nextOffset
   }
-
-  /** Skips a message that is gone. For a corrupt one, the consumer group waits for the repair. */
-  #offsetAfterMissing(queue: QueueView, queueOffset: number, physicalOffset: number): number {
-    const { topic, queueId } = queue
-    const next = recover(this.#context, { topic, queueId, queueOffset }, physicalOffset)
-    if (typeof next === 'number') return next
-    if (next === 'corrupt') {
-      this.#context.log(
-        `pop of ${topic}, queue ${queueId}, offset ${queueOffset} failed: the message is unreadable; retrying`,
-        'store.read_failed',
-        { topic, queueId, queueOffset },
-      )
-    }
-    return queueOffset
-  }
-}
-
-/** The consume queue has only the hash of a tag, and gRPC clients do not compare the text. */
-function hasTag(bytes: Buffer, messageAt: number, tags: readonly string[]): boolean {
-  const { start, end } = msgPropertiesRange(bytes, messageAt, range)
-  const tag = findProperty(bytes, start, end, TAGS, range)
-  return tag !== undefined && tags.includes(bytes.toString('utf8', tag.start, tag.end))
 }

@@ -30,7 +30,8 @@ import { AckRequests, changedResponse, type OnChanged, VOID_RECEIPT } from './ac
 import { CheckpointLog } from './checkpoint-log.ts'
 import { EarlyReceipts } from './early-receipts.ts'
 import { FastAcks } from './fast-acks.ts'
-import { OrderedQueues } from './ordered-queues.ts'
+import { OrderedQueues } from './order/ordered-queues.ts'
+import { SingleKey } from './order/window.ts'
 import { PeekHandler } from './peek.ts'
 import { PopDelivery } from './pop-delivery.ts'
 import { PopPositions } from './pop-positions.ts'
@@ -72,6 +73,7 @@ export class PopService implements BrokerService {
   constructor(context: BrokerContext) {
     this.#context = context
     this.#responses = new PopResponses(context.settings.brokerName)
+    context.offsets.missed.windowOf = (queue) => this.#leading?.ordered.windows.keyedOf(queue)
   }
 
   start(): void {
@@ -115,10 +117,10 @@ export class PopService implements BrokerService {
     if (!wasReplayed) {
       this.#context.store.reads.blocking('failover', () => {
         positions.restore(log.recovery)
-        ordered.restore(log.recovery.takeOrdered())
+        ordered.restore(log.orderRecovery)
       })
     }
-    ordered.duty(nowMs)
+    ordered.windows.duty(nowMs)
     waiting.proceed()
     const hasMoves = mover.duty(nowMs)
     return revive.duty(nowMs) || hasMoves || hasRead
@@ -129,7 +131,9 @@ export class PopService implements BrokerService {
     if (leading === undefined) return Number.POSITIVE_INFINITY
     const { log, ordered, revive, mover, waiting } = leading
     if (!log.isReplayed) return log.nextMs
-    return waiting.size > 0 ? 0 : Math.min(log.nextMs, ordered.nextMs, revive.nextMs, mover.nextMs)
+    return waiting.size > 0
+      ? 0
+      : Math.min(log.nextMs, ordered.windows.nextMs, revive.nextMs, mover.nextMs)
   }
 
   checkInvariants(): void {
@@ -153,10 +157,15 @@ export class PopService implements BrokerService {
       queues: () => leading.log.table.queues(),
       forEach: (queue, visit) => {
         leading.log.table.forEachOf(queue, visit)
-        const ordered = leading.ordered.openIn(queue)
-        if (ordered !== undefined) visit(ordered)
+        const window = leading.ordered.windows.get(queue.topic, queue.group, queue.queueId)
+        if (window instanceof SingleKey && window.delivery !== undefined) visit(window.delivery)
       },
+      windowOf: (queue) => leading.ordered.windows.keyedOf(queue),
     }
+  }
+
+  get keyOrderMessages(): number {
+    return this.#leading?.ordered.windows.tables.budget.size ?? 0
   }
 
   get limitedGroups(): string[] {
@@ -182,12 +191,11 @@ export class PopService implements BrokerService {
   onRecord(record: StateRecord): void {
     if (this.#leading === undefined) return
     const { log, ordered, positions } = this.#leading
+    ordered.windows.onRecord(record)
     if (record.kind === 'deleteTopic') {
-      ordered.forget(({ queue }) => queue.topic === record.topic)
       positions.forget(({ topic }) => topic === record.topic)
       log.abandon(({ topic }) => topic === record.topic)
     } else if (record.kind === 'deleteGroup') {
-      ordered.forget(({ queue }) => queue.group === record.group)
       positions.forget(({ group }) => group === record.group)
       if (!record.cleanOffset) return
       log.noteReset({ group: record.group })
@@ -195,9 +203,6 @@ export class PopService implements BrokerService {
     } else if (record.kind === 'resetOffset') {
       const { group, topic, entries } = record
       log.noteReset({ group, topic, queueIds: entries.map(([queueId]) => queueId) })
-    } else if (record.kind === 'offsets') {
-      for (const [topic, group, queueId] of record.entries)
-        ordered.dropPassed(topic, group, queueId)
     }
   }
 
@@ -245,6 +250,8 @@ export class PopService implements BrokerService {
       fromFirst,
       isOrdered,
       attemptId,
+      pushConsumer: wanted.pushConsumer,
+      needsDistinctKeys: wanted.needsDistinctKeys,
       caller,
       onPopped,
     }

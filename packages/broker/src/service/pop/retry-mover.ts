@@ -17,8 +17,9 @@ import { hasOtherUser, isForeignRetryTopic } from '../topics/retry-owners.ts'
 import { queueKeyOf } from './checkpoint.ts'
 import { type MovedRetry, retryForPop, retryForPull } from './moved-retry.ts'
 import type { PopPositions } from './pop-positions.ts'
-import { PopScan, type PopScanResult, type ScannedQueue } from './pop-scan.ts'
+import { PopScan, type PopScanResult } from './pop-scan.ts'
 import { popRetryTopicsOf } from './receipt.ts'
+import type { ScannedQueue } from './scanned-messages.ts'
 
 /** Also the pause after a failure. */
 const SWEEP_MS = 1_000

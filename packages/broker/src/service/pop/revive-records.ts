@@ -4,6 +4,7 @@
  * Checkpoints use RocketMQ's format with a few extra fields. Acknowledgements use a batched format
  * that RocketMQ skips, so after a rollback its brokers redeliver a message rather than lose it.
  */
+
 import { PropertyName, type StoredMessage } from '@ringledger/protocol'
 import { type Encoding, encodeReviveRecord } from '../messages/revive-queue.ts'
 import {
@@ -11,13 +12,20 @@ import {
   MAX_MESSAGES_PER_POP,
   type OrderState,
   type PoppedMessages,
+  type PoppedQueue,
 } from './checkpoint.ts'
 
 const CHECKPOINT_TAG = 'ck'
 /** RocketMQ skips it. It finds these messages by the consumer offset, which has not passed them. */
 const ORDERED_TAG = 'ordered'
+/** Not `ordered`, after which an older release would skip the unfinished messages of other keys. */
+const KEYED_TAG = 'keyed'
+const WINDOW_TAG = 'window'
 const DONE_TAG = 'done'
 const RESET_TAG = 'moved'
+const JSON_TAGS = [CHECKPOINT_TAG, ORDERED_TAG, KEYED_TAG, WINDOW_TAG, RESET_TAG]
+/** Far more than a window has. */
+const MAX_SECTION_MESSAGES = 65_536
 
 /** Messages of one checkpoint that are done. */
 export interface DoneMark {
@@ -25,6 +33,22 @@ export interface DoneMark {
   readonly mask: number
   /** The part of `mask` that timed out and was not acknowledged. Older versions omit it. */
   readonly timedOutMask?: number | undefined
+}
+
+/** The part of a key order window from `fromOffset` up to its cursor. */
+export interface WindowSection {
+  /** The consumer offset. */
+  readonly passedTo: number
+  readonly fromOffset: number
+  readonly cursor: number
+  /** Ascending. All other messages of the section are finished. */
+  readonly unfinished: readonly number[]
+}
+
+export interface WindowRecord {
+  readonly queue: PoppedQueue
+  readonly windowId: number
+  readonly section: WindowSection
 }
 
 export interface CheckpointRecord {
@@ -43,6 +67,8 @@ export interface CheckpointRecord {
   /** The message of another checkpoint that moves to this one. */
   readonly replaces?: DoneMark | undefined
   readonly order?: OrderState | undefined
+  /** In key order: what the look-ahead has added since the window's last committed record. */
+  readonly section?: WindowSection | undefined
   /** Redelivery does not count as an attempt. RocketMQ has the same field. */
   readonly isSuspended?: boolean | undefined
 }
@@ -55,7 +81,16 @@ export interface OffsetReset {
   readonly queueIds?: readonly number[] | undefined
 }
 
+export function isResetBy({ group, topic, queueIds }: OffsetReset, queue: PoppedQueue): boolean {
+  return (
+    queue.group === group &&
+    (topic === undefined || queue.topic === topic) &&
+    (queueIds === undefined || queueIds.includes(queue.queueId))
+  )
+}
+
 export type ReviveRecord =
+  | { readonly kind: 'window'; readonly window: WindowRecord }
   | { readonly kind: 'checkpoint'; readonly record: CheckpointRecord }
   | { readonly kind: 'reset'; readonly reset: OffsetReset }
   | { readonly kind: 'done'; readonly marks: readonly DoneMark[] }
@@ -87,11 +122,23 @@ export function encodeCheckpoint(context: Encoding, record: CheckpointRecord): B
     attempt: order?.attemptId,
     counts: order?.counts,
     visible: order?.visibleAtMs,
+    first: order?.firstPopMs,
+    changed: order?.changedMask || undefined,
+    push: order?.pushConsumer,
+    w: order?.windowId,
+    section: record.section && sectionNumbers(record.section),
     // Absent in most records, to keep them short.
     sp: isSuspended === true ? true : undefined,
   }
-  const tag = order === undefined ? CHECKPOINT_TAG : ORDERED_TAG
+  const orderTag = order?.windowId === undefined ? ORDERED_TAG : KEYED_TAG
+  const tag = order === undefined ? CHECKPOINT_TAG : orderTag
   return encodeReviveRecord(context, 0, tag, JSON.stringify(body))
+}
+
+export function encodeWindow(context: Encoding, record: WindowRecord): Buffer {
+  const { group: c, topic: t, queueId: q } = record.queue
+  const body = { c, t, q, w: record.windowId, section: sectionNumbers(record.section) }
+  return encodeReviveRecord(context, 0, WINDOW_TAG, JSON.stringify(body))
 }
 
 export function encodeDone(context: Encoding, marks: readonly DoneMark[]): Buffer {
@@ -112,15 +159,17 @@ export function reviveRecordOf({
   const tag = properties.get(PropertyName.TAGS)
   const text = body.toString('utf8')
   if (tag === DONE_TAG) return { kind: 'done', marks: readMarks(text) }
-  if (tag !== CHECKPOINT_TAG && tag !== ORDERED_TAG && tag !== RESET_TAG) return undefined
+  if (!JSON_TAGS.includes(tag ?? '')) return undefined
   try {
     const json = JSON.parse(text) as Record<string, unknown>
     if (tag === RESET_TAG) return readReset(json)
+    if (tag === WINDOW_TAG) return readWindow(json)
     const record = readCheckpoint(json)
     if (record === undefined) return undefined
     if (tag === CHECKPOINT_TAG) return { kind: 'checkpoint', record }
     const order = readOrder(json, record.messages.offsets.length)
-    return order === undefined ? undefined : { kind: 'checkpoint', record: { ...record, order } }
+    if (order === undefined || (tag === KEYED_TAG) !== isCount(json.w)) return undefined
+    return { kind: 'checkpoint', record: { ...record, order, section: readSection(json.section) } }
   } catch {
     return undefined
   }
@@ -169,12 +218,55 @@ function readFormer(value: unknown): FormerReceipt | undefined {
 }
 
 function readOrder(json: Record<string, unknown>, length: number): OrderState | undefined {
-  const { attempt, counts, visible, sp } = json
+  const { attempt, counts, visible, sp, first, changed, push, w } = json
   const isList = (list: unknown): list is number[] =>
     Array.isArray(list) && list.length === length && list.every(isCount)
   if (!isList(counts) || !isList(visible)) return undefined
   const attemptId = typeof attempt === 'string' ? attempt : undefined
-  return { attemptId, counts, visibleAtMs: visible, isSuspended: sp === true }
+  return {
+    attemptId,
+    counts,
+    visibleAtMs: visible,
+    isSuspended: sp === true,
+    ...(isList(first) && { firstPopMs: first }),
+    ...(isCount(changed) && { changedMask: changed }),
+    ...(typeof push === 'string' && { pushConsumer: push }),
+    ...(isCount(w) && { windowId: w }),
+  }
+}
+
+function readWindow(json: Record<string, unknown>): ReviveRecord | undefined {
+  const { c: group, t: topic, q: queueId, w: windowId } = json
+  const section = readSection(json.section)
+  if (typeof group !== 'string' || typeof topic !== 'string' || section === undefined) return
+  if (!isCount(queueId) || !isCount(windowId)) return
+  return { kind: 'window', window: { queue: { topic, group, queueId }, windowId, section } }
+}
+
+/** Its three offsets, and then the lengths of alternating runs of finished and unfinished ones. */
+function sectionNumbers({ passedTo, fromOffset, cursor, unfinished }: WindowSection): number[] {
+  const runs: number[] = []
+  let next = fromOffset
+  for (const offset of unfinished) {
+    if (offset > next || runs.length === 0) runs.push(offset - next, 1)
+    else runs.push((runs.pop() as number) + 1)
+    next = offset + 1
+  }
+  return [passedTo, fromOffset, cursor].concat(runs)
+}
+
+function readSection(numbers: unknown): WindowSection | undefined {
+  if (!Array.isArray(numbers) || numbers.length < 3 || !numbers.every(isCount)) return undefined
+  const [passedTo, fromOffset, cursor] = numbers as [number, number, number]
+  const unfinished: number[] = []
+  let next = fromOffset
+  for (let at = 3; at < numbers.length; at += 2) {
+    next += numbers[at] as number
+    const count = numbers[at + 1]
+    if (count === undefined || unfinished.length + count > MAX_SECTION_MESSAGES) return undefined
+    for (let left = count; left > 0; left--) unfinished.push(next++)
+  }
+  return next <= cursor ? { passedTo, fromOffset, cursor, unfinished } : undefined
 }
 
 function isCount(value: unknown): value is number {

@@ -55,7 +55,8 @@ export function* lossAt(context: LossContext, position: number): Steps<EntryLoss
       .map((group) => {
         const next = Math.max(fromOffset, offsets.firstUnconsumed(topic, group, queueId))
         const isPopped = openPopsIn(context, { topic, group, queueId }, fromOffset, toOffset) > 0
-        return [group, isPopped ? fromOffset : next] as const
+        const isFinished = offsets.missed.windowOf({ topic, group, queueId })?.isFinished(next)
+        return [group, isPopped ? fromOffset : isFinished ? toOffset : next] as const
       })
       .filter(([, offset]) => offset < toOffset)
     queues.push({ topic, queueId, fromOffset, toOffset, waiting })

@@ -62,7 +62,8 @@ export function queueLag(
   const pulled = Math.min(offsets.pullOffset(topic, group, queueId), maxOffset)
   let poppedBelow = 0
   let poppedAbove = 0
-  openWork().pop.checkpoints?.forEach({ topic, group, queueId }, (checkpoint) => {
+  const { checkpoints } = openWork().pop
+  checkpoints?.forEach({ topic, group, queueId }, (checkpoint) => {
     const below = openMaskBelow(checkpoint, next)
     // An ordered pop stays open until the queue's next message, even if its own ones are deleted.
     const gone = below === 0 ? 0 : openMaskBelow(checkpoint, queue.minOffset)
@@ -70,9 +71,17 @@ export function queueLag(
     poppedBelow += bitCount(isOver ? below & ~gone : below)
     poppedAbove += bitCount(checkpoint.openMask & ~below)
   })
-  const delivered = Math.min(Math.max(pulled - next, poppedAbove), maxOffset - next)
-  const waiting = maxOffset - next - delivered
-  const ready = isRetryTopic(topic) ? 0 : waiting
+  let failed = 0
+  const nowMs = clock.monotonicMs()
+  for (const message of checkpoints?.windowOf({ topic, group, queueId })?.delivered() ?? []) {
+    if (message.stateAt(nowMs) !== 'inflight') failed += Number(message.offset >= next)
+    else if (message.offset >= next) poppedAbove += 1
+    else poppedBelow += 1
+  }
+  const unfinished = offsets.missed.unfinishedIn(queue, group, next, maxOffset)
+  const delivered = Math.min(Math.max(pulled - next, poppedAbove), unfinished)
+  const waiting = unfinished - delivered
+  const ready = isRetryTopic(topic) ? 0 : Math.max(0, waiting - failed)
   const inflight = delivered + poppedBelow
   const retrying = waiting - ready + delayed
   return { messages: ready + inflight + retrying, ready, inflight, retrying }

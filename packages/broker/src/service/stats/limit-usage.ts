@@ -30,6 +30,11 @@ export function limitUsages(context: BrokerContext): LimitUsage[] {
     usageOf('queueLocks', context.locks.size),
     usageOf('longPolls', Math.max(held.size, popLongPolls.size, liteClients.heldCount)),
     { name: 'openPops', used: pop.openPops, capacity: settings.maxOpenPops },
+    {
+      name: 'keyOrderMessages',
+      used: pop.keyOrderMessages,
+      capacity: settings.maxKeyOrderMessages,
+    },
     usageOf('routedTopics', context.clusterRoutes.size),
     usageOf('statistics', context.stats.size),
   ]

@@ -167,7 +167,7 @@ function addUnconsumed(
   const { topic: name, queueId, maxOffset } = queue
   const committed = context.offsets.firstUnconsumed(name, group, queueId)
   const offset = Math.max(committed, queue.minOffset)
-  const backlog = Math.max(0, maxOffset - offset)
+  const backlog = context.offsets.missed.unfinishedIn(queue, group, offset, maxOffset)
   const popped = openPopsIn(context, { topic: name, group, queueId }, queue.keptMinOffset, offset)
   if (backlog + popped === 0) return
   if (backlog > 0) nextMessages.push({ queue, offset })

@@ -91,8 +91,11 @@ function stageOf(
   const { topic, group, queueId, offset } = delivery
   const checkpoints = openWork().pop.checkpoints
   if (checkpoints === undefined) return { stage: 'replaying' }
-  let deadlineMs = Number.NEGATIVE_INFINITY
-  let isMarked = false
+  const window = checkpoints.windowOf(delivery)
+  const head = window?.headAt(offset)
+  const state = head?.stateAt(clock.monotonicMs())
+  let deadlineMs = head && state ? head.deadlineMs : Number.NEGATIVE_INFINITY
+  let isMarked = window?.isFinished(offset) === true
   checkpoints.forEach(delivery, (checkpoint) => {
     const bit = checkpoint.startOffset > offset ? 0 : checkpoint.bitOf(offset)
     if (bit === 0 || checkpoint.id < firstRecord) return
@@ -102,7 +105,7 @@ function stageOf(
   if (deadlineMs > Number.NEGATIVE_INFINITY) {
     const leftMs = deadlineMs - clock.monotonicMs()
     return {
-      stage: leftMs > 0 ? 'popped' : 'timed out',
+      stage: leftMs > 0 && (state ?? 'inflight') === 'inflight' ? 'popped' : 'timed out',
       dueMs: Math.round(clock.wallMs() + leftMs),
     }
   }

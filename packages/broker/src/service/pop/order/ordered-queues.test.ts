@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { RemotingCommand } from '@ringledger/protocol'
-import type { TestBroker } from '../broker-agent-fake.ts'
+import type { TestBroker } from '../../broker-agent-fake.ts'
 import {
   ack,
   changeTime,
@@ -11,7 +11,7 @@ import {
   poppedIn,
   popRequest,
   send,
-} from './pop-client-fake.ts'
+} from '../pop-client-fake.ts'
 
 interface Responded {
   readonly response: RemotingCommand
