@@ -14,7 +14,12 @@ const cluster = useCluster({ nodes: 3, settings: { ...STEADY_LEADER, ...CHECKS }
 const scene = new GrpcScene(cluster, async () => '')
 
 const NOT_BUILT = GRPC_DRIVERS === undefined && 'GRPC_DRIVERS names no folder with this client'
-const SKIPS = { python: missingTools('python3'), nodejs: false, go: NOT_BUILT, cpp: NOT_BUILT }
+const SKIPS = {
+  python: missingTools('python3'),
+  nodejs: false,
+  go: missingTools('go'),
+  cpp: NOT_BUILT,
+}
 
 /**
  * By a name that no broker has registered, as behind NAT, so that the client stays with this

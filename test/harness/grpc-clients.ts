@@ -8,14 +8,12 @@ import { ProgramCache } from '../support/program-cache.ts'
 import { ROOT } from '../support/run-command.ts'
 import type { Program } from './client-driver.ts'
 import { grpcClient } from './proxy.ts'
+import { goProgram } from './tools.ts'
 
 const CLIENTS = join(ROOT, 'test', 'clients')
 const CACHE = new ProgramCache('ringledger-test', 8 * 60_000)
 
-/**
- * Where programs for `go` and `cpp` lie, built from `grpc-go/driver.go` and `grpc-cpp/driver.cpp`:
- * no package registry has those clients.
- */
+/** The folder of the program `cpp`, built from `grpc-cpp/driver.cpp`: no registry has that client. */
 export const GRPC_DRIVERS: string | undefined = process.env.GRPC_DRIVERS
 
 /** `home` is where the client may write its logs. */
@@ -31,8 +29,9 @@ export const GRPC_CLIENTS: Readonly<Record<string, (home: string) => Program>> =
     const args = [join(directory, 'driver.ts'), modules]
     return { command: process.execPath, args, env: { ...process.env, HOME: home } }
   },
-  go: (home) => builtDriver('go', home),
-  cpp: (home) => builtDriver('cpp', home),
+  go: (home) =>
+    builtDriver(goProgram(join(CLIENTS, 'grpc-go'), ['go.mod', 'go.sum', 'driver.go']), home),
+  cpp: (home) => builtDriver(join(GRPC_DRIVERS ?? '', 'cpp'), home),
   python: (home) => {
     const directory = join(CLIENTS, 'grpc-python')
     const list = join(directory, 'requirements.txt')
@@ -44,7 +43,7 @@ export const GRPC_CLIENTS: Readonly<Record<string, (home: string) => Program>> =
   },
 }
 
-function builtDriver(name: string, home: string): Program {
+function builtDriver(command: string, home: string): Program {
   const env = { ...process.env, HOME: home, 'rocketmq.client.enableSsl': 'false' }
-  return { command: join(GRPC_DRIVERS ?? '', name), args: [], env }
+  return { command, args: [], env }
 }

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -157,6 +158,18 @@ func take(given values) error {
 	return consumer.GracefulStop()
 }
 
+var failuresInKey = regexp.MustCompile(`fails(\d+)`)
+
+// A message with `fails2` in its key fails its first two attempts.
+func fails(message *rocketmq.MessageView) bool {
+	found := failuresInKey.FindStringSubmatch(message.GetKeys()[0])
+	if found == nil {
+		return false
+	}
+	failures, _ := strconv.Atoi(found[1])
+	return int(message.GetDeliveryAttempt()) <= failures
+}
+
 func push(given values) error {
 	member := given["member"]
 	if member == "" {
@@ -165,6 +178,9 @@ func push(given values) error {
 	listener := &rocketmq.FuncMessageListener{
 		Consume: func(message *rocketmq.MessageView) rocketmq.ConsumerResult {
 			report(member, message)
+			if fails(message) {
+				return rocketmq.FAILURE
+			}
 			return rocketmq.SUCCESS
 		},
 	}

@@ -10,6 +10,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.locks.LockSupport;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.apache.rocketmq.client.apis.ClientConfiguration;
 import org.apache.rocketmq.client.apis.ClientConfigurationBuilder;
 import org.apache.rocketmq.client.apis.ClientException;
@@ -37,6 +39,7 @@ public final class GrpcDriver {
   private static final Duration WAIT = Duration.ofSeconds(5);
   private static final long LIMIT_MS = 60_000;
   private static final long PAUSE_NANOS = 100_000_000;
+  private static final Pattern FAILURES_IN_KEY = Pattern.compile("fails(\\d+)");
 
   private final ClientConfiguration configuration;
   private final Map<String, Producer> producers = new ConcurrentHashMap<>();
@@ -222,11 +225,17 @@ public final class GrpcDriver {
             .setMessageListener(
                 message -> {
                   report(member, message);
-                  boolean isDone = message.getDeliveryAttempt() > failures;
+                  boolean isDone = message.getDeliveryAttempt() > failuresOf(message, failures);
                   return isDone ? ConsumeResult.SUCCESS : ConsumeResult.FAILURE;
                 })
             .build();
     pushing.put(member, consumer);
+  }
+
+  /** A message with `fails2` in its key fails its first two attempts. */
+  private static int failuresOf(MessageView message, int otherwise) {
+    Matcher found = FAILURES_IN_KEY.matcher(message.getKeys().iterator().next());
+    return found.find() ? Integer.parseInt(found.group(1)) : otherwise;
   }
 
   private void report(String group, MessageView message) {

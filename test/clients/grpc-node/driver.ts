@@ -122,10 +122,12 @@ function report(member: string, topic: string, message: Received): void {
   say({ event: 'got', member, topic, key: message.keys[0], receipt, atMs: Date.now(), times })
 }
 
+/** A message with `fails2` in its key fails its first two attempts. */
 async function push({ topic = '', group = '', member = group }: Values): Promise<void> {
   const consume = (message: Received): unknown => {
     report(member, topic, message)
-    return ConsumeResult.SUCCESS
+    const failures = Number(/fails(\d+)/.exec(message.keys[0] ?? '')?.[1] ?? 0)
+    return (message.deliveryAttempt ?? 1) > failures ? ConsumeResult.SUCCESS : ConsumeResult.FAILURE
   }
   const consumer = new PushConsumer({
     ...options,

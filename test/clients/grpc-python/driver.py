@@ -7,6 +7,7 @@ acknowledges. Its argument is where the client begins.
 
 import json
 import os
+import re
 import sys
 import threading
 import time
@@ -123,7 +124,11 @@ class Listener(MessageListener):
         self.member = member
 
     def consume(self, message):
+        """A message with `fails2` in its key fails its first two attempts."""
         report(self.member, message)
+        failures = re.search(r"fails(\d+)", next(iter(message.keys)))
+        if failures and (message.delivery_attempt or 1) <= int(failures[1]):
+            return ConsumeResult.FAILURE
         return ConsumeResult.SUCCESS
 
 
