@@ -1,6 +1,6 @@
 /** Modal dialogs that confirm a change. The browser keeps the keyboard focus inside them. */
 import { type ComponentChild, render } from 'preact'
-import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { change, type Options } from './cluster-client.ts'
 import { html } from './html.ts'
 import { t } from './language.ts'
@@ -107,13 +107,11 @@ function Dialog({ question, close }: { question: DialogSpec; close(): void }): C
     }
   }
   const { title, text, fields = [], action, isDanger, isNotice } = question
-  // Drawing them again, as after an error, would replace the user's input with the initial values.
-  const inputs = useMemo(() => fields.map(labelled), [question])
   return html`<dialog ref=${dialog} onClose=${close} aria-label=${title}>
     <form onSubmit=${submit}>
       <h2>${title}</h2>
       ${text && html`<p>${text}</p>`}
-      ${inputs}
+      ${fields.map(labelled)}
       ${reported && html`<p><progress value=${reported.share} />${reported.text}</p>`}
       ${error && html`<div role="alert">${error}</div>`}
       <div class="row">
@@ -129,13 +127,14 @@ export function labelled(field: Field): ComponentChild {
   return html`<label>${field.label}${input(field)}</label>`
 }
 
+/** Sets only default values, so that a redraw after an error keeps the user's input. */
 function input({ name, type = 'text', value, choices, isOptional }: Field): ComponentChild {
   const required = isOptional !== true
   if (choices !== undefined) {
-    return html`<select name=${name} value=${value}>
+    return html`<select name=${name}>
       ${choices.map((choice) => {
         const [key, label] = typeof choice === 'string' ? [choice, choice] : choice
-        return html`<option value=${key}>${label}</option>`
+        return html`<option value=${key} defaultSelected=${key === value}>${label}</option>`
       })}
     </select>`
   }
@@ -147,6 +146,6 @@ function input({ name, type = 'text', value, choices, isOptional }: Field): Comp
     return html`<input name=${name} type="password" required=${required} autocomplete=${type} />`
   }
   const step = type === 'datetime-local' ? 1 : undefined
-  return html`<input name=${name} type=${type} value=${value} step=${step} required=${required}
-    autocomplete="off" />`
+  return html`<input name=${name} type=${type} defaultValue=${value} step=${step}
+    required=${required} autocomplete="off" />`
 }

@@ -19,9 +19,12 @@ const INTERNAL_GROUP = 'CLIENT_INNER_PRODUCER'
 const COLUMNS: Column[] = ['~Producer group', '~Client', 'Host', 'Language', 'Version', '~Broker']
 
 export function ProducersView(): ComponentChild {
+  const note = t(
+    'A producer appears with its first heartbeat. gRPC producers have no producer group, and are listed by topic.',
+  )
   return html`<div class="row"><h1>${t('Producers')}</h1></div>
     ${useReplicaReports('producer', 'broker', list)}
-    <p class="quiet">${t('A producer appears with its first heartbeat. gRPC producers have no producer group, and are listed by topic.')}</p>`
+    <p class="quiet">${note}</p>`
 }
 
 /** A producer has a connection to each broker group, and gets one row. */

@@ -26,10 +26,11 @@ export function SettingsView(): ComponentChild {
     return html`<${SearchTable} columns=${COLUMNS} rows=${rows} prompt=${t('Find a setting')}
       empty=${t('Nothing found.')} />`
   }
+  const label = t('only differences between replicas')
   return html`
     <div class="row">
       <h1>${t('Broker settings')}</h1>
-      <label><input type="checkbox" onChange=${onChange} /> ${t('only differences between replicas')}</label>
+      <label><input type="checkbox" onChange=${onChange} /> ${label}</label>
     </div>
     ${useReplicaReports('getBrokerConfig', 'brokerAddr', draw)}`
 }
