@@ -2,6 +2,7 @@
 
 import type { ComponentChild } from 'preact'
 import { type Account, accounting } from './accounting-view.ts'
+import { type BlockedReport, blockedKeys } from './blocked-keys-view.ts'
 import { deadLettersLink } from './dead-letters-view.ts'
 import { changedValues, confirmChange, type Field } from './dialogs.ts'
 import { html } from './html.ts'
@@ -30,6 +31,7 @@ interface Progress {
   readonly consumeTps: number
   readonly diffTotal: number
   readonly isLowerBound?: boolean
+  readonly blocked?: BlockedReport
   readonly accounting?: readonly Account[]
   readonly unsubscribed?: readonly Account[]
   readonly queues: readonly {
@@ -67,6 +69,7 @@ interface ConsumerGroupConfig {
   readonly retryMaxTimes: number
   readonly consumeMessageOrderly: boolean
   readonly consumeEnable: boolean
+  readonly attributes?: Readonly<Record<string, string>>
 }
 
 /** The settings on one broker. */
@@ -92,7 +95,12 @@ export function ConsumerGroupsView({ isReadOnly }: { isReadOnly: boolean }): Com
     )}`
 }
 
-const IN_ORDER = 'ordered'
+const ORDER_LEVEL = 'order.level'
+
+function orderOf(config?: ConsumerGroupConfig): string {
+  if (config?.consumeMessageOrderly !== true) return 'concurrent'
+  return config.attributes?.[ORDER_LEVEL] ?? 'queue'
+}
 
 /** Prefilled with the consumer group's settings, or with RocketMQ's defaults. */
 function settingFields(config?: ConsumerGroupConfig): readonly Field[] {
@@ -108,9 +116,10 @@ function settingFields(config?: ConsumerGroupConfig): readonly Field[] {
       label: t('Delivery order'),
       choices: [
         ['concurrent', t('concurrent')],
-        [IN_ORDER, t('ordered (FIFO)')],
+        ['queue', t('ordered (FIFO)')],
+        ['key', t('ordered by key')],
       ],
-      value: config?.consumeMessageOrderly === true ? IN_ORDER : 'concurrent',
+      value: orderOf(config),
     },
     {
       name: 'consumeEnable',
@@ -124,11 +133,16 @@ function settingFields(config?: ConsumerGroupConfig): readonly Field[] {
   ]
 }
 
-function settings(values: Record<string, string>): Record<string, string | boolean> {
+function settings(
+  values: Record<string, string>,
+  before?: ConsumerGroupConfig,
+): Record<string, string | boolean> {
   const { order, consumeEnable, ...rest } = values
+  const removal = before?.attributes?.[ORDER_LEVEL] === undefined ? '' : `-${ORDER_LEVEL}`
+  const attributes = order === 'key' ? `+${ORDER_LEVEL}=key` : removal
   return {
     ...rest,
-    ...(order !== undefined && { consumeMessageOrderly: order === IN_ORDER }),
+    ...(order !== undefined && { consumeMessageOrderly: order !== 'concurrent', attributes }),
     ...(consumeEnable !== undefined && { consumeEnable: consumeEnable !== 'no' }),
   }
 }
@@ -220,6 +234,7 @@ export function ConsumerGroupView({
     ${settings.error?.kind === 'failed' && failure(settings.error)}
     ${connections.value && differences(connections.value)}
     ${progress.value && metricsOf(progress.value)}
+    ${progress.value?.blocked && blockedKeys(progress.value.blocked, isReadOnly, progress.again)}
     <section class="card"><h2>${t('Consumers')}</h2>
       ${renderResponse(connections, members)}</section>
     <section class="card"><h2>${t('Queue details')}</h2>
@@ -339,7 +354,7 @@ function settingButtons(
   const onChange = (): void =>
     confirmChange('updateSubGroup', change, (values) => ({
       ...place,
-      ...settings(changedValues(change.fields, values)),
+      ...settings(changedValues(change.fields, values), config),
     }))
   const onDelete = (): void =>
     confirmChange('deleteSubGroup', drop, () => ({ ...place, removeOffset: true }))

@@ -1,5 +1,6 @@
 /** A message's timeline: its status in each consumer group, and the events that led there. */
 import type { ComponentChild } from 'preact'
+import { type BlockedKey, blockingMessage } from './blocked-keys-view.ts'
 import { html } from './html.ts'
 import { t } from './language.ts'
 import { type Column, renderResponse, table } from './parts.ts'
@@ -9,6 +10,7 @@ import { useResponse } from './use-response.ts'
 interface Outcome {
   readonly status: string
   readonly reason?: string
+  readonly blockedBy?: BlockedKey
   readonly dueMs?: number
 }
 
@@ -137,7 +139,11 @@ function statusOf({ status }: Outcome): ComponentChild {
   return html`<b class="status ${tone}">${STATUSES[status] ?? status}</b>`
 }
 
-function detailOf({ status, reason, dueMs }: Outcome): string | undefined {
+function detailOf({ status, reason, dueMs, blockedBy }: Outcome): ComponentChild {
+  if (blockedBy !== undefined) {
+    const text = t('Blocked since {time} by an earlier message:', { time: time(blockedBy.sinceMs) })
+    return html`${text} ${blockingMessage(blockedBy)}`
+  }
   if (reason !== undefined) return REASONS[reason] ?? reason
   return dueText(dueMs, status === 'IN_FLIGHT')
 }

@@ -49,6 +49,7 @@ const CHANGING: readonly string[] = [
   'deleteSubGroup',
   'resetOffsetByTime',
   'skipAccumulatedMessage',
+  'unblockKey',
   'sendMessage',
   'resendDeadLetter',
   'resendDeadLetters',

@@ -9,7 +9,12 @@ import {
   RocketMqVersion,
   versionName,
 } from '@ringledger/protocol'
-import type { StrandedMessages, TopicAccounting } from '@ringledger/protocol/internal'
+import type {
+  BlockedKey,
+  FullWindow,
+  StrandedMessages,
+  TopicAccounting,
+} from '@ringledger/protocol/internal'
 import type { Admin } from './admin.ts'
 import { type Broker, respondingAddress } from './queries.ts'
 import { queueEntries } from './queue-keys.ts'
@@ -46,6 +51,8 @@ export interface ConsumerGroupProgress {
   isLowerBound?: boolean
   /** Its consumers keep their offsets themselves, so brokers report no queues. */
   isBroadcasting?: boolean
+  /** The addresses of the brokers at which it is ordered, and which report blocked keys. */
+  orderedAt?: string[]
 }
 
 /** A consumer group's offsets on these brokers. Brokers without the topic are skipped. */
@@ -76,6 +83,7 @@ export async function progressAt(
     const stats = asJsonObject(parseJsonBody(response.body) ?? {}, 'the consume statistics')
     progress.consumeTps += Number(stats.consumeTps ?? 0)
     if (stats.isBroadcasting === true) progress.isBroadcasting = true
+    if (stats.orderLevel) progress.orderedAt = [...(progress.orderedAt ?? []), address]
     if (stats.isLagComplete === false) progress.isLowerBound = true
     for (const [queue, value] of queueEntries(response.body, 'offsetTable')) {
       progress.queues.push(readProgress(queue, asJsonObject(value, 'a queue')))
@@ -122,6 +130,18 @@ export interface Stranded extends StrandedMessages {
 export interface Account extends TopicAccounting {
   readonly broker: string
   readonly stranded: Stranded[]
+}
+
+export type OnBroker<Item> = Item & { readonly broker: string }
+
+export interface BlockedReport {
+  /** Includes those that `keys` omits. */
+  readonly count: number
+  /** Those that have been blocked longest, each by its broker's clock. */
+  readonly keys: readonly OnBroker<BlockedKey & { readonly blockedMs: number }>[]
+  readonly fullWindows: readonly OnBroker<FullWindow>[]
+  /** The broker groups that did not report. */
+  readonly missing: readonly OnBroker<{ readonly error: string }>[]
 }
 
 export interface ConnectedClient {

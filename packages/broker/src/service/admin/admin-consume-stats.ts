@@ -14,6 +14,7 @@ import {
   requireExt,
   retryTopicOf,
 } from '@ringledger/protocol'
+import { orderLevelOf } from '@ringledger/protocol/internal'
 import type { TopicConfig } from '@ringledger/store/state'
 import { ownAddress } from '../../shared/own-host.ts'
 import { messageQueue } from '../context/change-responses.ts'
@@ -119,7 +120,10 @@ export const handleConsumeStats: SlicedHandler = function* ({ ext }, context) {
   }
   const offsetTable = Lazy.object(entries, (entry) => entry)
   const model = withLag && isBroadcasting && { isBroadcasting }
-  return yield* jsonResponse({ consumeTps: tps, offsetTable, ...completeness, ...model })
+  // Tools ask for blocked keys only where there can be some.
+  const orderLevel = withLag && orderLevelOf(context.subscriptionGroups.get(group))
+  const order = orderLevel && { orderLevel }
+  return yield* jsonResponse({ consumeTps: tps, offsetTable, ...completeness, ...model, ...order })
 }
 
 export const handleBrokerConsumeStats: SlicedHandler = function* ({ ext }, context) {

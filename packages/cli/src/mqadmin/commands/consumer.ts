@@ -15,10 +15,12 @@ import {
   unsubscribedSections,
 } from '../accounting.ts'
 import type { Admin } from '../admin.ts'
+import { blockedKeysAt, blockedSections } from '../blocked-keys.ts'
 import { type AdminCommand, separated, trueOrFalse } from '../command.ts'
 import {
   type Account,
   type ConsumerGroupConnections,
+  type ConsumerGroupProgress,
   consumerGroupConnections,
   type QueueProgress,
   totalDiff,
@@ -43,6 +45,7 @@ interface ProgressOptions {
   readonly groupName?: string
   readonly groups?: readonly string[]
   readonly topicName?: string
+  readonly key?: string
   readonly cluster?: string
   readonly showClientIP?: boolean
 }
@@ -52,13 +55,17 @@ export const consumerProgress: AdminCommand<ProgressOptions> = {
   summary:
     'Show the lag (backlog) and the missed messages of each consumer group, or of one per queue.',
   options: [
-    { flags: '-g, --groupName <group>', description: 'show this consumer group per queue' },
+    {
+      flags: '-g, --groupName <group>',
+      description: 'show this consumer group per queue, with its blocked keys',
+    },
     {
       flags: '--groups <groups>',
       description: 'one line for each of these consumer groups, separated by commas',
       parse: separated,
     },
     { flags: '-t, --topicName <topic>', description: 'only this topic' },
+    { flags: '--key <key>', description: 'with -g: of the blocked keys, list only this one' },
     { flags: '-c, --cluster <cluster>', description: 'query the brokers of this cluster' },
     {
       flags: '-s, --showClientIP <flag>',
@@ -99,7 +106,12 @@ async function oneGroup(admin: Admin, group: string, options: ProgressOptions): 
     accounts && options.topicName === undefined
       ? await unsubscribedAccounts(admin, brokers, group)
       : []
-  const heads = ['Topic', 'Broker', '>Queue', '>Broker offset', '>Consumer offset']
+  const ordered = brokers.flatMap(({ name, addresses }) => {
+    const address = addresses.values().find((one) => progress.orderedAt?.includes(one))
+    return address === undefined ? [] : { broker: name, address }
+  })
+  const selection = { consumerGroup: group, topic: options.topicName, key: options.key }
+  const blocked = await blockedKeysAt(admin, ordered, selection)
   return {
     json: {
       group,
@@ -110,34 +122,10 @@ async function oneGroup(admin: Admin, group: string, options: ProgressOptions): 
       accounting: accounts,
       ...(isBroadcasting && { isBroadcasting }),
       ...(unsubscribed.length > 0 && { unsubscribed }),
+      ...(ordered.length > 0 && { blocked }),
     },
     sections: [
-      {
-        kind: 'table',
-        columns: columns(
-          ...heads,
-          ...(owners === undefined ? [] : ['Client']),
-          '>Lag',
-          '>In flight',
-          '>In retry',
-          'Last consumed',
-        ),
-        rows: queues.map((queue) => [
-          queue.topic,
-          queue.broker,
-          queue.queueId,
-          queue.brokerOffset,
-          queue.consumerOffset,
-          ...(owners === undefined ? [] : [owners.get(queueKey(queue))]),
-          queue.diff,
-          queue.inflight,
-          queue.retrying,
-          formatTime(queue.lastTimestamp),
-        ]),
-        empty: isBroadcasting
-          ? `the consumer group ${group} is broadcasting: each consumer keeps its own offsets`
-          : `the consumer group ${group} has no offsets on any broker: it has consumed nothing yet`,
-      },
+      queueTable(group, progress, owners),
       {
         kind: 'fields',
         fields: [
@@ -146,10 +134,45 @@ async function oneGroup(admin: Admin, group: string, options: ProgressOptions): 
           ['Total lag', waiting],
         ],
       },
+      ...blockedSections(blocked),
       ...accountSections(accounts ?? []),
       ...unsubscribedSections(unsubscribed),
       ...(isLowerBound ? [LOWER_BOUND] : []),
     ],
+  }
+}
+
+function queueTable(
+  group: string,
+  { queues, isBroadcasting }: ConsumerGroupProgress,
+  owners: ReadonlyMap<string, string> | undefined,
+): Section {
+  const heads = ['Topic', 'Broker', '>Queue', '>Broker offset', '>Consumer offset']
+  return {
+    kind: 'table',
+    columns: columns(
+      ...heads,
+      ...(owners === undefined ? [] : ['Client']),
+      '>Lag',
+      '>In flight',
+      '>In retry',
+      'Last consumed',
+    ),
+    rows: queues.map((queue) => [
+      queue.topic,
+      queue.broker,
+      queue.queueId,
+      queue.brokerOffset,
+      queue.consumerOffset,
+      ...(owners === undefined ? [] : [owners.get(queueKey(queue))]),
+      queue.diff,
+      queue.inflight,
+      queue.retrying,
+      formatTime(queue.lastTimestamp),
+    ]),
+    empty: isBroadcasting
+      ? `the consumer group ${group} is broadcasting: each consumer keeps its own offsets`
+      : `the consumer group ${group} has no offsets on any broker: it has consumed nothing yet`,
   }
 }
 

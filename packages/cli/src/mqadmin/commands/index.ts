@@ -56,6 +56,7 @@ import { deleteTopic, updateTopic } from './topic-change.ts'
 import { topicList, topicRoute, topicStatus } from './topic-list.ts'
 import { purgeTopic } from './topic-purge.ts'
 import { allocateMQ, cleanUnusedTopic, topicClusterList } from './topic-routes.ts'
+import { unblockKey } from './unblock-key.ts'
 import { copyUser, createUser, deleteUser, getUser, listUser, updateUser } from './users.ts'
 
 /** Each command is called with the options that it declares, already checked by commander. */
@@ -116,6 +117,7 @@ export const commands: readonly AdminCommand[] = [
   producer,
   resetOffsetByTime,
   skipAccumulatedMessage,
+  unblockKey,
   cloneGroupOffset,
   setConsumeMode,
   ...coldReadCommands,

@@ -22,8 +22,10 @@ import {
   retryTopicOf,
   SystemTopic,
 } from '@ringledger/protocol'
+import type { BlockedKey } from '@ringledger/protocol/internal'
 import type { Admin } from '../admin.ts'
 import { isUnsupported } from '../at-leader.ts'
+import type { OnBroker } from '../consumer-groups.ts'
 import { AdminError } from '../errors.ts'
 import type { MessageFacts } from '../messages.ts'
 import {
@@ -46,11 +48,15 @@ export type MergedEvent =
   | (TimelineEvent & { readonly broker: string })
   | { readonly kind: 'TRACE'; readonly timeMs: number; readonly trace: Trace }
 
+type MergedOutcome = Omit<GroupOutcome, 'blockedBy'> & {
+  readonly blockedBy?: OnBroker<BlockedKey> | undefined
+}
+
 export interface Timeline {
   /** The topic that the producer sent to. */
   readonly topic: string
   readonly message: Outcome<MessageStatus>
-  readonly groups: readonly GroupOutcome[]
+  readonly groups: readonly MergedOutcome[]
   /** In order of time. */
   readonly events: readonly MergedEvent[]
   /** Broker groups whose part is missing. */
@@ -182,10 +188,7 @@ function merge(
   const timelines = parts.flatMap(({ timeline }) => timeline ?? [])
   const messages = timelines.flatMap(({ message }) => message ?? [])
   const reason: UnknownReason = missing.length > 0 ? 'BROKER_UNAVAILABLE' : 'REMOVED'
-  const byGroup = Map.groupBy(
-    timelines.flatMap(({ groups }) => groups),
-    ({ group }) => group,
-  )
+  const byGroup = Map.groupBy(parts.flatMap(outcomesIn), ({ group }) => group)
   const events: MergedEvent[] = [
     ...parts.flatMap(({ broker, timeline }) => {
       return (timeline?.events ?? []).map((event) => ({ ...event, broker: broker.name }))
@@ -208,6 +211,12 @@ function merge(
   }
 }
 
+function outcomesIn({ broker, timeline }: Part): MergedOutcome[] {
+  return (timeline?.groups ?? []).map(({ blockedBy, ...outcome }) =>
+    blockedBy ? { ...outcome, blockedBy: { ...blockedBy, broker: broker.name } } : outcome,
+  )
+}
+
 /** A broker group's events keep their log order, although clocks differ between hosts. */
 function inOrderOfTime(events: readonly MergedEvent[]): MergedEvent[] {
   const latestMs = new Map<string, number>()
@@ -222,7 +231,7 @@ function inOrderOfTime(events: readonly MergedEvent[]): MergedEvent[] {
 }
 
 /** As within a broker group: a copy that will still be delivered decides, or else the last one. */
-function mergeOutcomes(outcomes: readonly GroupOutcome[], isComplete: boolean): GroupOutcome {
+function mergeOutcomes(outcomes: readonly MergedOutcome[], isComplete: boolean): MergedOutcome {
   for (const wanted of UNFINISHED) {
     const found = outcomes.find(({ status }) => status === wanted)
     if (found !== undefined) return found
@@ -230,7 +239,9 @@ function mergeOutcomes(outcomes: readonly GroupOutcome[], isComplete: boolean): 
   const doubt = outcomes.find(({ status, copyMs }) => status === 'UNKNOWN' && copyMs === undefined)
   const inOrder = outcomes.toSorted((left, right) => (left.copyMs ?? 0) - (right.copyMs ?? 0))
   const last =
-    doubt ?? inOrder.findLast(({ status }) => status !== 'FILTERED') ?? (inOrder[0] as GroupOutcome)
+    doubt ??
+    inOrder.findLast(({ status }) => status !== 'FILTERED') ??
+    (inOrder[0] as MergedOutcome)
   if (isComplete || last.status !== 'CONSUMED') return last
   return { ...last, status: 'UNKNOWN', reason: 'BROKER_UNAVAILABLE', attempt: undefined }
 }

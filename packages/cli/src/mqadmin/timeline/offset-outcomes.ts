@@ -14,7 +14,7 @@ export async function outcomesByOffsets(
   admin: Admin,
   message: MessageFacts,
   broker: Broker,
-): Promise<GroupOutcome[]> {
+): Promise<Omit<GroupOutcome, 'blockedBy'>[]> {
   const { topic, tags, queueId, queueOffset } = message
   const address = respondingAddress(broker)
   if (address === undefined || holdOf(message) !== undefined) return []

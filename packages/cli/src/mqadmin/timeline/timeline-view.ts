@@ -7,6 +7,7 @@ import type {
   Outcome,
   UnknownReason,
 } from '@ringledger/broker/internal'
+import { blockageText, unblockCommand } from '../blocked-keys.ts'
 import { formatTime } from '../time.ts'
 import { columns, type Section } from '../view.ts'
 import type { MergedEvent, Timeline } from './merged-timeline.ts'
@@ -74,6 +75,11 @@ export function timelineSections(
 ): Section[] {
   const { topic, message, groups, events } = timeline
   const notes = [
+    ...groups.flatMap(({ blockedBy }) =>
+      blockedBy
+        ? `to move the blocking message to the dead-letter queue: ${unblockCommand(blockedBy)}`
+        : [],
+    ),
     ...timeline.missing.map(({ broker, error }) => `${broker} is not included: ${error}`),
     ...(timeline.hasHiddenGroups ? ['consumer groups that you may not see are omitted'] : []),
     ...(timeline.hasMoreGroups ? ['more consumer groups read it: see messageTimeline -g'] : []),
@@ -82,7 +88,14 @@ export function timelineSections(
   const groupTable: Section = {
     kind: 'table',
     columns: columns('Consumer group', 'Status', '>Attempt', 'Detail'),
-    rows: groups.map((one) => [one.group, one.status, one.attempt, outcomeText(one)]),
+    rows: groups.map((one) => [
+      one.group,
+      one.status,
+      one.attempt,
+      one.blockedBy
+        ? `${blockageText(one.blockedBy)} since ${formatTime(one.blockedBy.sinceMs)}`
+        : outcomeText(one),
+    ]),
     empty: `no consumer group reads ${topic}`,
   }
   const eventTable: Section = {
