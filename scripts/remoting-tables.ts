@@ -57,6 +57,14 @@ const NOTES: ReadonlyMap<number, string> = new Map<number, string>([
   [RequestCode.QUERY_MESSAGE_TIMELINE, 'RingLedger only: what happened to a message'],
   [RequestCode.QUERY_HELD_MESSAGES, 'RingLedger only: timer, delayed and half messages by key'],
   [RequestCode.SETTLE_ROUTES, 'RingLedger only: defers rebalancing during `spread` and `drain`'],
+  [
+    RequestCode.GET_BLOCKED_KEYS,
+    'RingLedger only: the keys that wait for a failing or slow message',
+  ],
+  [
+    RequestCode.DEAD_LETTER_BLOCKING_MESSAGE,
+    'RingLedger only: moves such a message to the dead-letter queue',
+  ],
   [RequestCode.GET_DEAD_LETTERS, 'RingLedger only: the pending dead letters of a consumer group'],
   [RequestCode.RESEND_DEAD_LETTERS, 'RingLedger only: resends a batch of dead letters'],
   [RequestCode.DISCARD_DEAD_LETTERS, 'RingLedger only: discards dead letters'],

@@ -81,6 +81,14 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
       'service/stats',
       'service/context',
     ],
+    'service/blocked-keys': [
+      'service/access',
+      'service/send',
+      'service/pop',
+      'service/messages',
+      'service/topics',
+      'service/context',
+    ],
     'service/migration': ['service/topics', 'service/context'],
     'service/failover-alias': ['service/pull', 'service/groups', 'service/context'],
     'service/grpc': [

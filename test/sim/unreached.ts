@@ -69,7 +69,7 @@ export const UNREACHED: readonly Unreached[] = [
       'io/src/thread/io-port.ts damageReporter',
       'engine/src/core/witness-duties.ts diskOf',
       'consensus/src/repairer.ts unrepaired isDamaged offer #next',
-      'engine/src/core/ledger-core.ts everyMemberKeepsHistory repairs',
+      'engine/src/core/ledger-core.ts everyMemberKeepsHistory everyMemberOrdersByKey repairs',
       'engine/src/core/ledger-core.ts sendForeign confirmsReads preferLeader whyNoHeir',
       'engine/src/core/ledger-core.ts everyMemberReadsUsers peers check onMessage',
     ],

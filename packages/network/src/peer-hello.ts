@@ -27,6 +27,8 @@ export interface Hello {
   readonly users?: boolean
   /** Whether the replica supports the history of topics. Releases up to 0.2.0 omit this field. */
   readonly tiered?: boolean
+  /** Whether the replica supports key order. Releases before 0.4.0 omit this field. */
+  readonly keyOrder?: boolean
   /** Whether the replica, as leader, confirms follower reads. Older releases omit this field. */
   readonly reads?: boolean
   /** Whether the replica supports membership changes. Older releases omit this field. */
@@ -81,7 +83,8 @@ export function asHello(value: unknown): Hello | undefined {
   ) {
     return undefined
   }
-  const { identity, greeting, tiered, witnesses, program, release } = value as Partial<Hello>
+  const { identity, greeting, tiered, keyOrder, witnesses, program, release } =
+    value as Partial<Hello>
   if (witnesses !== undefined && !(Array.isArray(witnesses) && witnesses.every(isName)))
     return undefined
   if (identity !== undefined && !isReplicaIdentity(identity)) return undefined
@@ -91,6 +94,7 @@ export function asHello(value: unknown): Hello | undefined {
     ...(repairs === true ? { repairs } : {}),
     ...(oldLogs === true ? { oldLogs } : {}),
     ...(users === true ? { users } : {}),
+    ...(keyOrder === true ? { keyOrder } : {}),
     ...(tiered === true ? { tiered } : {}),
     ...(reads === true ? { reads } : {}),
     ...(members === true ? { members } : {}),

@@ -125,6 +125,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
   readonly #loggedReasons = new Set<string>()
   readonly #rejected = new WeakSet<PeerLink>()
   readonly #readersOfUsers = new Set<string>()
+  readonly #awareOfKeyOrder = new Set<string>()
   readonly #keepersOfHistory = new Set<string>()
   /** Peers whose last handshake showed a release without witnesses. */
   readonly #unawareOfWitnesses = new Set<string>()
@@ -276,6 +277,11 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     return [...this.#peers.keys()].every((id) => this.#keepersOfHistory.has(id))
   }
 
+  /** Whether every peer announced this capability in its last handshake. */
+  everyPeerOrdersByKey(): boolean {
+    return [...this.#peers.keys()].every((id) => this.#awareOfKeyOrder.has(id))
+  }
+
   /** The peers that ran a release without witnesses when they were last connected. */
   peersWithoutWitnesses(): string[] {
     return [...this.#peers.keys()].filter((id) => this.#unawareOfWitnesses.has(id))
@@ -340,6 +346,8 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     link.release = hello.release
     if (hello.users === true) this.#readersOfUsers.add(hello.selfId)
     else this.#readersOfUsers.delete(hello.selfId)
+    if (hello.keyOrder === true) this.#awareOfKeyOrder.add(hello.selfId)
+    else this.#awareOfKeyOrder.delete(hello.selfId)
     if (hello.tiered === true) this.#keepersOfHistory.add(hello.selfId)
     else this.#keepersOfHistory.delete(hello.selfId)
     if (hello.witnesses === undefined) this.#unawareOfWitnesses.add(hello.selfId)
@@ -454,6 +462,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
       oldLogs: true,
       users: true,
       tiered: true,
+      keyOrder: true,
       reads: true,
       members: true,
       witnesses: this.#witnessIds,

@@ -52,6 +52,7 @@ export interface RaftLog extends CoreLog {
   /** Every replica has announced this capability on its latest connection. */
   readonly everyMemberReadsUsers: boolean
   readonly everyMemberKeepsHistory: boolean
+  readonly everyMemberOrdersByKey: boolean
   readonly groupView: RaftGroupView
   readonly health: OwnHealth
   readonly groupId: string

@@ -59,6 +59,7 @@ import {
   DISK_FULL_WORD_AT,
   HISTORY_ENABLED_WORD_AT,
   HISTORY_KEPT_WORD_AT,
+  KEY_ORDER_WORD_AT,
   LOG_START_WORD_AT,
   MAX_PENDING_SENDS,
   USERS_READ_WORD_AT,
@@ -142,6 +143,7 @@ export class CoreThread {
   readonly #corruptWord: Int32Array
   readonly #usersReadWord: Int32Array
   readonly #historyKeptWord: Int32Array
+  readonly #keyOrderWord: Int32Array
   readonly #historyEnabledWord: Int32Array
   readonly #logStartWord: BigInt64Array
   readonly #counters: CoreCounters
@@ -166,6 +168,7 @@ export class CoreThread {
     this.#corruptWord = new Int32Array(shared.coreState, CORRUPT_WORD_AT, 1)
     this.#usersReadWord = new Int32Array(shared.coreState, USERS_READ_WORD_AT, 1)
     this.#historyKeptWord = new Int32Array(shared.coreState, HISTORY_KEPT_WORD_AT, 1)
+    this.#keyOrderWord = new Int32Array(shared.coreState, KEY_ORDER_WORD_AT, 1)
     this.#historyEnabledWord = new Int32Array(shared.coreState, HISTORY_ENABLED_WORD_AT, 1)
     this.#logStartWord = new BigInt64Array(shared.coreState, LOG_START_WORD_AT, 1)
     this.#counters = new CoreCounters(shared.coreCounters)
@@ -429,6 +432,7 @@ export class CoreThread {
     const areRead = this.#group?.everyMemberReadsUsers ?? true
     Atomics.store(this.#usersReadWord, 0, areRead ? 1 : 0)
     Atomics.store(this.#historyKeptWord, 0, this.#group?.everyMemberKeepsHistory ? 1 : 0)
+    Atomics.store(this.#keyOrderWord, 0, this.#group?.everyMemberOrdersByKey ? 1 : 0)
     this.#ticks += 1
     const isShown = this.#group?.replica.leading && this.#ticks % MEMBERS_EVERY_TICKS === 0
     if (isShown) this.#showMembers()

@@ -369,6 +369,26 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
     'On the leader: 1 while the consumer group has reached its limit of open pops and its POP requests are rejected.',
     'consumer_group',
   ),
+  ringledger_blocked_keys: gauge(
+    'On the leader, in key order: keys whose first message has failed, timed out or taken over 30 s.',
+    'consumer_group',
+    'topic',
+  ),
+  ringledger_blocked_key_age_seconds: gauge(
+    'On the leader, in key order: the time since the first delivery of the oldest message that blocks a key.',
+    'consumer_group',
+    'topic',
+  ),
+  ringledger_key_windows_full: gauge(
+    'On the leader, in key order: queues whose window is full because of a hot or blocked key, so that other keys wait.',
+    'consumer_group',
+    'topic',
+  ),
+  ringledger_key_window_messages: gauge(
+    'On the leader, in key order: the unfinished messages that count against `maxKeyOrderMessages`.',
+    'consumer_group',
+    'topic',
+  ),
   ringledger_limit_used: gauge(
     'How much of a capacity limit this replica uses (docs/reference/limits.md).',
     'limit',

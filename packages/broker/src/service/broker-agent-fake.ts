@@ -74,6 +74,7 @@ export class TestBroker {
   bucketProblem: string | undefined = ''
   everyMemberReadsUsers = true
   everyMemberKeepsHistory = true
+  everyMemberOrdersByKey = true
   segments: LogSegment[] = []
   usedRatios: { log: number; rest: number } = { log: 0.5, rest: 0.5 }
   readonly #directory: string
@@ -150,6 +151,7 @@ export class TestBroker {
       usedRatios: () => this.usedRatios,
       everyMemberReadsUsers: () => this.everyMemberReadsUsers,
       everyMemberKeepsHistory: () => this.everyMemberKeepsHistory,
+      everyMemberOrdersByKey: () => this.everyMemberOrdersByKey,
       diskFull: (kind = 'message') => !hasSpaceFor(kind, this.port.diskLevel),
       damagedEntries: () => 0,
       budget: new MemoryBudget(allocateClientMemory(this.settings.clientMemorySizeBytes)),

@@ -8,6 +8,7 @@ import { isPlain } from '../settings/node-settings.ts'
 import { AclFileGate } from './access/files/acl-file-gate.ts'
 import { FirstUsers } from './access/first-users.ts'
 import { BrokerContainerRequests } from './admin/broker-container-requests.ts'
+import { BlockedKeyRequests } from './blocked-keys/blocked-key-requests.ts'
 import { ClientExpiry } from './client-expiry.ts'
 import type { BrokerService } from './context/broker-service.ts'
 import type { BrokerContext, Needs } from './context/context.ts'
@@ -103,9 +104,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     context.offsets,
     context.offsets.stale,
     new RetryTopics(context),
-    pop,
-    lite,
-    new LiteExpiry(context),
+    ...popServices(context, pop, lite),
     context.lightQueues,
     context.deduplicator,
     schedule,
@@ -132,6 +131,10 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
   ]
   const openWork = { ...bucket, grpc, pop, transactions, delayedRetries }
   return { ...openWork, all, sliced, orderTopics, failoverAlias }
+}
+
+function popServices(context: BrokerContext, pop: PopService, lite: LiteService): ListedService[] {
+  return [pop, new BlockedKeyRequests(context, pop), lite, new LiteExpiry(context)]
 }
 
 function bucketServices(

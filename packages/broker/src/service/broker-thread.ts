@@ -36,6 +36,7 @@ import {
   DISK_FULL_WORD_AT,
   HISTORY_ENABLED_WORD_AT,
   HISTORY_KEPT_WORD_AT,
+  KEY_ORDER_WORD_AT,
   LOG_START_WORD_AT,
   USERS_READ_WORD_AT,
 } from '../shared/wiring.ts'
@@ -296,6 +297,7 @@ export class BrokerThread {
     const corruptWord = new Int32Array(shared.coreState, CORRUPT_WORD_AT, 1)
     const usersReadWord = new Int32Array(shared.coreState, USERS_READ_WORD_AT, 1)
     const historyKeptWord = new Int32Array(shared.coreState, HISTORY_KEPT_WORD_AT, 1)
+    const keyOrderWord = new Int32Array(shared.coreState, KEY_ORDER_WORD_AT, 1)
     const diskFullWord = new Int32Array(shared.coreState, DISK_FULL_WORD_AT, 1)
     const hasFirstEntry =
       files.plain === undefined && store.logFirstPosition === 0 && this.#data.logEndPosition > 0
@@ -320,6 +322,7 @@ export class BrokerThread {
       }),
       everyMemberReadsUsers: () => isPlain(settings) || Atomics.load(usersReadWord, 0) !== 0,
       everyMemberKeepsHistory: () => isPlain(settings) || Atomics.load(historyKeptWord, 0) !== 0,
+      everyMemberOrdersByKey: () => isPlain(settings) || Atomics.load(keyOrderWord, 0) !== 0,
       budget: new MemoryBudget(shared.clientMemory),
       fastSendTimes: new Histogram(shared.sendTimes),
       sendMeters: shared.workMemory && new SendMeters(shared.workMemory),

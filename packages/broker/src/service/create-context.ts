@@ -19,6 +19,7 @@ import {
   requestName,
   UniqueIds,
 } from '@ringledger/protocol'
+import { ORDER_LEVEL, orderLevelOf } from '@ringledger/protocol/internal'
 import {
   HISTORY_RETENTION,
   historyRetentionMs,
@@ -105,6 +106,7 @@ export interface AgentDependencies {
   everyMemberReadsUsers(): boolean
   /** The same for the history of topics. */
   everyMemberKeepsHistory(): boolean
+  everyMemberOrdersByKey(): boolean
   /** This replica's disk has no space for this kind of write; by default, for a new message. */
   diskFull(kind?: WriteKind): boolean
   /** Corrupt entries of this replica's log that are not repaired yet. */
@@ -316,7 +318,7 @@ function createResponder(
   }
 }
 
-/** An older replica would halt at the new records, and could not skip them in the log. */
+/** An older replica would halt at the new records, or as the leader break key order. */
 function checkChange(record: StateRecord, dependencies: AgentDependencies): void {
   const { store, everyMemberReadsUsers, everyMemberKeepsHistory } = dependencies
   const { accessVersion, history } = store.state
@@ -331,6 +333,16 @@ function checkChange(record: StateRecord, dependencies: AgentDependencies): void
   if (hasHistory && !history.isEnabled && !everyMemberKeepsHistory()) {
     const reason = `${HISTORY_RETENTION} can be set ${condition} that supports it`
     throw new LedgerError('BAD_REQUEST', reason)
+  }
+  const beginsKeyOrder =
+    record.kind === 'group' &&
+    orderLevelOf(record.config) === 'key' &&
+    orderLevelOf(store.state.groups.get(record.config.groupName)) !== 'key'
+  if (beginsKeyOrder && !dependencies.everyMemberOrdersByKey()) {
+    throw new LedgerError(
+      'BAD_REQUEST',
+      `${ORDER_LEVEL}=key can be set ${condition} that supports it`,
+    )
   }
   store.state.check(record)
 }

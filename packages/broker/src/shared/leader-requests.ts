@@ -54,6 +54,8 @@ const LEADER_ONLY: ReadonlySet<number> = new Set<number>([
   RequestCode.QUERY_MESSAGE,
   RequestCode.QUERY_MESSAGE_TIMELINE,
   RequestCode.QUERY_HELD_MESSAGES,
+  RequestCode.GET_BLOCKED_KEYS,
+  RequestCode.DEAD_LETTER_BLOCKING_MESSAGE,
   RequestCode.QUERY_CONSUME_TIME_SPAN,
   RequestCode.AUTH_CREATE_USER,
   RequestCode.AUTH_UPDATE_USER,

@@ -151,6 +151,8 @@ export const ACCESS_CHANGES_WORD_AT = 84
 export const HISTORY_KEPT_WORD_AT = 88
 /** Byte offset in `coreState` of a word that the broker thread sets once history is enabled. */
 export const HISTORY_ENABLED_WORD_AT = 92
+/** Byte offset in `coreState` of a word that is 1 while every replica supports key order. */
+export const KEY_ORDER_WORD_AT = 96
 /** Core thread to main thread. */
 export type CoreNote =
   /** `port` of the clients, where this thread has them. */

@@ -18,6 +18,7 @@ export type LedgerHub = Pick<
   /** Absent: every peer runs this release. */
   everyPeerReadsUsers?(): boolean
   everyPeerKeepsHistory?(): boolean
+  everyPeerOrdersByKey?(): boolean
   peersWithoutWitnesses?(): string[]
   releaseOf?(id: string): string | undefined
   /** Whether the peer supports membership changes. If absent, every peer does. */

@@ -560,6 +560,10 @@ export class LedgerCore {
     return this.#hub.everyPeerReadsUsers?.() ?? true
   }
 
+  get everyMemberOrdersByKey(): boolean {
+    return this.#hub.everyPeerOrdersByKey?.() ?? true
+  }
+
   get everyMemberKeepsHistory(): boolean {
     return this.#hub.everyPeerKeepsHistory?.() ?? true
   }

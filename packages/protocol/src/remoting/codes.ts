@@ -216,8 +216,8 @@ export const RequestCode = {
   GET_ABANDONED_TRANSACTIONS: 900_081,
   DISCARD_ABANDONED_TRANSACTIONS: 900_082,
   /** RingLedger only: the messages that block an ordered consumer group. */
-  GET_BLOCKED_KEYS: 900_090,
-  DEAD_LETTER_BLOCKING_MESSAGE: 900_091,
+  GET_BLOCKED_KEYS: 900_110,
+  DEAD_LETTER_BLOCKING_MESSAGE: 900_111,
   BATCH_ACK_MESSAGE: 200_151,
 } as const
 

@@ -275,6 +275,16 @@ const OF_CLIENTS: readonly (readonly [number, Rule])[] = [
   [Code.POLLING_INFO, metadata(fields(consumer, 'Sub', 'Get'))],
 ]
 
+/** The handler omits the consumer groups and topics that the user may not see. */
+const oneConsumerGroupOrAll: Rule = ({ ext }) =>
+  ext.consumerGroup ? [consumerGroupNeed(ext.consumerGroup, ['Get'])] : []
+
+/** Like an offset reset, it skips a message. That may be in a POP retry topic. */
+const blockingMessage: Rule = ({ ext: { consumerGroup = '', topic = '' } }) => [
+  consumerGroupNeed(consumerGroup, ['Update']),
+  topicNeed(poppedTopicOf(topic, consumerGroup), ['Update']),
+]
+
 const OF_TOPICS_AND_GROUPS: readonly (readonly [number, Rule])[] = [
   [Code.UPDATE_AND_CREATE_TOPIC, fields(byTopic, 'Create')],
   [
@@ -311,6 +321,8 @@ const OF_TOPICS_AND_GROUPS: readonly (readonly [number, Rule])[] = [
   [Code.UPDATE_AND_GET_GROUP_FORBIDDEN, fields(named, 'Update')],
   [Code.GET_CONSUMER_CONNECTION_LIST, metadata(fields(byGroup, 'Get'))],
   [Code.GET_MESSAGE_ACCOUNTING, metadata(fields(byGroup, 'Get'))],
+  [Code.GET_BLOCKED_KEYS, metadata(oneConsumerGroupOrAll)],
+  [Code.DEAD_LETTER_BLOCKING_MESSAGE, blockingMessage],
   [Code.GET_CONSUME_STATS, metadata(consumeStats)],
   [Code.INVOKE_BROKER_TO_RESET_OFFSET, fields(named, 'Update')],
   [Code.INVOKE_BROKER_TO_GET_CONSUMER_STATUS, metadata(fields(named, 'Get'))],

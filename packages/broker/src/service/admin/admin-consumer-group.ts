@@ -15,10 +15,11 @@ import {
 } from '@ringledger/protocol'
 import { asPermanent, type StateRecord } from '@ringledger/store/state'
 import { applied, requireServing, respondWhenApplied } from '../context/change-responses.ts'
-import type { Handler, Needs } from '../context/context.ts'
+import type { Handler } from '../context/context.ts'
 import { bodyObject, RequestError, SUCCESS } from '../context/request.ts'
 import { jsonResponse, Lazy } from '../context/sliced-json.ts'
 import type { AnyHandler, SlicedHandler } from '../context/sliced-requests.ts'
+import { checkOrderLevel, type OrderLevelContext } from '../groups/order-level.ts'
 import { copiedModesIn, requestModesIn } from '../groups/request-mode.ts'
 import { poppedTopicOf, popRetryTopicsOf } from '../topics/pop-retry-topics.ts'
 import { hasOtherUser, noteGroupDeletion } from '../topics/retry-owners.ts'
@@ -29,7 +30,7 @@ import { requestedConsumerGroupConfig } from './requested-configs.ts'
 
 const MAX_GROUPS_PER_REQUEST = 10_000
 
-function groupChange(data: JsonObject, context: Needs<'subscriptionGroups'>): StateRecord {
+function groupChange(data: JsonObject, context: OrderLevelContext): StateRecord {
   const config = requestedConsumerGroupConfig(data)
   if (typeof config === 'string') throw new RequestError(ResponseCode.INVALID_PARAMETER, config)
   const current = context.subscriptionGroups.get(config.groupName)?.attributes
@@ -40,26 +41,27 @@ function groupChange(data: JsonObject, context: Needs<'subscriptionGroups'>): St
   const given = Object.entries(config.attributes).filter(([name]) => !(name in modes))
   const change = attributeChangeOf(Object.fromEntries(given))
   const attributes = { ...changedAttributes(current, change, GROUP_RULES), ...modes }
-  return { kind: 'group', config: { ...config, attributes } }
+  const changed = { ...config, attributes }
+  checkOrderLevel(changed, context)
+  return { kind: 'group', config: changed }
 }
 
 export const handleUpdateConsumerGroup: Handler<
-  'respond' | 'changes' | 'log' | 'role' | 'subscriptionGroups'
+  'respond' | 'changes' | 'log' | keyof OrderLevelContext
 > = (request, context) => {
   requireServing(context)
   return respondWhenApplied(request.ticket, context, [groupChange(bodyObject(request), context)])
 }
 
-export const handleUpdateConsumerGroupList: SlicedHandler<
-  'changes' | 'role' | 'subscriptionGroups'
-> = function* (request, context) {
-  requireServing(context)
-  const listed = yield* listInBody(request, 'groupConfigList', MAX_GROUPS_PER_REQUEST)
-  // An invalid entry rejects the whole list.
-  for (const data of listed) yield void groupChange(data, context)
-  yield* applied(listed, (data) => groupChange(data, context), context)
-  return SUCCESS
-}
+export const handleUpdateConsumerGroupList: SlicedHandler<'changes' | keyof OrderLevelContext> =
+  function* (request, context) {
+    requireServing(context)
+    const listed = yield* listInBody(request, 'groupConfigList', MAX_GROUPS_PER_REQUEST)
+    // An invalid entry rejects the whole list.
+    for (const data of listed) yield void groupChange(data, context)
+    yield* applied(listed, (data) => groupChange(data, context), context)
+    return SUCCESS
+  }
 
 /** Deleting an unknown consumer group succeeds. Version 4 tools name the flag `removeOffset`. */
 export const handleDeleteConsumerGroup: SlicedHandler<

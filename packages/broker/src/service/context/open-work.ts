@@ -2,6 +2,7 @@
  * Unfinished work, besides the backlog, that prevents removing a broker group. The leader's
  * services count it; followers report none.
  */
+import type { BlockedKey } from '@ringledger/protocol/internal'
 import type { BackupStatus } from '@ringledger/tier'
 
 /** The read-only part of a POP `Checkpoint`. */
@@ -44,7 +45,16 @@ export interface OpenWindow {
   delivered(): Iterable<UnfinishedMessage>
 }
 
+/** Without the fields that need a read of the message. */
+export type Unnamed<Found> = Omit<Found, 'key' | 'messageId'>
+
 export interface OpenCheckpoints {
+  /** The failing or slow message for which an ordered one waits. */
+  blockerOf(
+    queue: GroupQueue,
+    offset: number,
+    messageGroup: string,
+  ): Unnamed<BlockedKey> | undefined
   /** Only in key order, whose checkpoints `forEach` omits. */
   windowOf(queue: GroupQueue): OpenWindow | undefined
   /** The queues that have unordered checkpoints. It may be read across duties. */

@@ -30,6 +30,7 @@ import { AckRequests, changedResponse, type OnChanged, VOID_RECEIPT } from './ac
 import { CheckpointLog } from './checkpoint-log.ts'
 import { EarlyReceipts } from './early-receipts.ts'
 import { FastAcks } from './fast-acks.ts'
+import { blockerOf, measureWindows } from './order/blocked-keys.ts'
 import { OrderedQueues } from './order/ordered-queues.ts'
 import { SingleKey } from './order/window.ts'
 import { PeekHandler } from './peek.ts'
@@ -160,6 +161,10 @@ export class PopService implements BrokerService {
         const window = leading.ordered.windows.get(queue.topic, queue.group, queue.queueId)
         if (window instanceof SingleKey && window.delivery !== undefined) visit(window.delivery)
       },
+      blockerOf: ({ topic, group, queueId }, offset, messageGroup) => {
+        const window = leading.ordered.windows.get(topic, group, queueId)
+        return window && blockerOf(this.#context, window, offset, messageGroup)
+      },
       windowOf: (queue) => leading.ordered.windows.keyedOf(queue),
     }
   }
@@ -182,6 +187,7 @@ export class PopService implements BrokerService {
     samples.add('rocketmq_pop_checkpoint_buffer_size', table.size)
     samples.add('rocketmq_pop_revive_lag_milliseconds', leading.revive.inFlight, '0')
     samples.add('rocketmq_pop_revive_latency_milliseconds', lateMs, '0')
+    measureWindows(this.#context, leading.ordered.keyWindows, samples)
     for (const group of limit.groups()) {
       samples.add('ringledger_open_pops', limit.countOf(group), group)
       samples.add('ringledger_pop_limit_reached', Number(limit.isFull(group)), group)

@@ -6,9 +6,11 @@
 import { PropertyName, SystemTopic } from '@ringledger/protocol'
 import { isCarried } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
+import type { Steps } from '../context/sliced-requests.ts'
 import { passes } from '../filters/evaluate.ts'
 import { BROADCASTING } from '../groups/consumer-groups.ts'
 import type { Subscription } from '../groups/subscription.ts'
+import { withNames } from '../pop/order/blocked-keys.ts'
 import { isLiteQueue } from '../topics/lite-names.ts'
 import { isRemovedAt } from '../topics/removed-messages.ts'
 import { type Copy, inLogOrder } from './copies.ts'
@@ -170,6 +172,19 @@ export function groupOutcome(
   const consumeType = online?.consumeType ?? (isPopping ? 'CONSUME_POP' : undefined)
   const verdict = online?.messageModel === BROADCASTING ? unknown('BROADCASTING') : decide(facts)
   return { group, ...verdict, consumeType }
+}
+
+/** Names the earlier message for which an ordered one waits. */
+export function* withBlocker(
+  context: ConsumptionContext,
+  { deliveries }: ConsumerGroupFacts,
+  outcome: GroupOutcome,
+): Steps<GroupOutcome> {
+  const waiting = deliveries.findLast(({ progress }) => progress.stage === 'waiting')
+  if (outcome.status !== 'WAITING' || waiting === undefined) return outcome
+  const name = waiting.copy.properties.get(PropertyName.SHARDING_KEY) ?? ''
+  const blocker = context.openWork().pop.checkpoints?.blockerOf(waiting, waiting.offset, name)
+  return blocker ? { ...outcome, blockedBy: yield* withNames(context, blocker) } : outcome
 }
 
 function decide(facts: ConsumerGroupFacts): Verdict {

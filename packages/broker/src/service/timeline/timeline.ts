@@ -28,6 +28,7 @@ import {
   type Observed,
   type Progress,
   progressOf,
+  withBlocker,
 } from './consumption.ts'
 import {
   type Copies,
@@ -305,7 +306,7 @@ export class TimelineBuilder {
         this.#hasMoreGroups = true
         break
       }
-      groups.push(groupOutcome(this.#context, facts))
+      groups.push(yield* withBlocker(this.#context, facts, groupOutcome(this.#context, facts)))
       events.push(...consumptionEvents(facts))
     }
     return {

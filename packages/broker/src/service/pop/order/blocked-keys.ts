@@ -1,0 +1,138 @@
+/**
+ * Finds the keys that wait for a failing or slow message, and the windows that one key has filled.
+ * Invariant: it changes no window, and only `withNames` reads a message.
+ */
+
+import { PropertyName } from '@ringledger/protocol'
+import {
+  type BlockedKey,
+  type BlockingMessage,
+  type FullWindow,
+  MessageView,
+} from '@ringledger/protocol/internal'
+import type { MetricSamples } from '../../../metrics/samples.ts'
+import type { Needs } from '../../context/context.ts'
+import type { Unnamed } from '../../context/open-work.ts'
+import { loaded, type Steps } from '../../context/sliced-requests.ts'
+import { readQueued } from '../../messages/read-or-repair.ts'
+import type { PoppedQueue } from '../checkpoint.ts'
+import { KeyWindow } from './key-window.ts'
+import { keyOfName } from './message-key.ts'
+import { deliveryStateOf, lowestIndex, visibleAtMsOf } from './order-state.ts'
+import type { OrderWindow } from './window.ts'
+import { MAX_WINDOW_MESSAGES } from './window-budget.ts'
+
+/** A first delivery that takes so long counts as blocking its key. */
+const SLOW_MS = 30_000
+/** Acknowledgements keep freeing some entries of a full window. */
+const FULL_RATIO = 15 / 16
+
+type Context = Needs<'clock' | 'store'>
+
+export function blockedKeysOf(context: Context, window: OrderWindow): Unnamed<BlockedKey>[] {
+  const offsets =
+    window instanceof KeyWindow
+      ? Array.from(window.delivered(), ({ offset }) => offset)
+      : [window.firstUnfinished]
+  return offsets.flatMap((offset) => blockedAt(context, window, offset) ?? [])
+}
+
+/** What blocks the message at this offset, which has this message group. */
+export function blockerOf(
+  context: Context,
+  window: OrderWindow,
+  offset: number,
+  messageGroup: string,
+): Unnamed<BlockedKey> | undefined {
+  const first =
+    window instanceof KeyWindow
+      ? window.headOfKey(keyOfName(messageGroup))?.offset
+      : window.firstUnfinished
+  return first !== undefined && first < offset ? blockedAt(context, window, first) : undefined
+}
+
+function blockedAt(
+  { clock, store }: Context,
+  window: OrderWindow,
+  offset: number,
+): Unnamed<BlockedKey> | undefined {
+  const delivery = window.headAt(offset)?.delivery
+  const bit = delivery?.openBit(offset) ?? 0
+  if (delivery?.order === undefined || bit === 0) return undefined
+  const { order, popTimeMs } = delivery
+  const [nowMs, wallMs] = [clock.monotonicMs(), clock.wallMs()]
+  const sinceMs = order.firstPopMs?.[lowestIndex(bit)] ?? popTimeMs
+  const attempts = (order.counts[lowestIndex(bit)] ?? 0) + 1
+  const state = deliveryStateOf(delivery, bit, nowMs)
+  if (state === 'inflight' && attempts === 1 && wallMs - sinceMs < SLOW_MS) return undefined
+  const { group, topic, queueId } = window.queue
+  const isKeyed = window instanceof KeyWindow
+  const count = isKeyed
+    ? (window.headAt(offset)?.key?.size ?? 1)
+    : store.queues.maxOffset(topic, queueId) - offset
+  return {
+    group,
+    topic,
+    queueId,
+    offset,
+    level: isKeyed ? 'key' : 'queue',
+    sinceMs,
+    attempts,
+    state,
+    dueMs: Math.round(wallMs + visibleAtMsOf(order, bit) - nowMs),
+    waitingCount: count - 1,
+  }
+}
+
+/** Any large backlog fills a window, which matters only if one key is the cause. */
+export function fullWindowOf(
+  context: Context,
+  window: OrderWindow,
+): Unnamed<FullWindow> | undefined {
+  if (!(window instanceof KeyWindow)) return undefined
+  const { queue, size, capacity, cursor } = window
+  const unreadCount = context.store.queues.maxOffset(queue.topic, queue.queueId) - cursor
+  const head = unreadCount > 0 && size >= capacity * FULL_RATIO ? window.hottestHead() : undefined
+  if (head?.key === undefined) return undefined
+  const { offset, key } = head
+  if (2 * key.size < size && blockedAt(context, window, offset) === undefined) return undefined
+  const limit = capacity < MAX_WINDOW_MESSAGES ? 'budget' : 'window'
+  return { ...queue, offset, size, limit, keyCount: key.size, unreadCount }
+}
+
+/** Adds the message group and the id of the message, unless that would need the bucket. */
+export function* withNames<Found extends PoppedQueue & { readonly offset: number }>(
+  context: Needs<'store'>,
+  found: Found,
+): Steps<Found & BlockingMessage> {
+  const { history, queues } = context.store
+  const { topic, queueId, offset } = found
+  const bytes = yield* loaded(context, () => {
+    const queue = queues.find(topic, queueId)
+    if (queue === undefined || history.mustFetch(queue, offset)) return undefined
+    if (queue.isInHistory(offset)) return history.messageAt(queue, offset)
+    return readQueued(context, { topic, queueId, queueOffset: offset }, false)
+  })
+  const properties = typeof bytes === 'object' ? new MessageView(bytes).properties : undefined
+  const key = properties?.get(PropertyName.SHARDING_KEY) ?? ''
+  return { ...found, key, messageId: properties?.get(PropertyName.UNIQ_KEY) ?? '' }
+}
+
+export function measureWindows(
+  context: Context,
+  all: Iterable<KeyWindow>,
+  samples: MetricSamples,
+): void {
+  const wallMs = context.clock.wallMs()
+  for (const windows of Map.groupBy(all, ({ queue }) => `${queue.group} ${queue.topic}`).values()) {
+    const { group, topic } = (windows[0] as KeyWindow).queue
+    const blocked = windows.flatMap((window) => blockedKeysOf(context, window))
+    const oldestMs = blocked.reduce((oldest, { sinceMs }) => Math.min(oldest, sinceMs), wallMs)
+    const full = windows.filter((window) => fullWindowOf(context, window))
+    const size = windows.reduce((sum, window) => sum + window.size, 0)
+    samples.add('ringledger_blocked_keys', blocked.length, group, topic)
+    samples.add('ringledger_blocked_key_age_seconds', (wallMs - oldestMs) / 1_000, group, topic)
+    samples.add('ringledger_key_windows_full', full.length, group, topic)
+    samples.add('ringledger_key_window_messages', size, group, topic)
+  }
+}
