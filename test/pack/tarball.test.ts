@@ -1,13 +1,11 @@
 /** The package with all commands, installed by plain npm on Node 24. `pack.test.ts` has the rest. */
 import assert from 'node:assert/strict'
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { buildRingledger } from '../../scripts/build-ringledger.mjs'
-import { packRingledger } from '../../scripts/pack.mjs'
-import { IS_BUILT } from '../harness/programs.ts'
 import { EmptyProject, nodesFor } from './empty-project.ts'
+import { packTarball } from './tarball.ts'
 import { useCluster } from './use-cluster.ts'
 
 test('the tarball brings three brokers that outlive their leader', async (context) => {
@@ -15,9 +13,7 @@ test('the tarball brings three brokers that outlive their leader', async (contex
   if (nodes === undefined) return
   const root = mkdtempSync(join(tmpdir(), 'ringledger-tarball-'))
   context.after(() => rmSync(root, { recursive: true, force: true }))
-  if (!IS_BUILT) await buildRingledger()
-  packRingledger(root)
-  const tarball = join(root, readdirSync(root)[0])
+  const tarball = await packTarball(root)
   const project = new EmptyProject(join(root, 'project'), nodes)
   project.write('package.json', '{"private":true,"type":"module"}\n')
   await project.install(tarball)

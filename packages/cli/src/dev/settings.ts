@@ -21,6 +21,8 @@ const DEFAULTS: Readonly<Record<string, string>> = {
   metricsExporterType: 'DISABLE',
   logLevel: 'warn',
   cleanFileForciblyEnable: 'false',
+  // There are no other replicas that could connect first.
+  foundingWaitMs: '0',
   // A segment is filled with zeros at the start.
   mappedFileSizeCommitLog: String(16 * MIB),
   logArenaSizeBytes: String(16 * MIB),

@@ -1,0 +1,22 @@
+/** An application test with its own broker. Install RingLedger here, and run `node --test`. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { startBroker } from 'ringledger/broker'
+import { Producer, SimpleConsumer } from 'rocketmq-client-nodejs'
+
+test('billing receives an order', async () => {
+  await using broker = await startBroker({ topics: ['orders:NORMAL'], groups: ['billing'] })
+  const options = { endpoints: broker.endpoint, namespace: '', requestTimeout: 30_000 }
+  const subscriptions = new Map([['orders', '*']])
+  const producer = new Producer({ ...options, topic: 'orders' })
+  const consumer = new SimpleConsumer({ ...options, consumerGroup: 'billing', subscriptions })
+  try {
+    await Promise.all([producer.startup(), consumer.startup()])
+    await producer.send({ topic: 'orders', body: Buffer.from('order 42') })
+    const [message] = await consumer.receive(1, 30_000)
+    assert.equal(message.body.toString(), 'order 42')
+    await consumer.ack(message)
+  } finally {
+    await Promise.all([producer.shutdown(), consumer.shutdown()])
+  }
+})

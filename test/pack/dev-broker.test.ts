@@ -1,0 +1,215 @@
+/** `ringledger dev`, `startBroker()` and the examples of docs/develop/testing.md, as installed. */
+import assert from 'node:assert/strict'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, watch } from 'node:fs'
+import { createRequire } from 'node:module'
+import { connect, createServer } from 'node:net'
+import { tmpdir } from 'node:os'
+import { delimiter, join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { type TestContext, test } from 'node:test'
+import { RequestCode } from '@ringledger/protocol'
+import { Network, noNamespaces } from '../deploy/namespaces.ts'
+import { exampleDirectory } from '../examples/client-examples.ts'
+import { mqadminAt } from '../harness/mqadmin.ts'
+import { ask } from '../harness/name-server.ts'
+import { missingTools } from '../support/external-tools.ts'
+import { runCommand } from '../support/run-command.ts'
+import { EmptyProject, nodesFor } from './empty-project.ts'
+import { firstSend } from './first-send.ts'
+import { packTarball } from './tarball.ts'
+
+const root = mkdtempSync(join(tmpdir(), 'ringledger-dev-test-'))
+/** The brokers' temporary directory. */
+const temporary = join(root, 'tmp')
+let project: EmptyProject
+
+function startBroker(options?: object) {
+  return createRequire(`${project.directory}/`)('ringledger/broker').startBroker(options)
+}
+
+/** Resolves with the first line that the program prints. */
+async function started(context: TestContext, [program, ...args]: readonly string[]) {
+  const child = spawn(program, args, { cwd: project.directory, stdio: ['pipe', 'pipe', 'inherit'] })
+  const exited = once(child, 'close')
+  context.after(async () => {
+    child.kill()
+    await exited
+  })
+  const { value } = await createInterface({ input: child.stdout })[Symbol.asyncIterator]().next()
+  assert.ok(value, `${program} exited without a line`)
+  return { child, exited, ...JSON.parse(value) }
+}
+
+function dev(options: string): string[] {
+  return [process.execPath, project.command('ringledger'), 'dev', '--json', ...options.split(' ')]
+}
+
+async function runsSideBySide(): Promise<void> {
+  const topics = Array.from({ length: 8 }, (_, at) => `topic${at}`)
+  const useOne = async (topic: string) => {
+    const broker = await startBroker({ topics: [topic] })
+    assert.equal((await firstSend(broker.nameServer, topic)).ext.queueOffset, '0')
+    return broker
+  }
+  const brokers = await Promise.all(topics.map(useOne))
+  assert.equal(readdirSync(temporary).length, 8)
+  await Promise.all(brokers.map((broker) => broker.close()))
+  assert.deepEqual(readdirSync(temporary), [])
+  for (const { nameServer } of brokers) await assert.rejects(firstSend(nameServer, 'topic0'))
+}
+
+async function stopsWithItsParent(context: TestContext): Promise<void> {
+  const script = `require('ringledger/broker').startBroker().then(JSON.stringify).then(console.log)`
+  const { child } = await started(context, [process.execPath, '-e', script])
+  assert.equal(readdirSync(temporary).length, 1)
+  const watcher = watch(temporary)
+  child.kill('SIGKILL')
+  while (readdirSync(temporary).length > 0) await once(watcher, 'change')
+  watcher.close()
+}
+
+async function keepsDirectory(): Promise<void> {
+  const directory = join(root, 'kept data')
+  const topics = ['orders:fifo', 'chats:LITE']
+  const groups = ['billing:FIFO', 'readers,lite.bind.topic=chats']
+  for (const offset of ['0', '1']) {
+    await using broker = await startBroker({ directory, topics, groups })
+    assert.equal((await firstSend(broker.nameServer, 'orders')).ext.queueOffset, offset)
+    const read = async (code: number, ext: object) =>
+      `${(await ask(broker.endpoint, { code, ext })).body}`
+    assert.match(await read(RequestCode.GET_TOPIC_CONFIG, { topic: 'orders' }), /type":"FIFO"/)
+    const groupOf = (group: string) => read(RequestCode.GET_SUBSCRIPTIONGROUP_CONFIG, { group })
+    assert.match(await groupOf('billing'), /"consumeMessageOrderly":true/)
+    assert.match(await groupOf('readers'), /"lite.bind.topic":"chats"/)
+    if (offset === '1')
+      await assert.rejects(startBroker({ directory }), /kept data.*process|process.*kept data/)
+  }
+}
+
+async function authenticates(): Promise<void> {
+  const initAuthenticationUser = '{"username":"admin","password":"admin-secret"}'
+  const settings = { authenticationEnabled: true, initAuthenticationUser }
+  await using broker = await startBroker({ topics: ['orders'], settings })
+  await assert.rejects(firstSend(broker.nameServer, 'orders'), /code 16/)
+  const admin = { accessKey: 'admin', secretKey: 'admin-secret' }
+  assert.match(
+    await mqadminAt(broker, ['sendMessage', '-t', 'orders', '-p', 'a'], admin),
+    /SEND_OK/,
+  )
+}
+
+async function namesErrors(): Promise<void> {
+  await assert.rejects(startBroker({ topic: 'orders' }), /unknown option topic; use topics/)
+  await assert.rejects(startBroker({ topics: 'orders' }), /must be arrays of strings/)
+  await assert.rejects(startBroker({ topics: ['a:FIFI'] }), /can be NORMAL, FIFO/)
+  await assert.rejects(startBroker({ topics: ['a b'] }), /cannot create the topic "a b": the name/)
+  await assert.rejects(startBroker({ settings: { logLevl: 'info' } }), /unknown setting "logLevl"/)
+  assert.deepEqual(readdirSync(temporary), [])
+}
+
+async function runsInForeground(context: TestContext): Promise<void> {
+  const broker = await started(context, dev('--port 0 --topic orders'))
+  assert.match(await (await fetch(`${broker.consoleUrl}/api/commands/topicList`)).text(), /orders/)
+  for (const path of ['/', '/library/preact.js'])
+    assert.equal((await fetch(broker.consoleUrl + path)).status, 200)
+  const port = broker.endpoint.split(':')[1]
+  for (const option of ['--port', '--broker-port', '--console-port']) {
+    const [node, ...args] = dev(`--port 0 ${option} ${port}`)
+    const { code, stdout, stderr } = await runCommand(node, args)
+    assert.deepEqual([code, stdout], [1, ''])
+    assert.match(stderr, new RegExp(`port ${port} is in use; choose another one with ${option},`))
+  }
+  broker.child.kill('SIGINT')
+  assert.deepEqual(await broker.exited, [0, null])
+  assert.equal(existsSync(broker.directory), false)
+}
+
+/** As with Docker's proxy, the client reaches the container only through mapped ports. */
+async function worksBehindMapping(context: TestContext): Promise<void> {
+  const network = new Network()
+  context.after(() => network.remove())
+  network.join('container', '10.77.0.2')
+  network.join('host', '10.77.0.1')
+  const options = '--host 0.0.0.0 --advertise 127.0.0.1:20911 --topic orders'
+  await started(context, ['ip', ...network.on('container'), ...dev(options)])
+  const onHost = [...network.on('host'), process.execPath]
+  const proxy = `const { connect, createServer } = net, { once } = events; (${mapPorts})()`
+  await started(context, ['ip', ...onHost, '-e', proxy])
+  const run = async (...words: string[]): Promise<string> => {
+    const { code, stdout, stderr } = await runCommand('ip', [...onHost, ...words], {
+      cwd: project.directory,
+    })
+    assert.equal(code, 0, stdout + stderr)
+    return stdout
+  }
+  const mqadmin = (line: string) =>
+    run(project.command('mqadmin'), ...line.split(' '), '-n', '127.0.0.1:19876')
+  assert.match(await mqadmin('sendMessage -t orders -p remoting'), /SEND_OK/)
+  await run('-e', `(${sendOverGrpc})()`)
+  assert.match(await mqadmin('consumeMessage -t orders'), /remoting.*grpc|grpc.*remoting/s)
+  const url = 'http://localhost:19877/api/commands/topicStatus?topic=orders'
+  assert.match(
+    await run('-e', `fetch('${url}').then((one) => one.text()).then(console.log)`),
+    /"maxOffset":[12]/,
+  )
+}
+
+/** Runs in the host's namespace. 30911 is a mapping that the broker knows nothing about. */
+async function mapPorts() {
+  for (const [outer, inner] of Object.entries({
+    19876: 9876,
+    19877: 9877,
+    20911: 10911,
+    30911: 10911,
+  })) {
+    const server = createServer((client) => {
+      const upstream = connect(inner, '10.77.0.2').on('error', () => client.destroy())
+      client.on('error', () => upstream.destroy())
+      client.pipe(upstream).pipe(client)
+    })
+    await once(server.listen(Number(outer), '127.0.0.1'), 'listening')
+  }
+  console.log('{}')
+}
+
+async function sendOverGrpc() {
+  const { Producer } = require('rocketmq-client-nodejs')
+  const options = { namespace: '', topic: 'orders', logger: console, requestTimeout: 30_000 }
+  const producer = new Producer({ ...options, endpoints: '127.0.0.1:30911' })
+  await producer.startup()
+  await producer.send({ topic: 'orders', body: Buffer.from('grpc') })
+  await producer.shutdown()
+}
+
+async function passes(command: string, result: RegExp): Promise<void> {
+  const path = `PATH="${project.command('')}${delimiter}$PATH"`
+  const { code, stdout, stderr } = await project.type('sh', ['-c', `${path} ${command}`])
+  assert.equal(code, 0, stdout + stderr)
+  assert.match(stdout, result)
+}
+
+test('the development broker', async (context) => {
+  context.after(() => rmSync(root, { recursive: true, force: true }))
+  const nodes = nodesFor(context)
+  if (nodes === undefined) return
+  project = new EmptyProject(join(root, 'project'), nodes)
+  cpSync(exampleDirectory('testing'), project.directory, { recursive: true })
+  await project.install(await packTarball(root))
+  mkdirSync(temporary)
+  process.env.TMPDIR = temporary
+  await context.test('runs eight times side by side, and leaves nothing behind', runsSideBySide)
+  await context.test('deletes its data when its parent is killed', stopsWithItsParent)
+  await context.test('names a bad option', namesErrors)
+  await context.test('keeps a directory, with the declared types and attributes', keepsDirectory)
+  await context.test('declares topics with authentication too', authenticates)
+  await context.test('serves the console, names a port in use, and stops', runsInForeground)
+  await context.test('works behind mapped ports', { skip: noNamespaces() }, worksBehindMapping)
+  await context.test('passes the example for node:test', () =>
+    passes(`HOME=${root} node --test orders.test.js`, /pass 1\n/),
+  )
+  await context.test('passes the example for JUnit', { skip: missingTools('java', 'mvn') }, () =>
+    passes(`mvn -B test -DargLine=-Duser.home=${root}`, /Tests run: 1, Failures: 0/),
+  )
+})
