@@ -50,6 +50,39 @@ tests:
               summary: The group address of a does not reach its leader
               description: Applications cannot send. Check its load balancer, keepalived or Kubernetes Service.
 
+  - name: a standby site is behind, a replica is fenced, and another broker group has a split brain
+    interval: 30s
+    input_series:
+      - { series: 'ringledger_learner_behind_seconds{node_id="a", peer="n3"}', values: 45x20 }
+      - { series: 'ringledger_peer_replicating{node_id="a", peer="n3"}', values: 0x20 }
+      - { series: 'ringledger_standby_behind_seconds{node_id="b", member="n3"}', values: 1x20 }
+      - { series: 'ringledger_fenced{node_id="a", member="n6"}', values: 1x20 }
+      - { series: 'ringledger_split_brain{node_id="a", member="n0"}', values: 0x20 }
+      - { series: 'ringledger_split_brain{node_id="b", member="n0"}', values: 1x20 }
+    alert_rule_test:
+      - { alertname: BrokerMemberNotReplicating, eval_time: 8m }
+      - alertname: BrokerStandbyBehind
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: { severity: warning, node_id: a }
+            exp_annotations:
+              summary: A standby site or learner of a is 45s behind
+              description: A promotion could lose the messages of that time. "mqadmin doctor" says why.
+      - alertname: BrokerFenced
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: { severity: warning, node_id: a, member: n6 }
+            exp_annotations:
+              summary: a n6 is fenced
+              description: It may have messages that its successor lacks. "mqadmin doctor" prints the next steps.
+      - alertname: BrokerSplitBrain
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: { severity: critical, node_id: b }
+            exp_annotations:
+              summary: "Split brain: two broker groups run as b"
+              description: Clients may reach either. Stop one of the sides that "mqadmin doctor" names.
+
   - name: all brokers die
     interval: 30s
     input_series:

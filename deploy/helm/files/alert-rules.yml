@@ -29,13 +29,36 @@ groups:
       # One replica that reaches the address is enough: some load balancers exclude their own backend.
       - alert: BrokerGroupAddressDown
         expr: >-
-          max by (cluster, node_id) (ringledger_group_address_up) == 0
+          max by (cluster, node_id) (ringledger_group_address_up unless ringledger_standby_behind_seconds) == 0
           and sum by (cluster, node_id) (ringledger_takes_writes) > 0
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "The group address of {{ $labels.node_id }} does not reach its leader"
           description: "Applications cannot send. Check its load balancer, keepalived or Kubernetes Service."
+      - alert: BrokerSplitBrain
+        expr: max by (cluster, node_id) (ringledger_split_brain) == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Split brain: two broker groups run as {{ $labels.node_id }}"
+          description: 'Clients may reach either. Stop one of the sides that "mqadmin doctor" names.'
+      - alert: BrokerFenced
+        expr: ringledger_fenced == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.node_id }} {{ $labels.member }} is fenced"
+          description: 'It may have messages that its successor lacks. "mqadmin doctor" prints the next steps.'
+      # Each site reports the lag, because Prometheus may reach only one of them.
+      - alert: BrokerStandbyBehind
+        expr: >-
+          max by (cluster, node_id) (ringledger_standby_behind_seconds or ringledger_learner_behind_seconds) > 30
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "A standby site or learner of {{ $labels.node_id }} is {{ $value | humanizeDuration }} behind"
+          description: 'A promotion could lose the messages of that time. "mqadmin doctor" says why.'
       - alert: BrokerMemberDown
         expr: ringledger_peer_connected == 0
         for: 5m
@@ -43,9 +66,9 @@ groups:
         annotations:
           summary: "{{ $labels.peer }} of {{ $labels.node_id }} is not connected"
           description: "With three replicas, the next failure stops writes."
-      # BrokerMemberDown covers a replica that is not connected.
+      # BrokerMemberDown covers a replica that is not connected, and BrokerStandbyBehind a learner.
       - alert: BrokerMemberNotReplicating
-        expr: ringledger_peer_replicating == 0 unless ringledger_peer_connected == 0
+        expr: ringledger_peer_replicating == 0 unless ringledger_peer_connected == 0 unless ringledger_learner_behind_seconds
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -9,6 +9,9 @@ import { loadCases } from './loader.ts'
 const NOT_SIMULATED = {
   // TLS is not simulated.
   certificateEnds: 'test/sim/remedies/certificate.test.ts',
+  // Their remedies work on the files of a store.
+  fenced: 'test/chaos/fencing.test.ts',
+  splitBrain: 'test/chaos/fencing.test.ts',
 }
 
 function textOf(path: string): string {

@@ -34,7 +34,7 @@ export interface StandbySiteDependencies {
   readonly clock: Clock
   readonly raft: Pick<
     Raft,
-    'leaderId' | 'isVoter' | 'commitPosition' | 'matchedPosition' | 'memberList'
+    'leaderId' | 'isVoter' | 'isHealing' | 'commitPosition' | 'matchedPosition' | 'memberList'
   >
   /** Whether this replica leads, and has committed an entry of its term. */
   knowsCommit(): boolean
@@ -106,6 +106,8 @@ export class StandbySiteWatch {
 
   #advance(): number {
     const { raft, clock, lastStoredMs } = this.#dependencies
+    // Its log was reset, or has a hole.
+    if (raft.isHealing) return 0
     const reached = this.#goals.findLastIndex(({ position }) => position <= raft.matchedPosition)
     const untilMs = this.#goals.splice(0, reached + 1).at(-1)?.askedMs ?? lastStoredMs()
     this.#completeUntilMs = Math.min(Math.max(this.#completeUntilMs, untilMs), clock.wallMs())

@@ -66,5 +66,13 @@ function joined(first: KnownBroker | undefined, second: KnownBroker): KnownBroke
   const members = { ...first.members, ...second.members }
   const times = [first.goneAtMs, second.goneAtMs].filter((time) => time !== undefined)
   const gone = times.length === 0 ? {} : { goneAtMs: Math.max(...times) }
-  return { cluster: second.cluster, members, ...gone }
+  const sites = (first.sites ?? second.sites) && { sites: { ...first.sites, ...second.sites } }
+  const fenced = [...(first.fenced ?? []), ...(second.fenced ?? [])]
+  return {
+    cluster: second.cluster,
+    members,
+    ...sites,
+    ...(fenced.length > 0 && { fenced }),
+    ...gone,
+  }
 }

@@ -12,6 +12,7 @@ import {
   retryTopicOf,
   SystemTopic,
 } from '@ringledger/protocol'
+import type { ReplicaOrigin } from '@ringledger/protocol/internal'
 import type { Admin } from './admin.ts'
 import { brokerOrCluster } from './command.ts'
 import { AdminError } from './errors.ts'
@@ -24,6 +25,8 @@ export interface Broker {
   readonly addresses: ReadonlyMap<number, string>
   /** The address at which clients reach the leader, if that is not its own. */
   readonly groupAddress?: string
+  /** By address. Only with sites, fenced replicas or a split brain. */
+  readonly replicas?: ReadonlyMap<string, ReplicaOrigin>
 }
 
 export interface Route {
@@ -87,7 +90,17 @@ function readBroker(value: unknown): Broker {
     name: String(broker.brokerName),
     addresses: new Map(addresses.sort(([left], [right]) => left - right)),
     ...(typeof broker.groupAddress === 'string' && { groupAddress: broker.groupAddress }),
+    ...(broker.replicas !== undefined && { replicas: readOrigins(broker.replicas) }),
   }
+}
+
+function readOrigins(value: unknown): Map<string, ReplicaOrigin> {
+  return new Map(
+    Object.entries(asJsonObject(value, 'replicas')).map(([address, origin]) => {
+      const fields = asJsonObject(origin, 'a replica')
+      return [address, { ...fields, groupId: String(fields.groupId ?? '') }]
+    }),
+  )
 }
 
 /**

@@ -45,6 +45,19 @@ export function isReplicating({ connected, replicating }: ReplicaView): boolean 
   return connected && replicating !== false
 }
 
+/**
+ * How far a replica of a standby site is behind. Its leader's figure starts again at a failover,
+ * so it serves only if the replica does not respond.
+ */
+export function standbyBehindMs(
+  runtime: Runtime,
+  progress: ReplicaView | undefined,
+): number | undefined {
+  return runtime?.standbyBehindMs === undefined
+    ? progress?.behindMs
+    : Number(runtime.standbyBehindMs)
+}
+
 export const PROGRESS_COLUMNS: readonly string[] = [
   'Replica',
   'Address',

@@ -7,7 +7,7 @@ export function replicaName(selfId: string | undefined, address: string): string
   return selfId !== undefined && MEMBER_ID.test(selfId) ? `${selfId} (${hostOf(address)})` : address
 }
 
-function hostOf(address: string): string {
+export function hostOf(address: string): string {
   return address.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1')
 }
 

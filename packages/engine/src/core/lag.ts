@@ -23,10 +23,12 @@ export class Lag {
   /** Merges neighbouring marks, which overstates a long lag by less than 1% of its peak. */
   #thin(nowMs: number): void {
     const marks = this.#marks
-    const spanMs = (nowMs - (marks[0]?.sinceMs ?? nowMs)) / (MAX_MARKS / 2)
-    for (const mark of marks.splice(0)) {
+    const spanMs = (nowMs - (marks[0]?.sinceMs ?? nowMs)) / (MAX_MARKS / 4)
+    const before = marks.splice(0)
+    for (const [at, mark] of before.entries()) {
+      const untilMs = before[at + 1]?.sinceMs ?? nowMs
       const last = marks.at(-1)
-      if (last === undefined || mark.sinceMs - last.sinceMs > spanMs) marks.push(mark)
+      if (last === undefined || untilMs - last.sinceMs > spanMs) marks.push(mark)
       else last.position = mark.position
     }
   }

@@ -116,3 +116,10 @@ test('lag is the age of the oldest position that is not reached, also after a tr
   const steps = [lag.update(10, 0, 0), lag.update(20, 0, 5), lag.update(30, 10, 8)]
   assert.deepEqual([...steps, lag.update(10, 10, 9), lag.update(15, 10, 20)], [0, 5, 3, 0, 0])
 })
+
+test('a lag that outlasts its marks is hardly overstated, and never understated', () => {
+  const lag = new Lag()
+  for (let nowMs = 1; nowMs < 100_000; nowMs++) lag.update(nowMs, 0, nowMs)
+  const lagMs = lag.update(100_000, 60_000, 100_001)
+  assert.ok(lagMs >= 40_000 && lagMs < 41_000, `${lagMs}`)
+})

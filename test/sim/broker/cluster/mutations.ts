@@ -119,7 +119,7 @@ export const CLUSTER_MUTATIONS = [
     'departed-forgotten',
     'the keys of gRPC move while a broker group is down',
     'name-server/src/handlers/topics.ts',
-    'routes.departed.queuesOf(name, topic)',
+    'routes.absentWriteQueues(topic, name)',
     '0',
     'fifo',
   ),

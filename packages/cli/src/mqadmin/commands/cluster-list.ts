@@ -7,14 +7,15 @@ import type { Admin } from '../admin.ts'
 import type { AdminCommand } from '../command.ts'
 import { durationText, numberText } from '../doctor/facts.ts'
 import { orNothing } from '../doctor/or-nothing.ts'
-import { promptlyKnownBrokers } from '../known-brokers.ts'
-import { compare, listedBrokers } from '../queries.ts'
+import { type KnownBrokers, promptlyKnownBrokers } from '../known-brokers.ts'
+import { type Broker, compare, listedBrokers } from '../queries.ts'
 import {
   degradationsIn,
   isReplicating,
   PROGRESS_COLUMNS,
   progressAt,
   progressRow,
+  standbyBehindMs,
 } from '../replica-health.ts'
 import { isLearner, replicaName } from '../replica-names.ts'
 import {
@@ -46,7 +47,15 @@ interface StateWithProgress extends ReplicaState {
   readonly progress: readonly ReplicaView[]
 }
 
+interface SiteState {
+  readonly siteName?: string | undefined
+  readonly standby?: true
+  readonly behindMs?: number | undefined
+  readonly fenced?: true
+}
+
 interface Row extends StateWithProgress {
+  readonly site: SiteState
   readonly health: Health
   /** Of a leader. The table shows it as routes do, because Apache's tools accept no other master. */
   readonly groupAddress: string | undefined
@@ -81,12 +90,15 @@ export const clusterList: AdminCommand<Options> = {
       throw first.refusal
     }
     const others = missing === true ? await missingReplicas(admin, listed, known) : []
-    const all = [...listed, ...others].sort(inOrder)
+    const fenced = missing === true ? fencedReplicas(brokers) : []
+    const down = others.filter((one) => !fenced.some(({ address }) => address === one.address))
+    const all = [...listed, ...down, ...fenced].sort(inOrder)
     const states = await Promise.all(all.map((state) => withProgress(admin, state)))
     const groupAddresses = new Map(brokers.map(({ name, groupAddress }) => [name, groupAddress]))
     const routed = states.map((state) => ({
       ...state,
       health: healthOf(state, states),
+      site: siteOf(state, states, brokers, known),
       groupAddress: state.id === 0 && !ownAddresses ? groupAddresses.get(state.broker) : undefined,
     }))
     if (replication === true)
@@ -136,6 +148,30 @@ function healthOf(
   }
 }
 
+function fencedReplicas(brokers: readonly Broker[]): ReplicaState[] {
+  return brokers.flatMap(({ cluster, name: broker, replicas = [] }) =>
+    [...replicas].flatMap(([address, { fenced, selfId }]) =>
+      fenced ? { cluster, broker, id: NOT_LISTED, address, selfId, runtime: undefined } : [],
+    ),
+  )
+}
+
+function siteOf(
+  { broker, address, selfId, runtime }: ReplicaState,
+  states: readonly StateWithProgress[],
+  brokers: readonly Broker[],
+  known: KnownBrokers,
+): SiteState {
+  const origin = brokers.find(({ name }) => name === broker)?.replicas?.get(address)
+  const siteName = runtime?.siteName ?? origin?.siteName ?? known.get(broker)?.sites?.[address]
+  if (origin?.fenced) return { siteName, fenced: true }
+  const leader = states.find((one) => one.broker === broker && one.progress.length > 0)
+  const progress = leader?.progress.find(({ id }) => id === (selfId ?? origin?.selfId))
+  const isRemote = siteName !== undefined && siteName !== leader?.runtime?.siteName
+  if (runtime?.standby !== 'true' && !(isRemote && progress?.votes === false)) return { siteName }
+  return { siteName, standby: true, behindMs: standbyBehindMs(runtime, progress) }
+}
+
 /** These also cover witnesses, and replicas that are not registered. */
 function healthNotes(rows: readonly Row[]): Section[] {
   const lines = [...Map.groupBy(rows, ({ broker }) => broker)].flatMap(([broker, members]) =>
@@ -180,6 +216,7 @@ function viewOf(states: readonly Row[], sections: readonly Section[]): View {
       refusal,
       joining,
       health,
+      site,
     }) => ({
       cluster,
       broker,
@@ -192,6 +229,7 @@ function viewOf(states: readonly Row[], sections: readonly Section[]): View {
       refusal: refusal?.message,
       joining,
       ...health,
+      ...site,
       runtime,
     }),
   )
@@ -229,10 +267,12 @@ function loadTable(states: readonly Row[]): Section {
         runtime,
         refusal,
         joining,
+        site,
       }): Cell[] => {
         const place = [cluster, broker, id, groupAddress ?? address]
         const silent = joining ? 'joining' : refusal ? 'rejected' : 'no response'
-        if (runtime === undefined) return [...place, '', '', '', '', '', '', selfId, '', silent]
+        if (runtime === undefined)
+          return [...place, '', '', '', '', '', '', selfId, '', site.fenced ? 'fenced' : silent]
         return [
           ...place,
           runtime.brokerVersionDesc,
@@ -241,7 +281,9 @@ function loadTable(states: readonly Row[]): Section {
           runtime.sendThreadPoolQueueSize,
           hoursSince(runtime.earliestMessageTimeStamp),
           percent(runtime.commitLogDiskRatio),
-          isLearner(selfId, runtime.dLegerLearners) ? `${selfId} (learner)` : selfId,
+          isLearner(selfId, runtime.dLegerLearners)
+            ? `${selfId} (${site.standby ? 'standby site' : 'learner'})`
+            : selfId,
           runtime.release,
           runtime.brokerActive ?? 'true',
         ]

@@ -55,7 +55,18 @@ import {
   roundTripHint,
 } from '../doctor/replica-findings.ts'
 import { findSlowClients } from '../doctor/slow-client-findings.ts'
+import {
+  findLostPrimarySites,
+  findSilentPrimaryNameServers,
+  findStandbyProblems,
+  siteHints,
+} from '../doctor/standby-findings.ts'
 import { findFillingDisks } from '../doctor/store-findings.ts'
+import {
+  findFencedReplicas,
+  findMissingSuccessors,
+  findSplitBrains,
+} from '../doctor/succession-findings.ts'
 import { findAbandonedTransactions } from '../doctor/transaction-findings.ts'
 import { findWitnessProblems } from '../doctor/witness-findings.ts'
 import { ExitCode, NoNameServerError } from '../errors.ts'
@@ -65,7 +76,10 @@ type Check = (facts: ClusterFacts) => Finding[]
 
 /** The most urgent first. */
 const CHECKS: readonly Check[] = [
+  findSplitBrains,
   findNoBroker,
+  findMissingSuccessors,
+  findLostPrimarySites,
   findDeadBrokerGroups,
   findMissingLeaders,
   findUnroutedLeaders,
@@ -82,6 +96,8 @@ const CHECKS: readonly Check[] = [
   findBackupProblems,
   findLaggingReplicas,
   findJoiningReplicas,
+  findStandbyProblems,
+  findFencedReplicas,
   findExpiringCertificates,
   findSilentNameServers,
   findUnregisteredBrokers,
@@ -113,7 +129,10 @@ const CHECKS: readonly Check[] = [
  * because a rolling restart is how some settings are changed.
  */
 export const SERVER_CHECKS: readonly Check[] = [
+  findSplitBrains,
   findNoBroker,
+  findMissingSuccessors,
+  findLostPrimarySites,
   findDeadBrokerGroups,
   findMissingLeaders,
   findUnroutedLeaders,
@@ -124,7 +143,7 @@ export const SERVER_CHECKS: readonly Check[] = [
   findUnreachableReplicas,
   findLaggingReplicas,
   findJoiningReplicas,
-  findSilentNameServers,
+  findSilentPrimaryNameServers,
 ]
 
 const PAUSE_MS = 500
@@ -174,7 +193,7 @@ interface CheckResult {
   /** `3 brokers respond` */
   readonly summary: string
   readonly hint?: string
-  /** Full disks that `--wait` names, but does not wait for. */
+  /** Full disks and a standby site, which `--wait` names, but does not wait for. */
   readonly tolerated?: readonly Finding[]
 }
 
@@ -188,8 +207,13 @@ async function check(
     const responding = facts.nodes.filter(({ runtime }) => runtime !== undefined).length
     return {
       findings: checks.flatMap((find) => find(facts)),
-      hint: roundTripHint(facts) + missedHint(facts) + unsubscribedHint(facts) + quotaHint(facts),
-      tolerated: findReservesInUse(facts),
+      hint:
+        siteHints(facts) +
+        roundTripHint(facts) +
+        missedHint(facts) +
+        unsubscribedHint(facts) +
+        quotaHint(facts),
+      tolerated: [...findReservesInUse(facts), ...findStandbyProblems(facts)],
       summary: responding === 1 ? '1 broker responds' : `${responding} brokers respond`,
     }
   } catch (error) {
@@ -207,7 +231,10 @@ async function waitForServers(admin: Admin, options: Options, progress: TextSink
     const nowMs = performance.now()
     if (findings.length === 0 || nowMs >= endMs) {
       for (const { problem } of tolerated) progress.write(`warning: ${problem}\n`)
-      return viewOf(findings, `Every server is up and has caught up: ${summary}.`)
+      const where = tolerated.some(({ kind }) => kind === 'standbyBehind')
+        ? ' of the primary site'
+        : ''
+      return viewOf(findings, `Every server${where} is up and has caught up: ${summary}.`)
     }
     const kinds = findings.map(({ kind }) => kind).join()
     if (kinds !== said.kinds || nowMs >= said.atMs + REPEAT_MS) {

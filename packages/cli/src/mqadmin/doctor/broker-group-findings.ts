@@ -19,12 +19,14 @@ import {
 } from './facts.ts'
 import {
   groupOf,
+  hasOnlyStandbySite,
   isImpaired,
   leaderIn,
   memberId,
   type Replica,
   replicasOf,
   spareOf,
+  standbyReplicasOf,
 } from './group-state.ts'
 import { settingCommand } from './remedy-commands.ts'
 
@@ -35,11 +37,14 @@ const COUNT_WORDS = ['no', 'one', 'two', 'three', 'four', 'five', 'six', 'seven'
 
 /** Settings that may differ between replicas: identity, and host or thread tuning. */
 const OWN_SETTING =
-  /^(brokerIP|brokerId$|brokerRole$|listenPort$|groupListenPort$|bindAddress$|haListenPort$|haMasterAddress$|fastListenPort$|dLegerSelfId$|namesrvAddr$|rocketmqHome$|storePath|metrics|threads$|sendMessageThreadPoolNums$|logArenaSizeBytes$|clientMemorySizeBytes$|readCacheSizeBytes$|clientMemorySizeBytes$|oldCommitLogWithout$|directLogWrites$|scrubBytesPerSecond$|.*ThreadPoolNums$|.*[pP]assword|.*[sS]ecret|brokerConfigPath$|joinsGroup$)/
+  /^(brokerIP|brokerId$|brokerRole$|listenPort$|groupListenPort$|bindAddress$|haListenPort$|haMasterAddress$|fastListenPort$|dLegerSelfId$|namesrvAddr$|rocketmqHome$|storePath|metrics|threads$|sendMessageThreadPoolNums$|logArenaSizeBytes$|clientMemorySizeBytes$|readCacheSizeBytes$|clientMemorySizeBytes$|oldCommitLogWithout$|directLogWrites$|scrubBytesPerSecond$|.*ThreadPoolNums$|.*[pP]assword|.*[sS]ecret|brokerConfigPath$|joinsGroup$|siteName$)/
+/** These are compared only among the replicas of one site. */
+const SITE_SETTING = /^(groupAddress|proxyProtocolFrom|preferredLeaderId)$/
 
 export function findMissingReplicas({ nodes }: ClusterFacts): Finding[] {
   return [...byBroker(nodes)].flatMap(([broker, members]) => {
     if (members.every(({ runtime }) => runtime === undefined)) return []
+    if (hasOnlyStandbySite(members)) return []
     if (peersIn(groupOf(members).dLegerPeers).size <= 1) return silentBrokers(members)
     const replicas = replicasOf(members)
     const missing = replicas.filter(({ state }) => state === 'down')
@@ -69,19 +74,24 @@ function marginText(replicas: readonly Replica[], members: readonly NodeFacts[])
 }
 
 export function findJoiningReplicas({ nodes }: ClusterFacts): Finding[] {
+  const groups = byBroker(nodes)
+  const isStandby = (broker: string, id: string): boolean =>
+    standbyReplicasOf(groups.get(broker) ?? []).some(({ selfId }) => selfId === id)
   return nodes.flatMap(({ broker, joining = new Map(), progress }) =>
-    [...joining].map(([id, { isConnected, behindBytes }]) => ({
-      kind: 'memberJoining',
-      problem: isConnected
-        ? `${broker}: ${id} is joining, with ${numberText(behindBytes / 1024 ** 2)} MiB left to replicate`
-        : `${broker}: ${id} is joining, but has not connected yet`,
-      advice: isConnected
-        ? `wait until it has caught up${resumeAdvice(
-            broker,
-            progress?.find((one) => one.id === id),
-          )}`
-        : `start it with joinsGroup=true, or cancel with: mqadmin removeMember --brokerName ${shellWord(broker)} -i ${shellWord(id)}`,
-    })),
+    [...joining]
+      .filter(([id]) => !isStandby(broker, id))
+      .map(([id, { isConnected, behindBytes }]) => ({
+        kind: 'memberJoining',
+        problem: isConnected
+          ? `${broker}: ${id} is joining, with ${numberText(behindBytes / 1024 ** 2)} MiB left to replicate`
+          : `${broker}: ${id} is joining, but has not connected yet`,
+        advice: isConnected
+          ? `wait until it has caught up${resumeAdvice(
+              broker,
+              progress?.find((one) => one.id === id),
+            )}`
+          : `start it with joinsGroup=true, or cancel with: mqadmin removeMember --brokerName ${shellWord(broker)} -i ${shellWord(id)}`,
+      })),
   )
 }
 
@@ -106,11 +116,20 @@ export function withoutRemovedReplicas(nodes: readonly NodeFacts[]): NodeFacts[]
 /** A replica that has lost its disk starts with the membership in its broker.conf. */
 export function findOutdatedPeers({ nodes }: ClusterFacts): Finding[] {
   return [...byBroker(nodes)].flatMap(([broker, members]) => {
-    const { dLegerPeers = '', dLegerLearners, dLegerWitnesses = '' } = groupOf(members)
-    if (dLegerLearners === undefined) return []
-    const now = sorted({ dLegerPeers, dLegerWitnesses })
-    const outdated = members.filter(({ config }) => {
-      return config?.dLegerPeers !== undefined && sorted(config) !== now
+    const group = groupOf(members)
+    const { dLegerLearners, dLegerWitnesses = '' } = group
+    // The files of a site need list only its own replicas.
+    const standby = standbyReplicasOf(members)
+    const primary = members.filter((node) => !standby.includes(node))
+    const sites = new Set(primary.flatMap(({ siteName }) => siteName ?? []))
+    if (dLegerLearners === undefined || sites.size > 1) return []
+    const dLegerPeers = [...peersIn(group.dLegerPeers)]
+      .filter(([id]) => !standby.some(({ selfId }) => selfId === id))
+      .map((peer) => peer.join('-'))
+      .join(';')
+    const valid = [sorted(group), sorted({ dLegerPeers, dLegerWitnesses })]
+    const outdated = primary.filter(({ config }) => {
+      return config?.dLegerPeers !== undefined && !valid.includes(sorted(config))
     })
     const hasWitness =
       dLegerWitnesses !== '' || outdated.some(({ config }) => config?.dLegerWitnesses)
@@ -118,7 +137,7 @@ export function findOutdatedPeers({ nodes }: ClusterFacts): Finding[] {
     const settings = [
       `dLegerPeers=${dLegerPeers}`,
       ...(hasWitness ? [`dLegerWitnesses=${dLegerWitnesses}`] : []),
-      ...dependentSettings(groupOf(members), outdated),
+      ...dependentSettings({ dLegerPeers, dLegerWitnesses }, outdated),
     ]
     // A witness has no client port, so its settings are unknown.
     const where = dLegerWitnesses === '' ? '' : ' there and on each witness'
@@ -175,7 +194,7 @@ export function findLaggingReplicas({ nodes, lookMs }: ClusterFacts): Finding[] 
     if (leader === undefined) return []
     return members.flatMap((node) => {
       const behind = endOf(leader) - endOf(node)
-      if (node === leader) return []
+      if (node === leader || standbyReplicasOf(members).includes(node)) return []
       if (!(behind > BEHIND_BYTES)) return notAdmitted(node)
       const behindLater = endOf(leader, 'later') - endOf(node, 'later')
       const perSecond = ((behind - behindLater) / lookMs) * 1000
@@ -255,7 +274,7 @@ export function findDifferentSettings({ nodes }: ClusterFacts): Finding[] {
     const hasChanged = groupOf(members).dLegerLearners !== undefined
     return [...keys].sort().flatMap((key) => {
       if (OWN_SETTING.test(key) || (hasChanged && /^dLeger(Peers|Witnesses)$/.test(key))) return []
-      const byValue = Map.groupBy(configured, ({ config }) => config?.[key])
+      const byValue = Map.groupBy(comparedIn(configured, key), ({ config }) => config?.[key])
       if (byValue.size < 2 || byValue.has(undefined)) return []
       const parts = [...byValue].map(
         ([value, having]) => `${having.map(memberId).join(', ')}: ${value}`,
@@ -267,6 +286,13 @@ export function findDifferentSettings({ nodes }: ClusterFacts): Finding[] {
       }
     })
   })
+}
+
+/** For a setting of a site: the replicas of the first site that disagree about it. */
+function comparedIn(members: readonly NodeFacts[], key: string): readonly NodeFacts[] {
+  if (!SITE_SETTING.test(key)) return members
+  const sites = Map.groupBy(members, ({ siteName }) => siteName).values()
+  return sites.find((site) => new Set(site.map(({ config }) => config?.[key])).size > 1) ?? []
 }
 
 function alignAdvice(broker: string, key: string, members: readonly NodeFacts[]): string {

@@ -8,6 +8,7 @@ import { replicaName } from '../replica-names.ts'
 import { byBroker, type ClusterFacts, durationText, type Finding, type NodeFacts } from './facts.ts'
 import {
   asFollower,
+  hasOnlyStandbySite,
   isFollowed,
   leaderIn,
   type Replica,
@@ -15,10 +16,11 @@ import {
   spareOf,
 } from './group-state.ts'
 
-export function findNoBroker({ nodes, nameServers, expected }: ClusterFacts): Finding[] {
-  const there = byBroker(nodes)
+export function findNoBroker(facts: ClusterFacts): Finding[] {
+  const { nodes, fenced = [], split = [], nameServers, expected } = facts
+  const there = byBroker([...nodes, ...fenced, ...split])
   const missing = expected.filter((name) => !there.has(name))
-  if (missing.length === 0 && nodes.length > 0) return []
+  if (missing.length === 0 && there.size > 0) return []
   const asked = nameServers
     .flatMap(({ address, brokers }) => (brokers === undefined ? [] : [address]))
     .join(', ')
@@ -75,6 +77,10 @@ function unresponsiveText(members: readonly NodeFacts[]): string {
 function recoveryAdvice(members: readonly NodeFacts[]): string {
   const isGroup = members.length > 1 && members.every(({ selfId }) => /^n\d/.test(selfId ?? ''))
   if (!isGroup) return 'restart it; its log shows why it exited'
+  const [first] = members
+  if (members.some(({ siteName }) => siteName !== first?.siteName)) {
+    return 'restart its replicas at all sites; their logs show why they exited'
+  }
   const most = Math.floor(members.length / 2) + 1
   return `restart at least ${most} of its ${members.length} replicas; their logs show why they exited`
 }
@@ -82,7 +88,7 @@ function recoveryAdvice(members: readonly NodeFacts[]): string {
 export function findMissingLeaders({ nodes }: ClusterFacts): Finding[] {
   return [...byBroker(nodes)]
     .filter(([, members]) => members.some(({ runtime }) => runtime !== undefined))
-    .filter(([, members]) => leaderIn(members) === undefined)
+    .filter(([, members]) => leaderIn(members) === undefined && !hasOnlyStandbySite(members))
     .map(([broker, members]) => {
       const replicas = replicasOf(members)
       const silent = replicas.find(({ id, node }) => node === undefined && isFollowed(id, members))

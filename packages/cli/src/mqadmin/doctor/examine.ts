@@ -24,6 +24,7 @@ import { asFollower, reportsRole, withReportedLeaders } from './group-state.ts'
 import { metadataOf, withUnreportedBacklogs } from './metadata.ts'
 import { nameServersWithout } from './name-server-findings.ts'
 import { orNothing } from './or-nothing.ts'
+import { separateLineages } from './succession-findings.ts'
 import { abandonedFacts } from './transaction-findings.ts'
 
 /** The interval between the two samples of offsets and backlogs. */
@@ -46,7 +47,8 @@ export async function examine(
   const asked = await inParallel(places, MAX_CONCURRENT_REQUESTS, (place) =>
     queryReplica(admin, place),
   )
-  const nodes = withoutRemovedReplicas(withReportedLeaders(asked))
+  const { current, fenced, split } = separateLineages(asked, { nameServers, known })
+  const nodes = withoutRemovedReplicas(withReportedLeaders(current))
   const leaders = nodes.filter(({ id, runtime }) => withConsumers && id === 0 && runtime)
   const first = await backlogsOf(admin, leaders)
   const deadLetters = await deadLettersOf(admin, first)
@@ -78,6 +80,8 @@ export async function examine(
     known,
     expected,
     nodes: later,
+    fenced,
+    split,
     groupAddresses,
     lookMs,
     abandoned: await abandonedFacts(admin, leaders),
@@ -142,7 +146,10 @@ async function queryNameServers(
   })
 }
 
-type ReplicaLocation = Pick<NodeFacts, 'broker' | 'id' | 'address' | 'selfId'>
+type ReplicaLocation = Pick<
+  NodeFacts,
+  'broker' | 'id' | 'address' | 'selfId' | 'siteName' | 'groupId'
+>
 
 /** Each address once, with the broker id from the first name server that lists it. */
 function locationsOf(brokers: readonly Broker[]): ReplicaLocation[] {
@@ -150,6 +157,13 @@ function locationsOf(brokers: readonly Broker[]): ReplicaLocation[] {
   for (const { name, addresses } of brokers) {
     for (const [id, address] of addresses) {
       if (!places.has(address)) places.set(address, { broker: name, id, address })
+    }
+  }
+  // In a split brain, a replica may have lost its broker id to another one.
+  for (const { name: broker, replicas = [] } of brokers) {
+    for (const [address, { selfId, siteName, groupId, fenced }] of replicas) {
+      const place = places.get(address) ?? { broker, id: NOT_LISTED, address }
+      if (!fenced) places.set(address, { ...place, selfId, siteName, groupId })
     }
   }
   return [...places.values()]
@@ -161,10 +175,11 @@ function locationsOf(brokers: readonly Broker[]): ReplicaLocation[] {
  */
 function withKnown(listed: readonly ReplicaLocation[], known: KnownBrokers): ReplicaLocation[] {
   const places = new Map(listed.map((place) => [place.address, place]))
-  for (const [broker, { members }] of known) {
+  for (const [broker, { members, sites }] of known) {
     for (const [address, selfId] of Object.entries(members)) {
       const place = places.get(address) ?? { broker, id: NOT_LISTED, address }
-      if (place.broker === broker) places.set(address, { ...place, selfId })
+      if (place.broker === broker)
+        places.set(address, { siteName: sites?.[address], ...place, selfId })
     }
   }
   return [...places.values()]
@@ -176,7 +191,17 @@ async function queryReplica(admin: Admin, place: ReplicaLocation): Promise<NodeF
   const config = runtime && (await orNothing(brokerConfig(admin, place.address)))
   const certificateEndsAtMs = runtime && (await admin.certificateEndsAtMs(place.address))
   const selfId = config?.dLegerSelfId || runtime?.dLegerSelfId || place.selfId
-  const node = { ...place, selfId, waitsFor, runtime, config, askedAtMs, certificateEndsAtMs }
+  const origin = runtime && { siteName: runtime.siteName, groupId: runtime.raftGroupId }
+  const node = {
+    ...place,
+    selfId,
+    ...origin,
+    waitsFor,
+    runtime,
+    config,
+    askedAtMs,
+    certificateEndsAtMs,
+  }
   if (runtime?.raftRole !== 'leader') return node
   return { ...node, earlierProgress: await orNothing(progressAt(admin, place.address)) }
 }

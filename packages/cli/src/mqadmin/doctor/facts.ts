@@ -20,6 +20,9 @@ export interface NodeFacts {
   readonly address: string
   /** `dLegerSelfId`, as far as it is known. */
   readonly selfId?: string | undefined
+  readonly siteName?: string | undefined
+  /** Of its Raft group, as far as it is known. */
+  readonly groupId?: string | undefined
   /** Set if the replica has not started: its new broker group is waiting for these replicas. */
   readonly waitsFor?: string | undefined
   /** Undefined if it does not respond. */
@@ -93,6 +96,9 @@ export interface ClusterFacts {
   readonly expected: readonly string[]
   /** The registered replicas, and those of which name servers have only a record. */
   readonly nodes: readonly NodeFacts[]
+  /** Not in `nodes`, because other advice would harm: fenced replicas, and those of a split brain. */
+  readonly fenced?: readonly NodeFacts[]
+  readonly split?: readonly NodeFacts[]
   /** The group addresses that failed in both samples. */
   readonly groupAddresses?: readonly GroupAddressFailure[]
   /** The time between the two samples. */

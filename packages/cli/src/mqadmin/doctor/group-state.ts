@@ -68,12 +68,32 @@ export function asFollower(node: NodeFacts): NodeFacts {
   return { ...node, id: Number(memberId(node).slice(1)) + 1 }
 }
 
-/** Every replica of the membership configuration; without one, the brokers that respond. */
+/** The learners that have a site other than their leader's, whether they respond or not. */
+export function standbyReplicasOf(members: readonly NodeFacts[]): NodeFacts[] {
+  const { dLegerLearners } = groupOf(members)
+  const learns = ({ selfId }: NodeFacts): boolean => isLearner(selfId, dLegerLearners)
+  const primarySite = leaderIn(members)?.siteName
+  return members.filter((node) => learns(node) && node.siteName && node.siteName !== primarySite)
+}
+
+/** Whether nothing but a standby site responds, and that has lost its leader too. */
+export function hasOnlyStandbySite(members: readonly NodeFacts[]): boolean {
+  const reports = members.map(latestOf).filter((one) => one !== undefined)
+  return reports.length > 0 && reports.every((one) => one.standbyHearsLeader === 'false')
+}
+
+/**
+ * Every replica of the membership configuration, except for a standby site, on which no commit
+ * depends. Without a configuration, the brokers that respond.
+ */
 export function replicasOf(members: readonly NodeFacts[]): Replica[] {
   const group = groupOf(members)
   const responding = new Map(members.flatMap((one) => (one.runtime ? [[memberId(one), one]] : [])))
   const configured = peersIn(group.dLegerPeers)
-  const ids = configured.size > 1 ? configured.keys() : responding.keys()
+  const standbyIds = standbyReplicasOf(members).map(memberId)
+  const ids = [...(configured.size > 1 ? configured : responding).keys()].filter(
+    (id) => !standbyIds.includes(id),
+  )
   const leader = leaderIn(members)
   const causes = degradationsIn(members.map(latestOf))
   const views = [...(leader?.progress ?? []), ...witnessesIn(leader?.runtime)]

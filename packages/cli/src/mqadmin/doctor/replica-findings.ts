@@ -13,6 +13,7 @@ import {
   type Replica,
   replicasOf,
   spareOf,
+  standbyReplicasOf,
   usesReserve,
 } from './group-state.ts'
 import { fullDiskFinding } from './store-findings.ts'
@@ -123,6 +124,12 @@ export function findUnreachableReplicas({ nodes }: ClusterFacts): Finding[] {
 export function roundTripHint({ nodes }: ClusterFacts): string {
   const lines = nodes.flatMap((leader) =>
     (leader.progress ?? []).flatMap((peer) => {
+      if (
+        standbyReplicasOf(byBroker(nodes).get(leader.broker) ?? []).some(
+          ({ selfId }) => selfId === peer.id,
+        )
+      )
+        return []
       const samples = [peer, leader.earlierProgress?.find(({ id }) => id === peer.id)]
       const shortestMs = Math.min(
         ...samples.map((one) => (one && one.behindBytes < QUEUED_BYTES && one.roundTripMs) || 0),

@@ -78,7 +78,7 @@ export async function makeStandby(
   if (!(await confirm(fenced.map(warningOf).join('\n'), options, io))) throw notConfirmed()
   for (const settings of fenced) await emptyFencedBroker(settings)
   const emptied = fenced.map(({ brokerName }) => brokerName)
-  const first = fenced.every(({ siteName }) => siteName) ? 'Start' : 'Set siteName, and start'
+  const first = fenced.every(({ siteName }) => siteName) ? 'Restart' : 'Set siteName, and restart'
   const text =
     `Emptied the store of ${emptied.join(' and ')}. ${first} the broker. When all replicas of the ` +
     `site run, add them with: mqadmin site add --config ${shellWord(options.config)}`
