@@ -29,11 +29,7 @@ export function areSuccessions(value: unknown): value is readonly Succession[] {
   return Array.isArray(value) && value.length <= MAX_SUCCESSIONS && value.every(isSuccession)
 }
 
-export function formatSuccessions(successions: readonly Succession[] = []): string {
-  return JSON.stringify(successions)
-}
-
-/** Empty if the text is absent or malformed. */
+/** Reads a JSON list. Empty if the text is absent or malformed. */
 export function parseSuccessions(text: string | undefined): readonly Succession[] {
   try {
     const value: unknown = JSON.parse(text || '[]')

@@ -7,7 +7,6 @@
  *   before they receive that entry, so every later leader has it.
  */
 import { type ReplicaIdentity, Standing } from '@ringledger/base'
-import { formatSuccessions } from '@ringledger/base/internal'
 import { beginRecovery } from './admission.ts'
 import type { NodeId } from './config.ts'
 import { changeIdentity, counts, isRecovering } from './identity.ts'
@@ -152,7 +151,9 @@ export function adoptGroupId(state: RaftState, leader: ReplicaIdentity): void {
   const isKnown = own.groupId === groupId && own.groupCommitted === groupCommitted
   // The leader's log has won, so its claims have the right fork.
   const { supersedes = own.supersedes } = leader
-  const hasClaims = formatSuccessions(supersedes) === formatSuccessions(own.supersedes)
+  const [newest, saved] = [supersedes?.[0], own.supersedes?.[0]]
+  const hasClaims =
+    newest?.endPosition === saved?.endPosition && newest?.lastTerm === saved?.lastTerm
   if (isKnown && own.restored === restored && hasClaims) return
   // This disk helped bootstrap a different Raft group from the existing one.
   if (groupCommitted && own.groupId !== '' && own.groupId !== groupId) beginRecovery(state)
