@@ -19,6 +19,8 @@ export interface SiteReport {
   /** Empty until the id is committed. */
   readonly groupId: string
   readonly appliedPosition: number
+  /** See `StandbyProgress`; 0 on a voter. */
+  readonly completeUntilMs: number
   /** It has had no leader for longer than an election takes. */
   readonly isLeaderless: boolean
 }
@@ -37,6 +39,7 @@ export function siteReportOf({
     preferredLeaderIds: settings.preferredLeaderIds,
     groupId: role.standing?.groupId ?? '',
     appliedPosition: store.dispatchedPosition,
+    completeUntilMs: Math.floor(role.standbySite?.completeUntilMs ?? 0),
     isLeaderless: isLeaderless(role),
   }
 }
@@ -66,6 +69,7 @@ export function promotionIn(
   return { kind: 'promote', groupId, voters }
 }
 
-function isLeaderless({ leaderId, leaderlessSinceMs }: RoleView): boolean {
-  return leaderId === '' && leaderlessSinceMs !== undefined
+/** `leaderId` is also empty while a witness leads. */
+function isLeaderless({ leaderId, leaderlessSinceMs, standbySite }: RoleView): boolean {
+  return leaderId === '' && leaderlessSinceMs !== undefined && !standbySite?.hearsLeader
 }

@@ -1,6 +1,6 @@
 /**
  * Derives the files of a standby site from those of the primary site. Invariant: only settings that
- * name a host, a replica or a site differ, so the standby behaves like the primary after a takeover.
+ * name a host, a replica or a site differ, so both sites behave alike as the primary.
  */
 import { readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'

@@ -2,7 +2,8 @@
  * `mqadmin site promote`: the running data replicas of a standby site restart as the voters of new
  * broker groups, which supersede the old ones. Invariants:
  * - Nothing is changed before every broker group has been checked and the operator has confirmed.
- * - A broker group whose voters are all in the site is never forced, so the command can be repeated.
+ * - A broker group whose voters are all in the site is never forced, so a repetition is safe.
+ * - The first election needs every new voter, so the most complete log wins.
  */
 import { setTimeout as pause } from 'node:timers/promises'
 import { shellWord } from '@ringledger/base/internal'
@@ -67,8 +68,7 @@ export const sitePromote: AdminCommand<PromoteOptions> = {
   async run(admin, options, progress, confirm) {
     const groups = await findBrokerGroups(admin, options)
     const plans = await allOf(groups.map((group) => prepare(admin, group, options)))
-    const lines = await Promise.all(plans.map((plan) => describe(admin, plan)))
-    progress?.write(`${lines.join('\n')}\n`)
+    progress?.write(`${plans.map(describe).join('\n')}\n`)
     if (plans.some(({ site }) => !leads(site))) {
       progress?.write(
         'Later messages may be lost, even if they were acknowledged. The old site will be fenced.\n',
@@ -149,9 +149,9 @@ function minorityOf({ name, site }: Plan): AdminError | undefined {
   )
 }
 
-async function describe(admin: Admin, { name, site }: Plan): Promise<string> {
+function describe({ name, site }: Plan): string {
   if (leads(site)) return `${name} already has its leader in ${site.name}.`
-  const untilMs = await completeUntilMs(admin, site)
+  const untilMs = completeUntilMs(site)
   const time = untilMs === 0 ? 'an unknown time' : formatZonedTime(untilMs)
   const missing = site.missingIds.join(', ')
   return `${name} is complete up to ${time}.${missing && ` It continues without ${missing}.`}`

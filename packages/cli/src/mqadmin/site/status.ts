@@ -57,7 +57,7 @@ export const siteStatus: AdminCommand<Selection> = {
 async function sitesOf(admin: Admin, group: BrokerGroup) {
   const reports = await survey(admin, group)
   const names = [...new Set(reports.flatMap(({ site }) => site?.name ?? []))].sort(compare)
-  const sites = names.map(async (siteName) => {
+  return names.map((siteName) => {
     const site = siteIn(reports, siteName)
     const view = mostRecent(site.running)
     // Witnesses have no port for tools, so only their leader knows about them.
@@ -73,8 +73,7 @@ async function sitesOf(admin: Admin, group: BrokerGroup) {
       leaderId: view?.leaderId ?? '',
       runningIds: [...site.running.map((one) => one.site.selfId), ...witnessIds(true)],
       missingIds: [...site.missingIds, ...witnessIds(false)],
-      completeUntilMs: await completeUntilMs(admin, site),
+      completeUntilMs: completeUntilMs(site),
     }
   })
-  return await Promise.all(sites)
 }

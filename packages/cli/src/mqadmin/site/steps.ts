@@ -6,7 +6,7 @@
  *   cross the sites for as long as both have voters.
  * - A standby site's witness is no member: it would only keep entries that nobody needs.
  */
-import { witnessProblem } from '@ringledger/base'
+import { formatBytes, witnessProblem } from '@ringledger/base'
 import { followerBrokerId } from '@ringledger/broker/settings'
 import {
   type MembershipChange,
@@ -23,10 +23,16 @@ import { isIn, type Site } from './survey.ts'
 /** Longer than an election and a reconnection take. */
 const BLOCKED_LIMIT_MS = 20_000
 
+interface CatchUp {
+  readonly kind: 'catchUp'
+  readonly id: string
+  readonly behindBytes: number
+}
+
 export type Step =
   | MembershipChange
   | { readonly kind: 'transfer'; readonly id: string }
-  | { readonly kind: 'catchUp'; readonly id: string; readonly behindBytes: number }
+  | CatchUp
   | { readonly kind: 'blocked'; readonly reason: string }
 
 /** Undefined once the site's data replicas are members, and have caught up. */
@@ -101,6 +107,7 @@ export async function runSteps(
   progress: TextSink | undefined,
 ): Promise<RaftGroupView> {
   const showWait = reporter(progress)
+  const describeGap = gapDescriber()
   let advancedMs = performance.now()
   for (;;) {
     const view = await control.view()
@@ -109,7 +116,7 @@ export async function runSteps(
       showWait('')
       return view as RaftGroupView
     }
-    const obstacle = await execute(step, control)
+    const obstacle = step.kind === 'catchUp' ? describeGap(step) : await execute(step, control)
     if (obstacle === '' || step.kind === 'catchUp') advancedMs = performance.now()
     if (obstacle === '' && 'id' in step) {
       showWait('')
@@ -133,6 +140,18 @@ const RESULTS: Readonly<Record<string, string>> = {
   remove: 'was removed, because a standby site needs no witness',
 }
 
+function gapDescriber(): (step: CatchUp) => string {
+  const leastBytes = new Map<string, number>()
+  return ({ id, behindBytes }) => {
+    const least = Math.min(behindBytes, leastBytes.get(id) ?? behindBytes)
+    leastBytes.set(id, least)
+    const gap = `${id} is ${formatBytes(behindBytes)} behind`
+    return behindBytes > least + NEAR_BYTES
+      ? `${gap}, and the gap grows: reduce the sends, or check the link`
+      : gap
+  }
+}
+
 /** A change that is not committed may still be undone. */
 function settledStep(
   view: RaftGroupView | undefined,
@@ -144,10 +163,8 @@ function settledStep(
 }
 
 /** Returns why the step is not complete, or ''. */
-async function execute(step: Step, control: BrokerGroupControl): Promise<string> {
+async function execute(step: Exclude<Step, CatchUp>, control: BrokerGroupControl): Promise<string> {
   if (step.kind === 'blocked') return step.reason
-  if (step.kind === 'catchUp')
-    return `${step.id} is catching up: ${step.behindBytes} bytes are left`
   if (step.kind === 'transfer') return await control.transferLeadership(followerBrokerId(step.id))
   return await control.change(step)
 }

@@ -90,13 +90,20 @@ export async function survey(
 ): Promise<Report[]> {
   const reports: Report[] = []
   const enough = Promise.withResolvers<void>()
+  let isOver = false
   const queries = addresses.map(async (address) => {
-    const body = await query(admin, address, RequestCode.GET_MEMBERS)
-    if (!Array.isArray(body?.members)) return
-    reports.push({ ...(body as unknown as RaftGroupView), address })
+    const startMs = performance.now()
+    let report = await reportAt(admin, address)
+    // A replica resets its connections when it loses its leader, and must not count as down.
+    if (performance.now() - startMs < RESPONSE_LIMIT_MS / 2 && !isOver)
+      report ??= await reportAt(admin, address)
+    if (report === undefined) return
+    reports.push(report)
     if (isEnough(reports)) enough.resolve()
   })
-  await Promise.race([Promise.all(queries), enough.promise])
+  await Promise.race([Promise.all(queries), enough.promise]).finally(() => {
+    isOver = true
+  })
   return reports.toSorted((left, right) => compare(left.address, right.address))
 }
 
@@ -152,12 +159,8 @@ export function controlOf(admin: Admin, reports: readonly Report[]): BrokerGroup
 }
 
 /** The site has everything that was acknowledged before this time; 0 if that is unknown. */
-export async function completeUntilMs(admin: Admin, { running }: Site): Promise<number> {
-  const times = running.map(async ({ address }) => {
-    const body = await query(admin, address, RequestCode.GET_BROKER_RUNTIME_INFO)
-    return Number(asJsonObject(body?.table ?? {}, 'table').standbyCompleteUntilMs ?? 0)
-  })
-  return Math.max(0, ...(await Promise.all(times)))
+export function completeUntilMs({ running }: Site): number {
+  return Math.max(0, ...running.map(({ site }) => site.completeUntilMs))
 }
 
 export function noSuchSite(brokerName: string, siteName: string): AdminError {
@@ -167,14 +170,12 @@ export function noSuchSite(brokerName: string, siteName: string): AdminError {
   )
 }
 
-async function query(
-  admin: Admin,
-  address: string,
-  code: number,
-): Promise<Record<string, unknown> | undefined> {
+async function reportAt(admin: Admin, address: string): Promise<Report | undefined> {
   try {
-    const { body } = await admin.invokeBroker(address, { code, timeoutMs: RESPONSE_LIMIT_MS })
-    return asJsonObject(parseJsonBody(body), `the response of ${address}`)
+    const request = { code: RequestCode.GET_MEMBERS, timeoutMs: RESPONSE_LIMIT_MS }
+    const { body } = await admin.invokeBroker(address, request)
+    const view = asJsonObject(parseJsonBody(body), 'the membership configuration')
+    return { ...(view as unknown as RaftGroupView), address }
   } catch (error) {
     if (error instanceof RejectedError && error.isAccessDenied) throw error
     if (!(error instanceof AdminError)) throw error

@@ -61,10 +61,12 @@ async function prepare(admin: Admin, group: BrokerGroup, { to, force }: Switchov
       `if the primary site is lost, run: mqadmin site promote --to ${shellWord(to)}`,
     )
   }
-  if (reports.some((one) => one.leads && one.site === undefined)) {
+  // This includes releases before 0.4.0, which cannot demote a voter.
+  const unnamed = reports.find((one) => one.site === undefined)
+  if (unnamed !== undefined) {
     throw new AdminError(
-      `the leader of ${name} has no siteName, so its site could not become the standby`,
-      "set siteName on the primary site's replicas, and do a rolling restart",
+      `the replica of ${name} at ${unnamed.address} has no siteName`,
+      'upgrade all replicas to 0.4.0 or newer, set siteName, and do a rolling restart',
     )
   }
   if (site.missingIds.length > 0 && force !== true) {
