@@ -6,7 +6,7 @@
  *   cross the sites for as long as both have voters.
  * - A standby site's witness is no member: it would only keep entries that nobody needs.
  */
-import { formatBytes, witnessProblem } from '@ringledger/base'
+import { witnessProblem } from '@ringledger/base'
 import { followerBrokerId } from '@ringledger/broker/settings'
 import {
   type MembershipChange,
@@ -15,6 +15,7 @@ import {
   type ReplicaView,
 } from '@ringledger/engine/membership-steps'
 import type { BrokerGroupControl } from '../broker-group-control.ts'
+import { sizeText } from '../doctor/facts.ts'
 import { AdminError } from '../errors.ts'
 import { reporter } from '../scaling/progress.ts'
 import type { TextSink } from '../view.ts'
@@ -145,7 +146,7 @@ function gapDescriber(): (step: CatchUp) => string {
   return ({ id, behindBytes }) => {
     const least = Math.min(behindBytes, leastBytes.get(id) ?? behindBytes)
     leastBytes.set(id, least)
-    const gap = `${id} is ${formatBytes(behindBytes)} behind`
+    const gap = `${id} is ${sizeText(behindBytes)} behind`
     return behindBytes > least + NEAR_BYTES
       ? `${gap}, and the gap grows: reduce the sends, or check the link`
       : gap
