@@ -62,4 +62,9 @@ export { readAll } from './read-window.ts'
 export { shellWord } from './shell-word.ts'
 export * from './succession.ts'
 export { bytesOfText, decodeUtf8, decodeUtf16, textOfBytes } from './text-encoding.ts'
-export { growHeapWithBuffers, keepMemorySmall, StartMemory } from './worker.ts'
+export {
+  growHeapWithBuffers,
+  keepMemorySmall,
+  StartMemory,
+  YOUNG_GENERATION_MIB,
+} from './worker.ts'

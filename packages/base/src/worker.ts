@@ -7,10 +7,10 @@ import { LedgerError } from './errors.ts'
 import { systemFunction } from './system-function.ts'
 
 /**
- * A hot thread creates few long-lived objects. A small young generation bounds a replica's memory
- * and keeps the thread's data in the CPU cache.
+ * Most threads create few long-lived objects. A small young generation bounds a replica's memory
+ * and keeps a thread's data in the CPU cache.
  */
-const YOUNG_GENERATION_MB = 6
+export const YOUNG_GENERATION_MIB = 6
 const HEAP_GROWTH_PERCENT = 40
 /** After this idle time, the start is over. */
 const IDLE_MS = 2_000
@@ -23,7 +23,12 @@ const THRESHOLD_BYTES = 128 * 1024
  * Starts a thread. `data` is its `workerData`.
  * @throws LedgerError BAD_CONFIG when a bundler has left the entry out: it copies what is imported
  */
-export function startWorker(entry: URL, name: string, data: unknown): Worker {
+export function startWorker(
+  entry: URL,
+  name: string,
+  data: unknown,
+  youngGenerationMib: number = YOUNG_GENERATION_MIB,
+): Worker {
   if (!existsSync(entry)) {
     throw new LedgerError(
       'BAD_CONFIG',
@@ -32,7 +37,7 @@ export function startWorker(entry: URL, name: string, data: unknown): Worker {
         'it in node_modules where the program runs',
     )
   }
-  const resourceLimits = { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB }
+  const resourceLimits = { maxYoungGenerationSizeMb: youngGenerationMib }
   const options = { name, workerData: data, resourceLimits }
   if (!import.meta.url.endsWith('.ts')) return new Worker(entry, options)
   const sourceThread = new URL('./source-thread.ts', import.meta.url)

@@ -50,6 +50,7 @@ import { BrokerThreads } from './broker-threads.ts'
 import { ClientRouting } from './client-routing.ts'
 import { ClusterView } from './cluster-view.ts'
 import { CoreWatch } from './core-watch.ts'
+import { youngGenerationMibOf } from './heap-sizes.ts'
 import { runMigration, startIoThread } from './io-thread.ts'
 import { NetworkWorkers } from './network-workers.ts'
 import { addNodeSamples } from './node-samples.ts'
@@ -366,10 +367,13 @@ export class BrokerProcess implements RunningBroker {
       this.#broker?.postMessage(report, transferListOf(report))
       this.#brokerBell?.ring()
     })
+    const networkThreads = shared.networkWorkers.length
+    const youngGenerationMib = youngGenerationMibOf(settings.clientMemorySizeBytes, networkThreads)
     this.#broker = await this.#threads.start<BrokerNote>({
       name: 'broker',
       entry: workerUrl('../service/broker.worker.ts', import.meta.url),
       data: brokerData,
+      youngGenerationMib,
       until: 'ready',
       onNote: (note) => this.#onBrokerNote(note, shared),
     })
@@ -379,6 +383,7 @@ export class BrokerProcess implements RunningBroker {
       name: 'core',
       entry: workerUrl('../core/core.worker.ts', import.meta.url),
       data: coreData,
+      youngGenerationMib: networkThreads === 0 ? youngGenerationMib : undefined,
       until: 'joined',
       onNote: (note) => this.#onCoreNote(note),
     })

@@ -12,6 +12,8 @@ export interface ThreadStart<Note> {
   readonly data: unknown
   /** The kind of note that the thread sends once it has started. */
   readonly until: string
+  /** Absent: a small one. */
+  readonly youngGenerationMib?: number | undefined
   onNote(note: Note): void
 }
 
@@ -39,7 +41,7 @@ export class BrokerThreads {
   start<Note extends { readonly kind: string }>(start: ThreadStart<Note>): Promise<Worker> {
     const { name, entry, data, until } = start
     return new Promise((resolve, reject) => {
-      const worker = startWorker(entry, this.nameOf(name), data)
+      const worker = startWorker(entry, this.nameOf(name), data, start.youngGenerationMib)
       this.#all.push(worker)
       worker.on('message', (note: Note) => {
         start.onNote(note)

@@ -2,6 +2,7 @@
  * Manages the network workers from the main thread. They start together on one port, close their
  * client connections before the core and broker threads stop, and exit after them.
  */
+
 import type { Worker } from 'node:worker_threads'
 import { type LogSink, whenEnded, workerUrl, writeNote } from '@ringledger/base'
 import { probePort } from '@ringledger/network'
@@ -16,6 +17,7 @@ import type {
   NetworkWorkerData,
 } from '../shared/wiring.ts'
 import type { BrokerThreads } from './broker-threads.ts'
+import { youngGenerationMibOf } from './heap-sizes.ts'
 
 interface NetworkWorker {
   readonly thread: Worker
@@ -99,6 +101,10 @@ export class NetworkWorkers {
       name: `network-${data.number}`,
       entry: workerUrl('../network/network.worker.ts', import.meta.url),
       data,
+      youngGenerationMib: youngGenerationMibOf(
+        data.settings.clientMemorySizeBytes,
+        data.shared.networkWorkers.length,
+      ),
       until: 'listening',
       onNote: (note) => {
         if (note.kind === 'log') writeNote(note, this.#log)
