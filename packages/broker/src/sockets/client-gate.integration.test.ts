@@ -224,3 +224,20 @@ test('a frame that its connection takes back goes nowhere, and the connection is
   gate.flush()
   assert.equal(client.resumed, 1)
 })
+
+test('gRPC calls go in records unless they may be held or forwarded, and wait for a full ring', () => {
+  const { gate, sends, client, brokerReads } = setUp()
+  assert.ok(gate.takesCalls)
+  gate.onForwardingTarget('127.0.0.1:1', 'all')
+  assert.ok(!gate.takesCalls)
+  gate.onForwardingTarget('', 'all')
+  sends.holding = true
+  assert.ok(!gate.takesCalls)
+  sends.holding = false
+  while (gate.onCalls(client, request, request.length)) gate.flush()
+  gate.flush()
+  assert.equal(client.resumed, 0)
+  brokerReads()
+  gate.flush()
+  assert.equal(client.resumed, 1)
+})

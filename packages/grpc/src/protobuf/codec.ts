@@ -136,7 +136,8 @@ export class Codec<S extends Schema> {
   }
 
   #read({ byNumber, defaults }: Layout, bytes: Buffer, start: number, end: number): Values {
-    const values: Values = { ...defaults }
+    // V8 copies objects of many shapes faster like this than with the spread operator.
+    const values: Values = Object.assign({}, defaults)
     const wire = new Fields(bytes, start, end)
     while (wire.next()) {
       const field = byNumber[wire.number]

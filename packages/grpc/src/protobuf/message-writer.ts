@@ -139,6 +139,14 @@ export class MessageWriter {
   }
 
   #head(number: number, sizeBytes: number): this {
+    const at = this.#at - 2
+    // Most fields have a tag and a length of one byte each.
+    if (number < 16 && sizeBytes < 128 && at >= 0) {
+      this.#bytes[at] = number * 8 + SIZED
+      this.#bytes[at + 1] = sizeBytes
+      this.#at = at
+      return this
+    }
     this.#ensureCapacity(MOST_NUMBER_BYTES)
     this.#varint(sizeBytes)
     this.#varint(number * 8 + SIZED)
@@ -203,7 +211,10 @@ export class MessageWriter {
   }
 
   #ensureCapacity(sizeBytes: number): void {
-    if (this.#at >= sizeBytes) return
+    if (this.#at < sizeBytes) this.#grow(sizeBytes)
+  }
+
+  #grow(sizeBytes: number): void {
     const written = this.finish()
     const larger = Buffer.allocUnsafeSlow((this.#bytes.length + sizeBytes) * 2)
     this.#at = larger.length - written.length

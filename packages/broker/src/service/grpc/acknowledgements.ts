@@ -7,7 +7,7 @@ import { Fields, MessageWriter } from '@ringledger/grpc'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { Hop, RENEWED_MS } from '../../shared/grpc/call-header.ts'
 import { nameIn } from '../../shared/grpc/fields.ts'
-import { framed, proto } from '../../shared/grpc/schema.ts'
+import { proto } from '../../shared/grpc/schema.ts'
 import {
   commonStatus,
   GrpcCode,
@@ -40,6 +40,7 @@ const REQUEST = proto.numbers('AckMessageRequest')
 const ENTRY = proto.numbers('AckMessageEntry')
 const RESPONSE = proto.numbers('AckMessageResponse')
 const RESULT = proto.numbers('AckMessageResultEntry')
+const CHANGED = proto.numbers('ChangeInvisibleDurationResponse')
 const TO_DEAD_LETTERS = -1
 const MAX_ENTRIES = 1_024
 const INVALID = GrpcCode.INVALID_RECEIPT_HANDLE
@@ -51,7 +52,6 @@ const VOID: Status = namedStatus(INVALID, VOID_RECEIPT.remark)
 /** Reused: each entry is parsed, and each response is copied out, before the next one. */
 const entryFields = new Fields(Buffer.alloc(0), 0, 0)
 const writer = new MessageWriter()
-const OK_RESULT = Buffer.from(writeStatus(writer.begin(), OK, RESULT.status).finish())
 
 /** The response echoes id and handle, so the entry keeps their byte ranges. */
 interface AckEntry {
@@ -61,6 +61,8 @@ interface AckEntry {
   handleStart: number
   handleEnd: number
   handle: Handle | undefined
+  /** What the handle stands for, if that is to be acknowledged. */
+  message: PoppedMessage | undefined
   /** Undefined: the result of writing the acknowledgement record. */
   status: Status | undefined
 }
@@ -75,12 +77,14 @@ export function acknowledge(call: GrpcCall): void {
   // The response is written later.
   const bytes = Buffer.from(call.request.body)
   const fields = new Fields(bytes, 0, bytes.length)
-  let [group, topic] = ['', '']
-  const entries: AckEntry[] = []
+  let group = ''
+  let topic = ''
+  let entries: AckEntry[] = []
   while (fields.next()) {
     if (fields.number === REQUEST.group) group = nameIn(fields)
     else if (fields.number === REQUEST.topic) topic = nameIn(fields)
-    else if (fields.number === REQUEST.entries && entries.push(readEntry(fields)) > MAX_ENTRIES) {
+    else if (fields.number === REQUEST.entries) entries = withElement(entries, readEntry(fields))
+    if (entries.length > MAX_ENTRIES) {
       throw new GrpcError(
         GrpcCode.BAD_REQUEST,
         `a call can acknowledge at most ${MAX_ENTRIES} messages`,
@@ -107,6 +111,13 @@ export function acknowledge(call: GrpcCall): void {
   else acknowledgeOwn(call, request)
 }
 
+/** Most lists here have one element, and the first `push` would allocate space for 17. */
+function withElement<Element>(list: Element[], element: Element): Element[] {
+  if (list.length === 0) return [element]
+  list.push(element)
+  return list
+}
+
 function readEntry({ bytes, start: from, end: to }: Fields): AckEntry {
   const fields = entryFields.reuse(bytes, from, to)
   const entry: AckEntry = {
@@ -116,6 +127,7 @@ function readEntry({ bytes, start: from, end: to }: Fields): AckEntry {
     handleStart: 0,
     handleEnd: 0,
     handle: undefined,
+    message: undefined,
     status: undefined,
   }
   while (fields.next()) {
@@ -151,13 +163,12 @@ function divide(call: GrpcCall, request: AckRequest, groups: readonly BrokerGrou
 }
 
 function acknowledgeOwn(call: GrpcCall, request: AckRequest): void {
-  const open: AckEntry[] = []
-  const messages: PoppedMessage[] = []
+  let messages: PoppedMessage[] = []
   for (const entry of request.entries) {
     if (entry.handle === undefined || entry.status !== undefined) continue
     try {
-      messages.push(messageOf(call, entry.handle, entry.liteTopic))
-      open.push(entry)
+      entry.message = messageOf(call, entry.handle, entry.liteTopic)
+      messages = withElement(messages, entry.message)
     } catch (error) {
       entry.status = call.statusOfError(error)
     }
@@ -168,7 +179,7 @@ function acknowledgeOwn(call: GrpcCall, request: AckRequest): void {
   if (messages.length === 0) replyEntries(call, request, OK)
   else {
     call.operations.pop.acknowledge(messages, ticket, (message, isVoid) => {
-      const entry = open[messages.indexOf(message)] as AckEntry
+      const entry = request.entries.find((one) => one.message === message) as AckEntry
       entry.status = isVoid ? VOID : closedStatus(call, message, entry.liteTopic)
     })
   }
@@ -193,18 +204,18 @@ function messageOf({ context }: GrpcCall, handle: Handle, liteTopic: string): Po
 }
 
 function replyEntries(call: GrpcCall, { bytes, entries }: AckRequest, written: Status): void {
-  const statuses = entries.map(({ status }) => status ?? written)
+  let isAllOk = entries.length > 0
   writer.begin()
   for (let place = entries.length - 1; place >= 0; place--) {
-    const { idStart, idEnd, handleStart, handleEnd } = entries[place] as AckEntry
-    const status = statuses[place] as Status
+    const { idStart, idEnd, handleStart, handleEnd, status = written } = entries[place] as AckEntry
+    isAllOk &&= status === OK
     const from = writer.sizeBytes
-    if (status === OK) writer.raw(OK_RESULT)
-    else writeStatus(writer, status, RESULT.status)
+    writeStatus(writer, status, RESULT.status)
     writer.range(RESULT.receiptHandle, bytes, handleStart, handleEnd)
     writer.range(RESULT.messageId, bytes, idStart, idEnd).wrap(RESPONSE.entries, from)
   }
-  call.respond(writeStatus(writer, commonStatus(statuses)).prefix(0).finish())
+  const common = isAllOk ? OK : commonStatus(entries.map(({ status }) => status ?? written))
+  call.respond(writeStatus(writer, common).prefix(0).finish())
 }
 
 /** @throws GrpcError */
@@ -231,8 +242,8 @@ export function changeInvisibleTime(call: GrpcCall): void {
   call.operations.pop.changeInvisibleTime(message, change, ticket, (receipt, wasOpen, isVoid) => {
     if (!wasOpen) call.reply(isVoid ? VOID : EXPIRED)
     else {
-      const receiptHandle = handleText(handle, receipt)
-      call.respond(framed('ChangeInvisibleDurationResponse', { status: OK, receiptHandle }))
+      writer.begin().text(CHANGED.receiptHandle, handleText(handle, receipt))
+      call.respond(writeStatus(writer, OK).prefix(0).finish())
     }
   })
 }

@@ -95,19 +95,25 @@ export class GrpcCall {
   /** @throws GrpcError, RequestError */
   authorizeConsumer(code: number, group: string, topic: string): void {
     checkTopicName(topic)
-    const problem = groupNameProblem(group)
-    if (problem !== undefined) throw new GrpcError(GrpcCode.ILLEGAL_CONSUMER_GROUP, problem)
+    checkGroupName(group)
     if (this.context.access === undefined) return
     this.authorize(code, consumerGroupNeed(group, ['Sub']), topicNeed(topic, ['Sub']))
   }
 
-  /** The origin for an operation. An exception in `onResponse` becomes the call's response. */
-  origin(
-    code: number,
-    onResponse: (response: Response) => void = (response) => this.reply(statusOf(response)),
-  ): RequestOrigin {
+  /**
+   * The origin for an operation. An exception in `onResponse` becomes the call's response, and
+   * without `onResponse` the operation's status does.
+   */
+  origin(code: number, onResponse?: (response: Response) => void): RequestOrigin {
     const { ticket, caller } = this.request
-    const guarded = (response: Response): void => this.attempt(() => onResponse(response))
+    const guarded = (response: Response): void => {
+      try {
+        if (onResponse === undefined) this.reply(statusOf(response))
+        else onResponse(response)
+      } catch (error) {
+        this.fail(error)
+      }
+    }
     const { connectionId } = ticket
     const own = { connectionId, opaque: 0, oneWay: false, code, onResponse: guarded }
     return { code, caller, ticket: own }
@@ -145,8 +151,12 @@ export class GrpcCall {
     try {
       run()
     } catch (error) {
-      this.reply(this.statusOfError(error))
+      this.fail(error)
     }
+  }
+
+  fail(error: unknown): void {
+    this.reply(this.statusOfError(error))
   }
 
   statusOfError(error: unknown): Status {
@@ -164,8 +174,21 @@ export class GrpcCall {
   }
 }
 
+/** Consecutive calls mostly have the same names. */
+let lastValidTopic: string | undefined
+let lastValidGroup: string | undefined
+
 /** @throws GrpcError */
 export function checkTopicName(topic: string): void {
+  if (topic === lastValidTopic) return
   const problem = topicNameProblem(topic)
   if (problem !== undefined) throw new GrpcError(GrpcCode.ILLEGAL_TOPIC, problem)
+  lastValidTopic = topic
+}
+
+function checkGroupName(group: string): void {
+  if (group === lastValidGroup) return
+  const problem = groupNameProblem(group)
+  if (problem !== undefined) throw new GrpcError(GrpcCode.ILLEGAL_CONSUMER_GROUP, problem)
+  lastValidGroup = group
 }

@@ -116,10 +116,12 @@ export class GrpcService implements BrokerService {
     const call = new GrpcCall(request, this.#context, this.#operations)
     const { method = '' } = request.ext
     const handler = GrpcService.calls.get(method)
-    call.attempt(() => {
+    try {
       if (handler !== undefined) handler(call, this)
       else
         call.reply(namedStatus(GrpcCode.NOT_IMPLEMENTED, `the method ${method} is not implemented`))
-    })
+    } catch (error) {
+      call.fail(error)
+    }
   }
 }

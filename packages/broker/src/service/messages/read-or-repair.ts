@@ -125,13 +125,18 @@ export function readKept(
   queue: QueueView,
   queueOffset: number,
   readAhead: string | false = '',
+  allocate?: Allocate,
 ): Buffer | Missing {
   const { topic, queueId } = queue
   const { history, logFirstPosition } = context.store
   if (queue.isInHistory(queueOffset)) return history.messageAt(queue, queueOffset) ?? 'gone'
   if (queueOffset < queue.loggedMinOffset) return 'gone'
+  const at = { topic, queueId, queueOffset }
+  const bytes = readOrRepair(context, at, ALWAYS_WAIT, readAhead, allocate)
+  if (bytes !== 'gone') return bytes
+  // A corrupt unit may point below the log.
   checkedUnit(context, queue, queueOffset, (unit) => unit.physicalOffset >= logFirstPosition)
-  return readOrRepair(context, { topic, queueId, queueOffset }, ALWAYS_WAIT, readAhead)
+  return readOrRepair(context, at, ALWAYS_WAIT, readAhead, allocate)
 }
 
 /** The unit at this offset, after an attempt to repair it if it is not plausible. */

@@ -3,13 +3,18 @@
  * successor. Invariant: a new leader replays a queue from the first record that is still needed. As
  * in RocketMQ, that position is saved as a consumer offset.
  */
-import { PropertyName } from '@ringledger/protocol'
+import {
+  encodeMessage,
+  type MessageParts,
+  messageParts,
+  messageSize,
+  PropertyName,
+} from '@ringledger/protocol'
 import { orWhenCorrupt } from '@ringledger/store'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { Needs } from '../context/context.ts'
 import { unitOf } from '../context/store-view.ts'
 import { REVIVE_GROUP } from './migrated-pops.ts'
-import { encodeStored } from './put-message.ts'
 import { waitAtMost } from './read-or-repair.ts'
 import { forward, Replay } from './replay.ts'
 
@@ -105,15 +110,30 @@ export function encodeReviveRecord(
   tag: string,
   body: string,
 ): Buffer {
-  return encodeStored(context, {
-    topic: reviveTopicOf(context),
-    queueId,
-    body,
-    properties: new Map([
-      [PropertyName.TAGS, tag],
-      [PropertyName.WAIT, 'false'],
-    ]),
-    bornTimestampMs: context.clock.wallMs(),
-    bornHost: context.storeHost,
-  })
+  const parts = partsOf(context, tag)
+  parts.queueId = queueId
+  parts.bornTimestampMs = context.clock.wallMs()
+  parts.bornHost = context.storeHost
+  parts.storeHost = context.storeHost
+  parts.body = Buffer.from(body)
+  parts.bodyEnd = parts.body.length
+  const bytes = Buffer.allocUnsafe(messageSize(parts))
+  encodeMessage(bytes, 0, parts)
+  return bytes
+}
+
+/** By tag. Encoding the topic and the properties would cost more than the rest of a record. */
+const templates = new Map<string, { readonly cluster: string; readonly parts: MessageParts }>()
+
+function partsOf(context: Encoding, tag: string): MessageParts {
+  const cluster = context.settings.brokerClusterName
+  const known = templates.get(tag)
+  if (known !== undefined && known.cluster === cluster) return known.parts
+  const properties = new Map([
+    [PropertyName.TAGS, tag],
+    [PropertyName.WAIT, 'false'],
+  ])
+  const parts = messageParts({ topic: reviveTopicOf(context), properties })
+  templates.set(tag, { cluster, parts })
+  return parts
 }

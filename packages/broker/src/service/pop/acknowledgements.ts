@@ -104,12 +104,13 @@ export class AckRequests {
       if (waiting === 0) respond(result)
     }
     const take = (message: Message): OpenRecord | undefined => {
-      if (!this.isOpen(message)) {
+      const checkpoint = this.#find(message)
+      if (checkpoint === undefined || checkpoint.openBit(message.offset) === 0) {
         const isVoid = this.isVoid(message)
         if (onFinished !== undefined) onFinished(message, isVoid)
         else if (isVoid && result === SUCCESS) result = VOID_RECEIPT
       }
-      return this.#acknowledgeOne(message, onDone)
+      return this.#acknowledgeOne(message, checkpoint, onDone)
     }
     let last: OpenRecord | undefined
     for (const message of messages) {
@@ -137,15 +138,15 @@ export class AckRequests {
    */
   #acknowledgeOne(
     message: PoppedMessage,
+    checkpoint: Checkpoint | undefined,
     onDone: (result?: AppendResult) => void,
   ): OpenRecord | undefined {
-    const checkpoint = this.#find(message)
     if (checkpoint === undefined) {
       this.#log.confirmLeadership(onDone)
       return undefined
     }
     const again: OnWritten = (result) => {
-      if (result.ok) this.#acknowledgeOne(message, onDone)
+      if (result.ok) this.#acknowledgeOne(message, this.#find(message), onDone)
       else onDone(result)
     }
     if (this.#log.awaitReplaced(checkpoint, again)) return undefined
@@ -201,7 +202,12 @@ export class AckRequests {
     // Later than the message's earlier receipts, so that all are distinct.
     const lastMs = Math.max(receipt.popTimeMs, old?.popTimeMs ?? 0)
     const popTimeMs = Math.max(this.#context.clock.wallMs(), lastMs + 1)
-    const changed = { ...receipt, startOffset: offset, popTimeMs, invisibleMs }
+    const changed = {
+      startOffset: offset,
+      popTimeMs,
+      invisibleMs,
+      reviveQueueId: receipt.reviveQueueId,
+    }
     if (old === undefined || bit === 0) {
       this.#reportFinished(message, changed, onChanged, fail)
       return
@@ -214,8 +220,7 @@ export class AckRequests {
     }
     const { startOffset } = receipt
     const former = { startOffset, popTimeMs: receipt.popTimeMs }
-    const times = { popTimeMs, invisibleMs, former }
-    const messages = { topic, group, queueId, offsets: [offset], ...times }
+    const messages = { topic, group, queueId, offsets: [offset], popTimeMs, invisibleMs, former }
     const checkpoint = new Checkpoint(messages, this.#context.clock.monotonicMs())
     checkpoint.isSuspended = isSuspended
     const isAccepted = this.#log.replace(old, bit, checkpoint, (result) => {

@@ -7,7 +7,7 @@
 import { assert } from '@ringledger/base'
 import { DeadlineHeap } from '../../shared/deadline-heap.ts'
 import { QueueMap } from '../context/queue-map.ts'
-import { type Checkpoint, type FormerReceipt, type PoppedQueue, queueKeyOf } from './checkpoint.ts'
+import type { Checkpoint, FormerReceipt, PoppedQueue } from './checkpoint.ts'
 import type { OpenPopLimit } from './open-pop-limit.ts'
 
 /** A consumer group's open checkpoints in one queue. */
@@ -18,8 +18,7 @@ interface OpenQueue extends PoppedQueue {
 
 export class CheckpointTable {
   readonly #queues = new QueueMap<OpenQueue>()
-  /** Keyed by the former receipt and the offset of the checkpoint's only message. */
-  readonly #byFormerReceipt = new Map<string, Checkpoint>()
+  readonly #byFormerReceipt = new FormerReceipts()
   readonly #deadlines = new DeadlineHeap<Checkpoint>()
   readonly #limit: Pick<OpenPopLimit, 'add' | 'remove'>
   #size = 0
@@ -64,8 +63,7 @@ export class CheckpointTable {
 
   /** From now on its former receipt finds this one. */
   addFormer(checkpoint: Checkpoint): void {
-    const key = formerKeyOf(checkpoint)
-    if (key !== undefined) this.#byFormerReceipt.set(key, checkpoint)
+    this.#byFormerReceipt.add(checkpoint)
   }
 
   find(queue: PoppedQueue, startOffset: number, popTimeMs: number): Checkpoint | undefined {
@@ -100,16 +98,13 @@ export class CheckpointTable {
   /** The checkpoint that has this message now, following a change of its invisible time. */
   findNewest(queue: PoppedQueue, receipt: FormerReceipt, offset: number): Checkpoint | undefined {
     const { startOffset, popTimeMs } = receipt
-    const changed = this.#byFormerReceipt.get(formerKey(queue, receipt, offset))
+    const changed = this.#byFormerReceipt.find(queue, receipt, offset)
     return changed ?? this.find(queue, startOffset, popTimeMs)
   }
 
   remove(checkpoint: Checkpoint): void {
     this.#deadlines.remove(checkpoint)
-    const former = formerKeyOf(checkpoint)
-    if (former !== undefined && this.#byFormerReceipt.get(former) === checkpoint) {
-      this.#byFormerReceipt.delete(former)
-    }
+    this.#byFormerReceipt.remove(checkpoint)
     this.#unlink(checkpoint)
   }
 
@@ -171,10 +166,46 @@ export class CheckpointTable {
   }
 }
 
-function formerKeyOf({ queue, former, startOffset }: Checkpoint): string | undefined {
-  return former === undefined ? undefined : formerKey(queue, former, startOffset)
+/** Finds the checkpoints whose invisible time was changed, by the receipt that changed it. */
+class FormerReceipts {
+  /** By the offset of the checkpoint's only message, which rarely has several. */
+  readonly #queues = new QueueMap<Map<number, readonly Checkpoint[]>>()
+
+  find(queue: PoppedQueue, receipt: FormerReceipt, offset: number): Checkpoint | undefined {
+    const checkpoints = this.#queues.get(queue.topic, queue.group, queue.queueId)?.get(offset)
+    return checkpoints?.find((one) => hasFormer(one, receipt))
+  }
+
+  /** Replaces the checkpoint that the same receipt has found so far. */
+  add(checkpoint: Checkpoint): void {
+    const { queue, former, startOffset } = checkpoint
+    if (former === undefined) return
+    let byOffset = this.#queues.get(queue.topic, queue.group, queue.queueId)
+    if (byOffset === undefined) {
+      byOffset = new Map()
+      this.#queues.set(queue.topic, queue.group, queue.queueId, byOffset)
+    }
+    const known = byOffset.get(startOffset)
+    if (known?.includes(checkpoint)) return
+    const others = known?.filter((one) => !hasFormer(one, former))
+    byOffset.set(startOffset, others?.concat(checkpoint) ?? [checkpoint])
+  }
+
+  remove(checkpoint: Checkpoint): void {
+    const { queue, former, startOffset } = checkpoint
+    const byOffset = former && this.#queues.get(queue.topic, queue.group, queue.queueId)
+    const others = byOffset?.get(startOffset)?.filter((one) => one !== checkpoint)
+    if (byOffset === undefined || others === undefined) return
+    if (others.length > 0) byOffset.set(startOffset, others)
+    else byOffset.delete(startOffset)
+    if (byOffset.size === 0) this.#queues.delete(queue.topic, queue.group, queue.queueId)
+  }
+
+  values(): Checkpoint[] {
+    return [...this.#queues.values()].flatMap((byOffset) => [...byOffset.values()].flat())
+  }
 }
 
-function formerKey(queue: PoppedQueue, receipt: FormerReceipt, offset: number): string {
-  return `${offset} ${receipt.popTimeMs} ${receipt.startOffset} ${queueKeyOf(queue)}`
+function hasFormer({ former }: Checkpoint, { startOffset, popTimeMs }: FormerReceipt): boolean {
+  return former?.popTimeMs === popTimeMs && former.startOffset === startOffset
 }

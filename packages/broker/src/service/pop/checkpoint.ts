@@ -109,8 +109,10 @@ export class Checkpoint implements Deadlined {
   }
 
   get offsets(): readonly number[] {
-    const { startOffset } = this
-    return this.#offsets ?? Array.from({ length: this.#count }, (_, index) => startOffset + index)
+    if (this.#offsets !== undefined) return this.#offsets
+    const offsets = [this.startOffset]
+    for (let index = 1; index < this.#count; index++) offsets.push(this.startOffset + index)
+    return offsets
   }
 
   /** Bit i: the message `offsets[i]` is done. */
@@ -183,5 +185,5 @@ function bitAt(index: number): number {
 }
 
 function fullMask(count: number): number {
-  return count >= MAX_MESSAGES_PER_POP ? 0xffffffff : 2 ** count - 1
+  return count >= MAX_MESSAGES_PER_POP ? 0xffffffff : ~(-1 << count)
 }

@@ -15,7 +15,7 @@ export const BATCH_INTERVAL_MS = 2
 
 export class GroupCommit {
   readonly #queue: Pick<ReviveQueue, 'append'>
-  #next: [record: Buffer, onDone: OnWritten][] = []
+  #next: { readonly record: Buffer; readonly onWritten: OnWritten }[] = []
   #inFlightCount = 0
   #writtenAtMs = 0
   #isClosed = false
@@ -39,7 +39,7 @@ export class GroupCommit {
   add(record: Buffer, onDone: OnWritten): boolean {
     if (this.#isClosed) return this.#queue.append(record, onDone)
     if (this.#next.length >= MAX_RECORDS) return false
-    this.#next.push([record, onDone])
+    this.#next.push({ record, onWritten: onDone })
     return true
   }
 
@@ -59,7 +59,7 @@ export class GroupCommit {
     const batch = this.#next
     this.#next = []
     this.#inFlightCount += batch.length
-    for (const [record, onWritten] of batch) {
+    for (const { record, onWritten } of batch) {
       const onDone: OnWritten = (result) => {
         this.#inFlightCount -= 1
         onWritten(result)

@@ -339,12 +339,9 @@ export class PopService implements BrokerService {
 
   /** Defers `run` until a new leader has replayed the records of earlier leaders. */
   whenReplayed(ticket: Ticket, run: (leading: LeaderState) => void): void {
-    const proceed = (): void => {
-      if (this.#leading === undefined) throw appendFailure('NOT_LEADER')
-      run(this.#leading)
-    }
     const leading = this.#leading
-    if (leading === undefined || leading.log.isReplayed) proceed()
-    else leading.waiting.add(ticket, proceed)
+    if (leading === undefined) throw appendFailure('NOT_LEADER')
+    if (leading.log.isReplayed) run(leading)
+    else leading.waiting.add(ticket, () => this.whenReplayed(ticket, run))
   }
 }

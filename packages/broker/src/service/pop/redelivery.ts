@@ -61,6 +61,16 @@ type RedeliveryContext = Needs<
 /** `in history`: it needs the bucket, but may not use it. `unavailable`: the bucket has failed. */
 type Outcome = 'found' | 'in history' | 'unavailable'
 
+/** Where a consumer group's expired messages of one topic go. */
+interface Target {
+  readonly topic: string
+  readonly group: string
+  readonly retryTopic: string
+  /** The consumer group, if the name of the retry topic does not tell it. */
+  readonly originGroup: string | undefined
+  readonly statKey: string
+}
+
 export class Redelivery {
   readonly #context: RedeliveryContext
   readonly #log: CheckpointLog
@@ -71,6 +81,8 @@ export class Redelivery {
   #fetching = 0
   /** Due checkpoints with messages in the bucket, which wait for their turn. */
   readonly #unfetched = new Set<Checkpoint>()
+  /** Valid for one duty, in which no topic or consumer group changes. */
+  #lastTarget: Target | undefined
 
   constructor(context: RedeliveryContext, log: CheckpointLog) {
     this.#context = context
@@ -84,6 +96,7 @@ export class Redelivery {
   }
 
   duty(nowMs: number): boolean {
+    this.#lastTarget = undefined
     let left = MAX_PER_DUTY
     while (left > 0 && this.#hasCapacity) {
       const checkpoint = this.#log.table.takeDue(nowMs)
@@ -120,27 +133,19 @@ export class Redelivery {
     this.#log.table.settle(checkpoint)
     // If a message cannot be redelivered now, all that are still open are retried at this time.
     checkpoint.deadlineMs = nowMs + RETRY_MS
-    const { topic, group } = checkpoint.queue
-    const retryTopic = this.#retryTopicOf(topic, group)
-    const fresh = defaultTopicConfig(retryTopic, 1, TopicPerm.READ_WRITE)
-    const source = poppedTopicOf(topic, group)
-    if (!isTopicReady(this.#context, fresh, source)) {
-      this.#prepare(fresh, source, (isThere) => {
-        this.#log.table.retryAt(checkpoint, isThere ? nowMs : nowMs + RETRY_MS)
-      })
-      return
-    }
+    const target = this.#targetOf(checkpoint, nowMs)
+    if (target === undefined) return
     const log = this.#log
     const count = (change: 1 | -1): void => {
       if (mayFetch) this.#fetching += change
       else this.#loading += change
     }
     const read = (): Outcome =>
-      this.#copies.begin(checkpoint, retryTopic, log.firstRecordPosition(checkpoint), mayFetch)
+      this.#copies.begin(checkpoint, target, log.firstRecordPosition(checkpoint), mayFetch)
     const use = (outcome: Outcome): void => {
       count(-1)
       if (log.isClosed) return
-      if (outcome === 'found') this.#writeCopies(checkpoint, retryTopic)
+      if (outcome === 'found') this.#writeCopies(checkpoint, target)
       else if (outcome === 'in history') this.#unfetched.add(checkpoint)
       else log.table.retryAt(checkpoint, this.#context.clock.monotonicMs() + FETCH_RETRY_MS)
     }
@@ -148,7 +153,27 @@ export class Redelivery {
     this.#context.store.reads.load({ read, use, isUrgent: true })
   }
 
-  #writeCopies(checkpoint: Checkpoint, retryTopic: string): void {
+  /** Undefined: the checkpoint is due again once its retry topic is ready. */
+  #targetOf(checkpoint: Checkpoint, nowMs: number): Target | undefined {
+    const { topic, group } = checkpoint.queue
+    const last = this.#lastTarget
+    if (last?.topic === topic && last.group === group) return last
+    const retryTopic = this.#retryTopicOf(topic, group)
+    const fresh = defaultTopicConfig(retryTopic, 1, TopicPerm.READ_WRITE)
+    const source = poppedTopicOf(topic, group)
+    if (!isTopicReady(this.#context, fresh, source)) {
+      this.#prepare(fresh, source, (isThere) => {
+        this.#log.table.retryAt(checkpoint, isThere ? nowMs : nowMs + RETRY_MS)
+      })
+      return undefined
+    }
+    const isAmbiguous = pairsNamed(retryTopic).some((pair) => pair.group !== group)
+    const originGroup = isAmbiguous ? group : undefined
+    this.#lastTarget = { topic, group, retryTopic, originGroup, statKey: `${topic}@${group}` }
+    return this.#lastTarget
+  }
+
+  #writeCopies(checkpoint: Checkpoint, target: Target): void {
     let waiting = 1
     const onDone = (): void => {
       waiting -= 1
@@ -157,7 +182,7 @@ export class Redelivery {
     const copies = this.#copies
     for (let bytes = copies.next(); bytes !== undefined; bytes = copies.next()) {
       waiting += 1
-      this.#write(checkpoint, retryTopic, bytes, copies.copiedMask, onDone)
+      this.#write(checkpoint, target, bytes, copies.copiedMask, onDone)
     }
     if (copies.goneMask !== 0) storeExpiredPops(this.#context, checkpoint.queue)
     this.#finish(checkpoint, copies.goneMask)
@@ -193,7 +218,7 @@ export class Redelivery {
   /** Writes the copies of some messages, all or none. */
   #write(
     checkpoint: Checkpoint,
-    retryTopic: string,
+    { retryTopic, statKey }: Target,
     copies: Buffer,
     mask: number,
     onDone: () => void,
@@ -208,8 +233,7 @@ export class Redelivery {
         this.#inFlight -= count
         this.#inFlightBytes -= sizeBytes
         if (ok) {
-          const { topic, group } = checkpoint.queue
-          stats.add(StatName.POP_RETURNED_NUMS, `${topic}@${group}`, count, count)
+          stats.add(StatName.POP_RETURNED_NUMS, statKey, count, count)
           this.#finish(checkpoint, mask)
         }
         onDone()
@@ -246,9 +270,11 @@ export class RedeliveryCopies {
   copiedMask = 0
   readonly #context: Needs<'log' | 'store' | 'storeHost'>
   #written: Buffer | undefined
+  /** Holds the originals of one checkpoint, as far as they fit. */
+  #originals: Buffer | undefined
+  #originalsBytes = 0
   #topic = ''
   #firstPopTime = ''
-  /** The consumer group, if the name of the retry topic does not tell it. */
   #originGroup: string | undefined
   /** The number of attempts that this pop counts as. */
   #attempts = 1
@@ -266,7 +292,7 @@ export class RedeliveryCopies {
    */
   begin(
     checkpoint: Checkpoint,
-    retryTopic: string,
+    { retryTopic, originGroup }: Pick<Target, 'retryTopic' | 'originGroup'>,
     recordPosition: number,
     mayFetch: boolean,
   ): Outcome {
@@ -274,9 +300,7 @@ export class RedeliveryCopies {
     this.#attempts = isSuspended ? 0 : 1
     this.#topic = retryTopic
     this.#firstPopTime = String(popTimeMs)
-    const { group } = checkpoint.queue
-    const isAmbiguous = pairsNamed(retryTopic).some((pair) => pair.group !== group)
-    this.#originGroup = isAmbiguous ? group : undefined
+    this.#originGroup = originGroup
     try {
       return this.#read(checkpoint, recordPosition, mayFetch)
     } catch (error) {
@@ -291,12 +315,14 @@ export class RedeliveryCopies {
     const queue = queues.find(checkpoint.queue.topic, checkpoint.queue.queueId)
     this.goneMask = checkpoint.openMask
     this.#messages = []
+    this.#originalsBytes = 0
     this.#at = 0
     if (queue === undefined) return 'found'
     for (const offset of checkpoint.openOffsets()) {
       const isRemote = history.mustFetch(queue, offset)
       if (isRemote && !mayFetch) return 'in history'
-      const read = (): Buffer | Missing => readKept(this.#context, queue, offset, false)
+      const read = (): Buffer | Missing =>
+        readKept(this.#context, queue, offset, false, this.#allocate)
       // Reads from the disk are started together, but one lookup has the following messages too.
       const bytes = isRemote ? read() : orWhenPending('unreadable', read)
       if (bytes === 'gone') continue
@@ -309,6 +335,14 @@ export class RedeliveryCopies {
       this.goneMask &= ~bit
     }
     return 'found'
+  }
+
+  readonly #allocate = (sizeBytes: number): Buffer => {
+    const start = this.#originalsBytes
+    if (start + sizeBytes > KEPT_BYTES) return Buffer.allocUnsafe(sizeBytes)
+    this.#originals ??= Buffer.allocUnsafeSlow(KEPT_BYTES)
+    this.#originalsBytes += sizeBytes
+    return this.#originals.subarray(start, start + sizeBytes)
   }
 
   /** As many copies as fit into the reused buffer, until the next call; undefined at the end. */
@@ -324,7 +358,7 @@ export class RedeliveryCopies {
       const isTooLong = end + copy.length > KEPT_BYTES
       if (isTooLong && end > 0) break
       this.copiedMask |= bit
-      if (isTooLong) {
+      if (isTooLong || this.#messages.length === 1) {
         this.#at += 1
         return copy
       }

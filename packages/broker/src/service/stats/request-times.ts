@@ -1,6 +1,6 @@
 /**
  * Request latency histograms, from arrival at the broker thread to the response, by request and
- * response code. Invariant: only a new pair of codes allocates, and pairs are few because all
+ * response code. Invariant: only a new pair of codes takes memory, and pairs are few because all
  * unnamed codes count as one.
  */
 import type { Clock, DebugLog } from '@ringledger/base'
@@ -68,6 +68,8 @@ export class RequestTimes {
   readonly #clock: Clock
   readonly #sends = new Histogram(Histogram.allocate(SEND_TIME_BOUNDS_MS))
   readonly #kinds = new Map<number, RequestKind>()
+  /** The kind of the last success, if its request code alone decides how it is counted. */
+  #lastSuccess: { readonly code: number; readonly kind: RequestKind } | undefined
   #handled: Ticket | undefined
   #debug: DebugLog | undefined
   #connections: ClientAddresses | undefined
@@ -106,17 +108,22 @@ export class RequestTimes {
       this.#debug.request({ request: requestName(code), client, responseCode, durationMs: timeMs })
     }
     const isDone = responseCode === ResponseCode.SUCCESS
+    if (isDone && !oneWay && code === this.#lastSuccess?.code) {
+      count(this.#lastSuccess.kind, timeMs, REQUEST_TIME_BOUNDS_MS)
+      return
+    }
     if (isDone && SENDS.has(code)) {
       this.#sends.add(timeMs)
       return
     }
     const hasWaited = ticket !== this.#handled && LONG_POLLS.has(code)
-    count(this.#kindOf(code, responseCode, hasWaited, oneWay), timeMs, REQUEST_TIME_BOUNDS_MS)
+    const kind = this.#kindOf(code, responseCode, hasWaited, oneWay)
+    count(kind, timeMs, REQUEST_TIME_BOUNDS_MS)
     if (TOPIC_CREATIONS.has(code)) {
       count(this.topicCreations.get(isDone), timeMs, CREATION_TIME_BOUNDS_MS)
     } else if (GROUP_CREATIONS.has(code)) {
       count(this.groupCreations.get(isDone), timeMs, CREATION_TIME_BOUNDS_MS)
-    }
+    } else if (isDone && !oneWay && !LONG_POLLS.has(code)) this.#lastSuccess = { code, kind }
   }
 
   #kindOf(

@@ -103,14 +103,17 @@ export function encodeStoredReceive(
 ): { body: Buffer; renewed: ReceivedMessages | undefined } {
   const { storedQueues = '', topic = '', renewedGroup: group } = ext
   const messages: MessageToEncode[] = []
+  const handles: string[] = []
   let start = 0
   for (const line of storedQueues.split('\n')) {
-    const handleStart = Buffer.from(line.slice(line.indexOf(';') + 1))
+    const prefix = line.slice(line.indexOf(';') + 1)
+    const handleStart = Buffer.from(prefix)
     for (let left = Number.parseInt(line, 10); left > 0; left--) {
       const sizeBytes = bytes.length - start < MIN_MESSAGE_BYTES ? 0 : msgTotalSize(bytes, start)
       if (sizeBytes < MIN_MESSAGE_BYTES) throw mismatch(storedQueues, bytes)
       const [offset, attempt] = [msgQueueOffset(bytes, start), msgReconsumeTimes(bytes, start) + 1]
       messages.push({ bytes, start, handleStart, offset, attempt, body: undefined })
+      if (group) handles.push(`${prefix}${offset} ${msgPhysicalOffset(bytes, start)}`)
       start += sizeBytes
     }
   }
@@ -118,7 +121,7 @@ export function encodeStoredReceive(
   const [invisibleMs, deliveredAtMs] = [Number(ext.invisibleMs), Number(ext.deliveredAtMs)]
   return {
     body: encodeReceive({ topic, invisibleMs, deliveredAtMs }, messages, language),
-    renewed: group ? { group, topic, handles: messages.map(handleOf).reverse() } : undefined,
+    renewed: group ? { group, topic, handles: handles.reverse() } : undefined,
   }
 }
 

@@ -104,11 +104,15 @@ export function statusOf({ code, remark }: Pick<Response, 'code' | 'remark'>): S
   return namedStatus(CODES.get(code) ?? GrpcCode.INTERNAL_SERVER_ERROR, remark ?? `code ${code}`)
 }
 
+const OK_FIELDS = proto.encode('Status', OK)
+
 export function writeStatus(
   writer: MessageWriter,
-  { code, text }: Status,
+  status: Status,
   field: number = RESPONSE.status,
 ): MessageWriter {
+  if (status === OK) return writer.range(field, OK_FIELDS, 0, OK_FIELDS.length)
+  const { code, text } = status
   const from = writer.sizeBytes
   return writer.text(STATUS.text, text).int(STATUS.code, code).wrap(field, from)
 }
