@@ -17,6 +17,7 @@ import { QUEUES, remotingPeer } from './remoting-peer.ts'
 
 const HOST = '127.0.0.1'
 const NODES = [0, 1, 2] as const
+export const APACHE_CLUSTER = 'RaftCluster'
 export const APACHE_GROUP = 'RaftNode00'
 const TOPIC = 'Load'
 const START_LIMIT_MS = 120_000
@@ -167,7 +168,7 @@ class JavaGroup {
   broker(node: number, settings: Readonly<Record<string, string>>): OwnProcess {
     const store = join(this.#directory, `n${node}`)
     return this.#run(`n${node}`, BROKER_MEMORY, 'org.apache.rocketmq.broker.BrokerStartup', {
-      brokerClusterName: 'RaftCluster',
+      brokerClusterName: APACHE_CLUSTER,
       brokerName: APACHE_GROUP,
       brokerIP1: HOST,
       bindAddress: HOST,

@@ -2,8 +2,10 @@
  * The tables of docs/performance.md. Invariant: every result comes from the measurements, and no
  * sentence of the template depends on how they turned out.
  */
+
 import { NEIGHBOUR_QUOTA, NEIGHBOURS } from '../flow/neighbours.ts'
 import { COMPARED_KINDS } from '../kinds/cells.ts'
+import { JAVA_LOADS } from '../peers/java-flow.ts'
 import { type Figures, type Row, table } from './figures.ts'
 import { amountsOf, COST_CELLS, Load, System, WARM } from './plan.ts'
 import type { Conditions } from './results.ts'
@@ -57,6 +59,8 @@ export function performancePage(figures: Figures, conditions: Conditions): strin
     timers,
     kills,
     oneReplica: oneReplica(figures),
+    proxyWarmSeconds: WARM.apacheProxy,
+    javaClients: javaClients(figures),
     threeReplicas: threeReplicas(figures),
     threadTimes: threadTimes(figures),
     quota: NEIGHBOUR_QUOTA,
@@ -81,6 +85,14 @@ function oneReplica(figures: Figures): string {
     ...BACKLOG_ROWS,
   ]
   return figures.comparison('load', SINGLES, all)
+}
+
+function javaClients(figures: Figures): string {
+  const rows = JAVA_LOADS.flatMap(({ name }) => [
+    { label: `${name}, µs of CPU time`, name, metric: 'allUs' },
+    { label: 'their throughput, msg/s', name, metric: 'messagesPerSecond' },
+  ])
+  return figures.comparison('load', [System.GRPC, System.GRPC_APACHE], rows)
 }
 
 function threeReplicas(figures: Figures): string {

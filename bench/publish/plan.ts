@@ -16,6 +16,13 @@ import { type AccessMode, type KindBroker, startBroker } from '../kinds/broker.t
 import { type Cell, COMPARED_KINDS, measureCell } from '../kinds/cells.ts'
 import { DUE_TIMERS, measureDueTimers, QUICK_TIMERS } from '../kinds/due-timers.ts'
 import { startSingleApache } from '../peers/apache.ts'
+import {
+  JAVA_LOADS,
+  type JavaFlow,
+  startApacheJavaFlow,
+  startOwnJavaFlow,
+  UNLIMITED,
+} from '../peers/java-flow.ts'
 import { type FlowPeer, type RunningFlowPeer, SHAPES, type Shape } from '../peers/peer.ts'
 import { RINGLEDGER_ASYNC, ringLedger } from '../peers/ringledger.ts'
 import { SYSTEMS } from '../peers/systems.ts'
@@ -41,6 +48,8 @@ export const System = {
   SECURE: 'RingLedger, with users and TLS',
   TENANTS: 'RingLedger, two tenants',
   EVENTS: 'RingLedger, single events',
+  GRPC: 'RingLedger, one replica with gRPC',
+  GRPC_APACHE: 'Apache RocketMQ 5.5, one broker and its proxy',
 } as const
 export const Load = {
   END_TO_END: 'end to end',
@@ -65,6 +74,8 @@ export const WARM = {
   apacheGroup: 120,
   apacheFirstKind: 60,
   apacheKind: 15,
+  javaClients: 30,
+  apacheProxy: 90,
 } as const
 /** What a round takes beyond its load: the delay, and the wait for commits that Apache drops. */
 const KIND_EXTRA_SECONDS: Readonly<Record<ComparedKind, readonly [ours: number, apache: number]>> =
@@ -135,6 +146,8 @@ export function plan(effort: Effort): Session[] {
     costSession(System.SECURE, 'users+tls', effort),
     tenantSession(effort),
     eventSession(effort),
+    javaSession(false, effort),
+    javaSession(true, effort),
   ]
 }
 
@@ -226,6 +239,22 @@ function costSession(system: string, mode: AccessMode, effort: Effort): Session<
         ...(await measureCell(broker, cell, effort.seconds)),
         residentBytes: NO_PROC ? Number.NaN : residentBytes(broker.pid),
       }),
+    })),
+  }
+}
+
+function javaSession(isApache: boolean, effort: Effort): Session<JavaFlow> {
+  const warmSeconds = scaled(isApache ? WARM.apacheProxy : WARM.javaClients, effort)
+  return {
+    system: isApache ? System.GRPC_APACHE : System.GRPC,
+    isPeer: isApache,
+    startSeconds: isApache ? 35 : 8,
+    start: isApache ? startApacheJavaFlow : startOwnJavaFlow,
+    cases: JAVA_LOADS.map(({ name, perSecond }, at) => ({
+      name,
+      seconds: effort.seconds + 1,
+      ...(at === 0 && { warmSeconds, warm: (flow) => flow.measure(warmSeconds, UNLIMITED) }),
+      measure: (flow) => flow.measure(effort.seconds, perSecond),
     })),
   }
 }

@@ -2,11 +2,13 @@
  * `npm run bench -- publish`: measures what is missing, and writes the pages when nothing is.
  * Invariant: the pages of this checkout get only full rounds, of committed code on an idle machine.
  */
+
 import { execFileSync } from 'node:child_process'
 import { existsSync, realpathSync } from 'node:fs'
 import { cpus, hostname } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { jarsOf } from '../../test/harness/proxy.ts'
 import { ROOT } from '../../test/support/run-command.ts'
 import { apacheClassPath, natsProgram } from '../peers/programs.ts'
 import { machine } from '../report.ts'
@@ -77,6 +79,7 @@ export async function publish(args: readonly string[]): Promise<number> {
   // Built first, so that a missing tool is noticed at once and no build disturbs a measurement.
   apacheClassPath('5.5.0')
   natsProgram()
+  for (const name of ['proxy', 'grpc-java']) jarsOf(name)
   const startMs = performance.now()
   await measureSlice(sessions, {
     ...progress,

@@ -121,12 +121,24 @@ export function grpcLoad(home: string, endpoint: string, load: Load): Program {
   return { command, args: [...args, endpoint, ...loadWords(load)] }
 }
 
+/** The clients of a benchmark (GrpcFlow.java), with the optimizing compiler. */
+export function grpcFlow(home: string, words: readonly string[]): Program {
+  const options = ['-Xms512m', '-Xmx512m', '-XX:+UseSerialGC', ...OPENED_PACKAGES]
+  const { command, args } = javaDriver('grpc-java', 'GrpcFlow', home, options)
+  return { command, args: [...args, ...words] }
+}
+
 /** The driver for lite topics, with a newer client. */
 export function liteClient(home: string): Program {
   return javaDriver('grpc-lite', 'LiteDriver', home)
 }
 
-function javaDriver(name: string, main: string, home: string): Program {
+function javaDriver(
+  name: string,
+  main: string,
+  home: string,
+  options: readonly string[] = ['-Xmx192m', ...JVM_OPTIONS],
+): Program {
   const directory = join(CLIENTS, name)
   const jars = jarsOf(name)
   const sources = [join(directory, 'pom.xml'), join(directory, `${main}.java`)]
@@ -139,7 +151,7 @@ function javaDriver(name: string, main: string, home: string): Program {
     )
   })
   const path = [classes, join(jars, '*')].join(delimiter)
-  const args = ['-Xmx192m', ...JVM_OPTIONS, `-Duser.home=${home}`, '-cp', path, main]
+  const args = [...options, `-Duser.home=${home}`, '-cp', path, main]
   return { command: 'java', args }
 }
 
