@@ -4,6 +4,7 @@
  */
 import { FIRST_AGED_SEED } from './broker/aged/age.ts'
 import { FIRST_GRAY_CLUSTER_SEED, FIRST_GRAY_SEED } from './broker/gray/scenario.ts'
+import { FIRST_KEY_ORDER_SEED } from './broker/keys/scenario.ts'
 
 export interface Family {
   readonly name: string
@@ -64,6 +65,8 @@ export const FAMILIES: readonly Family[] = [
     ),
   ),
   { name: 'broker-witness', script: 'sim:broker', seedAt: witnessSeedAt },
+  familyFrom(FIRST_KEY_ORDER_SEED, 'keys'),
+  { ...familyFrom(FIRST_KEY_ORDER_SEED, 'model-keys'), script: 'sim:model' },
   familyFrom(FIRST_GRAY_SEED, 'broker-gray'),
   familyFrom(FIRST_GRAY_CLUSTER_SEED, 'cluster-gray'),
   familyFrom(FIRST_AGED_SEED, 'aged'),

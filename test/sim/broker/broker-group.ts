@@ -20,6 +20,7 @@ import { keepDisksFull } from './full-disks.ts'
 import { GrayEpisode } from './gray/episode.ts'
 import { balanceGroupAddress, restartOneByOne } from './group-address.ts'
 import { History, QueueReader, Topic } from './history.ts'
+import { KeyClients } from './keys/key-clients.ts'
 import { WINDOW } from './limits.ts'
 import type { NameServers } from './name-servers.ts'
 import { type Cluster, Nemesis, UsedRatio } from './nemesis.ts'
@@ -66,6 +67,7 @@ export class BrokerGroup implements Cluster {
   readonly bucket: Bucket | undefined
   readonly committedLog: CommittedLog | undefined
   readonly tiering: Tiering | undefined
+  readonly keys: KeyClients | undefined
   readonly history: History
   readonly nodes: readonly SimNode[]
   readonly witness: SimWitness | undefined
@@ -98,6 +100,7 @@ export class BrokerGroup implements Cluster {
     this.names = this.nodes.map(({ name }) => name)
     this.nemesis = new Nemesis(this)
     this.tiering = log && new Tiering(this, log, this.bucket as Bucket, () => this.#settle())
+    this.keys = scenario.keys && new KeyClients(this, scenario.keys)
     balanceGroupAddress(this)
   }
 
@@ -171,7 +174,7 @@ export class BrokerGroup implements Cluster {
   async #endure(own: readonly Model[], stalled?: StalledClients): Promise<void> {
     const { nemesis, bucket, tiering } = this
     const episode = this.scenario.gray && new GrayEpisode(this, this.scenario.gray)
-    const models = [...own, tiering, episode].filter((one) => one !== undefined)
+    const models = [...own, tiering, episode, this.keys].filter((one) => one !== undefined)
     this.network.troubled = true
     if (bucket !== undefined) this.loop.spawn(this.loop.director, () => bucket.keepRestoring())
     await (episode?.run() ?? this.#strikeRepeatedly())
@@ -235,6 +238,7 @@ export class BrokerGroup implements Cluster {
     this.phase = phase
     this.say('world', `${phase} after ${this.loop.events} events`)
     this.tiering?.onPhase(phase)
+    if (phase === 'trouble') this.keys?.start()
   }
 
   #settle(): Promise<void> {

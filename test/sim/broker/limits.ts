@@ -122,7 +122,16 @@ export const EXPIRY_LIMITS: readonly Limit[] = [
   limit('service/groups/group-expiry.ts', 'GROUP_EXPIRY_MS', 3_000),
   limit('service/groups/group-expiry.ts', 'CHECK_MS', 500),
 ]
-const OPTIONAL_LIMITS = [...EXPIRY_LIMITS, ...HISTORY_LIMITS, ...MODEL_LIMITS]
+/** Only for seeds with key order. */
+export const KEY_LIMITS: readonly Limit[] = [
+  limit('service/pop/order/window-budget.ts', 'MAX_WINDOW_MESSAGES', 6, 16_384, 16_384, 16_384),
+  limit('service/pop/order/window-budget.ts', 'MIN_WINDOW_MESSAGES', 2),
+  limit('service/pop/order/windows.ts', 'IDLE_MS', 700, 300_000),
+  limit('service/pop/order/consumer-shares.ts', 'EXTRA_MESSAGES', 1, 4),
+  limit('service/pop/pop-scan.ts', 'LOOK_AHEAD_BYTES', KIB, 64 * KIB),
+]
+export const KEY_WINDOW = 'service/pop/order/window-budget.ts MAX_WINDOW_MESSAGES'
+const OPTIONAL_LIMITS = [...KEY_LIMITS, ...EXPIRY_LIMITS, ...HISTORY_LIMITS, ...MODEL_LIMITS]
 
 /** Periods of routing, scaling and gRPC, and the backup's limits, which every seed shortens alike. */
 export const ROUTE_INTERVAL_MS = 3_500

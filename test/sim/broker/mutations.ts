@@ -9,6 +9,7 @@ import { mutationNamed } from '../mutate.ts'
 import { AGED_MUTATIONS } from './aged/mutations.ts'
 import { CLUSTER_MUTATIONS } from './cluster/mutations.ts'
 import { GRAY_MUTATIONS } from './gray/mutations.ts'
+import { KEY_MUTATIONS } from './keys/mutations.ts'
 import { SHIPPED_WINDOW, sourcePath, WINDOW } from './limits.ts'
 import type { BrokerMutation, Suits } from './mutation-types.ts'
 import { HISTORY_MUTATIONS } from './mutations-history.ts'
@@ -682,6 +683,7 @@ const WITHOUT_BUCKET: readonly BrokerMutation[] = [
   ...IN_ROLLING_RESTARTS,
   ...QUOTA_MUTATIONS,
   ...MEMORY_MUTATIONS,
+  ...KEY_MUTATIONS,
   ...GRAY_MUTATIONS,
   ...AGED_MUTATIONS,
 ]
@@ -701,6 +703,7 @@ export const HUNTS: Readonly<Record<string, readonly BrokerMutation[]>> = {
   backup: IN_BACKUP,
   history: HISTORY_MUTATIONS,
   quotas: QUOTA_MUTATIONS,
+  keys: KEY_MUTATIONS,
   memory: MEMORY_MUTATIONS,
   gray: GRAY_MUTATIONS,
   aged: AGED_MUTATIONS,

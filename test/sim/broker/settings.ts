@@ -12,11 +12,14 @@ import {
   type GrayScenario,
   LARGE_MESSAGE_BYTES,
 } from './gray/scenario.ts'
+import { FIRST_KEY_ORDER_SEED, type KeyScenario } from './keys/scenario.ts'
 import {
   drawLimits,
   FIRST_CLUSTER_SEED,
   FULL_THROUGHPUT,
   HISTORY_LIMITS,
+  KEY_LIMITS,
+  KEY_WINDOW,
   type LimitValues,
   LOCK_RELEASE,
   RING_RESERVE,
@@ -77,6 +80,12 @@ const FAVOURITE_KINDS = ['', '', '', 'once', 'once', 'lite', 'commit', 'delayed'
 /** The topics of the clients that follow routes, by what is special about each. */
 const WORKLOADS = ['plain', 'marked', 'listed', 'fifo', 'lite', 'static'] as const
 export type Workload = (typeof WORKLOADS)[number]
+
+const KEY_CONSUMERS: readonly KeyScenario['consumers'][] = [
+  ['remoting', 'remoting'],
+  ['push', 'push'],
+  ['remoting', 'simple', 'push'],
+]
 
 const DRILLS = [
   'none',
@@ -173,6 +182,7 @@ export interface Scenario {
   /** In place of `faults`. */
   readonly gray?: GrayScenario
   readonly age: Age
+  readonly keys?: KeyScenario
   readonly broker: Partial<NodeSettings>
   readonly limits: LimitValues
 }
@@ -208,6 +218,7 @@ export function scenarioOf(seed: number): Scenario {
 }
 
 export function groupScenariosOf(seed: number): Scenario[] {
+  if (seed >= FIRST_KEY_ORDER_SEED) return keyScenariosOf(seed)
   if (seed >= FIRST_AGED_SEED) return agedScenariosOf(seed)
   if (seed >= FIRST_GRAY_CLUSTER_SEED) return grayClusterScenariosOf(seed)
   if (seed >= FIRST_GRAY_SEED) return [grayScenarioOf(seed)]
@@ -238,6 +249,34 @@ function agedScenariosOf(seed: number): Scenario[] {
   const first = seed % 4 === 3 ? FIRST_CLUSTER_SEED : 0
   return groupScenariosOf(first + randomBetween(random, 0, FIRST_CLUSTER_SEED)).map((base) => {
     return { ...base, seed, age: drawAge(random, base.broker.mappedFileSizeCommitLog as number) }
+  })
+}
+
+/** Every fifth has two broker groups, and every fourth a history. Few have all other clients. */
+function keyScenariosOf(seed: number): Scenario[] {
+  const random = seededRandom(Math.imul(seed, 0x2c1b3c6d) ^ 0x6e75)
+  const block = randomBetween(random, 0, 10) * 2 * FIRST_BACKUP_SEED
+  const first =
+    (seed % 5 === 4 ? FIRST_CLUSTER_SEED : 0) + (seed % 4 === 3 ? FIRST_HISTORY_SEED : 0)
+  const limits = drawLimits(random, KEY_LIMITS)
+  // A multiple of 8 has its broker groups side by side.
+  return groupScenariosOf(first + block + 8 * randomBetween(random, 0, 3_000)).map((base) => {
+    const maxKeyOrderMessages = pick(random, [24, 400_000, 400_000, 400_000])
+    const keys = {
+      consumers: pick(random, KEY_CONSUMERS),
+      hasSmallWindows: Math.min(maxKeyOrderMessages, limits[KEY_WINDOW] as number) < 100,
+      resets: random() < 0.4,
+    }
+    return {
+      ...base,
+      seed,
+      keys,
+      hasOwnClients: base.hasOwnClients && random() < 0.1,
+      hasProcedures: false,
+      tiering: base.tiering && { ...base.tiering, drill: 'none', skips: false },
+      broker: { ...base.broker, maxKeyOrderMessages },
+      limits: { ...base.limits, ...limits },
+    }
   })
 }
 

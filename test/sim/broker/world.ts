@@ -102,6 +102,7 @@ export class World implements Shared {
     if (this.groups.some(({ tiering }) => tiering) && !this.scenario.scales) {
       await Promise.all(this.groups.map(({ tiering }) => tiering?.setUp()))
     }
+    if (this.scenario.keys) await Promise.all(this.groups.map(({ keys }) => keys?.setUp()))
     if (this.scenario.scales) return await runScaling(this, this.groups)
     if (this.groups.length > 1) return await runSideBySide(this, this.groups)
     const group = this.groups[0] as BrokerGroup

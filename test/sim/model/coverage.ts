@@ -21,6 +21,7 @@ const EXCLUDED: Readonly<Record<string, string>> = {
   'test/sim/remedies abandons transactions':
     'RESUME_CHECK_HALF_MESSAGE DISCARD_ABANDONED_TRANSACTIONS abandonedTransactions',
   'is an ordinary send to the retry topic, as with does=resend': 'resendDeadLetter',
+  'the seeds with key order unblock keys': 'DEAD_LETTER_BLOCKING_MESSAGE unblockKey',
   'is made of generated requests': 'copyUser copyAcl importAcl',
   'starts or ends processes, or works on their files':
     'ADD_BROKER REMOVE_BROKER addBroker removeBroker migrate upgrade store UPDATE_NAMESRV_CONFIG ' +

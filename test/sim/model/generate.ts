@@ -3,6 +3,7 @@
  * Each script favours some kinds of steps, so that these repeat.
  */
 import { type Random, randomBetween, seededRandom } from '@ringledger/base'
+import { FIRST_KEY_ORDER_SEED } from '../broker/keys/scenario.ts'
 import { CLUSTER, LITE_GROUP } from './script.ts'
 
 const C = `-c ${CLUSTER}`
@@ -110,7 +111,37 @@ const LITE_STEPS: typeof STEPS = [
   [4, `{${LITE_PARENT}|${LITE_GROUP}}`],
 ]
 
+const KEY_ORDER = `mqadmin updateSubGroup ${C} -g G -o true --attributes +order.level=key`
+/** Leaves finished messages behind blocked ones. */
+const BLOCK_KEYS =
+  'send T plain keyed count={4|9} queue={0|1} broker={0|1}; consume G topic=T as=grpc does={fail|crash|crash|reject}'
+const KEY_STEPS: readonly string[] = [
+  'failover {kill|stop|power} broker={0|1}; check',
+  'wait 1200; unblock G',
+  'check; doctor',
+  'age 80 busy',
+  'mqadmin {resetOffsetByTime -g G -t T -s {now|0}|purgeTopic -t T --yes}',
+]
+
 export function scriptOf(seed: number): string[] {
+  const script = ordinaryScriptOf(seed)
+  return seed < FIRST_KEY_ORDER_SEED ? script : withKeyOrder(script, seededRandom(seed ^ 0x6e75))
+}
+
+/** Consumer group G has only gRPC consumers, and is in key order whenever it exists. */
+function withKeyOrder([setup = '', create = '', ...rest]: string[], random: Random): string[] {
+  for (let left = 3; left > 0; left--) {
+    const added = expand(random, `${BLOCK_KEYS}; ${one(random, KEY_STEPS)}`, {}).split('; ')
+    rest.splice(randomBetween(random, 0, rest.length), 0, ...added)
+  }
+  const steps = rest.flatMap((line) => {
+    if (/^consume G\b/.test(line)) return `${line.replace(/ as=\w+/, '')} as=grpc`
+    return /deleteSubGroup .*-g G\b/.test(line) ? [line, KEY_ORDER] : line
+  })
+  return [setup, create, KEY_ORDER, ...steps]
+}
+
+function ordinaryScriptOf(seed: number): string[] {
   const random = seededRandom(Math.imul(seed, 0x2c1b3c6d) ^ 0x5c21b7)
   const names = {
     T: one(random, ['T', 'T', '{T|U}']),

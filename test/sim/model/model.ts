@@ -28,6 +28,8 @@ export interface Message {
   readonly name: string
   readonly topic: string
   readonly tag: string
+  /** Its message group, all of whose messages are in one queue. */
+  readonly key?: string | undefined
   /** On the wall clock. Infinity while its transaction is open. */
   dueMs: number
   /** It is certainly in its queue. */
@@ -213,6 +215,15 @@ export class Model {
     group.deliveries++
     if (this.groupConfigs.get(name)?.consumeMessageOrderly) group.wasOrderly = true
     return debt
+  }
+
+  /** The earlier messages of its key that the consumer group must still get. */
+  owedBefore(name: string, { message }: Debt): Debt[] {
+    const all = [...this.messages.values()]
+    return owed(this.groups.get(name) as Group).filter(({ message: other }) => {
+      const isOfKey = other.key && other.key === message.key && other.topic === message.topic
+      return isOfKey && all.indexOf(other) < all.indexOf(message)
+    })
   }
 
   onSentBack(name: string, debt: Debt): void {

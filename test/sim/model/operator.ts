@@ -6,6 +6,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
+import { RequestCode } from '@ringledger/protocol'
+import type { BlockedKeys } from '@ringledger/protocol/internal'
 import { ensure } from '../failure.ts'
 import type { Cluster, CommandResult } from './cluster.ts'
 import { Exemptions } from './manual.ts'
@@ -50,6 +52,18 @@ export class Operator {
     for (const site of this.#targetsOf(step)) {
       site.model.advance(this.#cluster.loop.wallMs(), command !== 'electMaster')
       await this.#tell(site, step, exitCode === 0)
+    }
+  }
+
+  /** `unblock GROUP`: makes dead letters of the messages that block its keys. */
+  async unblock(consumerGroup: string): Promise<void> {
+    for (const { admin, broker } of this.#sites) {
+      const request = { code: RequestCode.GET_BLOCKED_KEYS, ext: { consumerGroup } }
+      const blocked = await admin.read<BlockedKeys>(broker.address, request)
+      for (const { topic, queueId, offset } of blocked?.keys ?? []) {
+        const ext = { consumerGroup, topic, queueId, offset }
+        await admin.ask(broker.address, { code: RequestCode.DEAD_LETTER_BLOCKING_MESSAGE, ext })
+      }
     }
   }
 

@@ -45,15 +45,19 @@ export class Producer {
     this.#client = new Client(cluster, 'producer', APPLICATION)
   }
 
-  /** `send TOPIC KIND [late] count=N queue=FIRST`: to one queue after another of the route. */
+  /**
+   * `send TOPIC KIND [late] [keyed] count=N queue=FIRST`: to one queue after another of the route,
+   * or with three message groups to the same queue.
+   */
   async send(site: Site, step: Step): Promise<void> {
     const [topic, kind] = [step.word(0), step.word(1) || 'plain']
     for (let at = 0; at < step.number('count', 1); at++) {
       const queues = await this.#client.queuesOf(site.broker, topic)
       const writable = queues?.writable ?? (kind === 'lite' ? 0 : DEFAULT_QUEUES)
       if (writable === 0) return
-      const queueId = (step.number('queue', 0) + at) % writable
-      const draft = (): Draft => this.#draft(site, kind, step.has('late'))
+      const queueId = (step.number('queue', 0) + (step.has('keyed') ? 0 : at)) % writable
+      const key = step.has('keyed') ? `${queueId}-${'abac'[at % 4]}` : undefined
+      const draft = (): Draft => this.#draft(site, kind, step.has('late'), key)
       if (kind === 'grpc') await this.#sendGrpc(site, topic, draft())
       else if (kind === 'mqadmin') await this.#sendByCommand(site, topic, queueId, draft())
       else {
@@ -68,10 +72,11 @@ export class Producer {
     for (const transaction of this.#open.splice(0)) await this.#end(transaction, COMMIT)
   }
 
-  #draft(site: Site, kind: string, isLate: boolean): Draft {
+  #draft(site: Site, kind: string, isLate: boolean, key: string | undefined): Draft {
     const body = `m${++this.#count}`
     const properties: Record<string, string> = { UNIQ_KEY: body, TAGS: this.#count % 3 ? 'A' : 'B' }
     let dueMs = this.#cluster.loop.wallMs()
+    if (key !== undefined) properties.__SHARDINGKEY = key
     if (kind === 'lite') properties.__LITE_TOPIC = LITE_TOPICS[this.#count % 3] as string
     else if (kind === 'delayed') {
       properties.DELAY = isLate ? `${site.lateLevel}` : '2'
@@ -149,6 +154,7 @@ export class Producer {
     const message: Message = {
       ...{ name: draft.body, topic, tag: draft.properties.TAGS as string, dueMs: draft.dueMs },
       ...{ hasArrived: queuesBound > 0, queuesBound },
+      key: draft.properties.__SHARDINGKEY,
     }
     site.model.onAcknowledged(message)
     return message

@@ -111,6 +111,7 @@ class Sequence {
       consume: () => this.#consume(step),
       stop: async () => await this.#services.get(step.word(0))?.stop(this.#sites, true),
       mqadmin: () => this.#operator.run(step),
+      unblock: () => this.#operator.unblock(step.word(0)),
       wait: () => this.#cluster.loop.pass(Number(step.word(0))),
       age: () => this.#age(step),
       failover: () => site.broker.failOver(step.word(0)).then(() => site.model.onFailover()),

@@ -20,7 +20,7 @@ import { APPLICATION } from '../broker/settings.ts'
 import { ensure } from '../failure.ts'
 import { Client } from './client.ts'
 import type { Cluster } from './cluster.ts'
-import type { Debt } from './model.ts'
+import { type Debt, namesOf } from './model.ts'
 import { filterOf, messagesIn, type Site } from './site.ts'
 
 export const INVISIBLE_MS = 1_000
@@ -310,10 +310,13 @@ export class Service {
     if (code !== GrpcCode.OK && code !== GrpcCode.MESSAGE_NOT_FOUND) return 0
     site.model.subscribe(this.group, topic, true)
     const messages = responses.flatMap(({ message }) => message ?? [])
-    const isOrderly = site.model.groupConfigs.get(this.group)?.consumeMessageOrderly
+    const config = site.model.groupConfigs.get(this.group)
+    const isByKey = config?.attributes['order.level'] === 'key'
+    const isOrderly = config?.consumeMessageOrderly && !isByKey
     const blocked = new Set<number>()
     for (const { body, topic: own, systemProperties } of messages) {
       const debt = this.#deliver(site, `${body}`, own.name)
+      if (isByKey) await this.#checkKeyOrder(site, debt)
       if (isOrderly && blocked.has(systemProperties.queueId)) {
         unacknowledged(debt)
         continue
@@ -336,6 +339,13 @@ export class Service {
       }
     }
     return messages.length
+  }
+
+  async #checkKeyOrder(site: Site, debt: Debt): Promise<void> {
+    const overtaken = (): Debt[] => site.model.owedBefore(this.group, debt)
+    // A dead letter releases its key.
+    if (overtaken().length > 0) await site.readDeadLetters()
+    ensure(overtaken().length === 0, `${debt.message.name} overtakes ${namesOf(overtaken())}`)
   }
 
   #deliver({ model }: Site, name: string, topic: string): Debt {

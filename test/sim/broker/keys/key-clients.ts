@@ -1,0 +1,283 @@
+/**
+ * A producer, consumers and an operator of a consumer group in key order. One key keeps failing
+ * until after the faults. Owns the promises that all other keys finish meanwhile, that whatever
+ * frees a key wakes a long poll, and that no lag remains.
+ */
+import { formatProperties, RequestCode, ResponseCode } from '@ringledger/protocol'
+import type { BlockedKeys } from '@ringledger/protocol/internal'
+import * as pop from '../../../../packages/broker/src/service/pop/pop-client-fake.ts'
+import { FilterType, framed } from '../../../../packages/broker/src/shared/grpc/schema.ts'
+import { GrpcCode } from '../../../../packages/broker/src/shared/grpc/status.ts'
+import { ensure } from '../../failure.ts'
+import { POLL_MS, type Request, SimClient } from '../client.ts'
+import { ClientType, SimGrpcClient } from '../cluster/grpc-client.ts'
+import type { Environment, Model } from '../environment.ts'
+import { QUEUE_IDS } from '../history.ts'
+import { createTopic, Operator, sendFields } from '../operator.ts'
+import { ADMIN, pick } from '../settings.ts'
+import { type Delivery, KeyLedger } from './key-ledger.ts'
+import type { KeyScenario } from './scenario.ts'
+
+const GROUP = 'ByKey'
+const FAILING_KEY = 'x'
+const KEYS = [...'aaabcdefgh', FAILING_KEY, FAILING_KEY]
+const RETRY_MS = 600
+/** The messages of a push consumer return so long after it has lost its connection. */
+const RETURN_MS = 1_000
+/** After the faults, only a wake-up ends a remoting consumer's poll before `STALL_MS`. */
+const LONG_POLL_MS = 20_000
+const STALL_MS = 15_000
+/** Until the last fault has ended, and the clients have noticed their broken connections. */
+const RECOVERY_MS = 4_000
+const { SUCCESS } = ResponseCode
+
+interface Received {
+  readonly body: string
+  readonly queueId: number
+  readonly offset: number
+  acknowledge(): Promise<boolean>
+  fail(): Promise<unknown>
+}
+
+export class KeyClients implements Model {
+  readonly #world: Environment
+  readonly #keys: KeyScenario
+  readonly #topic: string
+  readonly #ledgers: readonly KeyLedger[]
+  readonly #admin: SimClient
+  #sentCount = 0
+  #attemptCount = 0
+  #recoveredMs = Number.POSITIVE_INFINITY
+  #deliveredMs = 0
+  #isHealed = false
+  #lag = Number.NaN
+
+  constructor(world: Environment, keys: KeyScenario) {
+    this.#world = world
+    this.#keys = keys
+    // Each broker group has its own, so that a gRPC call stays there.
+    this.#topic = `Keyed${world.scenario.group}`
+    this.#ledgers = QUEUE_IDS.map((queueId) => new KeyLedger(world, this.#topic, queueId))
+    this.#admin = new SimClient(world, 'keyAdmin')
+    if (world.scenario.hasUsers) this.#admin.credentials = ADMIN
+  }
+
+  async setUp(): Promise<void> {
+    const { hasQuotas, tiering } = this.#world.scenario
+    const topic = this.#topic
+    const attributes = {
+      '+order.level': 'key',
+      ...(hasQuotas && { '+quota.receive.messages': '20' }),
+    }
+    const body = { groupName: GROUP, consumeMessageOrderly: true, retryMaxTimes: 1_000, attributes }
+    await new Operator(this.#world).admitApplications()
+    await this.#admin.insist(createTopic(topic, tiering && '+tiered.retention.time=90d'))
+    await this.#admin.insist({ code: RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, body })
+    // Without an offset, a gRPC consumer would start at the end once the first message is deleted.
+    for (const queueId of QUEUE_IDS) await this.#admin.insist(this.#resetRequest(queueId, 0))
+    for (let count = 0; count < 16; count++) await this.#send(this.#admin)
+  }
+
+  start(): void {
+    const world = this.#world
+    const producer = new SimClient(world, 'keyProducer')
+    producer.run(async () => {
+      for (; world.phase === 'trouble'; await producer.pause(world.scenario.sendMs)) {
+        await Promise.all([this.#send(producer), this.#send(producer)])
+      }
+      this.#recoveredMs = world.loop.nowMs + RECOVERY_MS
+    })
+    for (const [at, kind] of this.#keys.consumers.entries()) {
+      if (kind === 'remoting') this.#startPopping(new SimClient(world, `keyPopper${at}`))
+      else this.#startReceiving(`keyReceiver${at}`, kind === 'push')
+    }
+    this.#admin.run(async () => {
+      while (world.phase !== 'idle') {
+        await this.#operate(pick(world.random, this.#ledgers))
+        await this.#admin.pause(400)
+      }
+    })
+  }
+
+  missing(): string | undefined {
+    const { nowMs } = this.#world.loop
+    if (nowMs < this.#recoveredMs) return 'the producer in key order gets no response'
+    const open = this.#ledgers.flatMap((ledger) => ledger.open())
+    const other = open.find(({ name }) => name[0] !== FAILING_KEY)
+    // docs/design/pop.md: "A key that fills the window stops its queue"
+    this.#isHealed ||= other === undefined || this.#keys.hasSmallWindows
+    const late = other ?? open[0]
+    if (late === undefined)
+      return this.#lag === 0 ? undefined : `${GROUP} has a lag of ${this.#lag}`
+    const stalledMs = nowMs - Math.max(this.#deliveredMs, this.#recoveredMs)
+    ensure(stalledMs < STALL_MS, `no long poll is woken for ${late.name}`)
+    return `${late.name} is never delivered in key order`
+  }
+
+  async #send(client: SimClient): Promise<void> {
+    const { random } = this.#world
+    const key = pick(random, KEYS)
+    const tag = random() < 0.1 ? 'Unwanted' : 'Wanted'
+    const name = `${key}${tag}${this.#sentCount++}`
+    const ledger = pick(random, this.#ledgers)
+    const properties = new Map(Object.entries({ UNIQ_KEY: name, TAGS: tag, __SHARDINGKEY: key }))
+    const ext = { ...sendFields(this.#topic), e: ledger.queueId, i: formatProperties(properties) }
+    const body = `${name} ${'.'.repeat(pick(random, [0, 100, 1_200]))}`
+    const response = await client.ask({ code: RequestCode.SEND_MESSAGE_V2, ext, body }, name)
+    if (response?.code !== SUCCESS || tag !== 'Wanted') return
+    ledger.note(name, Number(response.ext.queueOffset))
+  }
+
+  #startPopping(client: SimClient): void {
+    const world = this.#world
+    const { invisibleMs } = world.scenario
+    const names = { consumerGroup: GROUP, topic: this.#topic }
+    const wanted = { ...names, order: 'true', exp: 'Wanted', invisibleTime: `${invisibleMs}` }
+    client.run(async () => {
+      let attemptId = ''
+      for (let isServed = false; world.phase !== 'idle'; ) {
+        const askedMs = world.loop.nowMs
+        const isLong = isServed && askedMs > this.#recoveredMs
+        const pollTime = `${isLong ? LONG_POLL_MS : pick(world.random, [0, 1_200])}`
+        const maxMsgNums = pick(world.random, ['2', '8'])
+        attemptId ||= `${++this.#attemptCount}`
+        const response = await client.ask(
+          pop.popRequest({ ...wanted, attemptId, pollTime, maxMsgNums }),
+        )
+        if (response !== undefined) attemptId = ''
+        isServed = response?.code === SUCCESS || response?.code === ResponseCode.POLLING_TIMEOUT
+        for (const one of response?.code === SUCCESS ? pop.poppedIn(response, this.#topic) : []) {
+          const about = one.text.split(' ')[0]
+          this.#handle(client, askedMs, invisibleMs, {
+            body: one.text,
+            queueId: one.message.queueId,
+            offset: one.message.queueOffset,
+            acknowledge: async () =>
+              (await client.ask(pop.ackRequest(one, GROUP), about))?.code === SUCCESS,
+            fail: () => client.ask(pop.changeTimeRequest(one, RETRY_MS, names), about),
+          })
+        }
+        if (!isLong) await client.pause(100)
+      }
+    })
+  }
+
+  #startReceiving(name: string, autoRenew: boolean): void {
+    const world = this.#world
+    const { invisibleMs } = world.scenario
+    const consumer = { group: GROUP, clientType: autoRenew ? ClientType.PUSH : ClientType.SIMPLE }
+    const view = Object.create(world, {
+      groups: { value: [world] },
+      say: { value: world.say.bind(world) },
+      count: { value: world.count.bind(world) },
+    })
+    const client = new SimGrpcClient(view, name, this.#topic, consumer)
+    const names = { group: { name: GROUP }, topic: { name: this.#topic } }
+    const filterExpression = { type: FilterType.TAG, expression: 'Wanted' }
+    const times = { invisibleDuration: invisibleMs, longPollingTimeout: POLL_MS }
+    const receive = async (queueId: number): Promise<void> => {
+      const messageQueue = client.queues[queueId]
+      if (messageQueue === undefined) return
+      const wanted = { ...names, ...times, messageQueue, filterExpression, batchSize: 8, autoRenew }
+      const askedMs = world.loop.nowMs
+      const request = framed('ReceiveMessageRequest', wanted)
+      const responses = await client.call(
+        client.addressOf(messageQueue),
+        'ReceiveMessage',
+        request,
+        'ReceiveMessageResponse',
+      )
+      for (const { body, systemProperties } of responses.flatMap(({ message }) => message ?? [])) {
+        const { messageId, receiptHandle } = systemProperties
+        const entry = { messageId, receiptHandle }
+        const call = async (method: string, bytes: Buffer): Promise<boolean> => {
+          const address = client.addressOf(messageQueue)
+          const [response] = await client.call(address, method, bytes, 'Response', messageId)
+          return response?.status.code === GrpcCode.OK
+        }
+        const change = { ...names, ...entry, invisibleDuration: RETRY_MS }
+        this.#handle(client.process, askedMs, autoRenew ? RETURN_MS : invisibleMs, {
+          body: `${body}`,
+          queueId: systemProperties.queueId,
+          offset: Number(systemProperties.queueOffset),
+          acknowledge: () =>
+            call('AckMessage', framed('AckMessageRequest', { ...names, entries: [entry] })),
+          fail: () =>
+            call('ChangeInvisibleDuration', framed('ChangeInvisibleDurationRequest', change)),
+        })
+      }
+    }
+    for (const queueId of autoRenew ? QUEUE_IDS : [0]) {
+      client.process.run(async () => {
+        for (; world.phase !== 'idle'; await client.process.pause(100)) await receive(queueId)
+      })
+    }
+  }
+
+  /** Like a push consumer, it asks for more while it processes a batch concurrently. */
+  #handle(client: SimClient, askedMs: number, heldMs: number, received: Received): void {
+    const world = this.#world
+    const { loop } = world
+    const name = received.body.split(' ')[0] as string
+    const ledger = this.#ledgers[received.queueId] as KeyLedger
+    const delivery: Delivery = { askedMs, receivedMs: loop.nowMs, heldUntilMs: askedMs + heldMs }
+    world.say(client.name, `gets ${name} at ${received.queueId}/${received.offset}`)
+    world.count('keyDeliveries')
+    ensure(!name.includes('Unwanted'), `${name} is delivered despite the filter`)
+    ledger.onDelivered(ledger.note(name, received.offset), delivery)
+    this.#deliveredMs = loop.nowMs
+    client.run(async () => {
+      await client.pause(client.misbehaves(0.1) ? 1_000 : 40)
+      if (client.misbehaves(0.05)) return
+      if (client.misbehaves(0.1) || (name[0] === FAILING_KEY && !this.#isHealed)) {
+        delivery.heldUntilMs = Math.min(delivery.heldUntilMs, loop.nowMs + RETRY_MS)
+        await received.fail()
+        return
+      }
+      delivery.ack = 'sent'
+      if ((await received.acknowledge()) && ledger.isInTime(delivery)) delivery.ack = 'timely'
+    })
+  }
+
+  async #operate(ledger: KeyLedger): Promise<void> {
+    const admin = this.#admin
+    const ext = { consumerGroup: GROUP, topic: this.#topic, queueId: ledger.queueId }
+    const offset = await admin.ask({ code: RequestCode.QUERY_CONSUMER_OFFSET, ext })
+    if (offset?.code === SUCCESS) ledger.onConsumerOffset(Number(offset.ext.offset))
+    if (this.#keys.resets && admin.misbehaves(0.2)) {
+      this.#world.count('keyResets')
+      const request = this.#resetRequest(ledger.queueId)
+      await ledger.reset(async () => (await admin.ask(request))?.code === SUCCESS)
+    }
+    if (admin.misbehaves(0.2)) await this.#unblock()
+    if (!this.#isHealed) return
+    const response = await admin.ask({ code: RequestCode.GET_MESSAGE_ACCOUNTING, ext })
+    if (response?.code !== SUCCESS) return
+    const { topics } = JSON.parse(response.body.toString())
+    this.#lag = topics.find(({ topic }) => topic === this.#topic)?.waiting
+  }
+
+  async #unblock(): Promise<void> {
+    const names = { consumerGroup: GROUP, topic: this.#topic }
+    const list = await this.#admin.ask({ code: RequestCode.GET_BLOCKED_KEYS, ext: names })
+    if (list?.code !== SUCCESS) return
+    const [oldest] = (JSON.parse(list.body.toString()) as BlockedKeys).keys
+    if (!oldest?.messageId) return
+    const { messageId, key, queueId, offset } = oldest
+    ensure(key === messageId[0], `${messageId} is listed with the key ${key}`)
+    const ledger = this.#ledgers[queueId] as KeyLedger
+    ledger.note(messageId, offset).isGivenUp = true
+    const request = {
+      code: RequestCode.DEAD_LETTER_BLOCKING_MESSAGE,
+      ext: { ...names, queueId, offset },
+    }
+    const response = await this.#admin.ask(request, messageId)
+    if (response?.code === SUCCESS) this.#world.count('unblockedKeys')
+  }
+
+  /** By default to the first message. */
+  #resetRequest(queueId: number, offset = -1): Request {
+    const ext = { topic: this.#topic, group: GROUP, timestamp: 0, isForce: true, queueId, offset }
+    return { code: RequestCode.INVOKE_BROKER_TO_RESET_OFFSET, ext }
+  }
+}
