@@ -54,6 +54,17 @@ test('the key that has filled a window is named', (t) => {
   popKeys(broker)
   const [{ key, limit, size, keyCount, unreadCount }] = list(broker).fullWindows
   assert.deepEqual([key, limit, size, keyCount, unreadCount], ['a', 'budget', 50, 49, 7])
+  broker.advance(10_000)
+  const values = []
+  broker.agent.services.pop.measure({
+    add: (name, value) => name.includes('key') && values.push(`${name} ${value}`),
+  })
+  assert.deepEqual(values, [
+    'ringledger_blocked_keys 2',
+    'ringledger_blocked_key_age_seconds 10',
+    'ringledger_key_windows_full 1',
+    'ringledger_key_window_messages 50',
+  ])
 })
 
 test('changes that would break order are rejected with the reason', (t) => {

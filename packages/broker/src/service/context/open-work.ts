@@ -55,6 +55,8 @@ export interface OpenCheckpoints {
     offset: number,
     messageGroup: string,
   ): Unnamed<BlockedKey> | undefined
+  /** Whether a push consumer of the consumer group is processing a message in key order. */
+  isPushing(group: string): boolean
   /** Only in key order, whose checkpoints `forEach` omits. */
   windowOf(queue: GroupQueue): OpenWindow | undefined
   /** The queues that have unordered checkpoints. It may be read across duties. */

@@ -328,6 +328,8 @@ export class ConsumerOffsets implements BrokerService {
       for (const [queueId, offset] of record.entries) {
         if (isCountRow(queueId)) continue
         this.#forget(topic, group, queueId)
+        // A consumer may take the reset before the result of its record arrives.
+        this.#resetting.delete(topic, group, queueId)
         this.#resets.set(topic, group, queueId, { topic, group, queueId, offset })
       }
     }

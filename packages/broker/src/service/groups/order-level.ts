@@ -16,7 +16,7 @@ import { boundTopicOf } from '../topics/lite-names.ts'
 const RECONNECT_MS = 10_000
 
 export type OrderLevelContext = Needs<
-  'clock' | 'groups' | 'popConsumers' | 'role' | 'subscriptionGroups'
+  'clock' | 'groups' | 'openWork' | 'popConsumers' | 'role' | 'subscriptionGroups'
 >
 
 /** @throws RequestError INVALID_PARAMETER */
@@ -42,12 +42,15 @@ function leavingProblem(group: string, context: OrderLevelContext): string | und
   if (orderLevelOf(subscriptionGroups.get(group)) !== 'key') return undefined
   const nowMs = clock.monotonicMs()
   const rejected = `consumer group ${group} cannot leave key order`
-  if (groups.get(group)?.members.size || popConsumers.each(group, nowMs).length > 0) {
+  // A consumer whose cache is full does not pop, but the log shows what it holds.
+  const isPushing = context.openWork().pop.checkpoints?.isPushing(group)
+  if (isPushing || groups.get(group)?.members.size || popConsumers.each(group, nowMs).length > 0) {
     return (
       `${rejected} while its consumers run, because they would process the messages of one key ` +
       'concurrently. Stop all of them, and try again after up to 60 s'
     )
   }
-  if (!mayHaveOldRoute(role, nowMs) || nowMs - role.changedMs >= RECONNECT_MS) return undefined
+  const isNew = mayHaveOldRoute(role, nowMs) && nowMs - role.changedMs < RECONNECT_MS
+  if (!isNew && isPushing !== undefined) return undefined
   return `${rejected} yet: this leader is new, and may not know all of its consumers. Try again in 10 s`
 }

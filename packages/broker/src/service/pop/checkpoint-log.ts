@@ -230,7 +230,9 @@ export class CheckpointLog {
   #writeRewrites(): void {
     for (const [checkpoint, waiting] of this.#rewrites) {
       this.#rewrites.delete(checkpoint)
-      const { messages, id, doneMask, writtenOrder: order } = checkpoint
+      const { messages, id, outstandingMask, writtenOrder: order } = checkpoint
+      // An acknowledgement in flight may still fail.
+      const doneMask = checkpoint.doneMask & ~outstandingMask
       const onDone: OnWritten = (result) => {
         const before = checkpoint.order
         if (result.ok) checkpoint.order = order
@@ -241,7 +243,7 @@ export class CheckpointLog {
         for (const onWritten of waiting) onWritten(result)
       }
       // A reset may have ended it, and its record would bring it back.
-      if (checkpoint.outstandingMask === 0) this.confirmLeadership(onDone)
+      if (outstandingMask === 0) this.confirmLeadership(onDone)
       else if (!this.write(checkpoint, { messages, id, doneMask, order }, onDone)) {
         onDone({ ok: false, code: 'BUSY' })
       }

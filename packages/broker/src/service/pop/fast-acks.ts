@@ -21,6 +21,7 @@ import { failureResponse } from '../context/failures.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import type { Checkpoint } from './checkpoint.ts'
 import type { CheckpointLog, OpenMarks } from './checkpoint-log.ts'
+import type { OrderedQueues } from './order/ordered-queues.ts'
 import { ORDERED_QUEUE_ID } from './receipt.ts'
 
 const PERCENT_SIGN = 0x25
@@ -38,12 +39,14 @@ type FastAcksContext = Needs<'access' | 'respond' | 'log' | 'port' | 'store' | '
 export class FastAcks {
   readonly #context: FastAcksContext
   readonly #log: CheckpointLog
+  readonly #ordered: OrderedQueues
   readonly #header = new AckHeader()
   #last: AckBatch | undefined
 
-  constructor(context: FastAcksContext, log: CheckpointLog) {
+  constructor(context: FastAcksContext, log: CheckpointLog, ordered: OrderedQueues) {
     this.#context = context
     this.#log = log
+    this.#ordered = ordered
   }
 
   /** Returns true if the fast path accepted the request and will respond to it. */
@@ -88,7 +91,9 @@ export class FastAcks {
   #isOf({ checkpoint, marks }: AckBatch, frame: Buffer): boolean {
     if (marks.isWritten) return false
     const { queue } = checkpoint
-    const { popTimeMs, startOffset, queueId, topic, group } = this.#header
+    const { popTimeMs, startOffset, queueId, topic, group, offset } = this.#header
+    // Each key of a pop times out on its own, and may be in a later one already.
+    if (checkpoint.order && this.#ordered.deliveryOf(queue, offset) !== checkpoint) return false
     return (
       checkpoint.popTimeMs === popTimeMs &&
       checkpoint.startOffset === startOffset &&
@@ -100,11 +105,14 @@ export class FastAcks {
 
   #begin(connectionId: number, frame: Buffer, start: number, end: number): boolean {
     const { queueId, popTimeMs, startOffset, reviveQueueId, offset, opaque } = this.#header
-    if (reviveQueueId === ORDERED_QUEUE_ID) return false
     const { topics, store } = this.#context
     const topic = textOf(frame, this.#header.topic)
     const group = textOf(frame, this.#header.group)
-    const checkpoint = this.#log.table.find({ topic, group, queueId }, startOffset, popTimeMs)
+    const queue = { topic, group, queueId }
+    const checkpoint =
+      reviveQueueId === ORDERED_QUEUE_ID
+        ? this.#ordered.find(queue, offset, popTimeMs)
+        : this.#log.table.find(queue, startOffset, popTimeMs)
     const bit = checkpoint?.openBit(offset) ?? 0
     if (checkpoint === undefined || bit === 0) return false
     if (queueId >= (topics.get(topic)?.readQueueNums ?? 0)) return false

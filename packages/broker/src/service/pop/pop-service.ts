@@ -90,7 +90,7 @@ export class PopService implements BrokerService {
       ordered,
       delivery: new PopDelivery(context, log, positions, ordered),
       acks: new AckRequests(context, log, ordered, positions, early),
-      fastAcks: new FastAcks(context, log),
+      fastAcks: new FastAcks(context, log, ordered),
       peeks: new PeekHandler(context, positions, ordered),
       revive: new Redelivery(context, log),
       mover: new RetryMover(context, positions),
@@ -165,6 +165,7 @@ export class PopService implements BrokerService {
         const window = leading.ordered.windows.get(topic, group, queueId)
         return window && blockerOf(this.#context, window, offset, messageGroup)
       },
+      isPushing: (group) => leading.ordered.isPushing(group),
       windowOf: (queue) => leading.ordered.windows.keyedOf(queue),
     }
   }

@@ -15,7 +15,7 @@ import type { Needs } from '../../context/context.ts'
 import type { Unnamed } from '../../context/open-work.ts'
 import { loaded, type Steps } from '../../context/sliced-requests.ts'
 import { readQueued } from '../../messages/read-or-repair.ts'
-import type { PoppedQueue } from '../checkpoint.ts'
+import type { Checkpoint, PoppedQueue } from '../checkpoint.ts'
 import { KeyWindow } from './key-window.ts'
 import { keyOfName } from './message-key.ts'
 import { deliveryStateOf, lowestIndex, visibleAtMsOf } from './order-state.ts'
@@ -51,6 +51,19 @@ export function blockerOf(
   return first !== undefined && first < offset ? blockedAt(context, window, first) : undefined
 }
 
+/** The wall time of the message's first delivery; undefined if it does not count as blocking. */
+function blockedSinceMs(
+  delivery: Checkpoint,
+  bit: number,
+  nowMs: number,
+  wallMs: number,
+): number | undefined {
+  const { order, popTimeMs } = delivery
+  const sinceMs = order?.firstPopMs?.[lowestIndex(bit)] ?? popTimeMs
+  const isLate = order?.counts[lowestIndex(bit)] !== 0 || wallMs - sinceMs >= SLOW_MS
+  return isLate || deliveryStateOf(delivery, bit, nowMs) !== 'inflight' ? sinceMs : undefined
+}
+
 function blockedAt(
   { clock, store }: Context,
   window: OrderWindow,
@@ -59,12 +72,10 @@ function blockedAt(
   const delivery = window.headAt(offset)?.delivery
   const bit = delivery?.openBit(offset) ?? 0
   if (delivery?.order === undefined || bit === 0) return undefined
-  const { order, popTimeMs } = delivery
+  const { order } = delivery
   const [nowMs, wallMs] = [clock.monotonicMs(), clock.wallMs()]
-  const sinceMs = order.firstPopMs?.[lowestIndex(bit)] ?? popTimeMs
-  const attempts = (order.counts[lowestIndex(bit)] ?? 0) + 1
-  const state = deliveryStateOf(delivery, bit, nowMs)
-  if (state === 'inflight' && attempts === 1 && wallMs - sinceMs < SLOW_MS) return undefined
+  const sinceMs = blockedSinceMs(delivery, bit, nowMs, wallMs)
+  if (sinceMs === undefined) return undefined
   const { group, topic, queueId } = window.queue
   const isKeyed = window instanceof KeyWindow
   const count = isKeyed
@@ -77,8 +88,8 @@ function blockedAt(
     offset,
     level: isKeyed ? 'key' : 'queue',
     sinceMs,
-    attempts,
-    state,
+    attempts: (order.counts[lowestIndex(bit)] ?? 0) + 1,
+    state: deliveryStateOf(delivery, bit, nowMs),
     dueMs: Math.round(wallMs + visibleAtMsOf(order, bit) - nowMs),
     waitingCount: count - 1,
   }
@@ -118,20 +129,38 @@ export function* withNames<Found extends PoppedQueue & { readonly offset: number
   return { ...found, key, messageId: properties?.get(PropertyName.UNIQ_KEY) ?? '' }
 }
 
+/** Allocates nothing per message, because a scrape visits all deliveries in one step. */
+function countBlocked(
+  { clock }: Context,
+  windows: readonly KeyWindow[],
+): { count: number; ageMs: number } {
+  const [nowMs, wallMs] = [clock.monotonicMs(), clock.wallMs()]
+  let [count, oldestMs] = [0, wallMs]
+  for (const delivery of windows.flatMap((window) => [...window.deliveries()])) {
+    // Until it commits, its messages still count in their previous deliveries.
+    if (delivery.id < 0) continue
+    for (let left = delivery.openMask; left !== 0; left &= left - 1) {
+      const sinceMs = blockedSinceMs(delivery, left & -left, nowMs, wallMs)
+      if (sinceMs === undefined) continue
+      count += 1
+      oldestMs = Math.min(oldestMs, sinceMs)
+    }
+  }
+  return { count, ageMs: wallMs - oldestMs }
+}
+
 export function measureWindows(
   context: Context,
   all: Iterable<KeyWindow>,
   samples: MetricSamples,
 ): void {
-  const wallMs = context.clock.wallMs()
   for (const windows of Map.groupBy(all, ({ queue }) => `${queue.group} ${queue.topic}`).values()) {
     const { group, topic } = (windows[0] as KeyWindow).queue
-    const blocked = windows.flatMap((window) => blockedKeysOf(context, window))
-    const oldestMs = blocked.reduce((oldest, { sinceMs }) => Math.min(oldest, sinceMs), wallMs)
+    const { count, ageMs } = countBlocked(context, windows)
     const full = windows.filter((window) => fullWindowOf(context, window))
     const size = windows.reduce((sum, window) => sum + window.size, 0)
-    samples.add('ringledger_blocked_keys', blocked.length, group, topic)
-    samples.add('ringledger_blocked_key_age_seconds', (wallMs - oldestMs) / 1_000, group, topic)
+    samples.add('ringledger_blocked_keys', count, group, topic)
+    samples.add('ringledger_blocked_key_age_seconds', ageMs / 1_000, group, topic)
     samples.add('ringledger_key_windows_full', full.length, group, topic)
     samples.add('ringledger_key_window_messages', size, group, topic)
   }

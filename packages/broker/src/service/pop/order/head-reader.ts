@@ -92,8 +92,9 @@ export class HeadReader {
     }
     if (heads.length === 0) return result
     heads.sort((a, b) => a.offset - b.offset)
+    const wasReady = window.ready.has(heads[0] as WindowEntry)
     result.found = this.#copy(pop, queue, heads, sizeBytes)
-    result.hasSkipped ||= result.found === undefined
+    result.hasSkipped ||= wasReady && result.found === undefined
     return result
   }
 

@@ -16,7 +16,7 @@ import type { OpenPopLimit } from '../open-pop-limit.ts'
 import type { PopRequest } from '../pop-request.ts'
 import type { ScanPositions } from '../pop-scan.ts'
 import type { ScannedQueue } from '../scanned-messages.ts'
-import { KeyWindow } from './key-window.ts'
+import { KeyWindow, type WindowEntry } from './key-window.ts'
 import type { OrderRecovery } from './order-recovery.ts'
 import { lowestIndex, nextOrderState, visibleAtMsOf } from './order-state.ts'
 import { type Head, type OrderWindow, SingleKey } from './window.ts'
@@ -204,11 +204,30 @@ export class OrderedQueues implements ScanPositions, OrderedRecords {
       const visibleAtMs = last.visibleAtMs.map(() => untilMs)
       delivery.writtenOrder = { ...last, visibleAtMs, isSuspended }
     } else {
-      const visibleAtMs = last.visibleAtMs.with(lowestIndex(bit), untilMs)
+      // No retry follows, so the key need not wait: the next receive writes the dead letter.
+      const isFinal = renewedMs === undefined && this.#isLastPush(delivery, bit)
+      const dueMs = isFinal ? this.#context.clock.monotonicMs() : untilMs
+      const visibleAtMs = last.visibleAtMs.with(lowestIndex(bit), dueMs)
       const changedMask = ((last.changedMask ?? 0) | (renewedMs === undefined ? bit : 0)) >>> 0
       delivery.writtenOrder = { ...last, visibleAtMs, changedMask }
     }
     this.#log.rewrite(delivery, onWritten)
+  }
+
+  #isLastPush({ queue, order }: Checkpoint, bit: number): boolean {
+    if (order?.pushConsumer === undefined) return false
+    const retries = this.#context.subscriptionGroups.get(queue.group)?.retryMaxTimes ?? -1
+    return retries >= 0 && (order.counts[lowestIndex(bit)] ?? 0) >= retries
+  }
+
+  /** Whether a push consumer of the consumer group is processing a message in key order. */
+  isPushing(group: string): boolean {
+    const nowMs = this.#context.clock.monotonicMs()
+    const isHeld = (entry: WindowEntry): boolean =>
+      entry.delivery?.order?.pushConsumer !== undefined && entry.stateAt(nowMs) === 'inflight'
+    return this.keyWindows
+      .values()
+      .some((one) => one.queue.group === group && one.delivered().some(isHeld))
   }
 
   onChanged(delivery: Checkpoint, mask: number): void {
