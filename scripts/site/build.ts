@@ -1,7 +1,7 @@
 /**
- * Builds the manual's site with Rspress: `npm run site -- [--base /PATH/] [--out DIRECTORY]`. A link
- * to a missing page, heading or image fails the build. This folder is outside the workspace, so
- * that only this command installs the generator.
+ * Builds the manual's site with Rspress: `npm run site -- [--base /PATH/] [--out DIRECTORY]`.
+ * A link to a missing page, heading or image fails the build. This folder is outside the workspace,
+ * so that only this command installs the generator.
  */
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

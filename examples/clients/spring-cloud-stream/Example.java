@@ -16,6 +16,7 @@ import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.cloud.stream.function.StreamBridge;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
+import org.springframework.messaging.support.ErrorMessage;
 import org.springframework.messaging.support.MessageBuilder;
 import org.springframework.stereotype.Component;
 
@@ -32,8 +33,8 @@ public class Example {
     ConfigurableApplicationContext context = SpringApplication.run(Example.class, args);
     StreamBridge bridge = context.getBean(StreamBridge.class);
 
-    bridge.send("event", "hello");
-    bridge.send("event", "flaky");
+    bridge.send("event", MessageBuilder.withPayload("hello").build());
+    bridge.send("event", MessageBuilder.withPayload("flaky").build());
 
     for (String step : List.of("created", "paid", "shipped")) {
       bridge.send("order", MessageBuilder.withPayload(step).setHeader("orderId", 42).build());
@@ -41,21 +42,29 @@ public class Example {
 
     bridge.send("event", MessageBuilder.withPayload("delayed").setHeader("DELAY", 1).build());
 
-    bridge.send("payment", "rolled back");
-    bridge.send("payment", "committed");
+    bridge.send("payment", MessageBuilder.withPayload("rolled back").build());
+    bridge.send("payment", MessageBuilder.withPayload("committed").build());
 
     REMAINING.await();
     System.exit(SpringApplication.exit(context));
   }
 
   @Bean
-  Consumer<byte[]> events() {
+  Consumer<String> events() {
     return Example::process;
   }
 
   @Bean
-  Consumer<byte[]> orders() {
+  Consumer<String> orders() {
     return Example::process;
+  }
+
+  /** Without it, Spring only logs a failure, and the message counts as consumed. */
+  @Bean
+  Consumer<ErrorMessage> redeliver() {
+    return error -> {
+      throw new IllegalStateException(error.getPayload());
+    };
   }
 
   @Component("payments")
@@ -80,8 +89,7 @@ public class Example {
   }
 
   /** Idempotent. Fails the first delivery of "flaky", to show a retry. */
-  private static void process(byte[] payload) {
-    String body = new String(payload, UTF_8);
+  private static void process(String body) {
     if (body.equals("flaky") && FAILED.add(body)) {
       System.out.println("failed " + body);
       throw new IllegalStateException("try again later");

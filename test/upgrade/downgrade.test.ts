@@ -1,0 +1,41 @@
+/** The rolling downgrade of docs/operate/upgrade.md, under load. */
+import { test } from 'node:test'
+import { Cluster } from '../harness/cluster.ts'
+import { createTopic } from '../harness/name-server.ts'
+import {
+  LAST_RELEASE,
+  lacksRelease,
+  NO_QUOTAS_RELEASE,
+  releasedCheckout,
+} from '../harness/released.ts'
+import { endAndAudit } from '../load/audit.ts'
+import { Load } from '../load/load.ts'
+import { ROOT } from '../support/run-command.ts'
+import { transferLeadership } from './rolling-upgrade.ts'
+
+const SOME = 200
+const TARGETS = { n0: LAST_RELEASE, n1: NO_QUOTAS_RELEASE, n2: NO_QUOTAS_RELEASE }
+
+test('both builds of 0.3.0 open a current store and lead with it, and nothing is lost', {
+  skip: lacksRelease(NO_QUOTAS_RELEASE),
+}, async (context) => {
+  const checkouts = new Map<string, string>()
+  const cluster = await Cluster.start({ nodes: 3, checkout: (id) => checkouts.get(id) ?? ROOT })
+  context.after(async () => {
+    if (!context.passed) process.stderr.write(cluster.logs())
+    await cluster.stop()
+  })
+  const leader = cluster.addressOf(await cluster.leader())
+  await createTopic(leader, cluster.nameServer, 'Limited', 1, '+quota.send.messages=100')
+  const load = new Load({ nameServer: cluster.nameServer, topic: 'Downgraded' })
+  await load.more(SOME)
+
+  for (const [id, release] of Object.entries(TARGETS)) {
+    checkouts.set(id, releasedCheckout(release))
+    await cluster.kill(id, 'SIGTERM')
+    await cluster.restart(id)
+    await transferLeadership(cluster, id)
+    await load.more(SOME)
+  }
+  await endAndAudit(load, context)
+})
