@@ -97,6 +97,11 @@ function leads({ running }: Site): boolean {
   return running.some((one) => one.leads && one.site.groupId !== '')
 }
 
+function hasMajority(site: Site): boolean {
+  const voters = site.running.find((one) => one.leads)?.members.filter(({ votes }) => votes) ?? []
+  return 2 * voters.filter(({ id }) => isIn(site, id)).length > voters.length
+}
+
 async function prepare(
   admin: Admin,
   group: BrokerGroup,
@@ -110,11 +115,12 @@ async function prepare(
   const deadlineMs = performance.now() + SETTLE_MS
   for (;;) {
     const site = siteIn(await survey(admin, group, isComplete), to)
-    if (leads(site)) return { name, site }
+    const isLate = performance.now() > deadlineMs
+    // After an interrupted switchover, a leader that needs the lost site's votes soon steps down.
+    if (leads(site) && (isLate || hasMajority(site))) return { name, site }
     const objection =
       objectionTo({ name, site }) ?? (force ? undefined : minorityOf({ name, site }))
     const mayBeRestarting = site.missingIds.length > 0 && roleOf(site) === 'in promotion'
-    const isLate = performance.now() > deadlineMs
     if (objection === undefined && (isLate || !mayBeRestarting)) return { name, site }
     if (isLate) throw objection
     await pause(POLL_MS)
