@@ -70,6 +70,7 @@ export const GATE: Suite = {
     seeds(BROKER_SIM, 100_000_000, 12),
     seeds(BROKER_SIM, 150_000_000, 2),
     seeds(BROKER_SIM, 200_000_000, 4),
+    seeds(BROKER_SIM, 300_000_000, 4),
     `${seeds(MODEL, 1, 200)} --coverage`,
   ],
   paths: [],
@@ -157,6 +158,7 @@ export const SUITES: readonly Suite[] = [
       seeds(BROKER_SIM, 100_000_012, 12),
       seeds(BROKER_SIM, 150_000_002, 4),
       seeds(BROKER_SIM, 200_000_004, 8),
+      seeds(BROKER_SIM, 300_000_060, 12),
     ],
     paths: [
       'packages/ring',

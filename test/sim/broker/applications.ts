@@ -281,7 +281,7 @@ class PushConsumer {
   }
 }
 
-function heartbeatOf({ group, name }: Recipient): Request {
+export function heartbeatOf({ group, name }: Pick<Recipient, 'group' | 'name'>): Request {
   const topics = group === Reader.PUSH ? [ORDERS, retryTopicOf(group)] : [ORDERS]
   const consumer = {
     groupName: group,

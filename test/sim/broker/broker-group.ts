@@ -36,6 +36,7 @@ import { QuotaTenant } from './quota-tenant.ts'
 import { brokerNameOf, type Scenario } from './settings.ts'
 import type { Wires } from './sockets.ts'
 import { StalledClients } from './stalled-clients.ts'
+import { SiteNode } from './standby/site-node.ts'
 import { CommittedLog } from './tiered/committed-log.ts'
 import { Tiering } from './tiered/tiering.ts'
 import { Timelines } from './timelines.ts'
@@ -95,7 +96,8 @@ export class BrokerGroup implements Cluster {
     this.bucket = scenario.backup && new Bucket(this, scenario.backup, log)
     this.history = new History(this.loop, this.clocks, scenario.limits[WINDOW] as number)
     this.network = peers.connect(scenario, (at) => this.nodes[at] ?? this.witness!)
-    this.nodes = Array.from({ length: scenario.nodes }, (_, at) => new SimNode(this, at))
+    const Node = scenario.standby ? SiteNode : SimNode
+    this.nodes = Array.from({ length: scenario.nodes }, (_, at) => new Node(this, at))
     this.witness = scenario.hasWitness ? new SimWitness(this) : undefined
     this.names = this.nodes.map(({ name }) => name)
     this.nemesis = new Nemesis(this)

@@ -58,13 +58,14 @@ export class SimClient {
   /** Sent first on each connection to a broker. */
   heartbeat: Request | undefined
   readonly #world: ClientEnvironment
-  readonly #thread = new Thread(new Host('10.0.2.1'))
+  readonly #thread: Thread
   readonly #links = new Map<string, Promise<RemotingClient | undefined>>()
   #address: string | undefined
   #routeUntilMs = 0
   #nameServer: number
 
-  constructor(world: ClientEnvironment, name: string) {
+  constructor(world: ClientEnvironment, name: string, hostAddress = '10.0.2.1') {
+    this.#thread = new Thread(new Host(hostAddress))
     this.#world = world
     this.name = name
     this.#nameServer = name.charCodeAt(name.length - 1) % world.nameServers.addresses.length
@@ -121,6 +122,11 @@ export class SimClient {
     if (response === undefined) this.#nameServer = (at + 1) % addresses.length
     if (response?.code !== ResponseCode.SUCCESS) return undefined
     return parseLenientJson(response.body.toString()) as unknown as Route
+  }
+
+  /** Closes its connections. Later requests open new ones. */
+  async disconnect(): Promise<void> {
+    await Promise.all(this.#links.values().map(async (link) => (await link)?.close()))
   }
 
   anyReplica(): string {

@@ -22,10 +22,12 @@ const SETTLE_MS = 3_000
 const CROSSING_MS = 100
 
 /** Like a Kubernetes Service, it sends new connections to any ready replica. */
-export function balanceGroupAddress({ scenario, wires, nodes }: Cluster): void {
-  const [address = ''] = scenario.groupAddress.split(':')
-  if (address !== '')
-    wires.balancers.set(address, () => nodes.filter(isReady).map((one) => one.host))
+export function balanceGroupAddress({ wires, nodes }: Cluster): void {
+  for (const [groupAddress, own] of Map.groupBy(nodes, ({ settings }) => settings.groupAddress)) {
+    const [address = ''] = groupAddress.split(':')
+    if (address !== '')
+      wires.balancers.set(address, () => own.filter(isReady).map((one) => one.host))
+  }
 }
 
 /** Ends the faults, and restarts each replica while the clients keep working. */

@@ -3,7 +3,8 @@
  * of Node.js, so it cannot reach a real one; its limits become variables; a deliberate bug is put
  * in. Nothing of the broker may have been imported before.
  */
-import { registerHooks } from 'node:module'
+import crypto from 'node:crypto'
+import { registerHooks, syncBuiltinESMExports } from 'node:module'
 import { rewriteSources } from '../../support/planted-bugs.ts'
 import { withLimits } from './limits.ts'
 import { activateBug, withBugs } from './mutations.ts'
@@ -15,6 +16,10 @@ const TIMERS = new URL('./timers.ts', import.meta.url).href
 /** With the name of a deliberate bug, the others can be activated later. */
 export async function loadWorld(mutation: string): Promise<typeof import('./world.ts')> {
   if (mutation !== '') activateBug(mutation)
+  // The proof of a succession is slow on purpose, and every replica computes it.
+  const { scryptSync } = crypto
+  crypto.scryptSync = (secret, salt, sizeBytes) => scryptSync(secret, salt, sizeBytes, { N: 2 })
+  syncBuiltinESMExports()
   registerHooks({
     resolve(specifier, context, nextResolve) {
       const isSocket = specifier === 'node:net' || specifier.endsWith('/socket-reader.ts')

@@ -21,6 +21,7 @@ import {
   FIRST_GROUP_ADDRESS_SEED,
   type Scenario,
 } from './settings.ts'
+import { STANDBY_MUTATIONS } from './standby/mutations.ts'
 
 /** Each is found within so many seeds that suit it. */
 const SEEDS = 40
@@ -686,6 +687,7 @@ const WITHOUT_BUCKET: readonly BrokerMutation[] = [
   ...KEY_MUTATIONS,
   ...GRAY_MUTATIONS,
   ...AGED_MUTATIONS,
+  ...STANDBY_MUTATIONS,
 ]
 
 export const BROKER_MUTATIONS: readonly BrokerMutation[] = [
@@ -707,6 +709,7 @@ export const HUNTS: Readonly<Record<string, readonly BrokerMutation[]>> = {
   memory: MEMORY_MUTATIONS,
   gray: GRAY_MUTATIONS,
   aged: AGED_MUTATIONS,
+  standby: STANDBY_MUTATIONS,
   cluster: CLUSTER_MUTATIONS,
 }
 

@@ -4,9 +4,11 @@
  */
 import { getCallSites } from 'node:util'
 import { type Clock, seededRandom } from '@ringledger/base'
+import type { Succession } from '@ringledger/base/internal'
 import type { PeerMessage } from '@ringledger/consensus'
 import type { FakeDisk, IoAgent, LogStore, Recovered } from '@ringledger/io'
 import type { PeerHubHandlers } from '@ringledger/network'
+import { ResponseCode } from '@ringledger/protocol'
 import { Doorbell, LogArena } from 'sharedarraybuffer-ringbuffer'
 import { CoreThread } from '../../../packages/broker/src/core/core-thread.ts'
 import { NetworkThread } from '../../../packages/broker/src/network/network-thread.ts'
@@ -14,6 +16,7 @@ import { allocateShared } from '../../../packages/broker/src/process/allocate-sh
 import { ReaderThread } from '../../../packages/broker/src/reader/reader-thread.ts'
 import { BrokerThread } from '../../../packages/broker/src/service/broker-thread.ts'
 import type { NodeSettings } from '../../../packages/broker/src/settings/node-settings.ts'
+import type { Promotion } from '../../../packages/broker/src/shared/broker-group-changes.ts'
 import { isRepairReport } from '../../../packages/broker/src/shared/entry-repairs.ts'
 import { startPulse } from '../../../packages/broker/src/shared/pulses.ts'
 import type {
@@ -68,6 +71,9 @@ export interface ProcessHost {
   guard(run: () => void): void
   onHalted(reason: string): void
   onLog(level: string, line: string): void
+  /** Only a replica of a site has these. */
+  onSuperseded?(claim: Succession): void
+  onPromotion?(promotion: Promotion): void
 }
 
 export class SimProcess {
@@ -221,7 +227,9 @@ export class SimProcess {
     const { loop, scenario } = this.#node.world
     let recovered!: Recovered
     this.registration = new Registration(data.settings, {
-      routesClients: scenario.groupAddress !== '' || scenario.gray !== undefined,
+      routesClients:
+        scenario.groupAddress !== '' || (scenario.gray ?? scenario.standby) !== undefined,
+      onSuperseded: (claim) => this.#node.onSuperseded?.(claim),
       tell: (command) => this.#tell(command),
       tellPorts: (command) => this.#tellPorts(command),
       onUnregistered: (isUnregistered) => {
@@ -286,7 +294,8 @@ export class SimProcess {
         note: (note) => this.#onNote(note),
       },
     )
-    const { history } = world
+    // After a promotion, two sites have different messages at the same offsets.
+    const history = world.scenario.standby ? undefined : world.history
     const reader = history && new QueueReader(name, broker.store, history, this.#node.corruptUnits)
     const narrowWindow = this.#windowNarrower()
     const arena = new LogArena(this.#shared.arena)
@@ -387,6 +396,10 @@ export class SimProcess {
     if (isRepairReport(note)) this.#tell(note)
     if (note.kind === 'replaceEntry')
       node.world.loop.plan(this.threads.core, 0, () => this.core?.replaceEntry(note))
+    if (note.kind === 'changeGroups' && note.change.kind === 'promote' && node.onPromotion) {
+      this.#tell({ kind: 'groupsChanged', id: note.id, result: { code: ResponseCode.SUCCESS } })
+      node.onPromotion(note.change)
+    }
     if (note.kind === 'lookup') this.lookupCount++
     if (note.kind === 'serving') node.world.count('leaders')
     node.world.loop.plan(this.threads.main, 0, () => {

@@ -44,6 +44,8 @@ export class Registration {
   #version: { counter: number; timestampMs: number } | undefined
   readonly #topics = new Map<string, string>()
   readonly #selfId: string
+  /** Without a site nothing reads the registered group id, so a new one is not sent at once. */
+  readonly #hasSite: boolean
   readonly #onSuperseded: RegistrationDependencies['onSuperseded']
   readonly #registrar: Registrar
   readonly #coreWatch: CoreWatch
@@ -60,6 +62,7 @@ export class Registration {
     const credentials = settings.access?.innerCredentials
     this.#selfId = settings.dLegerSelfId
     this.#isMember = !settings.joinsGroup
+    this.#hasSite = settings.siteName !== ''
     this.#tell = tell
     this.#onSuperseded = onSuperseded
     this.#tellPorts = tellPorts
@@ -102,7 +105,7 @@ export class Registration {
     if (note.kind === 'standing') {
       this.isAdmitted = !note.isRecovering
       const hasChanged = this.#registrar.identify(note.groupId, note.supersedes)
-      if (hasChanged && note.supersedes.length > 0) this.#registrar.repeat()
+      if (hasChanged && (this.#hasSite || note.supersedes.length > 0)) this.#registrar.repeat()
     } else if (note.kind === 'superseded') this.#onSuperseded?.(note.succession)
     else if (note.kind === 'health') this.#isOutpaced = note.health.isOutpaced === true
     else if (note.kind === 'greeting') this.#clientRouting?.onGreeting(note.id, note.greeting)

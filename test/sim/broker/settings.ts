@@ -25,6 +25,13 @@ import {
   RING_RESERVE,
   SCRUB_REST,
 } from './limits.ts'
+import {
+  drawStandby,
+  FIRST_STANDBY_SEED,
+  SITE_NAMES,
+  type StandbyScenario,
+  siteOf,
+} from './standby/scenario.ts'
 
 /** Within each million, seeds from here on have a group address behind a load balancer. */
 export const FIRST_GROUP_ADDRESS_SEED = 500_000
@@ -181,6 +188,8 @@ export interface Scenario {
   readonly tiering: TieringScenario | undefined
   /** In place of `faults`. */
   readonly gray?: GrayScenario
+  /** The replicas after `members` are a standby site. */
+  readonly standby?: StandbyScenario
   readonly age: Age
   readonly keys?: KeyScenario
   readonly broker: Partial<NodeSettings>
@@ -219,6 +228,7 @@ export function scenarioOf(seed: number): Scenario {
 
 export function groupScenariosOf(seed: number): Scenario[] {
   if (seed >= FIRST_KEY_ORDER_SEED) return keyScenariosOf(seed)
+  if (seed >= FIRST_STANDBY_SEED) return standbyScenariosOf(seed)
   if (seed >= FIRST_AGED_SEED) return agedScenariosOf(seed)
   if (seed >= FIRST_GRAY_CLUSTER_SEED) return grayClusterScenariosOf(seed)
   if (seed >= FIRST_GRAY_SEED) return [grayScenarioOf(seed)]
@@ -241,6 +251,25 @@ export function groupScenariosOf(seed: number): Scenario[] {
     const scenario = { ...own, ...common, hasOwnClients, tiering: undefined }
     return hasHistory ? withHistory(scenario, random) : scenario
   })
+}
+
+/** Two broker groups. Replicas are what a run costs, so most sites of the second have one. */
+function standbyScenariosOf(seed: number): Scenario[] {
+  const random = seededRandom(Math.imul(seed, 0x2c1b3c6d) ^ 0x517e)
+  const common = { seed, standby: drawStandby(random), hasUsers: random() < 0.5, sendMs: 150 }
+  const first = FIRST_CLUSTER_SEED + pick(random, [0, FIRST_GROUP_ADDRESS_SEED])
+  return groupScenariosOf(first + (randomBetween(random, 0, FIRST_BACKUP_SEED) & ~7)).map(
+    (base) => {
+      const sizes = base.group === 0 ? [1, 3, 3] : [1, 1, 1, 1, 2]
+      const members = pick(random, sizes)
+      return {
+        ...{ ...base, ...common, members, nodes: members + pick(random, sizes) },
+        ...{ rawNetwork: false, strayRate: 0.01, maxReadMs: 0 },
+        broker: { ...base.broker, transactionCheckMax: 1_000, maxOpenPops: 400_000 },
+        limits: { ...base.limits, ...FULL_THROUGHPUT },
+      }
+    },
+  )
 }
 
 /** Every fourth has several broker groups. */
@@ -551,5 +580,17 @@ export function nodeSettingsOf(scenario: Scenario, node: number): NodeSettings {
       backupRewindHours: backup.rewindHours,
     }),
     ...scenario.broker,
+    ...(scenario.standby && siteSettingsOf(scenario, node)),
   })
+}
+
+/** Each site lists only its own replicas, and has its own group address. */
+function siteSettingsOf(scenario: Scenario, node: number): Partial<NodeSettings> {
+  const site = siteOf(scenario, node)
+  const own = [...Array(scenario.nodes).keys()].filter((at) => siteOf(scenario, at) === site)
+  return {
+    siteName: SITE_NAMES[site],
+    peers: own.map((at) => ({ id: `n${at}`, host: addressOf(scenario, at), port: 40_911 })),
+    groupAddress: scenario.groupAddress.replace('.1:', `.${site + 1}:`),
+  }
 }

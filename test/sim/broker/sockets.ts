@@ -25,6 +25,8 @@ export class Wires {
   /** By address: the hosts among which a load balancer distributes new connections now. */
   readonly balancers: Map<string, () => readonly Host[]> = new Map()
   lastPort = 40_000
+  /** Whether the loss of a site separates two hosts. */
+  isPartitioned: (from: Host, to: Host) => boolean = () => false
   readonly #isBlocked: (from: Host, to: Host) => boolean
 
   constructor(loop: EventLoop, isBlocked: (from: Host, to: Host) => boolean) {
@@ -34,6 +36,7 @@ export class Wires {
   }
 
   passes(from: Host, to: Host): boolean {
+    if (this.isPartitioned(from, to)) return false
     return !from.isCutOff && !to.isCutOff && !this.#isBlocked(from, to)
   }
 

@@ -16,6 +16,7 @@ import { Peers } from './peers.ts'
 import { groupScenariosOf, nameServersOf, type Scenario, scenarioOf } from './settings.ts'
 import { Wires } from './sockets.ts'
 import { withTinyBudget } from './stalled-clients.ts'
+import { SiteDrill } from './standby/drill.ts'
 
 export { FIRST_CLUSTER_SEED, scenarioOf }
 
@@ -103,6 +104,8 @@ export class World implements Shared {
       await Promise.all(this.groups.map(({ tiering }) => tiering?.setUp()))
     }
     if (this.scenario.keys) await Promise.all(this.groups.map(({ keys }) => keys?.setUp()))
+    const { standby } = this.scenario
+    if (standby !== undefined) return await new SiteDrill(this, standby, this.groups).run()
     if (this.scenario.scales) return await runScaling(this, this.groups)
     if (this.groups.length > 1) return await runSideBySide(this, this.groups)
     const group = this.groups[0] as BrokerGroup

@@ -1,0 +1,86 @@
+/**
+ * A replica of a site. Stands in for the parts of the main thread that stop and start its other
+ * threads, around the shipped fence and promotion.
+ */
+import { LedgerError } from '@ringledger/base'
+import type { Succession } from '@ringledger/base/internal'
+import { promoteStore } from '../../../../packages/broker/src/process/promotion.ts'
+import { Fence } from '../../../../packages/broker/src/process/succession.ts'
+import { SuccessionExchange } from '../../../../packages/broker/src/process/succession-exchange.ts'
+import type { Promotion } from '../../../../packages/broker/src/shared/broker-group-changes.ts'
+import { Ending } from '../../ending.ts'
+import { Thread } from '../event-loop.ts'
+import { SimNode } from '../node.ts'
+import { type Site, siteOf } from './scenario.ts'
+
+const FIRST_QUERY_MS = 1_000
+const CONTACT_EVERY_MS = 5_000
+const LAST_RESPONSE_MS = 50
+
+export class SiteNode extends SimNode {
+  readonly site: Site = siteOf(this.world.scenario, this.number)
+  hasPower = true
+  fence: Fence | undefined
+  /** Outlives the threads of a replica that is fenced. */
+  #main: Thread | undefined
+
+  get isFenced(): boolean {
+    return this.fence?.succession !== undefined
+  }
+
+  override start(): void {
+    if (!this.hasPower || this.#main !== undefined) return
+    const { settings, disk, world } = this
+    const onFenced = (): void => {
+      world.say(this.name, 'is fenced')
+      world.count('fenced')
+      world.loop.plan(world.loop.director, 0, () => this.stop(Ending.kill, 0))
+    }
+    const fence = new Fence({ settings, disk, log: this.onLog.bind(this), onFenced })
+    this.fence = fence
+    this.#main = new Thread(this.host)
+    world.loop.spawn(this.#main, async () => {
+      const exchange = new SuccessionExchange(settings, fence)
+      if (!this.isFenced && fence.groupId !== '') {
+        await Promise.race([exchange.query(), world.loop.pass(FIRST_QUERY_MS)])
+      }
+      if (this.isFenced) exchange.announce()
+      else super.start()
+      setInterval(() => {
+        if (this.isFenced) exchange.announce()
+        else if (!this.process?.registration?.leaderId) void exchange.query()
+      }, CONTACT_EVERY_MS)
+    })
+  }
+
+  override stop(ending: Ending, downMs?: number): void {
+    if (this.#main !== undefined) this.#main.isDead = true
+    this.#main = undefined
+    super.stop(ending, downMs)
+  }
+
+  onSuperseded(claim: Succession): void {
+    this.fence?.onClaim(claim)
+  }
+
+  onPromotion(promotion: Promotion): void {
+    this.world.loop.plan(this.#main as Thread, LAST_RESPONSE_MS, () => {
+      this.stop(Ending.kill, 100)
+      try {
+        promoteStore(this.settings, promotion, this.disk)
+      } catch (error) {
+        if (!(error instanceof LedgerError) || error.code !== 'BAD_REQUEST') throw error
+        this.onLog('error', error.message)
+      }
+    })
+  }
+
+  /** In place of `mqadmin store make-standby`, which needs real files. */
+  makeStandby(): void {
+    this.stop(Ending.kill, 50)
+    this.disk = this.newDisk()
+    this.fence = undefined
+    this.world.network.diskReplaced(this.number)
+    Object.assign(this.settings, { joinsGroup: true })
+  }
+}
