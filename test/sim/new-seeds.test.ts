@@ -20,13 +20,14 @@ test('each family has seeds of its own, with the features that its name says', (
   const seen = new Set()
   for (const { name, seedAt } of FAMILIES.filter(({ script }) => script === 'sim:broker')) {
     for (const seed of POSITIONS.map(seedAt).filter((one) => one !== undefined)) {
-      const { backup, tiering, groupAddress, hasWitness, gray, groups, age, standby } =
+      const { backup, tiering, groupAddress, hasWitness, gray, groups, age, standby, keys } =
         scenarioOf(seed)
       const kind = groups === 1 ? 'broker' : 'cluster'
       const bucket = tiering ? 'history' : backup && 'backup'
       const parts = hasWitness ? ['broker', 'witness'] : [kind, groupAddress && 'address', bucket]
       const features = gray ? `${kind}-gray` : parts.filter(Boolean).join('-')
-      assert.equal(standby ? 'standby' : age.position > 0 ? 'aged' : features, name)
+      const special = (standby && 'standby') || (keys && 'keys') || (age.position > 0 && 'aged')
+      assert.equal(special || features, name)
       assert.ok(!seen.has(seed), `${seed} comes twice`)
       seen.add(seed)
     }
