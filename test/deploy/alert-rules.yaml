@@ -193,6 +193,33 @@ tests:
               description: mqadmin doctor prints the remedy.
       - { alertname: AbandonedTransactions, eval_time: 16m }
 
+  - name: a key that stays blocked, fills its window, and is unblocked
+    interval: 1m
+    input_series:
+      - series: ringledger_blocked_key_age_seconds{cluster="C", node_id="a", consumer_group="g", topic="T"}
+        values: 0+60x10 0x5
+      - series: ringledger_key_windows_full{cluster="C", node_id="a", consumer_group="g", topic="T"}
+        values: 0x5 1x4 0x5
+    alert_rule_test:
+      - { alertname: KeyBlocked, eval_time: 4m }
+      - { alertname: KeyWindowFull, eval_time: 7m }
+      - alertname: KeyBlocked
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: C, consumer_group: g, topic: T }
+            exp_annotations:
+              summary: One message has blocked a key of T in g for over 5 min
+              description: mqadmin doctor prints the remedy.
+      - alertname: KeyWindowFull
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: C, consumer_group: g, topic: T }
+            exp_annotations:
+              summary: A hot key of T holds up other keys in g
+              description: mqadmin doctor prints the remedy.
+      - { alertname: KeyBlocked, eval_time: 12m }
+      - { alertname: KeyWindowFull, eval_time: 12m }
+
   - name: stranded messages that expire, and a failover afterwards
     interval: 1m
     input_series:

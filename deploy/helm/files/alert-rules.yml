@@ -238,6 +238,19 @@ groups:
         annotations:
           summary: "{{ $labels.consumer_group }} cannot receive up to {{ $value }} messages of {{ $labels.topic }}: {{ $labels.reason }}"
           description: mqadmin doctor prints the remedy.
+      - alert: KeyBlocked
+        expr: max by (cluster, consumer_group, topic) (ringledger_blocked_key_age_seconds) > 300
+        labels: { severity: warning }
+        annotations:
+          summary: "One message has blocked a key of {{ $labels.topic }} in {{ $labels.consumer_group }} for over 5 min"
+          description: mqadmin doctor prints the remedy.
+      - alert: KeyWindowFull
+        expr: sum by (cluster, consumer_group, topic) (ringledger_key_windows_full) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "A hot key of {{ $labels.topic }} holds up other keys in {{ $labels.consumer_group }}"
+          description: mqadmin doctor prints the remedy.
       - alert: AbandonedTransactions
         expr: sum by (cluster, topic) (ringledger_pending_messages{kind="abandoned"}) > 0
         labels: { severity: warning }

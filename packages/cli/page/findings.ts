@@ -46,6 +46,8 @@ const HEADINGS: Readonly<Record<string, Text>> = {
   groupBehind: 'Consumer lag',
   history: 'History',
   historyReads: 'History',
+  hotKey: 'Hot key',
+  keyBlocked: 'Blocked keys',
   memberBehind: 'Replica lagging',
   memberDegraded: 'Replica degraded',
   memberDown: 'Replica down',
@@ -117,6 +119,9 @@ function remedy({ kind, advice, group }: Finding): ComponentChild {
     return html`<a href=${deadLettersLink(group)}>${t('Resend or discard them')}</a>`
   }
   const plain = [
+    'hotKey',
+    'consumerGroupsDiffer',
+    'quotasDiffer',
     'popLimit',
     'consumerLimit',
     'consumerRejected',
@@ -127,6 +132,7 @@ function remedy({ kind, advice, group }: Finding): ComponentChild {
   if (plain.includes(kind)) return advice
   if (group === undefined) return advice.replace(/\. If it was removed permanently.*/s, '.')
   const place = `#/groups/${encodeURIComponent(group)}`
+  if (kind === 'keyBlocked') return html`<a href=${place}>${t('Show the blocked keys')}</a>`
   if (kind === 'mixedSubscriptions')
     return html`<a href=${place}>${t('Compare the subscriptions')}</a>`
   return kind === 'nobodyConsumes' || kind === 'messagesExpired'

@@ -158,6 +158,10 @@ export class Reports {
     const backlog = backlogs.find((one) => isAbout(finding, one))
     if (backlog === undefined || kind === 'quota') return this.#provoked.has(kind)
     const { site, group, possible } = backlog
+    if (kind === 'keyBlocked') {
+      const isOrdered = site.model.groupConfigs.get(name)?.consumeMessageOrderly === true
+      return isOrdered && possible.some(({ failures }) => failures > 0 || !group.isExact)
+    }
     if (kind === 'messagesExpired') return possible.some(({ message }) => message.leftQueue)
     if (kind !== 'messagesStranded') return BACKLOG_KINDS.includes(kind) && possible.length > 0
     // A duplicate may be anywhere.

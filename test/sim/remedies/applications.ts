@@ -14,6 +14,7 @@ const SUBSCRIPTION_FLAG = 4
 
 export interface SendOptions {
   readonly topic?: string
+  readonly queueId?: number
   readonly sizeBytes?: number
   readonly properties?: Readonly<Record<string, string>>
   readonly sysFlag?: number
@@ -37,10 +38,11 @@ export class Producer {
   async trySend(broker: Broker, options: SendOptions = {}): Promise<string> {
     const { topic = TOPIC, sizeBytes = 0, sysFlag = 0 } = options
     const name = `m${++this.#count}`
+    const { queueId = this.#count % QUEUES } = options
     const body = name.padEnd(sizeBytes)
     const properties = { UNIQ_KEY: name, TAGS: 'A', ...options.properties }
     const ext = {
-      ...{ a: 'P', b: topic, c: 'TBW102', d: QUEUES, e: this.#count % QUEUES, f: sysFlag },
+      ...{ a: 'P', b: topic, c: 'TBW102', d: QUEUES, e: queueId, f: sysFlag },
       ...{ g: broker.loop.wallMs(), h: 0, i: propertiesOf({ properties }) },
     }
     const request = { code: RequestCode.SEND_MESSAGE_V2, ext, body }

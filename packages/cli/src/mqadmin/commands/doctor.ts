@@ -45,6 +45,7 @@ import {
   findUnregisteredBrokers,
   findUnroutedLeaders,
 } from '../doctor/name-server-findings.ts'
+import { findBlockedKeys, findHotKeys } from '../doctor/order-findings.ts'
 import { findRejectedSends, quotaHint } from '../doctor/quota-findings.ts'
 import { findRejectedConsumers } from '../doctor/rejected-consumers.ts'
 import {
@@ -118,6 +119,8 @@ const CHECKS: readonly Check[] = [
   findPopLimits,
   findSameClientIds,
   findConsumerLimits,
+  findHotKeys,
+  findBlockedKeys,
   findIdleConsumerGroups,
   findLaggingConsumerGroups,
   findAbandonedTransactions,

@@ -11,6 +11,7 @@ import {
 } from '@ringledger/protocol'
 import { accountsAt, isLeftUnconsumed, unlessFailed } from '../accounting.ts'
 import type { Admin } from '../admin.ts'
+import { blockedKeysAt } from '../blocked-keys.ts'
 import { consumerGroupConnections } from '../consumer-groups.ts'
 import { inParallel } from '../parallel.ts'
 import { pull } from '../pulls.ts'
@@ -136,11 +137,17 @@ async function backlogsPerQueue(admin: Admin, node: NodeFacts): Promise<WaitingG
   )
 }
 
-async function queuesOf(admin: Admin, { node, group }: WaitingGroup): Promise<WaitingQueue[]> {
+async function queuesOf(
+  admin: Admin,
+  { node, group, queues }: WaitingGroup,
+): Promise<{ queues: readonly WaitingQueue[]; isOrdered?: boolean }> {
+  if (queues !== undefined) return { queues }
   const ext = { consumerGroup: group, withLag: true }
   const request = { code: RequestCode.GET_CONSUME_STATS, ext }
   const response = await orNothing(admin.invokeBroker(node.address, request))
-  return response === undefined ? [] : waitingQueues(parseJsonBody(response.body))
+  if (response === undefined) return { queues: [] }
+  const stats = asJsonObject(parseJsonBody(response.body), 'the consume statistics')
+  return { queues: waitingQueues(stats), isOrdered: stats.orderLevel !== undefined }
 }
 
 function waitingQueues(stats: unknown): WaitingQueue[] {
@@ -174,22 +181,26 @@ export async function consumerGroupFacts(
     async ([key, waiting]) => {
       const { node, group, messages } = waiting
       const connections = await orNothing(consumerGroupConnections(admin, addresses, group))
+      const { queues, isOrdered } = await queuesOf(admin, waiting)
       return {
         broker: node.broker,
         group,
         waiting: before.get(key)?.messages ?? 0,
         waitingLater: messages,
-        oldestMs: await oldestMs(admin, waiting),
+        oldestMs: await oldestMs(admin, node.address, queues),
         members: connections?.members.length ?? 0,
+        ...(isOrdered && { blocked: await blockedKeysAt(admin, [node], { consumerGroup: group }) }),
       }
     },
   )
 }
 
 /** The age of the oldest unconsumed message; undefined if it cannot be read. */
-async function oldestMs(admin: Admin, waiting: WaitingGroup): Promise<number | undefined> {
-  const { address } = waiting.node
-  const queues = waiting.queues ?? (await queuesOf(admin, waiting))
+async function oldestMs(
+  admin: Admin,
+  address: string,
+  queues: readonly WaitingQueue[],
+): Promise<number | undefined> {
   const storedMs = queues.flatMap(({ oldestTimestamp }) => oldestTimestamp ?? [])
   const unknown = queues.filter(({ oldestTimestamp }) => oldestTimestamp === undefined)
   for (const { queue, consumerOffset } of unknown.slice(0, MAX_QUEUES)) {

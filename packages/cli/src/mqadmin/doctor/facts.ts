@@ -1,6 +1,6 @@
 /** The cluster state that `mqadmin doctor` checks, and helpers that format its findings. */
 import type { ReplicaView } from '@ringledger/engine/membership-steps'
-import type { Account, SubscriptionVariant } from '../consumer-groups.ts'
+import type { Account, BlockedReport, SubscriptionVariant } from '../consumer-groups.ts'
 import type { Joining } from '../joining-replicas.ts'
 import type { KnownBrokers } from '../known-brokers.ts'
 import type { Broker } from '../queries.ts'
@@ -49,6 +49,8 @@ export interface ConsumerGroupFacts {
   /** The age of the oldest unconsumed message; undefined if it cannot be read. */
   readonly oldestMs?: number | undefined
   readonly members: number
+  /** Only of an ordered consumer group. */
+  readonly blocked?: BlockedReport
 }
 
 export interface MissedFacts {

@@ -20,6 +20,8 @@ export const FINDING_KINDS = [
   'groupBehind',
   'history',
   'historyReads',
+  'hotKey',
+  'keyBlocked',
   'limit',
   'memberBehind',
   'memberDegraded',

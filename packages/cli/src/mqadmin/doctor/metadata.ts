@@ -122,7 +122,8 @@ export async function withUnreportedBacklogs(
       }
       const at = groups.findIndex(isSame)
       if (at < 0) groups.push(own)
-      else if ((own.oldestMs ?? 0) > (groups[at]?.oldestMs ?? 0)) groups[at] = own
+      else if ((own.oldestMs ?? 0) > (groups[at]?.oldestMs ?? 0))
+        groups[at] = { ...groups[at], ...own }
     }
   })
   return { ...facts, accounts, groups }
