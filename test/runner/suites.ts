@@ -115,7 +115,7 @@ export const SUITES: readonly Suite[] = [
   },
   {
     name: 'deploy',
-    files: ['test/deploy/', 'test/kubernetes/', 'test/pack/', 'test/quick-start/'],
+    files: ['test/deploy/', 'test/kubernetes/', 'test/pack/', 'test/quick-start/', 'test/standby/'],
     programs: [],
     paths: [
       'bin',
@@ -131,6 +131,7 @@ export const SUITES: readonly Suite[] = [
       'test/deploy',
       'test/kubernetes',
       'test/pack',
+      'test/standby',
     ],
   },
   {

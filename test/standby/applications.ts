@@ -39,8 +39,8 @@ export function shopClassPaths(): Record<Protocol, string> {
 
 export class Applications {
   /** The wall time of each acknowledgement, by body and in order. */
-  readonly acknowledged = new Map<string, number>()
-  readonly delivered = new Set<string>()
+  readonly acknowledged: Map<string, number> = new Map()
+  readonly delivered: Set<string> = new Set()
   failedSends = 0
   readonly #lab: SiteLab
   readonly #classPaths = shopClassPaths()

@@ -17,6 +17,7 @@ import { SteadySends } from './steady-sends.ts'
 /** A frozen site's processes are paused, and their kernels still accept connections. */
 export const DISASTERS = ['killed', 'frozen', 'cut-off'] as const
 type Disaster = (typeof DISASTERS)[number]
+type Figures = Readonly<Record<string, number>>
 
 async function assertPrimary(lab: SiteLab, site: Site): Promise<void> {
   const members = site === EAST ? 'n0 n1 n2 (n3) (n4) (n5)' : '(n0) (n1) (n2) n3 n4 n5'
@@ -24,7 +25,7 @@ async function assertPrimary(lab: SiteLab, site: Site): Promise<void> {
 }
 
 /** From east to west and back. */
-export async function switchOver(lab: SiteLab, applications: Applications) {
+export async function switchOver(lab: SiteLab, applications: Applications): Promise<Figures> {
   const startMs = Date.now()
   const { failedSends } = applications
   let commandMs = 0
@@ -54,7 +55,7 @@ export async function survive(
   applications: Applications,
   lost: Site,
   disaster: Disaster,
-) {
+): Promise<Figures> {
   const site = otherThan(lost)
   const topic = `steady-${disaster}`
   await lab.askLeaders(lost, [topicRequest(topic, QUEUES, '')])

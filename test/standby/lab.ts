@@ -65,7 +65,7 @@ export async function withSiteLab(use: (lab: SiteLab) => Promise<void>): Promise
 }
 
 export class SiteLab {
-  readonly network = new SiteNetwork()
+  readonly network: SiteNetwork = new SiteNetwork()
   readonly #directory = mkdtempSync(join(tmpdir(), 'standby-'))
   /** By `host-program`. */
   readonly #processes = new Map<string, OwnProcess>()

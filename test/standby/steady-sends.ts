@@ -19,7 +19,7 @@ const TIMEOUT_MS = 20_000
 
 export class SteadySends {
   /** The wall time of each acknowledgement, by body. */
-  readonly acknowledged = new Map<string, number>()
+  readonly acknowledged: Map<string, number> = new Map()
   faultMs = 0
   ratePerSecond = 0
   readonly #clients: readonly RemotingClient[]
