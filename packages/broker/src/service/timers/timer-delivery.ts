@@ -31,6 +31,9 @@ const MAX_IN_FLIGHT = 8_192
 const MAX_IN_FLIGHT_BYTES = 16 * 1024 * 1024
 /** Fewer than a duty dispatches, or live messages would wait behind the copies. */
 const MAX_PER_DUTY = 256
+/** Of one duty. A live message waits for several on its way to a consumer. */
+const SLICE_MS = 0.5
+const DELIVERED_PER_CLOCK_READ = 16
 /** Messages are fetched from disk this long before they are due, so that a burst is on time. */
 const READY_AHEAD_MS = 1_000
 const MAX_READY = 8_192
@@ -133,9 +136,11 @@ export class TimerDelivery implements BrokerService {
   }
 
   #writeDue(window: TimerWindow, nowMs: number): boolean {
+    const { clock } = this.#context
+    const startMs = clock.monotonicMs()
     let left = MAX_PER_DUTY - this.#deliverUnread(nowMs)
     if (this.#corrupt.length > 0) this.#lookAtCorrupt()
-    if (this.#again.length > 0 && this.#context.clock.monotonicMs() >= this.#againAtMs) {
+    if (this.#again.length > 0 && startMs >= this.#againAtMs) {
       const again = this.#again
       this.#again = []
       for (const queueOffset of again) this.#deliverInOrder(queueOffset, nowMs)
@@ -146,6 +151,7 @@ export class TimerDelivery implements BrokerService {
       if (queueOffset < 0) break
       this.#deliverInOrder(queueOffset, nowMs)
       left -= 1
+      if (left % DELIVERED_PER_CLOCK_READ === 0 && clock.monotonicMs() - startMs >= SLICE_MS) break
     }
     return left < MAX_PER_DUTY
   }

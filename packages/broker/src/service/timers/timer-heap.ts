@@ -3,6 +3,8 @@
  * that names the message. Stores both in typed arrays, without an object per message.
  */
 const INITIAL_CAPACITY = 1_024
+/** Not the middle, where a level of the heap ends with an extreme entry. */
+const PIVOT_SHARE = 0.618
 
 export interface TimerKey {
   readonly dueMs: number
@@ -53,39 +55,65 @@ export class TimerHeap {
   take(): number {
     const first = this.#ranks[0]!
     const last = --this.#size
-    const dueMs = this.#dues[last]!
-    const rank = this.#ranks[last]!
-    let at = 0
-    for (;;) {
-      let below = at * 2 + 1
-      if (below >= last) break
-      const right = below + 1
-      if (right < last && this.#isBelow(this.#dues[right]!, this.#ranks[right]!, below)) below++
-      if (this.#isBelow(dueMs, rank, below)) break
-      this.#move(below, at)
-      at = below
-    }
-    this.#set(at, dueMs, rank)
+    this.#sink(last, 0)
     return first
   }
 
   /** Drops the later half and returns the earliest dropped key. Requires at least two entries. */
   dropLaterHalf(): TimerKey {
+    const kept = this.#size >> 1
+    this.#select(kept)
+    this.#size = kept
+    for (let at = (kept >> 1) - 1; at >= 0; at--) this.#sink(at, at)
+    return { dueMs: this.#dues[kept]!, rank: this.#ranks[kept]! }
+  }
+
+  /** Puts the entry at `from` into the subtree whose root is the free index `root`. */
+  #sink(from: number, root: number): void {
     const size = this.#size
-    const kept = size >> 1
-    const dues = this.#dues.slice(0, size)
-    const ranks = this.#ranks.slice(0, size)
-    const dueMs = dues.slice().sort()[kept]!
-    // Of those that are due at that time only the lower ranks stay.
-    const earlier = dues.reduce((count, other) => (other < dueMs ? count + 1 : count), 0)
-    const same = ranks.filter((_, at) => dues[at] === dueMs).sort()
-    const rank = same[kept - earlier]!
-    this.#size = 0
-    for (let at = 0; at < size; at++) {
-      const isKept = dues[at]! < dueMs || (dues[at] === dueMs && ranks[at]! < rank)
-      if (isKept) this.add(dues[at]!, ranks[at]!)
+    const dueMs = this.#dues[from]!
+    const rank = this.#ranks[from]!
+    let at = root
+    for (;;) {
+      let below = at * 2 + 1
+      if (below >= size) break
+      const right = below + 1
+      if (right < size && this.#isBelow(this.#dues[right]!, this.#ranks[right]!, below)) below++
+      if (this.#isBelow(dueMs, rank, below)) break
+      this.#move(below, at)
+      at = below
     }
-    return { dueMs, rank }
+    this.#set(at, dueMs, rank)
+  }
+
+  /**
+   * Quickselect: `index` gets the entry that sorting would give it, with all earlier ones below it.
+   * Sorting would stall the thread for tens of milliseconds.
+   */
+  #select(index: number): void {
+    const dues = this.#dues
+    const ranks = this.#ranks
+    for (let low = 0, high = this.#size - 1; low < high; ) {
+      const pivot = low + Math.floor((high - low) * PIVOT_SHARE)
+      const dueMs = dues[pivot]!
+      const rank = ranks[pivot]!
+      let left = low
+      let right = high
+      while (left <= right) {
+        while (dues[left]! < dueMs || (dues[left] === dueMs && ranks[left]! < rank)) left++
+        while (this.#isBelow(dueMs, rank, right)) right--
+        if (left <= right) this.#swap(left++, right--)
+      }
+      if (right < index) low = left
+      if (index < left) high = right
+    }
+  }
+
+  #swap(left: number, right: number): void {
+    const dueMs = this.#dues[left]!
+    const rank = this.#ranks[left]!
+    this.#move(right, left)
+    this.#set(right, dueMs, rank)
   }
 
   #isBelow(dueMs: number, rank: number, at: number): boolean {

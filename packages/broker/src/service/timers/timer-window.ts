@@ -16,7 +16,7 @@ const AHEAD_MS = 5 * 60_000
 const LOW_MS = 60_000
 const MAX_IN_MEMORY = 128 * 1024
 /** What one turn reads of the queue: some hundred microseconds. */
-const UNITS_PER_TURN = 8_192
+const UNITS_PER_TURN = 2_048
 
 const SECOND_MS = 1_000
 
@@ -103,7 +103,9 @@ export class TimerWindow {
         this.add(dueMs, queueOffset)
     }
     search.at = this.#timers.read(search.at, count, visit, true)
-    if (search.at >= to && this.#search === search) this.#search = undefined
+    // Within one second, later offsets lie beyond the end. A burst is not read again at each refill.
+    const isPastEnd = !isBefore(from.dueMs, rankOf(0, search.at), this.#end)
+    if ((search.at >= to || isPastEnd) && this.#search === search) this.#search = undefined
   }
 
   /** Adds a pending message. One that is due after the window is found by a later refill. */
