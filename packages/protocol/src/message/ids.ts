@@ -31,9 +31,14 @@ export function offsetMessageId(
   return id.toString('hex').toUpperCase()
 }
 
+/** Reused, because a new buffer costs several times as much as the digits. */
+const ID_SPACE = Buffer.alloc(HOST_V6_BYTES + 8)
+
 /** Offset id from the store host of a message, which holds address and port. */
 export function offsetMessageIdOfHost(storeHost: Buffer, physicalOffset: number): string {
-  return offsetMessageId(storeHost.subarray(0, -4), hostPort(storeHost), physicalOffset)
+  ID_SPACE.set(storeHost)
+  writeInt64(ID_SPACE, storeHost.length, physicalOffset)
+  return ID_SPACE.toString('hex', 0, storeHost.length + 8).toUpperCase()
 }
 
 /** Throws `BAD_REQUEST` when `text` is not an offset id. */

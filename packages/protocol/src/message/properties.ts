@@ -82,11 +82,16 @@ export const PropertyName = {
 /** If a name occurs more than once, its last value counts. */
 export function parseProperties(text: string): Map<string, string> {
   const properties = new Map<string, string>()
-  for (const piece of text.split(VALUE_END_TEXT)) {
-    const nameEnd = piece.indexOf(NAME_END_TEXT)
-    if (nameEnd > 0 && nameEnd < piece.length - 1) {
-      properties.set(piece.slice(0, nameEnd), piece.slice(nameEnd + 1))
+  let nameEnd = -1
+  for (let start = 0; start < text.length; ) {
+    if (nameEnd < start) nameEnd = text.indexOf(NAME_END_TEXT, start)
+    if (nameEnd < 0) break
+    const valueEnd = text.indexOf(VALUE_END_TEXT, start)
+    const end = valueEnd < 0 ? text.length : valueEnd
+    if (nameEnd > start && nameEnd < end - 1) {
+      properties.set(text.slice(start, nameEnd), text.slice(nameEnd + 1, end))
     }
+    start = end + 1
   }
   return properties
 }

@@ -174,7 +174,7 @@ function store(
     call.respond(framed('SendMessageResponse', { status, entries }), ext)
   }
   for (const [place, sent] of messages.entries()) {
-    const { id, body, sysFlag } = sent
+    const { id, body, sysFlag, properties } = sent
     const origin = call.origin(RequestCode.SEND_MESSAGE, (failure) => {
       finish(place, { status: statusOf(failure), messageId: id })
     })
@@ -198,7 +198,6 @@ function store(
       batch: false,
     }
     const { ticket } = origin
-    const properties = new Map(sent.properties)
     const pending = { send: header, ticket, version: request.version, body, properties, onStored }
     respondLater(context, ticket, () => send(pending, origin, context))
   }

@@ -129,7 +129,8 @@ export class LightQueues implements BrokerService {
 
   /** An ordinary topic that got such a name while light queues were disabled stays ordinary. */
   isValid(name: string): boolean {
-    return isLightName(name) && this.#dependencies.topics.get(name) === undefined
+    const isName = this.#counters.has(name) || isLightName(name)
+    return isName && this.#dependencies.topics.get(name) === undefined
   }
 
   /** False for an invalid name, or a new one at the limit. Only a message uses up capacity. */
@@ -152,7 +153,7 @@ export class LightQueues implements BrokerService {
     const wanted = this.isOn ? properties.get(PropertyName.INNER_MULTI_DISPATCH) : undefined
     if (!wanted) return []
     this.#names ??= this.#countNames()
-    return wanted.split(SEPARATOR).filter((name) => !this.#names?.has(name))
+    return splitNames(wanted).filter((name) => !this.#names?.has(name))
   }
 
   /** Their first message was rejected. */
@@ -213,12 +214,16 @@ export class LightQueues implements BrokerService {
   place(message: Dispatched): LightOffsets | undefined {
     const names = this.#wanted(message.topic, message.properties)
     if (names.length === 0) return undefined
-    // The limit applied to its send. A message that has waited since then was acknowledged.
-    const counters = names.map((name) => (this.isValid(name) ? this.#counterOf(name) : undefined))
-    const offsets = counters.map((counter) => counter?.next ?? '')
-    message.properties.set(PropertyName.INNER_MULTI_QUEUE_OFFSET, offsets.join(SEPARATOR))
+    const offsets = new ReservedOffsets()
+    let text: string | undefined
+    for (const name of names) {
+      // The limit applied to its send. A message that has waited since then was acknowledged.
+      const offset = this.isValid(name) ? offsets.add(this.#counterOf(name)) : ''
+      text = text === undefined ? `${offset}` : text + SEPARATOR + offset
+    }
+    message.properties.set(PropertyName.INNER_MULTI_QUEUE_OFFSET, text ?? '')
     message.preparedTransactionOffset ??= LIGHT_MARK
-    return reserveOffsets(new Set(counters.filter((counter) => counter !== undefined)))
+    return offsets
   }
 
   /** Bytes to reserve for the offsets that a delayed or half message gets on delivery. */
@@ -231,7 +236,7 @@ export class LightQueues implements BrokerService {
 
   #wanted(topic: string, properties: ReadonlyProperties): string[] {
     const names = properties.get(PropertyName.INNER_MULTI_DISPATCH)
-    return names && this.isOn && isShownElsewhere(topic) ? names.split(SEPARATOR) : []
+    return names && this.isOn && isShownElsewhere(topic) ? splitNames(names) : []
   }
 
   #counterOf(name: string): Counter {
@@ -255,25 +260,34 @@ export class LightQueues implements BrokerService {
   }
 }
 
-function reserveOffsets(counters: ReadonlySet<Counter>): LightOffsets {
-  const offsets = Array.from(counters, ({ next }) => next)
-  return {
-    take() {
-      for (const counter of counters) {
-        counter.next += 1
-        counter.inFlight += 1
-      }
-    },
-    settle(isStored) {
-      let at = 0
-      for (const counter of counters) {
-        const end = (offsets[at++] as number) + 1
-        if (isStored) counter.stored = Math.max(counter.stored, end)
-        counter.inFlight -= 1
-        if (counter.inFlight === 0) counter.next = counter.stored
-      }
-    },
+class ReservedOffsets implements LightOffsets {
+  readonly #reserved: { readonly counter: Counter; readonly end: number }[] = []
+
+  /** A queue that is named twice gets the same offset twice. */
+  add(counter: Counter): number {
+    this.#reserved.push({ counter, end: counter.next + 1 })
+    return counter.next
   }
+
+  take(): void {
+    for (const { counter, end } of this.#reserved) {
+      counter.next = end
+      counter.inFlight += 1
+    }
+  }
+
+  settle(isStored: boolean): void {
+    for (const { counter, end } of this.#reserved) {
+      if (isStored) counter.stored = Math.max(counter.stored, end)
+      counter.inFlight -= 1
+      if (counter.inFlight === 0) counter.next = counter.stored
+    }
+  }
+}
+
+/** Most messages name one queue, and `split` is slow even then. */
+function splitNames(names: string): string[] {
+  return names.includes(SEPARATOR) ? names.split(SEPARATOR) : [names]
 }
 
 function isLightName(name: string): boolean {

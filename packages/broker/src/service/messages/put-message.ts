@@ -11,6 +11,7 @@ import {
   formatProperties,
   MAX_PROPERTIES_BYTES,
   type MessageInit,
+  MessageParts,
   MessageSysFlag,
   messageParts,
   messageSize,
@@ -27,6 +28,12 @@ import type {
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
+
+/** Larger messages are rare, and get a buffer of their own. */
+const SPACE_BYTES = 64 * 1024
+/** Reused for every message that is encoded, and for its topic and properties. */
+const messageSpace = Buffer.allocUnsafeSlow(SPACE_BYTES)
+const textSpace = Buffer.allocUnsafeSlow(SPACE_BYTES)
 
 export interface OutgoingMessage {
   topic: string
@@ -70,6 +77,7 @@ export function routeDelayed(
 }
 
 /**
+ * The bytes are valid until the next message is encoded, which is enough for an append.
  * `laterBytes` is reserved for properties that are added on a later delivery.
  * @throws RequestError when the message exceeds a limit
  */
@@ -82,11 +90,28 @@ export function encodeOutgoing(
   if (message.body.length > maxMessageSize) {
     throw illegal(`the body is ${message.body.length} bytes, the limit is ${maxMessageSize}`)
   }
-  const properties = Buffer.from(formatProperties(message.properties))
-  if (properties.length + laterBytes > MAX_PROPERTIES_BYTES) {
+  const parts = new MessageParts()
+  parts.topic = parts.properties = textSpace
+  parts.topicEnd = parts.propertiesStart = textSpace.write(message.topic)
+  // Properties that do not fit are far above the limit even when truncated.
+  const propertiesBytes = textSpace.write(formatProperties(message.properties), parts.topicEnd)
+  if (propertiesBytes + laterBytes > MAX_PROPERTIES_BYTES) {
     throw illegal(`the properties are longer than ${MAX_PROPERTIES_BYTES - laterBytes} bytes`)
   }
-  return encodeStored(context, { ...message, properties })
+  parts.propertiesEnd = parts.topicEnd + propertiesBytes
+  parts.body = message.body
+  parts.bodyEnd = message.body.length
+  parts.queueId = message.queueId
+  parts.flag = message.flag
+  parts.sysFlag = message.sysFlag
+  parts.bornTimestampMs = message.bornTimestampMs
+  parts.bornHost = message.bornHost
+  parts.storeHost = context.storeHost
+  parts.reconsumeTimes = message.reconsumeTimes
+  parts.preparedTransactionOffset = message.preparedTransactionOffset ?? 0
+  const sizeBytes = messageSize(parts)
+  const bytes = sizeBytes > SPACE_BYTES ? Buffer.allocUnsafe(sizeBytes) : messageSpace
+  return bytes.subarray(0, encodeMessage(bytes, 0, parts))
 }
 
 /**
@@ -104,19 +129,14 @@ const DISPENSABLE = [
   PropertyName.INNER_MULTI_QUEUE_OFFSET,
 ] as const
 
-/** Larger copies are rare, and get a buffer of their own. */
-const COPY_BYTES = 64 * 1024
-let copySpace: Buffer | undefined
-
 /**
- * Encodes the copy of a stored message. The bytes are valid until the next call, which is enough
- * for an append. @throws RequestError when its properties are too long
+ * Encodes the copy of a stored message. The bytes are valid until the next message is encoded, which
+ * is enough for an append. @throws RequestError when its properties are too long
  */
 export function encodeCopy({ storeHost }: Needs<'storeHost'>, copy: MessageCopy): Buffer {
-  copySpace ??= Buffer.allocUnsafeSlow(COPY_BYTES)
   for (let next = 0; ; next++) {
     try {
-      return copy.encode(storeHost, copySpace)
+      return copy.encode(storeHost, messageSpace)
     } catch (error) {
       if (!(error instanceof LedgerError)) throw error
       const name = DISPENSABLE[next]

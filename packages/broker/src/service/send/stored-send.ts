@@ -2,7 +2,7 @@
 import { ResponseCode } from '@ringledger/protocol'
 import type { Needs } from '../context/context.ts'
 import type { Response } from '../context/request.ts'
-import { sendResponse, sentMessageId } from '../messages/send-response.ts'
+import { addSendFields, sentMessageId } from '../messages/send-response.ts'
 
 /** Where a message is stored, or the messages of a batch. */
 export interface StoredSend {
@@ -21,12 +21,12 @@ export function storedResponse(
   stored: StoredSend,
 ): Response {
   const { queueId, queueOffset, physicalOffsets, uniqueKey, recallHandle } = stored
-  const ext = {
+  const ext: Record<string, string> = {
     msgId: physicalOffsets.map((offset) => sentMessageId(context, offset)).join(','),
     queueId: String(queueId),
     queueOffset: String(queueOffset),
-    ...(uniqueKey === undefined ? {} : { transactionId: uniqueKey }),
-    ...(recallHandle === undefined ? {} : { recallHandle }),
   }
-  return sendResponse(context, { code: ResponseCode.SUCCESS, ext })
+  if (uniqueKey !== undefined) ext.transactionId = uniqueKey
+  if (recallHandle !== undefined) ext.recallHandle = recallHandle
+  return { code: ResponseCode.SUCCESS, ext: addSendFields(context, ext) }
 }

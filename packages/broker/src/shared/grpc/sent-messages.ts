@@ -18,7 +18,7 @@ const CONTROL_CHARACTERS = /[\u0000-\u001f\u007f]/
 export interface SentMessage {
   readonly topic: string
   readonly id: string
-  readonly properties: ReadonlyMap<string, string>
+  readonly properties: Map<string, string>
   readonly bornMs: number
   readonly sysFlag: number
   /** A view of the call's bytes. */
@@ -73,6 +73,10 @@ function addSystemProperties(
 }
 
 function checkSize(properties: ReadonlyMap<string, string>): void {
+  let length = 0
+  for (const [name, value] of properties) length += name.length + value.length + 2
+  // A character has at most three bytes, and counting them is slow.
+  if (3 * length <= MAX_SENT_PROPERTIES_BYTES) return
   let sizeBytes = 0
   for (const [name, value] of properties) sizeBytes += Buffer.byteLength(name + value) + 2
   if (sizeBytes <= MAX_SENT_PROPERTIES_BYTES) return

@@ -171,15 +171,20 @@ export class EntryPlan {
     const { message } = this
     const { multiDispatchStart, multiDispatchEnd, multiOffsetStart, multiOffsetEnd } = message
     if (multiDispatchEnd <= multiDispatchStart || multiOffsetEnd <= multiOffsetStart) return
-    const names = bytes.toString('utf8', multiDispatchStart, multiDispatchEnd).split(',')
-    const offsets = bytes.toString('latin1', multiOffsetStart, multiOffsetEnd).split(',')
-    for (const [at, name] of names.entries()) {
-      const queueOffset = Number(offsets[at] || -1)
-      const isQueue = /^(?!\.{1,2}$)[^/\\\0]+$/.test(name) && Number.isSafeInteger(queueOffset)
-      if (!isQueue || queueOffset < 0) continue
-      const queueId = name.startsWith(LIGHT_TOPIC_PREFIX) ? 0 : message.queueId
-      this.alsoIn.push({ topic: name, queueId, queueOffset })
-    }
+    const names = bytes.toString('utf8', multiDispatchStart, multiDispatchEnd)
+    const offsets = bytes.toString('latin1', multiOffsetStart, multiOffsetEnd)
+    if (names.includes(',') || offsets.includes(',')) {
+      const each = offsets.split(',')
+      for (const [at, name] of names.split(',').entries()) this.#addLightQueue(name, each[at])
+    } else this.#addLightQueue(names, offsets)
+  }
+
+  #addLightQueue(name: string, offset: string | undefined): void {
+    const queueOffset = Number(offset || -1)
+    const isQueue = /^(?!\.{1,2}$)[^/\\\0]+$/.test(name) && Number.isSafeInteger(queueOffset)
+    if (!isQueue || queueOffset < 0) return
+    const queueId = name.startsWith(LIGHT_TOPIC_PREFIX) ? 0 : this.message.queueId
+    this.alsoIn.push({ topic: name, queueId, queueOffset })
   }
 
   /** Marks the next `sizeBytes` as skipped. */
