@@ -64,7 +64,7 @@ import {
 } from './batch'
 import { cell, setCell } from './bytes'
 import { beginHashes, continueHash, isAscii, nonNegative } from './java-hash'
-import { queueOfKey } from './key-queue'
+import { noteAppended, queueOfKey, wasAppended } from './key-queue'
 import {
   isTerminated,
   keyBytes,
@@ -94,6 +94,7 @@ import {
   isBatch,
   messageFlag,
   opaque,
+  previousCall,
   queueId,
   readSendHeader,
   reconsumeTimes,
@@ -226,6 +227,7 @@ function takeSend(frame: usize, frameEnd: usize, keptHeader: usize): i32 {
 /** -1: the broker thread must look at the send. */
 function keyQueueIn(topic: usize): i32 {
   if (cell(IS_GRPC) === 0 || needsRoute) return -1
+  if (previousCall !== 0 && !wasAppended(previousCall)) return -1
   const keyRoute = load<u32>(topic, ONCE_AND_ROUTE_AT) >>> 1
   return queueOfKey(queueId, keyRoute, load<u32>(topic, WRITE_QUEUES_AT))
 }
@@ -367,6 +369,7 @@ function notePending(
   )
   store<f64>(PENDING_DUE_MS + (slot << 3), dueMs)
   store<u8>(PENDING_KIND + slot, isOneWay ? NOBODY : kind)
+  if (sysFlag & KEY_HASH_FLAG) noteAppended(opaque)
   pendingNext++
   pendingRoom--
 }

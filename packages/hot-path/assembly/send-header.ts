@@ -37,6 +37,8 @@ export let bornTimestampMs: i64 = 0
 /** The user's flag of the message. */
 export let messageFlag: i32 = 0
 export let reconsumeTimes: i32 = 0
+/** Of a gRPC send with a key, in the field of the retry limit: the call that it must follow, or 0. */
+export let previousCall: i32 = 0
 export let isBatch: bool = false
 
 const QUOTE: u32 = 0x22
@@ -107,6 +109,7 @@ export function readSendHeader(frame: usize, end: usize): bool {
   opaque = 0
   flag = 0
   reconsumeTimes = 0
+  previousCall = 0
   isBatch = false
   resetProperties()
   if (isNoting) resetFields()
@@ -197,6 +200,7 @@ export function saveHeader(to: usize): void {
   store<i32>(to, messageFlag, 32)
   store<i32>(to, reconsumeTimes, 36)
   store<u32>(to, <u32>isBatch, 40)
+  store<i32>(to, previousCall, 44)
   saveProperties(to + 48)
 }
 
@@ -212,6 +216,7 @@ export function restoreHeader(from: usize): void {
   messageFlag = load<i32>(from, 32)
   reconsumeTimes = load<i32>(from, 36)
   isBatch = load<u32>(from, 40) !== 0
+  previousCall = load<i32>(from, 44)
   restoreProperties(from + 48)
 }
 
@@ -317,7 +322,6 @@ function readField(field: u32, start: usize, end: usize): usize {
       return next
     }
     case 3:
-    case 11:
       return readQuotedInteger(start)
     case 4: {
       const next = readQuotedInteger(start)
@@ -348,6 +352,11 @@ function readField(field: u32, start: usize, end: usize): usize {
     }
     case 10:
       return readQuotedBoolean(start)
+    case 11: {
+      const next = readQuotedInteger(start)
+      previousCall = integer
+      return next
+    }
     case 12: {
       const next = readQuotedBoolean(start)
       isBatch = truth

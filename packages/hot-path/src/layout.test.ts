@@ -75,6 +75,7 @@ const AREAS: readonly (readonly [string, number, number])[] = [
   ['signed properties', layout.SIGNED_PROPERTIES, 4 * layout.SIGNED_PROPERTIES_BYTES],
   ['due times', layout.PENDING_DUE_MS, layout.PENDING_SENDS * 8],
   ['rejected sends', layout.REJECTED_SENDS, layout.MAX_REJECTED_SENDS * 8],
+  ['keyed sends', layout.KEYED_SENDS, layout.MAX_KEYED_SENDS * 8],
   ['meters', layout.METERS, layout.MAX_METERS * layout.METER_BYTES],
   ['blocks of files', layout.LOG_BLOCKS, layout.LOG_BLOCKS_BYTES],
   ['keys that were sent', layout.SEEN_TABLES, 2 * layout.SEEN_TABLE_BYTES],

@@ -262,6 +262,9 @@ export const PENDING_DUE_MS = 0x4b80000
 /** Of the sends that `takeSends` has rejected: the opaque and the meter, four bytes each. */
 export const REJECTED_SENDS = 0x4bc0000
 export const MAX_REJECTED_SENDS = 16384
+/** Recent gRPC sends with a key that were appended: the opaque and the connection of each. */
+export const KEYED_SENDS = 0x4be0000
+export const MAX_KEYED_SENDS = 16384
 /** Records of eight cells; see `SendMeters`. */
 export const METERS = 0x4c00000
 export const METER_BYTES = 64

@@ -18,6 +18,7 @@ import { proto } from '../shared/grpc/schema.ts'
 import { readMessage } from '../shared/grpc/sent-messages.ts'
 import { originalRequest, SendSignature } from '../sockets/grpc/carried-calls.ts'
 import { PlainSends } from '../sockets/grpc/plain-sends.ts'
+import { SendOrder } from '../sockets/grpc/send-order.ts'
 import { sendResponse } from '../sockets/grpc/stored-response.ts'
 import { SendWorld, topicOf } from './bulk-world-fake.ts'
 import { NOW_MS } from './sends-fake.ts'
@@ -44,12 +45,12 @@ function worldOf(topic = {}, options = {}): SendWorld {
 }
 
 /** What the module has stored and responded; undefined if it has left the call unchanged. */
-function send(world: SendWorld, request: Buffer) {
+function send(world: SendWorld, request: Buffer, callId = 1, order?: SendOrder) {
   const sends = new PlainSends(1_000, 'broker-a')
   sends.topics.set('T', 8)
   const header = (name: string) => (name === 'authorization' ? AUTHORIZATION : 'now')
   const signature = world.grants && new SendSignature().fieldsOf({ header })
-  const translated = sends.add(request, 0, request.length, 1, signature)
+  const translated = sends.add(request, 0, request.length, callId, signature, order)
   assert.ok(translated)
   let position = world.log.endPosition
   world.receive(1, sends.bytes.subarray(0, sends.usedBytes))
@@ -134,7 +135,9 @@ test('what the module cannot decide reaches the broker thread as the original ca
   for (const keyRoute of [undefined, { queueCount: 2 ** 15, firstQueue: 0 }]) {
     assert.equal(send(worldOf({ keyRoute }), keyed), undefined)
   }
-  assert.equal(send(worldOf({}, { isGrpc: false }), keyed), undefined)
+  for (const request of [keyed, Buffer.concat([keyed, keyed])]) {
+    assert.equal(send(worldOf({}, { isGrpc: false }), request), undefined)
+  }
   const deduplicated = worldOf({ onceHash: 7 })
   assert.ok(send(deduplicated, keyed))
   for (const request of [
@@ -143,6 +146,30 @@ test('what the module cannot decide reaches the broker thread as the original ca
     requestOf({ messageType: MessageType.TRANSACTION }),
   ]) {
     assert.equal(send(deduplicated, request), undefined)
+  }
+})
+
+test('a send does not overtake an open one of its key that the broker thread has', () => {
+  for (const isProtected of [false, true]) {
+    const world = worldOf({ keyRoute: undefined }, { isProtected })
+    const open = new Set<number>()
+    const order = new SendOrder((callId) => open.has(callId))
+    const isTaken = (callId: number, messageGroup: string): boolean => {
+      open.add(callId)
+      return send(world, requestOf({ messageGroup }), callId, order) !== undefined
+    }
+    assert.equal(isTaken(1, 'a'), false)
+    world.publish(TOPIC)
+    assert.deepEqual([isTaken(3, 'a'), isTaken(5, 'b'), isTaken(7, 'b')], [false, true, true])
+    open.delete(1)
+    assert.equal(isTaken(9, 'a'), false)
+    open.clear()
+    assert.equal(isTaken(11, 'a'), true)
+    open.add(13)
+    order.addUntranslated(13)
+    assert.equal(isTaken(15, 'c'), false, 'the untranslated call may have this key')
+    open.delete(13)
+    assert.deepEqual([isTaken(17, 'c'), isTaken(19, 'a')], [false, true])
   }
 })
 
@@ -189,6 +216,13 @@ test('the core thread has a key route only while the broker thread would use the
   assert.equal(onRoute({ b: 2 }, { a: undefined }), undefined, 'some queues are unknown')
   onRoute({ b: 2 })
   assert.deepEqual(sendKey(), { queueCount: 2, firstQueue: 0 })
+  broker.clock.advance(60_000)
+  broker.run()
+  const { clusterRoutes } = broker.agent.context
+  const onKeyRoute = t.mock.fn()
+  clusterRoutes.findForKey('T', onKeyRoute)
+  const [cached] = onKeyRoute.mock.calls[0].arguments
+  assert.ok(cached && published(), 'both paths keep the route while no name server responds')
   broker.clock.advance(120_000)
   broker.run()
   assert.equal(published(), undefined, 'nobody refreshes the route')

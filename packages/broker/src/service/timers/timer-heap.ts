@@ -3,8 +3,8 @@
  * that names the message. Stores both in typed arrays, without an object per message.
  */
 const INITIAL_CAPACITY = 1_024
-/** Not the middle, where a level of the heap ends with an extreme entry. */
-const PIVOT_SHARE = 0.618
+/** Moves the pivot in each step, because a heap has patterns that defeat a fixed position. */
+const GOLDEN_SHARE = 0.618_034
 
 export interface TimerKey {
   readonly dueMs: number
@@ -93,8 +93,8 @@ export class TimerHeap {
   #select(index: number): void {
     const dues = this.#dues
     const ranks = this.#ranks
-    for (let low = 0, high = this.#size - 1; low < high; ) {
-      const pivot = low + Math.floor((high - low) * PIVOT_SHARE)
+    for (let low = 0, high = this.#size - 1, step = 1; low < high; step++) {
+      const pivot = low + Math.floor((high - low) * ((step * GOLDEN_SHARE) % 1))
       const dueMs = dues[pivot]!
       const rank = ranks[pivot]!
       let left = low

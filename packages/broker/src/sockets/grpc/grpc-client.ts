@@ -46,6 +46,7 @@ import {
 } from './request-queue.ts'
 import { ResponseOutbox } from './response-outbox.ts'
 import { bodyOf, forClient, merged, statusIn } from './responses.ts'
+import { SendOrder } from './send-order.ts'
 import { StoredResponse, sendResponse } from './stored-response.ts'
 
 /** What the connections of one thread share. */
@@ -117,6 +118,7 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
   readonly #limits: GrpcLimits
   readonly #http2: Http2Connection
   readonly #signature = new SendSignature()
+  readonly #order = new SendOrder((callId) => this.#http2.callOf(callId) !== undefined)
   /**
    * By request opaque, which is even. A send on the fast path uses its call id, which is odd, and
    * needs no entry here.
@@ -221,6 +223,7 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
     if (path === SEND_PATH) {
       call.attachment = this.#translate(call, bytes, start, end)
       if (call.attachment !== undefined) return
+      this.#order.addUntranslated(call.id)
     }
     const frequent = METHOD_OF_PATH.get(path)
     const method = frequent ?? (path.startsWith(SERVICE) ? path.slice(SERVICE.length) : '')
@@ -259,9 +262,10 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
 
   #translate(call: Call, bytes: Buffer, start: number, end: number): TranslatedSend | undefined {
     const { sends, signatures } = this.#limits
-    if (signatures === 'ignored') return sends.add(bytes, start, end, call.id)
+    if (signatures === 'ignored')
+      return sends.add(bytes, start, end, call.id, undefined, this.#order)
     const signature = signatures === 'required' ? this.#signature.fieldsOf(call) : undefined
-    return signature && sends.add(bytes, start, end, call.id, signature)
+    return signature && sends.add(bytes, start, end, call.id, signature, this.#order)
   }
 
   takeBack(frame: Buffer, start: number, end: number): boolean {
@@ -424,7 +428,7 @@ export class GrpcClient implements ClientConnection, CallHandler, Http2Taker, Se
     const send = call.attachment as TranslatedSend
     // The topic may have fewer queues than before.
     const isKnown = code === ResponseCode.SUCCESS || code === ResponseCode.SYSTEM_BUSY
-    if (!isKnown) this.#limits.sends.topics.delete(send.topic)
+    if (!isKnown) this.#limits.sends.topics.doubt(send.topic)
     call.write(sendResponse(response, send))
     call.end()
   }

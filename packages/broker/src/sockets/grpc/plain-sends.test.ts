@@ -142,4 +142,6 @@ test('the first send after a pause does not rely on what was known before it', (
   const laterMs = performance.now() + 16_000
   t.mock.method(performance, 'now', () => laterMs)
   assert.equal(add(sends, request()), false)
+  assert.ok(add(sends, request({ group: 'one' })))
+  assert.equal(framesIn(sends)[0].ext.l, '-1', 'the module declines it')
 })

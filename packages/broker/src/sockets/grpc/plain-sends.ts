@@ -25,6 +25,7 @@ import { MessageType } from '../../shared/grpc/message-types.ts'
 import { Encoding, proto } from '../../shared/grpc/schema.ts'
 import { MAX_SENT_MESSAGES, MAX_SENT_PROPERTIES_BYTES } from '../../shared/grpc/sent-messages.ts'
 import { CALL_FIELD, FIELDS_AT, OPAQUE_AT } from './carried-calls.ts'
+import { DECLINED_CALL, NO_CALL, type SendOrder } from './send-order.ts'
 
 const MAX_TOPICS = 10_000
 /** Interval at which the broker thread rechecks that this broker group accepts the sends. */
@@ -71,7 +72,7 @@ interface PlainTopic {
   readonly name: string
   readonly queues: number
   nextQueue: number
-  /** False: its number of queues may have changed. */
+  /** False: its number of queues may have changed, so the broker thread must see its next send. */
   isKnown: boolean
   /** How each of its frames begins. */
   readonly begin: Buffer
@@ -89,13 +90,17 @@ export class PlainTopics {
   expire(nowMs: number): void {
     if (nowMs < this.#expiresAtMs) return
     this.#expiresAtMs = nowMs + KNOWN_MS
-    this.clear()
+    this.#doubtAll()
   }
 
   set(name: string, queues: number): void {
-    if (queues < 1 || this.#topics.get(name)?.queues === queues) return
-    if (this.#topics.size >= MAX_TOPICS) this.clear()
-    this.delete(name)
+    const last = this.#topics.get(name)
+    if (queues < 1 || (last?.isKnown && last.queues === queues)) return
+    if (last === undefined && this.#topics.size >= MAX_TOPICS) {
+      this.#doubtAll()
+      this.#topics.clear()
+    }
+    this.doubt(name)
     const ext = {
       a: name,
       b: name,
@@ -117,17 +122,15 @@ export class PlainTopics {
     })
   }
 
-  delete(name: string): void {
+  doubt(name: string): void {
     const topic = this.#topics.get(name)
     if (topic !== undefined) topic.isKnown = false
-    this.#topics.delete(name)
   }
 
-  clear(): void {
-    for (const name of [...this.#topics.keys()]) this.delete(name)
+  #doubtAll(): void {
+    for (const topic of this.#topics.values()) topic.isKnown = false
   }
 
-  /** Undefined: its queue count is unknown. */
   get(name: string): PlainTopic | undefined {
     return this.#topics.get(name)
   }
@@ -195,6 +198,7 @@ export class PlainSends {
     end: number,
     opaque: number,
     signature?: Buffer,
+    order?: SendOrder,
   ): TranslatedSend | undefined {
     const from = this.usedBytes
     // Before the first use, because the broker group may have been drained during a pause.
@@ -204,6 +208,11 @@ export class PlainSends {
       const first = this.#request.reuse(request, start, end)
       const topic = first.next() ? this.#findParts(first) : undefined
       if (topic === undefined || !this.#beginFrame(topic, first, first.end < end)) return undefined
+      if (this.#route === 'key') {
+        // Even a send that will be declined takes this path, behind the earlier ones of its key.
+        const previous = order?.add(opaque, this.#keyHash) ?? NO_CALL
+        this.#numberField('l', topic.isKnown ? previous : DECLINED_CALL)
+      } else if (!topic.isKnown) return undefined
       if (first.end < end) send = this.#addBatch(topic, request, start, end, signature)
       else send = this.#addSingle(topic, request, start, end, signature)
     } catch {
