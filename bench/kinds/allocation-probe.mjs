@@ -3,9 +3,11 @@
  * that the threads with per-message JavaScript have allocated on their heaps, by thread name.
  */
 import { createServer } from 'node:net'
+import { setFlagsFromString } from 'node:v8'
 import { isMainThread } from 'node:worker_threads'
 
 if (isMainThread) {
+  if (import.meta.url.endsWith('?unoptimized')) setFlagsFromString('--no-turbofan --no-maglev')
   const workers = []
   process.on('worker', (worker) => {
     if (/^(broker|core|network)/.test(worker.threadName)) workers.push(worker)

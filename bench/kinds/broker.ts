@@ -4,7 +4,7 @@ import { ask } from '../../test/harness/name-server.ts'
 import type { Broker } from '../flow/consumer-group.ts'
 import { startGroup } from '../resilience/group.ts'
 import { QUEUES } from '../scenario/measure-send.ts'
-import { type CountedProcess, PROBE_ENVIRONMENT } from './counts.ts'
+import { type CountedProcess, type CountMode, probeEnvironment } from './counts.ts'
 
 export const ACCESS_MODES = ['plain', 'users', 'tls', 'users+tls'] as const
 export type AccessMode = (typeof ACCESS_MODES)[number]
@@ -20,8 +20,8 @@ export interface BrokerOptions {
   readonly nodes?: 1 | 3
   readonly settings?: Readonly<Record<string, string>>
   readonly checkout?: string | undefined
-  /** Whether cells also report counts per message. */
-  readonly isCounted?: boolean
+  /** Absent: cells do not report counts per message. */
+  readonly counts?: CountMode
 }
 
 const ADMIN = { accessKey: 'admin', secretKey: 'admin-secret' }
@@ -29,13 +29,13 @@ const ADMIN = { accessKey: 'admin', secretKey: 'admin-secret' }
 const USER = { accessKey: 'bench', secretKey: 'bench-secret' }
 
 export async function startBroker(options: BrokerOptions): Promise<KindBroker> {
-  const { mode = 'plain', nodes = 1, settings = {}, checkout, isCounted } = options
+  const { mode = 'plain', nodes = 1, settings = {}, checkout, counts } = options
   const hasUsers = mode.includes('users')
   const cluster = await startGroup({
     nodes,
     settings,
     queues: QUEUES,
-    ...(isCounted && { environment: PROBE_ENVIRONMENT }),
+    ...(counts && { environment: probeEnvironment(counts) }),
     ...(hasUsers && { credentials: ADMIN }),
     ...(checkout !== undefined && { checkout: () => checkout }),
   })
@@ -49,7 +49,7 @@ export async function startBroker(options: BrokerOptions): Promise<KindBroker> {
       access: { isSecure: mode.includes('tls'), ...(hasUsers && { credentials: USER }) },
       nameServer: cluster.nameServer,
       pid: cluster.pidOf(id),
-      ...(isCounted && { probeDirectory: cluster.directory }),
+      ...(counts && { probeDirectory: cluster.directory }),
       stop: () => cluster.stop(),
     }
   } catch (error) {

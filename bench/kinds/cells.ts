@@ -15,7 +15,7 @@ import { sendGrpc } from './grpc-sends.ts'
 import { sendRemoting } from './remoting-sends.ts'
 import { physicalOffsets, RETRY_DELAY_MS, receiveAndReject, sendBack } from './retries.ts'
 import { SEND_KINDS, type SendKindName } from './send-kinds.ts'
-import { endsOf, newTopic, type Sent, untilVisible } from './visible.ts'
+import { endsOf, type Limit, newTopic, type Sent, untilVisible } from './visible.ts'
 
 const CONSUMING = ['retry', 'pull', 'pop', 'pop-batch'] as const
 export type KindName = SendKindName | (typeof CONSUMING)[number]
@@ -61,12 +61,14 @@ export function settingsFor({ kind }: Cell): Record<string, string> {
   return kind === 'lite' ? { enableLmq: 'true', enableMultiDispatch: 'true' } : {}
 }
 
+/** With `maxMessages`, the load ends after about so many. */
 export async function measureCell(
   broker: KindBroker,
   cell: Cell,
   seconds: number,
+  maxMessages?: number,
 ): Promise<MetricsSnapshot> {
-  const load = await prepare(broker, cell, seconds)
+  const load = await prepare(broker, cell, { seconds, messages: maxMessages })
   let done!: Done
   const countsPer = await startCounting(broker)
   const { estimatedLimitPerSecond: _, ...costs } = await threadCosts(broker.pid, async () => {
@@ -83,17 +85,18 @@ export async function measureCell(
 async function prepare(
   broker: KindBroker,
   { kind: name, protocol }: Cell,
-  seconds: number,
+  limit: Limit,
 ): Promise<() => Promise<Done>> {
   const isGrpc = protocol === 'grpc'
   if (name in SEND_KINDS) {
     const kind = SEND_KINDS[name as SendKindName]
     const topic = await newTopic(broker, kind.type)
-    const send = () => (isGrpc ? sendGrpc : sendRemoting)(broker, topic, kind, { seconds })
+    const send = () => (isGrpc ? sendGrpc : sendRemoting)(broker, topic, kind, limit)
     return () => sendUntilVisible(broker, send, topic, QUEUES, kind.delayMs ?? 0)
   }
   const most = name === 'pop' ? POP_BACKLOG_MESSAGES : BACKLOG_MESSAGES
-  const { topic, ends } = await backlogOf(broker, Math.ceil(most * Math.min(1, seconds)))
+  const { seconds, messages = Math.ceil(most * Math.min(1, seconds)) } = limit
+  const { topic, ends } = await backlogOf(broker, messages)
   const { address, brokerName, access } = broker
   const newReader = async (): Promise<Subscription> => {
     const kind = isGrpc ? 'grpc' : name.startsWith('pop') ? 'pop' : 'pull'
@@ -109,11 +112,10 @@ async function prepare(
     await createConsumerGroups([reader])
     return reader
   }
-  if (name !== 'retry') return () => consumeFor(newReader, ends, seconds)
+  if (name !== 'retry') return () => consumeFor(newReader, ends, limit)
   const reader = await newReader()
   const offsets = isGrpc ? [] : await physicalOffsets(reader)
-  const fail = () =>
-    isGrpc ? receiveAndReject(reader, seconds) : sendBack(reader, offsets, seconds)
+  const fail = () => (isGrpc ? receiveAndReject(reader, limit) : sendBack(reader, offsets, limit))
   const retryTopic = `${retryTopicOf(reader.group)}${isGrpc ? `_${topic}` : ''}`
   return () => sendUntilVisible(broker, fail, retryTopic, 1, RETRY_DELAY_MS)
 }
@@ -137,10 +139,10 @@ async function sendUntilVisible(
 async function consumeFor(
   newReader: () => Promise<Subscription>,
   ends: readonly number[],
-  limitSeconds: number,
+  limit: Limit,
 ): Promise<Done> {
   let [messages, seconds] = [0, 0]
-  while (seconds < limitSeconds) {
+  while (seconds < limit.seconds && messages < (limit.messages ?? Number.POSITIVE_INFINITY)) {
     const read = await readBacklog({
       readers: [await newReader()],
       ends,

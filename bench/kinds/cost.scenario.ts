@@ -68,7 +68,7 @@ async function measureVariants(cell: Cell, context: Context): Promise<Variant[]>
       for (const checkout of new Set([undefined, context.checkout])) {
         context.show(`${cell.protocol} ${cell.kind}, ${mode}: starting`)
         const settings = { ...common, ...(checkout === undefined && context.settings) }
-        const broker = await startBroker({ mode, nodes, settings, checkout, isCounted: true })
+        const broker = await startBroker({ mode, nodes, settings, checkout, counts: 'optimized' })
         variants.push({ mode, checkout, broker, rounds: [] })
         if (!quick) await measureCell(broker, cell, numberParameter(context, 'warmSeconds'))
       }

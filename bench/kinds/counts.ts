@@ -7,13 +7,20 @@ import type { MetricsSnapshot } from '../suite/scenario.ts'
 
 export interface CountedProcess {
   readonly pid: number
-  /** Its working directory, if it was started with `PROBE_ENVIRONMENT`. */
+  /** Its working directory, if it was started with `probeEnvironment`. */
   readonly probeDirectory?: string
 }
 
 const PROBE = new URL('./allocation-probe.mjs', import.meta.url)
-export const PROBE_ENVIRONMENT: NodeJS.ProcessEnv = {
-  NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ''} --import=${PROBE}`,
+
+/**
+ * V8's optimizing compilers remove some allocations, but only after a warm-up and not the same ones
+ * in each run. `unoptimized` disables them, so that counts repeat.
+ */
+export type CountMode = 'optimized' | 'unoptimized'
+
+export function probeEnvironment(mode: CountMode): NodeJS.ProcessEnv {
+  return { NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ''} --import=${PROBE}?${mode}` }
 }
 
 /** The returned function ends the count. System calls and wake-ups are NaN without /proc. */

@@ -10,7 +10,7 @@ import { checkStatus } from '../flow/consumer-group.ts'
 import { BODY_BYTES } from '../scenario/measure-send.ts'
 import type { KindBroker } from './broker.ts'
 import { CONNECTIONS, grpcTypeOf, type SendKind, VARIANTS, WINDOW } from './send-kinds.ts'
-import type { Sent } from './visible.ts'
+import { type Limit, type Sent, within } from './visible.ts'
 
 const BODY = Buffer.alloc(BODY_BYTES, 1)
 const PREFIX_BYTES = 5
@@ -23,10 +23,10 @@ export async function sendGrpc(
   { address, access }: KindBroker,
   topic: string,
   kind: SendKind,
-  { seconds }: { readonly seconds: number },
+  limit: Limit,
 ): Promise<Sent> {
   const { batchMessages = 1 } = kind
-  const endMs = performance.now() + seconds * 1000
+  const continuesAfter = within(limit)
   let acknowledged = 0
   const lane = async (client: GrpcLoadClient): Promise<void> => {
     do {
@@ -37,7 +37,7 @@ export async function sendGrpc(
         checkStatus('EndTransaction', await client.call('EndTransaction', request))
       }
       acknowledged += batchMessages
-    } while (performance.now() < endMs)
+    } while (continuesAfter(acknowledged))
   }
   const producer = async (_: unknown, at: number): Promise<void> => {
     const client = await GrpcLoadClient.open(address, `${topic}-${at}`, access)

@@ -17,7 +17,7 @@ import { type SendTemplate, sendTemplate } from '../resilience/send-connection.t
 import { BODY_BYTES, QUEUES } from '../scenario/measure-send.ts'
 import type { KindBroker } from './broker.ts'
 import { CONNECTIONS, PRODUCER_GROUP, type SendKind, VARIANTS, WINDOW } from './send-kinds.ts'
-import type { Sent } from './visible.ts'
+import type { Limit, Sent } from './visible.ts'
 
 /** Stands for the ten digits that differ in each message. */
 const ID_MARK = '##########'
@@ -28,17 +28,17 @@ const FIRST_ID = 1_000_000_000
 /** Ids are reused, because signing each message would make the load the bottleneck. */
 const IDS_PER_VARIANT = 64
 
-/** Ends after `seconds`, or after `messages` requests. */
 export async function sendRemoting(
   { address, access }: KindBroker,
   topic: string,
   kind: SendKind,
-  limit: { readonly seconds: number; readonly messages?: number },
+  { seconds, messages }: Limit,
 ): Promise<Sent> {
   const { batchMessages = 1, variants = VARIANTS, type } = kind
   const credentials = access?.credentials
   const { acknowledged, failures, unanswered } = await sendLoad({
-    ...limit,
+    seconds,
+    ...(messages && { messages: Math.ceil(messages / batchMessages) }),
     address,
     access,
     templates: Array.from({ length: variants }, (_, at) =>

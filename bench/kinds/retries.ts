@@ -13,7 +13,7 @@ import { type Requester, withClient } from '../../test/harness/queue-reads.ts'
 import { checkStatus, type Subscription } from '../flow/consumer-group.ts'
 import { PullConsumer } from '../load/pull-consumer.ts'
 import { CONNECTIONS, WINDOW } from './send-kinds.ts'
-import type { Sent } from './visible.ts'
+import { type Limit, type Sent, within } from './visible.ts'
 
 export const RETRY_DELAY_MS = 1000
 const FIRST_DELAY_LEVEL = 1
@@ -40,9 +40,9 @@ export function physicalOffsets(reader: Subscription): Promise<number[]> {
 export async function sendBack(
   { address, access, group, topic }: Subscription,
   offsets: readonly number[],
-  seconds: number,
+  limit: Limit,
 ): Promise<Sent> {
-  const endMs = performance.now() + seconds * 1000
+  const continuesAfter = within(limit)
   let sent = 0
   const lane = async (client: Requester): Promise<void> => {
     do {
@@ -58,7 +58,7 @@ export async function sendBack(
       const request = { code: RequestCode.CONSUMER_SEND_MSG_BACK, ext }
       const { code, remark = '' } = await client.request(request, TIMEOUT_MS)
       if (code !== ResponseCode.SUCCESS) throw new Error(`a send-back got code ${code} ${remark}`)
-    } while (performance.now() < endMs)
+    } while (continuesAfter(sent))
   }
   const lanes = (client: Requester) =>
     Promise.all(Array.from({ length: WINDOW }, () => lane(client)))
@@ -67,9 +67,9 @@ export async function sendBack(
 }
 
 /** Receives messages and shortens their invisibility, as gRPC consumers do. */
-export async function receiveAndReject(reader: Subscription, seconds: number): Promise<Sent> {
+export async function receiveAndReject(reader: Subscription, limit: Limit): Promise<Sent> {
   const { address, access, brokerName, topic, group, consumers } = reader
-  const endMs = performance.now() + seconds * 1000
+  const continuesAfter = within(limit)
   const request = receiveRequest(topic, group, brokerName, POLL_MS)
   let acknowledged = 0
   const consumer = async (_: unknown, at: number): Promise<void> => {
@@ -89,7 +89,7 @@ export async function receiveAndReject(reader: Subscription, seconds: number): P
         const messages = messagesIn(response)
         if (messages.length === 0) checkStatus('ReceiveMessage', response)
         await Promise.all(messages.map(reject))
-      } while (performance.now() < endMs)
+      } while (continuesAfter(acknowledged))
     } finally {
       client.close()
     }

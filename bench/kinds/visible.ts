@@ -6,6 +6,21 @@ import { pause } from '../resilience/group.ts'
 import { QUEUES } from '../scenario/measure-send.ts'
 import type { KindBroker } from './broker.ts'
 
+/** A load ends at whichever comes first. */
+export interface Limit {
+  readonly seconds: number
+  readonly messages?: number | undefined
+}
+
+/** The returned function says whether a load that begins now continues after so many messages. */
+export function within({
+  seconds,
+  messages = Number.POSITIVE_INFINITY,
+}: Limit): (count: number) => boolean {
+  const endMs = performance.now() + seconds * 1000
+  return (count) => count < messages && performance.now() < endMs
+}
+
 /** What a load has handed to the broker. */
 export interface Sent {
   readonly acknowledged: number
