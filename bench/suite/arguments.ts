@@ -118,7 +118,13 @@ const CATCH_UP = ['scenario/catch-up', 'peers/catch-up', 'peers/headline']
 const OPERATIONS = ['transfer', 'follower-catch-up', 'client-pauses']
 const RECOVERY = ['scenario/failover', ...OPERATIONS.map((name) => `operations/${name}`)]
 const THREAD_COST = 'scenario/thread-cost'
-const PAIRED = ['peers/checkout', 'peers/failover', 'kinds/cost', 'kinds/due-timers']
+const PAIRED = [
+  'peers/checkout',
+  'peers/failover',
+  'kinds/cost',
+  'kinds/due-timers',
+  'operations/order-cost',
+]
 
 /** Other benchmarks reject these options, because ignoring one would give misleading results. */
 const TAKEN_BY = {

@@ -10,6 +10,10 @@ const LITE =
 const SCRIPTS = {
   'an offset reset outlives a restart of the broker': `cluster; send T plain; consume G topic=T;
     mqadmin resetOffsetByTime -g G -t T -s 0; failover kill`,
+  'a short poll gets a blocked key from the history': `cluster seed=401000029 bucket;
+    mqadmin updateTopic -c C -t T -a +tiered.retention.time=90d;
+    mqadmin updateSubGroup -c C -g G -o true --attributes +order.level=key;
+    send T plain keyed count=4; consume G topic=T does=crash as=grpc; age 80 busy`,
   'a stale commit does not undo a replay': `cluster; send T plain; consume G topic=T;
     mqadmin resetOffsetByTime -g G -t T -s 0`,
   'a timer message that is about to be due avoids a removed queue': `cluster; consume G topic=T;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { bodiesOf, failOver, keyLeader, popKeys, setLevel } from '../pop/order/key-client-fake.ts'
-import { ack, pop } from '../pop/pop-client-fake.ts'
+import { ack, changeTimeRequest, pop, poppedIn, popRequest } from '../pop/pop-client-fake.ts'
 
 function list(broker, ext = {}) {
   return JSON.parse(broker.request({ code: RequestCode.GET_BLOCKED_KEYS, ext }).body)
@@ -48,6 +48,18 @@ for (const level of ['key', 'queue']) {
     assert.equal(bodiesOf(pop(broker, { topic: '%DLQ%G', consumerGroup: 'H' })), 'a0')
   })
 }
+
+test('a message that fails while its dead letter is written is not delivered again', (t) => {
+  const broker = keyLeader(t, 'a0 a1')
+  const [first] = popKeys(broker)
+  const poll = broker.post(popRequest({ order: 'true', pollTime: '5000' }))
+  const ext = { consumerGroup: 'G', topic: 'T', queueId: '0', offset: '0' }
+  const move = broker.post({ code: RequestCode.DEAD_LETTER_BLOCKING_MESSAGE, ext })
+  broker.post(changeTimeRequest(first, 0))
+  broker.run()
+  assert.equal(broker.responseFor(move).code, ResponseCode.SUCCESS)
+  assert.equal(bodiesOf(poppedIn(broker.responseFor(poll))), 'a1')
+})
 
 test('the key that has filled a window is named', (t) => {
   const broker = keyLeader(t, `b0 ${'a '.repeat(55)}c0`, { maxKeyOrderMessages: 100 })

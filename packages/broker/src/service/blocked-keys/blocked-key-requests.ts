@@ -10,6 +10,7 @@ import type {
   BlockingMessage,
   FullWindow,
 } from '@ringledger/protocol/internal'
+import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { Need } from '../access/permissions.ts'
 import { consumerGroupNeed, metadataNeed, topicNeed } from '../context/authorize.ts'
 import type { BrokerService } from '../context/broker-service.ts'
@@ -24,8 +25,8 @@ import {
   type Ticket,
 } from '../context/request.ts'
 import { callback, loaded, type SlicedHandler, type Steps } from '../context/sliced-requests.ts'
+import { appendFailure } from '../messages/put-message.ts'
 import { physicalOffsetAt } from '../messages/read-message.ts'
-import type { PoppedMessage } from '../pop/ack-request.ts'
 import type { PoppedQueue } from '../pop/checkpoint.ts'
 import { blockedKeysOf, fullWindowOf, withNames } from '../pop/order/blocked-keys.ts'
 import { KeyWindow } from '../pop/order/key-window.ts'
@@ -40,8 +41,6 @@ import { poppedTopicOf } from '../topics/pop-retry-topics.ts'
 
 const DEFAULT_LISTED = 100
 const MAX_LISTED = 1_000
-/** No consumer gets the message for this time, in which its dead letter is written. */
-const HELD_MS = 10_000
 const TO_DEAD_LETTERS = -1
 
 type Allows = (need: Need) => boolean
@@ -55,8 +54,6 @@ export class BlockedKeyRequests implements BrokerService {
   ])
   readonly #context: BrokerContext
   readonly #pop: PopService
-  /** Their dead letters are being written. */
-  readonly #moving = new Set<Head>()
 
   constructor(context: BrokerContext, pop: PopService) {
     this.#context = context
@@ -127,35 +124,37 @@ export class BlockedKeyRequests implements BrokerService {
     const { ext, ticket } = request
     const [group, topic] = [requireExt(ext, 'consumerGroup'), requireExt(ext, 'topic')]
     const [queueId, offset] = [extInt(ext, 'queueId'), extLong(ext, 'offset')]
-    const window = (yield* this.#windows(ticket)).get(topic, group, queueId)
+    const windows = yield* this.#windows(ticket)
+    const window = windows.get(topic, group, queueId)
     const isFirst = window instanceof KeyWindow || window?.firstUnfinished === offset
     const head = isFirst ? window?.headAt(offset) : undefined
     if (!head?.delivery?.openBit(offset)) throw blocksNothing({ topic, group, queueId }, offset)
-    const { id, startOffset, popTimeMs, invisibleMs } = head.delivery
-    if (id < 0 || this.#moving.has(head)) {
-      const remark = 'the message is being delivered or moved at this moment: try again'
-      throw new RequestError(ResponseCode.SYSTEM_BUSY, remark)
+    if (windows.withheld.has(head)) {
+      throw new RequestError(ResponseCode.SYSTEM_BUSY, 'another request is moving this message')
     }
-    const receipt = { startOffset, popTimeMs, invisibleMs, reviveQueueId: ORDERED_QUEUE_ID }
-    const leftMs = Math.ceil(head.deadlineMs - this.#context.clock.monotonicMs())
-    this.#moving.add(head)
+    windows.withheld.add(head)
     try {
-      yield* this.#move({ topic, group, queueId, offset, receipt }, leftMs, ticket)
+      yield* this.#move(head, offset, ticket)
     } finally {
-      this.#moving.delete(head)
+      windows.withheld.delete(head)
+      windows.wake(head.window)
     }
     return SUCCESS
   }
 
-  *#move(message: PoppedMessage, leftMs: number, ticket: Ticket): Steps {
+  *#move(head: Head, offset: number, ticket: Ticket): Steps {
     const context = this.#context
-    const { topic, group, queueId, offset } = message
-    if (leftMs < HELD_MS) {
-      const change = { invisibleMs: HELD_MS, isSuspended: false }
-      yield* succeeded(ticket, (own) => {
-        this.#pop.changeInvisibleTime(message, change, own, () => context.respond(own, SUCCESS))
-      })
-    }
+    const { topic, group, queueId } = head.window.queue
+    // The checkpoint of its last pop may be in flight, and only a committed one has a receipt.
+    const written = yield* callback<AppendResult>((done) =>
+      this.#pop.checkpointLog.confirmLeadership(done),
+    )
+    if (!written.ok) throw appendFailure(written.code)
+    const { delivery } = head
+    if (!delivery?.openBit(offset)) throw blocksNothing(head.window.queue, offset)
+    const { startOffset, popTimeMs, invisibleMs } = delivery
+    const receipt = { startOffset, popTimeMs, invisibleMs, reviveQueueId: ORDERED_QUEUE_ID }
+    const message = { topic, group, queueId, offset, receipt }
     const position = yield* loaded(context, () => {
       const queue = context.store.queues.find(topic, queueId)
       return queue && offset >= queue.minOffset
@@ -174,7 +173,8 @@ export class BlockedKeyRequests implements BrokerService {
     yield* succeeded(ticket, (own) => this.#pop.acknowledge([message], own, () => {}))
     requireServing(context)
     if (!this.#pop.orderedQueues.isFinished(message, offset)) {
-      const remark = 'the dead letter was written, but the message was delivered again meanwhile'
+      const remark =
+        'the dead letter was written, but a reset or a failover has brought the message back'
       throw new RequestError(ResponseCode.SYSTEM_BUSY, remark)
     }
   }

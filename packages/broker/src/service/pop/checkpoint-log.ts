@@ -171,9 +171,10 @@ export class CheckpointLog {
   }
 
   /** Logs an offset reset, because the next leader may have restarted since and must know of it. */
-  noteReset(reset: OffsetReset): void {
+  noteReset(reset: OffsetReset, onWritten: OnWritten = () => {}): void {
     if (!this.isReplayed) this.#resets.push(reset)
-    this.#append(encodeReset(this.#context, reset), () => {})
+    if (this.#append(encodeReset(this.#context, reset), onWritten)) return
+    onWritten({ ok: false, code: 'BUSY' })
   }
 
   /** Ends the open pops of a deleted topic or consumer group without a redelivery. */

@@ -10,13 +10,13 @@ import { respondLater } from '../context/failures.ts'
 import type { BrokerRequest, Response, Ticket } from '../context/request.ts'
 import { tagSubscription } from '../groups/subscription.ts'
 import { MAX_MESSAGES_PER_POP } from './checkpoint.ts'
-import { startLongPoll, type WaitingRequest } from './long-polling.ts'
 import type { OrderedQueues } from './order/ordered-queues.ts'
 import type { PopPositions } from './pop-positions.ts'
 import { checkGroup, checkPoll, checkTopic, readPoll } from './pop-request.ts'
 import { flowControlRemark } from './pop-responses.ts'
 import { PopScan, type PopScanResult } from './pop-scan.ts'
 import { popRetryTopicsOf } from './receipt.ts'
+import { startLongPoll, type WaitingRequest } from './start-long-poll.ts'
 
 interface Notification extends WaitingRequest {
   readonly isOrdered: boolean

@@ -19,7 +19,6 @@ import { afterFetch } from '../scan/after-fetch.ts'
 import { Checkpoint } from './checkpoint.ts'
 import type { CheckpointLog } from './checkpoint-log.ts'
 import { holdBack } from './held-back-pops.ts'
-import { startLongPoll } from './long-polling.ts'
 import type { OrderedQueues } from './order/ordered-queues.ts'
 import type { PopPositions } from './pop-positions.ts'
 import type { PopRequest } from './pop-request.ts'
@@ -32,6 +31,7 @@ import {
 import { messageCountOf, PopScan, type PopScanResult } from './pop-scan.ts'
 import { ORDERED_QUEUE_ID } from './receipt.ts'
 import type { ScannedQueue } from './scanned-messages.ts'
+import { startLongPoll } from './start-long-poll.ts'
 
 /** All checkpoints are in queue 0 of the revive topic. */
 const REVIVE_QUEUE_ID = 0

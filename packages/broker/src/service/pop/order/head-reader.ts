@@ -20,6 +20,8 @@ import type { Windows } from './windows.ts'
 
 /** Until the next attempt to read a message that is corrupt, or only in the bucket. */
 const RETRY_MS = 500
+/** A shorter poll would end before any fetch from the bucket, so it waits for that instead. */
+const MIN_POLL_MS = 50
 
 type HeadReaderContext = Needs<'clock' | 'log' | 'port' | 'store'>
 
@@ -99,16 +101,18 @@ export class HeadReader {
   }
 
   #candidates(pop: PopRequest, window: KeyWindow, most: number, share: number): WindowEntry[] {
+    const { withheld, tables } = this.#windows
+    const isFree = (head: WindowEntry): boolean => !head.isChanging && !withheld.has(head)
     const missed = window.deliveryOfAttempt(pop.attemptId)
     const heads = window
       .headsOf(missed?.offsets ?? [])
-      .filter((head) => head.delivery === missed && head.key?.first === head && !head.isChanging)
+      .filter((head) => head.delivery === missed && head.key?.first === head && isFree(head))
     if (heads.length > 0) return heads.slice(0, most)
     // Only a redelivery can end the checkpoints that have timed out.
-    const isLimited = this.#windows.tables.limit.isFull(pop.group)
+    const isLimited = tables.limit.isFull(pop.group)
     for (const head of window.deliverable()) {
       if (heads.length >= Math.min(most, share)) break
-      if (head.delivery === undefined ? !isLimited : !head.isChanging) heads.push(head)
+      if (head.delivery === undefined ? !isLimited : isFree(head)) heads.push(head)
     }
     return heads
   }
@@ -128,8 +132,8 @@ export class HeadReader {
     if (!isDelayed && !(isInHistory && history.mustFetch(queue, offset))) return true
     const nowMs = this.#context.clock.monotonicMs()
     if (isDelayed) obstacles.delayMs = coldDelayMs
-    else history.prefetch(queue, offset)
-    if (nowMs < deadlineMs) {
+    if (deadlineMs - nowMs >= MIN_POLL_MS) {
+      if (!isDelayed) this.#windows.awaitFetch(head)
       obstacles.hasSkipped ||= head.window.ready.has(head)
       head.window.postpone(head, nowMs + (isDelayed ? coldDelayMs : RETRY_MS))
     } else if (!isDelayed) obstacles.unfetchedOffset ??= offset

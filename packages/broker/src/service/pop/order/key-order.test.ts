@@ -102,6 +102,19 @@ test('a reset to the blocked message repeats the finished ones once, whatever fa
   assert.deepEqual(missedBy(broker), { expired: 0, skipped: 1 })
 })
 
+test('a reset survives a leader that cannot write its POP records', (t) => {
+  const broker = keyLeader(t, 'a0 b0')
+  consumeOthers(broker)
+  const { port } = broker
+  const { append } = port
+  port.append = (...values) => !values[1].includes('REVIVE_LOG') && append.apply(port, values)
+  reset(broker, 0)
+  broker.request(popRequest({ order: 'true' }))
+  port.append = append
+  failOver(broker)
+  assert.equal(bodiesOf(popKeys(broker)), 'a0 b0')
+})
+
 test('a purge counts only unfinished messages, and a key waits for the one that is held', (t) => {
   const broker = keyLeader(t, 'a0 b0 a1 b1')
   const [held] = consumeOthers(broker)

@@ -84,7 +84,9 @@ export class OrderedQueues implements ScanPositions, OrderedRecords {
 
   isBlocked({ group, attemptId }: PopRequest, topic: string, queueId: number): boolean {
     const window = this.windows.get(topic, group, queueId)
+    if (this.windows.resets.blocks(topic, group, queueId)) return true
     if (window === undefined) return this.limit.isFull(group)
+    if (window instanceof SingleKey && this.windows.withheld.has(window)) return true
     const repeated = window.deliveryOfAttempt(attemptId)
     if (repeated === undefined) return this.#isAllBlocked(window)
     if (repeated.id < 0) this.#retried.add(repeated)

@@ -10,17 +10,20 @@ import type { StateRecord } from '@ringledger/store/state'
 import { DeadlineHeap } from '../../../shared/deadline-heap.ts'
 import type { Needs } from '../../context/context.ts'
 import { QueueMap } from '../../context/queue-map.ts'
+import { RequestError } from '../../context/request.ts'
 import type { QueueView } from '../../context/store-view.ts'
 import { isLiteQueue } from '../../topics/lite-names.ts'
 import { poppedTopicOf } from '../../topics/pop-retry-topics.ts'
 import type { PoppedQueue } from '../checkpoint.ts'
 import type { CheckpointLog } from '../checkpoint-log.ts'
-import { KeyWindow } from './key-window.ts'
+import { KeyWindow, type WindowEntry } from './key-window.ts'
 import type { RecoveredWindow } from './order-recovery.ts'
-import { type OrderWindow, type SharedTables, SingleKey } from './window.ts'
+import { type Head, type OrderWindow, type SharedTables, SingleKey } from './window.ts'
 import { WindowBudget } from './window-budget.ts'
+import { WindowResets } from './window-resets.ts'
 
 const SWEEP_MS = 1_000
+const MAX_FETCHING = 64
 const WINDOWS_PER_DUTY = 256
 /** A window without a pop for this time shrinks. */
 const IDLE_MS = 300_000
@@ -31,6 +34,9 @@ export type WindowsContext = Needs<
 
 export class Windows {
   readonly tables: SharedTables
+  readonly resets: WindowResets
+  /** Their messages are on their way to the dead-letter queue, so no pop gets them. */
+  readonly withheld: Set<Head> = new Set()
   /** The windows of key order. */
   readonly keyed: Set<KeyWindow> = new Set()
   readonly #context: WindowsContext
@@ -40,6 +46,9 @@ export class Windows {
   readonly #starved = new Set<KeyWindow>()
   /** Those whose `window` record is in flight. */
   readonly #recording = new Set<KeyWindow>()
+  /** Postponed keys whose fetch from the bucket is yet to be awaited, and those for which it is. */
+  readonly #unfetched = new Set<WindowEntry>()
+  readonly #fetching = new Set<WindowEntry>()
   #unswept: Iterator<KeyWindow> | undefined
   #sweepAtMs = 0
   #sweptLogPosition = 0
@@ -47,6 +56,7 @@ export class Windows {
   constructor(context: WindowsContext, log: CheckpointLog) {
     this.#context = context
     this.#log = log
+    this.resets = new WindowResets(context, log)
     const budget = new WindowBudget(context)
     this.tables = { blocked: new DeadlineHeap(), limit: log.limit, budget }
   }
@@ -174,6 +184,7 @@ export class Windows {
 
   applyReset(topic: string, group: string, queueId: number): void {
     const { clock, offsets } = this.#context
+    if (this.resets.blocks(topic, group, queueId)) return
     if (offsets.takeReset(topic, group, queueId) === undefined) return
     const window = this.get(topic, group, queueId)
     if (window !== undefined) this.#drop(window)
@@ -200,15 +211,16 @@ export class Windows {
   }
 
   onRecord(record: StateRecord): void {
+    if (record.kind === 'resetOffset') {
+      this.#onReset(
+        record.topic,
+        record.group,
+        record.entries.map(([queueId]) => queueId),
+      )
+    }
     if (this.#byQueue.size === 0) return
     if (record.kind === 'offsets') {
       for (const [topic, group, queueId] of record.entries) this.followOffset(topic, group, queueId)
-    } else if (record.kind === 'resetOffset') {
-      // Their next record would undo the reset.
-      for (const [queueId] of record.entries) {
-        const window = this.keyedOf({ topic: record.topic, group: record.group, queueId })
-        if (window !== undefined) this.#drop(window)
-      }
     } else if (record.kind === 'deleteTopic') {
       for (const one of this.all()) if (one.queue.topic === record.topic) this.#discard(one)
     } else if (record.kind === 'deleteGroup') {
@@ -219,6 +231,14 @@ export class Windows {
     }
   }
 
+  /** A window's next record would undo the reset, and so would the records of one that has ended. */
+  #onReset(topic: string, group: string, queueIds: readonly number[]): void {
+    const windows = queueIds.flatMap((queueId) => this.keyedOf({ topic, group, queueId }) ?? [])
+    for (const window of windows) this.#drop(window)
+    if (windows.length > 0 || this.#levelOf(group) === 'key')
+      this.resets.write({ topic, group, queueIds })
+  }
+
   #followLevel(window: KeyWindow): void {
     const level = this.#levelOf(window.queue.group)
     window.isDraining = level !== 'key'
@@ -227,12 +247,15 @@ export class Windows {
   }
 
   get nextMs(): number {
-    const { nextMs } = this.tables.blocked
+    if (this.#unfetched.size > 0) return 0
+    const nextMs = Math.min(this.tables.blocked.nextMs, this.resets.nextMs)
     return this.keyed.size === 0 ? nextMs : Math.min(nextMs, this.#sweepAtMs)
   }
 
   duty(nowMs: number): void {
     this.#unblockDue(nowMs)
+    this.resets.duty(nowMs)
+    for (const head of this.#unfetched) this.#fetch(head)
     if (this.keyed.size === 0) return
     const { logFirstPosition } = this.#context.store
     if (nowMs < this.#sweepAtMs && logFirstPosition === this.#sweptLogPosition) return
@@ -248,6 +271,40 @@ export class Windows {
       }
       this.#sweep(value, nowMs)
     }
+  }
+
+  /** Ends a key's postponement as soon as its message has arrived from the bucket. */
+  awaitFetch(head: WindowEntry): void {
+    const hasCapacity = this.#unfetched.size + this.#fetching.size < MAX_FETCHING
+    if (hasCapacity && !this.#fetching.has(head)) this.#unfetched.add(head)
+  }
+
+  #fetch(head: WindowEntry): void {
+    const { clock, store } = this.#context
+    const { window, offset } = head
+    this.#unfetched.delete(head)
+    this.#fetching.add(head)
+    const read = (): boolean => {
+      const queue = store.queues.find(window.queue.topic, window.queue.queueId)
+      try {
+        return (
+          queue?.isInHistory(offset) === true && store.history.runAt(queue, offset) !== undefined
+        )
+      } catch (error) {
+        // The bucket is unavailable.
+        if (error instanceof RequestError) return false
+        throw error
+      }
+    }
+    const use = (hasArrived: boolean): void => {
+      this.#fetching.delete(head)
+      // A pop may have taken it meanwhile.
+      if (!hasArrived || (head.stateAt(clock.monotonicMs()) ?? 'ready') !== 'ready') return
+      this.tables.blocked.remove(head)
+      window.setBlocked(head, false)
+      this.wake(window)
+    }
+    store.reads.load({ read, use })
   }
 
   #unblockDue(nowMs: number): void {
@@ -323,7 +380,7 @@ export class Windows {
   #discard(window: OrderWindow): void {
     const { topic, group, queueId } = window.queue
     this.#drop(window)
-    if (window instanceof KeyWindow) this.#log.noteReset({ group, topic, queueIds: [queueId] })
+    if (window instanceof KeyWindow) this.resets.write({ group, topic, queueIds: [queueId] })
   }
 
   #drop(window: OrderWindow): void {
