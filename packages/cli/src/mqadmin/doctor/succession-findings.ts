@@ -79,11 +79,11 @@ export function findFencedReplicas(facts: ClusterFacts): Finding[] {
     const storeWords = `-c <broker.conf> --brokerName ${shellWord(broker)}`
     return {
       kind: 'fenced',
-      problem: `${broker}: ${namesOf(members)} ${members.length === 1 ? 'is' : 'are'} fenced, because another group id has taken over. Messages from before that may exist only there`,
+      problem: `${broker}: ${namesOf(members)} ${members.length === 1 ? 'is' : 'are'} fenced, because another group id has taken over. The last messages of the former one may exist only there`,
       advice:
         successor === undefined
           ? 'keep these stores until the broker group is healthy again'
-          : `on each of these hosts, save those messages with: mqadmin store export-fenced ${storeWords} --to <file>. To reuse the host, stop its broker and delete the store with: mqadmin store make-standby ${storeWords}`,
+          : `on the host of each data replica, save those messages with: mqadmin store export-fenced ${storeWords} --to <file>. To reuse a host, stop its broker and delete the store with: mqadmin store make-standby ${storeWords}`,
     }
   })
 }
