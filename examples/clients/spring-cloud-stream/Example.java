@@ -1,7 +1,5 @@
 package example;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -16,7 +14,6 @@ import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.cloud.stream.function.StreamBridge;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
-import org.springframework.messaging.support.ErrorMessage;
 import org.springframework.messaging.support.MessageBuilder;
 import org.springframework.stereotype.Component;
 
@@ -42,11 +39,18 @@ public class Example {
 
     bridge.send("event", MessageBuilder.withPayload("delayed").setHeader("DELAY", 1).build());
 
-    bridge.send("payment", MessageBuilder.withPayload("rolled back").build());
-    bridge.send("payment", MessageBuilder.withPayload("committed").build());
+    pay(bridge, "rolled back", "payment-1", false);
+    pay(bridge, "committed", "payment-2", true);
 
     REMAINING.await();
     System.exit(SpringApplication.exit(context));
+  }
+
+  private static void pay(StreamBridge bridge, String body, String id, boolean succeeds) {
+    bridge.send("payment", MessageBuilder.withPayload(body)
+        .setHeader("paymentId", id)
+        .setHeader("TRANSACTIONAL_ARGS", succeeds)
+        .build());
   }
 
   @Bean
@@ -59,20 +63,11 @@ public class Example {
     return Example::process;
   }
 
-  /** Without it, Spring only logs a failure, and the message counts as consumed. */
-  @Bean
-  Consumer<ErrorMessage> redeliver() {
-    return error -> {
-      throw new IllegalStateException(error.getPayload());
-    };
-  }
-
   @Component("payments")
   static class Payments implements TransactionListener {
     @Override
-    public LocalTransactionState executeLocalTransaction(Message message, Object argument) {
-      String payment = new String(message.getBody(), UTF_8);
-      if (payment.equals("committed")) PAYMENTS.add(payment);
+    public LocalTransactionState executeLocalTransaction(Message message, Object succeeds) {
+      if ((Boolean) succeeds) PAYMENTS.add(message.getUserProperty("paymentId"));
       return outcomeOf(message);
     }
 
@@ -82,7 +77,7 @@ public class Example {
     }
 
     private LocalTransactionState outcomeOf(Message message) {
-      return PAYMENTS.contains(new String(message.getBody(), UTF_8))
+      return PAYMENTS.contains(message.getUserProperty("paymentId"))
           ? LocalTransactionState.COMMIT_MESSAGE
           : LocalTransactionState.ROLLBACK_MESSAGE;
     }
