@@ -15,7 +15,7 @@ import { heartbeatOf, ORDERS, Reader } from '../applications.ts'
 import { POLL_MS, type Request, SimClient } from '../client.ts'
 import type { Environment } from '../environment.ts'
 import { nameOf, QUEUE_IDS } from '../history.ts'
-import type { Orders } from './orders.ts'
+import { BROADCASTERS, type Orders } from './orders.ts'
 
 /** The receipts of `poppedIn` name the retry topic of this consumer group. */
 export const POPPING = 'G'
@@ -43,7 +43,7 @@ export function startConsumers(world: Environment, orders: Orders): void {
     }
   }
   if (random() < 0.5) {
-    for (const name of ['cache0', 'cache1']) {
+    for (const name of BROADCASTERS) {
       new PushConsumer(world, orders, Reader.BROADCAST, name, orders.addRecipient(name)).start()
     }
     return

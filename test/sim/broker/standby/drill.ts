@@ -117,7 +117,7 @@ export class SiteDrill {
     }
     this.#world.say('world', `${SITE_NAMES[lost]} is lost: ${disaster}`)
     const bringBack = loseSite(this.#world, groups, lost, disaster)
-    this.#tellClients({ promotedMs: Number.POSITIVE_INFINITY, isSplit: disaster === 'split' })
+    for (const orders of this.#orders) orders.onDisaster(disaster === 'split')
     for (const one of successions) one.onDisaster()
     const printed = await this.#insist(promote(site))
     this.#primary = site

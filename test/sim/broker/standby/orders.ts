@@ -24,6 +24,8 @@ const KINDS = ['plain', 'plain', 'plain', 'plain', 'timer', 'commit', 'rollback'
 const { TRANSACTION_PREPARED_TYPE, TRANSACTION_COMMIT_TYPE, TRANSACTION_ROLLBACK_TYPE } =
   MessageSysFlag
 
+export const BROADCASTERS = ['cache0', 'cache1'] as const
+
 export interface Order {
   readonly name: string
   /** Wall time. */
@@ -60,6 +62,18 @@ export class Orders implements Model {
       ensure(isDue, `${name} reaches ${recipient} early`)
       consumed.add(name)
     }
+  }
+
+  onDisaster(isSplit: boolean): void {
+    // A stale offset from an earlier promotion is below the next restore point.
+    // docs/operate/disaster-recovery.md: "the first new message, or its own offset if that is lower"
+    if (Number.isFinite(this.promotedMs)) {
+      for (const recipient of BROADCASTERS) {
+        for (const { name } of this.acknowledged) this.#consumed.get(recipient)?.add(name)
+      }
+    }
+    this.promotedMs = Number.POSITIVE_INFINITY
+    this.isSplit = isSplit
   }
 
   /** Also notes what the replicas have deleted by now, so call it before one loses its disk. */
