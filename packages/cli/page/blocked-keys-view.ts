@@ -108,7 +108,7 @@ function unblock(blocked: BlockedKey, done: () => void): void {
   const question = {
     title: t('Unblock {name}?', { name: blocked.key || positionOf(blocked) }),
     text: t(
-      'The blocking message moves to the dead-letter queue, and the messages behind it are delivered without it.',
+      'The blocking message moves to the dead-letter queue, and the messages behind it are delivered without it. This cannot be undone.',
     ),
     action: t('Unblock'),
     isDanger: true,

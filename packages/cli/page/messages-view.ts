@@ -105,7 +105,7 @@ function localText(address: string | null): string {
 }
 
 function valueField(mode: SearchMode, query: URLSearchParams): ComponentChild {
-  return html`<input name="value" key=${mode} aria-label=${MODE_NAMES[mode]} required
+  return html`<input type="search" name="value" key=${mode} aria-label=${MODE_NAMES[mode]} required
     defaultValue=${query.get('value') ?? ''} />`
 }
 

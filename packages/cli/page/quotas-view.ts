@@ -54,6 +54,7 @@ export function QuotasView(): ComponentChild {
   return renderResponse(useResponse<Quotas>('quotas', {}, EVERY_MS), (quotas) => {
     const missing = [...quotas.unreachable, ...quotas.unsupported].join(', ')
     return html`
+      <div class="row"><h1>${t('Quotas')}</h1></div>
       ${missing && html`<p class="bad">${t('Not included: {replicas}', { replicas: missing })}</p>`}
       ${Object.entries(TITLES).map(([kind, title]) => {
         const rows = quotas.rows.filter((usage) => usage.kind === kind).map(row)

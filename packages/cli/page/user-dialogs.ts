@@ -1,6 +1,6 @@
 /** The dialogs that create, change and delete users and ACL entries, on all broker groups. */
 import type { ComponentChild } from 'preact'
-import type { Options } from './cluster-client.ts'
+import { type Options, Rejection } from './cluster-client.ts'
 import { changedValues, confirmChange, type Field } from './dialogs.ts'
 import { html } from './html.ts'
 import { t } from './language.ts'
@@ -51,6 +51,10 @@ export function createUser({ clusterName, done }: Target): void {
 
 export function userButtons(user: User, { clusterName, done }: Target): ComponentChild {
   const { username, userType, userStatus } = user
+  const caution =
+    userType === 'Super'
+      ? t('If the brokers sign their own requests as this user, they need it unchanged.')
+      : ''
   const fields: Field[] = [
     { ...SECRET, label: t('New secret key, or empty to keep it'), isOptional: true },
     { ...TYPE, value: userType },
@@ -63,13 +67,14 @@ export function userButtons(user: User, { clusterName, done }: Target): Componen
   ]
   const change = {
     title: t('Change {name}', { name: username }),
+    text: caution,
     fields,
     action: t('Change'),
     done,
   }
   const drop = {
     title: t('Delete {name}?', { name: username }),
-    text: t('Its ACL is also deleted, and its keys stop working.'),
+    text: `${t('Its ACL is also deleted, and its keys stop working.')} ${caution}`,
     action: t('Delete'),
     isDanger: true,
     done,
@@ -110,9 +115,16 @@ function permissionFields(entry?: AclEntry): Field[] {
   ]
 }
 
-/** The commands take lists without blanks. */
+const ACTION = /^(Pub|Sub|Create|Update|Delete|Get|List|All)$/i
+
+/** The commands take lists without blanks. @throws Rejection */
 function asLists(values: Record<string, string>): Options {
   const listOf = (text: string): string => (text.match(/[^\s,]+/g) ?? []).join()
+  // Brokers ignore an unknown action, so a typo would deny less than intended.
+  const name = listOf(values.actions ?? '')
+    .split(',')
+    .find((action) => !ACTION.test(action))
+  if (name !== undefined) throw new Rejection(t('Unknown action: {name}', { name }))
   return Object.fromEntries(Object.entries(values).map(([name, text]) => [name, listOf(text)]))
 }
 

@@ -146,6 +146,8 @@ export const CHINESE = {
   Host: '主机',
   'Hot key': '热点 Key',
   Id: '消息 ID',
+  'If the brokers sign their own requests as this user, they need it unchanged.':
+    '如果 Broker 以该用户的身份为自己的请求签名，请不要修改或删除它。',
   'in flight': '处理中',
   'In flight': '处理中',
   'In retry': '重试中',
@@ -369,8 +371,8 @@ export const CHINESE = {
   'super user': '超级用户',
   Tag: 'Tag',
   'term {term}': '任期 {term}',
-  'The blocking message moves to the dead-letter queue, and the messages behind it are delivered without it.':
-    '造成阻塞的消息将移入死信队列，其后的消息继续投递。',
+  'The blocking message moves to the dead-letter queue, and the messages behind it are delivered without it. This cannot be undone.':
+    '造成阻塞的消息将移入死信队列，其后的消息继续投递。此操作无法撤销。',
   'The cluster is healthy.': '集群状态正常。',
   'The console is not running. Restart it with: ringledger console':
     '控制台未运行。请重新启动：ringledger console',
@@ -417,6 +419,7 @@ export const CHINESE = {
   Unblock: '解除阻塞',
   'Unblock {name}?': '解除 {name} 的阻塞？',
   unknown: '未知',
+  'Unknown action: {name}': '未知操作：{name}',
   unreachable: '无法访问',
   'up to {count}': '至多 {count}',
   Uptime: '运行时间',

@@ -5,7 +5,7 @@ import type { Degradation } from '@ringledger/base/internal'
 import type { ReplicaView } from '@ringledger/engine/membership-steps'
 import type { Admin } from '../admin.ts'
 import type { AdminCommand } from '../command.ts'
-import { durationText, numberText } from '../doctor/facts.ts'
+import { durationText, sizeText } from '../doctor/facts.ts'
 import { orNothing } from '../doctor/or-nothing.ts'
 import { type KnownBrokers, promptlyKnownBrokers } from '../known-brokers.ts'
 import { type Broker, compare, listedBrokers } from '../queries.ts'
@@ -297,7 +297,7 @@ function witnessTable(states: readonly Row[]): Section[] {
   const rows = states.flatMap(({ broker, runtime }) =>
     witnessesIn(runtime).map((witness): Cell[] => {
       const { id, address, disk, release } = witness
-      const free = disk && `${numberText(disk.freeBytes / 1024 ** 2)} MiB`
+      const free = disk && sizeText(disk.freeBytes)
       const fullIn =
         disk && (disk.fullInMs < 0 ? 'not growing' : durationText(disk.fullInMs / 1000))
       const state = witnessState(witness)
