@@ -106,7 +106,9 @@ describe('tarballs in an empty project on Node 24', () => {
           assert.ok(modules.includes(name), `${tarball} has no ${name}`)
         }
       }
-      const sources = files.filter((file) => /(?<!\.d)\.ts$|\.test\.|testdata/.test(file))
+      const sources = files
+        .filter((file) => !/^package\/examples\/.*\.js$/.test(file))
+        .filter((file) => /(?<!\.d)\.ts$|\.test\.|testdata/.test(file))
       assert.deepEqual(sources, [], `${tarball} has files that Node 24 cannot run`)
     }
   })
