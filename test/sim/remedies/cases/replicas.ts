@@ -175,8 +175,13 @@ export const CASES: readonly Case[] = [
       await addAbsentReplica(drill)
       drill.broker.network.bandwidth.limitLink(drill.leader.number, 3, 20_000)
       const absent = await drill.advice(/has not connected/)
-      await drill.restart(replicaIn(drill, absent), absent.settings)
-      const done = await drill.follow(await drill.advice(/left to replicate/), 'addMember')
+      const joiner = replicaIn(drill, absent)
+      // The finding ends with the replica's registration, which would race with `doctor`.
+      drill.cluster.isBlocked = (from, to) => from === joiner.host || to === joiner.host
+      await drill.restart(joiner, absent.settings)
+      const joining = await drill.advice(/left to replicate/)
+      drill.cluster.isBlocked = () => false
+      const done = await drill.follow(joining, 'addMember')
       done.says(/n3 +\S+ +follower/)
       const { settings } = await drill.advice(/./, 'peersOutdated')
       await drill.restartAll(settings)
