@@ -66,7 +66,8 @@ export class Orders implements Model {
 
   onDisaster(isSplit: boolean): void {
     // A stale offset from an earlier promotion is below the next restore point.
-    // docs/operate/disaster-recovery.md: "the first new message, or its own offset if that is lower"
+    // docs/operate/disaster-recovery.md: "the first new message, or its own offset if that is
+    // lower"
     if (Number.isFinite(this.promotedMs)) {
       for (const recipient of BROADCASTERS) {
         for (const { name } of this.acknowledged) this.#consumed.get(recipient)?.add(name)
