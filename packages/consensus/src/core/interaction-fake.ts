@@ -259,6 +259,8 @@ export class Interaction {
       this.#local(leader, { type: 'changeMembers', change: { kind, id, address: `${id}:20911` } })
     } else if (kind === 'promote' || kind === 'demote' || kind === 'remove') {
       this.#local(leader, { type: 'changeMembers', change: { kind, id } })
+    } else if (kind === 'promote-distant') {
+      this.#local(leader, { type: 'changeMembers', change: { kind: 'promote', id, distant: true } })
     } else assert(false, `no such change: ${kind}`)
   }
 

@@ -101,26 +101,29 @@ function rejectionOfMember(state: RaftState, change: MembershipChange): string {
   }
   if (kind !== 'promote' && id === selfId) return `${id} is the leader: transfer leadership first`
   if (progress === undefined) return `${id} is not a replica of the Raft group`
-  if (kind !== 'promote') return state.voters.includes(progress) ? rejectionOfLoss(state, id) : ''
+  const slackBytes = change.distant ? state.config.maxInflightBytes : state.config.maxBatchBytes
+  if (kind !== 'promote')
+    return state.voters.includes(progress) ? rejectionOfLoss(state, id, slackBytes) : ''
   if (state.voters.includes(progress)) return `${id} is already a voter`
-  if (hasCaughtUp(state, progress)) return ''
+  if (hasCaughtUp(state, progress, slackBytes)) return ''
   const behindBytes = state.log.endPosition - progress.matchPosition
   return `${id} has not caught up: it is ${behindBytes} bytes behind`
 }
 
 /** Why `id` cannot lose its vote: the remaining voters need a majority that has caught up. */
-function rejectionOfLoss(state: RaftState, id: NodeId): string {
+function rejectionOfLoss(state: RaftState, id: NodeId, slackBytes: number): string {
   const others = state.voters.filter((voter) => voter.id !== id)
   // A full witness deletes what it kept for `id` as soon as the change begins.
-  const ready = 1 + others.filter((one) => hasCaughtUp(state, one) || isFullWitness(one)).length
+  const ready =
+    1 + others.filter((one) => hasCaughtUp(state, one, slackBytes) || isFullWitness(one)).length
   const count = others.length + 1
   if (ready >= majorityOf(count)) return ''
   return `without ${id}, only ${ready} of ${count} voters would be caught up`
 }
 
-function hasCaughtUp(state: RaftState, progress: Progress): boolean {
+function hasCaughtUp(state: RaftState, progress: Progress, slackBytes: number): boolean {
   if (!progress.connected || progress.state !== ProgressState.replicate) return false
   if (state.now - progress.heardTick > state.config.electionTicksMin) return false
   if (!counts(state, progress.id)) return false
-  return state.log.endPosition - progress.matchPosition <= state.config.maxBatchBytes
+  return state.log.endPosition - progress.matchPosition <= slackBytes
 }

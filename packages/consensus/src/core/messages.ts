@@ -233,16 +233,24 @@ export type PeerMessage =
   | Admit
   | Floor
 
+interface Distance {
+  /**
+   * A distant replica always lacks the entries of one round trip. With this, it counts as caught up
+   * while they fit the in-flight window, instead of one batch.
+   */
+  readonly distant?: true
+}
+
 /** One step; a new server is added, and promoted when it has caught up. */
 export type MembershipChange =
   /** As a learner: it copies the log and has no vote. */
   | { readonly kind: 'add'; readonly id: NodeId; readonly address: string; readonly witness?: true }
   /** The learner gets a vote. */
-  | { readonly kind: 'promote'; readonly id: NodeId }
+  | ({ readonly kind: 'promote'; readonly id: NodeId } & Distance)
   /** The voter becomes a learner. For majorities that is the same as its removal. */
-  | { readonly kind: 'demote'; readonly id: NodeId }
+  | ({ readonly kind: 'demote'; readonly id: NodeId } & Distance)
   /** `force`: even if too few data replicas remain beside the witnesses. */
-  | { readonly kind: 'remove'; readonly id: NodeId; readonly force?: true }
+  | ({ readonly kind: 'remove'; readonly id: NodeId; readonly force?: true } & Distance)
 
 export interface Health {
   /** Undefined while the replica is healthy. */

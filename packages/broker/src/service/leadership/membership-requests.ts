@@ -73,8 +73,10 @@ function changeIn({ ext }: BrokerRequest): MembershipChange {
   const { change: kind, id = '', address = '' } = ext
   const problem = checkNodeId(id)
   if (problem !== undefined) throw new RequestError(ResponseCode.INVALID_PARAMETER, problem)
-  if (kind === 'promote' || kind === 'demote') return { kind, id }
-  if (kind === 'remove') return { kind, id, ...(ext.force === 'true' && { force: true }) }
+  const distance = ext.distant === 'true' && ({ distant: true } as const)
+  if (kind === 'promote' || kind === 'demote') return { kind, id, ...distance }
+  if (kind === 'remove')
+    return { kind, id, ...distance, ...(ext.force === 'true' && { force: true }) }
   if (kind === 'add' && /^\S+:\d{1,5}$/.test(address)) {
     return { kind, id, address, ...(ext.witness === 'true' && { witness: true }) }
   }

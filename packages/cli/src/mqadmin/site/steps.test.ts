@@ -52,6 +52,8 @@ test('the preferred replica becomes the leader, and a dead voter is demoted firs
 test('no replica gets a vote while another one lags or is unreachable', () => {
   const first = (n5) => run(stepToPrimary, siteOf('n3 n4 n5'), viewOf(SIX, { n5 }))
   assert.equal(first({ behindBytes: 2 ** 30 }), 'catchUp n5')
+  assert.equal(first({ behindBytes: 2 ** 22, behindMs: 5_000 }), 'catchUp n5')
+  assert.match(first({ behindBytes: 2 ** 22, behindMs: 75 }), /^promote n3/)
   assert.equal(first({ connected: false }), 'blocked the leader cannot reach n5 at n5:1')
 })
 

@@ -23,6 +23,9 @@ import { isIn, type Site } from './survey.ts'
 
 /** Longer than an election and a reconnection take. */
 const BLOCKED_LIMIT_MS = 20_000
+/** A leadership transfer must pass on the rest within an election timeout. */
+const NEAR_MS = 250
+const IN_FLIGHT_BYTES = 8 * 1024 * 1024
 
 interface CatchUp {
   readonly kind: 'catchUp'
@@ -86,14 +89,17 @@ function stepToWitness({ replicas }: Site, { members }: RaftGroupView): Step | u
   return waitFor([member]) ?? { kind: 'promote', id }
 }
 
+/** Under load, a distant replica always lacks the entries of one round trip. */
+function keepsUp({ behindBytes, behindMs = Number.POSITIVE_INFINITY }: ReplicaView): boolean {
+  return behindBytes <= (behindMs <= NEAR_MS ? IN_FLIGHT_BYTES : NEAR_BYTES)
+}
+
 function waitFor(replicas: readonly ReplicaView[]): Step | undefined {
   const down = replicas.find(({ connected }) => !connected)
   if (down !== undefined) {
     return { kind: 'blocked', reason: `the leader cannot reach ${down.id} at ${down.address}` }
   }
-  const behind = replicas.find(
-    ({ behindBytes, recovering }) => behindBytes > NEAR_BYTES || recovering,
-  )
+  const behind = replicas.find((one) => one.recovering || !keepsUp(one))
   return behind && { kind: 'catchUp', id: behind.id, behindBytes: behind.behindBytes }
 }
 
@@ -167,5 +173,5 @@ function settledStep(
 async function execute(step: Exclude<Step, CatchUp>, control: BrokerGroupControl): Promise<string> {
   if (step.kind === 'blocked') return step.reason
   if (step.kind === 'transfer') return await control.transferLeadership(followerBrokerId(step.id))
-  return await control.change(step)
+  return await control.change(step.kind === 'add' ? step : { ...step, distant: true })
 }
