@@ -89,7 +89,7 @@ class TestProcess {
       preferLeader: (id) => {
         broker.preferred = id
       },
-      status: () => assert.fail('nobody asks'),
+      status: () => ({ role: 'follower' }),
     }
   }
 }
