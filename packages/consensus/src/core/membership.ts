@@ -128,6 +128,9 @@ export function commitLists(state: MemberState): void {
 /** A leader sends its configurations to a replica that does not have the latest one yet. */
 export function offerLists(state: MemberState, to: NodeId): void {
   const { committed, latest } = state.lists
+  // Like a removed voter, a demoted one gets no entry until the change is committed. It could
+  // otherwise have the longest log and never campaign, while the others still need its vote.
+  if (latest !== null && hasVoter(committed, to) && !hasVoter(latest, to)) return
   const { round, term, config } = state
   state.send({ type: 'members', from: config.selfId, to, term, committed, latest, round })
 }
@@ -165,6 +168,10 @@ export function notifyRemoved(state: MemberState, id: NodeId): void {
 
 export function hasMember(list: Membership, id: NodeId): boolean {
   return list.members.some((member: Member) => member.id === id)
+}
+
+function hasVoter(list: Membership, id: NodeId): boolean {
+  return list.members.some((member: Member) => member.id === id && member.votes)
 }
 
 export function hasWitness(list: Membership, id: NodeId | null): boolean {
