@@ -23,7 +23,7 @@ import {
   type Scenario,
 } from '../suite/scenario.ts'
 
-const CASES = ['key', 'queue', 'lite'] as const
+const CASES = ['lite', 'key', 'queue'] as const
 const KEYS = 512
 const IN_FLIGHT = 256
 const TIMEOUT_MS = 120_000
@@ -46,7 +46,7 @@ let groupCount = 0
 export const scenario: Scenario = {
   title: 'CPU time per message and memory of key order, queue order and lite topics',
   plots: [],
-  parameters: { cases: CASES.join(), messages: '40000', liteTopics: '100000', batched: 'false' },
+  parameters: { cases: CASES.join(), messages: '20000', liteTopics: '100000', batched: 'false' },
   run: async (context) => {
     for (const name of someOf('with cases', context.parameters.cases, CASES)) {
       const brokers: KindBroker[] = []
@@ -98,8 +98,9 @@ async function compare(
     measure,
     rounds: [] as MetricsSnapshot[],
   }))
-  // A round of lite topics is long enough to include its warm-up.
-  for (let round = group === 'lite' ? 1 : -2; round <= context.rounds; round++) {
+  // One round of lite topics is long enough, and includes its warm-up.
+  const [first, last] = group === 'lite' ? [1, 1] : [-1, context.rounds]
+  for (let round = first; round <= last; round++) {
     for (const { label, measure, rounds } of round % 2 === 0 ? results : results.toReversed()) {
       context.show(`${group}, ${label}: ${round > 0 ? `round ${round}` : 'warm-up'}`)
       const figures = await measure()

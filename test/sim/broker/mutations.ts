@@ -238,7 +238,7 @@ const IN_DELIVERY: readonly BrokerMutation[] = [
   bug(
     'ordered-hold-not-restored',
     'a new leader opens a queue that an ordered consumer holds',
-    'service/pop/order/order-recovery.ts',
+    'service/pop/order-recovery.ts',
     'hadMessage(this.#context, queue, lastOffset, notedAt)',
     'delivery.isDone',
   ),

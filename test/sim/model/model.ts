@@ -49,6 +49,7 @@ export interface Message {
   leftStore?: Exemption
   isPurged?: boolean
   isDeleted?: boolean
+  wasResent?: boolean
 }
 
 /** One message for one consumer group. */
@@ -218,9 +219,12 @@ export class Model {
   }
 
   /** The earlier messages of its key that the consumer group must still get. */
-  owedBefore(name: string, { message }: Debt): Debt[] {
+  owedBefore(name: string, debt: Debt): Debt[] {
     const all = [...this.messages.values()]
+    const { message } = debt
     return owed(this.groups.get(name) as Group).filter(({ message: other }) => {
+      // Resending a dead letter "breaks the order", but `--consumeMode PULL` is not rejected.
+      if (other.wasResent || message.wasResent) return false
       const isOfKey = other.key && other.key === message.key && other.topic === message.topic
       return isOfKey && all.indexOf(other) < all.indexOf(message)
     })
@@ -246,6 +250,7 @@ export class Model {
       if (debt.state !== 'dead') continue
       debt.state = 'waiting'
       debt.place = 'retry'
+      debt.message.wasResent = true
       if (!this.isOld(debt.message)) continue
       debt.exemptions.add(Exemptions.deadLetterRetention)
       debt.isDoubtful = true

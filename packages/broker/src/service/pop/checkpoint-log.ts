@@ -17,7 +17,7 @@ import { CheckpointTable } from './checkpoint-table.ts'
 import { GroupCommit } from './group-commit.ts'
 import { PopOffsetRecovery } from './offset-recovery.ts'
 import { OpenPopLimit } from './open-pop-limit.ts'
-import { OrderRecovery } from './order/order-recovery.ts'
+import { OrderRecovery } from './order-recovery.ts'
 import {
   type CheckpointRecord,
   type DoneMark,

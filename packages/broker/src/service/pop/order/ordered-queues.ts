@@ -13,16 +13,15 @@ import type { TimeChange } from '../ack-request.ts'
 import { Checkpoint, type OrderState, type PoppedQueue } from '../checkpoint.ts'
 import type { CheckpointLog, OrderedRecords } from '../checkpoint-log.ts'
 import type { OpenPopLimit } from '../open-pop-limit.ts'
+import type { OrderRecovery } from '../order-recovery.ts'
 import type { PopRequest } from '../pop-request.ts'
-import type { ScanPositions } from '../pop-scan.ts'
 import type { ScannedQueue } from '../scanned-messages.ts'
 import { KeyWindow, type WindowEntry } from './key-window.ts'
-import type { OrderRecovery } from './order-recovery.ts'
 import { lowestIndex, nextOrderState, visibleAtMsOf } from './order-state.ts'
 import { type Head, type OrderWindow, SingleKey } from './window.ts'
 import { Windows, type WindowsContext } from './windows.ts'
 
-export class OrderedQueues implements ScanPositions, OrderedRecords {
+export class OrderedQueues implements OrderedRecords {
   readonly windows: Windows
   readonly #context: WindowsContext
   readonly #log: CheckpointLog

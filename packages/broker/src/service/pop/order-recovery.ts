@@ -4,15 +4,15 @@
  * describes counts as unfinished.
  */
 
-import type { Needs } from '../../context/context.ts'
-import { type Checkpoint, type PoppedQueue, queueKeyOf } from '../checkpoint.ts'
-import { hadMessage } from '../offset-recovery.ts'
+import type { Needs } from '../context/context.ts'
+import { type Checkpoint, type PoppedQueue, queueKeyOf } from './checkpoint.ts'
+import { hadMessage } from './offset-recovery.ts'
 import {
   isResetBy,
   type OffsetReset,
   type WindowRecord,
   type WindowSection,
-} from '../revive-records.ts'
+} from './revive-records.ts'
 
 export interface RecoveredWindow {
   readonly queue: PoppedQueue
