@@ -70,7 +70,7 @@ export class RequestRouter {
       code,
       ignoresFailure: ignoresFailure(command),
       receivedMs: this.#context.clock.monotonicMs(),
-      frame: isSend(code) && (command.flag & RETURNED_FLAG) === 0 ? Buffer.from(frame) : undefined,
+      frame: isSend(code) && (command.flag & RETURNED_FLAG) === 0 ? copyOf(frame) : undefined,
     }
     this.#route(ticket, command, command.body)
   }
@@ -158,4 +158,11 @@ export class RequestRouter {
     log(`closed the connection of ${client}: ${reason}`, 'network.bad_frame', { client })
     port.close(connectionId)
   }
+}
+
+/** `Buffer.from` copies unaligned shared memory byte by byte. */
+function copyOf(frame: Buffer): Buffer {
+  const copy = Buffer.allocUnsafe(frame.length)
+  frame.copy(copy)
+  return copy
 }

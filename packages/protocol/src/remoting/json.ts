@@ -11,13 +11,15 @@ import { stringifyJson } from './json-writer.ts'
  * Matches numbers that may exceed 2^53. It may also match within a string, which only costs time.
  */
 const LONG_NUMBER = /(?:^|[:[,])\s*-?\d{16}/
+/** Rules out most texts three times as fast. */
+const MANY_DIGITS = new RegExp('\\d'.repeat(16))
 
 /**
  * Parses standard JSON and that of fastjson. Integers beyond 2^53 become bigints; an object that is
  * used as a key becomes its compact JSON text. Throws `BAD_REQUEST` for anything else.
  */
 export function parseLenientJson(text: string): unknown {
-  if (!LONG_NUMBER.test(text)) {
+  if (!MANY_DIGITS.test(text) || !LONG_NUMBER.test(text)) {
     try {
       return JSON.parse(text)
     } catch {

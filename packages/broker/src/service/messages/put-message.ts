@@ -130,8 +130,8 @@ const DISPENSABLE = [
 ] as const
 
 /**
- * Encodes the copy of a stored message. The bytes are valid until the next message is encoded, which
- * is enough for an append. @throws RequestError when its properties are too long
+ * Encodes the copy of a stored message. The bytes are valid until the next message is encoded,
+ * which is enough for an append. @throws RequestError when its properties are too long
  */
 export function encodeCopy({ storeHost }: Needs<'storeHost'>, copy: MessageCopy): Buffer {
   for (let next = 0; ; next++) {

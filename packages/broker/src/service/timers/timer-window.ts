@@ -103,7 +103,7 @@ export class TimerWindow {
         this.add(dueMs, queueOffset)
     }
     search.at = this.#timers.read(search.at, count, visit, true)
-    // Within one second, later offsets lie beyond the end. A burst is not read again at each refill.
+    // Within one second, later offsets lie beyond the end, so a refill need not read on.
     const isPastEnd = !isBefore(from.dueMs, rankOf(0, search.at), this.#end)
     if ((search.at >= to || isPastEnd) && this.#search === search) this.#search = undefined
   }
