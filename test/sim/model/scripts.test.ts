@@ -14,6 +14,10 @@ const SCRIPTS = {
     mqadmin updateTopic -c C -t T -a +tiered.retention.time=90d;
     mqadmin updateSubGroup -c C -g G -o true --attributes +order.level=key;
     send T plain keyed count=4; consume G topic=T does=crash as=grpc; age 80 busy`,
+  'kept offsets include the finished messages behind a blocked key': `cluster;
+    mqadmin updateSubGroup -c C -g G -o true --attributes +order.level=key; send T plain keyed count=9;
+    consume G topic=T does=fail as=grpc; mqadmin deleteSubGroup -b @0 -g G; failover kill;
+    mqadmin updateSubGroup -c C -g G -o true --attributes +order.level=key; check`,
   'a stale commit does not undo a replay': `cluster; send T plain; consume G topic=T;
     mqadmin resetOffsetByTime -g G -t T -s 0`,
   'a timer message that is about to be due avoids a removed queue': `cluster; consume G topic=T;

@@ -224,7 +224,11 @@ export class Windows {
     } else if (record.kind === 'deleteTopic') {
       for (const one of this.all()) if (one.queue.topic === record.topic) this.#discard(one)
     } else if (record.kind === 'deleteGroup') {
-      for (const one of this.all()) if (one.queue.group === record.group) this.#discard(one)
+      for (const one of this.all()) {
+        // Offsets that are kept for a later consumer group include what is finished above them.
+        const isKept = one instanceof KeyWindow && !record.cleanOffset
+        if (one.queue.group === record.group && !isKept) this.#discard(one)
+      }
     } else if (record.kind === 'group') {
       const { groupName } = record.config
       for (const one of this.keyed) if (one.queue.group === groupName) this.#followLevel(one)
@@ -240,7 +244,9 @@ export class Windows {
   }
 
   #followLevel(window: KeyWindow): void {
-    const level = this.#levelOf(window.queue.group)
+    const config = this.#context.subscriptionGroups.get(window.queue.group)
+    if (config === undefined) return
+    const level = orderLevelOf(config)
     window.isDraining = level !== 'key'
     if (level === undefined) this.#discard(window)
     this.wake(window)
