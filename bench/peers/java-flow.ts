@@ -26,8 +26,8 @@ const PROXY_SETTINGS = {
 
 export const UNLIMITED = 0
 export const JAVA_LOADS: readonly { readonly name: string; readonly perSecond: number }[] = [
-  { name: 'Java clients at full speed', perSecond: UNLIMITED },
-  { name: 'Java clients at up to 5,000 msg/s', perSecond: HEADLINE_PER_SECOND },
+  { name: 'at full speed', perSecond: UNLIMITED },
+  { name: 'at up to 5,000 msg/s', perSecond: HEADLINE_PER_SECOND },
 ]
 
 export interface JavaFlow {
