@@ -4,7 +4,7 @@
  * What cannot be fetched here is fetched by the test that needs it, which then says what went
  * wrong.
  */
-import { goExample, JAVA_EXAMPLES, javaExample } from './examples/client-examples.ts'
+import { goExample, JAVA_EXAMPLES, java4Example, javaExample } from './examples/client-examples.ts'
 import { GRPC_CLIENTS } from './harness/grpc-clients.ts'
 import { grpcClient, jarsOf, liteClient } from './harness/proxy.ts'
 import { LAST_RELEASE, lacksRelease, RELEASES, releasedCheckout } from './harness/released.ts'
@@ -62,6 +62,7 @@ function fetchAll(): void {
   for (const version of ['5.4.0', '5.5.0'] as const) quietly(() => javaAdmin(HOME, version))
   quietly(() => jarsOf('proxy'))
   quietly(() => liteClient(HOME))
+  quietly(() => java4Example(HOME))
   for (const name of JAVA_EXAMPLES) quietly(() => javaExample(name, HOME))
 }
 

@@ -1,11 +1,18 @@
 /** Builds the programs of the client guides, examples/clients, in the cache of the test tools. */
+import { readFileSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import type { Program } from '../harness/client-driver.ts'
 import { goProgram } from '../harness/tools.ts'
 import { ProgramCache } from '../support/program-cache.ts'
 import { ROOT } from '../support/run-command.ts'
 
-export const JAVA_EXAMPLES = ['java', 'spring', 'grpc'] as const
+export const JAVA_EXAMPLES = [
+  'java',
+  'spring',
+  'spring-cloud-stream',
+  'grpc',
+  'spring-grpc',
+] as const
 
 const CACHE = new ProgramCache('ringledger-test', 8 * 60_000)
 const SMALL_JVM: readonly string[] = ['-Xmx192m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1']
@@ -17,8 +24,30 @@ export function exampleDirectory(name: string): string {
 /** `home` is where the client writes its logs. */
 export function javaExample(name: string, home: string): Program {
   const directory = exampleDirectory(name)
-  const pom = join(directory, 'pom.xml')
-  const source = join(directory, 'Example.java')
+  return javaProgram(name, join(directory, 'pom.xml'), join(directory, 'Example.java'), home)
+}
+
+/** Gives the Java guide or its program other topics and groups, and a delay that 4.x has. */
+export function forJava4(text: string): string {
+  return text
+    .replace(/\bJava(?=Events|Orders)|\bjava(?=-)/g, '$&4')
+    .replace(/setDeliverTimeMs\(.*\)/, 'setDelayTimeLevel(1)')
+}
+
+/** The program of the Java guide with the client 4.5.2. */
+export function java4Example(home: string): Program {
+  const source = join(exampleDirectory('java'), 'Example.java')
+  const adapted = CACHE.once('example-source-java-4', [source, import.meta.filename], (made) => {
+    writeFileSync(join(made, 'Example.java'), forJava4(readFileSync(source, 'utf8')))
+  })
+  const pom = join(ROOT, 'test/clients/java/rocketmq-4.5.2/pom.xml')
+  const { command, args } = javaProgram('java-4', pom, join(adapted, 'Example.java'), home)
+  // Its Netty is older than Java's modules.
+  const opens = ['java.nio', 'sun.nio.ch'].map((one) => `--add-opens=java.base/${one}=ALL-UNNAMED`)
+  return { command, args: [...opens, ...args] }
+}
+
+function javaProgram(name: string, pom: string, source: string, home: string): Program {
   const jars = CACHE.jars(`example-jars-${name}`, pom)
   const classes = CACHE.once(`example-${name}`, [pom, source], (made) => {
     CACHE.run('javac', ['-cp', join(jars, '*'), '-d', made, source], made)

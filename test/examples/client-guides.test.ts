@@ -7,7 +7,14 @@ import { STEADY_LEADER, useCluster } from '../harness/cluster.ts'
 import { OwnProcess } from '../harness/line-process.ts'
 import { missingTools } from '../support/external-tools.ts'
 import { ROOT, runCommand } from '../support/run-command.ts'
-import { exampleDirectory, goExample, JAVA_EXAMPLES, javaExample } from './client-examples.ts'
+import {
+  exampleDirectory,
+  forJava4,
+  goExample,
+  JAVA_EXAMPLES,
+  java4Example,
+  javaExample,
+} from './client-examples.ts'
 
 const ORDERED = ['received created', 'received paid', 'received shipped']
 const UNORDERED = ['hello', 'flaky', 'delayed', 'committed'].map((body) => `received ${body}`)
@@ -23,22 +30,22 @@ const cluster = useCluster({
   },
 })
 
-async function runAdminCommands(name, env) {
-  const guide = readFileSync(join(ROOT, 'docs', 'develop', `${name}.md`), 'utf8')
+async function runAdminCommands(guide, env) {
   for (const [command] of guide.matchAll(/^bin\/mqadmin .*$/gm)) {
     const { code, stdout, stderr } = await runCommand('sh', ['-c', command], { env })
     assert.equal(code, 0, `${command}: ${stdout}${stderr}`)
   }
 }
 
-async function checkGuide(context, name, program) {
+async function checkGuide(context, name, program, adapt = (guide) => guide) {
   const { nameServer, directory } = cluster()
   const endpoint = cluster().addressOf('n0')
   const env = { ...process.env, NAMESRV_ADDR: nameServer, ROCKETMQ_ENDPOINTS: endpoint }
-  await runAdminCommands(name, env)
+  const guide = readFileSync(join(ROOT, 'docs', 'develop', `${name}.md`), 'utf8')
+  await runAdminCommands(adapt(guide), env)
 
   const lines = []
-  const logPath = join(directory, 'logs', `example-${name}.log`)
+  const logPath = join(directory, 'logs', `${context.name}.log`)
   const start = { ...program, env, cwd: exampleDirectory(name), logPath }
   const example = new OwnProcess(start, (line) => lines.push(line))
   context.after(() => example.end('SIGKILL'))
@@ -62,6 +69,9 @@ describe('ordered, delayed, committed and retried messages arrive', { concurrenc
       checkGuide(context, name, javaExample(name, cluster().directory)),
     )
   }
+  test('java guide with the client 4.5.2', { skip: missingTools('java', 'mvn') }, (context) =>
+    checkGuide(context, 'java', java4Example(cluster().directory), forJava4),
+  )
   test('go guide', { skip: missingTools('go') }, (context) =>
     checkGuide(context, 'go', goExample()),
   )
