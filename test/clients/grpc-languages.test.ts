@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { ClientDriver } from '../harness/client-driver.ts'
 import { STEADY_LEADER, useCluster } from '../harness/cluster.ts'
-import { GRPC_CLIENTS, GRPC_DRIVERS } from '../harness/grpc-clients.ts'
+import { GRPC_CLIENTS, GRPC_DRIVERS, quickRetriesFor } from '../harness/grpc-clients.ts'
 import { GrpcScene } from '../harness/grpc-scene.ts'
 import { missingTools } from '../support/external-tools.ts'
 
@@ -50,6 +50,20 @@ for (const [language, skip] of Object.entries(SKIPS)) {
     await driver.until('all messages', () => keysOf(ordered.group).length >= COUNT)
     const wanted = Array.from({ length: COUNT }, (_, at) => `fifo-${at}`)
     assert.deepEqual(keysOf(ordered.group), wanted)
+
+    // The C++ driver cannot fail a message.
+    if (language !== 'cpp') {
+      // All are stored before the consumer starts, so that they could arrive as one batch.
+      const failing = await scene.newGroupWith('+message.type=FIFO', {
+        consumeMessageOrderly: true,
+        groupRetryPolicy: quickRetriesFor(language),
+      })
+      await driver.call('send', { topic: failing.topic, prefix: 'fails1', count: 1, fifo: 'one' })
+      await driver.call('send', { topic: failing.topic, prefix: 'next', count: 2, fifo: 'one' })
+      await driver.call('push', failing)
+      await driver.until('the retry and its successors', () => keysOf(failing.group).length >= 4)
+      assert.deepEqual(keysOf(failing.group), ['fails1-0', 'fails1-0', 'next-0', 'next-1'])
+    }
 
     const paid = await scene.newGroupWith('+message.type=TRANSACTION', {})
     for (const end of ['commit', 'rollback', 'open']) {

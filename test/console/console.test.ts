@@ -3,7 +3,9 @@ import { after, before, describe, test } from 'node:test'
 import { RemotingClient } from '@ringledger/network'
 import { RequestCode } from '@ringledger/protocol'
 import type { Page } from 'playwright-core'
+import { popRequest } from '../../packages/broker/src/service/pop/pop-client-fake.ts'
 import { Admin } from '../../packages/cli/src/mqadmin/admin.ts'
+import { sendTo } from '../../packages/cli/src/mqadmin/send.ts'
 import { Cluster, STEADY_LEADER } from '../harness/cluster.ts'
 import { runMqadmin } from '../harness/mqadmin.ts'
 import { ask } from '../harness/name-server.ts'
@@ -278,6 +280,64 @@ describe('the console in a browser', { skip: missingTools('chromium') }, () => {
     await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click()
     await page.getByText('skipped unconsumed messages: up to 1 for reader').waitFor()
     await page.getByRole('button', { name: 'Close' }).click()
+  })
+
+  test('a blocked key leads to its message, and is unblocked', async (t) => {
+    const client = new Admin({ addresses: [cluster.nameServer], source: 'option' })
+    t.after(() => client.close())
+    const leader = { broker: cluster.name, address: cluster.addressOf(await cluster.leader()) }
+    await cluster.createTopic('parcels', 1)
+    await page.goto(`${running.url}/#/groups`)
+    await page.getByRole('button', { name: 'New consumer group' }).click()
+    await page.getByLabel('Name').fill('shipping')
+    await page.getByLabel('Delivery order').selectOption('ordered by key')
+    await page.getByRole('button', { name: 'Create' }).click()
+    await page.getByRole('link', { name: 'shipping' }).waitFor()
+    const message = { topic: 'parcels', queueId: 0, bornTimestampMs: Date.now(), flag: 0 }
+    for (const id of ['packed', 'shipped']) {
+      const properties = new Map(Object.entries({ UNIQ_KEY: id, __SHARDINGKEY: 'order-42' }))
+      await sendTo(client, leader, { ...message, properties, body: Buffer.from(id) })
+    }
+    // The second pop waits until the first one has timed out.
+    for (const invisibleTime of ['100', '3600000']) {
+      const poll = { invisibleTime, pollTime: '60000', bornTime: `${Date.now()}` }
+      const pop = popRequest({
+        consumerGroup: 'shipping',
+        topic: 'parcels',
+        order: 'true',
+        ...poll,
+      })
+      await client.invokeBroker(leader.address, { ...pop, timeoutMs: 120_000 })
+    }
+    await page.goto(`${running.url}/#/messages?topic=parcels&by=id&value=shipped`)
+    await page.getByRole('cell', { name: 'Blocked since' }).getByRole('link').click()
+    await page.locator('pre', { hasText: 'packed' }).waitFor()
+    await page.goto(`${running.url}/#/groups/shipping`)
+    const row = page.getByRole('row', { name: /^order-42 parcels/ })
+    await row.getByRole('button', { name: 'Unblock' }).click()
+    await page.getByRole('dialog').getByRole('button', { name: 'Unblock' }).click()
+    await row.waitFor({ state: 'detached' })
+    const letters = await messagesAt(client, leader, '%DLQ%shipping')
+    assert.deepEqual(
+      letters.map(({ body }) => body),
+      ['packed'],
+    )
+  })
+
+  test("a standby site's lag, a fenced replica and a witness's time left are readable", async () => {
+    const disk = { freeBytes: 1, fullInMs: 108_273 * 60_000 }
+    const witness = { id: 'n9', connected: true, behindBytes: 0, release: '9.8.7', disk }
+    const json = JSON.parse((await admin('clusterList', '--json')).stdout)
+    json[0].runtime.raftWitnesses = JSON.stringify([witness])
+    Object.assign(json[1], { standby: true, learner: true, siteName: 'west', behindMs: 11_200 })
+    Object.assign(json[2], { fenced: true, id: -1, answers: false, runtime: undefined })
+    const other = await running.browser.newPage()
+    await other.route(/clusterList/, (route) => route.fulfill({ json }))
+    await other.goto(running.url)
+    for (const name of [/west standby site 12 seconds/, /fenced/, /full in 75 days 9\.8\.7/]) {
+      await other.getByRole('row', { name }).waitFor()
+    }
+    await other.close()
   })
 
   test('a replica that is being added is joining', async () => {

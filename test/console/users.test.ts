@@ -73,11 +73,11 @@ describe('the console with users', { skip: missingTools('chromium') }, () => {
 
     await press(page, 'New ACL entry')
     await field('Resources').fill('Topic:orders, Group:billing*')
-    await field('Actions').fill('Publish')
+    await field('Actions').fill('Publish, Sub')
     await field('Decision').selectOption('deny')
     await press(page.getByRole('dialog'), 'Create')
     // The decision must survive the error.
-    await page.getByRole('dialog').getByRole('alert').waitFor()
+    await page.getByRole('dialog').getByText('Unknown action: Publish').waitFor()
     await field('Actions').fill('Pub, Sub')
     await confirm('Create')
     await assert.rejects(send, /the decision is deny/)

@@ -12,6 +12,7 @@ import sys
 import threading
 import time
 import traceback
+from collections import Counter
 
 from rocketmq import (ClientConfiguration, ConsumeResult, Credentials, FilterExpression, Message,
                       MessageListener, Producer, PushConsumer, SimpleConsumer, TransactionChecker,
@@ -122,12 +123,17 @@ def report(member, message):
 class Listener(MessageListener):
     def __init__(self, member):
         self.member = member
+        # The client does not count the attempts of its own FIFO retries.
+        self.calls = Counter()
 
     def consume(self, message):
         """A message with `fails2` in its key fails its first two attempts."""
         report(self.member, message)
         failures = re.search(r"fails(\d+)", next(iter(message.keys)))
-        if failures and (message.delivery_attempt or 1) <= int(failures[1]):
+        delivery = (message.message_id, message.receipt_handle, message.delivery_attempt)
+        attempt = (message.delivery_attempt or 1) + self.calls[delivery]
+        if failures and attempt <= int(failures[1]):
+            self.calls[delivery] += 1
             return ConsumeResult.FAILURE
         return ConsumeResult.SUCCESS
 
