@@ -8,6 +8,7 @@ import {
   parseOffsetMessageId,
   RequestCode,
   ResponseCode,
+  SystemTopic,
 } from '@ringledger/protocol'
 import { ensure } from '../../failure.ts'
 import { ORDERS } from '../applications.ts'
@@ -94,11 +95,21 @@ export class Orders implements Model {
     for (const { name, position } of this.acknowledged) {
       if (name.startsWith('rollback') || position < deletedBelow) continue
       for (const [recipient, consumed] of this.#consumed) {
-        if (consumed.has(name)) continue
+        if (consumed.has(name) || this.#isAbandoned(name)) continue
         return `${name} of ${brokerNameOf(this.#world.scenario)} never reaches ${recipient}`
       }
     }
     return undefined
+  }
+
+  /** Retention abandons a transaction first, and a failover can then prevent the deletion. */
+  #isAbandoned(name: string): boolean {
+    const { nodes, scenario } = this.#world
+    const index = nodes.find(({ isServing }) => isServing)?.store?.index
+    // docs/operate/troubleshooting.md: "open transactions are abandoned or rolled back"
+    if (!scenario.standby?.hasRetention || index === undefined) return false
+    const topic = SystemTopic.TRANS_CHECK_MAX_TIME
+    return index.query(topic, name, 1, 0, Number.MAX_SAFE_INTEGER).length > 0
   }
 
   /** It stays connected after its last send, for check-backs. */
