@@ -70,17 +70,17 @@ async function runDrills(lab: SiteLab, drills: readonly string[], context: Conte
   await applications.stop()
   if (!drills.includes('cost')) return
   await lab.askLeaders(primary, [topicRequest(TOPIC, QUEUES, '')])
-  const links = {
-    '1 Mbit/s': () => lab.network.limitLink(1),
-    'cut off': () => lab.network.cutLink(),
-  }
-  for (const [label, impair] of Object.entries(links)) {
-    impair()
-    await measure('cost', label, async () => ({
-      ...(await compareLatency(lab, primary, numberParameter(context, 'pairs'))),
-      growthBytes: await memoryGrowthBytes(lab, primary),
-    }))
-  }
+  const latency = () => compareLatency(lab, primary, numberParameter(context, 'pairs'))
+  const memory = async () => ({ growthBytes: await memoryGrowthBytes(lab, primary) })
+  // Latency comes first, because the disk stays busy for a while after a flood.
+  lab.network.cutLink()
+  await measure('latency', 'cut off', latency)
+  lab.network.restoreLink()
+  lab.network.limitLink(1)
+  await measure('latency', '1 Mbit/s', latency)
+  await measure('memory', '1 Mbit/s', memory)
+  lab.network.cutLink()
+  await measure('memory', 'cut off', memory)
 }
 
 /** The standby replicas are removed and added in turn, so that other work on the machine hits both. */
