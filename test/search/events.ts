@@ -58,7 +58,7 @@ function requestEvents(world: World, at: number): Event[] {
     ...othersOf(world, at).flatMap((other) => {
       const id = ids[other]
       const role = world.replica(other).driver.state.config.isWitness && { witness: true as const }
-      const changes = (['add', 'promote', 'remove'] as const).map((kind) => {
+      const changes = (['add', 'promote', 'demote', 'remove'] as const).map((kind) => {
         const change: MembershipChange =
           kind === 'add' ? { kind, id, address: '', ...role } : { kind, id }
         const apply = (one: Driver): void => one.step({ type: 'changeMembers', change })
