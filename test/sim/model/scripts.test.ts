@@ -15,7 +15,8 @@ const SCRIPTS = {
     mqadmin updateSubGroup -c C -g G -o true --attributes +order.level=key;
     send T plain keyed count=4; consume G topic=T does=crash as=grpc; age 80 busy`,
   'kept offsets include the finished messages behind a blocked key': `cluster;
-    mqadmin updateSubGroup -c C -g G -o true --attributes +order.level=key; send T plain keyed count=9;
+    mqadmin updateSubGroup -c C -g G -o true --attributes +order.level=key;
+    send T plain keyed count=9;
     consume G topic=T does=fail as=grpc; mqadmin deleteSubGroup -b @0 -g G; failover kill;
     mqadmin updateSubGroup -c C -g G -o true --attributes +order.level=key; check`,
   'a stale commit does not undo a replay': `cluster; send T plain; consume G topic=T;
