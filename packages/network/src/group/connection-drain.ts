@@ -62,6 +62,8 @@ export class ConnectionDrain implements FrameObserver {
   readonly #startMs = performance.now()
   /** By opaque: whether the request is a send. */
   readonly #pending = new Map<number, boolean>()
+  /** Pops without a response. The server cannot end one that is waiting for a read. */
+  readonly #pops = new Set<number>()
   readonly #timer: NodeJS.Timeout
   #lastSendMs = this.#startMs
   /** When the client was asked to reconnect. Once is enough, and some clients ignore it. */
@@ -85,7 +87,12 @@ export class ConnectionDrain implements FrameObserver {
     if (request === undefined || isResponse(request)) return true
     const { opaque } = request
     if (LONG_POLLS.has(request.code)) {
-      if (this.#pollsEndedMs === undefined || isOneway(request)) return true
+      if (isOneway(request)) return true
+      if (this.#pollsEndedMs === undefined) {
+        const isPop = request.code === RequestCode.POP_MESSAGE
+        if (isPop && this.#pops.size < MAX_TRACKED) this.#pops.add(opaque)
+        return true
+      }
       this.#reject(opaque, ResponseCode.SYSTEM_BUSY)
       return false
     }
@@ -118,7 +125,7 @@ export class ConnectionDrain implements FrameObserver {
 
   onWritten(frames: Buffer): void {
     let hasSend = false
-    for (let at = 0; this.#pending.size > 0; ) {
+    for (let at = 0; this.#pending.size + this.#pops.size > 0; ) {
       const sizeBytes = remotingFrameLength(frames, at, frames.length)
       if (sizeBytes <= 0) break
       const response = decoded(frames.subarray(at, at + sizeBytes))
@@ -126,6 +133,7 @@ export class ConnectionDrain implements FrameObserver {
       if (response === undefined || !isResponse(response)) continue
       hasSend ||= this.#pending.get(response.opaque) === true
       this.#pending.delete(response.opaque)
+      this.#pops.delete(response.opaque)
     }
     if (!hasSend) return
     queueMicrotask(() => this.#afterSend())
@@ -176,8 +184,16 @@ export class ConnectionDrain implements FrameObserver {
     if (closed || leftMs <= 0 || (isQuiet && isHttp2)) this.#end()
     else if (!isHttp2 && (isQuiet || leftMs <= settleMs)) {
       const endedMs = this.#endLongPolls()
-      if (isQuiet && nowMs - endedMs >= settleMs) this.#end()
+      if (!isQuiet || nowMs - endedMs < settleMs) return
+      if (this.#pops.size === 0) this.#end()
+      else this.#rejectPops(nowMs)
     } else if (this.#hasDroppedRequest) this.#afterSend()
+  }
+
+  #rejectPops(nowMs: number): void {
+    for (const opaque of this.#pops) this.#reject(opaque, ResponseCode.SYSTEM_BUSY)
+    this.#pops.clear()
+    this.#pollsEndedMs = nowMs
   }
 
   #end(): void {
