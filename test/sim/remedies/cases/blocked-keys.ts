@@ -64,7 +64,10 @@ async function consumeExcept(
 
 async function discardDeadLetter(drill: Drill, id: string): Promise<void> {
   assert.match(await drill.mqadmin(`deadLetterList -g ${GROUP} --json`), new RegExp(`"${id}"`))
-  await drill.mqadmin(`discardDeadLetters -g ${GROUP} --yes`)
+  const advice = await drill.advice(/1 dead letter/, 'deadLetters')
+  advice.says(/is ordered, so let the producer send again/)
+  await drill.follow(advice, 'deadLetterList')
+  await drill.follow(advice, 'discardDeadLetters')
 }
 
 export const CASES: readonly Case[] = [

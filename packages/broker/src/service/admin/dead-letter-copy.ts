@@ -129,9 +129,19 @@ function modeOf(group: string, topic: string | undefined, context: BrokerContext
   )
 }
 
-function popRetryTopic(group: string, topic: string | undefined, context: BrokerContext): string {
+/** Whether its pops are ordered, so that its dead letters cannot be resent to them. */
+export function popsInOrder(
+  group: string,
+  context: Pick<BrokerContext, 'subscriptionGroups'>,
+): boolean {
   const config = context.subscriptionGroups.get(group)
-  if (config?.consumeMessageOrderly === true || (config && boundTopicOf(config)) !== undefined) {
+  return (
+    config !== undefined && (config.consumeMessageOrderly || boundTopicOf(config) !== undefined)
+  )
+}
+
+function popRetryTopic(group: string, topic: string | undefined, context: BrokerContext): string {
+  if (popsInOrder(group, context)) {
     throw invalid(`${group} pops in order, and a resent dead letter would arrive out of order`)
   }
   if (topic === undefined || context.topics.get(topic) === undefined) {

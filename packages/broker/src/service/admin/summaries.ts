@@ -35,6 +35,7 @@ import { StatName } from '../stats/stats.ts'
 import { remainingIn } from '../topics/removed-messages.ts'
 import { ACCOUNTING_COLUMNS, accountingRow } from './admin-accounting.ts'
 import { consumersOfGroup } from './admin-clients.ts'
+import { popsInOrder } from './dead-letter-copy.ts'
 
 type Need = ReturnType<typeof topicNeed>
 
@@ -81,6 +82,7 @@ const handleConsumerGroupSummaries: SlicedHandler = function* (request, context)
   const { store, subscriptionGroups } = context
   if (wanted !== undefined) authorize(request, metadataNeed(topicNeed(wanted, ['Get'])), context)
   const withAccounting = extBool(request.ext, 'withAccounting', false)
+  const withOrder = extBool(request.ext, 'withOrder', false)
   const names: string[] = []
   if (wanted === undefined) for (const one of subscriptionGroups.all()) names.push(one.groupName)
   else if (!withAccounting) store.state.forEachGroupOfTopic(wanted, (group) => names.push(group))
@@ -104,9 +106,11 @@ const handleConsumerGroupSummaries: SlicedHandler = function* (request, context)
     const letters = hasLetters ? context.topics.get(dlqTopicOf(group)) : undefined
     const deadLetters = letters === undefined ? 0 : yield* messagesIn(letters, context)
     const row = [group, consumersOfGroup(group, context).length, outTps, lag, deadLetters]
+    if (withOrder) row.push(Number(popsInOrder(group, context)))
     groups.push(withAccounting ? [...row, ...(yield* accountingRow(context, group, wanted))] : row)
   }
   const columns = ['group', 'consumers', 'outTps', 'lag', 'deadLetters']
+  if (withOrder) columns.push('ordered')
   if (withAccounting) columns.push(...ACCOUNTING_COLUMNS)
   return yield* jsonResponse({ isLagComplete, columns, rows: Lazy.array(groups) })
 }

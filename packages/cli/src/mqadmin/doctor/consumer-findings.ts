@@ -23,6 +23,8 @@ const BEHIND_MS = 10 * 60_000
 const MANY_WAITING = 10_000
 /** Consumer groups with dead letters that get a finding of their own. */
 const MAX_NAMED = 200
+const SEND_AGAIN =
+  'The consumer group is ordered, so let the producer send again what is still needed. Then discard the dead letters'
 
 export function findIdleConsumerGroups(cluster: ClusterFacts): Finding[] {
   const rejected = groupsWithRejections(cluster)
@@ -132,13 +134,15 @@ function backlog({ broker, waiting, waitingLater, oldestMs }: ConsumerGroupFacts
 }
 
 export function findDeadLetters({ deadLetters }: ClusterFacts): Finding[] {
-  const findings = deadLetters.slice(0, MAX_NAMED).map<Finding>(({ group, messages }) => ({
-    kind: 'deadLetters',
-    problem: `${group} has ${amount(messages, 'dead letter', 'dead letters')}`,
-    advice: `list ${messages === 1 ? 'it' : 'them'} with: mqadmin deadLetterList -g ${shellWord(group)}, and correct the cause. To deliver again: mqadmin resendDeadLetters -g ${shellWord(group)} --yes. To give up: mqadmin discardDeadLetters -g ${shellWord(group)} --yes`,
-    topic: dlqTopicOf(group),
-    group,
-  }))
+  const findings = deadLetters
+    .slice(0, MAX_NAMED)
+    .map<Finding>(({ group, messages, isOrdered }) => ({
+      kind: 'deadLetters',
+      problem: `${group} has ${amount(messages, 'dead letter', 'dead letters')}`,
+      advice: `list ${messages === 1 ? 'it' : 'them'} with: mqadmin deadLetterList -g ${shellWord(group)}, and correct the cause. ${isOrdered ? SEND_AGAIN : `To deliver again: mqadmin resendDeadLetters -g ${shellWord(group)} --yes. To give up`}: mqadmin discardDeadLetters -g ${shellWord(group)} --yes`,
+      topic: dlqTopicOf(group),
+      group,
+    }))
   if (deadLetters.length <= MAX_NAMED) return findings
   const others = amount(deadLetters.length - MAX_NAMED, 'consumer group', 'consumer groups')
   const advice = 'list them with: mqadmin groupSummary --sort deadLetters'

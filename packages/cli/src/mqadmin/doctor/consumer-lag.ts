@@ -54,6 +54,8 @@ export interface Backlogs {
   readonly waiting: Waiting
   /** Pending dead letters by consumer group, except those on `withoutSummaries`. */
   readonly deadLetters: ReadonlyMap<string, number>
+  /** The consumer groups that pop in order. */
+  readonly ordered: ReadonlySet<string>
   /** The consumer groups with any missed, stranded or soon expiring messages. */
   readonly accounted: readonly Accounted[]
   /** Leaders that run Apache RocketMQ or an earlier release. */
@@ -68,8 +70,12 @@ export async function backlogsOf(
   const accounted: Accounted[] = []
   const found: WaitingGroup[][] = []
   const deadLetters = new Map<string, number>()
+  const ordered = new Set<string>()
   const withoutSummaries: NodeFacts[] = []
-  const request = { code: RequestCode.GET_CONSUMER_GROUP_SUMMARIES, ext: { withAccounting } }
+  const request = {
+    code: RequestCode.GET_CONSUMER_GROUP_SUMMARIES,
+    ext: { withAccounting, withOrder: true },
+  }
   const responses = await inParallel(leaders, MAX_CONCURRENT_REQUESTS, async (node) => {
     return { node, summaries: await orNothing(summariesAt(admin, node.address, request)) }
   })
@@ -86,12 +92,13 @@ export async function backlogsOf(
       const { deadLetters: count = 0, expired = 0, skipped = 0, unsubscribed = 0 } = row
       if (expired + skipped + unsubscribed + urgencyOf(row) > 0)
         accounted.push({ node, group, row })
+      if (row.ordered) ordered.add(group)
       if (count > 0) deadLetters.set(group, (deadLetters.get(group) ?? 0) + count)
     }
   }
   const behind = found.flat().filter(({ messages }) => messages > 0)
   const waiting = new Map(behind.map((one) => [`${one.node.broker}@${one.group}`, one]))
-  return { waiting, deadLetters, accounted, withoutSummaries }
+  return { waiting, deadLetters, ordered, accounted, withoutSummaries }
 }
 
 function urgencyOf({ stranded = 0, newlyExpired = 0, expiringTopics = 0 }: Metrics): number {

@@ -223,7 +223,7 @@ async function queryRuntime(
 /** The largest first. */
 async function deadLettersOf(
   admin: Admin,
-  { deadLetters, withoutSummaries }: Backlogs,
+  { deadLetters, ordered, withoutSummaries }: Backlogs,
 ): Promise<ClusterFacts['deadLetters']> {
   const counts = new Map(deadLetters)
   const all = withoutSummaries.length === 0 ? [] : await allTopics(admin)
@@ -235,9 +235,11 @@ async function deadLettersOf(
       if (messages > 0) counts.set(group, (counts.get(group) ?? 0) + messages)
     }
   })
-  return Array.from(counts, ([group, messages]) => ({ group, messages })).sort(
-    (left, right) => right.messages - left.messages || compare(left.group, right.group),
-  )
+  return Array.from(counts, ([group, messages]) => ({
+    group,
+    messages,
+    isOrdered: ordered.has(group),
+  })).sort((left, right) => right.messages - left.messages || compare(left.group, right.group))
 }
 
 async function messagesOf(admin: Admin, address: string, topic: string): Promise<number> {

@@ -119,7 +119,11 @@ export interface ClusterFacts {
   /** Whom a quota has just delayed or rejected. */
   readonly throttled?: readonly BrokerUsage[]
   readonly abandoned?: readonly AbandonedFacts[]
-  readonly deadLetters: readonly { readonly group: string; readonly messages: number }[]
+  readonly deadLetters: readonly {
+    readonly group: string
+    readonly messages: number
+    readonly isOrdered?: boolean
+  }[]
 }
 
 /** The abandoned transactions of one topic on one broker group. */
