@@ -385,7 +385,7 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
     'topic',
   ),
   ringledger_key_window_messages: gauge(
-    'On the leader, in key order: the unfinished messages that count against `maxKeyOrderMessages`.',
+    'On the leader, in key order: the unfinished messages that count against the limit `keyOrderMessages`.',
     'consumer_group',
     'topic',
   ),
