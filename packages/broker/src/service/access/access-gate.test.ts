@@ -167,7 +167,7 @@ const TABLE: Readonly<Record<string, readonly number[]>> = {
   'Topic:* Get|List': [21],
   'Group:G Sub': [35],
   'Group:G Sub|Get': [38],
-  'Group:G Get': [203, 307, 343, 352, 200_078, 900_016],
+  'Group:G Get': [203, 307, 343, 352, 200_078, 900_016, 900_110],
   'Group:G Update': [200_079],
   'Group:G Delete': [207],
   'Group:G Create|Update': [200, 225],
@@ -179,7 +179,7 @@ const TABLE: Readonly<Record<string, readonly number[]>> = {
   'Group:G Sub|Get, Topic:T Sub|Get': [14, 200_055],
   'Group:G Sub|Update, Topic:T Sub|Update': [15, 401],
   'Group:G Get, Topic:T Get': [208, 223, 303, 308, 321, 345, 200_077],
-  'Group:G Update, Topic:T Update': [222, 314, 353],
+  'Group:G Update, Topic:T Update': [222, 314, 353, 900_111],
   'Cluster:DefaultCluster Get': [
     ...[26, 28, 43, 45, 60, 61, 204, 315, 317, 328, 354, 355, 402, 907, 1005, 1006, 1007, 2003],
     ...[3004, 3005, 3009, 3010, 200_074, 900_003, 900_050, 900_052, 900_070, 900_071],
@@ -187,7 +187,7 @@ const TABLE: Readonly<Record<string, readonly number[]>> = {
   'Cluster:DefaultCluster Update': [
     ...[25, 306, 316, 329, 902, 903, 1002, 2001, 2002, 2004, 5001],
     ...[3001, 3002, 3003, 3006, 3007, 3008, 900_004, 900_005, 900_040, 900_041],
-    ...[900_042, 900_043, 900_045, 900_051, 900_072, 900_082],
+    ...[900_042, 900_043, 900_045, 900_051, 900_072, 900_082, 900_090],
   ],
 }
 
