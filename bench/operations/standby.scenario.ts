@@ -94,7 +94,8 @@ async function compareLatency(
     for (const change of ['remove', 'add'] as const) {
       const leaders = await lab.leaders(primary)
       await changeStandby(lab, leaders, otherThan(primary), change)
-      const load = { rate: 500, warmupSeconds: 0.5, seconds: 2 }
+      // The warm-up covers the handshakes and the first window of replicas that were just added.
+      const load = { rate: 500, warmupSeconds: 1.5, seconds: 2 }
       const results = await Promise.all(leaders.map((leader) => send(leader, BODY_BYTES, load)))
       p99Ms[change].push(...results.map(({ latency }) => latency.p99Ms))
     }

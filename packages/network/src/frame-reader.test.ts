@@ -213,3 +213,19 @@ test('property: random bytes cause no exception, and the reader stays within its
     ),
   )
 })
+
+test('a reader gets its full buffer with its first bytes, outside the budget', () => {
+  const frames = []
+  const reader = new FrameReader({
+    keptBytes: 4096,
+    firstBytes: 4,
+    budget: new ReadBudget(0),
+    frameLength: () => 3,
+    onFrame: (buffer, start, end) => frames.push(buffer.toString('latin1', start, end)) > 0,
+  })
+  assert.equal(reader.place().length, 4)
+  for (const text of ['abcd', 'ef']) assert.ok(reader.received(reader.place().write(text)))
+  assert.deepEqual(frames, ['abc', 'def'])
+  assert.equal(reader.place().length, 4096)
+  reader.close()
+})

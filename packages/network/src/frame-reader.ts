@@ -39,6 +39,8 @@ export class ReadBudget {
 
 export interface FrameReaderOptions {
   readonly keptBytes: number
+  /** A smaller buffer for the first read, for streams that often end without one. */
+  readonly firstBytes?: number
   /** Of `keptBytes` each. Absent: the reader keeps one of its own. */
   readonly buffers?: ReadBuffers
   readonly budget: ReadBudget
@@ -77,7 +79,8 @@ export class FrameReader {
 
   constructor(options: FrameReaderOptions) {
     this.#options = options
-    this.#buffer = options.buffers?.common ?? Buffer.allocUnsafeSlow(options.keptBytes)
+    this.#buffer =
+      options.buffers?.common ?? Buffer.allocUnsafeSlow(options.firstBytes ?? options.keptBytes)
     this.#place = this.#buffer
   }
 
@@ -209,6 +212,7 @@ export class FrameReader {
   #ensureCapacity(frameBytes: number): void {
     if (this.failure !== 'none') return
     const { keptBytes } = this.#options
+    if (this.#buffer.length < keptBytes) this.#reallocate(keptBytes)
     const heldBytes = this.#end - this.#start
     if (heldBytes === 0) {
       this.#start = 0
@@ -254,6 +258,10 @@ export class FrameReader {
       return
     }
     if (change < 0) budget.giveBack(-change)
+    this.#reallocate(sizeBytes)
+  }
+
+  #reallocate(sizeBytes: number): void {
     const buffer = Buffer.allocUnsafeSlow(sizeBytes)
     const heldBytes = this.#end - this.#start
     this.#buffer.copy(buffer, 0, this.#start, this.#end)

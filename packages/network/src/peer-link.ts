@@ -34,6 +34,8 @@ import { ConnectionSniffer } from './tls/connection-sniffer.ts'
 import type { Turn } from './turn.ts'
 
 const READ_BUFFER_BYTES = 2 * 1024 * 1024
+/** Each attempt to reach a peer has a link. Their full buffers would cause frequent collections. */
+const FIRST_READ_BYTES = 16 * 1024
 /**
  * The buffer for a large frame is doubled until the frame fits, so it may be twice as long as the
  * longest frame.
@@ -102,6 +104,7 @@ export class PeerLink implements ByteTaker {
     this.peerId = peerId
     this.#reader = new FrameReader({
       keptBytes: READ_BUFFER_BYTES,
+      firstBytes: FIRST_READ_BYTES,
       budget: new ReadBudget(LARGE_FRAME_BUDGET_BYTES),
       frameLength: (buffer, start, end) =>
         this.up ? peerFrameLength(buffer, start, end) : helloFrameLength(buffer, start, end),
