@@ -28,6 +28,9 @@ const GOALS: MetricsSnapshot = {
   p99Share: 1.2,
   growthBytes: 64 * MIB,
 }
+/** Until replicas that were just added have connected and got their first window of entries. */
+const SETTLE_SECONDS = 6
+const SAMPLES = 4
 const TOPIC = 'cost'
 const FLOOD_BYTES = 384 * MIB
 const FLOOD_BODY_BYTES = 64 * 1024
@@ -35,7 +38,7 @@ const FLOOD_BODY_BYTES = 64 * 1024
 export const scenario: Scenario = {
   title: 'a standby site 60 ms away: switchover, promotion, and the cost of a slow or cut link',
   plots: [],
-  parameters: { drills: DRILLS.join(','), pairs: '7' },
+  parameters: { drills: DRILLS.join(','), pairs: '2' },
   run: async (context) => {
     const drills = (context.parameters.drills ?? '').split(',')
     const unknown = drills.find((name) => !DRILLS.includes(name))
@@ -94,10 +97,11 @@ async function compareLatency(
     for (const change of ['remove', 'add'] as const) {
       const leaders = await lab.leaders(primary)
       await changeStandby(lab, leaders, otherThan(primary), change)
-      // The warm-up covers the handshakes and the first window of replicas that were just added.
-      const load = { rate: 500, warmupSeconds: 1.5, seconds: 2 }
-      const results = await Promise.all(leaders.map((leader) => send(leader, BODY_BYTES, load)))
-      p99Ms[change].push(...results.map(({ latency }) => latency.p99Ms))
+      for (let sample = 0; sample < SAMPLES; sample++) {
+        const load = { rate: 500, warmupSeconds: sample === 0 ? SETTLE_SECONDS : 0.25, seconds: 2 }
+        const results = await Promise.all(leaders.map((leader) => send(leader, BODY_BYTES, load)))
+        p99Ms[change].push(...results.map(({ latency }) => latency.p99Ms))
+      }
     }
   }
   const [withoutP99Ms, withP99Ms] = [median(p99Ms.remove), median(p99Ms.add)]
