@@ -41,7 +41,8 @@ async function measureQuickStart(command: string): Promise<MetricsSnapshot> {
   try {
     const { code, stderr } = await run('start', '--base-port', String(port))
     if (code !== 0) throw new Error(stderr)
-    await firstSend(`127.0.0.1:${port}`, TOPIC)
+    // The topic may not be registered yet, and a producer then takes the default topic's route.
+    await firstSend(`127.0.0.1:${port}`, TOPIC, 'TBW102')
     return { quickStartMs: performance.now() - startMs }
   } finally {
     await run('clean')
