@@ -296,11 +296,15 @@ export class ConsumerOffsets implements BrokerService {
     return offset
   }
 
-  /** Leader only. Writes the offset unchanged, which tells all replicas that its reset was taken. */
+  /**
+   * Leader only. Writes the offset unchanged, which tells all replicas that its reset was taken.
+   * It waits for no flush, because it must precede the records of the pops that follow.
+   */
   confirm(topic: string, group: string, queueId: number, nowMs: number): void {
     if (this.hasPendingReset(topic, group, queueId)) return
     this.#put(topic, group, queueId, this.query(topic, group, queueId))
-    this.flushSoon(nowMs)
+    const pending = this.#overlay.get(topic, group, queueId) as PendingOffset
+    if (this.#writeRecord([pending]) !== undefined) this.flushSoon(nowMs)
   }
 
   /** The consumer has not got the reset offset yet, so its commits do not count. */
