@@ -139,12 +139,14 @@ export class LiteDelivery {
           found.heldBack = { queueName, neededBytes: scanned.neededBytes }
           break
         }
-        client.readyQueues.delete(queueName)
         found.delayMs ||= scanned.delayMs
         const [queue] = scanned.queues
+        // Its next message is cold, or corrupt and about to be repaired.
+        const isUnread = queue === undefined && (scanned.hasUnread || scanned.restCount > 0)
+        // A prefetched one keeps its turn. Behind all others, the cache would have dropped it.
+        if (mayWait || !isUnread) client.readyQueues.delete(queueName)
         if (queue === undefined) {
-          // Its next message is cold, or corrupt and about to be repaired.
-          if (scanned.hasUnread || scanned.restCount > 0) unread.push(queueName)
+          if (isUnread) unread.push(queueName)
           if (!mayWait && unread.length >= MAX_SKIPPED) break
           continue
         }
