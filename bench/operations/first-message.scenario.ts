@@ -41,8 +41,7 @@ async function measureQuickStart(command: string): Promise<MetricsSnapshot> {
   try {
     const { code, stderr } = await run('start', '--base-port', String(port))
     if (code !== 0) throw new Error(stderr)
-    // The topic may not be registered yet, and a producer then takes the default topic's route.
-    await firstSend(`127.0.0.1:${port}`, TOPIC, 'TBW102')
+    await firstSend(`127.0.0.1:${port}`, TOPIC)
     return { quickStartMs: performance.now() - startMs }
   } finally {
     await run('clean')

@@ -62,7 +62,8 @@ async function runsSideBySide(): Promise<void> {
 
 async function stopsWithItsParent(context: TestContext): Promise<void> {
   const script = `require('ringledger/broker').startBroker().then(JSON.stringify).then(console.log)`
-  const { child } = await started(context, [process.execPath, '-e', script])
+  const { child, nameServer } = await started(context, [process.execPath, '-e', script])
+  await firstSend(nameServer, 'undeclared', 'TBW102')
   assert.equal(readdirSync(temporary).length, 1)
   const watcher = watch(temporary)
   child.kill('SIGKILL')

@@ -8,6 +8,7 @@ import { formatHostPort } from '@ringledger/base/internal'
 import { type NodeSettings, type RunningBroker, startBroker } from '@ringledger/broker'
 import { runNameServer } from '@ringledger/name-server'
 import { probePort } from '@ringledger/network'
+import { SystemTopic } from '@ringledger/protocol'
 import { BrokerGroup } from '../commands/broker-group.ts'
 import { serveConsole } from '../commands/console.ts'
 import type { Closeable } from '../commands/lifecycle.ts'
@@ -101,7 +102,7 @@ export class DevServers {
     })
     try {
       await this.#declare(admin, localAddress(this.#options, settings.listenPort))
-      await this.#awaitRoutes(admin)
+      await this.#awaitRoutes(admin, settings)
     } finally {
       await admin.close()
     }
@@ -155,11 +156,13 @@ export class DevServers {
     }
   }
 
-  async #awaitRoutes(admin: Admin): Promise<void> {
+  async #awaitRoutes(admin: Admin, settings: NodeSettings): Promise<void> {
+    const topics = this.#options.topic.map(({ name }) => name)
+    if (settings.autoCreateTopicEnable) topics.push(SystemTopic.AUTO_CREATE_TOPIC_KEY)
     for (;;) {
       this.#registration = Promise.withResolvers()
       const [broker] = await listedBrokers(admin)
-      const routes = await Promise.all(this.#options.topic.map((one) => findRoute(admin, one.name)))
+      const routes = await Promise.all(topics.map((topic) => findRoute(admin, topic)))
       if (broker?.addresses.has(0) && !routes.includes(undefined)) return
       await this.#registration.promise
     }

@@ -14,6 +14,7 @@ import { type ClusterLayout, dataBrokers, HOST, nameServerAddress } from './layo
 export const SAMPLE_TOPIC = 'TopicTest'
 const SAMPLE_QUEUES = 8
 const REQUEST_TIMEOUT_MS = 2_000
+const ROUTE_LIMIT_MS = 10_000
 const RETRY_MS = 50
 
 /** The broker id of every registered address. The leader of each broker group has id 0. */
@@ -64,7 +65,7 @@ export async function waitForRegistrations(
   }
 }
 
-/** Creates the sample topic on the leader, if it does not exist. */
+/** Creates the sample topic on the leader, if it does not exist, and waits for its route. */
 export async function createSampleTopic(layout: ClusterLayout, leader: string): Promise<void> {
   await sendRequest(layout, leader, {
     code: RequestCode.UPDATE_AND_CREATE_TOPIC,
@@ -80,6 +81,12 @@ export async function createSampleTopic(layout: ClusterLayout, leader: string): 
       order: 'false',
     },
   })
+  const query = { code: RequestCode.GET_ROUTEINFO_BY_TOPIC, ext: { topic: SAMPLE_TOPIC } }
+  const endMs = performance.now() + ROUTE_LIMIT_MS
+  while (performance.now() < endMs) {
+    if (await sendRequest(layout, nameServerAddress(layout), query).catch(() => undefined)) return
+    await new Promise((next) => setTimeout(next, RETRY_MS))
+  }
 }
 
 async function sendRequest(
