@@ -33,8 +33,6 @@ const MAX_IN_FLIGHT_BYTES = 16 * 1024 * 1024
 const MAX_PER_DUTY = 256
 /** Of one duty. A live message waits for several on its way to a consumer. */
 const SLICE_MS = 0.5
-/** After a full slice, so that a burst leaves CPU time and disk bandwidth to live messages. */
-const PAUSE_MS = 1
 const DELIVERED_PER_CLOCK_READ = 16
 /** Messages are fetched from disk this long before they are due, so that a burst is on time. */
 const READY_AHEAD_MS = 1_000
@@ -63,7 +61,6 @@ export class TimerDelivery implements BrokerService {
   /** Queue offsets of messages that could not be written. */
   #again: number[] = []
   #againAtMs = 0
-  #resumeAtMs = 0
   /** Queue offsets of corrupt messages. There may be many, so one is probed for all. */
   #corrupt: number[] = []
   #corruptAtMs = 0
@@ -149,14 +146,12 @@ export class TimerDelivery implements BrokerService {
       for (const queueOffset of again) this.#deliverInOrder(queueOffset, nowMs)
       left -= again.length
     }
-    while (left > 0 && startMs >= this.#resumeAtMs && this.#hasCapacity()) {
+    while (left > 0 && this.#hasCapacity()) {
       const queueOffset = this.#ready.nextMs <= nowMs ? this.#ready.take() : window.takeDue(nowMs)
       if (queueOffset < 0) break
       this.#deliverInOrder(queueOffset, nowMs)
       left -= 1
-      if (left % DELIVERED_PER_CLOCK_READ === 0 && clock.monotonicMs() - startMs >= SLICE_MS) {
-        this.#resumeAtMs = startMs + SLICE_MS + PAUSE_MS
-      }
+      if (left % DELIVERED_PER_CLOCK_READ === 0 && clock.monotonicMs() - startMs >= SLICE_MS) break
     }
     return left < MAX_PER_DUTY
   }
@@ -227,8 +222,7 @@ export class TimerDelivery implements BrokerService {
     const aheadMs = this.#ready.isFull ? 0 : READY_AHEAD_MS
     const searchMs = this.#windowWait.isWaiting ? Number.POSITIVE_INFINITY : window.searchMs
     const nextMs = Math.min(this.#ready.nextMs, window.nextMs - aheadMs, searchMs)
-    const dueAtMs = clock.monotonicMs() + nextMs - clock.wallMs()
-    return Math.min(againMs, Math.max(dueAtMs, this.#resumeAtMs))
+    return Math.min(againMs, clock.monotonicMs() + nextMs - clock.wallMs())
   }
 
   #hasCapacity(): boolean {
