@@ -25,7 +25,7 @@ async function started(
       headers,
       body: JSON.stringify(body),
     })
-  return { app, broker, get, post }
+  return { cluster, app, broker, get, post }
 }
 
 test('a command of mqadmin returns its JSON, and takes its options', async (t) => {
@@ -148,6 +148,36 @@ test("users are managed only with a visitor's own keys, and no secret is returne
     broker.asked(3001).map(({ AccessKey }) => AccessKey),
     ['ann'],
   )
+})
+
+test('a change of a user that fails halfway says where it was applied', async (t) => {
+  const { cluster, broker, post } = await started(t, [
+    [28, guarded],
+    [3002, () => ({ code: 0 })],
+  ])
+  await cluster.addBroker('broker-b', 0, [], [[3002, () => ({ code: 16, remark: 'no such user' })]])
+  const signedIn = await post('/api/sign-in', { accessKey: 'ann', secretKey: 'her secret' })
+  const headers = { ...OWN, cookie: signedIn.headers.get('set-cookie') }
+  const user = { clusterName: 'RaftCluster', username: 'shop', password: 'hush' }
+  const response = await post('/api/commands/updateUser', user, headers)
+  assert.equal(response.status, 502)
+  assert.match(await response.text(), new RegExp(`no such user.*applied on ${broker.address}"`))
+})
+
+test('no request goes to an address that the name servers do not know', async (t) => {
+  const handlers = [[26, () => ({ code: 0 })]]
+  const { broker, get } = await started(t, handlers)
+  const { broker: foreign } = await started(t, handlers)
+  const port = Number(foreign.address.split(':')[1]).toString(16).padStart(8, '0')
+  for (const path of [
+    `getBrokerConfig?brokerAddr=${foreign.address}`,
+    `producer?broker=${foreign.address}`,
+    `queryMsgById?topic=orders&msgId=7F000001${port}${'0'.repeat(16)}`,
+  ]) {
+    assert.match(await (await get(`/api/commands/${path}`)).text(), /know no broker at/)
+  }
+  assert.deepEqual(foreign.requests, [])
+  assert.ok((await get(`/api/commands/getBrokerConfig?brokerAddr=${broker.address}`)).ok)
 })
 
 test('until a broker has responded, a visitor sees the outage but no topics', async (t) => {

@@ -20,6 +20,7 @@ import { AdminError, RejectedError, UsageError } from '../mqadmin/errors.ts'
 import { clusterBrokers } from '../mqadmin/queries.ts'
 import { runtimeInfo } from '../mqadmin/replica-states.ts'
 import { AnonymousAccess } from './anonymous-access.ts'
+import { ConfinedAdmin, namesAddress } from './confined-admin.ts'
 import {
   findCommand,
   needsSignIn,
@@ -84,7 +85,8 @@ function addCommands(app: Hono, settings: ConsoleSettings, signIns: SignIns): vo
     const ask = async (signal?: AbortSignal): Promise<string> => {
       const run = async (admin: Admin): Promise<unknown> =>
         withoutSecrets(command, (await command.run(admin, options)).json)
-      return stringifyJson(await withAdmin(settings, credentials, run, signal))
+      const Client = namesAddress(values) ? ConfinedAdmin : Admin
+      return stringifyJson(await withAdmin(settings, credentials, run, signal, Client))
     }
     const question = JSON.stringify([credentials, command.name, values])
     const json = changes ? await ask() : await reads.ask(question, context.req.raw.signal, ask)
@@ -127,8 +129,9 @@ async function withAdmin<Result>(
   credentials: Credentials | undefined,
   ask: (admin: Admin) => Promise<Result>,
   signal?: AbortSignal,
+  Client: typeof Admin = Admin,
 ): Promise<Result> {
-  const admin = new Admin(nameServers, { credentials, tls, signal })
+  const admin = new Client(nameServers, { credentials, tls, signal })
   try {
     return await ask(admin)
   } finally {

@@ -2,6 +2,7 @@
 import { asJsonObject, jsonBody, parseJsonBody, RequestCode } from '@ringledger/protocol'
 import type { Admin } from '../admin.ts'
 import { type AdminCommand, ON_BROKERS, type OptionSpec, oneOf } from '../command.ts'
+import { AdminError } from '../errors.ts'
 import { leadersOf } from '../queries.ts'
 import { columns, type View } from '../view.ts'
 
@@ -40,11 +41,15 @@ export async function changeAt(
 ): Promise<View> {
   const { code, ext, body } = question
   const brokers = await leadersOf(admin, options)
-  for (const address of brokers) {
-    await admin.invokeBroker(
-      address,
-      body === undefined ? { code, ext } : { code, ext, body: jsonBody(body) },
-    )
+  const request = body === undefined ? { code, ext } : { code, ext, body: jsonBody(body) }
+  for (const [at, address] of brokers.entries()) {
+    try {
+      await admin.invokeBroker(address, request)
+    } catch (error) {
+      if (at === 0 || !(error instanceof AdminError)) throw error
+      const applied = `the change was already applied on ${brokers.slice(0, at).join(', ')}`
+      throw new AdminError(`${error.message}; ${applied}`, error.hint)
+    }
   }
   return {
     json: { brokers },
