@@ -330,11 +330,18 @@ describe('the console in a browser', { skip: missingTools('chromium') }, () => {
     const json = JSON.parse((await admin('clusterList', '--json')).stdout)
     json[0].runtime.raftWitnesses = JSON.stringify([witness])
     Object.assign(json[1], { standby: true, learner: true, siteName: 'west', behindMs: 11_200 })
+    json[1].runtime.standbyBehindMs = '11200'
+    json.push({ ...json[1], id: -1, answers: false, replicating: false, runtime: undefined })
     Object.assign(json[2], { fenced: true, id: -1, answers: false, runtime: undefined })
     const other = await running.browser.newPage()
     await other.route(/clusterList/, (route) => route.fulfill({ json }))
     await other.goto(running.url)
-    for (const name of [/west standby site 12 seconds/, /fenced/, /full in 75 days 9\.8\.7/]) {
+    for (const name of [
+      /west standby site 12 seconds/,
+      /west down at least 11 seconds/,
+      /fenced/,
+      /full in 75 days 9\.8\.7/,
+    ]) {
       await other.getByRole('row', { name }).waitFor()
     }
     await other.close()

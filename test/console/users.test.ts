@@ -72,7 +72,7 @@ describe('the console with users', { skip: missingTools('chromium') }, () => {
     await assert.rejects(send, /no matched policies/)
 
     await press(page, 'New ACL entry')
-    await field('Resources').fill('Topic:orders, Group:billing*')
+    await field('Resources').fill('Topic:orders，Group:billing*')
     await field('Actions').fill('Publish, Sub')
     await field('Decision').selectOption('deny')
     await press(page.getByRole('dialog'), 'Create')
@@ -111,6 +111,23 @@ describe('the console with users', { skip: missingTools('chromium') }, () => {
     await press(rowOf(/default policy.*only on Second/), 'Delete')
     await confirm('Delete')
     await page.getByText('There is no ACL entry.').waitFor()
+  })
+
+  test('ACLs are called unenforced only if no setting enforces them', async () => {
+    const warning = page.getByText('does not enforce ACLs')
+    for (const aclEnable of ['false', 'true']) {
+      const json = { [second]: { authorizationEnabled: 'false', aclEnable } }
+      await page.route(/getBrokerConfig/, (route) => route.fulfill({ json }), { times: 1 })
+      await Promise.all([page.waitForResponse(/getBrokerConfig/), page.reload()])
+      await page.getByText('There is no ACL entry.').waitFor()
+      await warning.waitFor({ state: aclEnable === 'true' ? 'detached' : 'visible' })
+    }
+  })
+
+  test('the dialog says that deleting an initial user does not last', async () => {
+    await press(rowOf(/^admin/), 'Delete')
+    await page.getByRole('dialog').getByText('is created again after a restart').waitFor()
+    await confirm('Cancel')
   })
 
   test('a producer has one row for all broker groups', async (context) => {

@@ -217,9 +217,14 @@ function role({ id, learner, standby }: BrokerNode): ComponentChild {
   return id > 0 ? t('follower') : html`<span class="bad">${t('running, no leader')}</span>`
 }
 
-/** A disaster would lose the messages of this time, so it is rounded up. */
-function standbyLag({ behindMs }: BrokerNode): string {
-  return behindMs === undefined ? t('unknown') : duration(behindMs, Math.ceil)
+/**
+ * A disaster would lose the messages of this time, so the replica's own figure is rounded up. The
+ * leader's figure is only a lower bound, because it starts again at a failover.
+ */
+function standbyLag({ behindMs = 0, runtime }: BrokerNode): string {
+  if (runtime?.standbyBehindMs !== undefined) return duration(behindMs, Math.ceil)
+  if (behindMs < 1_000) return t('unknown')
+  return t('at least {duration}', { duration: duration(behindMs, Math.floor) })
 }
 
 function behind(

@@ -25,7 +25,7 @@ export interface BrokerNode extends ReplicaHealth {
   /** The replica replicates the log without voting. */
   readonly learner?: boolean
   readonly siteName?: string
-  /** The replica is a learner at a standby site, which lacks at most the last `behindMs`. */
+  /** The replica is a learner at a standby site. */
   readonly standby?: boolean
   readonly behindMs?: number
   /** Another Raft group has superseded the replica's. */

@@ -72,9 +72,13 @@ export function userButtons(user: User, { clusterName, done }: Target): Componen
     action: t('Change'),
     done,
   }
+  const recreation =
+    userType === 'Super'
+      ? t('A user that broker.conf defines is created again after a restart.')
+      : ''
   const drop = {
     title: t('Delete {name}?', { name: username }),
-    text: `${t('Its ACL is also deleted, and its keys stop working.')} ${caution}`,
+    text: `${t('Its ACL is also deleted, and its keys stop working.')} ${caution} ${recreation}`,
     action: t('Delete'),
     isDanger: true,
     done,
@@ -119,7 +123,8 @@ const ACTION = /^(Pub|Sub|Create|Update|Delete|Get|List|All)$/i
 
 /** The commands take lists without blanks. @throws Rejection */
 function asLists(values: Record<string, string>): Options {
-  const listOf = (text: string): string => (text.match(/[^\s,]+/g) ?? []).join()
+  // Brokers would take any other separator, such as a Chinese comma, for a part of a name.
+  const listOf = (text: string): string => (text.match(/[^\s,;，；、]+/g) ?? []).join()
   // Brokers ignore an unknown action, so a typo would deny less than intended.
   const name = listOf(values.actions ?? '')
     .split(',')

@@ -73,9 +73,10 @@ function ClusterUsers({ clusterName, nodes, isReadOnly }: Props): ComponentChild
   const target = isReadOnly ? undefined : { clusterName, done }
   const leaders = nodes.filter(({ id }) => id === 0)
   const down = brokersOf(nodes).filter((name) => !brokersOf(leaders).includes(name))
-  const isUnenforced = nodes.some(
-    ({ address }) => configs.value?.[address]?.authorizationEnabled === 'false',
-  )
+  const isUnenforced = nodes.some(({ address }) => {
+    const config = configs.value?.[address]
+    return config?.authorizationEnabled === 'false' && config.aclEnable !== 'true'
+  })
   const drawAcls = (all: readonly Reported<Acl>[]): ComponentChild =>
     html`<${SearchTable} columns=${ACL_COLUMNS} rows=${aclRows(all, nodes, target)}
       prompt=${t('Find a user or a resource')} empty=${t('There is no ACL entry.')} />`

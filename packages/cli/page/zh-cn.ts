@@ -17,6 +17,8 @@ export const CHINESE = {
   'Abandoned transactions': '已放弃回查的事务',
   'Access key': 'AccessKey',
   acknowledged: '已确认',
+  'A user that broker.conf defines is created again after a restart.':
+    'broker.conf 中定义的用户会在重启后重新创建。',
   'ACL entries': 'ACL 条目',
   'ACL files differ': 'ACL 文件不一致',
   Actions: '操作',
@@ -29,6 +31,7 @@ export const CHINESE = {
   'An offset reset may have skipped it.': '重置位点时可能跳过了该消息。',
   'and its whole queue': '及其所在的整个队列',
   any: '任意',
+  'at least {duration}': '至少 {duration}',
   Attempt: '投递次数',
   'Attributes, such as retention.time=12h': '属性，例如 retention.time=12h',
   Backup: '备份',
