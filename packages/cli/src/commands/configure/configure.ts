@@ -10,7 +10,7 @@ import { isIP, isIPv6 } from 'node:net'
 import { dirname, join, resolve } from 'node:path'
 import { LedgerError } from '@ringledger/base'
 import { canonicalHost, formatHostPort, formatProperties } from '@ringledger/base/internal'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { CONFIG_PATHS_KEY } from '../../config/broker-group-configs.ts'
 import { sayFailure } from '../lifecycle.ts'
 import {
@@ -32,12 +32,13 @@ import {
   type SiteOptions,
   witnessIdsOf,
 } from './site-settings.ts'
-import { filesIn, standbySiteOf } from './standby-site.ts'
+import { filesIn, type StandbySite, standbySiteOf } from './standby-site.ts'
 
 /** Where the units of systemd expect the package. */
 const COMMANDS = '/opt/ringledger/bin'
 const DATA = '/var/lib/ringledger'
 const SECRET_BYTES = 18
+const SETUP_PAGE = 'docs/operate/three-servers.md'
 
 export interface ConfigureOptions extends PlanOptions, SiteOptions {
   readonly dir: string
@@ -92,9 +93,11 @@ export function configureCommand(command: Command): Command {
       text.split(','),
     )
     .option('--standby-load-balancer <host>', '--load-balancer of the standby site')
-    .option(
-      '--standby-of <directory>',
-      'these hosts are the standby site of the cluster with these files',
+    .addOption(
+      new Option(
+        '--standby-of <directory>',
+        'these hosts are the standby site of the cluster with these files',
+      ).conflicts(['cluster', 'group']),
     )
 }
 
@@ -122,6 +125,9 @@ function checkSiteOptions(options: ConfigureOptions): void {
   }
   if (standbyOf !== undefined && !site)
     reject('--standby-of needs --site, the name of the new site')
+  if (standbyOf !== undefined && resolve(standbyOf) === resolve(options.dir)) {
+    reject(`${standbyOf} has the files of the primary site; choose another directory with --dir`)
+  }
   if (standby && !(site && standbySite)) reject('--standby needs --site and --standby-site')
   if (!standby && (standbySite ?? options.standbyFloatingIp ?? options.standbyLoadBalancer)) {
     reject('the options of the standby site need --standby with its hosts')
@@ -148,7 +154,12 @@ function writeBothSites(
   const { witness = [], nameServers = [...servers, ...standby], site, standbySite } = options
   const isInStandby = (name: string): boolean =>
     standby.some((host, at) => host === canonicalHost(name) || name === `n${servers.length + at}`)
-  const own = { ...options, nameServers, witness: witness.filter((name) => !isInStandby(name)) }
+  const own = {
+    ...options,
+    nameServers,
+    witness: witness.filter((name) => !isInStandby(name)),
+    interface: options.standbyFloatingIp && !options.floatingIp ? undefined : options.interface,
+  }
   const groups = planBrokerGroups(servers, own)
   const primary = new Map([
     ...serverFiles(servers, groups, own),
@@ -162,15 +173,33 @@ function writeBothSites(
     interface: options.standbyFloatingIp && options.interface,
     loadBalancer: options.standbyLoadBalancer,
   }
-  const { files, advice } = standbySiteOf((name) => primary.get(name), standby, other)
+  const { files, advice } = standbyBeside(primary, standby, other)
+  if ([servers, standby].some((hosts) => nameServers.every((host) => hosts.includes(host)))) {
+    reject('the name servers would be lost with one site: list hosts of both in --name-servers')
+  }
   const all = new Map([
     ...[...primary].map(([name, text]) => [`${site}/${name}`, text] as const),
     ...[...files].map(([name, text]) => [`${standbySite}/${name}`, text] as const),
   ])
   const copy = `Copy each site's folder to ${DEFAULT_DIRECTORY} of its hosts.`
   process.stdout.write(`${writeNew(options.dir, all)} ${copy}\n`)
-  process.stdout.write(failoverAdvice(servers, groups, options))
-  process.stdout.write(advice)
+  process.stdout.write(failoverAdvice(servers, groups, own))
+  process.stdout.write(`${groupAddressAdvice(standby, other) ?? ''}${advice}`)
+}
+
+/** Both sites share their checks, whose errors name the options of the first. */
+function standbyBeside(
+  primary: ReadonlyMap<string, string>,
+  servers: readonly string[],
+  options: SiteOptions,
+): StandbySite {
+  try {
+    return standbySiteOf((name) => primary.get(name), servers, options)
+  } catch (error) {
+    if (!(error instanceof LedgerError)) throw error
+    const message = error.message.replace(/--(?=floating-ip|load-balancer)/g, '--standby-')
+    return reject(`site ${options.site}: ${message}`)
+  }
 }
 
 function writeStandbySite(
@@ -183,8 +212,12 @@ function writeStandbySite(
   process.stdout.write(`${writeNew(options.dir, files)} ${copy}\n`)
   process.stdout.write(
     "Set these lines in each broker group's file on the existing hosts, and do a rolling restart:\n" +
-      `${formatProperties(primaryChanges)}${advice}`,
+      formatProperties(primaryChanges),
   )
+  if (files.has('admin.env')) {
+    process.stdout.write('Copy admin.env to them too: it lists the name servers of both sites.\n')
+  }
+  process.stdout.write(`${groupAddressAdvice(servers, options) ?? ''}${advice}`)
 }
 
 function withCanonicalHosts(options: ConfigureOptions): ConfigureOptions {
@@ -259,17 +292,16 @@ export function serverFiles(
     .set('admin.env', `# For the shell of an administrator.\nexport ${variables.join(' ')}\n`)
 }
 
-/** What is left to do for the group address, or what a failover costs without one. */
-function failoverAdvice(
+/** What is left to do for the group address; undefined if there is none. */
+function groupAddressAdvice(
   servers: readonly string[],
-  groups: readonly BrokerGroupPlan[],
-  { floatingIp, loadBalancer, witness }: ConfigureOptions,
-): string {
-  const page = 'docs/operate/three-servers.md'
+  { floatingIp, loadBalancer, witness = [], site }: SiteOptions,
+): string | undefined {
   if (floatingIp !== undefined) {
     return (
       'Clients need the floating IP: run keepalived with keepalived.conf on every host ' +
-      `${witness === undefined ? '' : "except a witness's "}(${page}).\n`
+      (site === undefined ? '' : `of ${site} `) +
+      `${witness.length === 0 ? '' : "except a witness's "}(${SETUP_PAGE}).\n`
     )
   }
   if (loadBalancer !== undefined) {
@@ -278,15 +310,26 @@ function failoverAdvice(
     const dns = servers.some((host) => isIP(host) === 0)
       ? 'HAProxy needs the host names in DNS exactly as given: it reads neither /etc/hosts nor search domains.\n'
       : ''
-    return `Clients need the load balancer: run HAProxy with haproxy.cfg on ${loadBalancer} (${page}).\n${isIP(loadBalancer) === 0 ? hidden : ''}${dns}`
+    return `Clients need the load balancer: run HAProxy with haproxy.cfg on ${loadBalancer} (${SETUP_PAGE}).\n${isIP(loadBalancer) === 0 ? hidden : ''}${dns}`
   }
+  return undefined
+}
+
+/** What is left to do for the group address, or what a failover costs without one. */
+function failoverAdvice(
+  servers: readonly string[],
+  groups: readonly BrokerGroupPlan[],
+  options: SiteOptions,
+): string {
+  const advice = groupAddressAdvice(servers, options)
+  if (advice !== undefined) return advice
   if (servers.length === 1) return ''
   const several = groups.length > 1
   return [
     several
       ? 'After a failover, unkeyed sends move to another broker group at once; keyed ones fail for up to 30 s.'
       : 'After a failover, Java and Go clients wait up to 30 s for a new route, as with Apache RocketMQ.',
-    `To shorten that (${page}; the Kubernetes manifest already does):`,
+    `To shorten that (${SETUP_PAGE}; the Kubernetes manifest already does):`,
     '  --floating-ip or --load-balancer   a group address, for every kind of send',
     ...(several
       ? []

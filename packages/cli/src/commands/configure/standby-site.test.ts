@@ -3,9 +3,10 @@ import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { Command } from 'commander'
 import { loadBrokerConfig } from '../../config/broker-config.ts'
 import { systemEnvironment } from '../../config/environment.ts'
-import { runConfigure } from './configure.ts'
+import { configureCommand, runConfigure } from './configure.ts'
 import { filesIn, standbySiteOf } from './standby-site.ts'
 
 const EAST = ['10.0.0.11', '10.0.0.12', '10.0.0.13']
@@ -22,6 +23,16 @@ function configure(context, servers, options, exitCode = 0) {
     exitCode,
   )
   return dir
+}
+
+function printedBy(context, stream, action) {
+  const { mock } = context.mock.method(stream, 'write', () => true)
+  try {
+    action()
+    return mock.calls.map((call) => call.arguments[0]).join('')
+  } finally {
+    mock.restore()
+  }
 }
 
 function settingsAt(address, ...path) {
@@ -84,9 +95,60 @@ test('contradictory sites are rejected before any file is written', (context) =>
     { standby: undefined },
     { standby: EAST },
     { standbyLoadBalancer: '10.0.0.10' },
+    { standbyLoadBalancer: EAST[0] },
+    { loadBalancer: WEST[0] },
+    { nameServers: EAST },
+    { nameServers: WEST },
     { witness: ['n4', 'n5'] },
     { standbyOf: 'files' },
   ]
   for (const more of wrong)
     assert.ok(!existsSync(configure(context, EAST, { ...BOTH, ...more }, 1)))
+})
+
+test('only the standby site has a floating IP, and the advice covers both sites', (context) => {
+  const options = { ...BOTH, standbyFloatingIp: ['10.1.0.10'], interface: 'eth7', witness: ['n5'] }
+  const advice = printedBy(context, process.stdout, () => {
+    const dir = configure(context, EAST, options)
+    assert.match(readFileSync(join(dir, 'west/keepalived.conf'), 'utf8'), /interface eth7/)
+  })
+  assert.match(advice, /HAProxy .* on 10.0.0.10.*\n.*keepalived .* of west except a witness's/)
+})
+
+test('the name servers of a standby site with IPv6 addresses listen on them', (context) => {
+  const dir = configure(context, ['fd00::1'], { standbyOf: configure(context, EAST), site: 'west' })
+  assert.match(readFileSync(join(dir, 'namesrv.conf'), 'utf8'), /^bindAddress=::$/m)
+})
+
+test("a standby site's files can be derived again", (context) => {
+  const dir = configure(context, EAST, { ...BOTH, standbyLoadBalancer: '10.1.0.10' })
+  const options = { site: 'west', loadBalancer: '10.1.0.10' }
+  const { files, primaryChanges } = standbySiteOf(filesIn(join(dir, 'east')), WEST, options)
+  for (const [name, text] of files) assert.equal(text, filesIn(join(dir, 'west'))(name))
+  assert.deepEqual(primaryChanges.at(-1), ['proxyProtocolFrom', '10.0.0.10;10.1.0.10'])
+})
+
+test("errors name what to change, and never advise removing the primary site's files", (context) => {
+  const errorOf = (servers, options) =>
+    printedBy(context, process.stderr, () => configure(context, servers, options, 1))
+  assert.match(
+    errorOf(EAST, { ...BOTH, standbyLoadBalancer: 'a:1' }),
+    /west: --standby-load-balancer/,
+  )
+  const standbyOf = configure(context, EAST)
+  const west = { standbyOf, site: 'west' }
+  assert.match(errorOf(WEST, { ...west, dir: standbyOf }), /has the files of the primary site/)
+  appendFileSync(join(standbyOf, 'broker.conf'), 'metricsExporterType=DISABLE\n')
+  assert.match(errorOf(WEST, { ...west, loadBalancer: '10.1.0.10' }), /needs the metrics port/)
+})
+
+test('--standby-of rejects the names that it would ignore', () => {
+  const parse = (...words) =>
+    configureCommand(new Command().exitOverride()).parse(
+      [...WEST, '--standby-of', 'etc', ...words],
+      { from: 'user' },
+    )
+  assert.equal(parse().opts().standbyOf, 'etc')
+  for (const flag of ['--cluster', '--group'])
+    assert.throws(() => parse(flag, 'x'), /cannot be used/)
 })

@@ -3,10 +3,12 @@
  * name a host, a replica or a site differ, so both sites behave alike as the primary.
  */
 import { readFileSync } from 'node:fs'
+import { isIPv6 } from 'node:net'
 import { basename, join } from 'node:path'
 import {
   formatHostPort,
   formatProperties,
+  parseHostPort,
   parseProperties,
   splitList,
 } from '@ringledger/base/internal'
@@ -71,7 +73,8 @@ export function standbySiteOf(
     .filter(Boolean)
   const names = listed ?? ['broker.conf']
   const primary = names.map((name) => keysIn(read, name))
-  const options = { ...given, firstId: firstIdAfter(primary, servers) }
+  rejectSharedHosts(primary, servers, given)
+  const options = { ...given, firstId: firstIdAfter(primary) }
   const groups = plansOf(primary, servers, options)
   const listOf = (key: string): string[] => [
     ...new Set([main, ...primary].flatMap((keys) => splitList(keys.get(key) ?? ''))),
@@ -79,9 +82,11 @@ export function standbySiteOf(
   const [primaryName = given.site === 'main' ? 'first' : 'main'] = listOf('siteName')
   if (primaryName === given.site) reject(`both sites are named ${primaryName}`)
   if (listOf('namesrvAddr').length === 0) reject("the primary site's files have no namesrvAddr")
-  const nameServer = keysIn(read, 'namesrv.conf')
+  const nameServer = new Map(inherited(keysIn(read, 'namesrv.conf')))
+  const nameServerHosts = given.nameServers ?? servers
+  if (nameServerHosts.some(isIPv6)) nameServer.set('bindAddress', '::')
   const port = Number(nameServer.get('listenPort') ?? NAME_SERVER_PORT)
-  const added = (given.nameServers ?? servers).map((host) => formatHostPort({ host, port }))
+  const added = nameServerHosts.map((host) => formatHostPort({ host, port }))
   const nameServers = [...new Set([...listOf('namesrvAddr'), ...added])].join(';')
   const files = new Map<string, string>()
   for (const [at, group] of groups.entries()) {
@@ -92,7 +97,7 @@ export function standbySiteOf(
     const paths = listed.map((name) => join(DEFAULT_DIRECTORY, name)).join(':')
     files.set('broker.conf', formatProperties([[CONFIG_PATHS_KEY, paths]]))
   }
-  files.set('namesrv.conf', formatProperties(inherited(nameServer)))
+  files.set('namesrv.conf', formatProperties(nameServer))
   const variables = read('admin.env')?.replace(/NAMESRV_ADDR=\S*/, `NAMESRV_ADDR='${nameServers}'`)
   if (variables !== undefined) files.set('admin.env', variables)
   const primaryChanges: Settings = [
@@ -102,7 +107,7 @@ export function standbySiteOf(
   for (const proxy of proxiesOf(given.loadBalancer)) {
     primaryChanges.push([
       'proxyProtocolFrom',
-      [...listOf('proxyProtocolFrom'), proxy].sort().join(';'),
+      [...new Set(listOf('proxyProtocolFrom')).add(proxy)].sort().join(';'),
     ])
   }
   return {
@@ -124,12 +129,26 @@ function peersIn(keys: Keys) {
   return typeof peers === 'string' ? reject(`dLegerPeers of the primary site: ${peers}`) : peers
 }
 
+/** A site must not need a host that is lost with the other. */
+function rejectSharedHosts(
+  primary: readonly Keys[],
+  servers: readonly string[],
+  { floatingIp = [], loadBalancer }: SiteOptions,
+): void {
+  const own = [...servers, ...floatingIp, loadBalancer]
+  for (const keys of primary) {
+    const shared = peersIn(keys).find(({ host }) => own.includes(host))
+    if (shared !== undefined) reject(`${shared.host} is a host of the primary site`)
+    const address = parseHostPort(keys.get('groupAddress') ?? '')
+    if (typeof address !== 'string' && own.includes(address.host)) {
+      reject(`${address.host} is the group address of the primary site; each site needs its own`)
+    }
+  }
+}
+
 /** A replica's broker id follows from the number in its id, so the sites must not share a number. */
-function firstIdAfter(primary: readonly Keys[], servers: readonly string[]): number {
-  const peers = primary.flatMap(peersIn)
-  const shared = peers.find(({ host }) => servers.includes(host))
-  if (shared !== undefined) reject(`${shared.host} is a host of the primary site`)
-  return 1 + Math.max(...peers.map(({ id }) => Number(id.slice(1))))
+function firstIdAfter(primary: readonly Keys[]): number {
+  return 1 + Math.max(...primary.flatMap(peersIn).map(({ id }) => Number(id.slice(1))))
 }
 
 function plansOf(
@@ -140,9 +159,10 @@ function plansOf(
   const plans = planBrokerGroups(servers, { ...options, group: 'broker-a', groups: primary.length })
   return plans.map((plan, at) => {
     const keys = primary[at] as Keys
-    const { groupHost: host, groupPort: port } = plan
-    if (host !== undefined && keys.get('groupAddress') === formatHostPort({ host, port })) {
-      reject(`${host} is the group address of the primary site; each site needs its own`)
+    if (plan.groupHost !== undefined && keys.get('metricsExporterType') === 'DISABLE') {
+      reject(
+        'a group address needs the metrics port for its probes: remove metricsExporterType=DISABLE',
+      )
     }
     return {
       ...plan,
