@@ -22,6 +22,8 @@ jobs:
           ./fast-try.sh start
           bin/mqadmin sendMessage -n 127.0.0.1:9876 -t TopicTest -p hello
           ./fast-try.sh kill leader
+          # Only a new leader accepts this. The job's timeout ends the wait.
+          until bin/mqadmin sendMessage -n 127.0.0.1:9876 -t TopicTest -p 'still here'; do sleep 1; done
           bin/mqadmin consumeMessage -n 127.0.0.1:9876 -t TopicTest | grep hello
           ./fast-try.sh clean
           bin/ringledger dev --topic orders --stop-on-eof < /dev/null
