@@ -4,6 +4,7 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { mqadminAt } from '../harness/mqadmin.ts'
 import { freeBasePort, QUICK_START_OFFSETS } from '../support/ports.ts'
 import { type CommandResult, ROOT, runCommand } from '../support/run-command.ts'
 
@@ -68,6 +69,9 @@ test('three nodes start, survive the loss of one, stop, and start again', async 
   for (const node of ['n1', 'n2']) assert.equal((await run(`restart ${node}`)).code, 0)
   const log = await run(`logs ${id}`)
   assert.match(log.stdout, /is listening/)
+  const onTopic = (words: string) =>
+    mqadminAt({ nameServer: `127.0.0.1:${basePort}` }, [...words.split(' '), '-t', 'TopicTest'])
+  await onTopic('updateTopic -c RaftCluster -r 12 -w 12')
   assert.equal((await run('stop')).code, 0)
   assert.equal((await run('status')).code, 3)
 
@@ -76,6 +80,7 @@ test('three nodes start, survive the loss of one, stop, and start again', async 
   const whole = await run('status')
   assert.equal(whole.code, 0, said(whole))
   assert.equal(idsOf(whole.stdout).size, 3)
+  assert.match(await onTopic('topicRoute'), / 12 +12 +RW$/m)
 })
 
 test('one node is a group of one; clean leaves nothing', async (context) => {

@@ -56,17 +56,15 @@ export async function waitForRegistrations(
   limitMs: number,
   stopEarly: () => boolean,
 ): Promise<{ known: Registrations; accepted: boolean }> {
-  const endMs = performance.now() + limitMs
-  for (;;) {
-    const known = await registrations(layout).catch(() => new Map<string, number>())
-    if (accept(known)) return { known, accepted: true }
-    if (performance.now() >= endMs || stopEarly()) return { known, accepted: false }
-    await new Promise((next) => setTimeout(next, RETRY_MS))
-  }
+  const query = () => registrations(layout).catch(() => new Map<string, number>())
+  const known = await poll(query, (now) => accept(now) || stopEarly(), limitMs)
+  return { known, accepted: accept(known) }
 }
 
 /** Creates the sample topic on the leader, if it does not exist, and waits for its route. */
 export async function createSampleTopic(layout: ClusterLayout, leader: string): Promise<void> {
+  // The request would overwrite the queue numbers and permissions of an existing topic.
+  if (await hasSampleRoute(layout)) return
   await sendRequest(layout, leader, {
     code: RequestCode.UPDATE_AND_CREATE_TOPIC,
     flag: 0,
@@ -81,10 +79,26 @@ export async function createSampleTopic(layout: ClusterLayout, leader: string): 
       order: 'false',
     },
   })
+  await poll(() => hasSampleRoute(layout).catch(() => false), Boolean, ROUTE_LIMIT_MS)
+}
+
+async function hasSampleRoute(layout: ClusterLayout): Promise<boolean> {
   const query = { code: RequestCode.GET_ROUTEINFO_BY_TOPIC, ext: { topic: SAMPLE_TOPIC } }
-  const endMs = performance.now() + ROUTE_LIMIT_MS
-  while (performance.now() < endMs) {
-    if (await sendRequest(layout, nameServerAddress(layout), query).catch(() => undefined)) return
+  const expected = [ResponseCode.SUCCESS, ResponseCode.TOPIC_NOT_EXIST]
+  const { code } = await sendRequest(layout, nameServerAddress(layout), query, expected)
+  return code === ResponseCode.SUCCESS
+}
+
+/** Returns the first final result, or the last one when `limitMs` has passed. */
+async function poll<Result>(
+  query: () => Promise<Result>,
+  isFinal: (result: Result) => boolean,
+  limitMs: number,
+): Promise<Result> {
+  const endMs = performance.now() + limitMs
+  for (;;) {
+    const result = await query()
+    if (isFinal(result) || performance.now() >= endMs) return result
     await new Promise((next) => setTimeout(next, RETRY_MS))
   }
 }
@@ -93,6 +107,7 @@ async function sendRequest(
   layout: ClusterLayout,
   address: string,
   request: Parameters<RemotingClient['request']>[0],
+  expectedCodes: readonly number[] = [ResponseCode.SUCCESS],
 ): Promise<RemotingCommand> {
   const client = new RemotingClient({
     connectTimeoutMs: REQUEST_TIMEOUT_MS,
@@ -101,7 +116,7 @@ async function sendRequest(
   await client.connect(address)
   try {
     const response = await client.request(request, REQUEST_TIMEOUT_MS)
-    if (response.code === ResponseCode.SUCCESS) return response
+    if (expectedCodes.includes(response.code)) return response
     throw new LedgerError(
       'BAD_REQUEST',
       `${address}: ${response.remark ?? `code ${response.code}`}`,
