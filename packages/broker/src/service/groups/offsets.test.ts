@@ -184,18 +184,3 @@ test('after random updates and failures the last value is stored', () => {
     assert.equal(offsets.nextMs, Number.POSITIVE_INFINITY)
   }
 })
-
-test('a taken reset is confirmed without a flush, however many records are in flight', () => {
-  const { log, offsets } = setUp()
-  const entries = Array.from({ length: 8 }, (_, queueId) => [queueId, 0])
-  offsets.reset('T', 'G', entries, () => {})
-  log.applyAll()
-  for (const [queueId] of entries.slice(1)) {
-    assert.equal(offsets.takeReset('T', 'G', queueId), 0)
-    offsets.confirm('T', 'G', queueId, 0)
-  }
-  log.applyAll()
-  const successor = new ConsumerOffsets(log.state, log.changes, { store: log })
-  const pending = entries.filter(([queueId]) => successor.hasPendingReset('T', 'G', queueId))
-  assert.deepEqual(pending, [[0, 0]])
-})

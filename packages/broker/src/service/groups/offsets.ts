@@ -296,15 +296,18 @@ export class ConsumerOffsets implements BrokerService {
     return offset
   }
 
-  /**
-   * Leader only. Writes the offset unchanged, which tells all replicas that its reset was taken.
-   * It waits for no flush, because it must precede the records of the pops that follow.
-   */
+  /** No offset has followed the queue's reset in the log, so the next leader would apply it again. */
+  hasUnconfirmedReset(topic: string, group: string, queueId: number): boolean {
+    const resetTo = this.#state.offset(topic, group, countRowId('resetTo', queueId))
+    return resetTo >= 0 && resetTo === this.#state.offset(topic, group, queueId)
+  }
+
+  /** Leader only. Writes the offset unchanged, which tells all replicas that its reset was taken. */
   confirm(topic: string, group: string, queueId: number, nowMs: number): void {
     if (this.hasPendingReset(topic, group, queueId)) return
+    if (this.#overlay.has(topic, group, queueId)) return
     this.#put(topic, group, queueId, this.query(topic, group, queueId))
-    const pending = this.#overlay.get(topic, group, queueId) as PendingOffset
-    if (this.#writeRecord([pending]) !== undefined) this.flushSoon(nowMs)
+    this.flushSoon(nowMs)
   }
 
   /** The consumer has not got the reset offset yet, so its commits do not count. */

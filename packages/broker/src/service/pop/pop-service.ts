@@ -207,9 +207,6 @@ export class PopService implements BrokerService {
       if (!record.cleanOffset) return
       log.noteReset({ group: record.group })
       log.abandon(({ group }) => group === record.group)
-    } else if (record.kind === 'resetOffset') {
-      const { group, topic, entries } = record
-      log.noteReset({ group, topic, queueIds: entries.map(([queueId]) => queueId) })
     }
   }
 

@@ -95,9 +95,10 @@ test('a reset to the blocked message repeats the finished ones once, whatever fa
   reset(broker, 0)
   failOver(broker)
   assert.equal(lagOf(broker).messages, 3)
-  assert.equal(bodiesOf(consumeOthers(broker)), 'a0')
+  assert.equal(bodiesOf(popKeys(broker, { pollTime: '1000', maxMsgNums: '1' })), 'a0')
+  assert.deepEqual(consumeOthers(broker), [])
   failOver(broker)
-  assert.deepEqual(popKeys(broker), [])
+  assert.equal(longPoll(broker)(), undefined)
   reset(broker, 3)
   assert.deepEqual(missedBy(broker), { expired: 0, skipped: 1 })
 })
@@ -112,7 +113,39 @@ test('a reset survives a leader that cannot write its POP records', (t) => {
   broker.request(popRequest({ order: 'true' }))
   port.append = append
   failOver(broker)
+  assert.equal(longPoll(broker)(), 'a0 b0')
+})
+
+test('a reset has one POP record, and pops wait until the log says that it was taken', (t) => {
+  const broker = keyLeader(t, 'a0 b0')
+  consumeOthers(broker)
+  const before = recordCount(broker)
+  reset(broker, 0)
+  assert.equal(recordCount(broker), before + 1)
+  const { port } = broker
+  const { append } = port
+  // State records have no slot.
+  port.append = (...values) => values[0] >= 0 && append.apply(port, values)
+  const polled = longPoll(broker)
+  broker.advance(1_000)
+  assert.equal(polled(), undefined)
+  port.append = append
+  broker.advance(1_000)
+  assert.equal(polled(), 'a0 b0')
+  failOver(broker)
+  assert.equal(longPoll(broker)(), undefined)
+})
+
+test('a reset that was taken in queue order is not repeated in key order', (t) => {
+  const broker = keyLeader(t, 'a0 b0')
+  setLevel(broker, 'queue')
+  reset(broker, 0)
   assert.equal(bodiesOf(popKeys(broker)), 'a0 b0')
+  setLevel(broker, 'key')
+  broker.advance(10_000)
+  assert.equal(ack(broker, popKeys(broker, { pollTime: '1000' })[1]), 0)
+  failOver(broker)
+  assert.equal(longPoll(broker)(), undefined)
 })
 
 test('a purge counts only unfinished messages, and a key waits for the one that is held', (t) => {

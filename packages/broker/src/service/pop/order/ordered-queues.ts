@@ -83,7 +83,7 @@ export class OrderedQueues implements OrderedRecords {
 
   isBlocked({ group, attemptId }: PopRequest, topic: string, queueId: number): boolean {
     const window = this.windows.get(topic, group, queueId)
-    if (this.windows.resets.blocks(topic, group, queueId)) return true
+    if (this.windows.awaitReset(topic, group, queueId)) return true
     if (window === undefined) return this.limit.isFull(group)
     if (window instanceof SingleKey && this.windows.withheld.has(window)) return true
     const repeated = window.deliveryOfAttempt(attemptId)

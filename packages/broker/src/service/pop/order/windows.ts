@@ -34,13 +34,13 @@ export type WindowsContext = Needs<
 
 export class Windows {
   readonly tables: SharedTables
-  readonly resets: WindowResets
   /** Their messages are on their way to the dead-letter queue, so no pop gets them. */
   readonly withheld: Set<Head> = new Set()
   /** The windows of key order. */
   readonly keyed: Set<KeyWindow> = new Set()
   readonly #context: WindowsContext
   readonly #log: CheckpointLog
+  readonly #resets: WindowResets
   readonly #byQueue = new QueueMap<OrderWindow>()
   /** Those that a pop has left with messages that they had no capacity for. */
   readonly #starved = new Set<KeyWindow>()
@@ -56,7 +56,7 @@ export class Windows {
   constructor(context: WindowsContext, log: CheckpointLog) {
     this.#context = context
     this.#log = log
-    this.resets = new WindowResets(context, log)
+    this.#resets = new WindowResets(context, log)
     const budget = new WindowBudget(context)
     this.tables = { blocked: new DeadlineHeap(), limit: log.limit, budget }
   }
@@ -183,13 +183,17 @@ export class Windows {
   }
 
   applyReset(topic: string, group: string, queueId: number): void {
-    const { clock, offsets } = this.#context
-    if (this.resets.blocks(topic, group, queueId)) return
-    if (offsets.takeReset(topic, group, queueId) === undefined) return
+    if (this.#resets.blocks(topic, group, queueId)) return
+    if (this.#context.offsets.takeReset(topic, group, queueId) === undefined) return
     const window = this.get(topic, group, queueId)
     if (window !== undefined) this.#drop(window)
-    // A blocked key may keep the offset where it is, and the next leader would reset it again.
-    if (this.#levelOf(group) === 'key') offsets.confirm(topic, group, queueId, clock.monotonicMs())
+  }
+
+  /** After `applyReset`. True: the pop must wait for the records of a reset, and is then woken. */
+  awaitReset(topic: string, group: string, queueId: number): boolean {
+    if (this.#resets.blocks(topic, group, queueId)) return true
+    if (this.#levelOf(group) !== 'key' || isLiteQueue(topic)) return false
+    return this.#resets.awaitConfirmation(topic, group, queueId)
   }
 
   /** Pull consumers and operators move the consumer offset too. */
@@ -239,8 +243,10 @@ export class Windows {
   #onReset(topic: string, group: string, queueIds: readonly number[]): void {
     const windows = queueIds.flatMap((queueId) => this.keyedOf({ topic, group, queueId }) ?? [])
     for (const window of windows) this.#drop(window)
-    if (windows.length > 0 || this.#levelOf(group) === 'key')
-      this.resets.write({ topic, group, queueIds })
+    const reset = { topic, group, queueIds }
+    // Only pops in key order wait for the record.
+    if (windows.length > 0 || this.#levelOf(group) === 'key') this.#resets.write(reset)
+    else this.#log.noteReset(reset)
   }
 
   #followLevel(window: KeyWindow): void {
@@ -254,13 +260,13 @@ export class Windows {
 
   get nextMs(): number {
     if (this.#unfetched.size > 0) return 0
-    const nextMs = Math.min(this.tables.blocked.nextMs, this.resets.nextMs)
+    const nextMs = Math.min(this.tables.blocked.nextMs, this.#resets.nextMs)
     return this.keyed.size === 0 ? nextMs : Math.min(nextMs, this.#sweepAtMs)
   }
 
   duty(nowMs: number): void {
     this.#unblockDue(nowMs)
-    this.resets.duty(nowMs)
+    this.#resets.duty(nowMs)
     for (const head of this.#unfetched) this.#fetch(head)
     if (this.keyed.size === 0) return
     const { logFirstPosition } = this.#context.store
@@ -386,7 +392,7 @@ export class Windows {
   #discard(window: OrderWindow): void {
     const { topic, group, queueId } = window.queue
     this.#drop(window)
-    if (window instanceof KeyWindow) this.resets.write({ group, topic, queueIds: [queueId] })
+    if (window instanceof KeyWindow) this.#resets.write({ group, topic, queueIds: [queueId] })
   }
 
   #drop(window: OrderWindow): void {
