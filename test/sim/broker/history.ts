@@ -106,6 +106,8 @@ export class History {
   readonly firstOffsets: Map<string, number> = new Map()
   /** Retention has deleted the log below this position on some replica. */
   deletedBelow = 0
+  /** When the newest leader began to serve, and `deletedBelow` at that time. */
+  lastFailover = { atMs: 0, deletedBelow: 0 }
   /** Some replica has applied the log up to here. */
   appliedPosition = 0
   /** With no reserve, retention drops open transactions, and locks are granted without a record. */
@@ -123,6 +125,10 @@ export class History {
     this.#windowKeys = windowKeys
     this.#loop = loop
     this.#clocks = clocks
+  }
+
+  onLeader(): void {
+    this.lastFailover = { atMs: this.#loop.nowMs, deletedBelow: this.deletedBelow }
   }
 
   firstOffsetOf(topic: string): number {

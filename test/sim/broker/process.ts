@@ -401,7 +401,10 @@ export class SimProcess {
       node.onPromotion(note.change)
     }
     if (note.kind === 'lookup') this.lookupCount++
-    if (note.kind === 'serving') node.world.count('leaders')
+    if (note.kind === 'serving') {
+      node.world.history?.onLeader()
+      node.world.count('leaders')
+    }
     node.world.loop.plan(this.threads.main, 0, () => {
       if (note.kind === 'halted') node.onHalted(note.reason)
       else if (!this.isClosing || this.#settings.groupAddress !== '')

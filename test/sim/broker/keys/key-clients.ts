@@ -231,6 +231,7 @@ export class KeyClients implements Model {
       if (client.misbehaves(0.05)) return
       if (client.misbehaves(0.1) || (name[0] === FAILING_KEY && !this.#isHealed)) {
         delivery.heldUntilMs = Math.min(delivery.heldUntilMs, loop.nowMs + RETRY_MS)
+        delivery.hasFailed = true
         await received.fail()
         return
       }

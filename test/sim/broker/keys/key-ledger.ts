@@ -22,6 +22,8 @@ export interface Delivery {
   heldUntilMs: number
   /** `sent`: it may have taken effect. `timely`: it has. */
   ack?: 'sent' | 'timely'
+  /** Its consumer has given it back, so its key only waits for the retry. */
+  hasFailed?: true
 }
 
 export class KeyLedger {
@@ -65,12 +67,11 @@ export class KeyLedger {
     )
     ensure(!passed, `${name} is delivered before ${passed?.name} is acknowledged`)
     for (const other of this.#messages.values().filter(isOfKey)) {
-      // docs/limitations.md: "the next leader no longer knows its deliveries"
-      if (this.#isDeleted(other) || this.#isDeleted(message)) continue
       for (const earlier of other.deliveries) {
         if (earlier.askedMs <= this.#stableFromMs || earlier.receivedMs > askedMs) continue
         const isBack = other.offset > offset || (other === message && earlier.ack === 'timely')
         ensure(!isBack, `${name} returns after its acknowledgement`)
+        if (other !== message && this.#isReleased(other, earlier)) continue
         const isHeld = !earlier.ack && !other.isGivenUp && this.isInTime(earlier)
         ensure(!isHeld, `${name} is delivered while a consumer holds ${other.name}`)
       }
@@ -100,9 +101,23 @@ export class KeyLedger {
     if (!this.#hasUnansweredReset) this.#stableFromMs = loop.nowMs
   }
 
-  #isDeleted({ offset }: Keyed): boolean {
+  /** Whether retention lets the key continue before this delivery has timed out. */
+  #isReleased(message: Keyed, delivery: Delivery): boolean {
+    // docs/design/pop.md: "A deleted message releases its key as soon as no consumer holds it"
+    if (delivery.hasFailed) return this.#isDeleted(message)
+    // docs/limitations.md: "Its key may continue while a consumer still has it"
+    return this.#isDeletedAtFailover(message, delivery)
+  }
+
+  /** A failover has followed both the delivery and the message's deletion on some replica. */
+  #isDeletedAtFailover(message: Keyed, { askedMs }: Delivery): boolean {
+    const { atMs, deletedBelow } = this.#world.history.lastFailover
+    return atMs >= askedMs && this.#isDeleted(message, deletedBelow)
+  }
+
+  #isDeleted({ offset }: Keyed, below: number = this.#world.history.deletedBelow): boolean {
     const { history, scenario } = this.#world
     const unit = history.unitAt(this.#topic, this.queueId, offset)
-    return scenario.tiering === undefined && unit !== undefined && history.isDeleted(unit)
+    return scenario.tiering === undefined && unit !== undefined && unit.position < below
   }
 }
