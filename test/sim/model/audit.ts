@@ -73,7 +73,12 @@ export class Audit {
     for (const line of ['commit', 'age 1', `wait ${settledMs}`]) await this.#step(line)
     for (const line of ['age 0.25', 'doctor overdue']) await this.#step(line)
     for (const service of this.#services.values()) {
-      if (this.#leavesRetries(service)) await this.#step(`consume ${service.group} as=pull`)
+      if (!this.#leavesRetries(service)) continue
+      const isByKey = ({ model }: Site): boolean =>
+        model.groupConfigs.get(service.group)?.attributes['order.level'] === 'key'
+      // docs/limitations.md: "Resolve blocked keys and stop the consumers before such a change"
+      if (this.#sites.some(isByKey)) await this.#step(`consume ${service.group}`)
+      await this.#step(`consume ${service.group} as=pull`)
     }
     await this.#drain(true)
     const before = new Map(
