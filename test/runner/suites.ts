@@ -155,6 +155,8 @@ export const SUITES: readonly Suite[] = [
       seeds(BROKER_SIM, 400_000, 4),
       seeds(BROKER_SIM, 500_002, 6),
       seeds(BROKER_SIM, 400_000_004, 8),
+      // All kinds of gRPC sends and cold lite topics, with users, two broker groups and retention.
+      seeds(BROKER_SIM, 400_006_424, 1),
       seeds(MODEL, 400_000_000, 24),
       seeds(BROKER_SIM, 100_000_012, 12),
       seeds(BROKER_SIM, 150_000_002, 4),
