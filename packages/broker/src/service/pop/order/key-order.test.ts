@@ -136,6 +136,20 @@ test('a reset has one POP record, and pops wait until the log says that it was t
   assert.equal(longPoll(broker)(), undefined)
 })
 
+test('a second reset to the same offset ends the wait for the first', (t) => {
+  const broker = keyLeader(t, 'a0 b0')
+  reset(broker, 0)
+  broker.port.autoCommit = false
+  const polled = longPoll(broker)
+  reset(broker, 0)
+  broker.port.autoCommit = true
+  broker.port.commit()
+  broker.advance(1_000)
+  assert.equal(polled(), 'a0 b0')
+  failOver(broker)
+  assert.equal(longPoll(broker)(), undefined)
+})
+
 test('a reset that was taken in queue order is not repeated in key order', (t) => {
   const broker = keyLeader(t, 'a0 b0')
   setLevel(broker, 'queue')
