@@ -69,6 +69,8 @@ export class KeyLedger {
     for (const other of this.#messages.values().filter(isOfKey)) {
       for (const earlier of other.deliveries) {
         if (earlier.askedMs <= this.#stableFromMs || earlier.receivedMs > askedMs) continue
+        // docs/limitations.md: "It can then deliver that message after later ones of its key"
+        if (other.offset > offset && this.#isDeletedAtFailover(message, earlier)) continue
         const isBack = other.offset > offset || (other === message && earlier.ack === 'timely')
         ensure(!isBack, `${name} returns after its acknowledgement`)
         if (other !== message && this.#isReleased(other, earlier)) continue
