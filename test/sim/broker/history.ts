@@ -174,13 +174,16 @@ export class History {
     }
   }
 
-  isDeleted({ position }: { readonly position: number }): boolean {
+  isDeleted(
+    { position }: { readonly position: number },
+    below: number = this.deletedBelow,
+  ): boolean {
     // Every exemption for a deleted message rests on these two.
     // docs/concepts/overview.md: "segments expire after `fileReservedTime` (72 hours), consumed or
     // not"
     // docs/guarantees.md: "Above 85% the oldest messages are deleted, even if they are neither
     // expired nor consumed"
-    return position < this.deletedBelow
+    return position < below
   }
 
   /**

@@ -69,8 +69,6 @@ export class KeyLedger {
     for (const other of this.#messages.values().filter(isOfKey)) {
       for (const earlier of other.deliveries) {
         if (earlier.askedMs <= this.#stableFromMs || earlier.receivedMs > askedMs) continue
-        // docs/limitations.md: "It can then deliver that message after later ones of its key"
-        if (other.offset > offset && this.#isDeletedAtFailover(message, earlier)) continue
         const isBack = other.offset > offset || (other === message && earlier.ack === 'timely')
         ensure(!isBack, `${name} returns after its acknowledgement`)
         if (other !== message && this.#isReleased(other, earlier)) continue
@@ -117,9 +115,9 @@ export class KeyLedger {
     return atMs >= askedMs && this.#isDeleted(message, deletedBelow)
   }
 
-  #isDeleted({ offset }: Keyed, below: number = this.#world.history.deletedBelow): boolean {
+  #isDeleted({ offset }: Keyed, below?: number): boolean {
     const { history, scenario } = this.#world
     const unit = history.unitAt(this.#topic, this.queueId, offset)
-    return scenario.tiering === undefined && unit !== undefined && unit.position < below
+    return scenario.tiering === undefined && unit !== undefined && history.isDeleted(unit, below)
   }
 }
