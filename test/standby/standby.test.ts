@@ -11,7 +11,7 @@ import { EAST, type Site, WEST } from './sites.ts'
 
 const skip = noSiteLab()
 
-test('Java clients continue through a switchover and the loss of a site', { skip }, () =>
+test('Java clients continue through a switchover and the loss of a site', { skip }, (t) =>
   withSiteLab(async (lab) => {
     const applications = new Applications(lab)
     await lab.setUp()
@@ -20,8 +20,8 @@ test('Java clients continue through a switchover and the loss of a site', { skip
     const promote = guide('After a disaster')
     const asUser = `ROCKETMQ_ACCESS_KEY=${USER.accessKey} ROCKETMQ_SECRET_KEY=${USER.secretKey}`
     await assert.rejects(lab.run(WEST.brokers[0], `${asUser} ${promote}`), /NO_PERMISSION/)
-    await switchOver(lab, applications)
-    await survive(lab, applications, EAST, 'cut-off')
+    t.diagnostic(JSON.stringify(await switchOver(lab, applications)))
+    t.diagnostic(JSON.stringify(await survive(lab, applications, EAST, 'cut-off')))
   }),
 )
 
