@@ -218,6 +218,19 @@ export async function withCopyOutOfReach(drill: Drill, beginOutage = () => {}): 
   return advice
 }
 
+/** Corrupts a message on all data replicas, and waits until `doctor` advises giving it up. */
+export async function corruptEveryCopy(drill: Drill) {
+  const entries = await writeEntries(drill)
+  const { nodes } = drill.broker
+  const [[entry, bytes]] = corrupt(drill, nodes, entries, { part: 'body', victim: /^Orders/ })
+  await drill.advice(/./, 'damage')
+  await drill.pass(SAVED_MS)
+  return {
+    position: entry.position,
+    isReplaced: (node: SimNode) => !read(node, entry).equals(bytes),
+  }
+}
+
 function pathOf({ settings }: SimNode, position: number): string {
   return `${settings.storePathDLedgerCommitLog}/${fileNameOfOffset(position - (position % SEGMENT_BYTES))}`
 }

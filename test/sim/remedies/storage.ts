@@ -1,4 +1,7 @@
 /** What the cases do to the disks and the bucket of broker-a. */
+import { ledgerSettingsOf } from '../../../packages/broker/src/settings/ledger-settings.ts'
+import { writeNewGroup } from '../../../packages/io/src/backup/restore-log.ts'
+import { planRestore, readBackup } from '../../../packages/tier/src/index.ts'
 import {
   FakeObjectStore,
   type FakeStoreOptions,
@@ -63,4 +66,34 @@ export function loseDisk(drill: Drill, node: SimNode): void {
   drill.kill(node)
   node.disk = node.newDisk()
   drill.broker.network.diskReplaced(node.number)
+}
+
+/** A backlog that only the bucket has. */
+export async function archiveBacklog(drill: Drill): Promise<TroubledBucket> {
+  const bucket = await troubleBucket(drill)
+  await keepHistory(drill)
+  await drill.producer.send(drill.broker, 6)
+  await (await expireLog(drill))()
+  await drill.broker.failOver('power')
+  return bucket
+}
+
+/** Replaces the only replica with a restore of its backup. Resolves with the predecessor's id. */
+export async function restoreFromBucket(
+  drill: Drill,
+  bucket: TroubledBucket,
+  beforeStart = () => {},
+): Promise<string> {
+  await drill.pass(5_000)
+  const { leader, broker } = drill
+  const [groupId] = packsIn(bucket)[0].split('/')
+  const store = broker.bucket.connect()
+  loseDisk(drill, leader)
+  const log = readBackup(store, await planRestore(store, `${groupId}/`))
+  await writeNewGroup(ledgerSettingsOf(leader.settings).store, log, leader.disk)
+  beforeStart()
+  leader.hasBadDerivedFiles = true
+  leader.start()
+  await broker.settle()
+  return groupId
 }

@@ -1,32 +1,18 @@
 /** A bucket that is unavailable, that a proxy responds for, or that has lost packs. */
 import assert from 'node:assert/strict'
-import { ledgerSettingsOf } from '../../../../packages/broker/src/settings/ledger-settings.ts'
-import { writeNewGroup } from '../../../../packages/io/src/backup/restore-log.ts'
-import { planRestore, readBackup } from '../../../../packages/tier/src/index.ts'
 import { HOUR_MS } from '../../model/setup.ts'
 import type { Advice } from '../advice.ts'
 import type { Case, Drill } from '../drill.ts'
 import {
+  archiveBacklog,
   expireLog,
-  keepHistory,
-  loseDisk,
   packsIn,
-  type TroubledBucket,
+  restoreFromBucket,
   troubleBucket,
   WORKS,
 } from '../storage.ts'
 
 const layout = 'replicas=3 witness bucket'
-
-/** A backlog that only the bucket has. */
-async function archiveBacklog(drill: Drill): Promise<TroubledBucket> {
-  const bucket = await troubleBucket(drill)
-  await keepHistory(drill)
-  await drill.producer.send(drill.broker, 6)
-  await (await expireLog(drill))()
-  await drill.broker.failOver('power')
-  return bucket
-}
 
 /** Runs the command as it is printed, and then as its output says. */
 async function confirm(drill: Drill, advice: Advice, part: string): Promise<void> {
@@ -39,18 +25,11 @@ async function confirm(drill: Drill, advice: Advice, part: string): Promise<void
 /** The predecessor has deleted all packs since the backup, which is restored after `days`. */
 async function restoreWithoutPacks(drill: Drill, days: number): Promise<void> {
   const bucket = await archiveBacklog(drill)
-  await drill.pass(5_000)
-  const { leader, broker } = drill
-  const [groupId] = packsIn(bucket)[0].split('/')
-  const store = broker.bucket.connect()
-  loseDisk(drill, leader)
-  const log = readBackup(store, await planRestore(store, `${groupId}/`))
-  await writeNewGroup(ledgerSettingsOf(leader.settings).store, log, leader.disk)
-  for (const key of packsIn(bucket)) bucket.objects.delete(key)
-  drill.cluster.age(days * 24 * HOUR_MS)
-  leader.hasBadDerivedFiles = true
-  leader.start()
-  await broker.settle()
+  const { broker } = drill
+  await restoreFromBucket(drill, bucket, () => {
+    for (const key of packsIn(bucket)) bucket.objects.delete(key)
+    drill.cluster.age(days * 24 * HOUR_MS)
+  })
   await drill.producer.send(broker, 4)
   await (await expireLog(drill))()
   await drill.consumer.consume()
