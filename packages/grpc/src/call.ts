@@ -37,6 +37,8 @@ export interface CallHandler {
   onLastMessage(call: Call): void
   /** The client cancelled the call, or its connection closed. Not called after `end`. */
   onCancel(call: Call): void
+  /** The call had ended here, but the client gave up before it had read the whole response. */
+  onDiscarded?(callId: number): void
   /** All calls of one socket read have been delivered. */
   onReadEnd(): void
 }

@@ -227,6 +227,24 @@ test('a client that opens no window has its responses counted until it closes', 
   assert.deepEqual(handler.cancelled.length > 0, true)
 })
 
+test('a response is discarded if it is cancelled, or still blocked when the connection closes', () => {
+  const { server, handler, send, flush } = byHand()
+  const discarded = []
+  handler.onDiscarded = (id) => discarded.push(id)
+  handler.respond = (call) => call.write(prefixed(Buffer.alloc(call.id < 7 ? 1 : 100_000)))
+  for (const id of [1, 3, 5, 7, 9]) {
+    send(FrameType.HEADERS, FrameFlag.END_HEADERS, id, HEADERS)
+    send(FrameType.DATA, FrameFlag.END_STREAM, id, prefixed(Buffer.of(1)))
+  }
+  const cancel = Buffer.of(0, 0, 0, 8)
+  send(FrameType.RST_STREAM, 0, 1, Buffer.alloc(4))
+  send(FrameType.RST_STREAM, 0, 3, cancel)
+  send(FrameType.RST_STREAM, 0, 7, cancel)
+  flush()
+  server.close()
+  assert.deepEqual([discarded, handler.cancelled], [[3, 7, 9], []])
+})
+
 test('floods end the connection, with the reason', () => {
   const floods = {
     'too many frames without request data': (send) => send(FrameType.PING, 0, 0, Buffer.alloc(8)),

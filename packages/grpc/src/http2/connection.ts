@@ -37,6 +37,8 @@ const NO_PAYLOAD = Buffer.alloc(0)
 const PING_PAYLOAD = Buffer.alloc(8)
 /** Of data and headers: there is more in front of the payload, or after it. */
 const UNUSUAL_FLAGS = FrameFlag.PADDED | FrameFlag.PRIORITY
+/** Only gRPC's C library announces it, and a proxy does not pass settings on. */
+const GRPC_BINARY_METADATA_SETTING = 0xfe03
 const NOT_CONTINUED = 'expected a CONTINUATION frame'
 
 export type ConnectionLimits = MessageLimits
@@ -62,6 +64,8 @@ export class Http2Connection implements StreamOwner {
   readonly sink: ByteSink
   window: number = FIRST_WINDOW_BYTES
   unblockedBytes = 0
+  /** The peer is gRPC's C library, as in Python and C++ clients, and so not an HTTP/2 proxy. */
+  isPeerGrpcCore = false
   readonly #dependencies: Http2ConnectionDependencies
   readonly #headers = new HeaderReader()
   readonly #streams = new StreamTable<Stream>()
@@ -234,7 +238,7 @@ export class Http2Connection implements StreamOwner {
     if (this.#open !== undefined) throw protocolError(NOT_CONTINUED)
     if (end === start || type === FrameType.PING || type === FrameType.SETTINGS) this.#countEmpty()
     if (type === FrameType.WINDOW_UPDATE) this.#onWindow(id, bytes.readUInt32BE(start))
-    else if (type === FrameType.RST_STREAM) this.#onReset(id)
+    else if (type === FrameType.RST_STREAM) this.#onReset(id, bytes.readUInt32BE(start))
     else if ((flags & FrameFlag.ACK) !== 0) return
     else if (type === FrameType.SETTINGS) this.#onSettings(bytes, start, end)
     else if (type === FrameType.PING) {
@@ -383,10 +387,14 @@ export class Http2Connection implements StreamOwner {
     else stream.end(GrpcStatus.INTERNAL, 'the call has no message')
   }
 
-  #onReset(id: number): void {
+  #onReset(id: number, code: number): void {
     if (id > this.#lastStreamId) throw protocolError('RST_STREAM on an idle stream')
     const stream = this.#streams.get(id)
-    if (stream === undefined) return
+    if (stream === undefined) {
+      // Some clients reset a stream without an error when they have read all of it.
+      if (code !== Http2Error.NO_ERROR) this.#dependencies.handler.onDiscarded?.(id)
+      return
+    }
     this.#countReset()
     this.#cancel(stream)
   }
@@ -401,7 +409,8 @@ export class Http2Connection implements StreamOwner {
     const wasOver = stream.isOver
     stream.drop()
     this.#remove(stream)
-    if (!wasOver) this.#dependencies.handler.onCancel(stream)
+    if (wasOver) this.#dependencies.handler.onDiscarded?.(stream.id)
+    else this.#dependencies.handler.onCancel(stream)
   }
 
   #remove(stream: Stream): void {
@@ -448,6 +457,7 @@ export class Http2Connection implements StreamOwner {
       if (setting === Setting.MAX_FRAME_SIZE && (value < MAX_FRAME_BYTES || value >= 2 ** 24)) {
         throw protocolError('SETTINGS_MAX_FRAME_SIZE is out of range')
       }
+      if (setting === GRPC_BINARY_METADATA_SETTING) this.isPeerGrpcCore = true
       if (setting !== Setting.INITIAL_WINDOW_SIZE) continue
       if (value > MAX_WINDOW_BYTES) {
         throw new FrameError(Http2Error.FLOW_CONTROL_ERROR, 'the flow-control window is too large')

@@ -61,6 +61,61 @@ for (const isSilent of [true, false]) {
   })
 }
 
+for (const [delayMs, attempt] of [
+  [33_000, 1],
+  [0, 2],
+]) {
+  test(`a response that is discarded after ${delayMs} ms returns as attempt ${attempt}`, async (t) => {
+    const { cluster, app, message } = await working(t)
+    const { client } = app.channel
+    await app.send('missed')
+    const call = await app.poll({ autoRenew: true })
+    await cluster.pass(delayMs)
+    client.onDiscarded(call.id)
+    await cluster.pass(3_000)
+    const again = await app.receive({ autoRenew: true })
+    assert.deepEqual(bodiesOf(again), ['missed'], 'the slow listener keeps its own message')
+    assert.equal(again[0].systemProperties.deliveryAttempt, attempt)
+    await app.ack(message, ...again)
+    assert.equal(client.deliveries.size, 0)
+  })
+}
+
+test('a response does not outlive a connection that breaks after its consumer has moved', async (t) => {
+  const { cluster, app, after } = await working(t)
+  const first = app.channel
+  app.channel = cluster.a.connect()
+  await app.subscribe()
+  await app.send('next')
+  await app.receive({ autoRenew: true })
+  first.close()
+  assert.deepEqual(await after(7_000), ['m'])
+})
+
+/** The preface, and a SETTINGS frame with the setting of gRPC's C library. */
+function greetAsPython({ channel }) {
+  const settings = Buffer.from('000006040000000000fe0300000001', 'hex')
+  const bytes = Buffer.concat([Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'), settings])
+  channel.client.take(bytes, 0, bytes.length)
+}
+
+const subscribe = (app) => app.subscribe()
+const poll = (app) => app.receive({ autoRenew: true })
+for (const [who, steps, returned] of [
+  ['Python', [greetAsPython], ['m']],
+  ['Python after a GOAWAY', [greetAsPython, (app) => app.channel.client.goAway()], []],
+  ['a client whose telemetry has followed', [subscribe, poll], ['m']],
+  ['a load balancer that has reused it', [poll, subscribe], []],
+]) {
+  test(`a connection that delivered without telemetry is closed by ${who}`, async (t) => {
+    const { app, after } = await working(t, { hasTelemetry: false })
+    for (const step of steps) await step(app)
+    assert.deepEqual(await after(15_000), [])
+    app.channel.close()
+    assert.deepEqual(await after(3_000), returned)
+  })
+}
+
 test('a dead connection blocks an ordered queue only briefly, unless Node.js may be busy', async (t) => {
   const cluster = new GrpcCluster(t)
   cluster.a.createTopic('T', 'FIFO', 1)

@@ -10,11 +10,15 @@ import { type RemotingCommand, RequestCode } from '@ringledger/protocol'
 import type { ReceivedMessages } from '../../shared/grpc/call-header.ts'
 import { framed } from '../../shared/grpc/schema.ts'
 import type { ClientHeaders } from './client-headers.ts'
-import { type OnRenewed, Renewals } from './renewals.ts'
+import { type Delivery, type OnRenewed, Renewals } from './renewals.ts'
 
 /** A connection. It stays usable for `changeTime` while a session is attached to it. */
 export interface SessionConnection {
   readonly sessions: Set<ClientSession>
+  readonly deliveries: Map<number, Delivery>
+  readonly isClosed: boolean
+  /** No load balancer spreads its calls, and a client that lives on has no reason to close it. */
+  readonly endsAtClient: boolean
   /** Sends the request on behalf of the client whose call had these headers. */
   changeTime(client: ClientHeaders, request: Buffer, onDone: OnRenewed): void
   /** Calls back if the connection is open, but does not respond. */
@@ -111,10 +115,17 @@ export class ClientSession {
     if (this.#silence !== undefined) this.#watch(isPoll ? BALANCED_SILENT_MS : this.#silentMs)
   }
 
+  /** Another call has got its response. After a failover, the telemetry may follow the receive. */
+  onServed(connection: SessionConnection): void {
+    this.#isDirect ||= connection === this.#carrier && this.#telemetry.has(connection)
+    this.onCall(false)
+  }
+
   onReceived(
     connection: SessionConnection,
     client: ClientHeaders,
     received: ReceivedMessages,
+    callId: number,
   ): void {
     const last = this.#carrier
     this.#isDirect = this.#telemetry.has(connection) || (this.#isDirect && connection === last)
@@ -127,7 +138,13 @@ export class ClientSession {
       changeTime: (request, onDone) =>
         this.#carrier?.changeTime(this.#client as ClientHeaders, request, onDone),
     })
-    this.#renewals.add(received, (onSilent) => connection.probe(client, onSilent))
+    const wasDirect = this.#isDirect
+    const probe = (onSilent: () => void): void => {
+      // The client has moved to another connection, and the response may have died with this one.
+      if (connection.isClosed && (wasDirect || connection.endsAtClient)) onSilent()
+      else connection.probe(client, onSilent)
+    }
+    this.#renewals.add(received, { callId, deliveries: connection.deliveries, probe })
     if (this.#silence === undefined) this.#watch(BALANCED_SILENT_MS)
   }
 
@@ -141,7 +158,8 @@ export class ClientSession {
   }
 
   onClosed(connection: SessionConnection): void {
-    if (connection === this.#carrier && this.#isDirect) this.release()
+    // Python reopens its telemetry stream only minutes after a failover.
+    if (connection === this.#carrier && (this.#isDirect || connection.endsAtClient)) this.release()
   }
 
   /** Releases its messages for redelivery. Late acknowledgements still count. */

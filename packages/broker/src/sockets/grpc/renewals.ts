@@ -1,8 +1,8 @@
 /**
  * Renews the invisible time of a push consumer's messages until the client acknowledges them or
- * disconnects, or the connection that delivered them falls silent. Runs on the replica that has the
- * client's connection, so it also works on a follower. Invariant: a renewal uses the client's
- * receipt handle, which stays valid, also after a failover.
+ * disconnects, discards their response, or the connection that delivered them falls silent. Runs on
+ * the replica that has the client's connection, so it also works on a follower. Invariant: a
+ * renewal uses the client's receipt handle, which stays valid, also after a failover.
  */
 import { RENEWED_MS, type ReceivedMessages } from '../../shared/grpc/call-header.ts'
 import { proto } from '../../shared/grpc/schema.ts'
@@ -26,12 +26,28 @@ export interface DeliveredMessage {
   readonly liteTopic: string | undefined
 }
 
-/** Calls back if the connection that delivered a message no longer responds. */
-export type Probe = (onSilent: () => void) => void
+/** The way that a response took to its client. */
+export interface DeliveryPath {
+  readonly callId: number
+  /** Of the connection, by call id. A response is listed while one of its messages is renewed. */
+  readonly deliveries: Map<number, Delivery>
+  /** Calls back, perhaps at once, if the connection no longer responds. */
+  probe(onSilent: () => void): void
+}
+
+export interface Delivery {
+  /** The client has not read the response, so no listener has its messages. */
+  onDiscarded(): void
+}
+
+interface HeldResponse extends Delivery {
+  readonly path: DeliveryPath | undefined
+  readonly sentMs: number
+  heldCount: number
+}
 
 interface Held extends DeliveredMessage {
-  readonly probe: Probe | undefined
-  readonly untilMs: number
+  readonly response: HeldResponse
   dueMs: number
   failures: number
 }
@@ -64,15 +80,24 @@ export class Renewals {
     return this.#held.size
   }
 
-  add({ group, topic, handles, liteTopics }: ReceivedMessages, probe?: Probe): void {
-    const untilMs = this.#dependencies.nowMs() + RENEWAL_LIMIT_MS
+  add({ group, topic, handles, liteTopics }: ReceivedMessages, path?: DeliveryPath): void {
+    const response: HeldResponse = {
+      path,
+      sentMs: this.#dependencies.nowMs(),
+      heldCount: 0,
+      onDiscarded: () => this.#onDiscarded(response, handles),
+    }
     for (const [place, handle] of handles.entries()) {
-      if (this.#held.size >= MAX_MESSAGES) return
+      if (this.#held.size >= MAX_MESSAGES) break
+      // A repeated ordered receive can return the same receipt.
+      this.done(handle)
       const liteTopic = liteTopics?.[place]
-      const held = { group, topic, handle, liteTopic, probe, untilMs, dueMs: 0, failures: 0 }
+      const held = { group, topic, handle, liteTopic, response, dueMs: 0, failures: 0 }
       this.#held.set(handle, held)
+      response.heldCount += 1
       this.#schedule(held, FIRST_AFTER_MS)
     }
+    if (response.heldCount > 0) path?.deliveries.set(path.callId, response)
   }
 
   /** The client is done with the message. */
@@ -84,10 +109,25 @@ export class Renewals {
   /** The client has disconnected: all of its messages are redelivered. */
   close(): void {
     clearTimeout(this.#timer)
-    for (const queue of this.#queues.values()) queue.clear()
-    for (const held of this.#held.values())
-      this.#dependencies.changeTime(redeliveryRequest(held), () => {})
-    this.#held.clear()
+    for (const held of this.#held.values()) this.#release(held, redeliveryRequest(held))
+  }
+
+  /**
+   * A late response is not the fault of its messages. One that the client rejects at once, as for
+   * its size, must count as an attempt, or it would be repeated forever.
+   */
+  #onDiscarded(response: HeldResponse, handles: readonly string[]): void {
+    const wasLate = this.#dependencies.nowMs() - response.sentMs >= FIRST_AFTER_MS
+    for (const handle of handles) {
+      const held = this.#held.get(handle)
+      if (held?.response !== response) continue
+      this.#release(held, wasLate ? undeliveredRequest(held) : redeliveryRequest(held))
+    }
+  }
+
+  #release(held: Held, request: Buffer): void {
+    this.#forget(held)
+    this.#dependencies.changeTime(request, () => {})
   }
 
   #schedule(held: Held, delayMs: number): void {
@@ -124,17 +164,17 @@ export class Renewals {
    * keeps sending the acknowledgement to the endpoint that it came from.
    */
   #onSilent(held: Held): void {
-    if (this.#held.get(held.handle) !== held) return
-    this.#forget(held)
-    this.#dependencies.changeTime(redeliveryRequest(held), () => {})
+    if (this.#held.get(held.handle) === held) this.#release(held, redeliveryRequest(held))
   }
 
   #renew(held: Held): void {
-    held.probe?.(() => this.#onSilent(held))
+    const { path, sentMs } = held.response
+    path?.probe(() => this.#onSilent(held))
+    if (this.#held.get(held.handle) !== held) return
     this.#dependencies.changeTime(changeRequest(held, RENEWED_MS), (outcome) => {
       if (this.#held.get(held.handle) !== held) return
       held.failures = outcome === 'renewed' ? 0 : held.failures + 1
-      const isOver = held.failures >= MAX_FAILURES || held.dueMs >= held.untilMs
+      const isOver = held.failures >= MAX_FAILURES || held.dueMs >= sentMs + RENEWAL_LIMIT_MS
       if (outcome === 'closed' || isOver) this.#forget(held)
       else this.#schedule(held, outcome === 'renewed' ? RENEW_AFTER_MS : RETRY_AFTER_MS)
     })
@@ -143,20 +183,32 @@ export class Renewals {
   #forget(held: Held): void {
     this.#held.delete(held.handle)
     for (const queue of this.#queues.values()) queue.delete(held)
+    const { response } = held
+    response.heldCount -= 1
+    if (response.heldCount === 0) response.path?.deliveries.delete(response.path.callId)
   }
 }
 
-/** The request that makes an undelivered message visible again. */
-export function redeliveryRequest(message: DeliveredMessage): Buffer {
+/** Makes a message that no listener has seen visible again, without counting an attempt. */
+export function undeliveredRequest(message: DeliveredMessage): Buffer {
+  return changeRequest(message, RETURN_MS, true)
+}
+
+function redeliveryRequest(message: DeliveredMessage): Buffer {
   return changeRequest(message, RETURN_MS)
 }
 
-function changeRequest(message: DeliveredMessage, invisibleDuration: number): Buffer {
+function changeRequest(
+  message: DeliveredMessage,
+  invisibleDuration: number,
+  suspend = false,
+): Buffer {
   const { group, topic, handle: receiptHandle, liteTopic } = message
   const names = { group: { name: group }, topic: { name: topic }, liteTopic }
   return proto.encode('ChangeInvisibleDurationRequest', {
     ...names,
     receiptHandle,
     invisibleDuration,
+    suspend,
   })
 }
