@@ -7,14 +7,7 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { after, before, describe, test } from 'node:test'
 import { type KindBroker, startBroker } from './kinds/broker.ts'
-import {
-  type Cell,
-  exists,
-  KIND_NAMES,
-  measureCell,
-  PROTOCOLS,
-  settingsFor,
-} from './kinds/cells.ts'
+import { CELLS, type Cell, measureCell, settingsFor } from './kinds/cells.ts'
 import { median } from './suite/median.ts'
 
 const BUDGET_FILE = new URL('./kinds/budget.json', import.meta.url)
@@ -25,8 +18,6 @@ const MESSAGES = 4_096
 const LIMIT_SECONDS = 120
 const MAX_ROUNDS = 8
 const RECORDED_ROUNDS = 3
-/** These fall due at the pace of their sends, so a slow machine delivers them in more turns. */
-const PACED_KINDS = ['delay', 'timer', 'retry']
 const records = process.argv.includes('--record')
 const budget = JSON.parse(readFileSync(BUDGET_FILE, 'utf8'))
 
@@ -53,10 +44,8 @@ describe('heap bytes per message', { skip: process.platform !== 'linux' && 'need
   const measure = async (cell: Cell): Promise<number> =>
     Math.round((await measureCell(broker, cell, LIMIT_SECONDS, MESSAGES)).heapBytesEach)
 
-  const kinds = KIND_NAMES.filter((kind) => !PACED_KINDS.includes(kind))
-  const cells = PROTOCOLS.flatMap((protocol) => kinds.map((kind) => ({ kind, protocol })))
-  for (const cell of cells.filter(exists)) {
-    const name = `${cell.protocol} ${cell.kind}`
+  for (const name of Object.keys(budget)) {
+    const cell = CELLS.find(({ protocol, kind }) => name === `${protocol} ${kind}`)
     test(name, async (t) => {
       const rounds: number[] = []
       while (records && rounds.length < RECORDED_ROUNDS) rounds.push(await measure(cell))

@@ -1,4 +1,5 @@
 /** A consumer group that reads a whole topic with pulls, pops or gRPC receives, 32 at a time. */
+import { randomUUID } from 'node:crypto'
 import type { RequestInit } from '@ringledger/network'
 import {
   msgBodyRange,
@@ -11,6 +12,7 @@ import {
   ackRequest,
   codeOf,
   consumerSettings,
+  type Got,
   GrpcLoadClient,
   messagesIn,
   receiveRequest,
@@ -18,6 +20,7 @@ import {
 import { type Access, type Requester, withClient } from '../../test/harness/queue-reads.ts'
 import { PopConsumer } from '../load/pop-consumer.ts'
 import { PullConsumer } from '../load/pull-consumer.ts'
+import { type Progress, PUSH_POLL_MS, ReceivePace } from '../load/receive-pace.ts'
 import type { ConsumerKind } from '../suite/scenario.ts'
 
 /** The leader of a broker group. */
@@ -30,16 +33,22 @@ export interface Broker {
 export interface Subscription extends Broker {
   readonly kind: ConsumerKind
   readonly topic: string
+  /** For POP and gRPC: all its topics, if it has several. */
+  readonly topics?: readonly string[]
   readonly group: string
+  /** Further fields of the consumer group's configuration. */
+  readonly config?: object
   /** The first offset of each queue. */
   readonly starts: readonly number[]
   /** For POP and gRPC: consumers with one request in flight each. Pulls have one per queue. */
   readonly consumers: number
   /** For POP and gRPC: one acknowledgement per message, instead of one per response. */
   readonly acknowledgesEach?: boolean
+  /** For POP and gRPC: the next receive does not wait for the acknowledgements. */
+  readonly isPush?: boolean
 }
 
-export interface Listener {
+export interface Listener extends Progress {
   /** `number` is the start of the body, where a live message has its sequence number. */
   onMessage(queueId: number, offset: number, number: number): void
   onError(error: unknown): void
@@ -51,6 +60,7 @@ const TIMEOUT_MS = 30_000
 const GROUPS_AT_A_TIME = 250
 const POLL_MS = 5000
 const RESPONSE_BYTES = 64 * 1024
+const SMALL_RESPONSE_BYTES = 8 * 1024
 const GRPC_OK = 20_000
 const GRPC_NO_MESSAGE = 40_401
 const RANGE = msgBodyRange(Buffer.alloc(256), 0)
@@ -68,15 +78,18 @@ async function createWith(client: Requester, all: readonly Subscription[]): Prom
     if (code === ResponseCode.SUCCESS) return
     throw new Error(`cannot create the consumer group ${group}: code ${code} ${remark}`)
   }
-  const create = async ({ kind, topic, group, starts }: Subscription): Promise<void> => {
-    const body = Buffer.from(JSON.stringify({ groupName: group }))
+  const create = async (subscription: Subscription): Promise<void> => {
+    const { kind, topics = [subscription.topic], group, starts, config } = subscription
+    const body = Buffer.from(JSON.stringify({ groupName: group, ...config }))
     await request(group, { code: RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, body })
     if (kind === 'pull') return
-    const commits = starts.map((start, queueId) => {
-      const ext = { consumerGroup: group, topic, queueId: `${queueId}`, commitOffset: `${start}` }
-      return request(group, { code: RequestCode.UPDATE_CONSUMER_OFFSET, ext })
-    })
-    await Promise.all(commits)
+    for (const topic of topics) {
+      const commits = starts.map((start, queueId) => {
+        const ext = { consumerGroup: group, topic, queueId: `${queueId}`, commitOffset: `${start}` }
+        return request(group, { code: RequestCode.UPDATE_CONSUMER_OFFSET, ext })
+      })
+      await Promise.all(commits)
+    }
   }
   for (let at = 0; at < all.length; at += GROUPS_AT_A_TIME) {
     await Promise.all(all.slice(at, at + GROUPS_AT_A_TIME).map(create))
@@ -97,7 +110,7 @@ export function consume(subscription: Subscription, listener: Listener): Stop {
   const stops = Array.from({ length: subscription.consumers }, (_, at): Stop => {
     if (subscription.kind === 'grpc') return receive(subscription, at, listener)
     const isBatched = !subscription.acknowledgesEach
-    const consumer = new PopConsumer({ ...subscription, isBatched, onMessage }, () => true)
+    const consumer = new PopConsumer({ ...subscription, isBatched, onMessage }, listener)
     consumer.ended().catch(onError)
     return () => consumer.stop()
   })
@@ -106,36 +119,47 @@ export function consume(subscription: Subscription, listener: Listener): Stop {
   }
 }
 
-/** A simple consumer. */
 function receive(subscription: Subscription, consumer: number, listener: Listener): Stop {
-  const { address, brokerName, topic, group, access, acknowledgesEach } = subscription
-  let client: GrpcLoadClient | undefined
+  const { address, brokerName, group, access, acknowledgesEach, isPush = false } = subscription
+  const { topics = [subscription.topic] } = subscription
+  const bufferBytes = topics.length === 1 ? RESPONSE_BYTES : SMALL_RESPONSE_BYTES
+  const buffers = topics.map(() => Buffer.allocUnsafeSlow(bufferBytes))
+  let client: GrpcLoadClient
   let stopped = false
-  const run = async (): Promise<void> => {
-    const opened = await GrpcLoadClient.open(address, `${group}-${consumer}`, access)
-    client = opened
-    client.keep('Telemetry', consumerSettings(topic, group))
-    const request = receiveRequest(topic, group, brokerName, POLL_MS)
-    const buffer = Buffer.allocUnsafeSlow(RESPONSE_BYTES)
-    while (!stopped) {
-      const response = await client.call('ReceiveMessage', request, buffer)
-      const messages = messagesIn(response)
-      for (const { queueId, queueOffset, bodyAt } of messages) {
-        listener.onMessage(queueId, queueOffset, response.readUInt32BE(bodyAt))
-      }
-      if (messages.length === 0) checkStatus('ReceiveMessage', response)
-      else if (!stopped) {
-        const parts = acknowledgesEach ? messages.map((one) => [one]) : [messages]
-        const acks = parts.map((part) => opened.call('AckMessage', ackRequest(topic, group, part)))
-        for (const ack of await Promise.all(acks)) checkStatus('AckMessage', ack)
-      }
-    }
-    client.close()
+  const onError = (error: unknown): void => {
+    if (!stopped) listener.onError(error)
   }
-  run().catch((error: unknown) => stopped || listener.onError(error))
+  const acknowledge = async (topic: string, messages: readonly Got[]): Promise<void> => {
+    checkStatus('AckMessage', await client.call('AckMessage', ackRequest(topic, group, messages)))
+    pace.onAcknowledged(messages.length)
+  }
+  const receiveFrom = async (topicAt: number): Promise<void> => {
+    const topic = topics[topicAt] as string
+    const request = isPush
+      ? receiveRequest(topic, group, brokerName, PUSH_POLL_MS, randomUUID())
+      : receiveRequest(topic, group, brokerName, POLL_MS)
+    const response = await client.call('ReceiveMessage', request, buffers[topicAt])
+    const messages = messagesIn(response)
+    for (const { queueId, queueOffset, bodyAt } of messages) {
+      listener.onMessage(queueId, queueOffset, response.readUInt32BE(bodyAt))
+    }
+    if (messages.length === 0) checkStatus('ReceiveMessage', response)
+    pace.onReceived(topicAt, messages.length)
+    if (acknowledgesEach) for (const one of messages) acknowledge(topic, [one]).catch(onError)
+    else if (messages.length > 0) await acknowledge(topic, messages)
+  }
+  const pace = new ReceivePace(isPush, listener, (topicAt) => {
+    if (!stopped) receiveFrom(topicAt).catch(onError)
+  })
+  const opened = GrpcLoadClient.open(address, `${group}-${consumer}`, access).then((one) => {
+    client = one
+    client.keep('Telemetry', consumerSettings(topics, group, isPush))
+    pace.start(topics.length)
+  })
+  opened.catch(onError)
   return () => {
     stopped = true
-    client?.close()
+    opened.then(() => client.close(), onError)
   }
 }
 

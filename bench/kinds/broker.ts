@@ -1,6 +1,7 @@
 /** Starts the RingLedger broker on which kinds of messages are measured, with users or TLS. */
 import { RequestCode, signed } from '@ringledger/protocol'
 import { ask } from '../../test/harness/name-server.ts'
+import type { Access } from '../../test/harness/queue-reads.ts'
 import type { Broker } from '../flow/consumer-group.ts'
 import { startGroup } from '../resilience/group.ts'
 import { QUEUES } from '../scenario/measure-send.ts'
@@ -12,6 +13,8 @@ export type AccessMode = (typeof ACCESS_MODES)[number]
 /** Its process is the leader's. */
 export interface KindBroker extends Broker, CountedProcess {
   readonly nameServer: string
+  readonly adminAccess?: Access
+  readonly followerPids?: readonly number[]
   stop(): Promise<void>
 }
 
@@ -47,6 +50,8 @@ export async function startBroker(options: BrokerOptions): Promise<KindBroker> {
       address,
       brokerName: cluster.name,
       access: { isSecure: mode.includes('tls'), ...(hasUsers && { credentials: USER }) },
+      ...(hasUsers && { adminAccess: { credentials: ADMIN } }),
+      followerPids: cluster.ids.filter((one) => one !== id).map((one) => cluster.pidOf(one)),
       nameServer: cluster.nameServer,
       pid: cluster.pidOf(id),
       ...(counts && { probeDirectory: cluster.directory }),

@@ -12,12 +12,32 @@ import type { MetricsSnapshot } from '../suite/scenario.ts'
 import type { KindBroker } from './broker.ts'
 import { startCounting } from './counts.ts'
 import { sendGrpc } from './grpc-sends.ts'
+import { prepareLitePops } from './lite-pops.ts'
+import { prepareBacklogReceives, prepareSingleReceives, READERS } from './receives.ts'
 import { sendRemoting } from './remoting-sends.ts'
 import { physicalOffsets, RETRY_DELAY_MS, receiveAndReject, sendBack } from './retries.ts'
-import { SEND_KINDS, type SendKindName } from './send-kinds.ts'
-import { endsOf, type Limit, newTopic, type Sent, untilVisible } from './visible.ts'
+import { SEND_KINDS, type SendKind, type SendKindName } from './send-kinds.ts'
+import {
+  type Done,
+  endsOf,
+  type Limit,
+  newGroupName,
+  newTopic,
+  type Sent,
+  untilVisible,
+} from './visible.ts'
 
-const CONSUMING = ['retry', 'pull', 'pop', 'pop-batch'] as const
+const CONSUMING = [
+  'retry',
+  'pull',
+  'pop',
+  'pop-batch',
+  'full',
+  'key-order',
+  'queue-order',
+  'lite-pop',
+  'single',
+] as const
 export type KindName = SendKindName | (typeof CONSUMING)[number]
 export const KIND_NAMES: readonly KindName[] = [
   ...(Object.keys(SEND_KINDS) as SendKindName[]),
@@ -32,12 +52,8 @@ export interface Cell {
   readonly protocol: (typeof PROTOCOLS)[number]
 }
 
-interface Done extends Sent {
-  readonly messages: number
-  readonly seconds: number
-}
-
 interface Backlog {
+  readonly kind: SendKind
   readonly topic: string
   readonly ends: readonly number[]
   readonly messages: number
@@ -49,16 +65,30 @@ const BACKLOG_MESSAGES = 40_000
 const POP_BACKLOG_MESSAGES = 10_000
 const BACKLOG_LIMIT_SECONDS = 120
 const backlogs = new WeakMap<KindBroker, Backlog>()
-let groups = 0
-
-/** gRPC has neither delay levels nor pulls. */
-export function exists({ kind, protocol }: Cell): boolean {
-  return protocol === 'remoting' || (kind !== 'delay' && kind !== 'pull')
+const KEYED_FIFO: SendKind = { ...SEND_KINDS.fifo, variants: 512 }
+/** What the backlog of a load consists of, unless of ordinary messages. */
+const BACKLOG_KINDS: Partial<Record<KindName, SendKind>> = {
+  'key-order': KEYED_FIFO,
+  'queue-order': KEYED_FIFO,
+  'lite-pop': { ...SEND_KINDS.lite, variants: 2500 },
 }
+/** gRPC has neither delay levels nor pulls. The other loads are written for one protocol. */
+const MISSING: Readonly<Record<Cell['protocol'], readonly KindName[]>> = {
+  remoting: ['key-order', 'queue-order'],
+  grpc: ['delay', 'pull', 'lite-pop'],
+}
+
+export function exists({ kind, protocol }: Cell): boolean {
+  return !MISSING[protocol].includes(kind)
+}
+
+export const CELLS: readonly Cell[] = PROTOCOLS.flatMap((protocol) =>
+  KIND_NAMES.map((kind) => ({ kind, protocol })),
+).filter(exists)
 
 /** Only where they are needed, because they may change the path of other messages. */
 export function settingsFor({ kind }: Cell): Record<string, string> {
-  return kind === 'lite' ? { enableLmq: 'true', enableMultiDispatch: 'true' } : {}
+  return kind.startsWith('lite') ? { enableLmq: 'true', enableMultiDispatch: 'true' } : {}
 }
 
 /** With `maxMessages`, the load ends after about so many. */
@@ -68,20 +98,33 @@ export async function measureCell(
   seconds: number,
   maxMessages?: number,
 ): Promise<MetricsSnapshot> {
-  const load = await prepare(broker, cell, { seconds, messages: maxMessages })
-  let done!: Done
-  const countsPer = await startCounting(broker)
-  const { estimatedLimitPerSecond: _, ...costs } = await threadCosts(broker.pid, async () => {
-    done = await load()
-    return done.messages
-  })
-  const { messages, acknowledged, failed } = done
-  const visibleShare = messages / acknowledged
-  const counts = await countsPer(messages)
-  return { ...costs, ...counts, messagesPerSecond: messages / done.seconds, visibleShare, failed }
+  const measure = await prepareCell(broker, cell, { seconds, messages: maxMessages })
+  return await measure()
 }
 
-/** Does what is not to be measured, and returns the load. */
+/** Does what is not to be measured, and returns the measurement. */
+export async function prepareCell(
+  broker: KindBroker,
+  cell: Cell,
+  limit: Limit,
+): Promise<() => Promise<MetricsSnapshot>> {
+  const load = await prepare(broker, cell, limit)
+  let done!: Done
+  const run = async (): Promise<number> => {
+    done = await load()
+    return done.messages
+  }
+  return async () => {
+    const { pid, followerPids } = broker
+    const countsPer = await startCounting(broker)
+    const { estimatedLimitPerSecond: _, ...costs } = await threadCosts(pid, run, followerPids)
+    const { messages, acknowledged, failed, seconds } = done
+    const visibleShare = messages / acknowledged
+    const counts = { ...(await countsPer(messages)), ...(await done.finish?.()) }
+    return { ...costs, ...counts, messagesPerSecond: messages / seconds, visibleShare, failed }
+  }
+}
+
 async function prepare(
   broker: KindBroker,
   { kind: name, protocol }: Cell,
@@ -94,9 +137,18 @@ async function prepare(
     const send = () => (isGrpc ? sendGrpc : sendRemoting)(broker, topic, kind, limit)
     return () => sendUntilVisible(broker, send, topic, QUEUES, kind.delayMs ?? 0)
   }
-  const most = name === 'pop' ? POP_BACKLOG_MESSAGES : BACKLOG_MESSAGES
+  const popKind = isGrpc ? 'grpc' : 'pop'
+  if (name === 'single') return await prepareSingleReceives(broker, popKind, limit)
+  const isQuickRead = ['retry', 'pull', 'pop-batch'].includes(name)
+  const most = isQuickRead ? BACKLOG_MESSAGES : POP_BACKLOG_MESSAGES
   const { seconds, messages = Math.ceil(most * Math.min(1, seconds)) } = limit
-  const { topic, ends } = await backlogOf(broker, messages)
+  const backlog = await backlogOf(broker, messages, BACKLOG_KINDS[name] ?? SEND_KINDS.ordinary)
+  if (name === 'lite-pop') return await prepareLitePops(broker, backlog, limit)
+  if (name in READERS) {
+    const readers = READERS[name as keyof typeof READERS]
+    return await prepareBacklogReceives(broker, { ...readers, kind: popKind }, backlog, limit)
+  }
+  const { topic, ends } = backlog
   const { address, brokerName, access } = broker
   const newReader = async (): Promise<Subscription> => {
     const kind = isGrpc ? 'grpc' : name.startsWith('pop') ? 'pop' : 'pull'
@@ -105,7 +157,7 @@ async function prepare(
     const reader = {
       ...place,
       kind,
-      group: `kind-${groups++}`,
+      group: newGroupName(),
       consumers: QUEUES,
       acknowledgesEach,
     } as const
@@ -154,14 +206,14 @@ async function consumeFor(
   return { messages, seconds, acknowledged: messages, failed: 0 }
 }
 
-async function backlogOf(broker: KindBroker, messages: number): Promise<Backlog> {
+async function backlogOf(broker: KindBroker, messages: number, kind: SendKind): Promise<Backlog> {
   const known = backlogs.get(broker)
-  if (known?.messages === messages) return known
-  const topic = await newTopic(broker, 'NORMAL')
+  if (known?.messages === messages && known.kind === kind) return known
+  const topic = await newTopic(broker, kind.type)
   const limit = { seconds: BACKLOG_LIMIT_SECONDS, messages }
-  const { acknowledged } = await sendRemoting(broker, topic, SEND_KINDS.ordinary, limit)
+  const { acknowledged } = await sendRemoting(broker, topic, kind, limit)
   await untilVisible(broker, topic, acknowledged)
   const ends = await withClient(broker.address, (client) => endsOf(client, topic), broker.access)
-  backlogs.set(broker, { topic, ends, messages })
-  return { topic, ends, messages }
+  backlogs.set(broker, { kind, topic, ends, messages })
+  return { kind, topic, ends, messages }
 }

@@ -4,6 +4,7 @@ import { createTopic } from '../../test/harness/name-server.ts'
 import { queueOffset, type Requester, withClient } from '../../test/harness/queue-reads.ts'
 import { pause } from '../resilience/group.ts'
 import { QUEUES } from '../scenario/measure-send.ts'
+import type { MetricsSnapshot } from '../suite/scenario.ts'
 import type { KindBroker } from './broker.ts'
 
 /** A load ends at whichever comes first. */
@@ -28,6 +29,13 @@ export interface Sent {
   readonly failed: number
 }
 
+export interface Done extends Sent {
+  readonly messages: number
+  readonly seconds: number
+  /** Is called after the measurement, and returns further results. */
+  finish?(): Promise<MetricsSnapshot>
+}
+
 export interface Visible {
   readonly messages: number
   /** When the last of them was seen, as a value of `performance.now()`. */
@@ -37,6 +45,12 @@ export interface Visible {
 const POLL_MS = 50
 const STALL_MS = 10_000
 let topics = 0
+/** Names are part of the log's records, so they all have the same length. */
+let groups = 10_000
+
+export function newGroupName(): string {
+  return `k${groups++}`
+}
 
 /** Each measurement has its own topic, so that late messages of an earlier one do not count. */
 export async function newTopic(broker: KindBroker, messageType: string): Promise<string> {

@@ -1,8 +1,7 @@
 /**
  * A consumer that pops 32 messages at a time and acknowledges each one, as push consumers of
  * RocketMQ do. It uses little CPU time, because it runs on the same machine as the brokers: only
- * the header of a response with messages is decoded. Owns the invariant that it pops again only
- * once all acknowledgements have a response.
+ * the header of a response with messages is decoded.
  */
 import type { Socket } from 'node:net'
 import {
@@ -18,6 +17,7 @@ import {
 } from '@ringledger/protocol'
 import { dial } from '../../test/harness/dial.ts'
 import type { Access } from '../../test/harness/queue-reads.ts'
+import { type Progress, PUSH_POLL_MS, ReceivePace } from './receive-pace.ts'
 
 export interface PopSource {
   /** The leader, as `host:port`. */
@@ -25,7 +25,10 @@ export interface PopSource {
   readonly access?: Access | undefined
   readonly brokerName: string
   readonly topic: string
+  /** All its topics, if it has several. */
+  readonly topics?: readonly string[]
   readonly group: string
+  readonly isPush?: boolean
   /** Whether one request acknowledges all messages of a pop, instead of one for each. */
   readonly isBatched: boolean
   /** Called for every message in the order of arrival. The message begins at `at`. */
@@ -35,37 +38,45 @@ export interface PopSource {
 const BATCH = 32
 const INVISIBLE_MS = 60_000
 const POLL_MS = 1_000
-const POP_OPAQUE = 1
-const ACK_OPAQUE = 2
+const ACK_OPAQUE = 1
+/** Of the first topic. */
+const POP_OPAQUE = 2
 const LENGTH_BYTES = 4
 const HEADER_AT = 8
 const MAX_FRAME_BYTES = 64 * 1024 * 1024
 const SUCCESS = Buffer.from('"code":0,')
-const POPPED = Buffer.from(`"opaque":${POP_OPAQUE},`)
+const ACKNOWLEDGED = Buffer.from(`"opaque":${ACK_OPAQUE},`)
 const NOTHING = Buffer.alloc(0)
 const BYTE_BITS = 8
 
 export class PopConsumer {
   readonly #source: PopSource
-  readonly #onAcknowledged: (messages: number) => boolean
+  readonly #topics: readonly string[]
+  readonly #pace: ReceivePace
   readonly #socket: Socket
   #unread: Buffer = NOTHING
-  /** Acknowledgements without a response, and the messages that they stand for. */
-  #acksWaiting = 0
-  #messagesWaiting = 0
+  /** The numbers of messages of the batch acknowledgements without a response. */
+  readonly #batches: number[] = []
   readonly #done: Promise<void>
   #finish: (failure?: Error) => void = () => {}
 
-  /** `onAcknowledged` returns whether there is more to do. */
-  constructor(source: PopSource, onAcknowledged: (messages: number) => boolean) {
+  constructor(source: PopSource, progress: Progress) {
     this.#source = source
-    this.#onAcknowledged = onAcknowledged
+    this.#topics = source.topics ?? [source.topic]
+    this.#pace = new ReceivePace(source.isPush === true, progress, (topicAt) => {
+      this.#socket.write(this.#pop(topicAt))
+    })
     this.#done = new Promise((resolve, reject) => {
       this.#finish = (failure) => (failure === undefined ? resolve() : reject(failure))
     })
     this.#socket = dial(source.address, source.access)
-    this.#socket.on('connect', () => this.#socket.write(this.#pop()))
-    this.#socket.on('data', (chunk) => this.#onData(chunk as Buffer))
+    this.#socket.on('connect', () => this.#pace.start(this.#topics.length))
+    this.#socket.on('data', (chunk) => {
+      // The requests that one read causes go out together.
+      this.#socket.cork()
+      this.#onData(chunk as Buffer)
+      this.#socket.uncork()
+    })
     this.#socket.on('error', (error) => this.#finish(error))
     this.#socket.on('close', () => this.#finish(new Error(`${source.address} closed a connection`)))
   }
@@ -104,8 +115,8 @@ export class PopConsumer {
       HEADER_AT,
       HEADER_AT + (frame.readInt32BE(LENGTH_BYTES) & 0xffffff),
     )
-    if (header.includes(POPPED)) this.#onPopped(frame)
-    else if (header.includes(SUCCESS)) this.#onAck()
+    if (!header.includes(ACKNOWLEDGED)) this.#onPopped(frame)
+    else if (header.includes(SUCCESS)) this.#pace.onAcknowledged(this.#batches.shift() ?? 1)
     else this.#rejected(frame)
   }
 
@@ -114,20 +125,12 @@ export class PopConsumer {
     this.#finish(new Error(`code ${code}: ${remark ?? ''}`))
   }
 
-  #onAck(): void {
-    this.#acksWaiting -= 1
-    if (this.#acksWaiting > 0) return
-    const messages = this.#messagesWaiting
-    this.#messagesWaiting = 0
-    if (this.#onAcknowledged(messages)) this.#socket.write(this.#pop())
-    else this.stop()
-  }
-
   #onPopped(frame: Buffer): void {
-    const { code, ext, body } = decodeCommand(frame)
+    const { code, opaque, ext, body } = decodeCommand(frame)
+    const topicAt = opaque - POP_OPAQUE
     if (code !== ResponseCode.SUCCESS) {
       const isEmpty = code === ResponseCode.POLLING_TIMEOUT || code === ResponseCode.POLLING_FULL
-      if (isEmpty) this.#socket.write(this.#pop())
+      if (isEmpty) this.#pace.onReceived(topicAt, 0)
       else this.#rejected(frame)
       return
     }
@@ -136,16 +139,19 @@ export class PopConsumer {
       places.push({ queueId: msgQueueId(body, at), offset: msgQueueOffset(body, at) })
       this.#source.onMessage?.(body, at)
     }
-    const acks = this.#source.isBatched ? [this.#batchAck(places, ext)] : this.#acks(places, ext)
-    this.#acksWaiting += acks.length
-    this.#messagesWaiting += places.length
-    this.#socket.write(Buffer.concat(acks))
+    this.#pace.onReceived(topicAt, places.length)
+    const topic = this.#topics[topicAt] as string
+    if (this.#source.isBatched) {
+      this.#batches.push(places.length)
+      this.#socket.write(this.#batchAck(topic, places, ext))
+    } else this.#socket.write(Buffer.concat(this.#acks(topic, places, ext)))
   }
 
-  #pop(): Buffer {
-    const { brokerName, topic, group } = this.#source
+  #pop(topicAt: number): Buffer {
+    const { brokerName, group, isPush } = this.#source
+    const topic = this.#topics[topicAt] as string
     const ext = {
-      pollTime: String(POLL_MS),
+      pollTime: String(isPush ? PUSH_POLL_MS : POLL_MS),
       invisibleTime: String(INVISIBLE_MS),
       queueId: '-1',
       bornTime: String(Date.now()),
@@ -158,15 +164,15 @@ export class PopConsumer {
       initMode: '0',
       order: 'false',
     }
-    return this.#frame({ code: RequestCode.POP_MESSAGE, opaque: POP_OPAQUE, ext })
+    return this.#frame({ code: RequestCode.POP_MESSAGE, opaque: POP_OPAQUE + topicAt, ext })
   }
 
   #frame(request: CommandInit): Buffer {
     return encodeCommand(signed(request, this.#source.access?.credentials))
   }
 
-  #acks(places: readonly Place[], ext: Ext): Buffer[] {
-    const { brokerName, topic, group } = this.#source
+  #acks(topic: string, places: readonly Place[], ext: Ext): Buffer[] {
+    const { brokerName, group } = this.#source
     const { popTime, invisibleTime, reviveQid } = ext
     const starts = startsOf(ext)
     return places.map(({ queueId, offset }) => {
@@ -192,8 +198,8 @@ export class PopConsumer {
     })
   }
 
-  #batchAck(places: readonly Place[], ext: Ext): Buffer {
-    const { brokerName, topic, group } = this.#source
+  #batchAck(topic: string, places: readonly Place[], ext: Ext): Buffer {
+    const { brokerName, group } = this.#source
     const starts = startsOf(ext)
     const byQueue = Map.groupBy(places, ({ queueId }) => queueId)
     const acks = [...byQueue].map(([queueId, ofQueue]) => {

@@ -41,17 +41,16 @@ export async function popLoad(options: PopLoadOptions): Promise<PopLoadResult> {
   const startedMs = performance.now()
   let acknowledged = 0
   let endedMs = startedMs
-  const started = Array.from(
-    { length: consumers },
-    () =>
-      new PopConsumer(options, (more) => {
-        acknowledged += more
-        if (acknowledged < messages) return true
-        endedMs = performance.now()
-        for (const consumer of started) consumer.stop()
-        return false
-      }),
-  )
+  const onAcknowledged = (more: number): boolean => {
+    acknowledged += more
+    if (acknowledged < messages) return true
+    endedMs = performance.now()
+    for (const consumer of started) consumer.stop()
+    return false
+  }
+  const started = Array.from({ length: consumers }, () => {
+    return new PopConsumer(options, { onAcknowledged })
+  })
   try {
     await Promise.all(started.map((consumer) => consumer.ended()))
   } finally {

@@ -1,6 +1,7 @@
 /** CPU time per message of each kind of thread in a broker process, from Linux. */
 import { readdirSync, readFileSync } from 'node:fs'
 import type { MetricsSnapshot } from '../suite/scenario.ts'
+import { processorUs } from './processor-time.ts'
 
 /** By the beginning of a thread's name. The pool's threads do the reader's system calls. */
 const KINDS: readonly (readonly [name: string, metric: string])[] = [
@@ -19,8 +20,10 @@ const SINGLE_THREADS: readonly string[] = ['brokerUs', 'coreUs', 'ioUs']
 export async function threadCosts(
   pid: number,
   load: () => Promise<number>,
+  followerPids: readonly number[] = [],
 ): Promise<MetricsSnapshot> {
-  const before = timesUs(pid)
+  const followersUs = (): number => followerPids.reduce((sum, one) => sum + processorUs(one), 0)
+  const [before, followersBeforeUs] = [timesUs(pid), followersUs()]
   const messages = await load()
   const costs: Record<string, number> = {}
   let allUs = 0
@@ -29,7 +32,9 @@ export async function threadCosts(
     allUs += costs[metric]
   }
   const busiestUs = Math.max(...SINGLE_THREADS.map((metric) => costs[metric] ?? Number.NaN))
-  return { ...costs, allUs, estimatedLimitPerSecond: 1e6 / busiestUs }
+  costs.allUs = allUs
+  if (followerPids.length > 0) costs.followersUs = (followersUs() - followersBeforeUs) / messages
+  return { ...costs, estimatedLimitPerSecond: 1e6 / busiestUs }
 }
 
 function timesUs(pid: number): Map<string, number> {

@@ -1,6 +1,6 @@
 /** Creates many topics with requests to the broker. */
 import { topicRequest } from '../../test/harness/name-server.ts'
-import { withClient } from '../../test/harness/queue-reads.ts'
+import { type Access, type Requester, withClient } from '../../test/harness/queue-reads.ts'
 import { accepted } from '../../test/load/load.ts'
 
 const AT_A_TIME = 32
@@ -12,13 +12,15 @@ export async function createTopics(
   topics: readonly string[],
   queues: number,
   attributes = '',
+  access?: Access,
 ): Promise<void> {
-  await withClient(address, async (client) => {
+  const create = async (client: Requester): Promise<void> => {
     for (let at = 0; at < topics.length; at += AT_A_TIME) {
       const some = topics
         .slice(at, at + AT_A_TIME)
         .map((one) => topicRequest(one, queues, attributes))
       await Promise.all(some.map((request) => client.request(request, TIMEOUT_MS).then(accepted)))
     }
-  })
+  }
+  await withClient(address, create, access)
 }

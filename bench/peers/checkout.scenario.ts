@@ -1,154 +1,160 @@
 /**
- * Compares send throughput and end-to-end latency of this checkout with another one, or with
- * `--consumer pop` or `grpc` the throughput of such consumers, in alternating pairs. Both broker
- * groups keep running. The one that starts second gets load before it is first idle, which can
- * make it slower by some percent, so both start orders are measured.
+ * Compares the CPU time of this checkout with that of another one. Both broker groups are loaded at
+ * the same time, so that both meet the same noise of the host. Processes of the same code differ
+ * by some percent, so each round starts new ones, in the other order.
  */
-import { BROKER_NAME, type Cluster } from '../../test/harness/cluster.ts'
+import { leaderOf } from '../../test/harness/name-server.ts'
 import { releasedCheckout } from '../../test/harness/released.ts'
-import { readBacklog, writeBacklog } from '../flow/backlog.ts'
-import { HEADLINE_PER_SECOND } from '../flow/cases.ts'
-import { createConsumerGroups } from '../flow/consumer-group.ts'
-import { measureFlow } from '../flow/flow.ts'
-import { processorUs } from '../load/processor-time.ts'
-import { sendLoad } from '../load/send-load.ts'
-import { TOPIC, withBrokers } from '../resilience/group.ts'
-import { closedResults, QUEUES, target } from '../scenario/measure-send.ts'
-import { pairRatios } from '../scenario/pairs.ts'
-import { medians } from '../suite/median.ts'
-import type { Context, MetricsSnapshot, Scenario } from '../suite/scenario.ts'
+import { LAYOUT_VARIABLE } from '../../test/harness/thread-layout.ts'
+import { ACCESS_MODES, type AccessMode, type KindBroker, startBroker } from '../kinds/broker.ts'
+import { someOf } from '../suite/arguments.ts'
+import { geometricMean, median, medians } from '../suite/median.ts'
+import {
+  type Context,
+  type MetricsSnapshot,
+  numberParameter,
+  type Scenario,
+} from '../suite/scenario.ts'
+import { type Clients, DEFAULT_LOADS, LOADS, type Load } from './checkout-loads.ts'
 
-interface Load {
-  readonly name: string
-  measure(
-    address: string,
-    warmupSeconds: number,
-    seconds: number,
-    cluster: Cluster,
-  ): Promise<MetricsSnapshot>
-  /** The results to compare, so that higher is better. */
-  compared(results: MetricsSnapshot): MetricsSnapshot
-}
+type Side = 'other' | 'this'
+type Pair = Readonly<Record<Side, MetricsSnapshot>>
 
-type Side = 'this' | 'other'
-type OnResult = (load: Load, side: Side, results: MetricsSnapshot) => void
-
-const SETTLE_SECONDS = 0.2
-/** For the first pair, which is not counted. */
-const WARM_SECONDS = 1
-const CONSUMER_COUNTS = [8, 64]
-const BACKLOG_MESSAGES = 100_000
-const QUICK_MESSAGES = 4_000
-
-/** Latency comes first, because the disk stays busy for a while after the sends. */
-const LOADS: readonly Load[] = [
-  {
-    name: 'end to end at 5,000 msg/s',
-    measure: (address, warmupSeconds, seconds) =>
-      measureFlow(
-        { address, brokerName: BROKER_NAME },
-        { messagesPerSecond: HEADLINE_PER_SECOND, consumerGroups: 1, warmupSeconds, seconds },
-      ),
-    compared: ({ p50Ms = 0, p99Ms = 0 }) => ({
-      'end-to-end p50, other / this': 1 / p50Ms,
-      'end-to-end p99, other / this': 1 / p99Ms,
-    }),
-  },
-  {
-    name: 'sends at 4 × 64',
-    measure: async (address, warmupSeconds, seconds, cluster) => {
-      const load = { ...target(address, TOPIC), window: 64, warmupSeconds: 0 }
-      await sendLoad({ ...load, seconds: warmupSeconds })
-      const beforeUs = replicasUs(cluster)
-      const result = await sendLoad({ ...load, seconds })
-      const nodesProcessorUs = (replicasUs(cluster) - beforeUs) / result.acknowledged
-      return { ...closedResults(result), nodesProcessorUs }
-    },
-    compared: ({ acknowledgedPerSecond = 0, nodesProcessorUs = 0 }) => ({
-      'send throughput, this / other': acknowledgedPerSecond,
-      'CPU time per send, other / this': 1 / nodesProcessorUs,
-    }),
-  },
+const SIDES: readonly Side[] = ['other', 'this']
+const QUICK_SECONDS = 0.1
+/** Six replicas and their loads delay each other's threads, which must not cause an election. */
+const ELECTION_TIMEOUT_MS = '4000'
+const COMPARED: readonly (readonly [title: string, name: string, unit: string])[] = [
+  ['broker thread', 'broker', 'Us'],
+  ['core thread', 'core', 'Us'],
+  ['whole leader', 'all', 'Us'],
+  ['both followers', 'followers', 'Us'],
+  ['log bytes per delivery', 'logBytes', 'Each'],
+  ['messages per receive', 'messages', 'PerReceive'],
+  ['throughput', 'messages', 'PerSecond'],
+  ['end-to-end p50', 'p50', 'Ms'],
+  ['end-to-end p99', 'p99', 'Ms'],
 ]
 
-function replicasUs(cluster: Cluster): number {
-  return cluster.ids.reduce((sum, id) => sum + processorUs(cluster.pidOf(id)), 0)
-}
-
-/** Each measurement reads the same backlog with a new consumer group. */
-function receiveLoads({ consumer: kind, quick }: Context): Load[] {
-  const topic = 'Backlog'
-  const written = new WeakMap<Cluster, number[]>()
-  let groupCount = 0
-  return CONSUMER_COUNTS.map((consumers) => ({
-    name: `${consumers} consumers receive and acknowledge`,
-    measure: async (address, warmupSeconds, seconds, cluster) => {
-      const messages = quick ? QUICK_MESSAGES : BACKLOG_MESSAGES
-      const ends = written.get(cluster) ?? (await writeBacklog(address, topic, messages, 1))
-      written.set(cluster, ends)
-      const [group, starts] = [`group-${groupCount++}`, ends.map(() => 0)]
-      const readers = [{ address, brokerName: BROKER_NAME, kind, topic, group, starts, consumers }]
-      await createConsumerGroups(readers)
-      const read = await readBacklog({ readers, ends, limitMs: (warmupSeconds + seconds) * 1000 })
-      return { acknowledgedPerSecond: read.messages / read.seconds }
-    },
-    compared: ({ acknowledgedPerSecond = 0 }) => ({
-      [`throughput of ${consumers} consumers, this / other`]: acknowledgedPerSecond,
-    }),
-  }))
-}
-
 export const scenario: Scenario = {
-  title: 'another checkout of RingLedger: send throughput and end-to-end latency, in pairs',
+  title: 'another checkout of RingLedger: CPU time per message, with both loaded at the same time',
   plots: [],
+  parameters: { loads: DEFAULT_LOADS.join(), access: 'plain', warmSeconds: '5' },
   run: async (context) => {
-    const checkout = context.checkout ?? releasedCheckout()
-    const all: { load: Load; side: Side; results: MetricsSnapshot }[] = []
-    const onResult: OnResult = (load, side, results) => all.push({ load, side, results })
-    const loads = context.consumer === 'pull' ? LOADS : receiveLoads(context)
-    const one = await compare(loads, checkout, 'other', onResult, context)
-    const two = context.quick ? one : await compare(loads, checkout, 'this', onResult, context)
-    for (const load of loads) {
-      for (const [at, side] of ['other', 'this'].entries()) {
-        const runs = all.filter((run) => run.load === load && run.side === side)
-        const label = `${side}, median of ${runs.length}`
-        const figures = medians(runs.map(({ results }) => results))
-        context.point({ group: load.name, at, label, figures })
-      }
+    const names = someOf('with loads', context.parameters.loads, [...LOADS.keys()])
+    const modes = someOf('with access', context.parameters.access, ACCESS_MODES)
+    if (names.includes('end-to-end') && modes.some((mode) => mode !== 'plain')) {
+      throw new Error('the load end-to-end runs only with access=plain')
     }
-    for (const [name, ratio] of one)
-      context.ratio(name, Math.sqrt(ratio * (two.get(name) ?? ratio)))
+    const rows = new Map<string, Pair[]>()
+    try {
+      for (let round = 1; round <= context.rounds; round++) {
+        for (const mode of modes) {
+          for await (const [name, pair] of measureStart(names, mode, round, context)) {
+            const label = `${name}, ${mode}`
+            rows.set(label, [...(rows.get(label) ?? []), pair])
+            for (const side of SIDES) {
+              const [group, figures] = [`start ${round}, ${mode}`, pair[side]]
+              context.point({ group, at: round, label: `${name}, ${side}`, figures })
+            }
+          }
+        }
+      }
+    } finally {
+      report(rows, context)
+    }
   },
 }
 
-function compare(
-  loads: readonly Load[],
-  checkout: string,
-  startsFirst: Side,
-  onResult: OnResult,
+async function* measureStart(
+  names: readonly string[],
+  mode: AccessMode,
+  round: number,
   context: Context,
-): Promise<Map<string, number>> {
-  const ofThis = { nodes: 3, settings: context.settings, queues: QUEUES } as const
-  const ofOther = { ...ofThis, settings: {}, checkout: () => checkout }
-  const measure = async (load: Load, side: Side, cluster: Cluster, pair: number) => {
-    const address = cluster.addressOf(await cluster.leader())
-    const warmupSeconds = pair === 0 && !context.quick ? WARM_SECONDS : SETTLE_SECONDS
-    const results = await load.measure(address, warmupSeconds, context.seconds, cluster)
-    if (pair > 0) onResult(load, side, results)
-    return load.compared(results)
-  }
-  return withBrokers(startsFirst === 'this' ? ofThis : ofOther, (first) =>
-    withBrokers(startsFirst === 'this' ? ofOther : ofThis, async (second) => {
-      const [own, other] = startsFirst === 'this' ? [first, second] : [second, first]
-      const ratios = new Map<string, number>()
-      for (const load of loads) {
-        const ofLoad = await pairRatios(context, {
-          other: (pair) => measure(load, 'other', other, pair),
-          this: (pair) => measure(load, 'this', own, pair),
-        })
-        for (const [name, ratio] of ofLoad) ratios.set(name, ratio)
-      }
-      return ratios
-    }),
+): AsyncGenerator<readonly [string, Pair]> {
+  const common = Object.assign(
+    { threads: process.env[LAYOUT_VARIABLE] || 'separate', electionTimeoutMs: ELECTION_TIMEOUT_MS },
+    ...names.map((name) => LOADS.get(name)?.settings),
   )
+  const options = {
+    other: { settings: common, checkout: context.checkout ?? releasedCheckout() },
+    this: { settings: { ...common, ...context.settings } },
+  }
+  const sides = round % 2 === 1 ? SIDES : SIDES.toReversed()
+  context.show(`start ${round}, ${mode}`)
+  const starts = sides.map((side) => startBroker({ mode, nodes: 3, ...options[side] }))
+  try {
+    const brokers = await Promise.all(starts)
+    for (const name of names) {
+      context.show(`start ${round}, ${mode}: ${name}`)
+      const results = await measureLoad(LOADS.get(name) as Load, brokers, context)
+      await Promise.all(brokers.map(checkLeads))
+      if (results.some(({ visibleShare = 1, failed = 0 }) => visibleShare !== 1 || failed > 0)) {
+        context.missed([`${name}, ${mode}: messages were rejected, or did not become visible`])
+      }
+      yield [name, Object.fromEntries(sides.map((side, at) => [side, results[at]])) as Pair]
+    }
+  } finally {
+    await stopAll(starts)
+  }
+}
+
+async function measureLoad(
+  { start, takesTurns, warmFactor = 1 }: Load,
+  brokers: readonly KindBroker[],
+  context: Context,
+): Promise<MetricsSnapshot[]> {
+  const starts = brokers.map(start)
+  try {
+    const both = await Promise.all(starts)
+    if (context.quick) return await together(both, QUICK_SECONDS)
+    await together(both, warmFactor * numberParameter(context, 'warmSeconds'))
+    return await (takesTurns ? inTurns : together)(both, context.seconds)
+  } finally {
+    await stopAll(starts)
+  }
+}
+
+async function together(both: readonly Clients[], seconds: number): Promise<MetricsSnapshot[]> {
+  const measures = await Promise.all(both.map((clients) => clients.prepare(seconds)))
+  return await Promise.all(measures.map((measure) => measure()))
+}
+
+/** The turns take a second each, so that the host's noise changes little between them. */
+async function inTurns(both: readonly Clients[], seconds: number): Promise<MetricsSnapshot[]> {
+  const sides = both.map((clients) => ({ clients, results: [] as MetricsSnapshot[] }))
+  for (let turn = 0; turn < seconds; turn++) {
+    for (const { clients, results } of sides) results.push(...(await together([clients], 1)))
+  }
+  return sides.map(({ results }) => medians(results))
+}
+
+async function stopAll(starts: readonly Promise<Pick<Clients, 'stop'>>[]): Promise<void> {
+  for (const start of await Promise.allSettled(starts)) {
+    if (start.status === 'fulfilled') await start.value.stop?.()
+  }
+}
+
+/** A former leader forwards requests, so its load would not notice a failover. */
+async function checkLeads({ nameServer, brokerName, address }: KindBroker): Promise<void> {
+  if ((await leaderOf(nameServer, brokerName)) === address) return
+  throw new Error(`${address} lost its leadership; measure again on an idle machine`)
+}
+
+function report(rows: ReadonlyMap<string, readonly Pair[]>, context: Context): void {
+  for (const [group, name, unit] of COMPARED) {
+    for (const [at, [label, pairs]] of [...rows].entries()) {
+      const valueIn = (results: MetricsSnapshot): number => results[name + unit] ?? Number.NaN
+      const ratios = pairs.map((pair) => valueIn(pair.this) / valueIn(pair.other))
+      if (ratios.every(Number.isNaN)) continue
+      const figures = {
+        [`other${unit}`]: median(pairs.map((pair) => valueIn(pair.other))),
+        [`this${unit}`]: median(pairs.map((pair) => valueIn(pair.this))),
+        meanRatio: geometricMean(ratios),
+        lowestRatio: Math.min(...ratios),
+        highestRatio: Math.max(...ratios),
+      }
+      context.point({ group, at, label, figures })
+    }
+  }
 }

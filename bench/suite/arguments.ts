@@ -23,7 +23,7 @@ usage: npm run bench -- [micro|scenario|peers|kinds|growth|operations] [<name> .
              short), CPU time, operations and megabytes per second
   scenario   whole brokers under load, with an open-loop load unless stated otherwise
   peers      the same load on Apache RocketMQ, Kafka (both need java and mvn), NATS JetStream
-             (needs go) or another checkout, in turn within one run, compared as ratios
+             (needs go) or another checkout, within one run, compared as ratios
   kinds      each kind of message, from the send until it is visible in its topic
   growth     the cost of a longer log and of more queues, consumer groups, connections and
              replicas
@@ -35,6 +35,7 @@ or 'scenario/rates' select single benchmarks.
   --list                  lists all benchmarks
   --seconds <n>           how long to measure each point of a scenario (5)
   --rounds <n>            comparisons: number of rounds, of which the median counts (5)
+                          peers checkout: number of starts
   --warm <n>              peers: seconds to warm up a Java system in each round (60)
   --messages <n>          growth: number of messages in the longest log (1000000)
   --threads <layout>      brokers run with threads=folded or separate; 'both' measures one
@@ -55,8 +56,8 @@ For some benchmarks only:
   --set <key=value>       a setting for RingLedger's brokers; can be repeated
   --checkout <directory>  scenario: runs the brokers of another installed checkout
                           peers checkout, failover: the one to compare with (the last release)
-                          kinds cost, kinds due-timers: a checkout to compare with (none)
-  --consumer <kind>       scenario, peers checkout: pull, pop or grpc (pull)
+                          kinds due-timers: a checkout to compare with (none)
+  --consumer <kind>       scenario: pull, pop or grpc (pull)
   --systems <list>        peers: some of apache,nats-synced,nats (all)
   --backlog <list>        catch-up: some of sparse,dense (all)
   --log-mib <n>           MiB of message bodies in the backlog's log (512)
@@ -118,13 +119,7 @@ const CATCH_UP = ['scenario/catch-up', 'peers/catch-up', 'peers/headline']
 const OPERATIONS = ['transfer', 'follower-catch-up', 'client-pauses']
 const RECOVERY = ['scenario/failover', ...OPERATIONS.map((name) => `operations/${name}`)]
 const THREAD_COST = 'scenario/thread-cost'
-const PAIRED = [
-  'peers/checkout',
-  'peers/failover',
-  'kinds/cost',
-  'kinds/due-timers',
-  'operations/order-cost',
-]
+const PAIRED = ['peers/checkout', 'peers/failover', 'kinds/due-timers']
 
 /** Other benchmarks reject these options, because ignoring one would give misleading results. */
 const TAKEN_BY = {
@@ -136,10 +131,11 @@ const TAKEN_BY = {
     THREAD_COST,
     'scenario/history',
     'kinds/apache',
+    'kinds/cost',
     'operations/distance',
   ],
   checkout: [...OWN, THREAD_COST, ...PAIRED],
-  consumer: [...OWN, 'scenario/history', 'peers/checkout'],
+  consumer: [...OWN, 'scenario/history'],
   systems: COMPARED,
   backlog: CATCH_UP,
   'log-mib': [...CATCH_UP, THREAD_COST],

@@ -15,6 +15,8 @@ const UNITS: readonly Unit[] = [
   { ending: 'Seconds', text: ' s', show: (value) => digits(value) },
   { ending: 'Bytes', text: ' MiB', show: (value) => digits(value / MIB) },
   { ending: 'Each', text: '/msg', show: (value) => digits(value) },
+  { ending: 'PerReceive', text: '/receive', show: (value) => digits(value) },
+  { ending: 'Ratio', text: ' ratio', show: (value) => value.toFixed(3) },
   { ending: 'Share', text: ' %', show: (value) => digits(value * 100) },
 ]
 const COUNT: Unit = { ending: '', text: '', show: (value) => grouped(value) }

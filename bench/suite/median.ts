@@ -11,6 +11,11 @@ export function median(values: readonly number[]): number {
   return ((sorted[middle - 1] ?? Number.NaN) + high) / 2
 }
 
+/** The mean for ratios: that of their inverses is its inverse. */
+export function geometricMean(values: readonly number[]): number {
+  return Math.exp(values.reduce((sum, value) => sum + Math.log(value), 0) / values.length)
+}
+
 /** Counts of errors are added up instead, because a median would hide them. */
 const TOTALS: readonly string[] = ['failed', 'duplicates']
 

@@ -343,16 +343,21 @@ export function producerSettings(topic: string): Buffer {
   })
 }
 
-/** Of a simple consumer. */
-export function consumerSettings(topic: string, group: string): Buffer {
+/** Of a simple consumer by default. */
+export function consumerSettings(
+  topics: string | readonly string[],
+  group: string,
+  isPush = false,
+): Buffer {
   return message((writer) => {
     const subscription = writer.sizeBytes
-    const entry = writer.sizeBytes
-    const expression = writer.sizeBytes
-    writer.text(2, '*').int(1, 1).wrap(2, expression)
-    resource(writer, 1, topic).wrap(2, entry)
+    for (const topic of [topics].flat()) {
+      const entry = writer.sizeBytes
+      writer.text(2, '*').int(1, 1).wrap(2, entry)
+      resource(writer, 1, topic).wrap(2, entry)
+    }
     resource(writer, 1, group).wrap(6, subscription)
-    writer.int(1, 3).wrap(2, 0)
+    writer.int(1, isPush ? 2 : 3).wrap(2, 0)
   })
 }
 
@@ -366,14 +371,18 @@ export function sendRequest(topic: string, id: string, body: Buffer): Buffer {
   })
 }
 
+/** With `attemptId` it is a push consumer's, whose messages the broker renews. */
 export function receiveRequest(
   topic: string,
   group: string,
   brokerName: string,
   pollMs: number,
+  attemptId?: string,
 ): Buffer {
   return message((writer) => {
-    writer.time(7, pollMs).time(5, 60_000).int(4, 32)
+    if (attemptId === undefined) writer.time(7, pollMs).time(5, 60_000)
+    else writer.text(8, attemptId).time(7, pollMs).int(6, 1)
+    writer.int(4, 32)
     const filter = writer.sizeBytes
     writer.text(2, '*').int(1, 1).wrap(3, filter)
     const queue = writer.sizeBytes

@@ -121,9 +121,10 @@ export function grpcLoad(home: string, endpoint: string, load: Load): Program {
   return { command, args: [...args, endpoint, ...loadWords(load)] }
 }
 
-/** The clients of a benchmark (GrpcFlow.java), with the optimizing compiler. */
-export function grpcFlow(home: string, words: readonly string[]): Program {
-  const options = ['-Xms512m', '-Xmx512m', '-XX:+UseSerialGC', ...OPENED_PACKAGES]
+/** The clients of a benchmark (GrpcFlow.java). The optimizing compiler needs a long warm-up. */
+export function grpcFlow(home: string, words: readonly string[], optimizes: boolean): Program {
+  const compiler = optimizes ? ['-XX:+UseSerialGC'] : QUICK_START
+  const options = ['-Xms512m', '-Xmx512m', ...compiler, ...OPENED_PACKAGES]
   const { command, args } = javaDriver('grpc-java', 'GrpcFlow', home, options)
   return { command, args: [...args, ...words] }
 }

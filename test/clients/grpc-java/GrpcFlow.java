@@ -1,7 +1,8 @@
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.time.Duration;
-import java.util.Map;
+import java.util.*;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -9,11 +10,14 @@ import java.util.concurrent.locks.LockSupport;
 import org.apache.rocketmq.client.apis.*;
 import org.apache.rocketmq.client.apis.consumer.*;
 import org.apache.rocketmq.client.apis.producer.Producer;
+import org.apache.rocketmq.client.java.message.MessageViewImpl;
 
 /**
- * A producer and a push consumer for benchmarks: `GrpcFlow ENDPOINT TOPIC GROUP BODY_BYTES`.
- * For each input line `MILLISECONDS MESSAGES_PER_SECOND` it sends for that long, waits for the
- * consumer, and prints `flow CONSUMED FAILED MISSING`. A rate of 0 is unlimited.
+ * A producer, and a push consumer for each consumer group, for benchmarks:
+ * `GrpcFlow ENDPOINT TOPIC,... GROUP,... BODY_BYTES plain|tls [ACCESS_KEY SECRET_KEY]`.
+ * For each input line `MILLISECONDS MESSAGES_PER_SECOND BURST` it sends to random topics for that
+ * long, waits for the consumers, and prints `flow SENT CONSUMED RECEIVES FAILED MISSING`. It also
+ * waits for them after each burst. A rate or a burst of 0 is unlimited.
  */
 public final class GrpcFlow {
   private static final ClientServiceProvider PROVIDER = ClientServiceProvider.loadService();
@@ -22,13 +26,30 @@ public final class GrpcFlow {
   private static final int MAX_UNCONSUMED = 2_048;
   private static final int LIMIT_SECONDS = 60;
   private static final Semaphore sends = new Semaphore(MAX_SENDS_IN_FLIGHT);
-  private static final Semaphore unconsumed = new Semaphore(MAX_UNCONSUMED);
+  private static final Semaphore unconsumed = new Semaphore(0);
+  private static final AtomicLong sent = new AtomicLong();
   private static final AtomicLong consumed = new AtomicLong();
   private static final AtomicLong failed = new AtomicLong();
+  private static final Set<String> receives = ConcurrentHashMap.newKeySet();
+  private static final Random random = new Random(1);
+  private static String[] topics;
+  /** A message takes a permit for its send, and one for each consumer group. */
+  private static int permits;
 
   public static void main(String[] args) {
     try {
-      serve(args[0], args[1], args[2], new byte[Integer.parseInt(args[3])]);
+      ClientConfigurationBuilder builder = ClientConfiguration.newBuilder()
+          .setEndpoints(args[0]).enableSsl(args[4].equals("tls"))
+          .setRequestTimeout(Duration.ofSeconds(30));
+      if (args.length > 5) {
+        builder.setCredentialProvider(new StaticSessionCredentialsProvider(args[5], args[6]));
+      }
+      topics = args[1].split(",");
+      String[] groups = args[2].isEmpty() ? new String[0] : args[2].split(",");
+      permits = 1 + groups.length;
+      unconsumed.release(permits * MAX_UNCONSUMED);
+      for (String group : groups) consume(builder.build(), group);
+      serve(builder.build(), new byte[Integer.parseInt(args[3])]);
     } catch (Exception error) {
       error.printStackTrace();
     }
@@ -36,42 +57,61 @@ public final class GrpcFlow {
     Runtime.getRuntime().halt(0);
   }
 
-  private static void serve(String endpoint, String topic, String group, byte[] body) throws Exception {
-    ClientConfiguration configuration = ClientConfiguration.newBuilder()
-        .setEndpoints(endpoint).enableSsl(false).setRequestTimeout(Duration.ofSeconds(30)).build();
+  private static void consume(ClientConfiguration configuration, String group) throws Exception {
+    Map<String, FilterExpression> filters = new HashMap<>();
+    for (String topic : topics) filters.put(topic, FilterExpression.SUB_ALL);
     PROVIDER.newPushConsumerBuilder().setClientConfiguration(configuration).setConsumerGroup(group)
-        .setSubscriptionExpressions(Map.of(topic, FilterExpression.SUB_ALL))
+        .setSubscriptionExpressions(filters)
         .setMessageListener((message) -> {
+          // The messages of one receive have the same pop time in their handles.
+          String popTime = ((MessageViewImpl) message).getReceiptHandle().split(" ", 3)[1];
+          receives.add(group + message.getTopic() + popTime);
           consumed.incrementAndGet();
           unconsumed.release();
           return ConsumeResult.SUCCESS;
         }).build();
-    Producer producer = PROVIDER.newProducerBuilder().setClientConfiguration(configuration).setTopics(topic).build();
+  }
+
+  private static void serve(ClientConfiguration configuration, byte[] body) throws Exception {
+    Producer producer = PROVIDER.newProducerBuilder().setClientConfiguration(configuration)
+        .setTopics(topics).build();
     BufferedReader input = new BufferedReader(new InputStreamReader(System.in));
     for (String line; (line = input.readLine()) != null; ) {
-      String[] words = line.split(" ");
-      send(producer, topic, body, Long.parseLong(words[0]), Long.parseLong(words[1]));
-      boolean isComplete = unconsumed.tryAcquire(MAX_UNCONSUMED, LIMIT_SECONDS, TimeUnit.SECONDS);
-      int left = unconsumed.drainPermits();
-      unconsumed.release(MAX_UNCONSUMED);
-      int missing = isComplete ? 0 : MAX_UNCONSUMED - left;
-      System.out.println("flow " + consumed.getAndSet(0) + " " + failed.getAndSet(0) + " " + missing);
+      long[] values = Arrays.stream(line.split(" ")).mapToLong(Long::parseLong).toArray();
+      send(producer, body, values[0], values[1], values[2]);
+      int missing = awaitConsumers();
+      unconsumed.drainPermits();
+      unconsumed.release(permits * MAX_UNCONSUMED);
+      System.out.println("flow " + sent.getAndSet(0) + " " + consumed.getAndSet(0) + " "
+          + receives.size() + " " + failed.getAndSet(0) + " " + missing);
+      receives.clear();
     }
   }
 
-  private static void send(Producer producer, String topic, byte[] body, long durationMs, long perSecond)
+  /** Returns the number of deliveries that are still missing at the time limit. */
+  private static int awaitConsumers() throws InterruptedException {
+    int all = permits * MAX_UNCONSUMED;
+    if (unconsumed.tryAcquire(all, LIMIT_SECONDS, TimeUnit.SECONDS)) unconsumed.release(all);
+    return Math.max(0, all - unconsumed.availablePermits());
+  }
+
+  private static void send(Producer producer, byte[] body, long limitMs, long perSecond, long burst)
       throws InterruptedException {
     long startNs = System.nanoTime();
-    for (long number = 0; System.nanoTime() - startNs < durationMs * 1_000_000; number++) {
-      if (perSecond > 0) LockSupport.parkNanos(startNs + number * 1_000_000_000 / perSecond - System.nanoTime());
-      if (!unconsumed.tryAcquire(LIMIT_SECONDS, TimeUnit.SECONDS)) return;
+    for (long number = 0; System.nanoTime() - startNs < limitMs * 1_000_000; number++) {
+      if (perSecond > 0) {
+        LockSupport.parkNanos(startNs + number * 1_000_000_000 / perSecond - System.nanoTime());
+      }
+      if (burst > 0 && number % burst == 0 && awaitConsumers() > 0) return;
+      if (!unconsumed.tryAcquire(permits, LIMIT_SECONDS, TimeUnit.SECONDS)) return;
       sends.acquire();
+      // The first topic always gets a message, from which the benchmark takes the stored size.
+      String topic = topics[number == 0 ? 0 : random.nextInt(topics.length)];
       producer.sendAsync(PROVIDER.newMessageBuilder().setTopic(topic).setBody(body).build())
           .whenComplete((receipt, error) -> {
             sends.release();
-            if (error == null) return;
-            failed.incrementAndGet();
-            unconsumed.release();
+            (error == null ? sent : failed).incrementAndGet();
+            unconsumed.release(error == null ? 1 : permits);
           });
     }
   }
