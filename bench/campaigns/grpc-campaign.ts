@@ -5,13 +5,14 @@
  * for another reason than `repeats.ts` allows, or when a group gets nothing for too long. With
  * `--proxy` the clients come to RocketMQ's proxy, and nothing is said about pauses.
  *
- * `node bench/campaigns/grpc-campaign.ts [java] [nodejs] [python] [go] [--messages 10000] [--proxy]`
+ * `node bench/campaigns/grpc-campaign.ts [java] [nodejs] [python] [go] [--messages 10000]
+ * [--proxy]`
  */
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { hostText, RequestCode } from '@ringledger/protocol'
-import { reviveRecordOf } from '../../packages/broker/src/service/pop/revive-records.ts'
+import { reviveRecordsOf } from '../../packages/broker/src/service/pop/revive-records.ts'
 import { ClientDriver } from '../../test/harness/client-driver.ts'
 import { CLUSTER_NAME, Cluster } from '../../test/harness/cluster.ts'
 import { GRPC_CLIENTS } from '../../test/harness/grpc-clients.ts'
@@ -137,9 +138,9 @@ async function readRepeats(run: Run, { topic, group }: Course): Promise<Repeat[]
   const records: TimedRecord[] = []
   const onRecord: Parameters<typeof readTopic>[2] = (message) => {
     const { queueOffset, storeTimestampMs } = message
-    const record = reviveRecordOf(message)
-    if (record === undefined) return
-    records.push({ record, storedMs: storeTimestampMs, recordOffset: queueOffset })
+    for (const record of reviveRecordsOf(message)) {
+      records.push({ record, storedMs: storeTimestampMs, recordOffset: queueOffset })
+    }
   }
   await readTopic(address, `rmq_sys_REVIVE_LOG_${CLUSTER_NAME}`, onRecord, 1)
   const deliveries = driver.deliveries.filter((delivery) => delivery.topic === topic)

@@ -72,6 +72,7 @@ export const UNREACHED: readonly Unreached[] = [
       'engine/src/core/ledger-core.ts everyMemberKeepsHistory everyMemberOrdersByKey repairs',
       'engine/src/core/ledger-core.ts sendForeign confirmsReads preferLeader whyNoHeir',
       'engine/src/core/ledger-core.ts everyMemberReadsUsers peers check onMessage',
+      'engine/src/core/ledger-core.ts everyMemberReadsPops',
     ],
   },
   {

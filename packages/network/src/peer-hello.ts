@@ -29,6 +29,8 @@ export interface Hello {
   readonly tiered?: boolean
   /** Whether the replica supports key order. Releases before 0.4.0 omit this field. */
   readonly keyOrder?: boolean
+  /** Whether the replica replays `pops` records. Releases up to 0.4.0 omit this field. */
+  readonly pops?: boolean
   /** Whether the replica, as leader, confirms follower reads. Older releases omit this field. */
   readonly reads?: boolean
   /** Whether the replica supports membership changes. Older releases omit this field. */
@@ -83,7 +85,7 @@ export function asHello(value: unknown): Hello | undefined {
   ) {
     return undefined
   }
-  const { identity, greeting, tiered, keyOrder, witnesses, program, release } =
+  const { identity, greeting, tiered, keyOrder, pops, witnesses, program, release } =
     value as Partial<Hello>
   if (witnesses !== undefined && !(Array.isArray(witnesses) && witnesses.every(isName)))
     return undefined
@@ -95,6 +97,7 @@ export function asHello(value: unknown): Hello | undefined {
     ...(oldLogs === true ? { oldLogs } : {}),
     ...(users === true ? { users } : {}),
     ...(keyOrder === true ? { keyOrder } : {}),
+    ...(pops === true ? { pops } : {}),
     ...(tiered === true ? { tiered } : {}),
     ...(reads === true ? { reads } : {}),
     ...(members === true ? { members } : {}),
@@ -137,7 +140,9 @@ export function helloMismatch(ours: Hello, theirs: Hello): string | undefined {
   return theirs.refusal === undefined ? undefined : `it rejects this replica: ${theirs.refusal}`
 }
 
-/** Why the replicas disagree about witnesses; undefined if they do not. The sender is a known peer. */
+/**
+ * Why the replicas disagree about witnesses; undefined if they do not. The sender is a known peer.
+ */
 export function witnessMismatch(ours: Hello, theirs: Hello): string | undefined {
   const [own = [], other] = [ours.witnesses, theirs.witnesses]
   if (other === undefined) {

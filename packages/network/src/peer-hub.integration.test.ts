@@ -505,6 +505,7 @@ test('history waits for every peer, also with a stored membership, and then requ
   const { n0 } = await startPair(t)
   assert.equal(n0.hub.everyPeerKeepsHistory(), true)
   assert.equal(n0.hub.everyPeerOrdersByKey(), true)
+  assert.equal(n0.hub.everyPeerReadsPops(), true)
   let needsHistory = false
   const peers = [{ id: 'n5', host: '127.0.0.1', port: 1 }]
   const { hub, events } = await startNode(t, 'n0', { peers }, { needsHistory: () => needsHistory })
@@ -516,6 +517,7 @@ test('history waits for every peer, also with a stored membership, and then requ
   await Promise.all([once(events, 'connected'), connectOlderRelease()])
   assert.equal(hub.everyPeerKeepsHistory(), false)
   assert.equal(hub.everyPeerOrdersByKey(), false)
+  assert.equal(hub.everyPeerReadsPops(), false)
   needsHistory = true
   const rejected = new Promise<void>((resolve) =>
     events.on('line', (line) => /keeps history .* upgrade it/.test(line) && resolve()),

@@ -124,9 +124,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
   readonly #greeting = new Set<PeerLink>()
   readonly #loggedReasons = new Set<string>()
   readonly #rejected = new WeakSet<PeerLink>()
-  readonly #readersOfUsers = new Set<string>()
-  readonly #awareOfKeyOrder = new Set<string>()
-  readonly #keepersOfHistory = new Set<string>()
+  readonly #lastHellos = new Map<string, Hello>()
   /** Peers whose last handshake showed a release without witnesses. */
   readonly #unawareOfWitnesses = new Set<string>()
   #witnessIds: readonly string[]
@@ -265,21 +263,27 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     return link?.up === true && link.members
   }
 
-  /** Whether every peer announced this capability in its last handshake. */
   everyPeerReadsUsers(): boolean {
     // Membership changes only in Raft groups in which every replica has this capability.
     if (this.#isListed) return true
-    return [...this.#peers.keys()].every((id) => this.#readersOfUsers.has(id))
+    return this.#isAnnouncedByAll('users')
   }
 
-  /** Whether every peer announced this capability in its last handshake. */
   everyPeerKeepsHistory(): boolean {
-    return [...this.#peers.keys()].every((id) => this.#keepersOfHistory.has(id))
+    return this.#isAnnouncedByAll('tiered')
+  }
+
+  everyPeerOrdersByKey(): boolean {
+    return this.#isAnnouncedByAll('keyOrder')
+  }
+
+  everyPeerReadsPops(): boolean {
+    return this.#isAnnouncedByAll('pops')
   }
 
   /** Whether every peer announced this capability in its last handshake. */
-  everyPeerOrdersByKey(): boolean {
-    return [...this.#peers.keys()].every((id) => this.#awareOfKeyOrder.has(id))
+  #isAnnouncedByAll(capability: 'users' | 'tiered' | 'keyOrder' | 'pops'): boolean {
+    return [...this.#peers.keys()].every((id) => this.#lastHellos.get(id)?.[capability] === true)
   }
 
   /** The peers that ran a release without witnesses when they were last connected. */
@@ -344,12 +348,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     link.members = hello.members === true
     link.run = hello.run
     link.release = hello.release
-    if (hello.users === true) this.#readersOfUsers.add(hello.selfId)
-    else this.#readersOfUsers.delete(hello.selfId)
-    if (hello.keyOrder === true) this.#awareOfKeyOrder.add(hello.selfId)
-    else this.#awareOfKeyOrder.delete(hello.selfId)
-    if (hello.tiered === true) this.#keepersOfHistory.add(hello.selfId)
-    else this.#keepersOfHistory.delete(hello.selfId)
+    this.#lastHellos.set(hello.selfId, hello)
     if (hello.witnesses === undefined) this.#unawareOfWitnesses.add(hello.selfId)
     else this.#unawareOfWitnesses.delete(hello.selfId)
     this.#greeting.delete(link)
@@ -463,6 +462,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
       users: true,
       tiered: true,
       keyOrder: true,
+      pops: true,
       reads: true,
       members: true,
       witnesses: this.#witnessIds,

@@ -46,7 +46,7 @@ export const LIMITS: readonly Limit[] = [
   limit('service/port/core-port.ts', 'MAX_PENDING_APPENDS', 40, 16_384, 16_384),
   limit('service/pop/checkpoint-log.ts', 'MIN_RECORDS_BEHIND', 8, 16, 20_000),
   limit('service/pop/checkpoint-log.ts', 'READ_PER_DUTY', 2, 512),
-  limit('service/pop/checkpoint-log.ts', 'MAX_MARKS_PER_RECORD', 1, 2_000),
+  limit('service/pop/rounds.ts', 'MAX_MARKS_PER_RECORD', 1, 2_000),
   limit('service/pop/open-pop-limit.ts', 'MIN_SHARE', 4),
   limit('service/pop/redelivery.ts', 'MAX_IN_FLIGHT', 2, 1_024),
   limit('service/timers/schedule.ts', 'MAX_IN_FLIGHT', 2, 4_096),
@@ -133,7 +133,9 @@ export const KEY_LIMITS: readonly Limit[] = [
 export const KEY_WINDOW = 'service/pop/order/window-budget.ts MAX_WINDOW_MESSAGES'
 const OPTIONAL_LIMITS = [...KEY_LIMITS, ...EXPIRY_LIMITS, ...HISTORY_LIMITS, ...MODEL_LIMITS]
 
-/** Periods of routing, scaling and gRPC, and the backup's limits, which every seed shortens alike. */
+/**
+ * Periods of routing, scaling and gRPC, and the backup's limits, which every seed shortens alike.
+ */
 export const ROUTE_INTERVAL_MS = 3_500
 const PERIODS: readonly Limit[] = [
   limit('../../mqadmin/src/scaling/tables.ts', 'ROUTE_INTERVAL_MS', ROUTE_INTERVAL_MS),

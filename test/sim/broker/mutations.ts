@@ -219,7 +219,7 @@ const IN_DELIVERY: readonly BrokerMutation[] = [
     'acks-not-restored',
     'a new leader redelivers what was acknowledged',
     'service/pop/checkpoint-log.ts',
-    "read?.kind === 'done'",
+    "read.kind === 'done'",
     'false',
   ),
   bug(

@@ -54,6 +54,7 @@ export interface RaftLog extends CoreLog {
   readonly everyMemberReadsUsers: boolean
   readonly everyMemberKeepsHistory: boolean
   readonly everyMemberOrdersByKey: boolean
+  readonly everyMemberReadsPops: boolean
   readonly groupView: RaftGroupView
   readonly health: OwnHealth
   readonly groupId: string

@@ -75,6 +75,7 @@ export class TestBroker {
   everyMemberReadsUsers = true
   everyMemberKeepsHistory = true
   everyMemberOrdersByKey = true
+  everyMemberReadsPops = true
   segments: LogSegment[] = []
   usedRatios: { log: number; rest: number } = { log: 0.5, rest: 0.5 }
   readonly #directory: string
@@ -152,6 +153,7 @@ export class TestBroker {
       everyMemberReadsUsers: () => this.everyMemberReadsUsers,
       everyMemberKeepsHistory: () => this.everyMemberKeepsHistory,
       everyMemberOrdersByKey: () => this.everyMemberOrdersByKey,
+      everyMemberReadsPops: () => this.everyMemberReadsPops,
       diskFull: (kind = 'message') => !hasSpaceFor(kind, this.port.diskLevel),
       damagedEntries: () => 0,
       budget: new MemoryBudget(allocateClientMemory(this.settings.clientMemorySizeBytes)),

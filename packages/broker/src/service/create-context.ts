@@ -111,6 +111,7 @@ export interface AgentDependencies {
   /** The same for the history of topics. */
   everyMemberKeepsHistory(): boolean
   everyMemberOrdersByKey(): boolean
+  everyMemberReadsPops(): boolean
   /** This replica's disk has no space for this kind of write; by default, for a new message. */
   diskFull(kind?: WriteKind): boolean
   /** Corrupt entries of this replica's log that are not repaired yet. */
@@ -184,6 +185,7 @@ export function createContext(
     uniqueIds: new UniqueIds(addressTail(ownHost(settings)), dependencies.processId, random),
     delayLevelsMs: parseDelayLevels(settings.messageDelayLevel),
     startedAtMs: clock.wallMs(),
+    everyMemberReadsPops: dependencies.everyMemberReadsPops,
     diskFull: dependencies.diskFull,
     damagedEntries: dependencies.damagedEntries,
     respond: createResponder({ clock, port, memory, connections, stats, requestTimes, log }),

@@ -155,6 +155,8 @@ export const HISTORY_KEPT_WORD_AT = 88
 export const HISTORY_ENABLED_WORD_AT = 92
 /** Byte offset in `coreState` of a word that is 1 while every replica supports key order. */
 export const KEY_ORDER_WORD_AT = 96
+/** Byte offset in `coreState` of a word that is 1 while every replica can replay `pops` records. */
+export const POPS_READ_WORD_AT = 100
 /** Core thread to main thread. */
 export type CoreNote =
   /** `port` of the clients, where this thread has them. */

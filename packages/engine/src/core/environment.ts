@@ -19,6 +19,7 @@ export type LedgerHub = Pick<
   everyPeerReadsUsers?(): boolean
   everyPeerKeepsHistory?(): boolean
   everyPeerOrdersByKey?(): boolean
+  everyPeerReadsPops?(): boolean
   peersWithoutWitnesses?(): string[]
   releaseOf?(id: string): string | undefined
   /** Whether the peer supports membership changes. If absent, every peer does. */

@@ -569,6 +569,10 @@ export class LedgerCore {
     return this.#hub.everyPeerOrdersByKey?.() ?? true
   }
 
+  get everyMemberReadsPops(): boolean {
+    return this.#hub.everyPeerReadsPops?.() ?? true
+  }
+
   get everyMemberKeepsHistory(): boolean {
     return this.#hub.everyPeerKeepsHistory?.() ?? true
   }

@@ -162,7 +162,7 @@ const handleDeleteConsumed: Handler<
   if (deletes && role.serving) {
     // The first replica with space takes over, and would count these messages as expired.
     changes.urgeOffsets()
-    offsets.flushSoon(clock.monotonicMs())
+    offsets.flushWithPositions(clock.monotonicMs())
   }
   if (deletes) retention.deleteConsumedNow(position)
   return { code: ResponseCode.SUCCESS, ext: { sizeBytes: String(sizeBytes) } }

@@ -65,6 +65,8 @@ export class ExpiredPops implements BrokerService {
       this.#unchecked = openWork().pop.checkpoints?.queues()[Symbol.iterator]()
       if (this.#unchecked === undefined) return false
       this.#checkedPosition = store.logFirstPosition
+      // The records from which the next leader would recover the positions may be gone too.
+      this.#context.offsets.flushWithPositions(nowMs)
     }
     for (let count = 0; count < QUEUES_PER_DUTY; count++) {
       const next = this.#unchecked.next()

@@ -123,6 +123,8 @@ export interface BrokerContext {
   readonly delayLevelsMs: readonly number[]
   /** Wall time at which this thread started. */
   readonly startedAtMs: number
+  /** Whether every replica has announced that it replays `pops` records. Never in plain mode. */
+  everyMemberReadsPops(): boolean
   /** This replica's disk has no space for this kind of write; by default, for a new message. */
   diskFull(kind?: WriteKind): boolean
   /** The number of corrupt entries in this replica's log that are not repaired yet. */

@@ -9,7 +9,7 @@ import type { BackupStatus } from '@ringledger/tier'
 export interface OpenCheckpoint {
   readonly startOffset: number
   /** Queue offset of its first record in the revive topic; -1 while that is in flight. */
-  readonly id: number
+  readonly firstRecord: number
   /** Monotonic time of the redelivery. */
   readonly deadlineMs: number
   readonly openMask: number
@@ -97,7 +97,9 @@ export interface OpenWork {
     readonly openCount: number | undefined
     /** Grows when this leader resumes or commits an abandoned transaction. */
     readonly resolvedPosition: number
-    /** By the half message's queue offset. Undefined until a new leader has replayed the outcomes. */
+    /**
+     * By the half message's queue offset. Undefined until a new leader has replayed the outcomes.
+     */
     isOpen(halfOffset: number): boolean | undefined
   }
   readonly pop: {
@@ -109,6 +111,8 @@ export interface OpenWork {
     readonly limitedGroups: string[]
     /** Undefined on a follower, and until a new leader has replayed them. */
     readonly checkpoints: OpenCheckpoints | undefined
+    /** Calls back when a leader of any release could continue the open pops, or at a failover. */
+    prepareStop(onDone: () => void): void
   }
   readonly grpc: { readonly clientCount: number }
   readonly backup: { readonly view: BackupView | undefined }

@@ -43,7 +43,9 @@ export class MissedMessages {
     return isOwn && !hasOtherUser({ store: this.#store }, topic, group)
   }
 
-  /** The messages of a range above the consumer offset, without those that key order has finished. */
+  /**
+   * The messages of a range above the consumer offset, without those that key order has finished.
+   */
   unfinishedIn({ topic, queueId }: QueueView, group: string, from: number, to: number): number {
     if (from >= to) return 0
     return to - from - (this.windowOf({ topic, group, queueId })?.finishedIn(from, to) ?? 0)
@@ -72,6 +74,12 @@ export class MissedMessages {
       this.#minOffsetOf(queue),
     )
     return this.unfinishedIn(queue, group, next, Math.min(offset, queue.maxOffset))
+  }
+
+  /** A consumer offset below this one has a gap. */
+  firstStored(topic: string, queueId: number): number {
+    const queue = this.#store.queues.find(topic, queueId)
+    return queue === undefined ? 0 : this.#minOffsetOf(queue)
   }
 
   /** Before a consumer group's first offset in a topic: what the topic lacks is not its loss. */
@@ -122,7 +130,9 @@ export class MissedMessages {
     return [...rows, ['countedTo', queue.queueId, minOffset]]
   }
 
-  /** The filter has rejected the stored messages below `offset`. Those that are gone stay missed. */
+  /**
+   * The filter has rejected the stored messages below `offset`. Those that are gone stay missed.
+   */
   rowsForFilter(queue: QueueView, group: string, offset: number): readonly Count[] {
     const { expired, skipped } = this.#gapBelow(queue, group, this.#minOffsetOf(queue))
     return [...this.#added(queue, group, expired, skipped), ['filteredTo', queue.queueId, offset]]
@@ -157,7 +167,9 @@ export class MissedMessages {
     return this.#offsets.count(topic, group, kind, queueId)
   }
 
-  /** A commit cannot be aborted and repeated. Only the first use after a deletion reads the disk. */
+  /**
+   * A commit cannot be aborted and repeated. Only the first use after a deletion reads the disk.
+   */
   #minOffsetOf(queue: QueueView): number {
     const { reads } = this.#store
     return reads.isAttempting

@@ -2,7 +2,8 @@
  * Consumer offsets. The leader keeps updates in an in-memory overlay above the replicated state,
  * and writes them to the log in batches. Invariants: an overlay entry lives until a record with it
  * is applied; only the leader has an overlay; after an administrator's reset, a queue keeps that
- * offset until its consumer has received it.
+ * offset until its consumer has received it. While a queue is popped, its `PopPosition` is the
+ * newest offset for every reader, and the log follows at a distance.
  */
 import { assert } from '@ringledger/base'
 import { isRetryTopic, isSystemTopic } from '@ringledger/protocol'
@@ -16,6 +17,7 @@ import {
   type StateRecord,
 } from '@ringledger/store/state'
 import type { BrokerService } from '../context/broker-service.ts'
+import type { GroupQueue } from '../context/open-work.ts'
 import { QueueMap } from '../context/queue-map.ts'
 import type { RoleView } from '../context/role.ts'
 import type { ChangeFailure, OnChange, StateChanges } from '../context/state-changes.ts'
@@ -53,6 +55,15 @@ interface PendingReset {
   readonly offset: number
 }
 
+/** How far unordered pops have read a queue. It decides itself how much of that the log may say. */
+export interface PopPosition extends GroupQueue {
+  /** -1 unless it is attached. */
+  offset: number
+  /** Calls `savePosition`. */
+  save(nowMs: number): boolean
+  onDetached(): void
+}
+
 type StoredOffsets = Pick<
   ReplicatedState,
   | 'limits'
@@ -75,6 +86,7 @@ export class ConsumerOffsets implements BrokerService {
   readonly #changes: StateChanges
   readonly #role: RoleView
   readonly #overlay = new QueueMap<PendingOffset>()
+  readonly #positions = new QueueMap<PopPosition>()
   readonly #dirty = new Set<PendingOffset>()
   /** The overlay's entries that have no stored offset yet. */
   readonly #unstored = new QueueMap<PendingOffset>()
@@ -104,10 +116,18 @@ export class ConsumerOffsets implements BrokerService {
 
   /** The next offset to consume; -1 if the consumer group never committed one. */
   query(topic: string, group: string, queueId: number): number {
-    return isCountRow(queueId) ? -1 : this.#newest(topic, group, queueId)
+    if (isCountRow(queueId)) return -1
+    return this.#positions.get(topic, group, queueId)?.offset ?? this.#newest(topic, group, queueId)
   }
 
-  /** Where the lag begins: at the consumer offset, or after the filtered messages that follow it. */
+  /** The offset that is in the log or on its way there. */
+  saved({ topic, group, queueId }: GroupQueue): number {
+    return this.#newest(topic, group, queueId)
+  }
+
+  /**
+   * Where the lag begins: at the consumer offset, or after the filtered messages that follow it.
+   */
   firstUnconsumed(topic: string, group: string, queueId: number): number {
     const filteredTo = this.#newest(topic, group, countRowId('filteredTo', queueId))
     return Math.max(this.query(topic, group, queueId), filteredTo)
@@ -153,7 +173,8 @@ export class ConsumerOffsets implements BrokerService {
       visit(queueId, this.query(topic, group, queueId))
     })
     for (const pending of this.#unstored.ofPair(topic, group)?.values() ?? []) {
-      if (!seen.has(pending.queueId)) visit(pending.queueId, pending.offset)
+      if (!seen.has(pending.queueId))
+        visit(pending.queueId, this.query(topic, group, pending.queueId))
     }
   }
 
@@ -170,6 +191,7 @@ export class ConsumerOffsets implements BrokerService {
     skipped = 0,
   ): boolean {
     if (this.hasPendingReset(topic, group, queueId)) return true
+    this.detach(topic, group, queueId, nowMs)
     const pending = this.#overlay.get(topic, group, queueId)
     const before = pending?.offset ?? this.#state.offset(topic, group, queueId)
     if (before === offset) return true
@@ -178,12 +200,72 @@ export class ConsumerOffsets implements BrokerService {
     if (pending === undefined && isFull) return false
     const rows = this.missed.rowsForMove(topic, group, queueId, before, offset, skipped)
     if (before < 0) this.#putRows(topic, group, this.missed.firstRows(topic, group))
+    this.#putAfter(rows, topic, group, queueId, offset)
+    this.#writeLater(nowMs)
+    return true
+  }
+
+  /** An offset must follow its counts in the log. */
+  #putAfter(
+    rows: readonly Count[],
+    topic: string,
+    group: string,
+    queueId: number,
+    offset: number,
+  ): void {
     this.#putRows(topic, group, rows)
-    // It must follow its counts in the log.
-    if (rows.length > 0 && pending !== undefined) this.#dirty.delete(pending)
+    const pending = rows.length > 0 ? this.#overlay.get(topic, group, queueId) : undefined
+    if (pending !== undefined) this.#dirty.delete(pending)
+    this.#put(topic, group, queueId, offset)
+  }
+
+  /**
+   * Leader only. The position stands for the queue's offset until anything else sets or deletes
+   * that. False: there is no offset yet, or it may not move.
+   */
+  attach(position: PopPosition): boolean {
+    const { topic, group, queueId } = position
+    if (this.#resets.has(topic, group, queueId) || group === this.pinnedGroup) return false
+    position.offset = this.query(topic, group, queueId)
+    if (position.offset >= 0) this.#positions.set(topic, group, queueId, position)
+    return position.offset >= 0
+  }
+
+  /** Moves an attached position forward. The log follows at once only over expired messages. */
+  advance(position: PopPosition, offset: number): void {
+    const { topic, group, queueId, offset: before } = position
+    const gapEnd = Math.min(offset, this.missed.firstStored(topic, queueId))
+    if (before < gapEnd && !this.#resetting.has(topic, group, queueId)) {
+      const rows = this.missed.rowsForMove(topic, group, queueId, before, gapEnd, 0)
+      this.#putAfter(rows, topic, group, queueId, gapEnd)
+      this.#writeLater(this.#lastMs)
+    }
+    position.offset = offset
+  }
+
+  /** Lets the log follow an attached position up to `offset`. False: try again later. */
+  savePosition(position: PopPosition, offset: number, nowMs: number): boolean {
+    const { topic, group, queueId } = position
+    if (offset <= this.saved(position)) return true
+    if (this.#overlay.size >= MAX_DIRTY || this.#resetting.has(topic, group, queueId)) return false
     this.#put(topic, group, queueId, offset)
     this.#writeLater(nowMs)
     return true
+  }
+
+  /** Turns the queue's position, if it has one, into an ordinary offset. */
+  detach(topic: string, group: string, queueId: number, nowMs: number): void {
+    const position = this.#positions.get(topic, group, queueId)
+    if (position === undefined) return
+    this.savePosition(position, position.offset, nowMs)
+    this.#discardPosition(position)
+  }
+
+  #discardPosition(position: PopPosition | undefined): void {
+    if (position === undefined) return
+    this.#positions.delete(position.topic, position.group, position.queueId)
+    position.offset = -1
+    position.onDetached()
   }
 
   /** Leader only. Writes count rows in the next duty, unless a reset in flight has written them. */
@@ -235,6 +317,12 @@ export class ConsumerOffsets implements BrokerService {
   /** Writes the updates in the next duty, instead of after `OFFSETS_FLUSH_MS`. */
   flushSoon(nowMs: number): void {
     this.#flushAtMs = nowMs
+  }
+
+  /** The same with the positions of pops, as far as they allow it. */
+  flushWithPositions(nowMs: number): void {
+    for (const position of this.#positions.values()) position.save(nowMs)
+    this.flushSoon(nowMs)
   }
 
   /** Calls back when all updates until now are in the log and applied. */
@@ -303,6 +391,8 @@ export class ConsumerOffsets implements BrokerService {
     for (const [queueId] of entries) {
       this.#resetting.set(topic, group, queueId, true)
       this.#forget(topic, group, queueId)
+      // If the reset fails, the position still counts, and must be saved again.
+      this.#positions.get(topic, group, queueId)?.save(this.#lastMs)
     }
     this.#putRows(topic, group, later)
     if (later.length > 0) this.flushSoon(this.#lastMs)
@@ -316,17 +406,21 @@ export class ConsumerOffsets implements BrokerService {
     return offset
   }
 
-  /** No offset has followed the queue's reset in the log, so the next leader would apply it again. */
+  /**
+   * No offset has followed the queue's reset in the log, so the next leader would apply it again.
+   */
   hasUnconfirmedReset(topic: string, group: string, queueId: number): boolean {
     const resetTo = this.#state.offset(topic, group, countRowId('resetTo', queueId))
     return resetTo >= 0 && resetTo === this.#state.offset(topic, group, queueId)
   }
 
-  /** Leader only. Writes the offset unchanged, which tells all replicas that its reset was taken. */
+  /**
+   * Leader only. Writes the offset unchanged, which tells all replicas that its reset was taken.
+   */
   confirm(topic: string, group: string, queueId: number, nowMs: number): void {
     if (this.hasPendingReset(topic, group, queueId)) return
     if (this.#overlay.has(topic, group, queueId)) return
-    this.#put(topic, group, queueId, this.query(topic, group, queueId))
+    this.#put(topic, group, queueId, this.#newest(topic, group, queueId))
     this.flushSoon(nowMs)
   }
 
@@ -355,6 +449,7 @@ export class ConsumerOffsets implements BrokerService {
       for (const [queueId, offset] of record.entries) {
         if (isCountRow(queueId)) continue
         this.#forget(topic, group, queueId)
+        this.#discardPosition(this.#positions.get(topic, group, queueId))
         // A consumer may take the reset before the result of its record arrives.
         this.#resetting.delete(topic, group, queueId)
         this.#resets.set(topic, group, queueId, { topic, group, queueId, offset })
@@ -377,6 +472,7 @@ export class ConsumerOffsets implements BrokerService {
 
   /** Discards unwritten offsets. */
   stop(): void {
+    for (const position of this.#positions.values()) this.#discardPosition(position)
     this.#overlay.clear()
     this.#unstored.clear()
     this.announced.clear()
@@ -491,6 +587,9 @@ export class ConsumerOffsets implements BrokerService {
   #forgetAll(isDeleted: (pair: Pick<PendingOffset, 'topic' | 'group'>) => boolean): void {
     for (const pending of this.#overlay.values()) {
       if (isDeleted(pending)) this.#forget(pending.topic, pending.group, pending.queueId)
+    }
+    for (const position of this.#positions.values()) {
+      if (isDeleted(position)) this.#discardPosition(position)
     }
     for (const reset of this.#resets.values()) {
       if (isDeleted(reset)) this.#resets.delete(reset.topic, reset.group, reset.queueId)

@@ -29,6 +29,8 @@ type ReviveQueueContext = Needs<
 
 /** As a `Replay`, it reads the records of earlier leaders. */
 export class ReviveQueue extends Replay {
+  /** The replay has passed a corrupt record. */
+  hasSkipped = false
   readonly #context: ReviveQueueContext
   readonly #topic: string
   readonly #queueId: number
@@ -44,6 +46,7 @@ export class ReviveQueue extends Replay {
     const policy = waitAtMost(REPAIR_MS, 'per offset', context.clock, ({ queueOffset }) => {
       const line = `skipped the corrupt record ${queueOffset} of ${topic}: its popped messages may not be redelivered`
       context.log(line, 'pop.checkpoint_lost', { topic, queueOffset })
+      this.hasSkipped = true
     })
     // Otherwise one bad sector would keep a single replica down.
     super(context, records, { ...policy, includesDiskErrors: true })
@@ -108,14 +111,14 @@ export function encodeReviveRecord(
   context: Encoding,
   queueId: number,
   tag: string,
-  body: string,
+  body: string | Buffer,
 ): Buffer {
   const parts = partsOf(context, tag)
   parts.queueId = queueId
   parts.bornTimestampMs = context.clock.wallMs()
   parts.bornHost = context.storeHost
   parts.storeHost = context.storeHost
-  parts.body = Buffer.from(body)
+  parts.body = typeof body === 'string' ? Buffer.from(body) : body
   parts.bodyEnd = parts.body.length
   const bytes = Buffer.allocUnsafe(messageSize(parts))
   encodeMessage(bytes, 0, parts)

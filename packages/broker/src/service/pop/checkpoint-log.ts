@@ -5,36 +5,48 @@
  * committed; a new leader replays a bounded number of records.
  */
 
-import { assert } from '@ringledger/base'
-import { decodeMessage } from '@ringledger/protocol'
+import { assert, type ErrorCode } from '@ringledger/base'
+import { decodeMessage, type StoredMessage } from '@ringledger/protocol'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { Needs } from '../context/context.ts'
 import { unitOf } from '../context/store-view.ts'
 import { isApacheRecord, REVIVE_GROUP } from '../messages/migrated-pops.ts'
 import { type OnWritten, ReviveQueue, reviveTopicOf } from '../messages/revive-queue.ts'
-import { Checkpoint, type OrderState, type PoppedQueue } from './checkpoint.ts'
+import {
+  Checkpoint,
+  type OpenMarks,
+  type OrderState,
+  type PoppedQueue,
+  popsIdOf,
+} from './checkpoint.ts'
 import { CheckpointTable } from './checkpoint-table.ts'
 import { GroupCommit } from './group-commit.ts'
 import { PopOffsetRecovery } from './offset-recovery.ts'
 import { OpenPopLimit } from './open-pop-limit.ts'
 import { OrderRecovery } from './order-recovery.ts'
+import { PopPositions } from './pop-positions.ts'
+import type { PoppedRange, PopQueue } from './pop-queue.ts'
+import { PopsOnly } from './pops-only.ts'
+import { fitsPopsRecord } from './pops-record.ts'
+import { RecordOrder } from './record-order.ts'
 import {
   type CheckpointRecord,
   type DoneMark,
   encodeCheckpoint,
-  encodeDone,
   encodeReset,
   encodeWindow,
   type OffsetReset,
-  reviveRecordOf,
+  type ReviveRecord,
+  reviveRecordsOf,
   type WindowRecord,
 } from './revive-records.ts'
+import { type Opened, Rounds } from './rounds.ts'
 
 const QUEUE_ID = 0
 const READ_PER_DUTY = 512
 /** Progress is saved after this time. */
 const SAVE_MS = 1_000
-/** An open checkpoint is rewritten once this many records have followed it … */
+/** An open checkpoint is rewritten once this many records or pops have followed it … */
 const MIN_RECORDS_BEHIND = 20_000
 /**
  * … plus this many per open checkpoint. Rewriting all of them then frees more records than it adds,
@@ -44,18 +56,8 @@ const RECORDS_BEHIND_PER_OPEN = 2
 /** The same in bytes of the log, on top of half a segment, while a topic has a history. */
 const BYTES_BEHIND_PER_OPEN = 2_048
 const WRITTEN_AGAIN_AT_ONCE = 64
-const MAX_MARKS_PER_RECORD = 2_000
-
-const MIN_DROPPED = 512
-
-/** Messages of one checkpoint that the next record marks as done. */
-export interface OpenMarks {
-  mask: number
-  timedOutMask: number
-  readonly waiting: OnWritten[]
-  /** The record is in flight, so nothing can be added. */
-  isWritten: boolean
-}
+/** More, because a stop waits for them. */
+const POPS_REWRITTEN_AT_ONCE = 256
 
 /** What the log needs of ordered consumption. */
 export interface OrderedRecords {
@@ -66,7 +68,15 @@ export interface OrderedRecords {
 }
 
 type CheckpointLogContext = Needs<
-  'clock' | 'log' | 'offsets' | 'port' | 'settings' | 'store' | 'storeHost' | 'topics'
+  | 'clock'
+  | 'everyMemberReadsPops'
+  | 'log'
+  | 'offsets'
+  | 'port'
+  | 'settings'
+  | 'store'
+  | 'storeHost'
+  | 'topics'
 >
 
 /**
@@ -85,8 +95,12 @@ export function openPopPosition(context: Needs<'settings' | 'store'>): number {
 export class CheckpointLog {
   readonly limit: OpenPopLimit
   readonly table: CheckpointTable
+  readonly positions: PopPositions
+  readonly popsOnly: PopsOnly
   /** Leadership was lost. */
   isClosed = false
+  /** The records whose result has arrived. */
+  resultCount = 0
   ordered: OrderedRecords | undefined
   /** The offset of the first record that this leader has replayed. */
   replayedFrom: number
@@ -94,9 +108,7 @@ export class CheckpointLog {
   readonly #queue: ReviveQueue
   readonly #batches: GroupCommit
   readonly #order = new RecordOrder()
-  #marks = new Map<Checkpoint, OpenMarks>()
-  /** The marks of the records in flight. */
-  readonly #marksWritten = new Map<Checkpoint, OpenMarks[]>()
+  readonly #rounds: Rounds
   /** Checkpoints whose first record is in flight, with the callbacks that wait for it. */
   readonly #replacing = new Map<Checkpoint, OnWritten[]>()
   /** Ordered checkpoints with changed invisible times, which the next batch writes once each. */
@@ -104,8 +116,10 @@ export class CheckpointLog {
   #writtenAgain = 0
   /** The records below `end` precede `position`; those below `agedEnd` precede it by far. */
   #ageMark = { position: 0, end: 0, agedEnd: 0 }
-  /** Callers of `confirmLeadership`, which wait for the next record with marks. */
-  readonly #unconfirmed: OnWritten[] = []
+  /** `count` pops in `pops` records follow `end`; too many follow `staleEnd`. */
+  #popsMark = { count: 0, end: 0, staleEnd: 0 }
+  #saving: Generator<void> | undefined
+  #replayedCount = 0
   /** Used only during replay. */
   readonly #byId = new Map<number, Checkpoint>()
   /** Consumer offsets according to the records of earlier leaders. */
@@ -121,7 +135,14 @@ export class CheckpointLog {
   constructor(context: CheckpointLogContext) {
     this.#context = context
     this.limit = new OpenPopLimit(context)
-    this.table = new CheckpointTable(this.limit)
+    this.popsOnly = new PopsOnly(context)
+    this.positions = new PopPositions(context, () => this.popsOnly.makeDue(this.end))
+    this.table = new CheckpointTable(this.limit, this.positions)
+    this.#rounds = new Rounds(context, {
+      append: (record, onWritten) => this.#append(record, onWritten),
+      onOpened: (opened, result) => this.#onPopsWritten(opened, result),
+      onMarked: (checkpoint, mask, result) => this.#onMarked(checkpoint, mask, result),
+    })
     this.#queue = new ReviveQueue(context, QUEUE_ID)
     this.#batches = new GroupCommit(this.#queue)
     this.recovery = new PopOffsetRecovery(context)
@@ -142,37 +163,135 @@ export class CheckpointLog {
   get nextMs(): number {
     const otherMs = this.isReplayed ? this.#saveAtMs : this.#queue.nextReadMs
     const hasBatch =
-      this.#batches.hasRecords || this.#rewrites.size > 0 || (this.isReplayed && this.#hasMarks)
+      this.#batches.hasRecords ||
+      this.#rewrites.size > 0 ||
+      (this.isReplayed && this.#rounds.hasWork)
     return hasBatch ? Math.min(this.#batches.dueMs, otherMs) : otherMs
   }
 
-  get #hasMarks(): boolean {
-    return this.#marks.size + this.#unconfirmed.length > 0
+  /** The monotonic time from which `duty` writes the next round. */
+  get dueMs(): number {
+    return this.#batches.dueMs
+  }
+
+  /** Changes whenever a round is written. */
+  get round(): number {
+    return this.#rounds.number
   }
 
   /** Continues the replay; afterwards writes the next batch and saves progress. */
   duty(nowMs: number): boolean {
     if (!this.isReplayed) {
-      const hasRead = this.#queue.readMore(READ_PER_DUTY, (recordOffset, bytes) =>
-        this.#replayOne(recordOffset, bytes),
-      )
-      if (this.isReplayed) this.#finishReplay()
+      const hasRead = this.#replayMore()
       this.#batches.flush(nowMs)
       return hasRead
     }
-    if (this.#rewrites.size > 0 && nowMs >= this.#batches.dueMs) this.#writeRewrites()
-    // Encoded as late as possible, so that all acknowledgements of a batch share one record.
-    const hasMarks = this.#hasMarks && nowMs >= this.#batches.dueMs
-    if (hasMarks) this.#writeMarks()
+    this.popsOnly.duty(nowMs)
+    if (this.#rewrites.size > 0 && nowMs >= this.dueMs) this.#writeRewrites()
+    if (this.#rounds.hasWork && nowMs >= this.dueMs) this.#rounds.write()
     if (this.#writtenAgain === 0 && nowMs >= this.#writeAgainAtMs) this.#writeOldAgain()
     this.#batches.flush(nowMs)
-    if (nowMs >= this.#saveAtMs) this.#save(nowMs)
-    return hasMarks
+    if (this.positions.hasUnsaved) this.#saveAtMs = Math.min(this.#saveAtMs, nowMs + SAVE_MS)
+    if (nowMs >= this.#saveAtMs) {
+      this.#saving ??= this.#save()
+      if (this.#saving.next().done) this.#saving = undefined
+    }
+    this.positions.dropIdle(nowMs)
+    return false
+  }
+
+  /** It may be kept until it `isDropped`. */
+  queueOf(topic: string, group: string, queueId: number): PopQueue {
+    return this.positions.obtain({ topic, group, queueId })
+  }
+
+  /**
+   * Adds an unordered pop's checkpoint to this round. After the round it has an id, or else its
+   * messages are popped again. `found` may be reused.
+   */
+  open(
+    queue: PopQueue,
+    found: PoppedRange & { readonly offsets: readonly number[] },
+    popTimeMs: number,
+    invisibleMs: number,
+    nowMs: number,
+  ): Checkpoint {
+    assert(!queue.isDropped, 'a dropped queue is not popped')
+    const { topic, group, queueId, position: recordedTo } = queue
+    const { offsets, fromOffset, nextOffset } = found
+    const messages = { topic, group, queueId, offsets, popTimeMs, invisibleMs }
+    const checkpoint = new Checkpoint(messages, nowMs, queue)
+    const reservations = queue.reserve(found)
+    const opened = { checkpoint, recordedTo, fromOffset, nextOffset, reservations }
+    this.limit.inFlightCount += 1
+    const isUsual = !queue.hasUnrecordedReset && fitsPopsRecord(opened)
+    if (this.popsOnly.isAllowed && isUsual && queue.isFoundByOffset(fromOffset)) {
+      this.popsOnly.add(checkpoint)
+      this.#rounds.open(opened)
+    } else this.#openWithOwnRecord(queue, opened)
+    return checkpoint
+  }
+
+  /** Calls back when all checkpoints and acknowledgements of this round have their result. */
+  afterRound(onDone: (failure: ErrorCode | undefined) => void): void {
+    this.#rounds.after((result) => onDone(result.ok ? undefined : result.code))
+  }
+
+  #openWithOwnRecord(queue: PopQueue, opened: Opened): void {
+    const { checkpoint, recordedTo, fromOffset, nextOffset } = opened
+    const followsReset = queue.hasUnrecordedReset || undefined
+    queue.hasUnrecordedReset = false
+    // The reset has decided about the messages before it.
+    const hidesNext = queue.popsOnlyCount > 0 && !followsReset
+    const range = { recordedTo, fromOffset, nextOffset, followsReset, hidesNext }
+    const record = { messages: checkpoint.messages, doneMask: 0, ...range }
+    if (queue.popsOnlyCount > 0) this.#rounds.writeOpened()
+    this.#rounds.add(encodeCheckpoint(this.#context, record), (result) => {
+      this.#onOwnRecord(checkpoint, result)
+      this.#onOpened(opened, result.ok)
+      if (!followsReset) return
+      // Until an offset follows the reset in the log, the next leader would apply it again.
+      const { clock, offsets } = this.#context
+      if (!result.ok) queue.hasUnrecordedReset = true
+      else offsets.savePosition(queue, Math.min(queue.offset, nextOffset), clock.monotonicMs())
+    })
+  }
+
+  #onPopsWritten(all: readonly Opened[], result: AppendResult): void {
+    for (let index = 0; index < all.length; index++) {
+      const opened = all[index] as Opened
+      const { checkpoint } = opened
+      if (result.ok) {
+        checkpoint.id = popsIdOf(result.queueOffset, index)
+        checkpoint.position = result.physicalOffset
+        checkpoint.recordOffset = result.queueOffset
+        this.popsOnly.order.push(checkpoint)
+      } else this.popsOnly.remove(checkpoint)
+      this.#onOpened(opened, result.ok)
+    }
+    if (!result.ok) return
+    this.popsOnly.onCommitted(result.queueOffset, this.#context.clock.monotonicMs())
+    this.#countPops(all.length, this.end)
+  }
+
+  /** The replay's time depends on the pops, of which a record may have hundreds. */
+  #countPops(count: number, end: number): void {
+    this.#popsMark.count += count
+    if (this.#popsMark.count < this.#maxBehind) return
+    this.#popsMark = { count: 0, end, staleEnd: this.#popsMark.end }
+  }
+
+  #onOpened({ checkpoint, reservations, fromOffset }: Opened, isCommitted: boolean): void {
+    const queue = checkpoint.queue as PopQueue
+    this.limit.inFlightCount -= 1
+    if (isCommitted) this.table.add(checkpoint)
+    queue.endRange(reservations, fromOffset, isCommitted)
   }
 
   /** Logs an offset reset, because the next leader may have restarted since and must know of it. */
   noteReset(reset: OffsetReset, onWritten: OnWritten = () => {}): void {
     if (!this.isReplayed) this.#resets.push(reset)
+    this.#rounds.writeOpened()
     if (this.#append(encodeReset(this.#context, reset), onWritten)) return
     onWritten({ ok: false, code: 'BUSY' })
   }
@@ -189,31 +308,41 @@ export class CheckpointLog {
    * All messages of the checkpoint lie below this position in the log. Infinity when it is not
    * known: a duplicate is better than a loss.
    */
-  firstRecordPosition({ id, position }: Checkpoint): number {
+  firstRecordPosition({ firstRecord, position }: Checkpoint): number {
     if (position >= 0) return position
-    return this.#queue.positionOf(id) ?? Number.POSITIVE_INFINITY
+    return this.#queue.positionOf(firstRecord) ?? Number.POSITIVE_INFINITY
   }
 
   /** False: nothing was written, and `onWritten` will not be called. */
   write(checkpoint: Checkpoint, record: CheckpointRecord, onWritten: OnWritten): boolean {
     const { clock } = this.#context
     const { order } = record
+    // An older release continues after an ordered pop, whatever the offset in the log says.
+    if (order !== undefined && this.popsOnly.count > 0) {
+      if (this.positions.find(checkpoint.queue)?.popsOnlyCount) this.popsOnly.makeDue(this.end)
+    }
     const stored =
       order === undefined
         ? record
         : { ...record, order: shifted(order, clock.wallMs() - clock.monotonicMs()) }
     return this.#append(encodeCheckpoint(this.#context, stored), (result) => {
-      if (result.ok) {
-        const recordOffset = result.queueOffset
-        if (checkpoint.id < 0) {
-          checkpoint.id = recordOffset
-          checkpoint.position = result.physicalOffset
-        }
-        checkpoint.recordOffset = recordOffset
-        this.#order.push(checkpoint, recordOffset)
-      }
+      this.#onOwnRecord(checkpoint, result)
       onWritten(result)
     })
+  }
+
+  #onOwnRecord(checkpoint: Checkpoint, result: AppendResult): void {
+    if (!result.ok) {
+      if (checkpoint.storage === 'rewriting') checkpoint.storage = 'pops'
+      return
+    }
+    if (checkpoint.id < 0) {
+      checkpoint.id = result.queueOffset
+      checkpoint.position = result.physicalOffset
+    }
+    checkpoint.recordOffset = result.queueOffset
+    this.#order.push(checkpoint)
+    this.popsOnly.remove(checkpoint)
   }
 
   /** False: nothing was written, and `onWritten` will not be called. */
@@ -252,20 +381,16 @@ export class CheckpointLog {
   }
 
   /** Marks messages as done. Their record is written with the next batch. */
-  done(checkpoint: Checkpoint, mask: number, onWritten: OnWritten): OpenMarks {
-    let open = this.#marks.get(checkpoint)
-    if (open === undefined) {
-      open = { mask: 0, timedOutMask: 0, waiting: [], isWritten: false }
-      this.#marks.set(checkpoint, open)
-    }
-    open.waiting.push(onWritten)
+  done(checkpoint: Checkpoint, mask: number, onWritten?: OnWritten): OpenMarks {
+    const open = this.#rounds.marksOf(checkpoint)
+    if (onWritten !== undefined) waitFor(open, onWritten)
     this.doneToo(checkpoint, mask, open)
     return open
   }
 
   /** Like `done`, for messages that were redelivered or deleted without an acknowledgement. */
   timedOut(checkpoint: Checkpoint, mask: number): void {
-    const open = this.done(checkpoint, mask, () => {})
+    const open = this.done(checkpoint, mask)
     open.timedOutMask = (open.timedOutMask | mask) >>> 0
   }
 
@@ -274,7 +399,7 @@ export class CheckpointLog {
    * unknown receipt known to be old: a deposed leader lacks its successor's checkpoints.
    */
   confirmLeadership(onWritten: OnWritten): void {
-    this.#unconfirmed.push(onWritten)
+    this.#rounds.after(onWritten)
   }
 
   /** Like `done`, for further messages that an already registered callback covers. */
@@ -290,12 +415,9 @@ export class CheckpointLog {
    */
   awaitDone(checkpoint: Checkpoint, offset: number, onWritten: OnWritten): boolean {
     const bit = checkpoint.bitOf(offset)
-    for (const open of [
-      this.#marks.get(checkpoint),
-      ...(this.#marksWritten.get(checkpoint) ?? []),
-    ]) {
-      if (open === undefined || (open.mask & bit) === 0) continue
-      open.waiting.push(onWritten)
+    for (let open = checkpoint.marks; open !== undefined; open = open.earlier) {
+      if ((open.mask & bit) === 0) continue
+      waitFor(open, onWritten)
       return true
     }
     return false
@@ -346,7 +468,8 @@ export class CheckpointLog {
     for (const { recordOffset } of unordered) {
       assert(recordOffset > released, 'the next leader replays every open checkpoint')
     }
-    for (const [checkpoint, { mask, isWritten }] of this.#marks) {
+    assert(this.positions.checkInvariants() === this.popsOnly.count, 'no open queue is dropped')
+    for (const { checkpoint, mask, isWritten } of this.#rounds.unwrittenMarks) {
       assert(!isWritten, 'no acknowledgement joins a record in flight')
       assert((checkpoint.openMask & mask) === 0, 'an acknowledged message is not open')
     }
@@ -357,49 +480,17 @@ export class CheckpointLog {
     this.isClosed = true
     this.#writeRewrites()
     this.#batches.close()
-    const marks = this.#marks
-    this.#marks = new Map()
-    for (const { waiting } of [...marks.values(), { waiting: this.#unconfirmed.splice(0) }]) {
-      for (const onWritten of waiting) onWritten({ ok: false, code: 'LEADERSHIP_LOST' })
-    }
+    this.#rounds.close()
+    this.popsOnly.callBack()
   }
 
   #append(message: Buffer, onDone: OnWritten): boolean {
     const { clock } = this.#context
     return this.#batches.add(message, (result) => {
+      this.resultCount += 1
       if (result.ok) this.#saveAtMs = Math.min(this.#saveAtMs, clock.monotonicMs() + SAVE_MS)
       onDone(result)
     })
-  }
-
-  #writeMarks(): void {
-    const all = [...this.#marks]
-    this.#marks = new Map()
-    for (let at = 0; at === 0 || at < all.length; at += MAX_MARKS_PER_RECORD) {
-      const unconfirmed = at === 0 ? this.#unconfirmed.splice(0) : []
-      const part = all.slice(at, at + MAX_MARKS_PER_RECORD)
-      const marks = part.map(([checkpoint, open]): DoneMark => {
-        open.isWritten = true
-        const written = this.#marksWritten.get(checkpoint)
-        if (written === undefined) this.#marksWritten.set(checkpoint, [open])
-        else written.push(open)
-        return { id: checkpoint.id, mask: open.mask, timedOutMask: open.timedOutMask }
-      })
-      const onDone: OnWritten = (result) => {
-        for (const [checkpoint, open] of part) {
-          // A rejection overtakes the commits of earlier records.
-          const written = this.#marksWritten.get(checkpoint) as OpenMarks[]
-          if (written.length === 1) this.#marksWritten.delete(checkpoint)
-          else written.splice(written.indexOf(open), 1)
-          this.#onMarked(checkpoint, open.mask, result)
-          for (const onWritten of open.waiting) onWritten(result)
-        }
-        for (const onWritten of unconfirmed) onWritten(result)
-      }
-      if (!this.#append(encodeDone(this.#context, marks), onDone)) {
-        onDone({ ok: false, code: 'BUSY' })
-      }
-    }
   }
 
   /** Handles the result of writing a record that marks these messages as done. */
@@ -407,17 +498,25 @@ export class CheckpointLog {
     checkpoint.endPending(mask, ok)
     if (checkpoint.order !== undefined) this.ordered?.onChanged(checkpoint, mask)
     else if (!ok) this.table.add(checkpoint)
-    else if (checkpoint.isDone && !checkpoint.hasPending) this.table.remove(checkpoint)
+    else if (checkpoint.outstandingMask === 0) {
+      this.table.remove(checkpoint)
+      this.popsOnly.remove(checkpoint)
+    }
   }
 
   /**
    * Rewrites old checkpoints, so that a new leader need not replay from the oldest open message.
    */
   #writeOldAgain(): void {
-    const oldest = this.#order.oldest() ?? this.end
+    const { order, dueBelow } = this.popsOnly
     const below = this.staleBelow()
-    if (oldest >= below) return
-    for (const checkpoint of this.#order.openBelow(below, WRITTEN_AGAIN_AT_ONCE)) {
+    this.#writeAgain(this.#order, below, WRITTEN_AGAIN_AT_ONCE)
+    this.#writeAgain(order, Math.max(dueBelow, below), POPS_REWRITTEN_AT_ONCE)
+  }
+
+  #writeAgain(records: RecordOrder, below: number, count: number): void {
+    if (records.oldest() >= below) return
+    for (const checkpoint of records.openBelow(below, count)) {
       const { messages, id, doneMask, writtenOrder: order, isSuspended } = checkpoint
       const record = { messages, id, doneMask, order, isSuspended }
       const isWritten = this.write(checkpoint, record, (result) => {
@@ -428,14 +527,18 @@ export class CheckpointLog {
         }
       })
       if (!isWritten) return
+      if (checkpoint.storage === 'pops') checkpoint.storage = 'rewriting'
       this.#writtenAgain += 1
     }
   }
 
   /** What still needs a record below this offset must be written again. */
   staleBelow(): number {
-    const maxBehind = MIN_RECORDS_BEHIND + RECORDS_BEHIND_PER_OPEN * this.#openCount
-    return Math.max(this.end - maxBehind + 1, this.#agedEnd())
+    return Math.max(this.end - this.#maxBehind + 1, this.#popsMark.staleEnd, this.#agedEnd())
+  }
+
+  get #maxBehind(): number {
+    return MIN_RECORDS_BEHIND + RECORDS_BEHIND_PER_OPEN * this.#openCount
   }
 
   get #openCount(): number {
@@ -454,27 +557,46 @@ export class CheckpointLog {
     return this.#ageMark.agedEnd
   }
 
-  #save(nowMs: number): void {
+  /** The positions come first, because the records that are released are their only other copy. */
+  *#save(): Generator<void> {
     const { end } = this.#queue
-    let next = this.#order.oldest() ?? end
+    let next = Math.min(end, this.#order.oldest(), this.popsOnly.order.oldest())
     for (const { firstRecord } of this.ordered?.keyWindows ?? []) next = Math.min(next, firstRecord)
-    const isSaved = this.#queue.release(next, nowMs)
-    this.#saveAtMs = isSaved && next >= end ? Number.POSITIVE_INFINITY : nowMs + SAVE_MS
+    const arePositionsSaved = yield* this.positions.save()
+    const nowMs = this.#context.clock.monotonicMs()
+    const isSaved = arePositionsSaved && this.#queue.release(next, nowMs)
+    this.#saveAtMs = isSaved && next >= this.end ? Number.POSITIVE_INFINITY : nowMs + SAVE_MS
+  }
+
+  #replayMore(): boolean {
+    const before = this.#replayedCount
+    const visit = (recordOffset: number, bytes: Buffer): void =>
+      this.#replayOne(recordOffset, bytes)
+    while (this.#replayedCount - before < READ_PER_DUTY && this.#queue.readMore(1, visit)) {
+      this.#replayedCount += 1
+    }
+    if (this.isReplayed) this.#finishReplay()
+    return this.#replayedCount > before
   }
 
   #replayOne(recordOffset: number, bytes: Buffer): void {
     this.replayedFrom = Math.min(this.replayedFrom, recordOffset)
     const message = decodeMessage(bytes, 0)
     if (isApacheRecord(message)) return
-    const read = reviveRecordOf(message)
-    if (read?.kind === 'done') for (const mark of read.marks) this.#apply(mark)
-    if (read?.kind === 'reset') this.#forget(read.reset)
+    for (const read of reviveRecordsOf(message)) this.#replayRecord(read, recordOffset, message)
+  }
+
+  #replayRecord(read: ReviveRecord, recordOffset: number, message: StoredMessage): void {
+    if (read.kind === 'done') for (const mark of read.marks) this.#apply(mark)
+    if (read.kind === 'reset') this.#forget(read.reset)
     const recordedAt = message.physicalOffset
-    if (read?.kind === 'window') this.orderRecovery.noteSection(read.window, recordedAt)
-    if (read?.kind !== 'checkpoint') return
-    const { record } = read
+    if (read.kind === 'window') this.orderRecovery.noteSection(read.window, recordedAt)
+    if (read.kind !== 'checkpoint') return
+    const { record, isInPops } = read
     if (record.replaces !== undefined) this.#apply(record.replaces)
-    this.recovery.note(record, recordedAt)
+    // The offset in the log has waited for the open messages of a lost `pops` record.
+    const mayFollowLoss = isInPops && this.#queue.hasSkipped
+    this.recovery.note(mayFollowLoss ? { ...record, recordedTo: 0 } : record, recordedAt)
     const id = record.id ?? recordOffset
     // A record from the future counts as written just now, so no message stays invisible for longer
     // than its consumer asked for.
@@ -485,7 +607,8 @@ export class CheckpointLog {
     const checkpoint = this.#byId.get(id) ?? new Checkpoint(record.messages, poppedAtMs)
     this.#byId.set(id, checkpoint)
     checkpoint.id = id
-    if (id === recordOffset) checkpoint.position = recordedAt
+    if (id === recordOffset || isInPops) checkpoint.position = recordedAt
+    checkpoint.storage = isInPops ? 'pops' : 'own record'
     checkpoint.recordOffset = recordOffset
     checkpoint.markDone(record.doneMask)
     checkpoint.isSuspended = record.isSuspended === true
@@ -494,7 +617,11 @@ export class CheckpointLog {
       checkpoint.writtenOrder = checkpoint.order
       this.orderRecovery.noteDelivery(checkpoint, record.section, recordedAt)
     }
-    this.#order.push(checkpoint, recordOffset)
+    if (isInPops) {
+      this.popsOnly.order.push(checkpoint)
+      this.#countPops(1, recordOffset)
+      this.#replayedCount += 1
+    } else this.#order.push(checkpoint)
   }
 
   #forget(reset: OffsetReset): void {
@@ -503,15 +630,20 @@ export class CheckpointLog {
   }
 
   #apply({ id, mask }: DoneMark): void {
-    this.#byId.get(id)?.markDone(mask)
+    const checkpoint = this.#byId.get(id)
+    checkpoint?.markDone(mask)
+    if (checkpoint?.isDone && checkpoint.storage === 'pops') this.#byId.delete(id)
   }
 
   #finishReplay(): void {
     for (const reset of this.#resets) this.#forget(reset)
     this.#resets = []
     for (const checkpoint of this.#byId.values()) {
-      if (!checkpoint.isDone && checkpoint.order === undefined) this.table.add(checkpoint)
+      if (checkpoint.isDone || checkpoint.order !== undefined) continue
+      this.table.add(checkpoint)
+      if (checkpoint.storage === 'pops') this.popsOnly.add(checkpoint)
     }
+    this.popsOnly.makeDue(this.end)
     this.#byId.clear()
     for (const isDeleted of this.#deleted.splice(0)) this.abandon(isDeleted)
     this.#saveAtMs = this.#context.clock.monotonicMs()
@@ -524,55 +656,7 @@ function shifted(order: OrderState, byMs: number): OrderState {
   return { ...order, visibleAtMs }
 }
 
-/**
- * Checkpoint records in log order. Tracks the oldest one that a new leader still needs: only a
- * checkpoint's newest record counts, and only while it has open messages or pending writes.
- */
-export class RecordOrder {
-  // Two lists, because an object for each record would take twice the memory.
-  readonly #checkpoints: Checkpoint[] = []
-  readonly #recordOffsets: number[] = []
-  #first = 0
-
-  push(checkpoint: Checkpoint, recordOffset: number): void {
-    this.#checkpoints.push(checkpoint)
-    this.#recordOffsets.push(recordOffset)
-  }
-
-  /** The offset of the oldest record that is needed; undefined when none is. */
-  oldest(): number | undefined {
-    while (this.#first < this.#checkpoints.length) {
-      const checkpoint = this.#checkpoints[this.#first] as Checkpoint
-      const isOpen = !checkpoint.isDone || checkpoint.hasPending
-      if (isOpen && this.#isNewest(this.#first)) break
-      this.#first += 1
-    }
-    const isShort = this.#first < MIN_DROPPED && this.#first * 2 < this.#checkpoints.length
-    if (this.#first > 0 && !isShort) {
-      this.#checkpoints.splice(0, this.#first)
-      this.#recordOffsets.splice(0, this.#first)
-      this.#first = 0
-    }
-    return this.#recordOffsets[this.#first]
-  }
-
-  /**
-   * Open checkpoints among the oldest `count` records below `recordOffset`. Excludes those with a
-   * record in flight, whose outcome is unknown.
-   */
-  openBelow(recordOffset: number, count: number): Checkpoint[] {
-    const open: Checkpoint[] = []
-    const end = Math.min(this.#checkpoints.length, this.#first + count)
-    for (let at = this.#first; at < end; at++) {
-      if ((this.#recordOffsets[at] as number) >= recordOffset) break
-      const checkpoint = this.#checkpoints[at] as Checkpoint
-      const isOpen = !checkpoint.isDone && !checkpoint.hasPending
-      if (isOpen && this.#isNewest(at)) open.push(checkpoint)
-    }
-    return open
-  }
-
-  #isNewest(at: number): boolean {
-    return this.#checkpoints[at]?.recordOffset === this.#recordOffsets[at]
-  }
+function waitFor(marks: OpenMarks, onWritten: OnWritten): void {
+  marks.waiting ??= []
+  marks.waiting.push(onWritten)
 }

@@ -9,21 +9,17 @@ import { DeadlineHeap } from '../../shared/deadline-heap.ts'
 import { QueueMap } from '../context/queue-map.ts'
 import type { Checkpoint, FormerReceipt, PoppedQueue } from './checkpoint.ts'
 import type { OpenPopLimit } from './open-pop-limit.ts'
-
-/** A consumer group's open checkpoints in one queue. */
-interface OpenQueue extends PoppedQueue {
-  /** By start offset; `next` chains checkpoints with the same start offset. */
-  readonly checkpoints: Map<number, Checkpoint>
-}
+import type { PopPositions } from './pop-positions.ts'
 
 export class CheckpointTable {
-  readonly #queues = new QueueMap<OpenQueue>()
+  readonly #queues: PopPositions
   readonly #byFormerReceipt = new FormerReceipts()
   readonly #deadlines = new DeadlineHeap<Checkpoint>()
   readonly #limit: Pick<OpenPopLimit, 'add' | 'remove'>
   #size = 0
 
-  constructor(limit: Pick<OpenPopLimit, 'add' | 'remove'>) {
+  constructor(limit: Pick<OpenPopLimit, 'add' | 'remove'>, queues: PopPositions) {
+    this.#queues = queues
     this.#limit = limit
   }
 
@@ -38,7 +34,8 @@ export class CheckpointTable {
 
   /** Adding a checkpoint that is already in the table reschedules its deadline. */
   add(checkpoint: Checkpoint): void {
-    const queue = this.#obtain(checkpoint.queue)
+    const queue = this.#queues.obtain(checkpoint.queue)
+    queue.checkpoints ??= new Map()
     const { checkpoints } = queue
     const first = checkpoints.get(checkpoint.startOffset)
     let known = first
@@ -67,23 +64,15 @@ export class CheckpointTable {
   }
 
   find(queue: PoppedQueue, startOffset: number, popTimeMs: number): Checkpoint | undefined {
-    let found = this.#queues
-      .get(queue.topic, queue.group, queue.queueId)
-      ?.checkpoints.get(startOffset)
-    while (found !== undefined && found.popTimeMs !== popTimeMs) found = found.next
-    return found
+    return this.#queues.find(queue)?.find(startOffset, popTimeMs)
   }
 
   queues(): Iterable<PoppedQueue> {
-    return this.#queues.values()
+    return this.#queues.values().filter(({ checkpoints }) => checkpoints !== undefined)
   }
 
   forEachOf(queue: PoppedQueue, visit: (checkpoint: Checkpoint) => void): void {
-    for (const first of this.#queues
-      .get(queue.topic, queue.group, queue.queueId)
-      ?.checkpoints.values() ?? []) {
-      for (let one: Checkpoint | undefined = first; one !== undefined; one = one.next) visit(one)
-    }
+    this.#queues.find(queue)?.forEach(visit)
   }
 
   /** Of all queues that match. */
@@ -139,10 +128,11 @@ export class CheckpointTable {
   }
 
   #unlink(checkpoint: Checkpoint): void {
-    const { queue, startOffset, next } = checkpoint
-    const checkpoints = this.#queues.get(queue.topic, queue.group, queue.queueId)?.checkpoints
-    const first = checkpoints?.get(startOffset)
-    if (checkpoints === undefined || first === undefined) return
+    const { startOffset, next } = checkpoint
+    const queue = this.#queues.find(checkpoint.queue)
+    const first = queue?.checkpoints?.get(startOffset)
+    if (queue?.checkpoints === undefined || first === undefined) return
+    const { checkpoints } = queue
     let before = first
     while (before !== checkpoint && before.next !== checkpoint) {
       if (before.next === undefined) return
@@ -150,19 +140,11 @@ export class CheckpointTable {
     }
     if (before !== checkpoint) before.next = next
     else if (next !== undefined) checkpoints.set(startOffset, next)
-    else checkpoints.delete(startOffset)
+    else if (checkpoints.size > 1) checkpoints.delete(startOffset)
+    else queue.checkpoints = undefined
     checkpoint.next = undefined
     this.#size -= 1
     this.#limit.remove(queue.group)
-    if (checkpoints.size === 0) this.#queues.delete(queue.topic, queue.group, queue.queueId)
-  }
-
-  #obtain({ topic, group, queueId }: PoppedQueue): OpenQueue {
-    const known = this.#queues.get(topic, group, queueId)
-    if (known !== undefined) return known
-    const queue = { topic, group, queueId, checkpoints: new Map<number, Checkpoint>() }
-    this.#queues.set(topic, group, queueId, queue)
-    return queue
   }
 }
 

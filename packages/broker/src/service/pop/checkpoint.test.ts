@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { Checkpoint } from './checkpoint.ts'
 import { CheckpointTable } from './checkpoint-table.ts'
+import { PopPositions } from './pop-positions.ts'
 
 test('property: the table finds what was added, and only that, until it is removed', () => {
   const step = fc.record({
@@ -14,7 +15,10 @@ test('property: the table finds what was added, and only that, until it is remov
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       let counted = 0
-      const table = new CheckpointTable({ add: () => counted++, remove: () => counted-- })
+      const table = new CheckpointTable(
+        { add: () => counted++, remove: () => counted-- },
+        new PopPositions({}, () => {}),
+      )
       const known = new Map<string, Checkpoint>()
       const queueOf = (queueId: number) => ({ topic: 'T', group: 'G', queueId })
       for (const { queueId, startOffset, popTimeMs, isAdded } of steps) {

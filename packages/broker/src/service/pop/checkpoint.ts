@@ -3,10 +3,30 @@
  * done. Invariant: a message whose acknowledgement fails to commit is open again.
  */
 
+import type { ErrorCode } from '@ringledger/base'
 import type { Deadlined } from '../../shared/deadline-heap.ts'
+import type { OnWritten } from '../messages/revive-queue.ts'
 
 /** A bit for each message. RocketMQ allows no more in one pop. */
 export const MAX_MESSAGES_PER_POP = 32
+
+/** The most checkpoints in a `pops` record. */
+export const POPS_PER_RECORD = 1_024
+/** Their ids lie above all record offsets, and within the 15 digits that 0.4.0 reads. */
+const FIRST_POPS_ID = 2 ** 49
+/** The ids repeat after so many records, which takes years. */
+const RECORDS_PER_CYCLE = 2 ** 38
+
+export function popsIdOf(recordOffset: number, index: number): number {
+  return FIRST_POPS_ID + (recordOffset % RECORDS_PER_CYCLE) * POPS_PER_RECORD + index
+}
+
+/** The offset of a checkpoint's first record, given that of any of its records. */
+export function firstRecordOf(id: number, recordOffset: number): number {
+  if (id < FIRST_POPS_ID) return id
+  const inCycle = Math.floor((id - FIRST_POPS_ID) / POPS_PER_RECORD)
+  return recordOffset - ((recordOffset - inCycle) % RECORDS_PER_CYCLE)
+}
 
 /** A queue from which a consumer group pops. */
 export interface PoppedQueue {
@@ -56,6 +76,21 @@ export interface OrderState {
   readonly pushConsumer?: string | undefined
 }
 
+/** Messages of one checkpoint that one record marks as done. */
+export interface OpenMarks {
+  readonly checkpoint: Checkpoint
+  id: number
+  mask: number
+  timedOutMask: number
+  waiting: OnWritten[] | undefined
+  /** The record is in flight, so nothing can be added. */
+  isWritten: boolean
+  /** Set when the record has failed. */
+  failure: ErrorCode | undefined
+  /** Those of the checkpoint's previous record, while that is in flight. */
+  earlier: OpenMarks | undefined
+}
+
 /** Checkpoints can be very numerous, so each allocates few objects. */
 export class Checkpoint implements Deadlined {
   /** Shared by all checkpoints of this queue in the table. */
@@ -66,7 +101,7 @@ export class Checkpoint implements Deadlined {
   readonly former: FormerReceipt | undefined
   /** The next one in the table that begins with the same message. */
   next: Checkpoint | undefined
-  /** Queue offset of its first record, by which acknowledgement records refer to it. */
+  /** For later records: the offset of its first one, or `popsIdOf`. -1 until that commits. */
   id = -1
   /** The physical offset of that record; -1 when this leader has only read a later one. */
   position = -1
@@ -81,7 +116,11 @@ export class Checkpoint implements Deadlined {
   writtenOrder: OrderState | undefined
   /** The client postponed the message, so its redelivery does not count as an attempt. */
   isSuspended = false
-  readonly #count: number
+  /** `rewriting`: only a `pops` record has it, but its `ck` is in flight. */
+  storage: 'own record' | 'pops' | 'rewriting' = 'own record'
+  /** The newest marks whose record has no result yet. */
+  marks: OpenMarks | undefined
+  readonly count: number
   /** Undefined if the offsets are consecutive, as they nearly always are. */
   readonly #offsets: readonly number[] | undefined
   #doneMask = 0
@@ -89,17 +128,21 @@ export class Checkpoint implements Deadlined {
   #pendingMask = 0
 
   /** `poppedAtMs` is monotonic, so that a step of the wall clock does not move the deadline. */
-  constructor(messages: PoppedMessages, poppedAtMs: number) {
+  constructor(messages: PoppedMessages, poppedAtMs: number, queue?: PoppedQueue) {
     const { topic, group, queueId, offsets, popTimeMs, invisibleMs, former } = messages
-    this.queue = { topic, group, queueId }
+    this.queue = queue ?? { topic, group, queueId }
     this.startOffset = offsets[0] as number
     this.popTimeMs = popTimeMs
     this.invisibleMs = invisibleMs
     this.former = former
     this.deadlineMs = poppedAtMs + invisibleMs
-    this.#count = offsets.length
-    const hasGaps = offsets.at(-1) !== this.startOffset + this.#count - 1
-    this.#offsets = hasGaps ? offsets : undefined
+    this.count = offsets.length
+    const hasGaps = offsets.at(-1) !== this.startOffset + this.count - 1
+    this.#offsets = hasGaps ? offsets.slice() : undefined
+  }
+
+  get firstRecord(): number {
+    return firstRecordOf(this.id, this.recordOffset)
   }
 
   get messages(): PoppedMessages {
@@ -111,7 +154,7 @@ export class Checkpoint implements Deadlined {
   get offsets(): readonly number[] {
     if (this.#offsets !== undefined) return this.#offsets
     const offsets = [this.startOffset]
-    for (let index = 1; index < this.#count; index++) offsets.push(this.startOffset + index)
+    for (let index = 1; index < this.count; index++) offsets.push(this.startOffset + index)
     return offsets
   }
 
@@ -126,13 +169,13 @@ export class Checkpoint implements Deadlined {
 
   /** The bits of the messages that are not done. */
   get openMask(): number {
-    return (fullMask(this.#count) & ~this.#doneMask) >>> 0
+    return (fullMask(this.count) & ~this.#doneMask) >>> 0
   }
 
   /** 0 when there is no message at this offset. */
   bitOf(offset: number): number {
     const index = this.#offsets?.indexOf(offset) ?? offset - this.startOffset
-    return index >= 0 && index < this.#count ? bitAt(index) : 0
+    return index >= 0 && index < this.count ? bitAt(index) : 0
   }
 
   /** The bit of a message that is not done; 0 when there is none at this offset. */
@@ -164,6 +207,10 @@ export class Checkpoint implements Deadlined {
     return (this.openMask | this.#pendingMask) >>> 0
   }
 
+  get firstOutstanding(): number | undefined {
+    return this.offsets.find((_, index) => (this.outstandingMask & bitAt(index)) !== 0)
+  }
+
   isOutstanding(offset: number): boolean {
     return (this.outstandingMask & this.bitOf(offset)) !== 0
   }
@@ -171,7 +218,7 @@ export class Checkpoint implements Deadlined {
   /** Marks messages as done without a record, as when another checkpoint has replaced this one. */
   finish(mask = -1): void {
     this.#pendingMask &= ~mask
-    this.#doneMask |= mask & fullMask(this.#count)
+    this.#doneMask |= mask & fullMask(this.count)
   }
 
   openOffsets(): number[] {

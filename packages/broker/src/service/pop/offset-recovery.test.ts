@@ -98,6 +98,8 @@ test('a topic is deleted while a pop is in progress: its offset does not come ba
 
 /** Two pops are in progress, and the log takes only the second one. */
 function popWithGap(broker: TestBroker): number {
+  // Otherwise both would share a record.
+  broker.everyMemberReadsPops = false
   assert.deepEqual(pop(broker), [], 'creates the group')
   for (let number = 10; number < 40; number++) send(broker, `m${number}`)
   const { port } = broker

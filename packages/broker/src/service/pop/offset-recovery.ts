@@ -1,17 +1,19 @@
 /**
- * Recovers consumer offsets from the checkpoints of earlier leaders, whose last offset updates may
- * be missing. Invariants: a recovered offset never passes a message without a checkpoint; a record
+ * Recovers positions from the checkpoints of earlier leaders, because the offsets in the log lag
+ * behind them. Invariants: a recovered offset never passes a message without a checkpoint; a record
  * does not apply to a topic that was recreated, or an offset that was reset, after it.
  */
 
 import type { Needs } from '../context/context.ts'
 import { checkedUnit } from '../messages/read-or-repair.ts'
 import { type PoppedQueue, queueKeyOf } from './checkpoint.ts'
+import type { PoppedRange } from './pop-queue.ts'
 import { type CheckpointRecord, isResetBy, type OffsetReset } from './revive-records.ts'
 
-/** A consumer group's next offset in a queue. */
-export interface ReadPosition extends PoppedQueue {
-  readonly nextOffset: number
+export interface RecoveredPosition {
+  readonly queue: PoppedQueue
+  /** What was delivered. The position is the end of the last one, which may be empty. */
+  readonly ranges: readonly PoppedRange[]
 }
 
 /** A range of offsets that was popped. */
@@ -19,6 +21,8 @@ interface Piece {
   /** All earlier offsets had committed checkpoints at that time. */
   readonly recordedTo: number
   readonly fromOffset: number
+  /** Of its first message. Those before it were filtered out, or had expired. */
+  readonly startOffset: number
   readonly nextOffset: number
   /** Physical offset of the record. */
   readonly notedAt: number
@@ -52,14 +56,19 @@ export class PopOffsetRecovery {
       this.#queues.set(key, queue)
     }
     const { pieces } = queue
+    const startOffset = messages.offsets[0] as number
     const last = pieces.at(-1)
     // Consecutive pieces are nearly always contiguous.
     const isNext = last !== undefined && last.fromOffset <= fromOffset
-    if (isNext && fromOffset <= last.nextOffset && last.nextOffset <= nextOffset) {
+    if (
+      isNext &&
+      Math.max(fromOffset, startOffset) <= last.nextOffset &&
+      last.nextOffset <= nextOffset
+    ) {
       pieces.pop()
       const joined = { recordedTo: Math.max(last.recordedTo, recordedTo), nextOffset, notedAt }
-      pieces.push({ ...joined, fromOffset: last.fromOffset })
-    } else pieces.push({ recordedTo, fromOffset, nextOffset, notedAt })
+      pieces.push({ ...joined, fromOffset: last.fromOffset, startOffset: last.startOffset })
+    } else pieces.push({ recordedTo, fromOffset, startOffset, nextOffset, notedAt })
   }
 
   /** Discards what was recorded for these queues so far. */
@@ -68,16 +77,17 @@ export class PopOffsetRecovery {
   }
 
   /** Recovered offsets that are ahead of those from `known`. Only the first call returns them. */
-  takePositions(known: KnownOffset): ReadPosition[] {
-    const positions: ReadPosition[] = []
+  takePositions(known: KnownOffset): RecoveredPosition[] {
+    const positions: RecoveredPosition[] = []
     for (const queue of this.#queues.values()) {
       const { topic, group, queueId } = queue
+      const knownOffset = known(topic, group, queueId)
       const pieces = queue.pieces
+        .filter(({ nextOffset, recordedTo }) => Math.max(nextOffset, recordedTo) > knownOffset)
         .filter(({ nextOffset, notedAt }) =>
           hadMessage(this.#context, queue, nextOffset - 1, notedAt),
         )
         .sort((a, b) => a.fromOffset - b.fromOffset)
-      const knownOffset = known(topic, group, queueId)
       let nextOffset = knownOffset
       for (const { recordedTo } of pieces) nextOffset = Math.max(nextOffset, recordedTo)
       for (const piece of pieces) {
@@ -85,11 +95,18 @@ export class PopOffsetRecovery {
         if (piece.fromOffset > nextOffset) break
         nextOffset = Math.max(nextOffset, piece.nextOffset)
       }
-      if (nextOffset > knownOffset) positions.push({ topic, group, queueId, nextOffset })
+      if (nextOffset > knownOffset) positions.push({ queue, ranges: rangesTo(nextOffset, pieces) })
     }
     this.#queues.clear()
     return positions
   }
+}
+
+function rangesTo(position: number, pieces: readonly Piece[]): PoppedRange[] {
+  return pieces
+    .filter(({ nextOffset }) => nextOffset <= position)
+    .map(({ startOffset, nextOffset }) => ({ fromOffset: startOffset, nextOffset }))
+    .concat({ fromOffset: position, nextOffset: position })
 }
 
 /** False if the topic was deleted or recreated after the record at the position `notedAt`. */

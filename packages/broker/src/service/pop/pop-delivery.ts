@@ -13,10 +13,8 @@ import { failureResponse, respondLater } from '../context/failures.ts'
 import type { Ticket } from '../context/request.ts'
 import { requireOffsetCapacity } from '../groups/consumer-offset.ts'
 import { appendFailure } from '../messages/put-message.ts'
-import type { OnWritten } from '../messages/revive-queue.ts'
 import type { Receiver } from '../quotas/quotas.ts'
 import { afterFetch } from '../scan/after-fetch.ts'
-import { Checkpoint } from './checkpoint.ts'
 import type { CheckpointLog } from './checkpoint-log.ts'
 import { holdBack } from './held-back-pops.ts'
 import type { OrderedQueues } from './order/ordered-queues.ts'
@@ -30,7 +28,6 @@ import {
 } from './pop-responses.ts'
 import { messageCountOf, PopScan, type PopScanResult } from './pop-scan.ts'
 import { ORDERED_QUEUE_ID } from './receipt.ts'
-import type { ScannedQueue } from './scanned-messages.ts'
 import { startLongPoll } from './start-long-poll.ts'
 
 /** All checkpoints are in queue 0 of the revive topic. */
@@ -49,7 +46,6 @@ function reviveQueueOf({ isOrdered }: PopRequest): number {
 export class PopDelivery {
   readonly #context: BrokerContext
   readonly #log: CheckpointLog
-  readonly #positions: PopPositions
   readonly #ordered: OrderedQueues
   readonly #scan: PopScan
   readonly #orderedScan: PopScan
@@ -62,7 +58,6 @@ export class PopDelivery {
   ) {
     this.#context = context
     this.#log = log
-    this.#positions = positions
     this.#ordered = ordered
     this.#scan = new PopScan(context, positions)
     this.#orderedScan = new PopScan(context, ordered)
@@ -195,38 +190,29 @@ export class PopDelivery {
       const hasRest = found.restCount > 0 || delivered.length < found.queues.length
       if (hasRest) popLongPolls.wakeOne(pop.topic.topicName, pop.group, pop.queueId)
     }
-    for (const queue of found.queues) {
-      waiting += 1
-      const onWritten = (result: AppendResult, counts?: readonly number[]): void => {
-        if (result.ok) delivered.push({ ...queue, counts })
-        else failure = result.code
-        finish()
+    if (pop.isOrdered) {
+      for (const queue of found.queues) {
+        waiting += 1
+        const onWritten = (result: AppendResult, counts?: readonly number[]): void => {
+          if (result.ok) delivered.push({ ...queue, counts })
+          else failure = result.code
+          finish()
+        }
+        this.#ordered.take(pop, queue, popTimeMs, onWritten)
       }
-      if (pop.isOrdered) this.#ordered.take(pop, queue, popTimeMs, onWritten)
-      else this.#write(pop, queue, popTimeMs, onWritten)
+      finish()
+      return
     }
-    finish()
-  }
-
-  #write(pop: PopRequest, found: ScannedQueue, popTimeMs: number, onWritten: OnWritten): void {
-    const { group, invisibleMs } = pop
-    const { topic, queueId, offsets, fromOffset, nextOffset } = found
-    const messages = { topic, group, queueId, offsets, popTimeMs, invisibleMs }
-    const checkpoint = new Checkpoint(messages, this.#context.clock.monotonicMs())
-    const taking = this.#positions.take(messages, found)
-    const followsReset = this.#positions.takeUnrecordedReset(topic, group, queueId) || undefined
-    this.#log.limit.inFlightCount += 1
-    const onDone: OnWritten = (result) => {
-      this.#log.limit.inFlightCount -= 1
-      if (result.ok) {
-        this.#log.table.add(checkpoint)
-        this.#positions.written(taking, fromOffset)
-      } else this.#positions.failed(taking, fromOffset)
-      onWritten(result)
-    }
-    const recordedTo = this.#context.offsets.query(topic, group, queueId)
-    const record = { messages, doneMask: 0, fromOffset, recordedTo, nextOffset, followsReset }
-    if (!this.#log.write(checkpoint, record, onDone)) onDone({ ok: false, code: 'BUSY' })
+    const nowMs = clock.monotonicMs()
+    const checkpoints = found.queues.map((one) => {
+      const queue = this.#log.queueOf(one.topic, pop.group, one.queueId)
+      return this.#log.open(queue, one, popTimeMs, pop.invisibleMs, nowMs)
+    })
+    this.#log.afterRound((code) => {
+      failure = code ?? failure
+      delivered.push(...found.queues.filter((_, at) => checkpoints[at]?.id !== -1))
+      finish()
+    })
   }
 
   #respond(

@@ -1,136 +1,154 @@
 /**
- * A consumer group's next offset to pop in each queue. The consumer offset advances when the
- * checkpoint commits; until then only `PopPositions` knows the position. Invariant: the offset in
- * the log never passes a message whose checkpoint is not in the log.
+ * The leader's `PopQueue`s by name. It saves their positions as consumer offsets, and drops those
+ * that are idle. Invariant: a position that is ahead of its consumer offset is listed as unsaved.
  */
 
 import { assert } from '@ringledger/base'
-import type { Needs } from '../context/context.ts'
 import { QueueMap } from '../context/queue-map.ts'
 import type { PoppedQueue } from './checkpoint.ts'
-import type { PopOffsetRecovery, ReadPosition } from './offset-recovery.ts'
+import type { PopOffsetRecovery } from './offset-recovery.ts'
+import { PopQueue, type PopQueueOwner } from './pop-queue.ts'
 
-export interface PopReservation {
-  readonly topic: string
-  readonly group: string
-  readonly queueId: number
-  nextOffset: number
-  /** Start offsets of the checkpoints in flight. */
-  readonly inFlight: number[]
-}
+const SAVED_PER_DUTY = 1_000
+const SWEPT_PER_DUTY = 4_000
+/** A queue is dropped if it was not used between two sweeps. */
+const SWEEP_MS = 30_000
 
-export class PopPositions {
-  readonly #context: Needs<'clock' | 'offsets'>
-  readonly #reservations = new QueueMap<PopReservation>()
-  /** Queues with an offset reset that no checkpoint has recorded yet. */
-  readonly #unrecordedResets = new QueueMap<true>()
-  #isClosed = false
+export class PopPositions implements PopQueueOwner {
+  readonly context: PopQueueOwner['context']
+  readonly onOverruled: () => void
+  isClosed = false
+  readonly #queues = new QueueMap<PopQueue>()
+  #unsaved: PopQueue[] = []
+  #sweep: Iterator<PopQueue> | undefined
+  #sweepAtMs = 0
 
-  constructor(context: Needs<'clock' | 'offsets'>) {
-    this.#context = context
+  constructor(context: PopQueueOwner['context'], onOverruled: () => void) {
+    this.context = context
+    this.onOverruled = onOverruled
   }
 
-  /** After an offset reset, the checkpoints in flight must no longer advance the offset. */
+  find(queue: PoppedQueue): PopQueue | undefined {
+    if (queue instanceof PopQueue && !queue.isDropped) return queue
+    return this.#queues.get(queue.topic, queue.group, queue.queueId)
+  }
+
+  obtain(name: PoppedQueue): PopQueue {
+    let queue = this.find(name)
+    if (queue === undefined) {
+      queue = new PopQueue(this, name)
+      this.#queues.set(name.topic, name.group, name.queueId, queue)
+    }
+    return queue
+  }
+
+  values(): Generator<PopQueue> {
+    return this.#queues.values()
+  }
+
   applyReset(topic: string, group: string, queueId: number): void {
-    if (this.#context.offsets.takeReset(topic, group, queueId) === undefined) return
-    this.#reservations.delete(topic, group, queueId)
-    this.#unrecordedResets.set(topic, group, queueId, true)
+    if (!this.context.offsets.hasPendingReset(topic, group, queueId)) return
+    this.obtain({ topic, group, queueId }).next()
   }
 
   /** The next offset to pop; -1 when the consumer group has none. */
   next(topic: string, group: string, queueId: number): number {
-    const { offsets } = this.#context
-    const known = offsets.query(topic, group, queueId)
-    const reservation = this.#reservations.get(topic, group, queueId)
-    if (reservation === undefined || offsets.hasPendingReset(topic, group, queueId)) return known
-    return Math.max(known, reservation.nextOffset)
+    const queue = this.#queues.get(topic, group, queueId)
+    return queue?.peek() ?? this.context.offsets.query(topic, group, queueId)
   }
 
   /** Skips the messages before `nextOffset`. */
   skipTo(topic: string, group: string, queueId: number, nextOffset: number): void {
-    const reservation = this.#reservations.get(topic, group, queueId)
-    if (reservation !== undefined)
-      reservation.nextOffset = Math.max(reservation.nextOffset, nextOffset)
-    else this.#commit({ topic, group, queueId, nextOffset })
+    this.obtain({ topic, group, queueId }).skipTo(nextOffset)
   }
 
-  /** Reserves a range. Call `written` or `failed` with the outcome of its checkpoint. */
-  take(
-    { topic, group, queueId }: PoppedQueue,
-    { fromOffset, nextOffset }: { readonly fromOffset: number; readonly nextOffset: number },
-  ): PopReservation {
-    let reservation = this.#reservations.get(topic, group, queueId)
-    if (reservation === undefined) {
-      reservation = { topic, group, queueId, nextOffset, inFlight: [] }
-      this.#reservations.set(topic, group, queueId, reservation)
-    }
-    reservation.nextOffset = nextOffset
-    reservation.inFlight.push(fromOffset)
-    return reservation
-  }
-
-  /** Whether the offset was reset since the consumer group's last checkpoint in this queue. */
-  takeUnrecordedReset(topic: string, group: string, queueId: number): boolean {
-    if (!this.#unrecordedResets.has(topic, group, queueId)) return false
-    this.#unrecordedResets.delete(topic, group, queueId)
-    return true
-  }
-
-  written(reservation: PopReservation, fromOffset: number): void {
-    this.#end(reservation, fromOffset)
-  }
-
-  /** The messages from `fromOffset` on are popped again. */
-  failed(reservation: PopReservation, fromOffset: number): void {
-    reservation.nextOffset = Math.min(reservation.nextOffset, fromOffset)
-    this.#end(reservation, fromOffset)
-  }
-
-  /**
-   * Restores offsets from earlier leaders' checkpoints; their last offset updates may be missing.
-   */
+  /** Restores the positions from earlier leaders' checkpoints, which the offsets lag behind. */
   restore(recovery: PopOffsetRecovery): void {
-    const { offsets } = this.#context
+    const { offsets } = this.context
     const known = (topic: string, group: string, queueId: number): number =>
       offsets.query(topic, group, queueId)
-    for (const position of recovery.takePositions(known)) this.#commit(position)
+    for (const { queue, ranges } of recovery.takePositions(known)) {
+      for (const range of ranges) this.obtain(queue).restore(range)
+    }
   }
 
   /** For a deleted topic or consumer group, whose offsets in-flight checkpoints would recreate. */
-  forget(isGone: (reservation: PopReservation) => boolean): void {
-    for (const reservation of this.#reservations.values()) {
-      const { topic, group, queueId } = reservation
-      if (isGone(reservation)) this.#reservations.delete(topic, group, queueId)
+  forget(isGone: (queue: PoppedQueue) => boolean): void {
+    for (const queue of this.#queues.values()) {
+      if (!isGone(queue)) continue
+      queue.voidReservations()
+      queue.hasUnrecordedReset &&= queue.position >= 0
+      queue.wasUsed = false
+      if (queue.isIdle) this.#drop(queue)
     }
   }
 
-  checkInvariants(): void {
-    for (const { inFlight } of this.#reservations.values()) {
-      assert(inFlight.length > 0, 'a reservation ends with its last checkpoint in flight')
+  get hasUnsaved(): boolean {
+    return this.#unsaved.length > 0
+  }
+
+  saveLater(queue: PopQueue): void {
+    if (!queue.isUnsaved) this.#unsaved.push(queue)
+    queue.isUnsaved = true
+  }
+
+  /** Yields between duties. False: a position could not be saved, and still needs its records. */
+  *save(): Generator<void, boolean> {
+    const queues = this.#unsaved
+    this.#unsaved = []
+    let areSaved = true
+    for (;;) {
+      const nowMs = this.context.clock.monotonicMs()
+      for (const queue of queues.splice(-SAVED_PER_DUTY)) {
+        queue.isUnsaved = false
+        if (!queue.save(nowMs)) areSaved = false
+        if (!queue.wasUsed && queue.isIdle) this.#drop(queue)
+      }
+      if (queues.length === 0) return areSaved
+      yield
     }
+  }
+
+  dropIdle(nowMs: number): void {
+    if (nowMs < this.#sweepAtMs) return
+    this.#sweep ??= this.#queues.values()
+    for (let left = SWEPT_PER_DUTY; left > 0; left--) {
+      const { done, value: queue } = this.#sweep.next()
+      if (done) {
+        this.#sweep = undefined
+        this.#sweepAtMs = nowMs + SWEEP_MS
+        return
+      }
+      if (!queue.wasUsed && queue.isIdle) this.#drop(queue)
+      queue.wasUsed = false
+    }
+  }
+
+  /** Returns the sum of `popsOnlyCount`. */
+  checkInvariants(): number {
+    let sum = 0
+    for (const queue of this.#queues.values()) {
+      const isAhead = queue.offset > this.context.offsets.saved(queue)
+      assert(!isAhead || queue.isUnsaved, 'a position that has moved will be saved')
+      let count = 0
+      queue.forEach(({ storage }) => {
+        if (storage !== 'own record') count += 1
+      })
+      assert(count <= queue.popsOnlyCount, 'a queue counts the checkpoints that hold its offset')
+      sum += queue.popsOnlyCount
+    }
+    return sum
   }
 
   /** Stops offset updates after this replica has lost leadership. */
   close(): void {
-    this.#isClosed = true
+    this.isClosed = true
   }
 
-  #commit({ topic, group, queueId, nextOffset }: ReadPosition): void {
-    const { offsets, clock } = this.#context
-    if (!this.#isClosed) offsets.update(topic, group, queueId, nextOffset, clock.monotonicMs())
-  }
-
-  /** Checkpoints with lower offsets may still be in flight, or in flight again. */
-  #end(reservation: PopReservation, fromOffset: number): void {
-    const { topic, group, queueId, inFlight } = reservation
-    inFlight.splice(inFlight.indexOf(fromOffset), 1)
-    if (this.#reservations.get(topic, group, queueId) !== reservation) return
-    this.#commit({
-      topic,
-      group,
-      queueId,
-      nextOffset: Math.min(reservation.nextOffset, ...inFlight),
-    })
-    if (inFlight.length === 0) this.#reservations.delete(topic, group, queueId)
+  #drop(queue: PopQueue): void {
+    const { clock, offsets } = this.context
+    offsets.detach(queue.topic, queue.group, queue.queueId, clock.monotonicMs())
+    this.#queues.delete(queue.topic, queue.group, queue.queueId)
+    queue.isDropped = true
   }
 }

@@ -35,7 +35,7 @@ import { OrderedQueues } from './order/ordered-queues.ts'
 import { SingleKey } from './order/window.ts'
 import { PeekHandler } from './peek.ts'
 import { PopDelivery } from './pop-delivery.ts'
-import { PopPositions } from './pop-positions.ts'
+import type { PopPositions } from './pop-positions.ts'
 import { checkPoll, type PopParameters, readPop } from './pop-request.ts'
 import { type OnPopped, PopResponses } from './pop-responses.ts'
 import { Redelivery } from './redelivery.ts'
@@ -80,7 +80,7 @@ export class PopService implements BrokerService {
   start(): void {
     const context = this.#context
     const log = new CheckpointLog(context)
-    const positions = new PopPositions(context)
+    const { positions } = log
     const ordered = new OrderedQueues(context, log)
     const early = new EarlyReceipts()
     this.#leading = {
@@ -139,9 +139,13 @@ export class PopService implements BrokerService {
 
   checkInvariants(): void {
     if (this.#leading === undefined) return
-    const { log, ordered, positions } = this.#leading
-    positions.checkInvariants()
+    const { log, ordered } = this.#leading
     log.checkInvariants(ordered.checkInvariants())
+  }
+
+  prepareStop(onDone: () => void): void {
+    if (this.#leading === undefined) onDone()
+    else this.#leading.log.popsOnly.end(onDone)
   }
 
   get openPops(): number {

@@ -186,7 +186,8 @@ export class RetryMover {
   #append(move: Move, queue: ScannedQueue, copies: readonly MovedRetry[]): void {
     const { port, stats, topics } = this.#context
     const byTopic = Map.groupBy(copies, ({ topic }) => topic)
-    const reservation = this.#positions.take(move, queue)
+    const position = this.#positions.obtain(move)
+    const reservations = position.reserve(queue)
     let waiting = byTopic.size
     let isCopied = true
     for (const [topic, ofTopic] of byTopic) {
@@ -197,8 +198,7 @@ export class RetryMover {
           stats.add(StatName.DLQ_PUT_NUMS, `${move.topic}@${move.group}`, ofTopic.length)
         }
         if (--waiting > 0) return
-        if (isCopied) this.#positions.written(reservation, queue.fromOffset)
-        else this.#positions.failed(reservation, queue.fromOffset)
+        position.endRange(reservations, queue.fromOffset, isCopied)
         // The offset table may have rejected the update, and the copies must not pile up.
         const offset = this.#context.offsets.query(move.topic, move.group, move.queueId)
         this.#end(move, offset > queue.fromOffset)

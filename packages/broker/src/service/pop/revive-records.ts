@@ -1,8 +1,8 @@
 /**
  * Encodes and decodes POP's records in the revive topic.
  *
- * Checkpoints use RocketMQ's format with a few extra fields. Acknowledgements use a batched format
- * that RocketMQ skips, so after a rollback its brokers redeliver a message rather than lose it.
+ * A `ck` has RocketMQ's format with a few extra fields. RocketMQ skips all other records, so after
+ * a rollback its brokers redeliver a message rather than lose it.
  */
 
 import { PropertyName, type StoredMessage } from '@ringledger/protocol'
@@ -14,6 +14,7 @@ import {
   type PoppedMessages,
   type PoppedQueue,
 } from './checkpoint.ts'
+import { readPops } from './pops-record.ts'
 
 const CHECKPOINT_TAG = 'ck'
 /** RocketMQ skips it. It finds these messages by the consumer offset, which has not passed them. */
@@ -22,6 +23,7 @@ const ORDERED_TAG = 'ordered'
 const KEYED_TAG = 'keyed'
 const WINDOW_TAG = 'window'
 const DONE_TAG = 'done'
+const POPS_TAG = 'pops'
 const RESET_TAG = 'moved'
 const JSON_TAGS = [CHECKPOINT_TAG, ORDERED_TAG, KEYED_TAG, WINDOW_TAG, RESET_TAG]
 /** Far more than a window has. */
@@ -53,7 +55,7 @@ export interface WindowRecord {
 
 export interface CheckpointRecord {
   readonly messages: PoppedMessages
-  /** Set when a checkpoint is rewritten. Absent: the record's own queue offset is the id. */
+  /** Set in `pops`, and by a rewrite. Absent: the record's own queue offset is the id. */
   readonly id?: number | undefined
   readonly doneMask: number
   /** The consumer group's offset before this pop. Older versions omit it. */
@@ -62,6 +64,8 @@ export interface CheckpointRecord {
   readonly recordedTo?: number | undefined
   /** The consumer group's offset after this pop. Absent: the record does not advance it. */
   readonly nextOffset?: number | undefined
+  /** Older releases must not advance to `nextOffset`: only `pops` covers messages before it. */
+  readonly hidesNext?: boolean | undefined
   /** The offset was reset, so the offsets in earlier records no longer apply. */
   readonly followsReset?: boolean | undefined
   /** The message of another checkpoint that moves to this one. */
@@ -91,7 +95,7 @@ export function isResetBy({ group, topic, queueIds }: OffsetReset, queue: Popped
 
 export type ReviveRecord =
   | { readonly kind: 'window'; readonly window: WindowRecord }
-  | { readonly kind: 'checkpoint'; readonly record: CheckpointRecord }
+  | { readonly kind: 'checkpoint'; readonly record: CheckpointRecord; readonly isInPops?: true }
   | { readonly kind: 'reset'; readonly reset: OffsetReset }
   | { readonly kind: 'done'; readonly marks: readonly DoneMark[] }
 
@@ -115,7 +119,8 @@ export function encodeCheckpoint(context: Encoding, record: CheckpointRecord): B
     id,
     from: fromOffset,
     upTo: recordedTo === fromOffset ? undefined : recordedTo,
-    next: nextOffset,
+    next: record.hidesNext ? undefined : nextOffset,
+    to: record.hidesNext ? nextOffset : undefined,
     moved: followsReset,
     done: replaces === undefined ? undefined : marksText([replaces]),
     former: former === undefined ? undefined : [former.startOffset, former.popTimeMs],
@@ -145,19 +150,29 @@ export function encodeDone(context: Encoding, marks: readonly DoneMark[]): Buffe
   return encodeReviveRecord(context, 0, DONE_TAG, marksText(marks))
 }
 
+export function encodePops(context: Encoding, body: Buffer): Buffer {
+  return encodeReviveRecord(context, 0, POPS_TAG, body)
+}
+
 /** Older versions skip this record. */
 export function encodeReset(context: Encoding, { group, topic, queueIds }: OffsetReset): Buffer {
   const body = { c: group, t: topic, q: queueIds }
   return encodeReviveRecord(context, 0, RESET_TAG, JSON.stringify(body))
 }
 
-/** Undefined for anything else in the topic: clients may write to it. */
-export function reviveRecordOf({
+/** A `pops` record stands for several. None for other messages, which clients may write. */
+export function reviveRecordsOf({
   properties,
   body,
-}: Pick<StoredMessage, 'properties' | 'body'>): ReviveRecord | undefined {
+  queueOffset,
+}: Pick<StoredMessage, 'properties' | 'body' | 'queueOffset'>): ReviveRecord[] {
   const tag = properties.get(PropertyName.TAGS)
-  const text = body.toString('utf8')
+  if (tag === POPS_TAG) return readPops(body, queueOffset)
+  const record = readText(tag, body.toString('utf8'))
+  return record === undefined ? [] : [record]
+}
+
+function readText(tag: string | undefined, text: string): ReviveRecord | undefined {
   if (tag === DONE_TAG) return { kind: 'done', marks: readMarks(text) }
   if (!JSON_TAGS.includes(tag ?? '')) return undefined
   try {
@@ -204,7 +219,7 @@ function readCheckpoint(json: Record<string, unknown>): CheckpointRecord | undef
     doneMask: typeof json.bm === 'number' ? json.bm >>> 0 : 0,
     fromOffset: isCount(json.from) ? json.from : undefined,
     recordedTo: isCount(json.upTo) ? json.upTo : undefined,
-    nextOffset: isCount(json.next) ? json.next : undefined,
+    nextOffset: [json.next, json.to].find(isCount),
     followsReset: json.moved === true,
     replaces: typeof done === 'string' ? readMarks(done)[0] : undefined,
     isSuspended: json.sp === true,

@@ -128,6 +128,8 @@ test('retention keeps the record of an open pop, which is rewritten so that the 
   const settings = { mappedFileSizeCommitLog: segmentBytes, deleteCommitLogFilesInterval: 0 }
   const { broker, history, fetch } = archived(t, 1, settings)
   assert.deepEqual(numbers(fetch({ invisibleTime: '3600000' })), [0])
+  // By then the pop has its `ck`.
+  broker.advance(5_000)
   const poppedAt = broker.port.endPosition
   const deleteAll = () => {
     const end = history.pack()

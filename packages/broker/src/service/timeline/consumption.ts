@@ -100,7 +100,7 @@ function stageOf(
   let isMarked = window?.isFinished(offset) === true
   checkpoints.forEach(delivery, (checkpoint) => {
     const bit = checkpoint.startOffset > offset ? 0 : checkpoint.bitOf(offset)
-    if (bit === 0 || checkpoint.id < firstRecord) return
+    if (bit === 0 || checkpoint.firstRecord < firstRecord) return
     if ((checkpoint.openMask & bit) === 0) isMarked = true
     else deadlineMs = Math.max(deadlineMs, checkpoint.deadlineMs)
   })

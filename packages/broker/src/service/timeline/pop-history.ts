@@ -5,10 +5,11 @@
  */
 
 import type { Needs } from '../context/context.ts'
+import { QueueMap } from '../context/queue-map.ts'
 import type { Steps } from '../context/sliced-requests.ts'
 import { reviveTopicOf } from '../messages/revive-queue.ts'
-import { type PoppedQueue, queueKeyOf } from '../pop/checkpoint.ts'
-import { type CheckpointRecord, type DoneMark, reviveRecordOf } from '../pop/revive-records.ts'
+import { firstRecordOf, type PoppedQueue } from '../pop/checkpoint.ts'
+import { type CheckpointRecord, type DoneMark, reviveRecordsOf } from '../pop/revive-records.ts'
 import { firstAfter, messageAt, step, unitsOf } from './copies.ts'
 
 /** Records that are read after a copy, or after its latest pop. */
@@ -67,7 +68,7 @@ type PopHistoryContext = Needs<'clock' | 'settings' | 'store'>
 export class PopHistoryScan {
   readonly #context: PopHistoryContext
   readonly #targets: Target[] = []
-  readonly #byQueue = new Map<string, Target[]>()
+  readonly #byQueue = new QueueMap<Target[]>()
   readonly #byCheckpoint = new Map<number, Target[]>()
   readonly #firstRecords = new Map<number, number>()
 
@@ -92,7 +93,9 @@ export class PopHistoryScan {
     const history: PopHistory = { pops: [], done: undefined, ...flags }
     const target = { copy, history, from, until: from + WINDOW_RECORDS }
     this.#targets.push(target)
-    append(this.#byQueue, queueKeyOf(copy), target)
+    const { topic, group, queueId } = copy
+    const others = this.#byQueue.get(topic, group, queueId) ?? []
+    this.#byQueue.set(topic, group, queueId, [...others, target])
     return history
   }
 
@@ -131,14 +134,16 @@ export class PopHistoryScan {
       return
     }
     const logged = { timeMs: found.message.storeTimestampMs, physicalOffset }
-    const read = reviveRecordOf(found.message)
-    if (read?.kind === 'done') for (const mark of read.marks) this.#onDone(mark, logged)
-    if (read?.kind !== 'checkpoint') return
-    for (const target of this.#byQueue.get(queueKeyOf(read.record.messages)) ?? []) {
-      const { from, history } = target
-      // A rewritten checkpoint may be older than the copy, in a topic that was recreated.
-      if ((read.record.id ?? recordOffset) < from || history.done !== undefined) continue
-      this.#onCheckpoint(target, read.record, recordOffset, logged)
+    for (const read of reviveRecordsOf(found.message)) {
+      if (read.kind === 'done') for (const mark of read.marks) this.#onDone(mark, logged)
+      if (read.kind !== 'checkpoint') continue
+      const firstRecord = firstRecordOf(read.record.id ?? recordOffset, recordOffset)
+      const { topic, group, queueId } = read.record.messages
+      for (const target of this.#byQueue.get(topic, group, queueId) ?? []) {
+        // A rewritten checkpoint may be older than the copy, in a topic that was recreated.
+        if (firstRecord < target.from || target.history.done !== undefined) continue
+        this.#onCheckpoint(target, read.record, recordOffset, logged)
+      }
     }
   }
 
