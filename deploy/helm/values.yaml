@@ -41,6 +41,8 @@ broker:
   # true: never put two replicas of a broker group into one topology domain.
   requireSpread: false
   topologyKey: kubernetes.io/hostname
+  # true: pod 0 of each broker group leads, and these pods prefer different nodes. Kubernetes 1.31+.
+  spreadLeaders: false
   podAnnotations: {}
   nodeSelector: {}
   tolerations: []

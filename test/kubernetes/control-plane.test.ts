@@ -14,7 +14,7 @@ const EVERYTHING = {
   tls: { existingSecret: 'tls', peerSecret: 'peers' },
   external: { enabled: true, sourceRanges: ['192.0.2.0/24'] },
   backup: { claim: 'backups', schedule: '0 0 29 2 *' },
-  broker: { requireSpread: true },
+  broker: { requireSpread: true, spreadLeaders: true },
 }
 
 describe('the chart on a control plane', { skip: noCluster() }, () => {
@@ -76,6 +76,34 @@ describe('the chart on a control plane', { skip: noCluster() }, () => {
     assert.deepEqual([await replicasAfter('fresh'), await replicasAfter('fresh')], [2, 2])
     await replicasAfter('four', '--set brokerGroups.broker-a.replicas=3')
     assert.equal(await replicasAfter('four'), 3)
+  })
+
+  test('the preferred leaders of three broker groups get different nodes', async () => {
+    // No agent runs the pods of these nodes, and the taint keeps the other releases away.
+    const items = [0, 1, 2, 3, 4].map((at) => ({
+      apiVersion: 'v1',
+      kind: 'Node',
+      metadata: { name: `spare${at}`, labels: { 'kubernetes.io/hostname': `spare${at}` } },
+      spec: { taints: [{ key: 'spare', effect: 'NoSchedule' }] },
+      status: { capacity: { cpu: '640', memory: '2560Gi', pods: '110' } },
+    }))
+    const broker = { spreadLeaders: true, tolerations: [{ key: 'spare', operator: 'Exists' }] }
+    cluster.write('nodes.json', JSON.stringify({ apiVersion: 'v1', kind: 'List', items }))
+    cluster.write('spread.yaml', JSON.stringify({ broker, brokerGroups: { b: {}, c: {} } }))
+    await cluster.sh('kubectl create -f nodes.json')
+    await cluster.sh('helm install spread deploy/helm -f spread.yaml --no-hooks')
+    const pods = await cluster.until('nine scheduled pods', async () => {
+      const all = (await cluster.get('pods -l ringledger/brokers=spread')).items
+      return all.filter(({ spec }) => spec.nodeName).length === 9 ? all : undefined
+    })
+    for (const label of ['app', 'apps.kubernetes.io/pod-index']) {
+      const places = pods.map(({ metadata, spec }) => `${metadata.labels[label]} ${spec.nodeName}`)
+      assert.equal(new Set(places).size, 9, places.join())
+    }
+    const { data } = await cluster.get('secret spread')
+    for (const file of ['broker.conf', 'b.conf', 'c.conf']) {
+      assert.match(atob(data[file]), /^preferredLeaderId=n0$/m)
+    }
   })
 
   describe('an upgrade of the last release while pods are down', { skip: lacksRelease() }, () => {

@@ -2,6 +2,9 @@
 {{- define "ringledger.groups" -}}
 {{- $groups := list }}
 {{- $common := deepCopy .Values.broker.settings }}
+{{- if and .Values.broker.spreadLeaders (not .Values.existingSecret) }}
+{{- $_ := merge $common (dict "preferredLeaderId" "n0") }}
+{{- end }}
 {{- $store := .Values.objectStore | default dict }}
 {{- if $store.bucket }}
 {{- /* The broker warns about an empty value. */}}

@@ -7,7 +7,7 @@
 {{- if $isWitness }}{{ $values = merge (pick $values "requireSpread" "topologyKey") $root.Values.witness }}{{ end }}
 {{- with last . }}
     metadata:
-      labels: { app: {{ ternary .witnessSet .set $isWitness }} }
+      labels: { app: {{ ternary .witnessSet .set $isWitness }}{{ if $values.spreadLeaders }}, ringledger/brokers: {{ quote $root.Release.Name }}{{ end }} }
       annotations:
         {{- $annotations := dict "prometheus.io/scrape" "true" "prometheus.io/port" "5557" }}
         {{- if not $root.Values.existingSecret }}
@@ -38,6 +38,18 @@
                 topologyKey: {{ $values.topologyKey }}
                 labelSelector:
                   {{ include "ringledger.selector" . }}
+          {{- end }}
+          {{- if $values.spreadLeaders }}
+          {{- if $values.requireSpread }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+          {{- end }}
+            # Pods with the same ordinal avoid each other, but less than the replicas of one broker group.
+            - weight: 10
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: { ringledger/brokers: {{ quote $root.Release.Name }} }
+                matchLabelKeys: [apps.kubernetes.io/pod-index]
           {{- end }}
       containers:
         - name: broker
