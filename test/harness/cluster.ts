@@ -13,7 +13,7 @@ import { eventually } from './eventually.ts'
 import { endProcessesIn, OwnProcess } from './line-process.ts'
 import { brokerIds, createTopic, leaderOf } from './name-server.ts'
 import { programPath } from './programs.ts'
-import { layoutOfFile } from './thread-layout.ts'
+import { coreOptions, coresOfFile, layoutOfFile } from './thread-layout.ts'
 
 export const CLUSTER_NAME = 'TestCluster'
 export const BROKER_NAME = 'TestGroup'
@@ -51,6 +51,8 @@ export interface ClusterOptions {
   readonly groupAddress?: 'shared' | 'balanced'
   /** Further settings for every broker.conf. */
   readonly settings?: Readonly<Record<string, string>>
+  /** The cores that the servers find. Default: by the test file, on any host. */
+  readonly cores?: number
   /** Further settings for namesrv.conf. */
   readonly nameServerSettings?: Readonly<Record<string, string>>
   /** Nodes that may end while they start, and then do not count as running. */
@@ -93,6 +95,7 @@ export class Cluster {
   readonly #hasNameServer: boolean
   /** The setting `threads`. */
   readonly #threads: string
+  readonly #cores: number | undefined
   readonly #nodes: readonly Broker[]
   readonly #environment: ClusterOptions['environment']
   readonly #checkout: NonNullable<ClusterOptions['checkout']>
@@ -107,6 +110,7 @@ export class Cluster {
     this.#ip = options.ip ?? '127.0.0.1'
     this.#host = options.ip === undefined ? this.#ip : `[${this.#ip}]`
     this.#threads = options.settings?.threads ?? layoutOfFile() ?? 'auto'
+    this.#cores = options.cores ?? coresOfFile()
     this.#environment = options.environment
     this.#checkout = options.checkout ?? (() => ROOT)
     this.#mayEnd = options.mayEnd ?? []
@@ -298,7 +302,7 @@ export class Cluster {
   logs(): string {
     const names = [...(this.#hasNameServer ? ['namesrv'] : []), ...this.ids]
     const tails = names.map((name) => `--- ${name}\n${tail(this.#logPath(name))}\n`)
-    return `--- threads=${this.#threads}\n${tails.join('')}`
+    return `--- threads=${this.#threads} cores=${this.#cores ?? 'all'}\n${tails.join('')}`
   }
 
   /** Ends all processes in its directory, clients too. Deletes it, unless `keepData` is set. */
@@ -390,7 +394,7 @@ export class Cluster {
   ): Promise<OwnProcess> {
     const started = new OwnProcess({
       command: process.execPath,
-      args: [command, ...configPaths.flatMap((path) => ['-c', path])],
+      args: [...coreOptions(this.#cores), command, ...configPaths.flatMap((path) => ['-c', path])],
       cwd: this.directory,
       env: { ...process.env, ...environment, RINGLEDGER_READY_FD: '3' },
       logPath: this.#logPath(name),

@@ -10,7 +10,8 @@ import { NO_PROC, residentBytes } from './process-memory.ts'
 const MESSAGES = 100_000
 const MAX_RESIDENT_BYTES = 250 * 1024 * 1024
 const MAX_MAIN_UTILIZATION = 0.05
-const cluster = useCluster({ nodes: 3 })
+/** The limit is that of a small host: each network thread of a large one adds its own heap. */
+const cluster = useCluster({ nodes: 3, cores: 2 })
 
 /** Asks a node for its status line: how busy its main thread was since the last one. */
 async function mainUtilization(id: string): Promise<number> {
