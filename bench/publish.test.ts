@@ -121,9 +121,9 @@ test('measurements of another commit, host or effort are not mixed in', () => {
   assert.throws(() => readResults(path, CONDITIONS), /it has no measurements/)
 })
 
-test('the estimate for all measurements is under 45 minutes', () => {
+test('the estimate for all measurements is under 50 minutes', () => {
   const each = plan(CONDITIONS).map((one) => remainingSeconds(one, { rounds: 3, measurements: [] }))
-  assert.ok(each.reduce((sum, seconds) => sum + seconds) < 45 * 60)
+  assert.ok(each.reduce((sum, seconds) => sum + seconds) < 50 * 60)
 })
 
 test('pages and charts show the medians, and both READMEs the same numbers', () => {

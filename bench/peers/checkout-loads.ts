@@ -1,9 +1,12 @@
-/** The loads with which two checkouts can be compared, by name. */
+/** The loads that compare checkouts and size a cluster, by name, and their measurement. */
+import { leaderOf } from '../../test/harness/name-server.ts'
+import { LAYOUT_VARIABLE } from '../../test/harness/thread-layout.ts'
 import { HEADLINE_PER_SECOND } from '../flow/cases.ts'
 import { measureFlow } from '../flow/flow.ts'
 import type { KindBroker } from '../kinds/broker.ts'
 import { CELLS, type Cell, prepareCell, settingsFor } from '../kinds/cells.ts'
-import type { MetricsSnapshot } from '../suite/scenario.ts'
+import { medians } from '../suite/median.ts'
+import { type Context, type MetricsSnapshot, numberParameter } from '../suite/scenario.ts'
 import { JAVA_SHAPES, type JavaShape, startJavaCosts } from './java-flow.ts'
 
 export interface Clients {
@@ -33,6 +36,13 @@ export const DEFAULT_LOADS: readonly string[] = [
   'grpc-single',
 ]
 
+export const LOAD_SETTINGS: Readonly<Record<string, string>> = {
+  threads: process.env[LAYOUT_VARIABLE] || 'separate',
+  // Replicas and loads delay each other's threads, which must not cause an election.
+  electionTimeoutMs: '4000',
+}
+
+const QUICK_SECONDS = 0.1
 const LIVE = { messagesPerSecond: HEADLINE_PER_SECOND, consumerGroups: 1, warmupSeconds: 0.2 }
 const END_TO_END: Load = {
   takesTurns: true,
@@ -63,4 +73,53 @@ function javaLoad(shape: JavaShape): Load {
       return { prepare: async (seconds) => () => measure(seconds), stop }
     },
   }
+}
+
+/** Warms up and measures all the leaders together. @throws Error when a message fails */
+export async function measureLoad(
+  name: string,
+  brokers: readonly KindBroker[],
+  context: Context,
+): Promise<MetricsSnapshot[]> {
+  const { start, takesTurns, warmFactor = 1 } = LOADS.get(name) as Load
+  const starts = brokers.map(start)
+  try {
+    const all = await Promise.all(starts)
+    const { quick, seconds } = context
+    if (!quick) await together(all, warmFactor * numberParameter(context, 'warmSeconds'))
+    const results = await (takesTurns ? inTurns : together)(all, quick ? QUICK_SECONDS : seconds)
+    await Promise.all(brokers.map(checkLeads))
+    if (results.some(({ visibleShare = 1, failed = 0 }) => visibleShare !== 1 || failed > 0)) {
+      throw new Error(`${name}: messages were rejected, or did not become visible`)
+    }
+    return results
+  } finally {
+    await stopAll(starts)
+  }
+}
+
+async function together(all: readonly Clients[], seconds: number): Promise<MetricsSnapshot[]> {
+  const measures = await Promise.all(all.map((clients) => clients.prepare(seconds)))
+  return await Promise.all(measures.map((measure) => measure()))
+}
+
+/** The turns take a second each, so that the host's noise changes little between them. */
+async function inTurns(all: readonly Clients[], seconds: number): Promise<MetricsSnapshot[]> {
+  const sides = all.map((clients) => ({ clients, results: [] as MetricsSnapshot[] }))
+  for (let turn = 0; turn < seconds; turn++) {
+    for (const { clients, results } of sides) results.push(...(await together([clients], 1)))
+  }
+  return sides.map(({ results }) => medians(results))
+}
+
+export async function stopAll(starts: readonly Promise<Pick<Clients, 'stop'>>[]): Promise<void> {
+  for (const start of await Promise.allSettled(starts)) {
+    if (start.status === 'fulfilled') await start.value.stop?.()
+  }
+}
+
+/** A former leader forwards requests, so its load would not notice a failover. */
+async function checkLeads({ nameServer, brokerName, address }: KindBroker): Promise<void> {
+  if ((await leaderOf(nameServer, brokerName)) === address) return
+  throw new Error(`${address} lost its leadership; measure again on an idle machine`)
 }

@@ -3,27 +3,17 @@
  * the same time, so that both meet the same noise of the host. Processes of the same code differ
  * by some percent, so each round starts new ones, in the other order.
  */
-import { leaderOf } from '../../test/harness/name-server.ts'
 import { releasedCheckout } from '../../test/harness/released.ts'
-import { LAYOUT_VARIABLE } from '../../test/harness/thread-layout.ts'
-import { ACCESS_MODES, type AccessMode, type KindBroker, startBroker } from '../kinds/broker.ts'
+import { ACCESS_MODES, type AccessMode, startBroker } from '../kinds/broker.ts'
 import { someOf } from '../suite/arguments.ts'
-import { geometricMean, median, medians } from '../suite/median.ts'
-import {
-  type Context,
-  type MetricsSnapshot,
-  numberParameter,
-  type Scenario,
-} from '../suite/scenario.ts'
-import { type Clients, DEFAULT_LOADS, LOADS, type Load } from './checkout-loads.ts'
+import { geometricMean, median } from '../suite/median.ts'
+import type { Context, MetricsSnapshot, Scenario } from '../suite/scenario.ts'
+import { DEFAULT_LOADS, LOAD_SETTINGS, LOADS, measureLoad, stopAll } from './checkout-loads.ts'
 
 type Side = 'other' | 'this'
 type Pair = Readonly<Record<Side, MetricsSnapshot>>
 
 const SIDES: readonly Side[] = ['other', 'this']
-const QUICK_SECONDS = 0.1
-/** Six replicas and their loads delay each other's threads, which must not cause an election. */
-const ELECTION_TIMEOUT_MS = '4000'
 const COMPARED: readonly (readonly [title: string, name: string, unit: string])[] = [
   ['broker thread', 'broker', 'Us'],
   ['core thread', 'core', 'Us'],
@@ -73,7 +63,7 @@ async function* measureStart(
   context: Context,
 ): AsyncGenerator<readonly [string, Pair]> {
   const common = Object.assign(
-    { threads: process.env[LAYOUT_VARIABLE] || 'separate', electionTimeoutMs: ELECTION_TIMEOUT_MS },
+    { ...LOAD_SETTINGS },
     ...names.map((name) => LOADS.get(name)?.settings),
   )
   const options = {
@@ -87,58 +77,12 @@ async function* measureStart(
     const brokers = await Promise.all(starts)
     for (const name of names) {
       context.show(`start ${round}, ${mode}: ${name}`)
-      const results = await measureLoad(LOADS.get(name) as Load, brokers, context)
-      await Promise.all(brokers.map(checkLeads))
-      if (results.some(({ visibleShare = 1, failed = 0 }) => visibleShare !== 1 || failed > 0)) {
-        context.missed([`${name}, ${mode}: messages were rejected, or did not become visible`])
-      }
+      const results = await measureLoad(name, brokers, context)
       yield [name, Object.fromEntries(sides.map((side, at) => [side, results[at]])) as Pair]
     }
   } finally {
     await stopAll(starts)
   }
-}
-
-async function measureLoad(
-  { start, takesTurns, warmFactor = 1 }: Load,
-  brokers: readonly KindBroker[],
-  context: Context,
-): Promise<MetricsSnapshot[]> {
-  const starts = brokers.map(start)
-  try {
-    const both = await Promise.all(starts)
-    if (context.quick) return await together(both, QUICK_SECONDS)
-    await together(both, warmFactor * numberParameter(context, 'warmSeconds'))
-    return await (takesTurns ? inTurns : together)(both, context.seconds)
-  } finally {
-    await stopAll(starts)
-  }
-}
-
-async function together(both: readonly Clients[], seconds: number): Promise<MetricsSnapshot[]> {
-  const measures = await Promise.all(both.map((clients) => clients.prepare(seconds)))
-  return await Promise.all(measures.map((measure) => measure()))
-}
-
-/** The turns take a second each, so that the host's noise changes little between them. */
-async function inTurns(both: readonly Clients[], seconds: number): Promise<MetricsSnapshot[]> {
-  const sides = both.map((clients) => ({ clients, results: [] as MetricsSnapshot[] }))
-  for (let turn = 0; turn < seconds; turn++) {
-    for (const { clients, results } of sides) results.push(...(await together([clients], 1)))
-  }
-  return sides.map(({ results }) => medians(results))
-}
-
-async function stopAll(starts: readonly Promise<Pick<Clients, 'stop'>>[]): Promise<void> {
-  for (const start of await Promise.allSettled(starts)) {
-    if (start.status === 'fulfilled') await start.value.stop?.()
-  }
-}
-
-/** A former leader forwards requests, so its load would not notice a failover. */
-async function checkLeads({ nameServer, brokerName, address }: KindBroker): Promise<void> {
-  if ((await leaderOf(nameServer, brokerName)) === address) return
-  throw new Error(`${address} lost its leadership; measure again on an idle machine`)
 }
 
 function report(rows: ReadonlyMap<string, readonly Pair[]>, context: Context): void {

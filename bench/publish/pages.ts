@@ -1,4 +1,4 @@
-/** Writes everything that shows published results: pages of the manual, both READMEs, and charts. */
+/** Writes what shows the published results: the performance page, both READMEs, and charts. */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { COMPARED_KINDS } from '../kinds/cells.ts'
@@ -9,7 +9,6 @@ import { Figures } from './figures.ts'
 import { GROUPS, KIND_LABELS, performancePage, SINGLES } from './performance-page.ts'
 import { Load, System } from './plan.ts'
 import type { Results } from './results.ts'
-import { SIZING_PAGE, sizingPage } from './sizing-page.ts'
 import { fillTemplate } from './template.ts'
 
 const PAGE = 'docs/performance.md'
@@ -19,7 +18,6 @@ export const WRITTEN_PATHS: readonly string[] = [
   'README.md',
   'README.zh-CN.md',
   'docs/images',
-  SIZING_PAGE,
 ]
 
 /** Also deletes the charts that only the previous page showed. */
@@ -31,7 +29,6 @@ export function writePages(root: string, results: Results): void {
   const numbers = { ...conditions, ...readmeNumbers(figures) }
   const files = {
     [PAGE]: page,
-    [SIZING_PAGE]: sizingPage(page),
     'README.md': withSection(read('README.md'), 'Performance', fillTemplate('readme', numbers)),
     'README.zh-CN.md': withSection(
       read('README.zh-CN.md'),

@@ -64,6 +64,7 @@ export const COST_CELLS: readonly (Cell & { readonly name: string })[] = [
   { name: 'remoting: send', kind: 'ordinary', protocol: 'remoting' },
   { name: 'gRPC: receive and acknowledge', kind: 'pop', protocol: 'grpc' },
   { name: 'gRPC: send', kind: 'ordinary', protocol: 'grpc' },
+  { name: 'gRPC: single messages', kind: 'single', protocol: 'grpc' },
 ]
 
 /** Seconds of load before the measurements. */

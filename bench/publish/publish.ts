@@ -5,14 +5,13 @@
 
 import { execFileSync } from 'node:child_process'
 import { existsSync, realpathSync } from 'node:fs'
-import { cpus, hostname } from 'node:os'
+import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { jarsOf } from '../../test/harness/proxy.ts'
 import { ROOT } from '../../test/support/run-command.ts'
 import { apacheClassPath, natsProgram } from '../peers/programs.ts'
-import { machine } from '../report.ts'
-import { pause } from '../resilience/group.ts'
+import { busyShare, MAX_BUSY_SHARE, machine } from '../report.ts'
 import { number, UsageError } from '../suite/arguments.ts'
 import { WRITTEN_PATHS, writePages } from './pages.ts'
 import { plan } from './plan.ts'
@@ -51,7 +50,6 @@ const OPTIONS = {
 const FULL = { rounds: 3, seconds: 10, quick: false }
 const SMOKE = { rounds: 1, seconds: 0.5, quick: true }
 const INCOMPLETE = 3
-const MAX_BUSY_SHARE = 0.15
 /** The files of the previous system may still be written back or deleted. */
 const IDLE_ATTEMPTS = 30
 
@@ -164,17 +162,13 @@ function checkUnchanged(conditions: Conditions): void {
   )
 }
 
-/** The load average would still show the previous session. */
 async function untilIdle(): Promise<void> {
-  const idleMs = (): number => cpus().reduce((sum, { times }) => sum + times.idle, 0)
-  let busyShare = 1
+  let share = 1
   for (let attempt = 0; attempt < IDLE_ATTEMPTS; attempt++) {
-    const [beforeMs, startMs] = [idleMs(), performance.now()]
-    await pause(1000)
-    busyShare = 1 - (idleMs() - beforeMs) / (performance.now() - startMs) / cpus().length
-    if (busyShare <= MAX_BUSY_SHARE) return
+    share = await busyShare(1)
+    if (share <= MAX_BUSY_SHARE) return
   }
-  const percent = Math.round(busyShare * 100)
+  const percent = Math.round(share * 100)
   throw new UsageError(
     `other programs use ${percent}% of the CPU time. Run the command again when the machine is idle.`,
   )

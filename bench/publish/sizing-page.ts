@@ -1,67 +1,89 @@
-/** The sizing guide. Its figures are calculated from the performance page, so the two always agree. */
+/** The sizing guide. Invariant: all its costs and throughputs follow from one measurement. */
+import { readFileSync } from 'node:fs'
+import { brokerGroupsFor } from '../../packages/cli/src/commands/configure/broker-group-plan.ts'
+import type { Machine } from '../report.ts'
+import { metricText } from '../suite/figures-table.ts'
+import type { MetricsSnapshot } from '../suite/scenario.ts'
 import { table } from './figures.ts'
 import { fillTemplate } from './template.ts'
 
 export const SIZING_PAGE = 'docs/operate/sizing.md'
-
-const EXAMPLE_PER_SECOND = 20_000
-/** A thread is planned to be busy for half of each second. */
-const PLANNED_US = 500_000
-const COLUMNS = ['core thread', 'broker thread', 'all threads']
-const LOADS = {
-  remoting: ['remoting: send', 'remoting: pull'],
-  gRPC: ['gRPC: send', 'gRPC: receive and acknowledge'],
+export const SIZING_FILE: URL = new URL('./sizing.json', import.meta.url)
+/** In the order of their measurement. */
+export const SIZING_LOADS = {
+  'remoting-pull': 'remoting: pull of a backlog',
+  'remoting-ordinary': 'remoting: send',
+  'java-send': 'Java gRPC: send',
+  'java-full': 'Java gRPC: delivery, batches',
+  'java-single': 'Java gRPC: delivery, single messages',
 } as const
 
-/** The medians of `COLUMNS`, in µs per message. The row with users and TLS follows the plain one. */
-function timesOf(page: string, load: string, isSecure = false): number[] {
-  const rows = page.split('\n').map((line) => line.split('|').map((cell) => cell.trim()))
-  const headAt = rows.findIndex((cells) => COLUMNS.every((name) => cells.includes(name)))
-  const rowAt = rows.findIndex((cells, at) => at > headAt && cells[1] === load)
-  if (headAt < 0 || rowAt < 0) throw new Error(`the performance page has no CPU times for ${load}`)
-  const cells = rows[rowAt + Number(isSecure)]!
-  return COLUMNS.map((name) =>
-    Number.parseFloat(cells[rows[headAt]!.indexOf(name)]!.replaceAll(',', '')),
-  )
+export interface Sizing {
+  readonly host: Machine
+  readonly wasIdle: boolean
+  readonly seconds: number
+  /** By the name of the load. */
+  readonly costs: Readonly<Record<string, MetricsSnapshot>>
 }
 
-function planOf(page: string, protocol: keyof typeof LOADS, consumerGroups = 1, isSecure = false) {
-  const send = timesOf(page, LOADS[protocol][0], isSecure)
-  const delivery = timesOf(page, LOADS[protocol][1], isSecure)
-  const sum = send.map((sendUs, at) => sendUs + consumerGroups * delivery[at]!)
-  const busiestUs = Math.max(sum[0]!, sum[1]!)
-  const perSecond = Number((PLANNED_US / busiestUs).toPrecision(2))
-  return { send, delivery, sum, busiestUs, allUs: sum[2]!, perSecond }
+/** A thread or a core is planned to be busy for half of each second. */
+const PLANNED_US = 500_000
+/** Of three. */
+const SURVIVING_SERVERS = 2
+const CORES = [4, 8, 16, 32, 64]
+const EXAMPLE_CORES = 16
+const DELIVERIES = { 'java-full': 'batches', 'java-single': 'single messages' }
+const COLUMNS = {
+  coreUs: 'core thread',
+  brokerUs: 'broker thread',
+  allUs: 'whole leader',
+  followersUs: 'both followers',
+  messagesPerReceive: 'messages per receive',
+  logBytesEach: 'log bytes',
+}
+const BUSY_WARNING =
+  '**Other programs were busy during the measurement, so the costs below are too high.**\n\n'
+
+function planOf({ costs }: Sizing, delivery: string, consumerGroups: number, cores: number) {
+  const sumUs = (metric: string): number =>
+    Number(costs['java-send']?.[metric]) + consumerGroups * Number(costs[delivery]?.[metric])
+  const busiestUs = Math.round(Math.max(sumUs('coreUs'), sumUs('brokerUs')))
+  const replicasUs = Math.round(sumUs('allUs') + sumUs('followersUs') / 2)
+  const brokerGroups = brokerGroupsFor(cores)
+  const byThreads = Number(((brokerGroups * PLANNED_US) / busiestUs).toPrecision(2))
+  const byCores = Number(((SURVIVING_SERVERS * cores * PLANNED_US) / replicasUs).toPrecision(2))
+  return { brokerGroups, busiestUs, replicasUs, byThreads, byCores }
 }
 
-function capacities(page: string): string {
-  const rows = (['remoting', 'gRPC'] as const).flatMap((protocol) =>
-    [false, true].map((isSecure) => [
-      isSecure ? `${protocol}, with users and TLS` : protocol,
-      ...[1, 3, 10].map((count) =>
-        planOf(page, protocol, count, isSecure).perSecond.toLocaleString('en-US'),
-      ),
+function capacities(sizing: Sizing): string {
+  const rows = Object.entries(DELIVERIES).flatMap(([delivery, label]) =>
+    [1, 3, 10].map((count) => [
+      `${label}, ${count} consumer group${count === 1 ? '' : 's'}`,
+      ...CORES.map((cores) => {
+        const { byThreads, byCores } = planOf(sizing, delivery, count, cores)
+        return Math.min(byThreads, byCores).toLocaleString('en-US')
+      }),
     ]),
   )
-  return table(['clients', '1 consumer group', '3 consumer groups', '10 consumer groups'], rows)
+  const groups = ['broker groups', ...CORES.map((cores) => String(brokerGroupsFor(cores)))]
+  return table(['cores of each server', ...CORES.map(String)], [groups, ...rows])
 }
 
-export function sizingPage(performancePage: string): string {
-  const { send, delivery, sum, busiestUs, allUs, perSecond } = planOf(performancePage, 'gRPC')
-  const brokerGroups = Math.ceil(EXAMPLE_PER_SECOND / perSecond)
-  const share = Math.round(EXAMPLE_PER_SECOND / brokerGroups)
-  const rows = Object.entries({ send, 'receive and acknowledge': delivery, sum }).map(
-    ([name, times]) => [name, ...times.map((us) => us.toFixed(1))],
-  )
+export function sizingPage(sizing: Sizing = JSON.parse(readFileSync(SIZING_FILE, 'utf8'))): string {
+  const { host, wasIdle, seconds, costs } = sizing
+  const rows = Object.entries(SIZING_LOADS).map(([name, label]) => [
+    label,
+    ...Object.keys(COLUMNS).map((metric) => metricText(metric, costs[name]?.[metric])),
+  ])
   return fillTemplate('sizing', {
-    capacities: capacities(performancePage),
-    times: table(['µs per message', ...COLUMNS], rows),
-    busiestUs: busiestUs.toFixed(1),
-    allUs: allUs.toFixed(1),
-    perSecond,
-    brokerGroups: `${brokerGroups} broker group${brokerGroups === 1 ? '' : 's'}`,
-    share,
-    busyCores: ((share * allUs) / 1e6).toFixed(1),
-    cores: Math.max(4, Math.ceil((share * allUs) / PLANNED_US)),
+    ...host,
+    ...planOf(sizing, 'java-full', 1, EXAMPLE_CORES),
+    seconds,
+    warning: wasIdle ? '' : BUSY_WARNING,
+    exampleCores: EXAMPLE_CORES,
+    capacities: capacities(sizing),
+    costs: table(['load', ...Object.values(COLUMNS)], rows),
+    batchBytes: Math.ceil(Number(costs['java-full']?.logBytesEach)),
+    singleBytes: Math.ceil(Number(costs['java-single']?.logBytesEach)),
   })
 }

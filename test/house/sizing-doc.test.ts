@@ -1,18 +1,25 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { SIZING_PAGE, sizingPage } from '../../bench/publish/sizing-page.ts'
+import { SIZING_FILE, SIZING_PAGE, sizingPage } from '../../bench/publish/sizing-page.ts'
 import { ROOT } from './sources.ts'
 
-test('the sizing guide follows from the performance page (npm run docs)', () => {
-  const read = (path) => readFileSync(`${ROOT}/${path}`, 'utf8')
-  assert.equal(read(SIZING_PAGE), sizingPage(read('docs/performance.md')))
+test('the sizing guide follows from its measurement (npm run docs)', () => {
+  assert.equal(readFileSync(`${ROOT}/${SIZING_PAGE}`, 'utf8'), sizingPage())
 })
 
-test('a broker group is planned for half of what its busier thread can do', () => {
-  const loads = ['remoting: send', 'remoting: pull', 'gRPC: send', 'gRPC: receive and acknowledge']
-  const rows = loads.map((load) => `| ${load} | 5 (4–6) | 25 | 125 |\n| secure | 50 | 25 | 200 |\n`)
-  const page = sizingPage(`| load | core thread | broker thread | all threads |\n${rows.join('')}`)
-  assert.match(page, /about 10,000 msg\/s.*\*\*2 broker groups\*\*.*\*\*5 cores\*\*/s)
-  assert.ok(page.includes('| gRPC, with users and TLS | 5,000 | 2,500 | 910 |'))
+test('three servers are planned for half of their busiest threads, or of the cores of two', () => {
+  const costs = {
+    'java-send': { coreUs: 20, brokerUs: 10, allUs: 40, followersUs: 20 },
+    'java-full': { coreUs: 5, brokerUs: 9, allUs: 20, followersUs: 0 },
+    'java-single': { coreUs: 5, brokerUs: 10, allUs: 400, followersUs: 100 },
+  }
+  const page = sizingPage({ ...JSON.parse(readFileSync(SIZING_FILE, 'utf8')), costs })
+  for (const row of [
+    'batches, 1 consumer group | 20,000 | 60,000 | 60,000 | 120,000 | 180,000',
+    'batches, 10 consumer groups | 5,000 | 15,000 | 15,000 | 30,000 | 45,000',
+    'single messages, 1 consumer group | 8,000 | 16,000 | 32,000 | 64,000 | 130,000',
+  ]) {
+    assert.ok(page.includes(`| ${row} |`), row)
+  }
 })

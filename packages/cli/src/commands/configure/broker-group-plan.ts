@@ -66,7 +66,7 @@ export function planBrokerGroups(
  * A broker group has one core thread and one broker thread, so only more broker groups use more
  * cores. On a small host, they would only make each other's batches smaller.
  */
-function brokerGroupsFor(cores: number): number {
+export function brokerGroupsFor(cores: number): number {
   if (cores >= 64) return 9
   if (cores >= 32) return 6
   return cores >= 8 ? 3 : 1
