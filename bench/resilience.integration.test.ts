@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Acknowledgements } from '../test/load/acknowledgements.ts'
-import { pausesOf, slowestSenderMs } from './operations/steady.ts'
+import { pausesOf } from './operations/steady.ts'
 import { missedGoals, quantiles } from './resilience/gaps.ts'
 
 test('one of a hundred values can be above the 99th percentile', () => {
@@ -40,10 +40,4 @@ test('a lane of a client that never resumes pauses until the last send of anothe
 
 test('a pause counts in full if it begins in the watched time, and not if it begins later', () => {
   assert.deepEqual(pausesOf({ keyed: '110 120 3120 9000' }, 100, 1_100), { keyedMs: 3_000 })
-})
-
-test('the slowest sender is a thread that waits while the others continue', () => {
-  const [quick, waiting] = ['200 300 400 500', '3100']
-  const response = { sync0: quick, sync1: waiting, sync2: quick, async: quick, keyed: quick }
-  assert.equal(slowestSenderMs(response, 100, 450), 3_000)
 })

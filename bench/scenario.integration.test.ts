@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { noLab } from '../test/gray/lab.ts'
-import { runCommand } from '../test/support/run-command.ts'
+import { ROOT, runCommand } from '../test/support/run-command.ts'
 import { machine } from './report.ts'
 import type { Run } from './suite/page.ts'
 
@@ -97,4 +97,16 @@ test('no request of operations distance is faster than the round trip', {
   const { outcomes } = JSON.parse(readFileSync(json, 'utf8')) as Run
   const { sendMs, popMs, ackMs } = outcomes[0]!.points[0]!.figures
   assert.ok(Math.min(sendMs, popMs, ackMs) >= 60, stdout)
+})
+
+test('peers checkout reports both sides of a load, and their ratio', async () => {
+  const json = join(directory, 'figures.json')
+  const options = ['--quick', '--checkout', ROOT, '--with', 'loads=grpc-full', '--json', json]
+  const { code, stdout, stderr } = await run('peers/checkout', ...options)
+  assert.equal(code, 0, stdout + stderr)
+  const [{ points }] = (JSON.parse(readFileSync(json, 'utf8')) as Run).outcomes
+  const [other, own] = points.map(({ figures }) => figures.logBytesEach)
+  const { figures } = points.find(({ group }) => group === 'log bytes per delivery')
+  assert.ok(other > 0 && own > 0, stdout)
+  assert.deepEqual([figures.lowestRatio, figures.highestRatio], [own / other, own / other])
 })

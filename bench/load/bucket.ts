@@ -11,8 +11,6 @@ export interface Bucket {
   /** What a broker group needs to use this bucket. */
   readonly access: Pick<GroupOptions, 'settings' | 'environment'>
   counts(): Promise<BucketCounts>
-  /** From now on, it accepts connections and requests but responds only to probes. */
-  hang(): Promise<unknown>
 }
 
 export async function withBucket<Result>(
@@ -20,8 +18,8 @@ export async function withBucket<Result>(
   run: (bucket: Bucket) => Promise<Result>,
 ): Promise<Result> {
   const worker = new Worker(new URL('./bucket.worker.ts', import.meta.url), { workerData: options })
-  const ask = async (command: 'count' | 'hang'): Promise<BucketCounts> => {
-    worker.postMessage(command)
+  const counts = async (): Promise<BucketCounts> => {
+    worker.postMessage('count')
     return (await once(worker, 'message'))[0]
   }
   try {
@@ -34,7 +32,7 @@ export async function withBucket<Result>(
       objectStoreSecretKey: 'bench',
     }
     const access = { settings, environment: { AWS_EC2_METADATA_DISABLED: 'true' } }
-    return await run({ access, counts: () => ask('count'), hang: () => ask('hang') })
+    return await run({ access, counts })
   } finally {
     await worker.terminate()
   }

@@ -28,8 +28,6 @@ export interface BucketCounts {
   packBytes: number
   gets: number
   readBytes: number
-  /** The requests that will never get a response. */
-  hanging: number
   processorUs: number
 }
 
@@ -44,14 +42,13 @@ interface Request {
 }
 
 const { delayMs = 0, needsMd5 = false } = workerData as BucketOptions
-const counts = { backupPuts: 0, packPuts: 0, packBytes: 0, gets: 0, readBytes: 0, hanging: 0 }
+const counts = { backupPuts: 0, packPuts: 0, packBytes: 0, gets: 0, readBytes: 0 }
 const packs = new Map<string, Request>()
 const directory = mkdtempSync(join(tmpdir(), 'ringledger-bucket-'))
 const file = openSync(join(directory, 'packs'), 'w+')
 // The open file outlives its name, so nothing is left behind however the process exits.
 rmSync(directory, { recursive: true })
 let fileBytes = 0
-let hangs = false
 
 function headerOf(head: string, name: string): string | undefined {
   return new RegExp(`\r\n${name}: *([^\r]*)`, 'i').exec(head)?.[1]
@@ -90,9 +87,7 @@ function serve(accepted: Socket): void {
       writeSync(file, READ_BUFFER, at, sizeBytes - at, fileAt + receivedBytes)
     request.receivedBytes += sizeBytes - at
     if (request.receivedBytes < request.sizeBytes) return true
-    // Each round creates a topic with a history, which needs the probe.
-    if (hangs && !isProbe(request.key)) counts.hanging++
-    else setTimeout(respond, delayMs, socket, request)
+    setTimeout(respond, delayMs, socket, request)
     request = undefined
     return true
   }
@@ -139,8 +134,7 @@ function respond(socket: Socket, request: Request): void {
 
 const server = createServer({ pauseOnConnect: true, noDelay: true }, serve)
 server.listen(0, '127.0.0.1', () => parentPort?.postMessage((server.address() as AddressInfo).port))
-parentPort?.on('message', (command: 'count' | 'hang') => {
-  hangs ||= command === 'hang'
+parentPort?.on('message', () => {
   const { user, system } = process.threadCpuUsage()
   parentPort?.postMessage({ ...counts, processorUs: user + system } satisfies BucketCounts)
 })

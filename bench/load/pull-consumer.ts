@@ -22,8 +22,6 @@ export interface PullSource {
   readonly group: string
   /** The first offset of each queue; undefined for a queue of another consumer. */
   readonly starts: readonly (number | undefined)[]
-  /** SQL92. Absent: every message is wanted. */
-  readonly filter?: string | undefined
   /** Otherwise it is an error if retention has deleted a message before its pull. */
   readonly skipsDeleted?: boolean
   /** With this, it stops at the end of its queues instead of waiting for more. */
@@ -151,7 +149,7 @@ export class PullConsumer {
 }
 
 function pullFrame(source: PullSource, queueId: number, offset: string): Buffer {
-  const { topic, group, filter, onEnd, access } = source
+  const { topic, group, onEnd, access } = source
   const ext = {
     consumerGroup: group,
     topic,
@@ -161,9 +159,9 @@ function pullFrame(source: PullSource, queueId: number, offset: string): Buffer 
     sysFlag: String(WITH_SUBSCRIPTION | (onEnd === undefined ? SUSPEND : 0)),
     commitOffset: '0',
     suspendTimeoutMillis: '15000',
-    subscription: filter ?? '*',
+    subscription: '*',
     subVersion: '0',
-    expressionType: filter === undefined ? 'TAG' : 'SQL92',
+    expressionType: 'TAG',
   }
   const request = { code: RequestCode.PULL_MESSAGE, opaque: queueId, ext }
   return encodeCommand(signed(request, access?.credentials))

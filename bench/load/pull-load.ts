@@ -14,8 +14,6 @@ export interface PullOptions {
   readonly connections: number
   /** Read only this many messages at the end of each queue. Absent: read all. */
   readonly lastOfQueue?: number
-  /** SQL92. Absent: every message is wanted. */
-  readonly filter?: string
   /** For {@link Tail}: the consumers are one group, so each queue has only one reader. */
   readonly isGroup?: boolean
 }
@@ -125,11 +123,11 @@ export async function endsOf({ address, topic, queues }: PullOptions): Promise<n
 type Share = Omit<PullSource, 'onMessage' | 'onError'>
 
 function sharesOf(options: PullOptions, allStarts: readonly number[]): Share[] {
-  const { address, topic, filter, queues, connections, isGroup = false } = options
+  const { address, topic, queues, connections, isGroup = false } = options
   const length = isGroup ? Math.min(connections, queues) : connections
   return Array.from({ length }, (_, consumer) => {
     const isOwn = (queueId: number): boolean => !isGroup || queueId % length === consumer
     const starts = allStarts.map((start, queueId) => (isOwn(queueId) ? start : undefined))
-    return { address, topic, group: 'bench', filter, starts, skipsDeleted: true }
+    return { address, topic, group: 'bench', starts, skipsDeleted: true }
   })
 }

@@ -60,12 +60,6 @@ export function pausesOf(response: Response, fromMs: number, toMs?: number): Met
   return figures
 }
 
-/** Of a Java application. The lane `sync` hides a thread that waits while the others continue. */
-export function slowestSenderMs(response: Response, fromMs: number, toMs: number): number {
-  const senders = [...SYNC_SENDERS, 'async', 'keyed']
-  return Math.max(...senders.map((sender) => longestPauseMs(response, sender, fromMs, toMs)))
-}
-
 /** Reports each round at once, and the median and the worst of each client at the end. */
 export class PauseTable {
   readonly #context: Context

@@ -64,7 +64,6 @@ async function start(syncAlways: boolean): Promise<RunningFlowPeer> {
       await send(WARM_SHAPE, 0, seconds)
     },
     send: (shape, seconds) => send(shape, SETTLE_SECONDS, seconds),
-    pull: undefined,
     flow: async (load) =>
       inOrder(FLOW_METRICS, await runLoad(program, flowArgs(addresses, load), directory)),
     catchUp: async ({ live, logMessages, oneIn }) => {

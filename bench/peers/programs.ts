@@ -14,17 +14,8 @@ export type ApacheVersion = '5.4.0' | '5.5.0'
 
 /** The class path with Apache's broker and name server. @throws Error without java or mvn. */
 export function apacheClassPath(version: ApacheVersion): string {
-  return classPathOf('apache', `apache-${version}`, [`-Drocketmq.version=${version}`])
-}
-
-/** The class path with Kafka's server and tools. @throws Error without java or mvn. */
-export function kafkaClassPath(): string {
-  return classPathOf('kafka')
-}
-
-function classPathOf(program: string, name = program, options: readonly string[] = []): string {
-  const pom = join(directoryOf(`./${program}/`), 'pom.xml')
-  return join(CACHE.jars(name, pom, options), '*')
+  const pom = join(directoryOf('./apache/'), 'pom.xml')
+  return join(CACHE.jars(`apache-${version}`, pom, [`-Drocketmq.version=${version}`]), '*')
 }
 
 /** The path of the built program in peers/nats. @throws Error without go. */

@@ -9,7 +9,6 @@ import { measureFlow } from '../flow/flow.ts'
 import { pullAll } from '../load/pull-load.ts'
 import { sendLoad } from '../load/send-load.ts'
 import { sendTemplates } from '../resilience/send-connection.ts'
-import { pullResults } from '../scenario/cold-reads.scenario.ts'
 import { closedResults } from '../scenario/measure-send.ts'
 import type { RunningFlowPeer } from './peer.ts'
 
@@ -17,7 +16,7 @@ export const QUEUES = 8
 const WARM = { connections: 4, window: 64, warmupSeconds: 0 }
 const SETTLE_SECONDS = 1
 /** The same for every system, however many messages it has stored. */
-const READ_BACK_OF_QUEUE = 12_500
+const READ_BACK = { queues: QUEUES, connections: 4, lastOfQueue: 12_500 }
 const WARM_BODY_BYTES = 1024
 
 /** `pid` is the leader's process. `topic` has {@link QUEUES} queues. */
@@ -33,25 +32,14 @@ export function remotingPeer(
       const templates = sendTemplates(topic, WARM_BODY_BYTES, QUEUES)
       await sendLoad({ ...WARM, address, templates, seconds })
     },
-    send: async ({ connections, window, bodyBytes, batchMessages = 1 }, seconds) => {
-      const templates = sendTemplates(topic, bodyBytes, QUEUES, batchMessages)
+    send: async ({ connections, window, bodyBytes }, seconds) => {
+      const templates = sendTemplates(topic, bodyBytes, QUEUES)
       const load = { address, templates, connections, window, seconds }
-      const figures = closedResults(await sendLoad({ ...load, warmupSeconds: SETTLE_SECONDS }))
-      const { acknowledgedPerSecond = 0, loadProcessorUs = 0 } = figures
-      return {
-        ...figures,
-        acknowledgedPerSecond: acknowledgedPerSecond * batchMessages,
-        loadProcessorUs: loadProcessorUs / batchMessages,
-      }
+      return closedResults(await sendLoad({ ...load, warmupSeconds: SETTLE_SECONDS }))
     },
-    pull: async () => {
-      const lastOfQueue = READ_BACK_OF_QUEUE
-      const options = { address, topic, queues: QUEUES, connections: 4, lastOfQueue }
-      return pullResults(await pullAll(options))
-    },
+    pull: () => pullAll({ ...READ_BACK, address, topic }),
     flow: (load, kind) => measureFlow(leader, { ...load, kind }),
     catchUp: (load) => measureCatchUp(leader, pid, load),
-    remoting: { address, topic },
     stop,
   }
 }

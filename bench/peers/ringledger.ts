@@ -29,11 +29,6 @@ export function ringLedger({ settings, readDelayUs, checkout }: BrokerOptions): 
   }
 }
 
-export const RINGLEDGER: FlowPeer = ringLedger({
-  settings: { enablePropertyFilter: 'true' },
-  readDelayUs: 0,
-})
-
 /** Acknowledges from the memory of a majority, as NATS does without syncs. */
 export const RINGLEDGER_ASYNC: FlowPeer = {
   ...ringLedger({ settings: { flushDiskType: 'ASYNC_FLUSH' }, readDelayUs: 0 }),

@@ -22,11 +22,10 @@ usage: npm run bench -- [micro|scenario|peers|kinds|growth|operations] [<name> .
   micro      single operations: p50 and p99 of their duration (per batch if they are very
              short), CPU time, operations and megabytes per second
   scenario   whole brokers under load, with an open-loop load unless stated otherwise
-  peers      the same load on Apache RocketMQ, Kafka (both need java and mvn), NATS JetStream
+  peers      the same load on Apache RocketMQ (needs java and mvn), NATS JetStream
              (needs go) or another checkout, within one run, compared as ratios
   kinds      each kind of message, from the send until it is visible in its topic
-  growth     the cost of a longer log and of more queues, consumer groups, connections and
-             replicas
+  growth     the cost of idle broker groups
   operations failovers as real clients see them, maintenance and administration
 
 With options and without a name it runs micro and scenario. 'scenario rates sizes'
@@ -37,7 +36,6 @@ or 'scenario/rates' select single benchmarks.
   --rounds <n>            comparisons: number of rounds, of which the median counts (5)
                           peers checkout: number of starts
   --warm <n>              peers: seconds to warm up a Java system in each round (60)
-  --messages <n>          growth: number of messages in the longest log (1000000)
   --threads <layout>      brokers run with threads=folded or separate; 'both' measures one
                           after the other (the brokers' default for this machine)
   --with <name=value>     a parameter of a scenario; can be repeated. --list shows them
@@ -86,13 +84,12 @@ export interface Arguments {
 }
 
 const MAX_READERS = 1000
-const QUICK = { quick: true, seconds: 1, rounds: 1, warmSeconds: 1, messages: 10_000 }
+const QUICK = { quick: true, seconds: 1, rounds: 1, warmSeconds: 1 }
 
 const OPTIONS = {
   seconds: { type: 'string', default: '5' },
   rounds: { type: 'string', default: '5' },
   warm: { type: 'string', default: '60' },
-  messages: { type: 'string', default: '1000000' },
   threads: { type: 'string' },
   json: { type: 'string' },
   html: { type: 'string' },
@@ -118,7 +115,6 @@ const COMPARED = ['peers/catch-up', 'peers/end-to-end', 'peers/headline']
 const CATCH_UP = ['scenario/catch-up', 'peers/catch-up', 'peers/headline']
 const OPERATIONS = ['transfer', 'follower-catch-up', 'client-pauses']
 const RECOVERY = ['scenario/failover', ...OPERATIONS.map((name) => `operations/${name}`)]
-const THREAD_COST = 'scenario/thread-cost'
 const PAIRED = ['peers/checkout', 'peers/failover', 'kinds/due-timers']
 
 /** Other benchmarks reject these options, because ignoring one would give misleading results. */
@@ -128,17 +124,16 @@ const TAKEN_BY = {
     ...COMPARED,
     ...RECOVERY,
     ...PAIRED,
-    THREAD_COST,
     'scenario/history',
     'kinds/apache',
     'kinds/cost',
     'operations/distance',
   ],
-  checkout: [...OWN, THREAD_COST, ...PAIRED],
+  checkout: [...OWN, ...PAIRED],
   consumer: [...OWN, 'scenario/history'],
   systems: COMPARED,
   backlog: CATCH_UP,
-  'log-mib': [...CATCH_UP, THREAD_COST],
+  'log-mib': CATCH_UP,
   readers: ['scenario/catch-up'],
   'read-delay-us': ['scenario/catch-up'],
 }
@@ -162,7 +157,6 @@ export function readArguments(args: readonly string[]): Arguments {
       seconds: number('seconds', values.seconds, 0.1),
       rounds: number('rounds', values.rounds, 1),
       warmSeconds: number('warm', values.warm, 0),
-      messages: number('messages', values.messages, 1000),
     }
     return {
       entries,

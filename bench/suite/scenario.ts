@@ -74,8 +74,6 @@ export interface Effort extends Options {
   readonly rounds: number
   /** `peers`: how long to warm up a Java virtual machine in each round. */
   readonly warmSeconds: number
-  /** `growth`: number of messages in the longest log. */
-  readonly messages: number
 }
 
 export interface Context extends Effort {
