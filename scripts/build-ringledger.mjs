@@ -123,6 +123,18 @@ async function stripTypes(page) {
   }
 }
 
+/** Jest loads modules itself, and by default only CommonJS. `stem` is a path without extension. */
+async function addCommonJs(stem) {
+  const { transformSync } = await import('esbuild')
+  const { code } = transformSync(readFileSync(`${stem}.js`, 'utf8'), {
+    format: 'cjs',
+    define: { 'import.meta.url': 'moduleUrl' },
+    banner: "'use strict'\nconst moduleUrl = require('node:url').pathToFileURL(__filename).href;",
+  })
+  writeFileSync(`${stem}.cjs`, code)
+  cpSync(`${stem}.d.ts`, `${stem}.d.cts`)
+}
+
 /** For `--version`; empty where the sources are no clone. */
 function commit() {
   if (!existsSync(join(ROOT, '.git'))) return ''
@@ -155,6 +167,7 @@ export async function buildRingledger(options = {}) {
       join(out, name.replace(/ts$/, 'js')),
     )
     await joinThreads(out, threads)
+    await addCommonJs(join(out, 'cli/src/dev/index'))
     writeCommands(out)
     writeFileSync(join(out, 'commit.txt'), commit())
     rmSync(DIST, { recursive: true, force: true })

@@ -170,6 +170,18 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
       'service/quotas',
       'service/context',
     ],
+    'service/steering': [
+      'service/admin',
+      'service/backlog',
+      'service/pending',
+      'service/transactions',
+      'service/timers',
+      'service/pop',
+      'service/groups',
+      'service/messages',
+      'service/topics',
+      'service/context',
+    ],
     'service/pending': [
       'service/stats',
       'service/transactions',

@@ -2,7 +2,16 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, watch } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  watch,
+  writeFileSync,
+} from 'node:fs'
 import { createRequire } from 'node:module'
 import { connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -10,16 +19,19 @@ import { delimiter, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { type TestContext, test } from 'node:test'
 import { RequestCode } from '@ringledger/protocol'
+import { STEER_BROKER } from '@ringledger/protocol/internal'
 import { Network, noNamespaces } from '../deploy/namespaces.ts'
 import { exampleDirectory } from '../examples/client-examples.ts'
 import { mqadminAt } from '../harness/mqadmin.ts'
 import { ask } from '../harness/name-server.ts'
 import { missingTools } from '../support/external-tools.ts'
+import { ProgramCache } from '../support/program-cache.ts'
 import { runCommand } from '../support/run-command.ts'
 import { EmptyProject, nodesFor } from './empty-project.ts'
 import { firstSend } from './first-send.ts'
 import { packTarball } from './tarball.ts'
 
+const CACHE = new ProgramCache('ringledger-test', 8 * 60_000)
 const root = mkdtempSync(join(tmpdir(), 'ringledger-dev-test-'))
 /** The brokers' temporary directory. */
 const temporary = join(root, 'tmp')
@@ -102,6 +114,78 @@ async function authenticates(): Promise<void> {
     await mqadminAt(broker, ['sendMessage', '-t', 'orders', '-p', 'a'], admin),
     /SEND_OK/,
   )
+  assert.equal((await broker.messages('orders')).length, 1)
+  assert.equal((await post(`${broker.consoleUrl}/control/reset`)).status, 404)
+  await assert.rejects(
+    ask(broker.endpoint, { code: STEER_BROKER, ext: { call: 'reset' } }),
+    /code 16/,
+  )
+}
+
+function post(url: string, body = '{}', more = {}): Promise<Response> {
+  return fetch(url, {
+    method: 'POST',
+    body,
+    headers: { 'content-type': 'application/json', ...more },
+  })
+}
+
+async function createsOnDemand(): Promise<void> {
+  const route = ({ nameServer }, topic: string, language = 'JAVA') =>
+    ask(nameServer, { code: RequestCode.GET_ROUTEINFO_BY_TOPIC, ext: { topic }, language })
+  await using broker = await startBroker()
+  await assert.rejects(route(broker, 'orders', 'OTHER'), /code 17/)
+  const topics = ['orders', 'orders', 'refunds', '%RETRY%billing', '%DLQ%billing']
+  await Promise.all(topics.map((topic) => route(broker, topic)))
+  for (const topic of ['%RETRY%billing_orders', 'rmq_sys_mine', 'a b']) {
+    await assert.rejects(route(broker, topic), /code 17/)
+  }
+  await using strict = await startBroker({ onDemand: false })
+  for (const topic of topics) await assert.rejects(route(strict, topic), /code 17/)
+}
+
+async function isSteered(): Promise<void> {
+  await using broker = await startBroker({ topics: ['orders'] })
+  await firstSend(broker.nameServer, 'orders')
+  const reset = `${broker.controlUrl}/reset`
+  // After DNS rebinding, a page has the same origin as the server.
+  for (const origin of ['https://shop.example', broker.consoleUrl, 'null']) {
+    assert.equal((await post(reset, '{}', { origin })).status, 403)
+  }
+  assert.equal((await post(reset, '{}', { 'content-type': 'text/plain' })).status, 400)
+  assert.equal((await fetch(reset)).status, 400)
+  for (const body of ['{', '[]', '{"topic":"orders"}', ' '.repeat(100_000)]) {
+    assert.equal((await post(reset, body)).status, 400)
+  }
+  assert.equal((await post(`${broker.controlUrl}/provide`)).status, 404)
+  await assert.rejects(broker.advanceTime('30m'), /ms must be a whole number/)
+  await assert.rejects(
+    broker.waitUntilConsumed('biling', { timeoutMs: 0 }),
+    /none of its consumers/,
+  )
+  assert.partialDeepStrictEqual(await broker.messages('orders'), [
+    { state: 'stored', body: 'first' },
+  ])
+  await broker.reset()
+  assert.deepEqual(await broker.messages('orders'), [])
+}
+
+async function runsUnderJest(): Promise<void> {
+  const modules = CACHE.once('jest-30', [], (made) => {
+    CACHE.run('npm', ['install', '--silent', '--ignore-scripts', '--prefix', made, 'jest@30'], made)
+  })
+  const directory = join(project.directory, 'jest')
+  mkdirSync(directory)
+  writeFileSync(join(directory, 'package.json'), '{}')
+  const source = `test('lists', async () => {
+    jest.useFakeTimers()
+    const broker = await require('ringledger/broker').startBroker()
+    const messages = await broker.messages('orders').finally(broker.close)
+    expect(messages).toStrictEqual([])
+  }, 300_000)`
+  writeFileSync(join(directory, 'orders.test.js'), source)
+  const jest = join(modules, 'node_modules/jest/bin/jest.js')
+  await passes(`node ${jest} -i -c jest/package.json 2>&1`, /1 passed/)
 }
 
 async function namesErrors(): Promise<void> {
@@ -192,6 +276,7 @@ async function passes(command: string, result: RegExp): Promise<void> {
   const { code, stdout, stderr } = await project.type('sh', ['-c', `${path} ${command}`])
   assert.equal(code, 0, stdout + stderr)
   assert.match(stdout, result)
+  for (const line of stdout.match(/^.*( took |--- PASS|s call ).*$/gm) ?? []) console.log(line)
 }
 
 test('the development broker', async (context) => {
@@ -210,10 +295,27 @@ test('the development broker', async (context) => {
   await context.test('declares topics with authentication too', authenticates)
   await context.test('serves the console, names a port in use, and stops', runsInForeground)
   await context.test('works behind mapped ports', { skip: noNamespaces() }, worksBehindMapping)
+  await context.test('creates topics and consumer groups on demand', createsOnDemand)
+  await context.test('is steered over HTTP, but not by a web page', isSteered)
+  await context.test("runs under Jest's defaults and fake timers", runsUnderJest)
   await context.test('passes the example for node:test', () =>
     passes(`HOME=${root} node --test orders.test.js`, /pass 1\n/),
   )
-  await context.test('passes the example for JUnit', { skip: missingTools('java', 'mvn') }, () =>
-    passes(`mvn -B test -DargLine=-Duser.home=${root}`, /Tests run: 1, Failures: 0/),
+  const jvm = `-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Duser.home=${root}`
+  await context.test(
+    'passes those for JUnit and Spring',
+    { skip: missingTools('java', 'mvn') },
+    () => passes(`mvn -B test '-DargLine=${jvm}'`, /Tests run: 3, Failures: 0/),
   )
+  await context.test('passes those for Go', { skip: missingTools('go') }, () =>
+    passes('go test -v -count=1 -vet=off .', /PASS: TestShop /),
+  )
+  await context.test('passes those for pytest', { skip: missingTools('python3') }, () => {
+    const list = join(exampleDirectory('testing'), 'requirements.txt')
+    const modules = CACHE.once('example-pytest', [list], (made) => {
+      CACHE.run('python3', ['-m', 'pip', 'install', '--quiet', '--target', made, '-r', list], made)
+    })
+    const pytest = 'python3 -m pytest --durations=0 test_shop.py'
+    return passes(`HOME=${root} PYTHONPATH=${modules} ${pytest}`, /2 passed/)
+  })
 })

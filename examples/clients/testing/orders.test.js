@@ -4,18 +4,20 @@ import { test } from 'node:test'
 import { startBroker } from 'ringledger/broker'
 import { Producer, SimpleConsumer } from 'rocketmq-client-nodejs'
 
-test('billing receives an order', async () => {
-  await using broker = await startBroker({ topics: ['orders:NORMAL'], groups: ['billing'] })
+test('billing receives an order after 30 minutes', async () => {
+  await using broker = await startBroker()
   const options = { endpoints: broker.endpoint, namespace: '', requestTimeout: 30_000 }
   const subscriptions = new Map([['orders', '*']])
   const producer = new Producer({ ...options, topic: 'orders' })
   const consumer = new SimpleConsumer({ ...options, consumerGroup: 'billing', subscriptions })
   try {
     await Promise.all([producer.startup(), consumer.startup()])
-    await producer.send({ topic: 'orders', body: Buffer.from('order 42') })
+    await producer.send({ topic: 'orders', body: Buffer.from('order 42'), delay: 1_800_000 })
+    await broker.advanceTime(1_800_000)
     const [message] = await consumer.receive(1, 30_000)
     assert.equal(message.body.toString(), 'order 42')
     await consumer.ack(message)
+    await broker.waitUntilConsumed('billing')
   } finally {
     await Promise.all([producer.shutdown(), consumer.shutdown()])
   }

@@ -47,9 +47,11 @@ import {
 import { ClientClassifier } from './failover-alias/client-classifier.ts'
 import type { HandlerContext, Reply } from './handlers/handler.ts'
 import { handlers } from './handlers/index.ts'
+import { OWN_LANGUAGE } from './handlers/topics.ts'
 import { KnownBrokers } from './known-brokers.ts'
 import { KvConfig } from './kv.ts'
 import { type Log, silentLog } from './log.ts'
+import { isTopicName } from './names.ts'
 import { DEFAULT_ROUTE_LIMITS, type RouteLimits, Routes } from './routes.ts'
 import { SettingsStore } from './settings-store.ts'
 import { signatureProblem } from './signatures.ts'
@@ -83,6 +85,8 @@ export interface NameServerOptions {
   users?: readonly Credentials[] | undefined
   /** Called after each registration request of a broker, which may have changed the routes. */
   onRegistered?: () => void
+  /** A client has asked for an unknown topic. The response waits for a returned promise. */
+  onMissingTopic?: (topic: string) => Promise<void> | undefined
   log?: Log
   clock?: Clock
   timers?: Timers
@@ -122,6 +126,7 @@ class NameServer implements RunningNameServer {
   readonly #waitingRoutes: WaitingRoutes
   readonly #classifier: ClientClassifier
   readonly #onRegistered: (() => void) | undefined
+  readonly #onMissingTopic: NameServerOptions['onMissingTopic']
   /** For lines that any client can cause. */
   readonly #lines: LogRateLimiter
   #cancelScan = (): void => {}
@@ -138,6 +143,7 @@ class NameServer implements RunningNameServer {
     this.#log = eventLogOf(log)
     this.#debug = new DebugLog(sink, () => settings.logLevel === 'debug', clock)
     this.#onRegistered = options.onRegistered
+    this.#onMissingTopic = options.onMissingTopic
     this.#timers = options.timers ?? systemTimers
     this.#lines = new LogRateLimiter(this.#log, { clock, usesTimer: true })
     const kv = KvConfig.open(options.kvConfigPath)
@@ -271,8 +277,17 @@ class NameServer implements RunningNameServer {
       const { standInEnable } = this.#context.settings.current
       if (!standInEnable || !this.#classifier.ask(connection, request, reply)) reply()
     }
-    if (!this.#waitingRoutes.hold(connection.id, request.ext.topic, classifyAndReply))
+    const creation = this.#creationFor(request)
+    if (creation !== undefined) {
+      void creation.then(() => this.#connections.has(connection.id) && classifyAndReply())
+    } else if (!this.#waitingRoutes.hold(connection.id, request.ext.topic, classifyAndReply))
       classifyAndReply()
+  }
+
+  #creationFor({ ext: { topic }, language }: RemotingCommand): Promise<void> | undefined {
+    if (this.#onMissingTopic === undefined || language === OWN_LANGUAGE) return undefined
+    if (topic === undefined || !isTopicName(topic)) return undefined
+    return this.#context.routes.topics.has(topic) ? undefined : this.#onMissingTopic(topic)
   }
 
   /** `receivedMs` is set only while debug output is on. */

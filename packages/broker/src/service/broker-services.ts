@@ -38,6 +38,7 @@ import { EntryRepair } from './repair/entry-repair.ts'
 import { SnapshotWriter } from './retention/snapshot-writer.ts'
 import { TopicRetention } from './retention/topic-retention.ts'
 import { StatsSampler } from './stats/stats-sampler.ts'
+import { type SteeredServices, Steering } from './steering/steering.ts'
 import { ContinuousBackup } from './tier/continuous-backup.ts'
 import { HistoryKeeper } from './tier/history-keeper.ts'
 import { TimelineService } from './timeline/timeline-service.ts'
@@ -111,9 +112,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     transactions,
     new FollowerCheckBack(context, grpc.producers),
     context.recalls,
-    timerMigration(context, pop),
-    new TimerDelivery(context),
-    new TimerMover(context, schedule),
+    ...timerServices(context, { pop, schedule, transactions }),
     ...snapshotWriter(context),
     context.retention,
     context.bucketProbe,
@@ -167,6 +166,19 @@ function statistics(context: BrokerContext, delayedRetries: DelayedRetries): Lis
     new PendingMessages(context),
     new ExpiredPops(context),
     new QuotaUsages(context),
+  ]
+}
+
+function timerServices(
+  context: BrokerContext,
+  others: Omit<SteeredServices, 'timers'>,
+): ListedService[] {
+  const timers = new TimerDelivery(context)
+  return [
+    timerMigration(context, others.pop),
+    timers,
+    new TimerMover(context, others.schedule),
+    ...(context.settings.development ? [new Steering(context, { ...others, timers })] : []),
   ]
 }
 

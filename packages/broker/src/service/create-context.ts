@@ -45,6 +45,7 @@ import type { BrokerContext, Needs, StoreWithHistory } from './context/context.t
 import type { OpenWork } from './context/open-work.ts'
 import type { BrokerReport } from './context/report.ts'
 import type { RoleView } from './context/role.ts'
+import { SkippedTime } from './context/skipped-time.ts'
 import { StateChanges } from './context/state-changes.ts'
 import type { StoreView } from './context/store-view.ts'
 import { ConsumerGroups } from './groups/consumer-groups.ts'
@@ -149,6 +150,7 @@ export function createContext(
     liveSettings: new LiveSettings(settings, clock),
     access: createAccess({ settings, store, clock, connections, report, port, meters }),
     clock,
+    skipped: new SkippedTime(),
     random,
     port,
     role,

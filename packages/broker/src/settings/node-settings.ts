@@ -54,8 +54,10 @@ export interface NodeSettings
   readonly memberCount?: SharedArrayBuffer
   /** The index of the current log level, shared by all threads (log-level.ts). */
   readonly sharedLevel?: Int32Array
-  /** With a group address or `migrationPort`: replicas sign the addresses of forwarded clients with it. */
+  /** With a group address or `migrationPort`: it signs the addresses of forwarded clients. */
   readonly forwardingKey?: string
+  /** Tests may steer this broker. Only `ringledger dev` sets it: no configuration key does. */
+  readonly development?: { readonly createsOnDemand: boolean }
   /** Every key and value in effect, as `mqadmin getBrokerConfig` shows them. */
   readonly configuration: Readonly<Record<string, string>>
 }

@@ -86,15 +86,18 @@ export interface RunningConsole extends Closeable {
   load(): Promise<unknown>
 }
 
-/** @throws LedgerError PORT_BUSY */
+/** `intercept` returns true for a request that it serves itself. @throws LedgerError PORT_BUSY */
 export async function serveConsole(
   settings: ConsoleSettings,
   { port, host }: Pick<ConsoleOptions, 'port' | 'host'>,
+  intercept?: (...exchange: Parameters<RequestListener>) => boolean,
 ): Promise<RunningConsole> {
   const hostname = listenAddressFor(host, [firstAddress()])
   let listener: Promise<RequestListener> | undefined
   const load = (): Promise<RequestListener> => (listener ??= loadListener(settings, hostname))
-  const server = createServer(async (request, response) => (await load())(request, response))
+  const server = createServer(async (request, response) => {
+    if (!intercept?.(request, response)) (await load())(request, response)
+  })
   limitHttpConnections(server, MAX_CONNECTIONS)
   await new Promise<void>((resolve, reject) => {
     server.listen(port, hostname, resolve).on('error', (error: NodeJS.ErrnoException) => {

@@ -1,11 +1,14 @@
 /**
  * `ringledger/broker`: a broker for the tests of a Node.js application. It runs `ringledger dev` as
  * a child process, so that fake timers and blocking calls of a test cannot stall it. Invariant: the
- * child stops when its stdin closes, so it outlives not even a killed parent.
+ * child stops when its stdin closes, so it outlives not even a killed parent. This file imports
+ * only Node.js, because the build also converts it to CommonJS.
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { type IncomingMessage, request } from 'node:http'
 import { createInterface } from 'node:readline'
+import { text as readText } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 
 export interface BrokerOptions {
@@ -13,6 +16,8 @@ export interface BrokerOptions {
   readonly topics?: readonly string[]
   /** Consumer groups to create, as `name[:FIFO][,attribute=value…]`. */
   readonly groups?: readonly string[]
+  /** False: asking for a route creates no topic or consumer group, as in production. */
+  readonly onDemand?: boolean
   /** Keeps the data there. Default: a temporary directory, which `close` deletes. */
   readonly directory?: string
   /** Broker settings, by their names in a `broker.conf`. */
@@ -25,9 +30,45 @@ export interface BrokerAddresses {
   /** `host:port` for gRPC clients. */
   readonly endpoint: string
   readonly consoleUrl: string
+  /** Serves the calls of `Broker` over HTTP, for other processes. */
+  readonly controlUrl: string
+}
+
+export interface WaitOptions {
+  /** Default: 30,000. */
+  readonly timeoutMs?: number
+  /** Whether to `wait` for retries (default), `advance` the time to each, or `ignore` them. */
+  readonly retries?: 'wait' | 'advance' | 'ignore'
+}
+
+export interface ListedMessage {
+  /** `half` and `abandoned` are transactions without an outcome, and `dead` is a dead letter. */
+  readonly state: 'stored' | 'delayed' | 'half' | 'abandoned' | 'dead'
+  readonly messageId: string
+  /** If the body is not UTF-8, the message has `bodyBase64` instead. */
+  readonly body?: string
+  readonly bodyBase64?: string
+  readonly tag?: string
+  readonly keys: readonly string[]
+  readonly properties: Readonly<Record<string, string>>
+  /** Of a delayed message. */
+  readonly dueInMs?: number
+  /** Of a dead letter: the consumer group that has given up. */
+  readonly group?: string
 }
 
 export interface Broker extends BrokerAddresses, AsyncDisposable {
+  /** Shortens every pending delay, retry, invisibility timeout and check-back. No clock changes. */
+  advanceTime(ms: number): Promise<void>
+  /** Resolves when the consumer group has finished. A timeout says what is left. */
+  waitUntilConsumed(group: string, options?: WaitOptions): Promise<void>
+  /** The topic's messages, oldest first, including pending ones and dead letters. */
+  messages(
+    topic: string,
+    options?: { readonly state?: ListedMessage['state'] },
+  ): Promise<ListedMessage[]>
+  /** Removes all messages. Topics, consumer groups and connections stay. */
+  reset(): Promise<void>
   /** Resolves when the process has exited. Rejects if the broker has failed. */
   close(): Promise<void>
 }
@@ -41,7 +82,10 @@ const COMMAND = fileURLToPath(new URL('../../../../bin/js/ringledger.mjs', impor
 export async function startBroker(options: BrokerOptions = {}): Promise<Broker> {
   // Node.js would leave its compile cache in the temporary directory.
   const env = { ...process.env, NODE_DISABLE_COMPILE_CACHE: '1' }
-  const child = spawn(process.execPath, [COMMAND, ...commandLineOf(options)], { env })
+  const child = spawn(process.execPath, [COMMAND, ...commandLineOf(options)], {
+    env,
+    windowsHide: true,
+  })
   // The exit code reports a process that has ended early.
   child.stdin.on('error', () => {})
   let startLog = ''
@@ -66,15 +110,44 @@ export async function startBroker(options: BrokerOptions = {}): Promise<Broker> 
     child.stdin.end()
     if ((await exited) !== 0) throw new Error(`the broker has failed: exit ${await exited}`)
   }
-  const { nameServer, endpoint, consoleUrl } = addresses
-  return { nameServer, endpoint, consoleUrl, close, [Symbol.asyncDispose]: close }
+  const { nameServer, endpoint, consoleUrl, controlUrl } = addresses
+  const run = async (name: string, parameters: object): Promise<void> => {
+    await post(`${controlUrl}/${name}`, parameters)
+  }
+  return {
+    nameServer,
+    endpoint,
+    consoleUrl,
+    controlUrl,
+    advanceTime: (ms) => run('advance-time', { ms }),
+    waitUntilConsumed: (group, more) => run('wait-until-consumed', { ...more, group }),
+    messages: (topic, more) => post(`${controlUrl}/messages`, { ...more, topic }),
+    reset: () => run('reset', {}),
+    close,
+    [Symbol.asyncDispose]: close,
+  }
+}
+
+/** Tests often replace `fetch`, and it has timers that they may fake. */
+async function post<Result>(url: string, parameters: object): Promise<Result> {
+  const headers = { 'content-type': 'application/json' }
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    const sent = request(url, { method: 'POST', headers, agent: false }, resolve)
+    sent.on('error', reject).end(JSON.stringify(parameters))
+  })
+  // Parsed here, so that the arrays belong to the caller's realm, which under Jest is not Node's.
+  const result = JSON.parse(await readText(response))
+  if (response.statusCode !== 200) throw new Error(result.error)
+  return result
 }
 
 function commandLineOf(options: BrokerOptions): string[] {
-  const { topics = [], groups = [], directory, settings = {}, ...others } = options
+  const { topics = [], groups = [], onDemand, directory, settings = {}, ...others } = options
   const [unknown] = Object.keys(others)
   if (unknown !== undefined) {
-    throw new TypeError(`unknown option ${unknown}; use topics, groups, directory or settings`)
+    throw new TypeError(
+      `unknown option ${unknown}; use topics, groups, onDemand, directory or settings`,
+    )
   }
   if (![topics, groups].every((list) => Array.isArray(list) && list.every(isString))) {
     throw new TypeError("topics and groups must be arrays of strings, such as ['orders:FIFO']")
@@ -86,6 +159,7 @@ function commandLineOf(options: BrokerOptions): string[] {
     '--stop-on-eof',
     ...topics.map((topic) => `--topic=${topic}`),
     ...groups.map((group) => `--group=${group}`),
+    ...(onDemand === false ? ['--no-on-demand'] : []),
     ...(directory === undefined ? [] : [`--dir=${directory}`]),
     ...Object.entries(settings).map(([key, value]) => `${key}=${value}`),
   ]

@@ -80,12 +80,14 @@ async function logFor({ settings }: DevOptions): Promise<Logger> {
   return log
 }
 
-function summary({ nameServer, endpoint, consoleUrl }: BrokerAddresses, data: string): string {
+function summary(addresses: BrokerAddresses, data: string): string {
+  const { nameServer, endpoint, consoleUrl, controlUrl } = addresses
   return [
     `RingLedger ${releaseText()} is ready, with one replica. Ctrl-C stops it.`,
     `  name server    ${nameServer}`,
     `  gRPC endpoint  ${endpoint}`,
     `  console        ${consoleUrl}`,
+    `  test control   ${controlUrl}`,
     `  data           ${data}`,
   ].join('\n')
 }

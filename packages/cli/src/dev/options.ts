@@ -31,6 +31,7 @@ export interface DevOptions {
   readonly consolePort: number
   readonly host: string
   readonly advertise?: HostPort
+  readonly onDemand: boolean
   readonly json?: boolean
   readonly stopOnEof?: boolean
   readonly settings: Readonly<Record<string, string>>
@@ -50,6 +51,7 @@ export function devCommand(): Command {
       'create a consumer group; repeatable',
       declarationsOf(['FIFO']),
     )
+    .option('--no-on-demand', 'create no topic or consumer group when a client asks for a route')
     .option('--dir <directory>', 'keep the data there (default: temporary)', readDirectory)
     .option('--port <port>', 'name server port; 0 for free ports', readPort, NAME_SERVER_PORT)
     .option('--broker-port <port>', `remoting and gRPC port (default: ${BROKER_PORT})`, readPort)
@@ -69,7 +71,7 @@ export function devCommand(): Command {
 export function readDevOptions(command: Command, argv: readonly string[]): DevOptions {
   const given = command
     .parse(argv, { from: 'user' })
-    .opts<Partial<DevOptions> & Pick<DevOptions, 'port' | 'host'>>()
+    .opts<Partial<DevOptions> & Pick<DevOptions, 'port' | 'host' | 'onDemand'>>()
   const options = {
     topic: [],
     group: [],

@@ -2,11 +2,14 @@
  * A name server, one replica and the console in this process. Invariant: when `start` resolves, the
  * name server has the route of every declared topic, so a client's first request succeeds.
  */
+
+import { randomUUID } from 'node:crypto'
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { LedgerError, logEvent, sinkOf } from '@ringledger/base'
 import { formatHostPort } from '@ringledger/base/internal'
 import { type NodeSettings, type RunningBroker, startBroker } from '@ringledger/broker'
+import { hasAuthentication } from '@ringledger/broker/settings'
 import type { BrokerConfig } from '@ringledger/config'
 import type { ConsoleSettings } from '@ringledger/console'
 import { Admin, findRoute, listedBrokers, RejectedError } from '@ringledger/mqadmin'
@@ -15,10 +18,12 @@ import { updateTopic } from '@ringledger/mqadmin/topic-change'
 import { runNameServer } from '@ringledger/name-server'
 import { probePort } from '@ringledger/network'
 import { SystemTopic } from '@ringledger/protocol'
+import { STEER_BROKER } from '@ringledger/protocol/internal'
 import { BrokerGroup } from '../commands/broker-group.ts'
 import { serveConsole } from '../commands/console.ts'
 import type { Closeable } from '../commands/lifecycle.ts'
 import type { Logger } from '../log.ts'
+import { controlHandler } from './control.ts'
 import type { BrokerAddresses } from './index.ts'
 import type { DevOptions } from './options.ts'
 import { devConfig, localAddress } from './settings.ts'
@@ -27,6 +32,9 @@ import { devConfig, localAddress } from './settings.ts'
 const REQUEST_TIMEOUT_MS = 60_000
 /** Another process can take a free port between the probe and its use. */
 const MAX_ATTEMPTS = 5
+/** Of topics on demand. Each has its own connections. */
+const MAX_CREATIONS = 128
+const ROUTE_LIMIT_MS = 10_000
 
 export class DevServers {
   readonly #options: DevOptions
@@ -35,6 +43,8 @@ export class DevServers {
   readonly #running: Closeable[] = []
   readonly #failure = Promise.withResolvers<never>()
   #registration = Promise.withResolvers<void>()
+  #provide: ((topic: string) => Promise<void>) | undefined
+  #creationCount = 0
 
   constructor(options: DevOptions, directory: string, log: Logger) {
     this.#options = options
@@ -67,6 +77,7 @@ export class DevServers {
   }
 
   async close(): Promise<void> {
+    this.#provide = undefined
     for (const server of this.#running.splice(0).reverse()) await server.close()
   }
 
@@ -91,24 +102,37 @@ export class DevServers {
       names: [settings.brokerIP1],
       isReadOnly: false,
     }
-    const page = await serveConsole(access, { host, port: consolePort })
+    const brokerAddr = localAddress(this.#options, settings.listenPort)
+    const connect = (): Admin =>
+      new Admin(access.nameServers, {
+        credentials: settings.access?.firstUsers[0],
+        tls: access.tls,
+        timeoutMs: REQUEST_TIMEOUT_MS,
+      })
+    // The calls run as the first user, so only who has started the broker may know their path.
+    const path = hasAuthentication(settings) ? `/control-${randomUUID()}` : '/control'
+    const control = controlHandler({ path, brokerAddr, connect })
+    const page = await serveConsole(access, { host, port: consolePort }, control)
     this.#running.push(page)
     await (await this.#startReplica(config)).whenServing
-    const admin = new Admin(access.nameServers, {
-      credentials: settings.access?.firstUsers[0],
-      tls: access.tls,
-      timeoutMs: REQUEST_TIMEOUT_MS,
-    })
+    const topics = this.#options.topic.map(({ name }) => name)
+    if (settings.autoCreateTopicEnable) topics.push(SystemTopic.AUTO_CREATE_TOPIC_KEY)
+    const admin = connect()
     try {
-      await this.#declare(admin, localAddress(this.#options, settings.listenPort))
-      await this.#awaitRoutes(admin, settings)
+      await this.#declare(admin, brokerAddr)
+      await this.#awaitRoutes(admin, topics)
     } finally {
       await admin.close()
+    }
+    // Any earlier, a client could create a declared topic without its type.
+    if (settings.development?.createsOnDemand) {
+      this.#provide = (topic) => this.#create(connect(), brokerAddr, topic)
     }
     return {
       nameServer: localAddress(this.#options, nameServerPort),
       endpoint: formatHostPort({ host: settings.brokerIP1, port: settings.listenPort }),
       consoleUrl: page.url,
+      controlUrl: page.url + path,
     }
   }
 
@@ -126,7 +150,12 @@ export class DevServers {
       ...(tls !== undefined && { tls: tls.server }),
       users: access?.innerCredentials && access.firstUsers,
       log: this.#log,
-      onRegistered: () => this.#registration.resolve(),
+      onRegistered: () => {
+        this.#registration.resolve()
+        this.#registration = Promise.withResolvers()
+      },
+      onMissingTopic: (topic) =>
+        this.#creationCount < MAX_CREATIONS ? this.#provide?.(topic) : undefined,
     })
     this.#running.push(server)
   }
@@ -159,15 +188,34 @@ export class DevServers {
     }
   }
 
-  async #awaitRoutes(admin: Admin, settings: NodeSettings): Promise<void> {
-    const topics = this.#options.topic.map(({ name }) => name)
-    if (settings.autoCreateTopicEnable) topics.push(SystemTopic.AUTO_CREATE_TOPIC_KEY)
-    for (;;) {
-      this.#registration = Promise.withResolvers()
+  /** Never rejects: the client then learns that the topic has no route. */
+  async #create(admin: Admin, brokerAddr: string, topic: string): Promise<void> {
+    this.#creationCount += 1
+    try {
+      const request = { code: STEER_BROKER, ext: { call: 'provide', topic } }
+      const { exists } = JSON.parse(String((await admin.invokeBroker(brokerAddr, request)).body))
+      // A topic that is deleted meanwhile never gets its route.
+      if (exists) await this.#awaitRoutes(admin, [topic], performance.now() + ROUTE_LIMIT_MS)
+    } catch (error) {
+      const line = `creating topic ${topic} on demand failed: ${(error as Error).message}`
+      logEvent(sinkOf(this.#log), line, 'broker.topic_creation_failed', { topic })
+    } finally {
+      this.#creationCount -= 1
+      await admin.close()
+    }
+  }
+
+  async #awaitRoutes(
+    admin: Admin,
+    topics: readonly string[],
+    untilMs: number = Number.POSITIVE_INFINITY,
+  ): Promise<void> {
+    while (performance.now() < untilMs) {
+      const registered = this.#registration.promise
       const [broker] = await listedBrokers(admin)
       const routes = await Promise.all(topics.map((topic) => findRoute(admin, topic)))
       if (broker?.addresses.has(0) && !routes.includes(undefined)) return
-      await this.#registration.promise
+      await registered
     }
   }
 }

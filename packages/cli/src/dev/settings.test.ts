@@ -28,6 +28,14 @@ test('a disk that is more than 90% full takes messages, unless a ratio is set', 
   assert.equal(configOf('diskSpaceWarningLevelRatio=88').settings.diskSpaceWarningLevelRatio, 88)
 })
 
+test('topics are created on demand, unless that is turned off or the broker has users', () => {
+  const creates = (...argv) => configOf(...argv).settings.development.createsOnDemand
+  const user = 'initAuthenticationUser={"username":"admin","password":"admin-secret"}'
+  assert.equal(creates(), true)
+  assert.equal(creates('--no-on-demand'), false)
+  assert.equal(creates('authenticationEnabled=true', user), false)
+})
+
 test('--port 0 frees the ports that are not given', () => {
   const { brokerPort, consolePort } = optionsOf('--port', '0', '--console-port', '8080')
   assert.deepEqual([brokerPort, consolePort], [0, 8080])
@@ -45,6 +53,7 @@ test('an invalid command line is rejected with the reason', () => {
     ['--advertise=0.0.0.0:1', /that clients can reach/],
     ['--advertise=laptop', /port/],
     ['orders', /neither an option nor a setting/],
+    ['development=true', /unknown setting/],
     ['listenPort=1', /use --broker-port/],
   ]) {
     assert.throws(() => configOf(word), reason, word)

@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 import { LedgerError } from '@ringledger/base'
 import { formatHostPort } from '@ringledger/base/internal'
+import { hasAuthentication } from '@ringledger/broker/settings'
 import { type BrokerConfig, loadBrokerConfig } from '@ringledger/config'
 import { firstAddress, systemEnvironment } from '@ringledger/config/environment'
 import type { DevOptions } from './options.ts'
@@ -73,7 +74,10 @@ export function devConfig(options: DevOptions, directory: string, ports: DevPort
   }
   // A developer's variables, such as JAVA_OPT, are meant for other clusters.
   const environment = { ...systemEnvironment(), variables: {}, memoryBytes: MEMORY_BYTES }
-  const config = loadBrokerConfig(undefined, keys, environment)
+  const loaded = loadBrokerConfig(undefined, keys, environment)
+  // Requests for routes are anonymous, so they must not change a broker that has users.
+  const development = { createsOnDemand: options.onDemand && !hasAuthentication(loaded.settings) }
+  const config = { ...loaded, settings: { ...loaded.settings, development } }
   return 'diskSpaceWarningLevelRatio' in keys ? config : withoutDiskRatio(config)
 }
 

@@ -35,7 +35,7 @@ import { type Handler, type HandlerContext, type Reply, SUCCESS } from './handle
 
 const { UNIT, UNIT_SUBSCRIPTION } = TopicSysFlag
 /** `mqadmin` and brokers ask in this language. */
-const OWN_LANGUAGE = 'OTHER'
+export const OWN_LANGUAGE = 'OTHER'
 const MAX_BROKERS = 10_000
 const MAX_SHOWN_TOPIC_LENGTH = 255
 

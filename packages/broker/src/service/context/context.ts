@@ -44,6 +44,7 @@ import type { Topics } from '../topics/topics.ts'
 import type { OpenWork } from './open-work.ts'
 import type { BrokerRequest, Response, Ticket } from './request.ts'
 import type { RoleView } from './role.ts'
+import type { SkippedTime } from './skipped-time.ts'
 import type { StateChanges } from './state-changes.ts'
 import type { StoreView } from './store-view.ts'
 
@@ -78,6 +79,7 @@ export interface BrokerContext {
   /** Undefined if authentication is disabled. */
   readonly access: Access | undefined
   readonly clock: Clock
+  readonly skipped: SkippedTime
   readonly random: Random
   readonly port: CorePort
   /** This replica's Raft role. Client writes require `serving`. */

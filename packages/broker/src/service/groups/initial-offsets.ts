@@ -35,6 +35,8 @@ export function beginsAtFirst(
 ): boolean {
   const queue = context.store.queues.find(topic, queueId)
   if (queue === undefined || queue.maxOffset === 0) return true
+  // A test must find the same after a reset as on a new broker.
+  if (context.settings.development && queue.removedOffset > 0) return true
   const firstPosition = firstPositionOf(topic, queueId, context)
   if (firstPosition === undefined) return false
   // RocketMQ checks whether the message is in the part of the log that it assumes to be cached.

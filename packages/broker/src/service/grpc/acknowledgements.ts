@@ -188,7 +188,8 @@ function acknowledgeOwn(call: GrpcCall, request: AckRequest): void {
 /** Before the receipt expires, only an earlier acknowledgement can have closed a message. */
 function closedStatus(call: GrpcCall, message: PoppedMessage, lite: string): Status | undefined {
   const { popTimeMs, invisibleMs } = message.receipt
-  if (call.context.clock.wallMs() >= popTimeMs + invisibleMs) return EXPIRED
+  const { clock, skipped } = call.context
+  if (clock.wallMs() + skipped.sinceTimeMs(popTimeMs) >= popTimeMs + invisibleMs) return EXPIRED
   try {
     if (lite === '') checkPopped(message, call.context)
     return undefined

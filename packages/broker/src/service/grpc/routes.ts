@@ -7,6 +7,7 @@ import { typesOf } from '../../shared/grpc/message-types.ts'
 import { framed, type Proto, type ProtoDraft } from '../../shared/grpc/schema.ts'
 import { GrpcCode, GrpcError, OK } from '../../shared/grpc/status.ts'
 import { metadataNeed, topicNeed } from '../context/authorize.ts'
+import { provideTopic } from '../topics/on-demand.ts'
 import { type BrokerGroup, withBrokerGroups } from './broker-groups.ts'
 import { NODE_JS } from './client-settings.ts'
 import {
@@ -87,7 +88,7 @@ function withBrokers(
   const asked = endpoints.addresses.slice(0, MAX_ADDRESSES).map(canonicalAddress)
   const isKept = call.context.settings.grpcKeepClientEndpoints && asked.length > 0
   const isNodeJs = call.request.ext.language === NODE_JS
-  withBrokerGroups(call, topic, (groups) => {
+  const onGroups = (groups: readonly BrokerGroup[]): void => {
     if (groups.length === 0) {
       throw new GrpcError(GrpcCode.TOPIC_NOT_FOUND, `the topic ${topic} does not exist`)
     }
@@ -107,5 +108,6 @@ function withBrokers(
         return { ...group, queue: { topic: { name: topic }, broker, acceptMessageTypes } }
       }),
     )
-  })
+  }
+  provideTopic(call.context, topic, () => withBrokerGroups(call, topic, onGroups))
 }

@@ -129,6 +129,10 @@ export class PullLongPolls implements BrokerService {
     }
   }
 
+  wakeQueue(queue: WatchedQueue): void {
+    for (const pull of this.#byQueue.get(queue) ?? []) this.#polls.wake(pull)
+  }
+
   wakeAll(): void {
     for (const pulls of this.#byQueue.values()) for (const pull of pulls) this.#polls.wake(pull)
     for (const pull of this.#delayed) this.#polls.wake(pull)

@@ -352,6 +352,11 @@ function respondToScan(
       pull.queueOffset,
     )
   }
+  if (context.settings.development && pull.queueOffset < (scan.queue?.removedOffset ?? 0)) {
+    // After PULL_OFFSET_MOVED, a client would leave the queue alone for 10 s of the next test.
+    const code = ResponseCode.PULL_RETRY_IMMEDIATELY
+    return responseTo(context, checked, code, scan.remark, scan.nextBeginOffset)
+  }
   if (waiting !== 'not allowed' && scan.code === ResponseCode.PULL_NOT_FOUND) {
     if (context.role.isDraining) return redirectWhenDraining(checked, context)
     if (waiting === 'allowed' && suspendPull(checked, ticket, context)) return undefined

@@ -88,6 +88,8 @@ function sendBackRead(
   context: BrokerContext,
 ): Response | undefined {
   if (!context.role.serving) throw appendFailure('NOT_LEADER')
+  // The message of an earlier test must not return in the next one.
+  if (bytes !== undefined && offset < context.skipped.resetPosition) return SUCCESS
   const config = context.subscriptionGroups.findOrCreate(group)
   if (config === undefined) {
     throw new RequestError(

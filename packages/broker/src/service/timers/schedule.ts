@@ -17,6 +17,7 @@ import { delayMark } from '@ringledger/store/state'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext } from '../context/context.ts'
+import type { SkippedTime } from '../context/skipped-time.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { BatchedWrites } from '../messages/batched-writes.ts'
 import { MessageAges } from '../messages/message-ages.ts'
@@ -47,6 +48,7 @@ interface LevelState {
   /** The level's queue, cached because every duty checks it. */
   queue: QueueView
   ages: MessageAges
+  readonly skipped: SkippedTime
   /** Next offset of the level's queue to write. */
   next: number
   /** All messages below this offset were written. */
@@ -114,6 +116,7 @@ export class DelaySchedule implements BrokerService {
         delayMs: delayLevelsMs[index] ?? 0,
         queue: store.queues.obtain(SystemTopic.SCHEDULE, index),
         ages: new MessageAges(clock),
+        skipped: this.#context.skipped,
         next,
         floor: next,
         ahead: new Set(store.delayProgress.deliveredEarly(index + 1, next)),
@@ -141,7 +144,7 @@ export class DelaySchedule implements BrokerService {
     this.#carryLeftBytes = 0
   }
 
-  /** Carries about `budgetBytes` of the messages below `position` forward, from the next duty on. */
+  /** Carries about `budgetBytes` of the messages below `position` forward, in the next duties. */
   carryBelow(position: number, budgetBytes: number): void {
     this.#carryBelowPosition = position
     this.#carryLeftBytes = budgetBytes
@@ -462,6 +465,8 @@ export class DelaySchedule implements BrokerService {
 }
 
 /** Time until the level's next message is due. Its unit has the store time plus the delay. */
-function leftMs({ ages, delayMs, dueWallMs, next, queue }: LevelState): number {
-  return delayMs - ages.ageMs(next, dueWallMs - delayMs, queue.maxOffset)
+function leftMs(level: LevelState): number {
+  const { ages, delayMs, duePosition, dueWallMs, next, queue, skipped } = level
+  const waitMs = delayMs - ages.ageMs(next, dueWallMs - delayMs, queue.maxOffset)
+  return waitMs - skipped.sinceStoredMs(duePosition)
 }

@@ -82,7 +82,14 @@ export class TimerDelivery implements BrokerService {
     this.#again = []
     this.#corrupt = []
     this.#unread = []
-    this.#window = new TimerWindow(this.#context.store.timers)
+    this.reschedule()
+  }
+
+  /** Reads all due times again, as after a skip of time. */
+  reschedule(): void {
+    const { skipped, store } = this.#context
+    this.#ready = new TimerHeap(MAX_READY)
+    this.#window = new TimerWindow(store.timers, undefined, skipped)
   }
 
   stop(): void {
@@ -256,7 +263,9 @@ export class TimerDelivery implements BrokerService {
       return
     }
     // The message was unreadable when it was scanned, so its due time was unknown.
-    const dueMs = timerDueMs(waiting.properties, waiting.storeTimestampMs)
+    const dueMs =
+      timerDueMs(waiting.properties, waiting.storeTimestampMs) -
+      this.#context.skipped.sinceStoredMs(waiting.physicalOffset)
     if (dueMs > nowMs) {
       this.#window?.add(dueMs, queueOffset)
       return

@@ -7,6 +7,7 @@
  * milliseconds, a burst that is larger than the caches would cost a random read for each message.
  */
 import { assert } from '@ringledger/base'
+import { SkippedTime } from '../context/skipped-time.ts'
 import type { TimersView } from '../context/store-view.ts'
 import { TimerHeap, type TimerKey } from './timer-heap.ts'
 
@@ -33,6 +34,7 @@ export class TimerWindow {
   readonly #timers: Pick<TimersView, 'floor' | 'maxOffset' | 'read'>
   readonly #heap: TimerHeap
   readonly #capacity: number
+  readonly #skipped: SkippedTime
   #end: TimerKey = BEFORE_ALL
   #read: number
   #search: Search | undefined
@@ -40,9 +42,11 @@ export class TimerWindow {
   constructor(
     timers: Pick<TimersView, 'floor' | 'maxOffset' | 'read'>,
     capacity: number = MAX_IN_MEMORY,
+    skipped: SkippedTime = new SkippedTime(),
   ) {
     this.#timers = timers
     this.#capacity = capacity
+    this.#skipped = skipped
     this.#heap = new TimerHeap(capacity)
     this.#read = timers.maxOffset
   }
@@ -76,7 +80,8 @@ export class TimerWindow {
     const { maxOffset } = timers
     if (this.#search === undefined && this.searchMs <= nowMs) this.#begin(nowMs)
     if (this.#read < maxOffset) {
-      const visit = (queueOffset: number, dueMs: number): void => this.add(dueMs, queueOffset)
+      const visit = (queueOffset: number, dueMs: number, position: number): void =>
+        this.add(dueMs - this.#skipped.sinceStoredMs(position), queueOffset)
       this.#read = timers.read(this.#read, UNITS_PER_TURN, visit, true)
     }
     if (this.#search !== undefined) this.#searchOn(this.#search)
@@ -97,7 +102,8 @@ export class TimerWindow {
   #searchOn(search: Search): void {
     const { from, to } = search
     const count = Math.min(UNITS_PER_TURN, to - search.at)
-    const visit = (queueOffset: number, dueMs: number): void => {
+    const visit = (queueOffset: number, storedDueMs: number, position: number): void => {
+      const dueMs = storedDueMs - this.#skipped.sinceStoredMs(position)
       // Messages from `to` on are read as they come.
       if (queueOffset < to && !isBefore(secondOf(dueMs), rankOf(dueMs, queueOffset), from))
         this.add(dueMs, queueOffset)

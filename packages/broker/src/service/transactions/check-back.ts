@@ -68,6 +68,15 @@ export class CheckBack {
     return Math.min(this.#eviction?.dueMs ?? Number.POSITIVE_INFINITY, this.#roundMs)
   }
 
+  /** A round is due or in progress. */
+  get isChecking(): boolean {
+    return this.#roundEnd >= 0 || this.#roundMs <= this.#context.clock.monotonicMs()
+  }
+
+  skipTime(durationMs: number): void {
+    this.#dueMs -= durationMs
+  }
+
   get #roundMs(): number {
     const hasOpen = this.#outcomes.table.floor < this.#halves.maxOffset
     return hasOpen || this.#roundEnd >= 0 ? this.#dueMs : Number.POSITIVE_INFINITY
@@ -175,7 +184,8 @@ export class CheckBack {
     const { settings } = this.#context
     const checks = this.#checksOf(half)
     if (this.#isOverdue(half)) return this.#abandon(half, `after ${checks} checks`)
-    if (this.#ageMs(half) <= (ownImmunityMs(half) ?? settings.transactionTimeOut)) return true
+    const ageMs = this.#ageMs(half) + this.#context.skipped.sinceStoredMs(half.physicalOffset)
+    if (ageMs <= (ownImmunityMs(half) ?? settings.transactionTimeOut)) return true
     this.#sendCheck(half, checks + 1)
     this.#checked.push(half.queueOffset)
     return true

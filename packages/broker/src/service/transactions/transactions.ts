@@ -180,6 +180,20 @@ export class Transactions implements BrokerService {
     return outcomes?.isRead ? !outcomes.table.hasEnded(halfOffset) : undefined
   }
 
+  get isChecking(): boolean {
+    return this.#leading?.checkBack.isChecking ?? false
+  }
+
+  /** Brings the next round of check-backs forward. */
+  skipTime(durationMs: number): void {
+    this.#leading?.checkBack.skipTime(durationMs)
+  }
+
+  /** Ends an open transaction without its producer, as a rollback does. */
+  discard(halfOffset: number): void {
+    this.#leading?.completions.endLost(halfOffset)
+  }
+
   /** Restarts if an administrator deletes the half topic or the op topic. */
   onRecord(record: StateRecord): void {
     if (this.#leading === undefined || record.kind !== 'deleteTopic') return
@@ -380,8 +394,9 @@ export class Transactions implements BrokerService {
   #isLate(half: MessageView): boolean {
     const immunityMs = ownImmunityMs(half)
     if (immunityMs === undefined) return false
-    const { clock, settings } = this.#context
-    const ageMs = clock.wallMs() - half.storeTimestampMs
+    const { clock, settings, skipped } = this.#context
+    const ageMs =
+      clock.wallMs() - half.storeTimestampMs + skipped.sinceStoredMs(half.physicalOffset)
     return ageMs > Math.max(immunityMs, settings.transactionTimeOut)
   }
 
