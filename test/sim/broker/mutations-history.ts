@@ -278,11 +278,7 @@ const IN_LOCAL_CODE: readonly BrokerMutation[] = [
       '[queues.keptMinOffset(topic, queueId), queues.maxOffset(topic, queueId)]',
       '[queues.find(topic, queueId)?.loggedMinOffset ?? 0, queues.maxOffset(topic, queueId)]',
     ],
-    [
-      'service/pop/fast-acks.ts',
-      'store.queues.keptMinOffset(topic, queueId)',
-      'store.queues.find(topic, queueId)?.loggedMinOffset ?? 0',
-    ],
+    ['service/pop/slot-acks.ts', 'queue.stored.keptMinOffset', 'queue.stored.loggedMinOffset'],
   ),
   bug(
     'removal-purges-history',

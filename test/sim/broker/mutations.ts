@@ -15,6 +15,7 @@ import type { BrokerMutation, Suits } from './mutation-types.ts'
 import { HISTORY_MUTATIONS } from './mutations-history.ts'
 import { MEMORY_MUTATIONS } from './mutations-memory.ts'
 import { QUOTA_MUTATIONS } from './mutations-quotas.ts'
+import { SLOT_MUTATIONS } from './mutations-slots.ts'
 import { NAME_MUTATIONS } from './names/mutations.ts'
 import {
   type Fault,
@@ -685,6 +686,7 @@ const WITHOUT_BUCKET: readonly BrokerMutation[] = [
   ...IN_ROLLING_RESTARTS,
   ...QUOTA_MUTATIONS,
   ...MEMORY_MUTATIONS,
+  ...SLOT_MUTATIONS,
   ...KEY_MUTATIONS,
   ...NAME_MUTATIONS,
   ...GRAY_MUTATIONS,
@@ -710,6 +712,7 @@ export const HUNTS: Readonly<Record<string, readonly BrokerMutation[]>> = {
   keys: KEY_MUTATIONS,
   names: NAME_MUTATIONS,
   memory: MEMORY_MUTATIONS,
+  slots: SLOT_MUTATIONS,
   gray: GRAY_MUTATIONS,
   aged: AGED_MUTATIONS,
   standby: STANDBY_MUTATIONS,

@@ -3,8 +3,14 @@
  * the membership while faults last. Owns the promises that an acknowledged change is in the tables,
  * and that a user has no permission that was never granted or has been revoked.
  */
+
 import { decodeMessage, formatProperties, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { DOUBTED_SENDS } from '../../../packages/broker/src/core/granted-sends.ts'
+import {
+  ackRequest,
+  poppedIn,
+  popRequest,
+} from '../../../packages/broker/src/service/pop/pop-client-fake.ts'
 import type { BrokerStore } from '../../../packages/store/src/store/broker-store.ts'
 import { ensure } from '../failure.ts'
 import { type Request, SimClient } from './client.ts'
@@ -221,17 +227,31 @@ export class Operator implements Model {
     guest.credentials = { accessKey: username, secretKey: `${username}-password` }
     await this.#createUser(username)
     if (!(await this.#succeeds(createTopic(topic), topic))) return
-    if (!(await this.#succeeds(grant(username, [`Topic:${topic}`]), username))) return
+    if (!(await this.#succeeds(grant(username, [`Topic:${topic}`, 'Group:*']), username))) return
     // A connection whose first send had no grant yet reaches the fast path only after so many.
     const count = username === 'guest0' ? DOUBTED_SENDS + 1 : 1
     await sends(topic)
     await Promise.all(Array.from({ length: count }, () => sends(topic)))
+    // The tag of its messages has the same hash.
+    ensure(!(await pops(guest, topic, 'G', 'Aa')), `${username} pops despite its filter`)
+    await pops(guest, topic, 'Stuck', '*')
     const revocation = { code: RequestCode.AUTH_DELETE_ACL, ext: { subject: `User:${username}` } }
     if (!(await this.#succeeds(revocation, username))) return
+    const hasPopped = await pops(guest, topic, 'Stuck', '*')
+    ensure(!hasPopped, `${username} pops after its permission was revoked`)
     ensure(!(await sends(topic)), `${username} sends after its permission was revoked`)
     ensure(!(await sends(Topic.MIXED)), `${username} sends without a permission`)
     await this.#client.ask({ code: RequestCode.AUTH_DELETE_USER, ext: { username } })
   }
+}
+
+/** Whether the client gets a message. */
+async function pops(client: SimClient, topic: string, consumerGroup: string, exp: string) {
+  const more = { topic, consumerGroup, exp, maxMsgNums: '1', invisibleTime: '1000' }
+  const response = await client.ask(popRequest(more))
+  if (response?.code !== ResponseCode.SUCCESS) return false
+  for (const one of poppedIn(response, topic)) await client.ask(ackRequest(one, consumerGroup))
+  return true
 }
 
 export function createTopic(topic: string, attributes = ''): Request {
@@ -251,6 +271,11 @@ function grant(username: string, resources: readonly string[]): Request {
 
 /** With a default topic that creates nothing. */
 export function sendFields(topic: string): Request['ext'] {
-  const i = formatProperties(new Map([['UNIQ_KEY', topic]]))
+  const i = formatProperties(
+    new Map([
+      ['UNIQ_KEY', topic],
+      ['TAGS', 'BB'],
+    ]),
+  )
   return { a: 'Operator', b: topic, c: 'none', d: 2, e: 0, f: 0, g: 1, h: 0, i }
 }

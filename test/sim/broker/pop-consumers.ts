@@ -116,6 +116,7 @@ export class PopConsumers implements Model {
       )
       if (response?.code !== ResponseCode.SUCCESS) continue
       const messages = poppedIn(response)
+      ensure(messages.length > 0, 'a pop succeeds without messages')
       const leases = messages.map((popped) => this.#onPopped(client, popped, askedMs))
       await Promise.all(messages.map((popped, at) => this.#handle(client, popped, leases[at])))
     }

@@ -40,7 +40,7 @@ import { chargeSyncs, type SlowSyncs, withholdAfterSyncs } from './gray/slow-syn
 import { QueueReader, type Unit } from './history.ts'
 import { EAGER_QUEUES, SHIPPED_WINDOW, WINDOW } from './limits.ts'
 import { hubOf, startIo } from './log-threads.ts'
-import { overwriteDeliveries } from './overwritten-deliveries.ts'
+import { disturbPops, overwriteDeliveries } from './overwritten-deliveries.ts'
 import { readerDisk } from './reader-disk.ts'
 import { Registration } from './registration.ts'
 
@@ -314,6 +314,7 @@ export class SimProcess {
     if (world.scenario.limits[EAGER_QUEUES] !== 1_000) reader?.skipKnown()
     this.broker = broker
     overwriteDeliveries(broker.port, world)
+    disturbPops(broker, world)
     let rounds = 0
     bell.repeat(() => {
       const rest = this.#restOfDuty

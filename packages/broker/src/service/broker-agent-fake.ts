@@ -282,7 +282,9 @@ export class TestBroker {
     const padded = Buffer.concat([Buffer.alloc(4, 0xaa), frame, Buffer.alloc(4, 0xbb)])
     this.port.deliver((events) => {
       const end = 4 + frame.length
-      events.onRequest(connectionId, padded, 4, end, scannedPull(padded, 4, end))
+      const call = this.port.slots.scan(connectionId, padded, 4, end)
+      if (call !== undefined) events.onSlotCall(connectionId, padded, 4, end, call)
+      else events.onRequest(connectionId, padded, 4, end, scannedPull(padded, 4, end))
       // The ring is reused as soon as the call is over.
       padded.fill(0xcc)
     })

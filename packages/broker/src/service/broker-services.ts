@@ -7,6 +7,7 @@
 import { isPlain } from '../settings/node-settings.ts'
 import { AclFileGate } from './access/files/acl-file-gate.ts'
 import { FirstUsers } from './access/first-users.ts'
+import { SlotGrants } from './access/slot-grants.ts'
 import { BrokerContainerRequests } from './admin/broker-container-requests.ts'
 import { DelayedRetries } from './backlog/delayed-retries.ts'
 import { ExpiredPops } from './backlog/expired-pops.ts'
@@ -58,6 +59,9 @@ type ListedService = BrokerService & { readonly handlers?: ReadonlyMap<number, A
 
 export interface BrokerServices extends OpenWork {
   readonly all: readonly ListedService[]
+  readonly pop: PopService
+  readonly grpc: GrpcService
+  readonly slots: SlotGrants
   readonly sliced: SlicedRequests
   readonly orderTopics: OrderTopics
   readonly failoverAlias: FailoverAlias
@@ -78,8 +82,9 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
   const orderTopics = new OrderTopics(context)
   const failoverAlias = new FailoverAlias(context)
   const bucket = bucketServices(context, report, sliced)
+  const slots = new SlotGrants(context)
   const all = [
-    ...(context.access === undefined ? [] : [context.access.grants]),
+    ...(context.access === undefined ? [slots] : [context.access.grants, slots]),
     context.changes,
     context.store.history.lookups,
     context.store.history,
@@ -129,7 +134,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     context.topics,
   ]
   const openWork = { ...bucket, grpc, pop, transactions, delayedRetries }
-  return { ...openWork, all, sliced, orderTopics, failoverAlias }
+  return { ...openWork, all, slots, sliced, orderTopics, failoverAlias }
 }
 
 function popServices(context: BrokerContext, pop: PopService, lite: LiteService): ListedService[] {

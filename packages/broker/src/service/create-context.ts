@@ -174,7 +174,7 @@ export function createContext(
     locks: new QueueLocks(),
     held: new PullLongPolls(MAX_PULL_LONG_POLLS),
     priorityOrder: new PriorityOrder(),
-    popLongPolls: new PopLongPolls(MAX_PULL_LONG_POLLS),
+    popLongPolls: new PopLongPolls(MAX_PULL_LONG_POLLS, { store, topics }),
     liteClients: new LiteClients({ store, clock }),
     connections,
     calls,

@@ -1,7 +1,7 @@
 /**
  * Routes client frames: a request to the handler for its code, a response to the pending call. An
  * error that a handler throws becomes the response. Invariant: with authentication, no handler sees
- * a request that the access gate has not admitted.
+ * a request that the access gate has not admitted, or that no slot covers.
  */
 
 import { LedgerError } from '@ringledger/base'
@@ -14,10 +14,12 @@ import {
   RequestCode,
   ResponseCode,
 } from '@ringledger/protocol'
-import { CallRecordReader } from '../shared/grpc/call-records.ts'
+import { CallRecordReader, type OnCall } from '../shared/grpc/call-records.ts'
 import { ignoresFailure, isGrpcCall, isSend, RETURNED_FLAG } from '../shared/leader-requests.ts'
+import type { SlotCall } from '../shared/pop/slot-calls.ts'
 import type { ClientCommand } from './access/access-gate.ts'
 import { forwardedFrom, isForwarded } from './access/client-host.ts'
+import type { Proof, SlotGrants } from './access/slot-grants.ts'
 import { afterReads } from './context/after-reads.ts'
 import { clientRoleOf, topicIn } from './context/client-subject.ts'
 import type { BrokerContext, Handler } from './context/context.ts'
@@ -37,19 +39,46 @@ type NewRequest = { -readonly [Name in keyof BrokerRequest]: BrokerRequest[Name]
 
 type RoutedCommand = ClientCommand & Pick<RemotingCommand, 'code' | 'version' | 'language'>
 
+interface SlotRequest {
+  readonly call: SlotCall
+  readonly proof: Proof
+}
+
 export class RequestRouter {
+  /** The frames of this round whose requests were all served by their slots. */
+  slotFrameCount = 0
+  /** When the first of those requests arrived. Reading the clock costs as much as serving one. */
+  #slotsReceivedMs: number | undefined
+  readonly #slots: SlotGrants
   readonly #context: BrokerContext
   readonly #handlers: ReadonlyMap<number, Handler>
   readonly #callSignatures = new CallSignatures()
   /** By connection. */
   readonly #callReaders = new Map<number, CallRecordReader>()
 
-  constructor(context: BrokerContext, handlers: ReadonlyMap<number, Handler>) {
+  constructor(context: BrokerContext, handlers: ReadonlyMap<number, Handler>, slots: SlotGrants) {
+    this.#slots = slots
     this.#context = context
     this.#handlers = handlers
   }
 
-  onFrame(connectionId: number, frame: Buffer): void {
+  beginRound(): void {
+    this.slotFrameCount = 0
+    this.#slotsReceivedMs = undefined
+  }
+
+  onSlotCall(
+    connectionId: number,
+    frame: Buffer,
+    start: number,
+    end: number,
+    call: SlotCall,
+  ): void {
+    if (this.#serveSlot(connectionId, call, call.signerId)) this.slotFrameCount += 1
+    else this.onFrame(connectionId, frame.subarray(start, end), { call, proof: call.signerId })
+  }
+
+  onFrame(connectionId: number, frame: Buffer, slot?: SlotRequest): void {
     let command: RemotingCommand
     try {
       command = decodeCommand(frame)
@@ -75,29 +104,62 @@ export class RequestRouter {
       topic: undefined,
       group: undefined,
     }
-    this.#route(ticket, command, command.body)
+    this.#route(ticket, command, command.body, slot)
   }
 
-  /** Each call of the record is admitted on its own. Returns their number. */
+  /** Returns the number of calls. */
   onCalls(connectionId: number, record: Buffer, start: number, end: number): number {
     let reader = this.#callReaders.get(connectionId)
     if (reader === undefined) {
       reader = new CallRecordReader()
       this.#callReaders.set(connectionId, reader)
     }
-    const receivedMs = this.#context.clock.monotonicMs()
-    return reader.read(record, start, end, (command, opaque, body) => {
+    let receivedMs: number | undefined
+    const onCall: OnCall = (command, opaque, body, call) => {
       const { code } = command
+      receivedMs ??= this.#context.clock.monotonicMs()
       const ticket = { connectionId, opaque, oneWay: false, code, receivedMs, isFromRecord: true }
-      this.#route(ticket, command, body)
-    })
+      this.#route(ticket, command, body, call && { call, proof: reader.client })
+    }
+    const count = reader.read(record, start, end, onCall, (call) =>
+      this.#serveSlot(connectionId, call, reader.client),
+    )
+    if (receivedMs === undefined) this.slotFrameCount += 1
+    return count
   }
 
   onClosed(connectionId: number): void {
     this.#callReaders.delete(connectionId)
   }
 
-  #route(ticket: Ticket, command: RoutedCommand, body: Buffer): void {
+  /** False: the request must take the ordinary path. */
+  #serveSlot(connectionId: number, call: SlotCall, proof: Proof): boolean {
+    const slot = this.#slots.find(connectionId, call.slot, proof)
+    if (slot === undefined) return false
+    const { clock, requestTimes } = this.#context
+    this.#slotsReceivedMs ??= clock.monotonicMs()
+    const ticket = {
+      connectionId,
+      opaque: call.opaque,
+      oneWay: false,
+      code: slot.code,
+      receivedMs: this.#slotsReceivedMs,
+      isFromRecord: typeof proof !== 'number',
+      topic: undefined,
+      group: undefined,
+    }
+    requestTimes.handling(ticket)
+    try {
+      return slot.serve(ticket, call)
+    } catch (error) {
+      this.#context.respond(ticket, failureResponse(this.#context, error))
+      return true
+    } finally {
+      requestTimes.handled()
+    }
+  }
+
+  #route(ticket: Ticket, command: RoutedCommand, body: Buffer, slot?: SlotRequest): void {
     const { requestTimes } = this.#context
     const { code, version, language, ext } = command
     requestTimes.handling(ticket)
@@ -112,24 +174,26 @@ export class RequestRouter {
       forwardedFrom: forwardedFrom(command),
       callSigner: undefined,
       caller: undefined,
+      timeoutMs: ticket.isFromRecord ? slot?.call.timeMs : undefined,
+      grantSlot: undefined,
     }
-    const response = this.#handle(request, command)
+    const response = this.#handle(request, command, slot)
     if (response !== undefined) this.#context.respond(ticket, response)
     requestTimes.handled()
   }
 
   /** Passes a request to its handler, if its user has the permission. */
-  #handle(request: NewRequest, command: ClientCommand): Response | undefined {
+  #handle(request: NewRequest, command: ClientCommand, slot?: SlotRequest): Response | undefined {
     const { access } = this.#context
     try {
-      if (access === undefined) return this.#dispatch(request)
+      if (access === undefined) return this.#dispatch(request, slot)
       if (isGrpcCall(request.code)) {
         request.callSigner = this.#callSignatures.signerOf(request, access.gate)
       }
       const admit = (): Caller | undefined => access.gate.admit(request, command)
       const dispatch = (caller: Caller | undefined): Response | undefined => {
         request.caller = caller
-        return this.#dispatch(request)
+        return this.#dispatch(request, slot)
       }
       if (this.#readsToAdmit(request.code)) {
         return afterReads(this.#context, request.ticket, admit, dispatch)
@@ -144,7 +208,14 @@ export class RequestRouter {
     return this.#context.access !== undefined && READS_TO_ADMIT.has(code)
   }
 
-  #dispatch(request: BrokerRequest): Response | undefined {
+  #dispatch(request: NewRequest, slot: SlotRequest | undefined): Response | undefined {
+    if (slot !== undefined) {
+      const { call, proof } = slot
+      request.grantSlot = this.#slots.onAdmitted(request, call.slot, proof)
+      // A gRPC signature changes every second, and only its first call needs the gate.
+      const mayBeNew = request.callSigner !== undefined
+      if (mayBeNew && this.#serveSlot(request.ticket.connectionId, call, proof)) return undefined
+    }
     if (clientRoleOf(request.code) !== undefined) {
       request.ticket.topic = topicIn(request)
       request.ticket.group = request.ext.consumerGroup

@@ -35,9 +35,14 @@ export const ToBroker = {
   PULL: 11,
   /** An item of `frame-parts.ts`: a record of `grpc/call-records.ts`. */
   CALLS: 12,
+  /** float64 connection id, a `SlotCall`, then the client's frame. */
+  SLOT_CALL: 13,
+  /** float64 connection id, then a `POPPED` for which nothing was sent. */
+  RETURNED_POPPED: 14,
 } as const
 
-export const PULL_SCAN_AT = 8
+/** In the frames that begin with a connection id. */
+export const CONNECTION_ID_BYTES = 8
 
 /** Written by the broker thread. */
 export const FromBroker = {
@@ -67,7 +72,7 @@ export const FromBroker = {
   TRIM: { type: 10, position: 'f64' },
   /** JSON of a `CountedGrant`. */
   GRANT: { type: 11, json: 'text' },
-  /** Like `APPEND`, for copies of stored messages: the result of the last message stands for all. */
+  /** Like `APPEND`, for copies of stored messages: the result of the last one stands for all. */
   APPEND_AS_ONE: 12,
   /** JSON of a `MembershipChange`; empty: a query. The response repeats `question`. */
   ASK_MEMBERS: { type: 13, question: 'f64', json: 'text' },
@@ -81,6 +86,10 @@ export const FromBroker = {
   DELIVERY: 16,
   /** Like `RESPONSE`, but with a client's send that was not stored because leadership has moved. */
   RETURNED_SEND: 17,
+  /** An item of `frame-parts.ts`: see `pop/popped-frames.ts`. */
+  POPPED: 18,
+  /** A `ConnectionSigner`. */
+  SIGNER: { type: 19, connectionId: 'i32', id: 'i32', username: 'text', secretKey: 'text' },
 } as const
 
 export const APPEND_FRAMES: Readonly<Record<WriteKind, number>> = {

@@ -23,7 +23,12 @@ const HEADER_NUMBERS = 6
 const MAX_HEADER_BYTES = 512
 
 /** One for each thread, allocated by its first delivery. */
-let packer: MessagePacker | undefined
+let ownPacker: MessagePacker | undefined
+
+export function threadPacker(): MessagePacker {
+  ownPacker ??= new MessagePacker()
+  return ownPacker
+}
 
 /**
  * Returns the size of the response; 0 if the entries were overwritten or are corrupt. `frames` and
@@ -35,7 +40,7 @@ export function writeDeliveryResponse(
   sources: DeliverySources,
   outbox: Pick<Outbox, 'bytes' | 'claim' | 'commit'>,
 ): number {
-  packer ??= new MessagePacker()
+  const packer = threadPacker()
   packer.begin()
   let at = start + MESSAGES_AT
   const piecesAt = at + view.getFloat64(start + DeliveryFrame.MESSAGE_COUNT_AT, true) * RECORD_BYTES

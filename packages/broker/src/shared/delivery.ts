@@ -94,7 +94,7 @@ export function writeDelivery(
 }
 
 /** For the few letters of a name, a loop costs less than a call into native code. */
-function writeName(bytes: Buffer, at: number, name: string): number {
+export function writeName(bytes: Buffer, at: number, name: string): number {
   for (let letter = 0; letter < name.length; letter++) {
     const code = name.charCodeAt(letter)
     if (code > 0x7f) return bytes.write(name, at)

@@ -6,7 +6,7 @@
  * ```
  * part   0 int32 id: of the connection; for an append its queue's slot, -1 or `OWN_SLOTS`
  *        4 int32 bytes of the whole item
- *        8 float64 sequence of an append, else 0
+ *        8 float64 sequence of an append; of a pop's delivery, the size of its messages; else 0
  *       16 bytes of this part
  * ```
  */
@@ -80,6 +80,17 @@ function claimPart(
   view.setInt32(offset + 4, itemBytes, true)
   view.setFloat64(offset + 8, sequence, true)
   return offset + HEAD_BYTES
+}
+
+const views = new WeakMap<Buffer, DataView>()
+
+/** For an item's buffer, which is nearly always that of its ring. */
+export function viewOf(bytes: Buffer): DataView {
+  const known = views.get(bytes)
+  if (known !== undefined) return known
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+  views.set(bytes, view)
+  return view
 }
 
 /** Joins the parts that arrive in one ring. */

@@ -5,6 +5,7 @@
  */
 
 import { assert } from '@ringledger/base'
+import type { Outbox } from '@ringledger/network'
 import {
   OWN_VERSION,
   ResponseCode,
@@ -31,7 +32,7 @@ export interface Ticket {
   /** Absent: the response goes to the client. */
   readonly onResponse?: (response: Response) => void
   /** When the request arrived, by the monotonic clock. Absent: its latency is not measured. */
-  readonly receivedMs?: number
+  readonly receivedMs?: number | undefined
   /** A copy of a send. If leadership moves before it is appended, the next leader gets it. */
   readonly frame?: Buffer | undefined
   /** A gRPC call that came in a record, so its response may be binary too. */
@@ -86,6 +87,23 @@ export function writeResponse(port: CorePort, ticket: Ticket, response: Response
   claim.bytes.write(header, claim.offset + FRAME_HEAD_BYTES, 'utf8')
   body.copy(claim.bytes, claim.offset + FRAME_HEAD_BYTES + headerBytes)
   port.commitResponse()
+}
+
+/** Writes a response in the thread that owns the socket. */
+export function writeToOutbox(
+  outbox: Pick<Outbox, 'bytes' | 'claim' | 'commit'>,
+  opaque: number,
+  { code, remark, ext }: Response,
+  body: Buffer,
+): void {
+  const header = headerText(code, opaque, RESPONSE_FLAG, remark, ext)
+  const headerBytes = Buffer.byteLength(header)
+  const sizeBytes = FRAME_HEAD_BYTES + headerBytes + body.length
+  const offset = outbox.claim(sizeBytes)
+  writeFrameHead(outbox.bytes, offset, headerBytes, body.length)
+  outbox.bytes.write(header, offset + FRAME_HEAD_BYTES, 'utf8')
+  body.copy(outbox.bytes, offset + FRAME_HEAD_BYTES + headerBytes)
+  outbox.commit(sizeBytes)
 }
 
 /** Writes empty success responses to several requests of one client. */

@@ -1,8 +1,10 @@
 /** The broker's interface to a client connection: a `Connection`, or a fake in tests. */
+
 import type { Outbox } from '@ringledger/network'
 import type { RemotingCommand } from '@ringledger/protocol'
+import type { PoppedSink } from '../shared/pop/popped-responses.ts'
 
-export interface ClientConnection {
+export interface ClientConnection extends PoppedSink {
   readonly id: number
   /** `host:port`, for display. */
   readonly remoteAddress: string

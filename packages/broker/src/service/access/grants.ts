@@ -23,6 +23,8 @@ export class Grants implements BrokerService {
   readonly nextMs: number = Number.POSITIVE_INFINITY
   /** Monotonic time of the last change to users or permissions. */
   withdrawnAtMs: number = Number.NEGATIVE_INFINITY
+  /** Revokes the slots of pops and acknowledgements. */
+  onWithdrawn: () => void = () => {}
   readonly #clock: Clock
   readonly #tables: Pick<AccessTables, 'version'>
   readonly #meters: GrantsDependencies['meters']
@@ -105,5 +107,6 @@ export class Grants implements BrokerService {
     this.withdrawnAtMs = this.#clock.monotonicMs()
     this.#sends.withdraw()
     this.#requests.withdraw()
+    this.onWithdrawn()
   }
 }

@@ -20,7 +20,7 @@ const SUBSCRIPTION = { suspendTimeoutMillis: '0', subscription: '*', subVersion:
 
 /** Two brokers that get the same requests. The access gate decides all of the second one's. */
 class Twins {
-  /** Requests that a grant has admitted, by code. */
+  /** Requests that a grant or a slot has admitted, by code. */
   readonly granted = new Map<number, number>()
   readonly brokers
 
@@ -36,6 +36,15 @@ class Twins {
       return caller
     }
     general.admit = () => undefined
+    const [slots, noSlots] = this.brokers.map(({ agent }) => agent.services.slots)
+    const find = slots.find.bind(slots)
+    slots.find = (...call) => {
+      const slot = find(...call)
+      const isCounted = slot !== undefined && slot.username !== ROOT.accessKey
+      if (isCounted) this.granted.set(slot.code, (this.granted.get(slot.code) ?? 0) + 1)
+      return slot
+    }
+    noSlots.find = () => undefined
   }
 
   /** Returns the responses, which are the same from both. */
@@ -80,7 +89,8 @@ class Scene {
     else if (chance < 0.08) this.#restore(username)
     else if (chance < 0.1) this.#connect(id)
     else {
-      const requests = chance < 0.5 ? this.#pulls() : chance < 0.8 ? this.#acks() : this.#commits()
+      const kinds = [this.#pulls, this.#pulls, this.#pops, this.#acks, this.#commits]
+      const requests = this.#pick(kinds).call(this)
       const frames = requests.map((request, opaque) => this.#frame(request, opaque, username))
       for (const { code } of this.#twins.deliver(frames, id)) this.codes.add(code)
     }
@@ -94,6 +104,13 @@ class Scene {
         topic: this.#pick(['T', 'T', 'U']),
       }
       return { code, ext: { ...PULL, ...SUBSCRIPTION, ...names } }
+    })
+  }
+
+  #pops() {
+    return [0, 1, 2].map(() => {
+      const [consumerGroup, topic] = [this.#pick(['G', 'G', 'Q']), this.#pick(['T', 'T', 'U'])]
+      return popRequest({ consumerGroup, topic, bornTime: this.#pick(['0', '1895407239000']) })
     })
   }
 
@@ -202,10 +219,11 @@ for (const exempt of [[], [Code.PULL_MESSAGE]]) {
   test(`grants and the access gate decide alike, with the allowlist [${exempt}]`, (t) => {
     const twins = new Twins(t, exempt)
     const scene = new Scene(twins, 1 + exempt.length)
-    for (let step = 0; step < 600; step++) scene.step()
+    for (let step = 0; step < 800; step++) scene.step()
     for (const code of [
       Code.PULL_MESSAGE,
       Code.LITE_PULL_MESSAGE,
+      Code.POP_MESSAGE,
       Code.ACK_MESSAGE,
       Code.END_TRANSACTION,
     ]) {

@@ -1,5 +1,5 @@
 /**
- * Admits scanned pulls, acknowledgements and commits without the access gate. The gate's decision
+ * Admits scanned pulls and transaction commits without the access gate. The gate's decision
  * depends only on code, user, consumer group, topic and connection, so an admitted request leaves a
  * grant for these. The topic of a commit is that of its half message, which the handler authorizes.
  * Invariants: every request's signature is verified; a grant never rejects, so the gate decides
@@ -7,10 +7,10 @@
  */
 import { assert } from '@ringledger/base'
 import { RequestCode } from '@ringledger/protocol'
+import { isHeaderSigned } from '../../shared/header-signature.ts'
+import { SigningKey } from '../../shared/signing-key.ts'
 import type { BrokerRequest, Caller } from '../context/request.ts'
-import { isHeaderSigned } from './header-signature.ts'
 import type { Signer } from './send-grants.ts'
-import { SigningKey } from './signing-key.ts'
 
 /** A connection's grants, by consumer group and topic. */
 type ConnectionGrants = Map<string, Map<string, Grant>>
@@ -33,7 +33,6 @@ const MAX_NAME_LENGTH = 255
 const CODES: readonly number[] = [
   RequestCode.PULL_MESSAGE,
   RequestCode.LITE_PULL_MESSAGE,
-  RequestCode.ACK_MESSAGE,
   RequestCode.END_TRANSACTION,
 ]
 const NO_RESOURCES: Resources = { group: '', topic: '' }

@@ -19,8 +19,9 @@ export interface BrokerService {
   /** This replica no longer serves. */
   stop?(): void
   /**
-   * Does a bounded part of what is due. Called at `nextMs`, after every event other than a pull,
-   * and at least twice a second. True: there may be more to do, so the next round follows at once.
+   * Does a bounded part of what is due. Called at `nextMs`, after every event other than a pull or
+   * a pop, within 10 ms of a new message, and at least twice a second. True: there may be more to
+   * do, so the next round follows at once.
    */
   duty(nowMs: number): boolean
   /** Monotonic time when `duty` is due; Infinity while only an event can bring it work. */

@@ -2,6 +2,7 @@
  * Requests as handlers see them, and their responses. Invariant: a ticket gets at most one
  * response, and a one-way ticket gets none.
  */
+
 import type { ErrorCode } from '@ringledger/base'
 import {
   asJsonObject,
@@ -9,6 +10,7 @@ import {
   type JsonObject,
   parseJsonBody,
 } from '@ringledger/protocol'
+import type { SlotCall } from '../../shared/pop/slot-calls.ts'
 import type { Response, Ticket } from '../../shared/response-frames.ts'
 
 export type { Response, Ticket }
@@ -20,6 +22,9 @@ export interface Caller {
   /** The client's host, for permissions that depend on it; undefined when it is not known. */
   readonly host: string | undefined
 }
+
+/** Serves a slot's request. False: it must take the ordinary path. @throws RequestError */
+export type SlotHandler = (ticket: Ticket, call: SlotCall) => boolean
 
 export interface BrokerRequest {
   /** To respond later, keep the ticket and not the request. */
@@ -40,6 +45,10 @@ export interface BrokerRequest {
   readonly callSigner?: Credentials | undefined
   /** Absent if authentication is disabled. */
   readonly caller?: Caller | undefined
+  /** Of a gRPC receive with a slot, in place of its header field: the client's timeout. */
+  readonly timeoutMs?: number | undefined
+  /** The request has a slot. Its handler calls this once it has authorized the request. */
+  readonly grantSlot?: ((serve: SlotHandler) => void) | undefined
 }
 
 export const SUCCESS: Response = { code: 0 }

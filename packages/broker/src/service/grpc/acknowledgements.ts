@@ -3,13 +3,12 @@
  * gets an error if its message has become visible to other consumers again.
  */
 
-import { Fields, MessageWriter } from '@ringledger/grpc'
+import { MessageWriter } from '@ringledger/grpc'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
+import { type AckEntry, ackResponse, readAck, withElement } from '../../shared/grpc/ack-fields.ts'
 import { Hop, RENEWED_MS } from '../../shared/grpc/call-header.ts'
-import { nameIn } from '../../shared/grpc/fields.ts'
 import { proto } from '../../shared/grpc/schema.ts'
 import {
-  commonStatus,
   GrpcCode,
   GrpcError,
   namedStatus,
@@ -36,61 +35,35 @@ import {
 import type { GrpcCall } from './grpc-call.ts'
 import { type Handle, HandleReader, handleText, invalidHandle, readHandle } from './receipts.ts'
 
-const REQUEST = proto.numbers('AckMessageRequest')
-const ENTRY = proto.numbers('AckMessageEntry')
-const RESPONSE = proto.numbers('AckMessageResponse')
-const RESULT = proto.numbers('AckMessageResultEntry')
 const CHANGED = proto.numbers('ChangeInvisibleDurationResponse')
 const TO_DEAD_LETTERS = -1
-const MAX_ENTRIES = 1_024
 const INVALID = GrpcCode.INVALID_RECEIPT_HANDLE
 const EXPIRED: Status = namedStatus(
   INVALID,
   'the receipt handle has expired: the message was acknowledged, or is being redelivered',
 )
 const VOID: Status = namedStatus(INVALID, VOID_RECEIPT.remark)
-/** Reused: each entry is parsed, and each response is copied out, before the next one. */
-const entryFields = new Fields(Buffer.alloc(0), 0, 0)
+/** Reused: each response is copied out before the next one. */
 const writer = new MessageWriter()
 
-/** The response echoes id and handle, so the entry keeps their byte ranges. */
-interface AckEntry {
-  liteTopic: string
-  idStart: number
-  idEnd: number
-  handleStart: number
-  handleEnd: number
-  handle: Handle | undefined
+interface Entry extends AckEntry {
+  handle?: Handle | undefined
   /** What the handle stands for, if that is to be acknowledged. */
-  message: PoppedMessage | undefined
-  /** Undefined: the result of writing the acknowledgement record. */
-  status: Status | undefined
+  message?: PoppedMessage
 }
 
 interface AckRequest {
   readonly bytes: Buffer
   readonly topic: string
-  readonly entries: readonly AckEntry[]
+  readonly entries: readonly Entry[]
 }
 
 export function acknowledge(call: GrpcCall): void {
   // The response is written later.
   const bytes = Buffer.from(call.request.body)
-  const fields = new Fields(bytes, 0, bytes.length)
-  let group = ''
-  let topic = ''
-  let entries: AckEntry[] = []
-  while (fields.next()) {
-    if (fields.number === REQUEST.group) group = nameIn(fields)
-    else if (fields.number === REQUEST.topic) topic = nameIn(fields)
-    else if (fields.number === REQUEST.entries) entries = withElement(entries, readEntry(fields))
-    if (entries.length > MAX_ENTRIES) {
-      throw new GrpcError(
-        GrpcCode.BAD_REQUEST,
-        `a call can acknowledge at most ${MAX_ENTRIES} messages`,
-      )
-    }
-  }
+  const fields = readAck(bytes)
+  const { group, topic } = fields
+  const entries: readonly Entry[] = fields.entries
   call.authorizeConsumer(RequestCode.ACK_MESSAGE, group, topic)
   const reader = new HandleReader(bytes, topic, group)
   const { brokerName } = call.context.settings
@@ -103,44 +76,14 @@ export function acknowledge(call: GrpcCall): void {
       entry.status = invalidHandle(bytes.subarray(handleStart, handleEnd)).status
     else if (handle.brokerName !== brokerName) hasForeign = true
   }
+  const first = entries[0]?.handle
+  if (first !== undefined) call.operations.pop.grantAcks(call.request, first)
   const request = { bytes, topic, entries }
   if (call.request.ext.hop === Hop.FORWARDED) {
     const own = entries.filter(({ handle }) => handle?.brokerName === brokerName)
     acknowledgeOwn(call, { ...request, entries: own })
   } else if (hasForeign) withBrokerGroups(call, topic, (groups) => divide(call, request, groups))
   else acknowledgeOwn(call, request)
-}
-
-/** Most lists here have one element, and the first `push` would allocate space for 17. */
-function withElement<Element>(list: Element[], element: Element): Element[] {
-  if (list.length === 0) return [element]
-  list.push(element)
-  return list
-}
-
-function readEntry({ bytes, start: from, end: to }: Fields): AckEntry {
-  const fields = entryFields.reuse(bytes, from, to)
-  const entry: AckEntry = {
-    liteTopic: '',
-    idStart: 0,
-    idEnd: 0,
-    handleStart: 0,
-    handleEnd: 0,
-    handle: undefined,
-    message: undefined,
-    status: undefined,
-  }
-  while (fields.next()) {
-    const { number, start, end } = fields
-    if (number === ENTRY.messageId) {
-      entry.idStart = start
-      entry.idEnd = end
-    } else if (number === ENTRY.receiptHandle) {
-      entry.handleStart = start
-      entry.handleEnd = end
-    } else if (number === ENTRY.liteTopic) entry.liteTopic = fields.text()
-  }
-  return entry
 }
 
 /** Each broker group handles its own entries. */
@@ -179,7 +122,7 @@ function acknowledgeOwn(call: GrpcCall, request: AckRequest): void {
   if (messages.length === 0) replyEntries(call, request, OK)
   else {
     call.operations.pop.acknowledge(messages, ticket, (message, isVoid) => {
-      const entry = request.entries.find((one) => one.message === message) as AckEntry
+      const entry = request.entries.find((one) => one.message === message) as Entry
       entry.status = isVoid ? VOID : closedStatus(call, message, entry.liteTopic)
     })
   }
@@ -205,18 +148,7 @@ function messageOf({ context }: GrpcCall, handle: Handle, liteTopic: string): Po
 }
 
 function replyEntries(call: GrpcCall, { bytes, entries }: AckRequest, written: Status): void {
-  let isAllOk = entries.length > 0
-  writer.begin()
-  for (let place = entries.length - 1; place >= 0; place--) {
-    const { idStart, idEnd, handleStart, handleEnd, status = written } = entries[place] as AckEntry
-    isAllOk &&= status === OK
-    const from = writer.sizeBytes
-    writeStatus(writer, status, RESULT.status)
-    writer.range(RESULT.receiptHandle, bytes, handleStart, handleEnd)
-    writer.range(RESULT.messageId, bytes, idStart, idEnd).wrap(RESPONSE.entries, from)
-  }
-  const common = isAllOk ? OK : commonStatus(entries.map(({ status }) => status ?? written))
-  call.respond(writeStatus(writer, common).prefix(0).finish())
+  call.respond(ackResponse(bytes, entries, written))
 }
 
 /** @throws GrpcError */
@@ -246,15 +178,6 @@ export function changeInvisibleTime(call: GrpcCall): void {
       writer.begin().text(CHANGED.receiptHandle, handleText(handle, receipt))
       call.respond(writeStatus(writer, OK).prefix(0).finish())
     }
-  })
-}
-
-/** Makes the message visible to other consumers immediately. */
-export function releaseForRedelivery(call: GrpcCall, message: PoppedMessage): void {
-  const { ticket } = call.origin(RequestCode.CHANGE_MESSAGE_INVISIBLETIME, () => {})
-  const change = { invisibleMs: 1, isSuspended: true }
-  respondLater(call.context, ticket, () => {
-    call.operations.pop.changeInvisibleTime(message, change, ticket, () => {})
   })
 }
 

@@ -29,7 +29,16 @@ import type { Transactions } from '../transactions/transactions.ts'
 
 /** The operations that belong to a service; the others are functions of the context. */
 export interface Operations {
-  readonly pop: Pick<PopService, 'pop' | 'acknowledge' | 'changeInvisibleTime' | 'whenReplayed'>
+  readonly pop: Pick<
+    PopService,
+    | 'pop'
+    | 'acknowledge'
+    | 'changeInvisibleTime'
+    | 'grantAcks'
+    | 'popped'
+    | 'release'
+    | 'whenReplayed'
+  >
   readonly lite: Pick<LiteService, 'pop' | 'changeSubscriptions'>
   readonly transactions: Pick<Transactions, 'endTransaction'>
 }
@@ -73,7 +82,8 @@ export class GrpcCall {
 
   /** The client's remaining timeout. Only a receive has it. */
   get leftMs(): number {
-    return Number(this.request.ext.timeoutMs ?? Number.POSITIVE_INFINITY)
+    const { ext, timeoutMs } = this.request
+    return timeoutMs ?? Number(ext.timeoutMs ?? Number.POSITIVE_INFINITY)
   }
 
   get mayForward(): boolean {
@@ -133,8 +143,8 @@ export class GrpcCall {
         this.fail(error)
       }
     }
-    const { connectionId } = ticket
-    const own = { connectionId, opaque: 0, oneWay: false, code, onResponse: guarded }
+    const { connectionId, receivedMs } = ticket
+    const own = { connectionId, opaque: 0, oneWay: false, code, receivedMs, onResponse: guarded }
     return { code, caller, ticket: own }
   }
 
@@ -158,13 +168,18 @@ export class GrpcCall {
   /** `body`: messages with their prefixes. */
   respond(body: Buffer, ext?: Ext): void {
     if (this.#hasResponded) return
-    this.#hasResponded = true
-    this.onEnd?.()
+    this.end()
     const forwarding = this.#forwarding
     const all = forwarding === undefined ? ext : { ...ext, forward: JSON.stringify(forwarding) }
     const code = ResponseCode.SUCCESS
     const response = all === undefined ? { code, body } : { code, body, ext: all }
     this.context.respond(this.request.ticket, response)
+  }
+
+  /** The call has got its response. */
+  end(): void {
+    this.#hasResponded = true
+    this.onEnd?.()
   }
 
   attempt(run: () => void): void {

@@ -3,28 +3,38 @@
  * each call here as a `GRPC_CALL` request, and forwards it if the response names other broker
  * groups. Invariant: a call has exactly the permissions of the user who signed it.
  */
+
 import { RequestCode } from '@ringledger/protocol'
 import { GrpcCode, namedStatus, OK } from '../../shared/grpc/status.ts'
+import type { PoppedFrame } from '../../shared/pop/popped-frames.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext, Handler } from '../context/context.ts'
-import type { BrokerRequest } from '../context/request.ts'
+import type { BrokerRequest, SlotHandler } from '../context/request.ts'
 import { acknowledge, changeInvisibleTime, forwardMessage } from './acknowledgements.ts'
 import { asCommand } from './broker-commands.ts'
 import { GrpcClients, syncLiteSubscription } from './clients.ts'
 import { GrpcCall, type Operations } from './grpc-call.ts'
-import { receiveMessage } from './receives.ts'
+import {
+  admitReceive,
+  deliverCopies,
+  isUnordered,
+  type ReceiveRequest,
+  receiveMessage,
+} from './receives.ts'
 import { queryAssignment, queryRoute } from './routes.ts'
 import { endTransaction, recallMessage, sendMessage } from './sends.ts'
 
 type CallHandler = (call: GrpcCall, service: GrpcService) => void
+
+const NO_BODY = Buffer.alloc(0)
 
 export class GrpcService implements BrokerService {
   readonly runsOn = 'every node'
   readonly nextMs: number = Number.POSITIVE_INFINITY
   readonly #context: BrokerContext
   readonly #clients = new GrpcClients()
-  /** Pending receives, by connection and the name that the client's replica assigned. */
-  readonly #receiving = new Map<number, Map<string, GrpcCall>>()
+  /** Pending receives, by connection and the name that the client's replica assigned, or opaque. */
+  readonly #receiving = new Map<number, Map<string | number, GrpcCall>>()
   readonly #operations: Operations
   /** By method name. */
   static readonly calls: ReadonlyMap<string, CallHandler> = new Map<string, CallHandler>([
@@ -83,30 +93,66 @@ export class GrpcService implements BrokerService {
     this.#receiving.delete(connectionId)
   }
 
+  /** The socket's thread could not send the messages of a receive. */
+  onReturned(connectionId: number, popped: PoppedFrame): void {
+    const { recipient } = popped
+    const { opaque, language, topic, group } = recipient
+    const code = RequestCode.GRPC_CALL_FOR_LEADER
+    const ticket = { connectionId, opaque, oneWay: false, code }
+    const request = { ticket, code, version: 0, language, ext: { language }, body: NO_BODY }
+    const call = new GrpcCall(request, this.#context, this.#operations)
+    call.setSubject(RequestCode.POP_MESSAGE, topic, group)
+    call.isCancelled = !this.#context.connections.has(connectionId)
+    deliverCopies(call, recipient, popped)
+  }
+
   #receive(call: GrpcCall): void {
-    const { ticket, ext } = call.request
-    const { callName } = ext
-    if (callName !== undefined) {
-      const calls = this.#receiving.get(ticket.connectionId) ?? new Map<string, GrpcCall>()
-      this.#receiving.set(ticket.connectionId, calls.set(callName, call))
-      call.onEnd = () => {
-        if (!calls.delete(callName) || calls.size > 0) return
-        this.#receiving.delete(ticket.connectionId)
-      }
+    const wanted = call.decode('ReceiveMessageRequest')
+    const code = admitReceive(call, wanted)
+    const { request } = call
+    if (isUnordered(call, wanted, code))
+      request.grantSlot?.(this.#receiveHandlerOf(request, wanted))
+    this.#track(call)
+    receiveMessage(call, wanted, code)
+  }
+
+  #receiveHandlerOf(first: BrokerRequest, wanted: ReceiveRequest): SlotHandler {
+    const { code, version, language, ext, caller } = first
+    return (ticket, { timeMs: timeoutMs }) => {
+      const request = { ticket, code, version, language, ext, body: NO_BODY, caller, timeoutMs }
+      const call = new GrpcCall(request, this.#context, this.#operations)
+      call.setSubject(RequestCode.POP_MESSAGE, wanted.messageQueue.topic.name, wanted.group.name)
+      this.#track(call)
+      call.attempt(() => receiveMessage(call, wanted, RequestCode.POP_MESSAGE))
+      return true
     }
-    receiveMessage(call)
+  }
+
+  /** So that its client can cancel it. */
+  #track(call: GrpcCall): void {
+    const { ticket, ext } = call.request
+    const name = ticket.isFromRecord ? ticket.opaque : ext.callName
+    if (name === undefined) return
+    let calls = this.#receiving.get(ticket.connectionId)
+    if (calls === undefined) {
+      calls = new Map()
+      this.#receiving.set(ticket.connectionId, calls)
+    }
+    calls.set(name, call)
+    call.onEnd = () => calls.delete(name)
   }
 
   /** The client cancelled the call, so no messages are delivered for it. */
   #cancel(call: GrpcCall): void {
     const { ticket, ext } = call.request
-    const waiting = this.#receiving.get(ticket.connectionId)?.get(ext.callName ?? '')
+    const calls = this.#receiving.get(ticket.connectionId)
+    const waiting = calls?.get(ext.callName ?? '') ?? calls?.get(Number(ext.callOpaque))
     if (waiting !== undefined) {
       waiting.isCancelled = true
       const { held, popLongPolls } = this.#context
       const { poll } = waiting
       if (poll !== undefined && (popLongPolls.cancel(poll) || held.cancel(poll))) {
-        waiting.respond(Buffer.alloc(0))
+        waiting.respond(NO_BODY)
       }
     }
     call.reply(OK)

@@ -7,9 +7,7 @@ import {
   isDlqTopic,
   isReadable,
   isRetryTopic,
-  MessageSysFlag,
   msgReconsumeTimes,
-  msgSysFlag,
   msgTotalSize,
   RequestCode,
   ResponseCode,
@@ -17,10 +15,10 @@ import {
 import { NO_MEMORY_REMARK } from '../../shared/client-memory.ts'
 import type { ReceivedMessages } from '../../shared/grpc/call-header.ts'
 import {
+  areOrdinary,
   encodeReceive,
   handleOf,
   type MessageToEncode,
-  storedReceive,
 } from '../../shared/grpc/receive-response.ts'
 import { FilterType, type Proto } from '../../shared/grpc/schema.ts'
 import {
@@ -32,20 +30,22 @@ import {
   statusOf,
 } from '../../shared/grpc/status.ts'
 import { decompressed } from '../../shared/grpc/stored-messages.ts'
+import {
+  handleStartOf,
+  isCopied,
+  type Popped,
+  type QueueMessages,
+  startOffsetOf,
+} from '../../shared/pop/popped.ts'
+import { Consumer, type Recipient } from '../../shared/pop/popped-frames.ts'
 import type { Credit } from '../../shared/response-frames.ts'
 import type { RequestOrigin } from '../context/authorize.ts'
 import type { PoppedMessage } from '../pop/ack-request.ts'
 import { MAX_MESSAGES_PER_POP } from '../pop/checkpoint.ts'
 import { checkId } from '../pop/pop-request.ts'
-import type { DeliveredQueue, Popped } from '../pop/pop-responses.ts'
-import { topicMark } from '../pop/receipt.ts'
 import { isLightTopic } from '../topics/light-topics.ts'
 import { boundTopicOf, namesIn } from '../topics/lite-names.ts'
-import {
-  checkInvisibleDuration,
-  forwardToDeadLetters,
-  releaseForRedelivery,
-} from './acknowledgements.ts'
+import { checkInvisibleDuration, forwardToDeadLetters } from './acknowledgements.ts'
 import { withBrokerGroups } from './broker-groups.ts'
 import { creditOf, remainingWaitMs } from './forwarded-credit.ts'
 import type { GrpcCall } from './grpc-call.ts'
@@ -71,20 +71,33 @@ const RESERVE_MS = 1_500
 const UNRENEWED_MS = 10_000
 /** Once this many bytes are decompressed, further messages are left for the next receive. */
 const MAX_DECOMPRESSED_BYTES = 4 * 1_024 * 1_024
+/** Of the header that names the client's language. No known name is longer. */
+const MAX_LANGUAGE_LENGTH = 16
 const NOTHING = namedStatus(GrpcCode.MESSAGE_NOT_FOUND, 'there is no new message')
 const ENDED_EARLY = namedStatus(GrpcCode.INTERNAL_SERVER_ERROR, 'the long poll ended early')
 
-type ReceiveRequest = Proto<'ReceiveMessageRequest'>
+export type ReceiveRequest = Proto<'ReceiveMessageRequest'>
 
 interface ReceivedMessage extends PoppedMessage, MessageToEncode {}
 
-export function receiveMessage(call: GrpcCall): void {
-  const wanted = call.decode('ReceiveMessageRequest')
-  const { topic, broker } = wanted.messageQueue
-  const { settings, topics, subscriptionGroups } = call.context
-  const isLite = boundTopicOf(subscriptionGroups.get(wanted.group.name)) === topic.name
+/** Returns the code of the equivalent remoting request. @throws GrpcError, RequestError */
+export function admitReceive(call: GrpcCall, { group, messageQueue }: ReceiveRequest): number {
+  const topic = messageQueue.topic.name
+  const isLite = boundTopicOf(call.context.subscriptionGroups.get(group.name)) === topic
   const code = isLite ? RequestCode.POP_LITE_MESSAGE : RequestCode.POP_MESSAGE
-  call.authorizeConsumer(code, wanted.group.name, topic.name)
+  call.authorizeConsumer(code, group.name, topic)
+  return code
+}
+
+/** Other receives have no slot, because each needs its own attempt id. */
+export function isUnordered({ context }: GrpcCall, wanted: ReceiveRequest, code: number): boolean {
+  const group = context.subscriptionGroups.get(wanted.group.name)
+  return code === RequestCode.POP_MESSAGE && !group?.consumeMessageOrderly
+}
+
+export function receiveMessage(call: GrpcCall, wanted: ReceiveRequest, code: number): void {
+  const { topic, broker } = wanted.messageQueue
+  const { settings, topics } = call.context
   const isHere =
     (broker.name || settings.brokerName) === settings.brokerName && topics.get(topic.name)
   const staysHere = isHere || !call.mayForward
@@ -118,7 +131,7 @@ function pop(call: GrpcCall, wanted: ReceiveRequest, code: number, shares: numbe
   const waitMs = credit?.isReserved ? 0 : pollMs
   const origin = originOf(call, wanted, code, credit)
   const onPopped = (popped: Popped): void => {
-    call.attempt(() => deliver(call, wanted, popped, invisibleMs))
+    call.attempt(() => deliver(call, recipientOf(call, wanted, invisibleMs), popped))
   }
   call.poll = origin.ticket
   // The consumer group may not exist yet: the pop creates it.
@@ -174,7 +187,8 @@ function originOf(
     const hasTime = credit?.isReserved && call.context.clock.monotonicMs() < credit.deadlineMs
     // The long poll continues without the reservation.
     if (wouldWait && hasTime && response.remark !== NO_MEMORY_REMARK) credit.ask(0)
-    else call.reply(isEmpty ? emptyStatus(call, wanted) : statusOf(response), !isEmpty)
+    else if (!isEmpty) call.reply(statusOf(response), true)
+    else call.reply(emptyStatus(call, wanted.autoRenew, pollTimeOf(call, wanted)), false)
   })
   return credit === undefined ? origin : { ...origin, ticket: { ...origin.ticket, credit } }
 }
@@ -199,14 +213,14 @@ function receivedMessagesOf(
   let decompressedBytes = 0
   for (const queue of popped.queues) {
     const { topic, queueId, offsets, counts, bytes } = queue
-    const receipt = { startOffset: offsets[0] as number, popTimeMs, invisibleMs, reviveQueueId }
+    const receipt = { startOffset: startOffsetOf(queue), popTimeMs, invisibleMs, reviveQueueId }
     const handleStart = Buffer.from(handleStartOf(queue, popped, invisibleMs, brokerName))
     for (let at = 0, start = 0; at < offsets.length; at++, start += msgTotalSize(bytes, start)) {
       const offset = offsets[at] as number
       const isFull = decompressedBytes >= MAX_DECOMPRESSED_BYTES
       // In an ordered queue that would count as an attempt, so there they stay compressed.
       if (call.isCancelled || (isFull && counts === undefined)) {
-        releaseForRedelivery(call, { topic, group, queueId, offset, receipt })
+        call.operations.pop.release({ topic, group, queueId, offset, receipt })
         continue
       }
       const body = isFull ? undefined : decompressed(bytes, start)
@@ -233,56 +247,62 @@ function receivedMessagesOf(
   return found
 }
 
-function handleStartOf(
-  { topic, queueId, offsets }: DeliveredQueue,
-  { popTimeMs, reviveQueueId }: Popped,
-  invisibleMs: number,
-  broker: string,
-): string {
-  const times = `${popTimeMs} ${invisibleMs} ${reviveQueueId}`
-  return `${offsets[0]} ${times} ${topicMark(topic)} ${broker} ${queueId} `
+function recipientOf(call: GrpcCall, wanted: ReceiveRequest, invisibleMs: number): Recipient {
+  const { settings, subscriptionGroups } = call.context
+  const { ticket, ext } = call.request
+  const retries = subscriptionGroups.get(wanted.group.name)?.retryMaxTimes ?? -1
+  return {
+    consumer: wanted.autoRenew ? Consumer.PUSH : Consumer.SIMPLE,
+    opaque: ticket.opaque,
+    invisibleMs,
+    clientAheadMs: 0,
+    maxAttempts: retries >= 0 ? retries + 1 : Number.POSITIVE_INFINITY,
+    topic: wanted.messageQueue.topic.name,
+    group: wanted.group.name,
+    brokerName: settings.brokerName,
+    language: ext.language?.slice(0, MAX_LANGUAGE_LENGTH) ?? '',
+  }
 }
 
-function deliver(
-  call: GrpcCall,
-  wanted: ReceiveRequest,
-  popped: Popped,
-  invisibleMs: number,
-): void {
-  const { clock, settings, subscriptionGroups } = call.context
-  const [group, topic] = [wanted.group.name, wanted.messageQueue.topic.name]
-  const retries = subscriptionGroups.get(group)?.retryMaxTimes ?? -1
-  const maxAttempts = retries >= 0 ? retries + 1 : Number.POSITIVE_INFINITY
-  const head = { topic, invisibleMs, deliveredAtMs: clock.wallMs() }
-  const { language, takesStored } = call.request.ext
-  const mayPassOn = takesStored !== undefined && !call.isCancelled && popped.queues.length > 0
-  if (mayPassOn && popped.queues.every((queue) => isOrdinary(queue, maxAttempts))) {
-    const queues = popped.queues.map((queue) => {
-      const handleStart = handleStartOf(queue, popped, invisibleMs, settings.brokerName)
-      return { handleStart, count: queue.offsets.length, bytes: queue.bytes }
-    })
-    const { body, ext } = storedReceive(head, queues, wanted.autoRenew ? group : undefined)
-    call.respond(body, ext)
-    return
+function deliver(call: GrpcCall, recipient: Recipient, popped: Popped): void {
+  const { ticket } = call.request
+  const mayPassOn = !call.isCancelled && !ticket.oneWay && isOrdinary(popped, recipient)
+  if (mayPassOn && call.operations.pop.popped.send(ticket, recipient, popped)) call.end()
+  else deliverCopies(call, recipient, popped)
+}
+
+/** Whether the messages need no further decision, as far as this thread has seen them. */
+function isOrdinary({ queues }: Popped, { maxAttempts }: Recipient): boolean {
+  for (const queue of queues) {
+    const { topic, counts, bytes } = queue
+    if (counts !== undefined || isLightTopic(topic) || isDlqTopic(topic)) return false
+    // A delivery that may come back must be small, so it cannot have copies too.
+    if (isCopied(queue) !== isCopied(queues[0] as QueueMessages)) return false
+    if (!areOrdinary(bytes, bytes.length, maxAttempts)) return false
   }
+  return queues.length > 0
+}
+
+/** Responds from this thread. */
+export function deliverCopies(call: GrpcCall, recipient: Recipient, popped: Popped): void {
+  const { ticket } = call.origin(RequestCode.POP_MESSAGE)
+  call.operations.pop.popped.copy(ticket, recipient, popped, (copied) => {
+    call.attempt(() => respondWith(call, recipient, copied))
+  })
+}
+
+function respondWith(call: GrpcCall, recipient: Recipient, popped: Popped): void {
+  const { topic, group, invisibleMs, maxAttempts, language } = recipient
+  const isPush = recipient.consumer === Consumer.PUSH
   const found = receivedMessagesOf(call, group, popped, invisibleMs)
   const alive = found.filter(({ attempt }) => attempt <= maxAttempts)
-  if (alive.length === 0) call.reply(emptyStatus(call, wanted), false)
+  if (alive.length === 0) call.reply(emptyStatus(call, isPush), false)
   else {
-    const ext = wanted.autoRenew ? { renewed: renewedText(group, topic, alive) } : undefined
+    const head = { topic, invisibleMs, deliveredAtMs: popped.popTimeMs }
+    const ext = isPush ? { renewed: renewedText(group, topic, alive) } : undefined
     call.respond(encodeReceive(head, alive, language), ext)
   }
   for (const one of found) if (one.attempt > maxAttempts) forwardToDeadLetters(call, one, () => {})
-}
-
-/** Whether the messages need no further decision, and their own fields are what the client gets. */
-function isOrdinary({ topic, counts, bytes }: DeliveredQueue, maxAttempts: number): boolean {
-  if (counts !== undefined || isLightTopic(topic) || isDlqTopic(topic)) return false
-  for (let start = 0; start < bytes.length; start += msgTotalSize(bytes, start)) {
-    const isCompressed = (msgSysFlag(bytes, start) & MessageSysFlag.COMPRESSED) !== 0
-    if (isCompressed || msgReconsumeTimes(bytes, start) >= maxAttempts) return false
-  }
-  return true
 }
 
 /** The handles to renew, for the replica that has the client's connection. */
@@ -294,9 +314,9 @@ function renewedText(group: string, topic: string, alive: readonly ReceivedMessa
   return JSON.stringify({ group, topic, handles, liteTopics } satisfies ReceivedMessages)
 }
 
-/** After OK a client polls again immediately, so OK is returned only after a long poll. */
-function emptyStatus(call: GrpcCall, wanted: ReceiveRequest): Status {
-  if (!wanted.autoRenew || !missesNotFound(call.request.ext.language)) return NOTHING
-  const hasWaited = !call.context.role.isDraining && pollTimeOf(call, wanted) >= SHORT_POLL_MS
+/** After OK a client polls again immediately, so OK is returned only after a wait or a pop. */
+function emptyStatus(call: GrpcCall, isPush: boolean, pollMs = SHORT_POLL_MS): Status {
+  if (!isPush || !missesNotFound(call.request.ext.language)) return NOTHING
+  const hasWaited = !call.context.role.isDraining && pollMs >= SHORT_POLL_MS
   return hasWaited ? OK : ENDED_EARLY
 }

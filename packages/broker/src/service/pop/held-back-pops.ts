@@ -7,8 +7,8 @@ import type { Ticket } from '../context/request.ts'
 
 /** Time for the forwarding replica to return. Without it, a large message would wake every poll. */
 const CREDIT_MS = 20
-/** For a timer that must outlive the client's connection. */
-const NO_CLIENT: Ticket = { connectionId: -1, opaque: 0, oneWay: true, code: 0 }
+/** For work that must outlive the client's connection. */
+export const NO_CLIENT: Ticket = { connectionId: -1, opaque: 0, oneWay: true, code: 0 }
 
 export interface HeldBackPop {
   readonly ticket: Ticket

@@ -10,25 +10,20 @@ const WAKES = {
 
 for (const [what, wake] of Object.entries(WAKES)) {
   test(`${what} wakes one pop and all notification requests, and no other pop`, () => {
-    const held = new PopLongPolls(2_000)
     const queue = { topic: 'T', queueId: 0, waiters: 0 }
+    const topics = new Map([['T', { readQueueNums: 1 }]])
+    const held = new PopLongPolls(2_000, { store: { queues: { obtain: () => queue } }, topics })
+    const cursor = held.cursors.obtain('T', 'G')
     const woken = []
     const lookedAt = new Set()
     for (let id = 0; id <= 1_000; id++) {
-      const pop = {
-        connectionId: id,
-        topic: 'T',
-        group: 'G',
-        queueId: -1,
-        subscription: tagSubscription('T', '*', 0),
-        deadlineMs: 1_000,
-        resume: () => woken.push(id),
-        get isNotice() {
-          lookedAt.add(id)
-          return id === 1_000
-        },
-      }
-      held.hold(pop, [], () => [queue])
+      const awaited = { queueId: -1, subscription: tagSubscription('T', '*', 0), deadlineMs: 1_000 }
+      held.hold(cursor, awaited, { connectionId: id }, () => woken.push(id), id === 1_000)
+    }
+    for (const poll of cursor.polls) {
+      const { isNotice, ticket } = poll
+      const get = () => lookedAt.add(ticket.connectionId) && isNotice
+      Object.defineProperty(poll, 'isNotice', { get })
     }
     wake(held, queue)
     held.duty(0)

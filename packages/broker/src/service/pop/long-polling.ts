@@ -1,53 +1,46 @@
 /**
  * Long polling for pops and notification requests, across all queues of a topic. A new message
  * wakes one pop per consumer group and every notification request. Invariants: a suspended pop is
- * in one watch, the deadline heap and its connection's set, or in none of them; a watch counts once
- * in the `waiters` of its queues; the number of suspended pops is bounded.
+ * in its cursor, the deadline heap and its connection's set, or in none of them; the number of
+ * suspended pops is bounded.
  */
 
 import { assert } from '@ringledger/base'
 import type { StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Ticket } from '../context/request.ts'
+import type { QueueView } from '../context/store-view.ts'
 import { passesTags, type Subscription } from '../groups/subscription.ts'
 import { type LongPoll, LongPolls } from '../pull/long-polls.ts'
-import type { WatchedQueue } from '../pull/pull-long-polls.ts'
+import { type Cursor, Cursors, type CursorsContext } from './cursors.ts'
 
-interface PopQueue extends WatchedQueue {
-  readonly queueId: number
-}
+export type PopCursor = Cursor<PopLongPoll>
 
-export interface PopLongPoll extends LongPoll {
-  readonly connectionId: number
-  readonly ticket: Ticket
-  readonly topic: string
-  readonly group: string
+/** What a long poll waits for. */
+export interface Awaited {
   /** -1: any queue. */
   readonly queueId: number
   readonly subscription: Subscription
-  /** A notification request, which does not consume messages. */
-  readonly isNotice?: boolean
+  readonly deadlineMs: number
   readonly pushConsumer?: string | undefined
 }
 
-interface Watch {
-  readonly topic: string
-  readonly retryTopics: readonly string[]
-  readonly queues: readonly PopQueue[]
-  readonly pops: Set<PopLongPoll>
-  /** The number of notification requests. If 0, waking can stop at the first matching pop. */
-  noticeCount: number
+export interface PopLongPoll extends LongPoll, Awaited {
+  readonly ticket: Ticket
+  readonly cursor: PopCursor
+  /** A notification request, which does not consume messages. */
+  readonly isNotice: boolean
 }
 
 export class PopLongPolls implements BrokerService {
   readonly runsOn = 'every node'
   readonly #maxSuspended: number
-  readonly #watches = new Map<string, Watch>()
-  readonly #byQueue = new Map<WatchedQueue, Set<Watch>>()
+  readonly cursors: Cursors<PopLongPoll>
   readonly #byConnection = new Map<number, Set<PopLongPoll>>()
   readonly #polls = new LongPolls<PopLongPoll>((pop) => this.#forget(pop))
 
-  constructor(maxSuspended: number) {
+  constructor(maxSuspended: number, context: CursorsContext) {
+    this.cursors = new Cursors(context, (cursor) => this.#wakeCursor(cursor))
     this.#maxSuspended = maxSuspended
   }
 
@@ -61,42 +54,47 @@ export class PopLongPolls implements BrokerService {
 
   /** How many pops of the consumer group wait for this queue, -1: for any one. */
   count(topic: string, group: string, queueId: number): number {
-    const pops = this.#watches.get(keyOf(topic, group))?.pops ?? new Set<PopLongPoll>()
-    return [...pops].filter((pop) => !pop.isNotice && pop.queueId === queueId).length
+    const polls = this.cursors.find(topic, group)?.polls ?? new Set<PopLongPoll>()
+    return [...polls].filter((pop) => !pop.isNotice && pop.queueId === queueId).length
   }
 
-  /**
-   * `queues` returns the queues of the topic and its retry topics. Returns false at the limit of
-   * long polls.
-   */
+  /** Suspends a request until a queue has a message for it. False: the limit is reached. */
   hold(
-    pop: PopLongPoll,
-    retryTopics: readonly string[],
-    queues: () => readonly PopQueue[],
+    cursor: PopCursor,
+    { queueId, subscription, deadlineMs, pushConsumer }: Awaited,
+    ticket: Ticket,
+    resume: () => void,
+    isNotice = false,
   ): boolean {
     if (this.#polls.size >= this.#maxSuspended) return false
-    const key = keyOf(pop.topic, pop.group)
-    let watch = this.#watches.get(key)
-    if (watch === undefined) {
-      watch = { topic: pop.topic, retryTopics, queues: queues(), pops: new Set(), noticeCount: 0 }
-      this.#watches.set(key, watch)
-      for (const queue of watch.queues) this.#watchQueue(queue, watch)
+    assert(!cursor.hasEnded, 'nothing waits in a cursor that has ended')
+    const pop = {
+      ticket,
+      cursor,
+      queueId,
+      subscription,
+      deadlineMs,
+      heapIndex: -1,
+      isNotice,
+      pushConsumer,
+      resume,
     }
-    watch.pops.add(pop)
-    if (pop.isNotice) watch.noticeCount += 1
+    cursor.polls.add(pop)
+    if (isNotice) cursor.noticeCount += 1
     this.#polls.add(pop)
-    const ofConnection = this.#byConnection.get(pop.connectionId)
-    if (ofConnection === undefined) this.#byConnection.set(pop.connectionId, new Set([pop]))
+    const ofConnection = this.#byConnection.get(ticket.connectionId)
+    if (ofConnection === undefined) this.#byConnection.set(ticket.connectionId, new Set([pop]))
     else ofConnection.add(pop)
     return true
   }
 
   /** Wakes one matching pop per consumer group for a newly readable message. */
-  onMessage(queue: PopQueue, tagsCode: number): void {
-    for (const watch of [...(this.#byQueue.get(queue) ?? [])]) {
+  onMessage(queue: QueueView, tagsCode: number): void {
+    for (const cursor of this.cursors.ofQueue(queue) ?? []) {
+      if (cursor.polls.size === 0) continue
       let isTaken = false
-      for (const pop of watch.pops) {
-        if (isTaken && watch.noticeCount === 0) break
+      for (const pop of cursor.polls) {
+        if (isTaken && cursor.noticeCount === 0) break
         if ((isTaken && !pop.isNotice) || !wants(pop, queue, tagsCode)) continue
         this.#polls.wake(pop)
         if (!pop.isNotice) isTaken = true
@@ -115,12 +113,12 @@ export class PopLongPolls implements BrokerService {
     queueId: number,
     mayTake?: (pushConsumer: string) => boolean,
   ): void {
-    const watch = this.#watches.get(keyOf(topic, group))
-    if (watch === undefined) return
+    const cursor = this.cursors.find(topic, group)
+    if (cursor === undefined || cursor.polls.size === 0) return
     const asked = new Set<number>()
     let isTaken = false
-    for (const pop of watch.pops) {
-      if (isTaken && watch.noticeCount === 0) break
+    for (const pop of cursor.polls) {
+      if (isTaken && cursor.noticeCount === 0) break
       const takesAny = pop.queueId < 0
       const isMeant = takesAny || queueId < 0 || pop.queueId === queueId
       if (!isMeant) continue
@@ -135,20 +133,22 @@ export class PopLongPolls implements BrokerService {
   }
 
   wakeGroup(topic: string, group: string): void {
-    const watch = this.#watches.get(keyOf(topic, group))
-    if (watch !== undefined) this.#wakeWatch(watch)
+    const cursor = this.cursors.find(topic, group)
+    if (cursor !== undefined) this.#wakeCursor(cursor)
   }
 
   duty(nowMs: number): boolean {
+    this.cursors.sweep(nowMs)
     return this.#polls.duty(nowMs)
   }
 
   /** The topic's queues or a consumer group's offsets may have changed. */
   onRecord(record: StateRecord): void {
-    if (this.#polls.size === 0) return
-    if (record.kind === 'topic') this.#wakeTopic(record.config.topicName)
+    if (record.kind === 'topic') this.#endCursors(record.config.topicName)
     else if (record.kind === 'deleteTopic' || record.kind === 'resetOffset') {
-      this.#wakeTopic(record.topic)
+      this.#endCursors(record.topic)
+    } else if (record.kind === 'deleteGroup') {
+      this.cursors.end(({ group, polls }) => group === record.group && polls.size === 0)
     }
   }
 
@@ -162,7 +162,7 @@ export class PopLongPolls implements BrokerService {
   }
 
   wakeAll(): void {
-    for (const watch of [...this.#watches.values()]) this.#wakeWatch(watch)
+    this.cursors.end(() => true)
   }
 
   onClosed(connectionId: number): void {
@@ -175,7 +175,8 @@ export class PopLongPolls implements BrokerService {
       this.#polls.drop(pop)
       this.#forget(pop)
     }
-    const woken = this.#dropWoken((pop) => pop.connectionId === connectionId)
+    this.#byConnection.delete(connectionId)
+    const woken = this.#dropWoken((pop) => pop.ticket.connectionId === connectionId)
     return [...suspended, ...woken].map(({ ticket }) => ticket)
   }
 
@@ -191,73 +192,44 @@ export class PopLongPolls implements BrokerService {
   }
 
   checkInvariants(): void {
-    const byWatch = Array.from(this.#watches.values(), ({ pops }) => pops)
-    this.#polls.checkInvariants(byWatch, this.#byConnection.values())
+    const cursors = [...this.cursors.all()]
+    this.cursors.checkInvariants()
+    this.#polls.checkInvariants(
+      cursors.map(({ polls }) => polls),
+      this.#byConnection.values(),
+    )
     assert(this.size <= this.#maxSuspended, 'the suspended pops are bounded')
-    for (const watch of this.#watches.values()) {
-      const notices = [...watch.pops].filter(({ isNotice }) => isNotice)
-      assert(notices.length === watch.noticeCount, 'a watch counts its notification requests')
-      const isWoken = watch.queues.every((queue) => this.#byQueue.get(queue)?.has(watch))
-      assert(isWoken, 'each queue of a watch wakes it')
-    }
-    for (const [queue, watches] of this.#byQueue) {
-      assert(queue.waiters >= watches.size, 'a queue counts its watches')
-      for (const { pops } of watches) assert(pops.size > 0, 'a watch ends with its last pop')
+    for (const { polls, noticeCount } of cursors) {
+      const notices = [...polls].filter(({ isNotice }) => isNotice)
+      assert(notices.length === noticeCount, 'a cursor counts its notification requests')
     }
   }
 
   #dropWoken(isGone: (pop: PopLongPoll) => boolean): readonly PopLongPoll[] {
     const gone = this.#polls.dropWoken(isGone)
     // The messages that woke them are still available to other pops.
-    for (const { topic, group, queueId } of gone) this.wakeOne(topic, group, queueId)
+    for (const { cursor, queueId } of gone) this.wakeOne(cursor.topic, cursor.group, queueId)
     return gone
   }
 
-  #wakeTopic(topic: string): void {
-    for (const watch of [...this.#watches.values()]) {
-      if (watch.topic === topic || watch.retryTopics.includes(topic)) this.#wakeWatch(watch)
-    }
+  #endCursors(topic: string): void {
+    this.cursors.end((cursor) => cursor.topic === topic || cursor.retryTopics.includes(topic))
   }
 
-  #wakeWatch(watch: Watch): void {
-    for (const pop of [...watch.pops]) this.#polls.wake(pop)
+  #wakeCursor({ polls }: PopCursor): void {
+    for (const pop of polls) this.#polls.wake(pop)
   }
 
   #forget(pop: PopLongPoll): void {
-    const ofConnection = this.#byConnection.get(pop.connectionId)
-    if (ofConnection?.delete(pop) && ofConnection.size === 0) {
-      this.#byConnection.delete(pop.connectionId)
-    }
-    const key = keyOf(pop.topic, pop.group)
-    const watch = this.#watches.get(key)
-    if (!watch?.pops.delete(pop)) return
-    if (pop.isNotice) watch.noticeCount -= 1
-    if (watch.pops.size > 0) return
-    this.#watches.delete(key)
-    for (const queue of watch.queues) this.#unwatchQueue(queue, watch)
-  }
-
-  #watchQueue(queue: PopQueue, watch: Watch): void {
-    queue.waiters += 1
-    const watches = this.#byQueue.get(queue)
-    if (watches === undefined) this.#byQueue.set(queue, new Set([watch]))
-    else watches.add(watch)
-  }
-
-  #unwatchQueue(queue: PopQueue, watch: Watch): void {
-    queue.waiters -= 1
-    const watches = this.#byQueue.get(queue)
-    if (watches?.delete(watch) && watches.size === 0) this.#byQueue.delete(queue)
+    // Its set stays until the connection closes, because the next pop follows soon.
+    this.#byConnection.get(pop.ticket.connectionId)?.delete(pop)
+    if (pop.cursor.polls.delete(pop) && pop.isNotice) pop.cursor.noticeCount -= 1
   }
 }
 
 /** Messages in a retry topic have already passed the consumer group's filter. */
-function wants(pop: PopLongPoll, queue: PopQueue, tagsCode: number): boolean {
-  if (queue.topic !== pop.topic) return true
+function wants(pop: PopLongPoll, queue: QueueView, tagsCode: number): boolean {
+  if (queue.topic !== pop.cursor.topic) return true
   if (pop.queueId >= 0 && pop.queueId !== queue.queueId) return false
   return passesTags(pop.subscription, tagsCode)
-}
-
-function keyOf(topic: string, group: string): string {
-  return `${topic}@${group}`
 }

@@ -12,16 +12,12 @@ import { tagSubscription } from '../groups/subscription.ts'
 import { MAX_MESSAGES_PER_POP } from './checkpoint.ts'
 import type { OrderedQueues } from './order/ordered-queues.ts'
 import type { PopPositions } from './pop-positions.ts'
-import { checkGroup, checkPoll, checkTopic, readPoll } from './pop-request.ts'
+import { checkGroup, checkPoll, checkTopic, type PopRequest, readPoll } from './pop-request.ts'
 import { flowControlRemark } from './pop-responses.ts'
 import { PopScan, type PopScanResult } from './pop-scan.ts'
 import { popRetryTopicsOf } from './receipt.ts'
-import { startLongPoll, type WaitingRequest } from './start-long-poll.ts'
 
-interface Notification extends WaitingRequest {
-  readonly isOrdered: boolean
-  readonly attemptId: string | undefined
-}
+type Notification = Omit<PopRequest, 'maxMessages' | 'invisibleMs' | 'fromFirst'>
 
 export class PeekHandler {
   readonly #context: BrokerContext
@@ -101,7 +97,7 @@ export class PeekHandler {
   }
 
   #notify(wanted: Notification, ticket: Ticket): void {
-    const { clock, role, respond } = this.#context
+    const { clock, popLongPolls, role, respond } = this.#context
     this.#context.readers.notePop(wanted.topic.topicName, wanted.group, clock.monotonicMs())
     if (this.#hasMessage(wanted)) {
       respond(ticket, noticeResponse(true, false))
@@ -109,7 +105,8 @@ export class PeekHandler {
     }
     const mayWait = clock.monotonicMs() < wanted.deadlineMs && !role.isDraining && !ticket.oneWay
     const resume = (): void => this.#resume(wanted, ticket)
-    if (mayWait && startLongPoll(this.#context, wanted, ticket, resume, true)) return
+    const cursor = mayWait && popLongPolls.cursors.obtain(wanted.topic.topicName, wanted.group)
+    if (cursor && popLongPolls.hold(cursor, wanted, ticket, resume, true)) return
     respond(ticket, noticeResponse(false, mayWait))
   }
 

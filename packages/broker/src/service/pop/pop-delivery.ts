@@ -7,6 +7,7 @@ import type { ErrorCode } from '@ringledger/base'
 import { ResponseCode } from '@ringledger/protocol'
 import { NO_MEMORY_REMARK } from '../../shared/client-memory.ts'
 import type { AppendResult } from '../../shared/core-port-api.ts'
+import { popHeader, type QueueMessages, sizeOfMessages } from '../../shared/pop/popped.ts'
 import { reauthorizeConsumer } from '../context/authorize.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { failureResponse, respondLater } from '../context/failures.ts'
@@ -17,18 +18,14 @@ import type { Receiver } from '../quotas/quotas.ts'
 import { afterFetch } from '../scan/after-fetch.ts'
 import type { CheckpointLog } from './checkpoint-log.ts'
 import { holdBack } from './held-back-pops.ts'
+import type { PopCursor } from './long-polling.ts'
 import type { OrderedQueues } from './order/ordered-queues.ts'
 import type { PopPositions } from './pop-positions.ts'
+import type { PopQueue } from './pop-queue.ts'
 import type { PopRequest } from './pop-request.ts'
-import {
-  type DeliveredQueue,
-  emptyResponse,
-  flowControlRemark,
-  type OnPopped,
-} from './pop-responses.ts'
+import { flowControlRemark, type OnPopped } from './pop-responses.ts'
 import { messageCountOf, PopScan, type PopScanResult } from './pop-scan.ts'
 import { ORDERED_QUEUE_ID } from './receipt.ts'
-import { startLongPoll } from './start-long-poll.ts'
 
 /** All checkpoints are in queue 0 of the revive topic. */
 const REVIVE_QUEUE_ID = 0
@@ -37,6 +34,18 @@ const NOTHING: PopScanResult = { queues: [], restCount: 0, hasUnread: false, del
 export interface Pop extends PopRequest, Receiver {
   /** Gets the messages. Every other outcome goes to the ticket. */
   readonly onPopped: OnPopped
+  /** Kept for its next scan. */
+  cursor: PopCursor | undefined
+}
+
+/** A pop that waits for its checkpoints. */
+interface TakenPop {
+  readonly pop: Pop
+  readonly ticket: Ticket
+  readonly found: PopScanResult
+  readonly sizeBytes: number
+  readonly popTimeMs: number
+  readonly endPosition: number
 }
 
 function reviveQueueOf({ isOrdered }: PopRequest): number {
@@ -68,7 +77,8 @@ export class PopDelivery {
     if (ticket.oneWay) return
     const { clock, connections, popLongPolls, quotas, settings, topics } = this.#context
     const { topicName } = pop.topic
-    this.#context.readers.notePop(topicName, pop.group, clock.monotonicMs())
+    const nowMs = clock.monotonicMs()
+    this.#context.readers.notePop(topicName, pop.group, nowMs)
     const scan = this.#scanOf(pop)
     const order = scan.drawOrder()
     const read = (): PopScanResult | undefined => {
@@ -87,7 +97,8 @@ export class PopDelivery {
       }
       const limits = quotas.capped(pop, most)
       const allowance = this.#context.memory.allowanceOf(ticket)
-      return scan.run(limits === most ? pop : { ...pop, ...limits }, order, true, allowance)
+      const cursor = pop.isOrdered ? undefined : this.#withPositions(this.#cursorOf(pop), nowMs)
+      return scan.run(limits === most ? pop : { ...pop, ...limits }, order, true, allowance, cursor)
     }
     afterFetch(this.#context, ticket, read, (found) => {
       // The message that woke this pop is still there for others.
@@ -98,6 +109,22 @@ export class PopDelivery {
       else this.#reject(pop, ticket, this.#log.limit.reject(pop.group))
       return undefined
     })
+  }
+
+  #cursorOf(pop: Pop): PopCursor {
+    if (pop.cursor?.hasEnded !== false) {
+      pop.cursor = this.#context.popLongPolls.cursors.obtain(pop.topic.topicName, pop.group)
+    }
+    return pop.cursor
+  }
+
+  #withPositions(cursor: PopCursor, nowMs: number): PopCursor {
+    if (nowMs >= cursor.copiesUntilMs) cursor.copiesUntilMs = 0
+    for (const one of cursor.allQueues) {
+      if (one.position?.isDropped === false) continue
+      one.position = this.#log.queueOf(one.queue.topic, cursor.group, one.queue.queueId)
+    }
+    return cursor
   }
 
   #reauthorize({ caller, group, topic, queueId }: Pop, ticket: Ticket): void {
@@ -118,7 +145,7 @@ export class PopDelivery {
   #reject(pop: PopRequest, ticket: Ticket, remark: string): void {
     const { respond, clock } = this.#context
     const head = { popTimeMs: clock.wallMs(), reviveQueueId: reviveQueueOf(pop), restCount: 0 }
-    respond(ticket, { ...emptyResponse(pop, head, ResponseCode.POLLING_FULL), remark })
+    respond(ticket, { ...popHeader(pop, head, [], ResponseCode.POLLING_FULL), remark })
   }
 
   #holdBack(pop: Pop, ticket: Ticket, neededBytes: number): void {
@@ -147,15 +174,15 @@ export class PopDelivery {
     }
     const code = isOver ? ResponseCode.POLLING_TIMEOUT : ResponseCode.POLLING_FULL
     const head = { popTimeMs: clock.wallMs(), reviveQueueId: reviveQueueOf(pop), restCount }
-    this.#context.respond(ticket, emptyResponse(pop, head, code))
+    this.#context.respond(ticket, popHeader(pop, head, [], code))
   }
 
   #hold(pop: Pop, ticket: Ticket, delayMs: number): boolean {
-    const deadlineMs = Math.min(pop.deadlineMs, this.#context.clock.monotonicMs() + delayMs)
-    const poll = delayMs > 0 ? { ...pop, deadlineMs } : pop
-    return startLongPoll(this.#context, poll, ticket, () =>
-      this.#resume(pop, ticket, delayMs === 0),
-    )
+    const { clock, popLongPolls } = this.#context
+    const delayedToMs = delayMs > 0 ? clock.monotonicMs() + delayMs : pop.deadlineMs
+    const awaited = delayedToMs < pop.deadlineMs ? { ...pop, deadlineMs: delayedToMs } : pop
+    const resume = (): void => this.#resume(pop, ticket, delayMs === 0)
+    return popLongPolls.hold(this.#cursorOf(pop), awaited, ticket, resume)
   }
 
   #resume(suspended: Pop, ticket: Ticket, isFirst: boolean): void {
@@ -166,65 +193,70 @@ export class PopDelivery {
       respond(ticket, failureResponse(this.#context, appendFailure(code)))
       return
     }
-    respondLater(this.#context, ticket, () => this.pop({ ...suspended, topic }, ticket, isFirst))
+    const pop = topic === suspended.topic ? suspended : { ...suspended, topic }
+    respondLater(this.#context, ticket, () => this.pop(pop, ticket, isFirst))
   }
 
   #deliver(pop: Pop, ticket: Ticket, found: PopScanResult): void {
-    const { clock, memory, popLongPolls } = this.#context
-    const scan = this.#scanOf(pop)
-    const sizeBytes = found.queues.reduce((sum, { bytes }) => sum + bytes.length, 0)
+    const { clock, memory, quotas, store } = this.#context
+    let sizeBytes = 0
+    for (const queue of found.queues) sizeBytes += sizeOfMessages(queue)
     memory.count(ticket, sizeBytes)
-    this.#context.quotas.chargeReceive(pop, messageCountOf(found.queues), sizeBytes)
-    const popTimeMs = clock.wallMs()
-    const delivered: DeliveredQueue[] = []
-    let failure: ErrorCode = 'BUSY'
-    let waiting = 1
-    const finish = (): void => {
-      waiting -= 1
-      if (waiting > 0) return
-      memory.count(ticket, -sizeBytes)
-      if (delivered.length === 0) {
-        this.#context.respond(ticket, failureResponse(this.#context, appendFailure(failure)))
-      } else this.#respond(pop, popTimeMs, delivered, found.restCount)
-      scan.release(found.queues)
-      const hasRest = found.restCount > 0 || delivered.length < found.queues.length
-      if (hasRest) popLongPolls.wakeOne(pop.topic.topicName, pop.group, pop.queueId)
-    }
-    if (pop.isOrdered) {
-      for (const queue of found.queues) {
-        waiting += 1
-        const onWritten = (result: AppendResult, counts?: readonly number[]): void => {
-          if (result.ok) delivered.push({ ...queue, counts })
-          else failure = result.code
-          finish()
-        }
-        this.#ordered.take(pop, queue, popTimeMs, onWritten)
-      }
-      finish()
-      return
-    }
-    const nowMs = clock.monotonicMs()
-    const checkpoints = found.queues.map((one) => {
-      const queue = this.#log.queueOf(one.topic, pop.group, one.queueId)
-      return this.#log.open(queue, one, popTimeMs, pop.invisibleMs, nowMs)
-    })
-    this.#log.afterRound((code) => {
-      failure = code ?? failure
-      delivered.push(...found.queues.filter((_, at) => checkpoints[at]?.id !== -1))
-      finish()
+    quotas.chargeReceive(pop, messageCountOf(found.queues), sizeBytes)
+    const endPosition = store.dispatchedPosition
+    const taken = { pop, ticket, found, sizeBytes, popTimeMs: clock.wallMs(), endPosition }
+    if (pop.isOrdered) this.#takeOrdered(taken)
+    else this.#takeUnordered(taken)
+  }
+
+  #takeUnordered(taken: TakenPop): void {
+    const { pop, found, popTimeMs } = taken
+    const nowMs = this.#context.clock.monotonicMs()
+    const checkpoints = found.queues.map((queue) =>
+      this.#log.open(this.#positionIn(pop, queue), queue, popTimeMs, pop.invisibleMs, nowMs),
+    )
+    this.#log.afterRound((failure) => {
+      const { queues } = found
+      const committed = failure ? queues.filter((_, at) => checkpoints[at]?.id !== -1) : queues
+      this.#finish(taken, committed, failure)
     })
   }
 
-  #respond(
-    pop: Pop,
-    popTimeMs: number,
-    delivered: readonly DeliveredQueue[],
-    restCount: number,
-  ): void {
-    const { stats } = this.#context
-    pop.onPopped({ popTimeMs, reviveQueueId: reviveQueueOf(pop), restCount, queues: delivered })
-    for (const { topic, offsets, bytes } of delivered) {
-      stats.pulled(topic, pop.group, offsets.length, bytes.length)
+  #positionIn({ cursor, group }: Pop, { topic, queueId }: QueueMessages): PopQueue {
+    const known = topic === cursor?.topic ? cursor.queues[queueId]?.position : undefined
+    return (known as PopQueue | undefined) ?? this.#log.queueOf(topic, group, queueId)
+  }
+
+  #takeOrdered(taken: TakenPop): void {
+    const { pop, found, popTimeMs } = taken
+    const committed: QueueMessages[] = []
+    let failure: ErrorCode | undefined
+    let waiting = found.queues.length
+    for (const queue of found.queues) {
+      const onWritten = (result: AppendResult, counts?: readonly number[]): void => {
+        if (result.ok) committed.push({ ...queue, counts })
+        else failure = result.code
+        waiting -= 1
+        if (waiting === 0) this.#finish(taken, committed, failure)
+      }
+      this.#ordered.take(pop, queue, popTimeMs, onWritten)
     }
+  }
+
+  /** `queues`: those whose checkpoints have committed. */
+  #finish(taken: TakenPop, queues: readonly QueueMessages[], failure: ErrorCode = 'BUSY'): void {
+    const { memory, popLongPolls, respond, stats } = this.#context
+    const { pop, ticket, found, popTimeMs, endPosition } = taken
+    const { restCount } = found
+    const reviveQueueId = reviveQueueOf(pop)
+    memory.count(ticket, -taken.sizeBytes)
+    if (queues.length === 0) respond(ticket, failureResponse(this.#context, appendFailure(failure)))
+    else pop.onPopped({ popTimeMs, reviveQueueId, restCount, queues, endPosition })
+    for (const queue of queues) {
+      stats.pulled(queue.topic, pop.group, queue.offsets.length, sizeOfMessages(queue))
+    }
+    this.#scanOf(pop).release(found.queues)
+    const hasRest = restCount > 0 || queues.length < found.queues.length
+    if (hasRest) popLongPolls.wakeOne(pop.topic.topicName, pop.group, pop.queueId)
   }
 }

@@ -90,7 +90,7 @@ export function readPop(
   return {
     maxMessages: checkMaxMessages(extInt(ext, 'maxMsgNums'), context),
     invisibleMs: checkInvisibleTime(extLong(ext, 'invisibleTime')),
-    clientAheadMs: clientAheadMsOf(request, context),
+    clientAheadMs: clientAheadMsOf(extLong(ext, 'bornTime', 0), context),
     ...readPoll(request),
     fromFirst: extInt(ext, 'initMode', FROM_FIRST) === FROM_FIRST,
     isOrdered: extBool(ext, 'order', false),
@@ -167,7 +167,7 @@ export function checkPoll(
   return { group, topic, queueId, subscription, deadlineMs: nowMs + waitMs }
 }
 
-/** How long the request may wait from now on. Its `bornTime` is from another clock, and is ignored. */
+/** How long the request may wait from now on. Its `bornTime`, from another clock, is ignored. */
 export function waitOf({ ext }: BrokerRequest): number {
   return Math.max(0, Math.min(extLong(ext, 'pollTime', 0), MAX_POLL_MS))
 }
@@ -176,8 +176,8 @@ export function waitOf({ ext }: BrokerRequest): number {
  * Java's consumer silently drops messages once its own clock has passed `popTime + invisibleTime`.
  * The response therefore adds the lead of that clock to the invisible time that it reports.
  */
-function clientAheadMsOf({ ext }: BrokerRequest, { clock }: Needs<'clock'>): number {
-  const aheadMs = extLong(ext, 'bornTime', 0) - clock.wallMs()
+export function clientAheadMsOf(bornTimeMs: number, { clock }: Needs<'clock'>): number {
+  const aheadMs = bornTimeMs - clock.wallMs()
   return Math.max(0, Math.min(aheadMs, MAX_CLIENT_AHEAD_MS))
 }
 

@@ -7,41 +7,27 @@ import {
   messageSize,
   msgTotalSize,
   PropertyName,
-  ResponseCode,
 } from '@ringledger/protocol'
+import {
+  type InvisibleTime,
+  type Popped,
+  popHeader,
+  type QueueMessages,
+  reportedInvisibleMs,
+  startOffsetOf,
+} from '../../shared/pop/popped.ts'
 import type { Response } from '../context/request.ts'
-import type { PopParameters, PopRequest } from './pop-request.ts'
-import { type Receipt, receiptText, topicMark } from './receipt.ts'
-import type { ScannedQueue } from './scanned-messages.ts'
+import { ORDERED_QUEUE_ID, type Receipt, receiptText, topicMark } from './receipt.ts'
 
 /** Capacity for the messages of a typical pop. */
 const MIN_BODY_BYTES = 64 * 1024
 const MAX_KEPT_BYTES = 512 * 1024
 const NOTHING = Buffer.alloc(0)
 
-export interface PopHead {
-  readonly popTimeMs: number
-  readonly reviveQueueId: number
-  readonly restCount: number
-}
-
-export interface DeliveredQueue extends ScannedQueue {
-  /** How often each message was popped before, if they are consumed in order. */
-  readonly counts?: readonly number[] | undefined
-}
-
-/** The result of a pop. The bytes of its messages are valid only during the callback. */
-export interface Popped extends PopHead {
-  readonly queues: readonly DeliveredQueue[]
-}
-
 export type OnPopped = (popped: Popped) => void
 
-type RequestedPop = Pick<PopParameters, 'topic' | 'invisibleMs' | 'clientAheadMs' | 'isOrdered'>
-
-/** The time after `popTime` at which the client's clock reaches the end of the invisibility. */
-function reportedInvisibleMs(pop: Pick<RequestedPop, 'invisibleMs' | 'clientAheadMs'>): number {
-  return pop.invisibleMs + (pop.clientAheadMs ?? 0)
+interface RequestedPop extends InvisibleTime {
+  readonly topic: string
 }
 
 /** Builds pop responses. Their bodies share memory, so send each before building the next. */
@@ -56,13 +42,9 @@ export class PopResponses {
   }
 
   make(pop: RequestedPop, popped: Popped): Response {
-    const ext = foundExt(pop, popped)
-    return {
-      code: ResponseCode.SUCCESS,
-      remark: 'FOUND',
-      ext,
-      body: this.#bodyOf(pop, popped),
-    }
+    const { code, remark, ext } = popHeader(pop, popped, popped.queues)
+    if (popped.reviveQueueId === ORDERED_QUEUE_ID) ext.orderCountInfo = countInfo(popped.queues)
+    return { code, remark, ext, body: this.#bodyOf(pop, popped) }
   }
 
   #bodyOf(pop: RequestedPop, { queues, popTimeMs, reviveQueueId }: Popped): Buffer {
@@ -71,7 +53,7 @@ export class PopResponses {
     if (queues.length === 1 && first?.topic === topicName) return first.bytes
     this.#bodyBytes = 0
     for (const queue of queues) {
-      const startOffset = queue.offsets[0] as number
+      const startOffset = startOffsetOf(queue)
       const receipt = {
         startOffset,
         popTimeMs,
@@ -88,7 +70,7 @@ export class PopResponses {
 
   /** Adds redelivered messages under the requested topic's name, each with its receipt. */
   #addRedelivered(
-    { topic, queueId, offsets, bytes, counts }: DeliveredQueue,
+    { topic, queueId, offsets, bytes, counts }: QueueMessages,
     requestedTopic: Buffer,
     of: Receipt,
   ): void {
@@ -130,27 +112,8 @@ export class PopResponses {
   }
 }
 
-/** Clients parse the numeric fields of empty responses too. */
-export function emptyResponse(pop: PopRequest, head: PopHead, code: number): Response {
-  const ext = { ...headExt(pop, head), startOffsetInfo: '', msgOffsetInfo: '' }
-  return { code, remark: 'NO_MESSAGE_IN_QUEUE', ext }
-}
-
-function foundExt(pop: RequestedPop, popped: Popped): Record<string, string> {
-  const { queues } = popped
-  const ext = headExt(pop, popped)
-  ext.startOffsetInfo = queues
-    .map(({ topic, queueId, offsets }) => `${topicMark(topic)} ${queueId} ${offsets[0]}`)
-    .join(';')
-  ext.msgOffsetInfo = queues
-    .map(({ topic, queueId, offsets }) => `${topicMark(topic)} ${queueId} ${offsets.join(',')}`)
-    .join(';')
-  if (pop.isOrdered) ext.orderCountInfo = countInfo(queues)
-  return ext
-}
-
 /** A count for each message that was popped before, and the lowest one of each queue. */
-function countInfo(delivered: readonly DeliveredQueue[]): string {
+function countInfo(delivered: readonly QueueMessages[]): string {
   const parts: string[] = []
   for (const { topic, queueId, offsets, counts = [] } of delivered) {
     const mark = topicMark(topic)
@@ -160,18 +123,6 @@ function countInfo(delivered: readonly DeliveredQueue[]): string {
     parts.push(`${mark} ${queueId} ${Math.min(...counts)}`)
   }
   return parts.join(';')
-}
-
-function headExt(
-  pop: Pick<RequestedPop, 'invisibleMs' | 'clientAheadMs'>,
-  { popTimeMs, reviveQueueId, restCount }: PopHead,
-): Record<string, string> {
-  return {
-    popTime: String(popTimeMs),
-    invisibleTime: String(reportedInvisibleMs(pop)),
-    reviveQid: String(reviveQueueId),
-    restNum: String(restCount),
-  }
 }
 
 /** The remark for a pop that flow control has kept from its messages. */

@@ -1,12 +1,14 @@
 /**
  * Finds the messages of a pop. It reads the topic's queues, from a random one or by priority, and
- * the retry topics, which sometimes come first. Invariant: only messages that this replica could
- * read are delivered.
+ * the retry topics, which sometimes come first. Invariant: a message is verified before its
+ * checkpoint unless it is in the arena, and no tag must be compared.
  */
 
 import { ResponseCode } from '@ringledger/protocol'
 import { PENDING } from '@ringledger/store'
 import type { TopicConfig } from '@ringledger/store/state'
+import { isPlain } from '../../settings/node-settings.ts'
+import { sizeOfMessages } from '../../shared/pop/popped.ts'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { beginsAtFirst } from '../groups/initial-offsets.ts'
@@ -20,6 +22,7 @@ import { type PullLimits, PullScan } from '../scan/pull-scan.ts'
 import { type Allowance, allowanceAfter } from '../scan/response-memory.ts'
 import { isLiteQueue } from '../topics/lite-names.ts'
 import { MAX_MESSAGES_PER_POP } from './checkpoint.ts'
+import { type Cursor, type CursorQueue, isCaughtUp } from './cursors.ts'
 import { HeadReader } from './order/head-reader.ts'
 import type { KeyWindow } from './order/key-window.ts'
 import { keyOfMessage } from './order/message-key.ts'
@@ -32,10 +35,13 @@ import { hasTag, offsetAfterMissing, type ScannedQueue } from './scanned-message
 const MAX_STARTS = 2
 /** The queues of one pop whose history is fetched together. */
 const MAX_FETCHED_QUEUES = 8
-/** In key order, a pop looks ahead in each queue by so many batches. It continues in a later round. */
+/** In key order, a pop looks ahead in each queue by so many batches per round. */
 const MAX_LOOK_AHEADS = 8
 /** Fits into a pooled buffer. */
 const LOOK_AHEAD_BYTES = 64 * 1024
+/** Of one queue. With their entry headers they fit into a delivery. */
+const MAX_UNCOPIED_BYTES = 512 * 1024
+const NO_TOPICS: readonly string[] = []
 const NO_BYTES = Buffer.alloc(0)
 
 export interface PopScanResult {
@@ -102,6 +108,8 @@ export class PopScan {
   /** Queues that the pop has passed, because their next messages are only in the bucket. */
   #unfetched: { readonly queue: QueueView; readonly offset: number }[] = []
   #byPriority = false
+  #cursor: Cursor | undefined
+  #mustCopy = true
 
   constructor(context: PopScanContext, positions: ScanPositions) {
     this.#context = context
@@ -118,26 +126,30 @@ export class PopScan {
     return { retryDice: random(), queueDice: random() }
   }
 
-  /** Runs as an attempt. Without `mayWait` it never aborts, and takes only what is in memory. */
+  /**
+   * Runs as an attempt. Without `mayWait` it never aborts, and takes only what is in memory. With a
+   * cursor, whose positions must be set, it may leave the copying to the socket's thread.
+   */
   run(
     pop: PopRequest,
     { retryDice, queueDice }: ScanOrder,
     mayWait = true,
     allowance?: Allowance,
+    cursor?: Cursor,
   ): PopScanResult {
-    const { topics, settings } = this.#context
+    const { settings } = this.#context
     const byPriority = !pop.isOrdered && readsByPriority(pop, this.#context)
-    this.#begin(mayWait, byPriority, allowance)
+    this.#begin(mayWait, byPriority, allowance, cursor)
     const retryFirst = byPriority
       ? settings.popFromRetryProbabilityForPriority
       : settings.popFromRetryProbability
     // The retries of an ordered pop are from before its consumer group was ordered: the oldest.
     const isRetryFirst = pop.isOrdered || retryDice * 100 < retryFirst
-    const retryTopics = isLiteQueue(pop.topic.topicName)
-      ? []
-      : popRetryTopicsOf(pop.topic.topicName, pop.group).filter((name) => topics.get(name))
+    const retryTopics = this.#retryTopicsOf(pop)
+    // The broker thread must see retries, and then builds the whole response.
+    this.#mustCopy ||= retryTopics.length > 0
     if (isRetryFirst) for (const topic of retryTopics) this.#take(pop, topic, 0)
-    if (pop.queueId >= 0) this.#take(pop, pop.topic.topicName, pop.queueId)
+    if (pop.queueId >= 0) this.#takeOwn(pop, pop.queueId)
     else if (byPriority) this.#takeByPriority(pop)
     else this.#takeAny(pop, queueDice)
     if (!isRetryFirst) for (const topic of retryTopics) this.#take(pop, topic, 0)
@@ -163,7 +175,15 @@ export class PopScan {
     return this.#finish()
   }
 
-  #begin(mayWait: boolean, byPriority: boolean, allowance?: Allowance): void {
+  /** Those that may have messages for the pop. */
+  #retryTopicsOf({ topic: { topicName }, group }: PopRequest): readonly string[] {
+    if (this.#cursor?.retryQueues.every(isCaughtUp) || isLiteQueue(topicName)) return NO_TOPICS
+    return popRetryTopicsOf(topicName, group).filter((name) => this.#context.topics.get(name))
+  }
+
+  #begin(mayWait: boolean, byPriority: boolean, allowance?: Allowance, cursor?: Cursor): void {
+    this.#cursor = cursor
+    this.#mustCopy = cursor?.copiesUntilMs !== 0
     this.#allowance = allowance
     this.#neededBytes = 0
     this.#delayMs = 0
@@ -199,30 +219,36 @@ export class PopScan {
   }
 
   #takeAny(pop: PopRequest, dice: number): void {
-    const { topicName, readQueueNums } = pop.topic
+    const { readQueueNums } = pop.topic
     const first = Math.floor(dice * readQueueNums)
     for (let at = 0; at < readQueueNums; at++) {
-      this.#take(pop, topicName, (first + at) % readQueueNums)
+      this.#takeOwn(pop, (first + at) % readQueueNums)
     }
   }
 
   #takeByPriority(pop: PopRequest): void {
-    const { topicName, readQueueNums } = pop.topic
+    const { readQueueNums } = pop.topic
     const { priorityOrderAsc } = this.#context.settings
     for (let at = 0; at < readQueueNums; at++) {
-      this.#take(pop, topicName, priorityOrderAsc ? readQueueNums - 1 - at : at)
+      this.#takeOwn(pop, priorityOrderAsc ? readQueueNums - 1 - at : at)
     }
   }
 
-  #take(pop: PopRequest, topic: string, queueId: number): void {
-    this.#positions.applyReset(topic, pop.group, queueId)
-    const queue = this.#context.store.queues.find(topic, queueId)
+  #takeOwn(pop: PopRequest, queueId: number): void {
+    const known = this.#cursor?.queues[queueId]
+    if (known === undefined || !isCaughtUp(known))
+      this.#take(pop, pop.topic.topicName, queueId, known)
+  }
+
+  #take(pop: PopRequest, topic: string, queueId: number, known?: CursorQueue): void {
+    if (known === undefined) this.#positions.applyReset(topic, pop.group, queueId)
+    const queue = known?.queue ?? this.#context.store.queues.find(topic, queueId)
     if (queue === undefined || queue.maxOffset === 0) {
       this.#beginEmpty(pop, topic, queueId)
       return
     }
     if (this.#positions.isBlocked?.(pop, topic, queueId)) return
-    let offset = this.#positions.next(topic, pop.group, queueId)
+    let offset = known?.position?.next() ?? this.#positions.next(topic, pop.group, queueId)
     const { reads } = this.#context.store
     if (offset < 0) offset = reads.blocking('first offset', () => this.#firstOffset(pop, queue))
     if (offset === queue.maxOffset) return
@@ -283,7 +309,7 @@ export class PopScan {
   #keep(found: ScannedQueue): void {
     this.#found.push(found)
     this.#messageCount += found.offsets.length
-    this.#sizeBytes += found.bytes.length
+    this.#sizeBytes += sizeOfMessages(found)
   }
 
   /** Ends the scan, or the small messages of other queues could pass a large one forever. */
@@ -378,8 +404,10 @@ export class PopScan {
       const place = { topic, queueId, queueOffset: scan.corruptOffset }
       if (recover(this.#context, place) === 'repaired') this.#hasUnread = true
     }
-    if (scan.code === ResponseCode.SUCCESS)
+    if (scan.code === ResponseCode.SUCCESS) {
+      if (this.#mayLeaveCopy(topic, subscription)) return this.#keepUncopied(queue, from)
       return this.#readFound(pop, queue, from, subscription, window)
+    }
     if (scan.nextBeginOffset !== from) this.#skip(pop.group, queue, scan.nextBeginOffset, window)
     return scan.nextBeginOffset
   }
@@ -397,6 +425,39 @@ export class PopScan {
     // Later queues have a lower priority.
     this.#isCut ||= this.#byPriority
     return true
+  }
+
+  /**
+   * The checkpoint would precede the verification. After it, a message with another tag of the same
+   * hash could come back as a retry, and a consumer group would pass a corrupt file.
+   */
+  #mayLeaveCopy(topic: string, { tags }: Subscription): boolean {
+    const { settings, store } = this.#context
+    const scan = this.#scan
+    if (this.#mustCopy || tags.length > 0 || scan.totalBytes > MAX_UNCOPIED_BYTES) return false
+    if (isPlain(settings) || !isCopiedAtOnce(scan, topic, this.#context)) return false
+    const first = scan.physicalOffsets[0] as number
+    return first >= store.logFirstPosition && store.reader.isAtTail(first)
+  }
+
+  #keepUncopied({ topic, queueId }: QueueView, fromOffset: number): number {
+    const {
+      count,
+      queueOffsets,
+      physicalOffsets,
+      sizesBytes,
+      nextBeginOffset: nextOffset,
+    } = this.#scan
+    const offsets = new Array<number>(count)
+    const ranges = new Array<number>(2 * count)
+    for (let at = 0; at < count; at++) {
+      offsets[at] = queueOffsets[at] as number
+      ranges[2 * at] = physicalOffsets[at] as number
+      ranges[2 * at + 1] = sizesBytes[at] as number
+    }
+    const bytes = NO_BYTES
+    this.#keep({ topic, queueId, offsets, bytes, buffer: bytes, fromOffset, nextOffset, ranges })
+    return nextOffset
   }
 
   #readFound(

@@ -10,11 +10,20 @@ import { assert } from '@ringledger/base'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { StateRecord } from '@ringledger/store/state'
 import type { MetricSamples } from '../../metrics/samples.ts'
+import { isCopied, type Popped } from '../../shared/pop/popped.ts'
+import { Consumer, type PoppedFrame, type Recipient } from '../../shared/pop/popped-frames.ts'
 import type { RequestOrigin } from '../context/authorize.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext, Handler } from '../context/context.ts'
+import { respondLater } from '../context/failures.ts'
 import type { OpenCheckpoints } from '../context/open-work.ts'
-import { type BrokerRequest, RequestError, type Response, type Ticket } from '../context/request.ts'
+import {
+  type BrokerRequest,
+  RequestError,
+  type Response,
+  type SlotHandler,
+  type Ticket,
+} from '../context/request.ts'
 import { DeferredRequests } from '../messages/deferred-requests.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import {
@@ -29,17 +38,19 @@ import {
 import { AckRequests, changedResponse, type OnChanged, VOID_RECEIPT } from './acknowledgements.ts'
 import { CheckpointLog } from './checkpoint-log.ts'
 import { EarlyReceipts } from './early-receipts.ts'
-import { FastAcks } from './fast-acks.ts'
+import { NO_CLIENT } from './held-back-pops.ts'
 import { blockerOf, measureWindows } from './order/blocked-keys.ts'
 import { OrderedQueues } from './order/ordered-queues.ts'
 import { SingleKey } from './order/window.ts'
 import { PeekHandler } from './peek.ts'
 import { PopDelivery } from './pop-delivery.ts'
 import type { PopPositions } from './pop-positions.ts'
-import { checkPoll, type PopParameters, readPop } from './pop-request.ts'
+import { checkPoll, clientAheadMsOf, type PopParameters, readPop } from './pop-request.ts'
 import { type OnPopped, PopResponses } from './pop-responses.ts'
+import { PoppedMessages } from './popped-messages.ts'
 import { Redelivery } from './redelivery.ts'
 import { RetryMover } from './retry-mover.ts'
+import { SlotAcks } from './slot-acks.ts'
 
 interface LeaderState {
   readonly log: CheckpointLog
@@ -48,7 +59,7 @@ interface LeaderState {
   readonly delivery: PopDelivery
   readonly early: EarlyReceipts
   readonly acks: AckRequests
-  readonly fastAcks: FastAcks
+  readonly slotAcks: SlotAcks
   readonly peeks: PeekHandler
   readonly revive: Redelivery
   readonly mover: RetryMover
@@ -57,7 +68,7 @@ interface LeaderState {
 
 export class PopService implements BrokerService {
   readonly runsOn = 'leader'
-  readonly checksGrants = true
+  readonly popped: PoppedMessages
   readonly #context: BrokerContext
   readonly #responses: PopResponses
   #leading: LeaderState | undefined
@@ -73,6 +84,7 @@ export class PopService implements BrokerService {
 
   constructor(context: BrokerContext) {
     this.#context = context
+    this.popped = new PoppedMessages(context, (message) => this.release(message))
     this.#responses = new PopResponses(context.settings.brokerName)
     context.offsets.missed.windowOf = (queue) => this.#leading?.ordered.windows.keyedOf(queue)
   }
@@ -90,7 +102,7 @@ export class PopService implements BrokerService {
       ordered,
       delivery: new PopDelivery(context, log, positions, ordered),
       acks: new AckRequests(context, log, ordered, positions, early),
-      fastAcks: new FastAcks(context, log, ordered),
+      slotAcks: new SlotAcks(context, log, ordered),
       peeks: new PeekHandler(context, positions, ordered),
       revive: new Redelivery(context, log),
       mover: new RetryMover(context, positions),
@@ -232,11 +244,30 @@ export class PopService implements BrokerService {
     return this.#leading.early
   }
 
-  takeFrame(connectionId: number, frame: Buffer, start: number, end: number): boolean {
-    const leading = this.#leading
-    return (
-      leading?.log.isReplayed === true && leading.fastAcks.take(connectionId, frame, start, end)
-    )
+  /** How many append results of POP's records this term has had. */
+  get resultCount(): number {
+    return this.#leading?.log.resultCount ?? 0
+  }
+
+  /** Grants the slot of an authorized acknowledgement, if it has one. */
+  grantAcks({ grantSlot }: BrokerRequest, { topic, group }: PoppedMessage): void {
+    if (this.#leading?.log.isReplayed) grantSlot?.(this.#leading.slotAcks.handlerOf(topic, group))
+  }
+
+  /** Makes a message that its consumer has not got visible again, without counting an attempt. */
+  release(message: PoppedMessage): void {
+    const change = { invisibleMs: 1, isSuspended: true }
+    respondLater(this.#context, NO_CLIENT, () => {
+      this.changeInvisibleTime(message, change, NO_CLIENT, () => {})
+    })
+  }
+
+  /** The socket's thread could not send the messages of a remoting pop. */
+  onReturned(connectionId: number, popped: PoppedFrame): void {
+    const { opaque, topic, group } = popped.recipient
+    const code = RequestCode.POP_MESSAGE
+    const ticket = { connectionId, opaque, oneWay: false, code, topic, group }
+    this.#respondWithCopies(ticket, popped.recipient, popped)
   }
 
   /**
@@ -262,6 +293,7 @@ export class PopService implements BrokerService {
       needsDistinctKeys: wanted.needsDistinctKeys,
       caller,
       onPopped,
+      cursor: undefined,
     }
     this.whenReplayed(ticket, ({ delivery }) => delivery.pop(pop, ticket))
   }
@@ -296,15 +328,51 @@ export class PopService implements BrokerService {
   }
 
   #onPop(request: BrokerRequest): undefined {
-    const { ticket } = request
     const wanted = readPop(request, this.#context)
-    this.pop(wanted, request, (popped) => {
-      this.#context.respond(ticket, this.#responses.make(wanted, popped))
+    if (!wanted.isOrdered) request.grantSlot?.(this.#popHandlerOf(wanted, request))
+    this.#popForRemoting(wanted, request)
+  }
+
+  #popHandlerOf(first: PopParameters, { code, caller }: RequestOrigin): SlotHandler {
+    return (ticket, { timeMs }) => {
+      const clientAheadMs = clientAheadMsOf(timeMs, this.#context)
+      const wanted = clientAheadMs === first.clientAheadMs ? first : { ...first, clientAheadMs }
+      ticket.topic = wanted.topic
+      ticket.group = wanted.group
+      this.#popForRemoting(wanted, { code, ticket, caller })
+      return true
+    }
+  }
+
+  #popForRemoting(wanted: PopParameters, origin: RequestOrigin): void {
+    const { ticket } = origin
+    this.pop(wanted, origin, (popped) => {
+      const recipient = {
+        consumer: Consumer.REMOTING,
+        opaque: ticket.opaque,
+        invisibleMs: wanted.invisibleMs,
+        clientAheadMs: wanted.clientAheadMs ?? 0,
+        maxAttempts: 0,
+        topic: wanted.topic,
+        group: wanted.group,
+        brokerName: '',
+        language: '',
+      }
+      const isSent = !popped.queues.some(isCopied) && this.popped.send(ticket, recipient, popped)
+      if (!isSent) this.#respondWithCopies(ticket, recipient, popped)
+    })
+  }
+
+  #respondWithCopies(ticket: Ticket, recipient: Recipient, popped: Popped): void {
+    this.popped.copy(ticket, recipient, popped, (copied) => {
+      this.#context.respond(ticket, this.#responses.make(recipient, copied))
     })
   }
 
   #onAck(request: BrokerRequest): undefined {
-    this.acknowledge([this.#messageIn(request)], request.ticket)
+    const message = this.#messageIn(request)
+    this.grantAcks(request, message)
+    this.acknowledge([message], request.ticket)
   }
 
   #onBatchAck(request: BrokerRequest): undefined {

@@ -3,11 +3,13 @@
  * from the pop response and sends it with the acknowledgement. Also defines the marks of POP's
  * retry topics in receipts.
  */
+
 import { LedgerError } from '@ringledger/base'
-import { isRetryTopic, retryTopicOf } from '@ringledger/protocol'
+import { retryTopicOf } from '@ringledger/protocol'
+import { topicMark } from '../../shared/pop/popped.ts'
 import { poppedTopicOf, popRetryTopicOf, popRetryTopicsOf } from '../topics/pop-retry-topics.ts'
 
-export { poppedTopicOf, popRetryTopicOf, popRetryTopicsOf }
+export { poppedTopicOf, popRetryTopicOf, popRetryTopicsOf, topicMark }
 
 /** The revive queue id in receipts of ordered messages. */
 export const ORDERED_QUEUE_ID = 999
@@ -50,12 +52,6 @@ export function receiptText(
   const { startOffset, popTimeMs, invisibleMs, reviveQueueId } = receipt
   const times = `${popTimeMs} ${invisibleMs} ${reviveQueueId}`
   return `${startOffset} ${times} ${topicMark(topic)} ${brokerName} ${queueId} ${queueOffset}`
-}
-
-/** 0: the topic itself, 1: its retry topic, 2: its retry topic in RocketMQ's V2 naming. */
-export function topicMark(topic: string): '0' | '1' | '2' {
-  if (!isRetryTopic(topic)) return '0'
-  return topic.includes('+') ? '2' : '1'
 }
 
 /** The topic that a mark stands for; undefined for an unknown mark. */

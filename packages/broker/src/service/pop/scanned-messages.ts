@@ -1,6 +1,7 @@
 /** The messages that a pop has read from one queue, and the checks that each of them gets. */
 
 import { ByteRange, findProperty, msgPropertiesRange, PropertyName } from '@ringledger/protocol'
+import type { QueueMessages } from '../../shared/pop/popped.ts'
 import type { Needs } from '../context/context.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { recover } from '../scan/found-messages.ts'
@@ -8,12 +9,7 @@ import { recover } from '../scan/found-messages.ts'
 const TAGS = Buffer.from(PropertyName.TAGS)
 const range = new ByteRange()
 
-export interface ScannedQueue {
-  readonly topic: string
-  readonly queueId: number
-  readonly offsets: readonly number[]
-  /** The messages, concatenated. */
-  readonly bytes: Buffer
+export interface ScannedQueue extends QueueMessages {
   /** The buffer behind `bytes`, valid until `release`. */
   readonly buffer: Buffer
   /** The consumer group's offset before this pop. */

@@ -40,6 +40,10 @@ import {
 import { writeDeliveryResponse } from '../../shared/delivery-writer.ts'
 import { opaqueOfResponse, RESPONSE_HEAD_BYTES } from '../../shared/grpc/call-records.ts'
 import type { ForwardedKinds } from '../../shared/leader-requests.ts'
+import { type PoppedFrame, readPoppedFrame } from '../../shared/pop/popped-frames.ts'
+import { type PoppedSink, writePoppedResponse } from '../../shared/pop/popped-responses.ts'
+import { RemotingSlots } from '../../shared/pop/remoting-slots.ts'
+import type { ConnectionSigner } from '../../shared/pop/slot-calls.ts'
 import { OpenBatch } from './open-batch.ts'
 
 const ENTRY_HEADER_BYTES = 48
@@ -86,6 +90,9 @@ export class FakeCorePort implements CorePort {
   cacheBytes: Buffer = Buffer.alloc(0)
   /** Called between the broker thread's decision and the copy. */
   beforeDelivery: (sources: DeliverySources, pieces: Pieces) => void = () => {}
+  /** The same for a pop. */
+  beforePopped: (popped: PoppedFrame) => void = () => {}
+  readonly slots: RemotingSlots = new RemotingSlots()
   readonly deliveries = { sent: 0, returned: 0 }
   /** All responses as they were written. Absent: they are not kept. */
   responseBytes: Buffer[] | undefined
@@ -156,6 +163,23 @@ export class FakeCorePort implements CorePort {
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
     const frame = bytes.subarray(0, writeDelivery(bytes, view, 0, delivery, pieces))
     const sources = [this.arena.bytes, Buffer.alloc(0), this.cacheBytes] as const
+    const outbox = this.#outboxOf(delivery.connectionId)
+    this.beforeDelivery(sources, pieces)
+    const isSent = writeDeliveryResponse({ bytes, view }, 0, sources, outbox) > 0
+    this.deliveries[isSent ? 'sent' : 'returned'] += 1
+    if (!isSent) this.#events.push((events) => events.onDeliveryReturned(readDelivery(frame)))
+  }
+
+  sendPopped(connectionId: number, frame: Buffer, sizeBytes: number): void {
+    const popped = readPoppedFrame(Buffer.from(frame.subarray(0, sizeBytes)), 0)
+    const sources = [this.arena.bytes, Buffer.alloc(0), this.cacheBytes] as const
+    this.beforePopped(popped)
+    const isSent = writePoppedResponse(popped, sources, { outbox: this.#outboxOf(connectionId) })
+    this.deliveries[isSent ? 'sent' : 'returned'] += 1
+    if (!isSent) this.#events.push((events) => events.onPoppedReturned(connectionId, popped))
+  }
+
+  #outboxOf(connectionId: number): PoppedSink['outbox'] {
     const outbox = {
       bytes: Buffer.alloc(0),
       claim(sizeBytes: number): number {
@@ -163,12 +187,14 @@ export class FakeCorePort implements CorePort {
         return 0
       },
       commit: (sizeBytes: number): void =>
-        this.send(delivery.connectionId, outbox.bytes.subarray(0, sizeBytes)),
+        this.send(connectionId, outbox.bytes.subarray(0, sizeBytes)),
     }
-    this.beforeDelivery(sources, pieces)
-    const isSent = writeDeliveryResponse({ bytes, view }, 0, sources, outbox) > 0
-    this.deliveries[isSent ? 'sent' : 'returned'] += 1
-    if (!isSent) this.#events.push((events) => events.onDeliveryReturned(readDelivery(frame)))
+    return outbox
+  }
+
+  setSigner(signer: ConnectionSigner): void {
+    this.slots.onConnected(signer.connectionId)
+    this.slots.setSigner(signer)
   }
 
   send(connectionId: number, frame: Buffer): void {

@@ -17,7 +17,7 @@ import { copyFound, isCopiedAtOnce, recover } from '../scan/found-messages.ts'
 import type { PullScan } from '../scan/pull-scan.ts'
 
 /** A queue with entries that are corrupt, or have no checksum, would return each delivery. */
-const COPY_AFTER_DOUBT_MS = 5_000
+export const COPY_AFTER_DOUBT_MS = 5_000
 
 type Context = Needs<'respond' | 'clock' | 'log' | 'offsets' | 'port' | 'stats' | 'store'>
 

@@ -99,17 +99,18 @@ export class RequestTimes {
     this.#handled = undefined
   }
 
-  responded(ticket: Ticket, responseCode: number): void {
+  /** `requests`: the acknowledgements for which the ticket stands. */
+  responded(ticket: Ticket, responseCode: number, requests = 1): void {
     const { code, receivedMs, oneWay } = ticket
     if (receivedMs === undefined) return
     const timeMs = this.#clock.monotonicMs() - receivedMs
-    if (this.#debug?.isOn) {
+    for (let line = 0; line < requests && this.#debug?.isOn; line++) {
       const client = this.#connections?.addressOf(ticket.connectionId) ?? ''
       this.#debug.request({ request: requestName(code), client, responseCode, durationMs: timeMs })
     }
     const isDone = responseCode === ResponseCode.SUCCESS
     if (isDone && !oneWay && code === this.#lastSuccess?.code) {
-      count(this.#lastSuccess.kind, timeMs, REQUEST_TIME_BOUNDS_MS)
+      count(this.#lastSuccess.kind, timeMs, REQUEST_TIME_BOUNDS_MS, requests)
       return
     }
     if (isDone && SENDS.has(code)) {
@@ -118,7 +119,7 @@ export class RequestTimes {
     }
     const hasWaited = ticket !== this.#handled && LONG_POLLS.has(code)
     const kind = this.#kindOf(code, responseCode, hasWaited, oneWay)
-    count(kind, timeMs, REQUEST_TIME_BOUNDS_MS)
+    count(kind, timeMs, REQUEST_TIME_BOUNDS_MS, requests)
     if (TOPIC_CREATIONS.has(code)) {
       count(this.topicCreations.get(isDone), timeMs, CREATION_TIME_BOUNDS_MS)
     } else if (GROUP_CREATIONS.has(code)) {
@@ -152,11 +153,16 @@ export class RequestTimes {
   }
 }
 
-function count(times: Times | undefined, timeMs: number, bounds: readonly number[]): void {
+function count(
+  times: Times | undefined,
+  timeMs: number,
+  bounds: readonly number[],
+  requests = 1,
+): void {
   if (times === undefined) return
   const bucket = bucketOf(timeMs, bounds)
-  times.counts[bucket] = (times.counts[bucket] as number) + 1
-  times.sumMs += timeMs
+  times.counts[bucket] = (times.counts[bucket] as number) + requests
+  times.sumMs += requests * timeMs
 }
 
 function noTimes(bounds: readonly number[]): Times {

@@ -8,16 +8,19 @@
  *           4 int32 bytes of the client's message
  *           8 uint16 bytes of the client's headers as JSON; 0: those of the previous call
  *          10 uint16 bytes of the call's own header fields as JSON; 0: it has none
- *          12 uint8 index in `METHODS`
- *          13 the client's headers, the call's fields, the message
+ *          12 uint8 index in `METHODS`, plus `HAS_SLOT`
+ *          13 the client's headers, the call's fields or its `SlotCall`, the message
  * response  0 int32 bytes that follow, as in a remoting frame
  *           4 uint8 `RESPONSE_FORM`, where a remoting frame has the form of its header
  *           5 int32 opaque
- *           9 messages for the client, with their prefixes
+ *           9 messages for the client, with their prefixes; none for a slot's acknowledgement
  * ```
  */
+
 import type { Language } from '@ringledger/protocol'
 import type { CorePort } from '../core-port-api.ts'
+import { viewOf } from '../frame-parts.ts'
+import { readSlotCall, SLOT_CALL_BYTES, type SlotCall, writeSlotCall } from '../pop/slot-calls.ts'
 import { type CallFields, headerOf, requestCodeOf } from './call-header.ts'
 import { languageOf, versionOf } from './client-release.ts'
 
@@ -40,6 +43,7 @@ const FULL_BYTES = 16 * 1_024
 /** For one more call, whose headers JSON may escape to six times their length. */
 const SPARE_BYTES = MAX_MESSAGE_BYTES + 8 * MAX_HEADERS_LENGTH
 const CALL_HEAD_BYTES = 13
+const HAS_SLOT = 0x80
 const RESPONSE_FORM = 0xff
 export const RESPONSE_HEAD_BYTES = 9
 
@@ -59,6 +63,7 @@ export class CallRecordWriter {
     client: CallFields | undefined,
     fields: CallFields | undefined,
     message: Buffer,
+    slot: SlotCall | undefined,
   ): void {
     const view = this.#view
     const at = this.sizeBytes
@@ -66,10 +71,16 @@ export class CallRecordWriter {
     view.setInt32(at, opaque)
     view.setInt32(at + 4, message.length)
     view.setUint16(at + 8, this.#addJson(client))
-    view.setUint16(at + 10, this.#addJson(fields))
-    view.setUint8(at + 12, METHODS.indexOf(method))
+    view.setUint16(at + 10, slot === undefined ? this.#addJson(fields) : this.#addSlot(slot))
+    view.setUint8(at + 12, METHODS.indexOf(method) + (slot === undefined ? 0 : HAS_SLOT))
     this.bytes.set(message, this.sizeBytes)
     this.sizeBytes += message.length
+  }
+
+  #addSlot(slot: SlotCall): number {
+    writeSlotCall(this.#view, this.sizeBytes, slot)
+    this.sizeBytes += SLOT_CALL_BYTES
+    return SLOT_CALL_BYTES
   }
 
   #addJson(fields: CallFields | undefined): number {
@@ -90,7 +101,14 @@ export interface CallCommand {
 }
 
 /** `body` is a view of the record. */
-export type OnCall = (command: CallCommand, opaque: number, body: Buffer) => void
+export type OnCall = (
+  command: CallCommand,
+  opaque: number,
+  body: Buffer,
+  slot: SlotCall | undefined,
+) => void
+/** False: the call goes to `OnCall`. */
+export type OnSlotCall = (slot: SlotCall) => boolean
 
 /** Reads the records of one connection. */
 export class CallRecordReader {
@@ -98,26 +116,38 @@ export class CallRecordReader {
   /** By method, for the current headers. */
   #commands: (CallCommand | undefined)[] = []
 
+  /** The headers of the call that is being read. The object changes when they do. */
+  get client(): CallFields {
+    return this.#client
+  }
+
   /** Returns the number of calls. */
-  read(bytes: Buffer, start: number, end: number, onCall: OnCall): number {
+  read(bytes: Buffer, start: number, end: number, onCall: OnCall, onSlotCall?: OnSlotCall): number {
+    const view = viewOf(bytes)
     let count = 0
     for (let at = start; at < end; count++) {
+      const opaque = view.getInt32(at)
+      const kind = view.getUint8(at + 12)
       const clientAt = at + CALL_HEAD_BYTES
-      const fieldsAt = clientAt + bytes.readUInt16BE(at + 8)
-      const bodyAt = fieldsAt + bytes.readUInt16BE(at + 10)
-      const next = bodyAt + bytes.readInt32BE(at + 4)
+      const fieldsAt = clientAt + view.getUint16(at + 8)
+      const bodyAt = fieldsAt + view.getUint16(at + 10)
+      at = bodyAt + view.getInt32(at + 4)
       if (fieldsAt > clientAt) {
         this.#client = JSON.parse(bytes.toString('utf8', clientAt, fieldsAt))
         this.#commands = []
       }
-      const method = bytes[at + 12] as number
+      const slot = kind >= HAS_SLOT ? readSlotCall(view, fieldsAt) : undefined
+      if (slot !== undefined) {
+        slot.opaque = opaque
+        if (onSlotCall?.(slot)) continue
+      }
+      const method = kind & ~HAS_SLOT
       let command = (this.#commands[method] ??= this.#commandOf(METHODS[method] as string))
-      if (bodyAt > fieldsAt) {
+      if (slot === undefined && bodyAt > fieldsAt) {
         const fields: CallFields = JSON.parse(bytes.toString('utf8', fieldsAt, bodyAt))
         command = { ...command, ext: Object.assign(fields, command.ext) }
       }
-      onCall(command, bytes.readInt32BE(at), bytes.subarray(bodyAt, next))
-      at = next
+      onCall(command, opaque, bytes.subarray(bodyAt, at), slot)
     }
     return count
   }
@@ -143,11 +173,28 @@ export function writeCallResponse(
 ): void {
   const sizeBytes = RESPONSE_HEAD_BYTES + body.length
   const { bytes, view, offset } = port.claimResponse(connectionId, sizeBytes)
-  view.setInt32(offset, sizeBytes - 4)
-  view.setUint8(offset + 4, RESPONSE_FORM)
-  view.setInt32(offset + 5, opaque)
+  writeResponseHead(view, offset, opaque, sizeBytes)
   body.copy(bytes, offset + RESPONSE_HEAD_BYTES)
   port.commitResponse()
+}
+
+/** For committed acknowledgements with a slot, whose responses the socket's thread encodes. */
+export function writeAcknowledged(
+  port: Pick<CorePort, 'claimResponse' | 'commitResponse'>,
+  connectionId: number,
+  opaques: readonly number[],
+): void {
+  const { view, offset } = port.claimResponse(connectionId, opaques.length * RESPONSE_HEAD_BYTES)
+  for (let at = 0; at < opaques.length; at++) {
+    writeResponseHead(view, offset + at * RESPONSE_HEAD_BYTES, opaques[at]!, RESPONSE_HEAD_BYTES)
+  }
+  port.commitResponse()
+}
+
+function writeResponseHead(view: DataView, at: number, opaque: number, sizeBytes: number): void {
+  view.setInt32(at, sizeBytes - 4)
+  view.setUint8(at + 4, RESPONSE_FORM)
+  view.setInt32(at + 5, opaque)
 }
 
 /** Undefined: the frame at `start` is a remoting frame. */

@@ -1,19 +1,28 @@
 /**
  * Extracts receipt handles from the gRPC calls that settle messages, and from receive responses.
  */
+
 import { MESSAGE_PREFIX_BYTES } from '@ringledger/grpc'
+import { type AckFields, readAck } from '../../shared/grpc/ack-fields.ts'
 import { proto } from '../../shared/grpc/schema.ts'
 import type { DeliveredMessage } from './renewals.ts'
 
-/** None for other calls, or for malformed ones, which their handler rejects. */
-export function handlesIn(method: string, request: Buffer): string[] {
+/** Undefined for a malformed AckMessage, which its handler rejects. */
+export function ackIn(request: Buffer): AckFields | undefined {
   try {
-    if (method === 'AckMessage') {
-      return proto.decode('AckMessageRequest', request).entries.map((one) => one.receiptHandle)
-    }
-    if (method !== 'ChangeInvisibleDuration' && method !== 'ForwardMessageToDeadLetterQueue') {
-      return []
-    }
+    return readAck(request)
+  } catch {
+    return undefined
+  }
+}
+
+/** `ack`: from `ackIn`. None for calls that settle nothing, and for malformed ones. */
+export function handlesIn(method: string, request: Buffer, ack: AckFields | undefined): string[] {
+  if (ack) return ack.entries.map((one) => request.toString('utf8', one.handleStart, one.handleEnd))
+  if (method !== 'ChangeInvisibleDuration' && method !== 'ForwardMessageToDeadLetterQueue') {
+    return []
+  }
+  try {
     return [proto.decode(`${method}Request`, request).receiptHandle]
   } catch {
     return []

@@ -18,6 +18,8 @@ export class ClientHeaders {
   readonly fields: CallFields
   /** See `clientKeyOf`. */
   readonly key: string
+  /** All that stays the same when the signature changes. */
+  readonly identity: string
   readonly sizeBytes: number
   readonly #values: readonly (string | undefined)[]
 
@@ -32,6 +34,7 @@ export class ClientHeaders {
     })
     this.fields = fields
     this.key = clientKeyOf(fields)
+    this.identity = JSON.stringify([this.key, fields.language, fields.clientVersion])
     this.sizeBytes = length
   }
 

@@ -1,9 +1,11 @@
 /**
  * Derives the shared state and the resource limits of a thread's gRPC clients from the settings.
  */
+
 import type { ThreadMemory } from '@ringledger/network/internal'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import { BrokerGroupForwarder } from './broker-group-forwarder.ts'
+import { CallSlots } from './call-slots.ts'
 import { ClientSessions } from './client-sessions.ts'
 import type { GrpcLimits } from './grpc-client.ts'
 import { PlainSends } from './plain-sends.ts'
@@ -22,6 +24,7 @@ export function grpcLimits(
   return {
     maxMessageBytes: maxMessageSize,
     sends: new PlainSends(maxMessageSize, brokerName),
+    slots: new CallSlots(brokerName),
     sessions,
     forwarder: new BrokerGroupForwarder({
       credentials: access?.innerCredentials,

@@ -1,11 +1,9 @@
 /**
- * Builds the gRPC response for a call that failed before its handler, that several broker groups
- * served, or whose messages the broker thread has not encoded.
+ * Builds the gRPC response for a call that failed before its handler, or that several broker groups
+ * served.
  */
 import { MESSAGE_PREFIX_BYTES, prefixed } from '@ringledger/grpc'
 import { ResponseCode } from '@ringledger/protocol'
-import type { ReceivedMessages } from '../../shared/grpc/call-header.ts'
-import { encodeStoredReceive } from '../../shared/grpc/receive-response.ts'
 import { framed, proto } from '../../shared/grpc/schema.ts'
 import {
   commonStatus,
@@ -23,28 +21,6 @@ const REJECTIONS: ReadonlyMap<number, GrpcCode> = new Map<number, GrpcCode>([
   [ResponseCode.POLLING_TIMEOUT, GrpcCode.MESSAGE_NOT_FOUND],
   [ResponseCode.MESSAGE_ILLEGAL, GrpcCode.MESSAGE_BODY_TOO_LARGE],
 ])
-
-/** `renewed`: the messages that a push consumer gets. The body is valid until the next call. */
-export function forClient(
-  response: CallResponse,
-  language: string | undefined,
-): { response: CallResponse; renewed: ReceivedMessages | undefined } {
-  const { storedQueues, renewed } = response.ext
-  if (storedQueues === undefined) {
-    return { response, renewed: renewed === undefined ? undefined : JSON.parse(renewed) }
-  }
-  try {
-    const encoded = encodeStoredReceive(response.ext, response.body, language)
-    return { response: { ...response, body: encoded.body }, renewed: encoded.renewed }
-  } catch (error) {
-    // They are redelivered after their invisible time.
-    const remark = `the leader's response is unreadable: ${error}`
-    return {
-      response: { ...response, code: ResponseCode.SYSTEM_ERROR, remark },
-      renewed: undefined,
-    }
-  }
-}
 
 /** The messages for the client, with their prefixes. */
 export function bodyOf({ code, remark, body }: CallResponse, language: string | undefined): Buffer {

@@ -22,7 +22,7 @@ test('acknowledgements that come together share a record, and each client has it
     return broker.post({ ...ackRequest(one), connectionId: at < 2 ? 1 : 2 })
   })
   broker.run()
-  const responses = broker.frames()
+  const responses = broker.frames().sort((a, b) => a.command.opaque - b.command.opaque)
   assert.deepEqual(
     responses.map(({ connectionId, command }) => [connectionId, command.opaque, command.code]),
     opaques.map((opaque, at) => [at < 2 ? 1 : 2, opaque, 0]),

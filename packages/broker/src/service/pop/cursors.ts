@@ -1,0 +1,162 @@
+/**
+ * A *cursor* has what the pops of one consumer group need of one topic: its queues and those of its
+ * retry topics, the positions there, and the long polls. It outlives a request, so a pop finds the
+ * queues with new messages without a lookup. Invariants: a cursor has the current queues of its
+ * topics, and counts once in their `waiters`; one that ends wakes its long polls.
+ */
+import { assert } from '@ringledger/base'
+import type { TopicConfig } from '@ringledger/store/state'
+import type { QueuesView, QueueView } from '../context/store-view.ts'
+import { popRetryTopicsOf } from '../topics/pop-retry-topics.ts'
+
+/** A cursor without long polls ends when it was not used between two sweeps. */
+const SWEEP_MS = 10_000
+/** So many new cursors bring the next sweep forward. */
+const MAX_ADDED = 10_000
+
+/** A consumer group's position in a queue, as the checkpoint log keeps it. */
+export interface Position {
+  readonly isDropped: boolean
+  next(): number
+}
+
+export interface CursorQueue {
+  readonly queue: QueueView
+  /** Unordered pops set it before each scan. */
+  position: Position | undefined
+}
+
+export interface Cursor<Poll = unknown> {
+  readonly topic: string
+  readonly group: string
+  /** Whether they exist or not. */
+  readonly retryTopics: readonly string[]
+  /** By queue id. */
+  readonly queues: readonly CursorQueue[]
+  readonly retryQueues: readonly CursorQueue[]
+  readonly allQueues: readonly CursorQueue[]
+  readonly polls: Set<Poll>
+  /** The number of notification requests. If 0, waking can stop at the first matching pop. */
+  noticeCount: number
+  /** Unless 0: until then, the broker thread copies all messages before their checkpoint. */
+  copiesUntilMs: number
+  isUsed: boolean
+  hasEnded: boolean
+}
+
+export interface CursorsContext {
+  readonly store: { readonly queues: Pick<QueuesView, 'find' | 'obtain'> }
+  readonly topics: { get(topic: string): Pick<TopicConfig, 'readQueueNums'> | undefined }
+}
+
+export function isCaughtUp({ queue, position }: CursorQueue): boolean {
+  return position?.next() === queue.maxOffset
+}
+
+export class Cursors<Poll> {
+  readonly #context: CursorsContext
+  readonly #wake: (cursor: Cursor<Poll>) => void
+  /** By topic and consumer group. */
+  readonly #byName = new Map<string, Map<string, Cursor<Poll>>>()
+  readonly #byQueue = new Map<QueueView, Set<Cursor<Poll>>>()
+  #sweepAtMs = 0
+  #addedCount = 0
+
+  constructor(context: CursorsContext, wake: (cursor: Cursor<Poll>) => void) {
+    this.#context = context
+    this.#wake = wake
+  }
+
+  *all(): Generator<Cursor<Poll>> {
+    for (const byGroup of this.#byName.values()) yield* byGroup.values()
+  }
+
+  find(topic: string, group: string): Cursor<Poll> | undefined {
+    return this.#byName.get(topic)?.get(group)
+  }
+
+  ofQueue(queue: QueueView): ReadonlySet<Cursor<Poll>> | undefined {
+    return this.#byQueue.get(queue)
+  }
+
+  obtain(topic: string, group: string): Cursor<Poll> {
+    const cursor = this.find(topic, group) ?? this.#add(topic, group)
+    cursor.isUsed = true
+    return cursor
+  }
+
+  end(isMeant: (cursor: Cursor<Poll>) => boolean): void {
+    for (const byGroup of this.#byName.values()) {
+      for (const cursor of byGroup.values()) if (isMeant(cursor)) this.#end(cursor)
+    }
+  }
+
+  sweep(nowMs: number): void {
+    if (nowMs < this.#sweepAtMs && this.#addedCount < MAX_ADDED) return
+    this.#sweepAtMs = nowMs + SWEEP_MS
+    this.#addedCount = 0
+    for (const cursor of this.all()) {
+      if (!cursor.isUsed && cursor.polls.size === 0) this.#end(cursor)
+      cursor.isUsed = false
+    }
+  }
+
+  checkInvariants(): void {
+    const { store, topics } = this.#context
+    for (const cursor of this.all()) {
+      const retryCount = cursor.retryTopics.filter((name) => topics.get(name)).length
+      const count = (topics.get(cursor.topic)?.readQueueNums ?? 0) + retryCount
+      assert(cursor.allQueues.length === count, 'a cursor has all queues of its topics')
+      for (const { queue } of cursor.allQueues) {
+        assert(queue === store.queues.find(queue.topic, queue.queueId), 'its queues are current')
+        assert(this.#byQueue.get(queue)?.has(cursor) === true, 'each queue of a cursor wakes it')
+      }
+    }
+    for (const [queue, { size }] of this.#byQueue) {
+      assert(queue.waiters >= size, 'a queue counts its cursors')
+    }
+  }
+
+  #add(topic: string, group: string): Cursor<Poll> {
+    const { store, topics } = this.#context
+    const queueOf = (name: string, id: number): CursorQueue => {
+      return { queue: store.queues.obtain(name, id), position: undefined }
+    }
+    const length = topics.get(topic)?.readQueueNums ?? 0
+    const queues = Array.from({ length }, (_, id) => queueOf(topic, id))
+    const retryTopics = popRetryTopicsOf(topic, group)
+    const retryQueues = retryTopics.flatMap((name) => (topics.get(name) ? queueOf(name, 0) : []))
+    const cursor = {
+      topic,
+      group,
+      retryTopics,
+      queues,
+      retryQueues,
+      allQueues: queues.concat(retryQueues),
+      polls: new Set<Poll>(),
+      noticeCount: 0,
+      copiesUntilMs: 0,
+      isUsed: true,
+      hasEnded: false,
+    }
+    this.#addedCount += 1
+    this.#byName.set(topic, (this.#byName.get(topic) ?? new Map()).set(group, cursor))
+    for (const { queue } of cursor.allQueues) {
+      queue.waiters += 1
+      this.#byQueue.set(queue, (this.#byQueue.get(queue) ?? new Set()).add(cursor))
+    }
+    return cursor
+  }
+
+  #end(cursor: Cursor<Poll>): void {
+    cursor.hasEnded = true
+    this.#wake(cursor)
+    const byGroup = this.#byName.get(cursor.topic)
+    if (byGroup?.delete(cursor.group) && byGroup.size === 0) this.#byName.delete(cursor.topic)
+    for (const { queue } of cursor.allQueues) {
+      queue.waiters -= 1
+      const cursors = this.#byQueue.get(queue)
+      if (cursors?.delete(cursor) && cursors.size === 0) this.#byQueue.delete(queue)
+    }
+  }
+}

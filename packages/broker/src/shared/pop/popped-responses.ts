@@ -1,0 +1,100 @@
+/**
+ * Turns the delivery of a pop into its response, in the thread that owns the socket. Invariant: the
+ * client gets the same bytes as from the broker thread, or nothing is written.
+ */
+import type { Outbox } from '@ringledger/network'
+import {
+  msgPhysicalOffset,
+  msgReconsumeTimes,
+  msgTotalSize,
+  ResponseCode,
+} from '@ringledger/protocol'
+import { type DeliverySources, writeName } from '../delivery.ts'
+import { threadPacker } from '../delivery-writer.ts'
+import type { ReceivedMessages } from '../grpc/call-header.ts'
+import { areOrdinary, encodeReceive, type MessageToEncode } from '../grpc/receive-response.ts'
+import { writeToOutbox } from '../response-frames.ts'
+import { handleStartOf, isCopied, popHeader, sizeOfMessages } from './popped.ts'
+import { Consumer, type LocatedMessages, type PoppedFrame } from './popped-frames.ts'
+
+export interface PoppedSink {
+  readonly outbox: Pick<Outbox, 'bytes' | 'claim' | 'commit'>
+  /** Of a gRPC connection. Any other has forwarded the call, and gets a remoting frame. */
+  onReceived?(opaque: number, body: Buffer, renewed: ReceivedMessages | undefined): void
+}
+
+const KEPT_BYTES = 512 * 1_024
+const topicName = Buffer.alloc(1_024)
+/** For the messages of one response. Threads without pops never allocate it. */
+let kept: Buffer | undefined
+
+/** False: an entry was overwritten or is corrupt, or a message needs the broker thread. */
+export function writePoppedResponse(
+  popped: PoppedFrame,
+  sources: DeliverySources,
+  sink: PoppedSink,
+): boolean {
+  const { recipient, queues } = popped
+  let sizeBytes = 0
+  for (const queue of queues) sizeBytes += sizeOfMessages(queue)
+  kept ??= Buffer.allocUnsafeSlow(KEPT_BYTES)
+  const bytes = sizeBytes <= KEPT_BYTES ? kept : Buffer.allocUnsafe(sizeBytes)
+  let at = 0
+  for (const queue of queues) {
+    if (isCopied(queue)) queue.bytes.copy(bytes, at)
+    else if (!copyVerified(queue, sources, bytes, at)) return false
+    at += sizeOfMessages(queue)
+  }
+  if (recipient.consumer === Consumer.REMOTING) {
+    const header = popHeader(recipient, popped, queues)
+    writeToOutbox(sink.outbox, recipient.opaque, header, bytes.subarray(0, sizeBytes))
+    return true
+  }
+  if (!areOrdinary(bytes, sizeBytes, recipient.maxAttempts)) return false
+  writeReceived(popped, bytes, sink)
+  return true
+}
+
+function copyVerified(
+  { topic, queueId, offsets, ranges = [], pieces }: LocatedMessages,
+  sources: DeliverySources,
+  target: Buffer,
+  targetOffset: number,
+): boolean {
+  const packer = threadPacker()
+  packer.begin()
+  for (let at = 0; at < offsets.length; at++) {
+    packer.expect(ranges[2 * at]!, offsets[at]!, ranges[2 * at + 1]!)
+  }
+  for (let at = 0; at < pieces.length; at += 3) {
+    packer.add(sources[pieces[at]! | 0] as Buffer, pieces[at + 1]!, pieces[at + 2]!)
+  }
+  if (!packer.pack(queueId, topicName, 0, writeName(topicName, 0, topic))) return false
+  packer.copyTo(target, targetOffset)
+  return true
+}
+
+function writeReceived(popped: PoppedFrame, bytes: Buffer, sink: PoppedSink): void {
+  const { consumer, opaque, topic, group, invisibleMs, brokerName, language } = popped.recipient
+  const messages: MessageToEncode[] = []
+  const handles: string[] | undefined = consumer === Consumer.PUSH ? [] : undefined
+  let start = 0
+  for (const queue of popped.queues) {
+    const prefix = handleStartOf(queue, popped, invisibleMs, brokerName)
+    const handleStart = Buffer.from(prefix)
+    for (const offset of queue.offsets) {
+      const attempt = msgReconsumeTimes(bytes, start) + 1
+      messages.push({ bytes, start, handleStart, offset, attempt, body: undefined })
+      handles?.push(`${prefix}${offset} ${msgPhysicalOffset(bytes, start)}`)
+      start += msgTotalSize(bytes, start)
+    }
+  }
+  const head = { topic, invisibleMs, deliveredAtMs: popped.popTimeMs }
+  const body = encodeReceive(head, messages, language)
+  const renewed = handles && { group, topic, handles: handles.reverse() }
+  if (sink.onReceived !== undefined) sink.onReceived(opaque, body, renewed)
+  else {
+    const fields = renewed && { ext: { renewed: JSON.stringify(renewed) } }
+    writeToOutbox(sink.outbox, opaque, { code: ResponseCode.SUCCESS, ...fields }, body)
+  }
+}

@@ -1,0 +1,109 @@
+/**
+ * A *slot* stands for what the receives or acknowledgements of a consumer repeat: consumer group,
+ * topic, filter and so on (docs/design/pop.md). The socket's thread gives it a number, and reduces
+ * the rest of each request to numbers too. Invariant: a thread never reuses a slot's number, so
+ * either side may forget a slot without telling the other.
+ */
+
+export interface SlotCall {
+  slot: number
+  opaque: number
+  /** The `ConnectionSigner` whose signature the request has; 0: none. */
+  signerId: number
+  /** Of a receive: the client's timeout over gRPC, and its wall clock over remoting. */
+  timeMs: number
+  /** These four are of an acknowledgement: its message, and its receipt. */
+  queueId: number
+  offset: number
+  startOffset: number
+  popTimeMs: number
+  reviveQueueId: number
+}
+
+/** The user whose remoting signatures the socket's thread verifies on a connection. */
+export interface ConnectionSigner {
+  readonly connectionId: number
+  readonly id: number
+  readonly username: string
+  /** It must never be logged. */
+  readonly secretKey: string
+}
+
+export const SLOT_CALL_BYTES = 56
+/** A longer request has no slot. */
+export const MAX_SLOT_REQUEST_BYTES = 1_024
+/** For the keys of one thread and protocol. */
+const MAX_KEYS_BYTES = 4 * 1_024 * 1_024
+const ENTRY_BYTES = 64
+
+export function slotCall(slot = 0, timeMs = 0): SlotCall {
+  return {
+    slot,
+    opaque: 0,
+    signerId: 0,
+    timeMs,
+    queueId: 0,
+    offset: 0,
+    startOffset: 0,
+    popTimeMs: 0,
+    reviveQueueId: 0,
+  }
+}
+
+export function writeSlotCall(view: DataView, at: number, call: SlotCall): void {
+  view.setFloat64(at, call.slot, true)
+  view.setFloat64(at + 8, call.timeMs, true)
+  view.setFloat64(at + 16, call.offset, true)
+  view.setFloat64(at + 24, call.startOffset, true)
+  view.setFloat64(at + 32, call.popTimeMs, true)
+  view.setInt32(at + 40, call.opaque, true)
+  view.setInt32(at + 44, call.signerId, true)
+  view.setInt32(at + 48, call.queueId, true)
+  view.setInt32(at + 52, Math.min(call.reviveQueueId, 2 ** 31 - 1), true)
+}
+
+const lastRead = slotCall()
+
+/** The result is valid until the next call. */
+export function readSlotCall(view: DataView, at: number): SlotCall {
+  lastRead.slot = view.getFloat64(at, true)
+  lastRead.timeMs = view.getFloat64(at + 8, true)
+  lastRead.offset = view.getFloat64(at + 16, true)
+  lastRead.startOffset = view.getFloat64(at + 24, true)
+  lastRead.popTimeMs = view.getFloat64(at + 32, true)
+  lastRead.opaque = view.getInt32(at + 40, true)
+  lastRead.signerId = view.getInt32(at + 44, true)
+  lastRead.queueId = view.getInt32(at + 48, true)
+  lastRead.reviveQueueId = view.getInt32(at + 52, true)
+  return lastRead
+}
+
+export class SlotNumbers {
+  readonly #byKey = new Map<string, number>()
+  #sizeBytes = 0
+  #lastNumber = 0
+  #lastAck = { group: '', topic: '', mark: '', slot: 0 }
+
+  /** The key of a receive does not begin with a digit. */
+  of(key: string): number {
+    const known = this.#byKey.get(key)
+    if (known !== undefined) return known
+    if (this.#sizeBytes >= MAX_KEYS_BYTES) {
+      this.#byKey.clear()
+      this.#sizeBytes = 0
+    }
+    this.#sizeBytes += ENTRY_BYTES + key.length
+    this.#lastNumber += 1
+    this.#byKey.set(key, this.#lastNumber)
+    return this.#lastNumber
+  }
+
+  /** `mark`: the digit by which a receipt names the topic or one of its retry topics. */
+  ofAck(group: string, topic: string, mark: string): number {
+    const last = this.#lastAck
+    if (topic === last.topic && group === last.group && mark === last.mark) return last.slot
+    const slot = this.of(`${mark}${group.length} ${group}${topic}`)
+    this.#lastAck = { group, topic, mark, slot }
+    return slot
+  }
+}

@@ -1,0 +1,63 @@
+/**
+ * Finds the slots of gRPC receives and acknowledgements. Invariant: two calls have the same slot
+ * only if their handler would find no difference between them beyond their `SlotCall`, their
+ * signature and their attempt id.
+ */
+import { Fields } from '@ringledger/grpc'
+import { type AckFields, HandleFields } from '../../shared/grpc/ack-fields.ts'
+import { proto } from '../../shared/grpc/schema.ts'
+import {
+  MAX_SLOT_REQUEST_BYTES,
+  type SlotCall,
+  SlotNumbers,
+  slotCall,
+} from '../../shared/pop/slot-calls.ts'
+import type { ClientHeaders } from './client-headers.ts'
+
+const RECEIVE = proto.numbers('ReceiveMessageRequest')
+/** The handler validates a longer one. */
+const MAX_ATTEMPT_ID_BYTES = 255
+
+export class CallSlots {
+  readonly #brokerName: string
+  readonly #numbers = new SlotNumbers()
+  readonly #fields = new Fields(Buffer.alloc(0), 0, 0)
+  readonly #handle = new HandleFields()
+
+  constructor(brokerName: string) {
+    this.#brokerName = brokerName
+  }
+
+  ofReceive(client: ClientHeaders, request: Buffer, timeoutMs: number): SlotCall | undefined {
+    if (request.length > MAX_SLOT_REQUEST_BYTES || !client.areShort) return undefined
+    const fields = this.#fields.reuse(request, 0, request.length)
+    let keyEnd = 0
+    try {
+      // Clients write the attempt id last.
+      while (fields.next()) {
+        const isId = fields.number === RECEIVE.attemptId && !fields.isNumber
+        if (!isId || fields.end - fields.start > MAX_ATTEMPT_ID_BYTES) keyEnd = fields.end
+      }
+    } catch {
+      return undefined
+    }
+    const key = client.identity + request.toString('latin1', 0, keyEnd)
+    return slotCall(this.#numbers.of(key), timeoutMs)
+  }
+
+  /** Only for one message of this broker group, outside of lite topics. */
+  ofAck({ group, topic, entries }: AckFields, request: Buffer): SlotCall | undefined {
+    const entry = entries.length === 1 ? entries[0] : undefined
+    if (entry?.liteTopic !== '' || request.length > MAX_SLOT_REQUEST_BYTES) return undefined
+    const handle = this.#handle
+    if (!handle.read(request, entry.handleStart, entry.handleEnd)) return undefined
+    if (handle.brokerName !== this.#brokerName) return undefined
+    const call = slotCall(this.#numbers.ofAck(group, topic, handle.mark))
+    call.queueId = handle.queueId
+    call.offset = handle.offset
+    call.startOffset = handle.startOffset
+    call.popTimeMs = handle.popTimeMs
+    call.reviveQueueId = handle.reviveQueueId
+    return call
+  }
+}
