@@ -307,8 +307,9 @@ test('the development broker', async (context) => {
     { skip: missingTools('java', 'mvn') },
     () => passes(`mvn -B test '-DargLine=${jvm}'`, /Tests run: 3, Failures: 0/),
   )
+  // In the project's empty cache, Go would compile its standard library for a minute.
   await context.test('passes those for Go', { skip: missingTools('go') }, () =>
-    passes('go test -v -count=1 -vet=off .', /PASS: TestShop /),
+    passes('env -u XDG_CACHE_HOME go test -v -count=1 -vet=off .', /PASS: TestShop /),
   )
   await context.test('passes those for pytest', { skip: missingTools('python3') }, () => {
     const list = join(exampleDirectory('testing'), 'requirements.txt')

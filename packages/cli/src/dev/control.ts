@@ -3,7 +3,7 @@
  * Invariant: no web page can make one, whatever name it has resolved to this host.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { type Admin, RejectedError } from '@ringledger/mqadmin'
+import { type Admin, AdminError, RejectedError } from '@ringledger/mqadmin'
 import { ResponseCode } from '@ringledger/protocol'
 import { STEER_BROKER } from '@ringledger/protocol/internal'
 
@@ -82,12 +82,20 @@ export function controlHandler(
     run(options, request, response).then(
       (body) => send(200, body),
       (error: Error) => {
-        const reason = error instanceof RejectedError ? error.reason : error.message
-        send(error instanceof HttpError ? error.status : 500, JSON.stringify({ error: reason }))
+        send(
+          error instanceof HttpError ? error.status : 500,
+          JSON.stringify({ error: reasonOf(error) }),
+        )
       },
     )
     return true
   }
+}
+
+function reasonOf(error: Error): string {
+  if (error instanceof RejectedError) return error.reason
+  // The hints of `mqadmin` are about remote brokers.
+  return error instanceof AdminError ? 'the broker is not running, or has stalled' : error.message
 }
 
 async function run(

@@ -18,7 +18,6 @@ import type { TopicConfig } from '@ringledger/store/state'
 import type { BrokerContext } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'
-import { readStoredMessage } from '../messages/read-message.ts'
 import { readWaiting } from '../messages/read-or-repair.ts'
 import { poppedTopicOf } from '../topics/pop-retry-topics.ts'
 import { remainingIn } from '../topics/removed-messages.ts'
@@ -41,7 +40,7 @@ export function messageList(context: BrokerContext, topic: string, state?: strin
   let sizeBytes = 0
   for (const { message, ...facts } of messagesOf(context, topic)) {
     if (state !== undefined && facts.state !== state) continue
-    const json = JSON.stringify({ ...facts, ...fieldsOf(context, message) })
+    const json = JSON.stringify({ ...facts, ...fieldsOf(message) })
     rows.push([message.physicalOffset, json])
     sizeBytes += Buffer.byteLength(json) + 1
     if (sizeBytes <= MAX_LIST_BYTES) continue
@@ -94,8 +93,8 @@ function* storedIn(context: BrokerContext, config: TopicConfig): Generator<Messa
   }
 }
 
-function fieldsOf(context: BrokerContext, { physicalOffset, storeHost }: MessageView): object {
-  const stored = decodeMessage(readStoredMessage(context, physicalOffset) as Buffer, 0)
+function fieldsOf({ bytes, physicalOffset, storeHost }: MessageView): object {
+  const stored = decodeMessage(bytes, 0)
   const { properties, sysFlag } = stored
   const isCompressed = (sysFlag & MessageSysFlag.COMPRESSED) !== 0
   const body = (isCompressed && decompressBody(stored.body, sysFlag, MAX_LIST_BYTES)) || stored.body

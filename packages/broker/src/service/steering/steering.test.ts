@@ -7,7 +7,7 @@ import { acknowledging, at, call, resource } from '../grpc/grpc-client-fake.ts'
 import { bodiesOf, failOver, keyLeader, popKeys, sendKeyed } from '../pop/order/key-client-fake.ts'
 import { ack, changeTime, pop, popLeader, send, texts } from '../pop/pop-client-fake.ts'
 import { must, produce, subscribe } from '../timeline/timeline-client-fake.ts'
-import { sendHalf } from '../transactions/transactions-fake.ts'
+import { questions, sendHalf } from '../transactions/transactions-fake.ts'
 import { DEVELOPMENT, steer } from './steering-fake.ts'
 
 const YEAR = { ms: 365 * 24 * 3_600_000 }
@@ -71,6 +71,17 @@ test('an acknowledgement and a recall fail once their time was skipped', (t) => 
   assert.match(
     broker.request({ code: RequestCode.RECALL_MESSAGE, ext }).remark,
     /timestamp invalid/,
+  )
+})
+
+test('a check-back reaches a producer that has not sent a heartbeat yet', (t) => {
+  const broker = popLeader(t, DEVELOPMENT)
+  broker.connect(2)
+  sendHalf(broker, 'open')
+  steer(broker, 'advance-time', { ms: 30_000 })
+  assert.deepEqual(
+    questions(broker).map((one) => [one.key, one.connectionId]),
+    [['open', 1]],
   )
 })
 

@@ -4,7 +4,7 @@
  * transaction is checked, and when it is abandoned.
  */
 
-import { PropertyName, SystemTopic } from '@ringledger/protocol'
+import { decodeMessage, PropertyName, SystemTopic } from '@ringledger/protocol'
 import type { MessageView } from '@ringledger/protocol/internal'
 import { CorruptLogError, PENDING, type ReadWait } from '@ringledger/store'
 import type { BrokerContext } from '../context/context.ts'
@@ -206,7 +206,18 @@ export class CheckBack {
   #producerOf(half: MessageView): number | undefined {
     const producers = producersToCheck(half, this.#context)
     this.#turn += 1
-    return producers[this.#turn % producers.length]
+    return producers[this.#turn % producers.length] ?? this.#senderOf(half)
+  }
+
+  /** A test may advance the time before a remoting producer has sent its first heartbeat. */
+  #senderOf({ bytes, physicalOffset, properties }: MessageView): number | undefined {
+    const { access, connections, skipped } = this.#context
+    if (access !== undefined || skipped.sinceStoredMs(physicalOffset) === 0) return undefined
+    // A gRPC producer, whose producer group is its topic, registers before it sends.
+    const group = properties.get(PropertyName.PRODUCER_GROUP)
+    if (group === properties.get(PropertyName.REAL_TOPIC)) return undefined
+    const { bornHost } = decodeMessage(bytes, 0)
+    return [...connections.ids()].find((id) => connections.hostOf(id).equals(bornHost))
   }
 
   #abandon(half: MessageView, reason: string): boolean {
