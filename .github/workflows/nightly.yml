@@ -13,15 +13,15 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 200
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v6
         with:
           node-version: 24
       # Continues after the previous night, or after the committed positions if they have changed.
       - id: positions
-        uses: actions/cache/restore@v4
+        uses: actions/cache/restore@v5
         with:
           path: test/sim/seed-positions.json
           key: seeds-${{ hashFiles('test/sim/seed-positions.json') }}-${{ github.run_id }}-${{ github.run_attempt }}
@@ -29,7 +29,7 @@ jobs:
       - run: node scripts/bootstrap.mjs
       - run: npm run sim:new -- --minutes 180
       - if: always()
-        uses: actions/cache/save@v4
+        uses: actions/cache/save@v5
         with:
           path: test/sim/seed-positions.json
           key: ${{ steps.positions.outputs.cache-primary-key }}

@@ -9,6 +9,6 @@ jobs:
       fail-fast: false
       matrix:
         suite: [gate, apache, clients, deploy, faults, gray, mutants, bench]
-    uses: ./.github/workflows/ci.yml
+    uses: ./.github/workflows/suite.yml
     with:
       suite: ${{ matrix.suite }}

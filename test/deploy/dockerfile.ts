@@ -1,7 +1,7 @@
 /**
  * Runs the steps of the Dockerfile without an engine, and then the container's command: each stage
  * is a folder, and each step runs in it with chroot. The first argument is a folder with what the
- * base image has: Debian, Node.js 24 below /usr/local, and a user `node`. Needs root;
+ * base image has: Debian, Node.js 26 below /usr/local, and a user `node`. Needs root;
  * test/README.md says how to make the folder.
  */
 import { spawnSync } from 'node:child_process'

@@ -46,6 +46,12 @@ test('the workflows run every suite', () => {
   assert.ok(workflow.includes(`suite: [${namesOf([GATE, ...SUITES]).join(', ')}]`))
 })
 
+test('the image has the Node.js that the tests run on', () => {
+  const dockerfile = readFileSync(join(ROOT, 'deploy/docker/Dockerfile'), 'utf8')
+  const bases = new Set(dockerfile.match(/(?<=^FROM )\S+/gm))
+  assert.deepEqual([...bases], [`node:${process.versions.node}-slim`])
+})
+
 test('a change requires the suites of its paths, and a changed test file only its own', () => {
   assert.deepEqual(namesOf(requiredBy(['README.md', 'binary.txt'])), [])
   assert.deepEqual(namesOf(requiredBy(['packages/migration/src/start.ts'])), ['apache'])

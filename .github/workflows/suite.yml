@@ -1,0 +1,43 @@
+name: The gate or one suite
+on:
+  workflow_call:
+    inputs:
+      suite:
+        type: string
+        required: true
+permissions:
+  contents: read
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0 # the rolling upgrades start from released commits
+          persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      # The suites start without a cache, which shows that everything can still be fetched.
+      - if: inputs.suite == 'gate'
+        uses: actions/cache@v5
+        with:
+          path: |
+            ~/.cache/ringledger-test
+            ~/.local/share/pnpm/store
+            ~/.npm
+          key: gate-${{ hashFiles('pnpm-lock.yaml', '.ci/run', 'test/harness/released.ts', 'test/pack/nodes/package.json', 'test/**/pom.xml', 'test/**/go.sum') }}
+      # As root, because it installs tools and creates network namespaces.
+      - run: |
+          sudo git config --system --add safe.directory '*'
+          sudo env "PATH=$PATH" "HOME=$HOME" RINGLEDGER_CI_COMPLETE=true .ci/run "$SUITE"
+        env:
+          SUITE: ${{ inputs.suite }}
+      - name: Make root's files readable for the cache
+        run: |
+          sudo mkdir -p ~/.cache ~/.local ~/.npm
+          sudo chown -R "$USER" ~/.cache ~/.local ~/.npm
