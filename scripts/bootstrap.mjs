@@ -10,6 +10,7 @@ import { createHash } from 'node:crypto'
 import { accessSync, constants, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { exitUnlessBuildable } from '../bin/js/prepare.mjs'
 
 const MIN_NODE_MAJOR = 20
 const INSTALL_LIMIT_MS = 15 * 60_000
@@ -161,6 +162,7 @@ async function install(pnpm, hasTools) {
 
 /** Installs everything, unless it is already installed for the present state of the checkout. */
 export async function bootstrap({ isStart = false, needsTools = !isStart } = {}) {
+  exitUnlessBuildable()
   const wanted = wantedStamp()
   const installed = installedStamp()
   const hasRuntime = installed === wanted + RUNTIME_ONLY

@@ -20,6 +20,7 @@ import {
 import { tmpdir } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { exitUnlessBuildable } from '../bin/js/prepare.mjs'
 import { bootstrap } from './bootstrap.mjs'
 import {
   checkWhole,
@@ -217,6 +218,7 @@ async function prepare() {
   const { npm_config_user_agent: agent = '', npm_config_prefix: prefix = '' } = process.env
   const isNeedless = agent.startsWith('pnpm') || process.env._PACOTE_NO_PREPARE_ !== undefined
   if (isNeedless && !IS_COPY && process.argv[2] !== '--always') return
+  exitUnlessBuildable()
   if (IS_CLONE_OF_NPM && prefix !== '') replaceLinkToClone(prefix)
   if (IS_CLONE_OF_NPM) copyReleasedPaths(ROOT)
   if (!existsSync(join(ROOT, 'node_modules', '.bin', 'tsc'))) await installCompiler()

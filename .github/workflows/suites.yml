@@ -8,7 +8,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: [gate, apache, clients, deploy, faults, gray, mutants, bench]
+        suite: [gate, apache, clients, deploy, faults, gray, mutants, windows, bench]
     uses: ./.github/workflows/suite.yml
     with:
       suite: ${{ matrix.suite }}

@@ -29,6 +29,13 @@ export function prepareOrExit() {
   }
 }
 
+/** The build and the tools of a clone need a POSIX system. */
+export function exitUnlessBuildable() {
+  if (process.platform !== 'win32') return
+  say('Windows cannot build the package: run `npm run pack:all` in WSL, and install the tarball')
+  process.exit(1)
+}
+
 function isNewEnough() {
   const [major, minor] = process.versions.node.split('.').map(Number)
   return major > OLDEST_NODE[0] || (major === OLDEST_NODE[0] && minor >= OLDEST_NODE[1])
@@ -36,6 +43,7 @@ function isNewEnough() {
 
 /** In a copy, so that the compiler does not stay in the package. */
 function build() {
+  exitUnlessBuildable()
   say('npm ran no install script, so the package is built now (once, up to a minute)')
   const copy = mkdtempSync(join(tmpdir(), 'ringledger-sources-'))
   try {
@@ -62,6 +70,7 @@ function pinnedNode() {
   const node = join(directory, 'node')
   if (existsSync(directory)) return node
   const needed = `${OLDEST_NODE.join('.')} or newer`
+  if (platform === 'win32') throw new Error(`install Node.js ${needed} (https://nodejs.org)`)
   say(
     `Node.js ${process.versions.node} is not ${needed}: fetching ${PINNED_NODE} (once, into ${directory})`,
   )

@@ -3,16 +3,15 @@
  * a first line for Node.js: yarn starts commands with Node.js, whatever they are written in. They
  * are not built, because npm links commands even if it may run no build. Node.js 20 can run them.
  */
-import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { constants } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { prepareOrExit, ROOT } from './prepare.mjs'
+import { runInstead } from './run-instead.mjs'
 
 /** `file` is the launcher of the command, a path below `dist`. */
 export async function start(name, file) {
-  process.env.RINGLEDGER_COMMAND = process.argv[1]
+  process.env.RINGLEDGER_COMMAND = batchFileOf(name) ?? process.argv[1]
   // A checkout that was installed as a folder runs its sources, with the Node.js that it brings.
   if (existsSync(join(ROOT, 'pnpm-lock.yaml'))) return runInstead(join(ROOT, 'bin', name), [])
   const node = prepareOrExit()
@@ -21,12 +20,8 @@ export async function start(name, file) {
   await import(pathToFileURL(launcher).href)
 }
 
-function runInstead(command, args) {
-  const child = spawn(command, [...args, ...process.argv.slice(2)], { stdio: 'inherit' })
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR2']) {
-    process.on(signal, () => child.kill(signal))
-  }
-  child.on('exit', (code, signal) => {
-    process.exitCode = code ?? 128 + constants.signals[signal]
-  })
+/** On Windows, npm installs a command as a batch file, which does not pass on its own path. */
+function batchFileOf(name) {
+  const places = [join(ROOT, '..', '.bin', name), join(ROOT, '..', '..', name)]
+  return places.find((path) => existsSync(`${path}.cmd`))
 }

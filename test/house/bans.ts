@@ -48,7 +48,15 @@ function isSimulatedStore(path: string): boolean {
   return /^packages\/store\/src\//.test(path) && !isTest(path) && !isHelper
 }
 
+const PLATFORM = 'packages/base/src/platform.ts'
+
 export const BANS: readonly Ban[] = [
+  {
+    name: 'process.platform',
+    pattern: /\bprocess\.platform\b/g,
+    where: (path) => packageOf(path) !== undefined && !isTest(path) && path !== PLATFORM,
+    instead: `${PLATFORM}, which has all that differs between systems`,
+  },
   {
     name: 'real files or real time in the store',
     pattern: /'node:fs(\/promises)?'|\b(onDisk|(performance|Date)\.now\(|Math\.random\()/g,
@@ -82,7 +90,7 @@ export const BANS: readonly Ban[] = [
   {
     name: 'Atomics.wait',
     pattern: /\bAtomics\.wait\(/g,
-    where: (path) => packageOf(path) !== 'ring',
+    where: (path) => packageOf(path) !== 'ring' && path !== PLATFORM,
     instead: 'Doorbell.wait: it is bounded and looks again after a missed notification',
   },
   {

@@ -222,6 +222,20 @@ export const SUITES: readonly Suite[] = [
     paths: ['test/sim', 'test/linear', 'test/support/planted-bugs.ts'],
   },
   {
+    name: 'windows',
+    files: ['test/windows/'],
+    programs: [],
+    paths: [
+      'bin/js',
+      'packages/base',
+      'packages/io/src/disk',
+      'packages/store',
+      'packages/config',
+      'packages/cli',
+      'test/windows',
+    ],
+  },
+  {
     name: 'bench',
     files: ['bench/'],
     programs: [],

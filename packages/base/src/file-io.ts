@@ -22,8 +22,9 @@ import {
   unlinkSync,
   writeSync,
 } from 'node:fs'
-import { dirname } from 'node:path'
+import { dirname, isAbsolute, relative, sep } from 'node:path'
 import { LedgerError } from './errors.ts'
+import { retryWhileInUse, SYNC_ONLY_FLAGS } from './platform.ts'
 
 /** Whether a call failed for lack of space, which an operator can free. */
 export function isNoSpace(error: unknown): boolean {
@@ -102,7 +103,7 @@ export function readFully(
 /** Makes new, renamed and removed names in a directory durable. */
 export function syncDirectory(path: string): void {
   onDisk(`sync of directory ${path}`, () => {
-    const descriptor = openSync(path, 'r')
+    const descriptor = openSync(path, SYNC_ONLY_FLAGS)
     try {
       fsyncSync(descriptor)
     } finally {
@@ -138,7 +139,7 @@ function writeSynced(path: string, bytes: Buffer, mode?: number): void {
 export function replaceFile(path: string, bytes: Buffer, mode?: number): void {
   const draft = `${path}.tmp`
   writeSynced(draft, bytes, mode)
-  onDisk(`write of ${path}`, () => renameSync(draft, path))
+  onDisk(`write of ${path}`, () => retryWhileInUse(() => renameSync(draft, path)))
   syncDirectory(dirname(path))
 }
 
@@ -160,7 +161,7 @@ export function rewriteFile(path: string, bytes: Buffer): void {
   try {
     writeSynced(draft, bytes, mode & 0o777)
     chownSync(draft, uid, gid)
-    renameSync(draft, place)
+    retryWhileInUse(() => renameSync(draft, place))
   } catch (error) {
     unlinkIfThere(draft)
     if (isNoSpace(error)) throw diskError(what, error)
@@ -188,4 +189,10 @@ function unlinkIfThere(path: string): void {
   } catch {
     // It was never made.
   }
+}
+
+/** Whether `path` is `directory` or inside it. */
+export function isWithin(path: string, directory: string): boolean {
+  const relativePath = relative(directory, path)
+  return relativePath !== '..' && !relativePath.startsWith(`..${sep}`) && !isAbsolute(relativePath)
 }

@@ -48,6 +48,7 @@ export {
 } from './disk-level.ts'
 export {
   isNoSpace,
+  isWithin,
   onDisk,
   onSync,
   readFully,
@@ -57,9 +58,10 @@ export {
 } from './file-io.ts'
 export * from './limits.ts'
 export { LruCache } from './lru-cache.ts'
+export * from './platform.ts'
 export { spend } from './rate-limit.ts'
 export { readAll } from './read-window.ts'
-export { shellWord } from './shell-word.ts'
+export { shellExport, shellWord } from './shell-word.ts'
 export * from './succession.ts'
 export { bytesOfText, decodeUtf8, decodeUtf16, textOfBytes } from './text-encoding.ts'
 export {

@@ -2,6 +2,7 @@
  * Calls functions of the system's C library that Node.js does not expose. This requires Node.js
  * 26.1, so every caller needs a fallback.
  */
+import { IS_LINUX } from './platform.ts'
 
 /** In the words of `node:ffi`, such as `i32`. */
 export interface Signature {
@@ -20,7 +21,7 @@ interface Ffi {
 
 /** Undefined where there is none, or where this Node.js cannot call it. */
 export function systemFunction(name: string, signature: Signature): SystemFunction | undefined {
-  if (process.platform !== 'linux') return undefined
+  if (!IS_LINUX) return undefined
   const { emitWarning } = process
   try {
     // Suppresses the experimental feature warning, which does not concern users.

@@ -3,7 +3,6 @@
  * package. An old Node re-executes it with the one installed in the checkout. Plain JavaScript, so
  * that Node 20 can run it.
  */
-import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import * as nodeModule from 'node:module'
 import { basename, dirname } from 'node:path'
@@ -24,7 +23,7 @@ export async function launch(binUrl, file, main) {
   const [major, minor] = process.versions.node.split('.').map(Number)
   const [oldestMajor, oldestMinor = 0] = oldest.split('.').map(Number)
   if (major < oldestMajor || (major === oldestMajor && minor < oldestMinor)) {
-    reExec(fileURLToPath(binUrl), isCheckout, oldest)
+    await reExec(fileURLToPath(binUrl), isCheckout, oldest)
     return
   }
   // Caches the compiled sources between runs. Worker threads use the cache through the environment
@@ -44,7 +43,7 @@ export async function launch(binUrl, file, main) {
   if (code !== undefined) process.exitCode = code
 }
 
-function reExec(bin, isCheckout, oldest) {
+async function reExec(bin, isCheckout, oldest) {
   if (!existsSync(PINNED)) {
     const name = basename(process.env.RINGLEDGER_COMMAND ?? bin, '.mjs')
     const need = `needs Node ${oldest} or newer; this is ${process.versions.node}`
@@ -53,9 +52,6 @@ function reExec(bin, isCheckout, oldest) {
     process.exitCode = 1
     return
   }
-  const child = spawn(PINNED, [bin, ...process.argv.slice(2)], { stdio: 'inherit' })
-  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => child.kill(signal))
-  child.on('exit', (code, signal) => {
-    process.exitCode = code ?? (signal === 'SIGINT' ? 130 : 143)
-  })
+  const { runInstead } = await import(new URL('../../../bin/js/run-instead.mjs', import.meta.url))
+  runInstead(PINNED, [bin])
 }

@@ -3,8 +3,9 @@
  * a quote, a variable or a Windows drive; unambiguous input is corrected, and the rest is rejected.
  */
 import { existsSync } from 'node:fs'
-import { resolve } from 'node:path'
+import { resolve, sep } from 'node:path'
 import { BadValue, type ConfigEntry, type ConfigRemarks } from '@ringledger/base'
+import { IS_WINDOWS } from '@ringledger/base/internal'
 import type { ConfigEnvironment } from './environment.ts'
 
 /** `$NAME` and `%NAME%` must be a whole part of the path, since names may contain both signs. */
@@ -20,6 +21,7 @@ export interface PathVariables extends Pick<ConfigEnvironment, 'variables' | 'ho
 export function expandPath(text: string, variables: PathVariables): string | BadValue {
   const unknown: string[] = []
   const path = text
+    .replaceAll(sep, '/')
     .replace(/^~(?=\/|$)/, variables.homeDirectory)
     .replace(VARIABLE, (whole, inBraces?: string, afterDollar?: string, inPercent?: string) => {
       const value = variableValue(inBraces ?? afterDollar ?? inPercent ?? '', variables)
@@ -30,10 +32,15 @@ export function expandPath(text: string, variables: PathVariables): string | Bad
     const why = 'only ${user.home} and environment variables are expanded'
     return new BadValue(`${unknown.join(' and ')} has no value here; ${why}`)
   }
-  if (/^[A-Za-z]:|^\\/.test(path)) {
+  if (IS_WINDOWS && /^[A-Za-z]:(?![\\/])/.test(path)) {
+    return new BadValue(
+      'a single backslash is an escape in a file; write a path like D:/data/store',
+    )
+  }
+  if (!IS_WINDOWS && /^[A-Za-z]:|^\\/.test(path)) {
     return new BadValue('this is a Windows path; write a path of this host, such as /data/store')
   }
-  if (/^[a-z]+:\//.test(path)) return new BadValue('this is a URL; write the path alone')
+  if (/^[a-z]{2,}:\//.test(path)) return new BadValue('this is a URL; write the path alone')
   if (/^['‘]|["“”]/.test(path)) return new BadValue('write the path without quotes')
   return resolve(path)
 }

@@ -3,7 +3,6 @@
  * Starts `ledger` from the built files of the package, or from the sources in a checkout. Plain
  * JavaScript, so that an old Node can parse it and report the required version.
  */
-import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import * as nodeModule from 'node:module'
 import { fileURLToPath } from 'node:url'
@@ -37,14 +36,9 @@ async function main() {
   if (code !== 0) process.exitCode = code
 }
 
-function reExec() {
-  const child = spawn(PINNED, [fileURLToPath(import.meta.url), ...process.argv.slice(2)], {
-    stdio: 'inherit',
-  })
-  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => child.kill(signal))
-  child.on('exit', (code, signal) => {
-    process.exitCode = code ?? (signal === 'SIGINT' ? 130 : 143)
-  })
+async function reExec() {
+  const { runInstead } = await import(new URL('../../../bin/js/run-instead.mjs', import.meta.url))
+  runInstead(PINNED, [fileURLToPath(import.meta.url)])
 }
 
 await main()

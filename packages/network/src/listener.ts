@@ -8,7 +8,11 @@
 
 import { createServer, type Server, type Socket } from 'node:net'
 import { logEvent, openFileLimit } from '@ringledger/base'
-import { connectionsWithinFiles, MAX_CONNECTIONS } from '@ringledger/base/internal'
+import {
+  CAN_SHARE_READ_BUFFER,
+  connectionsWithinFiles,
+  MAX_CONNECTIONS,
+} from '@ringledger/base/internal'
 import {
   Connection,
   type ConnectionContext,
@@ -64,8 +68,6 @@ const DEFAULT_OUTBOX_HIGH_WATER_BYTES = 1024 * 1024
 const DEFAULT_OUTBOX_MAX_BYTES = 32 * 1024 * 1024
 const DEFAULT_BACKLOG_MAX_BYTES = 128 * 1024 * 1024
 const DEFAULT_READ_BUFFER_BYTES = 64 * 1024
-/** Windows may fill a socket's buffer at any time, others only when it is its turn. */
-const READS_AT_ONCE = process.platform !== 'win32'
 const DEFAULT_MAX_LARGE_FRAME_BYTES = 128 * 1024 * 1024
 /** Idle connections may be closed late by a twelfth of the idle time. */
 const SWEEPS_PER_IDLE_TIME = 12
@@ -107,7 +109,7 @@ export class RemotingListener {
       lines,
 
       sweep: { count: 0 },
-      buffers: READS_AT_ONCE
+      buffers: CAN_SHARE_READ_BUFFER
         ? new ReadBuffers(options.readBufferBytes ?? DEFAULT_READ_BUFFER_BYTES)
         : undefined,
       memory: options.memory ?? ownMemory(options),
@@ -271,7 +273,7 @@ export class RemotingListener {
     connection.attach(readAccepted(accepted, connection, this.#takeover))
   }
 
-  /** Skips ids under which the budget counts another client, whose bytes would hold this one back. */
+  /** Skips ids under which the budget counts another client, whose bytes would delay this one. */
   #takeId(): number {
     const { budget } = this.#context.memory
     const step = this.#options.connectionIds?.step ?? 1

@@ -1,5 +1,6 @@
 /** Allocates the memory that the threads of one broker share. */
 
+import { SPREADS_CONNECTIONS } from '@ringledger/base/internal'
 import { allocateLedgerShared } from '@ringledger/engine/memory'
 import { PlainIoWords } from '@ringledger/plain-log'
 import { Doorbell, Histogram, SpscRing } from 'sharedarraybuffer-ringbuffer'
@@ -17,9 +18,6 @@ import { allocatePulses } from '../shared/pulses.ts'
 import { CLIENT_RING_BYTES, READ_RING_BYTES } from '../shared/read-frames.ts'
 import { allocateReader } from '../shared/reader-port.ts'
 import { type BrokerShared, CORE_STATE_BYTES, type NetworkWorkerShared } from '../shared/wiring.ts'
-
-/** Where the kernel spreads connections over the listeners of one port. */
-const SPREADING_SYSTEMS: readonly NodeJS.Platform[] = ['linux', 'freebsd']
 
 export function allocateShared(settings: NodeSettings): BrokerShared {
   const workers = countNetworkWorkers(settings)
@@ -43,7 +41,7 @@ export function allocateShared(settings: NodeSettings): BrokerShared {
 
 function countNetworkWorkers({ threads, networkThreads }: NodeSettings): number {
   if (threads === 'folded') return 0
-  return SPREADING_SYSTEMS.includes(process.platform) ? Math.max(1, networkThreads) : 1
+  return SPREADS_CONNECTIONS ? Math.max(1, networkThreads) : 1
 }
 
 function allocateNetworkWorker(settings: NodeSettings): NetworkWorkerShared {

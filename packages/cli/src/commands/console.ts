@@ -17,6 +17,7 @@ import {
 import { limitHttpConnections } from '@ringledger/network/internal'
 import { type Command, InvalidArgumentError } from 'commander'
 import { announce, type Closeable, sayFailure } from './lifecycle.ts'
+import { registerServer } from './process-records.ts'
 
 export const DEFAULT_CONSOLE_PORT = 9877
 const HOST = '127.0.0.1'
@@ -65,6 +66,7 @@ export async function runConsole(options: ConsoleOptions): Promise<number> {
       tls: tlsFrom(options.tls === true, process.env),
     }
     const server = await serveConsole(settings, options)
+    registerServer()
     const stopped = Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')])
     await server.load()
     const cluster = nameServers.addresses.join(';')

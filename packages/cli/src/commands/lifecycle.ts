@@ -73,8 +73,8 @@ export function announce(step: 'listening' | 'serving'): void {
     if (step === 'serving') closeSync(descriptor)
   } catch (error) {
     // The reader has exited. The server continues.
-    const code = (error as NodeJS.ErrnoException).code
-    if (code !== 'EPIPE' && code !== 'EBADF') throw error
+    const { code = '' } = error as NodeJS.ErrnoException
+    if (!['EPIPE', 'EBADF', 'EOF'].includes(code)) throw error
   }
 }
 

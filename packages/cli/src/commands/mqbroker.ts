@@ -16,6 +16,7 @@ import { openLog, sayRelease } from '../log.ts'
 import { BrokerGroups } from './broker-groups.ts'
 import { announce, closeOnSignals, notifySystemd, sayFailure } from './lifecycle.ts'
 import { printEffective } from './print-effective.ts'
+import { registerServer } from './process-records.ts'
 import { readArguments, serverCommand } from './server-arguments.ts'
 
 /** Resolves with the exit code, or with undefined while the broker runs. */
@@ -39,6 +40,7 @@ export async function mqbrokerMain(argv: readonly string[]): Promise<number | un
       }
       return 0
     }
+    registerServer()
     await start(configs, warnings)
     return undefined
   } catch (error) {

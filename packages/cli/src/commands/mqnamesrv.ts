@@ -7,6 +7,7 @@ import { runNameServer } from '@ringledger/name-server'
 import { openLog, sayRelease } from '../log.ts'
 import { announce, closeOnSignals, sayFailure } from './lifecycle.ts'
 import { printEffective } from './print-effective.ts'
+import { registerServer } from './process-records.ts'
 import { readArguments, serverCommand } from './server-arguments.ts'
 
 /** Resolves with the exit code, or with undefined while the server runs. */
@@ -21,6 +22,7 @@ export async function mqnamesrvMain(argv: readonly string[]): Promise<number | u
     const { configFile, settings, print } = readArguments(command, argv)
     const config = loadNameServerConfig(configFile, settings)
     if (print !== undefined) return printEffective(config.effective, config.warnings)
+    registerServer()
     await start(config)
     return undefined
   } catch (error) {

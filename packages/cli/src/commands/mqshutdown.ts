@@ -6,7 +6,8 @@ import { shellWord } from '@ringledger/base/internal'
 import { Command } from 'commander'
 import { processStart } from '../quick-start/processes.ts'
 import { sayFailure } from './lifecycle.ts'
-import { configsOf, machineProcesses, serversIn } from './server-processes.ts'
+import { signalServer } from './process-records.ts'
+import { configsOf, machineProcesses, resolveCommand, serversIn } from './server-processes.ts'
 
 const PROGRAMS: ReadonlyMap<string, string> = new Map([
   ['broker', 'mqbroker'],
@@ -38,7 +39,9 @@ async function shutDown(server: string, configFile: string | undefined): Promise
     throw new LedgerError('BAD_REQUEST', `unknown server "${server}": specify broker or namesrv`)
   }
   const bin = fileURLToPath(new URL(`../../bin/${program}.mjs`, import.meta.url))
-  const found = serversIn(machineProcesses(), bin, configFile)
+  const command = fileURLToPath(new URL(`../../../../bin/js/${program}.mjs`, import.meta.url))
+  const all = machineProcesses().map((one) => resolveCommand(one, command, bin))
+  const found = serversIn(all, bin, configFile)
   if (found.length === 0) {
     process.stdout.write(`no ${program} is running\n`)
     return 1
@@ -57,7 +60,7 @@ async function shutDown(server: string, configFile: string | undefined): Promise
 async function end(pid: number, program: string): Promise<boolean> {
   const started = processStart(pid)
   try {
-    process.kill(pid, 'SIGTERM')
+    signalServer(pid, 'SIGTERM')
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
     if (code === 'ESRCH') return true

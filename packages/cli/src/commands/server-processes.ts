@@ -3,16 +3,10 @@
  * that it runs, never by its name, so no other program is mistaken for a server.
  */
 import { spawnSync } from 'node:child_process'
-import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
-import { resolve } from 'node:path'
-
-export interface MachineProcess {
-  readonly pid: number
-  readonly parentPid: number
-  readonly words: readonly string[]
-  /** Its working directory; undefined if the system does not report it. */
-  readonly directory?: string | undefined
-}
+import { existsSync, readdirSync, readFileSync, readlinkSync, realpathSync } from 'node:fs'
+import { basename, resolve } from 'node:path'
+import { IS_LINUX, IS_WINDOWS } from '@ringledger/base/internal'
+import { type MachineProcess, recordedProcesses } from './process-records.ts'
 
 /**
  * The processes that run `program`. With `configFile`, only those that were started with it. A
@@ -31,6 +25,20 @@ export function serversIn(
   })
 }
 
+/** npm's `command` loads `program` into its own process, whose words then have to name that. */
+export function resolveCommand(
+  one: MachineProcess,
+  command: string,
+  program: string,
+): MachineProcess {
+  const [node = '', script = ''] = one.words
+  if (!basename(node).startsWith('node') || basename(script, '.mjs') !== basename(command, '.mjs'))
+    return one
+  const path = resolve(one.directory ?? '/', script)
+  const isCommand = existsSync(path) && realpathSync(path) === command
+  return isCommand ? { ...one, words: one.words.with(1, program) } : one
+}
+
 /** One for each broker group that the process runs. */
 export function configsOf({ words, directory = '' }: MachineProcess, program: string): string[] {
   const options = words.slice(words.indexOf(program) + 1)
@@ -43,7 +51,8 @@ export function configsOf({ words, directory = '' }: MachineProcess, program: st
 }
 
 export function machineProcesses(): MachineProcess[] {
-  return process.platform === 'linux' ? fromProc() : fromPs()
+  if (IS_WINDOWS) return recordedProcesses()
+  return IS_LINUX ? fromProc() : fromPs()
 }
 
 function fromProc(): MachineProcess[] {

@@ -1,8 +1,8 @@
 /** The commands of the quick start. Each returns its exit code. */
-import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
+import { pipeline } from 'node:stream/promises'
 import { LedgerError } from '@ringledger/base'
-import { shellWord } from '@ringledger/base/internal'
+import { shellExport, shellWord } from '@ringledger/base/internal'
 import { bucketPath, hasBucket } from './bucket.ts'
 import { clientOptions } from './certificates.ts'
 import { isComplete, registrations, SAMPLE_TOPIC } from './cluster-view.ts'
@@ -18,7 +18,7 @@ import {
 } from './layout.ts'
 import { printClusterTable } from './mqadmin-table.ts'
 import type { Output } from './output.ts'
-import { logTail, runningPid } from './processes.ts'
+import { followLog, logTail, runningPid } from './processes.ts'
 import { printProxyInfo, startProxy } from './proxy.ts'
 import { findProxyRelease } from './proxy-release.ts'
 import { startCluster, startOne } from './start.ts'
@@ -68,7 +68,7 @@ function printAddresses(layout: ClusterLayout, output: Output, page: string | un
   if (hasBucket(layout)) output.line(`  bucket         ${bucketPath(layout)}`)
   if (tls === undefined) return
   output.line('All ports require TLS and a client certificate. For mqadmin and Java clients:')
-  output.line(`  export JAVA_OPT=${shellWord(tls)}`)
+  output.line(`  ${shellExport('JAVA_OPT', tls)}`)
   if (!hasUsers(layout)) return
   output.line(`To manage users as admin, add --credentials ${shellWord(credentialsPath(layout))}`)
 }
@@ -150,16 +150,9 @@ export async function logs(layout: ClusterLayout, id: string, follow: boolean): 
   if (!existsSync(member.logPath)) {
     throw new LedgerError('BAD_REQUEST', `${member.id} has no log: ${member.logPath}`)
   }
-  if (!follow) {
-    process.stdout.write(`${logTail(member, LOG_LINES)}\n`)
-    return 0
-  }
-  const args = ['-n', String(LOG_LINES), '-F', member.logPath]
-  const tail = spawn('tail', args, { stdio: 'inherit' })
-  return await new Promise((resolve, reject) => {
-    tail.on('error', reject)
-    tail.on('close', (code) => resolve(code ?? 0))
-  })
+  if (follow) await pipeline(followLog(member, LOG_LINES), process.stdout)
+  else process.stdout.write(`${logTail(member, LOG_LINES)}\n`)
+  return 0
 }
 
 export async function stop(layout: ClusterLayout, output: Output): Promise<number> {

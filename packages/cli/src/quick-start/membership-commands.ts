@@ -3,6 +3,7 @@
  */
 import { rmSync } from 'node:fs'
 import { LedgerError } from '@ringledger/base'
+import { retryWhileInUse } from '@ringledger/base/internal'
 import { mqadminMain } from '../commands/mqadmin.ts'
 import { clientOptions } from './certificates.ts'
 import { storeOf, writeAddedBroker, writeMarker } from './config-files.ts'
@@ -83,7 +84,8 @@ function requireRunning(layout: ClusterLayout, output: Output): void {
 
 function removeData(layout: ClusterLayout, broker: ClusterProcess): void {
   for (const { groupName, configPath } of broker.nodes) {
-    rmSync(storeOf(layout, broker, groupName), { recursive: true, force: true })
+    const store = storeOf(layout, broker, groupName)
+    retryWhileInUse(() => rmSync(store, { recursive: true, force: true }))
     rmSync(configPath, { force: true })
   }
 }

@@ -1,7 +1,7 @@
 /** Terminal output of the quick start. Printed commands can be pasted into a shell unchanged. */
 
 import { homedir } from 'node:os'
-import { basename, delimiter, dirname, join, resolve } from 'node:path'
+import { basename, delimiter, dirname, join, resolve, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { shellWord } from '@ringledger/base/internal'
 
@@ -45,10 +45,10 @@ export function callerOf(
 /** The prefix that is needed to run a command in `directory`. */
 function commandPrefix(directory: string, path: string): string {
   // npm and npx add such directories only while they run.
-  const own = path.split(delimiter).filter((entry) => !entry.endsWith('node_modules/.bin'))
+  const own = path.split(delimiter).filter((entry) => !entry.endsWith(join('node_modules', '.bin')))
   if (own.includes(resolve(directory))) return ''
   if (resolve(directory) === resolve('node_modules', '.bin')) return 'npx '
-  return `${shellWord(directory)}/`
+  return shellWord(directory) + sep
 }
 
 export interface Output {

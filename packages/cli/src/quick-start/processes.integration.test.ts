@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, connect, createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -9,7 +9,14 @@ import { writeConfigFiles } from './config-files.ts'
 import { type ClusterLayout, HOST, layoutOf } from './layout.ts'
 import { isPortFree, portHolder } from './ports.ts'
 import { checkPorts, checkWritable } from './preflight.ts'
-import { processStart, runningPid, signalProcess, startProcess, waitForExit } from './processes.ts'
+import {
+  followLog,
+  processStart,
+  runningPid,
+  signalProcess,
+  startProcess,
+  waitForExit,
+} from './processes.ts'
 import { killProcess, stopProcess } from './stop.ts'
 
 const notLinux = process.platform === 'linux' ? false : 'only Linux has /proc'
@@ -126,4 +133,17 @@ test('a directory that cannot be created is rejected before the start', async (c
   assert.throws(() => checkWritable(file), /part of the path is a file; choose another directory/)
   assert.throws(() => checkWritable(join(file, 'below')), /part of the path is a file/)
   assert.throws(() => checkWritable('/proc/ringledger'), /cannot write to \/proc\/ringledger/)
+})
+
+test('a log is followed from its last lines on, also when it starts again', async (context) => {
+  const { nameServer } = await scratchLayout(context)
+  writeFileSync(nameServer.logPath, 'one\ntwo\nthree\n')
+  const log = followLog(nameServer, 2)
+  const next = async () => String((await log.next()).value)
+  assert.equal(await next(), 'two\nthree\n')
+  appendFileSync(nameServer.logPath, 'four\n')
+  assert.equal(await next(), 'four\n')
+  writeFileSync(nameServer.logPath, 'new\n')
+  assert.equal(await next(), 'new\n')
+  await log.return(undefined)
 })

@@ -4,10 +4,22 @@
  * time.
  */
 import { spawn, spawnSync } from 'node:child_process'
-import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  closeSync,
+  createReadStream,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { dirname } from 'node:path'
 import type { Readable } from 'node:stream'
+import { setTimeout as wait } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
+import { IS_LINUX, IS_WINDOWS } from '@ringledger/base/internal'
+import { ProcessRecord, recordPathOf, signalServer } from '../commands/process-records.ts'
 import type { ClusterProcess } from './layout.ts'
 
 /**
@@ -15,6 +27,7 @@ import type { ClusterProcess } from './layout.ts'
  */
 const READY_DESCRIPTOR = 3
 const EXIT_POLL_MS = 20
+const LOG_POLL_MS = 200
 
 interface PidFile {
   readonly pid: number
@@ -26,6 +39,7 @@ interface PidFile {
  * is no such process.
  */
 export function processStart(pid: number): string | undefined {
+  if (IS_WINDOWS) return recordPathOf(pid)
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
@@ -33,7 +47,7 @@ export function processStart(pid: number): string | undefined {
     if (fields[0] === 'Z' || fields[0] === 'X') return undefined
     return `${readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()} ${fields[19]}`
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT' && process.platform === 'linux') {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT' && IS_LINUX) {
       return undefined
     }
   }
@@ -81,15 +95,23 @@ export function startProgram(
 ): StartedProcess {
   mkdirSync(dirname(member.logPath), { recursive: true })
   const log = openSync(member.logPath, 'a')
+  const cwd = dirname(member.configPath)
+  const record = IS_WINDOWS ? new ProcessRecord() : undefined
   const child = spawn(program, args, {
-    cwd: dirname(member.configPath),
+    cwd,
     detached: true,
-    stdio: ['ignore', log, log, 'pipe'],
-    env: { ...process.env, ...environment, RINGLEDGER_READY_FD: String(READY_DESCRIPTOR) },
+    stdio: ['ignore', log, log, 'pipe', record?.descriptor ?? 'ignore'],
+    env: {
+      ...process.env,
+      ...environment,
+      RINGLEDGER_READY_FD: String(READY_DESCRIPTOR),
+      RINGLEDGER_PROCESS_RECORD: record?.path,
+    },
   })
   closeSync(log)
   const pid = child.pid
   if (pid === undefined) throw new Error(`cannot start ${program}`)
+  if (record !== undefined) closeSync(record.write(pid, [program, ...args], cwd).descriptor)
   const pidFile: PidFile = { pid, started: processStart(pid) ?? '' }
   writeFileSync(member.pidPath, JSON.stringify(pidFile))
   const ready = child.stdio[READY_DESCRIPTOR] as Readable
@@ -139,7 +161,7 @@ export function signalProcess(member: ClusterProcess, signal: NodeJS.Signals): b
   const pid = runningPid(member)
   if (pid === undefined) return false
   try {
-    process.kill(pid, signal)
+    signalServer(pid, signal)
     return true
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ESRCH') return false
@@ -171,9 +193,30 @@ export function waitForExit(member: ClusterProcess, limitMs: number): Promise<bo
 /** The last lines of a process's log. */
 export function logTail(member: ClusterProcess, lines: number): string {
   try {
-    const all = readFileSync(member.logPath, 'utf8').trimEnd().split('\n')
-    return all.slice(-lines).join('\n')
+    return lastLines(readFileSync(member.logPath, 'utf8').trimEnd(), lines)
   } catch {
     return ''
   }
+}
+
+/** Yields the last lines of a log, and then all that is added, also to a log that starts again. */
+export async function* followLog(
+  { logPath }: ClusterProcess,
+  lines: number,
+): AsyncGenerator<string | Buffer> {
+  const existing = readFileSync(logPath)
+  yield lastLines(existing.toString(), lines + 1)
+  let start = existing.length
+  for (;;) {
+    // Windows reports no event for a file that its writer keeps open.
+    await wait(LOG_POLL_MS)
+    const sizeBytes = statSync(logPath, { throwIfNoEntry: false })?.size ?? 0
+    if (sizeBytes < start) start = 0
+    if (sizeBytes > start) yield* createReadStream(logPath, { start, end: sizeBytes - 1 })
+    start = sizeBytes
+  }
+}
+
+function lastLines(text: string, count: number): string {
+  return text.split('\n').slice(-count).join('\n')
 }

@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, rmdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { LedgerError } from '@ringledger/base'
+import { retryWhileInUse } from '@ringledger/base/internal'
 import { BUCKET } from './bucket.ts'
 import { CERTIFICATES } from './certificates.ts'
 import {
@@ -50,10 +51,12 @@ export function removeData(layout: ClusterLayout): void {
   const files = clusterProcesses(layout).flatMap(({ configPath, nodes }) => {
     return [configPath, ...nodes.map((node) => node.configPath)]
   })
-  for (const path of [...own, ...files]) rmSync(path, { recursive: true, force: true })
+  for (const path of [...own, ...files]) {
+    retryWhileInUse(() => rmSync(path, { recursive: true, force: true }))
+  }
   // The marker goes last, so that an interrupted clean can be repeated.
   rmSync(markerPath(layout.directory), { force: true })
   if (existsSync(layout.directory) && readdirSync(layout.directory).length === 0) {
-    rmdirSync(layout.directory)
+    retryWhileInUse(() => rmdirSync(layout.directory))
   }
 }

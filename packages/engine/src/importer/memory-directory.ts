@@ -5,6 +5,7 @@
 import { accessSync, constants, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { retryWhileInUse } from '@ringledger/base/internal'
 import type { LedgerOptions } from '../shared/ledger.ts'
 
 export const IN_MEMORY = ':memory:'
@@ -13,8 +14,12 @@ const MEMORY_FILES = '/dev/shm'
 
 const made = new Set<string>()
 
+function removeDirectory(directory: string): void {
+  retryWhileInUse(() => rmSync(directory, { recursive: true, force: true }))
+}
+
 function removeAll(): void {
-  for (const directory of made) rmSync(directory, { recursive: true, force: true })
+  for (const directory of made) removeDirectory(directory)
 }
 
 /** The options with a new directory, and what removes it. */
@@ -23,7 +28,7 @@ export function inMemory(options: LedgerOptions): { options: LedgerOptions; remo
   if (made.size === 0) process.once('exit', removeAll)
   made.add(directory)
   const remove = (): void => {
-    rmSync(directory, { recursive: true, force: true })
+    removeDirectory(directory)
     made.delete(directory)
     if (made.size === 0) process.off('exit', removeAll)
   }

@@ -11,13 +11,13 @@ import { rename, rm } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { setTimeout as pauseFor } from 'node:timers/promises'
 import { LedgerError } from '@ringledger/base'
+import { isWithin } from '@ringledger/base/internal'
 import { ENTRY_HEADER_BYTES, entryIndex, entryMagic, MAGIC_NORMAL } from '@ringledger/protocol'
 import { NodeDisk } from '../disk/disk-node.ts'
 import { type StoreConfig, type StoreLayout, storeLayout } from '../files/config.ts'
 import { checkLog } from './check-log.ts'
 import {
   copyFile,
-  isWithin,
   Meter,
   PRIVATE_DIRECTORY,
   type TransferOptions,

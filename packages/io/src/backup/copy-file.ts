@@ -5,7 +5,6 @@
 import { createHash } from 'node:crypto'
 import { read, readSync } from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
-import { isAbsolute, relative, sep } from 'node:path'
 import { promisify } from 'node:util'
 import { LedgerError } from '@ringledger/base'
 import { hasNoSpaceCode } from '../disk/disk.ts'
@@ -160,10 +159,4 @@ export async function withDiskErrors<Result>(
     const code = hasNoSpaceCode(error) ? 'DISK_FULL' : 'DISK_FAILED'
     throw new LedgerError(code, `${what} failed: ${(error as Error).message}`, { cause: error })
   }
-}
-
-/** Whether `path` is `directory` or inside it. */
-export function isWithin(path: string, directory: string): boolean {
-  const relativePath = relative(directory, path)
-  return relativePath !== '..' && !relativePath.startsWith(`..${sep}`) && !isAbsolute(relativePath)
 }

@@ -6,9 +6,10 @@ import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { LedgerError } from '@ringledger/base'
+import { isWithin } from '@ringledger/base/internal'
 import type { Disk } from '../disk/disk.ts'
 import type { StoreLayout } from '../files/config.ts'
-import { isWithin, writeNewFile } from './copy-file.ts'
+import { writeNewFile } from './copy-file.ts'
 import { RESTORE_MARKER, withStoppedStore } from './offline.ts'
 import { namesIn } from './open-segments.ts'
 
@@ -37,7 +38,7 @@ export interface RestoreTarget {
   clear(from: string): Promise<void>
 }
 
-/** The store can be started once `restore` has succeeded. @throws LedgerError BAD_REQUEST, IN_USE */
+/** The store can start once `restore` has succeeded. @throws LedgerError BAD_REQUEST, IN_USE */
 export function withRestoreTarget<Result>(
   layout: StoreLayout,
   { replace, broker }: TargetRequest,

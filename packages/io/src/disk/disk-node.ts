@@ -26,6 +26,14 @@ import {
 import { dirname } from 'node:path'
 import { LedgerError, makeDirectory } from '@ringledger/base'
 import {
+  IS_LINUX,
+  IS_WINDOWS,
+  retryWhileInUse,
+  SYNC_ONLY_FLAGS,
+  SYNCED_WRITE_FLAG,
+  UNCACHED_FLAG,
+} from '@ringledger/base/internal'
+import {
   BLOCK_BYTES,
   type DirectFile,
   type Disk,
@@ -37,7 +45,6 @@ import {
 } from './disk.ts'
 import { diskUsage } from './disk-usage.ts'
 import { lockStore } from './lock.ts'
-import { SYNCED_WRITE_FLAG, UNCACHED_FLAG } from './platform.ts'
 import { syncOrFail } from './whole-files.ts'
 
 const OPEN_FLAGS: Record<OpenMode, string | number> = {
@@ -59,6 +66,10 @@ function attempt<Result>(operation: string, path: string, call: () => Result): R
   } catch (error) {
     throw toDiskError(operation, path, error)
   }
+}
+
+function changeName(operation: string, path: string, change: () => void): void {
+  attempt(operation, path, () => retryWhileInUse(change))
 }
 
 function toDiskError(operation: string, path: string, error: unknown): DiskError {
@@ -259,7 +270,9 @@ export class NodeDisk implements Disk {
    */
   fingerprint(path: string): string {
     const { birthtimeNs, ino } = attempt('stat', path, () => statSync(path, { bigint: true }))
-    if (process.platform !== 'linux') return `${ino}-${birthtimeNs}`
+    // NTFS counts the reuses of a file's number in it, and lets programs set the time of creation.
+    if (IS_WINDOWS) return `inode-${ino}`
+    if (!IS_LINUX) return `${ino}-${birthtimeNs}`
     return birthtimeNs > 0n && reportsBirthTimes() ? `born-${birthtimeNs}` : `inode-${ino}`
   }
 
@@ -295,20 +308,20 @@ export class NodeDisk implements Disk {
   }
 
   rename(from: string, to: string): void {
-    attempt('rename', from, () => renameSync(from, to))
+    changeName('rename', from, () => renameSync(from, to))
   }
 
   remove(path: string): void {
-    attempt('remove', path, () => unlinkSync(path))
+    changeName('remove', path, () => unlinkSync(path))
   }
 
   removeAll(path: string): void {
-    attempt('remove', path, () => rmSync(path, { recursive: true, force: true }))
+    changeName('remove', path, () => rmSync(path, { recursive: true, force: true }))
   }
 
   syncDirectory(directory: string): void {
     attempt('fsync', directory, () => {
-      const descriptor = openSync(directory, 'r')
+      const descriptor = openSync(directory, SYNC_ONLY_FLAGS)
       try {
         fsyncSync(descriptor)
       } finally {

@@ -26,6 +26,7 @@ import {
 } from 'node:fs'
 import { setTimeout as pauseFor } from 'node:timers/promises'
 import { LedgerError } from '@ringledger/base'
+import { isKnownClosed, retryWhileInUse } from '@ringledger/base/internal'
 import { hasNoSpaceCode, type StoreLock } from './disk.ts'
 
 /** How often the holder must call `refresh`. */
@@ -68,7 +69,7 @@ export function lockStore(path: string): StoreLock {
   } finally {
     if (!isTaken) closeSync(file)
     if (isTaken) unlinkSync(unique)
-    else renameSync(unique, spareOf(path))
+    else rename(unique, spareOf(path))
   }
   return new HeldLock(path, text, file)
 }
@@ -95,7 +96,7 @@ function prepare(path: string, unique: string, text: string, self: Holder): numb
 
 function writeSpare(path: string, unique: string, text: string): number {
   try {
-    renameSync(spareOf(path), unique)
+    rename(spareOf(path), unique)
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
   }
@@ -199,7 +200,7 @@ class HeldLock implements StoreLock {
 
   release(): void {
     if (this.#file < 0) return
-    if (readIfThere(this.#path) === this.#text) renameSync(this.#path, spareOf(this.#path))
+    if (readIfThere(this.#path) === this.#text) rename(this.#path, spareOf(this.#path))
     closeSync(this.#file)
     this.#file = -1
   }
@@ -224,7 +225,7 @@ function breakLock(path: string, self: Holder, aside: string): void {
   const rejection = rejectionFor(path, found, self)
   if (rejection !== undefined) throw held(path, rejection)
   try {
-    renameSync(path, aside)
+    rename(path, aside)
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return
     throw error
@@ -235,7 +236,7 @@ function breakLock(path: string, self: Holder, aside: string): void {
   if (moved !== found) {
     tryLink(aside, path)
     unlinkSync(aside)
-  } else renameSync(aside, spareOf(path))
+  } else rename(aside, spareOf(path))
 }
 
 /** Describes the holder of the lock; undefined if it is gone. */
@@ -257,6 +258,7 @@ function rejectionFor(path: string, text: string, self: Holder): string | undefi
 
 /** Whether the process has the file open. True also when that cannot be found out. */
 function isOpenIn(processId: number, path: string): boolean {
+  if (isKnownClosed(path)) return false
   const isSelf = processId === process.pid
   const directory = isSelf ? '/dev/fd' : `/proc/${processId}/fd`
   let numbers: string[]
@@ -332,6 +334,10 @@ function parse(text: string): Holder | undefined {
   } catch {
     return undefined
   }
+}
+
+function rename(from: string, to: string): void {
+  retryWhileInUse(() => renameSync(from, to))
 }
 
 function tryLink(from: string, to: string): boolean {

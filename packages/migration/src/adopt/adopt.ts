@@ -8,7 +8,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSyn
 import { basename, dirname, join, resolve } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { LedgerError } from '@ringledger/base'
-import { shellWord, syncDirectory } from '@ringledger/base/internal'
+import { isWithin, shellWord, syncDirectory } from '@ringledger/base/internal'
 import { expiredQueueEnds, saveQueueEnds } from '@ringledger/plain-log/state'
 import xxhash from 'xxhash-wasm'
 import type { StoreReport } from '../check/report.ts'
@@ -170,7 +170,7 @@ async function copyAll(
 
 /** Verifies every file, so that no corrupt file is adopted. */
 async function chooseFiles(options: AdoptOptions, paths: AdoptPaths): Promise<readonly LogFile[]> {
-  if (paths.from === paths.log || paths.from.startsWith(`${paths.root}/`)) {
+  if (paths.from === paths.log || isWithin(paths.from, paths.root)) {
     throw new LedgerError('BAD_REQUEST', `${paths.from} is inside ${paths.root}`)
   }
   const report = await surveyStore({

@@ -8,7 +8,7 @@ import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from
 import { dirname, join, resolve } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { LedgerError } from '@ringledger/base'
-import { syncDirectory } from '@ringledger/base/internal'
+import { isWithin, syncDirectory } from '@ringledger/base/internal'
 import type { LogFile } from '../check/store-files.ts'
 import { rejectSmallDisk } from '../preconditions.ts'
 import { RollbackRejected } from '../rejected.ts'
@@ -54,7 +54,7 @@ export async function rollbackStore(options: RollbackOptions): Promise<RollbackR
 
 function rejectTarget(target: string, source: RollbackSource): void {
   const root = resolve(source.root)
-  if (target === root || target.startsWith(`${root}/`) || root.startsWith(`${target}/`)) {
+  if (isWithin(target, root) || isWithin(root, target)) {
     throw new LedgerError(
       'BAD_REQUEST',
       `${target} and ${root} overlap: neither may contain the other`,

@@ -5,6 +5,7 @@
  */
 import { createServer, isIPv4, type Server, type Socket } from 'node:net'
 import { LedgerError, logEvent } from '@ringledger/base'
+import { IS_LINUX } from '@ringledger/base/internal'
 import { LISTEN_BACKLOG, type ListenAddress, listenOn } from '../listen.ts'
 import type { NetworkLog } from '../log.ts'
 
@@ -38,7 +39,7 @@ export class GroupSockets {
 
   /** @throws LedgerError PORT_BUSY, BAD_CONFIG */
   async open(): Promise<void> {
-    const { host, isShared, hasStandby = process.platform === 'linux' } = this.#options
+    const { host, isShared, hasStandby = IS_LINUX } = this.#options
     if (!isShared) return await this.#openPermanent(this.#options)
     if (!hasStandby || !isIPv4(host)) return
     try {

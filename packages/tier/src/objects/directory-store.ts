@@ -6,9 +6,10 @@
 import { randomUUID } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { mkdir, open, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { dirname, join, toNamespacedPath } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
+import { SYNC_ONLY_FLAGS } from '@ringledger/base/internal'
 import {
   type ByteRange,
   type ListPage,
@@ -45,9 +46,10 @@ export class DirectoryStore implements ObjectStore {
       } finally {
         await rm(draft, { force: true })
       }
-      const top = created === undefined ? directory : dirname(created)
-      for (let at = directory; at.length >= top.length; at = dirname(at)) {
-        const handle = await open(at, 'r')
+      // On Windows, `created` may have a namespace prefix that `directory` lacks.
+      const top = toNamespacedPath(created === undefined ? directory : dirname(created))
+      for (let at = toNamespacedPath(directory); at.length >= top.length; at = dirname(at)) {
+        const handle = await open(at, SYNC_ONLY_FLAGS)
         await handle.sync().finally(() => handle.close())
       }
       return true

@@ -15,6 +15,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
 import { LedgerError } from '@ringledger/base'
+import { DiskError, NodeDisk } from '@ringledger/io/readers'
 import { CQ_FILLER_SIZE } from '@ringledger/protocol'
 import fc from 'fast-check'
 import { ConsumeQueues } from './consume-queues.ts'
@@ -414,6 +415,26 @@ test('a recreated topic restarts a queue whose first messages had expired', () =
     queues.append('T', 0, 5, 1000, 100, 0)
     queues.append('T', 0, 0, 2000, 100, 0)
     assert.deepEqual(allUnits(queues, 'T', 0), [[0, 2000, 100, 0]])
+    queues.close()
+  })
+})
+
+test('files of deleted topics that another program holds are removed later', (context) => {
+  inDirectory((root) => {
+    const disk = new NodeDisk()
+    const queues = new ConsumeQueues({ directory: join(root, 'queues'), disk })
+    for (const topic of ['T', 'U', 'V']) queues.append(topic, 0, 0, 0, 100, 0)
+    queues.flush()
+    const files = () => readdirSync(root, { recursive: true }).filter((name) => /0{20}$/.test(name))
+    const { mock } = context.mock.method(disk, 'removeAll', (path) => {
+      throw new DiskError('remove', path, 'EBUSY', 'resource busy or locked')
+    })
+    for (const topic of ['T', 'U']) queues.deleteTopic(topic)
+    assert.deepEqual(readdirSync(join(root, 'queues')), ['V'])
+    assert.equal(files().length, 3)
+    mock.restore()
+    queues.deleteTopic('V')
+    assert.deepEqual(files(), [])
     queues.close()
   })
 })

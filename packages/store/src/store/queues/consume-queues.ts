@@ -4,8 +4,10 @@
  * valid until its topic is deleted. After a start from the queue list, a topic's queue objects are
  * created on its first lookup.
  */
-import { dirname } from 'node:path'
+import { dirname, join } from 'node:path'
 import { assert, LedgerError } from '@ringledger/base'
+import { IN_USE_CODES } from '@ringledger/base/internal'
+import { DiskError } from '@ringledger/io/readers'
 import { LIGHT_TOPIC_PREFIX } from '@ringledger/protocol'
 import type { AddedMessages } from './added-messages.ts'
 import { ConsumeQueue } from './consume-queue.ts'
@@ -42,7 +44,7 @@ export class ConsumeQueues {
   constructor(options: QueueStorageOptions) {
     this.#storage = new QueueStorage(options)
     this.#table = new TopicQueueTable(options.random)
-    this.#storage.disk.removeAll(this.#trashPath())
+    this.#emptyTrash()
   }
 
   /**
@@ -294,7 +296,7 @@ export class ConsumeQueues {
     for (const queue of this.#table.all()) visit(queue)
   }
 
-  /** Visits all queues without opening them. `visit` may look up only the topic that it is given. */
+  /** Visits all queues without opening them. `visit` may look up only the topic that it gets. */
   forEachEnd(visit: EndVisitor): void {
     for (const { topic, queues } of this.#table.topics()) {
       for (const { queueId, maxOffset } of queues.values()) visit(topic, queueId, maxOffset)
@@ -353,10 +355,20 @@ export class ConsumeQueues {
     checkName(topic, 0)
     const path = topicDirectories.find(topic)
     if (path === undefined || !disk.exists(path)) return
-    disk.rename(path, this.#trashPath())
+    const trash = this.#trashPath()
+    disk.rename(path, disk.exists(trash) ? join(trash, disk.uniqueId()) : trash)
     disk.syncDirectory(dirname(path))
     topicDirectories.release(topic)
-    disk.removeAll(this.#trashPath())
+    this.#emptyTrash()
+  }
+
+  /** Files that another program keeps open stay until the next deletion or start. */
+  #emptyTrash(): void {
+    try {
+      this.#storage.disk.removeAll(this.#trashPath())
+    } catch (error) {
+      if (!(error instanceof DiskError && IN_USE_CODES.has(error.errno))) throw error
+    }
   }
 
   /** From now on `flushStep` writes the units that were appended before this call. */

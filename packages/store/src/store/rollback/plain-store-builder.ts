@@ -9,6 +9,7 @@
 import { cpSync } from 'node:fs'
 import { join } from 'node:path'
 import { type EventLog, LedgerError } from '@ringledger/base'
+import { SYNC_ONLY_FLAGS } from '@ringledger/base/internal'
 import {
   type Disk,
   DiskError,
@@ -369,5 +370,8 @@ function syncFiles(path: string): void {
   if (stats.isDirectory) {
     for (const name of disk.list(path)) syncFiles(join(path, name))
     disk.syncDirectory(path)
-  } else withFile(disk, path, OpenMode.READ, (file) => file.syncMetadata())
+  } else {
+    const mode = SYNC_ONLY_FLAGS === 'r' ? OpenMode.READ : OpenMode.WRITE
+    withFile(disk, path, mode, (file) => file.syncMetadata())
+  }
 }
