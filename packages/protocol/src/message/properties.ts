@@ -44,6 +44,8 @@ export const PropertyName = {
   POP_CK: 'POP_CK',
   POP_CK_OFFSET: 'POP_CK_OFFSET',
   FIRST_POP_TIME: '1ST_POP_TIME',
+  /** RingLedger's own: in a POP retry, the attempt that its consumer has let time out. */
+  TIMED_OUT_ATTEMPT: '__TIMED_OUT_ATTEMPT',
   SHARDING_KEY: '__SHARDINGKEY',
   LITE_TOPIC: '__LITE_TOPIC',
   INNER_MULTI_DISPATCH: 'INNER_MULTI_DISPATCH',

@@ -38,6 +38,7 @@ const DROPPED: readonly string[] = [
   PropertyName.MAX_RECONSUME_TIMES,
   PropertyName.POP_CK,
   PropertyName.FIRST_POP_TIME,
+  PropertyName.TIMED_OUT_ATTEMPT,
   PropertyName.ORIGIN_GROUP,
   PropertyName.INNER_MULTI_DISPATCH,
   PropertyName.INNER_MULTI_QUEUE_OFFSET,

@@ -77,7 +77,7 @@ export function queueLag(
     const gone = below === 0 ? 0 : openMaskBelow(checkpoint, queue.minOffset)
     const isOver = gone !== 0 && checkpoint.deadlineMs <= clock.monotonicMs()
     poppedBelow += bitCount(isOver ? below & ~gone : below)
-    poppedAbove += bitCount(checkpoint.openMask & ~below)
+    poppedAbove += bitCount(checkpoint.openMask & ~below & ~(checkpoint.order?.carriedMask ?? 0))
   })
   let failed = 0
   const nowMs = clock.monotonicMs()

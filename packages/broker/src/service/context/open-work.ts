@@ -14,7 +14,7 @@ export interface OpenCheckpoint {
   readonly deadlineMs: number
   readonly openMask: number
   /** Defined for an ordered pop, whose open messages the consumer offset has not passed. */
-  readonly order: object | undefined
+  readonly order: { readonly carriedMask?: number | undefined } | undefined
   bitOf(offset: number): number
   openOffsets(): number[]
 }

@@ -87,3 +87,15 @@ test('push consumers share the keys, without those that await a retry or a stopp
   broker.advance(1_000)
   assert.equal(waiting().length, 16)
 })
+
+test("the sharding keys of Go's remoting client and of ali-ons are message groups", (t) => {
+  const broker = keyLeader(t, 'a0')
+  for (const body of ['a1', 'b0', 'c0']) sendKeyed(broker, body, body[0], 'A', 'SHARDING_KEY')
+  for (const body of ['b1', 'd0', 'e0']) sendKeyed(broker, body, body[0], 'A', '__SHARDING_KEY')
+  const heads = poll(broker)()
+  assert.equal(bodiesOf(heads), 'a0 b0 c0 d0 e0')
+  changeTime(broker, heads[1], 9_000)
+  const { message } = pop(broker, { consumerGroup: 'H' }).find(({ text }) => text === 'b1')
+  const { blockedBy } = timelineOf(broker, message).groups.find(({ group }) => group === 'G')
+  assert.deepEqual([blockedBy.key, blockedBy.messageId], ['b', 'b0'])
+})

@@ -138,6 +138,7 @@ function pop(call: GrpcCall, wanted: ReceiveRequest, code: number, shares: numbe
   const isOrdered = call.context.subscriptionGroups.get(group)?.consumeMessageOrderly ?? false
   // Go's push consumer continues with its batch while it retries a failed message.
   const needsDistinctKeys = isOrdered && autoRenew && request.ext.language === 'GO'
+  const pushConsumer = autoRenew ? checkId('the client id', clientId) : undefined
   if (code === RequestCode.POP_LITE_MESSAGE) {
     const lite = {
       group,
@@ -147,6 +148,7 @@ function pop(call: GrpcCall, wanted: ReceiveRequest, code: number, shares: numbe
       invisibleMs,
       waitMs,
       attemptId,
+      pushConsumer,
       needsDistinctKeys,
     }
     operations.lite.pop(lite, origin, onPopped)
@@ -168,7 +170,7 @@ function pop(call: GrpcCall, wanted: ReceiveRequest, code: number, shares: numbe
     fromFirst: false,
     isOrdered,
     attemptId,
-    pushConsumer: isOrdered && autoRenew ? checkId('the client id', clientId) : undefined,
+    pushConsumer,
     needsDistinctKeys,
   }
   operations.pop.pop(parameters, origin, onPopped)
@@ -218,7 +220,7 @@ function receivedMessagesOf(
     for (let at = 0, start = 0; at < offsets.length; at++, start += msgTotalSize(bytes, start)) {
       const offset = offsets[at] as number
       const isFull = decompressedBytes >= MAX_DECOMPRESSED_BYTES
-      // In an ordered queue that would count as an attempt, so there they stay compressed.
+      // An ordered delivery can be released only as a whole, so there they stay compressed.
       if (call.isCancelled || (isFull && counts === undefined)) {
         call.operations.pop.release({ topic, group, queueId, offset, receipt })
         continue

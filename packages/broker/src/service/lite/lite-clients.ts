@@ -26,6 +26,7 @@ const CHECK_MS = 30_000
 export interface LitePopLongPoll extends LongPoll {
   /** The id of the `LiteClient` whose messages it waits for. */
   readonly clientId: string
+  readonly pushConsumer?: string | undefined
   readonly ticket: Ticket
 }
 
@@ -213,6 +214,14 @@ export class LiteClients implements BrokerService {
   /** A message wakes only one pop of a wildcard consumer group. A rejected pop passes that on. */
   wakeWholeGroup(group: string): void {
     for (const client of this.#wholeGroups) if (client.group === group) this.#wakeOne(client.id)
+  }
+
+  /** `mayTake` selects among the push consumers of a wildcard consumer group. */
+  wakePolls(clientId: string, mayTake?: (pushConsumer: string) => boolean): void {
+    for (const pop of this.#pops.get(clientId) ?? []) {
+      if (pop.pushConsumer !== undefined && mayTake?.(pop.pushConsumer) === false) continue
+      this.#polls.wake(pop)
+    }
   }
 
   /** Marks all subscribed queues of these clients as possibly having messages. */

@@ -17,6 +17,7 @@ import type { Response, Ticket } from '../context/request.ts'
 import { type Subscription, tagSubscription } from '../groups/subscription.ts'
 import { appendFailure } from '../messages/put-message.ts'
 import { holdBack } from '../pop/held-back-pops.ts'
+import type { IsolatedPop, Isolation } from '../pop/isolation.ts'
 import type { OrderedQueues } from '../pop/order/ordered-queues.ts'
 import type { PopRequest } from '../pop/pop-request.ts'
 import { flowControlRemark } from '../pop/pop-responses.ts'
@@ -54,11 +55,13 @@ interface DeliveredLiteQueue extends ScannedQueue {
 export class LiteDelivery {
   readonly #context: BrokerContext
   readonly #ordered: OrderedQueues
+  readonly #isolation: Isolation
   readonly #scan: PopScan
 
-  constructor(context: BrokerContext, ordered: OrderedQueues) {
+  constructor(context: BrokerContext, ordered: OrderedQueues, isolation: Isolation) {
     this.#context = context
     this.#ordered = ordered
+    this.#isolation = isolation
     this.#scan = new PopScan(context, ordered)
   }
 
@@ -112,10 +115,24 @@ export class LiteDelivery {
     return client
   }
 
-  /** Runs as an attempt, which aborts only as long as it has found nothing. */
   #find(pop: LitePop, client: LiteClient | undefined, ticket: Ticket): Found {
+    const nothing = { client, queues: [], delayMs: 0 }
+    if (client === undefined) return nothing
+    const isolated = asIsolated(pop, client)
+    if (this.#isolation.isPaused(isolated)) return nothing
+    const found = this.#scanReady(pop, client, ticket)
+    const queues = this.#isolation.select(isolated, found.queues)
+    // The lite topics that are left out keep their turn.
+    for (const { topic } of queues) client.readyQueues.delete(topic)
+    if (queues === found.queues) return found
+    this.#scan.releaseOthers(found.queues, queues)
+    if (queues.length > 0) this.#context.liteClients.wakeWholeGroup(pop.group)
+    return { ...nothing, queues }
+  }
+
+  /** Runs as an attempt, which aborts only as long as it has found nothing. */
+  #scanReady(pop: LitePop, client: LiteClient, ticket: Ticket): Found {
     const found: Found = { client, queues: [], delayMs: 0 }
-    if (client === undefined) return found
     const unread: string[] = []
     const { settings, quotas } = this.#context
     const most = {
@@ -141,11 +158,11 @@ export class LiteDelivery {
         }
         found.delayMs ||= scanned.delayMs
         const [queue] = scanned.queues
-        // Its next message is cold, or corrupt and about to be repaired.
-        const isUnread = queue === undefined && (scanned.hasUnread || scanned.restCount > 0)
-        // A prefetched one keeps its turn. Behind all others, the cache would have dropped it.
-        if (mayWait || !isUnread) client.readyQueues.delete(queueName)
         if (queue === undefined) {
+          // Its next message is cold, or corrupt and about to be repaired.
+          const isUnread = scanned.hasUnread || scanned.restCount > 0
+          // A prefetched one keeps its turn. Behind all others, the cache would have dropped it.
+          if (mayWait || !isUnread) client.readyQueues.delete(queueName)
           if (isUnread) unread.push(queueName)
           if (!mayWait && unread.length >= MAX_SKIPPED) break
           continue
@@ -187,7 +204,8 @@ export class LiteDelivery {
         else this.#context.respond(ticket, failureResponse(this.#context, appendFailure(failure)))
         this.#scan.release(found)
       }
-      this.#ordered.take(asOrdered(pop, queue.topic, pop.maxMessages), queue, popTimeMs, onWritten)
+      const ordered = asOrdered(pop, queue.topic, pop.maxMessages)
+      this.#isolation.onDelivered(pop, this.#ordered.take(ordered, queue, popTimeMs, onWritten))
     }
   }
 
@@ -225,7 +243,8 @@ export class LiteDelivery {
       delayMs > 0 ? clock.monotonicMs() + delayMs : Infinity,
     )
     const resume = (): void => this.#resume(pop, ticket, delayMs === 0)
-    const waiting = { clientId, ticket, deadlineMs, heapIndex: -1, resume }
+    const { pushConsumer } = pop
+    const waiting = { clientId, pushConsumer, ticket, deadlineMs, heapIndex: -1, resume }
     if (!isOver && liteClients.hold(waiting)) return
     if (delayMs > 0 && !isOverQuota) {
       this.#reject(pop, ticket, flowControlRemark(pop.group))
@@ -253,6 +272,12 @@ function* candidates(
   yield* again
   // There may be thousands, of which a pop needs a few.
   for (const queueName of readyQueues) if (!again.includes(queueName)) yield queueName
+}
+
+function asIsolated(pop: LitePop, { id: liteClientId }: LiteClient): IsolatedPop {
+  const { group, parent, attemptId, pushConsumer } = pop
+  const topic = { topicName: parent }
+  return { group, topic, queueId: 0, isOrdered: true, attemptId, pushConsumer, liteClientId }
 }
 
 function asOrdered(pop: LitePop, queueName: string, maxMessages: number): PopRequest {

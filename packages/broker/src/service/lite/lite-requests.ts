@@ -19,7 +19,7 @@ import { isLiteParent } from '../topics/lite-names.ts'
 export interface LitePopParameters
   extends Pick<
     PopRequest,
-    'group' | 'maxMessages' | 'invisibleMs' | 'attemptId' | 'needsDistinctKeys'
+    'group' | 'maxMessages' | 'invisibleMs' | 'attemptId' | 'pushConsumer' | 'needsDistinctKeys'
   > {
   readonly clientId: string
   readonly parent: string

@@ -53,7 +53,7 @@ export class LiteService implements BrokerService {
   start(): void {
     const context = this.#context
     this.#leading = {
-      delivery: new LiteDelivery(context, this.#pop.orderedQueues),
+      delivery: new LiteDelivery(context, this.#pop.orderedQueues, this.#pop.isolation),
       log: new LiteSubscriptionLog(context),
       waiting: new DeferredRequests(context),
     }

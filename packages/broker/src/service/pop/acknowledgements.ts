@@ -223,6 +223,7 @@ export class AckRequests {
     const messages = { topic, group, queueId, offsets: [offset], popTimeMs, invisibleMs, former }
     const checkpoint = new Checkpoint(messages, this.#context.clock.monotonicMs())
     checkpoint.isSuspended = isSuspended
+    checkpoint.isRenewed = change.renewedMs !== undefined
     const isAccepted = this.#log.replace(old, bit, checkpoint, (result) => {
       if (result.ok) onChanged(changed, true)
       else fail(this.#failure(result.code))

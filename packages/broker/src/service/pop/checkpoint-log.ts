@@ -428,8 +428,8 @@ export class CheckpointLog {
    * the new checkpoint immediately. False: nothing was written, and `onWritten` will not be called.
    */
   replace(old: Checkpoint, mask: number, checkpoint: Checkpoint, onWritten: OnWritten): boolean {
-    const { messages, isSuspended } = checkpoint
-    const record = { messages, doneMask: 0, replaces: { id: old.id, mask }, isSuspended }
+    const { messages, isSuspended, isRenewed } = checkpoint
+    const record = { messages, doneMask: 0, replaces: { id: old.id, mask }, isSuspended, isRenewed }
     const waiting = [onWritten]
     const isAccepted = this.write(checkpoint, record, (result) => {
       this.#replacing.delete(checkpoint)
@@ -517,8 +517,8 @@ export class CheckpointLog {
   #writeAgain(records: RecordOrder, below: number, count: number): void {
     if (records.oldest() >= below) return
     for (const checkpoint of records.openBelow(below, count)) {
-      const { messages, id, doneMask, writtenOrder: order, isSuspended } = checkpoint
-      const record = { messages, id, doneMask, order, isSuspended }
+      const { messages, id, doneMask, writtenOrder: order, isSuspended, isRenewed } = checkpoint
+      const record = { messages, id, doneMask, order, isSuspended, isRenewed }
       const isWritten = this.write(checkpoint, record, (result) => {
         this.#writtenAgain -= 1
         // Retries without a pause would crowd out the records that free the disk.
@@ -612,6 +612,7 @@ export class CheckpointLog {
     checkpoint.recordOffset = recordOffset
     checkpoint.markDone(record.doneMask)
     checkpoint.isSuspended = record.isSuspended === true
+    checkpoint.isRenewed = record.isRenewed === true
     if (record.order !== undefined) {
       checkpoint.order = shifted(record.order, nowMs - Math.max(wallMs, message.bornTimestampMs))
       checkpoint.writtenOrder = checkpoint.order

@@ -71,6 +71,13 @@ export interface OrderState {
   readonly firstPopMs?: readonly number[] | undefined
   /** The messages whose invisible time the consumer has changed itself. */
   readonly changedMask?: number | undefined
+  /** The message is a suspect, and was delivered alone. */
+  readonly isAlone?: boolean | undefined
+  /**
+   * The rest of the queue's previous delivery, which was longer. These messages were not delivered
+   * again, and are listed only to keep their counts.
+   */
+  readonly carriedMask?: number | undefined
   /** Only in key order, like the next. */
   readonly windowId?: number | undefined
   readonly pushConsumer?: string | undefined
@@ -116,6 +123,8 @@ export class Checkpoint implements Deadlined {
   writtenOrder: OrderState | undefined
   /** The client postponed the message, so its redelivery does not count as an attempt. */
   isSuspended = false
+  /** It was the broker that changed the invisible time, and not the consumer. */
+  isRenewed = false
   /** `rewriting`: only a `pops` record has it, but its `ck` is in flight. */
   storage: 'own record' | 'pops' | 'rewriting' = 'own record'
   /** The newest marks whose record has no result yet. */

@@ -18,6 +18,7 @@ import type { Receiver } from '../quotas/quotas.ts'
 import { afterFetch } from '../scan/after-fetch.ts'
 import type { CheckpointLog } from './checkpoint-log.ts'
 import { holdBack } from './held-back-pops.ts'
+import type { Isolation } from './isolation.ts'
 import type { PopCursor } from './long-polling.ts'
 import type { OrderedQueues } from './order/ordered-queues.ts'
 import type { PopPositions } from './pop-positions.ts'
@@ -56,6 +57,7 @@ export class PopDelivery {
   readonly #context: BrokerContext
   readonly #log: CheckpointLog
   readonly #ordered: OrderedQueues
+  readonly #isolation: Isolation
   readonly #scan: PopScan
   readonly #orderedScan: PopScan
 
@@ -64,12 +66,14 @@ export class PopDelivery {
     log: CheckpointLog,
     positions: PopPositions,
     ordered: OrderedQueues,
+    isolation: Isolation,
   ) {
     this.#context = context
     this.#log = log
     this.#ordered = ordered
-    this.#scan = new PopScan(context, positions)
-    this.#orderedScan = new PopScan(context, ordered)
+    this.#isolation = isolation
+    this.#scan = new PopScan(context, positions, isolation)
+    this.#orderedScan = new PopScan(context, ordered, isolation)
   }
 
   /** Responds immediately or after a long poll. */
@@ -215,6 +219,7 @@ export class PopDelivery {
     const checkpoints = found.queues.map((queue) =>
       this.#log.open(this.#positionIn(pop, queue), queue, popTimeMs, pop.invisibleMs, nowMs),
     )
+    for (const checkpoint of checkpoints) this.#isolation.onDelivered(pop, checkpoint)
     this.#log.afterRound((failure) => {
       const { queues } = found
       const committed = failure ? queues.filter((_, at) => checkpoints[at]?.id !== -1) : queues
@@ -239,7 +244,7 @@ export class PopDelivery {
         waiting -= 1
         if (waiting === 0) this.#finish(taken, committed, failure)
       }
-      this.#ordered.take(pop, queue, popTimeMs, onWritten)
+      this.#isolation.onDelivered(pop, this.#ordered.take(pop, queue, popTimeMs, onWritten))
     }
   }
 

@@ -50,7 +50,7 @@ export interface PopRequest {
   readonly isOrdered: boolean
   /** The client reuses this id when it retries after a lost response. */
   readonly attemptId: string | undefined
-  /** The client id of a gRPC push consumer. In key order, these share the keys of a queue. */
+  /** The client id of a gRPC push consumer, which holds the messages of many pops at once. */
   readonly pushConsumer?: string | undefined
   /** The client continues with its batch after a failure, so a batch must not repeat a key. */
   readonly needsDistinctKeys?: boolean | undefined

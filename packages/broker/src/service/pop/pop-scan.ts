@@ -23,6 +23,7 @@ import { type Allowance, allowanceAfter } from '../scan/response-memory.ts'
 import { isLiteQueue } from '../topics/lite-names.ts'
 import { MAX_MESSAGES_PER_POP } from './checkpoint.ts'
 import { type Cursor, type CursorQueue, isCaughtUp } from './cursors.ts'
+import type { Isolation } from './isolation.ts'
 import { HeadReader } from './order/head-reader.ts'
 import type { KeyWindow } from './order/key-window.ts'
 import { keyOfMessage } from './order/message-key.ts'
@@ -90,6 +91,7 @@ type PopScanContext = Needs<
 export class PopScan {
   readonly #context: PopScanContext
   readonly #positions: ScanPositions
+  readonly #isolation: Isolation | undefined
   readonly #buffers = new ReadBuffers()
   readonly #scan = new PullScan()
   #heads: HeadReader | undefined
@@ -111,7 +113,8 @@ export class PopScan {
   #cursor: Cursor | undefined
   #mustCopy = true
 
-  constructor(context: PopScanContext, positions: ScanPositions) {
+  constructor(context: PopScanContext, positions: ScanPositions, isolation?: Isolation) {
+    this.#isolation = isolation
     this.#context = context
     this.#positions = positions
   }
@@ -119,6 +122,11 @@ export class PopScan {
   /** Returns the buffers of these messages to the pool. */
   release(queues: readonly ScannedQueue[]): void {
     for (const { buffer } of queues) this.#buffers.give(buffer)
+  }
+
+  /** The same for the queues that `Isolation.select` has left out. */
+  releaseOthers(queues: readonly ScannedQueue[], selected: readonly ScannedQueue[]): void {
+    this.release(queues.filter((one) => !selected.some(({ buffer }) => buffer === one.buffer)))
   }
 
   drawOrder(): ScanOrder {
@@ -140,11 +148,13 @@ export class PopScan {
     const { settings } = this.#context
     const byPriority = !pop.isOrdered && readsByPriority(pop, this.#context)
     this.#begin(mayWait, byPriority, allowance, cursor)
+    if (this.#isolation?.isPaused(pop)) return this.#finish()
     const retryFirst = byPriority
       ? settings.popFromRetryProbabilityForPriority
       : settings.popFromRetryProbability
     // The retries of an ordered pop are from before its consumer group was ordered: the oldest.
-    const isRetryFirst = pop.isOrdered || retryDice * 100 < retryFirst
+    const isRetryFirst =
+      pop.isOrdered || retryDice * 100 < retryFirst || this.#isolation?.readsRetriesFirst(pop)
     const retryTopics = this.#retryTopicsOf(pop)
     // The broker thread must see retries, and then builds the whole response.
     this.#mustCopy ||= retryTopics.length > 0
@@ -153,7 +163,15 @@ export class PopScan {
     else if (byPriority) this.#takeByPriority(pop)
     else this.#takeAny(pop, queueDice)
     if (!isRetryFirst) for (const topic of retryTopics) this.#take(pop, topic, 0)
-    return this.#finish()
+    return this.#isolate(pop, this.#finish())
+  }
+
+  #isolate(pop: PopRequest, found: PopScanResult): PopScanResult {
+    const queues = this.#isolation?.select(pop, this.#found) ?? found.queues
+    if (queues === found.queues) return found
+    this.releaseOthers(found.queues, queues)
+    const restCount = found.restCount + this.#messageCount - messageCountOf(queues)
+    return { queues, restCount, hasUnread: false, delayMs: 0 }
   }
 
   /** The consumer group's next messages in one queue, without a filter. Runs as an attempt. */

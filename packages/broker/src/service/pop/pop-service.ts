@@ -10,6 +10,7 @@ import { assert } from '@ringledger/base'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { StateRecord } from '@ringledger/store/state'
 import type { MetricSamples } from '../../metrics/samples.ts'
+import { RENEWED_MS } from '../../shared/grpc/call-header.ts'
 import { isCopied, type Popped } from '../../shared/pop/popped.ts'
 import { Consumer, type PoppedFrame, type Recipient } from '../../shared/pop/popped-frames.ts'
 import type { RequestOrigin } from '../context/authorize.ts'
@@ -39,6 +40,7 @@ import { AckRequests, changedResponse, type OnChanged, VOID_RECEIPT } from './ac
 import { CheckpointLog } from './checkpoint-log.ts'
 import { EarlyReceipts } from './early-receipts.ts'
 import { NO_CLIENT } from './held-back-pops.ts'
+import { Isolation } from './isolation.ts'
 import { blockerOf, measureWindows } from './order/blocked-keys.ts'
 import { OrderedQueues } from './order/ordered-queues.ts'
 import { SingleKey } from './order/window.ts'
@@ -56,6 +58,7 @@ interface LeaderState {
   readonly log: CheckpointLog
   readonly positions: PopPositions
   readonly ordered: OrderedQueues
+  readonly isolation: Isolation
   readonly delivery: PopDelivery
   readonly early: EarlyReceipts
   readonly acks: AckRequests
@@ -94,13 +97,15 @@ export class PopService implements BrokerService {
     const log = new CheckpointLog(context)
     const { positions } = log
     const ordered = new OrderedQueues(context, log)
+    const isolation = new Isolation(context, log, ordered.windows)
     const early = new EarlyReceipts()
     this.#leading = {
       log,
       early,
       positions,
       ordered,
-      delivery: new PopDelivery(context, log, positions, ordered),
+      isolation,
+      delivery: new PopDelivery(context, log, positions, ordered, isolation),
       acks: new AckRequests(context, log, ordered, positions, early),
       slotAcks: new SlotAcks(context, log, ordered),
       peeks: new PeekHandler(context, positions, ordered),
@@ -134,6 +139,7 @@ export class PopService implements BrokerService {
       })
     }
     ordered.windows.duty(nowMs)
+    leading.isolation.duty(nowMs)
     waiting.proceed()
     const hasMoves = mover.duty(nowMs)
     return revive.duty(nowMs) || hasMoves || hasRead
@@ -142,11 +148,11 @@ export class PopService implements BrokerService {
   get nextMs(): number {
     const leading = this.#leading
     if (leading === undefined) return Number.POSITIVE_INFINITY
-    const { log, ordered, revive, mover, waiting } = leading
+    const { log, ordered, isolation, revive, mover, waiting } = leading
     if (!log.isReplayed) return log.nextMs
     return waiting.size > 0
       ? 0
-      : Math.min(log.nextMs, ordered.windows.nextMs, revive.nextMs, mover.nextMs)
+      : Math.min(log.nextMs, ordered.windows.nextMs, isolation.nextMs, revive.nextMs, mover.nextMs)
   }
 
   checkInvariants(): void {
@@ -233,6 +239,12 @@ export class PopService implements BrokerService {
   }
 
   /** Only between `start` and `stop`. */
+  get isolation(): Isolation {
+    assert(this.#leading !== undefined, 'only the leader isolates suspects')
+    return this.#leading.isolation
+  }
+
+  /** Only between `start` and `stop`. */
   get checkpointLog(): CheckpointLog {
     assert(this.#leading !== undefined, 'checkpoints exist only on the leader')
     return this.#leading.log
@@ -256,7 +268,7 @@ export class PopService implements BrokerService {
 
   /** Makes a message that its consumer has not got visible again, without counting an attempt. */
   release(message: PoppedMessage): void {
-    const change = { invisibleMs: 1, isSuspended: true }
+    const change = { invisibleMs: 1, isSuspended: true, renewedMs: RENEWED_MS }
     respondLater(this.#context, NO_CLIENT, () => {
       this.changeInvisibleTime(message, change, NO_CLIENT, () => {})
     })

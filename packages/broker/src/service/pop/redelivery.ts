@@ -28,6 +28,7 @@ import { hasOtherUser, pairsNamed, popRetryTarget } from '../topics/retry-owners
 import type { Checkpoint } from './checkpoint.ts'
 import type { CheckpointLog } from './checkpoint-log.ts'
 import { poppedTopicOf } from './receipt.ts'
+import { endsInSilence } from './suspects.ts'
 
 const MAX_IN_FLIGHT = 1_024
 /** Leaves log memory for producers. */
@@ -278,6 +279,7 @@ export class RedeliveryCopies {
   #originGroup: string | undefined
   /** The number of attempts that this pop counts as. */
   #attempts = 1
+  #hasTimedOut = false
   /** By ascending offset, with their bits in the checkpoint. */
   #messages: { readonly bit: number; readonly bytes: Buffer }[] = []
   #at = 0
@@ -298,6 +300,7 @@ export class RedeliveryCopies {
   ): Outcome {
     const { popTimeMs, isSuspended } = checkpoint
     this.#attempts = isSuspended ? 0 : 1
+    this.#hasTimedOut = !isSuspended && endsInSilence(checkpoint)
     this.#topic = retryTopic
     this.#firstPopTime = String(popTimeMs)
     this.#originGroup = originGroup
@@ -381,6 +384,7 @@ export class RedeliveryCopies {
         properties.set(PropertyName.ORIGIN_MESSAGE_ID, id)
       }
     }
+    if (this.#hasTimedOut) properties.set(PropertyName.TIMED_OUT_ATTEMPT, `${copy.reconsumeTimes}`)
     // With full properties, it is still redelivered.
     return tryEncodeCopy(this.#context, copy) ?? encodeCopy(this.#context, this.#copyOf(original))
   }

@@ -75,6 +75,7 @@ export interface CheckpointRecord {
   readonly section?: WindowSection | undefined
   /** Redelivery does not count as an attempt. RocketMQ has the same field. */
   readonly isSuspended?: boolean | undefined
+  readonly isRenewed?: boolean | undefined
 }
 
 /** An administrative offset reset, which invalidates the offsets in earlier records. */
@@ -124,11 +125,14 @@ export function encodeCheckpoint(context: Encoding, record: CheckpointRecord): B
     moved: followsReset,
     done: replaces === undefined ? undefined : marksText([replaces]),
     former: former === undefined ? undefined : [former.startOffset, former.popTimeMs],
+    renewed: record.isRenewed || undefined,
     attempt: order?.attemptId,
     counts: order?.counts,
     visible: order?.visibleAtMs,
     first: order?.firstPopMs,
     changed: order?.changedMask || undefined,
+    alone: order?.isAlone || undefined,
+    carried: order?.carriedMask || undefined,
     push: order?.pushConsumer,
     w: order?.windowId,
     section: record.section && sectionNumbers(record.section),
@@ -223,6 +227,7 @@ function readCheckpoint(json: Record<string, unknown>): CheckpointRecord | undef
     followsReset: json.moved === true,
     replaces: typeof done === 'string' ? readMarks(done)[0] : undefined,
     isSuspended: json.sp === true,
+    ...(json.renewed === true && { isRenewed: true }),
   }
 }
 
@@ -233,7 +238,7 @@ function readFormer(value: unknown): FormerReceipt | undefined {
 }
 
 function readOrder(json: Record<string, unknown>, length: number): OrderState | undefined {
-  const { attempt, counts, visible, sp, first, changed, push, w } = json
+  const { attempt, counts, visible, sp, first, changed, alone, carried, push, w } = json
   const isList = (list: unknown): list is number[] =>
     Array.isArray(list) && list.length === length && list.every(isCount)
   if (!isList(counts) || !isList(visible)) return undefined
@@ -245,6 +250,8 @@ function readOrder(json: Record<string, unknown>, length: number): OrderState | 
     isSuspended: sp === true,
     ...(isList(first) && { firstPopMs: first }),
     ...(isCount(changed) && { changedMask: changed }),
+    ...(alone === true && { isAlone: true }),
+    ...(isCount(carried) && { carriedMask: carried }),
     ...(typeof push === 'string' && { pushConsumer: push }),
     ...(isCount(w) && { windowId: w }),
   }

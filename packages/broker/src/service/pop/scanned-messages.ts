@@ -16,6 +16,8 @@ export interface ScannedQueue extends QueueMessages {
   readonly fromOffset: number
   /** The consumer group's offset after this pop. */
   readonly nextOffset: number
+  /** Its only message is a suspect. */
+  readonly isAlone?: boolean
 }
 
 /** Skips a message that is gone. For a corrupt one, the consumer group waits for the repair. */

@@ -11,6 +11,7 @@ import { passes } from '../filters/evaluate.ts'
 import { BROADCASTING } from '../groups/consumer-groups.ts'
 import type { Subscription } from '../groups/subscription.ts'
 import { withNames } from '../pop/order/blocked-keys.ts'
+import { messageGroupOf } from '../pop/order/message-key.ts'
 import { isLiteQueue } from '../topics/lite-names.ts'
 import { isRemovedAt } from '../topics/removed-messages.ts'
 import { type Copy, inLogOrder } from './copies.ts'
@@ -101,6 +102,7 @@ function stageOf(
   checkpoints.forEach(delivery, (checkpoint) => {
     const bit = checkpoint.startOffset > offset ? 0 : checkpoint.bitOf(offset)
     if (bit === 0 || checkpoint.firstRecord < firstRecord) return
+    if (((checkpoint.order?.carriedMask ?? 0) & bit) !== 0) return
     if ((checkpoint.openMask & bit) === 0) isMarked = true
     else deadlineMs = Math.max(deadlineMs, checkpoint.deadlineMs)
   })
@@ -182,7 +184,7 @@ export function* withBlocker(
 ): Steps<GroupOutcome> {
   const waiting = deliveries.findLast(({ progress }) => progress.stage === 'waiting')
   if (outcome.status !== 'WAITING' || waiting === undefined) return outcome
-  const name = waiting.copy.properties.get(PropertyName.SHARDING_KEY) ?? ''
+  const name = messageGroupOf(waiting.copy.properties)
   const blocker = context.openWork().pop.checkpoints?.blockerOf(waiting, waiting.offset, name)
   return blocker ? { ...outcome, blockedBy: yield* withNames(context, blocker) } : outcome
 }

@@ -156,13 +156,14 @@ export class PopHistoryScan {
       history.wasSkipped ||= fromOffset <= copy.offset && copy.offset < nextOffset
       return
     }
+    if (((order?.carriedMask ?? 0) >>> index) & 1) return
     const id = record.id ?? offset
     const dueMs = order?.visibleAtMs[index] ?? messages.popTimeMs + messages.invisibleMs
     const earlier = history.pops.findLast((pop) => pop.id === id)
     // A rewrite converts the times between clocks, so they differ slightly.
     if (earlier !== undefined && Math.abs(earlier.dueMs - dueMs) < 100) return
     const isChange = earlier !== undefined || record.replaces !== undefined
-    // The record's count restarts if a smaller pop of the queue came in between.
+    // The record's count may restart if a smaller pop of the queue came in between.
     const counted = (history.pops.at(-1)?.count ?? -1) + (isChange ? 0 : 1)
     const count = order === undefined ? 0 : Math.max(order.counts[index] ?? 0, counted)
     const times = { ...logged, dueMs, count }

@@ -17,7 +17,7 @@ import { loaded, type Steps } from '../../context/sliced-requests.ts'
 import { readQueued } from '../../messages/read-or-repair.ts'
 import type { Checkpoint, PoppedQueue } from '../checkpoint.ts'
 import { KeyWindow } from './key-window.ts'
-import { keyOfName } from './message-key.ts'
+import { keyOfName, messageGroupOf } from './message-key.ts'
 import { deliveryStateOf, lowestIndex, visibleAtMsOf } from './order-state.ts'
 import type { OrderWindow } from './window.ts'
 import { MAX_WINDOW_MESSAGES } from './window-budget.ts'
@@ -125,7 +125,7 @@ export function* withNames<Found extends PoppedQueue & { readonly offset: number
     return readQueued(context, { topic, queueId, queueOffset: offset }, false)
   })
   const properties = typeof bytes === 'object' ? new MessageView(bytes).properties : undefined
-  const key = properties?.get(PropertyName.SHARDING_KEY) ?? ''
+  const key = properties === undefined ? '' : messageGroupOf(properties)
   return { ...found, key, messageId: properties?.get(PropertyName.UNIQ_KEY) ?? '' }
 }
 

@@ -31,9 +31,10 @@ export function sendKeyed(
   body: string,
   key: string = body.charAt(0),
   tag = 'A',
+  keyProperty = '__SHARDINGKEY',
 ): void {
   const ext = { a: 'P', b: 'T', c: 'TBW102', d: '4', e: '0', f: '0', g: '1', h: '0' }
-  const i = `UNIQ_KEY\u0001${body}\u0002TAGS\u0001${tag}\u0002__SHARDINGKEY\u0001${key}\u0002`
+  const i = `UNIQ_KEY\u0001${body}\u0002TAGS\u0001${tag}\u0002${keyProperty}\u0001${key}\u0002`
   const response = broker.request({ code: RequestCode.SEND_MESSAGE_V2, ext: { ...ext, i }, body })
   if (response?.code !== 0) throw new Error(`not sent: ${response?.remark}`)
 }

@@ -5,14 +5,23 @@
 
 import { ByteRange, findProperty, msgPropertiesRange, PropertyName } from '@ringledger/protocol'
 
-const MESSAGE_GROUP = Buffer.from(PropertyName.SHARDING_KEY)
+/** Go's remoting client and ali-ons have their own names, which RocketMQ does not know. */
+const NAMES = [PropertyName.SHARDING_KEY, 'SHARDING_KEY', '__SHARDING_KEY']
+const NAMES_AS_BYTES = NAMES.map((name) => Buffer.from(name))
 const range = new ByteRange()
 
 /** Messages without a message group share one key. */
 export function keyOfMessage(bytes: Buffer, messageAt: number): number {
   const { start, end } = msgPropertiesRange(bytes, messageAt, range)
-  const name = findProperty(bytes, start, end, MESSAGE_GROUP, range)
-  return name === undefined ? hashOf(bytes, 0, 0) : hashOf(bytes, name.start, name.end)
+  for (const name of NAMES_AS_BYTES) {
+    const value = findProperty(bytes, start, end, name, range)
+    if (value !== undefined) return hashOf(bytes, value.start, value.end)
+  }
+  return hashOf(bytes, 0, 0)
+}
+
+export function messageGroupOf(properties: Pick<ReadonlyMap<string, string>, 'get'>): string {
+  return NAMES.map((name) => properties.get(name)).find(Boolean) ?? ''
 }
 
 export function keyOfName(messageGroup: string): number {

@@ -17,7 +17,13 @@ import type { OrderRecovery } from '../order-recovery.ts'
 import type { PopRequest } from '../pop-request.ts'
 import type { ScannedQueue } from '../scanned-messages.ts'
 import { KeyWindow, type WindowEntry } from './key-window.ts'
-import { lowestIndex, nextOrderState, visibleAtMsOf } from './order-state.ts'
+import {
+  carriedOffsets,
+  lowestIndex,
+  nextOrderState,
+  visibleAtMsOf,
+  withCarried,
+} from './order-state.ts'
 import { type Head, type OrderWindow, SingleKey } from './window.ts'
 import { Windows, type WindowsContext } from './windows.ts'
 
@@ -115,19 +121,24 @@ export class OrderedQueues implements OrderedRecords {
   /** Blocks the keys. The callback also receives how often each message was popped before. */
   take(
     pop: PopRequest,
-    { topic, queueId, offsets }: ScannedQueue,
+    { topic, queueId, offsets, isAlone }: ScannedQueue,
     popTimeMs: number,
     onWritten: (result: AppendResult, counts: readonly number[]) => void,
-  ): void {
+  ): Checkpoint {
     const { clock, popLongPolls } = this.#context
     const { group, invisibleMs, attemptId, pushConsumer } = pop
     const nowMs = clock.monotonicMs()
-    const messages = { topic, group, queueId, offsets, popTimeMs, invisibleMs }
-    const delivery = new Checkpoint(messages, nowMs)
-    const window = this.windows.obtain(delivery.queue)
+    const window = this.windows.obtain({ topic, group, queueId })
     const keyed = window instanceof KeyWindow ? window : undefined
+    const last = window instanceof SingleKey ? window.delivery : undefined
+    const carried = carriedOffsets(last, offsets, attemptId)
+    const listed = carried.length === 0 ? offsets : offsets.concat(carried)
+    const messages = { topic, group, queueId, offsets: listed, popTimeMs, invisibleMs }
+    const delivery = new Checkpoint(messages, nowMs, window.queue)
     const state = nextOrderState(delivery, offsets, attemptId, (at) => window.headAt(at)?.delivery)
-    const order = keyed === undefined ? state : { ...state, windowId: keyed.id, pushConsumer }
+    let order = keyed === undefined ? state : { ...state, windowId: keyed.id, pushConsumer }
+    if (last !== undefined && carried.length > 0) order = withCarried(order, last, carried, nowMs)
+    if (isAlone) order = { ...order, isAlone }
     delivery.order = delivery.writtenOrder = order
     const heads = window.headsOf(offsets)
     const replaced = heads.map((head) => head.delivery)
@@ -140,7 +151,7 @@ export class OrderedQueues implements OrderedRecords {
       if (!result.ok) this.#undo(delivery, heads, replaced)
       else if (keyed && section) keyed.recordedTo = Math.min(section.cursor, keyed.cursor)
       for (const [at, head] of heads.entries()) this.#endReplaced(head, replaced[at])
-      onWritten(result, order.counts)
+      onWritten(result, state.counts)
       // Other long polls have found the keys blocked.
       if (wasRetried) popLongPolls.wakeGroup(pop.topic.topicName, group)
       const hasTimedOut = clock.monotonicMs() >= nowMs + invisibleMs
@@ -149,6 +160,7 @@ export class OrderedQueues implements OrderedRecords {
     if (!this.#log.write(delivery, { messages, doneMask: 0, order, section }, onDone)) {
       onDone({ ok: false, code: 'BUSY' })
     }
+    return delivery
   }
 
   /** The checkpoint was not written, so the keys keep their previous deliveries. */
@@ -200,8 +212,9 @@ export class OrderedQueues implements OrderedRecords {
     // Several changes may be in flight.
     const last = delivery.writtenOrder as OrderState
     const bit = delivery.bitOf(offset)
-    // In other queues RocketMQ ignores the suspend flag.
-    if (isSuspended && isLiteQueue(delivery.queue.topic)) {
+    // In other queues RocketMQ ignores a client's suspend flag. The broker's own means that the
+    // client has missed the response.
+    if (isSuspended && (renewedMs !== undefined || isLiteQueue(delivery.queue.topic))) {
       const visibleAtMs = last.visibleAtMs.map(() => untilMs)
       delivery.writtenOrder = { ...last, visibleAtMs, isSuspended }
     } else {

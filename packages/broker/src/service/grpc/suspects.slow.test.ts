@@ -1,0 +1,202 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { RequestCode } from '@ringledger/protocol'
+import { proto } from '../../shared/grpc/schema.ts'
+import { queueLag } from '../backlog/consumer-lag.ts'
+import * as lite from '../lite/lite-client-fake.ts'
+import { bodiesOf, failOver, sendKeyed } from '../pop/order/key-client-fake.ts'
+import { pop, popLeader } from '../pop/pop-client-fake.ts'
+import { at, postCall, responseTo } from './grpc-client-fake.ts'
+
+const GROUPS = {
+  unordered: {},
+  'queue order': { consumeMessageOrderly: true },
+  'key order': { consumeMessageOrderly: true, attributes: { '+order.level': 'key' } },
+  'lite topics': { attributes: { '+lite.bind.topic': 'P', '+lite.sub.wildcard': 'true' } },
+}
+const BY_BROKER = { isRenewal: 'true' }
+const TIMEOUT_MS = 10_000
+
+/** A body's first letter is its message group or lite topic. */
+function setUp(t, mode, retryMaxTimes, bodies) {
+  const isLite = mode === 'lite topics'
+  const broker = isLite ? lite.leader(t) : popLeader(t, {}, 1)
+  const body = JSON.stringify({ groupName: 'G', retryMaxTimes, ...GROUPS[mode] })
+  const code = RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP
+  assert.equal(broker.request({ code, body }).code, 0)
+  const names = { group: { name: 'G' }, topic: { name: isLite ? 'P' : 'T' } }
+  const post = (method, request, ext) => {
+    const bytes = Buffer.from(proto.encode(`${method}Request`, request))
+    const opaque = postCall(broker, method, (writer) => writer.raw(bytes), ext)
+    broker.run()
+    return opaque
+  }
+  const receiptOf = ({ text, receiptHandle }) => ({
+    receiptHandle,
+    liteTopic: isLite ? text[0] : '',
+  })
+  const send = (text) => (isLite ? lite.send(broker, text[0], text) : sendKeyed(broker, text))
+  /** Only push consumers have a name. The result returns the messages, once the poll has ended. */
+  const poll = (clientId, more = {}) => {
+    const request = {
+      group: names.group,
+      messageQueue: { topic: names.topic },
+      batchSize: 16,
+      autoRenew: clientId !== undefined,
+      invisibleDuration: TIMEOUT_MS,
+      longPollingTimeout: 2_000,
+      ...more,
+    }
+    const opaque = post('ReceiveMessage', request, clientId && { clientId })
+    let response = responseTo(broker, opaque)
+    return () => {
+      response ??= responseTo(broker, opaque)
+      return response
+        ?.filter((one) => one.has(2))
+        .map((one) => ({ text: at(one, 2, 4), receiptHandle: at(one, 2, 3, 12) }))
+    }
+  }
+  for (const text of bodies.split(' ')) send(text)
+  return {
+    broker,
+    send,
+    poll,
+    receive: (clientId, more) => {
+      const result = poll(clientId, { longPollingTimeout: 5, ...more })
+      broker.advance(5)
+      return result()
+    },
+    ack: (message) => post('AckMessage', { ...names, entries: [receiptOf(message)] }),
+    change: (message, invisibleDuration, ext, suspend = false) => {
+      const request = { ...names, ...receiptOf(message), invisibleDuration, suspend }
+      post('ChangeInvisibleDuration', request, ext)
+    },
+    deadLetters: () => bodiesOf(pop(broker, { topic: '%DLQ%G', consumerGroup: 'H' })),
+  }
+}
+
+for (const mode of Object.keys(GROUPS)) {
+  test(`${mode}: a batch that fails as a whole leaves one dead letter, across failovers`, (t) => {
+    const { broker, receive, ack, change, deadLetters } = setUp(t, mode, 2, 'a0 b0 x0 c0 a1 x1')
+    const handled = []
+    let failures = 0
+    for (let round = 0; round < 12; round++) {
+      const batch = receive()
+      if (batch.some(({ text }) => text === 'x0')) {
+        failures += 1
+        for (const message of batch) change(message, TIMEOUT_MS)
+      } else {
+        for (const message of batch) ack(message)
+        handled.push(...batch.map(({ text }) => text))
+      }
+      broker.advance(TIMEOUT_MS)
+      if (round < 4) failOver(broker)
+    }
+    assert.equal(handled.sort().join(' '), 'a0 a1 b0 c0 x1')
+    assert.deepEqual([deadLetters(), failures], ['x0', 3])
+  })
+
+  test(`${mode}: a push consumer holds nothing beside a suspect, also after a failover`, (t) => {
+    const { broker, send, poll, receive, ack, change } = setUp(t, mode, 1, 'a0 b0 c0')
+    for (const message of receive('crashed')) change(message, 1_000, BY_BROKER)
+    failOver(broker)
+    broker.advance(1_000)
+    const handled = []
+    let held = receive('next')
+    for (let round = 0; round < 3; round++) {
+      assert.equal(held.length, 1)
+      handled.push(held[0].text)
+      change(held[0], 60_000, BY_BROKER)
+      if (round === 0) failOver(broker)
+      if (round === 2) send('d0')
+      const waiting = poll('next')
+      assert.equal(waiting(), undefined)
+      ack(held[0])
+      held = waiting()
+    }
+    assert.deepEqual([handled.sort().join(' '), bodiesOf(held)], ['a0 b0 c0', 'd0'])
+  })
+
+  test(`${mode}: batches stay whole for three attempts, and after reported failures`, (t) => {
+    const { broker, receive, change } = setUp(t, mode, 16, 'a0 b0 c0')
+    const sizes = [false, false, true, true, false, false].map((isReported) => {
+      const batch = receive('push')
+      for (const message of isReported ? batch : []) change(message, 1_000)
+      broker.advance(TIMEOUT_MS)
+      return batch.length
+    })
+    assert.deepEqual(sizes, [3, 3, 3, 3, 3, 1])
+  })
+
+  test(`${mode}: a response that is known to be missed does not use the last attempt`, (t) => {
+    const { broker, receive, change, ack } = setUp(t, mode, 1, 'a0 b0')
+    receive('crashed')
+    broker.advance(TIMEOUT_MS)
+    change(receive('next')[0], 1_000, BY_BROKER, true)
+    broker.advance(1_000)
+    const batches = [1, 2].map(() => bodiesOf(receive('next').filter(ack)))
+    assert.deepEqual(batches.sort(), ['a0', 'b0'])
+  })
+}
+
+for (const mode of ['unordered', 'key order', 'lite topics']) {
+  test(`${mode}: other consumers get new messages, and a hung listener stops none`, (t) => {
+    const { broker, send, poll, receive, change } = setUp(t, mode, 1, 'a0')
+    receive('crashed')
+    broker.advance(TIMEOUT_MS)
+    change(receive('hung')[0], 60_000, BY_BROKER)
+    const polls = [poll('hung'), poll('other')]
+    send('b0')
+    assert.deepEqual([polls[0](), bodiesOf(polls[1]())], [undefined, 'b0'])
+    change(polls[1]()[0], 60_000)
+    broker.advance(29_000)
+    send('c0')
+    const waiting = poll('hung')
+    assert.equal(waiting(), undefined)
+    broker.advance(1_000)
+    assert.equal(bodiesOf(waiting()), 'c0')
+  })
+
+  test(`${mode}: a push consumer finishes its other messages before it gets a suspect`, (t) => {
+    const { broker, send, poll, receive, ack, change } = setUp(t, mode, 1, 'a0')
+    // The first suspect starts the tracking of consumers, and the second one finds it running.
+    for (const [suspect, other] of ['ab', 'cd']) {
+      const [lost] = receive('crashed')
+      send(`${other}0`)
+      const [held] = receive('busy')
+      change(lost, 1_000, BY_BROKER)
+      broker.advance(1_000)
+      const waiting = poll('busy')
+      assert.equal(waiting(), undefined)
+      ack(held)
+      assert.equal(bodiesOf(waiting()), `${suspect}0`)
+      ack(waiting()[0])
+      send('c0')
+    }
+  })
+}
+
+for (const mode of ['queue order', 'key order']) {
+  test(`${mode}: a repeated attempt gets its suspect again, which alone is in flight`, (t) => {
+    const { broker, receive } = setUp(t, mode, 1, 'a0 b0 c0')
+    receive('crashed')
+    broker.advance(TIMEOUT_MS)
+    for (let round = 0; round < 3; round++) {
+      assert.equal(bodiesOf(receive('next', { attemptId: 'same' })), 'a0')
+      if (round === 1) failOver(broker)
+    }
+    const { messages, inflight } = queueLag(broker.agent.context, 'T', 'G', 0)
+    assert.deepEqual([messages, inflight], [3, 1])
+  })
+}
+
+test('new messages do not starve a suspect', (t) => {
+  const { broker, send, receive } = setUp(t, 'unordered', 1, 'a0')
+  receive()
+  broker.advance(TIMEOUT_MS)
+  const batches = ['b0', 'c0'].map((body) => {
+    send(body)
+    return bodiesOf(receive())
+  })
+  assert.ok(batches.includes('a0'), `${batches}`)
+})
