@@ -69,6 +69,18 @@ const NOTES: ReadonlyMap<number, string> = new Map<number, string>([
   [RequestCode.RESEND_DEAD_LETTERS, 'RingLedger only: resends a batch of dead letters'],
   [RequestCode.DISCARD_DEAD_LETTERS, 'RingLedger only: discards dead letters'],
   [RequestCode.PURGE_TOPIC, 'RingLedger only: removes all messages of a topic'],
+  [
+    RequestCode.DELETE_CONSUMER_OFFSETS,
+    "RingLedger only: deletes a consumer group's offsets of one topic",
+  ],
+  [
+    RequestCode.DELETE_TOPIC_IN_BROKER_LIST,
+    'RocketMQ 5.5.1: 215 for up to 10,000 names in `topicList`',
+  ],
+  [
+    RequestCode.DELETE_SUBSCRIPTION_GROUP_LIST,
+    'RocketMQ 5.5.1: 207 for up to 10,000 names in `groupNameList`',
+  ],
   [RequestCode.SKIP_HISTORY, 'RingLedger only: accepts a gap in the history of topics'],
   [RequestCode.ADOPT_HISTORY, "RingLedger only: takes over a predecessor's packs"],
   [RequestCode.VERIFY_BUCKET, 'RingLedger only: checks the backup and the packs'],

@@ -167,6 +167,9 @@ const SEPARATE: readonly number[] = [
   Code.UPDATE_AND_CREATE_TOPIC_LIST,
   Code.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST,
   Code.DELETE_TOPIC_IN_BROKER,
+  Code.DELETE_TOPIC_IN_BROKER_LIST,
+  Code.DELETE_SUBSCRIPTION_GROUP_LIST,
+  Code.DELETE_CONSUMER_OFFSETS,
   Code.GET_BROKER_CONSUME_STATS,
 ]
 const BY_TOPIC: readonly number[] = [
@@ -233,6 +236,7 @@ async function measureAll(): Promise<void> {
     return undefined
   })
   sendToMany()
+  await measureRequest({ code: Code.DELETE_CONSUMER_OFFSETS, ext: { group: 'G9', topic: 'T' } })
   await measureRequest({ code: Code.DELETE_TOPIC_IN_BROKER, ext: { topic: 'T' } })
   const clone = { groupName: 'G9', cleanOffset: 'true' }
   await measureRequest({ code: Code.DELETE_SUBSCRIPTIONGROUP, ext: clone }, '(all topics)')
@@ -242,6 +246,10 @@ async function measureAll(): Promise<void> {
   await measureRequest({ code: Code.UPDATE_AND_CREATE_TOPIC_LIST, body: topics })
   const groups = listOf('groupConfigList', defaultConsumerGroupConfig)
   await measureRequest({ code: Code.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST, body: groups })
+  const names = Array.from({ length: Math.min(COUNT, 100) }, (_, at) => `New${at}`)
+  const body = JSON.stringify({ topicList: names, groupNameList: names, cleanOffset: true })
+  await measureRequest({ code: Code.DELETE_TOPIC_IN_BROKER_LIST, body })
+  await measureRequest({ code: Code.DELETE_SUBSCRIPTION_GROUP_LIST, body })
 }
 
 export async function measureDuties(given: Context): Promise<void> {

@@ -34,6 +34,7 @@ interface Listing {
   readonly ranges: string
   readonly rest: string
   readonly unreachable: readonly string[]
+  readonly resending?: 'outOfOrder' | 'impossible'
 }
 
 const FILTERS: readonly (readonly [option: string, label: Text])[] = [
@@ -155,7 +156,7 @@ function Letters(props: LettersProps): ComponentChild {
       onClick=${() => confirm(action, scope, props)}>${t(action.labels[scope.kind])}</button>`
   return html`
     <div class="row"><h2>${t('Pending: {count}', { count: whole(pending) })}</h2>
-      ${!isReadOnly && [RESEND, DISCARD].map(button)}</div>
+      ${!isReadOnly && actionsOf(props).map(button)}</div>
     ${downNote(props.unreachable)}
     ${table(COLUMNS, rows, empty)}`
 }
@@ -223,6 +224,12 @@ const DISCARD: Action = {
   outcome: 'Discarded: {count}',
   isDanger: true,
   fields: [],
+}
+
+function actionsOf({ resending }: Listing): Action[] {
+  if (resending === 'impossible') return [DISCARD]
+  const effect = '{group} is ordered, but receives them after later messages of their keys.'
+  return [resending === 'outOfOrder' ? { ...RESEND, effect } : RESEND, DISCARD]
 }
 
 function confirm(action: Action, scope: Scope, { group, done }: LettersProps): void {

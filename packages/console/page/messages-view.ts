@@ -254,7 +254,7 @@ function sendAgain({ topic, offsetMessageId }: Message): void {
   const group = topic.slice(DEAD_LETTERS.length)
   const question = {
     title: t('Resend this message to {group}?', { group }),
-    text: t('Only this consumer group receives it.'),
+    text: t('Only this consumer group receives it, after later messages of its key.'),
     action: t('Resend'),
     done: () => {},
   }

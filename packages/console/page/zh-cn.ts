@@ -255,7 +255,8 @@ export const CHINESE = {
   'only differences between replicas': '仅显示副本之间的差异',
   'only on {names}': '仅存在于 {names}',
   'Only one copy': '仅剩一份副本',
-  'Only this consumer group receives it.': '只有该消费者组会收到它。',
+  'Only this consumer group receives it, after later messages of its key.':
+    '只有该消费者组会收到它，且晚于同一 Key 的后续消息。',
   'Only {group} receives them again, and they leave this list.':
     '只有 {group} 会再次收到这些消息，之后它们将从本列表中移除。',
   'Open transactions': '未决事务',
@@ -455,6 +456,8 @@ export const CHINESE = {
   '{count} ms': '{count} 毫秒',
   '{count} of them had left the queue already': '其中 {count} 条此前已不在死信队列中',
   '{count} of {total}': '{count} / {total}',
+  '{group} is ordered, but receives them after later messages of their keys.':
+    '{group} 是顺序消费者组，但这些消息会晚于同一 Key 的后续消息到达。',
   '{group} never receives them. This cannot be undone.':
     '{group} 将不再收到这些消息。此操作无法撤销。',
   '{names} does not report metrics for whole lists.': '{names} 不提供整个列表的统计数据。',

@@ -4,6 +4,7 @@
  */
 import { type Random, randomBetween, seededRandom } from '@ringledger/base'
 import { FIRST_KEY_ORDER_SEED } from '../broker/keys/scenario.ts'
+import { withDeletions } from './deletions.ts'
 import { CLUSTER, LITE_GROUP } from './script.ts'
 
 const C = `-c ${CLUSTER}`
@@ -125,7 +126,9 @@ const KEY_STEPS: readonly string[] = [
 
 export function scriptOf(seed: number): string[] {
   const script = ordinaryScriptOf(seed)
-  return seed < FIRST_KEY_ORDER_SEED ? script : withKeyOrder(script, seededRandom(seed ^ 0x6e75))
+  const keyed =
+    seed < FIRST_KEY_ORDER_SEED ? script : withKeyOrder(script, seededRandom(seed ^ 0x6e75))
+  return withDeletions(keyed, seededRandom(Math.imul(seed, 0x1d0b5e27)))
 }
 
 /** Consumer group G has only gRPC consumers, and is in key order whenever it exists. */

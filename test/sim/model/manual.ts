@@ -58,6 +58,10 @@ export const Exemptions = {
     page: 'docs/operate/topics.md',
     sentence: 'its delayed and timer messages, consumer offsets, unacknowledged pops, POP retries',
   },
+  droppedTopic: {
+    page: 'docs/operate/backlogs.md',
+    sentence: "This deletes the consumer group's offsets, unacknowledged pops and POP retries",
+  },
   deletedRetryTopic: {
     page: 'docs/reference/mqadmin.md',
     sentence: 'Delete a consumer group; with -c also its retry topic and dead-letter queue',

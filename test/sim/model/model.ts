@@ -223,7 +223,7 @@ export class Model {
     const all = [...this.messages.values()]
     const { message } = debt
     return owed(this.groups.get(name) as Group).filter(({ message: other }) => {
-      // Resending a dead letter "breaks the order", but `--consumeMode PULL` is not rejected.
+      // docs/concepts/ordering.md: a resent dead letter "arrives after later messages of its key".
       if (other.wasResent || message.wasResent) return false
       const isOfKey = other.key && other.key === message.key && other.topic === message.topic
       return isOfKey && all.indexOf(other) < all.indexOf(message)

@@ -10,6 +10,7 @@ import { RequestCode } from '@ringledger/protocol'
 import type { BlockedKeys } from '@ringledger/protocol/internal'
 import { ensure } from '../failure.ts'
 import type { Cluster, CommandResult } from './cluster.ts'
+import { deleteInBatch } from './deletions.ts'
 import { Exemptions } from './manual.ts'
 import type { Step } from './script.ts'
 import type { Service } from './service.ts'
@@ -47,6 +48,7 @@ export class Operator {
     // The manual asks for that before a clone. A running consumer would undo a deletion.
     const stopped = command === 'deleteSubGroup' ? step.flag('-g') : step.flag('-d')
     await this.#services.get(stopped ?? '')?.stop(this.#sites)
+    if (step.verb === 'batch') await deleteInBatch(this.#sites, step)
     const { exitCode } = await this.#mqadmin(step.words)
     await this.#cluster.settle()
     for (const site of this.#targetsOf(step)) {

@@ -53,6 +53,13 @@ const SCRIPTS = {
     send T delayed late; restart levels=3; wait 1200; restart; consume G topic=T`,
   'an expired retry is no finding once the other kind of consumer runs': `cluster; send T plain;
     consume G topic=T as=grpc does=crash; wait 1200; age 80 busy; consume G as=pull`,
+  'a dropped topic starts anew after a failover': `cluster replicas=3 brokers=2 users;
+    mqadmin updateTopic -c C -t T; send T plain count=4; send T plain count=4 broker=1;
+    consume G topic=T as=grpc does=crash; drop G T; stop G; drop G T; failover kill`,
+  'key order gets its resent dead letters after a failover': `cluster replicas=3 users;
+    mqadmin updateSubGroup -c C -g G -o true --attributes +order.level=key;
+    send T plain keyed count=9; consume G topic=T does=reject as=grpc; stop G;
+    mqadmin resendDeadLetters -g G --yes; failover kill; check`,
   'cloned offsets hold the log before their consumer group exists': `cluster configured;
     send U plain; consume G topic=U; mqadmin cloneGroupOffset -s G -d H -t U; send U plain count=4;
     drainDisks`,

@@ -7,6 +7,7 @@ import { ensure, SimFailure } from '../failure.ts'
 import { Audit } from './audit.ts'
 import { shareSubscriptions } from './backlogs.ts'
 import { Cluster } from './cluster.ts'
+import { dropTopic } from './deletions.ts'
 import { whileDisksAreFull } from './full-disks.ts'
 import { Operator } from './operator.ts'
 import { Producer } from './producer.ts'
@@ -111,6 +112,9 @@ class Sequence {
       consume: () => this.#consume(step),
       stop: async () => await this.#services.get(step.word(0))?.stop(this.#sites, true),
       mqadmin: () => this.#operator.run(step),
+      batch: () => this.#operator.run(step),
+      drop: () =>
+        dropTopic(this.#cluster, this.#sites, this.#services.get(step.word(0)), step.words),
       unblock: () => this.#operator.unblock(step.word(0)),
       wait: () => this.#cluster.loop.pass(Number(step.word(0))),
       age: () => this.#age(step),

@@ -2,7 +2,7 @@
  * cloneGroupOffset and setConsumeMode: copy a consumer group's offsets, and switch it between pull
  * mode and POP mode.
  */
-import { jsonBody, RequestCode } from '@ringledger/protocol'
+import { jsonBody, type RemotingCommand, RequestCode } from '@ringledger/protocol'
 import { changeBrokers } from '../client/change.ts'
 import {
   type AdminCommand,
@@ -12,7 +12,7 @@ import {
   oneOf,
   trueOrFalse,
 } from '../client/command.ts'
-import { skippedIn, skippedView } from '../queries/accounting.ts'
+import { messagesText, skippedIn, skippedView, totalIn } from '../queries/accounting.ts'
 import { leaderOf, leadersOf, routeOf } from '../queries/queries.ts'
 
 interface CloneOptions {
@@ -37,16 +37,40 @@ export const cloneGroupOffset: AdminCommand<CloneOptions> = {
     const ext = { srcGroup, destGroup, topic, offline: offline ?? false }
     const request = { code: RequestCode.CLONE_GROUP_OFFSET, ext }
     const responses = await changeBrokers(admin, brokers, request)
-    const skipped = skippedView([skippedIn(destGroup, responses)], topic)
+    const { leftBehind, warnings } = leftBehindIn(responses, ext)
+    const skipped = skippedView([skippedIn(destGroup, responses)], topic, warnings)
     const outcome = responses.every((response) => response.ext.copied === '0')
       ? `copied nothing: ${srcGroup} has no offsets in ${topic}`
       : `copied the offsets in ${topic} from ${srcGroup} to ${destGroup}`
     const text = `${outcome} (${brokers.join(', ')})`
     return {
-      json: { ...ext, brokers, ...skipped.json },
+      json: { ...ext, brokers, ...(leftBehind > 0 && { leftBehind }), ...skipped.json },
       sections: [{ kind: 'text', text }, ...skipped.sections],
     }
   },
+}
+
+/** Offsets pass a message when it is popped or sent back, so the target never gets it. */
+function leftBehindIn(
+  responses: readonly RemotingCommand[],
+  { srcGroup, destGroup }: CloneOptions,
+): { leftBehind: number; warnings: string[] } {
+  // One retry topic has the pull retries of all topics.
+  const pullRetries = totalIn(responses, 'pullRetries')
+  const leftBehind = totalIn(responses, 'popRetries') + pullRetries
+  const warnings: string[] = []
+  if (leftBehind > 0) {
+    warnings.push(
+      `${destGroup} does not get ${messagesText(leftBehind, pullRetries > 0)} that ${srcGroup} has in flight or in retry. ` +
+        `Let ${srcGroup} finish and clone again, or move ${destGroup} back with resetOffsetByTime`,
+    )
+  }
+  if (responses.some(({ ext }) => ext.isCounted === 'false')) {
+    warnings.push(
+      `a broker is still counting the retries of ${srcGroup}, which are not copied: run this command again`,
+    )
+  }
+  return { leftBehind, warnings }
 }
 
 interface ModeOptions {

@@ -18,12 +18,13 @@ function letterAt(queueOffset) {
 }
 
 /** `broker-b` lists two dead letters, of which only one is still pending when it is discarded. */
-async function started(t) {
+async function started(t, fields = {}) {
   const cluster = await FakeCluster.start()
   t.after(() => cluster.close())
   const queues = [{ queueId: 0, fromOffset: 0, toOffset: 2, count: 2 }]
   const letters = { code: 0, ext: { nextOffset: '2' }, body: Buffer.concat([0, 1].map(letterAt)) }
-  const list = ({ ext }) => (ext.queueId ? letters : { code: 0, body: jsonBody({ queues }) })
+  const list = ({ ext }) =>
+    ext.queueId ? letters : { code: 0, ext: fields, body: jsonBody({ queues }) }
   const discard = () => ({ code: 0, body: jsonBody({ count: 1 }) })
   const handlers = [
     [RequestCode.GET_DEAD_LETTERS, list],
@@ -54,4 +55,14 @@ test('a broker group without a leader is named, and does not block the others', 
   assert.match(out, /^discarded 2 of 2 dead letters.*because it is down: broker-a/s)
   leaderless.add('broker-b')
   assert.match((await cluster.run('deadLetterList', '-g', 'g')).err, /has no leader/)
+})
+
+test('a resend warns of the order before it is confirmed, and is rejected for lite topics', async (t) => {
+  const resend = async (resending) =>
+    (await started(t, { resending })).run('resendDeadLetters', '-g', 'g')
+  assert.match((await resend('outOfOrder')).err, /warning: g is ordered, .* after later messages/)
+  assert.match(
+    (await resend('impossible')).err,
+    /lite topics, so its dead letters cannot be resent/,
+  )
 })

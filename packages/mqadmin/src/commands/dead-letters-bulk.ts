@@ -95,7 +95,7 @@ export const deadLetterList: AdminCommand<Options & { readonly limit?: number }>
     const text = `${group} has ${amount(pending, 'dead letter', 'dead letters')}${more}`
     const texts = { ranges: rangesText(ranges), rest: rangesText(rest) }
     return {
-      json: { group, pending, letters: found, ...texts, unreachable },
+      json: { group, pending, letters: found, ...texts, unreachable, resending: queue.resending },
       sections: [letterTable(found), { kind: 'text', text }, ...downNote(unreachable)],
     }
   },
@@ -153,7 +153,8 @@ export const resendDeadLetters: AdminCommand<ChangeOptions> = {
     const queue = new DeadLetterQueue(admin, options.group)
     const act = (letters: DeadLetter[]): Promise<number> =>
       queue.resend(letters, options.consumeMode)
-    return changeAll(queue, options, { done: 'resent', act }, progress)
+    const check = (): string[] => queue.checkResend()
+    return changeAll(queue, options, { done: 'resent', act, check }, progress)
   },
 }
 
@@ -172,6 +173,8 @@ export const discardDeadLetters: AdminCommand<ChangeOptions> = {
 interface Action {
   /** The past participle. */
   readonly done: string
+  /** Returns warnings. @throws AdminError */
+  check?(): string[]
   /** Returns how many of them were still pending. */
   act(letters: DeadLetter[]): Promise<number>
 }
@@ -179,11 +182,13 @@ interface Action {
 async function changeAll(
   queue: DeadLetterQueue,
   options: ChangeOptions,
-  { done, act }: Action,
+  { done, act, check }: Action,
   progress: TextSink | undefined,
 ): Promise<View> {
   const { group, yes = false, examine = Number.POSITIVE_INFINITY } = options
   const { count: pending, unreachable, ranges } = await queue.pending()
+  const warnings = (pending > 0 && check?.()) || []
+  for (const warning of warnings) progress?.write(`warning: ${warning}\n`)
   let rest: readonly LetterRange[] = []
   let [examined, matched, alreadyHandled, shownAtMs] = [0, 0, 0, performance.now()]
   try {
@@ -219,7 +224,14 @@ async function changeAll(
   const counts = { pending, examined, matched, alreadyHandled }
   const isComplete = (yes || matched === 0) && unreachable.length === 0
   return {
-    json: { group, ...counts, changed: yes, rest: rangesText(rest), unreachable },
+    json: {
+      group,
+      ...counts,
+      changed: yes,
+      rest: rangesText(rest),
+      unreachable,
+      ...(warnings.length > 0 && { warnings }),
+    },
     sections: [{ kind: 'text', text }, ...notes, ...downNote(unreachable)],
     exitCode: isComplete ? ExitCode.OK : ExitCode.FAILURE,
   }

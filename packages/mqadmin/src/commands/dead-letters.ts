@@ -42,25 +42,28 @@ export const resendDeadLetter: AdminCommand<Options> = {
     },
   ],
   example: 'resendDeadLetter -g please_rename_unique_group_name -i 7F0000010000…',
-  async run(admin, { group, msgId }) {
+  async run(admin, { group, msgId }, progress) {
     const letter = await messageById(admin, msgId, `${DEAD_LETTERS}${group}`)
     if (letter.topic !== `${DEAD_LETTERS}${group}`) {
       throw new AdminError(
         `${msgId} is a message of ${letter.topic}, not a dead letter of ${group}`,
       )
     }
-    const isRemoved = await resendPending(admin, group, letter)
+    const queue = new DeadLetterQueue(admin, group)
+    const isRemoved = await resendPending(queue, letter)
+    const warnings = queue.checkResend()
+    for (const warning of warnings) progress?.write(`warning: ${warning}\n`)
     if (!isRemoved) await send(admin, retryTopicOf(group), letter)
     const rest = isRemoved ? '' : '; the dead-letter queue is unchanged'
     const text = `resent ${letter.messageId} to the consumer group ${group}${rest}`
-    return { json: { group, messageId: letter.messageId }, sections: [{ kind: 'text', text }] }
+    const json = { group, messageId: letter.messageId, ...(warnings.length > 0 && { warnings }) }
+    return { json, sections: [{ kind: 'text', text }] }
   },
 }
 
 /** False if the dead letter is not pending, or the broker cannot or may not resend it itself. */
-async function resendPending(admin: Admin, group: string, letter: MessageFacts): Promise<boolean> {
+async function resendPending(queue: DeadLetterQueue, letter: MessageFacts): Promise<boolean> {
   const { queueId, queueOffset: from, offsetMessageId } = letter
-  const queue = new DeadLetterQueue(admin, group)
   try {
     const { ranges } = await queue.pending()
     const places = ranges.map(({ broker }) => ({ broker, queueId, from, to: from + 1 }))

@@ -45,6 +45,7 @@ import {
   updateNamesrvConfig,
   updateOrderConf,
 } from './name-server-settings.ts'
+import { deleteGroupOffset } from './offset-deletion.ts'
 import { addWritePerm, updateTopicPerm, wipeWritePerm } from './permission.ts'
 import { printMsg, printMsgByQueue, queryCq, queryMsgByOffset } from './print-messages.ts'
 import { quotaCommands } from './quotas.ts'
@@ -119,6 +120,7 @@ export const commands: readonly AdminCommand[] = [
   skipAccumulatedMessage,
   unblockKey,
   cloneGroupOffset,
+  deleteGroupOffset,
   setConsumeMode,
   ...coldReadCommands,
   ...quotaCommands,

@@ -81,7 +81,8 @@ export function unsubscribedHint({ unsubscribed = [] }: ClusterFacts): string {
   })
   if (pairs.length > MAX_HINTED) parts.push('and others')
   const command = `mqadmin consumerProgress -g ${shellWord(unsubscribed[0]?.group ?? '')}`
-  return `hint: no running consumer subscribes to the unconsumed messages of ${parts.join(', ')}\n  start the missing consumers, unless the topic is no longer needed. For details: ${command}\n`
+  const deletion = `mqadmin deleteGroupOffset -g ${shellWord(unsubscribed[0]?.group ?? '')} -t ${shellWord(unsubscribed[0]?.topic ?? '')} --yes`
+  return `hint: no running consumer subscribes to the unconsumed messages of ${parts.join(', ')}\n  start the missing consumers, unless the topic is no longer needed. For details: ${command}\n  to give up a topic and its unconsumed messages: ${deletion}\n`
 }
 
 /** Empty if no consumer group has missed a message. */

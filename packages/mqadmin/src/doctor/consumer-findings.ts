@@ -138,7 +138,7 @@ export function findDeadLetters({ deadLetters }: ClusterFacts): Finding[] {
     .map<Finding>(({ group, messages, isOrdered }) => ({
       kind: 'deadLetters',
       problem: `${group} has ${amount(messages, 'dead letter', 'dead letters')}`,
-      advice: `list ${messages === 1 ? 'it' : 'them'} with: mqadmin deadLetterList -g ${shellWord(group)}, and correct the cause. ${isOrdered ? SEND_AGAIN : `To deliver again: mqadmin resendDeadLetters -g ${shellWord(group)} --yes. To give up`}: mqadmin discardDeadLetters -g ${shellWord(group)} --yes`,
+      advice: `list ${messages === 1 ? 'it' : 'them'} with: mqadmin deadLetterList -g ${shellWord(group)}, and correct the cause. ${isOrdered ? SEND_AGAIN : `To deliver again, after later messages: mqadmin resendDeadLetters -g ${shellWord(group)} --yes. To give up`}: mqadmin discardDeadLetters -g ${shellWord(group)} --yes`,
       topic: dlqTopicOf(group),
       group,
     }))

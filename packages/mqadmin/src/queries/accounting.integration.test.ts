@@ -139,3 +139,34 @@ test('totals, lists, changes and failures name a broker group that is down', asy
   await cluster.run('forgetBroker', '-b', 'b')
   assert.equal((await cluster.run('consumerProgress', '-g', 'billing')).err, '')
 })
+
+test('a clone says how many messages stay behind', async (t) => {
+  const { cluster, broker } = await started(t)
+  for (const [ext, text] of [
+    [{ popRetries: '5' }, /new does not get 5 messages that old has in flight or in retry/],
+    [{ popRetries: '5', pullRetries: '2' }, /does not get up to 7 messages/],
+    [{ isCounted: 'false' }, /still counting the retries of old/],
+  ]) {
+    broker.handlers.set(Code.CLONE_GROUP_OFFSET, () => ({ code: 0, ext }))
+    const { out } = await cluster.run(...'cloneGroupOffset -s old -d new -t orders'.split(' '))
+    assert.match(out, text)
+  }
+})
+
+test('deleteGroupOffset changes nothing without --yes, or while a broker group is too old', async (t) => {
+  const { cluster, broker } = await started(t)
+  const ext = { hadOffsets: 'true', skipped: '3' }
+  broker.handlers.set(Code.DELETE_CONSUMER_OFFSETS, () => ({ code: 0, ext }))
+  const command = 'deleteGroupOffset -g billing -t orders'.split(' ')
+  assert.match(
+    (await cluster.run(...command)).out,
+    /confirm with --yes.*would skip.*3 for billing/s,
+  )
+  await cluster.addBroker('older', 0, ['orders'])
+  assert.match((await cluster.run(...command, '--yes')).err, /0\.5\.0 or later, so nothing was/)
+  const asked = broker.asked(Code.DELETE_CONSUMER_OFFSETS)
+  assert.deepEqual(
+    asked.map(({ dryRun }) => dryRun),
+    ['true', 'true'],
+  )
+})

@@ -366,7 +366,15 @@ export function skippedIn(
 ): Skipped {
   return {
     group,
-    messages: responses.reduce((sum, { ext }) => sum + Number(ext.skipped ?? 0), 0),
+    messages: totalIn(responses, 'skipped'),
     isUpperBound: responses.some(({ ext }) => ext.isUpperBound === 'true'),
   }
+}
+
+/** The sum of a count that only some brokers report. */
+export function totalIn(
+  responses: readonly { readonly ext: Readonly<Record<string, string>> }[],
+  field: string,
+): number {
+  return responses.reduce((sum, { ext }) => sum + Number(ext[field] ?? 0), 0)
 }

@@ -56,6 +56,8 @@ export interface LetterBatch {
 }
 
 export class DeadLetterQueue {
+  /** Known after `pending`: `outOfOrder` or `impossible`, if a broker group says so. */
+  resending: string | undefined
   readonly #admin: Admin
   readonly #leaders: Leaders
   readonly #group: string
@@ -73,7 +75,8 @@ export class DeadLetterQueue {
     let silent = 0
     const ask = async (broker: string): Promise<(LetterRange & PendingQueue)[]> => {
       try {
-        const { body } = await this.#leaders.invoke(broker, request)
+        const { body, ext } = await this.#leaders.invoke(broker, request)
+        this.resending ??= ext.resending
         return pendingQueuesIn(body).map((queue) => ({ ...queue, broker }))
       } catch (error) {
         // A broker group without a leader stays registered, and must not block the others.
@@ -86,6 +89,20 @@ export class DeadLetterQueue {
     for (const { name } of brokers) queues.push(...(await ask(name)))
     const count = queues.reduce((sum, queue) => sum + queue.count, 0)
     return { count, ranges: queues, unreachable: unreachable.sort() }
+  }
+
+  /** Call it after `pending`. Returns the warnings. @throws AdminError */
+  checkResend(): string[] {
+    if (this.resending === 'impossible') {
+      throw new AdminError(
+        `${this.#group} consumes lite topics, so its dead letters cannot be resent`,
+        'let the producer send again what is still needed, and then discard the dead letters',
+      )
+    }
+    if (this.resending !== 'outOfOrder') return []
+    return [
+      `${this.#group} is ordered, but resent messages arrive after later messages of their keys`,
+    ]
   }
 
   async *batches(ranges: readonly LetterRange[]): AsyncGenerator<LetterBatch> {

@@ -152,6 +152,8 @@ export const RequestCode = {
   AUTH_GET_ACL: 3009,
   AUTH_LIST_ACL: 3010,
   SWITCH_TIMER_ENGINE: 5001,
+  DELETE_TOPIC_IN_BROKER_LIST: 5002,
+  DELETE_SUBSCRIPTION_GROUP_LIST: 5003,
   POP_MESSAGE: 200_050,
   ACK_MESSAGE: 200_051,
   PEEK_MESSAGE: 200_052,
@@ -190,6 +192,8 @@ export const RequestCode = {
   GET_CONSUMER_GROUP_SUMMARIES: 900_015,
   /** RingLedger extension: a consumer group's waiting, stranded, expired and skipped messages. */
   GET_MESSAGE_ACCOUNTING: 900_016,
+  /** RingLedger extension: deletes a consumer group's offsets of one topic. */
+  DELETE_CONSUMER_OFFSETS: 900_017,
   /** RingLedger extensions: what a deletion would lose, and the deletion of consumed segments. */
   GET_EXPIRING_MESSAGES: 900_070,
   GET_CONSUMED_POSITION: 900_071,
@@ -207,7 +211,9 @@ export const RequestCode = {
   ACCEPT_LOST_PACKS: 900_043,
   /** RingLedger extension: gives up a corrupt log entry of which no copy is left. */
   GIVE_UP_ENTRY: 900_045,
-  /** RingLedger extensions: quotas with their usage, and a replica's throughput in the last hour. */
+  /**
+   * RingLedger extensions: quotas with their usage, and a replica's throughput in the last hour.
+   */
   GET_QUOTAS: 900_050,
   UPDATE_USER_QUOTA: 900_051,
   GET_THROUGHPUT_HISTORY: 900_052,

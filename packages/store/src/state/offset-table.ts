@@ -37,7 +37,9 @@ export class OffsetTable {
   readonly #pairs = new Set<PairOffsets>()
   readonly #byTopic: Index = new Map()
   readonly #byGroup: Index = new Map()
-  /** Pairs with only `staleTo` rows. If they were listed, broadcasting consumers would have a lag. */
+  /**
+   * Pairs with only `staleTo` rows. If they were listed, broadcasting consumers would have a lag.
+   */
   readonly #unlisted = new Set<PairOffsets | undefined>()
   /** While the table is frozen: the former offsets of the pairs that have changed. */
   #former: Map<PairOffsets, ReadonlyMap<number, number>> | undefined
@@ -141,6 +143,13 @@ export class OffsetTable {
     this.#byGroup.delete(group)
   }
 
+  removePair(topic: string, group: string): void {
+    const pair = this.pair(topic, group)
+    if (pair === undefined) return
+    this.#remove(pair, this.#byTopic, topic, group)
+    removeFrom(this.#byGroup, group, topic)
+  }
+
   clear(): void {
     for (const map of [this.#pairs, this.#byTopic, this.#byGroup, this.#unlisted]) map.clear()
     this.#entryCount = 0
@@ -157,10 +166,14 @@ export class OffsetTable {
     this.#pairs.delete(pair)
     this.#unlisted.delete(pair)
     this.#entryCount -= pair.offsets.size
-    const pairs = index.get(outer)
-    if (pairs?.size === 1) index.delete(outer)
-    else pairs?.delete(inner)
+    removeFrom(index, outer, inner)
   }
+}
+
+function removeFrom(index: Index, outer: string, inner: string): void {
+  const pairs = index.get(outer)
+  if (pairs?.size === 1) index.delete(outer)
+  else pairs?.delete(inner)
 }
 
 function addTo(index: Index, outer: string, inner: string, pair: PairOffsets): void {

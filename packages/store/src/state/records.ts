@@ -38,6 +38,8 @@ export type StateRecord =
   | { kind: 'deleteTopic'; topic: string; wasUnused?: true }
   | { kind: 'group'; config: ConsumerGroupConfig }
   | { kind: 'deleteGroup'; group: string; cleanOffset: boolean }
+  /** It is stored as an `offsets` record without entries, at which 0.4.0 does not halt. */
+  | { kind: 'deleteOffsets'; group: string; topics: string[] }
   /** Committed offsets; at most MAX_OFFSETS_PER_RECORD entries. */
   | { kind: 'offsets'; entries: [topic: string, group: string, queueId: number, offset: number][] }
   /** Next queue offset of SCHEDULE_TOPIC_XXXX per delay level, 1 and up. */
@@ -62,6 +64,22 @@ export type StateRecord =
 export const MAX_OFFSETS_PER_RECORD = 4096
 /** More than the headers of an entry and of a message, and the fields of a snapshot's part. */
 const PART_OVERHEAD_BYTES = 2_048
+
+export type PairFilter = (pair: { readonly topic: string; readonly group: string }) => boolean
+
+/** Undefined if the record deletes no consumer offsets. */
+export function offsetsDeletedBy(record: StateRecord): PairFilter | undefined {
+  switch (record.kind) {
+    case 'deleteTopic':
+      return ({ topic }) => topic === record.topic
+    case 'deleteGroup':
+      return record.cleanOffset ? ({ group }) => group === record.group : undefined
+    case 'deleteOffsets':
+      return ({ topic, group }) => group === record.group && record.topics.includes(topic)
+    default:
+      return undefined
+  }
+}
 
 /**
  * A row that fits only into its own record would fail every later snapshot, and so stop retention.
@@ -106,6 +124,10 @@ export function decodeStateRecord(text: string): StateRecord {
 }
 
 function storedText(record: StateRecord): string {
+  if (record.kind === 'deleteOffsets') {
+    const { kind: _, ...deleted } = withNames(record, toStoredName)
+    return JSON.stringify({ kind: 'offsets', entries: [], deleted })
+  }
   const text = JSON.stringify(record)
   return text.includes('@') ? JSON.stringify(withNames(record, toStoredName)) : text
 }
@@ -123,6 +145,8 @@ function withNames(record: StateRecord, convert: (name: string) => string): Stat
       return { ...record, topic: convert(record.topic) }
     case 'deleteGroup':
       return { ...record, group: convert(record.group) }
+    case 'deleteOffsets':
+      return { ...record, group: convert(record.group), topics: record.topics.map(convert) }
     case 'snapshot':
       return record.offsets ? { ...record, offsets: converted(record.offsets) } : record
     default:
@@ -171,7 +195,10 @@ export function readRecord(value: unknown): StateRecord | string {
       return value.step === 'begin' || value.step === 'end'
         ? { kind: 'takeOver', step: value.step }
         : 'the step of takeOver must be begin or end'
+    case 'deleteOffsets':
+      return readOffsetDeletion(value)
     case 'offsets':
+      return 'deleted' in value ? readOffsetDeletion(value.deleted) : readOffsets('offsets', value)
     case 'delay':
     case 'resetOffset':
       return readOffsets(value.kind, value)
@@ -196,6 +223,14 @@ function readBarrier(value: Record<string, unknown>): StateRecord | string {
     return 'restored requires groupNumber and atMs'
   }
   return { ...barrier, restored: { groupNumber: restored.groupNumber, atMs: restored.atMs } }
+}
+
+function readOffsetDeletion(value: unknown): StateRecord | string {
+  if (!isObject(value)) return 'a deletion of offsets must be an object'
+  const { group, topics } = value
+  return isName(group) && Array.isArray(topics) && topics.every(isName)
+    ? { kind: 'deleteOffsets', group, topics }
+    : 'a deletion of offsets requires valid topic and consumer group names'
 }
 
 function readOffsets(

@@ -362,6 +362,10 @@ export class ReplicatedState {
         this.#offsets.removeGroup(record.group)
         this.#offsetsVersion = this.#next(this.#offsetsVersion)
         return
+      case 'deleteOffsets':
+        for (const topic of record.topics) this.#offsets.removePair(topic, record.group)
+        this.#offsetsVersion = this.#next(this.#offsetsVersion)
+        return
       case 'offsets':
         for (const [topic, group, queueId, offset] of record.entries) {
           this.#offsets.set(topic, group, queueId, offset)

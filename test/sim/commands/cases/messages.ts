@@ -61,6 +61,12 @@ export const CASES: readonly CommandCase[] = [
     effects: offsetsAre('Audit', (offset) => offset === 1),
   },
   {
+    line: 'deleteGroupOffset -g Audit -t Orders --yes',
+    given: ['updateSubGroup -c C -g Audit', 'cloneGroupOffset -s Billing -d Audit -t Orders'],
+    effects: offsetsAre('Audit', (offset) => offset < 0),
+    isProcedure: true,
+  },
+  {
     line: 'purgeTopic -t Orders --yes',
     effects: [0, 1].map((queueId) =>
       onBrokerGroups(async (_, { address }, { admin }) => {

@@ -96,4 +96,18 @@ export const CASES: readonly Case[] = [
       assert.doesNotMatch((await drill.cluster.doctor()).hints, /Billing/)
     },
   },
+  {
+    kind: 'hint',
+    name: 'a topic that the application has dropped loses its offsets',
+    async run(drill) {
+      await drill.mqadmin(`updateTopic -c ${CLUSTER} -t Refunds -r 1 -w 1`)
+      await drill.consumer.stop()
+      drill.consumers.clear()
+      await drill.addConsumer(GROUP, 'Refunds').consume()
+      const advice = await drill.advice(/no running consumer subscribes.*Billing in Orders/)
+      const done = await drill.follow(advice, 'deleteGroupOffset')
+      done.says(/skipped unconsumed messages of Orders: 4 for Billing/)
+      assert.doesNotMatch((await drill.cluster.doctor()).hints, /Billing/)
+    },
+  },
 ]

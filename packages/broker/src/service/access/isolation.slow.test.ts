@@ -127,6 +127,8 @@ function bodyOf({ receipt }, { topic, group, client }, action) {
     acks: [{ c: group, t: topic, r: '0', q: 0, b: 'AQ==', ...popped }],
     topicConfigList: [{ topicName: topic }],
     groupConfigList: [{ groupName: group, retryMaxTimes: 3 }],
+    topicList: [topic],
+    groupNameList: [group],
     subscriptionSet: [{ action, clientId: client, group, topic, liteTopicSet: ['a'] }],
     producerDataSet: [{ groupName: topic }],
     consumerDataSet: [{ groupName: group, subscriptionDataSet: [{ topic }] }],
@@ -352,7 +354,7 @@ for (const [name, carry] of Object.entries(CARRIERS)) {
 test('the same attempts are noticed where nothing forbids them', () => {
   const codes = [10, 11, 12, 15, 17, 21, 33, 34, 36, 37, 42, 200, 207, 215, 222, 300, 310, 320]
   const more = [323, 324, 325, 345, 370, 401, 200_050, 200_051, 200_052, 200_071, 200_077, 200_151]
-  const own = [900_010, 900_011, 900_012, 900_013, 900_014]
+  const own = [5002, 5003, 900_010, 900_011, 900_012, 900_013, 900_014]
   const methods = ['SendMessage', 'ReceiveMessage', 'AckMessage', 'EndTransaction', 'Telemetry']
   const attempts = [
     ...[...codes, ...more, ...own].map((code) => [code, requestsWith(code)]),

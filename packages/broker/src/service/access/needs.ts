@@ -21,7 +21,7 @@ import {
 } from '@ringledger/protocol'
 import type { Action, ResourceType } from '@ringledger/store/state'
 import { consumerGroupNeed, metadataNeed, topicNeed } from '../context/authorize.ts'
-import { type BrokerRequest, bodyObject, RequestError } from '../context/request.ts'
+import { type BrokerRequest, bodyObject, namesListedIn, RequestError } from '../context/request.ts'
 import { poppedTopicOf } from '../pop/receipt.ts'
 import type { Need } from './permissions.ts'
 
@@ -137,6 +137,11 @@ function bodyList(list: string, names: Fields, ...actions: Action[]): Rule {
     )
 }
 
+/** A list of names in the body. */
+function bodyNames(list: string, needOf: typeof topicNeed, ...actions: Action[]): Rule {
+  return (request) => namesListedIn(bodyObject(request), list).map((name) => needOf(name, actions))
+}
+
 /** The consumer group and queues of a lock request. */
 const queueLocks: Rule = (request) => {
   const object = bodyObject(request)
@@ -199,7 +204,9 @@ const consumeStats: Rule = ({ ext }) => {
   return needsInHeader({ ...ext, topics }, { group: 'consumerGroup', topics: 'topics' }, ['Get'])
 }
 
-/** For a read that returns nothing of a message. Every other read needs SUB of a RocketMQ 4 account. */
+/**
+ * For a read that returns nothing of a message. Every other read needs SUB of a RocketMQ 4 account.
+ */
 function metadata(rule: Rule): Rule {
   return (request, world) => rule(request, world).map(metadataNeed)
 }
@@ -293,6 +300,7 @@ const OF_TOPICS_AND_GROUPS: readonly (readonly [number, Rule])[] = [
   ],
   [Code.UPDATE_AND_CREATE_STATIC_TOPIC, fields(byTopic, 'Create')],
   [Code.DELETE_TOPIC_IN_BROKER, fields(byTopic, 'Delete')],
+  [Code.DELETE_TOPIC_IN_BROKER_LIST, bodyNames('topicList', topicNeed, 'Delete')],
   [Code.PURGE_TOPIC, fields(byTopic, 'Delete')],
   [Code.GET_DEAD_LETTERS, deadLetters('Sub')],
   [Code.RESEND_DEAD_LETTERS, both(deadLetters('Sub'), fields({ group: 'group' }, 'Sub'))],
@@ -316,6 +324,7 @@ const OF_TOPICS_AND_GROUPS: readonly (readonly [number, Rule])[] = [
     bodyList('groupConfigList', { group: 'groupName' }, 'Create', 'Update'),
   ],
   [Code.DELETE_SUBSCRIPTIONGROUP, fields({ group: 'groupName' }, 'Delete')],
+  [Code.DELETE_SUBSCRIPTION_GROUP_LIST, bodyNames('groupNameList', consumerGroupNeed, 'Delete')],
   [Code.GET_ALL_SUBSCRIPTIONGROUP_CONFIG, metadata(every('Group', 'Get', 'List'))],
   [Code.GET_SUBSCRIPTIONGROUP_CONFIG, metadata(fields({ group: 'group' }, 'Get'))],
   [Code.UPDATE_AND_GET_GROUP_FORBIDDEN, fields(named, 'Update')],
@@ -325,6 +334,7 @@ const OF_TOPICS_AND_GROUPS: readonly (readonly [number, Rule])[] = [
   [Code.DEAD_LETTER_BLOCKING_MESSAGE, blockingMessage],
   [Code.GET_CONSUME_STATS, metadata(consumeStats)],
   [Code.INVOKE_BROKER_TO_RESET_OFFSET, fields(named, 'Update')],
+  [Code.DELETE_CONSUMER_OFFSETS, fields(named, 'Update')],
   [Code.INVOKE_BROKER_TO_GET_CONSUMER_STATUS, metadata(fields(named, 'Get'))],
   [Code.QUERY_CONSUME_TIME_SPAN, metadata(fields(named, 'Get'))],
   [Code.GET_CONSUMER_RUNNING_INFO, metadata(fields(byGroup, 'Get'))],

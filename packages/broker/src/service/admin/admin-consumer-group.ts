@@ -1,9 +1,10 @@
 /**
- * Admin requests for consumer group configuration: create and update (200, 225), delete (207), get
- * one (352) or all (201).
+ * Admin requests for consumer group configuration: create and update (200, 225), delete (207,
+ * 5003), get one (352) or all (201).
  */
 
 import {
+  booleanMember,
   extBool,
   type JsonObject,
   jsonBody,
@@ -14,11 +15,17 @@ import {
   type SubscriptionGroupConfig,
 } from '@ringledger/protocol'
 import { asPermanent, type StateRecord } from '@ringledger/store/state'
-import { applied, requireServing, respondWhenApplied } from '../context/change-responses.ts'
-import type { Handler } from '../context/context.ts'
-import { bodyObject, RequestError, SUCCESS } from '../context/request.ts'
+import {
+  applied,
+  batchesOf,
+  requireServing,
+  respondWhenApplied,
+} from '../context/change-responses.ts'
+import type { Handler, Needs } from '../context/context.ts'
+import { changeError } from '../context/failures.ts'
+import { bodyObject, namesListedIn, RequestError, SUCCESS } from '../context/request.ts'
 import { jsonResponse, Lazy } from '../context/sliced-json.ts'
-import type { AnyHandler, SlicedHandler } from '../context/sliced-requests.ts'
+import type { AnyHandler, SlicedHandler, Steps } from '../context/sliced-requests.ts'
 import { checkOrderLevel, type OrderLevelContext } from '../groups/order-level.ts'
 import { copiedModesIn, requestModesIn } from '../groups/request-mode.ts'
 import { poppedTopicOf, popRetryTopicsOf } from '../topics/pop-retry-topics.ts'
@@ -63,30 +70,66 @@ export const handleUpdateConsumerGroupList: SlicedHandler<'changes' | keyof Orde
     return SUCCESS
   }
 
+type DeletionNeeds = 'changes' | 'role' | 'store' | 'subscriptionGroups'
+
 /** Deleting an unknown consumer group succeeds. Version 4 tools name the flag `removeOffset`. */
-export const handleDeleteConsumerGroup: SlicedHandler<
-  'changes' | 'role' | 'store' | 'subscriptionGroups'
-> = function* ({ ext }, context) {
+export const handleDeleteConsumerGroup: SlicedHandler<DeletionNeeds> = function* (
+  { ext },
+  context,
+) {
   requireServing(context)
-  const group = requireExt(ext, 'groupName')
-  noteGroupDeletion(context, group)
-  context.subscriptionGroups.forgetRejections(group)
   const cleanOffset = extBool(ext, 'cleanOffset', extBool(ext, 'removeOffset', false))
-  if (!cleanOffset && context.subscriptionGroups.get(group) === undefined) return SUCCESS
+  yield* deleteBatch([requireExt(ext, 'groupName')], cleanOffset, context)
+  return SUCCESS
+}
+
+const handleDeleteConsumerGroupList: SlicedHandler<DeletionNeeds> = function* (request, context) {
+  requireServing(context)
+  const body = bodyObject(request)
+  const groups = namesListedIn(body, 'groupNameList')
+  const cleanOffset = booleanMember(body, 'cleanOffset', false)
+  // An invalid name rejects the whole list.
+  for (const group of groups) {
+    const rejection = context.changes.rejectionOf({ kind: 'deleteGroup', group, cleanOffset })
+    if (rejection !== undefined) throw changeError(rejection)
+    yield
+  }
+  for (const batch of batchesOf(groups)) yield* deleteBatch(batch, cleanOffset, context)
+  return SUCCESS
+}
+
+function* deleteBatch(
+  groups: readonly string[],
+  cleanOffset: boolean,
+  context: Needs<DeletionNeeds>,
+): Steps {
   // Without its offsets, a new consumer group would get all POP retries of this one. The tools
   // delete only its pull retry topic.
-  const { state } = context.store
-  const retryTopics = new Set<string>()
-  state.forEachTopicOfGroup(group, (topic) => {
-    for (const name of popRetryTopicsOf(poppedTopicOf(topic, group), group)) retryTopics.add(name)
-  })
-  yield* applied([group], () => ({ kind: 'deleteGroup', group, cleanOffset }), context)
-  const deletionOf = (topic: string): StateRecord | undefined =>
-    state.topics.has(topic) && !hasOtherUser(context, topic, group)
-      ? { kind: 'deleteTopic', topic }
-      : undefined
-  if (cleanOffset) yield* applied(retryTopics, deletionOf, context)
-  return SUCCESS
+  const retryOwners = new Map<string, string>()
+  const deletionOf = (group: string): StateRecord | undefined => {
+    noteGroupDeletion(context, group)
+    context.subscriptionGroups.forgetRejections(group)
+    if (!cleanOffset && context.subscriptionGroups.get(group) === undefined) return undefined
+    context.store.state.forEachTopicOfGroup(group, (topic) => {
+      for (const name of popRetryTopicsOf(poppedTopicOf(topic, group), group)) {
+        retryOwners.set(name, group)
+      }
+    })
+    return { kind: 'deleteGroup', group, cleanOffset }
+  }
+  yield* applied(groups, deletionOf, context)
+  if (!cleanOffset) return
+  yield* applied(retryOwners, (owned) => ownRetryTopicDeletion(...owned, context), context)
+}
+
+/** Undefined if the retry topic does not exist, or may hold another consumer group's retries. */
+export function ownRetryTopicDeletion(
+  topic: string,
+  group: string,
+  context: Needs<'store'>,
+): StateRecord | undefined {
+  const isOwn = context.store.state.topics.has(topic) && !hasOtherUser(context, topic, group)
+  return isOwn ? { kind: 'deleteTopic', topic } : undefined
 }
 
 /**
@@ -131,6 +174,7 @@ export const ADMIN_CONSUMER_GROUP_HANDLERS: ReadonlyMap<number, AnyHandler> = ne
   [RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, handleUpdateConsumerGroup],
   [RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST, handleUpdateConsumerGroupList],
   [RequestCode.DELETE_SUBSCRIPTIONGROUP, handleDeleteConsumerGroup],
+  [RequestCode.DELETE_SUBSCRIPTION_GROUP_LIST, handleDeleteConsumerGroupList],
   [RequestCode.GET_SUBSCRIPTIONGROUP_CONFIG, handleConsumerGroupConfig],
   [RequestCode.GET_ALL_SUBSCRIPTIONGROUP_CONFIG, handleAllConsumerGroups],
 ])

@@ -11,9 +11,12 @@ import {
   RequestCode,
   ResponseCode,
   requireExt,
+  retryTopicOf,
 } from '@ringledger/protocol'
 import { orWhenPending } from '@ringledger/store'
+import { nextOffset, openPopsIn, refreshLag, topicLag } from '../backlog/consumer-lag.ts'
 import { mayFilter } from '../backlog/message-accounting.ts'
+import { consumedTopics, type Source } from '../backlog/sources.ts'
 import { afterReads } from '../context/after-reads.ts'
 import { messageQueue, requireServing } from '../context/change-responses.ts'
 import type { BrokerContext, Handler, Needs } from '../context/context.ts'
@@ -21,7 +24,12 @@ import { changeError, failureResponse } from '../context/failures.ts'
 import { RequestError, SUCCESS, type Ticket } from '../context/request.ts'
 import { whoLeads } from '../context/role.ts'
 import { jsonResponse, Lazy } from '../context/sliced-json.ts'
-import { type AnyHandler, callback, type SlicedHandler } from '../context/sliced-requests.ts'
+import {
+  type AnyHandler,
+  callback,
+  type SlicedHandler,
+  type Steps,
+} from '../context/sliced-requests.ts'
 import type { ChangeFailure } from '../context/state-changes.ts'
 import { broadcastingDoubt, requireOffsetsOnBroker } from '../groups/broadcasting.ts'
 import { appendFailure } from '../messages/put-message.ts'
@@ -131,9 +139,7 @@ function offsetAt(
 }
 
 /** Without a topic, offsets of all topics are copied. */
-export const handleCloneOffsets: SlicedHandler<
-  'clock' | 'groups' | 'lightQueues' | 'offsets' | 'popConsumers' | 'role' | 'store' | 'topics'
-> = function* ({ ext }, context) {
+export const handleCloneOffsets: SlicedHandler = function* ({ ext }, context) {
   requireServing(context)
   const source = requireExt(ext, 'srcGroup')
   const target = requireExt(ext, 'destGroup')
@@ -142,6 +148,16 @@ export const handleCloneOffsets: SlicedHandler<
   const wanted = ext.topic ?? ''
   if (wanted !== '') topics.push(wanted)
   else context.store.state.forEachTopicOfGroup(source, (topic) => topics.push(topic))
+  const consumed = yield* consumedTopics(context, source, {
+    topics: wanted === '' ? undefined : [wanted],
+    skipsUnreadLiteTopics: true,
+  })
+  const sources = consumed.flatMap((one) => one.sources)
+  // The offsets of a parent topic are those of its lite topics.
+  for (const { name, kind } of wanted === '' ? [] : sources) {
+    if (kind === 'lite' && name !== wanted) topics.push(name)
+  }
+  requireServing(context)
   const { clock, offsets } = context
   const { term } = context.role
   let [total, copied] = [0, 0]
@@ -168,8 +184,40 @@ export const handleCloneOffsets: SlicedHandler<
   const failure = yield* callback<ChangeFailure>((done) => offsets.sync(done, clock.monotonicMs()))
   if (failure !== undefined) throw changeError(failure)
   const isUpperBound = topics.some((topic) => mayFilter(context, target, topic))
-  const counts = { copied: String(copied), skipped: String(total) }
+  const left = yield* leftBehind(source, sources, context)
+  const counts = { copied: String(copied), skipped: String(total), ...left }
   return { ...SUCCESS, ext: { ...counts, isUpperBound: String(isUpperBound) } }
+}
+
+/** Counts the unfinished messages that the consumer group's offsets have passed. */
+function* leftBehind(
+  group: string,
+  sources: readonly Source[],
+  context: BrokerContext,
+): Steps<Record<string, string>> {
+  const isCounted = refreshLag(context)
+  const pullRetryTopic = retryTopicOf(group)
+  let popped = 0
+  // A redelivery between two steps moves a message to a retry topic, so those come last.
+  for (const { name, kind } of sources) {
+    if (kind !== 'topic') continue
+    context.store.queues.forEachQueueOf(name, (queue) => {
+      const place = { topic: name, group, queueId: queue.queueId }
+      popped += openPopsIn(context, place, queue.keptMinOffset, nextOffset(context, queue, group))
+    })
+    yield
+  }
+  for (const { name, kind } of sources) {
+    if (kind !== 'retry' || name === pullRetryTopic) continue
+    popped += topicLag(context, name, group).messages
+    yield
+  }
+  const pullRetries = topicLag(context, pullRetryTopic, group).messages
+  return {
+    popRetries: String(popped),
+    pullRetries: String(pullRetries),
+    isCounted: String(isCounted),
+  }
 }
 
 export const handleAllOffsets: SlicedHandler<'store'> = function* (_request, { store: { state } }) {

@@ -1,6 +1,6 @@
 /**
- * Admin requests for topics: create and update (17, 18), delete (215), get one (351) or all (21),
- * and get queue offsets (202) and system topics (305).
+ * Admin requests for topics: create and update (17, 18), delete (215, 5002), get one (351) or all
+ * (21), and get queue offsets (202) and system topics (305).
  */
 
 import { shellWord } from '@ringledger/base/internal'
@@ -27,15 +27,22 @@ import {
 import { carryCounts } from '../backlog/message-accounting.ts'
 import {
   applied,
+  batchesOf,
   messageQueue,
   requireServing,
   respondWhenApplied,
 } from '../context/change-responses.ts'
-import type { Handler, Needs } from '../context/context.ts'
+import type { BrokerContext, Handler, Needs } from '../context/context.ts'
 import { failureResponse } from '../context/failures.ts'
-import { RequestError, type Response, SUCCESS } from '../context/request.ts'
+import {
+  bodyObject,
+  namesListedIn,
+  RequestError,
+  type Response,
+  SUCCESS,
+} from '../context/request.ts'
 import { jsonResponse, Lazy } from '../context/sliced-json.ts'
-import type { AnyHandler, SlicedHandler } from '../context/sliced-requests.ts'
+import type { AnyHandler, SlicedHandler, Steps } from '../context/sliced-requests.ts'
 import { callback, loaded } from '../context/sliced-requests.ts'
 import { PULL, requestModeOf, withRequestMode } from '../groups/request-mode.ts'
 import { StatName } from '../stats/stats.ts'
@@ -51,6 +58,7 @@ import {
   pairsNamed,
   usersOf,
 } from '../topics/retry-owners.ts'
+import type { RetryPair } from '../topics/retry-users.ts'
 import { systemTopics } from '../topics/system-topics.ts'
 import { pageOf } from './admin-page.ts'
 import { attributeChangeOf, changedAttributes } from './admin-topic-attributes.ts'
@@ -238,20 +246,44 @@ export const handleDeleteTopic: SlicedHandler = function* ({ ext }, context) {
   if (topic.trim() === '') {
     throw new RequestError(ResponseCode.INVALID_PARAMETER, 'The specified topic is blank.')
   }
+  return yield* deleteTopics([topic], context)
+}
+
+const handleDeleteTopicList: SlicedHandler = function* (request, context) {
+  return yield* deleteTopics(namesListedIn(bodyObject(request), 'topicList'), context)
+}
+
+/** One name that may not be deleted rejects the whole list. */
+function* deleteTopics(topics: readonly string[], context: BrokerContext): Steps<Response> {
   requireServing(context)
-  checkTopicName(topic, context)
-  checkNoForeignRetries(topic, context)
-  const isLite = isLiteParent(context.topics.get(topic)) || context.lightQueues.count > 0
-  const lite = isLite ? queuesBelow(topic, context).map((queue) => queue.topic) : []
+  for (const [at, topic] of topics.entries()) {
+    // A single deletion keeps its place among the requests that arrive with it.
+    if (at > 0) yield
+    checkTopicName(topic, context)
+    checkNoForeignRetries(topic, context)
+  }
+  for (const batch of batchesOf(topics)) yield* deleteBatch(batch, context)
+  return SUCCESS
+}
+
+function* deleteBatch(topics: readonly string[], context: BrokerContext): Steps {
+  const lite: string[] = []
+  const pairs: RetryPair[] = []
+  const countKeepers: (() => void)[] = []
   const deletionOf = (name: string): StateRecord | undefined =>
     topicToRead(context, name) && { kind: 'deleteTopic', topic: name }
-  // The deletion removes the offsets that tell its consumer groups.
-  const groups: string[] = []
-  context.store.state.forEachGroupOfTopic(topic, (group) => groups.push(group))
-  const keepCounts = carryCounts(context, topic, 'skipped')
-  yield* applied([topic], deletionOf, context)
-  keepCounts()
-  const firstRetriesOf = (group: string): StateRecord | undefined => {
+  const firstDeletionOf = (topic: string): StateRecord | undefined => {
+    checkNoForeignRetries(topic, context)
+    const isLite = isLiteParent(context.topics.get(topic)) || context.lightQueues.count > 0
+    for (const queue of isLite ? queuesBelow(topic, context) : []) lite.push(queue.topic)
+    // The deletion removes the offsets that tell its consumer groups.
+    context.store.state.forEachGroupOfTopic(topic, (group) => pairs.push({ topic, group }))
+    countKeepers.push(carryCounts(context, topic, 'skipped'))
+    return deletionOf(topic)
+  }
+  yield* applied(topics, firstDeletionOf, context)
+  for (const keepCounts of countKeepers) keepCounts()
+  const firstRetriesOf = ({ topic, group }: RetryPair): StateRecord | undefined => {
     const [name] = popRetryTopicsOf(topic, group)
     if (!hasOtherUser(context, name, group)) return deletionOf(name)
     // The topic stays for its other users, and this consumer group skips what it has there.
@@ -259,16 +291,21 @@ export const handleDeleteTopic: SlicedHandler = function* ({ ext }, context) {
     const end = context.store.queues.maxOffset(name, 0)
     return { kind: 'offsets', entries: [[name, group, 0, end]] }
   }
-  yield* applied(groups, firstRetriesOf, context)
-  yield* applied(groups, (group) => deletionOf(popRetryTopicsOf(topic, group)[1]), context)
+  yield* applied(pairs, firstRetriesOf, context)
+  yield* applied(
+    pairs,
+    ({ topic, group }) => deletionOf(popRetryTopicsOf(topic, group)[1]),
+    context,
+  )
   yield* applied(lite, deletionOf, context)
   const withoutMode = (name: string): StateRecord | undefined => {
     const group = context.subscriptionGroups.get(name)
-    if (group === undefined || requestModeOf(group, topic).mode === 'PULL') return undefined
-    return { kind: 'group', config: withRequestMode(group, topic, PULL) }
+    const popped = topics.filter((topic) => requestModeOf(group, topic).mode === 'POP')
+    if (group === undefined || popped.length === 0) return undefined
+    const config = popped.reduce((rest, topic) => withRequestMode(rest, topic, PULL), group)
+    return { kind: 'group', config }
   }
   yield* applied([...context.store.state.groups.keys()], withoutMode, context)
-  return SUCCESS
 }
 
 /** A name with several meanings may be deleted for another of them. @throws RequestError */
@@ -383,6 +420,7 @@ export const ADMIN_TOPIC_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map<num
   [RequestCode.UPDATE_AND_CREATE_TOPIC, handleUpdateTopic],
   [RequestCode.UPDATE_AND_CREATE_TOPIC_LIST, handleUpdateTopicList],
   [RequestCode.DELETE_TOPIC_IN_BROKER, handleDeleteTopic],
+  [RequestCode.DELETE_TOPIC_IN_BROKER_LIST, handleDeleteTopicList],
   [RequestCode.GET_TOPIC_CONFIG, handleTopicConfig],
   [RequestCode.GET_TOPIC_STATS_INFO, handleTopicStats],
   [RequestCode.GET_ALL_TOPIC_CONFIG, handleAllTopics],

@@ -54,6 +54,11 @@ export function resentCopy(
   wantedMode: string | undefined,
   context: BrokerContext,
 ): ResentCopy {
+  if (resendingOf(group, context) === 'impossible') {
+    throw invalid(
+      `${group} consumes lite topics, which have no retry topic: let the producer send again, and discard the dead letter`,
+    )
+  }
   const lastTopic = letter.properties.get(PropertyName.RETRY_TOPIC)
   const named = lastTopic === undefined ? undefined : poppedTopicOf(lastTopic, group)
   const consumed = consumedTopicsOf(group, context)
@@ -124,27 +129,28 @@ function modeOf(group: string, topic: string | undefined, context: BrokerContext
       (name) => topics.get(name) && !isForeignRetryTopic(context, name, group),
     )
   if (hasPulled !== hasPopped) return hasPulled ? 'PULL' : 'POP'
+  // Ordered pops retry in their queue, so they leave no retry topic as a trace.
+  if (!hasPulled && resendingOf(group, context) === 'outOfOrder') return 'POP'
   throw new RequestError(
     ResponseCode.CONSUMER_NOT_ONLINE,
     `it is unknown how ${group} receives retries: start one of its consumers, or name the consume mode`,
   )
 }
 
-/** Whether its pops are ordered, so that its dead letters cannot be resent to them. */
-export function popsInOrder(
+/**
+ * `outOfOrder`: the consumer group is ordered, and its keys have continued. `impossible`: consumers
+ * of lite topics read no retry topic.
+ */
+export function resendingOf(
   group: string,
   context: Pick<BrokerContext, 'subscriptionGroups'>,
-): boolean {
+): 'outOfOrder' | 'impossible' | undefined {
   const config = context.subscriptionGroups.get(group)
-  return (
-    config !== undefined && (config.consumeMessageOrderly || boundTopicOf(config) !== undefined)
-  )
+  if (boundTopicOf(config) !== undefined) return 'impossible'
+  return config?.consumeMessageOrderly ? 'outOfOrder' : undefined
 }
 
 function popRetryTopic(group: string, topic: string | undefined, context: BrokerContext): string {
-  if (popsInOrder(group, context)) {
-    throw invalid(`${group} pops in order, and a resent dead letter would arrive out of order`)
-  }
   if (topic === undefined || context.topics.get(topic) === undefined) {
     throw invalid(`the topic of a dead letter does not exist: ${topic ?? 'it names none'}`)
   }

@@ -10,7 +10,6 @@ import {
   ResponseCode,
 } from '@ringledger/protocol'
 import {
-  defaultConsumerGroupConfig,
   MAX_RANGES,
   removedRangesOf,
   withoutRemovedRanges,
@@ -185,10 +184,6 @@ test('a consumer group that pops gets its dead letters where it pops', (t) => {
   ack(broker, second)
   // Its consumers are offline.
   broker.advance(600_000)
-  const ordered = { ...defaultConsumerGroupConfig('G'), consumeMessageOrderly: true }
-  must(broker, Code.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, {}, ordered)
-  assert.match(broker.request(change(Code.RESEND_DEAD_LETTERS, [[0, 2]])).remark, /pops in order/)
-  must(broker, Code.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, {}, defaultConsumerGroupConfig('G'))
   assert.equal(broker.request(change(Code.RESEND_DEAD_LETTERS, [[0, 2]])).code, 0)
   const again = pop(broker)
   assert.deepEqual(texts(again), ['after a retry', 'at once'])

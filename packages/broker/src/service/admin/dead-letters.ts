@@ -41,7 +41,7 @@ import { appendFailure } from '../messages/put-message.ts'
 import { readKept } from '../messages/read-or-repair.ts'
 import { remainingIn } from '../topics/removed-messages.ts'
 import { isTopicReady, prepareTopic, type RetryHistoryContext } from '../topics/retry-history.ts'
-import { type ResentCopy, resentCopy } from './dead-letter-copy.ts'
+import { type ResentCopy, resendingOf, resentCopy } from './dead-letter-copy.ts'
 import { afterRemoval, remove } from './message-removal.ts'
 
 /** One request reads at most this many dead letters, and stops after this many bytes. */
@@ -49,16 +49,19 @@ const BATCH_LETTERS = 256
 const BATCH_BYTES = 1024 * 1024
 
 /** Queues with a resend in progress. A second one would duplicate its dead letters. */
-const resending = new WeakSet<QueueView>()
+const busyQueues = new WeakSet<QueueView>()
 
-/** Without `queueId`: how many dead letters are pending in each queue, and between which offsets. */
-const handleGetDeadLetters: SlicedHandler<'log' | 'role' | 'store' | 'topics'> = function* (
-  { ext },
-  context,
-) {
+/**
+ * Without `queueId`: how many dead letters are pending in each queue, and between which offsets.
+ */
+const handleGetDeadLetters: SlicedHandler = function* ({ ext }, context) {
   requireServing(context)
-  const topic = dlqTopicOf(requireExt(ext, 'group'))
-  if (ext.queueId === undefined) return yield* pendingQueues(topic, context)
+  const group = requireExt(ext, 'group')
+  const topic = dlqTopicOf(group)
+  if (ext.queueId === undefined) {
+    const resending = resendingOf(group, context)
+    return { ...(yield* pendingQueues(topic, context)), ...(resending && { ext: { resending } }) }
+  }
   const queue = context.store.queues.find(topic, extInt(ext, 'queueId'))
   const to = extLong(ext, 'toOffset')
   const range: OffsetRange = [extLong(ext, 'fromOffset'), to]
@@ -168,11 +171,11 @@ const handleDiscard: SlicedHandler<'changes' | 'role' | 'store' | 'topics'> = fu
 const handleResend: SlicedHandler = function* (request, context) {
   const { group, queue, ranges } = selectionOf(request, context)
   if (queue === undefined) return countResponse(0)
-  if (resending.has(queue)) {
+  if (busyQueues.has(queue)) {
     const reason = `another request is resending dead letters of ${group}`
     throw new RequestError(ResponseCode.SYSTEM_BUSY, reason)
   }
-  resending.add(queue)
+  busyQueues.add(queue)
   try {
     const { letters, next } = yield* readBatch(queue, ranges, context)
     if (letters.length === 0) return countResponse(0)
@@ -195,7 +198,7 @@ const handleResend: SlicedHandler = function* (request, context) {
     yield* remove(queue.topic, removal, context)
     return countResponse(letters.length, next)
   } finally {
-    resending.delete(queue)
+    busyQueues.delete(queue)
   }
 }
 

@@ -17,6 +17,7 @@ import { ADMIN_TOPIC_HANDLERS } from './admin-topic.ts'
 import { ADMIN_USER_QUOTA_HANDLERS } from './admin-user-quota.ts'
 import { DEAD_LETTER_HANDLERS } from './dead-letters.ts'
 import { MESSAGE_REMOVAL_HANDLERS } from './message-removal.ts'
+import { OFFSET_DELETION_HANDLERS } from './offset-deletion.ts'
 import { SUMMARY_HANDLERS } from './summaries.ts'
 
 export const ADMIN_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map<number, AnyHandler>([
@@ -36,5 +37,6 @@ export const ADMIN_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map<number, A
   ...ADMIN_USER_QUOTA_HANDLERS,
   ...DEAD_LETTER_HANDLERS,
   ...MESSAGE_REMOVAL_HANDLERS,
+  ...OFFSET_DELETION_HANDLERS,
   ...SUMMARY_HANDLERS,
 ])

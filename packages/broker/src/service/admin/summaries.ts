@@ -33,7 +33,7 @@ import { StatName } from '../stats/stats.ts'
 import { remainingIn } from '../topics/removed-messages.ts'
 import { ACCOUNTING_COLUMNS, accountingRow } from './admin-accounting.ts'
 import { consumersOfGroup } from './admin-clients.ts'
-import { popsInOrder } from './dead-letter-copy.ts'
+import { resendingOf } from './dead-letter-copy.ts'
 
 type Need = ReturnType<typeof topicNeed>
 
@@ -98,7 +98,8 @@ const handleConsumerGroupSummaries: SlicedHandler = function* (request, context)
     const letters = hasLetters ? context.topics.get(dlqTopicOf(group)) : undefined
     const deadLetters = letters === undefined ? 0 : yield* messagesIn(letters, context)
     const row = [group, consumersOfGroup(group, context).length, outTps, lag, deadLetters]
-    if (withOrder) row.push(Number(popsInOrder(group, context)))
+    // To `doctor` of every release, the column means that dead letters cannot be resent.
+    if (withOrder) row.push(Number(resendingOf(group, context) === 'impossible'))
     groups.push(withAccounting ? [...row, ...(yield* accountingRow(context, group, wanted))] : row)
   }
   const columns = ['group', 'consumers', 'outTps', 'lag', 'deadLetters']

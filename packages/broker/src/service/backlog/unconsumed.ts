@@ -75,7 +75,7 @@ export function* forEachBacklog(
 }
 
 /** Only a leader knows which popped messages are not acknowledged. */
-function requireKnownPops(context: BrokerContext, term: number): void {
+export function requireKnownPops(context: BrokerContext, term: number): void {
   requireServing(context)
   if (context.role.term === term && context.openWork().pop.checkpoints !== undefined) return
   const remark = 'this leader is still replaying the pops of its predecessor'

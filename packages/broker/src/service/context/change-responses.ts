@@ -65,6 +65,13 @@ export function respondWhenApplied(
 /** Records of one request in flight at once. They may all be applied in one duty. */
 const RECORDS_AT_ONCE = 50
 
+/** For a change of several steps, so that a failure leaves only one batch half done. */
+export function* batchesOf<Item>(items: readonly Item[]): Generator<Item[]> {
+  for (let at = 0; at < items.length; at += RECORDS_AT_ONCE) {
+    yield items.slice(at, at + RECORDS_AT_ONCE)
+  }
+}
+
 /**
  * `respondWhenApplied` for sliced handlers. Each record is built in the step that proposes it, the
  * first one in the caller's, so that it is based on current tables. @throws RequestError

@@ -4,6 +4,7 @@
  */
 import type { BlockedKey, StatusValues } from '@ringledger/protocol/internal'
 import type { BackupStatus } from '@ringledger/tier'
+import type { AppendResult } from '../../shared/core-port-api.ts'
 
 /** The read-only part of a POP `Checkpoint`. */
 export interface OpenCheckpoint {
@@ -113,6 +114,8 @@ export interface OpenWork {
     readonly checkpoints: OpenCheckpoints | undefined
     /** Calls back when a leader of any release could continue the open pops, or at a failover. */
     prepareStop(onDone: () => void): void
+    /** Leader only. Calls back with the result of a POP record that follows all earlier ones. */
+    sync(onWritten: (result: AppendResult) => void): void
   }
   readonly grpc: { readonly clientCount: number }
   readonly backup: { readonly view: BackupView | undefined }

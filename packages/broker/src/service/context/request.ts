@@ -8,7 +8,9 @@ import {
   asJsonObject,
   type Credentials,
   type JsonObject,
+  listMember,
   parseJsonBody,
+  ResponseCode,
 } from '@ringledger/protocol'
 import type { SlotCall } from '../../shared/pop/slot-calls.ts'
 import type { Response, Ticket } from '../../shared/response-frames.ts'
@@ -56,6 +58,17 @@ export const SUCCESS: Response = { code: 0 }
 /** @throws LedgerError BAD_REQUEST when the body is not a JSON object */
 export function bodyObject(request: Pick<BrokerRequest, 'body'>): JsonObject {
   return asJsonObject(parseJsonBody(request.body), 'the body')
+}
+
+const MAX_LISTED_NAMES = 10_000
+
+/** For the access gate and the handler, which must see the same names. @throws RequestError */
+export function namesListedIn(body: JsonObject, member: string): string[] {
+  const names = listMember(body, member, MAX_LISTED_NAMES)
+  const isName = (name: unknown): name is string => typeof name === 'string' && name.trim() !== ''
+  if (names.length > 0 && names.every(isName)) return [...new Set(names)]
+  const remark = `${member} must list one or more names, none of them blank`
+  throw new RequestError(ResponseCode.INVALID_PARAMETER, remark)
 }
 
 /** Thrown by a handler to respond with a RocketMQ error code; nothing is logged. */

@@ -9,6 +9,8 @@ import {
   encodeStateMessage,
   isHistoryRecord,
   type LatestTables,
+  offsetsDeletedBy,
+  type PairFilter,
   type StateRecord,
   type TopicConfig,
 } from '@ringledger/store/state'
@@ -35,6 +37,7 @@ const FREES_SPACE: ReadonlySet<StateRecord['kind']> = new Set([
   'snapshot',
   'deleteTopic',
   'deleteGroup',
+  'deleteOffsets',
   'resetOffset',
 ])
 const URGENT_OFFSETS_MS = 10_000
@@ -63,7 +66,7 @@ export class StateChanges implements BrokerService {
   #inFlight = 0
   #offsetsUrgentUntilMs = Number.NEGATIVE_INFINITY
   /** By consumer group: the deletions in flight that remove its offsets. */
-  readonly #groupDeletions = new Map<string, number>()
+  readonly #groupDeletions = new Map<string, Set<PairFilter>>()
 
   constructor(dependencies: StateChangesDependencies) {
     this.#dependencies = dependencies
@@ -106,15 +109,18 @@ export class StateChanges implements BrokerService {
       return this.#propose({ ...record, entries }, onDone)
     }
     if (record.kind === 'resetOffset' && this.#losesOffsets(record.topic, record.group)) {
-      const message = `the topic ${record.topic} or the consumer group ${record.group} is being deleted`
+      const message = `the topic ${record.topic}, the consumer group ${record.group} or its offset there is being deleted`
       return { code: 'BAD_REQUEST', message }
     }
-    if (record.kind === 'deleteGroup' && record.cleanOffset)
-      return this.#deleteGroup(record, onDone)
+    if (record.kind === 'deleteGroup' || record.kind === 'deleteOffsets') {
+      return this.#deleteOfGroup(record, onDone)
+    }
     return this.#propose(record, onDone)
   }
 
-  /** What is appended to it now follows the deletion, and so belongs to a new topic of that name. */
+  /**
+   * What is appended to it now follows the deletion, and so belongs to a new topic of that name.
+   */
   isBeingDeleted(topic: string): boolean {
     return this.latest.topics.isBeingDeleted(topic)
   }
@@ -133,20 +139,21 @@ export class StateChanges implements BrokerService {
   }
 
   #losesOffsets(topic: string, group: string): boolean {
-    return this.isBeingDeleted(topic) || this.#groupDeletions.has(group)
+    if (this.isBeingDeleted(topic)) return true
+    const deletions = this.#groupDeletions.get(group)
+    return deletions?.values().some((isDeleted) => isDeleted({ topic, group })) === true
   }
 
-  #deleteGroup(record: StateRecord & { kind: 'deleteGroup' }, onDone: OnChange): ChangeFailure {
-    const count = (change: number): void => {
-      const inFlight = (this.#groupDeletions.get(record.group) ?? 0) + change
-      if (inFlight > 0) this.#groupDeletions.set(record.group, inFlight)
-      else this.#groupDeletions.delete(record.group)
-    }
+  #deleteOfGroup(record: StateRecord & { group: string }, onDone: OnChange): ChangeFailure {
+    const isDeleted = offsetsDeletedBy(record)
+    if (isDeleted === undefined) return this.#propose(record, onDone)
+    const inFlight = this.#groupDeletions.get(record.group) ?? new Set()
     const rejection = this.#propose(record, (failure) => {
-      count(-1)
+      inFlight.delete(isDeleted)
+      if (inFlight.size === 0) this.#groupDeletions.delete(record.group)
       onDone(failure)
     })
-    if (rejection === undefined) count(1)
+    if (rejection === undefined) this.#groupDeletions.set(record.group, inFlight.add(isDeleted))
     return rejection
   }
 
@@ -161,7 +168,7 @@ export class StateChanges implements BrokerService {
 
   #write(record: StateRecord, onDone: OnChange): ChangeFailure {
     const { port, clock, storeHost, applyHere } = this.#dependencies
-    const rejection = this.#rejection(record)
+    const rejection = this.rejectionOf(record)
     if (rejection !== undefined) return rejection
     if (this.#inFlight >= MAX_IN_FLIGHT) return BUSY
     if (applyHere !== undefined) {
@@ -214,7 +221,8 @@ export class StateChanges implements BrokerService {
     onDone({ code: result.code, message })
   }
 
-  #rejection(record: StateRecord): ChangeFailure {
+  /** Why the record would be rejected now. It changes nothing. */
+  rejectionOf(record: StateRecord): ChangeFailure {
     try {
       this.#dependencies.check(record)
     } catch (error) {

@@ -3,7 +3,7 @@
  * consumer commits its old offset for another 10 s, and a lite pull consumer until its next
  * message. Invariant: a commit of an offset that pulls have reached since the reset always counts.
  */
-import type { StateRecord } from '@ringledger/store/state'
+import { offsetsDeletedBy, type StateRecord } from '@ringledger/store/state'
 import { QueueMap } from '../context/queue-map.ts'
 import type { ConsumerQueue } from './stale-offsets.ts'
 
@@ -52,9 +52,11 @@ export class AnnouncedResets {
     if (record.kind === 'deleteTopic') this.#resets.deleteTopic(record.topic)
     else if (record.kind === 'resetOffset') {
       for (const [id] of record.entries) this.#resets.delete(record.topic, record.group, id)
-    } else if (record.kind === 'deleteGroup' && record.cleanOffset) {
+    } else {
+      const isDeleted = offsetsDeletedBy(record)
+      if (isDeleted === undefined) return
       for (const { topic, group, queueId } of this.#resets.values()) {
-        if (group === record.group) this.#resets.delete(topic, group, queueId)
+        if (isDeleted({ topic, group })) this.#resets.delete(topic, group, queueId)
       }
     }
   }

@@ -124,6 +124,9 @@ export class InitialOffsets implements BrokerService {
     if (record.kind === 'deleteGroup' && record.cleanOffset) {
       for (const { groups } of this.#unfinished.values()) groups.delete(record.group)
     }
+    if (record.kind === 'deleteOffsets') {
+      for (const topic of record.topics) this.#unfinished.get(topic)?.groups.delete(record.group)
+    }
     if (record.kind !== 'topic') return
     const { topicName } = record.config
     const before = this.#configs.get(topicName)

@@ -13,6 +13,7 @@ import {
   countRowId,
   isCountRow,
   MAX_OFFSETS_PER_RECORD,
+  offsetsDeletedBy,
   type ReplicatedState,
   type StateRecord,
 } from '@ringledger/store/state'
@@ -431,13 +432,9 @@ export class ConsumerOffsets implements BrokerService {
 
   onRecord(record: StateRecord): void {
     this.announced.onRecord(record)
-    if (record.kind === 'deleteTopic' || record.kind === 'deleteGroup') {
-      this.#pulledTo.clear()
-    }
-    if (record.kind === 'deleteTopic') this.#forgetAll(({ topic }) => topic === record.topic)
-    if (record.kind === 'deleteGroup' && record.cleanOffset) {
-      this.#forgetAll(({ group }) => group === record.group)
-    }
+    const isDeleted = offsetsDeletedBy(record)
+    if (isDeleted !== undefined || record.kind === 'deleteGroup') this.#pulledTo.clear()
+    if (isDeleted !== undefined) this.#forgetAll(isDeleted)
     if (record.kind === 'offsets') {
       if (this.#resets.size === 0) return
       // A new commit means that the consumer received the reset from the leader at that time.

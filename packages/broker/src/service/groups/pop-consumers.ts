@@ -12,7 +12,7 @@ import type { Subscription } from './subscription.ts'
 /** Longer than a pop may wait for messages. */
 const SILENT_MS = 180_000
 /** A running consumer usually pops again within this time. */
-const POLLING_MS = 60_000
+export const POLLING_MS = 60_000
 const MAX_MEMBERS = LIMITS.proxiedConsumers.capacity
 const MAX_TOPICS = 1_000
 

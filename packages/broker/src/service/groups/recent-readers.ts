@@ -85,6 +85,11 @@ export class RecentReaders implements BrokerService {
     return this.#groups.get(group)?.topics.keys() ?? []
   }
 
+  /** No earlier than the consumer group's last pop of the topic at this leader. */
+  lastPopMs(group: string, topic: string): number {
+    return this.#groups.get(group)?.topics.get(topic)?.poppedMs ?? Number.NEGATIVE_INFINITY
+  }
+
   /** Whether the consumer group pops, and has stopped pulling this queue of its retry topic. */
   hasLeftRetryQueue(group: string, queueId: number): boolean {
     const reads = this.#groups.get(group)
@@ -92,7 +97,9 @@ export class RecentReaders implements BrokerService {
     return reads.poppedMs - (reads.retryPulledMs.get(queueId) ?? reads.sinceMs) >= SWITCHED_AFTER_MS
   }
 
-  /** If it pulls the topic and has stopped popping it: the queues of its retry topic that it pulls. */
+  /**
+   * If it pulls the topic and has stopped popping it: the queues of its retry topic that it pulls.
+   */
   retryQueuesAfterPop(group: string, topic: string): number[] {
     const reads = this.#groups.get(group)
     const ofTopic = reads?.topics.get(topic)

@@ -147,6 +147,8 @@ export class PopLongPolls implements BrokerService {
     if (record.kind === 'topic') this.#endCursors(record.config.topicName)
     else if (record.kind === 'deleteTopic' || record.kind === 'resetOffset') {
       this.#endCursors(record.topic)
+    } else if (record.kind === 'deleteOffsets') {
+      for (const topic of record.topics) this.#endCursors(topic)
     } else if (record.kind === 'deleteGroup') {
       this.cursors.end(({ group, polls }) => group === record.group && polls.size === 0)
     }

@@ -8,7 +8,7 @@
 
 import { assert } from '@ringledger/base'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
-import type { StateRecord } from '@ringledger/store/state'
+import { offsetsDeletedBy, type StateRecord } from '@ringledger/store/state'
 import type { MetricSamples } from '../../metrics/samples.ts'
 import { RENEWED_MS } from '../../shared/grpc/call-header.ts'
 import { isCopied, type Popped } from '../../shared/pop/popped.ts'
@@ -27,6 +27,7 @@ import {
 } from '../context/request.ts'
 import { DeferredRequests } from '../messages/deferred-requests.ts'
 import { appendFailure } from '../messages/put-message.ts'
+import type { OnWritten } from '../messages/revive-queue.ts'
 import {
   checkPopped,
   inLiteTopic,
@@ -229,7 +230,16 @@ export class PopService implements BrokerService {
       if (!record.cleanOffset) return
       log.noteReset({ group: record.group })
       log.abandon(({ group }) => group === record.group)
+    } else if (record.kind === 'deleteOffsets') {
+      const isDeleted = offsetsDeletedBy(record)!
+      positions.forget(isDeleted)
+      for (const topic of record.topics) log.noteReset({ group: record.group, topic })
+      log.abandon(isDeleted)
     }
+  }
+
+  sync(onWritten: OnWritten): void {
+    this.checkpointLog.confirmLeadership(onWritten)
   }
 
   /** Only between `start` and `stop`. */

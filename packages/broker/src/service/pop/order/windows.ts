@@ -6,7 +6,7 @@
 
 import { assert } from '@ringledger/base'
 import { type OrderLevel, orderLevelOf } from '@ringledger/protocol/internal'
-import type { StateRecord } from '@ringledger/store/state'
+import { offsetsDeletedBy, type StateRecord } from '@ringledger/store/state'
 import { DeadlineHeap } from '../../../shared/deadline-heap.ts'
 import type { Needs } from '../../context/context.ts'
 import { QueueMap } from '../../context/queue-map.ts'
@@ -223,14 +223,15 @@ export class Windows {
       )
     }
     if (this.#byQueue.size === 0) return
+    const isDeleted = offsetsDeletedBy(record)
     if (record.kind === 'offsets') {
       for (const [topic, group, queueId] of record.entries) this.followOffset(topic, group, queueId)
-    } else if (record.kind === 'deleteTopic') {
-      for (const one of this.all()) if (one.queue.topic === record.topic) this.#discard(one)
+    } else if (isDeleted !== undefined) {
+      for (const one of this.all()) if (isDeleted(one.queue)) this.#discard(one)
     } else if (record.kind === 'deleteGroup') {
       for (const one of this.all()) {
         // Offsets that are kept for a later consumer group include what is finished above them.
-        const isKept = one instanceof KeyWindow && !record.cleanOffset
+        const isKept = one instanceof KeyWindow
         if (one.queue.group === record.group && !isKept) this.#discard(one)
       }
     } else if (record.kind === 'group') {
@@ -239,7 +240,9 @@ export class Windows {
     }
   }
 
-  /** A window's next record would undo the reset, and so would the records of one that has ended. */
+  /**
+   * A window's next record would undo the reset, and so would the records of one that has ended.
+   */
   #onReset(topic: string, group: string, queueIds: readonly number[]): void {
     const windows = queueIds.flatMap((queueId) => this.keyedOf({ topic, group, queueId }) ?? [])
     for (const window of windows) this.#drop(window)
