@@ -1,4 +1,5 @@
 /** The rolling downgrade of docs/operate/upgrade.md, under load. */
+import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Cluster } from '../harness/cluster.ts'
 import { createTopic } from '../harness/name-server.ts'
@@ -12,6 +13,7 @@ import {
 import { endAndAudit } from '../load/audit.ts'
 import { Load } from '../load/load.ts'
 import { ROOT } from '../support/run-command.ts'
+import { OpenPops } from './open-pops.ts'
 import { transferLeadership } from './rolling-upgrade.ts'
 
 const SOME = 200
@@ -30,13 +32,18 @@ test('0.4.0 and both builds of 0.3.0 open a current store and lead with it, and 
   await createTopic(leader, cluster.nameServer, 'Limited', 1, '+quota.send.messages=100')
   const load = new Load({ nameServer: cluster.nameServer, topic: 'Downgraded' })
   await load.more(SOME)
+  const pops = new OpenPops(cluster)
 
   for (const [id, release] of Object.entries(TARGETS)) {
     checkouts.set(id, releasedCheckout(release))
+    await pops.leaveOne()
     await cluster.kill(id, 'SIGTERM')
     await cluster.restart(id)
     await transferLeadership(cluster, id)
     await load.more(SOME)
   }
+  await pops.giveBack()
+  await pops.assertReturned()
+  assert.deepEqual(pops.repeated, [])
   await endAndAudit(load, context)
 })

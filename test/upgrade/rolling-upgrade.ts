@@ -8,10 +8,11 @@ import { RequestCode } from '@ringledger/protocol'
 import { Cluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { ask } from '../harness/name-server.ts'
-import { releasedCheckout } from '../harness/released.ts'
+import { LAST_RELEASE, releasedCheckout } from '../harness/released.ts'
 import { endAndAudit } from '../load/audit.ts'
 import { Load } from '../load/load.ts'
 import { ROOT } from '../support/run-command.ts'
+import { OpenPops } from './open-pops.ts'
 
 /** Acknowledgements that show that the group works. */
 const SOME = 200
@@ -30,6 +31,7 @@ export async function upgradeFrom(
     await cluster.stop()
   })
   const load = new Load({ nameServer: cluster.nameServer, topic: 'Upgraded' })
+  const pops = release === LAST_RELEASE ? new OpenPops(cluster) : undefined
   const configOf = (id: string): string => join(cluster.directory, `${id}.conf`)
   const oldConfigs = new Map(cluster.ids.map((id) => [id, readFileSync(configOf(id))]))
   mkdirSync(join(cluster.directory, 'bucket'))
@@ -40,6 +42,7 @@ export async function upgradeFrom(
     else upgraded.delete(id)
   }
   const upgrade = async (id: string): Promise<void> => {
+    await pops?.leaveOne()
     await cluster.kill(id, 'SIGTERM')
     // The other two are a majority, whichever release they run.
     await load.more(SOME)
@@ -75,8 +78,12 @@ export async function upgradeFrom(
   for (const { diskId: _, ...rest } of identities) assert.deepEqual(rest, common)
   assert.equal(new Set(identities.map(({ diskId }) => diskId)).size, 3)
 
+  await pops?.leaveOne()
   await cluster.kill(await cluster.leader(), 'SIGKILL')
   await load.more(SOME)
+  await pops?.giveBack()
+  await pops?.assertReturned()
+  assert.deepEqual(pops?.repeated ?? [], [])
   await endAndAudit(load, context)
   return { whileMixed, groupId, cluster, install }
 }

@@ -113,6 +113,15 @@ export const HISTORY_LIMITS: readonly Limit[] = [
   limit('../../tier/src/history/uploader-scan.ts', 'CHUNK_BYTES', 2 * KIB, 64 * KIB),
 ]
 
+/** Drawn apart from the others, by seeds and by sequences of the model. */
+export const POPS_LIMITS: readonly Limit[] = [
+  limit('service/pop/pops-only.ts', 'REWRITE_AFTER_MS', 200, 1_200, 5_000, 5_000),
+  limit('service/pop/pops-record.ts', 'FULL_BYTES', 12, 4_096, 4_096),
+  limit('service/pop/checkpoint-log.ts', 'POPS_REWRITTEN_AT_ONCE', 1, 256),
+  limit('service/pop/pop-positions.ts', 'SAVED_PER_DUTY', 1, 1_000),
+  limit('service/pop/pop-positions.ts', 'SWEEP_MS', 100, 30_000),
+  limit('service/pop/record-order.ts', 'MIN_DROPPED', 2, 512),
+]
 /** Only the sequences of the model draw these. */
 export const MODEL_LIMITS: readonly Limit[] = [
   limit('service/groups/recent-readers.ts', 'SWITCHED_AFTER_MS', SWITCHED_AFTER_MS),
@@ -131,7 +140,13 @@ export const KEY_LIMITS: readonly Limit[] = [
   limit('service/pop/pop-scan.ts', 'LOOK_AHEAD_BYTES', KIB, 64 * KIB),
 ]
 export const KEY_WINDOW = 'service/pop/order/window-budget.ts MAX_WINDOW_MESSAGES'
-const OPTIONAL_LIMITS = [...KEY_LIMITS, ...EXPIRY_LIMITS, ...HISTORY_LIMITS, ...MODEL_LIMITS]
+const OPTIONAL_LIMITS = [
+  ...KEY_LIMITS,
+  ...EXPIRY_LIMITS,
+  ...HISTORY_LIMITS,
+  ...MODEL_LIMITS,
+  ...POPS_LIMITS,
+]
 
 /**
  * Periods of routing, scaling and gRPC, and the backup's limits, which every seed shortens alike.

@@ -11,6 +11,7 @@ import { SimBell } from './bell.ts'
 import type { ReplicaEnvironment } from './environment.ts'
 import type { Host, Thread } from './event-loop.ts'
 import { chargeSyncs, type SlowSyncs, withholdResults } from './gray/slow-syncs.ts'
+import { areAllAnnounced } from './older-replicas.ts'
 
 interface LogHost {
   readonly world: ReplicaEnvironment
@@ -79,6 +80,7 @@ export function hubOf(
       network.nodeGone(number, false)
     },
     send: (to, message, pieces) => !core.isDead && network.send(number, peer(to), message, pieces),
+    everyPeerReadsPops: () => areAllAnnounced(world.scenario, number, world.loop.nowMs),
     queuedBytes: (id) => network.queuedBytes(number, peer(id)),
     unflushedPosition: (id) => network.unflushedPosition(number, peer(id)),
     drop: (id) => {

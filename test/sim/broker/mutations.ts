@@ -14,6 +14,7 @@ import { SHIPPED_WINDOW, sourcePath, WINDOW } from './limits.ts'
 import type { BrokerMutation, Suits } from './mutation-types.ts'
 import { HISTORY_MUTATIONS } from './mutations-history.ts'
 import { MEMORY_MUTATIONS } from './mutations-memory.ts'
+import { POPS_MUTATIONS } from './mutations-pops.ts'
 import { QUOTA_MUTATIONS } from './mutations-quotas.ts'
 import { SLOT_MUTATIONS } from './mutations-slots.ts'
 import { NAME_MUTATIONS } from './names/mutations.ts'
@@ -687,6 +688,7 @@ const WITHOUT_BUCKET: readonly BrokerMutation[] = [
   ...QUOTA_MUTATIONS,
   ...MEMORY_MUTATIONS,
   ...SLOT_MUTATIONS,
+  ...POPS_MUTATIONS,
   ...KEY_MUTATIONS,
   ...NAME_MUTATIONS,
   ...GRAY_MUTATIONS,
@@ -713,6 +715,7 @@ export const HUNTS: Readonly<Record<string, readonly BrokerMutation[]>> = {
   names: NAME_MUTATIONS,
   memory: MEMORY_MUTATIONS,
   slots: SLOT_MUTATIONS,
+  pops: POPS_MUTATIONS,
   gray: GRAY_MUTATIONS,
   aged: AGED_MUTATIONS,
   standby: STANDBY_MUTATIONS,

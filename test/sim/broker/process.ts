@@ -41,6 +41,7 @@ import { QueueReader, type Unit } from './history.ts'
 import { EAGER_QUEUES, SHIPPED_WINDOW, WINDOW } from './limits.ts'
 import { hubOf, startIo } from './log-threads.ts'
 import { disturbPops, overwriteDeliveries } from './overwritten-deliveries.ts'
+import { OlderLeader } from './older-replicas.ts'
 import { readerDisk } from './reader-disk.ts'
 import { Registration } from './registration.ts'
 
@@ -48,6 +49,7 @@ import { Registration } from './registration.ts'
 const ROUNDS_PER_CHECK = 16
 
 const ANNOUNCE_STOP_MS = 100
+const MAX_FLUSH_MS = 1_000
 const BULK_FILES = /^\/store\/(dledger-[^/]+\/data|consumequeue|index)\//
 
 /** What a process uses of its node, and what it reports to it. */
@@ -102,6 +104,7 @@ export class SimProcess {
   /** The rest of a duty that a stall has interrupted. */
   #restOfDuty: (() => void) | undefined
   #isBrokerClosed = false
+  #areOffsetsFlushed = false
   #tellTier: ((request: TierRequest) => void) | undefined
 
   constructor(node: ProcessHost) {
@@ -128,6 +131,8 @@ export class SimProcess {
     const core = this.core as CoreThread
     this.isClosing = true
     if (this.registration?.role === 'leader') {
+      this.#tell({ kind: 'flushOffsets' })
+      for (let ms = 0; ms < MAX_FLUSH_MS && !this.#areOffsetsFlushed; ms += 10) await loop.pass(10)
       await loop.call(this.threads.core, () => core.transfer())
       await loop.pass(100)
     }
@@ -315,6 +320,7 @@ export class SimProcess {
     this.broker = broker
     overwriteDeliveries(broker.port, world)
     disturbPops(broker, world)
+    const olderLeader = history && new OlderLeader(broker)
     let rounds = 0
     bell.repeat(() => {
       const rest = this.#restOfDuty
@@ -334,7 +340,9 @@ export class SimProcess {
         world.committedLog?.follow(this.#node, arena, dispatchedPosition, logFirstPosition)
       }
       reader?.readNew()
-      if (++rounds % ROUNDS_PER_CHECK === 0) broker.agent.checkInvariants()
+      if (++rounds % ROUNDS_PER_CHECK !== 0) return
+      broker.agent.checkInvariants()
+      olderLeader?.checkOffsets()
     })
   }
 
@@ -403,6 +411,7 @@ export class SimProcess {
     if (note.kind === 'role')
       node.onLog('info', `${note.role} in term ${note.term}: ${note.reason}`)
     if (note.kind === 'role' && note.leaderId !== '') this.#nameCheck?.close()
+    if (note.kind === 'offsetsFlushed') this.#areOffsetsFlushed = true
     if (note.kind === 'startReader') this.#startReader()
     if (note.kind === 'backup' || note.kind === 'history' || note.kind === 'lookup')
       this.#tellTier?.(note)

@@ -30,7 +30,7 @@ const HELP = `npm run sim:broker -- [options]: whole brokers and their clients, 
   --mutate NAME  with this deliberate bug; "all": that each one is found within its seeds;
                  "cluster": the same for the bugs that need several broker groups;
                  "backup", "history", "local": for those of "all" in these features, and the rest;
-                 "quotas", "memory", "slots",
+                 "quotas", "memory", "slots", "pops",
                  "keys", "gray", "aged", "standby", "names": parts of "local"
   --coverage     the lines of store, state and delivery services that these seeds reach;
                  with several broker groups, those of the gRPC service

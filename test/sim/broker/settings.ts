@@ -23,6 +23,7 @@ import {
   KEY_WINDOW,
   type LimitValues,
   LOCK_RELEASE,
+  POPS_LIMITS,
   RING_RESERVE,
   SCRUB_REST,
 } from './limits.ts'
@@ -161,6 +162,8 @@ export interface Scenario {
   /** Half of the sends are of this kind, so that they meet each other and the faults. */
   readonly favouriteKind: (typeof FAVOURITE_KINDS)[number]
   readonly invisibleMs: number
+  /** When a replica does not announce the `pops` record. */
+  readonly olderReplicas?: 'always' | 'at times' | undefined
   /** The share of requests that go to any replica while faults last, whatever the route says. */
   readonly strayRate: number
   /** Timer messages, sent at once, that outlive the retention period. */
@@ -246,13 +249,17 @@ export function groupScenariosOf(seed: number): Scenario[] {
   const rots = all.some(({ faults }) => faults.unitRot > 0)
   const hasHistory = seed % (2 * FIRST_BACKUP_SEED) >= FIRST_HISTORY_SEED
   const random = seededRandom(Math.imul(seed, 0x165667b1) ^ 0x71e2ed)
+  const popsRandom = seededRandom(Math.imul(seed, 0x27d4eb2f) ^ 0x909)
+  const older = pick(popsRandom, ['always', 'at times', 'at times', 'at times'] as const)
+  const olderReplicas = popsRandom() < 1 / 3 ? older : undefined
   const limits = {
     ...first.limits,
+    ...drawLimits(popsRandom, POPS_LIMITS),
     ...(rots && { [SCRUB_REST]: 3_000 }),
     ...(hasHistory && drawLimits(random, HISTORY_LIMITS)),
   }
   const { workloads, busyGroups } = drawClients(seed, first.groups)
-  const common = { usesWebAssembly, flushMs, syncMs, hasUsers, limits, workloads }
+  const common = { usesWebAssembly, flushMs, syncMs, hasUsers, limits, workloads, olderReplicas }
   return all.map((own) => {
     const hasOwnClients = !own.scales && busyGroups.includes(own.group)
     const scenario = { ...own, ...common, hasOwnClients, tiering: undefined }

@@ -11,6 +11,11 @@ export const BUGS: Readonly<Record<string, SourceEdit | SourceEdit[]>> = {
     find: 'if (isDeleted(reset)) this.#resets.delete(reset.topic, reset.group, reset.queueId)',
     replace: ';',
   },
+  'lag-from-logged-offset': {
+    file: `${SERVICE}/groups/offsets.ts`,
+    find: 'Math.max(this.query(topic, group, queueId), filteredTo)',
+    replace: 'Math.max(this.#newest(topic, group, queueId), filteredTo)',
+  },
   'update-shrinks-topic': {
     file: 'packages/mqadmin/src/commands/topic-change.ts',
     find: 'topicSettingsAt(admin, one, topic)',

@@ -1,0 +1,41 @@
+/** Deliberate bugs around the `pops` record. */
+
+import { type BrokerMutation, bugsFrom, type Suits } from './mutation-types.ts'
+
+const WRITES_POPS: Suits = (seed) => seed.olderReplicas !== 'always'
+const ALONE: Suits = (seed) => WRITES_POPS(seed) && seed.nodes === 1
+
+const bug = bugsFrom(1, 20)
+
+export const POPS_MUTATIONS: readonly BrokerMutation[] = [
+  bug(
+    'offset-passes-pops',
+    'the offset in the log passes messages that only a pops record covers',
+    /after the consumer offset, an older leader would lose/,
+    ALONE,
+    ['service/pop/pop-queue.ts', 'this.#firstUncovered()', 'this.offset'],
+  ),
+  bug(
+    'ck-passes-pops',
+    'a ck moves an older leader past messages that only a pops record covers',
+    /after a ck, an older leader would lose/,
+    (seed) => seed.olderReplicas === 'at times',
+    ['service/pop/checkpoint-log.ts', 'queue.popsOnlyCount > 0 && !followsReset', 'false'],
+  ),
+  bug(
+    'pops-ids-collide',
+    'a checkpoint in a pops record has the id of the next ck',
+    /./,
+    (seed) => seed.olderReplicas === 'at times',
+    [
+      'service/pop/checkpoint.ts',
+      'FIRST_POPS_ID + (recordOffset % RECORDS_PER_CYCLE) * POPS_PER_RECORD + index',
+      'recordOffset + index',
+    ],
+  ),
+  bug('timeline-skips-pops', 'the timeline lacks the pops of a pops record', /timeline/, ALONE, [
+    'service/timeline/pop-history.ts',
+    "read.kind !== 'checkpoint'",
+    "read.kind !== 'checkpoint' || read.isInPops",
+  ]),
+]
