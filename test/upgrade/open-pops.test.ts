@@ -10,11 +10,11 @@ import { missingTools } from '../support/external-tools.ts'
 import { ROOT } from '../support/run-command.ts'
 import { ApacheBroker } from './apache-broker.ts'
 import { BrokerReader } from './broker-reader.ts'
-import { aloneSettingsOf, SMALL_FILES } from './node-settings.ts'
+import { plainSettingsOf, SMALL_FILES } from './node-settings.ts'
 import { OpenPops } from './open-pops.ts'
 
 async function assertHasPopsRecord(cluster: Cluster): Promise<void> {
-  const { brokerClusterName } = aloneSettingsOf(cluster, 'n0', '')
+  const { brokerClusterName } = plainSettingsOf(cluster, 'n0', '')
   const reader = await BrokerReader.connect(cluster.addressOf('n0'))
   const records = await reader
     .queue(`rmq_sys_REVIVE_LOG_${brokerClusterName}`, 0)
@@ -73,7 +73,7 @@ test("after a rollback, Apache's broker delivers the messages of open pops", {
   broker = await ApacheBroker.start({
     version: '5.4.0',
     directory: join(cluster.directory, 'apache'),
-    settings: { ...aloneSettingsOf(cluster, 'n0', plain), enableDLegerCommitLog: 'false' },
+    settings: plainSettingsOf(cluster, 'n0', plain),
   })
   await pops.assertReturned(broker.address)
 })

@@ -66,7 +66,8 @@ export class OpenPops {
     await this.#cluster.createTopic(TOPIC, 1)
     await this.#pop(address, 1_000)
     const ext = { consumerGroup: 'G', topic: TOPIC, queueId: '0', commitOffset: '0' }
-    await ask(address, { code: RequestCode.UPDATE_CONSUMER_OFFSET, ext })
+    const commit = () => ask(address, { code: RequestCode.UPDATE_CONSUMER_OFFSET, ext })
+    await eventually(commit, { what: 'the consumer group that the pop creates' })
   }
 
   async #popUntil(

@@ -5,7 +5,7 @@ import { type BrokerMutation, bugsFrom, type Suits } from './mutation-types.ts'
 const WRITES_POPS: Suits = (seed) => seed.olderReplicas !== 'always'
 const ALONE: Suits = (seed) => WRITES_POPS(seed) && seed.nodes === 1
 
-const bug = bugsFrom(1, 20)
+const bug = bugsFrom(1, 40)
 
 export const POPS_MUTATIONS: readonly BrokerMutation[] = [
   bug(
@@ -33,7 +33,7 @@ export const POPS_MUTATIONS: readonly BrokerMutation[] = [
       'recordOffset + index',
     ],
   ),
-  bug('timeline-skips-pops', 'the timeline lacks the pops of a pops record', /timeline/, ALONE, [
+  bug('timeline-skips-pops', 'the timeline lacks the pops of a pops record', /status of/, ALONE, [
     'service/timeline/pop-history.ts',
     "read.kind !== 'checkpoint'",
     "read.kind !== 'checkpoint' || read.isInPops",

@@ -155,7 +155,7 @@ function ordinaryScriptOf(seed: number): string[] {
     B: '{true|false}',
   }
   const fill = (template: string): string => expand(random, template, names)
-  const replicas = seed % 3 === 0 ? 'replicas=3 witness' : 'replicas=3'
+  const replicas = `replicas=3${seed % 3 === 0 ? ' witness' : ''}${seed % 5 < 3 ? ' older' : ''}`
   const setup = fill(
     `cluster seed=${seed} {|||${replicas}} {|||||brokers=2} {||||users} {||bucket} {|configured}`,
   )

@@ -309,7 +309,10 @@ function* deleteBatch(topics: readonly string[], context: BrokerContext): Steps 
 }
 
 /** A name with several meanings may be deleted for another of them. @throws RequestError */
-function checkNoForeignRetries(name: string, context: Needs<'openWork' | 'store'>): void {
+function checkNoForeignRetries(
+  name: string,
+  context: Needs<'offsets' | 'openWork' | 'store'>,
+): void {
   const users = usersOf(context, name)
   if (users.length < 2 && !isOfDeletedGroup(context, name)) return
   for (const { group, topic } of pairsNamed(name)) {

@@ -12,8 +12,10 @@ import { existingPopRetryTopics, poppedTopicOf } from '../topics/pop-retry-topic
 import { isForeignRetryTopic, usersOf } from '../topics/retry-owners.ts'
 
 type Steps<T = void> = Generator<undefined, T>
-type SubscriptionContext = Needs<'clock' | 'groups' | 'openWork' | 'popConsumers' | 'store'>
-export type SourceContext = SubscriptionContext & Needs<'liteClients' | 'offsets' | 'role'>
+type SubscriptionContext = Needs<
+  'clock' | 'groups' | 'offsets' | 'openWork' | 'popConsumers' | 'store'
+>
+export type SourceContext = SubscriptionContext & Needs<'liteClients' | 'role'>
 
 /** A stored topic that holds messages for a consumer group. */
 export interface Source {

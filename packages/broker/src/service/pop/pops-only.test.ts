@@ -150,7 +150,13 @@ test('the next leader sees the gap that a rejected pops record leaves', (t) => {
   const checkpoints = [3, 4].map((offset) => {
     const { clock } = broker
     const found = { offsets: [offset], fromOffset: offset, nextOffset: offset + 1 }
-    const opened = log.open(log.queueOf('T', 'G', 0), found, clock.wallMs(), 60_000, 0)
+    const opened = log.open(
+      log.queueOf('T', 'G', 0),
+      found,
+      clock.wallMs(),
+      60_000,
+      clock.monotonicMs(),
+    )
     clock.advance(2)
     log.duty(clock.monotonicMs())
     return opened
@@ -169,10 +175,11 @@ test('the open messages of a corrupt pops record are popped again', (t) => {
   send(broker, 'd')
   pop(broker)
   const [{ physicalOffset }] = recordsOf(broker)
+  broker.restart(false)
   const { reader } = broker.store
   const read = reader.read.bind(reader)
   reader.read = (at, ...rest) => (at === physicalOffset ? assert.fail() : read(at, ...rest))
-  failOver(broker)
+  broker.lead(2)
   pass(broker, 32_000)
   assert.ok(texts(pop(broker)).includes('b'))
 })

@@ -1,6 +1,6 @@
 /**
  * The body of a `pops` record, which has the unordered checkpoints and the acknowledgements of a
- * round. docs/design/pop.md describes the format. Invariant: a record has all names that it uses.
+ * round. docs/reference/files.md has the format. Invariant: a record has all names that it uses.
  */
 
 import { type Checkpoint, MAX_MESSAGES_PER_POP, POPS_PER_RECORD, popsIdOf } from './checkpoint.ts'

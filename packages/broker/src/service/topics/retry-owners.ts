@@ -30,7 +30,9 @@ const MAX_ORPHANED = 1_024
 /** By store: the retry topics of the consumer groups that this leader last deleted. */
 const orphaned = new WeakMap<object, string[]>()
 
-/** Tools delete `%RETRY%group` in a second request, also for a consumer group that never existed. */
+/**
+ * Tools delete `%RETRY%group` in a second request, also for a consumer group that never existed.
+ */
 export function noteGroupDeletion({ store }: Context, group: string): void {
   const name = RETRY_TOPIC_PREFIX + group
   if (!store.state.topics.has(name)) return
@@ -181,7 +183,7 @@ export function hasOwnRetries(
 
 /** Whether the consumer group has retries there that it has not acknowledged; undefined: maybe. */
 export function hasOpenRetries(
-  context: Needs<'openWork' | 'store'>,
+  context: Needs<'offsets' | 'openWork' | 'store'>,
   name: string,
   group: string,
 ): boolean | undefined {
@@ -191,12 +193,12 @@ export function hasOpenRetries(
     .pop.checkpoints?.forEach({ topic: name, group, queueId: 0 }, ({ openMask }) => {
       isPopped ||= openMask !== 0
     })
-  return isPopped || hasOwnRetries(context, name, group, context.store.state.offset(name, group, 0))
+  return isPopped || hasOwnRetries(context, name, group, context.offsets.query(name, group, 0))
 }
 
 /** Whether the topic has the name of a pair's V1 retry topic, but holds nothing for that pair. */
 export function isForeignRetryTopic(
-  context: Needs<'openWork' | 'store'>,
+  context: Needs<'offsets' | 'openWork' | 'store'>,
   name: string,
   group: string,
 ): boolean {
