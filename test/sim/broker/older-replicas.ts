@@ -5,11 +5,11 @@
 import { seededRandom } from '@ringledger/base'
 import { decodeMessage, type StoredMessage } from '@ringledger/protocol'
 import type { BrokerThread } from '../../../packages/broker/src/service/broker-thread.ts'
-import type { PoppedMessages } from '../../../packages/broker/src/service/pop/checkpoint.ts'
-import {
-  type DoneMark,
-  reviveRecordsOf,
-} from '../../../packages/broker/src/service/pop/revive-records.ts'
+import type {
+  DoneMark,
+  PoppedMessages,
+} from '../../../packages/broker/src/service/pop/checkpoint.ts'
+import { reviveRecordsOf } from '../../../packages/broker/src/service/pop/revive-records.ts'
 import { ensure } from '../failure.ts'
 import { Topic } from './history.ts'
 import type { Scenario } from './settings.ts'

@@ -40,8 +40,8 @@ import { chargeSyncs, type SlowSyncs, withholdAfterSyncs } from './gray/slow-syn
 import { QueueReader, type Unit } from './history.ts'
 import { EAGER_QUEUES, SHIPPED_WINDOW, WINDOW } from './limits.ts'
 import { hubOf, startIo } from './log-threads.ts'
-import { disturbPops, overwriteDeliveries } from './overwritten-deliveries.ts'
 import { OlderLeader } from './older-replicas.ts'
+import { disturbPops, overwriteDeliveries } from './overwritten-deliveries.ts'
 import { readerDisk } from './reader-disk.ts'
 import { Registration } from './registration.ts'
 

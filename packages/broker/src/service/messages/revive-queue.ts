@@ -21,6 +21,9 @@ import { forward, Replay } from './replay.ts'
 /** The record is skipped after this time. A single replica has no peer to repair from. */
 const REPAIR_MS = 30_000
 
+/** The only record that Apache's broker reads. */
+export const CHECKPOINT_TAG = 'ck'
+
 export type OnWritten = (result: AppendResult) => void
 
 type ReviveQueueContext = Needs<
@@ -132,10 +135,13 @@ function partsOf(context: Encoding, tag: string): MessageParts {
   const cluster = context.settings.brokerClusterName
   const known = templates.get(tag)
   if (known !== undefined && known.cluster === cluster) return known.parts
-  const properties = new Map([
+  const properties = new Map<string, string>([
     [PropertyName.TAGS, tag],
     [PropertyName.WAIT, 'false'],
   ])
+  // Apache's broker redelivers nothing until it has read a record with a delivery time. A time in
+  // the past makes it compare the timeouts with its clock.
+  if (tag === CHECKPOINT_TAG) properties.set(PropertyName.TIMER_DELIVER_MS, '1')
   const parts = messageParts({ topic: reviveTopicOf(context), properties })
   templates.set(tag, { cluster, parts })
   return parts

@@ -14,6 +14,7 @@ import { isApacheRecord, REVIVE_GROUP } from '../messages/migrated-pops.ts'
 import { type OnWritten, ReviveQueue, reviveTopicOf } from '../messages/revive-queue.ts'
 import {
   Checkpoint,
+  type DoneMark,
   type OpenMarks,
   type OrderState,
   type PoppedQueue,
@@ -31,7 +32,6 @@ import { fitsPopsRecord } from './pops-record.ts'
 import { RecordOrder } from './record-order.ts'
 import {
   type CheckpointRecord,
-  type DoneMark,
   encodeCheckpoint,
   encodeReset,
   encodeWindow,

@@ -83,6 +83,14 @@ export interface OrderState {
   readonly pushConsumer?: string | undefined
 }
 
+/** Messages of one checkpoint that are done. */
+export interface DoneMark {
+  readonly id: number
+  readonly mask: number
+  /** The part of `mask` that timed out and was not acknowledged. Older versions omit it. */
+  readonly timedOutMask?: number | undefined
+}
+
 /** Messages of one checkpoint that one record marks as done. */
 export interface OpenMarks {
   readonly checkpoint: Checkpoint

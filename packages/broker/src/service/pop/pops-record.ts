@@ -3,8 +3,14 @@
  * round. docs/reference/files.md has the format. Invariant: a record has all names that it uses.
  */
 
-import { type Checkpoint, MAX_MESSAGES_PER_POP, POPS_PER_RECORD, popsIdOf } from './checkpoint.ts'
-import type { DoneMark, ReviveRecord } from './revive-records.ts'
+import {
+  type Checkpoint,
+  type DoneMark,
+  MAX_MESSAGES_PER_POP,
+  POPS_PER_RECORD,
+  type PoppedMessages,
+  popsIdOf,
+} from './checkpoint.ts'
 
 const Item = { NAME: 1, TIMES: 2, POP: 3, POP_WITH_GAPS: 4, DONE: 5, TIMED_OUT: 6 } as const
 /** A body ends with the item that passes this size. That is fewer than `POPS_PER_RECORD` pops. */
@@ -23,6 +29,17 @@ export interface OpenedRange {
   readonly fromOffset: number
   readonly nextOffset: number
 }
+
+interface ReadPop extends Omit<OpenedRange, 'checkpoint'> {
+  readonly messages: PoppedMessages
+  readonly id: number
+  readonly doneMask: number
+}
+
+/** Each is a `ReviveRecord`. */
+type PopsPart =
+  | { readonly kind: 'checkpoint'; readonly record: ReadPop; readonly isInPops: true }
+  | { readonly kind: 'done'; readonly marks: readonly DoneMark[] }
 
 /** False for a pop that moves the position back, because it was beyond the end of the queue. */
 export function fitsPopsRecord({ checkpoint, recordedTo, fromOffset }: OpenedRange): boolean {
@@ -115,7 +132,7 @@ export class PopsWriter {
 }
 
 /** What the equivalent `ck` and `done` records would say. Nothing if the body is malformed. */
-export function readPops(body: Buffer, recordOffset: number): ReviveRecord[] {
+export function readPops(body: Buffer, recordOffset: number): PopsPart[] {
   return body.length > BUFFER_BYTES ? [] : new PopsReader(body, recordOffset).read()
 }
 
@@ -123,7 +140,7 @@ class PopsReader {
   readonly #body: Buffer
   readonly #recordOffset: number
   readonly #names: string[] = []
-  readonly #pops: ReviveRecord[] = []
+  readonly #pops: PopsPart[] = []
   readonly #marks: DoneMark[] = []
   #times: { readonly popTimeMs: number; readonly invisibleMs: number } | undefined
   #at = 0
@@ -134,7 +151,7 @@ class PopsReader {
     this.#recordOffset = recordOffset
   }
 
-  read(): ReviveRecord[] {
+  read(): PopsPart[] {
     while (this.#isValid && this.#at < this.#body.length) {
       const item = this.#number()
       if (item === Item.NAME) this.#readName()

@@ -6,8 +6,9 @@
  */
 
 import { PropertyName, type StoredMessage } from '@ringledger/protocol'
-import { type Encoding, encodeReviveRecord } from '../messages/revive-queue.ts'
+import { CHECKPOINT_TAG, type Encoding, encodeReviveRecord } from '../messages/revive-queue.ts'
 import {
+  type DoneMark,
   type FormerReceipt,
   MAX_MESSAGES_PER_POP,
   type OrderState,
@@ -16,7 +17,6 @@ import {
 } from './checkpoint.ts'
 import { readPops } from './pops-record.ts'
 
-const CHECKPOINT_TAG = 'ck'
 /** RocketMQ skips it. It finds these messages by the consumer offset, which has not passed them. */
 const ORDERED_TAG = 'ordered'
 /** Not `ordered`, after which an older release would skip the unfinished messages of other keys. */
@@ -28,14 +28,6 @@ const RESET_TAG = 'moved'
 const JSON_TAGS = [CHECKPOINT_TAG, ORDERED_TAG, KEYED_TAG, WINDOW_TAG, RESET_TAG]
 /** Far more than a window has. */
 const MAX_SECTION_MESSAGES = 65_536
-
-/** Messages of one checkpoint that are done. */
-export interface DoneMark {
-  readonly id: number
-  readonly mask: number
-  /** The part of `mask` that timed out and was not acknowledged. Older versions omit it. */
-  readonly timedOutMask?: number | undefined
-}
 
 /** The part of a key order window from `fromOffset` up to its cursor. */
 export interface WindowSection {

@@ -8,8 +8,8 @@ import type { Needs } from '../context/context.ts'
 import { QueueMap } from '../context/queue-map.ts'
 import type { Steps } from '../context/sliced-requests.ts'
 import { reviveTopicOf } from '../messages/revive-queue.ts'
-import { firstRecordOf, type PoppedQueue } from '../pop/checkpoint.ts'
-import { type CheckpointRecord, type DoneMark, reviveRecordsOf } from '../pop/revive-records.ts'
+import { type DoneMark, firstRecordOf, type PoppedQueue } from '../pop/checkpoint.ts'
+import { type CheckpointRecord, reviveRecordsOf } from '../pop/revive-records.ts'
 import { firstAfter, messageAt, step, unitsOf } from './copies.ts'
 
 /** Records that are read after a copy, or after its latest pop. */
