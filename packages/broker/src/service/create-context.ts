@@ -136,8 +136,7 @@ export function createContext(
   const storeHost = storeHostOf(settings)
   const changes = createChanges(dependencies, storeHost)
   const { topics, deduplicator } = createTopics(dependencies, changes, meters)
-  const table = store.state.groups
-  const subscriptionGroups = new SubscriptionGroups({ clock, table, changes, settings, role })
+  const subscriptionGroups = createSubscriptionGroups(local, changes, role)
   const groups = createGroups(dependencies)
   const connections = new Connections()
   const calls = new ClientCalls({ port, clock, connections })
@@ -193,6 +192,14 @@ export function createContext(
     respond: createResponder({ clock, port, memory, connections, stats, requestTimes, log }),
     log,
   }
+}
+
+function createSubscriptionGroups(
+  { clock, settings, store }: AgentDependencies,
+  changes: StateChanges,
+  role: RoleView,
+): SubscriptionGroups {
+  return new SubscriptionGroups({ clock, table: store.state.groups, changes, settings, role })
 }
 
 function createClusterRoutes({ clock, report }: AgentDependencies, topics: Topics): ClusterRoutes {

@@ -23,6 +23,8 @@ const RULES = {
 /** All waits are whole hours, so the seconds that a sequence really takes decide nothing. */
 const HOUR_MS = 3_600_000
 const MAX_CHECKS = 3
+/** In later attempts a message may be delivered alone, which is not the subject here. */
+const MAX_ATTEMPTS = 3
 const SETTINGS = {
   ...DEVELOPMENT,
   messageDelayLevel: '1h 2h 3h',
@@ -35,6 +37,7 @@ class Consumer {
   owed = new Map()
   held = new Map()
   failures = new Map()
+  attempts = new Map()
   offsets = new Map()
 
   constructor(world, group, kind) {
@@ -50,6 +53,7 @@ class Consumer {
     assert.deepEqual(got.map(({ text }) => text).sort(), isBlocked ? [] : due.sort(), RULES.due)
     for (const one of got) {
       this.held.set(one.text, one)
+      this.attempts.set(one.text, (this.attempts.get(one.text) ?? 0) + 1)
       this.owed.set(one.text, this.isPush ? Number.POSITIVE_INFINITY : hour + 2)
     }
   }
@@ -236,7 +240,9 @@ class World {
 
   consume(consumer) {
     consumer.receive()
-    if (this.random() < 0.7) consumer.settle(this.random() < 0.6)
+    const isLast = consumer.held.keys().some((body) => consumer.attempts.get(body) >= MAX_ATTEMPTS)
+    if (isLast) consumer.settle(false)
+    else if (this.random() < 0.7) consumer.settle(this.random() < 0.6)
   }
 
   evict() {
