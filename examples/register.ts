@@ -1,6 +1,6 @@
 /**
- * A replicated register (a map of keys to values) on three replicas in one process. Writes go
- * through the log, reads are linearizable, and both survive a failover.
+ * Three replicas of `key-value-store.ts` in one process. Writes go through the log, reads are
+ * linearizable on every replica, and both survive a failover.
  * See `node register.ts --help`.
  */
 import { mkdtempSync, rmSync } from 'node:fs'
@@ -8,69 +8,17 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import {
-  AppendError,
-  type ErrorCode,
-  type Ledger,
-  LedgerError,
-  type LedgerMember,
-  openLedger,
-} from '@ringledger/engine'
+import { AppendError, type ErrorCode, LedgerError, type LedgerMember } from '@ringledger/engine'
+import { openStore, type Store } from './key-value-store.ts'
 
 /** After these errors the call can be repeated at the next leader. */
 const RETRYABLE: ReadonlySet<ErrorCode> = new Set([
   'NOT_LEADER',
+  'NOT_SERVING',
   'HANDING_OVER',
   'LEADERSHIP_LOST',
   'TIMEOUT',
 ])
-
-/** One replica's copy of the register, built from its committed log. */
-class Register {
-  readonly ledger: Ledger
-  readonly #values = new Map<string, string>()
-  #appliedIndex = -1
-  #applying: Promise<void> = Promise.resolve()
-
-  constructor(ledger: Ledger) {
-    this.ledger = ledger
-  }
-
-  /** Call it on the leader. Resolves when the write is on the disks of a majority. */
-  async write(key: string, value: string): Promise<void> {
-    await this.ledger.append(Buffer.from(JSON.stringify({ key, value })))
-  }
-
-  /** Call it on the leader. Sees every write that was acknowledged before the call. */
-  async read(key: string): Promise<string | undefined> {
-    const end = await this.ledger.readIndex()
-    await this.#applyUntil(end.index)
-    return this.#values.get(key)
-  }
-
-  /** Works on any replica, but may return an old value. */
-  async readHere(key: string): Promise<string | undefined> {
-    await this.#applyUntil(this.ledger.status().committed.index)
-    return this.#values.get(key)
-  }
-
-  /**
-   * Applies entries up to `index`. Calls run one after another, so that each entry is applied once
-   * and in order.
-   */
-  #applyUntil(index: number): Promise<void> {
-    this.#applying = this.#applying.then(async () => {
-      const from = { index: this.#appliedIndex + 1 }
-      for await (const entry of this.ledger.read(from, { untilIndex: index })) {
-        const { key, value } = JSON.parse(Buffer.from(entry.body).toString('utf8'))
-        this.#values.set(key, value)
-        this.#appliedIndex = entry.index
-      }
-      this.#appliedIndex = Math.max(this.#appliedIndex, index)
-    })
-    return this.#applying
-  }
-}
 
 const { values } = parseArgs({ options: { help: { type: 'boolean', short: 'h' } } })
 if (values.help) {
@@ -89,59 +37,54 @@ failover. Files are in a temporary directory that is removed at the end.`)
 
 async function run(directory: string): Promise<void> {
   const members = await localMembers(3)
-  const registers = await Promise.all(
-    members.map(async ({ id }) => {
-      return new Register(await openLedger({ directory: join(directory, id), selfId: id, members }))
-    }),
+  const stores = await Promise.all(
+    members.map(({ id }) => openStore({ directory: join(directory, id), selfId: id, members })),
   )
-  await atLeader(registers, async (leader) => {
-    await leader.write('colour', 'blue')
-    console.log(`leader ${nameOf(leader)}: wrote blue, read ${await leader.read('colour')}`)
+  await atLeader(stores, async (leader) => {
+    await leader.propose({ key: 'colour', value: 'blue' })
+    console.log(`leader ${nameOf(leader)}: wrote blue, read ${await leader.get('colour')}`)
   })
 
-  await atLeader(registers, (leader) => leader.ledger.transferLeadership())
-  await atLeader(registers, async (leader) => {
-    console.log(`leader ${nameOf(leader)} after a transfer: read ${await leader.read('colour')}`)
-    await leader.write('colour', 'green')
+  await atLeader(stores, (leader) => leader.ledger.transferLeadership())
+  await atLeader(stores, async (leader) => {
+    console.log(`leader ${nameOf(leader)} after a transfer: read ${await leader.get('colour')}`)
+    await leader.propose({ key: 'colour', value: 'green' })
   })
 
-  const leader = await leaderOf(registers)
-  for (const register of registers) {
-    if (register === leader) continue
+  const leader = await leaderOf(stores)
+  for (const store of stores) {
+    if (store === leader) continue
     try {
-      await register.write('colour', 'red')
+      await store.propose({ key: 'colour', value: 'red' })
     } catch (error) {
       if (!(error instanceof AppendError)) throw error
       console.log(
-        `write on follower ${nameOf(register)}: ${error.code}, the leader is ${error.leaderId}`,
+        `write on follower ${nameOf(store)}: ${error.code}, the leader is ${error.leaderId}`,
       )
     }
   }
 
-  await leader.ledger.close()
-  const left = registers.filter((register) => register !== leader)
+  await leader.close()
+  const left = stores.filter((store) => store !== leader)
   await atLeader(left, async (next) => {
     console.log(
-      `${nameOf(leader)} is closed, leader ${nameOf(next)}: read ${await next.read('colour')}`,
+      `${nameOf(leader)} is closed, leader ${nameOf(next)}: read ${await next.get('colour')}`,
     )
-    await next.write('shape', 'ring')
-    // On the other replicas this may return an old value for a moment.
-    console.log(
-      `${nameOf(next)} without asking a majority: shape = ${await next.readHere('shape')}`,
-    )
+    await next.propose({ key: 'shape', value: 'ring' })
   })
-  await Promise.all(left.map((register) => register.ledger.close()))
+  for (const store of left) console.log(`${nameOf(store)}: shape = ${await store.get('shape')}`)
+  await Promise.all(left.map((store) => store.close()))
 }
 
-function nameOf(register: Register): string {
-  return register.ledger.status().selfId
+function nameOf(store: Store): string {
+  return store.ledger.status().selfId
 }
 
-/** Resolves with the register of the leader once all replicas follow it. */
-function leaderOf(registers: readonly Register[]): Promise<Register> {
+/** Resolves with the store of the leader once all replicas follow it. */
+function leaderOf(stores: readonly Store[]): Promise<Store> {
   return new Promise((resolve) => {
     const look = (): void => {
-      const views = registers.map(({ ledger }) => ledger.status())
+      const views = stores.map(({ ledger }) => ledger.status())
       const at = views.findIndex(({ role }) => role === 'leader')
       if (
         !views.every(({ leaderId }) => leaderId !== undefined && leaderId === views[at]?.selfId)
@@ -149,24 +92,24 @@ function leaderOf(registers: readonly Register[]): Promise<Register> {
         return
       }
       for (const stop of stops) stop()
-      resolve(registers[at] as Register)
+      resolve(stores[at] as Store)
     }
-    const stops = registers.map(({ ledger }) => ledger.subscribe({ onRole: look }))
+    const stops = stores.map(({ ledger }) => ledger.subscribe({ onRole: look }))
     look()
   })
 }
 
 /**
- * Runs a call on the leader, and repeats it on the next one when leadership moves. A register can
- * do that, because writing a value twice does no harm. Other programs must check `mayCommit` first.
+ * Runs a call on the leader, and repeats it on the next one when leadership moves. The only
+ * writer can do that, because a repeated put does no harm. Others must check `mayCommit` first.
  */
 async function atLeader<Value>(
-  registers: readonly Register[],
-  call: (leader: Register) => Promise<Value>,
+  stores: readonly Store[],
+  call: (leader: Store) => Promise<Value>,
 ): Promise<Value> {
   for (;;) {
     try {
-      return await call(await leaderOf(registers))
+      return await call(await leaderOf(stores))
     } catch (error) {
       if (!(error instanceof LedgerError) || !RETRYABLE.has(error.code)) throw error
     }

@@ -133,7 +133,7 @@ export function buildPackages() {
   const out = mkdtempSync(join(tmpdir(), 'ringledger-build-'))
   try {
     const entries = directories.flatMap(sourcesOf).filter((path) => {
-      return /\/(src\/index|base\/src\/internal|ledger-cli\/src\/main)\.ts$|\.worker\.ts$/.test(
+      return /\/(src\/index|(base|io)\/src\/internal|ledger-cli\/src\/main)\.ts$|\.worker\.ts$/.test(
         path,
       )
     })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -27,7 +27,7 @@ test('the register is read linearizably through failovers', async () => {
   assert.match(output, /^leader n\d: wrote blue, read blue$/m)
   assert.match(output, /^leader n\d after a transfer: read blue$/m)
   assert.match(output, /^n\d is closed, leader n\d: read (green|red)$/m)
-  assert.match(output, /^n\d without asking a majority: shape = ring$/m)
+  assert.equal(output.match(/^n\d: shape = ring$/gm).length, 2)
 })
 
 test('the counter continues from its snapshot, in the same call and in the next one', async (t) => {
@@ -35,8 +35,13 @@ test('the counter continues from its snapshot, in the same call and in the next 
   t.after(() => rmSync(directory, { recursive: true, force: true }))
   assert.match(await outputOf('counter', '--directory', directory), /^after a restart: 4500; /m)
   const output = await outputOf('counter', '-d', directory)
-  assert.match(output, /^ {2}loaded the snapshot at index \d+: \d+\nstarting at 4500\n/)
+  assert.match(output, /^ {2}loaded the snapshot: \d+\nstarting at 4500\n/)
   assert.match(output, /^after a restart: 9000; the log begins at index [1-9]\d*$/m)
+})
+
+test('the key-value store has at most 25 lines', () => {
+  const text = readFileSync(new URL('../../examples/key-value-store.ts', import.meta.url), 'utf8')
+  assert.ok(text.trimEnd().split('\n').length <= 25)
 })
 
 test('every example has a help text', async () => {

@@ -21,6 +21,7 @@ const ROOMS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>
     disk: [],
   },
   engine: {
+    machine: ['importer', 'shared'],
     importer: ['thread', 'shared'],
     thread: ['core', 'shared'],
     core: ['shared'],

@@ -52,7 +52,7 @@ const PATIENT_LIMIT_MS = 3500
 const LIMIT_MS = 600
 /** The share of operations, of ten, that go to the node that seems to lead. */
 const TO_LEADER = 0.65
-/** Reads that only a leader can serve. */
+/** Reads that only a leader can serve, except those of keys. */
 const LED: ReadonlySet<OperationName> = new Set(['read', 'last', 'all'])
 const RESPONSE_FIELDS = [
   'position',
@@ -107,7 +107,8 @@ export class Actor {
     // Reads that got no response or were rejected prove nothing.
     const changes = CHANGES.has(operation.op)
     if (changes || outcome === 'ok') say(line)
-    if (outcome === 'ok' && (changes || LED.has(operation.op) || operation.linear === true)) {
+    const isLed = LED.has(operation.op) && !operation.object.startsWith('key/')
+    if (outcome === 'ok' && (changes || isLed || operation.linear === true)) {
       this.#believe(line.node)
     } else if (outcome === 'failed' && belief.leader === nodeId) belief.leader = undefined
     return line

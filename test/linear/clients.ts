@@ -11,9 +11,10 @@ import { BrokerWorkload } from './broker-workload.ts'
 import { EngineWorkload } from './engine-workload.ts'
 import type { Line } from './history.ts'
 import { LineLink } from './line-link.ts'
+import type { Target } from './members.ts'
 
 export interface ClientsConfig {
-  readonly target: 'engine' | 'broker'
+  readonly target: Target
   readonly clients: number
   readonly seed: number
   readonly nodes: readonly { readonly id: string; readonly host: string; readonly port: number }[]
@@ -28,7 +29,7 @@ function performer({ target, nodes }: ClientsConfig): Perform {
   const links = new Map<string, Link>(
     nodes.map(({ id, host, port }) => [
       id,
-      target === 'engine'
+      target !== 'broker'
         ? new LineLink(host, port)
         : (new BrokerLink(`${host}:${port}`, idOf) as unknown as Link),
     ]),
@@ -47,8 +48,8 @@ async function main(config: ClientsConfig): Promise<void> {
     return { number, nodeIds, random, perform: performer(config), say, belief }
   }
   const actors = Array.from({ length: config.clients }, (_, number) => actor(number))
-  const Workload = config.target === 'engine' ? EngineWorkload : BrokerWorkload
-  const workload = new Workload(actors, actor(config.clients))
+  const Workload = config.target === 'broker' ? BrokerWorkload : EngineWorkload
+  const workload = new Workload(actors, actor(config.clients), config.target === 'store')
   await once(process.stdin, 'data')
   say({ kind: 'ended', complete: await workload.end() })
   process.stdin.destroy()

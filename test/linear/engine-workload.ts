@@ -9,6 +9,8 @@ import { pause } from './pause.ts'
 
 const ROUND_MS = 4000
 const REGISTERS = 5
+/** So many that a key is often read before a later write hides a wrong snapshot. */
+const KEYS = 40
 const LOGS = 3
 const THINK_MS = 40
 const REJECTED_THINK_MS = 60
@@ -40,8 +42,11 @@ export class EngineWorkload {
   readonly #timer: NodeJS.Timeout
   #ending = false
   readonly #running: Promise<void>[]
+  /** The store has only keys, and its log is trimmed. */
+  readonly #isStore: boolean
 
-  constructor(actors: readonly ActorOptions[], auditor: ActorOptions) {
+  constructor(actors: readonly ActorOptions[], auditor: ActorOptions, isStore: boolean) {
+    this.#isStore = isStore
     this.#actors = actors.map((options) => new Actor(options))
     this.#auditor = new Actor(auditor)
     this.#say = auditor.say
@@ -59,6 +64,7 @@ export class EngineWorkload {
     for (const round of [this.#previous, this.#round]) {
       if (round !== undefined) await this.#close(round)
     }
+    if (this.#isStore) return true
     this.#say({ kind: 'sweep', object: 'ledger' })
     const complete = await this.#sweepAll()
     if (complete) this.#say({ kind: 'complete', object: 'ledger' })
@@ -79,9 +85,9 @@ export class EngineWorkload {
 
   async #one(actor: Actor, at: number, round: Round): Promise<OperationLine> {
     const dice = actor.random()
-    if (dice < 0.08) return await this.#lookUp(actor, at)
+    if (dice < 0.08 && !this.#isStore) return await this.#lookUp(actor, at)
     const object = oneOf(round.objects, actor.random)
-    const limited = object.startsWith('register/')
+    const limited = isRegister(object)
       ? this.#register(object, actor.random())
       : this.#log(object, actor.random())
     return await actor.do(limited)
@@ -134,7 +140,7 @@ export class EngineWorkload {
     const { object, op } = line
     if (op === 'write') this.#values.set(object, line.value!)
     if (op === 'cas') this.#values.set(object, line.applied ? line.value! : line.result!)
-    if (object.startsWith('register/') && op === 'read') this.#values.set(object, line.result!)
+    if (isRegister(object) && op === 'read') this.#values.set(object, line.result!)
     if (op === 'append') this.#values.set(object, line.position! + 1)
     if (op === 'last') this.#values.set(object, line.length!)
   }
@@ -143,6 +149,7 @@ export class EngineWorkload {
     const number = this.#rounds++
     const name = (kind: string, count: number): string[] =>
       Array.from({ length: count }, (_, at) => `${kind}/${number * count + at}`)
+    if (this.#isStore) return { objects: name('key', KEYS), busy: 0 }
     return { objects: [...name('register', REGISTERS), ...name('log', LOGS)], busy: 0 }
   }
 
@@ -158,7 +165,7 @@ export class EngineWorkload {
 
   async #close(round: Round): Promise<void> {
     for (const object of round.objects) {
-      const op = object.startsWith('register/') ? 'read' : 'all'
+      const op = isRegister(object) ? 'read' : 'all'
       for (let attempt = 0; attempt < FINAL_ATTEMPTS; attempt++) {
         const { outcome } = await this.#auditor.do({ object, op })
         if (outcome === 'ok') break
@@ -188,4 +195,8 @@ export class EngineWorkload {
     }
     return false
   }
+}
+
+function isRegister(object: string): boolean {
+  return /^(register|key)\//.test(object)
 }

@@ -9,7 +9,7 @@ export type Outcome = 'ok' | 'failed' | 'unknown'
 
 export interface OperationLine {
   readonly kind: 'op'
-  /** One of `register/N`, `log/N`, `ledger`, `queue/N`. */
+  /** One of `register/N`, `key/N`, `log/N`, `ledger`, `queue/N`. */
   readonly object: string
   readonly client: number
   readonly node: string

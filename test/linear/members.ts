@@ -3,8 +3,9 @@
  * about a new process after the old one has ended and before the new one is there.
  */
 
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { eventually } from '../harness/eventually.ts'
 import { OwnProcess } from '../harness/line-process.ts'
 import { programPath } from '../harness/programs.ts'
 import { layoutOfTurn, type ThreadLayout } from '../harness/thread-layout.ts'
@@ -14,11 +15,12 @@ import type { Lab, LabNode } from './lab.ts'
 import { MUTATION_VARIABLE } from './mutations.ts'
 import type { NodeConfig } from './node.ts'
 
-export type Target = 'engine' | 'broker'
+export type Target = 'engine' | 'broker' | 'store'
 
 const PORTS: Readonly<Record<Target, { peers: number; clients: number }>> = {
   engine: { peers: 7001, clients: 7002 },
   broker: { peers: 7011, clients: 7012 },
+  store: { peers: 7021, clients: 7022 },
 }
 const BROKER_SEGMENT_BYTES = 64 * 1024 * 1024
 
@@ -40,6 +42,9 @@ export function layoutOf(lab: Lab, id: string): ThreadLayout {
 }
 
 export class Members {
+  /** The number of snapshots that replicas of the store have fetched. */
+  transfers = 0
+  readonly #recovered = new Set<string>()
   readonly #options: MembersOptions
   readonly #processes = new Map<string, OwnProcess>()
 
@@ -61,7 +66,7 @@ export class Members {
     const node = lab.nodes.find((candidate) => candidate.id === id)
     if (node === undefined) throw new Error(`no node ${id}`)
     onStart(id)
-    const command = target === 'engine' ? this.#engineCommand(node) : this.#brokerCommand(node)
+    const command = target === 'broker' ? this.#brokerCommand(node) : this.#engineCommand(node)
     const started = new OwnProcess(
       {
         command: 'ip',
@@ -70,7 +75,7 @@ export class Members {
         env: this.#environment(),
         logPath: join(directory, `${id}.log`),
       },
-      target === 'engine' ? (line) => onProblem(`${id}: ${line}`) : undefined,
+      target === 'broker' ? undefined : (line) => this.#heard(id, line),
     )
     this.#processes.set(id, started)
     void started.ended().then(() => {
@@ -82,6 +87,28 @@ export class Members {
     const killed = this.#processes.get(id)
     this.#processes.delete(id)
     await killed?.end('SIGKILL')
+  }
+
+  /** Resolves when every replica of the store has had its state and its vote since its last wipe. */
+  async whole(): Promise<void> {
+    const { lab, onProblem } = this.#options
+    const isWhole = async () => this.#recovered.size === lab.nodes.length || undefined
+    await eventually(isWhole, { what: 'the recovery of all replicas' }).catch(({ message }) =>
+      onProblem(message),
+    )
+  }
+
+  async wipe(id: string): Promise<void> {
+    await this.kill(id)
+    this.#recovered.delete(id)
+    rmSync(join(this.#options.directory, id), { recursive: true })
+  }
+
+  #heard(id: string, line: string): void {
+    const { transferred, recovered } = JSON.parse(line)
+    if (transferred) this.transfers += 1
+    else if (recovered) this.#recovered.add(id)
+    else this.#options.onProblem(`${id}: ${line}`)
   }
 
   signal(id: string, signal: 'SIGSTOP' | 'SIGCONT'): void {
@@ -99,8 +126,8 @@ export class Members {
   }
 
   #engineCommand({ id, clientHost }: LabNode): string[] {
-    const { lab, directory } = this.#options
-    const { peers, clients } = PORTS.engine
+    const { lab, directory, target } = this.#options
+    const { peers, clients } = PORTS[target]
     const config: NodeConfig = {
       id,
       directory: join(directory, id),
@@ -108,7 +135,8 @@ export class Members {
       clientHost,
       clientPort: clients,
     }
-    return [join(ROOT, 'test/linear/node.ts'), JSON.stringify(config)]
+    const program = target === 'store' ? 'store-node.ts' : 'node.ts'
+    return [join(ROOT, 'test/linear', program), JSON.stringify(config)]
   }
 
   #brokerCommand({ id, clientHost }: LabNode): string[] {

@@ -22,6 +22,8 @@ const EXPECTED: readonly Expected[] = [
   { mutation: 'commit-by-one', target: 'engine', only: 'the leader cut off' },
   { mutation: 'commit-by-one', target: 'broker', only: 'the leader cut off' },
   { mutation: 'answer-before-commit', target: 'engine', only: 'the leader cut off' },
+  { mutation: 'snapshot-not-restored', target: 'store', only: 'wiped disk' },
+  { mutation: 'read-before-apply', target: 'store', only: 'wiped disk' },
 ]
 
 for (const { mutation, target, only } of EXPECTED) {

@@ -32,6 +32,18 @@ export const MUTATIONS: Readonly<Record<string, SourceEdit>> = {
     find: 'if (lastTerm !== this.lastTerm) return lastTerm > this.lastTerm',
     replace: 'if (lastTerm >= 0) return true',
   },
+  /** A replica continues after a snapshot without having restored it. */
+  'snapshot-not-restored': {
+    file: 'packages/engine/src/machine/applied-state.ts',
+    find: 'requireSynchronous(this.#machine.restore(state))',
+    replace: '',
+  },
+  /** A read does not wait for the state to reach its barrier. */
+  'read-before-apply': {
+    file: 'packages/engine/src/machine/machine-handle.ts',
+    find: 'this.#state.index >= index,',
+    replace: 'true,',
+  },
   /** Every rejected append says that nothing was written. */
   'refusal-denies-all': {
     file: 'packages/engine/src/importer/ledger-errors.ts',

@@ -9,12 +9,13 @@ import type { Direction, Lab } from './lab.ts'
 import type { Members } from './members.ts'
 import { pause } from './pause.ts'
 
-export type FaultKind = 'kill' | 'stop' | 'partition'
+export type FaultKind = 'kill' | 'stop' | 'partition' | 'wipe'
 
 export interface NemesisOptions {
   readonly lab: Lab
   readonly groups: readonly Members[]
   readonly random: Random
+  readonly wipesDisks: boolean
   /** The node that acknowledged something last, as far as clients know. */
   readonly leader: () => string | undefined
   /** Only faults whose description contains this text. */
@@ -51,6 +52,7 @@ export class Nemesis {
   constructor(options: NemesisOptions) {
     this.#options = options
     const all = [...this.#kills(), ...this.#stops(), ...this.#partitions()]
+    if (options.wipesDisks) all.push(...this.#wipes(), ...this.#wipes())
     this.#faults = all.filter(({ words }) => words.includes(options.only ?? ''))
     if (this.#faults.length === 0) throw new Error(`no fault has the words ${options.only}`)
   }
@@ -147,6 +149,22 @@ export class Nemesis {
         },
       },
     ]
+  }
+
+  /** One disk at a time is lost. The faults that follow may meet its replica while it recovers. */
+  #wipes(): Fault[] {
+    return ['the leader', 'a follower', 'the other follower'].map((words, at) => ({
+      kind: 'wipe',
+      words: `a wiped disk of ${words}`,
+      run: async (order) => {
+        for (const group of this.#options.groups) {
+          await group.whole()
+          await group.wipe(order[at]!)
+        }
+        await this.#while()
+        this.#start([order[at]!])
+      },
+    }))
   }
 
   #stops(): Fault[] {

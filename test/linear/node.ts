@@ -4,10 +4,9 @@
  * linearizable barrier. The only argument is the {@link NodeConfig}.
  */
 import { readFileSync, renameSync, writeFileSync } from 'node:fs'
-import { createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
-import { AppendError, type Ledger, openLedger } from '../../packages/engine/src/index.ts'
+import { type Ledger, openLedger } from '../../packages/engine/src/index.ts'
+import { say, serveLines } from './line-server.ts'
 import { type Command, type Effect, type Image, StateMachine } from './state-machine.ts'
 
 export interface NodeConfig {
@@ -170,40 +169,13 @@ function commandIn(body: Uint8Array): Command | undefined {
   return body.length === 0 ? undefined : (JSON.parse(Buffer.from(body).toString()) as Command)
 }
 
-function serve(node: Node, socket: Socket): void {
-  socket.on('error', () => socket.destroy())
-  const lines = createInterface(socket)
-  // The reader reports an error of the socket a second time.
-  lines.on('error', () => socket.destroy())
-  lines.on('line', (line) => {
-    const request = JSON.parse(line) as Request
-    node.respond(request).then(
-      (fields) => response(socket, { id: request.id, outcome: 'ok', ...fields }),
-      (error: unknown) => response(socket, { id: request.id, ...rejection(error) }),
-    )
-  })
-}
-
-function response(socket: Socket, fields: object): void {
-  if (socket.writable) socket.write(`${JSON.stringify(fields)}\n`)
-}
-
-function rejection(error: unknown): object {
-  const known = error instanceof AppendError
-  return { outcome: known && !error.mayCommit ? 'failed' : 'unknown', error: String(error) }
-}
-
-function say(what: object): void {
-  process.stdout.write(`${JSON.stringify(what)}\n`)
-}
-
 function failed(error: unknown): void {
   say({ failed: error instanceof Error ? error.stack : String(error) })
   process.exit(1)
 }
 
 async function main(config: NodeConfig): Promise<void> {
-  const { id, directory, members, clientHost, clientPort } = config
+  const { id, directory, members } = config
   const ledger = await openLedger({
     directory,
     group: 'linear',
@@ -215,8 +187,7 @@ async function main(config: NodeConfig): Promise<void> {
     log: (level, line) => process.stderr.write(`${level} ${line}\n`),
   })
   const node = new Node(ledger, directory)
-  const server = createServer((socket) => serve(node, socket))
-  server.listen({ host: clientHost, port: clientPort })
+  serveLines(config, (request: Request) => node.respond(request))
 }
 
 main(JSON.parse(process.argv[2] ?? '{}') as NodeConfig).catch(failed)

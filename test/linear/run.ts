@@ -20,7 +20,7 @@ and its picture are.
   --minutes M     how long faults go on (default 1)
   --seed S        decides order, kinds and lengths of faults and what clients do (default: any)
   --target T      engine: registers and logs on openLedger(); broker: queues of mqbroker;
-                  both (default)
+                  both (default); store: a key-value store on openStateMachine(), with wiped disks
   --only WORDS    only faults whose description has these words ("kill -9 of all")
   --clients N     for each target (default 12)
   --mutation NAME a deliberate bug, which must be found: ${Object.keys(MUTATIONS).join(', ')}
@@ -33,12 +33,13 @@ const SHOWN_FINDINGS = 8
 const TARGETS: Readonly<Record<string, readonly Target[]>> = {
   engine: ['engine'],
   broker: ['broker'],
+  store: ['store'],
   both: ['engine', 'broker'],
 }
 
 function words(result: TrialResult): string {
-  const { kill, stop, partition } = result.faults
-  const faults = `kill -9 ${kill}, SIGSTOP ${stop}, partitions ${partition}`
+  const { kill, stop, partition, wipe } = result.faults
+  const faults = `kill -9 ${kill}, SIGSTOP ${stop}, partitions ${partition}, wiped disks ${wipe}`
   const lines = result.targets.map(({ target, operations, checked, findings, longestGapMs }) => {
     const { ok, failed, unknown } = operations
     const found = findings.filter(({ verdict }) => verdict !== 'done').length
@@ -82,7 +83,7 @@ function problemOf(
   numbers: readonly number[],
   mutation?: string,
 ): string | undefined {
-  if (targets === undefined) return 'the target is engine, broker or both'
+  if (targets === undefined) return 'the target is engine, broker, both or store'
   if (numbers.some((number) => !(number >= 0))) return 'minutes, seed and clients are numbers'
   if (mutation !== undefined && MUTATIONS[mutation] === undefined) return `no mutation ${mutation}`
   const missing = noNamespaces() || missingTools('go')

@@ -27,6 +27,8 @@ export interface TrialOptions {
   readonly only?: string
   /** Keeps the histories even if nothing was found. */
   readonly keep?: boolean
+  /** The faults continue beyond `durationMs` until this returns true. */
+  readonly isEnough?: (progress: TrialResult) => boolean
   readonly onProgress?: (progress: TrialResult) => void
 }
 
@@ -37,6 +39,8 @@ export interface TargetResult {
   readonly changes: number
   readonly longestGapMs: number
   readonly checked: number
+  /** The number of fetched snapshots. */
+  readonly transfers: number
   readonly findings: readonly Finding[]
 }
 
@@ -154,6 +158,7 @@ class Run {
 
   /** Has everything read again, and waits for the last result of the checker. */
   async end(): Promise<void> {
+    if (this.target === 'store' && !this.wrong) await this.members.whole()
     const ended = new Promise<void>((resolve) => {
       this.#onEnded = resolve
     })
@@ -173,7 +178,8 @@ class Run {
   result(): TargetResult {
     const { target, operations, changes, longestGapMs, checked, check } = this
     const findings = check.findings
-    return { target, operations, changes, longestGapMs, checked, findings }
+    const { transfers } = this.members
+    return { target, operations, changes, longestGapMs, checked, transfers, findings }
   }
 
   get wrong(): boolean {
@@ -211,7 +217,7 @@ class Trial {
   readonly #options: TrialOptions
   readonly #directory: string = mkdtempSync(join(tmpdir(), 'linear-'))
   readonly #lab = new Lab(NODE_IDS)
-  readonly #faults: Record<FaultKind, number> = { kill: 0, stop: 0, partition: 0 }
+  readonly #faults: Record<FaultKind, number> = { kill: 0, stop: 0, partition: 0, wipe: 0 }
   readonly #faultsByName: Record<string, number> = {}
   readonly #problems: string[] = []
   readonly #beganMs = performance.now()
@@ -248,13 +254,14 @@ class Trial {
   }
 
   async #disturb(): Promise<void> {
-    const { seed, durationMs, only } = this.#options
+    const { seed, durationMs, only, targets, isEnough = () => true } = this.#options
     const random = seededRandom(seed)
     const endMs = performance.now() + durationMs
     const nemesis = new Nemesis({
       lab: this.#lab,
       groups: this.#runs.map(({ members }) => members),
       random,
+      wipesDisks: targets.every((target) => target === 'store'),
       ...(only === undefined ? {} : { only }),
       leader: () => this.#runs[Math.floor(random() * this.#runs.length)]?.leader,
       settled: async () => {
@@ -269,7 +276,7 @@ class Trial {
       },
     })
     const wrong = (): boolean => this.#problems.length > 0 || this.#runs.some((run) => run.wrong)
-    await nemesis.run(() => wrong() || performance.now() > endMs)
+    await nemesis.run(() => wrong() || (performance.now() > endMs && isEnough(this.#result())))
   }
 
   #result(): TrialResult {

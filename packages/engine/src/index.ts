@@ -45,6 +45,12 @@ export {
   /** @deprecated Internal. */
   TICK_MS,
 } from './internal.ts'
+export { openStateMachine } from './machine/open-state-machine.ts'
+export type {
+  ReplicatedStateMachine,
+  StateMachine,
+  StateMachineOptions,
+} from './machine/state-machine.ts'
 export type {
   AddMemberOptions,
   Appended,

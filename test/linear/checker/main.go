@@ -98,6 +98,8 @@ func (c *checker) operation(r *record) error {
 	}
 	kind, _, _ := strings.Cut(r.Object, "/")
 	switch kind {
+	case "key":
+		c.open[r.Object] = append(c.open[r.Object], r)
 	case "register", "log":
 		c.open[r.Object] = append(c.open[r.Object], r)
 		if r.writes() {

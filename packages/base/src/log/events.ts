@@ -54,6 +54,16 @@ export const LOG_EVENTS = {
     meaning:
       'The replica left its Raft group, usually after a disk error. Correct the cause and restart it.',
   },
+  'raft.snapshot_failed': {
+    level: 'error',
+    meaning:
+      'A state machine of the library could not save its snapshot, so its log grows. Correct the cause; the replica retries.',
+  },
+  'raft.snapshot_unavailable': {
+    level: 'warn',
+    meaning:
+      'A state machine of the library could not load or fetch a snapshot, and tries another source. If this repeats, start a replica that has the state.',
+  },
   'raft.election_blocked': {
     level: 'warn',
     meaning:

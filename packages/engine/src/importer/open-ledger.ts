@@ -97,7 +97,7 @@ interface Program {
 }
 
 /** Without a `log`, a full disk or corruption would stall the application silently. */
-function warnOfErrors(level: string, line: string): void {
+export function warnOfErrors(level: string, line: string): void {
   if (level !== 'error') return
   process.emitWarning(line, { type: 'RingLedgerWarning', code: 'RINGLEDGER_ERROR' })
 }

@@ -5,6 +5,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises'
 import { LedgerError } from '@ringledger/base'
+import { MAX_SNAPSHOT_BYTES } from '@ringledger/io/internal'
 import type { ForeignMessage } from '../shared/foreign-message.ts'
 import { wrongBody } from './arguments.ts'
 import { AppendError, abortError } from './ledger-errors.ts'
@@ -41,7 +42,6 @@ interface Arrived {
 }
 
 const PART_BYTES: number = 256 * 1024
-const MAX_SNAPSHOT_BYTES: number = 1024 ** 3
 /** A part that takes longer counts as lost. The timeout doubles, because `snapshot` may be slow. */
 const FIRST_TIMEOUT_MS = 1_000
 const MAX_TIMEOUT_MS = 64_000

@@ -25,6 +25,7 @@ import {
   withDiskErrors,
   writeNewFile,
 } from './copy-file.ts'
+import { readSnapshot, SNAPSHOT_FILE } from './machine-snapshot.ts'
 import {
   type BackupFile,
   type BackupInfo,
@@ -180,7 +181,8 @@ function openSnapshot(layout: StoreLayout, broker: BrokerSource | undefined): Sn
   }
   if (isCatchingUp(layout)) throw busy('is still catching up')
   const tables = broker?.readTables()
-  const progress = readProgress(layout, tables?.appliedPosition)
+  const machine = readSnapshot(layout.directory)
+  const progress = readProgress(layout, tables?.appliedPosition ?? machine?.endPosition)
   if (progress.committedIndex < 0) throw busy('has recorded no committed entry')
   if (progress.committedPosition < (tables?.appliedPosition ?? 0)) {
     throw busy('has tables that are ahead of its log')
@@ -194,6 +196,12 @@ function openSnapshot(layout: StoreLayout, broker: BrokerSource | undefined): Sn
     if (tables !== undefined && log.firstPosition > tables.neededPosition && isTrimmed(log)) {
       throw busy('has tables that are older than the start of its log')
     }
+    if (machine !== undefined) {
+      if (machine.index > progress.committedIndex || machine.index + 1 < firstIndexOf(log)) {
+        throw busy('has no snapshot of its state machine that fits its log')
+      }
+      state.set(SNAPSHOT_FILE, machine.bytes)
+    }
     // Opened last: retention deletes the old log first, so this order leaves no gap between them.
     const oldLog = new OpenSegments(broker?.oldLogDirectories ?? [], log.firstPosition)
     return { progress, log, oldLog, tables: tables?.files ?? new Map(), state, groupId }
@@ -205,10 +213,15 @@ function openSnapshot(layout: StoreLayout, broker: BrokerSource | undefined): Sn
 
 /** A log that continues an old commit log starts at a later position, but with entry 0. */
 function isTrimmed(log: OpenSegments): boolean {
+  return firstIndexOf(log) !== 0
+}
+
+/** Infinity if the log does not start with an entry. */
+function firstIndexOf(log: OpenSegments): number {
   const header = Buffer.alloc(ENTRY_HEADER_BYTES)
   log.read(log.firstPosition, header, 0, header.length)
   const view = new DataView(header.buffer, header.byteOffset, header.length)
-  return entryMagic(view, 0) !== MAGIC_NORMAL || entryIndex(view, 0) !== 0
+  return entryMagic(view, 0) === MAGIC_NORMAL ? entryIndex(view, 0) : Number.POSITIVE_INFINITY
 }
 
 type Copied = Pick<

@@ -1,0 +1,218 @@
+import assert from 'node:assert/strict'
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { eventually } from '../../../../test/harness/eventually.ts'
+import { freePorts } from '../core/group-fake.ts'
+import { backupLedger, restoreLedger } from '../importer/disaster-recovery.ts'
+import { openLedger } from '../importer/open-ledger.ts'
+import { openStateMachine } from './open-state-machine.ts'
+
+const until = (holds) => eventually(async () => (await holds()) || undefined, { what: `${holds}` })
+
+/** Counters, whose result shows how many commands were applied before. */
+async function scene(t, count = 1, witnessId = '') {
+  const directory = mkdtempSync(join(tmpdir(), 'ringledger-machine-'))
+  const opened = []
+  t.after(async () => {
+    await Promise.all(opened.map((one) => one.close({ signal: AbortSignal.abort() })))
+    rmSync(directory, { recursive: true })
+  })
+  const members = (await freePorts(count)).map((port, at) => {
+    return { id: `n${at}`, host: '127.0.0.1', port, witness: `n${at}` === witnessId }
+  })
+  const lines = []
+  const options = {
+    directory,
+    members,
+    segmentBytes: 4096,
+    minimumFreeBytes: 1,
+    electionTimeoutMs: 1_500,
+    log: (_, line) => lines.push(line),
+  }
+  const open = async (more = {}, methods = {}) => {
+    const counter = {
+      total: 0,
+      apply: (amount) => (counter.total += amount),
+      snapshot: () => Buffer.from(`${counter.total}`),
+      restore(bytes) {
+        counter.total = Number(bytes)
+      },
+      ...methods,
+    }
+    const machine = await openStateMachine({ ...options, ...more }, counter)
+    opened.push(machine)
+    return Object.assign(machine, { total: () => machine.read(() => counter.total) })
+  }
+  const fileOf = (id) => join(directory, `dledger-${id}`, 'ringledger-snapshot')
+  return { options, open, opened, lines, fileOf }
+}
+
+const add = (machine, count) => Promise.all(Array.from({ length: count }, () => machine.propose(1)))
+const idOf = (machine) => machine.ledger.status().selfId
+
+async function growUntilTrimmed(machine, beyondIndex = 0) {
+  while (machine.ledger.status().first.index <= beyondIndex) await add(machine, 50)
+  return await machine.total()
+}
+
+async function leaderFirst(machines) {
+  await Promise.all(machines.map((one) => one.total()))
+  await until(() => machines.every(({ ledger }) => !ledger.status().healing))
+  const leader = await until(() => machines.find(({ ledger }) => ledger.status().serving))
+  return [leader, ...machines.filter((one) => one !== leader)]
+}
+
+function flipLastBit(path) {
+  const bytes = readFileSync(path)
+  bytes[bytes.length - 1] ^= 1
+  writeFileSync(path, bytes)
+}
+
+test('overlapping calls apply each entry once, also of a log that openLedger wrote', async (t) => {
+  const { open, options } = await scene(t)
+  const ledger = await openLedger({ ...options, valueEncoding: 'json' })
+  await ledger.appendBatch(Array(100).fill(1))
+  await ledger.close()
+  const machine = await open()
+  assert.deepEqual(await Promise.all(Array.from({ length: 8 }, machine.total)), Array(8).fill(100))
+  const [results] = await Promise.all([add(machine, 300), machine.close()])
+  assert.deepEqual(
+    results,
+    Array.from({ length: 300 }, (_, at) => 101 + at),
+  )
+  await assert.rejects(machine.propose(1), { code: 'CLOSED', mayCommit: false })
+})
+
+test('a proposal fails alone, and says whether it may still be applied', async (t) => {
+  const { open } = await scene(t)
+  const machine = await open({ directory: ':memory:', segmentBytes: 1 << 20, maxEntryBytes: 999 })
+  const late = new AbortController()
+  const calls = [1, 'x'.repeat(999), 1, undefined].map((command) => machine.propose(command))
+  for (const signal of [AbortSignal.abort(), late.signal])
+    calls.push(machine.propose(1, { signal }))
+  late.abort()
+  assert.deepEqual(
+    await Promise.all(calls.map((call) => call.catch((e) => `${e.code} ${e.mayCommit}`))),
+    [1, 'TOO_LARGE false', 2, 'BAD_REQUEST false', 'ABORTED false', 'ABORTED true'],
+  )
+  assert.equal(await machine.propose(1), 4)
+  const flood = add(machine, 16_384)
+  await assert.rejects(machine.propose(1), { code: 'BUSY', mayCommit: false })
+  assert.equal((await flood).at(-1), 16_388)
+  await assert.rejects(machine.read(assert.fail), assert.AssertionError)
+  assert.equal(await machine.total(), 16_388)
+  await assert.rejects(open({}, { apply: async () => {} }), /apply must be synchronous/)
+  await assert.rejects(open({}, { restore: undefined }), { code: 'BAD_CONFIG' })
+})
+
+test('an exception of apply halts the replica until its code is corrected', async (t) => {
+  const { open, lines } = await scene(t)
+  const cause = new Error('unlucky')
+  const apply = (amount) => (amount === 13 ? assert.fail(cause) : 'done')
+  const halted = Promise.withResolvers()
+  const machine = await open({}, { apply, onHalted: halted.resolve })
+  const [before, ...failed] = [1, 13, 1].map((amount) => machine.propose(amount))
+  const expected = { code: 'HALTED', mayCommit: true, cause }
+  await Promise.all(failed.map((call) => assert.rejects(call, expected)))
+  assert.equal(await before, 'done')
+  assert.equal((await halted.promise).cause, cause)
+  assert.match(lines.join(), /halted: entry \d+ could not be applied \(unlucky\)/)
+  await assert.rejects(machine.total(), { code: 'HALTED' })
+  await until(() => machine.ledger.status().closed)
+  await machine.close()
+  await assert.rejects(open({}, { apply }), { code: 'HALTED', cause })
+  assert.equal(await (await open()).total(), 15)
+})
+
+test('nothing is trimmed while snapshots fail', async (t) => {
+  const { open, lines } = await scene(t)
+  let state = 'no bytes'
+  const machine = await open({}, { snapshot: () => state })
+  for (let round = 0; round < 5; round++) await add(machine, 100)
+  assert.match(lines.join(), /not trimmed: snapshot must return a Buffer/)
+  assert.equal(machine.ledger.status().first.index, 0)
+  state = Buffer.alloc(1)
+  await growUntilTrimmed(machine)
+})
+
+test('a corrupt or too recent snapshot is never used, and a backup has its own', async (t) => {
+  const { open, options, fileOf } = await scene(t)
+  const to = join(options.directory, 'backup')
+  const recent = join(options.directory, 'recent')
+  const machine = await open({ durability: 'memory' })
+  const total = await growUntilTrimmed(machine)
+  await machine.close()
+  await backupLedger(options, { to })
+  const again = await open()
+  assert.equal(await again.total(), total)
+  await growUntilTrimmed(again, again.appliedIndex + 50)
+  await again.close()
+  cpSync(fileOf('n0'), recent)
+  flipLastBit(fileOf('n0'))
+  await assert.rejects(open(), /no ringledger-snapshot that reaches it; restore a backup/)
+  await assert.rejects(backupLedger(options, { to: `${to}2` }), { code: 'CORRUPT' })
+  await restoreLedger(options, { from: to, as: 'new-group', replace: true })
+  const restored = await open()
+  assert.equal(await restored.total(), total)
+  await restored.close()
+  cpSync(recent, fileOf('n0'))
+  await assert.rejects(open(), /restore a backup/)
+})
+
+test('a leader without a state fetches it, and proposals without a majority are in doubt', async (t) => {
+  const { open, fileOf } = await scene(t, 3)
+  let isRefused = false
+  function snapshot() {
+    assert.ok(!isRefused)
+    return Buffer.from(`${this.total}`)
+  }
+  const all = await Promise.all(['n0', 'n1', 'n2'].map((selfId) => open({ selfId }, { snapshot })))
+  const [leader, follower, other] = await leaderFirst(all)
+  const selfId = idOf(follower)
+  await assert.rejects(follower.propose(1), { code: 'NOT_LEADER', leaderId: idOf(leader) })
+  await follower.close()
+  flipLastBit(fileOf(selfId))
+  const total = await growUntilTrimmed(leader, 100)
+  await other.total()
+  isRefused = true
+  const back = await open({ selfId })
+  const read = back.total()
+  await until(() => back.ledger.status().committed.index >= leader.appliedIndex)
+  await until(async () => {
+    await leader.ledger.transferLeadership(selfId).catch(() => {})
+    return back.ledger.status().serving
+  })
+  await assert.rejects(back.propose(1), { code: 'NOT_SERVING', mayCommit: false })
+  await leader.close()
+  isRefused = false
+  assert.equal(await read, total)
+  assert.equal(await back.propose(1), total + 1)
+  const closing = other.close()
+  for (;;) {
+    const error = await back.propose(1).then(
+      () => {},
+      (error) => error,
+    )
+    if (error === undefined) continue
+    assert.deepEqual([error.code, error.mayCommit], ['LEADERSHIP_LOST', true])
+    break
+  }
+  await closing
+  const waiting = assert.rejects(back.total(), { code: 'CLOSED' })
+  await Promise.all([back.close(), waiting])
+})
+
+test('beside a witness, the leader keeps the entries that the other replica lacks', async (t) => {
+  const { open, options, opened } = await scene(t, 3, 'n2')
+  await assert.rejects(open({ selfId: 'n2' }), /a witness has no state/)
+  opened.push(await openLedger({ ...options, selfId: 'n2' }))
+  const [leader, follower] = await leaderFirst([await open(), await open({ selfId: 'n1' })])
+  await until(() => opened[0].status().committed.index >= 0 && !opened[0].status().healing)
+  await follower.close()
+  for (let round = 0; round < 10; round++) await add(leader, 100)
+  assert.equal(leader.ledger.status().first.index, 0)
+  assert.equal(await (await open({ selfId: idOf(follower) })).total(), 1000)
+  await growUntilTrimmed(leader)
+})
