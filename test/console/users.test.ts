@@ -73,16 +73,18 @@ describe('the console with users', { skip: missingTools('chromium') }, () => {
 
     await press(page, 'New ACL entry')
     await field('Resources').fill('Topic:orders，Group:billing*')
-    await field('Actions').fill('Publish, Sub')
+    for (const action of ['Pub', 'Sub']) await field(action).check()
+    await field('Source addresses').fill('nowhere')
     await field('Decision').selectOption('deny')
     await press(page.getByRole('dialog'), 'Create')
-    // The decision must survive the error.
-    await page.getByRole('dialog').getByText('unknown action "Publish"').waitFor()
-    await field('Actions').fill('Pub, Sub')
+    // The decision and the actions must survive the error.
+    await page.getByRole('dialog').getByRole('alert').waitFor()
+    await field('Source addresses').fill('')
     await confirm('Create')
     await assert.rejects(send, /the decision is deny/)
 
     await press(rowOf('Topic:orders'), 'Change')
+    assert.equal(await page.getByRole('checkbox', { checked: true }).count(), 2)
     await field('Decision').selectOption('allow')
     await confirm('Change')
     await send()

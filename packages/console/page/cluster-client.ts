@@ -47,6 +47,15 @@ export function change(command: string, options: Options): Promise<unknown> {
   return post(`/api/commands/${command}`, options)
 }
 
+/** The messages after `cursor`, and the cursor for the next call. */
+export function tail<Step>(topic: string, cursor: object, signal: AbortSignal): Promise<Step> {
+  return post('/api/tail', { topic, cursor }, signal) as Promise<Step>
+}
+
+export async function isSignInOffered(): Promise<boolean> {
+  return ((await request('/api/sign-in')) as { isOffered: boolean }).isOffered
+}
+
 export function signIn(accessKey: string, secretKey: string): Promise<unknown> {
   return post('/api/sign-in', { accessKey, secretKey })
 }
@@ -55,9 +64,9 @@ export function signOut(): Promise<unknown> {
   return post('/api/sign-out', {})
 }
 
-function post(path: string, body: Options): Promise<unknown> {
+function post(path: string, body: object, signal: AbortSignal | null = null): Promise<unknown> {
   const headers = { 'content-type': 'application/json', 'x-ringledger-console': '1' }
-  return request(path, { method: 'POST', headers, body: JSON.stringify(body) })
+  return request(path, { method: 'POST', headers, body: JSON.stringify(body), signal })
 }
 
 async function request(path: string, init?: RequestInit): Promise<unknown> {

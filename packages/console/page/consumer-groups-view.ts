@@ -9,7 +9,7 @@ import { html } from './html.ts'
 import { t } from './language.ts'
 import { type Column, failure, keyMetrics, renderResponse, table } from './parts.ts'
 import { gaps, type Metric, type Row, type Summary, SummaryList, totals } from './summary-list.ts'
-import { tenths, time, whole } from './texts.ts'
+import { duration, tenths, time, whole } from './texts.ts'
 import { useCluster } from './throughput.ts'
 import { useResponse } from './use-response.ts'
 
@@ -26,6 +26,16 @@ const METRICS: readonly Metric[] = [
       count === 0 ? '0' : html`<a class="bad" href=${deadLettersLink(name)}>${whole(count)}</a>`,
   },
 ]
+const BLOCKED: Metric = {
+  key: 'blockedKeys',
+  heading: 'Blocked keys',
+  draw: (count, { name }) =>
+    html`<a class="bad" href=${`#/groups/${encodeURIComponent(name)}`}>${t('{count} blocked', { count: whole(count) })}</a>`,
+}
+
+function metricsFor(rows: readonly Row[]): readonly Metric[] {
+  return rows.some((row) => BLOCKED.key in row) ? [...METRICS, BLOCKED] : METRICS
+}
 
 interface Progress {
   readonly consumeTps: number
@@ -69,17 +79,23 @@ interface ConsumerGroupConfig {
   readonly retryMaxTimes: number
   readonly consumeMessageOrderly: boolean
   readonly consumeEnable: boolean
+  readonly groupRetryPolicy?: {
+    readonly type: string
+    readonly exponentialRetryPolicy?: Readonly<Record<string, unknown>>
+    readonly customizedRetryPolicy?: { readonly next?: unknown }
+  }
   readonly attributes?: Readonly<Record<string, string>>
 }
 
 /** The settings on one broker. */
 interface Settings {
   readonly cluster: string
+  readonly broker: string
   readonly config: ConsumerGroupConfig
 }
 
 export function ConsumerGroupsView({ isReadOnly }: { isReadOnly: boolean }): ComponentChild {
-  const response = useResponse<Summary>('groupSummary', {}, LIST_EVERY_MS)
+  const response = useResponse<Summary>('groupSummary', { blocked: true }, LIST_EVERY_MS)
   const { nodes = [] } = useCluster()
   const clusters = [...new Set(nodes.map(({ cluster }) => cluster))]
   return html`
@@ -90,12 +106,17 @@ export function ConsumerGroupsView({ isReadOnly }: { isReadOnly: boolean }): Com
     ${renderResponse(
       response,
       (summary) =>
-        html`${totals(summary.rows, METRICS)}
+        html`${totals(summary.rows, metricsFor(summary.rows))}
           <section class="card">${gaps(summary)}${list(summary.rows, summary)}</section>`,
     )}`
 }
 
 const ORDER_LEVEL = 'order.level'
+const ORDERS: Readonly<Record<string, string>> = {
+  concurrent: t('concurrent'),
+  queue: t('ordered (FIFO)'),
+  key: t('ordered by key'),
+}
 
 function orderOf(config?: ConsumerGroupConfig): string {
   if (config?.consumeMessageOrderly !== true) return 'concurrent'
@@ -114,11 +135,7 @@ function settingFields(config?: ConsumerGroupConfig): readonly Field[] {
     {
       name: 'order',
       label: t('Delivery order'),
-      choices: [
-        ['concurrent', t('concurrent')],
-        ['queue', t('ordered (FIFO)')],
-        ['key', t('ordered by key')],
-      ],
+      choices: Object.entries(ORDERS),
       value: orderOf(config),
     },
     {
@@ -162,7 +179,7 @@ function create(clusters: readonly string[], done: () => void): void {
 
 /** The consumer groups that read a topic. `names` includes those that have no offsets yet. */
 export function Readers({ topic, names }: { topic: string; names: string[] }): ComponentChild {
-  const response = useResponse<Summary>('groupSummary', { topic }, LIST_EVERY_MS)
+  const response = useResponse<Summary>('groupSummary', { topic, blocked: true }, LIST_EVERY_MS)
   const draw = (summary: Summary): ComponentChild => {
     const known = new Map(summary.rows.map((row) => [row.name, row]))
     const rows = names.map((name) => known.get(name) ?? { name })
@@ -184,7 +201,7 @@ function list(rows: readonly Row[], { unsupported }: Summary, topicName?: string
       return details ? { ...row, consumers: details.members, lag: details.diffTotal } : row
     })
   }
-  return html`<${SummaryList} rows=${rows} metrics=${METRICS} view="groups"
+  return html`<${SummaryList} rows=${rows} metrics=${metricsFor(rows)} view="groups"
     prompt=${t('Find a consumer group')} useDetails=${useDetails} />`
 }
 
@@ -235,11 +252,53 @@ export function ConsumerGroupView({
     ${connections.value && differences(connections.value)}
     ${progress.value && metricsOf(progress.value)}
     ${progress.value?.blocked && blockedKeys(progress.value.blocked, isReadOnly, progress.again)}
+    ${settings.value && delivery(settings.value)}
     <section class="card"><h2>${t('Consumers')}</h2>
       ${renderResponse(connections, members)}</section>
     <section class="card"><h2>${t('Queue details')}</h2>
       ${renderResponse(progress, waiting)}</section>
     ${accounting(progress.value?.accounting?.concat(progress.value.unsubscribed ?? []))}`
+}
+
+const DELIVERY_COLUMNS: Column[] = ['Delivery order', 'Retry limit', '~Backoff', '~Broker']
+
+/** Broker groups with the same settings share a row. */
+function delivery(all: readonly Settings[]): ComponentChild {
+  const cellsOf = ({ config }: Settings): unknown[] => [
+    ORDERS[orderOf(config)],
+    config.retryMaxTimes < 0 ? t('unlimited') : whole(config.retryMaxTimes),
+    backoffOf(config),
+  ]
+  const rows = Array.from(Map.groupBy(all, (one) => cellsOf(one).join()).values(), (same) => [
+    ...cellsOf(same[0]!),
+    same.map(({ broker }) => broker).join(', '),
+  ])
+  return html`<section class="card"><h2>${t('Order and retries')}</h2>
+    ${table(DELIVERY_COLUMNS, rows, '')}
+    <p class="quiet">${t('The backoff applies to gRPC push consumers. Remoting consumers set their order and retry limit in the client.')}</p>
+  </section>`
+}
+
+/** A policy is stored as it was given, and brokers use their default for an invalid number. */
+function backoffOf({ groupRetryPolicy: policy }: ConsumerGroupConfig): string {
+  const isWhole = (value: unknown): value is number => Number.isInteger(value) && Number(value) >= 0
+  const delayText = (delayMs: unknown): string => {
+    if (!isWhole(delayMs)) return t('the default')
+    return delayMs % 1_000 === 0
+      ? duration(delayMs, (exact) => exact)
+      : t('{count} ms', { count: delayMs })
+  }
+  if (policy?.type === 'EXPONENTIAL') {
+    const { initial, max, multiplier } = policy.exponentialRetryPolicy ?? {}
+    return t('from {initial} to {max}, multiplied by {factor}', {
+      initial: delayText(initial),
+      max: delayText(max),
+      factor: isWhole(multiplier) ? multiplier : t('the default'),
+    })
+  }
+  const next = policy?.customizedRetryPolicy?.next
+  const isListed = Array.isArray(next) && next.length > 0 && next.every(isWhole)
+  return isListed ? next.map(delayText).join(', ') : t("the broker's delay levels")
 }
 
 function metricsOf({ diffTotal, consumeTps, isLowerBound, queues }: Progress): ComponentChild {

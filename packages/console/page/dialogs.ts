@@ -12,6 +12,8 @@ export interface Field {
   readonly type?: 'text' | 'number' | 'password' | 'new-password' | 'datetime-local' | 'area'
   /** Values, or values with their labels. */
   readonly choices?: readonly (string | readonly [value: string, label: string])[]
+  /** Checkboxes, of which at least one is needed. The value lists the checked ones, with commas. */
+  readonly flags?: readonly string[]
   readonly isOptional?: boolean
 }
 
@@ -89,7 +91,7 @@ function Dialog({ question, close }: { question: DialogSpec; close(): void }): C
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault()
     const data = new FormData(event.target as HTMLFormElement)
-    const values = [...data].map(([name, value]) => [name, String(value)])
+    const values = [...data.keys()].map((name) => [name, data.getAll(name).join()])
     setBusy(true)
     setError('')
     try {
@@ -124,7 +126,19 @@ function Dialog({ question, close }: { question: DialogSpec; close(): void }): C
 
 /** A form field with its label. */
 export function labelled(field: Field): ComponentChild {
+  if (field.flags !== undefined) return html`<${Checkboxes} ...${field} />`
   return html`<label>${field.label}${input(field)}</label>`
+}
+
+function Checkboxes({ name, label, value = '', flags = [] }: Field): ComponentChild {
+  const [checked, setChecked] = useState(String(value).split(',').filter(Boolean))
+  const toggle = (flag: string): void =>
+    setChecked((all) => (all.includes(flag) ? all.filter((one) => one !== flag) : [...all, flag]))
+  return html`<fieldset class="flags"><legend>${label}</legend>${flags.map(
+    (flag) =>
+      html`<label><input type="checkbox" name=${name} value=${flag} checked=${checked.includes(flag)}
+        required=${checked.length === 0} onChange=${() => toggle(flag)} /> ${flag}</label>`,
+  )}</fieldset>`
 }
 
 /** Sets only default values, so that a redraw after an error keeps the user's input. */

@@ -2,7 +2,7 @@
 
 import { type ComponentChild, render } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { type About, about, signOut } from './cluster-client.ts'
+import { type About, about, isSignInOffered, signOut } from './cluster-client.ts'
 import { ClusterView } from './cluster-view.ts'
 import { ConsumerGroupsView, ConsumerGroupView } from './consumer-groups-view.ts'
 import { DeadLettersView } from './dead-letters-view.ts'
@@ -13,9 +13,11 @@ import { ProducersView } from './producers-view.ts'
 import { QuotasView } from './quotas-view.ts'
 import { SettingsView } from './settings-view.ts'
 import { SignIn } from './sign-in.ts'
+import { TailView } from './tail-view.ts'
 import { watch } from './throughput.ts'
 import { TopicsView, TopicView } from './topics-view.ts'
-import { UsersView } from './users-view.ts'
+import { useLoaded } from './use-response.ts'
+import { signInNote, UsersView } from './users-view.ts'
 
 const VIEWS = {
   cluster: t('Cluster'),
@@ -28,6 +30,7 @@ const VIEWS = {
   settings: t('Settings'),
 }
 const SIGN_IN = 'sign-in'
+const SIGN_IN_EVERY_MS = 10_000
 /** In that language itself, so that its readers find it. */
 const OTHER_LANGUAGE = LANGUAGE === 'en' ? '中文' : 'English'
 
@@ -35,6 +38,7 @@ function Page(): ComponentChild {
   const [hash, setHash] = useState(location.hash)
   const [facts, setFacts] = useState<About>({ nameServers: [], isReadOnly: true })
   const [mustSignIn, setMustSignIn] = useState(false)
+  const { value: offersSignIn } = useLoaded(SIGN_IN, isSignInOffered, SIGN_IN_EVERY_MS)
   useEffect(() => {
     const onSigned = (): void => {
       setMustSignIn(false)
@@ -58,10 +62,10 @@ function Page(): ComponentChild {
       )}</nav>
       <span class="quiet">${facts.nameServers.join(', ')}</span>
       <button class="plain" onClick=${switchLanguage}>${OTHER_LANGUAGE}</button>
-      ${account(facts)}
+      ${(offersSignIn || facts.user !== undefined) && account(facts)}
     </header>
     <main key=${facts.user}>
-      ${mustSignIn ? html`<${SignIn} isDemanded=${true} />` : show(place, facts)}
+      ${mustSignIn ? html`<${SignIn} isDemanded=${true} />` : show(place, facts, offersSignIn)}
     </main>`
 }
 
@@ -81,8 +85,13 @@ interface Route {
   readonly query: URLSearchParams
 }
 
-function show({ view, name, part, query }: Route, { isReadOnly, user }: About): ComponentChild {
+function show(
+  { view, name, part, query }: Route,
+  { isReadOnly, user }: About,
+  offersSignIn: boolean | undefined,
+): ComponentChild {
   if (view === SIGN_IN) return html`<${SignIn} isDemanded=${false} />`
+  if (view === 'topics' && part === 'tail') return html`<${TailView} key=${name} topic=${name} />`
   if (view === 'topics') {
     return name === ''
       ? html`<${TopicsView} isReadOnly=${isReadOnly} />`
@@ -100,7 +109,8 @@ function show({ view, name, part, query }: Route, { isReadOnly, user }: About): 
     return html`<${MessagesView} key=${String(query)} query=${query} isReadOnly=${isReadOnly} />`
   }
   if (view === 'producers') return html`<${ProducersView} />`
-  if (view === 'users') return html`<${UsersView} user=${user} isReadOnly=${isReadOnly} />`
+  if (view === 'users' && user === undefined) return signInNote(offersSignIn)
+  if (view === 'users') return html`<${UsersView} isReadOnly=${isReadOnly} />`
   if (view === 'settings') return html`<${SettingsView} />`
   if (view === 'quotas') return html`<${QuotasView} />`
   return html`<${ClusterView} isReadOnly=${isReadOnly} />`

@@ -14,24 +14,28 @@ import { time } from './texts.ts'
 import { TimelineView } from './timeline-view.ts'
 import { useResponse } from './use-response.ts'
 
-interface Message {
-  readonly messageId: string
+/** What a row of a list needs. */
+export interface MessageExcerpt {
   readonly offsetMessageId: string
   readonly topic: string
   readonly queueId: number
   readonly queueOffset: number
   readonly tags?: string
   readonly keys?: string
+  readonly storeTimestamp: number
+  readonly bodyBytes: number
+  readonly body?: string
+  /** Set for a timer, delayed or half message that has not reached its topic. */
+  readonly heldAs?: string
+}
+
+interface Message extends MessageExcerpt {
+  readonly messageId: string
   readonly reconsumeTimes: number
   readonly bornTimestamp: number
   readonly bornHost: string
-  readonly storeTimestamp: number
   readonly storeHost: string
-  readonly bodyBytes: number
-  readonly body?: string
   readonly bodyBase64?: string
-  /** Set for a timer, delayed or half message that has not reached its topic. */
-  readonly heldAs?: string
   readonly properties: Readonly<Record<string, string>>
 }
 
@@ -137,7 +141,7 @@ function pageOf(response: Page | Message | readonly Message[]): Page {
 }
 
 /** The distinguishing columns come first, so that they are visible on a phone. */
-const COLUMNS: Column[] = ['', 'Body', '~Keys', '~Tag', 'Stored', 'Queue / offset']
+export const MESSAGE_COLUMNS: Column[] = ['', 'Body', '~Keys', '~Tag', 'Stored', 'Queue / offset']
 
 function SearchResults({ query, isReadOnly }: Props): ComponentChild {
   const [command, options] = commandOf(query)
@@ -155,13 +159,7 @@ function SearchResults({ query, isReadOnly }: Props): ComponentChild {
     const shown = chosen ?? (command !== 'queryMsgByTime' && messages.length === 1 && messages[0])
     const rows = messages.map((message) => [
       html`<button class="plain" onClick=${() => setShown(message)}>${t('Show')}</button>`,
-      html`<span class="excerpt">${excerptOf(message)}</span>`,
-      message.keys,
-      message.tags,
-      time(message.storeTimestamp),
-      message.heldAs
-        ? t('not delivered to its topic')
-        : `${message.queueId} / ${message.queueOffset}`,
+      ...cellsOf(message),
     ])
     return html`
       ${
@@ -169,12 +167,25 @@ function SearchResults({ query, isReadOnly }: Props): ComponentChild {
         html`<${OneMessage} message=${shown} isReadOnly=${isReadOnly}
         isChosen=${shown === chosen} close=${() => setShown(false)} />`
       }
-      <section class="card results">${table(COLUMNS, rows, t('No message found.'))}
+      <section class="card results">${table(MESSAGE_COLUMNS, rows, t('No message found.'))}
         ${pages(query, next)}</section>`
   })
 }
 
-function excerptOf({ body, bodyBytes }: Message): string {
+/** The cells after the first column. */
+export function cellsOf(message: MessageExcerpt): unknown[] {
+  return [
+    html`<span class="excerpt">${excerptOf(message)}</span>`,
+    message.keys,
+    message.tags,
+    time(message.storeTimestamp),
+    message.heldAs
+      ? t('not delivered to its topic')
+      : `${message.queueId} / ${message.queueOffset}`,
+  ]
+}
+
+function excerptOf({ body, bodyBytes }: MessageExcerpt): string {
   return body?.slice(0, 120) ?? t('{count} bytes', { count: bodyBytes })
 }
 
@@ -236,9 +247,9 @@ function OneMessage({ message, isReadOnly, isChosen, close }: OneMessageProps): 
       <a href=${linkTo(message)}>${t('Link')}</a>
       ${isLetter && html`<button onClick=${() => sendAgain(message)}>${t('Resend')}</button>`}
       <button onClick=${close}>${t('Close')}</button></div>
-    <${TimelineView} topic=${topic} msgId=${message.offsetMessageId} />
-    <div class="halves">
+    <div class="stack">
       <div><h2>${t('Body')}</h2><pre>${text}</pre></div>
+      <${TimelineView} topic=${topic} msgId=${message.offsetMessageId} />
       <div><h2>${t('Message')}</h2>
         ${table(['Field', '~Value'], [...facts, ...Object.entries(properties)], '')}</div>
     </div>
@@ -246,7 +257,7 @@ function OneMessage({ message, isReadOnly, isChosen, close }: OneMessageProps): 
 }
 
 /** A permalink to the message. */
-function linkTo({ topic, offsetMessageId }: Message): string {
+export function linkTo({ topic, offsetMessageId }: MessageExcerpt): string {
   return `#/messages?${new URLSearchParams({ topic, by: 'id', value: offsetMessageId })}`
 }
 

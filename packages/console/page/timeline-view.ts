@@ -127,7 +127,14 @@ function content(timeline: Timeline): ComponentChild {
   return html`<p>${t('Status')}: ${statusOf(message)} ${detailOf(message)}</p>
     ${showsGroups && table(GROUP_COLUMNS, rows, t('No consumer group reads this topic.'))}
     ${events.length > 0 && html`<h2>${t('Events')}</h2>`}
-    ${events.length > 0 && table(EVENT_COLUMNS, events.map(eventRow), '')}
+    ${
+      events.length > 0 &&
+      table(
+        EVENT_COLUMNS,
+        events.map((event) => eventRow(event, timeline)),
+        '',
+      )
+    }
     ${notes.map((note) => note && html`<p class="quiet">${note}</p>`)}`
 }
 
@@ -153,7 +160,32 @@ function dueText(dueMs: number | undefined, isInvisible: boolean): string | unde
   return t(isInvisible ? 'invisible until {time}' : 'due {time}', { time: time(dueMs) })
 }
 
-function eventRow(event: TimelineEvent): unknown[] {
+const FAILURES: Texts = {
+  POPPED: t('popped, and the delivery failed'),
+  TIMEOUT_CHANGED: t('delivery failed'),
+  SENT_BACK: t('delivery failed, sent back for retry'),
+}
+
+/**
+ * The attempt whose failure is the event. A POP consumer changes the timeout both to reject a
+ * message and to get more time, so only what follows tells them apart.
+ */
+function failedAttempt(event: TimelineEvent, { events, groups }: Timeline): number | undefined {
+  const { kind, group, attempt = 0 } = event
+  // A copy that was sent back has the number of the next attempt.
+  if (kind === 'SENT_BACK') return attempt > 1 ? attempt - 1 : undefined
+  if (FAILURES[kind] === undefined) return undefined
+  const next = events.slice(events.indexOf(event) + 1).find((one) => one.group === group)
+  const hasFailed =
+    next === undefined
+      ? groups.some((one) => one.group === group && one.status === 'RETRY_PENDING')
+      : next.kind === 'DEAD_LETTERED' ||
+        (next.kind !== 'SENT_BACK' && (next.attempt ?? 0) > attempt)
+  return hasFailed ? attempt : undefined
+}
+
+function eventRow(event: TimelineEvent, timeline: Timeline): unknown[] {
+  const failed = failedAttempt(event, timeline)
   const { kind, trace, broker = '', queueId, queueOffset = 0 } = event
   const isOfConsumer = /^Sub/.test(trace?.type ?? '')
   const host = trace?.clientHost ?? event.bornHost
@@ -167,11 +199,12 @@ function eventRow(event: TimelineEvent): unknown[] {
     trace?.success !== undefined && t(trace.success ? 'success' : 'failed'),
     trace?.costMs !== undefined && t('{count} ms', { count: trace.costMs }),
   ]
+  const name = failed ? html`<span class="bad">${FAILURES[kind]}</span>` : (EVENTS[kind] ?? kind)
   return [
     exactTime(event.timeMs),
     isOfConsumer ? trace?.group : event.group,
-    trace === undefined ? (EVENTS[kind] ?? kind) : t('client trace: {type}', { type: trace.type }),
-    event.attempt,
+    trace === undefined ? name : t('client trace: {type}', { type: trace.type }),
+    failed ?? event.attempt,
     details.filter(Boolean).join(', '),
   ]
 }

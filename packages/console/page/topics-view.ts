@@ -164,6 +164,7 @@ export function TopicView({
     <div class="row">
       <h1>${topic}</h1>
       <a href=${`#/messages?topic=${encodeURIComponent(topic)}`}>${t('Messages')}</a>
+      <a href=${`#/topics/${encodeURIComponent(topic)}/tail`}>${t('Live tail')}</a>
       ${!isReadOnly && route && topicButtons(topic, route, attributes, pending, changed)}
     </div>
     ${attributesText(response.value?.attributes)}

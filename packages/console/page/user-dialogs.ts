@@ -35,6 +35,7 @@ export function labelOf(value: string): string {
   return LABELS[value] ?? value
 }
 
+const ACTIONS = ['Pub', 'Sub', 'Get', 'List', 'Create', 'Update', 'Delete', 'All']
 const SECRET: Field = { name: 'password', label: t('Secret key'), type: 'new-password' }
 const TYPE: Field = { name: 'userType', label: t('Type'), choices: Object.entries(TYPES) }
 
@@ -101,8 +102,10 @@ function permissionFields(entry?: AclEntry): Field[] {
   return [
     {
       name: 'actions',
-      label: t('Actions: Pub, Sub, Create, Update, Delete, Get, List or All'),
-      value: entry?.actions.join(', ') ?? '',
+      label: t('Actions'),
+      // A change must not drop an action that only another kind of broker knows.
+      flags: [...new Set([...ACTIONS, ...(entry?.actions ?? [])])],
+      value: entry?.actions.join() ?? '',
     },
     {
       name: 'decision',

@@ -1,6 +1,5 @@
 /** The users page: the users and ACLs of each cluster. No response to it contains a secret key. */
 import type { ComponentChild } from 'preact'
-import type { About } from './cluster-client.ts'
 import { html } from './html.ts'
 import { t } from './language.ts'
 import { type Column, downNote, renderResponse } from './parts.ts'
@@ -48,11 +47,17 @@ const ACL_COLUMNS: Column[] = [
   '',
 ]
 
-export function UsersView({ user, isReadOnly }: Omit<About, 'nameServers'>): ComponentChild {
+/** For a visitor who has not signed in. */
+export function signInNote(offersSignIn: boolean | undefined): ComponentChild {
+  return renderResponse({ value: offersSignIn, error: undefined }, (isOffered) =>
+    isOffered
+      ? html`<p class="card"><a href="#/sign-in">${t('Sign in to see users and ACLs.')}</a></p>`
+      : html`<p class="card">${t('The brokers accept this console without authentication. Users and ACLs need authenticationEnabled=true.')}</p>`,
+  )
+}
+
+export function UsersView({ isReadOnly }: { isReadOnly: boolean }): ComponentChild {
   const { nodes, error } = useCluster()
-  if (user === undefined) {
-    return html`<p class="card"><a href="#/sign-in">${t('Sign in to see users and ACLs.')}</a></p>`
-  }
   return renderResponse({ value: nodes, error }, (all) =>
     Array.from(
       Map.groupBy(all, ({ cluster }) => cluster),

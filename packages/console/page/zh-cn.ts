@@ -3,6 +3,7 @@
  * model-translated, with the terms of RocketMQ's Chinese documentation.
  */
 export const CHINESE = {
+  '{count} blocked': '{count} 个被阻塞',
   'A broker does not enforce ACLs, because its authorizationEnabled is false.':
     '有 Broker 的 authorizationEnabled 为 false，ACL 在其上不生效。',
   'A broker group that may have a copy did not report.':
@@ -20,11 +21,13 @@ export const CHINESE = {
   'A user that broker.conf defines is created again after a restart.':
     'broker.conf 中定义的用户会在重启后重新创建。',
   'ACL entries': 'ACL 条目',
+  Backoff: '重试间隔',
+  'delivery failed': '投递失败',
+  'delivery failed, sent back for retry': '投递失败，已退回重试',
+  'from {initial} to {max}, multiplied by {factor}': '从 {initial} 到 {max}，倍数为 {factor}',
   'Invalid Deny entry': '无效的拒绝条目',
   'ACL files differ': 'ACL 文件不一致',
   Actions: '操作',
-  'Actions: Pub, Sub, Create, Update, Delete, Get, List or All':
-    '操作：Pub、Sub、Create、Update、Delete、Get、List 或 All',
   Address: '地址',
   'All consumer groups': '全部消费者组',
   'All topics': '全部主题',
@@ -77,6 +80,11 @@ export const CHINESE = {
   'Consumer lag': '消息堆积',
   'Consumer offset': '消费位点',
   'Consumer rejected': '消费者被拒绝',
+  'Live tail': '实时消息',
+  'Not shown, to keep up with the topic: {count}': '为跟上主题的写入而未显示：{count}',
+  'Order and retries': '顺序与重试',
+  Pause: '暂停',
+  'popped, and the delivery failed': '已 POP，投递失败',
   'Producer rejected': '生产者被拒绝',
   'Repeated elections': '频繁选举',
   'Consumer type': '消费者类型',
@@ -125,6 +133,8 @@ export const CHINESE = {
   failed: '失败',
   fenced: '已隔离',
   'Old key at a name server': 'NameServer 仍接受旧密钥',
+  Resume: '继续',
+  'Retry limit': '最大重试次数',
   'Superseded, but not fenced': '已被取代，但未被隔离',
   'Fenced replicas': '副本已被隔离',
   Field: '字段',
@@ -382,8 +392,13 @@ export const CHINESE = {
   'super user': '超级用户',
   Tag: 'Tag',
   'term {term}': '任期 {term}',
+  'The backoff applies to gRPC push consumers. Remoting consumers set their order and retry limit in the client.':
+    '重试间隔适用于 gRPC PushConsumer。Remoting 消费者在客户端设置顺序和最大重试次数。',
   'The blocking message moves to the dead-letter queue, and the messages behind it are delivered without it. This cannot be undone.':
     '造成阻塞的消息将移入死信队列，其后的消息继续投递。此操作无法撤销。',
+  "the broker's delay levels": 'Broker 的延迟级别',
+  'The brokers accept this console without authentication. Users and ACLs need authenticationEnabled=true.':
+    'Broker 无需认证即接受此控制台的请求。用户和 ACL 需要设置 authenticationEnabled=true。',
   'The cluster is healthy.': '集群状态正常。',
   'The console is not running. Restart it with: ringledger console':
     '控制台未运行。请重新启动：ringledger console',
@@ -395,6 +410,7 @@ export const CHINESE = {
     '消费位点已越过该消息，但过滤条件未知。',
   'The consumer offset is past it, but the log has no acknowledged pop.':
     '消费位点已越过该消息，但日志中没有已确认的 POP 记录。',
+  'the default': '默认值',
   'the entry of {username} for {resource}': '{username} 在 {resource} 上的条目',
   'The history has a gap, which an operator has accepted.':
     '历史消息中有一段缺口，已由运维人员确认接受。',
@@ -430,6 +446,7 @@ export const CHINESE = {
   Unblock: '解除阻塞',
   'Unblock {name}?': '解除 {name} 的阻塞？',
   unknown: '未知',
+  unlimited: '不限',
   unreachable: '无法访问',
   'up to {count}': '至多 {count}',
   Uptime: '运行时间',
@@ -443,6 +460,7 @@ export const CHINESE = {
   'waiting for a consumer': '等待消费者',
   'waiting for a redelivery': '等待重投',
   'waiting for its delivery time': '等待投递时间',
+  'Waiting for messages …': '正在等待消息…',
   Warning: '警告',
   witness: '见证节点',
   'Witness disk filling up': '见证节点磁盘将满',

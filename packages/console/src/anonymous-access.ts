@@ -39,6 +39,10 @@ export class AnonymousAccess {
     if (verdict.kind === 'rejected' || !DURING_OUTAGES.has(commandName)) throw verdict.error
   }
 
+  async isAccepted(): Promise<boolean> {
+    return (await this.#current()).kind === 'accepted'
+  }
+
   async #current(): Promise<Verdict> {
     if (this.#verdict !== undefined && performance.now() < this.#expiresAtMs) return this.#verdict
     this.#inFlight ??= this.#renew().finally(() => {

@@ -133,6 +133,23 @@ test('a visitor who has not signed in sees no name of a cluster with users', asy
   assert.match(await (await get('/api/commands/topicList', { cookie })).text(), /orders/)
 })
 
+test('a sign-in is offered unless the brokers accept unsigned requests, and guards the tail', async (t) => {
+  const isOffered = async ({ get }) => (await (await get('/api/sign-in')).json()).isOffered
+  const withUsers = await started(t, [[305, guarded]])
+  const asOperator = await started(t, [[305, guarded]], false, { accessKey: 'ann', secretKey: 'x' })
+  const readOnly = await started(t, [[202, () => ({ code: 1, remark: 'no disk' })]], true)
+  assert.deepEqual(await Promise.all([withUsers, asOperator, readOnly].map(isOffered)), [
+    true,
+    true,
+    false,
+  ])
+  const request = { topic: 'orders', cursor: { 'broker-a/0': 7 } }
+  assert.equal((await withUsers.post('/api/tail', request)).status, 401)
+  const { cursor, errors } = await (await readOnly.post('/api/tail', request)).json()
+  assert.deepEqual(cursor, request.cursor)
+  assert.match(errors['broker-a'], /no disk/)
+})
+
 test("users are managed only with a visitor's own keys, and no secret is returned", async (t) => {
   const responding = (text) => () => ({ code: 0, body: Buffer.from(text) })
   const secrets = 'initAuthenticationUser innerClientAuthenticationCredentials objectStoreSecretKey'

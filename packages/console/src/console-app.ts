@@ -15,6 +15,7 @@ import {
   type NameServers,
   RejectedError,
   statusAt,
+  tailStep,
   UsageError,
 } from '@ringledger/mqadmin'
 import type { TlsClientSettings } from '@ringledger/network'
@@ -49,6 +50,11 @@ export interface ConsoleSettings {
   readonly tls?: TlsClientSettings | undefined
 }
 
+interface Visitors {
+  readonly signIns: SignIns
+  readonly anonymous: AnonymousAccess
+}
+
 /** Large enough for a message sent from the page, including its JSON escapes. */
 const MAX_REQUEST_BYTES = 16 * 1024 * 1024
 const COOKIE = 'ringledger-console'
@@ -59,6 +65,7 @@ const OWN_HEADER = 'x-ringledger-console'
 
 export function consoleApp(settings: ConsoleSettings): Hono {
   const signIns = new SignIns()
+  const anonymous = new AnonymousAccess((ask) => withAdmin(settings, settings.credentials, ask))
   const app = new Hono()
   app.use(secureHeaders({ contentSecurityPolicy: POLICY, strictTransportSecurity: false }))
   app.use(onlyOwnNames(settings.names ?? []))
@@ -68,15 +75,13 @@ export function consoleApp(settings: ConsoleSettings): Hono {
   app.get('/', (context) => send(context, pageFile('index.html')))
   app.get('/page/:name', (context) => send(context, pageFile(context.req.param('name'))))
   app.get('/library/:name', (context) => send(context, libraryFile(context.req.param('name'))))
-  addCommands(app, settings, signIns)
-  addSignIn(app, settings, signIns)
+  for (const add of [addCommands, addTail, addSignIn]) add(app, settings, { signIns, anonymous })
   app.onError(errorResponse)
   return app
 }
 
-function addCommands(app: Hono, settings: ConsoleSettings, signIns: SignIns): void {
+function addCommands(app: Hono, settings: ConsoleSettings, { signIns, anonymous }: Visitors): void {
   const reads = new SharedReads()
-  const anonymous = new AnonymousAccess((ask) => withAdmin(settings, settings.credentials, ask))
   const run = async (context: Context, changes: boolean, values: Values): Promise<Response> => {
     const command = findCommand(context.req.param('name') ?? '', changes)
     if (command === undefined) return context.json({ error: 'unknown command' }, 404)
@@ -107,11 +112,31 @@ function addCommands(app: Hono, settings: ConsoleSettings, signIns: SignIns): vo
   })
 }
 
-function addSignIn(app: Hono, settings: ConsoleSettings, signIns: SignIns): void {
+/** It only reads. It is a POST because the cursor of many queues does not fit into a URL. */
+function addTail(app: Hono, settings: ConsoleSettings, { signIns, anonymous }: Visitors): void {
+  app.post('/api/tail', async (context) => {
+    const signedIn = signIns.find(getCookie(context, COOKIE))
+    if (signedIn === undefined) await anonymous.check('tail')
+    const { topic, cursor } = (await context.req.json<Values | null>()) ?? {}
+    if (typeof topic !== 'string' || typeof cursor !== 'object' || cursor === null) {
+      throw new UsageError('a tail needs a topic and a cursor')
+    }
+    const step = (admin: Admin): Promise<object> => tailStep(admin, topic, cursor as Values)
+    const credentials = signedIn ?? settings.credentials
+    return context.json(await withAdmin(settings, credentials, step, context.req.raw.signal))
+  })
+}
+
+function addSignIn(app: Hono, settings: ConsoleSettings, { signIns, anonymous }: Visitors): void {
   const { nameServers, isReadOnly } = settings
   app.get('/api/about', (context) => {
     const user = signIns.find(getCookie(context, COOKIE))?.accessKey
     return context.json({ nameServers: nameServers.addresses, isReadOnly, user })
+  })
+  // It is apart from `about`, which must not wait for brokers that are down.
+  app.get('/api/sign-in', async (context) => {
+    const isOffered = settings.credentials !== undefined || !(await anonymous.isAccepted())
+    return context.json({ isOffered })
   })
   app.post('/api/sign-in', async (context) => {
     const { accessKey, secretKey } = await context.req.json<Values>()

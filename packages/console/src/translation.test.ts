@@ -10,7 +10,9 @@ const SOURCES = readdirSync(PAGE)
   .filter((name) => name.endsWith('.ts') && name !== 'zh-cn.ts')
   .map((name) => ({ name, code: readFileSync(new URL(name, PAGE), 'utf8') }))
 /** The same in every language, or values of the protocol that the page does not show. */
-const NAMES = new Set(['RingLedger', 'English', 'Allow', 'Default', 'Super'])
+const NAMES = new Set(
+  'RingLedger English Allow Default Super Pub Sub Get List Update All'.split(' '),
+)
 
 /** The string literals of `code`, and its templates with ¤ for each interpolation. */
 function literalsOf(code) {

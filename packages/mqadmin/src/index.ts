@@ -19,3 +19,4 @@ export {
   readBrokers,
 } from './queries/queries.ts'
 export { statusAt } from './queries/replica-states.ts'
+export { tailStep } from './queries/topic-tail.ts'

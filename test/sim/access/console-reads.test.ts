@@ -7,25 +7,31 @@ const { confinedAdmin } = await import('../../../packages/console/src/confined-a
 const { findCommand, optionsOf, READING } = await import(
   '../../../packages/console/src/console-commands.ts'
 )
-const { AdminError } = await import('../../../packages/mqadmin/src/index.ts')
+const { AdminError, tailStep } = await import('../../../packages/mqadmin/src/index.ts')
 const { ADMIN } = await import('../broker/settings.ts')
 const { Cluster } = await import('../model/cluster.ts')
 const { CLUSTER, Step } = await import('../model/script.ts')
 const { scenariosOf } = await import('../model/setup.ts')
 
 /** Runs a command as the console does for a GET, with those of the values that it takes. */
-async function get({ nameServers }, name, values) {
+async function get(cluster, name, values) {
   const command = findCommand(name, false)
   const own = Object.entries(values).filter(([key]) =>
     command.options.some(({ flags }) => flags.includes(`--${key} `)),
   )
+  return await reading(cluster, (admin) =>
+    command.run(admin, optionsOf(command, Object.fromEntries(own))),
+  )
+}
+
+async function reading({ nameServers }, run) {
   const admin = confinedAdmin(
     { addresses: nameServers.addresses, source: 'option' },
     { credentials: ADMIN },
     false,
   )
   try {
-    return await command.run(admin, optionsOf(command, Object.fromEntries(own)))
+    return await run(admin)
   } finally {
     await admin.close()
   }
@@ -70,6 +76,9 @@ test('no read command of the console writes to a log, whether its names exist or
       }
     }
     assert.deepEqual(failed, [])
+    const tail = (cursor) => reading(cluster, (admin) => tailStep(admin, 'old', cursor))
+    const { messages, cursor } = await tail({})
+    assert.deepEqual([messages.map(({ body }) => body), (await tail(cursor)).messages], [['x'], []])
     await assert.rejects(
       get(cluster, 'consumeMessage', { topic: 'old', consumerGroup: 'new' }),
       /could change the cluster/,

@@ -2,7 +2,7 @@
 import type { LedgerError } from '@ringledger/base'
 import type { Ledger, LedgerOptions, ValueEncoding } from '../shared/ledger.ts'
 
-/** The application's part. Its state is in memory, starts empty, and changes only in these calls. */
+/** The application's part. Its state is in memory, starts empty, and changes only here. */
 export interface StateMachine<Command, Result> {
   /**
    * Executes a committed command. Every replica calls it in log order, once for each command after

@@ -2,6 +2,7 @@
 import { RequestCode } from '@ringledger/protocol'
 import { type AdminCommand, count, type OptionSpec, oneOf } from '../client/command.ts'
 import { columns, type Section, type View } from '../client/view.ts'
+import { blockedKeyCounts } from '../queries/blocked-keys.ts'
 import { allTopics, clusterBrokers, compare } from '../queries/queries.ts'
 import { type Summaries, summariesOf } from '../queries/summaries.ts'
 import { allConsumerGroups } from './consumer-group-list.ts'
@@ -67,23 +68,34 @@ export const topicSummary: AdminCommand<ListOptions & { readonly all?: boolean }
   },
 }
 
-export const groupSummary: AdminCommand<ListOptions & { readonly topic?: string }> = {
+export const groupSummary: AdminCommand<
+  ListOptions & { readonly topic?: string; readonly blocked?: boolean }
+> = {
   name: 'groupSummary',
   summary: 'List the consumer groups with their consumers, throughput, lag and dead letters.',
   options: [
     ...listOptions(GROUP_METRICS),
     { flags: '-t, --topic <topic>', description: 'only throughput and lag on this topic' },
+    { flags: '--blocked', description: 'also count the blocked keys that the leaders report' },
   ],
   example: 'groupSummary --sort lag --limit 20',
   async run(admin, options) {
     const { topic } = options
     const ext = topic === undefined ? {} : { topic }
     const request = { code: RequestCode.GET_CONSUMER_GROUP_SUMMARIES, ext }
-    const summaries = await summariesOf(admin, await clusterBrokers(admin), request)
+    const brokers = await clusterBrokers(admin)
+    const [summaries, blocked] = await Promise.all([
+      summariesOf(admin, brokers, request),
+      options.blocked ? blockedKeyCounts(admin, brokers, topic) : undefined,
+    ])
+    for (const [group, blockedKeys] of blocked ?? []) {
+      Object.assign(summaries.metrics.get(group) ?? {}, { blockedKeys })
+    }
+    const headings = { ...GROUP_METRICS, ...(blocked && { blockedKeys: 'Blocked keys' }) }
     const needsNames = topic === undefined && summaries.unsupported.length > 0
     const others = needsNames ? await allConsumerGroups(admin) : []
     const names = [...new Set([...summaries.metrics.keys(), ...others])]
-    return viewOf('Consumer group', GROUP_METRICS, names, summaries, options)
+    return viewOf('Consumer group', headings, names, summaries, options)
   },
 }
 

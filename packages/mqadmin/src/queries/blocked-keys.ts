@@ -9,6 +9,7 @@ import { amount, durationText, numberText } from '../client/text.ts'
 import { formatTime } from '../client/time.ts'
 import { columns, type Section } from '../client/view.ts'
 import type { BlockedReport, OnBroker } from './consumer-groups.ts'
+import type { Broker } from './queries.ts'
 
 const MAX_LISTED_KEYS = 20
 const MAX_KEY_CHARACTERS = 80
@@ -45,9 +46,32 @@ export async function blockedKeysAt(
   }
 }
 
+/** By consumer group. It is a lower bound, because not every leader can report them. */
+export async function blockedKeyCounts(
+  admin: Admin,
+  brokers: readonly Broker[],
+  topic: string | undefined,
+): Promise<Map<string, number>> {
+  const request = { code: RequestCode.GET_BLOCKED_KEYS, ext: { topic, maxCount: 0 } }
+  const counts = new Map<string, number>()
+  const add = async (leader: string): Promise<void> => {
+    try {
+      const { groupCounts = [] } = readReport((await admin.invokeBroker(leader, request)).body)
+      for (const [group, count] of groupCounts)
+        counts.set(group, (counts.get(group) ?? 0) + Number(count))
+    } catch (error) {
+      if (!(error instanceof AdminError)) throw error
+    }
+  }
+  await Promise.all(brokers.flatMap(({ addresses }) => addresses.get(0) ?? []).map(add))
+  return counts
+}
+
 function readReport(body: Buffer): BlockedKeys {
   const report = asJsonObject(parseJsonBody(body), 'the blocked keys')
-  if (Array.isArray(report.keys) && Array.isArray(report.fullWindows))
+  const { keys, fullWindows, groupCounts = [] } = report
+  const hasCounts = Array.isArray(groupCounts) && groupCounts.every(Array.isArray)
+  if (Array.isArray(keys) && Array.isArray(fullWindows) && hasCounts)
     return report as unknown as BlockedKeys
   throw new AdminError('the broker sent a malformed list of blocked keys')
 }

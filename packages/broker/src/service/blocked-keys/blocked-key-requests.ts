@@ -70,20 +70,26 @@ export class BlockedKeyRequests implements BrokerService {
     const maxCount = Math.max(0, Math.min(extInt(ext, 'maxCount', DEFAULT_LISTED), MAX_LISTED))
     let oldest: Unnamed<BlockedKey>[] = []
     let blockedCount = 0
+    const counts = new Map<string, number>()
     const fullWindows: FullWindow[] = []
     for (const window of (yield* this.#windows(ticket)).all()) {
       yield
       if (!isWanted(window.queue, ext, allows)) continue
       const blocked = yield* this.#blockedIn(window, ext.key, allows)
       blockedCount += blocked.length
-      if (blocked.length > 0) oldest = oldest.concat(blocked).sort(byAge).slice(0, maxCount)
+      if (blocked.length > 0) {
+        const { group } = window.queue
+        counts.set(group, (counts.get(group) ?? 0) + blocked.length)
+        oldest = oldest.concat(blocked).sort(byAge).slice(0, maxCount)
+      }
       const full = fullWindows.length < MAX_LISTED ? fullWindowOf(context, window) : undefined
       if (full !== undefined) fullWindows.push(yield* this.#shown(full, allows))
     }
     const keys: BlockedKey[] = []
     for (const one of oldest) keys.push(yield* this.#shown(one, allows))
     requireServing(context)
-    const body: BlockedKeys = { nowMs: context.clock.wallMs(), blockedCount, keys, fullWindows }
+    const nowMs = context.clock.wallMs()
+    const body: BlockedKeys = { nowMs, blockedCount, groupCounts: [...counts], keys, fullWindows }
     return { code: ResponseCode.SUCCESS, body: Buffer.from(JSON.stringify(body)) }
   }
 
