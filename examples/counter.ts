@@ -47,7 +47,7 @@ Counts up, saves snapshots, deletes the entries that they cover, and restarts fr
 
 async function run(directory: string): Promise<void> {
   // With small files some of them are deleted even in this short run.
-  const options = { directory, segmentBytes: 16 * 1024 }
+  const options = { directory, segmentBytes: 4096 }
   const counter = new Counter()
   const machine = await openStateMachine(options, counter)
   console.log(`starting at ${await machine.read(() => counter.value)}`)

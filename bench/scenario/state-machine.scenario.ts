@@ -1,12 +1,17 @@
 /** The key-value store of the examples, against appends of the same commands that nobody reads. */
+import { fork } from 'node:child_process'
+import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { openStore, type Put, type Store } from '../../examples/key-value-store.ts'
-import { appendLoad, localMembers, openGroup } from '../load/append-load.ts'
+import { type LedgerOptions, type LedgerStatus, openLedger } from '@ringledger/engine'
+import { openStore, type Put } from '../../examples/key-value-store.ts'
+import { eventually } from '../../test/harness/eventually.ts'
+import { appendLoad, localMembers } from '../load/append-load.ts'
 import { type Context, numberParameter, type Scenario } from '../suite/scenario.ts'
 import { comparePairs } from './pairs.ts'
 
+const FOLLOWER = new URL('../load/store-follower.ts', import.meta.url)
 const KEYS = 10_000
 
 export const scenario: Scenario = {
@@ -17,19 +22,39 @@ export const scenario: Scenario = {
     const directory = mkdtempSync(join(tmpdir(), 'ringledger-bench-'))
     process.once('exit', () => rmSync(directory, { recursive: true, force: true }))
     const replicas = numberParameter(context, 'replicas')
-    const plain = await openGroup(join(directory, 'plain'), replicas, 'sync')
-    const members = await localMembers(replicas)
-    const stores = await Promise.all(
-      members.map(({ id }) => openStore({ directory, selfId: id, members })),
+    const ports = await localMembers(2 * replicas)
+    const optionsOf = (group: number, at: number): LedgerOptions => {
+      const members = ports.slice(group * replicas, (group + 1) * replicas)
+      const idAt = (number: number): string => members[number]?.id ?? ''
+      return {
+        directory,
+        members,
+        selfId: idAt(at),
+        preferredLeaderId: idAt(0),
+        electionTimeoutMs: 2_000,
+      }
+    }
+    const followers = Array.from({ length: replicas - 1 }, (_, at) =>
+      fork(
+        FOLLOWER,
+        [0, 1].map((group) => JSON.stringify(optionsOf(group, at + 1))),
+      ),
     )
-    await Promise.all(stores.map((store) => store.get('')))
-    const leader = stores.find(({ ledger }) => ledger.status().role === 'leader') as Store
-    const append = (put: Put) => plain.leader.append(Buffer.from(JSON.stringify(put)))
+    const plain = await openLedger(optionsOf(0, 0))
+    const store = await openStore(optionsOf(1, 0))
+    const isReady = ({ serving, peers }: LedgerStatus): boolean =>
+      serving && peers.every(({ matchIndex }) => matchIndex >= 0)
+    await eventually(
+      async () => [plain.status(), store.ledger.status()].every(isReady) || undefined,
+      { what: 'both leaders' },
+    )
+    const append = (put: Put) => plain.append(Buffer.from(JSON.stringify(put)))
     await comparePairs(context, {
       appends: (pair) => measure('appends', pair, append, context),
-      puts: (pair) => measure('puts', pair, (put) => leader.propose(put), context),
+      puts: (pair) => measure('puts', pair, (put) => store.propose(put), context),
     })
-    await Promise.all([plain, ...stores].map((one) => one.close()))
+    await Promise.all([plain.close(), store.close()])
+    await Promise.all(followers.map((one) => one.kill() && once(one, 'exit')))
   },
 }
 

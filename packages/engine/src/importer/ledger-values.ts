@@ -25,21 +25,27 @@ function checkPackable(value: unknown): void {
   for (const part of Object.values(value as object)) checkPackable(part)
 }
 
+export function jsonOf(value: unknown): string {
+  const text = JSON.stringify(value)
+  if (text !== undefined) return text
+  throw new TypeError(`${kindOf(value)} has no JSON representation`)
+}
+
+export function textOf(body: Uint8Array): string {
+  return (Buffer.isBuffer(body) ? body : Buffer.from(body)).toString()
+}
+
 const CODECS: Readonly<Record<string, ValueCodec<unknown>>> = {
   utf8: {
     encode(value) {
       if (typeof value === 'string') return Buffer.from(value)
       throw new TypeError(`it must be a string, not ${kindOf(value)}`)
     },
-    decode: (body) => Buffer.from(body.buffer, body.byteOffset, body.length).toString(),
+    decode: textOf,
   },
   json: {
-    encode(value) {
-      const text = JSON.stringify(value)
-      if (text !== undefined) return Buffer.from(text)
-      throw new TypeError(`${kindOf(value)} has no JSON representation`)
-    },
-    decode: (body) => JSON.parse(Buffer.from(body.buffer, body.byteOffset, body.length).toString()),
+    encode: (value) => Buffer.from(jsonOf(value)),
+    decode: (body) => JSON.parse(textOf(body)),
   },
   msgpack: {
     encode(value) {

@@ -34,6 +34,8 @@ export class LogReads {
   readonly #onWanted: () => void
   #waiters: Waiter[] = []
   #closed = false
+  /** Where the last read with an `untilIndex` ended. The next one usually starts there. */
+  #lastEnd: LogPoint | undefined
 
   constructor(committedLog: CommittedLog, state: LedgerStateReader, onWanted: () => void) {
     this.#committedLog = committedLog
@@ -140,6 +142,7 @@ export class LogReads {
         this.#throwIfEnded(signal)
       }
     }
+    this.#lastEnd = { index: reader.index, position: reader.position }
   }
 
   async #load(reader: EntryChain, limit: number): Promise<LogBlock | undefined> {
@@ -172,7 +175,11 @@ export class LogReads {
         if (!follow) return undefined
         await this.#waitBeyond(-1, from.index - 1, signal)
       }
-      const position = await this.#committedLog.positionOf(from.index)
+      const last = this.#lastEnd
+      // The padding after the last entry of a trimmed segment is gone.
+      const continues =
+        last?.index === from.index - 1 && last.position > this.#state.get(StateWord.firstPosition)
+      const position = continues ? last.position : await this.#committedLog.positionOf(from.index)
       return this.#committedLog.readerAt(position, from.index)
     }
     requireWhole('position', from.position)

@@ -146,7 +146,11 @@ export class SnapshotExchange {
     })
     const ask: PartRequest = { type: 'memberSnapshotAsk', from: selfId, to, term: 0, id, offset }
     tell(ask, NOTHING)
-    return await arrived.finally(() => this.#waiting.delete(id))
+    return await arrived.finally(() => {
+      this.#waiting.delete(id)
+      // `any` holds its sources weakly, so this use keeps the timeout from being collected.
+      signals.length = 0
+    })
   }
 
   async #respond({ from, id, offset }: PartRequest): Promise<void> {

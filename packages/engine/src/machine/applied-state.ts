@@ -6,7 +6,8 @@ import { assert, LedgerError } from '@ringledger/base'
 import { encodeSnapshot, type MachineSnapshot } from '@ringledger/io/internal'
 import { ENTRY_HEADER_BYTES } from '@ringledger/protocol'
 import { kindOf, wrongBody } from '../importer/arguments.ts'
-import type { Appended, ValueCodec } from '../shared/ledger.ts'
+import type { Appended } from '../shared/ledger.ts'
+import type { CommandFormat } from './command-format.ts'
 import type { StateMachine } from './state-machine.ts'
 
 export class AppliedState<Command, Result> {
@@ -16,29 +17,36 @@ export class AppliedState<Command, Result> {
   endPosition = 0
   #last: Pick<Appended, 'index' | 'term'> = { index: -1, term: 0 }
   readonly #machine: StateMachine<Command, Result>
-  readonly #codec: ValueCodec<Command>
+  readonly #format: CommandFormat<Command>
   readonly #halt: (reason: string, cause: unknown) => void
 
   /** `halt` is called synchronously, so that nothing reads or saves a half-changed state. */
   constructor(
     machine: StateMachine<Command, Result>,
-    codec: ValueCodec<Command>,
+    format: CommandFormat<Command>,
     halt: (reason: string, cause: unknown) => void,
   ) {
     this.#machine = machine
-    this.#codec = codec
+    this.#format = format
     this.#halt = halt
   }
 
-  apply(entry: Appended, body: Uint8Array): Result {
+  /** `callers` get the results, one for each command of the entry. */
+  apply(
+    entry: Appended,
+    body: Uint8Array,
+    callers?: readonly { resolve(result: Result): void }[],
+  ): void {
     assert(entry.index > this.index, 'each command is applied once')
     try {
-      const result = this.#machine.apply(this.#codec.decode(body), entry.index)
-      requireSynchronous(result)
+      this.#format.split(body).forEach((command, at) => {
+        const result = this.#machine.apply(command)
+        requireSynchronous(result)
+        callers?.[at]?.resolve(result)
+      })
       this.index = entry.index
       this.endPosition = entry.position + ENTRY_HEADER_BYTES + body.length
       this.#last = entry
-      return result
     } catch (error) {
       throw this.#failed(`entry ${entry.index} could not be applied`, error)
     }

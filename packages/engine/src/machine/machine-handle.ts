@@ -5,10 +5,11 @@
  */
 import { setTimeout as pause } from 'node:timers/promises'
 import { LedgerError, logEvent } from '@ringledger/base'
-import { checkOptions, kindOf, wrongBody, wrongSignal } from '../importer/arguments.ts'
+import { checkOptions, kindOf, wrongSignal } from '../importer/arguments.ts'
 import { AppendError } from '../importer/ledger-errors.ts'
-import type { Appended, Ledger, ValueCodec } from '../shared/ledger.ts'
+import type { Appended, Ledger } from '../shared/ledger.ts'
 import { AppliedState, messageOf } from './applied-state.ts'
+import type { CommandFormat, Encoded } from './command-format.ts'
 import { Progress } from './progress.ts'
 import { type Batch, MAX_PENDING, Proposals } from './proposals.ts'
 import { Snapshots, type SnapshotsDependencies } from './snapshots.ts'
@@ -17,7 +18,7 @@ import type { ReplicatedStateMachine, StateMachine } from './state-machine.ts'
 export interface MachineDependencies<Command, Result>
   extends Omit<SnapshotsDependencies, 'state' | 'progress'> {
   readonly machine: StateMachine<Command, Result>
-  readonly codec: ValueCodec<Command>
+  readonly format: CommandFormat<Command>
   readonly maxBodyBytes: number
   /** Called when the files are no longer used. */
   onClosed(): void
@@ -48,12 +49,12 @@ export class MachineHandle<Command, Result>
   #ended: ErrorOf | undefined
 
   constructor(dependencies: MachineDependencies<Command, Result>) {
-    const { ledger, machine, codec, maxBodyBytes } = dependencies
+    const { ledger, machine, format, maxBodyBytes } = dependencies
     const progress = this.#progress
     this.ledger = ledger
     this.#dependencies = dependencies
-    this.#state = new AppliedState(machine, codec, (reason, cause) => this.#fail(reason, cause))
-    this.#proposals = new Proposals(ledger, progress, maxBodyBytes)
+    this.#state = new AppliedState(machine, format, (reason, cause) => this.#fail(reason, cause))
+    this.#proposals = new Proposals(ledger, progress, format.join, maxBodyBytes)
     this.#snapshots = new Snapshots({ ...dependencies, state: this.#state, progress })
   }
 
@@ -65,6 +66,7 @@ export class MachineHandle<Command, Result>
         progress.committedIndex = index
         progress.notify()
       },
+      onSnapshotNeeded: () => this.#snapshots.saveAgain(),
       onHalted: (reason) => this.#halt(reason, undefined),
     })
     const { committed, role, failure } = this.ledger.status()
@@ -142,12 +144,9 @@ export class MachineHandle<Command, Result>
     if (wrong !== undefined) throw wrong
   }
 
-  #encode(command: Command): Uint8Array {
+  #encode(command: Command): Encoded {
     try {
-      const body = this.#dependencies.codec.encode(command)
-      const wrong = wrongBody(body, 'its encoding')
-      if (wrong !== undefined) throw wrong
-      return body
+      return this.#dependencies.format.encode(command)
     } catch (cause) {
       const text = `this command cannot be proposed: ${messageOf(cause)}`
       throw new AppendError('BAD_REQUEST', text, false, undefined, { cause })
@@ -171,17 +170,13 @@ export class MachineHandle<Command, Result>
   #readableIndex(): number {
     const batch = this.#proposals.oldest
     if (batch === undefined) return this.#progress.committedIndex
-    const first = batch.appended?.[0]
-    return first === undefined ? batch.afterIndex : first.index - 1
+    return batch.appended === undefined ? batch.afterIndex : batch.appended.index - 1
   }
 
   /** The leader has the bodies of its own proposals, so it does not read them back. */
-  #applyBatch(batch: Batch<Result>, appended: readonly Appended[]): void {
-    batch.proposals.forEach(({ body, resolve, reject }, at) => {
-      const entry = appended[at] as Appended
-      if (entry.index > this.#state.index) resolve(this.#state.apply(entry, body))
-      else reject(resultLost())
-    })
+  #applyBatch(batch: Batch<Result>, entry: Appended): void {
+    if (entry.index > this.#state.index) this.#state.apply(entry, batch.body, batch.proposals)
+    else for (const { reject } of batch.proposals) reject(resultLost())
     this.#proposals.remove(batch)
   }
 

@@ -5,10 +5,11 @@ import { storeLayout } from '@ringledger/io'
 import { ENTRY_HEADER_BYTES } from '@ringledger/protocol'
 import { kindOf } from '../importer/arguments.ts'
 import { settingsOf } from '../importer/ledger-options.ts'
-import { codecOf, withoutEncoding } from '../importer/ledger-values.ts'
+import { withoutEncoding } from '../importer/ledger-values.ts'
 import { IN_MEMORY, inMemory } from '../importer/memory-directory.ts'
 import { openLedger, warnOfErrors } from '../importer/open-ledger.ts'
 import { isWitness } from '../shared/settings.ts'
+import { formatOf } from './command-format.ts'
 import { MachineHandle } from './machine-handle.ts'
 import type { ReplicatedStateMachine, StateMachine, StateMachineOptions } from './state-machine.ts'
 
@@ -24,7 +25,7 @@ export async function openStateMachine<Command, Result>(
   machine: StateMachine<Command, Result>,
 ): Promise<ReplicatedStateMachine<Command, Result> & AsyncDisposable> {
   checkArguments(options, machine)
-  const codec = codecOf(options.valueEncoding ?? 'json')
+  const format = formatOf(options.valueEncoding ?? 'json')
   const given = withoutEncoding(options)
   const memory = given.directory === IN_MEMORY ? inMemory(given) : undefined
   const ledgerOptions = memory?.options ?? given
@@ -41,7 +42,7 @@ export async function openStateMachine<Command, Result>(
       directory: storeLayout(settings.store).directory,
       ledger: await openLedger({ ...ledgerOptions, snapshot }),
       machine,
-      codec,
+      format,
       log: options.log ?? warnOfErrors,
       segmentBytes: settings.segmentBytes,
       maxBodyBytes: settings.maxEntryBytes - ENTRY_HEADER_BYTES,

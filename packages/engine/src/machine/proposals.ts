@@ -1,34 +1,36 @@
 /**
- * The proposals that wait for their results. Those of one turn of the event loop are appended as a
- * batch. Invariants: batches are kept in log order; their number and size are bounded.
+ * The proposals that wait for their results. Those of one turn of the event loop form a batch,
+ * which is one entry. Invariants: batches are kept in log order; their number and size are bounded.
  */
 import { AppendError, abortError } from '../importer/ledger-errors.ts'
 import type { Appended, Ledger } from '../shared/ledger.ts'
+import type { CommandFormat, Encoded } from './command-format.ts'
 import type { Progress } from './progress.ts'
 
 export const MAX_PENDING = 16_384
 const MAX_PENDING_BYTES: number = 8 * 1024 * 1024
-const MAX_BATCH_PROPOSALS = 128
-const MAX_BATCH_BYTES: number = 256 * 1024
+const MAX_BATCH_BYTES: number = 32 * 1024
 
 interface Proposal<Result> {
-  readonly body: Uint8Array
+  readonly command: Encoded
   resolve(result: Result): void
   reject(error: unknown): void
 }
 
 export interface Batch<Result> {
   readonly proposals: readonly Proposal<Result>[]
+  readonly body: Uint8Array
   readonly sizeBytes: number
   /** This was committed before the batch was sent, so the batch comes after it. */
   readonly afterIndex: number
   /** Undefined until the batch is acknowledged. */
-  appended: readonly Appended[] | undefined
+  appended: Appended | undefined
 }
 
 export class Proposals<Result> {
   readonly #ledger: Ledger
   readonly #progress: Progress
+  readonly #join: CommandFormat<unknown>['join']
   readonly #batchLimitBytes: number
   readonly #sent = new Set<Batch<Result>>()
   #unsent: Proposal<Result>[] = []
@@ -36,7 +38,13 @@ export class Proposals<Result> {
   #pending = 0
   #pendingBytes = 0
 
-  constructor(ledger: Ledger, progress: Progress, maxBodyBytes: number) {
+  constructor(
+    ledger: Ledger,
+    progress: Progress,
+    join: CommandFormat<unknown>['join'],
+    maxBodyBytes: number,
+  ) {
+    this.#join = join
     this.#ledger = ledger
     this.#progress = progress
     // A command that is too large gets a batch of its own, so that it fails alone.
@@ -48,20 +56,20 @@ export class Proposals<Result> {
   }
 
   /** @throws AppendError BUSY, ABORTED */
-  add(body: Uint8Array, signal: AbortSignal | undefined): Promise<Result> {
+  add(command: Encoded, signal: AbortSignal | undefined): Promise<Result> {
     if (signal?.aborted) throw aborted(signal, false)
     if (this.#pending >= MAX_PENDING || this.#pendingBytes >= MAX_PENDING_BYTES) {
       const text = `${this.#pending} proposals are in flight: wait until some have resolved`
       throw new AppendError('BUSY', text, false)
     }
-    const isFull = this.#unsent.length === MAX_BATCH_PROPOSALS
-    if (isFull || this.#unsentBytes + body.length > this.#batchLimitBytes) this.send()
+    const sizeBytes = Buffer.byteLength(command) + 1
+    if (this.#unsentBytes + sizeBytes > this.#batchLimitBytes) this.send()
     if (this.#unsent.length === 0) process.nextTick(this.send)
     const { promise, resolve, reject } = Promise.withResolvers<Result>()
-    this.#unsent.push({ body, resolve, reject })
-    this.#unsentBytes += body.length
+    this.#unsent.push({ command, resolve, reject })
+    this.#unsentBytes += sizeBytes
     this.#pending += 1
-    this.#pendingBytes += body.length
+    this.#pendingBytes += sizeBytes
     if (signal === undefined) return promise
     const onAbort = (): void => reject(aborted(signal, true))
     signal.addEventListener('abort', onAbort)
@@ -71,7 +79,7 @@ export class Proposals<Result> {
   readonly send = (): void => {
     if (this.#unsent.length === 0) return
     const batch = this.#takeUnsent()
-    this.#ledger.appendBatch(batch.proposals.map(({ body }) => body)).then(
+    this.#ledger.append(batch.body).then(
       (appended) => {
         batch.appended = appended
         this.#progress.notify()
@@ -97,6 +105,7 @@ export class Proposals<Result> {
   #takeUnsent(): Batch<Result> {
     const batch = {
       proposals: this.#unsent,
+      body: this.#join(this.#unsent.map(({ command }) => command)),
       sizeBytes: this.#unsentBytes,
       afterIndex: this.#progress.committedIndex,
       appended: undefined,

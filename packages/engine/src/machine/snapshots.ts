@@ -41,7 +41,7 @@ export class Snapshots {
   #savedIndex = -1
   /** A new replica saves at once: the file tells a backup that the log alone is not enough. */
   #duePosition = 0
-  #restores = 0
+  #resets = 0
   #served: MachineSnapshot | undefined
   #writing: Promise<void> | undefined
   #isSealed = false
@@ -89,6 +89,15 @@ export class Snapshots {
         retryMs = Math.min(4 * retryMs, MAX_SAVE_RETRY_MS)
       }
     }
+  }
+
+  /** After a reset of the log, the saved snapshot may end before it. */
+  saveAgain(): void {
+    const { state, progress } = this.#dependencies
+    if (!this.reachesLog(state)) return
+    this.#resets += 1
+    this.#duePosition = 0
+    progress.notify()
   }
 
   /** Ends all writing, which must not outlast the ledger's lock of the directory. */
@@ -150,8 +159,7 @@ export class Snapshots {
   #install(snapshot: MachineSnapshot, from: string): void {
     const { state, log } = this.#dependencies
     state.restore(snapshot)
-    this.#restores += 1
-    this.#duePosition = 0
+    this.saveAgain()
     log('info', `restored the snapshot of ${from} at index ${snapshot.index}`)
   }
 
@@ -175,14 +183,14 @@ export class Snapshots {
   async #save(): Promise<void> {
     const { ledger, state, progress, directory } = this.#dependencies
     progress.stopped.throwIfAborted()
-    const restores = this.#restores
+    const resets = this.#resets
     const snapshot = state.capture()
     await progress.until(() => progress.committedIndex >= snapshot.index)
     if (this.#isSealed) return
     this.#writing = writeSnapshot(directory, snapshot)
     await this.#writing
     // A state that was fetched meanwhile is still due.
-    if (restores !== this.#restores) return
+    if (resets !== this.#resets) return
     // The entries since the previous snapshot stay, so that a short lag needs no transfer.
     const throughIndex = Math.min(this.#savedIndex, this.#replicatedIndex())
     this.#onSaved(snapshot)

@@ -53,7 +53,7 @@ const add = (machine, count) => Promise.all(Array.from({ length: count }, () => 
 const idOf = (machine) => machine.ledger.status().selfId
 
 async function growUntilTrimmed(machine, beyondIndex = 0) {
-  while (machine.ledger.status().first.index <= beyondIndex) await add(machine, 50)
+  while (machine.ledger.status().first.index <= beyondIndex) await add(machine, 500)
   return await machine.total()
 }
 
@@ -130,7 +130,7 @@ test('nothing is trimmed while snapshots fail', async (t) => {
   const { open, lines } = await scene(t)
   let state = 'no bytes'
   const machine = await open({}, { snapshot: () => state })
-  for (let round = 0; round < 5; round++) await add(machine, 100)
+  for (let round = 0; round < 10; round++) await add(machine, 1_000)
   assert.match(lines.join(), /not trimmed: snapshot must return a Buffer/)
   assert.equal(machine.ledger.status().first.index, 0)
   state = Buffer.alloc(1)
@@ -147,7 +147,7 @@ test('a corrupt or too recent snapshot is never used, and a backup has its own',
   await backupLedger(options, { to })
   const again = await open()
   assert.equal(await again.total(), total)
-  await growUntilTrimmed(again, again.appliedIndex + 50)
+  await growUntilTrimmed(again, again.appliedIndex + 10)
   await again.close()
   cpSync(fileOf('n0'), recent)
   flipLastBit(fileOf('n0'))
@@ -174,7 +174,7 @@ test('a leader without a state fetches it, and proposals without a majority are 
   await assert.rejects(follower.propose(1), { code: 'NOT_LEADER', leaderId: idOf(leader) })
   await follower.close()
   flipLastBit(fileOf(selfId))
-  const total = await growUntilTrimmed(leader, 100)
+  const total = await growUntilTrimmed(leader, 20)
   await other.total()
   isRefused = true
   const back = await open({ selfId })
@@ -211,8 +211,8 @@ test('beside a witness, the leader keeps the entries that the other replica lack
   const [leader, follower] = await leaderFirst([await open(), await open({ selfId: 'n1' })])
   await until(() => opened[0].status().committed.index >= 0 && !opened[0].status().healing)
   await follower.close()
-  for (let round = 0; round < 10; round++) await add(leader, 100)
+  for (let round = 0; round < 10; round++) await add(leader, 1_000)
   assert.equal(leader.ledger.status().first.index, 0)
-  assert.equal(await (await open({ selfId: idOf(follower) })).total(), 1000)
+  assert.equal(await (await open({ selfId: idOf(follower) })).total(), 10_000)
   await growUntilTrimmed(leader)
 })

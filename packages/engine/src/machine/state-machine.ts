@@ -9,7 +9,7 @@ export interface StateMachine<Command, Result> {
    * the snapshot that it has restored. It must be synchronous and deterministic. To reject a
    * command, return a result that says so: an exception halts the replica.
    */
-  apply(command: Command, index: number): Result
+  apply(command: Command): Result
   /** Serializes the whole state, synchronously, into less than 1 GiB. The bytes are copied. */
   snapshot(): Uint8Array
   /** Replaces the whole state, synchronously. An exception halts the replica. */
@@ -19,7 +19,7 @@ export interface StateMachine<Command, Result> {
 }
 
 export interface StateMachineOptions<Command> extends Omit<LedgerOptions, 'snapshot'> {
-  /** How a command is stored in its entry. Default `json`. */
+  /** How commands are stored. Default `json`. */
   readonly valueEncoding?: ValueEncoding<Command>
 }
 
