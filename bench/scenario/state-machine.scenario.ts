@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { type LedgerOptions, type LedgerStatus, openLedger } from '@ringledger/engine'
 import { openStore, type Put } from '../../examples/key-value-store.ts'
 import { eventually } from '../../test/harness/eventually.ts'
-import { appendLoad, localMembers } from '../load/append-load.ts'
+import { freePorts } from '../../test/support/ports.ts'
 import { type Context, numberParameter, type Scenario } from '../suite/scenario.ts'
 import { comparePairs } from './pairs.ts'
 
@@ -22,9 +22,13 @@ export const scenario: Scenario = {
     const directory = mkdtempSync(join(tmpdir(), 'ringledger-bench-'))
     process.once('exit', () => rmSync(directory, { recursive: true, force: true }))
     const replicas = numberParameter(context, 'replicas')
-    const ports = await localMembers(2 * replicas)
+    const all = (await freePorts(2 * replicas)).map((port, at) => ({
+      id: `n${at}`,
+      host: '127.0.0.1',
+      port,
+    }))
     const optionsOf = (group: number, at: number): LedgerOptions => {
-      const members = ports.slice(group * replicas, (group + 1) * replicas)
+      const members = all.slice(group * replicas, (group + 1) * replicas)
       const idAt = (number: number): string => members[number]?.id ?? ''
       return {
         directory,
@@ -64,14 +68,16 @@ async function measure(
   write: (put: Put) => Promise<unknown>,
   context: Context,
 ): Promise<number> {
+  const value = 'x'.repeat(numberParameter(context, 'body'))
+  const startedMs = performance.now()
+  const endMs = startedMs + 1000 * context.seconds
   let count = 0
-  const { appendedPerSecond, processorPerAppendUs } = await appendLoad(
-    { append: (value: string) => write({ key: `key-${count++ % KEYS}`, value }) },
-    'x'.repeat(numberParameter(context, 'body')),
-    numberParameter(context, 'window'),
-    context.seconds,
-  )
-  const figures = { appendedPerSecond, processorPerAppendUs }
-  if (pair > 0) context.point({ group, at: pair, label: `${pair}`, figures })
-  return appendedPerSecond
+  const lane = async (): Promise<void> => {
+    while (performance.now() < endMs) await write({ key: `key-${count++ % KEYS}`, value })
+  }
+  await Promise.all(Array.from({ length: numberParameter(context, 'window') }, lane))
+  const acknowledgedPerSecond = (1000 * count) / (performance.now() - startedMs)
+  if (pair > 0)
+    context.point({ group, at: pair, label: `${pair}`, figures: { acknowledgedPerSecond } })
+  return acknowledgedPerSecond
 }

@@ -5,10 +5,11 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
+import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
-import { AppendError, openLedger } from 'ringledger'
+import { AppendError, openLedger, openStateMachine } from 'ringledger'
 import { LedgerClient } from 'ringledger/client'
 import { findStore, startLedgerServer, verifyStore } from 'ringledger/server'
 
@@ -68,6 +69,47 @@ async function serve() {
   await server.close()
 }
 
+/** A new replica gets its state from a snapshot, and keeps it over a restart. */
+async function replicateState() {
+  const servers = [0, 1].map(() => createServer().listen(0, '127.0.0.1'))
+  await Promise.all(servers.map((server) => once(server, 'listening')))
+  const [n0, n1] = servers.map((server, at) => ({
+    id: `n${at}`,
+    host: '127.0.0.1',
+    port: server.address().port,
+  }))
+  await Promise.all(servers.map((server) => once(server.close(), 'close')))
+  const open = async (self) => {
+    let total = 0
+    const options = {
+      directory: join(root, 'state'),
+      segmentBytes: 4096,
+      selfId: self.id,
+      members: [self],
+      joins: self === n1,
+    }
+    const machine = await openStateMachine(options, {
+      apply: (text) => (total += text.length),
+      snapshot: () => Buffer.from(`${total}`),
+      restore(bytes) {
+        total = Number(bytes)
+      },
+    })
+    return Object.assign(machine, { total: () => machine.read(() => total) })
+  }
+  const first = await open(n0)
+  let total = 0
+  while (first.ledger.status().first.index < 20) total = await first.propose('x'.repeat(1_000))
+  for (const isNew of [true, false]) {
+    const second = await open(n1)
+    if (isNew) await first.ledger.addMember(n1, { learner: true })
+    assert.equal(await second.total(), total)
+    await second.close()
+  }
+  await first.close()
+}
+
+await replicateState()
 await restart()
 await importAndTrim()
 await leaveThread()
