@@ -11,10 +11,9 @@ import { BrokerWorkload } from './broker-workload.ts'
 import { EngineWorkload } from './engine-workload.ts'
 import type { Line } from './history.ts'
 import { LineLink } from './line-link.ts'
-import type { Target } from './members.ts'
 
 export interface ClientsConfig {
-  readonly target: Target
+  readonly target: 'engine' | 'broker' | 'store'
   readonly clients: number
   readonly seed: number
   readonly nodes: readonly { readonly id: string; readonly host: string; readonly port: number }[]

@@ -2,9 +2,8 @@
 import { createServer, type Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { AppendError } from '../../packages/engine/src/index.ts'
-import type { NodeConfig } from './node.ts'
 
-export function serveLines({ clientHost, clientPort }: NodeConfig, respond): void {
+export function serveLines({ clientHost, clientPort }, respond): void {
   createServer((socket) => serve(respond, socket)).listen({ host: clientHost, port: clientPort })
 }
 

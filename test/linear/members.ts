@@ -15,7 +15,7 @@ import type { Lab, LabNode } from './lab.ts'
 import { MUTATION_VARIABLE } from './mutations.ts'
 import type { NodeConfig } from './node.ts'
 
-export type Target = 'engine' | 'broker' | 'store'
+export type Target = ClientsConfig['target']
 
 const PORTS: Readonly<Record<Target, { peers: number; clients: number }>> = {
   engine: { peers: 7001, clients: 7002 },

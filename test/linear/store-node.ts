@@ -1,6 +1,6 @@
 /**
- * A replica of the examples' key-value store, for histories. Its segments are so small that it trims
- * about every second, so most faults end with the transfer of a snapshot.
+ * A replica of the examples' key-value store, for histories. Its segments are so small that it
+ * trims about every second, and a replica that was away soon needs a snapshot.
  */
 import { openStore } from '../../examples/key-value-store.ts'
 import { eventually } from '../harness/eventually.ts'

@@ -273,9 +273,12 @@ function delivery(all: readonly Settings[]): ComponentChild {
     ...cellsOf(same[0]!),
     same.map(({ broker }) => broker).join(', '),
   ])
+  const scope = t(
+    'The backoff applies to gRPC push consumers. Remoting consumers set their order and retry limit in the client.',
+  )
   return html`<section class="card"><h2>${t('Order and retries')}</h2>
     ${table(DELIVERY_COLUMNS, rows, '')}
-    <p class="quiet">${t('The backoff applies to gRPC push consumers. Remoting consumers set their order and retry limit in the client.')}</p>
+    <p class="quiet">${scope}</p>
   </section>`
 }
 

@@ -136,7 +136,8 @@ function Checkboxes({ name, label, value = '', flags = [] }: Field): ComponentCh
     setChecked((all) => (all.includes(flag) ? all.filter((one) => one !== flag) : [...all, flag]))
   return html`<fieldset class="flags"><legend>${label}</legend>${flags.map(
     (flag) =>
-      html`<label><input type="checkbox" name=${name} value=${flag} checked=${checked.includes(flag)}
+      html`<label><input type="checkbox" name=${name} value=${flag}
+        checked=${checked.includes(flag)}
         required=${checked.length === 0} onChange=${() => toggle(flag)} /> ${flag}</label>`,
   )}</fieldset>`
 }

@@ -22,11 +22,14 @@ interface Tail {
 export function TailView({ topic }: { topic: string }): ComponentChild {
   const [isPaused, setPaused] = useState(false)
   const shown = useRef<Tail | undefined>(undefined)
+  // The request in flight is aborted only after the next paint.
+  const isFrozen = useRef(false)
+  isFrozen.current = isPaused
   const load = async (signal: AbortSignal): Promise<void> => {
     if (document.hidden) return
     const { messages = [], skippedCount = 0, cursor = {} } = shown.current ?? {}
     const step = await tail<Tail>(topic, cursor, signal)
-    if (signal.aborted) return
+    if (signal.aborted || isFrozen.current) return
     shown.current = {
       ...step,
       messages: [...step.messages, ...messages].slice(0, MAX_ROWS),
@@ -37,8 +40,10 @@ export function TailView({ topic }: { topic: string }): ComponentChild {
   return html`
     <p><a href=${`#/topics/${encodeURIComponent(topic)}`}>${topic}</a></p>
     <div class="row"><h1>${t('Live tail')}</h1>
-      <button onClick=${() => setPaused(!isPaused)}>${t(isPaused ? 'Resume' : 'Pause')}</button></div>
-    <section class="card results">${renderResponse({ value: shown.current, error }, content)}</section>`
+      <button onClick=${() => setPaused(!isPaused)}>${t(isPaused ? 'Resume' : 'Pause')}</button>
+    </div>
+    <section class="card results">
+      ${renderResponse({ value: shown.current, error }, content)}</section>`
 }
 
 function content({ messages, skippedCount, errors }: Tail): ComponentChild {
