@@ -3,12 +3,12 @@
  * Invariant: after a crash the file is the old snapshot or the new one, and no byte of it is used
  * before its checksum was verified.
  */
-import { readFileSync, statSync } from 'node:fs'
-import { rename, rm } from 'node:fs/promises'
+import { readFileSync, renameSync, statSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { LedgerError } from '@ringledger/base'
-import { syncDirectory } from '@ringledger/base/internal'
+import { retryWhileInUse, syncDirectory } from '@ringledger/base/internal'
 import { withDiskErrors, writeNewFile } from './copy-file.ts'
 import { ifPresent } from './open-segments.ts'
 
@@ -83,7 +83,7 @@ export function writeSnapshot(directory: string, { bytes }: MachineSnapshot): Pr
     try {
       await rm(draft, { force: true })
       await writeNewFile(draft, bytes)
-      await rename(draft, path)
+      retryWhileInUse(() => renameSync(draft, path))
     } catch (error) {
       // On a full disk, the log needs the space.
       await rm(draft, { force: true })
