@@ -167,15 +167,17 @@ export class TestBroker {
         changeGroups: (id, change) => this.groupChanges.push({ id, change }),
         lookUp: (id, request) => this.lookups.push({ id, request }),
         probeBucket: () => this.#probeBucket(),
-        metrics: (piece, isLast) => {
-          this.metricPieces.push(piece)
-          if (isLast) this.metricsDone += 1
-        },
+        metrics: (piece, isLast) => this.#onMetrics(piece, isLast),
         history: (progress) => this.historyProgress.push(progress),
         log: (_level, line) => this.logLines.push(line),
       },
     })
     return { store: store as BrokerStore & StoreWithHistory, agent }
+  }
+
+  #onMetrics(piece: SamplePiece, isLast: boolean): void {
+    this.metricPieces.push(piece)
+    if (isLast) this.metricsDone += 1
   }
 
   #probeBucket(): void {
