@@ -16,6 +16,7 @@ import { type Cell, exists, KIND_NAMES, measureCell, PROTOCOLS, settingsFor } fr
 
 interface Variant {
   readonly mode: AccessMode
+  readonly checkout: string | undefined
   readonly broker: KindBroker
   readonly rounds: MetricsSnapshot[]
 }
@@ -43,8 +44,8 @@ export const scenario: Scenario = {
     const ratios = new Map<string, number>()
     for (const [at, cell] of cells.entries()) {
       const variants = await measureVariants(cell, context)
-      for (const { mode, rounds } of variants) {
-        const label = `${cell.kind}, ${mode}`
+      for (const { mode, checkout, rounds } of variants) {
+        const label = `${cell.kind}, ${mode}${checkout === undefined ? '' : ', other'}`
         context.point({ group: cell.protocol, at, label, figures: medians(rounds) })
         if (rounds.some(({ visibleShare }) => visibleShare !== 1)) {
           context.missed([`${cell.protocol} ${label}: visible and acknowledged messages differ`])
@@ -60,18 +61,17 @@ async function measureVariants(cell: Cell, context: Context): Promise<Variant[]>
   const { parameters, quick, seconds } = context
   const [replicas] = someOf('with replicas', parameters.replicas, ['1', '3'])
   const nodes = replicas === '3' ? 3 : 1
-  const settings = {
-    threads: process.env[LAYOUT_VARIABLE] || 'separate',
-    ...settingsFor(cell),
-    ...context.settings,
-  }
+  const common = { threads: process.env[LAYOUT_VARIABLE] || 'separate', ...settingsFor(cell) }
   const variants: Variant[] = []
   try {
     for (const mode of someOf('with access', parameters.access, ACCESS_MODES)) {
-      context.show(`${cell.protocol} ${cell.kind}, ${mode}: starting`)
-      const broker = await startBroker({ mode, nodes, settings, counts: 'optimized' })
-      variants.push({ mode, broker, rounds: [] })
-      if (!quick) await measureCell(broker, cell, numberParameter(context, 'warmSeconds'))
+      for (const checkout of new Set([undefined, context.checkout])) {
+        context.show(`${cell.protocol} ${cell.kind}, ${mode}: starting`)
+        const settings = { ...common, ...(checkout === undefined && context.settings) }
+        const broker = await startBroker({ mode, nodes, settings, checkout, counts: 'optimized' })
+        variants.push({ mode, checkout, broker, rounds: [] })
+        if (!quick) await measureCell(broker, cell, numberParameter(context, 'warmSeconds'))
+      }
     }
     for (let round = 1; round <= context.rounds; round++) {
       for (const { mode, broker, rounds } of round % 2 === 1 ? variants : variants.toReversed()) {
@@ -85,12 +85,23 @@ async function measureVariants(cell: Cell, context: Context): Promise<Variant[]>
   }
 }
 
-/** Higher is better for users or TLS. */
+/** Higher is better for this checkout, and for users or TLS. */
 function addRatios(cell: string, variants: readonly Variant[], ratios: Map<string, number>): void {
-  const plain = variants.find(({ mode }) => mode === 'plain')
-  for (const { mode, rounds } of variants) {
-    if (plain === undefined || mode === 'plain') continue
-    const ofRounds = rounds.map(({ allUs }, at) => Number(plain.rounds[at]?.allUs) / Number(allUs))
-    ratios.set(`${cell}, CPU time, plain / ${mode}`, median(ofRounds))
+  const add = (name: string, metric: string, above: Variant | undefined, below: Variant): void => {
+    if (above === undefined || above === below) return
+    const of = ({ rounds }: Variant, at: number): number => rounds[at]?.[metric] ?? Number.NaN
+    ratios.set(
+      `${cell}, ${name}`,
+      median(above.rounds.map((_, at) => of(above, at) / of(below, at))),
+    )
+  }
+  const own = variants.filter(({ checkout }) => checkout === undefined)
+  const plain = own.find(({ mode }) => mode === 'plain')
+  for (const variant of own) {
+    const { mode } = variant
+    const other = variants.find((one) => one.mode === mode && one !== variant)
+    add(`CPU time, plain / ${mode}`, 'allUs', plain, variant)
+    add(`${mode}, CPU time, other / this`, 'allUs', other, variant)
+    add(`${mode}, broker thread, other / this`, 'brokerUs', other, variant)
   }
 }

@@ -31,7 +31,8 @@ export const scenario: Scenario = {
   plots: [],
   parameters: { loads: DEFAULT_LOADS.join(), access: 'plain', warmSeconds: '5' },
   run: async (context) => {
-    const names = someOf('with loads', context.parameters.loads, [...LOADS.keys()])
+    const loads = { pull: context.parameters.loads, pop: 'remoting-full', grpc: 'grpc-full' }
+    const names = someOf('with loads', loads[context.consumer], [...LOADS.keys()])
     const modes = someOf('with access', context.parameters.access, ACCESS_MODES)
     if (names.includes('end-to-end') && modes.some((mode) => mode !== 'plain')) {
       throw new Error('the load end-to-end runs only with access=plain')

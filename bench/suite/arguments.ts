@@ -55,7 +55,9 @@ For some benchmarks only:
   --checkout <directory>  scenario: runs the brokers of another installed checkout
                           peers checkout, failover: the one to compare with (the last release)
                           kinds due-timers: a checkout to compare with (none)
+                          kinds cost: the same; deprecated, use peers checkout
   --consumer <kind>       scenario: pull, pop or grpc (pull)
+                          peers checkout: deprecated, use --with loads
   --systems <list>        peers: some of apache,nats-synced,nats (all)
   --backlog <list>        catch-up: some of sparse,dense (all)
   --log-mib <n>           MiB of message bodies in the backlog's log (512)
@@ -90,6 +92,8 @@ const OPTIONS = {
   seconds: { type: 'string', default: '5' },
   rounds: { type: 'string', default: '5' },
   warm: { type: 'string', default: '60' },
+  /** @deprecated No benchmark reads it. */
+  messages: { type: 'string' },
   threads: { type: 'string' },
   json: { type: 'string' },
   html: { type: 'string' },
@@ -115,7 +119,7 @@ const COMPARED = ['peers/catch-up', 'peers/end-to-end', 'peers/headline']
 const CATCH_UP = ['scenario/catch-up', 'peers/catch-up', 'peers/headline']
 const OPERATIONS = ['transfer', 'follower-catch-up', 'client-pauses']
 const RECOVERY = ['scenario/failover', ...OPERATIONS.map((name) => `operations/${name}`)]
-const PAIRED = ['peers/checkout', 'peers/failover', 'kinds/due-timers']
+const PAIRED = ['peers/checkout', 'peers/failover', 'kinds/cost', 'kinds/due-timers']
 
 /** Other benchmarks reject these options, because ignoring one would give misleading results. */
 const TAKEN_BY = {
@@ -126,11 +130,10 @@ const TAKEN_BY = {
     ...PAIRED,
     'scenario/history',
     'kinds/apache',
-    'kinds/cost',
     'operations/distance',
   ],
   checkout: [...OWN, ...PAIRED],
-  consumer: [...OWN, 'scenario/history'],
+  consumer: [...OWN, 'scenario/history', 'peers/checkout'],
   systems: COMPARED,
   backlog: CATCH_UP,
   'log-mib': CATCH_UP,
