@@ -54,8 +54,10 @@ export class SlotAcks {
     return (ticket, call) => {
       const { queueId } = call
       if (queueId >= queueCount) return false
-      const queue = (queues[queueId] ??= this.#queueOf(topic, group, queueId))
-      return queue !== undefined && this.#take(ticket, call, queue)
+      const queue = queues[queueId] ?? this.#queueOf(topic, group, queueId)
+      if (queue === undefined || !this.#take(ticket, call, queue)) return false
+      queues[queueId] = queue
+      return true
     }
   }
 

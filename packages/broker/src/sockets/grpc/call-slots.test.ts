@@ -1,0 +1,103 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { RequestCode } from '@ringledger/protocol'
+import { GrpcCode } from '../../shared/grpc/status.ts'
+import { App, bodiesOf, messagesOf } from './grpc-app-fake.ts'
+import { GrpcCluster } from './grpc-cluster-fake.ts'
+
+const { OK, FORBIDDEN, HA_NOT_AVAILABLE } = GrpcCode
+const WANTED = { batchSize: 1, longPollingTimeout: 10_000, attemptId: 'first' }
+
+/** A consumer that has both of its slots, and an open message. */
+async function setUp(t) {
+  const cluster = new GrpcCluster(t)
+  const { a } = cluster
+  a.createTopic('T', '', 1)
+  a.admin(RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, {}, { groupName: 'G' })
+  await cluster.pass(250)
+  const headers = {}
+  const [app, producer] = [headers, { user: 'other' }].map((own) => new App(cluster, a, own))
+  for (const body of ['done', 'open']) await producer.send(body)
+  await app.ack(...(await app.receive(WANTED)))
+  const [open] = await app.receive(WANTED)
+  assert.equal(a.broker.agent.services.slots.size, 2)
+  return { cluster, a, app, producer, headers, open }
+}
+
+function callCountOf({ broker }) {
+  const kinds = [...broker.agent.context.requestTimes.kinds()]
+  const { counts } = kinds.find(({ request }) => request === 'grpc_call_for_leader')
+  return counts.reduce((sum, count) => sum + count)
+}
+
+test('calls with a slot pass no access gate, and count in the request metrics', async (t) => {
+  const { a, app, producer, open } = await setUp(t)
+  await producer.send('next')
+  const admit = t.mock.method(a.broker.agent.context.access.gate, 'admit')
+  const before = callCountOf(a)
+  const acknowledged = await app.ack(open)
+  assert.deepEqual(bodiesOf(await app.receive({ ...WANTED, attemptId: 'another' })), ['next'])
+  assert.deepEqual([admit.mock.callCount(), callCountOf(a) - before], [0, 2])
+  const repeated = await app.ack(open)
+  assert.equal(admit.mock.callCount(), 1)
+  assert.deepEqual(acknowledged.read('AckMessageResponse'), repeated.read('AckMessageResponse'))
+})
+
+test('a slot serves no wrong signature and no other user of its connection', async (t) => {
+  const { a, app, headers, open } = await setUp(t)
+  a.admin(RequestCode.AUTH_DELETE_ACL, { subject: 'User:other' })
+  const stale = open.systemProperties.receiptHandle.replace(/^\d+/, '7')
+  await app.ack({ systemProperties: { receiptHandle: stale } })
+  await app.receive()
+  assert.equal(a.broker.agent.services.slots.size, 2)
+  for (const user of ['shop:wrong', 'other', 'other']) {
+    headers.user = user
+    assert.deepEqual([(await app.ack(open)).code, (await app.poll()).code], [FORBIDDEN, FORBIDDEN])
+  }
+  headers.user = 'shop'
+  assert.equal((await app.ack(open)).code, OK)
+})
+
+test('a revocation applies to slots, and to a receive that waits in one', async (t) => {
+  const { a, app, producer, open } = await setUp(t)
+  const waiting = await app.poll(WANTED)
+  a.admin(RequestCode.AUTH_DELETE_ACL, { subject: 'User:shop' })
+  await producer.send('secret')
+  const calls = [waiting, await app.poll(WANTED), await app.ack(open)]
+  for (const { code } of calls) assert.equal(code, FORBIDDEN)
+})
+
+test('a cancelled receive of a slot leaves the next message to another', async (t) => {
+  const { app, producer } = await setUp(t)
+  app.channel.cancel(await app.poll(WANTED))
+  const waiting = await app.poll(WANTED)
+  await producer.send('next')
+  assert.deepEqual(bodiesOf(messagesOf(waiting)), ['next'])
+})
+
+test('an acknowledgement of a slot reports a failed record in its entry', async (t) => {
+  const { a, app, open } = await setUp(t)
+  a.broker.port.failWith = () => 'DISK_FULL'
+  const [{ status, entries }] = (await app.ack(open)).read('AckMessageResponse')
+  const results = entries.map((entry) => [entry.messageId, entry.status.code])
+  assert.deepEqual([status.code, results], [HA_NOT_AVAILABLE, [['open', HA_NOT_AVAILABLE]]])
+})
+
+test('a consumer group that becomes ordered uses the attempt id of each receive', async (t) => {
+  const { a, app, producer, open } = await setUp(t)
+  await app.ack(open)
+  const config = { groupName: 'G', consumeMessageOrderly: true }
+  a.admin(RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, {}, config)
+  await producer.send('next')
+  assert.deepEqual(bodiesOf(await app.receive({ ...WANTED, attemptId: 'second' })), ['next'])
+  assert.equal((await app.poll({ ...WANTED, attemptId: 'third' })).code, undefined)
+})
+
+test('unused slots and cursors end', async (t) => {
+  const { a, app, open } = await setUp(t)
+  const { broker } = a
+  await app.ack(open)
+  for (let sweep = 0; sweep < 2; sweep++) broker.advance(60_000)
+  assert.equal(broker.agent.services.slots.size, 0)
+  assert.equal(broker.store.queues.find('T', 0).waiters, 0)
+})
