@@ -129,6 +129,11 @@ export class Isolation {
     held.add(delivery, this.#context.clock.monotonicMs())
   }
 
+  /** No consumer group has a suspect. */
+  get isIdle(): boolean {
+    return this.#watches.size === 0
+  }
+
   get nextMs(): number {
     if (this.#watches.size === 0) return Number.POSITIVE_INFINITY
     return this.#hasTurnedAway ? 0 : this.#sweepAtMs

@@ -17,6 +17,7 @@ import { appendFailure } from '../messages/put-message.ts'
 import type { Receiver } from '../quotas/quotas.ts'
 import { afterFetch } from '../scan/after-fetch.ts'
 import type { CheckpointLog } from './checkpoint-log.ts'
+import { isCaughtUp } from './cursors.ts'
 import { holdBack } from './held-back-pops.ts'
 import type { Isolation } from './isolation.ts'
 import type { PopCursor } from './long-polling.ts'
@@ -77,12 +78,36 @@ export class PopDelivery {
   }
 
   /** Responds immediately or after a long poll. */
-  pop(pop: Pop, ticket: Ticket, isFirst = true): void {
+  pop(pop: Pop, ticket: Ticket): void {
     if (ticket.oneWay) return
+    const nowMs = this.#notePop(pop)
+    if (this.#hasNothing(pop, ticket, nowMs)) this.#wait(pop, ticket, NOTHING, nowMs)
+    else this.#search(pop, ticket, true, nowMs)
+  }
+
+  /** Returns the monotonic time. */
+  #notePop({ topic, group }: Pop): number {
+    const nowMs = this.#context.clock.monotonicMs()
+    this.#context.readers.notePop(topic.topicName, group, nowMs)
+    return nowMs
+  }
+
+  /** Whether the pop can only wait, as most pops of a consumer that keeps up do. */
+  #hasNothing(pop: Pop, { connectionId }: Ticket, nowMs: number): boolean {
+    const { connections, popLongPolls } = this.#context
+    if (pop.isOrdered || !this.#isolation.isIdle || !connections.has(connectionId)) return false
+    const cursor = popLongPolls.cursors.find(pop.topic.topicName, pop.group)
+    if (cursor === undefined) return false
+    pop.cursor = cursor
+    cursor.isUsed = true
+    if (!this.#withPositions(cursor, nowMs).allQueues.every(isCaughtUp)) return false
+    return !this.#log.limit.isFull(pop.group)
+  }
+
+  /** `isFirst`: no quota has delayed the pop yet. */
+  #search(pop: Pop, ticket: Ticket, isFirst: boolean, nowMs: number): void {
     const { clock, connections, popLongPolls, quotas, settings, topics } = this.#context
     const { topicName } = pop.topic
-    const nowMs = clock.monotonicMs()
-    this.#context.readers.notePop(topicName, pop.group, nowMs)
     const scan = this.#scanOf(pop)
     const order = scan.drawOrder()
     const read = (): PopScanResult | undefined => {
@@ -105,12 +130,13 @@ export class PopDelivery {
       return scan.run(limits === most ? pop : { ...pop, ...limits }, order, true, allowance, cursor)
     }
     afterFetch(this.#context, ticket, read, (found) => {
+      const { limit } = this.#log
       // The message that woke this pop is still there for others.
       if (found === undefined) popLongPolls.wakeOne(topicName, pop.group, pop.queueId)
       else if (found.queues.length > 0) this.#deliver(pop, ticket, found)
       else if (found.neededBytes) this.#holdBack(pop, ticket, found.neededBytes)
-      else if (!this.#log.limit.isFull(pop.group)) this.#wait(pop, ticket, found)
-      else this.#reject(pop, ticket, this.#log.limit.reject(pop.group))
+      else if (limit.isFull(pop.group)) this.#reject(pop, ticket, limit.reject(pop.group))
+      else this.#wait(pop, ticket, found, clock.monotonicMs())
       return undefined
     })
   }
@@ -161,10 +187,10 @@ export class PopDelivery {
     this.#reject(pop, ticket, NO_MEMORY_REMARK)
   }
 
-  #wait(pop: Pop, ticket: Ticket, found: PopScanResult): void {
+  #wait(pop: Pop, ticket: Ticket, found: PopScanResult, nowMs: number): void {
     const { restCount, hasUnread, delayMs, isOverQuota } = found
     const { role, popLongPolls, clock } = this.#context
-    const isOver = clock.monotonicMs() >= pop.deadlineMs || role.isDraining
+    const isOver = nowMs >= pop.deadlineMs || role.isDraining
     const isWaiting = !isOver && this.#hold(pop, ticket, delayMs)
     if (isWaiting) {
       // The rest is read in the next round, after other requests.
@@ -198,7 +224,9 @@ export class PopDelivery {
       return
     }
     const pop = topic === suspended.topic ? suspended : { ...suspended, topic }
-    respondLater(this.#context, ticket, () => this.pop(pop, ticket, isFirst))
+    respondLater(this.#context, ticket, () =>
+      this.#search(pop, ticket, isFirst, this.#notePop(pop)),
+    )
   }
 
   #deliver(pop: Pop, ticket: Ticket, found: PopScanResult): void {

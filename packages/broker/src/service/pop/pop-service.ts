@@ -266,6 +266,11 @@ export class PopService implements BrokerService {
     return this.#leading.early
   }
 
+  /** The monotonic time from which the next checkpoints are written. */
+  get roundDueMs(): number {
+    return this.#leading?.log.dueMs ?? 0
+  }
+
   /** How many append results of POP's records this term has had. */
   get resultCount(): number {
     return this.#leading?.log.resultCount ?? 0

@@ -101,3 +101,14 @@ test('unused slots and cursors end', async (t) => {
   assert.equal(broker.agent.services.slots.size, 0)
   assert.equal(broker.store.queues.find('T', 0).waiters, 0)
 })
+
+test('a receive of a slot is validated again, and its rejection is recorded', async (t) => {
+  const { a, app } = await setUp(t)
+  const { context, services } = a.broker.agent
+  const note = t.mock.method(context.stats.rejectedClients, 'noteStatus')
+  context.settings.brokerPermission = 2
+  assert.equal(services.slots.size, 2)
+  assert.equal((await app.poll(WANTED)).code, FORBIDDEN)
+  const subjects = note.mock.calls.map((call) => call.arguments[0])
+  assert.deepEqual(subjects, [{ code: RequestCode.POP_MESSAGE, topic: 'T', group: 'G' }])
+})
