@@ -93,6 +93,11 @@ export class ClientDriver {
     return longestMs
   }
 
+  /** Resolves when the process has ended, and all its lines were read. */
+  closed(): Promise<void> {
+    return this.#process.closed()
+  }
+
   /** Kills the process: its connections just close. */
   async kill(): Promise<void> {
     await this.#process.end('SIGKILL')

@@ -3,6 +3,7 @@ package example;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -78,9 +79,11 @@ public final class Example {
         .setAwaitDuration(Duration.ofSeconds(5))
         .build();
     while (!RECEIVED.contains("shipped")) {
+      Set<String> failedGroups = new HashSet<>();
       for (MessageView message : orders.receive(16, Duration.ofSeconds(30))) {
-        if (!process(message)) break;
-        orders.ack(message);
+        String group = message.getMessageGroup().orElse("");
+        if (!failedGroups.contains(group) && process(message)) orders.ack(message);
+        else failedGroups.add(group);
       }
     }
 

@@ -178,6 +178,12 @@ func push(given values) error {
 	listener := &rocketmq.FuncMessageListener{
 		Consume: func(message *rocketmq.MessageView) rocketmq.ConsumerResult {
 			report(member, message)
+			if message.GetKeys()[0] == "crashes" {
+				os.Exit(1)
+			}
+			if given["hangs"] != "" {
+				select {}
+			}
 			if fails(message) {
 				return rocketmq.FAILURE
 			}

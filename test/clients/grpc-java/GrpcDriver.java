@@ -225,6 +225,7 @@ public final class GrpcDriver {
             .setMessageListener(
                 message -> {
                   report(member, message);
+                  if (message.getKeys().contains("crashes")) Runtime.getRuntime().halt(1);
                   boolean isDone = message.getDeliveryAttempt() > failuresOf(message, failures);
                   return isDone ? ConsumeResult.SUCCESS : ConsumeResult.FAILURE;
                 })

@@ -126,6 +126,7 @@ function report(member: string, topic: string, message: Received): void {
 async function push({ topic = '', group = '', member = group }: Values): Promise<void> {
   const consume = (message: Received): unknown => {
     report(member, topic, message)
+    if (message.keys[0] === 'crashes') process.exit(1)
     const failures = Number(/fails(\d+)/.exec(message.keys[0] ?? '')?.[1] ?? 0)
     return (message.deliveryAttempt ?? 1) > failures ? ConsumeResult.SUCCESS : ConsumeResult.FAILURE
   }

@@ -129,6 +129,8 @@ class Listener(MessageListener):
     def consume(self, message):
         """A message with `fails2` in its key fails its first two attempts."""
         report(self.member, message)
+        if "crashes" in message.keys:
+            os._exit(1)
         failures = re.search(r"fails(\d+)", next(iter(message.keys)))
         delivery = (message.message_id, message.receipt_handle, message.delivery_attempt)
         attempt = (message.delivery_attempt or 1) + self.calls[delivery]

@@ -36,6 +36,16 @@ export const BUGS: Readonly<Record<string, SourceEdit | SourceEdit[]>> = {
     find: 'const source = poppedTopicOf(topic, group)',
     replace: 'const source = undefined',
   },
+  'poison-takes-batch': {
+    file: `${SERVICE}/pop/suspects.ts`,
+    find: 'if (!isRetry && window === undefined) return -1',
+    replace: 'return -1',
+  },
+  'poison-takes-prefetched': {
+    file: `${SERVICE}/pop/isolation.ts`,
+    find: 'if (pushConsumer === undefined) return alone',
+    replace: 'return alone',
+  },
   'full-disk': {
     file: 'packages/cli/src/commands/configure/configure.ts',
     find: "['cleanFileForciblyEnable', 'false'],",

@@ -6,6 +6,7 @@ import { type Random, randomBetween, seededRandom } from '@ringledger/base'
 import { FIRST_KEY_ORDER_SEED } from '../broker/keys/scenario.ts'
 import { withDeletions } from './deletions.ts'
 import { CLUSTER, LITE_GROUP } from './script.ts'
+import { withSuspects } from './suspects.ts'
 
 const C = `-c ${CLUSTER}`
 const SEND = 'send $T {plain|plain|v1|batch|grpc|mqadmin} count={1|3|4} queue={0|1|3} broker={0|1}'
@@ -125,7 +126,7 @@ const KEY_STEPS: readonly string[] = [
 ]
 
 export function scriptOf(seed: number): string[] {
-  const script = ordinaryScriptOf(seed)
+  const script = withSuspects(ordinaryScriptOf(seed), seed)
   const keyed =
     seed < FIRST_KEY_ORDER_SEED ? script : withKeyOrder(script, seededRandom(seed ^ 0x6e75))
   return withDeletions(keyed, seededRandom(Math.imul(seed, 0x1d0b5e27)))

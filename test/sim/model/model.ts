@@ -58,7 +58,10 @@ export interface Debt {
   state: 'waiting' | 'filtered' | 'consumed' | 'dead'
   /** `inFlight`: popped without an acknowledgement. `retry`: written to a retry topic. */
   place: 'queue' | 'inFlight' | 'retry'
+  /** Deliveries without an acknowledgement. */
   failures: number
+  /** Those among them in which no handler has failed or crashed on it. */
+  blameless?: number
   readonly exemptions: Set<Exemption>
   /** It may have been out of reach before it was owed, so the accounting need not count it. */
   isDoubtful: boolean
@@ -241,8 +244,16 @@ export class Model {
     const group = this.groups.get(name) as Group
     const debt = group.debts.get(this.messages.get(messageName) as Message)
     ensure(!!debt?.failures, `${messageName} is a dead letter of ${name}, but never failed`)
+    // A retry of a deleted topic cannot be popped.
+    const isDeserved = debt.failures > (debt.blameless ?? 0) || debt.message.isDeleted === true
+    ensure(isDeserved, `${messageName} is a dead letter of ${name}, but no handler failed on it`)
     if (debt.state === 'waiting') debt.state = 'dead'
     group.deadLetters++
+  }
+
+  /** "An operator lowers the retry limit, or runs `unblockKey`". */
+  excuseDeadLetters(name: string): void {
+    for (const debt of this.groups.get(name)?.debts.values() ?? []) debt.blameless = 0
   }
 
   resendDeadLetters(name: string): void {

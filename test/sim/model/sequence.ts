@@ -98,6 +98,10 @@ class Sequence {
       if (step.verb !== 'send' && step.verb !== 'wait') await site.readDeadLetters()
     }
     if (step.verb === 'mqadmin') this.#reports.onCommand(step)
+    const setsRetries = step.word(0).startsWith('updateSubGroup') && step.has('-r')
+    if (setsRetries || step.verb === 'unblock') {
+      for (const { model } of this.#sites) model.excuseDeadLetters(step.flag('-g') ?? step.word(0))
+    }
     await this.#perform(step)
     shareSubscriptions(this.#sites)
     const wasCalm = !['failover', 'restart', 'age', 'fillDisk'].includes(step.verb)

@@ -32,6 +32,8 @@ export const FIXED_KINDS: Readonly<Record<string, Kind>> = {
 }
 const RETRY_LIMIT = 2
 const SUBSCRIPTION_FLAG = 4
+const PUSH_POLL_MS = 100
+const PREFETCHED_BATCHES = 3
 const MAX_REQUESTS = 200
 const { SUCCESS, PULL_OFFSET_MOVED, PULL_RETRY_IMMEDIATELY, POLLING_TIMEOUT } = ResponseCode
 
@@ -39,9 +41,19 @@ export type Kind = 'pull' | 'litePull' | 'orderly' | 'broadcast' | 'pop' | 'grpc
 /**
  * What it does with every second message. `fail`: has it retried; `postpone`: after the longest
  * delay; `resend`: sends it to the retry topic itself; `reject`: makes it a dead letter; `crash`:
- * neither acknowledges it nor reports a failure.
+ * neither acknowledges it nor reports a failure. Only for gRPC: `stop` ends its batch there; `die`
+ * is a push consumer that loses all that it has prefetched; `miss` reads no response at all.
  */
-export type Conduct = 'ack' | 'fail' | 'postpone' | 'resend' | 'reject' | 'crash'
+export type Conduct =
+  | 'ack'
+  | 'fail'
+  | 'postpone'
+  | 'resend'
+  | 'reject'
+  | 'crash'
+  | 'stop'
+  | 'die'
+  | 'miss'
 
 interface Turn {
   readonly site: Site
@@ -290,14 +302,18 @@ export class Service {
     return messages.length
   }
 
-  async #receive({ site, conduct, isBrief }: Turn, topic: string): Promise<number> {
+  async #receiveBatch({ site, conduct, isBrief }: Turn, topic: string) {
+    const autoRenew = conduct === 'die'
     const { address, name } = site.broker
     const names = { group: { name: this.group }, topic: { name: topic } }
     const { expression, type } = filterOf(this.group)
     const request = framed('ReceiveMessageRequest', {
       ...{ group: names.group, messageQueue: { topic: names.topic, id: -1, broker: { name } } },
       filterExpression: { expression, type: type === 'TAG' ? FilterType.TAG : FilterType.SQL },
-      ...{ batchSize: isBrief ? 2 : 32, invisibleDuration: INVISIBLE_MS, longPollingTimeout: 1 },
+      batchSize: isBrief || autoRenew ? 2 : 32,
+      invisibleDuration: INVISIBLE_MS,
+      longPollingTimeout: autoRenew ? PUSH_POLL_MS : 1,
+      autoRenew,
     })
     const client = this.#client
     const responses = await client.call(
@@ -307,9 +323,22 @@ export class Service {
       'ReceiveMessageResponse',
     )
     const code = responses.find(({ status }) => status?.code)?.status?.code
-    if (code !== GrpcCode.OK && code !== GrpcCode.MESSAGE_NOT_FOUND) return 0
+    if (code !== GrpcCode.OK && code !== GrpcCode.MESSAGE_NOT_FOUND) return []
     site.model.subscribe(this.group, topic, true)
-    const messages = responses.flatMap(({ message }) => message ?? [])
+    return responses.flatMap(({ message }) => message ?? [])
+  }
+
+  async #receive(turn: Turn, topic: string): Promise<number> {
+    const { site, conduct } = turn
+    const { address } = site.broker
+    const names = { group: { name: this.group }, topic: { name: topic } }
+    const client = this.#client
+    const messages = await this.#receiveBatch(turn, topic)
+    for (let count = 1; conduct === 'die' && count < PREFETCHED_BATCHES; count++) {
+      messages.push(...(await this.#receiveBatch(turn, topic)))
+    }
+    const dies = conduct === 'die' && messages.some(({ body }) => isBad(`${body}`))
+    let hasStopped = dies || conduct === 'miss'
     const config = site.model.groupConfigs.get(this.group)
     const isByKey = config?.attributes['order.level'] === 'key'
     const isOrderly = config?.consumeMessageOrderly && !isByKey
@@ -317,8 +346,11 @@ export class Service {
     for (const { body, topic: own, systemProperties } of messages) {
       const debt = this.#deliver(site, `${body}`, own.name)
       if (isByKey) await this.#checkKeyOrder(site, debt)
-      if (isOrderly && blocked.has(systemProperties.queueId)) {
+      if (hasStopped || (isOrderly && blocked.has(systemProperties.queueId))) {
         unacknowledged(debt)
+        // "Its last attempt is lost", which any but the first may be.
+        const isLost = conduct === 'miss' && systemProperties.deliveryAttempt > 1
+        if (!isLost && !(dies && isBad(`${body}`))) debt.blameless = (debt.blameless ?? 0) + 1
         continue
       }
       const entry = { messageId: `${body}`, receiptHandle: systemProperties.receiptHandle }
@@ -329,7 +361,8 @@ export class Service {
       }
       unacknowledged(debt)
       blocked.add(systemProperties.queueId)
-      if (conduct === 'reject') {
+      if (conduct === 'stop') hasStopped = true
+      else if (conduct === 'reject') {
         const forward = framed('ForwardMessageToDeadLetterQueueRequest', { ...names, ...entry })
         await client.call(address, 'ForwardMessageToDeadLetterQueue', forward, 'Response')
       } else if (conduct !== 'crash') {
@@ -338,7 +371,12 @@ export class Service {
         await client.call(address, 'ChangeInvisibleDuration', request, 'Response')
       }
     }
-    return messages.length
+    if (!dies) return messages.length
+    // The broker treats this as it treats the closed connection of a real client.
+    // Both requests begin with the consumer group.
+    const notice = framed('AckMessageRequest', { group: names.group })
+    await client.call(address, 'NotifyClientTermination', notice, 'Response')
+    return 0
   }
 
   async #checkKeyOrder(site: Site, debt: Debt): Promise<void> {
@@ -359,7 +397,11 @@ export class Service {
 }
 
 function misbehaves(conduct: Conduct, { message }: Debt): boolean {
-  return conduct !== 'ack' && Number(message.name.slice(1)) % 2 === 1
+  return conduct !== 'ack' && isBad(message.name)
+}
+
+function isBad(name: string): boolean {
+  return Number(name.slice(1)) % 2 === 1
 }
 
 function consumed(debt: Debt): true {
