@@ -28,6 +28,6 @@ Queues of requests in flight are bounded too. A full one responds with \`SYSTEM_
 itself, and shows in \`ringledger_busy_answers_total\`. A full cache costs only time.
 
 See docs/concepts/delivery.md for the size limits of a message, docs/operate/quotas.md for rates,
-and docs/operate/troubleshooting.md for a full disk.
+and docs/operate/full-disk.md for a full disk.
 `
 }

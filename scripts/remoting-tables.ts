@@ -20,7 +20,7 @@ const REJECTING: readonly number[] = [RequestCode.GET_BROKER_HA_STATUS]
 const NOTES: ReadonlyMap<number, string> = new Map<number, string>([
   [
     RequestCode.UPDATE_BROKER_CONFIG,
-    'the settings marked ↻ in `docs/operate/settings.md`. Code 10: changed, but not persisted',
+    'the settings marked ↻ in `docs/reference/settings.md`. Code 10: changed, but not persisted',
   ],
   [
     RequestCode.CLEAN_EXPIRED_CONSUMEQUEUE,

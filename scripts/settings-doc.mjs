@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { nameServerSettingsDoc, settingsDoc } from '../packages/config/src/settings-doc.ts'
 
-writeFileSync(new URL('../docs/operate/settings.md', import.meta.url), settingsDoc())
+writeFileSync(new URL('../docs/reference/settings.md', import.meta.url), settingsDoc())
 writeFileSync(
   new URL('../docs/reference/name-server-settings.md', import.meta.url),
   nameServerSettingsDoc(),

@@ -51,18 +51,15 @@ function withSection(page: string, heading: string, body: string): string {
   return page.replace(section, () => `\n${body}\n`)
 }
 
-/** By names such as `SINGLE.timer`. */
+/** By names such as `GROUP.sends`. */
 function readmeNumbers(figures: Figures): Record<string, string> {
   const entries = Object.entries(System).flatMap(([key, system]) => [
-    ...COMPARED_KINDS.map((kind) => [
-      `${key}.${kind}`,
-      figures.text(system, kind, 'messagesPerSecond'),
-    ]),
+    [`${key}.ordinary`, figures.text(system, 'ordinary', 'messagesPerSecond')],
     [`${key}.sends`, figures.text(system, Load.SENDS, 'acknowledgedPerSecond')],
-    [`${key}.p50`, figures.text(system, Load.END_TO_END, 'p50Ms')],
     [`${key}.backlog`, figures.text(system, Load.BACKLOG, 'backlogPerSecond')],
   ])
-  return Object.fromEntries(entries)
+  const failoverMs = figures.text(System.GROUP, Load.FAILOVER, 'p50Ms')
+  return { ...Object.fromEntries(entries), failoverMs }
 }
 
 function kindsChart(figures: Figures): string {

@@ -25,7 +25,6 @@ test('the picture has this machine, and every system of the performance page', (
 test("the README's chart and headline show the results of the page (npm run docs)", () => {
   const read = (path) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8')
   assert.equal(read('docs/images/throughput.svg'), comparisonChart())
-  for (const { perSecond } of ratesOf(read('docs/performance.md')).slice(0, 2)) {
-    assert.ok(read('README.md').includes(` ${perSecond.toLocaleString('en-US')}`), `${perSecond}`)
-  }
+  const [{ perSecond }] = ratesOf(read('docs/performance.md'))
+  assert.ok(read('README.md').includes(` ${perSecond.toLocaleString('en-US')}`), `${perSecond}`)
 })

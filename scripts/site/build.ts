@@ -8,8 +8,14 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
-import { ROOT, read, writePages } from './pages.ts'
+import { navigationOf, writeHomePages } from './home.ts'
+import { ROOT, read, writePages, writeRedirects } from './pages.ts'
 import { sidebarOf } from './sidebar.ts'
+
+const LOCALES = [
+  { lang: 'en', label: 'English' },
+  { lang: 'zh', label: '简体中文' },
+] as const
 
 function installGenerator(): void {
   const stamp = 'node_modules/.installed-lock'
@@ -29,12 +35,13 @@ function configOf(root: string, outDir: string, base: string) {
     logoText: `RingLedger ${version}`,
     description,
     lang: 'en',
-    locales: [
-      { lang: 'en', label: 'English' },
-      { lang: 'zh', label: '简体中文' },
-    ],
-    themeConfig: { nav: [], sidebar: { '/': sidebarOf('en'), '/zh/': sidebarOf('zh') } },
-    globalStyles: join(import.meta.dirname, 'wide-tables.css'),
+    locales: LOCALES,
+    themeConfig: {
+      locales: LOCALES.map(({ lang, label }) => {
+        return { lang, label, nav: navigationOf(lang), sidebar: { '/': sidebarOf(lang) } }
+      }),
+    },
+    globalStyles: join(import.meta.dirname, 'styles.css'),
     // Any file server can host the site, and a link leads to the language that it names.
     route: { cleanUrls: false, localeRedirect: 'never' },
     // The pages' links already name their language.
@@ -62,6 +69,8 @@ const { build } = await import('@rspress/core')
 const pages = mkdtempSync(join(tmpdir(), 'ringledger-site-'))
 try {
   writePages(pages)
+  writeHomePages(pages)
+  writeRedirects(pages)
   await build({ docDirectory: pages, config: configOf(pages, output, values.base) })
 } finally {
   rmSync(pages, { recursive: true, force: true })

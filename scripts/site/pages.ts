@@ -3,11 +3,13 @@
  * site has every file that links lead to from docs/README.md, so no link needs the repository.
  */
 import { cpSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
-import { dirname, extname, join } from 'node:path'
+import { dirname, extname, join, relative } from 'node:path'
 
 export const ROOT = join(import.meta.dirname, '../..')
 export const INDEX = 'docs/README.md'
 export type Language = 'en' | 'zh'
+/** Released programs print the former paths of these pages, so those lead to the current ones. */
+export const MOVED_PAGES = new Map([['docs/operate/settings.md', 'docs/reference/settings.md']])
 
 /** Code is matched too, so that what looks like a link inside it stays as it is. */
 const CODE_OR_LINK = /^(`{3,})[\s\S]*?^\1$|`[^`\n]*`|\]\((?![a-z]+:)([^)#\s]+)(#[^)\s]*)?\)/gm
@@ -22,7 +24,7 @@ export function read(path: string): string {
 
 const chinesePages = readdirSync(join(ROOT, 'docs/zh-CN')).map((name) => `docs/zh-CN/${name}`)
 /** A translation names its original in its first lines. */
-const ORIGINALS = new Map(
+export const ORIGINALS = new Map(
   ['README.zh-CN.md', ...chinesePages].map((path) => [
     path,
     join(dirname(path), ORIGINAL.exec(read(path))![1]),
@@ -32,7 +34,7 @@ export const TRANSLATIONS = new Map([...ORIGINALS].map(([chinese, english]) => [
 
 /** The address of an English file's page in the tree of `language`. */
 export function routeOf(path: string, language: Language): string {
-  const name = path === INDEX ? 'docs/index' : path.replace(/\.md$|\/$/, '').replaceAll('.', '-')
+  const name = path === INDEX ? 'docs/contents' : path.replace(/\.md$|\/$/, '').replaceAll('.', '-')
   const route = name.startsWith('docs/') ? name.slice('docs'.length) : `/project/${name}`
   return `${language === 'zh' ? '/zh' : ''}${route.toLowerCase()}`
 }
@@ -73,7 +75,7 @@ function pageOf(path: string, language: Language, linked: Set<string>): string {
 
 /** The Chinese tree has the untranslated pages too, so that its search finds everything. */
 export function writePages(directory: string): void {
-  const linked = new Set([INDEX])
+  const linked = new Set([INDEX, 'README.md'])
   for (const path of linked) {
     if (IMAGE.test(path)) {
       cpSync(join(ROOT, path), join(directory, 'public', path))
@@ -83,6 +85,18 @@ export function writePages(directory: string): void {
       const file = join(directory, language, `${routeOf(path, 'en')}.md`)
       mkdirSync(dirname(file), { recursive: true })
       writeFileSync(file, pageOf(path, language, linked))
+    }
+  }
+}
+
+export function writeRedirects(directory: string): void {
+  for (const [former, current] of MOVED_PAGES) {
+    for (const language of ['en', 'zh'] as const) {
+      const route = routeOf(former, language)
+      const target = `${relative(dirname(route), routeOf(current, language))}.html`
+      const file = join(directory, 'public', `${route}.html`)
+      mkdirSync(dirname(file), { recursive: true })
+      writeFileSync(file, `<!doctype html><meta http-equiv="refresh" content="0; url=${target}">\n`)
     }
   }
 }

@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { nameServerSettingsDoc, settingsDoc } from './settings-doc.ts'
 
-test('docs/operate/settings.md is what the schema says (npm run docs)', () => {
-  const path = new URL('../../../docs/operate/settings.md', import.meta.url)
+test('docs/reference/settings.md is what the schema says (npm run docs)', () => {
+  const path = new URL('../../../docs/reference/settings.md', import.meta.url)
   assert.equal(readFileSync(path, 'utf8'), settingsDoc())
 })
 

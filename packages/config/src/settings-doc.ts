@@ -1,6 +1,6 @@
 /**
- * Generates docs/operate/settings.md and docs/reference/name-server-settings.md from the schemas of
- * the settings, so that pages and code always agree.
+ * Generates docs/reference/settings.md and docs/reference/name-server-settings.md from the schemas
+ * of the settings, so that pages and code always agree.
  */
 
 import type { Setting } from '@ringledger/base'
@@ -11,9 +11,9 @@ import { tlsSchema } from './tls/tls-keys.ts'
 
 type Row = readonly [key: string, setting: Setting<unknown>]
 
-/** The two pages link to each other's folder. */
+/** Targets of links, as seen from the generated pages. */
 const OPERATE = '../operate'
-const REFERENCE = '../reference'
+const SETTINGS_PAGE = 'settings.md'
 
 const TABLE_HEAD = `| Key | Default | Range | Unit | Meaning |
 |---|---|---|---|---|
@@ -24,7 +24,7 @@ const HEAD = `# Broker settings
 \`broker.conf\` uses Apache RocketMQ's format and spelling, including \`dLeger\` without a second d.
 \`mqbroker -c broker.conf -p\` prints the effective configuration, and \`key=value\` arguments
 override the file. \`npm run docs\` generates this page. The name server has
-[its own settings](${REFERENCE}/name-server-settings.md).
+[its own settings](name-server-settings.md).
 
 - A setting of RocketMQ 4.0 to 5.5 that is not listed here is ignored with a warning. If ignoring it
   would remove a protection, it is rejected instead.
@@ -55,7 +55,7 @@ const SECTIONS: Readonly<Record<string, string>> = {
 const TLS_HEAD = `
 ## TLS
 
-[TLS encryption](tls.md) explains these settings. They are read from these sources, in order of
+[TLS encryption](${OPERATE}/tls.md) explains these settings. They are read from these sources, in order of
 precedence: \`broker.conf\` or \`namesrv.conf\`; \`/etc/rocketmq/tls.properties\` or the file
 named by \`tls.config.file\`; \`-Dkey=value\` in \`JAVA_OPT\`.
 
@@ -81,8 +81,8 @@ the leaders.
 const NAME_SERVER_HEAD = `# Name server settings
 
 \`mqnamesrv -c namesrv.conf\` reads these settings by the same rules as a
-[broker](${OPERATE}/settings.md), and \`-p\` prints the effective configuration. The name server
-also takes the [TLS settings](${OPERATE}/settings.md#tls) and \`proxyProtocolFrom\`.
+[broker](${SETTINGS_PAGE}), and \`-p\` prints the effective configuration. The name server
+also takes the [TLS settings](${SETTINGS_PAGE}#tls) and \`proxyProtocolFrom\`.
 \`npm run docs\` generates this page.
 
 Settings marked ↻ can be changed without a restart. The name server also writes the new value to

@@ -72,7 +72,7 @@ async function freeFullDisks({ nodes, loop }: Cluster): Promise<void> {
   const isFull = ({ process }: SimNode) => process?.broker?.agent.context.diskFull() === true
   const full = nodes.filter((node) => node.disk.shownUsedRatio === UsedRatio.FORCED && isFull(node))
   if (full.length === 0) return
-  // docs/operate/troubleshooting.md: "At 85% or less, the broker accepts sends again automatically"
+  // docs/operate/full-disk.md: "At 85% or less, the broker accepts sends again automatically"
   for (const { disk } of full) disk.shownUsedRatio = UsedRatio.EXPIRED
   await awaitNoProblem(loop, () => (full.some(isFull) ? 'a disk with space stays full' : undefined))
   for (const { disk } of full) disk.shownUsedRatio = UsedRatio.FORCED

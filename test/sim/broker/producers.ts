@@ -119,7 +119,7 @@ export class Producers implements Model {
       const isAbandoned = sent.alsoIn.includes(SystemTopic.TRANS_CHECK_MAX_TIME)
       // docs/concepts/delivery.md: "After 15 checks (`transactionCheckMax`) the message moves to
       // `TRANS_CHECK_MAX_TIME_TOPIC`"
-      // docs/operate/troubleshooting.md: "open transactions are abandoned or rolled back"
+      // docs/operate/full-disk.md: "open transactions are abandoned or rolled back"
       if (isAbandoned && mayAbandon(scenario)) return undefined
       // docs/design/retention.md: "It deletes the segments anyway, and the transactions are rolled
       // back if it ever leads."

@@ -185,7 +185,7 @@ export class StalledClients {
         `${node.name} counts ${countedBytes} of ${unreadBytes} bytes`,
       )
       const requestBytes = budget.usedBytes(Share.REQUESTS)
-      // docs/operate/memory.md: "A share can be exceeded by one request or response, by small
+      // docs/design/client-memory.md: "A share can be exceeded by one request or response, by small
       // requests that are being forwarded"
       const fits = requestBytes >= 0 && requestBytes <= 2 * SHARE_BYTES + LARGE_REQUEST_BYTES
       ensure(fits, `${node.name} holds ${requestBytes} bytes of requests`)

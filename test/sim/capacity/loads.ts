@@ -54,7 +54,7 @@ const sendHeartbeat = asking((n) => heartbeat('G', 'CLUSTERING', `c${n}`))
 export const LOADS: Readonly<Record<LimitName, Load>> = {
   clientMemory: {
     capacity: 256 * KIB,
-    // Each client may hold 16 KiB on top (docs/operate/memory.md).
+    // Each client may hold 16 KiB on top (docs/design/client-memory.md).
     stopsAt: [32 * KIB, (256 + 16 * NUMBERS.length) * KIB],
     setUp: [sendTo('T', {}, 'x'.repeat(4_000))],
     use(_, { broker }) {
@@ -133,7 +133,7 @@ export const LOADS: Readonly<Record<LimitName, Load>> = {
   keyOrderMessages: {
     keptIn: 'log',
     capacity: 80,
-    // docs/operate/settings.md: "One consumer group gets at most half of what the others leave."
+    // docs/reference/settings.md: "One consumer group gets at most half of what the others leave."
     stopsAt: [32, 40],
     setUp: [
       {

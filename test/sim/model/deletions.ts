@@ -62,7 +62,7 @@ export async function dropTopic(
   ensure(again.output.includes('has no offsets'), `a drop leaves offsets: ${again.output}`)
 }
 
-/** docs/operate/backlogs.md: "If the consumer group subscribes again, it starts like a new one." */
+/** docs/operate/lag.md: "If the consumer group subscribes again, it starts like a new one." */
 function restart(model: Model, name: string, topic: string, keepsRetries: boolean): void {
   const group = model.groups.get(name)
   if (!group?.topics.delete(topic)) return

@@ -45,7 +45,7 @@ export const Exemptions = {
     countedAs: 'skipped',
   },
   noRetryQueue: {
-    page: DELIVERY,
+    page: 'docs/reference/accounting.md',
     sentence: 'with `retryQueueNums=0` a message that is sent back for a retry is skipped',
     countedAs: 'skipped',
   },
@@ -59,7 +59,7 @@ export const Exemptions = {
     sentence: 'its delayed and timer messages, consumer offsets, unacknowledged pops, POP retries',
   },
   droppedTopic: {
-    page: 'docs/operate/backlogs.md',
+    page: 'docs/operate/lag.md',
     sentence: "This deletes the consumer group's offsets, unacknowledged pops and POP retries",
   },
   deletedRetryTopic: {

@@ -192,7 +192,7 @@ class Sequence {
     // Shrinking may drop `configured`, and the default settings delete unconsumed messages.
     if (!this.#isConfigured) return
     for (const site of this.#sites) await this.#roll(site)
-    // docs/operate/troubleshooting.md: "is unknown, and holds nothing back"
+    // docs/operate/full-disk.md: "is unknown, and holds nothing back"
     const areKnown = this.#sites
       .flatMap(({ model }) => [...model.groups.values()])
       .every(

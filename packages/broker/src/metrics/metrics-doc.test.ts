@@ -10,8 +10,8 @@ function readDoc(name: string): string {
   return readFileSync(new URL(`../../../../${name}`, import.meta.url), 'utf8')
 }
 
-test('docs/operate/metrics.md is what the catalogue says (npm run docs)', () => {
-  assert.equal(readDoc('docs/operate/metrics.md'), metricsDoc())
+test('docs/reference/metrics.md is what the catalogue says (npm run docs)', () => {
+  assert.equal(readDoc('docs/reference/metrics.md'), metricsDoc())
 })
 
 /** Names as Prometheus stores them: a histogram has three. */

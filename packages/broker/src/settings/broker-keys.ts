@@ -1,7 +1,7 @@
 /**
  * The schema of every broker.conf setting that has an effect, in RocketMQ's spelling (`dLeger`
  * lacks a d). It is the only source of their types, ranges, units, defaults and descriptions:
- * docs/operate/settings.md is generated from it. A description names RocketMQ's default if it
+ * docs/reference/settings.md is generated from it. A description names RocketMQ's default if it
  * differs.
  */
 import {

@@ -24,7 +24,7 @@ export async function mqbrokerMain(argv: readonly string[]): Promise<number | un
   const command = serverCommand(
     'mqbroker',
     'Run one replica of a Raft-replicated broker group. Repeat -c for several broker groups.',
-    'Settings: docs/operate/settings.md. Logs go to stdout; kill -USR2 logs a status line.',
+    'Settings: docs/reference/settings.md. Logs go to stdout; kill -USR2 logs a status line.',
   )
     .option('-m, --printImportantConfig', 'print the most important settings and exit')
     .option('--enable-proxy', "accepted for RocketMQ's start scripts; starts no proxy")

@@ -40,7 +40,7 @@ export interface DevOptions {
 export function devCommand(): Command {
   return new Command('ringledger dev')
     .description(DEV_SUMMARY)
-    .argument('[key=value...]', 'broker settings (docs/operate/settings.md)')
+    .argument('[key=value...]', 'broker settings (docs/reference/settings.md)')
     .option(
       '--topic <name[:TYPE]>',
       `create a topic; repeatable. TYPE: ${TOPIC_TYPES.join(', ')}`,

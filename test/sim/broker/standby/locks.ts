@@ -59,7 +59,7 @@ export class SiteLocks implements Model {
 
   /** False for a grant that may be the old site's. */
   async #lock(client: SimClient, consumerGroup: string): Promise<boolean> {
-    // docs/operate/standby.md: "it keeps serving the clients that reach it"
+    // docs/operate/disaster-recovery.md: "it keeps serving the clients that reach it"
     const wasSplit = this.#orders.isSplit
     const mqSet = [{ topic: ORDERS, brokerName: brokerNameOf(this.#world.scenario), queueId: 0 }]
     const body = { consumerGroup, clientId: client.name, mqSet }

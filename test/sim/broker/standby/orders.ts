@@ -106,7 +106,7 @@ export class Orders implements Model {
   #isAbandoned(name: string): boolean {
     const { nodes, scenario } = this.#world
     const index = nodes.find(({ isServing }) => isServing)?.store?.index
-    // docs/operate/troubleshooting.md: "open transactions are abandoned or rolled back"
+    // docs/operate/full-disk.md: "open transactions are abandoned or rolled back"
     if (!scenario.standby?.hasRetention || index === undefined) return false
     const topic = SystemTopic.TRANS_CHECK_MAX_TIME
     return index.query(topic, name, 1, 0, Number.MAX_SAFE_INTEGER).length > 0

@@ -1,6 +1,6 @@
 /**
  * Abandoned transactions, and a random sequence after each step of which `topicStatus` must count
- * exactly the pending messages of docs/operate/pending-messages.md.
+ * exactly the pending messages of docs/operate/lag.md.
  */
 import assert from 'node:assert/strict'
 import { MessageSysFlag, RequestCode } from '@ringledger/protocol'

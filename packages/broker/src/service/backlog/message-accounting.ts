@@ -1,6 +1,6 @@
 /**
  * Explains the messages that a consumer group has not consumed: they are waiting, stranded, expired
- * or skipped (docs/concepts/delivery.md). Like the lag, all of it follows from offsets and tables.
+ * or skipped (docs/reference/accounting.md). Like the lag, this follows from offsets and tables.
  * Invariant: an unconsumed message that is stored is either waiting or stranded, for one reason.
  */
 import { isReadable, isRetryTopic, retryTopicOf } from '@ringledger/protocol'
