@@ -6,7 +6,7 @@ import type { LogPaths } from '@ringledger/plain-log'
 import type { Credentials } from '@ringledger/protocol'
 
 /** Below `config/`: the plan and the progress of a live migration. */
-export const STANDBY_NOTE = 'ringledger-standby.json'
+export const MIGRATION_FILE = 'ringledger-standby.json'
 
 /** A live migration compares these settings with the old master's. */
 export const MUST_EQUAL = [
@@ -75,5 +75,5 @@ export interface MigrationBroker {
   /** Reports the replicas that this first start is waiting for. Called again when they change. */
   waitsFor(ids: readonly string[]): void
   /** The start waits for `mqadmin migrate`. */
-  standsBy(): void
+  onAwaitingPlan(): void
 }

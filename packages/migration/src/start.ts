@@ -23,15 +23,15 @@ import {
 } from '@ringledger/plain-log/state'
 import { rejectHalfAdopted } from './adopt/marker.ts'
 import type { LegacyLogAgreement } from './agreement/agreement.ts'
-import type { Standby } from './live/standby.ts'
-import { type MigrationBroker, type MigrationSettings, STANDBY_NOTE } from './settings.ts'
+import type { MigratingReplica } from './live/migrating-replica.ts'
+import { MIGRATION_FILE, type MigrationBroker, type MigrationSettings } from './settings.ts'
 
-export { type MigrationBroker, rejectHalfAdopted, type Standby }
+export { type MigratingReplica, type MigrationBroker, rejectHalfAdopted }
 
 export interface Migrated {
   readonly legacyLog: LegacyLog
   /** During a live migration and after it, while `migrationPort` is set. The caller closes it. */
-  readonly standby: Standby | undefined
+  readonly liveMigration: MigratingReplica | undefined
 }
 
 /** @throws LedgerError BAD_CONFIG, BAD_REQUEST, PORT_BUSY, CORRUPT, DISK_FULL, DISK_FAILED */
@@ -40,25 +40,25 @@ export async function migrateStore(
   broker: MigrationBroker,
 ): Promise<Migrated> {
   rejectHalfAdopted(settings.paths.root)
-  const standby = await openStandby(settings, broker)
+  const liveMigration = await openMigratingReplica(settings, broker)
   try {
-    const copy = await standby?.awaitPlan(() => broker.standsBy())
-    return { legacyLog: copy ?? (await prepareLegacyLog(settings, broker)), standby }
+    const copy = await liveMigration?.awaitPlan(() => broker.onAwaitingPlan())
+    return { legacyLog: copy ?? (await prepareLegacyLog(settings, broker)), liveMigration }
   } catch (error) {
-    await standby?.close()
+    await liveMigration?.close()
     throw error
   }
 }
 
-async function openStandby(
+async function openMigratingReplica(
   settings: MigrationSettings,
   { log }: MigrationBroker,
-): Promise<Standby | undefined> {
-  const hasNote = existsSync(join(settings.paths.root, 'config', STANDBY_NOTE))
+): Promise<MigratingReplica | undefined> {
+  const hasNote = existsSync(join(settings.paths.root, 'config', MIGRATION_FILE))
   if (settings.migrationPort === 0 && !hasNote) return undefined
   // Loaded here, because most brokers never need it.
-  const { Standby } = await import('./live/standby.ts')
-  return await Standby.open(settings, log)
+  const { MigratingReplica } = await import('./live/migrating-replica.ts')
+  return await MigratingReplica.open(settings, log)
 }
 
 /** The replicas agree on it at their first start. Every start puts it below the Raft log. */

@@ -6,7 +6,7 @@ import { execFileSync } from 'node:child_process'
 import { appendFileSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseJsonBody, RequestCode, signed } from '@ringledger/protocol'
-import type { StandbyStatus } from '../../../packages/broker/src/internal.ts'
+import type { MigrationStatus } from '../../../packages/broker/src/internal.ts'
 import { Cluster, STEADY_LEADER } from '../../harness/cluster.ts'
 import { eventually } from '../../harness/eventually.ts'
 import { OwnProcess } from '../../harness/line-process.ts'
@@ -107,7 +107,7 @@ export class Scene {
     this.tally.onDuplicate = options.say
   }
 
-  /** Runs `use` when the applications work and the replicas stand by. Shows the logs if it fails. */
+  /** Runs `use` when the applications work and the new replicas wait. Shows the logs if it fails. */
   static async play<Result>(
     options: SceneOptions,
     use: (scene: Scene) => Promise<Result>,
@@ -159,7 +159,7 @@ export class Scene {
     return this.#old
   }
 
-  get #standbyIds(): readonly string[] {
+  get #replicaIds(): readonly string[] {
     return this.cluster.ids.slice(0, this.options.hasWitness ? 2 : 3)
   }
 
@@ -170,7 +170,7 @@ export class Scene {
       MQADMIN,
       'migrate',
       '-s',
-      this.#standbyIds.map((id) => this.#relayOf(id)).join(','),
+      this.#replicaIds.map((id) => this.#relayOf(id)).join(','),
     ]
     if (refreshMs !== undefined) args.push('--wait', String(Math.ceil((4 * refreshMs) / 1_000)))
     if (isPatient) args.push('--hold-limit', '50000')
@@ -212,20 +212,20 @@ export class Scene {
     return outcomes
   }
 
-  async status(id: string): Promise<StandbyStatus> {
+  async status(id: string): Promise<MigrationStatus> {
     const request = { code: RequestCode.LIVE_MIGRATION, ext: { action: 'status' } }
     const credentials = this.options.hasUsers ? ADMIN : undefined
     return parseJsonBody(
       (await ask(this.#relayOf(id), signed(request, credentials))).body,
-    ) as StandbyStatus
+    ) as MigrationStatus
   }
 
   /** Resolves with the leader's status, or after the seal with any. */
-  whenIn(phase: StandbyStatus['phase']): Promise<StandbyStatus> {
-    const look = async (): Promise<StandbyStatus | undefined> => {
-      const all = await Promise.all(this.#standbyIds.map((id) => this.status(id)))
+  whenIn(phase: MigrationStatus['phase']): Promise<MigrationStatus> {
+    const look = async (): Promise<MigrationStatus | undefined> => {
+      const all = await Promise.all(this.#replicaIds.map((id) => this.status(id)))
       // A poll can miss the short switch.
-      const isPast = (one: StandbyStatus): boolean => ['sealed', 'finished'].includes(one.phase)
+      const isPast = (one: MigrationStatus): boolean => ['sealed', 'finished'].includes(one.phase)
       return all.find((one) => one.leads && one.phase === phase) ?? all.find(isPast)
     }
     return eventually(look, { what: `the phase ${phase}`, limitMs: PHASE_LIMIT_MS, pauseMs: 20 })
@@ -254,7 +254,7 @@ export class Scene {
   async transferDuringCopy(): Promise<void> {
     const { old } = this
     if (!(old instanceof RealGroup)) throw new Error('the fake has no DLedger mode')
-    const look = async (): Promise<StandbyStatus | undefined> => {
+    const look = async (): Promise<MigrationStatus | undefined> => {
       const status = await this.status('n0')
       return status.copiedPosition > (status.plan?.firstPosition ?? Infinity) ? status : undefined
     }
@@ -323,7 +323,7 @@ export class Scene {
     const { hasUsers = false, hasExpired = false, hasNeighbor } = this.options
     const { cluster, nameServer, tally } = this
     const { directory } = cluster
-    for (const id of this.#standbyIds) {
+    for (const id of this.#replicaIds) {
       appendFileSync(join(directory, `${id}.conf`), `migrationPort=${cluster.groupPortOf(id)}\n`)
     }
     say?.(`starting the old broker group (${source}, ${version})`)
@@ -339,10 +339,10 @@ export class Scene {
     if (hasNeighbor) await this.#startNeighbor(settings)
     // Before the applications, beside which the proxy's start takes minutes on two cores.
     const grpcKinds = this.options.hasProxy ? await this.#startGrpcLoad() : []
-    say?.('starting the applications, and three replicas that stand by')
+    say?.('starting the applications, and three new replicas')
     const kinds = [...this.#startLoads(), ...grpcKinds]
     if (this.options.hasWitness) cluster.boot('n2').catch(() => {})
-    await Promise.all(this.#standbyIds.map((id) => this.#boot(id)))
+    await Promise.all(this.#replicaIds.map((id) => this.#boot(id)))
     const works = (kind: string): boolean =>
       (source === 'fake' ? tally.acknowledged(kind) : tally.delivered(kind)) > 10
     await eventually(async () => kinds.every(works) || undefined, { what: `messages of ${kinds}` })
@@ -432,7 +432,7 @@ export class Scene {
   }
 
   async #kill({ victim, phase }: Kill): Promise<void> {
-    const strike = async ({ id, phase: actual }: StandbyStatus): Promise<void> => {
+    const strike = async ({ id, phase: actual }: MigrationStatus): Promise<void> => {
       this.killedIn = actual
       this.options.say?.(`kill -9 of the ${victim} in the phase ${actual}`)
       if (victim === 'command') await this.#command?.end('SIGKILL')
@@ -452,7 +452,7 @@ export class Scene {
 
   /** After the seal no status says who leads, but the leader held the requests. */
   async #relayInUse(otherwise: string): Promise<string> {
-    const all = await Promise.all(this.#standbyIds.map((id) => this.status(id)))
+    const all = await Promise.all(this.#replicaIds.map((id) => this.status(id)))
     return all.find(({ relayedClients }) => relayedClients > 0)?.id ?? otherwise
   }
 

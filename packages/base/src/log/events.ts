@@ -293,7 +293,7 @@ export const LOG_EVENTS = {
   'migration.copy_failed': {
     level: 'warn',
     meaning:
-      "A replica that stands by cannot copy the old master's commit log. It retries, unless the line says that the migration must start over.",
+      "A migrating replica cannot copy the old master's commit log. It retries, unless the line says that the migration must start over.",
   },
   'migration.reverted': {
     level: 'warn',

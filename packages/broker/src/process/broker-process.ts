@@ -20,7 +20,7 @@ import {
 } from '@ringledger/base'
 import { isSlow, type Succession } from '@ringledger/base/internal'
 import type { HealthView, ReplicaView } from '@ringledger/engine/internal'
-import type { Standby } from '@ringledger/migration/start'
+import type { MigratingReplica } from '@ringledger/migration/start'
 import { ResponseCode } from '@ringledger/protocol'
 import { Doorbell } from 'sharedarraybuffer-ringbuffer'
 import { mainUtilization } from '../metrics/thread-times.ts'
@@ -93,7 +93,7 @@ export class BrokerProcess implements RunningBroker {
   readonly #clientRouting: ClientRouting
   readonly #portClaim: SharedPortClaim | undefined
   /** With `migrationPort`. */
-  #standby: Standby | undefined
+  #liveMigration: MigratingReplica | undefined
   /** The threads with clients' sockets run. */
   #hasClientPorts = false
   /** Clients are reset once in each period without a leader. */
@@ -173,7 +173,7 @@ export class BrokerProcess implements RunningBroker {
       log: this.#log,
       // Name servers reject a stale term anyway.
       state: () => this.#reportedState(),
-      mayRegister: () => !this.#closing && this.#isMember && !this.#standby?.isWaiting,
+      mayRegister: () => !this.#closing && this.#isMember && !this.#liveMigration?.isWaiting,
       tellBroker: (command) => this.#tellBroker(command),
       onOtherLeader: (address) => this.#onOtherLeader(address),
       onSuperseded: program.onSuperseded,
@@ -189,7 +189,7 @@ export class BrokerProcess implements RunningBroker {
       electionTimeoutMs: this.#settings.electionTimeoutMs,
       publish: (routing, isLeaderless) => {
         this.#postToClientPorts({ kind: 'routing', routing, isLeaderless })
-        this.#standby?.onRouting(routing)
+        this.#liveMigration?.onRouting(routing)
       },
       onLeaderless: (isLeaderless) => this.#onLeaderless(isLeaderless),
       resetClients: () => {
@@ -311,7 +311,7 @@ export class BrokerProcess implements RunningBroker {
 
   async #abandon(): Promise<void> {
     this.#stopRouting()
-    await this.#standby?.close()
+    await this.#liveMigration?.close()
     await this.#metrics?.close()
     await Promise.all([this.#registration.close('follower'), this.#clusterView.close()])
     await this.#threads.terminate()
@@ -337,7 +337,7 @@ export class BrokerProcess implements RunningBroker {
     const settings = this.#settings
     const { tellProgress } = this.#program
     await waitForStore(settings, this.#log, tellProgress)
-    const { legacyLog, standby } = await runMigration(
+    const { legacyLog, liveMigration } = await runMigration(
       settings,
       this.#log,
       tellProgress,
@@ -346,7 +346,7 @@ export class BrokerProcess implements RunningBroker {
         onWaits()
       },
     )
-    this.#standby = standby
+    this.#liveMigration = liveMigration
     tellProgress('starting threads')
     const shared = allocateShared(settings)
     this.#brokerBell = new Doorbell(shared.brokerBell)
@@ -370,7 +370,7 @@ export class BrokerProcess implements RunningBroker {
       legacyLog,
       logFirstPosition: firstPosition,
       logEndPosition: endPosition,
-      standby: this.#standby?.shared,
+      liveMigration: this.#liveMigration?.shared,
     }
     this.#tier = await startTier(this.#threads, brokerData, (report) => {
       this.#broker?.postMessage(report, transferListOf(report))
@@ -386,7 +386,7 @@ export class BrokerProcess implements RunningBroker {
       until: 'ready',
       onNote: (note) => this.#onBrokerNote(note, shared),
     })
-    this.#standby?.start(shared, this.#broker, (reason) => this.#threads.fail(reason))
+    this.#liveMigration?.start(shared, this.#broker, (reason) => this.#threads.fail(reason))
     const foundingVeto = this.#nameCheck.veto
     this.#core = await this.#threads.start<CoreNote>({
       name: 'core',
@@ -532,8 +532,8 @@ export class BrokerProcess implements RunningBroker {
       case 'changeGroups':
         void this.#changeGroups(note.id, note.change)
         break
-      case 'standby':
-        this.#standby?.onNote(note)
+      case 'liveMigration':
+        this.#liveMigration?.onNote(note)
         if (note.event !== 'applied') break
         this.#serveIfFollowing()
         this.#registration.update()
@@ -610,7 +610,7 @@ export class BrokerProcess implements RunningBroker {
   }
 
   #serveIfFollowing(): void {
-    if (this.#standby?.isWaiting) return
+    if (this.#liveMigration?.isWaiting) return
     if (this.#role === 'follower' && this.#leaderId !== '' && !this.#isRecovering) this.#onServing()
   }
 
@@ -622,7 +622,7 @@ export class BrokerProcess implements RunningBroker {
     this.#leaderId = leaderId
     if (!changed) return
     if (leaderId !== '') this.#nameCheck.close()
-    this.#standby?.onRole(role === 'leader', term)
+    this.#liveMigration?.onRole(role === 'leader', term)
     this.#routeClients()
     if (role === 'leader') this.#onElected()
     this.#metrics?.elections.onRole(role, leaderId, reason)
@@ -678,7 +678,7 @@ export class BrokerProcess implements RunningBroker {
     if (this.#failure !== '') return await this.#abandon()
     if (this.#closing) return
     const startMs = performance.now()
-    await this.#standby?.close()
+    await this.#liveMigration?.close()
     await this.#transferLeadership()
     this.#closing = true
     this.#threads.expectExits()

@@ -23,7 +23,7 @@ export interface RegistrationDependencies {
   readonly settings: NodeSettings
   readonly log: LogSink
   state(): Pick<NodeState, 'role' | 'term' | 'leaderId' | 'serving'>
-  /** False while the replica stops, stands by, or is not in the membership configuration. */
+  /** False while the replica stops, migrates, or is not in the membership configuration. */
   mayRegister(): boolean
   tellBroker(command: BrokerCommand): void
   onOtherLeader(address: string): void

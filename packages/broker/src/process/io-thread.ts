@@ -51,8 +51,8 @@ export async function runMigration(
       port.waitFor(ids)
       onWaits('replicas')
     },
-    standsBy: () => {
-      tellProgress('standing by for mqadmin migrate')
+    onAwaitingPlan: () => {
+      tellProgress('waiting for mqadmin migrate')
       onWaits('command')
     },
   }

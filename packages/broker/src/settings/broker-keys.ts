@@ -271,7 +271,7 @@ class StoreSchema {
     check: checkIdList,
   })
   readonly migrationPort: Setting<number> = integerSetting({
-    doc: 'A replica with an empty store stands by on this port for mqadmin migrate, which moves a running Apache broker group of the same brokerName here (docs/operate/migrate.md). Clients connect to it during the migration. 0: no live migration. RingLedger only.',
+    doc: 'A replica with an empty store waits on this port for mqadmin migrate, which moves a running Apache broker group of the same brokerName here (docs/operate/migrate.md). Clients connect to it during the migration. 0: no live migration. RingLedger only.',
     defaultValue: 0,
     min: 0,
     max: 65535,

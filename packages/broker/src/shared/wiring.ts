@@ -7,7 +7,7 @@ import type { Succession } from '@ringledger/base/internal'
 import type { HealthView, LedgerShared, ReplicaView } from '@ringledger/engine/internal'
 import type { StandbyProgress } from '@ringledger/engine/membership-steps'
 import type { Recovered } from '@ringledger/io'
-import type { StandbyCommand, StandbyNote } from '@ringledger/migration/standby-port'
+import type { JournalCommand, JournalNote } from '@ringledger/migration/journal-messages'
 import type { GroupRouting } from '@ringledger/network'
 import type { LegacyLog, PlainIoShared, PlainRecovered } from '@ringledger/plain-log'
 import type {
@@ -88,8 +88,8 @@ export interface BrokerWorkerData {
   /** Of the Raft log, or of the plain log in plain mode. */
   readonly logFirstPosition: number
   readonly logEndPosition: number
-  /** Set while the replica stands by for a live migration: the memory of `StandbyWords`. */
-  readonly standby?: SharedArrayBuffer | undefined
+  /** Set while the replica takes part in a live migration: the memory of `MigrationWords`. */
+  readonly liveMigration?: SharedArrayBuffer | undefined
 }
 
 export interface NetworkWorkerData {
@@ -237,7 +237,7 @@ export type BrokerNote =
   /** All pending requests have received a response. */
   | { kind: 'drained' }
   | { kind: 'offsetsFlushed' }
-  | StandbyNote
+  | JournalNote
   | TierRequest
   | ReplaceEntry
   | { kind: 'closed' }
@@ -259,7 +259,7 @@ export type BrokerCommand =
   | { kind: 'leaderless'; isLeaderless: boolean }
   | { kind: 'cluster'; responses: ClusterResponses }
   | { kind: 'groupsChanged'; id: number; result: BrokerGroupChanged }
-  | StandbyCommand
+  | JournalCommand
   | TierReport
   | RepairReport
 

@@ -1,5 +1,5 @@
 /**
- * Demonstrates a live migration: Apache's broker under a producer, three replicas that stand by,
+ * Demonstrates a live migration: Apache's broker under a producer, three new replicas,
  * and `mqadmin migrate`. It shares nothing with the trial cluster, and removes all that it creates.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
@@ -168,7 +168,7 @@ class Demo {
       })
       await this.#master()
     })
-    step('three RingLedger replicas that stand by')
+    step('three new RingLedger replicas')
     const portOf = (id: number, offset: number): number => port + 10 * (id + 1) + offset
     const dLegerPeers = IDS.map((id) => `n${id}-${HOST}:${portOf(id, 5)}`).join(';')
     for (const id of IDS) {

@@ -5,7 +5,7 @@
  */
 
 export interface MigrationRequests {
-  status: { argument: object; result: StandbyStatus }
+  status: { argument: object; result: MigrationStatus }
   /** Changes nothing. */
   inspect: { argument: object; result: Inspection }
   /** Starts the copy. A replica keeps its first plan, and returns it. */
@@ -56,7 +56,7 @@ export type MigrationPhase =
   | 'sealed'
   | 'finished'
 
-export interface StandbyStatus {
+export interface MigrationStatus {
   readonly id: string
   readonly memberIds: readonly string[]
   readonly brokerName: string

@@ -1,30 +1,30 @@
-/** The main thread's end of `standby-port.ts`: each command gets one reply. */
+/** The main thread's end of `journal-messages.ts`: each command gets one reply. */
 import { LedgerError } from '@ringledger/base'
 import type { StateRecord } from '@ringledger/store/state'
-import type { Attempt } from './records.ts'
 import type {
+  JournalCommand,
+  JournalNote,
+  JournalRequest,
+  MigrationWords,
   QueueEnd,
-  StandbyCommand,
-  StandbyNote,
-  StandbyRequest,
-  StandbyWords,
-} from './standby-port.ts'
+} from './journal-messages.ts'
+import type { Attempt } from './records.ts'
 import type { Journal } from './switchover.ts'
 
-type Reply = Extract<StandbyNote, { event: 'reply' }>
+type Reply = Extract<JournalNote, { event: 'reply' }>
 
 export class JournalPort implements Journal {
-  readonly #words: StandbyWords
-  readonly #post: (command: StandbyCommand) => void
+  readonly #words: MigrationWords
+  readonly #post: (command: JournalCommand) => void
   readonly #hasExpiredQueues: boolean
   readonly #pending = new Map<number, PromiseWithResolvers<Reply>>()
   #lastId = 0
   #isClosed = false
 
   constructor(
-    words: StandbyWords,
+    words: MigrationWords,
     hasExpiredQueues: boolean,
-    post: (command: StandbyCommand) => void,
+    post: (command: JournalCommand) => void,
   ) {
     this.#words = words
     this.#hasExpiredQueues = hasExpiredQueues
@@ -59,13 +59,13 @@ export class JournalPort implements Journal {
     this.#pending.clear()
   }
 
-  #ask(request: StandbyRequest): Promise<Reply> {
+  #ask(request: JournalRequest): Promise<Reply> {
     if (this.#isClosed) return Promise.reject(closed())
     const id = ++this.#lastId
     const pending = Promise.withResolvers<Reply>()
     this.#pending.set(id, pending)
     this.#words.lastCommandId = id
-    this.#post({ kind: 'standby', id, ...request })
+    this.#post({ kind: 'liveMigration', id, ...request })
     return pending.promise
   }
 }

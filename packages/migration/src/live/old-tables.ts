@@ -21,9 +21,9 @@ import {
   type StateRecord,
   withQueuesHidden,
 } from '@ringledger/store/state'
+import type { QueueEnd } from './journal-messages.ts'
 import type { Master } from './old-brokers.ts'
 import { bodyOf, type Remote, type Table, type Timers, tableIn, tableOf } from './remote.ts'
-import type { QueueEnd } from './standby-port.ts'
 
 const USERS_PER_RECORD = 100
 const TOPICS_AT_ONCE = 8

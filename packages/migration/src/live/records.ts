@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { LedgerError, makeDirectory } from '@ringledger/base'
 import { parseReportedAddress, replaceFile } from '@ringledger/base/internal'
 import { formatChecksummed, isCount, isObject, verifyChecksummed } from '@ringledger/store/state'
-import { STANDBY_NOTE } from '../settings.ts'
+import { MIGRATION_FILE } from '../settings.ts'
 import type { Confirmation, MigrationPlan, SwitchOptions } from './control.ts'
 
 export type Settings = Readonly<Record<string, string>>
@@ -40,7 +40,7 @@ export interface Seal {
   readonly timerCheck: string
 }
 
-export interface StandbyFile {
+export interface MigrationFile {
   readonly plan: MigrationPlan
   readonly bytesPerSecond: number
   /** This replica confirmed an end, and the attempt was not reverted since. */
@@ -105,7 +105,7 @@ type Reader<Value> = (value: unknown) => Value
 
 /** These throw LedgerError BAD_REQUEST. */
 export const readAttempt: Reader<Attempt> = reader('a journal entry', isAttempt)
-export const readPrepare: Reader<Pick<StandbyFile, 'plan' | 'bytesPerSecond'>> = reader(
+export const readPrepare: Reader<Pick<MigrationFile, 'plan' | 'bytesPerSecond'>> = reader(
   'the plan',
   shaped({ plan: isPlan, bytesPerSecond: isPositive }),
 )
@@ -136,13 +136,13 @@ const isFile = shaped({
 })
 
 /** @throws LedgerError CORRUPT */
-export function readStandbyFile(root: string): StandbyFile | undefined {
-  const path = join(root, 'config', STANDBY_NOTE)
+export function readMigrationFile(root: string): MigrationFile | undefined {
+  const path = join(root, 'config', MIGRATION_FILE)
   if (!existsSync(path)) return undefined
   try {
     const text = readFileSync(path, 'utf8')
     verifyChecksummed(text)
-    const { plan, bytesPerSecond, frozen, sealed } = reader<StandbyFile>(
+    const { plan, bytesPerSecond, frozen, sealed } = reader<MigrationFile>(
       'the note',
       isFile,
     )(JSON.parse(text))
@@ -153,7 +153,7 @@ export function readStandbyFile(root: string): StandbyFile | undefined {
 }
 
 /** Durable on return. @throws LedgerError DISK_FULL, DISK_FAILED */
-export function writeStandbyFile(root: string, file: StandbyFile): void {
+export function writeMigrationFile(root: string, file: MigrationFile): void {
   makeDirectory(join(root, 'config'))
-  replaceFile(join(root, 'config', STANDBY_NOTE), Buffer.from(formatChecksummed(file)))
+  replaceFile(join(root, 'config', MIGRATION_FILE), Buffer.from(formatChecksummed(file)))
 }

@@ -1,4 +1,4 @@
-/** The leader's requests to all replicas that stand by, itself included. */
+/** The leader's requests to all new replicas, itself included. */
 import { LedgerError } from '@ringledger/base'
 import { jsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { messageOf, type Remote, type Table, tableIn } from './remote.ts'

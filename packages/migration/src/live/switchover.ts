@@ -9,6 +9,7 @@ import { type EventLog, LedgerError } from '@ringledger/base'
 import { RequestCode } from '@ringledger/protocol'
 import type { StateRecord } from '@ringledger/store/state'
 import type { Confirmation, SwitchOptions } from './control.ts'
+import type { QueueEnd } from './journal-messages.ts'
 import { type Master, type OldBrokers, stampOf, TUNING_MS } from './old-brokers.ts'
 import {
   type CopiedQueues,
@@ -21,7 +22,6 @@ import {
 import type { Attempt } from './records.ts'
 import { bodyOf, messageOf, type Timers } from './remote.ts'
 import type { Routes } from './routes.ts'
-import type { QueueEnd } from './standby-port.ts'
 
 const ROUND_MS = 1_000
 const RETRY_MS = 100

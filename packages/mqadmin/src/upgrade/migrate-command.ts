@@ -1,14 +1,14 @@
 /**
- * `mqadmin migrate`: moves a running Apache broker group to replicas that stand by. The replicas do
+ * `mqadmin migrate`: moves a running Apache broker group to new replicas. The replicas do
  * the work and take every decision. The command keeps no state, so repeating it resumes.
  */
 import { setTimeout as wait } from 'node:timers/promises'
-import type { MigrationPlan, StandbyStatus } from '@ringledger/migration'
+import type { MigrationPlan, MigrationStatus } from '@ringledger/migration'
 import { type AdminCommand, count, separated } from '../client/command.ts'
 import { AdminError, ExitCode } from '../client/errors.ts'
 import { show, type TextSink, type View } from '../client/view.ts'
 import { MEBIBYTE, makePlan, planView } from './migrate-plan.ts'
-import { StandbyGroup } from './migrate-replicas.ts'
+import { MigratingGroup } from './migrate-replicas.ts'
 import { progressLine } from './progress.ts'
 
 interface Options {
@@ -35,7 +35,7 @@ const RESUME = 'run the same command again to resume'
 
 export const migrate: AdminCommand<Options> = {
   name: 'migrate',
-  summary: 'Move a running Apache RocketMQ broker group to RingLedger replicas that stand by.',
+  summary: 'Move a running Apache RocketMQ broker group to new RingLedger replicas.',
   options: [
     {
       flags: '-s, --standby <addresses>',
@@ -76,7 +76,7 @@ export const migrate: AdminCommand<Options> = {
   ],
   example: 'migrate -s 10.0.0.11:10921,10.0.0.12:10921,10.0.0.13:10921 --dry-run',
   async run(admin, options, progress) {
-    const group = new StandbyGroup(admin, options.standby)
+    const group = new MigratingGroup(admin, options.standby)
     const display = new Display(progress)
     try {
       return await run(group, options, display)
@@ -86,7 +86,7 @@ export const migrate: AdminCommand<Options> = {
   },
 }
 
-async function run(group: StandbyGroup, options: Options, display: Display): Promise<View> {
+async function run(group: MigratingGroup, options: Options, display: Display): Promise<View> {
   const { rate = DEFAULT_MIB_PER_S, wait: waitS = DEFAULT_WAIT_S, headroom } = options
   const known = await group.reachable()
   const current = newest(known)
@@ -120,10 +120,10 @@ async function run(group: StandbyGroup, options: Options, display: Display): Pro
 
 /** Resolves with the leader, once every replica follows the master closely. */
 async function copy(
-  group: StandbyGroup,
+  group: MigratingGroup,
   plan: MigrationPlan,
   display: Display,
-): Promise<StandbyStatus> {
+): Promise<MigrationStatus> {
   const beganMs = performance.now()
   let fromPosition: number | undefined
   for (let soundMs = beganMs; ; await wait(POLL_MS)) {
@@ -156,7 +156,7 @@ async function copy(
 
 /** Reports the attempt until it is finished or reverted. */
 async function follow(
-  group: StandbyGroup,
+  group: MigratingGroup,
   attempt: number,
   display: Display,
   isAborted: boolean,
@@ -192,7 +192,7 @@ async function follow(
   }
 }
 
-function describe({ phase, remainingMs, relayedClients }: StandbyStatus): string {
+function describe({ phase, remainingMs, relayedClients }: MigrationStatus): string {
   const left = `${relayedClients} connections at the relay, ${Math.ceil(remainingMs / 1_000)} s left`
   if (phase === 'verifying') return "comparing the copy's queues with the master's"
   if (phase === 'moving') return `clients move to the relay; ${left}`
@@ -200,28 +200,28 @@ function describe({ phase, remainingMs, relayedClients }: StandbyStatus): string
   return phase === 'switching' ? 'requests are held' : 'waiting for the leader'
 }
 
-function isSealed({ phase }: StandbyStatus): boolean {
+function isSealed({ phase }: MigrationStatus): boolean {
   return phase === 'sealed' || phase === 'finished'
 }
 
 /** The status that knows most: that of the relay in use, or else the leader's. */
-function newest(all: readonly StandbyStatus[]): StandbyStatus {
+function newest(all: readonly MigrationStatus[]): MigrationStatus {
   const sealed = all.filter(isSealed)
   return (sealed.find(({ pauseMs }) => pauseMs !== undefined) ??
     sealed.find(({ relayedClients }) => relayedClients > 0) ??
     sealed[0] ??
     all.find(({ leads }) => leads) ??
-    all[0]) as StandbyStatus
+    all[0]) as MigrationStatus
 }
 
-function startOver({ id, problem }: StandbyStatus): AdminError {
+function startOver({ id, problem }: MigrationStatus): AdminError {
   return new AdminError(
     `the replica ${id} cannot continue its copy: ${problem}`,
     'stop all new replicas, empty their stores, start them and run the command again',
   )
 }
 
-function finishedView(all: readonly StandbyStatus[]): View {
+function finishedView(all: readonly MigrationStatus[]): View {
   const status = newest(all)
   const warnings = [...new Set(all.flatMap((one) => one.warnings))]
   const pause = status.pauseMs === undefined ? '' : ` Requests were held for ${status.pauseMs} ms.`
@@ -233,7 +233,7 @@ function finishedView(all: readonly StandbyStatus[]): View {
   return textView({ ...status, warnings }, lines.join('\n'))
 }
 
-function revertedView(status: StandbyStatus, isAborted: boolean): View {
+function revertedView(status: MigrationStatus, isAborted: boolean): View {
   const lines = [
     `The switch was reverted, because ${status.reason}.`,
     ...status.warnings.map((warning) => `warning: ${warning}`),
@@ -245,7 +245,7 @@ function revertedView(status: StandbyStatus, isAborted: boolean): View {
   }
 }
 
-function textView(status: StandbyStatus, text: string): View {
+function textView(status: MigrationStatus, text: string): View {
   return { json: { ...status, text }, sections: [{ kind: 'text', text }] }
 }
 

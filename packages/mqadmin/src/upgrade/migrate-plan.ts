@@ -1,8 +1,8 @@
 /** Joins the replicas' inspections of the old broker group into the plan of `mqadmin migrate`. */
-import type { MigrationPlan, SourceFacts, StandbyStatus } from '@ringledger/migration'
+import type { MigrationPlan, MigrationStatus, SourceFacts } from '@ringledger/migration'
 import { ExitCode } from '../client/errors.ts'
 import type { Section, View } from '../client/view.ts'
-import type { StandbyGroup } from './migrate-replicas.ts'
+import type { MigratingGroup } from './migrate-replicas.ts'
 
 export const MEBIBYTE: number = 1024 * 1024
 /** The default headroom lasts for the copy and this long, at the master's present write rate. */
@@ -32,7 +32,7 @@ export interface CheckedPlan {
   readonly waitMs: number
 }
 
-export async function makePlan(group: StandbyGroup, options: PlanOptions): Promise<CheckedPlan> {
+export async function makePlan(group: MigratingGroup, options: PlanOptions): Promise<CheckedPlan> {
   const { bytesPerSecond, waitMs } = options
   const replicas = await group.complete()
   const found = await Promise.all(replicas.map(({ address }) => group.ask(address, 'inspect', {})))
@@ -97,7 +97,7 @@ function checkHoldLimit(
 
 /** Each text once, with the replicas that report it unless all do. */
 function merged(
-  replicas: readonly StandbyStatus[],
+  replicas: readonly MigrationStatus[],
   texts: readonly (readonly string[])[],
 ): string[] {
   return [...new Set(texts.flat())].map((text) => {

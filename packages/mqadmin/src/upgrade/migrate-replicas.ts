@@ -1,5 +1,5 @@
-/** The requests of `mqadmin migrate` to the replicas that stand by. */
-import type { MigrationPlan, MigrationRequests, StandbyStatus } from '@ringledger/migration'
+/** The requests of `mqadmin migrate` to the new replicas. */
+import type { MigrationPlan, MigrationRequests, MigrationStatus } from '@ringledger/migration'
 import { jsonBody, parseJsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { Admin } from '../client/admin.ts'
 import { AdminError, RejectedError, UsageError } from '../client/errors.ts'
@@ -8,7 +8,7 @@ import { AdminError, RejectedError, UsageError } from '../client/errors.ts'
 const TIMEOUT_MS = 60_000
 const STATUS_TIMEOUT_MS = 5_000
 
-export class StandbyGroup {
+export class MigratingGroup {
   readonly #admin: Admin
   readonly #addresses: readonly string[]
   /** The address that the operator gave, by the one that a replica reports. */
@@ -41,7 +41,7 @@ export class StandbyGroup {
   }
 
   /** The replicas that respond, and what is wrong with the first that has a problem. */
-  async poll(): Promise<{ all: StandbyStatus[]; problem: string }> {
+  async poll(): Promise<{ all: MigrationStatus[]; problem: string }> {
     const { all, failures } = await this.#statuses()
     const faulty = all.find(({ problem }) => problem !== '')
     const problem = failures[0]?.message ?? (faulty ? `${faulty.id}: ${faulty.problem}` : '')
@@ -49,14 +49,14 @@ export class StandbyGroup {
   }
 
   /** At least one status. @throws AdminError */
-  async reachable(): Promise<StandbyStatus[]> {
+  async reachable(): Promise<MigrationStatus[]> {
     const { all, failures } = await this.#statuses()
     if (all.length === 0) throw unreachable(failures[0] as AdminError)
     return all
   }
 
   /** The status of every replica of one broker group, ordered by id. @throws AdminError */
-  async complete(): Promise<StandbyStatus[]> {
+  async complete(): Promise<MigrationStatus[]> {
     const { all, failures } = await this.#statuses()
     if (failures[0] !== undefined) throw unreachable(failures[0])
     const sorted = all.toSorted((left, right) => left.id.localeCompare(right.id))
@@ -90,8 +90,8 @@ export class StandbyGroup {
     return plan ?? wanted
   }
 
-  async #statuses(): Promise<{ all: StandbyStatus[]; failures: AdminError[] }> {
-    const all: StandbyStatus[] = []
+  async #statuses(): Promise<{ all: MigrationStatus[]; failures: AdminError[] }> {
+    const all: MigrationStatus[] = []
     const failures: AdminError[] = []
     await Promise.all(
       this.#addresses.map(async (address) => {

@@ -16,7 +16,7 @@ import {
 import {
   type BuilderRequest,
   RollbackRejected,
-  readStandbyFile,
+  readMigrationFile,
   rollbackStore,
   type StoreBuilder,
 } from '@ringledger/migration'
@@ -111,7 +111,7 @@ async function run(
     rejectHistory(store, options)
     const { entries } = parseProperties(options.config ? readFileSync(options.config) : Buffer.of())
     const old = Object.fromEntries(entries.map(({ key, value }) => [key, value]))
-    const saved = readStandbyFile(store)?.sealed?.saved ?? {}
+    const saved = readMigrationFile(store)?.sealed?.saved ?? {}
     const report = await rollbackStore({
       root: store,
       target: options.to,

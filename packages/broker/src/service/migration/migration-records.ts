@@ -43,7 +43,7 @@ export interface MigratedState {
   readonly queueEnds: readonly QueueRow[] | undefined
   /** The queues of the stopped stores. */
   readonly listings?: readonly QueueListing[]
-  /** A live migration writes the records instead (`standby-journal.ts`). */
+  /** A live migration writes the records instead (`migration-journal.ts`). */
   readonly isLive?: boolean
   /** The Raft log starts at position 0 with an entry that Apache's broker wrote. */
   readonly startsInDLedger?: boolean

@@ -5,7 +5,7 @@
 
 import { join } from 'node:path'
 import { type Disk, damageReporter, LogFileReader, NodeDisk } from '@ringledger/io/readers'
-import { StandbyWords } from '@ringledger/migration/standby-port'
+import { MigrationWords } from '@ringledger/migration/journal-messages'
 import { JoinedLog, PlainLogReader } from '@ringledger/plain-log/readers'
 import { fileNameOfOffset } from '@ringledger/protocol'
 import type { LocateLog, LogFiles } from '@ringledger/store'
@@ -38,7 +38,7 @@ export function openBrokerLog(
     disk,
     damageReporter(shared.ioPort),
   )
-  const words = data.standby && new StandbyWords(data.standby)
+  const words = data.liveMigration && new MigrationWords(data.liveMigration)
   const copy = words && {
     directories: settings.storePathCommitLog,
     endPosition: () => words.copiedPosition,

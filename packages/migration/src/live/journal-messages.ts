@@ -6,7 +6,7 @@
 export type QueueEnd = [topic: string, queueId: number, nextOffset: number]
 
 /** Main thread to broker thread. */
-export type StandbyRequest =
+export type JournalRequest =
   /** Appends state records as the leader of `term`. Tables come with the expired queues' ends. */
   | {
       readonly action: 'append'
@@ -16,10 +16,13 @@ export type StandbyRequest =
     }
   | { readonly action: 'queueEnds' }
 
-export type StandbyCommand = { readonly kind: 'standby'; readonly id: number } & StandbyRequest
+export type JournalCommand = {
+  readonly kind: 'liveMigration'
+  readonly id: number
+} & JournalRequest
 
 /** Broker thread to main thread. */
-export type StandbyNote = { readonly kind: 'standby' } & (
+export type JournalNote = { readonly kind: 'liveMigration' } & (
   | {
       /** The newest committed barrier and journal entry. */
       readonly event: 'journal'
@@ -37,7 +40,7 @@ export type StandbyNote = { readonly kind: 'standby' } & (
   | { readonly event: 'applied' }
 )
 
-export class StandbyWords {
+export class MigrationWords {
   readonly memory: SharedArrayBuffer
   readonly #words: BigInt64Array
 

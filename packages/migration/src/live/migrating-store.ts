@@ -1,5 +1,5 @@
 /**
- * The files of a replica that stands by: its note, the copy of the legacy log, and the timer's
+ * The files of a migrating replica: its note, the copy of the legacy log, and the timer's
  * progress. Invariants: a confirmed end is durable before it is reported, so that the copy cannot
  * pass a seal even after a restart; the note says `sealed` only once the store is an ordinary one.
  */
@@ -13,18 +13,18 @@ import { plainLogFiles } from '@ringledger/plain-log'
 import { LogCopy } from '../copy/log-copy.ts'
 import type { MigrationSettings } from '../settings.ts'
 import type { MigrationPlan } from './control.ts'
-import { type Attempt, type Seal, type StandbyFile, writeStandbyFile } from './records.ts'
+import { type Attempt, type MigrationFile, type Seal, writeMigrationFile } from './records.ts'
 
 /** The size of Apache's file, in which replicas exchange it. */
 const TIMER_CHECK_BYTES = 4096
 
-export class StandbyStore {
+export class MigratingStore {
   readonly copy: LogCopy
   readonly #settings: MigrationSettings
-  #file: StandbyFile
+  #file: MigrationFile
 
   /** @throws LedgerError DISK_FULL, DISK_FAILED */
-  constructor(settings: MigrationSettings, file: StandbyFile) {
+  constructor(settings: MigrationSettings, file: MigrationFile) {
     this.#settings = settings
     this.#file = file
     const { plan, frozen } = file
@@ -96,9 +96,9 @@ export class StandbyStore {
     return join(this.#settings.storePathRootDir, 'config', 'timercheck')
   }
 
-  #save(change: Partial<StandbyFile>): void {
+  #save(change: Partial<MigrationFile>): void {
     const file = { ...this.#file, ...change }
-    writeStandbyFile(this.#settings.storePathRootDir, file)
+    writeMigrationFile(this.#settings.storePathRootDir, file)
     this.#file = file
   }
 }

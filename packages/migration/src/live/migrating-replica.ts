@@ -1,5 +1,5 @@
 /**
- * A replica that stands by for a live migration, on the main thread: it responds to `mqadmin
+ * A replica during a live migration, on the main thread: it responds to `mqadmin
  * migrate`, copies the legacy log, runs the relay and, as the leader, the switch. Invariant: until
  * the sealed tables are applied, the replica neither registers nor serves.
  */
@@ -18,31 +18,31 @@ import {
 } from '@ringledger/protocol'
 import { Doorbell, LogArena, type LogArenaShared } from 'sharedarraybuffer-ringbuffer'
 import type { MigrationSettings } from '../settings.ts'
-import type { Confirmation, MigrationPhase, MigrationPlan, StandbyStatus } from './control.ts'
+import type { Confirmation, MigrationPhase, MigrationPlan, MigrationStatus } from './control.ts'
 import { DirectSenders } from './direct-senders.ts'
 import { Follower } from './follower.ts'
 import { inspect } from './inspection.ts'
+import { type JournalNote, MigrationWords } from './journal-messages.ts'
 import { JournalPort } from './journal-port.ts'
+import { hasRun, MigratingStore } from './migrating-store.ts'
 import { type Master, OldBrokers } from './old-brokers.ts'
 import { verifyQueues } from './old-tables.ts'
 import {
   type Attempt,
+  type MigrationFile,
   readAttempt,
   readConfirmation,
   readEnd,
+  readMigrationFile,
   readPrepare,
-  readStandbyFile,
   readSwitchOptions,
   type Seal,
-  type StandbyFile,
-  writeStandbyFile,
+  writeMigrationFile,
 } from './records.ts'
 import { bodyOf, messageOf, RemoteServers, systemTimers, tableIn } from './remote.ts'
 import { remoteReplicas } from './replicas.ts'
 import { Retirement } from './retirement.ts'
 import { Routes } from './routes.ts'
-import { type StandbyNote, StandbyWords } from './standby-port.ts'
-import { hasRun, StandbyStore } from './standby-store.ts'
 import { Switchover } from './switchover.ts'
 
 const VERIFY_LIMIT_MS = 120_000
@@ -60,18 +60,18 @@ interface BrokerMemory {
 
 /** What runs between the plan and the seal. */
 interface Running {
-  readonly store: StandbyStore
+  readonly store: MigratingStore
   readonly follower: Follower
   readonly journal: JournalPort
   readonly switchover: Switchover
   readonly arena: LogArena
-  readonly words: StandbyWords
+  readonly words: MigrationWords
   readonly whenEnded: Promise<void>
   publish(position: number): void
   fail(reason: string): void
 }
 
-export class Standby {
+export class MigratingReplica {
   readonly #settings: MigrationSettings
   readonly #log: EventLog
   readonly #address: string
@@ -81,10 +81,10 @@ export class Standby {
   readonly #routes: Routes
   readonly #relay: RequestRelay
   readonly #senders = new DirectSenders()
-  readonly #planned = Promise.withResolvers<StandbyFile>()
-  #file: StandbyFile | undefined
-  #store: StandbyStore | undefined
-  #words: StandbyWords | undefined
+  readonly #planned = Promise.withResolvers<MigrationFile>()
+  #file: MigrationFile | undefined
+  #store: MigratingStore | undefined
+  #words: MigrationWords | undefined
   #running: Running | undefined
   #retirement: Retirement | undefined
   /** The old master, as last seen. */
@@ -96,8 +96,11 @@ export class Standby {
   #pauseMs: number | undefined
 
   /** Undefined if the store is past the migration. @throws LedgerError BAD_CONFIG, PORT_BUSY */
-  static async open(settings: MigrationSettings, log: LogSink): Promise<Standby | undefined> {
-    const file = readStandbyFile(settings.storePathRootDir)
+  static async open(
+    settings: MigrationSettings,
+    log: LogSink,
+  ): Promise<MigratingReplica | undefined> {
+    const file = readMigrationFile(settings.storePathRootDir)
     if (settings.migrationPort === 0 && file?.sealed === undefined) {
       throw new LedgerError(
         'BAD_CONFIG',
@@ -106,12 +109,12 @@ export class Standby {
       )
     }
     if (settings.migrationPort === 0 || (file === undefined && hasRun(settings))) return undefined
-    const standby = new Standby(settings, log, file)
-    await standby.#relay.listen()
-    return standby
+    const liveMigration = new MigratingReplica(settings, log, file)
+    await liveMigration.#relay.listen()
+    return liveMigration
   }
 
-  private constructor(settings: MigrationSettings, log: LogSink, file: StandbyFile | undefined) {
+  private constructor(settings: MigrationSettings, log: LogSink, file: MigrationFile | undefined) {
     this.#settings = settings
     this.#log = eventLogOf(log)
     this.#file = file
@@ -152,13 +155,13 @@ export class Standby {
   async awaitPlan(onWaits: () => void): Promise<LegacyLog | undefined> {
     if (this.#file?.sealed !== undefined) return undefined
     if (this.#file === undefined) {
-      this.#log(`standing by on ${this.#address} for mqadmin migrate`)
+      this.#log(`waiting on ${this.#address} for mqadmin migrate`)
       onWaits()
     }
-    const store = new StandbyStore(this.#settings, this.#file ?? (await this.#planned.promise))
+    const store = new MigratingStore(this.#settings, this.#file ?? (await this.#planned.promise))
     store.copy.onMessage = (bytes, offset) => this.#senders.onCopied(bytes, offset)
     this.#store = store
-    this.#words = new StandbyWords()
+    this.#words = new MigrationWords()
     this.#words.copiedPosition = store.copy.syncedPosition
     this.#useMaster(store.plan.master)
     return store.legacyLog
@@ -211,7 +214,7 @@ export class Standby {
     this.#moveRelay()
   }
 
-  onNote(note: StandbyNote): void {
+  onNote(note: JournalNote): void {
     const running = this.#running
     if (running === undefined) return
     try {
@@ -375,7 +378,7 @@ export class Standby {
     )
   }
 
-  #prepare({ plan, bytesPerSecond }: StandbyFile): MigrationPlan {
+  #prepare({ plan, bytesPerSecond }: MigrationFile): MigrationPlan {
     if (this.#file !== undefined) {
       if (!this.#isApplied) this.#store?.throttle(bytesPerSecond)
       return this.#file.plan
@@ -391,7 +394,7 @@ export class Standby {
         'the plan does not fit dLegerPeers or mappedFileSizeCommitLog',
       )
     }
-    writeStandbyFile(storePathRootDir, { plan, bytesPerSecond })
+    writeMigrationFile(storePathRootDir, { plan, bytesPerSecond })
     this.#file = { plan, bytesPerSecond }
     this.#log(
       `live migration: copying from ${plan.master}; the Raft log begins at ${raftFirstPosition}`,
@@ -425,7 +428,7 @@ export class Standby {
     return step ?? attempt?.phase ?? (this.#file === undefined ? 'empty' : 'copying')
   }
 
-  #status(): StandbyStatus {
+  #status(): MigrationStatus {
     const { dLegerSelfId: id, peers, brokerName } = this.#settings
     const { follower, switchover, store, arena } = this.#running ?? {}
     const warning = switchover?.warning ? [switchover.warning] : []

@@ -1,16 +1,16 @@
 /**
- * The journal of a live migration, in the Raft log of a broker group that stands by. Dispatch does
+ * The journal of a live migration, in the Raft log of the new broker group. Dispatch does
  * not reach that log before the seal, so it is scanned here. An entry is the field `live` of a
  * `takeOver` record, and the record `end` is the seal. Invariants: only committed entries are
  * reported; records are appended only in the term for which they were meant.
  */
 
 import {
+  type JournalCommand,
+  type JournalNote,
+  MigrationWords,
   type QueueEnd,
-  type StandbyCommand,
-  type StandbyNote,
-  StandbyWords,
-} from '@ringledger/migration/standby-port'
+} from '@ringledger/migration/journal-messages'
 import {
   type BrokerStore,
   EntryPlan,
@@ -24,13 +24,13 @@ import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import type { Needs } from '../context/context.ts'
 import { MigrationRecords } from './migration-records.ts'
 
-export interface StandbyJournalDependencies {
+export interface MigrationJournalDependencies {
   readonly memory: SharedArrayBuffer
   readonly arena: LogArena
   readonly files: LogFiles
   readonly store: BrokerStore
   readonly context: Needs<'clock' | 'log' | 'port' | 'role' | 'storeHost'>
-  note(note: StandbyNote): void
+  note(note: JournalNote): void
 }
 
 interface Append {
@@ -43,12 +43,12 @@ interface Append {
   error: string | undefined
 }
 
-export class StandbyJournal {
-  readonly #dependencies: StandbyJournalDependencies
-  readonly #words: StandbyWords
+export class MigrationJournal {
+  readonly #dependencies: MigrationJournalDependencies
+  readonly #words: MigrationWords
   readonly #plan: EntryPlan
   readonly #walk: LogWalk
-  readonly #commands: StandbyCommand[] = []
+  readonly #commands: JournalCommand[] = []
   /** Topics in the tables of all attempts so far. */
   readonly #topics = new Set<string>()
   #appends: Append[] = []
@@ -59,9 +59,9 @@ export class StandbyJournal {
   #isSealed = false
   #isCorrupt = false
 
-  constructor(dependencies: StandbyJournalDependencies) {
+  constructor(dependencies: MigrationJournalDependencies) {
     this.#dependencies = dependencies
-    this.#words = new StandbyWords(dependencies.memory)
+    this.#words = new MigrationWords(dependencies.memory)
     this.#plan = new EntryPlan(dependencies.store.queues, [])
     this.#walk = new LogWalk(dependencies.files, this.#plan, dependencies.context.log)
     this.#position = dependencies.files.plain?.raftFirstPosition ?? 0
@@ -78,7 +78,7 @@ export class StandbyJournal {
     return !isScanned || !isDispatched || hasOutcome || lastCommandId > this.#lastCommandId
   }
 
-  onCommand(command: StandbyCommand): void {
+  onCommand(command: JournalCommand): void {
     this.#commands.push(command)
   }
 
@@ -93,11 +93,11 @@ export class StandbyJournal {
     this.#appends = this.#appends.filter((append) => {
       if (!this.#hasEnded(append)) return true
       const { id, error } = append
-      note({ kind: 'standby', event: 'reply', id, ...(error !== undefined && { error }) })
+      note({ kind: 'liveMigration', event: 'reply', id, ...(error !== undefined && { error }) })
       return false
     })
     if (!this.#isSealed || !store.state.takenOver) return undefined
-    note({ kind: 'standby', event: 'applied' })
+    note({ kind: 'liveMigration', event: 'applied' })
     return 'done'
   }
 
@@ -118,7 +118,7 @@ export class StandbyJournal {
       }
     } finally {
       if (this.#term !== before.term || this.#entry !== before.entry) {
-        note({ kind: 'standby', event: 'journal', term: this.#term, entry: this.#entry })
+        note({ kind: 'liveMigration', event: 'journal', term: this.#term, entry: this.#entry })
       }
     }
     return false
@@ -144,13 +144,13 @@ export class StandbyJournal {
     this.#isSealed = record.step === 'end'
   }
 
-  #begin(command: StandbyCommand): void {
+  #begin(command: JournalCommand): void {
     const { id } = command
     this.#lastCommandId = id
     if (command.action === 'queueEnds') {
       const ends: QueueEnd[] = []
       this.#dependencies.store.queues.forEachEnd((...end) => ends.push(end))
-      this.#dependencies.note({ kind: 'standby', event: 'reply', id, ends })
+      this.#dependencies.note({ kind: 'liveMigration', event: 'reply', id, ends })
       return
     }
     const { term, queueEnds } = command
