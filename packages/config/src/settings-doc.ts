@@ -55,8 +55,8 @@ const SECTIONS: Readonly<Record<string, string>> = {
 const TLS_HEAD = `
 ## TLS
 
-[TLS encryption](${OPERATE}/tls.md) explains these settings. They are read from these sources, in order of
-precedence: \`broker.conf\` or \`namesrv.conf\`; \`/etc/rocketmq/tls.properties\` or the file
+[TLS encryption](${OPERATE}/tls.md) explains these settings. They are read from these sources, in
+order of precedence: \`broker.conf\` or \`namesrv.conf\`; \`/etc/rocketmq/tls.properties\` or the file
 named by \`tls.config.file\`; \`-Dkey=value\` in \`JAVA_OPT\`.
 
 ${TABLE_HEAD}`

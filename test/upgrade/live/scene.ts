@@ -107,7 +107,7 @@ export class Scene {
     this.tally.onDuplicate = options.say
   }
 
-  /** Runs `use` when the applications work and the new replicas wait. Shows the logs if it fails. */
+  /** Runs `use` when the applications work and the replicas wait. Shows the logs if it fails. */
   static async play<Result>(
     options: SceneOptions,
     use: (scene: Scene) => Promise<Result>,

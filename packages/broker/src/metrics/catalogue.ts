@@ -1,5 +1,5 @@
 /**
- * Every broker metric: name, type, labels and help text. docs/reference/metrics.md is generated from
+ * Every broker metric: name, type, labels and help text. docs/reference/metrics.md is made from
  * this file. Metrics that begin with `rocketmq_` have the names and labels that a RocketMQ 5.5
  * broker exposes to Prometheus.
  */
@@ -395,7 +395,7 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
   ),
   ringledger_limit_capacity: gauge('The value at which that limit is reached.', 'limit'),
   ringledger_quota_limit: gauge(
-    'The quota (docs/operate/quotas.md) of a topic, consumer group or user, in messages or bytes per second.',
+    'The quota of a topic, consumer group or user, in messages or bytes per second.',
     ...['kind', 'name', 'direction', 'unit'],
   ),
   ringledger_quota_usage_total: counter(

@@ -6,7 +6,7 @@ const OPERATE = '../operate'
 
 const HEAD = `# Metrics
 
-[Monitoring](${OPERATE}/metrics.md) explains how to collect these metrics. \`npm run docs\` generates
+[Monitoring](${OPERATE}/metrics.md) explains how to collect these metrics. \`npm run docs\` writes
 this page.
 
 Every series has the labels \`cluster\`, \`node_type\`, \`node_id\` (\`brokerName\`) and \`member\`
