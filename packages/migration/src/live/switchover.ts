@@ -25,7 +25,7 @@ import type { Routes } from './routes.ts'
 
 const ROUND_MS = 1_000
 const RETRY_MS = 100
-/** Of the wait: clients refresh their routes in this part, and their old long polls end in the rest. */
+/** Clients refresh their routes in this part of the wait. Their old long polls end in the rest. */
 const ROUTE_SHARE = 0.62
 /** Of the wait: by then no message may reach the master past the relay. */
 const DIRECT_SHARE = 0.8

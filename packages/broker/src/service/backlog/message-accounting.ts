@@ -221,7 +221,7 @@ function obstacleOf(
   return queueId < config.readQueueNums ? undefined : 'QUEUE_NOT_READABLE'
 }
 
-/** The log does not record filters, so a consumer group that this replica never saw may have one. */
+/** The log records no filters, so a consumer group that this replica never saw may have one. */
 export function mayFilter(
   context: Needs<'clock' | 'groups' | 'popConsumers'>,
   group: string,
