@@ -58,7 +58,7 @@ function readmeNumbers(figures: Figures): Record<string, string> {
     [`${key}.sends`, figures.text(system, Load.SENDS, 'acknowledgedPerSecond')],
     [`${key}.backlog`, figures.text(system, Load.BACKLOG, 'backlogPerSecond')],
   ])
-  const failoverMs = figures.text(System.GROUP, Load.FAILOVER, 'p50Ms')
+  const failoverMs = figures.text(System.EVENTS, Load.FAILOVER, 'p50Ms')
   return { ...Object.fromEntries(entries), failoverMs }
 }
 
