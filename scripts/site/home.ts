@@ -17,7 +17,7 @@ const HERO = {
 const ACTIONS = [
   { page: 'docs/quick-start.md', en: 'Quick start', zh: '快速开始' },
   { page: 'README.md', en: 'Overview', zh: '项目简介' },
-  { page: INDEX, en: 'Documentation', zh: '文档' },
+  { page: INDEX, en: 'Manual', zh: '文档' },
 ]
 
 const FEATURES = [
