@@ -76,14 +76,19 @@ export function navigationOf(language: Language) {
   return ACTIONS.map((action) => ({ text: action[language], link: routeOf(action.page, language) }))
 }
 
+/** The generator adds no extension to links in front matter, and a file server needs one. */
+function fileOf(route: string): string {
+  return `${route}.html`
+}
+
 export function writeHomePages(directory: string): void {
   for (const language of ['en', 'zh'] as const) {
     const actions = navigationOf(language).map((action, at) => {
-      return { ...action, theme: at === 0 ? 'brand' : 'alt' }
+      return { ...action, link: fileOf(action.link), theme: at === 0 ? 'brand' : 'alt' }
     })
     const features = FEATURES.map((feature) => {
       const [title, details] = feature[language]
-      return { title, details, link: routeOf(feature.page, language) }
+      return { title, details, link: fileOf(routeOf(feature.page, language)) }
     })
     const hero = { name: 'RingLedger', ...HERO[language], actions }
     // Front matter is YAML, of which JSON is a subset.

@@ -56,8 +56,8 @@ const TLS_HEAD = `
 ## TLS
 
 [TLS encryption](${OPERATE}/tls.md) explains these settings. They are read from these sources, in
-order of precedence: \`broker.conf\` or \`namesrv.conf\`; \`/etc/rocketmq/tls.properties\` or the file
-named by \`tls.config.file\`; \`-Dkey=value\` in \`JAVA_OPT\`.
+order of precedence: \`broker.conf\` or \`namesrv.conf\`; \`/etc/rocketmq/tls.properties\` or the
+file named by \`tls.config.file\`; \`-Dkey=value\` in \`JAVA_OPT\`.
 
 ${TABLE_HEAD}`
 
