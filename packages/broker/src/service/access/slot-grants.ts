@@ -27,6 +27,8 @@ const REVOKING: ReadonlySet<StateRecord['kind']> = new Set([
 export type Proof = CallFields | number
 
 export interface Slot {
+  readonly connection: ConnectionSlots
+  readonly number: number
   readonly code: number
   readonly serve: SlotHandler
   readonly username: string | undefined
@@ -34,6 +36,7 @@ export interface Slot {
 }
 
 interface ConnectionSlots {
+  readonly id: number
   readonly slots: Map<number, Slot>
   /** Of the last request that the access gate has admitted. */
   username: string | undefined
@@ -47,6 +50,8 @@ export class SlotGrants implements BrokerService {
   readonly #context: Needs<'access' | 'clock' | 'connections' | 'port' | 'role'>
   readonly #byConnection = new Map<number, ConnectionSlots>()
   #lastSignerId = 0
+  /** The acknowledgements of a batch follow each other. Whatever ends a slot clears this. */
+  #lastFound: Slot | undefined
 
   constructor(context: Needs<'access' | 'clock' | 'connections' | 'port' | 'role'>) {
     this.#context = context
@@ -55,9 +60,12 @@ export class SlotGrants implements BrokerService {
 
   /** Undefined: the request must take the ordinary path. */
   find(connectionId: number, number: number, proof: Proof): Slot | undefined {
-    const connection = this.#byConnection.get(connectionId)
-    const slot = connection?.slots.get(number)
-    if (connection === undefined || slot === undefined) return undefined
+    let slot = this.#lastFound
+    if (slot === undefined || slot.number !== number || slot.connection.id !== connectionId) {
+      slot = this.#lastFound = this.#byConnection.get(connectionId)?.slots.get(number)
+    }
+    if (slot === undefined) return undefined
+    const { connection } = slot
     const isSigned = proof === connection.proof && slot.username === connection.username
     if (!isSigned && this.#context.access !== undefined) return undefined
     slot.isUsed = true
@@ -85,12 +93,13 @@ export class SlotGrants implements BrokerService {
     return (serve) => {
       // A handler may have waited, and a revocation meanwhile applies to its request too.
       if (this.#byConnection.get(connectionId) !== connection) return
-      this.#add(connection, number, { code, serve, username, isUsed: true })
+      this.#add({ connection, number, code, serve, username, isUsed: true })
     }
   }
 
   duty(nowMs: number): boolean {
     if (nowMs < this.nextMs) return false
+    this.#lastFound = undefined
     for (const { slots } of this.#byConnection.values()) {
       for (const [number, slot] of slots) {
         if (slot.isUsed) slot.isUsed = false
@@ -116,6 +125,7 @@ export class SlotGrants implements BrokerService {
   onClosed(connectionId: number): void {
     this.size -= this.#byConnection.get(connectionId)?.slots.size ?? 0
     this.#byConnection.delete(connectionId)
+    this.#lastFound = undefined
   }
 
   checkInvariants(): void {
@@ -131,12 +141,15 @@ export class SlotGrants implements BrokerService {
   #obtain(connectionId: number): ConnectionSlots {
     const known = this.#byConnection.get(connectionId)
     if (known !== undefined) return known
-    const connection = { slots: new Map(), username: undefined, proof: undefined }
+    const connection = { id: connectionId, slots: new Map(), username: undefined, proof: undefined }
     this.#byConnection.set(connectionId, connection)
     return connection
   }
 
-  #add({ slots }: ConnectionSlots, number: number, slot: Slot): void {
+  #add(slot: Slot): void {
+    const { number } = slot
+    const { slots } = slot.connection
+    this.#lastFound = undefined
     if (!slots.has(number)) {
       if (this.size >= MAX_SLOTS || slots.size >= MAX_SLOTS_PER_CONNECTION) return
       this.size += 1
@@ -147,6 +160,7 @@ export class SlotGrants implements BrokerService {
 
   #revokeAll(): void {
     this.#byConnection.clear()
+    this.#lastFound = undefined
     this.size = 0
   }
 }

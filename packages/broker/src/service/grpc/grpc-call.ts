@@ -3,6 +3,7 @@
  * handler authorizes the resources that it accesses, and uses the same typed operations as the
  * remoting handlers. Invariant: a call gets at most one response.
  */
+
 import { groupNameProblem, ResponseCode, topicNameProblem } from '@ringledger/protocol'
 import { clientKeyOf, type Forwarding, Hop } from '../../shared/grpc/call-header.ts'
 import { framed, type MessageName, type Proto, proto } from '../../shared/grpc/schema.ts'
@@ -14,6 +15,7 @@ import {
   type Status,
   statusOf,
 } from '../../shared/grpc/status.ts'
+import { type Link, unlink } from '../../shared/linked-list.ts'
 import type { Need } from '../access/permissions.ts'
 import {
   authorize,
@@ -54,7 +56,8 @@ export class GrpcCall {
   readonly request: BrokerRequest
   /** The client no longer waits for the response. */
   isCancelled = false
-  onEnd: (() => void) | undefined
+  /** Its place among the pending receives of its connection. */
+  link: Link<GrpcCall> | undefined
   /** The ticket of the call's long poll. */
   poll: Ticket | undefined
   #forwarding: Forwarding | undefined
@@ -179,7 +182,7 @@ export class GrpcCall {
   /** The call has got its response. */
   end(): void {
     this.#hasResponded = true
-    this.onEnd?.()
+    unlink(this.link)
   }
 
   attempt(run: () => void): void {

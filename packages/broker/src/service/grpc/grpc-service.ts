@@ -6,10 +6,12 @@
 
 import { RequestCode } from '@ringledger/protocol'
 import { GrpcCode, namedStatus, OK } from '../../shared/grpc/status.ts'
+import { LinkedList } from '../../shared/linked-list.ts'
 import type { PoppedFrame } from '../../shared/pop/popped-frames.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext, Handler } from '../context/context.ts'
 import type { BrokerRequest, SlotHandler } from '../context/request.ts'
+import { PollCheck } from '../pop/pop-request.ts'
 import { acknowledge, changeInvisibleTime, forwardMessage } from './acknowledgements.ts'
 import { asCommand } from './broker-commands.ts'
 import { GrpcClients, syncLiteSubscription } from './clients.ts'
@@ -33,8 +35,8 @@ export class GrpcService implements BrokerService {
   readonly nextMs: number = Number.POSITIVE_INFINITY
   readonly #context: BrokerContext
   readonly #clients = new GrpcClients()
-  /** Pending receives, by connection and the name that the client's replica assigned, or opaque. */
-  readonly #receiving = new Map<number, Map<string | number, GrpcCall>>()
+  /** Pending receives, by connection. */
+  readonly #receiving = new Map<number, LinkedList<GrpcCall>>()
   readonly #operations: Operations
   /** By method name. */
   static readonly calls: ReadonlyMap<string, CallHandler> = new Map<string, CallHandler>([
@@ -89,7 +91,7 @@ export class GrpcService implements BrokerService {
   /** The connection belongs to a client, or to a follower that forwarded calls. */
   onClosed(connectionId: number): void {
     this.#clients.onClosed(connectionId)
-    for (const call of this.#receiving.get(connectionId)?.values() ?? []) call.isCancelled = true
+    for (const call of this.#receiving.get(connectionId)?.items() ?? []) call.isCancelled = true
     this.#receiving.delete(connectionId)
   }
 
@@ -118,35 +120,39 @@ export class GrpcService implements BrokerService {
 
   #receiveHandlerOf(first: BrokerRequest, wanted: ReceiveRequest): SlotHandler {
     const { code, version, language, ext, caller } = first
+    const check = new PollCheck()
     return (ticket, { timeMs: timeoutMs }) => {
       const request = { ticket, code, version, language, ext, body: NO_BODY, caller, timeoutMs }
       const call = new GrpcCall(request, this.#context, this.#operations)
       call.setSubject(RequestCode.POP_MESSAGE, wanted.messageQueue.topic.name, wanted.group.name)
       this.#track(call)
-      call.attempt(() => receiveMessage(call, wanted, RequestCode.POP_MESSAGE))
+      call.attempt(() => receiveMessage(call, wanted, RequestCode.POP_MESSAGE, check))
       return true
     }
   }
 
   /** So that its client can cancel it. */
   #track(call: GrpcCall): void {
-    const { ticket, ext } = call.request
-    const name = ticket.isFromRecord ? ticket.opaque : ext.callName
-    if (name === undefined) return
+    const { ticket } = call.request
     let calls = this.#receiving.get(ticket.connectionId)
     if (calls === undefined) {
-      calls = new Map()
+      calls = new LinkedList()
       this.#receiving.set(ticket.connectionId, calls)
     }
-    calls.set(name, call)
-    call.onEnd = () => calls.delete(name)
+    call.link = calls.push(call)
   }
 
   /** The client cancelled the call, so no messages are delivered for it. */
   #cancel(call: GrpcCall): void {
     const { ticket, ext } = call.request
     const calls = this.#receiving.get(ticket.connectionId)
-    const waiting = calls?.get(ext.callName ?? '') ?? calls?.get(Number(ext.callOpaque))
+    const waiting = calls
+      ?.items()
+      .find(({ request }) =>
+        request.ticket.isFromRecord
+          ? request.ticket.opaque === Number(ext.callOpaque)
+          : request.ext.callName === (ext.callName ?? ''),
+      )
     if (waiting !== undefined) {
       waiting.isCancelled = true
       const { held, popLongPolls } = this.#context

@@ -42,7 +42,7 @@ import type { Credit } from '../../shared/response-frames.ts'
 import type { RequestOrigin } from '../context/authorize.ts'
 import type { PoppedMessage } from '../pop/ack-request.ts'
 import { MAX_MESSAGES_PER_POP } from '../pop/checkpoint.ts'
-import { checkId } from '../pop/pop-request.ts'
+import { checkId, type PollCheck } from '../pop/pop-request.ts'
 import { isLightTopic } from '../topics/light-topics.ts'
 import { boundTopicOf, namesIn } from '../topics/lite-names.ts'
 import { checkInvisibleDuration, forwardToDeadLetters } from './acknowledgements.ts'
@@ -95,14 +95,20 @@ export function isUnordered({ context }: GrpcCall, wanted: ReceiveRequest, code:
   return code === RequestCode.POP_MESSAGE && !group?.consumeMessageOrderly
 }
 
-export function receiveMessage(call: GrpcCall, wanted: ReceiveRequest, code: number): void {
+export function receiveMessage(
+  call: GrpcCall,
+  wanted: ReceiveRequest,
+  code: number,
+  check?: PollCheck,
+): void {
   const { topic, broker } = wanted.messageQueue
   const { settings, topics } = call.context
   const isHere =
     (broker.name || settings.brokerName) === settings.brokerName && topics.get(topic.name)
   const staysHere = isHere || !call.mayForward
   if (staysHere && wanted.autoRenew) {
-    pop(call, wanted, code, 1)
+    // Only here, because the slot may be revoked while a receive waits for its route.
+    pop(call, wanted, code, 1, check)
     return
   }
   withBrokerGroups(call, topic.name, (groups) => {
@@ -119,7 +125,13 @@ export function receiveMessage(call: GrpcCall, wanted: ReceiveRequest, code: num
 }
 
 /** `shares`: the number of receives that divide the client's wait among them. */
-function pop(call: GrpcCall, wanted: ReceiveRequest, code: number, shares: number): void {
+function pop(
+  call: GrpcCall,
+  wanted: ReceiveRequest,
+  code: number,
+  shares: number,
+  check?: PollCheck,
+): void {
   const { autoRenew, messageQueue, filterExpression } = wanted
   const { clientId, operations, request } = call
   const [group, topic] = [wanted.group.name, messageQueue.topic.name]
@@ -173,7 +185,7 @@ function pop(call: GrpcCall, wanted: ReceiveRequest, code: number, shares: numbe
     pushConsumer,
     needsDistinctKeys,
   }
-  operations.pop.pop(parameters, origin, onPopped)
+  operations.pop.pop(parameters, origin, onPopped, check)
 }
 
 /** Handles every outcome other than messages. */

@@ -4,8 +4,10 @@
  * queues with new messages without a lookup. Invariants: a cursor has the current queues of its
  * topics, and counts once in their `waiters`; one that ends wakes its long polls.
  */
+
 import { assert } from '@ringledger/base'
 import type { TopicConfig } from '@ringledger/store/state'
+import { LinkedList } from '../../shared/linked-list.ts'
 import type { QueuesView, QueueView } from '../context/store-view.ts'
 import { popRetryTopicsOf } from '../topics/pop-retry-topics.ts'
 
@@ -35,7 +37,7 @@ export interface Cursor<Poll = unknown> {
   readonly queues: readonly CursorQueue[]
   readonly retryQueues: readonly CursorQueue[]
   readonly allQueues: readonly CursorQueue[]
-  readonly polls: Set<Poll>
+  readonly polls: LinkedList<Poll>
   /** The number of notification requests. If 0, waking can stop at the first matching pop. */
   noticeCount: number
   /** Unless 0: until then, the broker thread copies all messages before their checkpoint. */
@@ -96,7 +98,7 @@ export class Cursors<Poll> {
     this.#sweepAtMs = nowMs + SWEEP_MS
     this.#addedCount = 0
     for (const cursor of this.all()) {
-      if (!cursor.isUsed && cursor.polls.size === 0) this.#end(cursor)
+      if (!cursor.isUsed && cursor.polls.first === undefined) this.#end(cursor)
       cursor.isUsed = false
     }
   }
@@ -133,7 +135,7 @@ export class Cursors<Poll> {
       queues,
       retryQueues,
       allQueues: queues.concat(retryQueues),
-      polls: new Set<Poll>(),
+      polls: new LinkedList<Poll>(),
       noticeCount: 0,
       copiesUntilMs: 0,
       isUsed: true,

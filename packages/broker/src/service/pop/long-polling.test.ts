@@ -20,7 +20,7 @@ for (const [what, wake] of Object.entries(WAKES)) {
       const awaited = { queueId: -1, subscription: tagSubscription('T', '*', 0), deadlineMs: 1_000 }
       held.hold(cursor, awaited, { connectionId: id }, () => woken.push(id), id === 1_000)
     }
-    for (const poll of cursor.polls) {
+    for (const poll of cursor.polls.items()) {
       const { isNotice, ticket } = poll
       const get = () => lookedAt.add(ticket.connectionId) && isNotice
       Object.defineProperty(poll, 'isNotice', { get })

@@ -1,12 +1,13 @@
 /**
  * Long polling for pops and notification requests, across all queues of a topic. A new message
  * wakes one pop per consumer group and every notification request. Invariants: a suspended pop is
- * in its cursor, the deadline heap and its connection's set, or in none of them; the number of
+ * in its cursor, the deadline heap and its connection's list, or in none of them; the number of
  * suspended pops is bounded.
  */
 
 import { assert } from '@ringledger/base'
 import type { StateRecord } from '@ringledger/store/state'
+import { type Link, LinkedList, unlink } from '../../shared/linked-list.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Ticket } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'
@@ -30,13 +31,15 @@ export interface PopLongPoll extends LongPoll, Awaited {
   readonly cursor: PopCursor
   /** A notification request, which does not consume messages. */
   readonly isNotice: boolean
+  inCursor: Link<PopLongPoll> | undefined
+  inConnection: Link<PopLongPoll> | undefined
 }
 
 export class PopLongPolls implements BrokerService {
   readonly runsOn = 'every node'
   readonly #maxSuspended: number
   readonly cursors: Cursors<PopLongPoll>
-  readonly #byConnection = new Map<number, Set<PopLongPoll>>()
+  readonly #byConnection = new Map<number, LinkedList<PopLongPoll>>()
   readonly #polls = new LongPolls<PopLongPoll>((pop) => this.#forget(pop))
 
   constructor(maxSuspended: number, context: CursorsContext) {
@@ -54,8 +57,8 @@ export class PopLongPolls implements BrokerService {
 
   /** How many pops of the consumer group wait for this queue, -1: for any one. */
   count(topic: string, group: string, queueId: number): number {
-    const polls = this.cursors.find(topic, group)?.polls ?? new Set<PopLongPoll>()
-    return [...polls].filter((pop) => !pop.isNotice && pop.queueId === queueId).length
+    const polls = this.cursors.find(topic, group)?.polls.items() ?? []
+    return polls.filter((pop) => !pop.isNotice && pop.queueId === queueId).length
   }
 
   /** Suspends a request until a queue has a message for it. False: the limit is reached. */
@@ -68,7 +71,7 @@ export class PopLongPolls implements BrokerService {
   ): boolean {
     if (this.#polls.size >= this.#maxSuspended) return false
     assert(!cursor.hasEnded, 'nothing waits in a cursor that has ended')
-    const pop = {
+    const pop: PopLongPoll = {
       ticket,
       cursor,
       queueId,
@@ -78,22 +81,29 @@ export class PopLongPolls implements BrokerService {
       isNotice,
       pushConsumer,
       resume,
+      inCursor: undefined,
+      inConnection: undefined,
     }
-    cursor.polls.add(pop)
+    pop.inCursor = cursor.polls.push(pop)
     if (isNotice) cursor.noticeCount += 1
     this.#polls.add(pop)
-    const ofConnection = this.#byConnection.get(ticket.connectionId)
-    if (ofConnection === undefined) this.#byConnection.set(ticket.connectionId, new Set([pop]))
-    else ofConnection.add(pop)
+    let ofConnection = this.#byConnection.get(ticket.connectionId)
+    if (ofConnection === undefined) {
+      // It stays until the connection closes, because the next pop follows soon.
+      ofConnection = new LinkedList()
+      this.#byConnection.set(ticket.connectionId, ofConnection)
+    }
+    pop.inConnection = ofConnection.push(pop)
     return true
   }
 
   /** Wakes one matching pop per consumer group for a newly readable message. */
   onMessage(queue: QueueView, tagsCode: number): void {
     for (const cursor of this.cursors.ofQueue(queue) ?? []) {
-      if (cursor.polls.size === 0) continue
       let isTaken = false
-      for (const pop of cursor.polls) {
+      for (let link: PopLongPoll['inCursor'] = cursor.polls.first; link !== undefined; ) {
+        const pop = link.item
+        link = link.next
         if (isTaken && cursor.noticeCount === 0) break
         if ((isTaken && !pop.isNotice) || !wants(pop, queue, tagsCode)) continue
         this.#polls.wake(pop)
@@ -114,10 +124,12 @@ export class PopLongPolls implements BrokerService {
     mayTake?: (pushConsumer: string) => boolean,
   ): void {
     const cursor = this.cursors.find(topic, group)
-    if (cursor === undefined || cursor.polls.size === 0) return
+    if (cursor?.polls.first === undefined) return
     const asked = new Set<number>()
     let isTaken = false
-    for (const pop of cursor.polls) {
+    for (let link: PopLongPoll['inCursor'] = cursor.polls.first; link !== undefined; ) {
+      const pop = link.item
+      link = link.next
       if (isTaken && cursor.noticeCount === 0) break
       const takesAny = pop.queueId < 0
       const isMeant = takesAny || queueId < 0 || pop.queueId === queueId
@@ -150,7 +162,7 @@ export class PopLongPolls implements BrokerService {
     } else if (record.kind === 'deleteOffsets') {
       for (const topic of record.topics) this.#endCursors(topic)
     } else if (record.kind === 'deleteGroup') {
-      this.cursors.end(({ group, polls }) => group === record.group && polls.size === 0)
+      this.cursors.end(({ group, polls }) => group === record.group && polls.first === undefined)
     }
   }
 
@@ -172,7 +184,7 @@ export class PopLongPolls implements BrokerService {
   }
 
   takeLongPolls(connectionId: number): Ticket[] {
-    const suspended = [...(this.#byConnection.get(connectionId) ?? [])]
+    const suspended = this.#byConnection.get(connectionId)?.items() ?? []
     for (const pop of suspended) {
       this.#polls.drop(pop)
       this.#forget(pop)
@@ -184,7 +196,7 @@ export class PopLongPolls implements BrokerService {
 
   /** Cancels a long poll without responding. Returns false if the request is not suspended. */
   cancel(ticket: Ticket): boolean {
-    for (const pop of this.#byConnection.get(ticket.connectionId) ?? []) {
+    for (const pop of this.#byConnection.get(ticket.connectionId)?.items() ?? []) {
       if (pop.ticket !== ticket) continue
       this.#polls.drop(pop)
       this.#forget(pop)
@@ -197,12 +209,12 @@ export class PopLongPolls implements BrokerService {
     const cursors = [...this.cursors.all()]
     this.cursors.checkInvariants()
     this.#polls.checkInvariants(
-      cursors.map(({ polls }) => polls),
-      this.#byConnection.values(),
+      cursors.map(({ polls }) => new Set(polls.items())),
+      this.#byConnection.values().map((polls) => new Set(polls.items())),
     )
     assert(this.size <= this.#maxSuspended, 'the suspended pops are bounded')
     for (const { polls, noticeCount } of cursors) {
-      const notices = [...polls].filter(({ isNotice }) => isNotice)
+      const notices = polls.items().filter(({ isNotice }) => isNotice)
       assert(notices.length === noticeCount, 'a cursor counts its notification requests')
     }
   }
@@ -219,13 +231,12 @@ export class PopLongPolls implements BrokerService {
   }
 
   #wakeCursor({ polls }: PopCursor): void {
-    for (const pop of polls) this.#polls.wake(pop)
+    for (const pop of polls.items()) this.#polls.wake(pop)
   }
 
   #forget(pop: PopLongPoll): void {
-    // Its set stays until the connection closes, because the next pop follows soon.
-    this.#byConnection.get(pop.ticket.connectionId)?.delete(pop)
-    if (pop.cursor.polls.delete(pop) && pop.isNotice) pop.cursor.noticeCount -= 1
+    unlink(pop.inConnection)
+    if (unlink(pop.inCursor) && pop.isNotice) pop.cursor.noticeCount -= 1
   }
 }
 

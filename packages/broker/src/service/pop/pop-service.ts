@@ -48,7 +48,13 @@ import { SingleKey } from './order/window.ts'
 import { PeekHandler } from './peek.ts'
 import { PopDelivery } from './pop-delivery.ts'
 import type { PopPositions } from './pop-positions.ts'
-import { checkPoll, clientAheadMsOf, type PopParameters, readPop } from './pop-request.ts'
+import {
+  checkPoll,
+  clientAheadMsOf,
+  PollCheck,
+  type PopParameters,
+  readPop,
+} from './pop-request.ts'
 import { type OnPopped, PopResponses } from './pop-responses.ts'
 import { PoppedMessages } from './popped-messages.ts'
 import { Redelivery } from './redelivery.ts'
@@ -301,9 +307,15 @@ export class PopService implements BrokerService {
    * Messages go to `onPopped`; an empty poll and failures go to the ticket. Here and below, the
    * caller has authorized the consumer group and the topic. @throws RequestError
    */
-  pop(wanted: PopParameters, { ticket, caller }: RequestOrigin, onPopped: OnPopped): void {
+  pop(
+    wanted: PopParameters,
+    { ticket, caller }: RequestOrigin,
+    onPopped: OnPopped,
+    check?: PollCheck,
+  ): void {
     const { maxMessages, invisibleMs, clientAheadMs, fromFirst, isOrdered, attemptId } = wanted
-    const { group, topic, queueId, subscription, deadlineMs } = checkPoll(wanted, this.#context)
+    const { group, topic, queueId, subscription, deadlineMs } =
+      check?.run(wanted, this.#context) ?? checkPoll(wanted, this.#context)
     const pop = {
       group,
       topic,
@@ -361,19 +373,20 @@ export class PopService implements BrokerService {
   }
 
   #popHandlerOf(first: PopParameters, { code, caller }: RequestOrigin): SlotHandler {
+    const check = new PollCheck()
     return (ticket, { timeMs }) => {
       const clientAheadMs = clientAheadMsOf(timeMs, this.#context)
       const wanted = clientAheadMs === first.clientAheadMs ? first : { ...first, clientAheadMs }
       ticket.topic = wanted.topic
       ticket.group = wanted.group
-      this.#popForRemoting(wanted, { code, ticket, caller })
+      this.#popForRemoting(wanted, { code, ticket, caller }, check)
       return true
     }
   }
 
-  #popForRemoting(wanted: PopParameters, origin: RequestOrigin): void {
+  #popForRemoting(wanted: PopParameters, origin: RequestOrigin, check?: PollCheck): void {
     const { ticket } = origin
-    this.pop(wanted, origin, (popped) => {
+    const onPopped: OnPopped = (popped) => {
       const recipient = {
         consumer: Consumer.REMOTING,
         opaque: ticket.opaque,
@@ -387,7 +400,8 @@ export class PopService implements BrokerService {
       }
       const isSent = !popped.queues.some(isCopied) && this.popped.send(ticket, recipient, popped)
       if (!isSent) this.#respondWithCopies(ticket, recipient, popped)
-    })
+    }
+    this.pop(wanted, origin, onPopped, check)
   }
 
   #respondWithCopies(ticket: Ticket, recipient: Recipient, popped: Popped): void {

@@ -40,6 +40,8 @@ export class SlotAcks {
   readonly #log: CheckpointLog
   readonly #ordered: OrderedQueues
   #last: AckBatch | undefined
+  /** It has no open message once it has left the table. */
+  #lastFound: Checkpoint | undefined
 
   constructor(context: SlotAcksContext, log: CheckpointLog, ordered: OrderedQueues) {
     this.#context = context
@@ -85,7 +87,12 @@ export class SlotAcks {
       return this.#ordered.find(queue, call.offset, call.popTimeMs)
     }
     if (queue.unordered?.isDropped === false) {
-      return queue.unordered.find(call.startOffset, call.popTimeMs)
+      const { startOffset, popTimeMs } = call
+      const last = this.#lastFound
+      const isOfQueue = last !== undefined && last.queue === queue.unordered
+      if (isOfQueue && last.startOffset === startOffset && last.popTimeMs === popTimeMs) return last
+      this.#lastFound = queue.unordered.find(startOffset, popTimeMs)
+      return this.#lastFound
     }
     // Only a valid receipt may make the log keep a queue.
     const checkpoint = this.#log.table.find(queue, call.startOffset, call.popTimeMs)
