@@ -27,6 +27,10 @@ const SCRIPTS = {
     consume G topic=T as=grpc; send T plain; mqadmin electMaster --brokerName broker-a -b 3; check`,
   'a dead letter needs no retry queue': `cluster; mqadmin updateSubGroup -c C -g G -q 0;
     send T plain; consume G topic=T as=grpc does=reject`,
+  'a dead letter frees its ordered queue without write permissions': `cluster;
+    mqadmin updateSubGroup -c C -g G -r 1 -o true; send T plain keyed count=4;
+    consume G topic=T as=grpc does=stop; wait 1200; consume G does=stop;
+    mqadmin updateTopic -c C -t %RETRY%G -p 4; restart brokerPermission=4`,
   'a lite topic is stranded before its first pop': `cluster; ${LITE}; consume Lite topic=L;
     send L lite; mqadmin updateTopicPerm -c C -t L -p 2`,
   'a lite topic waits for consumers that are gone': `cluster; ${LITE}; consume Lite topic=L;

@@ -32,6 +32,7 @@ export const FIXED_KINDS: Readonly<Record<string, Kind>> = {
 }
 const RETRY_LIMIT = 2
 const SUBSCRIPTION_FLAG = 4
+const DEAD_LETTER_MS = 200
 const PUSH_POLL_MS = 100
 const PREFETCHED_BATCHES = 3
 const MAX_REQUESTS = 200
@@ -112,6 +113,10 @@ export class Service {
     // Java's push consumers pull their retry topic also in POP mode.
     if (pulls && this.#readsRetries) await this.#pullAll(turn, retryTopic)
     await Promise.all(turn.commits)
+    // The broker writes the dead letters that a receive has found after its response.
+    const debts = site.model.groups.get(this.group)?.debts.values()
+    const mayBeDying = debts?.some(({ state, failures }) => state === 'waiting' && failures > 1)
+    if (this.kind === 'grpc' && mayBeDying) await this.#cluster.loop.pass(DEAD_LETTER_MS)
   }
 
   get #readsRetries(): boolean {

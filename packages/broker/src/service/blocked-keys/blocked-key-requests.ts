@@ -171,7 +171,13 @@ export class BlockedKeyRequests implements BrokerService {
       const remark = 'the message was deleted: its key continues when its delivery ends'
       throw new RequestError(ResponseCode.NO_MESSAGE, remark)
     }
-    const back = { group, offset: position, delayLevel: TO_DEAD_LETTERS, maxRetries: 0 }
+    const back = {
+      group,
+      offset: position,
+      delayLevel: TO_DEAD_LETTERS,
+      maxRetries: 0,
+      isPopped: true,
+    }
     yield* succeeded(ticket, (own) => {
       const response = sendBack(back, own, context)
       if (response !== undefined) context.respond(own, response)

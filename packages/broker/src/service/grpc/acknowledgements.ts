@@ -221,7 +221,7 @@ export function forwardToDeadLetters(
   }
   respondLater(context, ticket, () => {
     const response = afterReads(context, ticket, read, (position) => {
-      const back = { group, delayLevel: TO_DEAD_LETTERS, maxRetries: 0 }
+      const back = { group, delayLevel: TO_DEAD_LETTERS, maxRetries: 0, isPopped: true }
       if (position !== undefined) return sendBack({ ...back, offset: position }, ticket, context)
       onDone(namedStatus(INVALID, `there is no message ${offset} in queue ${queueId}`))
       return undefined

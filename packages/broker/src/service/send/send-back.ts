@@ -46,6 +46,11 @@ export interface SendBack {
   readonly delayLevel: number
   /** Below 0: as many as the consumer group allows. */
   readonly maxRetries: number
+  /**
+   * Like a POP retry, its dead letter needs no write permission. No client can take it to another
+   * broker, and it would block its ordered queue.
+   */
+  readonly isPopped?: boolean
 }
 
 export const handleSendBack: Handler = ({ ext, ticket, version }, context) => {
@@ -82,7 +87,7 @@ function discard(group: string, bytes: Buffer | undefined, context: BrokerContex
 }
 
 function sendBackRead(
-  { offset, messageId, group, delayLevel: wantedLevel, maxRetries }: SendBack,
+  { offset, messageId, group, delayLevel: wantedLevel, maxRetries, isPopped }: SendBack,
   bytes: Buffer | undefined,
   ticket: Ticket,
   context: BrokerContext,
@@ -98,11 +103,11 @@ function sendBackRead(
     )
   }
   const { brokerPermission, brokerIP1 } = context.settings
-  if (!isWriteable(brokerPermission)) throw forbidden(`the broker[${brokerIP1}]`)
+  if (!isPopped && !isWriteable(brokerPermission)) throw forbidden(`the broker[${brokerIP1}]`)
   // A dead letter needs no retry queue.
   if (config.retryQueueNums <= 0 && wantedLevel >= 0) return discard(group, bytes, context)
   const retryTopic = context.topics.get(retryTopicOf(group))
-  if (retryTopic !== undefined && !isWriteable(retryTopic.perm)) {
+  if (!isPopped && retryTopic !== undefined && !isWriteable(retryTopic.perm)) {
     throw forbidden(`the topic[${retryTopic.topicName}]`)
   }
   if (bytes === undefined) {
