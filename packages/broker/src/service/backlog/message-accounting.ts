@@ -78,7 +78,7 @@ export function* accountOf(
   for (const { name, kind } of sources) {
     const isShared = isRetryTopic(name) && hasOtherUser(context, name, group)
     const isForeign = kind === 'foreign'
-    if (isForeign && !context.offsets.hasAny(name, group)) continue
+    if (isForeign && !context.offsets.missed.isCounting(name, group)) continue
     // Until the consumer offset has passed a gap, its messages also count as waiting.
     totals.isUpperBound ||= isShared || store.state.history.topics.get(name)?.hasGap === true
     const queues: QueueView[] = []
