@@ -65,7 +65,7 @@ async function consumeExcept(
 async function discardDeadLetter(drill: Drill, id: string): Promise<void> {
   assert.match(await drill.mqadmin(`deadLetterList -g ${GROUP} --json`), new RegExp(`"${id}"`))
   const advice = await drill.advice(/1 dead letter/, 'deadLetters')
-  advice.says(/is ordered, so let the producer send again/)
+  advice.says(/To deliver again, after later messages/)
   await drill.follow(advice, 'deadLetterList')
   await drill.follow(advice, 'discardDeadLetters')
 }
