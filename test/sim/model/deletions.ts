@@ -59,7 +59,17 @@ export async function dropTopic(
   await service?.stop(sites)
   for (const { model } of owners) restart(model, group, topic, output.includes('keeps its'))
   const again = await cluster.mqadmin(command)
-  ensure(again.output.includes('has no offsets'), `a drop leaves offsets: ${again.output}`)
+  // An older replica may have joined since, and then only the tables can tell.
+  const isDeleted = again.output.includes('every replica')
+    ? !owners.some((site) => hasOffsets(site, group, topic))
+    : again.output.includes('has no offsets')
+  ensure(isDeleted, `a drop leaves offsets: ${again.output}`)
+}
+
+function hasOffsets({ broker }: Site, group: string, topic: string): boolean {
+  const topics = new Set<string>()
+  broker.leader.store.state.forEachTopicOfGroup(group, (name) => topics.add(name))
+  return topics.has(topic)
 }
 
 /** docs/operate/lag.md: "If the consumer group subscribes again, it starts like a new one." */
