@@ -1,6 +1,7 @@
 /** `npm run sim:model`: random scripts against the model. Exit code 0: all promises held. */
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
+import { setEnvironmentData } from 'node:worker_threads'
 import { enlargeHeaps, runRanges } from '../jobs.ts'
 import { wholeNumber } from '../options.ts'
 import { BUGS, SEQUENCES_PER_BUG } from './bugs.ts'
@@ -54,6 +55,8 @@ async function runSeeds(options: Options, bug: string, checksCoverage: boolean):
 }
 
 async function huntAll({ from }: Options): Promise<boolean> {
+  // Shrinking a script takes longer than finding the bug.
+  setEnvironmentData('shrinks', false)
   let count = 0
   for (const bug of Object.keys(BUGS)) {
     let found: SeedResult | undefined
@@ -68,7 +71,7 @@ async function huntAll({ from }: Options): Promise<boolean> {
       rangeSeeds: 1,
       onReport,
     })
-    console.log(found ? `found ${bug} in ${describe(found, bug)}` : `MISSED ${bug}`)
+    console.log(found ? `found ${bug} in seed ${found.seed}: ${found.failure}` : `MISSED ${bug}`)
     if (found !== undefined) count++
   }
   console.log(`${count} of ${Object.keys(BUGS).length} found`)

@@ -34,10 +34,13 @@ drain.run = (...values) => {
   return run(...values)
 }
 
-export async function runSeed(seed: number): Promise<SeedResult> {
+export async function runSeed(seed: number, shrinks = true): Promise<SeedResult> {
   const script = scriptOf(seed)
   used.clear()
   const found = { script, failure: await runScript(script) }
   const result = { seed, used: [...used] }
-  return { ...result, ...(found.failure === '' ? found : await shrink(found, runScript)) }
+  return {
+    ...result,
+    ...(found.failure === '' || !shrinks ? found : await shrink(found, runScript)),
+  }
 }
