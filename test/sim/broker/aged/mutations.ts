@@ -20,8 +20,8 @@ export const AGED_MUTATIONS: readonly BrokerMutation[] = [
     hasClients,
     [
       'service/pop/order/ordered-queues.ts',
-      'new Checkpoint(messages, nowMs,',
-      'new Checkpoint(messages, nowMs >>> 0,',
+      'new Checkpoint(messages, nowMs, window.queue)',
+      'new Checkpoint(messages, nowMs >>> 0, window.queue)',
     ],
   ),
 ]
