@@ -39,12 +39,12 @@ function tryListen(
   { host, port, reusePort = false }: ListenAddress,
 ): Promise<NodeJS.ErrnoException | undefined> {
   return new Promise((resolve) => {
-    const onError = (error: NodeJS.ErrnoException): void => resolve(error)
-    server.once('error', onError)
-    server.listen({ host, port, reusePort, backlog: LISTEN_BACKLOG }, () => {
-      server.off('error', onError)
-      resolve(undefined)
-    })
+    const onResult = (error?: NodeJS.ErrnoException): void => {
+      server.off('error', onResult).off('listening', onResult)
+      resolve(error)
+    }
+    server.on('error', onResult).on('listening', onResult)
+    server.listen({ host, port, reusePort, backlog: LISTEN_BACKLOG })
   })
 }
 

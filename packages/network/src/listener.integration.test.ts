@@ -426,17 +426,22 @@ test('two ports lead to the same handlers, and a busy second one leaves the firs
 
 test('listening waits for a port that only an outgoing connection uses', async (t) => {
   const other = await listening(t, echo)
-  const holder = connect({ host: '127.0.0.1', port: other.port })
-  await once(holder, 'connect')
-  const { localPort } = holder
-  assert.ok(localPort !== undefined)
-  const server = createServer()
-  t.after(() => server.close())
-  // The connection gives up the port only after it was found to be in use. It is reset, because
-  // otherwise the port would remain in use for a while.
-  server.once('error', () => holder.resetAndDestroy())
-  assert.equal(await listenOn(server, { host: '127.0.0.1', port: localPort }), localPort)
-  assert.ok(holder.destroyed)
+  const attempt = async () => {
+    const holder = connect({ host: '127.0.0.1', port: other.port })
+    await once(holder, 'connect')
+    const { localPort } = holder
+    assert.ok(localPort !== undefined)
+    const server = createServer()
+    t.after(() => server.close())
+    // The connection gives up the port only after it was found to be in use. It is reset, because
+    // otherwise the port would remain in use for a while.
+    server.once('error', () => holder.resetAndDestroy())
+    assert.equal(await listenOn(server, { host: '127.0.0.1', port: localPort }), localPort)
+    assert.ok(holder.destroyed)
+    assert.equal(server.listenerCount('listening'), 0)
+  }
+  // The kernel may give the same port to a connection of another process, which keeps it.
+  await attempt().catch(attempt).catch(attempt)
 })
 
 test('two listeners can share a port with reusePort', async (t) => {
