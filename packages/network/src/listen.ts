@@ -43,8 +43,8 @@ function tryListen(
       server.off('error', onResult).off('listening', onResult)
       resolve(error)
     }
-    server.on('error', onResult).on('listening', onResult)
-    server.listen({ host, port, reusePort, backlog: LISTEN_BACKLOG })
+    server.on('error', onResult)
+    server.listen({ host, port, reusePort, backlog: LISTEN_BACKLOG }, onResult)
   })
 }
 
