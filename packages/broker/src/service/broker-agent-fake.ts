@@ -275,6 +275,7 @@ export class TestBroker {
   }
 
   disconnect(id: number): void {
+    this.port.slots.onClosed(id)
     this.port.deliver((events) => events.onClosed(id))
     this.run()
   }

@@ -45,6 +45,7 @@ export class RemotingSlots {
 
   onClosed(connectionId: number): void {
     this.#signers.delete(connectionId)
+    this.#numbers.onClosed()
   }
 
   setSigner(signer: ConnectionSigner): void {

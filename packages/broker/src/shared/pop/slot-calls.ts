@@ -32,9 +32,10 @@ export interface ConnectionSigner {
 export const SLOT_CALL_BYTES = 56
 /** A longer request has no slot. */
 export const MAX_SLOT_REQUEST_BYTES = 1_024
-/** For the keys of one thread and protocol. */
-const MAX_KEYS_BYTES = 4 * 1_024 * 1_024
+/** For one generation of the keys of one thread and protocol. */
+const MAX_KEYS_BYTES = 2 * 1_024 * 1_024
 const ENTRY_BYTES = 64
+const CLOSES_PER_GENERATION = 1_024
 
 export function slotCall(slot = 0, timeMs = 0): SlotCall {
   return {
@@ -78,8 +79,11 @@ export function readSlotCall(view: DataView, at: number): SlotCall {
   return lastRead
 }
 
+/** A key keeps its number while it is used in every generation. */
 export class SlotNumbers {
-  readonly #byKey = new Map<string, number>()
+  #byKey = new Map<string, number>()
+  #previous = new Map<string, number>()
+  #closedCount = 0
   #sizeBytes = 0
   #lastNumber = 0
   #lastAck = { group: '', topic: '', mark: '', slot: 0 }
@@ -88,14 +92,24 @@ export class SlotNumbers {
   of(key: string): number {
     const known = this.#byKey.get(key)
     if (known !== undefined) return known
-    if (this.#sizeBytes >= MAX_KEYS_BYTES) {
-      this.#byKey.clear()
-      this.#sizeBytes = 0
-    }
+    const slot = this.#previous.get(key) ?? ++this.#lastNumber
+    if (this.#sizeBytes >= MAX_KEYS_BYTES) this.#beginGeneration()
     this.#sizeBytes += ENTRY_BYTES + key.length
-    this.#lastNumber += 1
-    this.#byKey.set(key, this.#lastNumber)
-    return this.#lastNumber
+    this.#byKey.set(key, slot)
+    return slot
+  }
+
+  /** Slots end with their connections, so their keys must not wait for the size limit. */
+  onClosed(): void {
+    this.#closedCount += 1
+    if (this.#closedCount >= CLOSES_PER_GENERATION) this.#beginGeneration()
+  }
+
+  #beginGeneration(): void {
+    this.#previous = this.#byKey
+    this.#byKey = new Map()
+    this.#sizeBytes = 0
+    this.#closedCount = 0
   }
 
   /** `mark`: the digit by which a receipt names the topic or one of its retry topics. */
