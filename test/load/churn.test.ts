@@ -37,6 +37,7 @@ import {
   sendHalf,
 } from '../../packages/broker/src/service/transactions/transactions-fake.ts'
 import { scannedPull } from '../../packages/broker/src/shared/pull-header-fake.ts'
+import { readName } from '../../packages/grpc/src/protobuf/names.ts'
 
 /** More than the deletions that a broker remembers. */
 const PER_ROUND = 1_100
@@ -228,14 +229,15 @@ function footprintOf(broker) {
   }
 }
 
-/** The scanner of pull headers keeps recent names in 8,192 slots, until others take their place. */
-function overwriteHeaderCache() {
+/** Two tables of a fixed size keep recent names, until others take their place. */
+function overwriteNameCaches() {
   const frame = encodeCommand({ ...pull('T', 'XXXXXXXX'), opaque: 1 })
   const at = frame.indexOf('XXXXXXXX')
   const random = seededRandom(1)
   for (let count = 0; count < 200_000; count++) {
     frame.write(random().toString(36).slice(2, 10), at)
     scannedPull(frame, 0, frame.length)
+    readName(frame, at, at + 8)
   }
 }
 
@@ -257,7 +259,7 @@ async function checkChurn(t, broker, kinds) {
   assert.deepEqual(footprintOf(broker), before)
   const grownBytes = heapBytes() - bytesBefore
   t.diagnostic(`the heap has grown by ${grownBytes} bytes`)
-  overwriteHeaderCache()
+  overwriteNameCaches()
   const snapshot = await text(getHeapSnapshot())
   const remembered = Object.keys(kinds).filter((kind) =>
     new RegExp(`round1-${kind}-\\d`).test(snapshot),
