@@ -3,7 +3,7 @@
  * up the ledger that it is running.
  */
 import { createHash } from 'node:crypto'
-import { read, readSync } from 'node:fs'
+import { fsync, read, readSync } from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
 import { promisify } from 'node:util'
 import { LedgerError } from '@ringledger/base'
@@ -17,6 +17,8 @@ export const PRIVATE_DIRECTORY = 0o700
 const SYNC_EVERY_BYTES: number = 64 * 1024 ** 2
 
 const readAsync = promisify(read)
+/** Under Yarn's Plug'n'Play, a `FileHandle` cannot sync. */
+const syncAsync = promisify(fsync)
 
 export interface TransferOptions {
   /** `totalBytes` counts each pass over the data: copying and verifying. */
@@ -97,11 +99,11 @@ export async function copyFile(
       await writeFully(target, chunk, position)
       unsyncedBytes += chunk.length
       if (unsyncedBytes < SYNC_EVERY_BYTES) return
-      await target.datasync()
+      await syncAsync(target.fd)
       unsyncedBytes = 0
     })
     await target.truncate(lengthBytes)
-    await target.sync()
+    await syncAsync(target.fd)
     return sha256
   } finally {
     await target.close()
@@ -113,7 +115,7 @@ export async function writeNewFile(path: string, bytes: Buffer): Promise<string>
   const target = await open(path, 'wx', PRIVATE_FILE)
   try {
     await writeFully(target, bytes, 0)
-    await target.sync()
+    await syncAsync(target.fd)
   } finally {
     await target.close()
   }

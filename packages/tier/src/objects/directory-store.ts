@@ -3,12 +3,14 @@
  * durable when `put` returns; the bucket's directory is never created, so that a missing mount is
  * an error instead of a backup on the local disk.
  */
+
 import { randomUUID } from 'node:crypto'
-import { createReadStream } from 'node:fs'
+import { createReadStream, fsync } from 'node:fs'
 import { mkdir, open, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { dirname, join, toNamespacedPath } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
 import { SYNC_ONLY_FLAGS } from '@ringledger/base/internal'
 import {
   type ByteRange,
@@ -50,7 +52,8 @@ export class DirectoryStore implements ObjectStore {
       const top = toNamespacedPath(created === undefined ? directory : dirname(created))
       for (let at = toNamespacedPath(directory); at.length >= top.length; at = dirname(at)) {
         const handle = await open(at, SYNC_ONLY_FLAGS)
-        await handle.sync().finally(() => handle.close())
+        // Under Yarn's Plug'n'Play, a `FileHandle` cannot sync.
+        await promisify(fsync)(handle.fd).finally(() => handle.close())
       }
       return true
     })
