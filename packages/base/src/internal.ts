@@ -2,6 +2,7 @@
  * For RingLedger's own packages of the same version; no public API. consensus/core, which must not
  * access the disk, imports only index.ts.
  */
+export { firstNotBefore } from './binary-search.ts'
 export {
   canonicalHost,
   checkAddressList,

@@ -4,6 +4,7 @@
  * `ObjectStoreError`.
  */
 import { assert } from '@ringledger/base'
+import { firstNotBefore } from '@ringledger/base/internal'
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import { type OnFailure, retried } from '../objects/retries.ts'
 import { type PackRun, packKey } from './contract.ts'
@@ -33,17 +34,6 @@ export interface Pack extends PackLayout {
 
 export interface Slice extends SliceRow {
   readonly pack: Pack
-}
-
-/** The first number in [0, count) for which `isBefore` is false; `count` if there is none. */
-function firstNotBefore(count: number, isBefore: (index: number) => boolean): number {
-  let [low, high] = [0, count]
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (isBefore(middle)) low = middle + 1
-    else high = middle
-  }
-  return low
 }
 
 export class PackReader {

@@ -3,6 +3,7 @@
  * because clients compute delivery times from their own, and because heartbeats, locks and
  * retention must not expire. Invariant: a skip shortens only the waits that began before it.
  */
+import { firstNotBefore } from '@ringledger/base/internal'
 
 /** A message from before a forgotten skip only waits longer. */
 const MAX_SKIPS = 100_000
@@ -38,12 +39,8 @@ export class SkippedTime {
 
   #sinceMs(key: 'position' | 'wallMs', from: number): number {
     const skips = this.#skips
-    let low = 0
-    for (let high = skips.length; low < high; ) {
-      const middle = (low + high) >>> 1
-      if ((skips[middle] as Skip)[key] < from) low = middle + 1
-      else high = middle
-    }
-    return low === skips.length ? 0 : this.#totalMs - (skips[low] as Skip).earlierMs
+    if (skips.length === 0) return 0
+    const first = skips[firstNotBefore(skips.length, (at) => (skips[at] as Skip)[key] < from)]
+    return first === undefined ? 0 : this.#totalMs - first.earlierMs
   }
 }
