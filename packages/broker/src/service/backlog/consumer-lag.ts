@@ -61,11 +61,18 @@ export function queueLag(
   group: string,
   queueId: number,
 ): ConsumerLag {
-  const { clock, offsets, openWork, store } = context
-  const delayed = openWork().delayedRetries.countOf(topic, queueId)
-  const queue = store.queues.find(topic, queueId)
-  if (queue === undefined) return { ...noLag(), messages: delayed, retrying: delayed }
-  const { maxOffset } = queue
+  const delayed = context.openWork().delayedRetries.countOf(topic, queueId)
+  const queue = context.store.queues.find(topic, queueId)
+  const lag = queue === undefined ? noLag() : storedLag(context, queue, group)
+  lag.messages += delayed
+  lag.retrying += delayed
+  return lag
+}
+
+/** Without the retries that have not reached the queue yet. */
+export function storedLag(context: LagContext, queue: QueueView, group: string): ConsumerLag {
+  const { clock, offsets, openWork } = context
+  const { topic, queueId, maxOffset } = queue
   const next = nextOffset(context, queue, group)
   const pulled = Math.min(offsets.pullOffset(topic, group, queueId), maxOffset)
   let poppedBelow = 0
@@ -91,7 +98,7 @@ export function queueLag(
   const waiting = unfinished - delivered
   const ready = isRetryTopic(topic) ? 0 : Math.max(0, waiting - failed)
   const inflight = delivered + poppedBelow
-  const retrying = waiting - ready + delayed
+  const retrying = waiting - ready
   return { messages: ready + inflight + retrying, ready, inflight, retrying }
 }
 

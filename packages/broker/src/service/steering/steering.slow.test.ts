@@ -23,8 +23,9 @@ const RULES = {
 /** All waits are whole hours, so the seconds that a sequence really takes decide nothing. */
 const HOUR_MS = 3_600_000
 const MAX_CHECKS = 3
-/** In later attempts a message may be delivered alone, which is not the subject here. */
-const MAX_ATTEMPTS = 3
+/** docs/concepts/delivery.md: "from attempt 4 on, and at its last attempt". */
+const FIRST_SUSPECT_ATTEMPT = 4
+const LAST_ATTEMPT = 17
 const SETTINGS = {
   ...DEVELOPMENT,
   messageDelayLevel: '1h 2h 3h',
@@ -48,14 +49,26 @@ class Consumer {
     const { hour } = this.world
     const due = [...this.owed].filter(([, from]) => from <= hour).map(([body]) => body)
     const isBlocked = this.isOrdered && due.length < this.owed.size
-    // A pop that has messages does not wait for those of another queue that are only on disk.
-    const got = [...this.#fetch(), ...this.#fetch()]
-    assert.deepEqual(got.map(({ text }) => text).sort(), isBlocked ? [] : due.sort(), RULES.due)
+    const got = []
+    for (let more = this.#fetch(); more.length > 0; more = this.#fetch()) got.push(...more)
+    const expected = isBlocked ? [] : this.isOrdered ? this.#firstBatchOf(due) : due
+    assert.deepEqual(got.map(({ text }) => text).sort(), expected.sort(), RULES.due)
     for (const one of got) {
       this.held.set(one.text, one)
       this.attempts.set(one.text, (this.attempts.get(one.text) ?? 0) + 1)
       this.owed.set(one.text, this.isPush ? Number.POSITIVE_INFINITY : hour + 2)
     }
+  }
+
+  /** "A suspect is delivered alone". What a push consumer fails has not timed out. */
+  #firstBatchOf(due) {
+    const at = due.findIndex((body) => {
+      const attempt = (this.attempts.get(body) ?? 0) + 1
+      return (
+        attempt >= (this.isPush ? LAST_ATTEMPT : FIRST_SUSPECT_ATTEMPT) && attempt <= LAST_ATTEMPT
+      )
+    })
+    return at < 0 ? due : due.slice(0, Math.max(at, 1))
   }
 
   #fetch() {
@@ -240,9 +253,7 @@ class World {
 
   consume(consumer) {
     consumer.receive()
-    const isLast = consumer.held.keys().some((body) => consumer.attempts.get(body) >= MAX_ATTEMPTS)
-    if (isLast) consumer.settle(false)
-    else if (this.random() < 0.7) consumer.settle(this.random() < 0.6)
+    if (this.random() < 0.7) consumer.settle(this.random() < 0.6)
   }
 
   evict() {

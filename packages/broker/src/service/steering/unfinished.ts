@@ -1,9 +1,9 @@
 /**
- * What a consumer group has yet to finish, and why. Unlike its lag, that includes open
- * transactions, and tells a retry that is due from one that is not.
+ * Why a consumer group has not finished. It splits the lag of `service/backlog` by what each message
+ * waits for, and adds the messages that have not reached their queue, such as open transactions.
  */
 import { retryTopicOf } from '@ringledger/protocol'
-import { nextOffset, readQueueCount } from '../backlog/consumer-lag.ts'
+import { nextOffset, readQueueCount, storedLag } from '../backlog/consumer-lag.ts'
 import { accountsOf } from '../backlog/message-accounting.ts'
 import { accountedTopicOf, consumedTopics, laggingSources } from '../backlog/sources.ts'
 import type { BrokerContext } from '../context/context.ts'
@@ -94,18 +94,21 @@ export class Unfinished {
   }
 
   #addQueue(queue: QueueView, deliveries: readonly OpenDelivery[]): void {
-    const { clock, offsets } = this.#context
-    const { topic, queueId, maxOffset } = queue
+    const { clock } = this.#context
+    const { topic, queueId } = queue
     const group = this.#group
     const next = nextOffset(this.#context, queue, group)
-    let rest = offsets.missed.unfinishedIn(queue, group, next, maxOffset)
+    let { messages: rest, inflight } = storedLag(this.#context, queue, group)
     let hasOrderedRetry = false
     for (const { checkpoint, offset, state, visibleAtMs } of deliveries) {
       const leftMs = visibleAtMs - clock.monotonicMs()
       const isOrdered = checkpoint.order !== undefined
-      // The consumer offset has not passed an ordered message, so `rest` has it too.
       if (isOrdered && leftMs <= 0) continue
-      if (isOrdered && offset >= next) rest -= 1
+      // The lag omits a message whose record is in flight, and the pop of one that is replayed.
+      if (offset < next ? checkpoint.openBit(offset) !== 0 : isOrdered) {
+        rest -= 1
+        inflight -= 1
+      }
       // A checkpoint that is being redelivered or replaced has no deadline that counts.
       const isWaiting = leftMs > 0 && (isOrdered || checkpoint.heapIndex >= 0)
       if (state === 'failed' && isWaiting) this.#addRetry(topic, leftMs)
@@ -118,9 +121,9 @@ export class Unfinished {
       this.#add(topic, 'blocked', rest)
       return
     }
-    const pulled = Math.min(rest, Math.max(0, offsets.pullOffset(topic, group, queueId) - next))
-    this.#add(topic, 'inflight', pulled)
-    this.#add(topic, 'ready', rest - pulled)
+    const received = Math.min(rest, Math.max(0, inflight))
+    this.#add(topic, 'inflight', received)
+    this.#add(topic, 'ready', rest - received)
     this.#lagging.push(queue)
   }
 
