@@ -59,17 +59,7 @@ export async function dropTopic(
   await service?.stop(sites)
   for (const { model } of owners) restart(model, group, topic, output.includes('keeps its'))
   const again = await cluster.mqadmin(command)
-  // An older replica may have joined since, and then only the tables can tell.
-  const isDeleted = again.output.includes('every replica')
-    ? !owners.some((site) => hasOffsets(site, group, topic))
-    : again.output.includes('has no offsets')
-  ensure(isDeleted, `a drop leaves offsets: ${again.output}`)
-}
-
-function hasOffsets({ broker }: Site, group: string, topic: string): boolean {
-  const topics = new Set<string>()
-  broker.leader.store.state.forEachTopicOfGroup(group, (name) => topics.add(name))
-  return topics.has(topic)
+  ensure(again.output.includes('has no offsets'), `a drop leaves offsets: ${again.output}`)
 }
 
 /** docs/operate/lag.md: "If the consumer group subscribes again, it starts like a new one." */

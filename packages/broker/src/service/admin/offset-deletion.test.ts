@@ -121,6 +121,9 @@ test('a rejected deletion names its cause, and changes nothing', (t) => {
   rejects(/system topic/, { topic: 'RMQ_SYS_TRANS_HALF_TOPIC' })
   broker.everyMemberReadsPops = false
   rejects(/every replica/)
+  for (const dryRun of ['true', 'false']) {
+    assert.equal(broker.request(deletion({ group: 'H', dryRun })).ext.hadOffsets, 'false')
+  }
   broker.everyMemberReadsPops = true
   const subscribe = (topic) => {
     const consumer = { groupName: 'G', subscriptionDataSet: [{ topic, subString: '*' }] }

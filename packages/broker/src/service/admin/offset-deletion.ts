@@ -30,6 +30,9 @@ import { popRetryTopicsOf } from '../topics/pop-retry-topics.ts'
 import { ownRetryTopicDeletion } from './admin-consumer-group.ts'
 import { checkTopicName } from './admin-topic.ts'
 
+const TOO_OLD =
+  'offsets can be deleted only when every replica of the broker group is connected and runs 0.5.0 or later'
+
 /** With `dryRun`, it only checks and counts. */
 const handleDeleteOffsets: SlicedHandler = function* ({ ext }, context) {
   const [group, topic] = [requireExt(ext, 'group'), requireExt(ext, 'topic')]
@@ -45,6 +48,9 @@ const handleDeleteOffsets: SlicedHandler = function* ({ ext }, context) {
   checkDeletion(group, topic, context)
   refreshLag(context)
   const hadOffsets = names.some((name) => context.offsets.hasAny(name, group))
+  // 0.4.0 would keep the offsets. The release that reads `pops` records also deletes them.
+  const mayDelete = isPlain(context.settings) || context.everyMemberReadsPops()
+  if (hadOffsets && !mayDelete) throw new RequestError(ResponseCode.INVALID_PARAMETER, TOO_OLD)
   // Without any offset, the account has all messages of the topic.
   const lost = hadOffsets ? account : undefined
   const counts = {
@@ -55,7 +61,7 @@ const handleDeleteOffsets: SlicedHandler = function* ({ ext }, context) {
   }
   if (extBool(ext, 'dryRun', false)) return { ...SUCCESS, ext: counts }
   const deletionOf = (topics: string[]): StateRecord => ({ kind: 'deleteOffsets', group, topics })
-  yield* applied(batchesOf(names), deletionOf, context)
+  if (mayDelete) yield* applied(batchesOf(names), deletionOf, context)
   // Until the end of the pops has committed, the next leader would restore offsets from them.
   requireKnownPops(context, term)
   const result = yield* callback<AppendResult>((done) => context.openWork().pop.sync(done))
@@ -88,10 +94,6 @@ function problemOf(group: string, topic: string, context: BrokerContext): string
   const isRecent = nowMs - readers.lastPopMs(group, topic) < POLLING_MS
   if (isRecent && popConsumers.of(group, nowMs)?.subscriptions.has(topic)) {
     return `a consumer of ${group} has polled ${topic} in the last ${POLLING_MS / 1_000} s: stop it, and wait that long`
-  }
-  // 0.4.0 would keep the offsets. The release that reads `pops` records also deletes them.
-  if (!isPlain(context.settings) && !context.everyMemberReadsPops()) {
-    return 'offsets can be deleted only when every replica of the broker group is connected and runs 0.5.0 or later'
   }
   return config === undefined ? groupNameProblem(group) : undefined
 }
