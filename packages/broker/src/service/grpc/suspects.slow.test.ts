@@ -4,6 +4,7 @@ import { RequestCode } from '@ringledger/protocol'
 import { proto } from '../../shared/grpc/schema.ts'
 import { queueLag } from '../backlog/consumer-lag.ts'
 import * as lite from '../lite/lite-client-fake.ts'
+import { reviveTopicOf } from '../messages/revive-queue.ts'
 import { bodiesOf, failOver, sendKeyed } from '../pop/order/key-client-fake.ts'
 import { pop, popLeader } from '../pop/pop-client-fake.ts'
 import { at, postCall, responseTo } from './grpc-client-fake.ts'
@@ -199,4 +200,19 @@ test('new messages do not starve a suspect', (t) => {
     return bodiesOf(receive())
   })
   assert.ok(batches.includes('a0'), `${batches}`)
+})
+
+test('the next suspect shares one record with the acknowledgement of the last', (t) => {
+  const { broker, poll, receive, ack } = setUp(t, 'unordered', 1, 'a0 b0 c0')
+  const recordCount = () => broker.store.queues.maxOffset(reviveTopicOf(broker.agent.context), 0)
+  receive('crashed')
+  broker.advance(TIMEOUT_MS)
+  let [held] = receive('next')
+  for (const body of ['b0', 'c0']) {
+    const waiting = poll('next')
+    const before = recordCount()
+    ack(held)
+    assert.deepEqual([bodiesOf(waiting()), recordCount() - before], [body, 1])
+    held = waiting()[0]
+  }
 })

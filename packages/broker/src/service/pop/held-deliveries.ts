@@ -55,7 +55,11 @@ export class HeldDeliveries {
     return delivery.offsets.some((offset) => {
       // A renewal moves its message to another checkpoint.
       const newest = this.#table.findNewest(queue, former ?? delivery, offset) ?? delivery
-      return newest.isOutstanding(offset) && newest.deadlineMs > nowMs && endsInSilence(newest)
+      // An acknowledgement shares the `pops` record of the next checkpoint, or precedes it. So the
+      // next suspect need not wait for its commit.
+      const mask = newest.storage === 'pops' ? newest.openMask : newest.outstandingMask
+      const isOpen = (mask & newest.bitOf(offset)) !== 0
+      return isOpen && newest.deadlineMs > nowMs && endsInSilence(newest)
     })
   }
 }

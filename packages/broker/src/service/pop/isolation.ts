@@ -139,11 +139,13 @@ export class Isolation {
     return this.#hasTurnedAway ? 0 : this.#sweepAtMs
   }
 
-  /** Call it after acknowledgements have committed. */
+  /** Call it before a round is written: the pops that its acknowledgements release then join it. */
   duty(nowMs: number): void {
     if (this.#watches.size === 0) return
     this.#hasTurnedAway = false
-    for (const watch of this.#active) this.#advance(watch, nowMs)
+    let hasFreed = false
+    for (const watch of this.#active) hasFreed = this.#advance(watch, nowMs) || hasFreed
+    if (hasFreed) this.#context.popLongPolls.duty(nowMs)
     if (nowMs < this.#sweepAtMs) return
     this.#sweepAtMs = nowMs + SWEEP_MS
     for (const watch of this.#watches.values()) {
@@ -194,8 +196,10 @@ export class Isolation {
     })
   }
 
-  #advance(watch: Watch, nowMs: number): void {
+  /** True: a consumer has become free for its next suspect. */
+  #advance(watch: Watch, nowMs: number): boolean {
     const { earlier, reservations, waiting, turnedAway } = watch
+    let hasFreed = false
     if (typeof earlier === 'object' && earlier.isEmpty(nowMs)) {
       watch.earlier = 'ended'
       this.#wake(watch, waiting)
@@ -204,11 +208,13 @@ export class Isolation {
       if (reserved.endMs === undefined && this.#isIdle(watch, consumer)) {
         reserved.endMs = nowMs + RESERVED_MS
         this.#wake(watch, waiting)
+        hasFreed = true
       }
       if (nowMs >= (reserved.endMs ?? Infinity)) this.#endReservation(watch, consumer)
     }
     if (turnedAway.size > 0) this.#wake(watch, turnedAway, (other) => !reservations.has(other))
     if (reservations.size === 0 && waiting.size === 0) this.#active.delete(watch)
+    return hasFreed
   }
 
   #endReservation(watch: Watch, consumer: string): void {

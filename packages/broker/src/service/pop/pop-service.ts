@@ -137,6 +137,7 @@ export class PopService implements BrokerService {
     if (leading === undefined) return false
     const { log, positions, ordered, revive, mover, waiting } = leading
     const wasReplayed = log.isReplayed
+    leading.isolation.duty(nowMs)
     const hasRead = log.duty(nowMs)
     if (!log.isReplayed) return hasRead
     if (!wasReplayed) {
@@ -146,7 +147,6 @@ export class PopService implements BrokerService {
       })
     }
     ordered.windows.duty(nowMs)
-    leading.isolation.duty(nowMs)
     waiting.proceed()
     const hasMoves = mover.duty(nowMs)
     return revive.duty(nowMs) || hasMoves || hasRead
