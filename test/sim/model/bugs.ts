@@ -46,6 +46,16 @@ export const BUGS: Readonly<Record<string, SourceEdit | SourceEdit[]>> = {
     find: 'if (pushConsumer === undefined) return alone',
     replace: 'return alone',
   },
+  'poison-takes-lite-batch': {
+    file: `${SERVICE}/lite/lite-delivery.ts`,
+    find: 'this.#isolation.select(isolated, found.queues)',
+    replace: 'found.queues',
+  },
+  'poison-takes-prefetched-lite': {
+    file: `${SERVICE}/lite/lite-delivery.ts`,
+    find: 'this.#isolation.onDelivered(pop, ',
+    replace: '(',
+  },
   'full-disk': {
     file: 'packages/cli/src/commands/configure/configure.ts',
     find: "['cleanFileForciblyEnable', 'false'],",

@@ -3,6 +3,7 @@
  * named like one that only reads, or be excluded here with a reason.
  */
 import { readFileSync } from 'node:fs'
+import { SITUATIONS } from './suspects.ts'
 
 export const READ_ONLY_REQUEST: RegExp =
   /(^|_)(GET|QUERY|VIEW|SEARCH|PEEK)_|^(AUTH_LIST|CHECK_CLIENT|POLLING_INFO)/
@@ -35,7 +36,7 @@ const EXCLUDED: Readonly<Record<string, string>> = {
     'SKIP_HISTORY ADOPT_HISTORY VERIFY_BUCKET ACCEPT_LOST_PACKS tier',
 }
 
-/** `seen`: the names of the requests and commands that sequences have used. */
+/** `seen`: the names of the requests, commands and situations that sequences have had. */
 export function uncovered(seen: ReadonlySet<string>): string[] {
   const excluded = new Set(Object.values(EXCLUDED).join(' ').split(' '))
   // House tests keep both pages equal to the product's tables.
@@ -44,6 +45,7 @@ export function uncovered(seen: ReadonlySet<string>): string[] {
   return [
     ...requests.filter((name) => !READ_ONLY_REQUEST.test(name)),
     ...commands.filter((name) => !READ_ONLY_COMMAND.test(name)),
+    ...SITUATIONS,
   ].filter((name) => !seen.has(name) && !excluded.has(name))
 }
 

@@ -5,8 +5,8 @@
 import { type Random, randomBetween, seededRandom } from '@ringledger/base'
 import { FIRST_KEY_ORDER_SEED } from '../broker/keys/scenario.ts'
 import { withDeletions } from './deletions.ts'
-import { CLUSTER, LITE_GROUP } from './script.ts'
-import { withSuspects } from './suspects.ts'
+import { CLUSTER, LITE_GROUP, LITE_PARENT } from './script.ts'
+import { withLiteSuspects, withSuspects } from './suspects.ts'
 
 const C = `-c ${CLUSTER}`
 const SEND = 'send $T {plain|plain|v1|batch|grpc|mqadmin} count={1|3|4} queue={0|1|3} broker={0|1}'
@@ -101,8 +101,6 @@ const CLUSTER_STEPS: readonly string[] = [
 /** The commands that may go to one broker group only. */
 const FOR_ONE = /^mqadmin (updateTopic|updateSubGroup|\w+User|\w+Acl) (?!.* L(ite)? )/
 
-const LITE_PARENT = `mqadmin updateTopic ${C} -t L -r 2 -w 2 -a +message.type=LITE`
-
 /** Only some scripts have a parent of lite topics. */
 const LITE_STEPS: typeof STEPS = [
   [10, 'send L lite count={1|4} broker={0|1}'],
@@ -129,7 +127,7 @@ export function scriptOf(seed: number): string[] {
   const script = withSuspects(ordinaryScriptOf(seed), seed)
   const keyed =
     seed < FIRST_KEY_ORDER_SEED ? script : withKeyOrder(script, seededRandom(seed ^ 0x6e75))
-  return withDeletions(keyed, seededRandom(Math.imul(seed, 0x1d0b5e27)))
+  return withLiteSuspects(withDeletions(keyed, seededRandom(Math.imul(seed, 0x1d0b5e27))), seed)
 }
 
 /** Consumer group G has only gRPC consumers, and is in key order whenever it exists. */

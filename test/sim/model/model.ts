@@ -21,6 +21,7 @@ export interface GroupConfig {
   readonly consumeEnable: boolean
   readonly consumeMessageOrderly: boolean
   readonly retryQueueNums: number
+  readonly retryMaxTimes: number
   readonly attributes: Readonly<Record<string, string>>
 }
 
@@ -28,7 +29,7 @@ export interface Message {
   readonly name: string
   readonly topic: string
   readonly tag: string
-  /** Its message group, all of whose messages are in one queue. */
+  /** Its message group or lite topic, all of whose messages are in one queue. */
   readonly key?: string | undefined
   /** On the wall clock. Infinity while its transaction is open. */
   dueMs: number

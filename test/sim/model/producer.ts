@@ -155,7 +155,7 @@ export class Producer {
     const message: Message = {
       ...{ name: draft.body, topic, tag: draft.properties.TAGS as string, dueMs: draft.dueMs },
       ...{ hasArrived: queuesBound > 0, queuesBound },
-      key: draft.properties.__SHARDINGKEY,
+      key: draft.properties.__SHARDINGKEY ?? draft.properties.__LITE_TOPIC,
     }
     site.model.onAcknowledged(message)
     return message

@@ -18,7 +18,7 @@ const HELP = `npm run sim:model -- [options]: what operators and applications do
   --script TEXT    the same for these steps, separated by semicolons
   --jobs J         threads (as many as there are cores)
   --mutate NAME    with this former defect; "all": each within ${SEQUENCES_PER_BUG} sequences
-  --coverage       also fails if a request or command is neither generated nor excluded
+  --coverage       also fails if a request, command or situation is neither generated nor excluded
   --help
 
 docs/simulation.md describes the model.

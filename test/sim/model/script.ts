@@ -5,6 +5,7 @@
 
 export const CLUSTER = 'C'
 export const TOPICS: readonly string[] = ['T', 'U', 'L']
+export const LITE_PARENT: string = `mqadmin updateTopic -c ${CLUSTER} -t L -r 2 -w 2 -a +message.type=LITE`
 export const LITE_GROUP: string = `mqadmin updateSubGroup -c ${CLUSTER} -g Lite --attributes +lite.bind.topic=L`
 
 export class Step {

@@ -1,4 +1,4 @@
-/** Runs the script of a seed, and notes which requests and commands it has used. */
+/** Runs the script of a seed, and notes which requests, commands and situations it has had. */
 import { RemotingClient } from '@ringledger/network'
 import { requestName } from '@ringledger/protocol'
 import { drain } from '../../../packages/mqadmin/src/commands/drain.ts'
@@ -6,6 +6,7 @@ import { Cluster } from './cluster.ts'
 import { scriptOf } from './generate.ts'
 import { runScript } from './sequence.ts'
 import { shrink } from './shrink.ts'
+import { reached } from './suspects.ts'
 
 export { runScript, scriptOf }
 
@@ -37,8 +38,9 @@ drain.run = (...values) => {
 export async function runSeed(seed: number, shrinks = true): Promise<SeedResult> {
   const script = scriptOf(seed)
   used.clear()
+  reached.clear()
   const found = { script, failure: await runScript(script) }
-  const result = { seed, used: [...used] }
+  const result = { seed, used: [...used, ...reached] }
   return {
     ...result,
     ...(found.failure === '' || !shrinks ? found : await shrink(found, runScript)),

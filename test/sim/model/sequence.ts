@@ -144,6 +144,7 @@ class Sequence {
     const kind = FIXED_KINDS[group] ?? (step.option('as', service.kind) as Kind)
     if (kind !== service.kind) await service.stop(this.#sites)
     service.kind = kind
+    if (kind === 'lite') service.liteAs = step.option('as', service.liteAs) as 'pop' | 'grpc'
     const config = this.#sites[0]?.model.groupConfigs.get(group)
     if (kind === 'lite' && !config?.attributes['lite.bind.topic'])
       await this.#step(new Step(LITE_GROUP))

@@ -9,11 +9,14 @@ import {
   ResponseCode,
   type StoredMessage,
 } from '@ringledger/protocol'
+import { readHandle } from '../../../packages/broker/src/service/grpc/receipts.ts'
 import * as lite from '../../../packages/broker/src/service/lite/lite-client-fake.ts'
 import { poppedIn } from '../../../packages/broker/src/service/pop/pop-client-fake.ts'
+import { openDeliveries } from '../../../packages/broker/src/service/steering/waits.ts'
 import { FilterType, framed } from '../../../packages/broker/src/shared/grpc/schema.ts'
 import { GrpcCode } from '../../../packages/broker/src/shared/grpc/status.ts'
 import type { Request } from '../broker/client.ts'
+import { awaitNoProblem } from '../broker/environment.ts'
 import { SWITCHED_AFTER_MS } from '../broker/limits.ts'
 import { LITE_TOPICS } from '../broker/producers.ts'
 import { APPLICATION } from '../broker/settings.ts'
@@ -22,6 +25,7 @@ import { Client } from './client.ts'
 import type { Cluster } from './cluster.ts'
 import { type Debt, namesOf } from './model.ts'
 import { filterOf, messagesIn, type Site } from './site.ts'
+import { Bystanders, type Order } from './suspects.ts'
 
 export const INVISIBLE_MS = 1_000
 export const BROADCASTING_GROUP = 'Broadcast'
@@ -32,7 +36,7 @@ export const FIXED_KINDS: Readonly<Record<string, Kind>> = {
 }
 const RETRY_LIMIT = 2
 const SUBSCRIPTION_FLAG = 4
-const DEAD_LETTER_MS = 200
+const DEFAULT_RETRIES = 16
 const PUSH_POLL_MS = 100
 const PREFETCHED_BATCHES = 3
 const MAX_REQUESTS = 200
@@ -42,8 +46,9 @@ export type Kind = 'pull' | 'litePull' | 'orderly' | 'broadcast' | 'pop' | 'grpc
 /**
  * What it does with every second message. `fail`: has it retried; `postpone`: after the longest
  * delay; `resend`: sends it to the retry topic itself; `reject`: makes it a dead letter; `crash`:
- * neither acknowledges it nor reports a failure. Only for gRPC: `stop` ends its batch there; `die`
- * is a push consumer that loses all that it has prefetched; `miss` reads no response at all.
+ * neither acknowledges it nor reports a failure. Only for gRPC and lite topics: `stop` ends its
+ * batch there; `miss` reads no response at all. Only for gRPC: `die` is a push consumer that loses
+ * all that it has prefetched.
  */
 export type Conduct =
   | 'ack'
@@ -63,12 +68,16 @@ interface Turn {
   readonly isBrief: boolean
   /** It pulls on while they are in flight, each for up to 200 ms. */
   readonly commits: Promise<unknown>[]
+  /** Of gRPC: the deliveries from before this turn, and those that it has received. */
+  readonly known: Set<string>
 }
 
 export class Service {
   readonly group: string
   readonly topics: Set<string> = new Set()
   kind: Kind = 'pull'
+  /** The protocol of the kind `lite`. */
+  liteAs: 'pop' | 'grpc' = 'pop'
 
   readonly #cluster: Cluster
   readonly #client: Client
@@ -76,16 +85,18 @@ export class Service {
   readonly #offsets = new Map<string, number>()
   /** With the same keys. */
   readonly #pulledAtMs = new Map<string, number>()
+  readonly #bystanders: Bystanders
 
   constructor(cluster: Cluster, group: string) {
     this.#cluster = cluster
     this.#client = new Client(cluster, `${group}-client`, APPLICATION)
+    this.#bystanders = new Bystanders(cluster)
     this.group = group
   }
 
   async stop(sites: readonly Site[], unregisters = false): Promise<void> {
     const ext = { clientID: this.#client.name, consumerGroup: this.group }
-    for (const site of unregisters && this.kind !== 'grpc' ? sites : []) {
+    for (const site of unregisters && !this.#speaksGrpc ? sites : []) {
       await this.#ask(site, { code: RequestCode.UNREGISTER_CLIENT, ext })
     }
     await this.#client.close()
@@ -100,7 +111,8 @@ export class Service {
 
   /** Consumes all of its topics on one broker group. */
   async consume(site: Site, conduct: Conduct, isBrief: boolean): Promise<void> {
-    const turn = { site, conduct, isBrief, commits: [] }
+    const known = new Set(this.#speaksGrpc ? this.#invisibleAt(site) : [])
+    const turn = { site, conduct, isBrief, commits: [], known }
     const retryTopic = `%RETRY%${this.group}`
     const pulls = this.kind !== 'grpc' && this.kind !== 'lite'
     if (pulls) await this.#ask(site, this.#heartbeat())
@@ -113,10 +125,30 @@ export class Service {
     // Java's push consumers pull their retry topic also in POP mode.
     if (pulls && this.#readsRetries) await this.#pullAll(turn, retryTopic)
     await Promise.all(turn.commits)
-    // The broker writes the dead letters that a receive has found after its response.
-    const debts = site.model.groups.get(this.group)?.debts.values()
-    const mayBeDying = debts?.some(({ state, failures }) => state === 'waiting' && failures > 1)
-    if (this.kind === 'grpc' && mayBeDying) await this.#cluster.loop.pass(DEAD_LETTER_MS)
+    await this.#awaitDeadLetters(turn)
+  }
+
+  /** A receive pops exhausted messages too, and makes them dead letters after its response. */
+  async #awaitDeadLetters({ site, known }: Turn): Promise<void> {
+    if (!this.#speaksGrpc) return
+    await awaitNoProblem(this.#cluster.loop, () => {
+      const withheld = this.#invisibleAt(site).find((one) => !known.has(one))
+      return withheld && `${this.group} never gets its pop ${withheld}`
+    })
+  }
+
+  /** The consumer group's open deliveries that have not timed out. */
+  #invisibleAt({ broker }: Site): string[] {
+    const { context, services } = broker.leader.process.broker.agent
+    return openDeliveries(context, services.pop).flatMap(({ checkpoint, offset, visibleAtMs }) => {
+      const { queue, former = checkpoint } = checkpoint
+      const isInvisible = queue.group === this.group && visibleAtMs > context.clock.monotonicMs()
+      return isInvisible ? `${former.popTimeMs} ${queue.queueId} ${offset}` : []
+    })
+  }
+
+  get #speaksGrpc(): boolean {
+    return (this.kind === 'lite' ? this.liteAs : this.kind) === 'grpc'
   }
 
   get #readsRetries(): boolean {
@@ -244,9 +276,11 @@ export class Service {
 
   async #popAll(turn: Turn, topic: string): Promise<void> {
     const { readable = 0 } = (await this.#client.queuesOf(turn.site.broker, topic)) ?? {}
-    for (let round = 0; readable > 0; round++) {
+    if (readable === 0) return
+    if (this.kind === 'lite' && !(await this.#subscribeLite(turn.site, topic))) return
+    for (let round = 0; ; round++) {
       ensure(round < MAX_REQUESTS, `${this.group} never reaches the end of ${topic}`)
-      const count = await (this.kind === 'grpc'
+      const count = await (this.#speaksGrpc
         ? this.#receive(turn, topic)
         : this.kind === 'lite'
           ? this.#popLite(turn, topic)
@@ -276,7 +310,7 @@ export class Service {
         const { code } = await this.#ask(site, ackOf(fields, offset % 2 === 0))
         if (code === SUCCESS && consumed(debt)) continue
       }
-      unacknowledged(debt)
+      this.#unacknowledged(debt)
       if (conduct === 'crash') continue
       const change = { ...fields, invisibleTime: INVISIBLE_MS / 2 }
       await this.#ask(site, { code: RequestCode.CHANGE_MESSAGE_INVISIBLETIME, ext: change })
@@ -284,30 +318,53 @@ export class Service {
     return popped.length
   }
 
-  async #popLite({ site, conduct }: Turn, topic: string): Promise<number> {
-    const names = { consumerGroup: this.group, topic }
-    const clientId = this.#client.name
-    const whose = { clientId, group: this.group, topic }
-    const body = {
-      subscriptionSet: [{ ...whose, action: 'PARTIAL_ADD', liteTopicSet: LITE_TOPICS }],
+  async #subscribeLite(site: Site, topic: string): Promise<boolean> {
+    const [client, group, liteTopicSet] = [this.#client, this.group, LITE_TOPICS]
+    let isSubscribed: boolean
+    if (this.#speaksGrpc) {
+      const names = { group: { name: group }, topic: { name: topic } }
+      const request = framed('SyncLiteSubscriptionRequest', { ...names, liteTopicSet })
+      const { address } = site.broker
+      const [response] = await client.call(address, 'SyncLiteSubscription', request, 'Response')
+      isSubscribed = response?.status.code === GrpcCode.OK
+    } else {
+      const change = { clientId: client.name, group, topic, action: 'PARTIAL_ADD', liteTopicSet }
+      const request = {
+        code: RequestCode.LITE_SUBSCRIPTION_CTL,
+        body: { subscriptionSet: [change] },
+      }
+      isSubscribed = (await this.#ask(site, request)).code === SUCCESS
     }
-    const { code } = await this.#ask(site, { code: RequestCode.LITE_SUBSCRIPTION_CTL, body })
-    if (code !== SUCCESS) return 0
-    site.model.subscribe(this.group, topic, true)
-    const request = lite.popRequest(clientId, { ...names, invisibleTime: `${INVISIBLE_MS}` })
-    const messages = lite.got(await this.#ask(site, request))
+    if (isSubscribed) site.model.subscribe(group, topic, true)
+    return isSubscribed
+  }
+
+  async #popLite(turn: Turn, topic: string): Promise<number> {
+    const { site, conduct } = turn
+    const names = { consumerGroup: this.group, topic }
+    const ext = { ...names, invisibleTime: `${INVISIBLE_MS}` }
+    const messages = lite.got(await this.#ask(site, lite.popRequest(this.#client.name, ext)))
     const blocked = new Set<string>()
-    for (const { text, liteTopic, receipt } of messages) {
+    let hasStopped = conduct === 'miss'
+    for (const { text, liteTopic, receipt, count } of messages) {
       const debt = this.#deliver(site, text, topic)
-      const ack = { code: RequestCode.ACK_MESSAGE, ext: { ...receipt, ...names } }
-      if (misbehaves(conduct, debt)) blocked.add(liteTopic)
-      if (blocked.has(liteTopic)) debt.failures++
-      else if ((await this.#ask(site, ack)).code === SUCCESS) consumed(debt)
+      if (hasStopped || blocked.has(liteTopic)) {
+        this.#abandon(turn, debt, Number(count) + 1)
+        continue
+      }
+      await this.#checkKeyOrder(turn, debt)
+      if (!misbehaves(conduct, debt)) {
+        const ack = { code: RequestCode.ACK_MESSAGE, ext: { ...receipt, ...names } }
+        if ((await this.#ask(site, ack)).code === SUCCESS && consumed(debt)) continue
+      }
+      this.#unacknowledged(debt)
+      blocked.add(liteTopic)
+      hasStopped = conduct === 'stop'
     }
     return messages.length
   }
 
-  async #receiveBatch({ site, conduct, isBrief }: Turn, topic: string) {
+  async #receiveBatch({ site, conduct, isBrief, known }: Turn, topic: string) {
     const autoRenew = conduct === 'die'
     const { address, name } = site.broker
     const names = { group: { name: this.group }, topic: { name: topic } }
@@ -330,7 +387,16 @@ export class Service {
     const code = responses.find(({ status }) => status?.code)?.status?.code
     if (code !== GrpcCode.OK && code !== GrpcCode.MESSAGE_NOT_FOUND) return []
     site.model.subscribe(this.group, topic, true)
-    return responses.flatMap(({ message }) => message ?? [])
+    const messages = responses.flatMap(({ message }) => message ?? [])
+    for (const { systemProperties } of messages) {
+      const { receipt, queueId, offset } = readHandle(
+        systemProperties.receiptHandle,
+        topic,
+        this.group,
+      )
+      known.add(`${receipt.popTimeMs} ${queueId} ${offset}`)
+    }
+    return messages
   }
 
   async #receive(turn: Turn, topic: string): Promise<number> {
@@ -344,37 +410,31 @@ export class Service {
     }
     const dies = conduct === 'die' && messages.some(({ body }) => isBad(`${body}`))
     let hasStopped = dies || conduct === 'miss'
-    const config = site.model.groupConfigs.get(this.group)
-    const isByKey = config?.attributes['order.level'] === 'key'
-    const isOrderly = config?.consumeMessageOrderly && !isByKey
-    const blocked = new Set<number>()
+    const order = this.#orderAt(site)
+    const blocked = new Set<number | string>()
     for (const { body, topic: own, systemProperties } of messages) {
+      const { receiptHandle, deliveryAttempt, liteTopic = '', queueId } = systemProperties
       const debt = this.#deliver(site, `${body}`, own.name)
-      if (isByKey) await this.#checkKeyOrder(site, debt)
-      if (hasStopped || (isOrderly && blocked.has(systemProperties.queueId))) {
-        unacknowledged(debt)
-        // "Its last attempt is lost", which any but the first may be.
-        const isLost = conduct === 'miss' && systemProperties.deliveryAttempt > 1
-        if (!isLost && !(dies && isBad(`${body}`))) debt.blameless = (debt.blameless ?? 0) + 1
+      if (order === 'key order') await this.#checkKeyOrder(turn, debt)
+      if (hasStopped || blocked.has(liteTopic || queueId)) {
+        if (dies && isBad(`${body}`)) this.#unacknowledged(debt)
+        else this.#abandon(turn, debt, deliveryAttempt)
         continue
       }
-      const entry = { messageId: `${body}`, receiptHandle: systemProperties.receiptHandle }
+      if (order === 'lite topics') await this.#checkKeyOrder(turn, debt)
+      const entry = { messageId: `${body}`, receiptHandle, liteTopic }
       if (!misbehaves(conduct, debt)) {
         const ack = framed('AckMessageRequest', { ...names, entries: [entry] })
         const [response] = await client.call(address, 'AckMessage', ack, 'Response')
-        if (response?.status.code === GrpcCode.OK && consumed(debt)) continue
+        if (response?.status.code === GrpcCode.OK && consumed(debt)) {
+          if (this.#isLast(site, deliveryAttempt)) this.#bystanders.onSaved(debt, site, order)
+          continue
+        }
       }
-      unacknowledged(debt)
-      blocked.add(systemProperties.queueId)
+      this.#unacknowledged(debt)
+      if (order === 'queue order' || order === 'lite topics') blocked.add(liteTopic || queueId)
       if (conduct === 'stop') hasStopped = true
-      else if (conduct === 'reject') {
-        const forward = framed('ForwardMessageToDeadLetterQueueRequest', { ...names, ...entry })
-        await client.call(address, 'ForwardMessageToDeadLetterQueue', forward, 'Response')
-      } else if (conduct !== 'crash') {
-        const change = { ...names, ...entry, invisibleDuration: INVISIBLE_MS / 2 }
-        const request = framed('ChangeInvisibleDurationRequest', change)
-        await client.call(address, 'ChangeInvisibleDuration', request, 'Response')
-      }
+      else if (conduct !== 'crash') await this.#reportFailure(turn, { ...names, ...entry })
     }
     if (!dies) return messages.length
     // The broker treats this as it treats the closed connection of a real client.
@@ -384,10 +444,48 @@ export class Service {
     return 0
   }
 
-  async #checkKeyOrder(site: Site, debt: Debt): Promise<void> {
+  async #reportFailure({ site, conduct }: Turn, fields: object): Promise<void> {
+    const method =
+      conduct === 'reject' ? 'ForwardMessageToDeadLetterQueue' : 'ChangeInvisibleDuration'
+    const suspend = this.kind === 'lite' && conduct === 'postpone'
+    const change = { invisibleDuration: INVISIBLE_MS / 2, suspend }
+    const request = framed(`${method}Request`, { ...fields, ...change })
+    await this.#client.call(site.broker.address, method, request, 'Response')
+  }
+
+  #orderAt({ model }: Site): Order {
+    if (this.kind === 'lite') return 'lite topics'
+    const config = model.groupConfigs.get(this.group)
+    if (config?.attributes['order.level'] === 'key') return 'key order'
+    return config?.consumeMessageOrderly ? 'queue order' : 'no order'
+  }
+
+  /** No handler has seen the message. */
+  #abandon({ site, conduct }: Turn, debt: Debt, attempt: number): void {
+    this.#unacknowledged(debt)
+    // docs/limitations.md: "Its last attempt is lost"
+    if (conduct === 'miss' && this.#isLast(site, attempt)) return
+    debt.blameless = (debt.blameless ?? 0) + 1
+    this.#bystanders.onAbandoned(debt, site, conduct)
+  }
+
+  /** A lite topic has no retry topic. */
+  #unacknowledged(debt: Debt): void {
+    debt.failures++
+    if (debt.place === 'queue' && this.kind !== 'lite') debt.place = 'inFlight'
+  }
+
+  #isLast({ model }: Site, attempt: number): boolean {
+    return attempt > (model.groupConfigs.get(this.group)?.retryMaxTimes ?? DEFAULT_RETRIES)
+  }
+
+  async #checkKeyOrder(turn: Turn, debt: Debt): Promise<void> {
+    const { site } = turn
     const overtaken = (): Debt[] => site.model.owedBefore(this.group, debt)
-    // A dead letter releases its key.
-    if (overtaken().length > 0) await site.readDeadLetters()
+    if (overtaken().length === 0) return
+    // A dead letter releases its key. In a lite topic, the rest of its batch does not wait for it.
+    if (this.kind === 'lite') await this.#awaitDeadLetters(turn)
+    await site.readDeadLetters()
     ensure(overtaken().length === 0, `${debt.message.name} overtakes ${namesOf(overtaken())}`)
   }
 
@@ -412,11 +510,6 @@ function isBad(name: string): boolean {
 function consumed(debt: Debt): true {
   debt.state = 'consumed'
   return true
-}
-
-function unacknowledged(debt: Debt): void {
-  debt.failures++
-  if (debt.place === 'queue') debt.place = 'inFlight'
 }
 
 function ackOf(
