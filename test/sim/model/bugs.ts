@@ -54,7 +54,7 @@ export const BUGS: Readonly<Record<string, SourceEdit | SourceEdit[]>> = {
   'poison-takes-prefetched-lite': {
     file: `${SERVICE}/lite/lite-delivery.ts`,
     find: 'this.#isolation.onDelivered(pop, ',
-    replace: '(',
+    replace: 'void (',
   },
   'full-disk': {
     file: 'packages/cli/src/commands/configure/configure.ts',
