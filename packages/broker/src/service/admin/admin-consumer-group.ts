@@ -26,7 +26,11 @@ import { changeError } from '../context/failures.ts'
 import { bodyObject, namesListedIn, RequestError, SUCCESS } from '../context/request.ts'
 import { jsonResponse, Lazy } from '../context/sliced-json.ts'
 import type { AnyHandler, SlicedHandler, Steps } from '../context/sliced-requests.ts'
-import { checkOrderLevel, type OrderLevelContext } from '../groups/order-level.ts'
+import {
+  checkGroupDeletion,
+  checkOrderLevel,
+  type OrderLevelContext,
+} from '../groups/order-level.ts'
 import { copiedModesIn, requestModesIn } from '../groups/request-mode.ts'
 import { poppedTopicOf, popRetryTopicsOf } from '../topics/pop-retry-topics.ts'
 import { hasOtherUser, noteGroupDeletion } from '../topics/retry-owners.ts'
@@ -70,7 +74,7 @@ export const handleUpdateConsumerGroupList: SlicedHandler<'changes' | keyof Orde
     return SUCCESS
   }
 
-type DeletionNeeds = 'changes' | 'role' | 'store' | 'subscriptionGroups'
+type DeletionNeeds = 'changes' | 'groups' | 'role' | 'store' | 'subscriptionGroups'
 
 /** Deleting an unknown consumer group succeeds. Version 4 tools name the flag `removeOffset`. */
 export const handleDeleteConsumerGroup: SlicedHandler<DeletionNeeds> = function* (
@@ -79,7 +83,9 @@ export const handleDeleteConsumerGroup: SlicedHandler<DeletionNeeds> = function*
 ) {
   requireServing(context)
   const cleanOffset = extBool(ext, 'cleanOffset', extBool(ext, 'removeOffset', false))
-  yield* deleteBatch([requireExt(ext, 'groupName')], cleanOffset, context)
+  const group = requireExt(ext, 'groupName')
+  checkGroupDeletion(group, context)
+  yield* deleteBatch([group], cleanOffset, context)
   return SUCCESS
 }
 
@@ -92,6 +98,7 @@ const handleDeleteConsumerGroupList: SlicedHandler<DeletionNeeds> = function* (r
   for (const group of groups) {
     const rejection = context.changes.rejectionOf({ kind: 'deleteGroup', group, cleanOffset })
     if (rejection !== undefined) throw changeError(rejection)
+    checkGroupDeletion(group, context)
     yield
   }
   for (const batch of batchesOf(groups)) yield* deleteBatch(batch, cleanOffset, context)

@@ -28,6 +28,23 @@ export function checkOrderLevel(config: ConsumerGroupConfig, context: OrderLevel
   if (problem !== undefined) throw new RequestError(ResponseCode.INVALID_PARAMETER, problem)
 }
 
+/**
+ * Consumers create a deleted consumer group again, without order. Only connected ones count, so that
+ * a deletion succeeds as soon as they have stopped. @throws RequestError INVALID_PARAMETER
+ */
+export function checkGroupDeletion(
+  group: string,
+  { groups, subscriptionGroups }: Needs<'groups' | 'subscriptionGroups'>,
+): void {
+  if (orderLevelOf(subscriptionGroups.get(group)) !== 'key') return
+  if (!groups.get(group)?.members.size) return
+  throw new RequestError(
+    ResponseCode.INVALID_PARAMETER,
+    `consumer group ${group} is in key order, and cannot be deleted while its consumers run, ` +
+      'because they would continue without order. Stop all of them first',
+  )
+}
+
 function keyOrderProblem(config: ConsumerGroupConfig): string | undefined {
   const rejected = `the attribute ${ORDER_LEVEL}=key is rejected`
   if (!config.consumeMessageOrderly) {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RequestCode } from '@ringledger/protocol'
 import { queueLag } from '../../backlog/consumer-lag.ts'
+import { subscribe } from '../../timeline/timeline-client-fake.ts'
 import { ack, ackRequest, changeTimeRequest, poppedIn, popRequest } from '../pop-client-fake.ts'
 import { bodiesOf, failOver, keyLeader, popKeys, sendKeyed, setLevel } from './key-client-fake.ts'
 
@@ -217,4 +218,21 @@ test('a change of level neither overtakes nor repeats a message', (t) => {
     assert.deepEqual(popKeys(broker), [])
     for (const one of some) ack(broker, one)
   }
+})
+
+test('a consumer group in key order is deleted only without its consumers', (t) => {
+  const broker = keyLeader(t, 'a0')
+  const deletions = [
+    { code: RequestCode.DELETE_SUBSCRIPTIONGROUP, ext: { groupName: 'G' } },
+    { code: RequestCode.DELETE_SUBSCRIPTION_GROUP_LIST, body: '{"groupNameList":["H","G"]}' },
+  ]
+  const existing = () => ['G', 'H'].filter((name) => broker.store.state.groups.has(name))
+  for (const group of ['G', 'H']) subscribe(broker, group, '*')
+  popKeys(broker)
+  for (const one of deletions) assert.match(broker.request(one).remark, /while its consumers run/)
+  assert.deepEqual(existing(), ['G', 'H'])
+  broker.disconnect(1)
+  broker.connect(1)
+  for (const one of deletions) assert.equal(broker.request(one).code, 0)
+  assert.deepEqual(existing(), [])
 })
