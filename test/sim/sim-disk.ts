@@ -27,6 +27,12 @@ export class SimDisk extends FakeDisk {
     this.#onRead = onRead
   }
 
+  /** A reader asks this first, and may continue asynchronously without having read anything. */
+  override exists(path: string): boolean {
+    this.#onRead()
+    return super.exists(path)
+  }
+
   override open(path: string, mode: OpenMode): DiskFile {
     const file = super.open(path, mode)
     if (mode !== OpenMode.READ && mode !== OpenMode.READ_BLOCKS) return file

@@ -35,7 +35,7 @@ const AGREEMENT_TICKS = 1500
 /** Twice the 10 s of timely writes after which a replica is healthy again. */
 const HEALTH_TICKS = 800
 /** Enough rounds of the microtask queue for a read from files to continue. */
-const SETTLE_TURNS = 16
+const SETTLE_TURNS = 32
 /** Mean pause in ticks between two batches of a client while there are no faults. */
 const IDLE_TICKS = 12
 const BODY_SIZES = [8, 20, 60, 120, 200]

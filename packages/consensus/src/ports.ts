@@ -68,6 +68,16 @@ export interface EntryRange {
 /** Reads older parts of the log from its files, without blocking the event loop. */
 export interface CatchUpReader {
   /**
+   * {@link range} and {@link readAsync} in one step, for a `limit` that is on disk. `offset` is
+   * where the entries start in `target`. Undefined: those two must do it, as next to corruption.
+   */
+  readBatch?(
+    from: number,
+    limit: number,
+    maxBytes: number,
+    target: Buffer,
+  ): Promise<(EntryRange & { offset: number }) | undefined>
+  /**
    * As many whole entries after `from` as fit into `maxBytes`, but at least one, and none beyond
    * `limit`.
    */

@@ -252,6 +252,7 @@ export class FakeReader implements CatchUpReader {
 export interface TestReplicaOptions {
   readonly peerIds?: readonly string[]
   readonly syncBeforeAck?: boolean
+  readonly readsUnsynced?: boolean
 }
 
 /** The replica `n0` and everything that it works with. */
@@ -305,6 +306,7 @@ export class TestReplica {
           this.roles.push({ role, term, barrierEnd })
         },
         onCommit: (position) => this.commits.push(position),
+        mayReadUnsynced: () => options.readsUnsynced === true,
         onHalted: (reason) => {
           this.halted = reason
         },

@@ -22,6 +22,11 @@ export interface ReplicaHooks {
   /** Readers may now read up to `position`, which is also in `arena.committed`. */
   onCommit(position: number): void
   /**
+   * Whether a leader's readers may see committed entries that are not on its own disk yet. They
+   * must then write nothing derived from those before `arena.durable` covers them. Absent: no.
+   */
+  mayReadUnsynced?(): boolean
+  /**
    * The result of `readIndex`. At the time of the request, this replica was the leader and
    * everything up to `position` was committed. -1: this replica is not the serving leader.
    */

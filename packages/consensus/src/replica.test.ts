@@ -431,6 +431,48 @@ test("with ASYNC_FLUSH, memory counts for the commit, but readers see only what 
   assert.equal(node.commits.at(-1), end)
 })
 
+test("readers that may do so see what the followers have committed before the leader's own sync", () => {
+  for (const readsUnsynced of [false, true]) {
+    const node = new TestReplica({ readsUnsynced })
+    node.elect()
+    node.settle(['n1', 'n2'])
+    const before = node.arena.committed
+    const end = node.append(100)
+    node.append(100)
+    node.replica.endTurn()
+    node.accept('n1', end)
+    assert.equal(node.arena.committed, before)
+    node.accept('n2', end)
+    assert.equal(node.arena.committed, readsUnsynced ? end : before)
+    assert.equal(node.arena.durable, before)
+  }
+})
+
+test('a deposed leader keeps the unsynced entries that it has shown, and shows no further ones', () => {
+  const node = new TestReplica({ readsUnsynced: true })
+  node.elect()
+  node.settle(['n1', 'n2'])
+  const shown = node.append(100)
+  node.append(200)
+  node.replica.endTurn()
+  for (const id of ['n1', 'n2']) node.accept(id, shown)
+  const other = new OtherLog()
+  other.adopt(node, shown)
+  other.append(9, 300)
+  other.send(node, 'n1', 9, shown, other.end)
+  node.replica.endTurn()
+  assert.equal(node.arena.committed, shown)
+  node.storage.run(node.replica)
+  const append = { ...other.message('n1', 9, shown, other.end), commitPosition: other.end }
+  node.receive(append, other.bytes(shown, other.end))
+  node.replica.endTurn()
+  assert.equal(node.replica.committedPosition, other.end)
+  assert.equal(node.arena.committed, shown)
+  node.storage.run(node.replica)
+  assert.equal(node.arena.committed, other.end)
+  assertSameFile(node, other)
+})
+
 test('with SYNC_FLUSH, neither the memory of this node nor that of a follower counts', () => {
   const node = new TestReplica()
   node.elect()

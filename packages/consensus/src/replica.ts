@@ -537,13 +537,17 @@ export class Replica {
   }
 
   /**
-   * Readers see only what is committed *and* on this node's own disk. What they derive from it must
-   * not be ahead of the log that this node finds after a crash.
+   * What readers derive from the log must not be ahead of the log that this node finds after a
+   * crash. So they see only what is committed *and* on its own disk, unless they ensure that
+   * themselves. The rest of a leader's committed entries is in the arena, which keeps it until it
+   * is synced, also if the leader is deposed: no truncation reaches below the commit position.
    */
   #advanceVisible(): void {
     // The commit position is already the new log's, and the old log may end in uncommitted entries.
     if (this.#resetting) return
-    const visible = Math.min(this.#committed, this.#durable, this.#soundPosition)
+    const readsUnsynced = this.#leading && this.#options.hooks.mayReadUnsynced?.() === true
+    const ownEnd = readsUnsynced ? this.#publishedEnd : this.#durable
+    const visible = Math.min(this.#committed, ownEnd, this.#soundPosition)
     if (visible <= this.#visible) return
     this.#visible = visible
     this.arena.committed = visible

@@ -257,21 +257,44 @@ export class Replicator {
   }
 
   async #readAndSend(plan: AppendPlan): Promise<void> {
+    const { reader, arena } = this.#options
+    const { prevPosition: from, limitPosition, maxBytes } = plan
+    const limit = Math.min(limitPosition, arena.durable)
+    // A single entry may be longer than a batch, and so may its padding. Unused pages cost nothing.
+    const mostBytes = maxBytes + 2 * arena.maxEntryBytes
+    const isRead = await this.#sendRead(plan, mostBytes, (buffer) =>
+      reader.readBatch?.(from, limit, maxBytes, buffer),
+    )
+    if (isRead) return
+    const range = await reader.range(from, limitPosition, maxBytes)
+    await this.#sendRead(plan, range.endPosition - from, async (buffer) => {
+      return { ...range, offset: await reader.readAsync(from, range.endPosition, buffer) }
+    })
+  }
+
+  /** Returns false if `read` had no result. */
+  async #sendRead(
+    plan: AppendPlan,
+    mostBytes: number,
+    read: (buffer: Buffer) => Promise<(EntryRange & { offset: number }) | undefined> | undefined,
+  ): Promise<boolean> {
     const { reader, raft, peers } = this.#options
-    const range = await reader.range(plan.prevPosition, plan.limitPosition, plan.maxBytes)
-    const sizeBytes = range.endPosition - plan.prevPosition
-    this.#throttle.take(sizeBytes)
     const buffers = this.#buffersFor(plan.to)
-    const buffer = buffers.take(sizeBytes + reader.aroundBytes, peers.queuedBytes(plan.to))
+    const buffer = buffers.take(mostBytes + reader.aroundBytes, peers.queuedBytes(plan.to))
     let addedBytes = 0
     try {
+      const batch = await read(buffer)
+      if (batch === undefined) return false
+      const { offset, endPosition, lastIndex } = batch
       const position = plan.prevPosition
-      const offset = await reader.readAsync(position, range.endPosition, buffer)
-      const message = raft.sendAppend(plan, range.endPosition, range.lastIndex)
-      if (message === undefined) return
+      const sizeBytes = endPosition - position
+      this.#throttle.take(sizeBytes)
+      const message = raft.sendAppend(plan, endPosition, lastIndex)
+      if (message === undefined) return true
       const queuedBytes = peers.queuedBytes(plan.to)
       peers.send(plan.to, message, [{ buffer, offset, sizeBytes, position, pinned: false }])
       addedBytes = Math.max(0, peers.queuedBytes(plan.to) - queuedBytes)
+      return true
     } finally {
       buffers.give(buffer, addedBytes)
     }

@@ -21,5 +21,6 @@ export {
   syncOrFail,
   withFile,
 } from './disk/whole-files.ts'
+export { CommittedLogReader } from './entries/committed-log-reader.ts'
 export { BLOCKS_AROUND_BYTES, LogFileReader } from './entries/log-file-reader.ts'
 export { damageReporter, WRITE_TIME_BOUNDS_MS } from './thread/io-port.ts'

@@ -124,7 +124,10 @@ export class LogArena {
     storePosition(this.#words, ARENA_APPENDED, position)
   }
 
-  /** End of the part that a majority of the Raft group has. The writer sets it. */
+  /**
+   * End of the part that a majority of the Raft group has. The writer sets it. It may be beyond
+   * {@link durable}; the bytes in between are only here, and not in this replica's files.
+   */
   get committed(): number {
     return loadPosition(this.#words, ARENA_COMMITTED)
   }

@@ -23,6 +23,7 @@ import type { SendHold } from '../sockets/send-hold.ts'
 import type { CoreReplica } from './core-log.ts'
 import type { GrantedSends } from './granted-sends.ts'
 import type { LogAppender } from './log-appender.ts'
+import type { LogBackpressure } from './log-backpressure.ts'
 import type { SendResponses } from './send-responses.ts'
 import type { SendTimes } from './send-times.ts'
 import type { ThrottledSends } from './throttled-sends.ts'
@@ -56,6 +57,7 @@ export interface CoreAgentDependencies {
   turn: Turn
   hold: SendHold
   backpressure: DispatchBackpressure
+  logBackpressure: LogBackpressure
   /** The log rejected a message for a queue. */
   onRejected(reason: AppendError): void
   /**
@@ -237,7 +239,8 @@ export class CoreAgent implements LogCommands {
     const { appender, replica, hold, backpressure, wakeBroker } = this.#dependencies
     const awaitsDispatch = backpressure.update() && appender.serving
     if (awaitsDispatch) wakeBroker()
-    appender.holding = hold.holds || replica.handingOver || awaitsDispatch
+    const awaitsLog = this.#dependencies.logBackpressure.update() && appender.serving
+    appender.holding = hold.holds || replica.handingOver || awaitsDispatch || awaitsLog
   }
 
   #rejectionOf(queueSlot: number, kind: WriteKind): AppendError | undefined {

@@ -47,7 +47,7 @@ export class LogAppender {
   serving = false
   /** True: there is no space for new segments, and sends are rejected until there is. */
   diskFull = false
-  /** Whether sends wait where they are, because leadership is moving or dispatch lags. */
+  /** Whether sends wait where they are, because leadership moves, or the log or dispatch lags. */
   holding = false
   readonly #clock: Clock
   #nowMs = 0

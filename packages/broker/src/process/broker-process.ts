@@ -388,10 +388,11 @@ export class BrokerProcess implements RunningBroker {
     })
     this.#liveMigration?.start(shared, this.#broker, (reason) => this.#threads.fail(reason))
     const foundingVeto = this.#nameCheck.veto
+    const coreData = { settings, shared, recovered, liveMigration: brokerData.liveMigration }
     this.#core = await this.#threads.start<CoreNote>({
       name: 'core',
       entry: workerUrl('../core/core.worker.ts', import.meta.url),
-      data: { settings, shared, recovered, foundingVeto } satisfies CoreWorkerData,
+      data: { ...coreData, foundingVeto } satisfies CoreWorkerData,
       youngGenerationMib: networkThreads === 0 ? youngGenerationMib : undefined,
       until: 'joined',
       onNote: (note) => this.#onCoreNote(note),

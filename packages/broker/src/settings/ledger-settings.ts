@@ -53,6 +53,7 @@ export function ledgerSettingsOf(settings: NodeSettings): LedgerSettings {
     },
     segmentBytes: settings.mappedFileSizeCommitLog,
     syncBeforeAck: settings.flushDiskType === 'SYNC_FLUSH',
+    writesLazily: settings.flushDiskType === 'ASYNC_FLUSH',
     arenaBytes: settings.logArenaSizeBytes,
     maxEntryBytes: maxEntryBytesOf(settings),
   }

@@ -79,6 +79,8 @@ export interface CoreWorkerData {
   readonly recovered: Recovered | PlainRecovered
   /** The first reason of the command `vetoFounding`. */
   readonly foundingVeto?: string
+  /** See `BrokerWorkerData`. */
+  readonly liveMigration?: SharedArrayBuffer | undefined
 }
 
 export interface BrokerWorkerData {

@@ -153,6 +153,7 @@ export class LedgerCore {
   readonly #timer: TickTimer
   readonly #ticker: Ticker
   #hasRested = false
+  #areFilesClosed = false
   #ticks = 0
   /** Ticks since something happened other than heartbeats. */
   #idleTicks = 0
@@ -196,7 +197,7 @@ export class LedgerCore {
     this.arena.reset(recovered.tail.endPosition)
     this.arena.committed = Math.min(recovered.committedPosition, soundPositionOf(recovered.holes))
     this.#recoveredCommit = this.arena.committed
-    this.#storage = new IoClient(shared.ioPort, this.arena)
+    this.#storage = new IoClient(shared.ioPort, this.arena, settings.writesLazily)
     this.files = new LogFileReader(settings.store, environment.disk, (position) =>
       this.#storage.check(position),
     )
@@ -316,30 +317,35 @@ export class LedgerCore {
 
   /**
    * Deletes whole segments below `position`, and reports it with `onTrimmed`. `committed` is the
-   * end of a committed entry at or above `position`. Ignored while that end is not yet visible to
-   * local readers, as on a replica that is catching up; call again later.
+   * end of a committed entry at or above `position`. Ignored while that end is not yet readable
+   * from the local files, as on a replica that is catching up; call again later.
    */
   trim(position: number, committed: CommittedBoundary): void {
     assert(position <= committed.position, 'only committed entries are deleted')
-    if (committed.position > this.arena.committed) return
+    if (committed.position > this.#storedPosition) return
     this.#trimBelow = Math.max(this.#trimBelow, position)
     this.#trimCommitted = committed
     this.#hooks.touch()
   }
 
-  /** Like `trim`, for an owner that has applied the log up to `position`, and knows no indexes. */
+  /**
+   * Like `trim`, for an owner that has applied the log up to `position`, and knows no indexes. It
+   * does not wait for the files to reach the commit position, which under load they may never do.
+   */
   trimApplied(position: number): void {
     const boundary = { ...this.replica.committedBoundary }
     const isCovered = position <= boundary.position
-    if (!this.health.isDiskFull) {
-      if (isCovered) this.trim(position, boundary)
-      return
-    }
-    // A full disk cannot wait: the boundary may never reach it, and is unknown without a leader.
-    if (position > this.arena.committed || (!isCovered && position > this.#recoveredCommit)) return
+    // A full disk cannot wait for the boundary, which is unknown without a leader.
+    const isRecorded = isCovered || (this.health.isDiskFull && position <= this.#recoveredCommit)
+    if (!isRecorded || position > this.#storedPosition) return
     this.#trimBelow = Math.max(this.#trimBelow, position)
     if (isCovered) this.#trimCommitted = boundary
     this.#hooks.touch()
+  }
+
+  /** The end of the committed entries in the local files. */
+  get #storedPosition(): number {
+    return Math.min(this.arena.committed, this.arena.durable)
   }
 
   /**
@@ -441,14 +447,14 @@ export class LedgerCore {
     this.#storage.flush()
     // During a long sync the I/O thread's ring may be full: a later turn then sends CLOSE.
     if (this.#storage.waits) await closed
-    this.files.close()
+    this.#closeFiles()
   }
 
   /** Disconnects from the peers without closing the store, as a crash would. */
   async abandon(): Promise<void> {
     this.#ticker.stop()
     await this.#hub.close()
-    this.files.close()
+    this.#closeFiles()
   }
 
   /**
@@ -462,6 +468,7 @@ export class LedgerCore {
     this.replica.tick(isLast)
     this.health.advance(TICK_MS)
     if (!isLast) return
+    this.#storage.tick()
     this.#groupHealth.update()
     this.#repairer.tick()
     this.#witnessDuties.tick(this.#ticks * TICK_MS)
@@ -637,7 +644,7 @@ export class LedgerCore {
         canAsk: (id) => hub.repairs?.(id) ?? true,
         arena: this.arena,
         storage: this.#storage,
-        readEntry: (from, to, target) => this.files.readEntriesAsync(from, to, target),
+        readEntry: (from, to, target) => this.#read(this.files.readEntriesAsync(from, to, target)),
         log,
       },
       recovered.holes,
@@ -775,7 +782,7 @@ export class LedgerCore {
       peerIds: this.#settings.members
         .map((member) => member.id)
         .filter((id) => id !== this.#settings.selfId),
-      reader: catchUpReader(this.files),
+      reader: this.#makeCatchUpReader(),
       entryCheck: this.work && new EntryCheck(this.work),
       entrySeal: this.work && new EntrySeal(this.work),
       syncBeforeAck: this.#settings.syncBeforeAck,
@@ -783,6 +790,9 @@ export class LedgerCore {
       barrierChannel: this.#settings.barrierChannel ?? CHANNEL_NORMAL,
       hooks: {
         ...this.#hooks,
+        // Readers that are ahead of a log without space could not save their progress, which
+        // they must before a segment is deleted.
+        mayReadUnsynced: () => !this.health.isDiskFull && this.#hooks.mayReadUnsynced?.() === true,
         onTransferEnded: (_target, done, reason) => {
           if (done) this.#hooks.onHandedOver?.()
           this.#endTransfer(done, reason)
@@ -795,6 +805,27 @@ export class LedgerCore {
       },
       wake: () => this.#hooks.touch(),
     })
+  }
+
+  /** Lets the replica read the log files for a peer that lags behind. */
+  #makeCatchUpReader(): CatchUpReader {
+    const { files } = this
+    return {
+      readBatch: (...batch) => this.#read(files.readBatch(...batch)),
+      range: (from, limit, maxBytes) => files.range(from, limit, maxBytes),
+      aroundBytes: BLOCKS_AROUND_BYTES,
+      readAsync: (from, to, target) => this.#read(files.readEntriesPastCache(from, to, target)),
+    }
+  }
+
+  /** A read has several steps, so one that outlasts this object opens files again. */
+  #read<Result>(read: Promise<Result>): Promise<Result> {
+    return read.finally(() => this.#areFilesClosed && this.files.close())
+  }
+
+  #closeFiles(): void {
+    this.#areFilesClosed = true
+    this.files.close()
   }
 
   #setDiskFull(isFull: boolean): void {
@@ -860,13 +891,4 @@ function whyNoHeir(peers: readonly PeerStatus[], targetId: string | undefined): 
   if (targetId === undefined)
     return `every other ${witnessIds.length > 0 ? 'data ' : ''}replica is disconnected`
   return `${targetId} is ${witnessIds.includes(targetId) ? 'a witness, which serves no client' : 'disconnected'}`
-}
-
-/** Lets the replica read the log files for a peer that lags behind. */
-function catchUpReader(files: LogFileReader): CatchUpReader {
-  return {
-    range: (from, limit, maxBytes) => files.range(from, limit, maxBytes),
-    aroundBytes: BLOCKS_AROUND_BYTES,
-    readAsync: (from, to, target) => files.readEntriesPastCache(from, to, target),
-  }
 }

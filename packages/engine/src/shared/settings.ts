@@ -98,6 +98,8 @@ export interface LedgerSettings {
    * it in memory.
    */
   readonly syncBeforeAck: boolean
+  /** Without `syncBeforeAck`: writes once per tick or 256 KiB, instead of in every turn. */
+  readonly writesLazily?: boolean
   /** The size of the log's tail that is kept in shared memory. */
   readonly arenaBytes: number
   /** Size of the longest possible entry, including its header of 48 bytes. */

@@ -20,7 +20,7 @@ import {
   type ScannedLog,
   UNKNOWN_CHAIN,
 } from '@ringledger/protocol'
-import type { IndexTable } from '../files/index-table.ts'
+import type { IndexTable, UnitCursor } from '../files/index-table.ts'
 import { isPlausible, possibleStarts } from './holes.ts'
 
 /** The limit of such a scan, which blocks the calling thread. */
@@ -77,13 +77,7 @@ export class EntryLocator {
     if (!table.read(index)) return false
     const { position, sizeBytes, term } = table.unit
     const { view } = this.#header
-    const agrees =
-      this.#header.read(position) &&
-      entryMagic(view, 0) === MAGIC_NORMAL &&
-      entryPosition(view, 0) === position &&
-      entrySize(view, 0) === sizeBytes &&
-      entryIndex(view, 0) === index &&
-      entryTerm(view, 0) === term
+    const agrees = this.#header.read(position) && isHeaderOf(view, table.unit, index)
     if (!agrees) return false
     this.#take(index, position, sizeBytes)
     this.#end = { position: position + sizeBytes, index, term, chainCrc: entryChainCrc(view, 0) }
@@ -221,6 +215,17 @@ export class EntryLocator {
     this.#reported = true
     return false
   }
+}
+
+/** Whether the header at the start of `view` is that of entry `index`, as its unit describes it. */
+export function isHeaderOf(view: DataView, unit: UnitCursor, index: number): boolean {
+  return (
+    entryMagic(view, 0) === MAGIC_NORMAL &&
+    entryPosition(view, 0) === unit.position &&
+    entrySize(view, 0) === unit.sizeBytes &&
+    entryIndex(view, 0) === index &&
+    entryTerm(view, 0) === unit.term
+  )
 }
 
 /**

@@ -13,6 +13,7 @@ import {
   entryChainCrc,
   entryIndex,
   fileNameOfOffset,
+  INDEX_UNIT_BYTES,
   offsetOfFileName,
   UNKNOWN_CHAIN,
 } from '@ringledger/protocol'
@@ -20,11 +21,14 @@ import { BLOCK_BYTES, type Disk, DiskError, type DiskFile, OpenMode } from '../d
 import { NodeDisk } from '../disk/disk-node.ts'
 import { readAnchor } from '../files/anchor-file.ts'
 import { type StoreConfig, storeLayout } from '../files/config.ts'
-import { IndexTable, type UnitSource } from '../files/index-table.ts'
+import { IndexTable, parseUnit, type UnitSource } from '../files/index-table.ts'
+import { findBatchEnd } from './batch-end.ts'
 import { checkEntries } from './check-entries.ts'
-import { EntryLocator, type FirstEntry, findFirst } from './entry-locator.ts'
+import { EntryLocator, type FirstEntry, findFirst, isHeaderOf } from './entry-locator.ts'
 
 const MAX_OPEN_FILES = 4
+/** Each peer that catches up continues at the end of its own last read. */
+const MAX_CHECKED_ENDS = 16
 /** The most that {@link LogFileReader.readEntriesPastCache} reads around a range, in total. */
 export const BLOCKS_AROUND_BYTES: number = 2 * BLOCK_BYTES
 /** The read size for scanning when index units are corrupt. */
@@ -153,6 +157,12 @@ export interface LogRange {
   readonly lastIndex: number
 }
 
+/** Entries that were read and verified. */
+export interface LogBatch extends LogRange {
+  /** Where they start in the target of the read. */
+  readonly offset: number
+}
+
 export class LogFileReader {
   readonly #readAnchor: () => ChainAnchor | undefined
   readonly #data: SegmentView
@@ -176,9 +186,8 @@ export class LogFileReader {
   /** Called with the position of corrupt bytes. */
   readonly #onCorruption: (position: number) => void
   readonly #segmentBytes: number
-  /** The end and `chainCrc` of the last entry that was read and found intact. */
-  #checkedEnd = -1
-  #checkedChainCrc = 0
+  /** The `chainCrc` at the ends of the latest reads that were intact, oldest first. */
+  #checkedEnds = new Map<number, number>()
 
   constructor(
     config: StoreConfig,
@@ -231,8 +240,9 @@ export class LogFileReader {
    * @throws LedgerError CORRUPT if they are corrupt, which is also reported to the I/O thread
    */
   async readEntriesAsync(from: number, to: number, target: Buffer): Promise<void> {
+    const checkedEnds = this.#checkedEnds
     await this.readAsync(from, to, target)
-    this.#check(from, to, target)
+    await this.#check(from, target.subarray(0, to - from), checkedEnds)
   }
 
   /**
@@ -242,12 +252,44 @@ export class LogFileReader {
    * range. Returns where the range starts in it.
    */
   async readEntriesPastCache(from: number, to: number, target: Buffer): Promise<number> {
-    const inBlock = from % BLOCK_BYTES
-    const isRead = await this.#readBlocks(from - inBlock, to, target)
-    if (!isRead) await this.readAsync(from, to, target)
-    const offset = isRead ? inBlock : 0
-    this.#check(from, to, target.subarray(offset, offset + to - from))
+    const checkedEnds = this.#checkedEnds
+    const offset = await this.#readPastCache(from, to, target)
+    await this.#check(from, target.subarray(offset, offset + to - from), checkedEnds)
     return offset
+  }
+
+  /**
+   * {@link range} and {@link readEntriesPastCache} in one read, without the blocking lookups of
+   * the range: it ends at the last whole entry of the bytes that were read. `limit` must be durable.
+   * Undefined if the first entry has a corrupt header, or does not fit into `target`.
+   */
+  async readBatch(
+    from: number,
+    limit: number,
+    maxBytes: number,
+    target: Buffer,
+  ): Promise<LogBatch | undefined> {
+    const checkedEnds = this.#checkedEnds
+    const mostBytes = Math.min(limit - from, target.length - BLOCKS_AROUND_BYTES)
+    for (let readBytes = Math.min(maxBytes, limit - from); readBytes <= mostBytes; ) {
+      const offset = await this.#readPastCache(from, from + readBytes, target)
+      const bytes = target.subarray(offset, offset + readBytes)
+      const { sizeBytes, lastIndex, neededBytes } = findBatchEnd(bytes, maxBytes)
+      if (sizeBytes > 0) {
+        await this.#check(from, bytes.subarray(0, sizeBytes), checkedEnds)
+        return { offset, endPosition: from + sizeBytes, lastIndex }
+      }
+      readBytes = neededBytes
+    }
+    return undefined
+  }
+
+  /** Returns where the range starts in `target`. */
+  async #readPastCache(from: number, to: number, target: Buffer): Promise<number> {
+    const inBlock = from % BLOCK_BYTES
+    if (await this.#readBlocks(from - inBlock, to, target)) return inBlock
+    await this.readAsync(from, to, target)
+    return 0
   }
 
   /**
@@ -267,15 +309,21 @@ export class LogFileReader {
     }
   }
 
-  #check(from: number, to: number, entries: Buffer): void {
+  /** `checkedEnds` is from before the read: after a `forget`, its result must not be kept. */
+  async #check(from: number, entries: Buffer, checkedEnds: Map<number, number>): Promise<void> {
+    const to = from + entries.length
+    const previousChainCrc =
+      (from === 0 ? 0 : checkedEnds.get(from)) ??
+      (await this.#readChainCrcBefore(from, entries)) ??
+      this.#searchChainCrcBefore(from, entries)
     const checked = checkEntries(entries, from, to, {
       segmentBytes: this.#segmentBytes,
-      previousChainCrc: this.#chainCrcBefore(from, entries),
+      previousChainCrc,
       lastIndex: to === this.#lastEnd ? this.#lastIndex : undefined,
     })
     if (checked.corruptAt >= 0) throw this.damaged(checked.corruptAt, checked.reason)
-    this.#checkedEnd = to
-    this.#checkedChainCrc = checked.chainCrc
+    checkedEnds.set(to, checked.chainCrc)
+    if (checkedEnds.size > MAX_CHECKED_ENDS) checkedEnds.delete(checkedEnds.keys().next().value!)
   }
 
   /** Reports that the bytes at `position` are corrupt. Returns the error to throw. */
@@ -357,17 +405,29 @@ export class LogFileReader {
     this.#index.forget(0)
     this.#first = undefined
     this.#lastEnd = -1
-    this.#checkedEnd = -1
+    this.#checkedEnds = new Map()
   }
 
   close(): void {
     this.forget(0)
   }
 
-  /** `UNKNOWN_CHAIN` if neither the entry before `from` nor an anchor can be found. */
-  #chainCrcBefore(from: number, entries: Buffer): number {
-    if (from === 0) return 0
-    if (from === this.#checkedEnd) return this.#checkedChainCrc
+  /** Undefined at the start of a trimmed log, and if a unit or a header is corrupt. */
+  async #readChainCrcBefore(from: number, entries: Buffer): Promise<number | undefined> {
+    const index = findBatchEnd(entries, 0).firstIndex - 1
+    if (index < 0 || !Number.isSafeInteger(index * INDEX_UNIT_BYTES)) return undefined
+    const bytes = Buffer.alloc(ENTRY_HEADER_BYTES)
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+    const unit = { position: 0, sizeBytes: 0, term: 0 }
+    await this.#index.readAtAsync(index * INDEX_UNIT_BYTES, bytes, 0, INDEX_UNIT_BYTES)
+    const isBefore = parseUnit(view, 0, index, unit) && unit.position + unit.sizeBytes === from
+    if (!isBefore || unit.position < 0) return undefined
+    await this.#data.readAtAsync(unit.position, bytes.fill(0), 0, bytes.length)
+    return isHeaderOf(view, unit, index) ? entryChainCrc(view, 0) : undefined
+  }
+
+  /** Blocks. `UNKNOWN_CHAIN` if neither the entry before `from` nor an anchor can be found. */
+  #searchChainCrcBefore(from: number, entries: Buffer): number {
     if (!this.#locator.byPosition(from - 1)) {
       if (entries.length < ENTRY_HEADER_BYTES) return UNKNOWN_CHAIN
       const first = new DataView(entries.buffer, entries.byteOffset, ENTRY_HEADER_BYTES)

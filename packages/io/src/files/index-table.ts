@@ -132,14 +132,23 @@ export class IndexTable {
   }
 
   #take(offset: number, index: number): boolean {
-    const view = this.#view
-    if (view.getInt32(offset) !== MAGIC_NORMAL) return false
-    if (getInt64(view, offset + INDEX_AT) !== index) return false
-    this.unit.position = indexUnitPosition(view, offset)
-    this.unit.sizeBytes = indexUnitSize(view, offset)
-    this.unit.term = getInt64(view, offset + TERM_AT)
-    return true
+    return parseUnit(this.#view, offset, index, this.unit)
   }
+}
+
+/** Fills `unit`. Returns false if the bytes at `offset` are not unit `index`. */
+export function parseUnit(
+  view: DataView,
+  offset: number,
+  index: number,
+  unit: UnitCursor,
+): boolean {
+  if (view.getInt32(offset) !== MAGIC_NORMAL) return false
+  if (getInt64(view, offset + INDEX_AT) !== index) return false
+  unit.position = indexUnitPosition(view, offset)
+  unit.sizeBytes = indexUnitSize(view, offset)
+  unit.term = getInt64(view, offset + TERM_AT)
+  return true
 }
 
 /** The files to which units are written. */

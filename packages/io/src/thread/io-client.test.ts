@@ -38,3 +38,59 @@ test('while the disk hangs, checkpoints do not accumulate, and CLOSE is sent whe
   assert.equal(seen.at(-1), IoCommand.CLOSE.type)
   assert.equal(seen.includes(IoCommand.CHECKPOINT.type), false)
 })
+
+/** `sent` returns the commands since its last call: a write as its end, others as their type. */
+function lazyClient(arenaBytes) {
+  const port = allocateIoPort()
+  const arena = new LogArena(LogArena.allocate({ sizeBytes: arenaBytes, maxEntryBytes: 4096 }))
+  const client = new IoClient(port, arena, true)
+  const commands = new SpscRing(port.commands)
+  const sent = () => {
+    client.poll(HANDLERS)
+    client.flush()
+    const seen = []
+    commands.drain((type, offset) => {
+      seen.push(type === IoCommand.WRITE.type ? commands.view.getFloat64(offset, true) : `${type}`)
+    })
+    return seen
+  }
+  return { client, sent }
+}
+
+test('a lazy client writes once per tick, or when 256 KiB or a 16th of the arena wait', () => {
+  for (const [arenaBytes, lazyBytes] of [
+    [8 * 1024 ** 2, 256 * 1024],
+    [65_536, 4096],
+  ]) {
+    const { client, sent } = lazyClient(arenaBytes)
+    const write = (position) => {
+      client.write(position)
+      return sent()
+    }
+    assert.deepEqual([write(100), write(200), write(300)], [[100], [], []])
+    client.tick()
+    assert.deepEqual(sent(), [300])
+    assert.deepEqual([write(299 + lazyBytes), write(300 + lazyBytes)], [[], [300 + lazyBytes]])
+    // A tick without a write leaves its turn to the next one.
+    client.tick()
+    assert.deepEqual([sent(), write(400 + lazyBytes)], [[], [400 + lazyBytes]])
+  }
+})
+
+test('no command overtakes a lazy write', () => {
+  const { client, sent } = lazyClient(65_536)
+  client.write(100)
+  sent()
+  const commands = [
+    [IoCommand.HEALED, () => client.healed()],
+    [IoCommand.HARD_STATE, () => client.saveHardState({ term: 2, votedFor: 'n1' }, 1)],
+    [IoCommand.REMOVE_BELOW, () => client.removeBelow(50)],
+    [IoCommand.TRUNCATE, () => client.truncate(400, 1)],
+    [IoCommand.CLOSE, () => client.close()],
+  ]
+  for (const [at, [{ type }, request]] of commands.entries()) {
+    client.write(200 + 100 * at)
+    request()
+    assert.deepEqual(sent(), [200 + 100 * at, `${type}`])
+  }
+})

@@ -76,6 +76,10 @@ export interface IoEventHandlers {
  * never has this many in flight.
  */
 const MAX_WAITING = 1024
+/** A lazy client sends a write before the next tick once it has this size. */
+const LAZY_BYTES = 256 * 1024
+/** The same for a small arena, which must not fill up between two ticks. */
+const LAZY_ARENA_SHARE = 1 / 16
 
 export class IoClient {
   /** Counts hard states, truncations, resets and probes, so that their wait can be measured. */
@@ -90,14 +94,19 @@ export class IoClient {
   readonly #removeBelow: BigInt64Array
   #repairing = false
   #writeTo = -1
+  readonly #lazyBytes: number
+  /** A write that ends below this position waits for a tick, or for another command. */
+  #lazyUntilPosition = 0
   #truncationsInFlight = 0
   #durableSeen: number
   #handlers: IoEventHandlers | undefined
   /** Each function writes its command, or returns false if the ring is still full. */
   readonly #waiting: (() => boolean)[] = []
 
-  constructor(port: IoPort, arena: LogArena) {
+  /** `isLazy`: nobody waits for the syncs, so writes are collected. It needs calls of `tick`. */
+  constructor(port: IoPort, arena: LogArena, isLazy = false) {
     this.#arena = arena
+    this.#lazyBytes = isLazy ? Math.min(LAZY_BYTES, arena.sizeBytes * LAZY_ARENA_SHARE) : 0
     this.#commands = new SpscRing(port.commands)
     this.#events = new SpscRing(port.events)
     this.#doorbell = new Doorbell(port.doorbell)
@@ -259,10 +268,15 @@ export class IoClient {
     return this.#waiting.length > 0
   }
 
-  /** Sends everything requested since the last flush, and wakes the I/O thread. */
+  /** The next write is sent at its `flush`, however small it is. */
+  tick(): void {
+    this.#lazyUntilPosition = 0
+  }
+
+  /** Sends everything requested since the last flush but a lazy write, and wakes the I/O thread. */
   flush(): void {
     while (this.#waiting.length > 0 && this.#waiting[0]!()) this.#waiting.shift()
-    if (this.#waiting.length === 0) this.#sendWrite()
+    if (this.#waiting.length === 0 && this.#writeTo >= this.#lazyUntilPosition) this.#sendWrite()
     if (this.#commands.publish()) this.#doorbell.ring()
   }
 
@@ -308,6 +322,7 @@ export class IoClient {
     if (offset < 0) return false
     this.#commands.view.setFloat64(offset, this.#writeTo, true)
     this.#commands.commit()
+    if (this.#lazyBytes > 0) this.#lazyUntilPosition = this.#writeTo + this.#lazyBytes
     this.#writeTo = -1
     return true
   }

@@ -4,7 +4,7 @@
  */
 
 import { join } from 'node:path'
-import { type Disk, damageReporter, LogFileReader, NodeDisk } from '@ringledger/io/readers'
+import { CommittedLogReader, type Disk, damageReporter, NodeDisk } from '@ringledger/io/readers'
 import { MigrationWords } from '@ringledger/migration/journal-messages'
 import { JoinedLog, PlainLogReader } from '@ringledger/plain-log/readers'
 import { fileNameOfOffset } from '@ringledger/protocol'
@@ -33,7 +33,8 @@ export function openBrokerLog(
 ): BrokerLogFiles {
   const { settings, shared, legacyLog, logFirstPosition } = data
   if (isPlain(settings)) return openPlainLog(data, arena, disk)
-  const raftFiles = new LogFileReader(
+  const raftFiles = new CommittedLogReader(
+    arena,
     ledgerSettingsOf(settings).store,
     disk,
     damageReporter(shared.ioPort),
