@@ -9,6 +9,6 @@ export {
   TABLES_NOTE,
   TIMERS_NOTE,
 } from './constants.ts'
-export { type FoundMessages, Pieces } from './store/cache/pieces.ts'
+export { type FoundMessages, Pieces, Source } from './store/cache/pieces.ts'
 export type { OnRangeRead, RangeRead, RangeReader } from './store/cache/range-reader.ts'
 export { topicPrefixHash } from './store/index/key-hash.ts'

@@ -11,7 +11,7 @@
  * then the names of the topic and of the consumer group, in UTF-8
  * ```
  */
-import type { FoundMessages, Pieces } from '@ringledger/store/shared'
+import { type FoundMessages, type Pieces, Source } from '@ringledger/store/shared'
 
 /** By `Source`. */
 export type DeliverySources = readonly [arena: Buffer, recent: Buffer, cache: Buffer]
@@ -112,6 +112,13 @@ export function deliveredBytes(view: DataView, start: number): number {
     sizeBytes += view.getFloat64(at + 16, true)
   }
   return sizeBytes
+}
+
+/** Whether the first message of the delivery at `start` has left the arena. */
+export function isOfBacklog(view: DataView, start: number): boolean {
+  const { MESSAGES_AT, MESSAGE_COUNT_AT, RECORD_BYTES } = DeliveryFrame
+  const count = view.getFloat64(start + MESSAGE_COUNT_AT, true)
+  return view.getFloat64(start + MESSAGES_AT + count * RECORD_BYTES, true) !== Source.ARENA
 }
 
 export function readPullHeader(view: DataView, start: number): PullHeader {
