@@ -12,6 +12,8 @@ export interface Deadlined {
 
 export class DeadlineHeap<T extends Deadlined> {
   readonly #items: T[] = []
+  /** Of the items. Most have left the CPU cache, and a comparison need not fetch them. */
+  readonly #deadlinesMs: number[] = []
 
   get size(): number {
     return this.#items.length
@@ -19,18 +21,20 @@ export class DeadlineHeap<T extends Deadlined> {
 
   /** The earliest deadline; Infinity when the heap is empty. */
   get nextMs(): number {
-    return this.#items[0]?.deadlineMs ?? Number.POSITIVE_INFINITY
+    return this.#items.length > 0 ? (this.#deadlinesMs[0] as number) : Number.POSITIVE_INFINITY
   }
 
   add(item: T): void {
+    const { deadlineMs } = item
     this.#items.push(item)
-    this.#rise(this.#items.length - 1, item)
+    this.#deadlinesMs.push(deadlineMs)
+    this.#rise(this.#items.length - 1, item, deadlineMs)
   }
 
   /** Removes and returns an item that is due at `nowMs`. */
   takeDue(nowMs: number): T | undefined {
-    const first = this.#items[0]
-    if (first === undefined || first.deadlineMs > nowMs) return undefined
+    if (this.#items.length === 0 || this.nextMs > nowMs) return undefined
+    const first = this.#items[0] as T
     this.remove(first)
     return first
   }
@@ -40,9 +44,9 @@ export class DeadlineHeap<T extends Deadlined> {
     if (index < 0) return
     item.heapIndex = -1
     const last = this.#items.pop()
+    const lastMs = this.#deadlinesMs.pop() as number
     if (last === undefined || last === item) return
-    this.#rise(index, last)
-    this.#sink(last.heapIndex, last)
+    if (this.#rise(index, last, lastMs) === index) this.#sink(index, last, lastMs)
   }
 
   has(item: T): boolean {
@@ -55,39 +59,43 @@ export class DeadlineHeap<T extends Deadlined> {
       const { heapIndex, deadlineMs } = this.#items[index] as T
       const parent = this.#items[Math.max(0, index - 1) >> 1] as T
       assert(heapIndex === index, 'an item knows its position in the heap')
+      assert(deadlineMs === this.#deadlinesMs[index], 'a deadline does not change in the heap')
       assert(parent.deadlineMs <= deadlineMs, 'the heap is ordered by deadline')
     }
   }
 
-  #rise(from: number, item: T): void {
+  /** Returns the item's new index. */
+  #rise(from: number, item: T, deadlineMs: number): number {
     let index = from
     while (index > 0) {
       const above = (index - 1) >> 1
-      const parent = this.#items[above] as T
-      if (parent.deadlineMs <= item.deadlineMs) break
-      this.#place(index, parent)
+      const aboveMs = this.#deadlinesMs[above] as number
+      if (aboveMs <= deadlineMs) break
+      this.#place(index, this.#items[above] as T, aboveMs)
       index = above
     }
-    this.#place(index, item)
+    this.#place(index, item, deadlineMs)
+    return index
   }
 
-  #sink(from: number, item: T): void {
+  #sink(from: number, item: T, deadlineMs: number): void {
+    const all = this.#deadlinesMs
     let index = from
     for (;;) {
       let below = index * 2 + 1
-      if (below >= this.#items.length) break
-      const right = this.#items[below + 1]
-      if (right !== undefined && right.deadlineMs < (this.#items[below] as T).deadlineMs) below += 1
-      const child = this.#items[below] as T
-      if (child.deadlineMs >= item.deadlineMs) break
-      this.#place(index, child)
+      if (below >= all.length) break
+      if (below + 1 < all.length && (all[below + 1] as number) < (all[below] as number)) below += 1
+      const belowMs = all[below] as number
+      if (belowMs >= deadlineMs) break
+      this.#place(index, this.#items[below] as T, belowMs)
       index = below
     }
-    this.#place(index, item)
+    this.#place(index, item, deadlineMs)
   }
 
-  #place(index: number, item: T): void {
+  #place(index: number, item: T, deadlineMs: number): void {
     this.#items[index] = item
+    this.#deadlinesMs[index] = deadlineMs
     item.heapIndex = index
   }
 }

@@ -23,6 +23,12 @@ export class LinkedList<Item> {
     return link
   }
 
+  find(isMeant: (item: Item) => boolean): Item | undefined {
+    let link = this.first
+    while (link !== undefined && !isMeant(link.item)) link = link.next
+    return link?.item
+  }
+
   /** A copy, so the list may change while it is walked. */
   items(): Item[] {
     const items: Item[] = []

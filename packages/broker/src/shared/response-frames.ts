@@ -38,7 +38,7 @@ export interface Ticket {
   /** A gRPC call that came in a record, so its response may be binary too. */
   readonly isFromRecord?: boolean
   /** Of a forwarded receive. */
-  readonly credit?: Credit
+  readonly credit?: Credit | undefined
   /** Of an admitted send, pull or pop: the names under which its failure is recorded. */
   topic?: string | undefined
   group?: string | undefined

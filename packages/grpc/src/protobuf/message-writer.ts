@@ -80,11 +80,13 @@ export class MessageWriter {
   text(number: number, value: string): this {
     const { length } = value
     if (length <= SHORT_TEXT && this.#ascii(value)) return this.#head(number, length)
-    const sizeBytes = Buffer.byteLength(value)
-    this.#ensureCapacity(sizeBytes)
-    this.#at -= sizeBytes
-    this.#bytes.write(value, this.#at, 'utf8')
-    return this.#head(number, sizeBytes)
+    return this.#head(number, this.#utf8(value))
+  }
+
+  /** A short part of a text that {@link wrap} completes. */
+  characters(value: string): this {
+    if (!this.#ascii(value)) this.#utf8(value)
+    return this
   }
 
   /** A text, bytes or a message that lie in `source[start..end)`. */
@@ -153,15 +155,25 @@ export class MessageWriter {
     return this
   }
 
+  /** Returns the number of bytes. */
+  #utf8(value: string): number {
+    const sizeBytes = Buffer.byteLength(value)
+    this.#ensureCapacity(sizeBytes)
+    this.#at -= sizeBytes
+    this.#bytes.write(value, this.#at, 'utf8')
+    return sizeBytes
+  }
+
   /** False: the text has other characters, and nothing is written. */
   #ascii(value: string): boolean {
     this.#ensureCapacity(value.length)
+    const bytes = this.#bytes
     let at = this.#at
     for (let index = value.length - 1; index >= 0; index--) {
       const code = value.charCodeAt(index)
       if (code >= 0x80) return false
       at -= 1
-      this.#bytes[at] = code
+      bytes[at] = code
     }
     this.#at = at
     return true

@@ -24,7 +24,7 @@ import {
   topicNeed,
 } from '../context/authorize.ts'
 import type { BrokerContext } from '../context/context.ts'
-import { type BrokerRequest, RequestError, type Response, type Ticket } from '../context/request.ts'
+import { type BrokerRequest, RequestError, type Response } from '../context/request.ts'
 import type { LiteService } from '../lite/lite-service.ts'
 import type { PopService } from '../pop/pop-service.ts'
 import type { Transactions } from '../transactions/transactions.ts'
@@ -33,7 +33,7 @@ import type { Transactions } from '../transactions/transactions.ts'
 export interface Operations {
   readonly pop: Pick<
     PopService,
-    | 'pop'
+    | 'prepare'
     | 'acknowledge'
     | 'changeInvisibleTime'
     | 'grantAcks'
@@ -57,9 +57,7 @@ export class GrpcCall {
   /** The client no longer waits for the response. */
   isCancelled = false
   /** Its place among the pending receives of its connection. */
-  link: Link<GrpcCall> | undefined
-  /** The ticket of the call's long poll. */
-  poll: Ticket | undefined
+  link: Link<unknown> | undefined
   #forwarding: Forwarding | undefined
   #hasResponded = false
   /** The equivalent remoting request and the names under which a failure is recorded, if it is. */
@@ -81,12 +79,6 @@ export class GrpcCall {
 
   get clientKey(): string {
     return clientKeyOf({ ...this.request.ext, clientId: this.clientId })
-  }
-
-  /** The client's remaining timeout. Only a receive has it. */
-  get leftMs(): number {
-    const { ext, timeoutMs } = this.request
-    return timeoutMs ?? Number(ext.timeoutMs ?? Number.POSITIVE_INFINITY)
   }
 
   get mayForward(): boolean {

@@ -10,19 +10,12 @@ import { LinkedList } from '../../shared/linked-list.ts'
 import type { PoppedFrame } from '../../shared/pop/popped-frames.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext, Handler } from '../context/context.ts'
-import type { BrokerRequest, SlotHandler } from '../context/request.ts'
-import { PollCheck } from '../pop/pop-request.ts'
+import type { BrokerRequest, SlotHandler, Ticket } from '../context/request.ts'
 import { acknowledge, changeInvisibleTime, forwardMessage } from './acknowledgements.ts'
 import { asCommand } from './broker-commands.ts'
 import { GrpcClients, syncLiteSubscription } from './clients.ts'
 import { GrpcCall, type Operations } from './grpc-call.ts'
-import {
-  admitReceive,
-  deliverCopies,
-  isUnordered,
-  type ReceiveRequest,
-  receiveMessage,
-} from './receives.ts'
+import { admitReceive, deliverCopies, isUnordered, Receive, Receiver } from './receives.ts'
 import { queryAssignment, queryRoute } from './routes.ts'
 import { endTransaction, recallMessage, sendMessage } from './sends.ts'
 
@@ -36,7 +29,7 @@ export class GrpcService implements BrokerService {
   readonly #context: BrokerContext
   readonly #clients = new GrpcClients()
   /** Pending receives, by connection. */
-  readonly #receiving = new Map<number, LinkedList<GrpcCall>>()
+  readonly #receiving = new Map<number, LinkedList<Receive>>()
   readonly #operations: Operations
   /** By method name. */
   static readonly calls: ReadonlyMap<string, CallHandler> = new Map<string, CallHandler>([
@@ -91,7 +84,7 @@ export class GrpcService implements BrokerService {
   /** The connection belongs to a client, or to a follower that forwarded calls. */
   onClosed(connectionId: number): void {
     this.#clients.onClosed(connectionId)
-    for (const call of this.#receiving.get(connectionId)?.items() ?? []) call.isCancelled = true
+    for (const { call } of this.#receiving.get(connectionId)?.items() ?? []) call.isCancelled = true
     this.#receiving.delete(connectionId)
   }
 
@@ -111,55 +104,44 @@ export class GrpcService implements BrokerService {
   #receive(call: GrpcCall): void {
     const wanted = call.decode('ReceiveMessageRequest')
     const code = admitReceive(call, wanted)
-    const { request } = call
-    if (isUnordered(call, wanted, code))
-      request.grantSlot?.(this.#receiveHandlerOf(request, wanted))
-    this.#track(call)
-    receiveMessage(call, wanted, code)
+    const { ticket, ext, timeoutMs, grantSlot } = call.request
+    const receiver = new Receiver(call, wanted, code)
+    if (isUnordered(call, wanted, code)) grantSlot?.(this.#handlerOf(receiver))
+    const leftMs = timeoutMs ?? Number(ext.timeoutMs ?? Number.POSITIVE_INFINITY)
+    new Receive(receiver, ticket, leftMs, this.#pendingOf(ticket), call).start()
   }
 
-  #receiveHandlerOf(first: BrokerRequest, wanted: ReceiveRequest): SlotHandler {
-    const { code, version, language, ext, caller } = first
-    const check = new PollCheck()
-    return (ticket, { timeMs: timeoutMs }) => {
-      const request = { ticket, code, version, language, ext, body: NO_BODY, caller, timeoutMs }
-      const call = new GrpcCall(request, this.#context, this.#operations)
-      call.setSubject(RequestCode.POP_MESSAGE, wanted.messageQueue.topic.name, wanted.group.name)
-      this.#track(call)
-      call.attempt(() => receiveMessage(call, wanted, RequestCode.POP_MESSAGE, check))
+  #handlerOf(receiver: Receiver): SlotHandler {
+    return (ticket, { timeMs }) => {
+      new Receive(receiver, ticket, timeMs, this.#pendingOf(ticket)).start()
       return true
     }
   }
 
-  /** So that its client can cancel it. */
-  #track(call: GrpcCall): void {
-    const { ticket } = call.request
-    let calls = this.#receiving.get(ticket.connectionId)
-    if (calls === undefined) {
-      calls = new LinkedList()
-      this.#receiving.set(ticket.connectionId, calls)
+  #pendingOf({ connectionId }: Ticket): LinkedList<Receive> {
+    let pending = this.#receiving.get(connectionId)
+    if (pending === undefined) {
+      pending = new LinkedList()
+      this.#receiving.set(connectionId, pending)
     }
-    call.link = calls.push(call)
+    return pending
   }
 
   /** The client cancelled the call, so no messages are delivered for it. */
   #cancel(call: GrpcCall): void {
     const { ticket, ext } = call.request
-    const calls = this.#receiving.get(ticket.connectionId)
-    const waiting = calls
-      ?.items()
-      .find(({ request }) =>
-        request.ticket.isFromRecord
-          ? request.ticket.opaque === Number(ext.callOpaque)
-          : request.ext.callName === (ext.callName ?? ''),
+    const opaque = Number(ext.callOpaque)
+    const waiting = this.#receiving
+      .get(ticket.connectionId)
+      ?.find(({ ticket: own, receiver }) =>
+        own.isFromRecord
+          ? own.opaque === opaque
+          : receiver.request.ext.callName === (ext.callName ?? ''),
       )
     if (waiting !== undefined) {
-      waiting.isCancelled = true
+      waiting.call.isCancelled = true
       const { held, popLongPolls } = this.#context
-      const { poll } = waiting
-      if (poll !== undefined && (popLongPolls.cancel(poll) || held.cancel(poll))) {
-        waiting.respond(NO_BODY)
-      }
+      if (popLongPolls.cancel(waiting) || held.cancel(waiting)) waiting.call.respond(NO_BODY)
     }
     call.reply(OK)
   }

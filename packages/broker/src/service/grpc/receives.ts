@@ -30,6 +30,7 @@ import {
   statusOf,
 } from '../../shared/grpc/status.ts'
 import { decompressed } from '../../shared/grpc/stored-messages.ts'
+import { type Link, type LinkedList, unlink } from '../../shared/linked-list.ts'
 import {
   handleStartOf,
   isCopied,
@@ -39,16 +40,20 @@ import {
 } from '../../shared/pop/popped.ts'
 import { Consumer, type Recipient } from '../../shared/pop/popped-frames.ts'
 import type { Credit } from '../../shared/response-frames.ts'
-import type { RequestOrigin } from '../context/authorize.ts'
+import type { BrokerContext } from '../context/context.ts'
+import type { BrokerRequest, Response, Ticket } from '../context/request.ts'
 import type { PoppedMessage } from '../pop/ack-request.ts'
 import { MAX_MESSAGES_PER_POP } from '../pop/checkpoint.ts'
-import { checkId, type PollCheck } from '../pop/pop-request.ts'
+import type { CancellableTicket, PopLongPoll } from '../pop/long-polling.ts'
+import type { OnDelivered } from '../pop/pop-delivery.ts'
+import { checkId } from '../pop/pop-request.ts'
+import type { RepeatedPop } from '../pop/repeated-pop.ts'
 import { isLightTopic } from '../topics/light-topics.ts'
 import { boundTopicOf, namesIn } from '../topics/lite-names.ts'
 import { checkInvisibleDuration, forwardToDeadLetters } from './acknowledgements.ts'
 import { withBrokerGroups } from './broker-groups.ts'
 import { creditOf, remainingWaitMs } from './forwarded-credit.ts'
-import type { GrpcCall } from './grpc-call.ts'
+import { GrpcCall, type Operations } from './grpc-call.ts'
 import { receivesBetweenVisits } from './queue-rotation.ts'
 
 const ANY_QUEUE = -1
@@ -75,6 +80,7 @@ const MAX_DECOMPRESSED_BYTES = 4 * 1_024 * 1_024
 const MAX_LANGUAGE_LENGTH = 16
 const NOTHING = namedStatus(GrpcCode.MESSAGE_NOT_FOUND, 'there is no new message')
 const ENDED_EARLY = namedStatus(GrpcCode.INTERNAL_SERVER_ERROR, 'the long poll ended early')
+const NO_BODY = Buffer.alloc(0)
 
 export type ReceiveRequest = Proto<'ReceiveMessageRequest'>
 
@@ -95,12 +101,132 @@ export function isUnordered({ context }: GrpcCall, wanted: ReceiveRequest, code:
   return code === RequestCode.POP_MESSAGE && !group?.consumeMessageOrderly
 }
 
-export function receiveMessage(
-  call: GrpcCall,
-  wanted: ReceiveRequest,
-  code: number,
-  check?: PollCheck,
-): void {
+/** What the receives of one slot share. A receive without a slot has its own. */
+export class Receiver {
+  readonly context: BrokerContext
+  readonly operations: Operations
+  readonly request: Omit<BrokerRequest, 'ticket' | 'body'>
+  readonly wanted: ReceiveRequest
+  /** Of the equivalent remoting request. */
+  readonly code: number
+  /** These repeat parts of the above, so that a receive with a slot reads only this object. */
+  readonly topic: string
+  readonly group: string
+  readonly language: string
+  readonly isPush: boolean
+  readonly longPollMs: number | undefined
+  /** Set once a receive has shown that the next ones need no route. */
+  pop: RepeatedPop | undefined
+
+  constructor({ context, operations, request }: GrpcCall, wanted: ReceiveRequest, code: number) {
+    const { version, language, ext, caller } = request
+    this.context = context
+    this.operations = operations
+    this.request = { code: request.code, version, language, ext, caller }
+    this.wanted = wanted
+    this.code = code
+    this.topic = wanted.messageQueue.topic.name
+    this.group = wanted.group.name
+    this.language = ext.language?.slice(0, MAX_LANGUAGE_LENGTH) ?? ''
+    this.isPush = wanted.autoRenew
+    this.longPollMs = wanted.longPollingTimeout
+  }
+}
+
+/**
+ * A receive that awaits its response, and the ticket of its pop. Most of them wait long enough to
+ * be copied by the garbage collector, so one with a slot becomes a `GrpcCall` only if it must.
+ */
+export class Receive implements CancellableTicket {
+  readonly connectionId: number
+  readonly opaque = 0
+  readonly oneWay = false
+  readonly code: number
+  readonly receivedMs: number | undefined
+  credit: Credit | undefined
+  longPoll: PopLongPoll | undefined
+  /** Its place among the pending receives of its connection. */
+  readonly link: Link<Receive>
+  readonly receiver: Receiver
+  /** The call's. */
+  readonly ticket: Ticket
+  /** The client's remaining timeout. */
+  readonly leftMs: number
+  #call: GrpcCall | undefined
+
+  constructor(
+    receiver: Receiver,
+    ticket: Ticket,
+    leftMs: number,
+    pending: LinkedList<Receive>,
+    call?: GrpcCall,
+  ) {
+    this.connectionId = ticket.connectionId
+    this.code = receiver.code
+    this.receivedMs = ticket.receivedMs
+    this.receiver = receiver
+    this.ticket = ticket
+    this.leftMs = leftMs
+    this.link = pending.push(this)
+    this.#call = call
+    if (call !== undefined) call.link = this.link
+  }
+
+  get call(): GrpcCall {
+    if (this.#call !== undefined) return this.#call
+    const { context, operations, request, code, topic, group } = this.receiver
+    const own = { ...request, ticket: this.ticket, body: NO_BODY }
+    this.#call = new GrpcCall(own, context, operations)
+    this.#call.setSubject(code, topic, group)
+    this.#call.link = this.link
+    return this.#call
+  }
+
+  start(): void {
+    try {
+      const { pop } = this.receiver
+      if (pop === undefined) route(this)
+      else pop.run(this, pollTimeOf(this))
+    } catch (error) {
+      this.call.fail(error)
+    }
+  }
+
+  /** Handles every outcome of the pop other than messages. */
+  onResponse(response: Response): void {
+    const { call, credit } = this
+    const isEmpty = response.code === ResponseCode.POLLING_TIMEOUT
+    const wouldWait = isEmpty || response.code === ResponseCode.POLLING_FULL
+    const hasTime = credit?.isReserved && call.context.clock.monotonicMs() < credit.deadlineMs
+    call.attempt(() => {
+      // The long poll continues without the reservation.
+      if (wouldWait && hasTime && response.remark !== NO_MEMORY_REMARK) credit.ask(0)
+      else if (!isEmpty) call.reply(statusOf(response), true)
+      else call.reply(emptyStatus(call, this.receiver.isPush, pollTimeOf(this)), false)
+    })
+  }
+
+  deliver(popped: Popped, invisibleMs: number): void {
+    try {
+      const { receiver, ticket } = this
+      const recipient = recipientOf(receiver, ticket, invisibleMs)
+      const mayPassOn = !this.#call?.isCancelled && !ticket.oneWay && isOrdinary(popped, recipient)
+      if (!mayPassOn || !receiver.operations.pop.popped.send(ticket, recipient, popped)) {
+        deliverCopies(this.call, recipient, popped)
+      } else if (this.#call === undefined) unlink(this.link)
+      else this.#call.end()
+    } catch (error) {
+      this.call.fail(error)
+    }
+  }
+}
+
+const onDelivered: OnDelivered = (popped, receive, { invisibleMs }) =>
+  (receive as Receive).deliver(popped, invisibleMs)
+
+function route(receive: Receive): void {
+  const { call, receiver } = receive
+  const { wanted } = receiver
   const { topic, broker } = wanted.messageQueue
   const { settings, topics } = call.context
   const isHere =
@@ -108,7 +234,7 @@ export function receiveMessage(
   const staysHere = isHere || !call.mayForward
   if (staysHere && wanted.autoRenew) {
     // Only here, because the slot may be revoked while a receive waits for its route.
-    pop(call, wanted, code, 1, check)
+    receiver.pop = pop(receive, 1)
     return
   }
   withBrokerGroups(call, topic.name, (groups) => {
@@ -119,33 +245,25 @@ export function receiveMessage(
       readable.find(({ isOwn }) => isOwn) ??
       readable[0]
     if (staysHere || owner === undefined || owner.isOwn) {
-      pop(call, wanted, code, wanted.autoRenew ? 1 : receivesBetweenVisits(groups))
+      pop(receive, wanted.autoRenew ? 1 : receivesBetweenVisits(groups))
     } else call.forward({ groups: [owner.members] })
   })
 }
 
 /** `shares`: the number of receives that divide the client's wait among them. */
-function pop(
-  call: GrpcCall,
-  wanted: ReceiveRequest,
-  code: number,
-  shares: number,
-  check?: PollCheck,
-): void {
+function pop(receive: Receive, shares: number): RepeatedPop | undefined {
+  const { call, code } = receive
+  const { wanted } = receive.receiver
   const { autoRenew, messageQueue, filterExpression } = wanted
   const { clientId, operations, request } = call
   const [group, topic] = [wanted.group.name, messageQueue.topic.name]
   const invisibleMs = autoRenew ? UNRENEWED_MS : checkInvisibleDuration(wanted.invisibleDuration, 1)
   const maxMessages = Math.max(1, Math.min(wanted.batchSize, MAX_MESSAGES_PER_POP))
   const attemptId = checkId('the attempt id', wanted.attemptId || undefined)
-  const pollMs = remainingWaitMs(call, Math.ceil(pollTimeOf(call, wanted) / shares))
-  const credit = creditOf(call, pollMs)
-  const waitMs = credit?.isReserved ? 0 : pollMs
-  const origin = originOf(call, wanted, code, credit)
-  const onPopped = (popped: Popped): void => {
-    call.attempt(() => deliver(call, recipientOf(call, wanted, invisibleMs), popped))
-  }
-  call.poll = origin.ticket
+  const pollMs = remainingWaitMs(call, Math.ceil(pollTimeOf(receive) / shares))
+  receive.credit = creditOf(call, pollMs)
+  const waitMs = receive.credit?.isReserved ? 0 : pollMs
+  const { ticket, language, version, caller } = request
   // The consumer group may not exist yet: the pop creates it.
   const isOrdered = call.context.subscriptionGroups.get(group)?.consumeMessageOrderly ?? false
   // Go's push consumer continues with its batch while it retries a failed message.
@@ -163,10 +281,10 @@ function pop(
       pushConsumer,
       needsDistinctKeys,
     }
-    operations.lite.pop(lite, origin, onPopped)
-    return
+    const origin = { code, caller, ticket: receive }
+    operations.lite.pop(lite, origin, (popped) => receive.deliver(popped, invisibleMs))
+    return undefined
   }
-  const { ticket, language, version } = request
   const parameters = {
     group,
     topic,
@@ -185,32 +303,15 @@ function pop(
     pushConsumer,
     needsDistinctKeys,
   }
-  operations.pop.pop(parameters, origin, onPopped, check)
+  const repeated = operations.pop.prepare(parameters, caller, onDelivered)
+  repeated.run(receive, waitMs)
+  return repeated
 }
 
-/** Handles every outcome other than messages. */
-function originOf(
-  call: GrpcCall,
-  wanted: ReceiveRequest,
-  code: number,
-  credit: Credit | undefined,
-): RequestOrigin {
-  const origin = call.origin(code, (response) => {
-    const isEmpty = response.code === ResponseCode.POLLING_TIMEOUT
-    const wouldWait = isEmpty || response.code === ResponseCode.POLLING_FULL
-    const hasTime = credit?.isReserved && call.context.clock.monotonicMs() < credit.deadlineMs
-    // The long poll continues without the reservation.
-    if (wouldWait && hasTime && response.remark !== NO_MEMORY_REMARK) credit.ask(0)
-    else if (!isEmpty) call.reply(statusOf(response), true)
-    else call.reply(emptyStatus(call, wanted.autoRenew, pollTimeOf(call, wanted)), false)
-  })
-  return credit === undefined ? origin : { ...origin, ticket: { ...origin.ticket, credit } }
-}
-
-function pollTimeOf({ context, leftMs }: GrpcCall, wanted: ReceiveRequest): number {
+function pollTimeOf({ receiver: { context, longPollMs, isPush }, leftMs }: Receive): number {
   const limitMs = leftMs - Math.max(MIN_RESERVE_MS, Math.min(RESERVE_MS, leftMs / 2))
-  const wantedMs = Math.max(0, Math.min(wanted.longPollingTimeout ?? limitMs, limitMs, MAX_POLL_MS))
-  if (!wanted.autoRenew) return wantedMs
+  const wantedMs = Math.max(0, Math.min(longPollMs ?? limitMs, limitMs, MAX_POLL_MS))
+  if (!isPush) return wantedMs
   const waiting = context.popLongPolls.size + context.liteClients.heldCount
   return Math.min(wantedMs, Math.max(SHORT_POLL_MS, (1_000 * waiting) / EMPTY_RESPONSES_A_SECOND))
 }
@@ -228,7 +329,7 @@ function receivedMessagesOf(
   for (const queue of popped.queues) {
     const { topic, queueId, offsets, counts, bytes } = queue
     const receipt = { startOffset: startOffsetOf(queue), popTimeMs, invisibleMs, reviveQueueId }
-    const handleStart = Buffer.from(handleStartOf(queue, popped, invisibleMs, brokerName))
+    const handleStart = handleStartOf(queue, popped, invisibleMs, brokerName)
     for (let at = 0, start = 0; at < offsets.length; at++, start += msgTotalSize(bytes, start)) {
       const offset = offsets[at] as number
       const isFull = decompressedBytes >= MAX_DECOMPRESSED_BYTES
@@ -261,28 +362,20 @@ function receivedMessagesOf(
   return found
 }
 
-function recipientOf(call: GrpcCall, wanted: ReceiveRequest, invisibleMs: number): Recipient {
-  const { settings, subscriptionGroups } = call.context
-  const { ticket, ext } = call.request
-  const retries = subscriptionGroups.get(wanted.group.name)?.retryMaxTimes ?? -1
+function recipientOf(receiver: Receiver, { opaque }: Ticket, invisibleMs: number): Recipient {
+  const { context, topic, group, language } = receiver
+  const retries = context.subscriptionGroups.get(group)?.retryMaxTimes ?? -1
   return {
-    consumer: wanted.autoRenew ? Consumer.PUSH : Consumer.SIMPLE,
-    opaque: ticket.opaque,
+    consumer: receiver.isPush ? Consumer.PUSH : Consumer.SIMPLE,
+    opaque,
     invisibleMs,
     clientAheadMs: 0,
     maxAttempts: retries >= 0 ? retries + 1 : Number.POSITIVE_INFINITY,
-    topic: wanted.messageQueue.topic.name,
-    group: wanted.group.name,
-    brokerName: settings.brokerName,
-    language: ext.language?.slice(0, MAX_LANGUAGE_LENGTH) ?? '',
+    topic,
+    group,
+    brokerName: context.settings.brokerName,
+    language,
   }
-}
-
-function deliver(call: GrpcCall, recipient: Recipient, popped: Popped): void {
-  const { ticket } = call.request
-  const mayPassOn = !call.isCancelled && !ticket.oneWay && isOrdinary(popped, recipient)
-  if (mayPassOn && call.operations.pop.popped.send(ticket, recipient, popped)) call.end()
-  else deliverCopies(call, recipient, popped)
 }
 
 /** Whether the messages need no further decision, as far as this thread has seen them. */

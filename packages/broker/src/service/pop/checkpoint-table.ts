@@ -35,15 +35,13 @@ export class CheckpointTable {
   /** Adding a checkpoint that is already in the table reschedules its deadline. */
   add(checkpoint: Checkpoint): void {
     const queue = this.#queues.obtain(checkpoint.queue)
-    queue.checkpoints ??= new Map()
-    const { checkpoints } = queue
-    const first = checkpoints.get(checkpoint.startOffset)
+    const first = queue.chainAt(checkpoint.startOffset)
     let known = first
     while (known !== undefined && known !== checkpoint) known = known.next
     if (known === undefined) {
       checkpoint.queue = queue
       checkpoint.next = first
-      checkpoints.set(checkpoint.startOffset, checkpoint)
+      queue.setChain(checkpoint.startOffset, checkpoint)
       this.#size += 1
       this.#limit.add(queue.group)
     }
@@ -68,7 +66,7 @@ export class CheckpointTable {
   }
 
   queues(): Iterable<PoppedQueue> {
-    return this.#queues.values().filter(({ checkpoints }) => checkpoints !== undefined)
+    return this.#queues.values().filter(({ hasCheckpoints }) => hasCheckpoints)
   }
 
   forEachOf(queue: PoppedQueue, visit: (checkpoint: Checkpoint) => void): void {
@@ -130,18 +128,15 @@ export class CheckpointTable {
   #unlink(checkpoint: Checkpoint): void {
     const { startOffset, next } = checkpoint
     const queue = this.#queues.find(checkpoint.queue)
-    const first = queue?.checkpoints?.get(startOffset)
-    if (queue?.checkpoints === undefined || first === undefined) return
-    const { checkpoints } = queue
+    const first = queue?.chainAt(startOffset)
+    if (queue === undefined || first === undefined) return
     let before = first
     while (before !== checkpoint && before.next !== checkpoint) {
       if (before.next === undefined) return
       before = before.next
     }
     if (before !== checkpoint) before.next = next
-    else if (next !== undefined) checkpoints.set(startOffset, next)
-    else if (checkpoints.size > 1) checkpoints.delete(startOffset)
-    else queue.checkpoints = undefined
+    else queue.setChain(startOffset, next)
     checkpoint.next = undefined
     this.#size -= 1
     this.#limit.remove(queue.group)

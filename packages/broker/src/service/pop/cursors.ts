@@ -2,7 +2,8 @@
  * A *cursor* has what the pops of one consumer group need of one topic: its queues and those of its
  * retry topics, the positions there, and the long polls. It outlives a request, so a pop finds the
  * queues with new messages without a lookup. Invariants: a cursor has the current queues of its
- * topics, and counts once in their `waiters`; one that ends wakes its long polls.
+ * topics, and counts once in their `waiters`; one that ends wakes its long polls; a queue with
+ * messages after its position is marked.
  */
 
 import { assert } from '@ringledger/base'
@@ -15,16 +16,29 @@ import { popRetryTopicsOf } from '../topics/pop-retry-topics.ts'
 const SWEEP_MS = 10_000
 /** So many new cursors bring the next sweep forward. */
 const MAX_ADDED = 10_000
+/** The queues of a larger topic share their marks. */
+const QUEUE_MARKS = 30
+const RETRY_MARK = 1 << QUEUE_MARKS
+const ALL_MARKS = RETRY_MARK | (RETRY_MARK - 1)
 
 /** A consumer group's position in a queue, as the checkpoint log keeps it. */
 export interface Position {
   readonly isDropped: boolean
+  /** -1 while others may set the consumer offset, which `rewindCount` would not show. */
+  readonly offset: number
   next(): number
+  peek(): number
+}
+
+export interface Positions {
+  /** Grows whenever a position may have moved back, or was dropped. */
+  readonly rewindCount: number
+  obtain(name: { topic: string; group: string; queueId: number }): Position
 }
 
 export interface CursorQueue {
   readonly queue: QueueView
-  /** Unordered pops set it before each scan. */
+  /** Current after `updateMarks`, if the queue is marked. */
   position: Position | undefined
 }
 
@@ -38,6 +52,10 @@ export interface Cursor<Poll = unknown> {
   readonly retryQueues: readonly CursorQueue[]
   readonly allQueues: readonly CursorQueue[]
   readonly polls: LinkedList<Poll>
+  /** A bit for each queue that may have messages, so that a pop does not visit the others. */
+  marks: number
+  /** That of the positions when `marks` was updated. */
+  rewindCount: number
   /** The number of notification requests. If 0, waking can stop at the first matching pop. */
   noticeCount: number
   /** Unless 0: until then, the broker thread copies all messages before their checkpoint. */
@@ -51,8 +69,58 @@ export interface CursorsContext {
   readonly topics: { get(topic: string): Pick<TopicConfig, 'readQueueNums'> | undefined }
 }
 
-export function isCaughtUp({ queue, position }: CursorQueue): boolean {
+function isCaughtUp({ queue, position }: CursorQueue): boolean {
   return position?.next() === queue.maxOffset
+}
+
+export function markOf({ topic }: Cursor, queue: QueueView): number {
+  return queue.topic === topic ? 1 << (queue.queueId % QUEUE_MARKS) : RETRY_MARK
+}
+
+/** Call `updateMarks` first, as for the next. */
+export function mayHaveMessages({ marks, queues }: Cursor, queueId: number): boolean {
+  if (queueId >= queues.length) return true
+  if ((marks & (1 << (queueId % QUEUE_MARKS))) === 0) return false
+  return !isCaughtUp(queues[queueId] as CursorQueue)
+}
+
+export function mayHaveRetries({ marks, retryQueues }: Cursor): boolean {
+  return (marks & RETRY_MARK) !== 0 && !retryQueues.every(isCaughtUp)
+}
+
+/** Unmarks the queues that are read to their end. False: no queue has a message. */
+export function updateMarks(cursor: Cursor, positions: Positions): boolean {
+  if (cursor.rewindCount !== positions.rewindCount) {
+    cursor.rewindCount = positions.rewindCount
+    cursor.marks = ALL_MARKS
+  }
+  let hasMessages = false
+  for (let left = cursor.marks; left !== 0; left &= left - 1) {
+    const mark = left & -left
+    const isRetry = mark === RETRY_MARK
+    const queues = isRetry ? cursor.retryQueues : cursor.queues
+    const step = isRetry ? 1 : QUEUE_MARKS
+    let staysMarked = false
+    for (let at = isRetry ? 0 : 31 - Math.clz32(mark); at < queues.length; at += step) {
+      const one = queues[at] as CursorQueue
+      const { topic, queueId } = one.queue
+      if (one.position?.isDropped !== false) {
+        one.position = positions.obtain({ topic, group: cursor.group, queueId })
+      }
+      if (!isCaughtUp(one)) staysMarked = hasMessages = true
+      else if (one.position.offset < 0) staysMarked = true
+    }
+    if (!staysMarked) cursor.marks &= ~mark
+  }
+  return hasMessages
+}
+
+export function checkMarks(cursor: Cursor, { rewindCount }: Positions): void {
+  if (cursor.rewindCount !== rewindCount) return
+  for (const { queue, position } of cursor.allQueues) {
+    const isRead = position?.isDropped === false && position.peek() === queue.maxOffset
+    assert(isRead || (cursor.marks & markOf(cursor, queue)) !== 0, 'an unread queue is marked')
+  }
 }
 
 export class Cursors<Poll> {
@@ -100,6 +168,8 @@ export class Cursors<Poll> {
     for (const cursor of this.all()) {
       if (!cursor.isUsed && cursor.polls.first === undefined) this.#end(cursor)
       cursor.isUsed = false
+      // The next pop then uses all positions, so that those of quiet queues are not dropped.
+      cursor.marks = ALL_MARKS
     }
   }
 
@@ -136,6 +206,8 @@ export class Cursors<Poll> {
       retryQueues,
       allQueues: queues.concat(retryQueues),
       polls: new LinkedList<Poll>(),
+      marks: ALL_MARKS,
+      rewindCount: -1,
       noticeCount: 0,
       copiesUntilMs: 0,
       isUsed: true,

@@ -129,9 +129,9 @@ export class Isolation {
     held.add(delivery, this.#context.clock.monotonicMs())
   }
 
-  /** No consumer group has a suspect. */
-  get isIdle(): boolean {
-    return this.#watches.size === 0
+  /** The consumer group has had a suspect recently, so even a scan without messages matters. */
+  watches(pop: Pick<IsolatedPop, 'group'>): boolean {
+    return this.#watchOf(pop) !== undefined
   }
 
   get nextMs(): number {

@@ -13,7 +13,7 @@ import type { Ticket } from '../context/request.ts'
 import type { QueueView } from '../context/store-view.ts'
 import { passesTags, type Subscription } from '../groups/subscription.ts'
 import { type LongPoll, LongPolls } from '../pull/long-polls.ts'
-import { type Cursor, Cursors, type CursorsContext } from './cursors.ts'
+import { type Cursor, Cursors, type CursorsContext, markOf } from './cursors.ts'
 
 export type PopCursor = Cursor<PopLongPoll>
 
@@ -33,6 +33,11 @@ export interface PopLongPoll extends LongPoll, Awaited {
   readonly isNotice: boolean
   inCursor: Link<PopLongPoll> | undefined
   inConnection: Link<PopLongPoll> | undefined
+}
+
+/** A ticket that knows its last long poll, so that `cancel` need not search for it. */
+export interface CancellableTicket extends Ticket {
+  longPoll: PopLongPoll | undefined
 }
 
 export class PopLongPolls implements BrokerService {
@@ -65,7 +70,7 @@ export class PopLongPolls implements BrokerService {
   hold(
     cursor: PopCursor,
     { queueId, subscription, deadlineMs, pushConsumer }: Awaited,
-    ticket: Ticket,
+    ticket: Ticket | CancellableTicket,
     resume: () => void,
     isNotice = false,
   ): boolean {
@@ -84,6 +89,7 @@ export class PopLongPolls implements BrokerService {
       inCursor: undefined,
       inConnection: undefined,
     }
+    if ('longPoll' in ticket) ticket.longPoll = pop
     pop.inCursor = cursor.polls.push(pop)
     if (isNotice) cursor.noticeCount += 1
     this.#polls.add(pop)
@@ -97,9 +103,12 @@ export class PopLongPolls implements BrokerService {
     return true
   }
 
-  /** Wakes one matching pop per consumer group for a newly readable message. */
+  /** Marks the queue of a new message, and wakes one matching pop per consumer group. */
   onMessage(queue: QueueView, tagsCode: number): void {
-    for (const cursor of this.cursors.ofQueue(queue) ?? []) {
+    const cursors = this.cursors.ofQueue(queue)
+    if (cursors === undefined) return
+    for (const cursor of cursors) {
+      cursor.marks |= markOf(cursor, queue)
       let isTaken = false
       for (let link: PopLongPoll['inCursor'] = cursor.polls.first; link !== undefined; ) {
         const pop = link.item
@@ -195,14 +204,12 @@ export class PopLongPolls implements BrokerService {
   }
 
   /** Cancels a long poll without responding. Returns false if the request is not suspended. */
-  cancel(ticket: Ticket): boolean {
-    for (const pop of this.#byConnection.get(ticket.connectionId)?.items() ?? []) {
-      if (pop.ticket !== ticket) continue
-      this.#polls.drop(pop)
-      this.#forget(pop)
-      return true
-    }
-    return this.#dropWoken((pop) => pop.ticket === ticket).length > 0
+  cancel({ longPoll }: CancellableTicket): boolean {
+    if (longPoll === undefined) return false
+    if (longPoll.heapIndex < 0) return this.#dropWoken((pop) => pop === longPoll).length > 0
+    this.#polls.drop(longPoll)
+    this.#forget(longPoll)
+    return true
   }
 
   checkInvariants(): void {

@@ -7,7 +7,12 @@ import type { ErrorCode } from '@ringledger/base'
 import { ResponseCode } from '@ringledger/protocol'
 import { NO_MEMORY_REMARK } from '../../shared/client-memory.ts'
 import type { AppendResult } from '../../shared/core-port-api.ts'
-import { popHeader, type QueueMessages, sizeOfMessages } from '../../shared/pop/popped.ts'
+import {
+  type Popped,
+  popHeader,
+  type QueueMessages,
+  sizeOfMessages,
+} from '../../shared/pop/popped.ts'
 import { reauthorizeConsumer } from '../context/authorize.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { failureResponse, respondLater } from '../context/failures.ts'
@@ -17,7 +22,7 @@ import { appendFailure } from '../messages/put-message.ts'
 import type { Receiver } from '../quotas/quotas.ts'
 import { afterFetch } from '../scan/after-fetch.ts'
 import type { CheckpointLog } from './checkpoint-log.ts'
-import { isCaughtUp } from './cursors.ts'
+import { checkMarks, updateMarks } from './cursors.ts'
 import { holdBack } from './held-back-pops.ts'
 import type { Isolation } from './isolation.ts'
 import type { PopCursor } from './long-polling.ts'
@@ -25,7 +30,7 @@ import type { OrderedQueues } from './order/ordered-queues.ts'
 import type { PopPositions } from './pop-positions.ts'
 import type { PopQueue } from './pop-queue.ts'
 import type { PopRequest } from './pop-request.ts'
-import { flowControlRemark, type OnPopped } from './pop-responses.ts'
+import { flowControlRemark } from './pop-responses.ts'
 import { messageCountOf, PopScan, type PopScanResult } from './pop-scan.ts'
 import { ORDERED_QUEUE_ID } from './receipt.ts'
 
@@ -33,9 +38,11 @@ import { ORDERED_QUEUE_ID } from './receipt.ts'
 const REVIVE_QUEUE_ID = 0
 const NOTHING: PopScanResult = { queues: [], restCount: 0, hasUnread: false, delayMs: 0 }
 
+export type OnDelivered = (popped: Popped, ticket: Ticket, pop: PopRequest) => void
+
 export interface Pop extends PopRequest, Receiver {
   /** Gets the messages. Every other outcome goes to the ticket. */
-  readonly onPopped: OnPopped
+  readonly onPopped: OnDelivered
   /** Kept for its next scan. */
   cursor: PopCursor | undefined
 }
@@ -78,30 +85,26 @@ export class PopDelivery {
   }
 
   /** Responds immediately or after a long poll. */
-  pop(pop: Pop, ticket: Ticket): void {
+  pop(pop: Pop, ticket: Ticket, nowMs: number): void {
     if (ticket.oneWay) return
-    const nowMs = this.#notePop(pop)
-    if (this.#hasNothing(pop, ticket, nowMs)) this.#wait(pop, ticket, NOTHING, nowMs)
+    this.#context.readers.notePop(pop.topic.topicName, pop.group, nowMs)
+    if (this.#hasNothing(pop, ticket)) this.#wait(pop, ticket, NOTHING, nowMs)
     else this.#search(pop, ticket, true, nowMs)
   }
 
-  /** Returns the monotonic time. */
-  #notePop({ topic, group }: Pop): number {
-    const nowMs = this.#context.clock.monotonicMs()
-    this.#context.readers.notePop(topic.topicName, group, nowMs)
-    return nowMs
+  checkInvariants(): void {
+    for (const cursor of this.#context.popLongPolls.cursors.all()) {
+      checkMarks(cursor, this.#log.positions)
+    }
   }
 
   /** Whether the pop can only wait, as most pops of a consumer that keeps up do. */
-  #hasNothing(pop: Pop, { connectionId }: Ticket, nowMs: number): boolean {
-    const { connections, popLongPolls } = this.#context
-    if (pop.isOrdered || !this.#isolation.isIdle || !connections.has(connectionId)) return false
-    const cursor = popLongPolls.cursors.find(pop.topic.topicName, pop.group)
-    if (cursor === undefined) return false
-    pop.cursor = cursor
+  #hasNothing(pop: Pop, { connectionId }: Ticket): boolean {
+    const { cursor } = pop
+    if (pop.isOrdered || cursor?.hasEnded !== false || this.#isolation.watches(pop)) return false
+    if (!this.#context.connections.has(connectionId)) return false
     cursor.isUsed = true
-    if (!this.#withPositions(cursor, nowMs).allQueues.every(isCaughtUp)) return false
-    return !this.#log.limit.isFull(pop.group)
+    return !updateMarks(cursor, this.#log.positions) && !this.#log.limit.isFull(pop.group)
   }
 
   /** `isFirst`: no quota has delayed the pop yet. */
@@ -126,7 +129,7 @@ export class PopDelivery {
       }
       const limits = quotas.capped(pop, most)
       const allowance = this.#context.memory.allowanceOf(ticket)
-      const cursor = pop.isOrdered ? undefined : this.#withPositions(this.#cursorOf(pop), nowMs)
+      const cursor = pop.isOrdered ? undefined : this.#updatedCursorOf(pop, nowMs)
       return scan.run(limits === most ? pop : { ...pop, ...limits }, order, true, allowance, cursor)
     }
     afterFetch(this.#context, ticket, read, (found) => {
@@ -148,12 +151,11 @@ export class PopDelivery {
     return pop.cursor
   }
 
-  #withPositions(cursor: PopCursor, nowMs: number): PopCursor {
+  #updatedCursorOf(pop: Pop, nowMs: number): PopCursor {
+    const cursor = this.#cursorOf(pop)
+    cursor.isUsed = true
     if (nowMs >= cursor.copiesUntilMs) cursor.copiesUntilMs = 0
-    for (const one of cursor.allQueues) {
-      if (one.position?.isDropped === false) continue
-      one.position = this.#log.queueOf(one.queue.topic, cursor.group, one.queue.queueId)
-    }
+    updateMarks(cursor, this.#log.positions)
     return cursor
   }
 
@@ -216,7 +218,7 @@ export class PopDelivery {
   }
 
   #resume(suspended: Pop, ticket: Ticket, isFirst: boolean): void {
-    const { role, topics, respond } = this.#context
+    const { clock, readers, role, topics, respond } = this.#context
     const topic = topics.get(suspended.topic.topicName)
     if (!role.serving || topic === undefined) {
       const code = topic === undefined ? 'CLOSED' : 'NOT_LEADER'
@@ -224,9 +226,9 @@ export class PopDelivery {
       return
     }
     const pop = topic === suspended.topic ? suspended : { ...suspended, topic }
-    respondLater(this.#context, ticket, () =>
-      this.#search(pop, ticket, isFirst, this.#notePop(pop)),
-    )
+    const nowMs = clock.monotonicMs()
+    readers.notePop(topic.topicName, pop.group, nowMs)
+    respondLater(this.#context, ticket, () => this.#search(pop, ticket, isFirst, nowMs))
   }
 
   #deliver(pop: Pop, ticket: Ticket, found: PopScanResult): void {
@@ -284,7 +286,7 @@ export class PopDelivery {
     const reviveQueueId = reviveQueueOf(pop)
     memory.count(ticket, -taken.sizeBytes)
     if (queues.length === 0) respond(ticket, failureResponse(this.#context, appendFailure(failure)))
-    else pop.onPopped({ popTimeMs, reviveQueueId, restCount, queues, endPosition })
+    else pop.onPopped({ popTimeMs, reviveQueueId, restCount, queues, endPosition }, ticket, pop)
     for (const queue of queues) {
       stats.pulled(queue.topic, pop.group, queue.offsets.length, sizeOfMessages(queue))
     }

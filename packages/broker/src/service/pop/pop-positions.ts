@@ -18,6 +18,7 @@ export class PopPositions implements PopQueueOwner {
   readonly context: PopQueueOwner['context']
   readonly onOverruled: () => void
   isClosed = false
+  rewindCount = 0
   readonly #queues = new QueueMap<PopQueue>()
   #unsaved: PopQueue[] = []
   #sweep: Iterator<PopQueue> | undefined
@@ -150,5 +151,6 @@ export class PopPositions implements PopQueueOwner {
     offsets.detach(queue.topic, queue.group, queue.queueId, clock.monotonicMs())
     this.#queues.delete(queue.topic, queue.group, queue.queueId)
     queue.isDropped = true
+    this.rewindCount += 1
   }
 }

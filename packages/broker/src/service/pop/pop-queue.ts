@@ -21,6 +21,8 @@ export interface PopQueueOwner {
   readonly context: Needs<'clock' | 'offsets' | 'store'>
   /** Leadership was lost, so no offset may change. */
   readonly isClosed: boolean
+  /** Grows whenever the result of a `next` may have become smaller. */
+  rewindCount: number
   saveLater(queue: PopQueue): void
   /** The offset in the log is about to pass checkpoints that only `pops` records cover. */
   onOverruled(): void
@@ -31,8 +33,6 @@ export class PopQueue implements PopPosition {
   readonly group: string
   readonly queueId: number
   offset = -1
-  /** The table's, by start offset; `Checkpoint.next` chains those with the same one. */
-  checkpoints: Map<number, Checkpoint> | undefined
   /** The open checkpoints that have no committed `ck`, and those on their way into `pops`. */
   popsOnlyCount = 0
   /** The offset was reset, and no checkpoint has recorded that yet. */
@@ -44,6 +44,10 @@ export class PopQueue implements PopPosition {
   /** The owner has forgotten this idle queue. Whoever has kept it must ask for a new one. */
   isDropped = false
   readonly #owner: PopQueueOwner
+  /** The table's checkpoints. `Checkpoint.next` chains those with the same start offset. */
+  #firstChain: Checkpoint | undefined
+  /** By start offset. A consumer that keeps up needs none. */
+  #otherChains: Map<number, Checkpoint> | undefined
   #reservations: Reservations = []
   #reservedTo = 0
   #hasStoredStart = false
@@ -56,7 +60,7 @@ export class PopQueue implements PopPosition {
   }
 
   get isIdle(): boolean {
-    if (this.isUnsaved || this.hasUnrecordedReset || this.checkpoints !== undefined) return false
+    if (this.isUnsaved || this.hasUnrecordedReset || this.hasCheckpoints) return false
     return this.popsOnlyCount + this.#reservations.length === 0
   }
 
@@ -66,14 +70,32 @@ export class PopQueue implements PopPosition {
     return this.#owner.context.offsets.query(this.topic, this.group, this.queueId)
   }
 
+  get hasCheckpoints(): boolean {
+    return this.#firstChain !== undefined || this.#otherChains !== undefined
+  }
+
+  chainAt(startOffset: number): Checkpoint | undefined {
+    const first = this.#firstChain
+    return first?.startOffset === startOffset ? first : this.#otherChains?.get(startOffset)
+  }
+
+  setChain(startOffset: number, chain: Checkpoint | undefined): void {
+    const others = this.#otherChains
+    const isFirst = this.#firstChain?.startOffset === startOffset
+    if (isFirst || !this.hasCheckpoints) this.#firstChain = chain
+    else if (chain !== undefined) this.#otherChains = (others ?? new Map()).set(startOffset, chain)
+    else if (others?.delete(startOffset) && others.size === 0) this.#otherChains = undefined
+  }
+
   find(startOffset: number, popTimeMs: number): Checkpoint | undefined {
-    let found = this.checkpoints?.get(startOffset)
+    let found = this.chainAt(startOffset)
     while (found !== undefined && found.popTimeMs !== popTimeMs) found = found.next
     return found
   }
 
   forEach(visit: (checkpoint: Checkpoint) => void): void {
-    for (const first of this.checkpoints?.values() ?? []) {
+    for (let one = this.#firstChain; one !== undefined; one = one.next) visit(one)
+    for (const first of this.#otherChains?.values() ?? []) {
       for (let one: Checkpoint | undefined = first; one !== undefined; one = one.next) visit(one)
     }
   }
@@ -120,7 +142,10 @@ export class PopQueue implements PopPosition {
     if (reservations !== this.#reservations) return
     reservations[reservations.indexOf(fromOffset)] = reservations.at(-1) as number
     reservations.pop()
-    if (!isCommitted) this.#reservedTo = Math.min(this.#reservedTo, fromOffset)
+    if (!isCommitted) {
+      this.#reservedTo = Math.min(this.#reservedTo, fromOffset)
+      this.#owner.rewindCount += 1
+    }
     // Ranges with lower offsets may still be in flight, or in flight again.
     let offset = this.#reservedTo
     for (const other of reservations) offset = Math.min(offset, other)
@@ -130,6 +155,7 @@ export class PopQueue implements PopPosition {
   /** The ranges in flight will not move the position. */
   voidReservations(): void {
     this.#reservations = []
+    this.#owner.rewindCount += 1
   }
 
   /** Passes messages that an earlier leader delivered. They never count as missed. */
@@ -159,6 +185,7 @@ export class PopQueue implements PopPosition {
 
   onDetached(): void {
     this.#hasStoredStart = false
+    this.#owner.rewindCount += 1
     if (this.popsOnlyCount > 0) this.#owner.onOverruled()
   }
 

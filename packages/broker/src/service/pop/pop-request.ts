@@ -25,8 +25,6 @@ const MAX_POLL_MS = 120_000
 const MAX_CLIENT_AHEAD_MS = 100 * 365 * 24 * 3_600_000
 /** Twelve hours are the most that RocketMQ's clients ask for. */
 export const MAX_INVISIBLE_MS: number = 3 * 24 * 3_600_000
-/** A check also notes that the consumer is present, so a slot repeats it this often. */
-const CHECKED_MS = 1_000
 const FROM_FIRST = 0
 /** The broker keeps such ids for thousands of queues. RocketMQ's clients use 36 characters. */
 const MAX_ID_LENGTH = 255
@@ -167,25 +165,6 @@ export function checkPoll(
     context.popConsumers.note(client, group, subscription, nowMs)
   }
   return { group, topic, queueId, subscription, deadlineMs: nowMs + waitMs }
-}
-
-/** `checkPoll` for the pops of one slot, which ends with any change that could fail them. */
-export class PollCheck {
-  #last: ReturnType<typeof checkPoll> | undefined
-  #untilMs = 0
-
-  run(
-    poll: PollParameters,
-    context: Parameters<typeof checkPoll>[1],
-  ): ReturnType<typeof checkPoll> {
-    const nowMs = context.clock.monotonicMs()
-    if (this.#last === undefined || nowMs >= this.#untilMs) {
-      this.#last = checkPoll(poll, context)
-      this.#untilMs = nowMs + CHECKED_MS
-    }
-    const { group, topic, queueId, subscription } = this.#last
-    return { group, topic, queueId, subscription, deadlineMs: nowMs + poll.waitMs }
-  }
 }
 
 /** How long the request may wait from now on. Its `bornTime`, from another clock, is ignored. */

@@ -22,7 +22,7 @@ import { type PullLimits, PullScan } from '../scan/pull-scan.ts'
 import { type Allowance, allowanceAfter } from '../scan/response-memory.ts'
 import { isLiteQueue } from '../topics/lite-names.ts'
 import { MAX_MESSAGES_PER_POP } from './checkpoint.ts'
-import { type Cursor, type CursorQueue, isCaughtUp } from './cursors.ts'
+import { type Cursor, type CursorQueue, mayHaveMessages, mayHaveRetries } from './cursors.ts'
 import type { Isolation } from './isolation.ts'
 import { HeadReader } from './order/head-reader.ts'
 import type { KeyWindow } from './order/key-window.ts'
@@ -136,7 +136,7 @@ export class PopScan {
 
   /**
    * Runs as an attempt. Without `mayWait` it never aborts, and takes only what is in memory. With a
-   * cursor, whose positions must be set, it may leave the copying to the socket's thread.
+   * cursor, whose marks must be updated, it may leave the copying to the socket's thread.
    */
   run(
     pop: PopRequest,
@@ -195,7 +195,7 @@ export class PopScan {
 
   /** Those that may have messages for the pop. */
   #retryTopicsOf({ topic: { topicName }, group }: PopRequest): readonly string[] {
-    if (this.#cursor?.retryQueues.every(isCaughtUp) || isLiteQueue(topicName)) return NO_TOPICS
+    if ((this.#cursor && !mayHaveRetries(this.#cursor)) || isLiteQueue(topicName)) return NO_TOPICS
     return popRetryTopicsOf(topicName, group).filter((name) => this.#context.topics.get(name))
   }
 
@@ -253,9 +253,9 @@ export class PopScan {
   }
 
   #takeOwn(pop: PopRequest, queueId: number): void {
-    const known = this.#cursor?.queues[queueId]
-    if (known === undefined || !isCaughtUp(known))
-      this.#take(pop, pop.topic.topicName, queueId, known)
+    const cursor = this.#cursor
+    if (cursor !== undefined && !mayHaveMessages(cursor, queueId)) return
+    this.#take(pop, pop.topic.topicName, queueId, cursor?.queues[queueId])
   }
 
   #take(pop: PopRequest, topic: string, queueId: number, known?: CursorQueue): void {
@@ -396,13 +396,14 @@ export class PopScan {
     // Retries and the entries of a window have passed the filter before.
     const hasPassed = topic !== pop.topic.topicName || from < (window?.cursor ?? 0)
     const subscription = hasPassed ? this.#everything : pop.subscription
+    const leavesCopy = !this.#mustCopy && subscription.tags.length === 0
     let queueOffset = from
     for (let start = 0; start < MAX_STARTS; start++) {
       const pull = { group: pop.group, topic, queueId, queueOffset }
       const delayMs = findMessages(
         scan,
         queue,
-        { pull, subscription },
+        { pull, subscription, leavesCopy },
         limits,
         this.#context,
         this.#isWaiting && !window?.ready.size,

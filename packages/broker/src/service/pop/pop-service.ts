@@ -13,16 +13,15 @@ import type { MetricSamples } from '../../metrics/samples.ts'
 import { RENEWED_MS } from '../../shared/grpc/call-header.ts'
 import { isCopied, type Popped } from '../../shared/pop/popped.ts'
 import { Consumer, type PoppedFrame, type Recipient } from '../../shared/pop/popped-frames.ts'
-import type { RequestOrigin } from '../context/authorize.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerContext, Handler } from '../context/context.ts'
 import { respondLater } from '../context/failures.ts'
 import type { OpenCheckpoints } from '../context/open-work.ts'
 import {
   type BrokerRequest,
+  type Caller,
   RequestError,
   type Response,
-  type SlotHandler,
   type Ticket,
 } from '../context/request.ts'
 import { DeferredRequests } from '../messages/deferred-requests.ts'
@@ -46,18 +45,13 @@ import { blockerOf, measureWindows } from './order/blocked-keys.ts'
 import { OrderedQueues } from './order/ordered-queues.ts'
 import { SingleKey } from './order/window.ts'
 import { PeekHandler } from './peek.ts'
-import { PopDelivery } from './pop-delivery.ts'
+import { type OnDelivered, type Pop, PopDelivery } from './pop-delivery.ts'
 import type { PopPositions } from './pop-positions.ts'
-import {
-  checkPoll,
-  clientAheadMsOf,
-  PollCheck,
-  type PopParameters,
-  readPop,
-} from './pop-request.ts'
-import { type OnPopped, PopResponses } from './pop-responses.ts'
+import { clientAheadMsOf, type PopParameters, readPop } from './pop-request.ts'
+import { PopResponses } from './pop-responses.ts'
 import { PoppedMessages } from './popped-messages.ts'
 import { Redelivery } from './redelivery.ts'
+import { type PopServer, RepeatedPop } from './repeated-pop.ts'
 import { RetryMover } from './retry-mover.ts'
 import { SlotAcks } from './slot-acks.ts'
 
@@ -81,6 +75,7 @@ export class PopService implements BrokerService {
   readonly popped: PoppedMessages
   readonly #context: BrokerContext
   readonly #responses: PopResponses
+  readonly #server: PopServer
   #leading: LeaderState | undefined
   readonly handlers: ReadonlyMap<number, Handler> = new Map<number, Handler>([
     [RequestCode.POP_MESSAGE, (request) => this.#onPop(request)],
@@ -95,6 +90,7 @@ export class PopService implements BrokerService {
   constructor(context: BrokerContext) {
     this.#context = context
     this.popped = new PoppedMessages(context, (message) => this.release(message))
+    this.#server = { context, serve: (pop, ticket, nowMs) => this.#serve(pop, ticket, nowMs) }
     this.#responses = new PopResponses(context.settings.brokerName)
     context.offsets.missed.windowOf = (queue) => this.#leading?.ordered.windows.keyedOf(queue)
   }
@@ -164,8 +160,9 @@ export class PopService implements BrokerService {
 
   checkInvariants(): void {
     if (this.#leading === undefined) return
-    const { log, ordered } = this.#leading
+    const { delivery, log, ordered } = this.#leading
     log.checkInvariants(ordered.checkInvariants())
+    delivery.checkInvariants()
   }
 
   prepareStop(onDone: () => void): void {
@@ -303,38 +300,19 @@ export class PopService implements BrokerService {
     this.#respondWithCopies(ticket, popped.recipient, popped)
   }
 
-  /**
-   * Messages go to `onPopped`; an empty poll and failures go to the ticket. Here and below, the
-   * caller has authorized the consumer group and the topic. @throws RequestError
-   */
-  pop(
-    wanted: PopParameters,
-    { ticket, caller }: RequestOrigin,
-    onPopped: OnPopped,
-    check?: PollCheck,
-  ): void {
-    const { maxMessages, invisibleMs, clientAheadMs, fromFirst, isOrdered, attemptId } = wanted
-    const { group, topic, queueId, subscription, deadlineMs } =
-      check?.run(wanted, this.#context) ?? checkPoll(wanted, this.#context)
-    const pop = {
-      group,
-      topic,
-      queueId,
-      subscription,
-      deadlineMs,
-      maxMessages,
-      invisibleMs,
-      clientAheadMs,
-      fromFirst,
-      isOrdered,
-      attemptId,
-      pushConsumer: wanted.pushConsumer,
-      needsDistinctKeys: wanted.needsDistinctKeys,
-      caller,
-      onPopped,
-      cursor: undefined,
-    }
-    this.whenReplayed(ticket, ({ delivery }) => delivery.pop(pop, ticket))
+  /** Here and below, the caller has authorized the consumer group and the topic. */
+  prepare(wanted: PopParameters, caller: Caller | undefined, onPopped: OnDelivered): RepeatedPop {
+    return new RepeatedPop(this.#server, wanted, caller, onPopped)
+  }
+
+  #serve(pop: Pop, ticket: Ticket, nowMs: number): void {
+    if (this.#leading?.log.isReplayed) this.#leading.delivery.pop(pop, ticket, nowMs)
+    else this.#serveLater(pop, ticket)
+  }
+
+  #serveLater(pop: Pop, ticket: Ticket): void {
+    const { clock } = this.#context
+    this.whenReplayed(ticket, ({ delivery }) => delivery.pop(pop, ticket, clock.monotonicMs()))
   }
 
   /** `onFinished` is called for messages that were already acknowledged or redelivered. */
@@ -368,40 +346,33 @@ export class PopService implements BrokerService {
 
   #onPop(request: BrokerRequest): undefined {
     const wanted = readPop(request, this.#context)
-    if (!wanted.isOrdered) request.grantSlot?.(this.#popHandlerOf(wanted, request))
-    this.#popForRemoting(wanted, request)
+    const { topic, group, waitMs } = wanted
+    const pop = this.prepare(wanted, request.caller, this.#respondToRemoting)
+    if (!wanted.isOrdered) {
+      request.grantSlot?.((ticket, { timeMs }) => {
+        ticket.topic = topic
+        ticket.group = group
+        pop.run(ticket, waitMs, clientAheadMsOf(timeMs, this.#context))
+        return true
+      })
+    }
+    pop.run(request.ticket, waitMs, wanted.clientAheadMs)
   }
 
-  #popHandlerOf(first: PopParameters, { code, caller }: RequestOrigin): SlotHandler {
-    const check = new PollCheck()
-    return (ticket, { timeMs }) => {
-      const clientAheadMs = clientAheadMsOf(timeMs, this.#context)
-      const wanted = clientAheadMs === first.clientAheadMs ? first : { ...first, clientAheadMs }
-      ticket.topic = wanted.topic
-      ticket.group = wanted.group
-      this.#popForRemoting(wanted, { code, ticket, caller }, check)
-      return true
+  readonly #respondToRemoting: OnDelivered = (popped, ticket, pop) => {
+    const recipient = {
+      consumer: Consumer.REMOTING,
+      opaque: ticket.opaque,
+      invisibleMs: pop.invisibleMs,
+      clientAheadMs: pop.clientAheadMs ?? 0,
+      maxAttempts: 0,
+      topic: pop.topic.topicName,
+      group: pop.group,
+      brokerName: '',
+      language: '',
     }
-  }
-
-  #popForRemoting(wanted: PopParameters, origin: RequestOrigin, check?: PollCheck): void {
-    const { ticket } = origin
-    const onPopped: OnPopped = (popped) => {
-      const recipient = {
-        consumer: Consumer.REMOTING,
-        opaque: ticket.opaque,
-        invisibleMs: wanted.invisibleMs,
-        clientAheadMs: wanted.clientAheadMs ?? 0,
-        maxAttempts: 0,
-        topic: wanted.topic,
-        group: wanted.group,
-        brokerName: '',
-        language: '',
-      }
-      const isSent = !popped.queues.some(isCopied) && this.popped.send(ticket, recipient, popped)
-      if (!isSent) this.#respondWithCopies(ticket, recipient, popped)
-    }
-    this.pop(wanted, origin, onPopped, check)
+    const isSent = !popped.queues.some(isCopied) && this.popped.send(ticket, recipient, popped)
+    if (!isSent) this.#respondWithCopies(ticket, recipient, popped)
   }
 
   #respondWithCopies(ticket: Ticket, recipient: Recipient, popped: Popped): void {

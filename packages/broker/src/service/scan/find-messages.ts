@@ -30,6 +30,8 @@ const first = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
 export interface WantedMessages {
   readonly pull: ReadQueue & { readonly group: string }
   readonly subscription: Subscription
+  /** The socket's thread will copy what is in the arena, so that is too cheap to need a turn. */
+  readonly leavesCopy?: boolean
 }
 
 /**
@@ -70,7 +72,7 @@ export function findMessages(
     scan.clear(queue)
     return delayMs + context.random() * MAX_JITTER_MS
   }
-  if (isBacklog && mayWait) reads.awaitTurn()
+  if (isBacklog && mayWait && needsTurn(wanted, context)) reads.awaitTurn()
   let coldBytes: number
   if (subscription.filter?.condition === undefined) {
     scan.run(queue, pull.queueOffset, subscription, limits)
@@ -94,6 +96,14 @@ export function findMessages(
     readAhead.advance(queue, pull.group, pull.queueOffset, next, isWanted)
   }
   return 0
+}
+
+function needsTurn(
+  { leavesCopy, subscription }: WantedMessages,
+  { store }: Needs<'store'>,
+): boolean {
+  if (!leavesCopy || subscription.filter?.condition !== undefined) return true
+  return !store.reader.isAtTail(first.physicalOffset)
 }
 
 function shortened(limits: PullLimits): PullLimits {

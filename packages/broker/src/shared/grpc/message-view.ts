@@ -105,6 +105,9 @@ export class MessageView {
   readonly #properties = new ByteRange()
   readonly #starts = new Int32Array(NAMES.length)
   readonly #ends = new Int32Array(NAMES.length)
+  /** For each property: the `#readCount` of the last message that had it. */
+  readonly #seenAt = new Float64Array(NAMES.length)
+  #readCount = 1
   readonly #bornHosts = new LastText(hostText)
   readonly #storeHosts = new LastText(hostText)
   readonly #topics = new LastText((bytes) => bytes.toString('utf8'))
@@ -145,7 +148,7 @@ export class MessageView {
   }
 
   has(property: number): boolean {
-    return this.startOf(property) < this.endOf(property)
+    return this.#seenAt[property] === this.#readCount
   }
 
   /** Undefined: the message does not have it. */
@@ -155,17 +158,16 @@ export class MessageView {
   }
 
   startOf(property: number): number {
-    return this.#starts[property] as number
+    return this.has(property) ? (this.#starts[property] as number) : 0
   }
 
   endOf(property: number): number {
-    return this.#ends[property] as number
+    return this.has(property) ? (this.#ends[property] as number) : 0
   }
 
   #findProperties({ start, end }: ByteRange): void {
     const { bytes } = this
-    this.#starts.fill(0)
-    this.#ends.fill(0)
+    this.#readCount += 1
     if (this.own.length > 0) this.own.length = 0
     for (let at = start; at < end; at++) {
       const name = at
@@ -181,6 +183,7 @@ export class MessageView {
     const number = numberOfName(this.bytes, name, nameEnd)
     if (number < 0) this.own.push(name, nameEnd, value, valueEnd)
     else {
+      this.#seenAt[number] = this.#readCount
       this.#starts[number] = value
       this.#ends[number] = valueEnd
     }

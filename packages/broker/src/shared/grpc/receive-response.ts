@@ -33,7 +33,7 @@ export interface MessageToEncode {
   readonly bytes: Buffer
   readonly start: number
   /** The common prefix of its queue's receipt handles. */
-  readonly handleStart: Buffer
+  readonly handleStart: string
   readonly offset: number
   /** 1 for the first time. */
   readonly attempt: number
@@ -60,7 +60,7 @@ export function encodeReceive(
 }
 
 export function handleOf({ handleStart, offset, bytes, start }: MessageToEncode): string {
-  return `${handleStart.toString()}${offset} ${msgPhysicalOffset(bytes, start)}`
+  return `${handleStart}${offset} ${msgPhysicalOffset(bytes, start)}`
 }
 
 /** Whether no message before `end` must be decompressed, or has used up its attempts. */

@@ -27,7 +27,6 @@ const GZIP_MAGIC = 0x1f8b
 /** With all else in a response, this fits a frame. */
 const MAX_PLAIN_BODY_BYTES = 8 * 1_024 * 1_024
 const SPACE = 0x20
-const ONE_SPACE = Buffer.of(SPACE)
 
 const TAGS = systemProperty(PropertyName.TAGS)
 const KEYS = systemProperty(PropertyName.KEYS)
@@ -51,7 +50,7 @@ export interface Delivery {
   /** The topic that the client requested. */
   readonly topic: string
   /** The handle without the message's offsets in its queue and in the log. */
-  readonly handleStart: Uint8Array
+  readonly handleStart: string
   readonly offset: number
   readonly invisibleMs: number
   /** 1 for the first time. */
@@ -143,8 +142,8 @@ function writeSystemProperties(
 /** Avoids a string, whose creation and encoding would dominate the cost of a delivery. */
 function writeHandle(writer: MessageWriter, delivery: Delivery, physicalOffset: number): void {
   const from = writer.sizeBytes
-  writer.digits(physicalOffset, 10).raw(ONE_SPACE).digits(delivery.offset, 10)
-  writer.raw(delivery.handleStart).wrap(SYSTEM.receiptHandle, from)
+  writer.digits(physicalOffset, 10).characters(' ').digits(delivery.offset, 10)
+  writer.characters(delivery.handleStart).wrap(SYSTEM.receiptHandle, from)
 }
 
 function writeProperty(

@@ -3,16 +3,16 @@
  * client gets the same bytes as from the broker thread, or nothing is written.
  */
 import type { Outbox } from '@ringledger/network'
-import {
-  msgPhysicalOffset,
-  msgReconsumeTimes,
-  msgTotalSize,
-  ResponseCode,
-} from '@ringledger/protocol'
+import { msgReconsumeTimes, msgTotalSize, ResponseCode } from '@ringledger/protocol'
 import { type DeliverySources, writeName } from '../delivery.ts'
 import { threadPacker } from '../delivery-writer.ts'
 import type { ReceivedMessages } from '../grpc/call-header.ts'
-import { areOrdinary, encodeReceive, type MessageToEncode } from '../grpc/receive-response.ts'
+import {
+  areOrdinary,
+  encodeReceive,
+  handleOf,
+  type MessageToEncode,
+} from '../grpc/receive-response.ts'
 import { writeToOutbox } from '../response-frames.ts'
 import { handleStartOf, isCopied, popHeader, sizeOfMessages } from './popped.ts'
 import { Consumer, type LocatedMessages, type PoppedFrame } from './popped-frames.ts'
@@ -77,21 +77,21 @@ function copyVerified(
 function writeReceived(popped: PoppedFrame, bytes: Buffer, sink: PoppedSink): void {
   const { consumer, opaque, topic, group, invisibleMs, brokerName, language } = popped.recipient
   const messages: MessageToEncode[] = []
-  const handles: string[] | undefined = consumer === Consumer.PUSH ? [] : undefined
   let start = 0
   for (const queue of popped.queues) {
-    const prefix = handleStartOf(queue, popped, invisibleMs, brokerName)
-    const handleStart = Buffer.from(prefix)
+    const handleStart = handleStartOf(queue, popped, invisibleMs, brokerName)
     for (const offset of queue.offsets) {
       const attempt = msgReconsumeTimes(bytes, start) + 1
       messages.push({ bytes, start, handleStart, offset, attempt, body: undefined })
-      handles?.push(`${prefix}${offset} ${msgPhysicalOffset(bytes, start)}`)
       start += msgTotalSize(bytes, start)
     }
   }
   const head = { topic, invisibleMs, deliveredAtMs: popped.popTimeMs }
   const body = encodeReceive(head, messages, language)
-  const renewed = handles && { group, topic, handles: handles.reverse() }
+  const renewed =
+    consumer === Consumer.PUSH
+      ? { group, topic, handles: messages.map(handleOf).reverse() }
+      : undefined
   if (sink.onReceived !== undefined) sink.onReceived(opaque, body, renewed)
   else {
     const fields = renewed && { ext: { renewed: JSON.stringify(renewed) } }

@@ -67,12 +67,28 @@ test('a revocation applies to slots, and to a receive that waits in one', async 
   for (const { code } of calls) assert.equal(code, FORBIDDEN)
 })
 
-test('a cancelled receive of a slot leaves the next message to another', async (t) => {
-  const { app, producer } = await setUp(t)
-  app.channel.cancel(await app.poll(WANTED))
-  const waiting = await app.poll(WANTED)
+for (const autoRenew of [false, true]) {
+  const kind = autoRenew ? 'push' : 'simple'
+  test(`a ${kind} consumer's cancelled receive leaves the next message to another`, async (t) => {
+    const { app, producer } = await setUp(t)
+    const wanted = { ...WANTED, autoRenew }
+    for (let count = 0; count < 2; count++) app.channel.cancel(await app.poll(wanted))
+    const waiting = await app.poll(wanted)
+    await producer.send('next')
+    assert.deepEqual(bodiesOf(messagesOf(waiting)), ['next'])
+  })
+}
+
+test('a push consumer with a slot gets the messages of a failed checkpoint again', async (t) => {
+  const { a, app, producer } = await setUp(t)
+  const wanted = { ...WANTED, autoRenew: true }
+  await producer.send('first')
+  await app.receive(wanted)
   await producer.send('next')
-  assert.deepEqual(bodiesOf(messagesOf(waiting)), ['next'])
+  a.broker.port.failWith = () => 'DISK_FULL'
+  assert.equal((await app.poll(wanted)).code, HA_NOT_AVAILABLE)
+  a.broker.port.failWith = () => undefined
+  assert.deepEqual(bodiesOf(await app.receive(wanted)), ['next'])
 })
 
 test('an acknowledgement of a slot reports a failed record in its entry', async (t) => {

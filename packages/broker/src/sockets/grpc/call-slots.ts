@@ -28,6 +28,10 @@ export class CallSlots {
     this.#brokerName = brokerName
   }
 
+  onClosed(): void {
+    this.#numbers.onClosed()
+  }
+
   ofReceive(client: ClientHeaders, request: Buffer, timeoutMs: number): SlotCall | undefined {
     if (request.length > MAX_SLOT_REQUEST_BYTES || !client.areShort) return undefined
     const fields = this.#fields.reuse(request, 0, request.length)

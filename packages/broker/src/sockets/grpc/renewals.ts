@@ -6,6 +6,8 @@
  */
 import { RENEWED_MS, type ReceivedMessages } from '../../shared/grpc/call-header.ts'
 import { proto } from '../../shared/grpc/schema.ts'
+import { type Link, LinkedList, unlink } from '../../shared/linked-list.ts'
+import { HandleMap, type InHandleMap } from './handle-map.ts'
 
 /** A message that is not renewed is redelivered 10 s after it was received. */
 const FIRST_AFTER_MS = 4_000
@@ -46,10 +48,12 @@ interface HeldResponse extends Delivery {
   heldCount: number
 }
 
-interface Held extends DeliveredMessage {
+interface Held extends DeliveredMessage, InHandleMap<Held> {
   readonly response: HeldResponse
   dueMs: number
   failures: number
+  /** Its place in a queue. */
+  link: Link<Held> | undefined
 }
 
 /** `closed`: the client has settled the message at another replica. */
@@ -63,11 +67,10 @@ export interface RenewalsDependencies {
 
 export class Renewals {
   readonly #dependencies: RenewalsDependencies
-  /** By handle. */
-  readonly #held = new Map<string, Held>()
+  readonly #held = new HandleMap<Held>()
   /** By how long they wait, so that in each the one that is due first is in front. */
-  readonly #queues: ReadonlyMap<number, Set<Held>> = new Map(
-    [RETRY_AFTER_MS, FIRST_AFTER_MS, RENEW_AFTER_MS].map((delayMs) => [delayMs, new Set<Held>()]),
+  readonly #queues: ReadonlyMap<number, LinkedList<Held>> = new Map(
+    [RETRY_AFTER_MS, FIRST_AFTER_MS, RENEW_AFTER_MS].map((delayMs) => [delayMs, new LinkedList()]),
   )
   #timer: NodeJS.Timeout | undefined
   #timerMs: number = Number.POSITIVE_INFINITY
@@ -87,15 +90,24 @@ export class Renewals {
       heldCount: 0,
       onDiscarded: () => this.#onDiscarded(response, handles),
     }
-    for (const [place, handle] of handles.entries()) {
-      if (this.#held.size >= MAX_MESSAGES) break
+    for (let at = 0; at < handles.length && this.#held.size < MAX_MESSAGES; at++) {
+      const held: Held = {
+        group,
+        topic,
+        handle: handles[at] as string,
+        liteTopic: liteTopics?.[at],
+        response,
+        dueMs: 0,
+        failures: 0,
+        link: undefined,
+        hash: -1,
+        sameHash: undefined,
+      }
       // A repeated ordered receive can return the same receipt.
-      this.done(handle)
-      const liteTopic = liteTopics?.[place]
-      const held = { group, topic, handle, liteTopic, response, dueMs: 0, failures: 0 }
-      this.#held.set(handle, held)
+      const replaced = this.#held.add(held)
       response.heldCount += 1
-      this.#schedule(held, FIRST_AFTER_MS)
+      if (replaced !== undefined) this.#forget(replaced)
+      this.#schedule(held, FIRST_AFTER_MS, response.sentMs)
     }
     if (response.heldCount > 0) path?.deliveries.set(path.callId, response)
   }
@@ -109,7 +121,7 @@ export class Renewals {
   /** The client has disconnected: all of its messages are redelivered. */
   close(): void {
     clearTimeout(this.#timer)
-    for (const held of this.#held.values()) this.#release(held, redeliveryRequest(held))
+    for (const held of this.#held.values()) this.#redeliver(held)
   }
 
   /**
@@ -130,9 +142,9 @@ export class Renewals {
     this.#dependencies.changeTime(request, () => {})
   }
 
-  #schedule(held: Held, delayMs: number): void {
-    held.dueMs = this.#dependencies.nowMs() + delayMs
-    this.#queues.get(delayMs)?.add(held)
+  #schedule(held: Held, delayMs: number, nowMs = this.#dependencies.nowMs()): void {
+    held.dueMs = nowMs + delayMs
+    held.link = this.#queues.get(delayMs)?.push(held)
     if (held.dueMs >= this.#timerMs) return
     clearTimeout(this.#timer)
     this.#timerMs = held.dueMs
@@ -144,12 +156,13 @@ export class Renewals {
     const nowMs = this.#dependencies.nowMs()
     let nextMs = Number.POSITIVE_INFINITY
     for (const queue of this.#queues.values()) {
-      for (const held of queue) {
+      while (queue.first !== undefined) {
+        const held = queue.first.item
         if (held.dueMs > nowMs) {
           nextMs = Math.min(nextMs, held.dueMs)
           break
         }
-        queue.delete(held)
+        unlink(held.link)
         this.#renew(held)
       }
     }
@@ -159,17 +172,15 @@ export class Renewals {
     this.#timer = setTimeout(() => this.#renewDue(), nextMs - nowMs).unref()
   }
 
-  /**
-   * The client may be alive on another connection. But it has missed the message, or, like Java's,
-   * keeps sending the acknowledgement to the endpoint that it came from.
-   */
-  #onSilent(held: Held): void {
+  #redeliver(held: Held): void {
     if (this.#held.get(held.handle) === held) this.#release(held, redeliveryRequest(held))
   }
 
   #renew(held: Held): void {
     const { path, sentMs } = held.response
-    path?.probe(() => this.#onSilent(held))
+    // The client may be alive on another connection. But it has missed the message, or, like
+    // Java's, keeps sending the acknowledgement to the endpoint that it came from.
+    path?.probe(() => this.#redeliver(held))
     if (this.#held.get(held.handle) !== held) return
     this.#dependencies.changeTime(changeRequest(held, RENEWED_MS), (outcome) => {
       if (this.#held.get(held.handle) !== held) return
@@ -181,8 +192,8 @@ export class Renewals {
   }
 
   #forget(held: Held): void {
-    this.#held.delete(held.handle)
-    for (const queue of this.#queues.values()) queue.delete(held)
+    this.#held.delete(held)
+    unlink(held.link)
     const { response } = held
     response.heldCount -= 1
     if (response.heldCount === 0) response.path?.deliveries.delete(response.path.callId)
