@@ -33,6 +33,13 @@ export const POPS_MUTATIONS: readonly BrokerMutation[] = [
       'recordOffset + index',
     ],
   ),
+  bug(
+    'pops-for-older-replica',
+    'a leader writes pops records that a replica has not announced',
+    /written for an older replica/,
+    (seed) => seed.olderReplicas === 'always',
+    ['service/pop/pops-only.ts', 'this.#isAnnounced && !this.#isEnded', '!this.#isEnded'],
+  ),
   bug('timeline-skips-pops', 'the timeline lacks the pops of a pops record', /status of/, ALONE, [
     'service/timeline/pop-history.ts',
     "read.kind !== 'checkpoint'",

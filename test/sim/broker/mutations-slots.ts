@@ -41,11 +41,32 @@ export const SLOT_MUTATIONS: readonly BrokerMutation[] = [
     ['service/access/grants.ts', 'this.onWithdrawn()', 'undefined'],
   ),
   bug(
+    'slot-outlives-topic',
+    'a slot serves a topic that is no longer readable',
+    /pops an unreadable topic/,
+    WITH_USERS,
+    ['service/access/slot-grants.ts', 'REVOKING.has(kind)', 'false'],
+  ),
+  bug(
+    'long-poll-not-revoked',
+    'a waiting pop gets a message after its permission was revoked',
+    /outlasts its permission/,
+    WITH_USERS,
+    ['service/pop/pop-delivery.ts', 'this.#reauthorize(pop, ticket)', ''],
+  ),
+  bug(
     'slots-unbounded',
     'a connection gets any number of slots',
     /slots of a connection are bounded/,
     ALONE,
     ['service/access/slot-grants.ts', 'slots.size >= MAX_SLOTS_PER_CONNECTION', 'false'],
+  ),
+  bug(
+    'cursor-misses-message',
+    'a cursor does not mark the queue of a new message',
+    /an unread queue is marked/,
+    ALONE,
+    ['service/pop/long-polling.ts', 'cursor.marks |= markOf(cursor, queue)', ''],
   ),
   bug(
     'cursor-misses-retry-topic',

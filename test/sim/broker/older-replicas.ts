@@ -31,9 +31,11 @@ export class OlderLeader {
   readonly #broker: BrokerThread
   /** The checkpoints that it would not know, by id. */
   readonly #unknown = new Map<number, { messages: PoppedMessages; doneMask: number }>()
+  readonly #isAlwaysThere: boolean
   #term = 0
 
-  constructor(broker: BrokerThread) {
+  constructor(broker: BrokerThread, { olderReplicas }: Scenario) {
+    this.#isAlwaysThere = olderReplicas === 'always'
     this.#broker = broker
     const { port } = broker
     const shipped = Object.getPrototypeOf(port)
@@ -67,6 +69,10 @@ export class OlderLeader {
     for (const read of reviveRecordsOf(message)) {
       if (read.kind === 'done') for (const mark of read.marks) this.#finish(mark)
       if (read.kind !== 'checkpoint') continue
+      ensure(
+        !(read.isInPops && this.#isAlwaysThere),
+        'a pops record is written for an older replica',
+      )
       const { messages, id = -1, replaces } = read.record
       if (messages.topic !== Topic.MIXED || !POP_GROUPS.includes(messages.group)) continue
       if (read.isInPops) {

@@ -20,6 +20,7 @@ import { LITE_GROUP } from './ordered-consumers.ts'
 import { ADMIN, APPLICATION, addressOf, pick } from './settings.ts'
 
 const GROUPS = ['G', 'Pull', 'Stuck', 'Locking']
+const WRITE_ONLY = 2
 const ATTRIBUTES: Readonly<Record<string, string>> = {
   [Topic.ONCE]: '+store.once=true',
   [Topic.LITE]: '+message.type=LITE,+lite.topic.expiration=1440',
@@ -235,10 +236,20 @@ export class Operator implements Model {
     // The tag of its messages has the same hash.
     ensure(!(await pops(guest, topic, 'G', 'Aa')), `${username} pops despite its filter`)
     await pops(guest, topic, 'Stuck', '*')
+    if (await this.#succeeds(createTopic(topic, '', WRITE_ONLY), topic)) {
+      ensure(!(await pops(guest, topic, 'Stuck', '*')), `${username} pops an unreadable topic`)
+    }
+    if (!(await this.#succeeds(createTopic(topic), topic))) return
+    await pops(guest, topic, 'Stuck', '*')
+    const waiting = pops(guest, topic, 'G', 'Late', 1_000)
+    await guest.pause(20)
     const revocation = { code: RequestCode.AUTH_DELETE_ACL, ext: { subject: `User:${username}` } }
     if (!(await this.#succeeds(revocation, username))) return
     const hasPopped = await pops(guest, topic, 'Stuck', '*')
     ensure(!hasPopped, `${username} pops after its permission was revoked`)
+    const late = { code: RequestCode.SEND_MESSAGE_V2, ext: sendFields(topic, 'Late'), body: 'late' }
+    await this.#client.ask(late, topic)
+    ensure(!(await waiting), `a long poll of ${username} outlasts its permission`)
     ensure(!(await sends(topic)), `${username} sends after its permission was revoked`)
     ensure(!(await sends(Topic.MIXED)), `${username} sends without a permission`)
     await this.#client.ask({ code: RequestCode.AUTH_DELETE_USER, ext: { username } })
@@ -246,16 +257,22 @@ export class Operator implements Model {
 }
 
 /** Whether the client gets a message. */
-async function pops(client: SimClient, topic: string, consumerGroup: string, exp: string) {
+async function pops(
+  client: SimClient,
+  topic: string,
+  consumerGroup: string,
+  exp: string,
+  pollMs = 0,
+) {
   const more = { topic, consumerGroup, exp, maxMsgNums: '1', invisibleTime: '1000' }
-  const response = await client.ask(popRequest(more))
+  const response = await client.ask(popRequest({ ...more, pollTime: String(pollMs) }))
   if (response?.code !== ResponseCode.SUCCESS) return false
   for (const one of poppedIn(response, topic)) await client.ask(ackRequest(one, consumerGroup))
   return true
 }
 
-export function createTopic(topic: string, attributes = ''): Request {
-  const ext = { topic, readQueueNums: 2, writeQueueNums: 2, perm: 6, attributes }
+export function createTopic(topic: string, attributes = '', perm = 6): Request {
+  const ext = { topic, readQueueNums: 2, writeQueueNums: 2, perm, attributes }
   return { code: RequestCode.UPDATE_AND_CREATE_TOPIC, ext }
 }
 
@@ -270,11 +287,11 @@ function grant(username: string, resources: readonly string[]): Request {
 }
 
 /** With a default topic that creates nothing. */
-export function sendFields(topic: string): Request['ext'] {
+export function sendFields(topic: string, tag = 'BB'): Request['ext'] {
   const i = formatProperties(
     new Map([
       ['UNIQ_KEY', topic],
-      ['TAGS', 'BB'],
+      ['TAGS', tag],
     ]),
   )
   return { a: 'Operator', b: topic, c: 'none', d: 2, e: 0, f: 0, g: 1, h: 0, i }

@@ -320,7 +320,7 @@ export class SimProcess {
     this.broker = broker
     overwriteDeliveries(broker.port, world)
     disturbPops(broker, world)
-    const olderLeader = history && new OlderLeader(broker)
+    const olderLeader = history && new OlderLeader(broker, world.scenario)
     let rounds = 0
     bell.repeat(() => {
       const rest = this.#restOfDuty
