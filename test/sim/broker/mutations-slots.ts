@@ -52,7 +52,7 @@ export const SLOT_MUTATIONS: readonly BrokerMutation[] = [
     'a waiting pop gets a message after its permission was revoked',
     /outlasts its permission/,
     WITH_USERS,
-    ['service/pop/pop-delivery.ts', 'this.#reauthorize(pop, ticket)', ''],
+    ['service/pop/pop-delivery.ts', 'this.#reauthorize(pop, ticket)', 'undefined'],
   ),
   bug(
     'slots-unbounded',
@@ -66,7 +66,7 @@ export const SLOT_MUTATIONS: readonly BrokerMutation[] = [
     'a cursor does not mark the queue of a new message',
     /an unread queue is marked/,
     ALONE,
-    ['service/pop/long-polling.ts', 'cursor.marks |= markOf(cursor, queue)', ''],
+    ['service/pop/long-polling.ts', 'cursor.marks |= markOf(cursor, queue)', 'undefined'],
   ),
   bug(
     'cursor-misses-retry-topic',
