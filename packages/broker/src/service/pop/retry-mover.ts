@@ -103,6 +103,11 @@ export class RetryMover {
       const queueCount = topics.get(topic)?.readQueueNums ?? 0
       for (let queueId = 0; queueId < queueCount; queueId++) yield ifDue({ group, topic, queueId })
       for (const source of readers.topicsOf(group)) {
+        // Most consumer groups never pull, and building the names costs more than this.
+        if (readers.retryQueuesAfterPop(group, source).length === 0) {
+          yield
+          continue
+        }
         for (const name of popRetryTopicsOf(source, group)) {
           yield ifDue({ group, topic: name, queueId: 0, source })
         }
