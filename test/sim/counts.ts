@@ -8,6 +8,7 @@ const NAMES = [
   'acknowledged',
   'rejected',
   'reads',
+  'shownUnsynced',
   'elections',
   'truncations',
   'transfers',

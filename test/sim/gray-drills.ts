@@ -19,6 +19,7 @@ import {
 import {
   announce,
   type GrayFault,
+  HUNG_MS,
   injectGrayFault,
   logUniform,
   rateFor,
@@ -28,6 +29,7 @@ import {
 } from './gray-faults.ts'
 import type { Group } from './group.ts'
 import type { Machine } from './machine.ts'
+import type { SimProcess } from './process.ts'
 import { pick } from './settings.ts'
 
 type GrayDrill = (world: Group, random: Random) => Promise<void>
@@ -53,7 +55,7 @@ export function grayDrillOf(random: Random, { settings }: Group): Drill | undefi
     const voters = votersOf(world)
     const drills: GrayDrill[] = [largeEntries, equallySlowDisks]
     if (voters.length >= 3 && voters.filter(hasData).length >= 2) {
-      drills.push(slowMinority, slowMinority, slowMinority, slowMinority, slowVoters)
+      drills.push(slowMinority, slowMinority, slowMinority, slowMinority, slowVoters, hungLeader)
       const { name, preferred } = world.leader as Machine
       if (name === preferred[0]) drills.push(unstablePreferred, nextPreferred)
     }
@@ -102,6 +104,34 @@ async function slowMinority(world: Group, random: Random): Promise<void> {
   await watch(world, ticks, [...checks, makesProgress(world, boundTicks)])
   for (const fault of faults) fault.end()
   await watch(world, CALM_TICKS, checks)
+}
+
+/** A leader whose disk hangs serves what the others commit, until it loses power or is replaced. */
+async function hungLeader(world: Group, random: Random): Promise<void> {
+  const { history } = world
+  const leader = world.leader as Machine
+  const { dispatcher } = leader.process as SimProcess
+  const fault = slowDisk(leader, HUNG_MS)
+  const isReplaced = (): boolean => {
+    const { process, leads, isCorrupt } = leader
+    if (!leads || isCorrupt || dispatcher === undefined) return !leads
+    const isServed = dispatcher.dispatch() >= (process as SimProcess).raft.commitPosition
+    ensure(isServed, `committed entries wait for the disk of the leader ${leader.name}`)
+    return false
+  }
+  if (random() < 0.5) {
+    await world.pass(randomBetween(random, 0, lagTicks(world)), isReplaced)
+    leader.stop(Ending.power, false)
+    fault.end()
+    leader.start()
+  }
+  const { last } = history
+  const boundTicks = lagTicks(world) + RESUME_TICKS
+  const hasLeft = await world.pass(boundTicks, isReplaced)
+  ensure(hasLeft, `${leader.name} still leads ${boundTicks} ticks after its disk has hung`)
+  const resumes = await world.pass(RESUME_TICKS, () => history.acknowledgedIndex > last)
+  ensure(resumes, `no append is acknowledged after the disk of the leader ${leader.name} has hung`)
+  fault.end()
 }
 
 /** All links are narrow, and an entry may take many election timeouts. */

@@ -10,7 +10,7 @@ import { pick } from './settings.ts'
 
 const MILDEST_MS = 20
 /** Longer than any fault lasts. */
-const HUNG_MS = 120_000
+export const HUNG_MS = 120_000
 /** The hub closes a connection that is silent for longer, which makes it a partition. */
 const LONGEST_DELAY_MS = 4000
 const LOWEST_BYTES_PER_SECOND = 2000

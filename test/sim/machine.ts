@@ -489,7 +489,8 @@ export class Machine implements Observed, Host {
     const end = replica.endPosition
     if (end < this.log.endPosition) {
       this.log.cutTo(end)
-      ensure(this.log.last >= this.shownIndex, `${this.name} cut off entries shown to readers`)
+      const isKept = this.log.last >= this.shownIndex && end >= replica.arena.committed
+      ensure(isKept, `${this.name} cut off entries shown to readers`)
     }
     if (end > this.log.endPosition) this.log.follow(replica.arena, end, this.#onEntry)
     if (raft.memberList !== process.seenMembers && replica.leading) {
@@ -683,7 +684,19 @@ export class Machine implements Observed, Host {
 
   onShown(position: number): void {
     this.look()
-    this.world.history.onShown(this, position)
+    const { history, counts } = this.world
+    const { core, dispatcher, diskFull, isResetting } = this.process as SimProcess
+    const { durable } = core.arena
+    // The start of a log that is reset lies after padding.
+    const isCommitted = isResetting || position <= history.endPosition
+    ensure(isCommitted, `${this.name} shows entries that are not committed`)
+    history.onShown(this, Math.min(position, durable))
+    if (position <= durable) return
+    // docs/design/log-arena.md: "Followers, witnesses, the library and a leader whose disk is full
+    // show only what they have synced"
+    const mayShow = dispatcher !== undefined && this.leads && !diskFull
+    ensure(mayShow, `${this.name} shows entries that it has not synced`)
+    counts.shownUnsynced++
   }
 
   onAcknowledged(index: number, chain: number): void {

@@ -216,7 +216,7 @@ export class SimProcess {
       touch: () => {
         if (!this.#ticking && !this.ended) machine.touch()
       },
-      ...(this.dispatcher && { watched: this.dispatcher }),
+      ...(this.dispatcher && { watched: this.dispatcher, mayReadUnsynced: () => true }),
       barrier: () => BARRIER,
       patchBarrier: () => {},
       onRole: (role, term, _leaderId, _end, reason) => {

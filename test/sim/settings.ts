@@ -48,7 +48,7 @@ export interface SimSettings {
   readonly electionTicksMin: number
   /** The numbers of the preferred leaders, the best first. */
   readonly preferredLeaders: readonly number[]
-  /** Whether readers get entries through another thread, as in a broker. */
+  /** Whether readers get entries through another thread, also unsynced ones, as in a broker. */
   readonly dispatches: boolean
   /** See `Bandwidth`. */
   readonly payloadScale: number

@@ -64,6 +64,7 @@ export const UNREACHED: readonly Unreached[] = [
       'consensus/src/replica.ts claimRun sealRun onDiskFull',
       'consensus/src/core/raft.ts #stepLocal',
       'io/src/entries/hole-list.ts positions count',
+      'io/src/entries/committed-log-reader.ts',
       'io/src/entries/log-file-reader.ts rangeEnd',
       'io/src/thread/io-client.ts maxRepairBytes',
       'io/src/thread/io-port.ts damageReporter',

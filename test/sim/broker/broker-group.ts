@@ -41,6 +41,7 @@ import { SiteNode, SiteWitness } from './standby/site-node.ts'
 import { CommittedLog } from './tiered/committed-log.ts'
 import { Tiering } from './tiered/tiering.ts'
 import { Timelines } from './timelines.ts'
+import { UnsyncedEpisode } from './unsynced/episode.ts'
 import { SimWitness } from './witness.ts'
 
 /** Longer than every period at which a broker saves something in the simulation. */
@@ -187,7 +188,8 @@ export class BrokerGroup implements Cluster {
     const models = [...own, tiering, episode, this.keys, names].filter((one) => one !== undefined)
     this.network.troubled = true
     if (bucket !== undefined) this.loop.spawn(this.loop.director, () => bucket.keepRestoring())
-    await (episode?.run() ?? this.#strikeRepeatedly())
+    const stalls = this.scenario.unsynced && new UnsyncedEpisode(this, () => this.#settle())
+    await ((episode ?? stalls)?.run() ?? this.#strikeRepeatedly())
     this.#enter('calm')
     nemesis.healAll()
     const freeDisks = keepDisksFull(this)

@@ -25,6 +25,7 @@ const HOUR_MS = 3_600_000
 export const SHIPPED_WINDOW: number = 2 ** 20
 export const WINDOW = '../../hot-path/src/layout.ts SEEN_KEYS_LIMIT'
 export const EAGER_QUEUES = 'store/broker-store.ts DEFAULT_EAGER_QUEUES'
+export const ENTRY_EXTRA = 'settings/ledger-settings.ts ENTRY_EXTRA_BYTES'
 export const SCRUB_REST = 'store/repair/queue-scrub.ts REST_MS'
 export const LOCK_RELEASE = 'service/locks/lock-log.ts RELEASE_MS'
 export const RING_RESERVE = 'shared/broker-port.ts CONNECTIONS_BYTES'
@@ -149,7 +150,7 @@ const OPTIONAL_LIMITS = [
 ]
 
 /**
- * Periods of routing, scaling and gRPC, and the backup's limits, which every seed shortens alike.
+ * Periods of routing, scaling and gRPC, and some limits, which every seed shortens alike.
  */
 export const ROUTE_INTERVAL_MS = 3_500
 const PERIODS: readonly Limit[] = [
@@ -160,6 +161,7 @@ const PERIODS: readonly Limit[] = [
   limit('../../tier/src/backup/merge.ts', 'MIN_MERGED', 3),
   limit('../../tier/src/backup/merge.ts', 'REPLACED_MS', 5_000),
   limit('../../tier/src/backup/local-log.ts', 'OBJECT_BYTES', 6 * KIB),
+  limit('shared/broker-port.ts', 'BACKLOG_BYTES_PER_DRAIN', KIB / 2),
   limit('service/topics/cluster-routes.ts', 'REFRESH_MS', 1_500),
   limit('sockets/grpc/plain-sends.ts', 'KNOWN_MS', 1_500),
   limit('service/topics/cluster-routes.ts', 'FORGET_MS', 4_000),

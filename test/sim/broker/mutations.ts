@@ -25,6 +25,7 @@ import {
   type Scenario,
 } from './settings.ts'
 import { STANDBY_MUTATIONS } from './standby/mutations.ts'
+import { UNSYNCED_MUTATIONS } from './unsynced/mutations.ts'
 
 /** Each is found within so many seeds that suit it. */
 const SEEDS = 40
@@ -694,6 +695,7 @@ const WITHOUT_BUCKET: readonly BrokerMutation[] = [
   ...GRAY_MUTATIONS,
   ...AGED_MUTATIONS,
   ...STANDBY_MUTATIONS,
+  ...UNSYNCED_MUTATIONS,
 ]
 
 export const BROKER_MUTATIONS: readonly BrokerMutation[] = [
@@ -719,6 +721,7 @@ export const HUNTS: Readonly<Record<string, readonly BrokerMutation[]>> = {
   gray: GRAY_MUTATIONS,
   aged: AGED_MUTATIONS,
   standby: STANDBY_MUTATIONS,
+  unsynced: UNSYNCED_MUTATIONS,
   cluster: CLUSTER_MUTATIONS,
 }
 

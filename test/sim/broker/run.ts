@@ -21,8 +21,9 @@ const HELP = `npm run sim:broker -- [options]: whole brokers and their clients, 
                  the last fifth of each half million has two data replicas and a witness,
                  and mostly quotas, as the fifth before it has; from 100000000 on they have
                  one broker group with a lasting slow disk, thread or link, from 300000000 on
-                 a standby site, from 400000000 on a consumer group in key order, and from
-                 700000000 on file systems that confuse or reject names
+                 a standby site, from 400000000 on a consumer group in key order, from
+                 700000000 on file systems that confuse or reject names, and from 800000000 on
+                 a leader whose disk stalls, the odd ones with ASYNC_FLUSH
   --minutes M    begins no more of them after this time (60000)
   --seed S       one seed, with a trace of requests, faults and log lines
   --jobs J       threads (as many as there are cores)
@@ -31,7 +32,7 @@ const HELP = `npm run sim:broker -- [options]: whole brokers and their clients, 
                  "cluster": the same for the bugs that need several broker groups;
                  "backup", "history", "local": for those of "all" in these features, and the rest;
                  "quotas", "memory", "slots", "pops",
-                 "keys", "gray", "aged", "standby", "names": parts of "local"
+                 "keys", "gray", "aged", "standby", "names", "unsynced": parts of "local"
   --coverage     the lines of store, state and delivery services that these seeds reach;
                  with several broker groups, those of the gRPC service
   --help

@@ -16,6 +16,7 @@ import {
 import { FIRST_KEY_ORDER_SEED, type KeyScenario } from './keys/scenario.ts'
 import {
   drawLimits,
+  ENTRY_EXTRA,
   FIRST_CLUSTER_SEED,
   FULL_THROUGHPUT,
   HISTORY_LIMITS,
@@ -37,6 +38,7 @@ import {
   siteOf,
   withFeatures,
 } from './standby/scenario.ts'
+import { drawUnsynced, FIRST_UNSYNCED_SEED, type UnsyncedScenario } from './unsynced/scenario.ts'
 
 /** Within each million, seeds from here on have a group address behind a load balancer. */
 export const FIRST_GROUP_ADDRESS_SEED = 500_000
@@ -195,6 +197,8 @@ export interface Scenario {
   readonly tiering: TieringScenario | undefined
   /** In place of `faults`. */
   readonly gray?: GrayScenario
+  /** Also in place of `faults`. */
+  readonly unsynced?: UnsyncedScenario
   /** The replicas after `members` are a standby site. */
   readonly standby?: StandbyScenario
   readonly age: Age
@@ -236,6 +240,7 @@ export function scenarioOf(seed: number): Scenario {
 }
 
 export function groupScenariosOf(seed: number): Scenario[] {
+  if (seed >= FIRST_UNSYNCED_SEED) return [unsyncedScenarioOf(seed)]
   if (seed >= FIRST_NAMES_SEED) return [namesScenarioOf(seed)]
   if (seed >= FIRST_KEY_ORDER_SEED) return keyScenariosOf(seed)
   if (seed >= FIRST_STANDBY_SEED) return standbyScenariosOf(seed)
@@ -326,6 +331,27 @@ function keyScenariosOf(seed: number): Scenario[] {
 function namesScenarioOf(seed: number): Scenario {
   const base = scenarioOf(drawOrdinarySeed(seededRandom(Math.imul(seed, 0x2c1b3c6d) ^ 0xca5e)))
   return { ...base, seed, fileSystems: fileSystemsOf(seed, base.nodes) }
+}
+
+/** Only ASYNC_FLUSH commits without the disk of a single replica. Its crash loses messages. */
+function unsyncedScenarioOf(seed: number): Scenario {
+  const random = seededRandom(Math.imul(seed, 0x2c1b3c6d) ^ 0xa51c)
+  const base = scenarioOf(drawOrdinarySeed(random))
+  const unsynced = drawUnsynced(seed, random)
+  const members = pick(random, unsynced.isAsync ? [1, 1, 2, 3, 3, 3] : [2, 3, 3, 3])
+  const tiering = members === 1 ? undefined : base.tiering
+  const noFaults = Object.fromEntries(Object.keys(FAULT_WEIGHTS).map((name) => [name, 0]))
+  return {
+    ...base,
+    ...{ seed, unsynced, members, nodes: members, hasWitness: members === 2, sendMs: 600 },
+    ...{ rawNetwork: false, lossRate: 0, duplicateRate: 0, hasProcedures: false },
+    hasOwnClients: members > 1 && tiering === undefined && random() < 0.3,
+    faults: { ...noFaults, retention: Number(tiering?.hasPressure === true) } as Scenario['faults'],
+    tiering: tiering && { ...tiering, drill: 'none' },
+    broker: { ...base.broker, flushDiskType: unsynced.isAsync ? 'ASYNC_FLUSH' : 'SYNC_FLUSH' },
+    // The arena stays small, and the scrub of the queues often meets the end of the log.
+    limits: { ...base.limits, ...FULL_THROUGHPUT, [ENTRY_EXTRA]: 8 * KIB, [SCRUB_REST]: 300 },
+  }
 }
 
 function grayScenarioOf(seed: number): Scenario {

@@ -191,6 +191,25 @@ test('a trim is ignored while its committed end is not on the disk of this node'
   await group.until(() => core.replica.raft.status().firstPosition === SEGMENT_BYTES)
 })
 
+test("a broker's trim waits for its own position to be synced, but not for the newest commit", async (t) => {
+  const started = await startGroup(t)
+  const leader = await started.group.leader()
+  await fill(started, leader, 1500)
+  const core = leader.core!
+  const trimWith = (durable) => {
+    const synced = core.arena.durable
+    core.arena.durable = durable
+    core.trimApplied(SEGMENT_BYTES)
+    core.arena.durable = synced
+    core.endTurn()
+    return leader.scrub()
+  }
+  await trimWith(SEGMENT_BYTES - 1)
+  assert.equal(core.replica.raft.status().firstPosition, 0)
+  await trimWith(SEGMENT_BYTES + 1)
+  assert.equal(core.replica.raft.status().firstPosition, SEGMENT_BYTES)
+})
+
 test('a leader repairs its corrupt entries before it sends them to a lagging member', async (t) => {
   const started = await startGroup(t)
   const { group } = started

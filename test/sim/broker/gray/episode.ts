@@ -59,6 +59,9 @@ export class GrayEpisode implements Model {
       this.#ensure(overdue === undefined, `${overdue} within ${boundMs} ms`)
       this.#checkLeader()
     }
+    // A leader whose disk hangs still delivers for a while, so progress alone does not show this.
+    const mustLeave = this.#gray.role === 'leader' && this.#expected.causes.length > 0
+    this.#ensure(!mustLeave || this.#newestTerm > this.#term, 'the hung leader is not replaced')
     this.#checkNamed()
     if (this.#newestTerm > this.#term) this.#group.count('grayFailovers')
     this.#canary.isSending = false

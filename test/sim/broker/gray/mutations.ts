@@ -20,8 +20,8 @@ const bug = bugsFrom(FIRST_GRAY_SEED, 8)
 export const GRAY_MUTATIONS: readonly BrokerMutation[] = [
   bug(
     'hung-disk-unnoticed',
-    'a leader whose disk hangs stays, and delivers nothing',
-    NO_PROGRESS,
+    'a leader whose disk hangs stays, until its arena is full and it rejects sends',
+    /is not replaced|is not delivered|no send succeeds/,
     // On a shared disk, the broker thread's pulse would stop too.
     (scenario) => atLeast('disk', 15_000, 'leader')(scenario) && !scenario.gray?.sharesDisk,
     [HEALTH, 'this.#measure(writes, arena.appended, arena.durable)', '0'],

@@ -1,0 +1,208 @@
+/**
+ * The fault phase of a seed in which the leader's disk stalls several times, for less than it takes
+ * to replace it. Owns the promises about messages that are committed and not on that disk: they are
+ * delivered, they outlive the leader, and nobody takes their absence from the files for corruption.
+ * Invariant: one replica fails at a time, and all have caught up before the next.
+ */
+import {
+  decodeMessage,
+  parseOffsetMessageId,
+  RequestCode,
+  ResponseCode,
+} from '@ringledger/protocol'
+import { Ending } from '../../ending.ts'
+import { ensure } from '../../failure.ts'
+import { SimClient } from '../client.ts'
+import { nameOf } from '../history.ts'
+import type { Cluster, Nemesis } from '../nemesis.ts'
+import type { SimNode } from '../node.ts'
+import { createGroup, createTopic, sendFields } from '../operator.ts'
+import { ADMIN } from '../settings.ts'
+import type { Outcome, UnsyncedScenario } from './scenario.ts'
+
+const TOPIC = 'Unsynced'
+const GROUP = 'UnsyncedPull'
+/** docs/concepts/delivery.md: "wait for up to 2 s before they are rejected" */
+const STALL_MS = 1_500
+/** A third of a stall, and many round trips. */
+const DELIVERY_MS = 500
+/** docs/concepts/delivery.md: "Each replica writes its log every 25 ms" */
+const WRITTEN_MS = 150
+/** The others elect a leader meanwhile. */
+const DOWN_MS = 4_000
+const TIMEOUT_MS = 5_000
+const FILLING_BYTES = 3 * 1024
+/** More than the arena holds. */
+const FILLING_SENDS = 24
+const SUSPEND_AND_SUBSCRIPTION = 2 | 4
+
+interface Stored {
+  readonly name: string
+  readonly queueOffset: number
+  readonly position: number
+}
+
+export class UnsyncedEpisode {
+  readonly #group: Cluster
+  readonly #nemesis: Nemesis
+  readonly #own: UnsyncedScenario
+  readonly #settle: () => Promise<void>
+  readonly #client: SimClient
+  /** Other clients fill the arena and the store's buffers, so times are checked only without. */
+  readonly #isAlone: boolean
+  #acknowledged: Stored[] = []
+  #sentCount = 0
+
+  constructor(group: Cluster & { readonly nemesis: Nemesis }, settle: () => Promise<void>) {
+    const { unsynced, hasOwnClients, tiering } = group.scenario
+    this.#group = group
+    this.#nemesis = group.nemesis
+    this.#own = unsynced as UnsyncedScenario
+    this.#settle = settle
+    this.#isAlone = !hasOwnClients && tiering === undefined
+    this.#client = new SimClient(group, 'unsynced')
+    this.#client.misbehaves = () => false
+    if (group.scenario.hasUsers) this.#client.credentials = ADMIN
+  }
+
+  async run(): Promise<void> {
+    const { nodes, loop } = this.#group
+    for (const node of nodes) forbidCorruption(node)
+    for (const request of [createTopic(TOPIC), createGroup(GROUP)]) {
+      await this.#client.insist(request)
+    }
+    for (const outcome of this.#own.outcomes) {
+      await this.#checkWritten(await this.#awaitLeader())
+      await this.#stall(await this.#awaitLeader(), outcome)
+      await loop.pass(STALL_MS)
+      for (const node of nodes) node.slowSyncs = undefined
+    }
+    await this.#checkKept()
+  }
+
+  async #awaitLeader(): Promise<SimNode> {
+    await this.#settle()
+    return this.#group.nodes.find(({ isServing }) => isServing) as SimNode
+  }
+
+  /** The last of several sends in one tick is written although nothing follows it. */
+  async #checkWritten(leader: SimNode): Promise<void> {
+    await this.#send(leader)
+    const last = await this.#send(leader)
+    await this.#group.loop.pass(WRITTEN_MS)
+    const isWritten = (leader.process?.log?.end.position ?? 0) > (last?.position ?? 0)
+    ensure(isWritten, `${last?.name} is not on the disk of ${leader.name} after ${WRITTEN_MS} ms`)
+  }
+
+  async #stall(leader: SimNode, outcome: Outcome): Promise<void> {
+    const { loop, random } = this.#group
+    const untilMs = loop.nowMs + STALL_MS
+    this.#group.say('nemesis', `the disk of ${leader.name} stalls, then: ${outcome}`)
+    const { threads } = leader.process!
+    if (!this.#own.stallsInSync) threads.io.stalledUntilMs = untilMs
+    else leader.slowSyncs = { syncMs: STALL_MS, untilMs, includesStore: false }
+    await this.#checkDelivery(leader)
+    await this.#checkDelivery(leader)
+    if (outcome === 'fill') await this.#fill(leader)
+    else await loop.pass(random() * (untilMs - loop.nowMs))
+    if (outcome === 'power' || outcome === 'kill') this.#crash(leader, Ending[outcome])
+    if (outcome === 'stop') leader.stopInOrder()
+    if (outcome === 'transfer') loop.plan(threads.core, 0, () => leader.process?.core?.transfer())
+    if (outcome !== 'isolation' || this.#group.nodes.length === 1) return
+    // It is deposed with unsynced entries, of which it has delivered some and must truncate others.
+    this.#nemesis.isolate(leader, DOWN_MS)
+    if (!this.#own.stallsInSync) threads.io.stalledUntilMs = loop.nowMs + DOWN_MS + STALL_MS
+    await this.#send(leader)
+    await loop.pass(DOWN_MS)
+  }
+
+  /** docs/guarantees.md: "Until then it acknowledges and delivers what the others commit" */
+  async #checkDelivery(leader: SimNode): Promise<void> {
+    const { loop } = this.#group
+    const askedMs = loop.nowMs
+    const sent = await this.#send(leader)
+    const [name] = sent === undefined ? [] : await this.#pull(leader, sent.queueOffset)
+    const isInTime = name !== undefined && loop.nowMs - askedMs <= DELIVERY_MS
+    ensure(isInTime || !this.#isAlone, `a message waits for the disk of the leader ${leader.name}`)
+    ensure((name ?? sent?.name) === sent?.name, `${name} is delivered in place of ${sent?.name}`)
+    if (isInTime) this.#group.count('unsyncedDeliveries')
+  }
+
+  async #fill(leader: SimNode): Promise<void> {
+    for (let count = 0; count < FILLING_SENDS; count++) {
+      const isStored = (await this.#send(leader, FILLING_BYTES)) !== undefined
+      ensure(isStored || !this.#isAlone, `a send is rejected at a stall of ${STALL_MS} ms`)
+    }
+  }
+
+  #crash(leader: SimNode, ending: Ending): void {
+    const { history, nodes, loop, random } = this.#group
+    const syncedEnd = leader.process?.log?.end.position ?? 0
+    const downMs = this.#own.isAsync ? DOWN_MS : random() * DOWN_MS
+    leader.stop(ending, Math.max(downMs, leader.slowSyncs ? STALL_MS : 0))
+    this.#group.count('unsyncedCrashes')
+    if (nodes.length > 1) return
+    // docs/concepts/delivery.md: "message loss is possible if a majority of the replicas fails at
+    // once", and "Consumers can see a message that is on no disk yet"
+    this.#acknowledged = this.#acknowledged.filter(({ position }) => position < syncedEnd)
+    loop.plan(loop.director, 0, () => history.forgetFrom(syncedEnd))
+  }
+
+  /** docs/guarantees.md: "None of these failures loses an acknowledged message" */
+  async #checkKept(): Promise<void> {
+    const leader = await this.#awaitLeader()
+    let lost = this.#acknowledged
+    while (lost.length > 0) {
+      const first = lost[0] as Stored
+      const names = await this.#pull(leader, first.queueOffset)
+      const isKept = (one: Stored): boolean =>
+        names[one.queueOffset - first.queueOffset] === one.name ||
+        this.#group.history.isDeleted(one)
+      ensure(isKept(first), `${first.name} was acknowledged, and is lost: ${names[0]} is there`)
+      lost = lost.filter((one) => !isKept(one))
+    }
+  }
+
+  /** Undefined without an acknowledgement. */
+  async #send(to: SimNode, sizeBytes = 0): Promise<Stored | undefined> {
+    const name = `unsynced-${this.#sentCount++}`
+    const body = `${name} `.padEnd(sizeBytes)
+    const request = { code: RequestCode.SEND_MESSAGE_V2, ext: sendFields(TOPIC), body }
+    const response = await this.#client.ask({ ...request, timeoutMs: TIMEOUT_MS }, name, portOf(to))
+    if (response?.code !== ResponseCode.SUCCESS) return undefined
+    const position = parseOffsetMessageId(response.ext.msgId as string).physicalOffset
+    const stored = { name, position, queueOffset: Number(response.ext.queueOffset) }
+    this.#acknowledged.push(stored)
+    return stored
+  }
+
+  /** The names of the messages from `queueOffset` on. */
+  async #pull(from: SimNode, queueOffset: number): Promise<string[]> {
+    const ext = {
+      ...{ consumerGroup: GROUP, topic: TOPIC, queueId: 0, queueOffset, maxMsgNums: 32 },
+      ...{ sysFlag: SUSPEND_AND_SUBSCRIPTION, commitOffset: 0, suspendTimeoutMillis: DELIVERY_MS },
+      ...{ subscription: '*', subVersion: 0 },
+    }
+    const request = { code: RequestCode.PULL_MESSAGE, ext, timeoutMs: TIMEOUT_MS }
+    const response = await this.#client.ask(request, `${queueOffset}`, portOf(from))
+    const names: string[] = []
+    if (response?.code !== ResponseCode.SUCCESS) return names
+    for (let at = 0; at < response.body.length; at += response.body.readInt32BE(at)) {
+      names.push(nameOf(decodeMessage(response.body, at)))
+    }
+    return names
+  }
+}
+
+function portOf({ settings }: SimNode): string {
+  return `${settings.brokerIP1}:${settings.listenPort}`
+}
+
+/** No bit flips in these seeds. */
+function forbidCorruption(node: SimNode): void {
+  const onLog = node.onLog.bind(node)
+  node.onLog = (level, line) => {
+    onLog(level, line)
+    ensure(!/corrupt|repair/.test(line), `${node.name} sees corruption where none is: ${line}`)
+  }
+}
