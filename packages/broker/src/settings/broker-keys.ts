@@ -281,7 +281,7 @@ class StoreSchema {
     defaultValue: '',
   })
   readonly flushDiskType: Setting<'SYNC_FLUSH' | 'ASYNC_FLUSH'> = choiceSetting({
-    doc: "Durability of an acknowledged message. SYNC_FLUSH: synced (fsync) to the disks of a majority. ASYNC_FLUSH: in the memory of a majority, and lost if all of them lose power. RocketMQ's default: ASYNC_FLUSH.",
+    doc: "Durability of an acknowledged message. SYNC_FLUSH: synced (fsync) to the disks of a majority. ASYNC_FLUSH: in the memory of a majority, and lost if all of them crash or lose power, even after its delivery. RocketMQ's default: ASYNC_FLUSH.",
     defaultValue: 'SYNC_FLUSH',
     choices: ['SYNC_FLUSH', 'ASYNC_FLUSH'],
   })
