@@ -9,13 +9,13 @@ import type { Schedule } from '../load/schedule.ts'
 export class Deliveries {
   readonly #schedule: Schedule
   readonly #arrivedMs: readonly Float64Array[]
-  readonly #acknowledged: Uint8Array
+  readonly #acknowledgedMs: Float64Array
   #missing = 0
   #duplicates = 0
 
   constructor(schedule: Schedule, consumerGroups: number) {
     this.#schedule = schedule
-    this.#acknowledged = new Uint8Array(schedule.total)
+    this.#acknowledgedMs = new Float64Array(schedule.total).fill(Number.NaN)
     this.#arrivedMs = Array.from({ length: consumerGroups }, () =>
       new Float64Array(schedule.total).fill(Number.NaN),
     )
@@ -30,8 +30,8 @@ export class Deliveries {
   }
 
   /** A consumer can receive a message before its producer receives the acknowledgement. */
-  onAcknowledged(number: number): void {
-    this.#acknowledged[number] = 1
+  onAcknowledged(number: number, nowMs: number = performance.now()): void {
+    this.#acknowledgedMs[number] = nowMs
     for (const arrivedMs of this.#arrivedMs) if (Number.isNaN(arrivedMs[number])) this.#missing++
   }
 
@@ -44,18 +44,27 @@ export class Deliveries {
       return
     }
     arrivedMs[number] = nowMs
-    if (this.#acknowledged[number] === 1) this.#missing--
+    if (!Number.isNaN(this.#acknowledgedMs[number])) this.#missing--
   }
 
   /** Of all deliveries of the messages that were scheduled in this interval. */
   latency(fromMs: number, toMs: number): LatencySummary {
+    return this.#since((number) => this.#schedule.intendedMs(number), fromMs, toMs)
+  }
+
+  /** The same from each acknowledgement on. A delivery that precedes it counts as 0. */
+  sinceAcknowledgement(fromMs: number, toMs: number): LatencySummary {
+    return this.#since((number) => this.#acknowledgedMs[number] as number, fromMs, toMs)
+  }
+
+  #since(startMsOf: (number: number) => number, fromMs: number, toMs: number): LatencySummary {
     const recorder = new LatencyRecorder()
     const end = this.#schedule.dueBy(toMs)
     for (let number = this.#schedule.dueBy(fromMs); number < end; number++) {
-      const intendedMs = this.#schedule.intendedMs(number)
+      const startMs = startMsOf(number)
       for (const arrivedMs of this.#arrivedMs) {
         const atMs = arrivedMs[number] as number
-        if (!Number.isNaN(atMs)) recorder.record(intendedMs, atMs)
+        if (!Number.isNaN(atMs - startMs)) recorder.record(startMs, atMs)
       }
     }
     return recorder.summary()

@@ -6,7 +6,7 @@
 import { LatencyRecorder, type LatencySummary } from '../load/latency.ts'
 import { Schedule } from '../load/schedule.ts'
 import { createTopics } from '../load/topics.ts'
-import { SendConnection, sendTemplates } from '../resilience/send-connection.ts'
+import { keyedTemplates, SendConnection, sendTemplates } from '../resilience/send-connection.ts'
 import { BODY_BYTES, QUEUES } from '../scenario/measure-send.ts'
 import type { ConsumerKind, MetricsSnapshot } from '../suite/scenario.ts'
 import { type Broker, consume, createConsumerGroups, type Subscription } from './consumer-group.ts'
@@ -23,6 +23,8 @@ export interface FlowOptions extends FlowLoad {
   readonly kind?: ConsumerKind
   /** Of the topic. */
   readonly attributes?: string
+  /** Each message has a key for the index. */
+  readonly hasKeys?: boolean
   /** How long to wait for responses and deliveries after the last message was due. */
   readonly drainMs?: number
 }
@@ -95,7 +97,8 @@ export class Flow {
     })
     await createTopics(address, [topic], QUEUES, options.attributes)
     await createConsumerGroups(all)
-    const templates = sendTemplates(topic, BODY_BYTES, QUEUES).map((template) => {
+    const templatesOf = options.hasKeys ? keyedTemplates : sendTemplates
+    const templates = templatesOf(topic, BODY_BYTES, QUEUES).map((template) => {
       return { ...template, laneAt: template.frame.length - BODY_BYTES }
     })
     let flow: Flow | undefined
@@ -123,6 +126,14 @@ export class Flow {
     toMs: number = Number.POSITIVE_INFINITY,
   ): LatencySummary {
     return this.#deliveries.latency(fromMs, toMs)
+  }
+
+  /** Like `latency`, but from the producer's acknowledgement on. */
+  delivery(
+    fromMs: number = this.measuredFromMs,
+    toMs: number = Number.POSITIVE_INFINITY,
+  ): LatencySummary {
+    return this.#deliveries.sinceAcknowledgement(fromMs, toMs)
   }
 
   /** Results that tell whether the latencies can be trusted. */

@@ -27,15 +27,6 @@ export function natsProgram(): string {
   return join(directory, 'nats-peer')
 }
 
-/** The path of the built flow/slow-reads.c. @throws Error without gcc. */
-export function slowReadsLibrary(): string {
-  const source = join(directoryOf('../flow/'), 'slow-reads.c')
-  const directory = CACHE.once('slow-reads', [source], (made) => {
-    CACHE.run('gcc', ['-shared', '-fPIC', '-O2', '-o', 'slow-reads.so', source, '-ldl'], made)
-  })
-  return join(directory, 'slow-reads.so')
-}
-
 function directoryOf(relative: string): string {
   return fileURLToPath(new URL(relative, import.meta.url))
 }

@@ -2,10 +2,10 @@
  * RingLedger: a broker group of three replicas, with default settings unless options change them.
  */
 import { BROKER_NAME } from '../../test/harness/cluster.ts'
+import { slowReads } from '../disk/emulated-disk.ts'
 import { startGroup, TOPIC } from '../resilience/group.ts'
 import type { Options } from '../suite/scenario.ts'
 import type { FlowPeer } from './peer.ts'
-import { slowReadsLibrary } from './programs.ts'
 import { QUEUES, remotingPeer } from './remoting-peer.ts'
 
 type BrokerOptions = Pick<Options, 'settings' | 'readDelayUs' | 'checkout'>
@@ -33,8 +33,4 @@ export function ringLedger({ settings, readDelayUs, checkout }: BrokerOptions): 
 export const RINGLEDGER_ASYNC: FlowPeer = {
   ...ringLedger({ settings: { flushDiskType: 'ASYNC_FLUSH' }, readDelayUs: 0 }),
   name: 'RingLedger, ASYNC_FLUSH',
-}
-
-function slowReads(delayUs: number): NodeJS.ProcessEnv {
-  return { LD_PRELOAD: slowReadsLibrary(), RINGLEDGER_READ_DELAY_US: String(delayUs) }
 }

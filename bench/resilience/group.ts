@@ -9,12 +9,12 @@ export const TOPIC = 'Resilience'
 const START_ATTEMPTS = 5
 
 export interface GroupOptions
-  extends Pick<ClusterOptions, 'checkout' | 'groupAddress' | 'together'> {
+  extends Pick<ClusterOptions, 'checkout' | 'groupAddress' | 'prepare' | 'together'> {
   readonly nodes: 1 | 3
   /** Lines for every broker.conf. */
   readonly settings: Readonly<Record<string, string>>
-  /** More environment variables for every broker. */
-  readonly environment?: NodeJS.ProcessEnv
+  /** More environment variables for every broker, or by its id. */
+  readonly environment?: NodeJS.ProcessEnv | ((id: string) => NodeJS.ProcessEnv)
   readonly queues: number
   /** The brokers demand signatures, and this is their super user. */
   readonly credentials?: Credentials
@@ -39,11 +39,12 @@ export async function withBrokers<T>(
 }
 
 export async function startGroup(options: GroupOptions): Promise<Cluster> {
-  const { queues, environment = {}, credentials } = options
+  const { queues, environment: given = {}, credentials } = options
+  const environment = typeof given === 'function' ? given : () => given
   const settings = { ...options.settings, ...protection(credentials) }
   for (let attempt = 1; ; attempt++) {
     try {
-      const cluster = await Cluster.start({ ...options, settings, environment: () => environment })
+      const cluster = await Cluster.start({ ...options, settings, environment })
       await cluster.createTopic(TOPIC, queues, credentials)
       return cluster
     } catch (error) {

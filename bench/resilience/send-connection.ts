@@ -69,6 +69,13 @@ export function sendTemplates(
   )
 }
 
+/** Like {@link sendTemplates}, for messages that each have another key. */
+export function keyedTemplates(topic: string, bodyBytes: number, queues: number): SendTemplate[] {
+  return Array.from({ length: queues }, (_, queueId) =>
+    sendTemplate({ topic, queues, queueId, bodyBytes, properties: CHANGING_KEY }),
+  )
+}
+
 export interface TemplateOptions {
   readonly topic: string
   readonly queues: number

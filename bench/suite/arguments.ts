@@ -54,7 +54,7 @@ For some benchmarks only:
   --set <key=value>       a setting for RingLedger's brokers; can be repeated
   --checkout <directory>  scenario: runs the brokers of another installed checkout
                           peers checkout, failover: the one to compare with (the last release)
-                          kinds due-timers: a checkout to compare with (none)
+                          kinds due-timers, operations live-traffic: one to compare with (none)
                           kinds cost: the same; deprecated, use peers checkout
   --consumer <kind>       scenario: pull, pop or grpc (pull)
                           peers checkout: deprecated, use --with loads
@@ -119,7 +119,13 @@ const COMPARED = ['peers/catch-up', 'peers/end-to-end', 'peers/headline']
 const CATCH_UP = ['scenario/catch-up', 'peers/catch-up', 'peers/headline']
 const OPERATIONS = ['transfer', 'follower-catch-up', 'client-pauses']
 const RECOVERY = ['scenario/failover', ...OPERATIONS.map((name) => `operations/${name}`)]
-const PAIRED = ['peers/checkout', 'peers/failover', 'kinds/cost', 'kinds/due-timers']
+const PAIRED = [
+  'peers/checkout',
+  'peers/failover',
+  'kinds/cost',
+  'kinds/due-timers',
+  'operations/live-traffic',
+]
 
 /** Other benchmarks reject these options, because ignoring one would give misleading results. */
 const TAKEN_BY = {

@@ -1,0 +1,99 @@
+/**
+ * Measures live traffic on a slow, stalled or busy disk. Each case has broker groups of its own,
+ * one for each checkout, which are measured at the same time or in alternating turns.
+ */
+import { STEADY_LEADER } from '../../test/harness/cluster.ts'
+import { ROOT } from '../../test/support/run-command.ts'
+import { DISK_CASES, type DiskCase, type Leader } from '../disk/cases.ts'
+import { EmulatedDisk, NETWORK_DISK } from '../disk/emulated-disk.ts'
+import { startGroup } from '../resilience/group.ts'
+import { QUEUES } from '../scenario/measure-send.ts'
+import { someOf } from '../suite/arguments.ts'
+import { metricTitle } from '../suite/figures-table.ts'
+import { median, medians } from '../suite/median.ts'
+import type { Context, MetricsSnapshot, Scenario } from '../suite/scenario.ts'
+
+const NAMES = Object.keys(DISK_CASES)
+
+export const scenario: Scenario = {
+  title: 'live traffic on a slow, stalled or busy disk, and the restart after a kill',
+  plots: [],
+  parameters: { cases: NAMES.join(), topics: '1000', queueSeconds: '70' },
+  run: async (context) => {
+    for (const name of someOf('with cases', context.parameters.cases, NAMES)) {
+      const [own = [], other] = await measureCase(name, context)
+      context.point({ group: name, at: 0, label: 'this', figures: medians(own) })
+      if (other === undefined) continue
+      context.point({ group: name, at: 1, label: 'other', figures: medians(other) })
+      for (const [at, metric] of Object.keys(medians(own)).entries()) {
+        const ratios = own.map((round, at) => (round[metric] ?? 0) / (other[at]?.[metric] ?? 0))
+        if (!ratios.every(Number.isFinite)) continue
+        const figures = {
+          medianRatio: median(ratios),
+          lowestRatio: Math.min(...ratios),
+          highestRatio: Math.max(...ratios),
+        }
+        context.point({ group: `${name}, this / other`, at, label: metricTitle(metric), figures })
+      }
+    }
+  },
+}
+
+/** The rounds of this checkout, and of the other one. */
+async function measureCase(name: string, context: Context): Promise<MetricsSnapshot[][]> {
+  const diskCase = DISK_CASES[name] as DiskCase
+  const { takesTurns, runsOnce } = diskCase
+  const leaders: Leader[] = []
+  const forAll = async <Item>(items: readonly Item[], run: (item: Item) => Promise<unknown>) => {
+    if (takesTurns) for (const item of items) await run(item)
+    else await Promise.all(items.map(run))
+  }
+  try {
+    context.show(`${name}: starting`)
+    leaders.push(await startLeader(diskCase, ROOT, context.settings))
+    if (context.checkout) leaders.push(await startLeader(diskCase, context.checkout, {}))
+    const sides = leaders.map((leader) => {
+      let measure: Awaited<ReturnType<DiskCase['prepare']>>
+      const rounds: MetricsSnapshot[] = []
+      return {
+        rounds,
+        prepare: async () => {
+          measure = await diskCase.prepare(leader, context)
+        },
+        measure: async () => rounds.push(await measure()),
+      }
+    })
+    await forAll(sides, (side) => side.prepare())
+    for (let round = 1; round <= (runsOnce ? 1 : context.rounds); round++) {
+      context.show(`${name}: round ${round}`)
+      await forAll(round % 2 === 1 ? sides : sides.toReversed(), (side) => side.measure())
+    }
+    for (const { cluster, id } of leaders) {
+      // A former leader forwards requests, so the loads do not notice a failover.
+      if ((await cluster.leader()) !== id) throw new Error(`${name}: ${id} lost its leadership`)
+    }
+    return sides.map(({ rounds }) => rounds)
+  } finally {
+    await Promise.all(leaders.map(({ cluster }) => cluster.stop()))
+  }
+}
+
+async function startLeader(
+  { nodes, isAsync, hasSlowReads }: DiskCase,
+  checkout: string,
+  settings: Context['settings'],
+): Promise<Leader> {
+  const disks = new Map<string, EmulatedDisk>()
+  const cluster = await startGroup({
+    nodes,
+    queues: QUEUES,
+    settings: { ...STEADY_LEADER, ...(isAsync && { flushDiskType: 'ASYNC_FLUSH' }), ...settings },
+    checkout: () => checkout,
+    prepare: (id, store) => disks.set(id, new EmulatedDisk(store)),
+    environment: (id) =>
+      disks.get(id)?.environment(hasSlowReads ? NETWORK_DISK.readDelayUs : 0) ?? {},
+  })
+  const id = await cluster.leader()
+  const disk = disks.get(id) as EmulatedDisk
+  return { cluster, id, disk, address: cluster.addressOf(id), brokerName: cluster.name }
+}
