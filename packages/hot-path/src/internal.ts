@@ -9,5 +9,5 @@ export {
   QUOTA_BURST_MS,
   QUOTA_STEP_MS,
 } from './layout.ts'
-export { MessagePacker } from './message-packer.ts'
+export { loadPacker, MessagePacker } from './message-packer.ts'
 export { type MeterCounts, SendMeters } from './send-meters.ts'

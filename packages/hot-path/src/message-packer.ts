@@ -18,6 +18,14 @@ interface PackerExports {
   packMessages(count: number, queueId: number, topicBytes: number): number
 }
 
+let compiled: object | undefined
+
+/** A thread that serves clients calls this at its start, so that no request waits for the file. */
+export function loadPacker(): object {
+  compiled ??= new Module(readFileSync(new URL('../packer.wasm', import.meta.url)))
+  return compiled
+}
+
 export class MessagePacker {
   readonly #run: PackerExports
   readonly #bytes: Buffer
@@ -28,8 +36,7 @@ export class MessagePacker {
 
   constructor() {
     const memory = new Memory({ initial: PACK_MEMORY_PAGES, maximum: PACK_MEMORY_PAGES })
-    const module = new Module(readFileSync(new URL('../packer.wasm', import.meta.url)))
-    this.#run = new Instance(module, { env: { memory } }).exports as PackerExports
+    this.#run = new Instance(loadPacker(), { env: { memory } }).exports as PackerExports
     this.#bytes = Buffer.from(memory.buffer)
     this.#view = new DataView(memory.buffer)
     this.#run.initializeCrc()

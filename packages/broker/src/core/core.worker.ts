@@ -2,6 +2,7 @@
 import { flushCompileCache } from 'node:module'
 import { parentPort, workerData } from 'node:worker_threads'
 import { assert } from '@ringledger/base'
+import { loadPacker } from '@ringledger/hot-path/internal'
 import { startPulse } from '../shared/pulses.ts'
 import type { CoreCommand, CoreNote, CoreWorkerData } from '../shared/wiring.ts'
 import { CoreThread } from './core-thread.ts'
@@ -9,6 +10,7 @@ import { CoreThread } from './core-thread.ts'
 assert(parentPort !== null, 'the core thread is started as a worker')
 const port = parentPort
 const data = workerData as CoreWorkerData
+loadPacker()
 const core = new CoreThread(data, (note: CoreNote) => {
   port.postMessage(note)
 })

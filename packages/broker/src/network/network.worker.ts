@@ -4,6 +4,7 @@
 import { flushCompileCache } from 'node:module'
 import { parentPort, workerData } from 'node:worker_threads'
 import { assert } from '@ringledger/base'
+import { loadPacker } from '@ringledger/hot-path/internal'
 import { startPulse } from '../shared/pulses.ts'
 import type { NetworkCommand, NetworkNote, NetworkWorkerData } from '../shared/wiring.ts'
 import { NetworkThread } from './network-thread.ts'
@@ -11,6 +12,7 @@ import { NetworkThread } from './network-thread.ts'
 assert(parentPort !== null, 'a network worker is started as a worker')
 const port = parentPort
 const data = workerData as NetworkWorkerData
+loadPacker()
 const network = new NetworkThread(data, (note: NetworkNote) => {
   port.postMessage(note)
 })

@@ -5,8 +5,9 @@
 import { flushCompileCache } from 'node:module'
 import { setImmediate } from 'node:timers/promises'
 import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads'
-import { assert, LedgerError, systemClock } from '@ringledger/base'
+import { assert, LedgerError, release, systemClock } from '@ringledger/base'
 import { StartMemory } from '@ringledger/base/internal'
+import { loadPacker } from '@ringledger/hot-path/internal'
 import { NodeDisk } from '@ringledger/io/readers'
 import { Doorbell } from 'sharedarraybuffer-ringbuffer'
 import type { BrokerCommand, BrokerWorkerData } from '../shared/wiring.ts'
@@ -15,6 +16,9 @@ import { BrokerThread } from './broker-thread.ts'
 assert(parentPort !== null, 'the broker thread is started as a worker')
 const mainPort = parentPort
 const data = workerData as BrokerWorkerData
+// Both read files at their first call, for which a request would wait.
+loadPacker()
+release()
 const thread = new BrokerThread(data, {
   clock: systemClock,
   random: Math.random,
