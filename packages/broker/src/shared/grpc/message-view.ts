@@ -64,25 +64,28 @@ export function systemProperty(name: SystemName): number {
   return NUMBERS.get(name) as number
 }
 
-/** Most messages are of few topics and from few hosts, so the last text is often the next one. */
-class LastText {
+/** Most messages are of few topics and from few hosts, so their texts recur. */
+class RecentTexts {
   readonly #toText: (bytes: Buffer) => string
-  #last = Buffer.alloc(0)
-  #text = ''
+  /** By the last byte, which belongs to the port of a host. */
+  readonly #recent = new Array<{ bytes: number[]; text: string } | undefined>(256).fill(undefined)
 
   constructor(toText: (bytes: Buffer) => string) {
     this.#toText = toText
   }
 
   of(bytes: Buffer, start: number, sizeBytes: number): string {
-    const last = this.#last
-    let at = last.length === sizeBytes ? 0 : sizeBytes + 1
-    while (at < sizeBytes && last[at] === bytes[start + at]) at += 1
-    if (at !== sizeBytes) {
-      this.#last = Buffer.from(bytes.subarray(start, start + sizeBytes))
-      this.#text = this.#toText(this.#last)
+    const slot = bytes[start + sizeBytes - 1] as number
+    const known = this.#recent[slot]
+    if (known?.bytes.length === sizeBytes) {
+      let at = 0
+      while (at < sizeBytes && known.bytes[at] === bytes[start + at]) at += 1
+      if (at === sizeBytes) return known.text
     }
-    return this.#text
+    const own = bytes.subarray(start, start + sizeBytes)
+    const text = this.#toText(own)
+    this.#recent[slot] = { bytes: Array.from(own), text }
+    return text
   }
 }
 
@@ -108,9 +111,9 @@ export class MessageView {
   /** For each property: the `#readCount` of the last message that had it. */
   readonly #seenAt = new Float64Array(NAMES.length)
   #readCount = 1
-  readonly #bornHosts = new LastText(hostText)
-  readonly #storeHosts = new LastText(hostText)
-  readonly #topics = new LastText((bytes) => bytes.toString('utf8'))
+  readonly #bornHosts = new RecentTexts(hostText)
+  readonly #storeHosts = new RecentTexts(hostText)
+  readonly #topics = new RecentTexts((bytes) => bytes.toString('utf8'))
 
   /** The message at `start`. The view refers to `bytes`. @throws LedgerError CORRUPT */
   read(bytes: Buffer, start: number): this {
