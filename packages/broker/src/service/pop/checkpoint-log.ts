@@ -46,6 +46,9 @@ const QUEUE_ID = 0
 const READ_PER_DUTY = 512
 /** Progress is saved after this time. */
 const SAVE_MS = 1_000
+/** Each saved position costs all replicas an offset, so thousands of them are saved less often. */
+const SAVE_MS_PER_POSITION = 1
+const MAX_SAVE_MS = 5_000
 /** An open checkpoint is rewritten once this many records or pops have followed it … */
 const MIN_RECORDS_BEHIND = 20_000
 /**
@@ -130,6 +133,7 @@ export class CheckpointLog {
   /** Deletions that happened during replay. */
   readonly #deleted: ((queue: PoppedQueue) => boolean)[] = []
   #saveAtMs = Number.POSITIVE_INFINITY
+  #saveMs = SAVE_MS
   #writeAgainAtMs = 0
 
   constructor(context: CheckpointLogContext) {
@@ -191,7 +195,7 @@ export class CheckpointLog {
     if (this.#rounds.hasWork && nowMs >= this.dueMs) this.#rounds.write()
     if (this.#writtenAgain === 0 && nowMs >= this.#writeAgainAtMs) this.#writeOldAgain()
     this.#batches.flush(nowMs)
-    if (this.positions.hasUnsaved) this.#saveAtMs = Math.min(this.#saveAtMs, nowMs + SAVE_MS)
+    if (this.positions.unsavedCount > 0) this.#saveLater(nowMs)
     if (nowMs >= this.#saveAtMs) {
       this.#saving ??= this.#save()
       if (this.#saving.next().done) this.#saving = undefined
@@ -488,7 +492,7 @@ export class CheckpointLog {
     const { clock } = this.#context
     return this.#batches.add(message, (result) => {
       this.resultCount += 1
-      if (result.ok) this.#saveAtMs = Math.min(this.#saveAtMs, clock.monotonicMs() + SAVE_MS)
+      if (result.ok) this.#saveLater(clock.monotonicMs())
       onDone(result)
     })
   }
@@ -557,15 +561,21 @@ export class CheckpointLog {
     return this.#ageMark.agedEnd
   }
 
+  #saveLater(nowMs: number): void {
+    this.#saveAtMs = Math.min(this.#saveAtMs, nowMs + this.#saveMs)
+  }
+
   /** The positions come first, because the records that are released are their only other copy. */
   *#save(): Generator<void> {
     const { end } = this.#queue
     let next = Math.min(end, this.#order.oldest(), this.popsOnly.order.oldest())
     for (const { firstRecord } of this.ordered?.keyWindows ?? []) next = Math.min(next, firstRecord)
+    const pauseMs = SAVE_MS_PER_POSITION * this.positions.unsavedCount
+    this.#saveMs = Math.max(SAVE_MS, Math.min(pauseMs, MAX_SAVE_MS))
     const arePositionsSaved = yield* this.positions.save()
     const nowMs = this.#context.clock.monotonicMs()
     const isSaved = arePositionsSaved && this.#queue.release(next, nowMs)
-    this.#saveAtMs = isSaved && next >= this.end ? Number.POSITIVE_INFINITY : nowMs + SAVE_MS
+    this.#saveAtMs = isSaved && next >= this.end ? Number.POSITIVE_INFINITY : nowMs + this.#saveMs
   }
 
   #replayMore(): boolean {

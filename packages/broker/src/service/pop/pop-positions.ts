@@ -84,8 +84,8 @@ export class PopPositions implements PopQueueOwner {
     }
   }
 
-  get hasUnsaved(): boolean {
-    return this.#unsaved.length > 0
+  get unsavedCount(): number {
+    return this.#unsaved.length
   }
 
   saveLater(queue: PopQueue): void {

@@ -62,6 +62,28 @@ test('readers see the position while the offset in the log waits for an open mes
   assert.equal(loggedOffset(broker), 3)
 })
 
+test('very many positions are saved every 5 s, and few again every second', (t) => {
+  const { broker, b } = withOpenPop(t)
+  const { positions } = broker.agent.services.pop.checkpointLog
+  const many = t.mock.getter(positions, 'unsavedCount', () => 100_000)
+  const secondsUntilSaved = (offset) => {
+    let seconds = 0
+    for (; loggedOffset(broker) < offset && seconds < 10; seconds += 0.25) pass(broker, 250)
+    return Math.floor(seconds)
+  }
+  const consumeOne = () => {
+    send(broker, 'more')
+    assert.equal(ack(broker, pop(broker)[0]), 0)
+  }
+  ack(broker, b)
+  secondsUntilSaved(3)
+  many.mock.restore()
+  consumeOne()
+  assert.ok([4, 5].includes(secondsUntilSaved(4)))
+  consumeOne()
+  assert.ok(secondsUntilSaved(5) <= 1)
+})
+
 const REWRITES = {
   'after 5 s': (broker) => pass(broker, 5_000),
   'when an older replica connects': (broker) => {
