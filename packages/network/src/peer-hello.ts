@@ -29,7 +29,7 @@ export interface Hello {
   readonly tiered?: boolean
   /** Whether the replica supports key order. Releases before 0.4.0 omit this field. */
   readonly keyOrder?: boolean
-  /** Whether the replica replays `pops` records. Releases up to 0.4.0 omit this field. */
+  /** Whether it applies `pops` and `deleteOffsets` records. Releases up to 0.4.0 omit this field. */
   readonly pops?: boolean
   /** Whether the replica, as leader, confirms follower reads. Older releases omit this field. */
   readonly reads?: boolean

@@ -187,6 +187,8 @@ export function createContext(
     delayLevelsMs: parseDelayLevels(settings.messageDelayLevel),
     startedAtMs: clock.wallMs(),
     everyMemberReadsPops: dependencies.everyMemberReadsPops,
+    // The handshake announces both records with one field.
+    everyMemberDeletesOffsets: () => isPlain(settings) || dependencies.everyMemberReadsPops(),
     diskFull: dependencies.diskFull,
     damagedEntries: dependencies.damagedEntries,
     respond: createResponder({ clock, port, memory, connections, stats, requestTimes, log }),

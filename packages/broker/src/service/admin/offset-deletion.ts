@@ -13,7 +13,6 @@ import {
   retryTopicOf,
 } from '@ringledger/protocol'
 import type { StateRecord } from '@ringledger/store/state'
-import { isPlain } from '../../settings/node-settings.ts'
 import type { AppendResult } from '../../shared/core-port-api.ts'
 import { refreshLag, topicLag } from '../backlog/consumer-lag.ts'
 import { accountOf } from '../backlog/message-accounting.ts'
@@ -48,8 +47,7 @@ const handleDeleteOffsets: SlicedHandler = function* ({ ext }, context) {
   checkDeletion(group, topic, context)
   refreshLag(context)
   const hadOffsets = names.some((name) => context.offsets.hasAny(name, group))
-  // 0.4.0 would keep the offsets. The release that reads `pops` records also deletes them.
-  const mayDelete = isPlain(context.settings) || context.everyMemberReadsPops()
+  const mayDelete = context.everyMemberDeletesOffsets()
   if (hadOffsets && !mayDelete) throw new RequestError(ResponseCode.INVALID_PARAMETER, TOO_OLD)
   // Without any offset, the account has all messages of the topic.
   const lost = hadOffsets ? account : undefined

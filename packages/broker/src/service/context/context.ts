@@ -127,6 +127,8 @@ export interface BrokerContext {
   readonly startedAtMs: number
   /** Whether every replica has announced that it replays `pops` records. Never in plain mode. */
   everyMemberReadsPops(): boolean
+  /** Whether no replica would ignore a `deleteOffsets` record, as 0.4.0 does. */
+  everyMemberDeletesOffsets(): boolean
   /** This replica's disk has no space for this kind of write; by default, for a new message. */
   diskFull(kind?: WriteKind): boolean
   /** The number of corrupt entries in this replica's log that are not repaired yet. */
