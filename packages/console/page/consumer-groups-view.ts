@@ -1,5 +1,6 @@
 /** The consumer group pages: lag, consumers, settings and dead letters. */
 
+import type { RetryBackoff } from '@ringledger/protocol/internal'
 import type { ComponentChild } from 'preact'
 import { type Account, accounting } from './accounting-view.ts'
 import { type BlockedReport, blockedKeys } from './blocked-keys-view.ts'
@@ -79,11 +80,6 @@ interface ConsumerGroupConfig {
   readonly retryMaxTimes: number
   readonly consumeMessageOrderly: boolean
   readonly consumeEnable: boolean
-  readonly groupRetryPolicy?: {
-    readonly type: string
-    readonly exponentialRetryPolicy?: Readonly<Record<string, unknown>>
-    readonly customizedRetryPolicy?: { readonly next?: unknown }
-  }
   readonly attributes?: Readonly<Record<string, string>>
 }
 
@@ -92,6 +88,7 @@ interface Settings {
   readonly cluster: string
   readonly broker: string
   readonly config: ConsumerGroupConfig
+  readonly backoff: RetryBackoff
 }
 
 export function ConsumerGroupsView({ isReadOnly }: { isReadOnly: boolean }): ComponentChild {
@@ -264,10 +261,10 @@ const DELIVERY_COLUMNS: Column[] = ['Delivery order', 'Retry limit', '~Backoff',
 
 /** Broker groups with the same settings share a row. */
 function delivery(all: readonly Settings[]): ComponentChild {
-  const cellsOf = ({ config }: Settings): unknown[] => [
+  const cellsOf = ({ config, backoff }: Settings): unknown[] => [
     ORDERS[orderOf(config)],
     config.retryMaxTimes < 0 ? t('unlimited') : whole(config.retryMaxTimes),
-    backoffOf(config),
+    backoffText(backoff),
   ]
   const rows = Array.from(Map.groupBy(all, (one) => cellsOf(one).join()).values(), (same) => [
     ...cellsOf(same[0]!),
@@ -282,26 +279,20 @@ function delivery(all: readonly Settings[]): ComponentChild {
   </section>`
 }
 
-/** A policy is stored as it was given, and brokers use their default for an invalid number. */
-function backoffOf({ groupRetryPolicy: policy }: ConsumerGroupConfig): string {
-  const isWhole = (value: unknown): value is number => Number.isInteger(value) && Number(value) >= 0
-  const delayText = (delayMs: unknown): string => {
-    if (!isWhole(delayMs)) return t('the default')
-    return delayMs % 1_000 === 0
-      ? duration(delayMs, (exact) => exact)
-      : t('{count} ms', { count: delayMs })
-  }
-  if (policy?.type === 'EXPONENTIAL') {
-    const { initial, max, multiplier } = policy.exponentialRetryPolicy ?? {}
-    return t('from {initial} to {max}, multiplied by {factor}', {
-      initial: delayText(initial),
-      max: delayText(max),
-      factor: isWhole(multiplier) ? multiplier : t('the default'),
-    })
-  }
-  const next = policy?.customizedRetryPolicy?.next
-  const isListed = Array.isArray(next) && next.length > 0 && next.every(isWhole)
-  return isListed ? next.map(delayText).join(', ') : t("the broker's delay levels")
+function backoffText(backoff: RetryBackoff): string {
+  if (backoff.kind === 'delayLevels') return t("the broker's delay levels")
+  if (backoff.kind === 'listed') return backoff.delaysMs.map(delayText).join(', ')
+  return t('from {initial} to {max}, multiplied by {factor}', {
+    initial: delayText(backoff.initialMs),
+    max: delayText(backoff.maxMs),
+    factor: backoff.multiplier,
+  })
+}
+
+function delayText(delayMs: number): string {
+  return delayMs % 1_000 === 0
+    ? duration(delayMs, (exact) => exact)
+    : t('{count} ms', { count: delayMs })
 }
 
 function metricsOf({ diffTotal, consumeTps, isLowerBound, queues }: Progress): ComponentChild {

@@ -410,7 +410,6 @@ export const CHINESE = {
     '消费位点已越过该消息，但过滤条件未知。',
   'The consumer offset is past it, but the log has no acknowledged pop.':
     '消费位点已越过该消息，但日志中没有已确认的 POP 记录。',
-  'the default': '默认值',
   'the entry of {username} for {resource}': '{username} 在 {resource} 上的条目',
   'The history has a gap, which an operator has accepted.':
     '历史消息中有一段缺口，已由运维人员确认接受。',

@@ -20,6 +20,7 @@ export { isExpiringSoon, MAX_LISTED_TOPICS, unconsumedIn } from './remoting/mess
 export * from './remoting/pending-messages.ts'
 export * from './remoting/quota-usage.ts'
 export * from './remoting/replica-origin.ts'
+export * from './remoting/retry-backoff.ts'
 export * from './remoting/secret-digest.ts'
 export * from './remoting/steering.ts'
 export * from './remoting/tool-reads.ts'

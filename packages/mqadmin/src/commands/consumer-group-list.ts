@@ -1,6 +1,7 @@
 /** groupList and getConsumerConfig: print the consumer groups, and the settings of one. */
 import {
   asJsonObject,
+  type GroupRetryPolicy,
   groupOfRetryOrDlqTopic,
   isRetryTopic,
   isSystemGroup,
@@ -10,6 +11,7 @@ import {
   ResponseCode,
   SystemTopic,
 } from '@ringledger/protocol'
+import { retryBackoffOf } from '@ringledger/protocol/internal'
 import type { Admin } from '../client/admin.ts'
 import { type AdminCommand, OPTION } from '../client/command.ts'
 import { AdminError } from '../client/errors.ts'
@@ -95,7 +97,8 @@ export const getConsumerConfig: AdminCommand<{ groupName: string }> = {
       if (response.code !== ResponseCode.SUCCESS || response.ext[NEW_GROUP_FIELD] === 'true')
         continue
       const config = asJsonObject(parseJsonBody(response.body), 'the consumer group')
-      found.push({ cluster: broker.cluster, broker: broker.name, config })
+      const backoff = retryBackoffOf(config.groupRetryPolicy as GroupRetryPolicy | undefined)
+      found.push({ cluster: broker.cluster, broker: broker.name, config, backoff })
     }
     if (found.length === 0) {
       const hint = 'list them with: mqadmin groupList   create one with: mqadmin updateSubGroup'

@@ -105,6 +105,11 @@ test('getConsumerConfig shows the settings on each broker', async (t) => {
   const { cluster } = await started(t, [352, () => captured('groupConfig')])
   const { out } = await cluster.run('getConsumerConfig', '-g', 'GID_O_54')
   assert.match(out, /^RaftCluster broker-a:\n(.*\n)*retryMaxTimes +16\n/)
+  const groupRetryPolicy = { type: 'EXPONENTIAL', exponentialRetryPolicy: { initial: 7, max: -1 } }
+  const body = Buffer.from(JSON.stringify({ groupRetryPolicy }))
+  const growing = await started(t, [352, () => ({ code: 0, body })])
+  const [{ backoff }] = await growing.cluster.json('getConsumerConfig', '-g', 'growing')
+  assert.deepEqual(backoff, { kind: 'exponential', initialMs: 7, maxMs: 7_200_000, multiplier: 2 })
   const news = { ...captured('groupConfig'), ext: { newGroup: 'true' } }
   const created = await started(t, [352, () => news])
   assert.match((await created.cluster.run('getConsumerConfig', '-g', 'no')).err, /no broker has/)

@@ -4,7 +4,7 @@
  * leader that has never seen the client.
  */
 
-import { orderLevelOf } from '@ringledger/protocol/internal'
+import { orderLevelOf, retryBackoffOf } from '@ringledger/protocol/internal'
 import { type ConsumerGroupConfig, defaultConsumerGroupConfig } from '@ringledger/store/state'
 import type { Proto, ProtoDraft } from '../../shared/grpc/schema.ts'
 import { MAX_MESSAGES_PER_POP } from '../pop/checkpoint.ts'
@@ -57,26 +57,16 @@ export function agreedSettings(
   }
 }
 
-/** The numbers of a policy are stored as an administrator gave them; RocketMQ's are the default. */
 function retryPolicyOf(
   { retryMaxTimes, groupRetryPolicy }: ConsumerGroupConfig,
   delayLevelsMs: readonly number[],
 ): ProtoDraft<'RetryPolicy'> {
   const maxAttempts = retryMaxTimes < 0 ? ENDLESS_ATTEMPTS : retryMaxTimes + 1
-  const { type, exponentialRetryPolicy: growing, customizedRetryPolicy: listed } = groupRetryPolicy
-  if (type === 'EXPONENTIAL') {
-    const exponentialBackoff = {
-      initial: isWhole(growing?.initial) ? growing.initial : 5_000,
-      max: isWhole(growing?.max) ? growing.max : 7_200_000,
-      multiplier: isWhole(growing?.multiplier) ? growing.multiplier : 2,
-    }
-    return { maxAttempts, exponentialBackoff }
+  const backoff = retryBackoffOf(groupRetryPolicy)
+  if (backoff.kind === 'exponential') {
+    const { initialMs: initial, maxMs: max, multiplier } = backoff
+    return { maxAttempts, exponentialBackoff: { initial, max, multiplier } }
   }
-  const next = listed?.next
-  const isUsable = Array.isArray(next) && next.length > 0 && next.every(isWhole)
-  return { maxAttempts, customizedBackoff: { next: isUsable ? next : delayLevelsMs } }
-}
-
-function isWhole(value: unknown): value is number {
-  return Number.isSafeInteger(value) && (value as number) >= 0
+  const next = backoff.kind === 'listed' ? backoff.delaysMs : delayLevelsMs
+  return { maxAttempts, customizedBackoff: { next } }
 }
