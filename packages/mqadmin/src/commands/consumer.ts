@@ -16,7 +16,6 @@ import {
   type Totals,
   timeLeftText,
   totalsOf,
-  unsubscribedAccounts,
   unsubscribedSections,
 } from '../queries/accounting.ts'
 import { blockedKeysAt, blockedSections } from '../queries/blocked-keys.ts'
@@ -99,7 +98,12 @@ async function candidatesFor(
 
 async function oneGroup(admin: Admin, group: string, options: ProgressOptions): Promise<View> {
   const brokers = await candidatesFor(admin, group, await clusterBrokers(admin, options.cluster))
-  const { progress, accounts } = await accountedProgress(admin, brokers, group, options.topicName)
+  const { progress, accounts, unsubscribed } = await accountedProgress(
+    admin,
+    brokers,
+    group,
+    options.topicName,
+  )
   const owners = options.showClientIP === true ? await queueOwners(admin, group) : undefined
   const queues = progress.queues.map((queue) => ({
     ...queue,
@@ -107,10 +111,6 @@ async function oneGroup(admin: Admin, group: string, options: ProgressOptions): 
   }))
   const waiting = totalDiff(progress)
   const { isLowerBound, isBroadcasting } = progress
-  const unsubscribed =
-    accounts && options.topicName === undefined
-      ? await unsubscribedAccounts(admin, brokers, group)
-      : []
   const ordered = brokers.flatMap(({ name, addresses }) => {
     const address = addresses.values().find((one) => progress.orderedAt?.includes(one))
     return address === undefined ? [] : { broker: name, address }

@@ -108,17 +108,18 @@ function explain(
   }
 }
 
-/**
- * Of the topics that the consumer group consumes on any of these broker groups, or of `topic`.
- * Undefined: none of them has an accounting.
- */
-export async function accountsOf(
+/** What one broker group reports of the topics that a consumer group has read there. */
+interface Report {
+  readonly place: { readonly broker: string; readonly address: string }
+  readonly accounts: readonly Account[]
+}
+
+async function reportsOf(
   admin: Admin,
   brokers: readonly Broker[],
   group: string,
-  topic?: string,
-): Promise<Account[] | undefined> {
-  const reports = []
+): Promise<Report[]> {
+  const reports: Report[] = []
   for (const broker of brokers) {
     const address = respondingAddress(broker)
     if (address === undefined) continue
@@ -126,6 +127,27 @@ export async function accountsOf(
     const accounts = await accountsAt(admin, place, group)
     if (accounts !== undefined) reports.push({ place, accounts })
   }
+  return reports
+}
+
+/**
+ * Of the topics that the consumer group consumes on any of these broker groups. Undefined: none of
+ * them has an accounting.
+ */
+export async function accountsOf(
+  admin: Admin,
+  brokers: readonly Broker[],
+  group: string,
+): Promise<Account[] | undefined> {
+  return await consumedAccounts(admin, await reportsOf(admin, brokers, group), group)
+}
+
+async function consumedAccounts(
+  admin: Admin,
+  reports: readonly Report[],
+  group: string,
+  topic?: string,
+): Promise<Account[] | undefined> {
   if (reports.length === 0) return undefined
   const isShown = (one: Account): boolean =>
     topic === undefined ? one.isSubscribed : one.topic === topic
@@ -160,15 +182,24 @@ export function topicsIn(accounts: readonly { readonly topic: string }[]): Set<s
   return new Set(accounts.map(({ topic }) => topic))
 }
 
-/** The offsets and the accounts of a consumer group, which cover the same topics. */
+interface AccountedProgress {
+  readonly progress: ConsumerGroupProgress
+  /** Of the same topics as `progress`. */
+  readonly accounts: Account[] | undefined
+  /** Their consumer may have crashed, or the application no longer needs the topic. */
+  readonly unsubscribed: Account[]
+}
+
+/** The offsets and the accounts of a consumer group, in all its topics or in `topic`. */
 export async function accountedProgress(
   admin: Admin,
   brokers: readonly Broker[],
   group: string,
   topic?: string,
-): Promise<{ progress: ConsumerGroupProgress; accounts: Account[] | undefined }> {
+): Promise<AccountedProgress> {
   const progress = await consumerGroupProgress(admin, brokers, group, topic)
-  const accounts = await accountsOf(admin, brokers, group, topic)
+  const reports = await reportsOf(admin, brokers, group)
+  const accounts = await consumedAccounts(admin, reports, group, topic)
   const listed = new Set(progress.queues.map((one) => `${one.broker} ${one.topic}`))
   const isListed = (one: Pick<Account, 'broker' | 'topic'>): boolean =>
     listed.has(`${one.broker} ${one.topic}`)
@@ -181,7 +212,8 @@ export async function accountedProgress(
     if (further === undefined) progress.isLowerBound = true
     else progress.queues.push(...further.queues.filter((queue) => !isListed(queue)))
   }
-  return { progress, accounts }
+  const reported = topic === undefined ? reports.flatMap((one) => one.accounts) : []
+  return { progress, accounts, unsubscribed: reported.filter(isLeftUnconsumed) }
 }
 
 export interface Totals {
@@ -243,22 +275,6 @@ export function accountSections(accounts: readonly Account[]): Section[] {
 /** A topic with unconsumed messages that none of the running consumers subscribes to. */
 export function isLeftUnconsumed(account: Account): boolean {
   return !account.isSubscribed && unconsumedIn(account) > 0
-}
-
-/** Its consumer may have crashed, or the application no longer needs the topic. */
-export async function unsubscribedAccounts(
-  admin: Admin,
-  brokers: readonly Broker[],
-  group: string,
-): Promise<Account[]> {
-  const found: Account[] = []
-  for (const broker of brokers) {
-    const address = respondingAddress(broker)
-    if (address === undefined) continue
-    const own = await accountsAt(admin, { broker: broker.name, address }, group)
-    found.push(...(own ?? []).filter(isLeftUnconsumed))
-  }
-  return found
 }
 
 export function unsubscribedSections(accounts: readonly Account[]): Section[] {

@@ -17,13 +17,7 @@ import type { FieldReading } from '@ringledger/protocol/internal'
 import type { Admin } from '../client/admin.ts'
 import { AdminError, isUnsupported, RejectedError } from '../client/errors.ts'
 import { inParallel } from '../client/parallel.ts'
-import {
-  accountsAt,
-  accountsOf,
-  furtherAccountsAt,
-  topicsIn,
-  totalsOf,
-} from '../queries/accounting.ts'
+import { accountsAt, furtherAccountsAt, topicsIn, totalsOf } from '../queries/accounting.ts'
 import {
   type Account,
   consumerGroupConnections,
@@ -32,7 +26,12 @@ import {
 } from '../queries/consumer-groups.ts'
 import { pendingQueuesIn } from '../queries/dead-letter-queue.ts'
 import { downBrokerGroups } from '../queries/known-brokers.ts'
-import { type Broker, leaderOf, respondingAddresses } from '../queries/queries.ts'
+import {
+  type Broker,
+  leaderOf,
+  respondingAddress,
+  respondingAddresses,
+} from '../queries/queries.ts'
 import { queueEntries } from '../queries/queue-keys.ts'
 import { statusAt } from '../queries/replica-states.ts'
 import { groupsOfAllTopics } from '../queries/topic-consumer-groups.ts'
@@ -183,11 +182,27 @@ async function accountsIn(
   const leader = { broker: broker.name, address: leaderOf(broker) }
   const own = await accountsAt(admin, leader, group)
   if (own === undefined) return undefined
-  // Offsets name the topics of a missing consumer group, and those on brokers without accounting.
-  const { queues } = await consumerGroupProgress(admin, [broker, ...others], group)
-  const consumed = topicsIn([...queues, ...((await accountsOf(admin, others, group)) ?? [])])
-  const further = await furtherAccountsAt(admin, leader, group, consumed.difference(topicsIn(own)))
+  const consumed = await consumedOn(admin, broker, group, own)
+  for (const other of others) {
+    const address = respondingAddress(other)
+    if (address === undefined) continue
+    const accounts = await accountsAt(admin, { broker: other.name, address }, group)
+    consumed.push(...(await consumedOn(admin, other, group, accounts)))
+  }
+  const unread = topicsIn(consumed).difference(topicsIn(own))
+  const further = await furtherAccountsAt(admin, leader, group, unread)
   return [...own, ...further.filter((one) => one.isSubscribed)].filter((one) => counts(one.topic))
+}
+
+/** Only offsets name the topics of a missing consumer group, and those on brokers without accounting. */
+async function consumedOn(
+  admin: Admin,
+  broker: Broker,
+  group: string,
+  accounts: readonly Account[] = [],
+): Promise<{ readonly topic: string }[]> {
+  if (accounts.length > 0) return accounts.filter(({ isSubscribed }) => isSubscribed)
+  return (await consumerGroupProgress(admin, [broker], group)).queues
 }
 
 function storedIn(account: Account): number {
