@@ -4,7 +4,6 @@
  * if the leader does not respond. Invariant: a request expires before this command gives up on it.
  */
 
-import { followerBrokerId } from '@ringledger/broker/settings'
 import type { RaftGroupView } from '@ringledger/engine/membership-steps'
 import {
   parseJsonBody,
@@ -15,14 +14,16 @@ import {
 import type { Admin } from '../client/admin.ts'
 import { type AdminCommand, count } from '../client/command.ts'
 import { RejectedError, SilentError } from '../client/errors.ts'
-import { leaderOf, onlyBrokerGroup } from '../queries/queries.ts'
-import { requireDiskSpace } from './preconditions.ts'
+import { findUnfitSuccessor } from '../doctor/replica-findings.ts'
+import { type Broker, leaderOf, onlyBrokerGroup } from '../queries/queries.ts'
+import { ReplicaChecks } from './preconditions.ts'
 
 interface Options {
   readonly controllerAddress?: string
   readonly brokerId: number
   readonly brokerName?: string
   readonly clusterName?: string
+  readonly skipChecks?: boolean
 }
 
 /** A replica that takes longer is probably stalled, so the next one is tried. */
@@ -50,14 +51,19 @@ export const electMaster: AdminCommand<Options> = {
       description: 'the broker group, if there are several (also -bn)',
     },
     { flags: '-c, --clusterName <cluster>', description: 'the cluster of the broker group' },
+    {
+      flags: '--skipChecks',
+      description: 'even in a split brain, or if that follower is degraded',
+    },
   ],
   example: 'electMaster -b 2',
-  async run(admin, options) {
+  async run(admin, options, progress) {
     const { brokerId, controllerAddress } = options
+    const checks = new ReplicaChecks(admin, options.skipChecks, progress)
     const term =
       controllerAddress === undefined
-        ? await electInGroup(admin, options)
-        : await electAt(admin, controllerAddress, options)
+        ? await electInGroup(admin, options, checks)
+        : await electAt(admin, { address: controllerAddress }, options, checks)
     return {
       json: { brokerId, term },
       sections: [{ kind: 'text', text: `broker ${brokerId} is now the leader, in term ${term}` }],
@@ -65,11 +71,20 @@ export const electMaster: AdminCommand<Options> = {
   },
 }
 
-async function electInGroup(admin: Admin, options: Options): Promise<number> {
+async function electInGroup(
+  admin: Admin,
+  options: Options,
+  checks: ReplicaChecks,
+): Promise<number> {
   const group = await onlyBrokerGroup(admin, options)
   for (const [, address] of [...group.addresses].sort(([left], [right]) => left - right)) {
     try {
-      return await electAt(admin, address, options, PROBE_TIMEOUT_MS)
+      return await electAt(
+        admin,
+        { address, group, probeTimeoutMs: PROBE_TIMEOUT_MS },
+        options,
+        checks,
+      )
     } catch (error) {
       if (!(error instanceof SilentError || error instanceof RejectedError)) throw error
       const { CONTROLLER_NOT_LEADER } = ResponseCode
@@ -78,20 +93,29 @@ async function electInGroup(admin: Admin, options: Options): Promise<number> {
     }
   }
   // The leader may be merely busy, with followers that are too old to forward the request.
-  return await electAt(admin, leaderOf(group), options)
+  return await electAt(admin, { address: leaderOf(group), group }, options, checks)
+}
+
+interface Target {
+  readonly address: string
+  /** If the name servers have named the address. */
+  readonly group?: Broker
+  readonly probeTimeoutMs?: number
 }
 
 /** Returns the new leader's term. */
 async function electAt(
   admin: Admin,
-  address: string,
+  { address, group, probeTimeoutMs }: Target,
   { brokerId, brokerName, clusterName }: Options,
-  probeTimeoutMs?: number,
+  checks: ReplicaChecks,
 ): Promise<number> {
   const probe = await probeAt(admin, address, probeTimeoutMs)
-  if (probe?.body.length)
-    checkSuccessor(parseJsonBody(probe.body) as Partial<RaftGroupView>, brokerId)
-  const nowMs = probe?.ext.monotonicMs
+  const view = probe?.body.length ? (parseJsonBody(probe.body) as Partial<RaftGroupView>) : {}
+  // This asks every replica, so it would delay the remedy for a leader that does not respond.
+  if (group !== undefined && view.leads) await checks.requireOneLeader(group)
+  await checks.requireAt(address, findUnfitSuccessor(brokerId))
+  const nowMs = probe && (await probeAt(admin, address, probeTimeoutMs))?.ext.monotonicMs
   const ext = {
     brokerId,
     designateElect: true,
@@ -102,19 +126,6 @@ async function electAt(
   }
   const request = { code: RequestCode.CONTROLLER_ELECT_MASTER, ext, timeoutMs: TIMEOUT_MS }
   return Number((await admin.invokeBroker(address, request)).ext.masterEpoch)
-}
-
-/** @throws AdminError */
-function checkSuccessor(
-  { members = [], leaderId }: Partial<RaftGroupView>,
-  brokerId: number,
-): void {
-  // Only a leader knows who is connected.
-  const all = members.map((member) => ({ ...member, connected: true }))
-  requireDiskSpace(
-    all.filter(({ id }) => id === leaderId),
-    all.filter(({ id }) => followerBrokerId(id) === brokerId),
-  )
 }
 
 /** The broker's clock and replicas, if it reports them. @throws SilentError */

@@ -19,16 +19,18 @@ import type { AdminCommand, OptionSpec } from '../client/command.ts'
 import { AdminError, UsageError } from '../client/errors.ts'
 import { sizeText } from '../client/text.ts'
 import { columns, type TextSink, type View } from '../client/view.ts'
+import { findUnfitMajority } from '../doctor/replica-findings.ts'
 import { BrokerGroupControl, type KnownBrokerGroup } from '../queries/broker-group-control.ts'
 import { type Broker, onlyBrokerGroup } from '../queries/queries.ts'
 import { PROGRESS_COLUMNS, progressRow } from '../queries/replica-health.ts'
 import { Progress } from '../upgrade/progress.ts'
-import { requireDiskSpace } from './preconditions.ts'
+import { ReplicaChecks } from './preconditions.ts'
 
 interface GroupOptions {
   readonly brokerAddr?: string
   readonly brokerName?: string
   readonly clusterName?: string
+  readonly skipChecks?: boolean
 }
 
 interface MemberOptions extends GroupOptions {
@@ -37,7 +39,11 @@ interface MemberOptions extends GroupOptions {
   readonly witness?: true
 }
 
-const WHICH_GROUP: readonly OptionSpec[] = [
+const COMMON: readonly OptionSpec[] = [
+  {
+    flags: '--skipChecks',
+    description: 'even in a split brain, or if the majority would need a full or slow disk',
+  },
   {
     flags: '-b, --brokerAddr <address>',
     description: 'any replica of the broker group, host:port (default: from the name server)',
@@ -70,7 +76,7 @@ export const addMember: AdminCommand<MemberOptions & { readonly learner?: boolea
     ADDRESS,
     WITNESS,
     { flags: '--learner', description: 'keep it as a learner, without a vote' },
-    ...WHICH_GROUP,
+    ...COMMON,
   ],
   example: 'addMember -i n3 -m 10.0.0.4:40911',
   run: (admin, options, progress) => {
@@ -88,10 +94,9 @@ export const removeMember: AdminCommand<
     memberId('-i, --memberId <id>', 'its dLegerSelfId, such as n2'),
     {
       flags: '--force',
-      description:
-        'even if only one data replica remains beside the witness, or a remaining disk is full',
+      description: 'even if only one data replica remains beside the witness; implies --skipChecks',
     },
-    ...WHICH_GROUP,
+    ...COMMON,
   ],
   example: 'removeMember -i n2',
   run: (admin, options, progress) => {
@@ -111,7 +116,7 @@ export const replaceMember: AdminCommand<MemberOptions & { readonly oldId: strin
     ),
     ADDRESS,
     WITNESS,
-    ...WHICH_GROUP,
+    ...COMMON,
   ],
   example: 'replaceMember -o n2 -i n3 -m 10.0.0.4:40911',
   run: (admin, options, progress) => {
@@ -142,7 +147,8 @@ async function change(
   goal: MembershipGoal,
   progress: TextSink | undefined,
 ): Promise<View> {
-  const control = new CheckedControl(admin, await groupOf(admin, options))
+  const checks = new ReplicaChecks(admin, options.skipChecks || 'force' in goal, progress)
+  const control = new CheckedControl(admin, await groupOf(admin, options, checks), checks)
   const steps = new StepReporter(progress)
   try {
     await reachGoal(goal, control, (step) => steps.report(step))
@@ -161,27 +167,40 @@ async function change(
   return viewOf(await control.view())
 }
 
-/** Checks each step against the leader's last view, and remembers what the steps have changed. */
+/** Checks each step before it is sent, and remembers what the steps have changed. */
 class CheckedControl extends BrokerGroupControl {
+  readonly #checks: ReplicaChecks
   #first: readonly ReplicaView[] | undefined
   #last: readonly ReplicaView[] = []
-  #isLeaderless = false
+  #leaderId: string | undefined
+
+  constructor(admin: Admin, group: Pick<Broker, 'addresses'>, checks: ReplicaChecks) {
+    super(admin, group)
+    this.#checks = checks
+  }
 
   override async view(): Promise<KnownBrokerGroup | undefined> {
     const view = await super.view()
     this.#first ??= view?.members
     this.#last = view?.members ?? this.#last
-    this.#isLeaderless = view === undefined
+    this.#leaderId = view?.leaderId
     return view
   }
 
   override async change(change: MembershipChange): Promise<string> {
-    const before = this.#last.filter(({ votes }) => votes)
-    const after = this.#last.filter(({ id, votes }) =>
-      id === change.id ? change.kind === 'promote' : votes,
-    )
-    if (!('force' in change)) requireDiskSpace(before, after)
+    if (change.kind !== 'add') await this.#requireMajority(change.id, change.kind === 'promote')
     return await super.change(change)
+  }
+
+  /** The leader is about to be removed. */
+  override async transferLeadership(): Promise<string> {
+    await this.#requireMajority(this.#leaderId ?? '', false)
+    return await super.transferLeadership()
+  }
+
+  #requireMajority(id: string, gainsVote: boolean): Promise<void> {
+    const [leader = ''] = this.addresses
+    return this.#checks.requireAt(leader, findUnfitMajority(id, gainsVote))
   }
 
   /** The leader's rejections count replicas, but do not name them. */
@@ -191,7 +210,10 @@ class CheckedControl extends BrokerGroupControl {
       if (degraded) return `${id} is degraded (${degraded})`
       return behindBytes > 0 ? `${id} is ${sizeText(behindBytes)} behind` : []
     })
-    return [...texts, ...(this.#isLeaderless ? [`asked: ${this.addresses.join(', ')}`] : [])]
+    return [
+      ...texts,
+      ...(this.#leaderId === undefined ? [`asked: ${this.addresses.join(', ')}`] : []),
+    ]
       .map((text) => `; ${text}`)
       .join('')
   }
@@ -200,7 +222,7 @@ class CheckedControl extends BrokerGroupControl {
   failure(cause: AdminError, { brokerAddr, brokerName }: GroupOptions): AdminError {
     if (this.#first === undefined) return cause
     const [added, removed] = [without(this.#last, this.#first), without(this.#first, this.#last)]
-    if (added.length + removed.length === 0 && !this.#isLeaderless) return cause
+    if (added.length + removed.length === 0 && this.#leaderId !== undefined) return cause
     const where = brokerAddr
       ? ` -b ${shellWord(brokerAddr)}`
       : brokerName
@@ -233,9 +255,16 @@ function without(replicas: readonly ReplicaView[], others: readonly ReplicaView[
   )
 }
 
-async function groupOf(admin: Admin, options: GroupOptions): Promise<Pick<Broker, 'addresses'>> {
-  if (options.brokerAddr === undefined) return onlyBrokerGroup(admin, options)
-  return { addresses: new Map([[0, options.brokerAddr]]) }
+/** An address selects one side of a split brain, and needs no name server. */
+async function groupOf(
+  admin: Admin,
+  options: GroupOptions,
+  checks: ReplicaChecks,
+): Promise<Pick<Broker, 'addresses'>> {
+  if (options.brokerAddr !== undefined) return { addresses: new Map([[0, options.brokerAddr]]) }
+  const group = await onlyBrokerGroup(admin, options)
+  await checks.requireOneLeader(group)
+  return group
 }
 
 function viewOf(view: RaftGroupView | undefined): View {

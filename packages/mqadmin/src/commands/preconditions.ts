@@ -1,13 +1,19 @@
 /** Keeps procedures from moving traffic, votes or leadership to where sends would fail. */
-import type { ReplicaView } from '@ringledger/engine/membership-steps'
 import type { Admin } from '../client/admin.ts'
 import { AdminError } from '../client/errors.ts'
+import { answerOf, factOrDenial } from '../client/fact.ts'
+import type { TextSink } from '../client/view.ts'
+import { examineAt } from '../doctor/examine.ts'
 import { byBroker, type Check } from '../doctor/facts.ts'
 import { leads } from '../doctor/group-state.ts'
 import { findSilentNameServers } from '../doctor/name-server-findings.ts'
-import { failedChecks, requireChecks } from '../doctor/preconditions.ts'
+import { failedChecks, requireChecks, requireNone } from '../doctor/preconditions.ts'
 import { fullDiskFinding, hasFullDisk } from '../doctor/store-findings.ts'
+import { findRivalLeaders } from '../doctor/succession-findings.ts'
 import type { Broker } from '../queries/queries.ts'
+import { retryCheck } from '../scaling/patience.ts'
+
+const SKIP = 'to continue anyway: --skipChecks'
 
 /** The full disks, if they make every examined broker group reject sends. */
 const findNoCapacity: Check = ({ nodes }) => {
@@ -39,24 +45,34 @@ export async function verifyReceivers(admin: Admin, receivers: readonly Broker[]
 }
 
 /**
- * Compares the replicas of which a send needs a majority, before and after a change. It uses one
- * replica's view, because such changes must also work without name servers. @throws AdminError
+ * The checks before a change of votes or leadership. Such a change is often a remedy, so only a
+ * finding rejects it: no server that is silent, or that denies this user a fact.
  */
-export function requireDiskSpace(
-  before: readonly ReplicaView[],
-  after: readonly ReplicaView[],
-): void {
-  const full = after.filter(({ diskLevel }) => diskLevel).map(({ id }) => id)
-  if (full.length === 0 || !acceptSends(before) || acceptSends(after)) return
-  throw new AdminError(
-    `the disk of ${full.join(' and ')} is full, so sends would fail after this change`,
-    'free it first; the remedy is printed by: mqadmin doctor',
-  )
-}
+export class ReplicaChecks {
+  readonly #admin: Admin
+  readonly #isSkipped: boolean
+  readonly #progress: TextSink | undefined
 
-function acceptSends(replicas: readonly ReplicaView[]): boolean {
-  return (
-    2 * replicas.filter(({ connected, diskLevel }) => connected && !diskLevel).length >
-    replicas.length
-  )
+  constructor(admin: Admin, isSkipped: boolean | undefined, progress: TextSink | undefined) {
+    this.#admin = admin
+    this.#isSkipped = isSkipped === true
+    this.#progress = progress
+  }
+
+  /** For a broker group that was selected by its name. @throws AdminError */
+  async requireOneLeader({ cluster, name }: Broker): Promise<void> {
+    if (this.#isSkipped) return
+    const scope = { clusterName: cluster, brokerNames: [name] }
+    const findings = await factOrDenial(failedChecks(this.#admin, scope, [findRivalLeaders]))
+    requireNone(answerOf(findings) ?? [], 'nothing was changed', SKIP)
+  }
+
+  /** Repeats the check for a while, because a replica that has just started may be slow. @throws AdminError */
+  async requireAt(address: string, check: Check): Promise<void> {
+    if (this.#isSkipped) return
+    await retryCheck(async () => {
+      const facts = answerOf(await factOrDenial(examineAt(this.#admin, address)))
+      requireNone(facts ? check(facts) : [], 'sends would fail or stall after this change', SKIP)
+    }, this.#progress)
+  }
 }

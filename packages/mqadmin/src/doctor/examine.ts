@@ -95,6 +95,20 @@ export async function examine(admin: Admin, scope: Scope, depth: Depth): Promise
   return depth === 'everything' ? await withConsumers(inquiry, facts, backlogs) : facts
 }
 
+/**
+ * What one replica knows of its broker group; a leader knows most. It needs no name server, and
+ * waits for no other replica.
+ */
+export async function examineAt(admin: Admin, address: string): Promise<ClusterFacts> {
+  const inquiry = new Inquiry(admin)
+  const sample = await firstSample(inquiry, address)
+  const broker = answerOf(sample.config)?.brokerName ?? address
+  const own = withReportedLeaders([nodeOf({ broker, id: NOT_LISTED, address }, sample)])
+  const nodes = await Promise.all(own.map((node) => withLeadersView(inquiry, node, own)))
+  const others = { nameServers: [], known: new Map(), expected: [], groups: [], deadLetters: [] }
+  return { ...others, nodes, lookMs: 0 }
+}
+
 /** Ends when the second sample is due. */
 async function firstRound(inquiry: Inquiry, scope: Scope, depth: Depth) {
   const { admin } = inquiry

@@ -21,10 +21,18 @@ export async function requireChecks(
   checks: readonly Check[],
   procedure: string,
 ): Promise<void> {
-  const findings = await failedChecks(admin, scope, checks)
+  requireNone(await failedChecks(admin, scope, checks), `${procedure} was not started`)
+}
+
+/** @throws AdminError with each problem and its remedy, and `further` advice */
+export function requireNone(
+  findings: readonly Finding[],
+  outcome: string,
+  ...further: readonly string[]
+): void {
   if (findings.length === 0) return
   throw new AdminError(
-    `${procedure} was not started: ${findings.map(({ problem }) => problem).join('; ')}`,
-    [...new Set(findings.map(({ advice }) => advice))].join('\n'),
+    `${outcome}: ${findings.map(({ problem }) => problem).join('; ')}`,
+    [...new Set(findings.map(({ advice }) => advice)), ...further].join('\n'),
   )
 }

@@ -4,7 +4,7 @@ import { SERVER_CHECKS } from './checks.ts'
 import { reporting, silent } from './facts-fake.ts'
 import { withReportedLeaders } from './group-state.ts'
 import { findUnregisteredBrokers } from './name-server-findings.ts'
-import { roundTripHint } from './replica-findings.ts'
+import { findUnfitMajority, findUnfitSuccessor, roundTripHint } from './replica-findings.ts'
 
 /** n0 leads. By replica: `views` changes the leader's view, and `runtimes` its status or its silence. */
 function cluster({ views = {}, runtimes = {}, count = 3, witness = '', listedLeader = 'n0' } = {}) {
@@ -187,4 +187,34 @@ test('a primary site with empty stores is told to promote the standby site', () 
   }
   assert.match(textOf(empty), /the stores of n0, n1, n2 are empty.* site promote --to west/)
   assert.doesNotMatch(textOf({ ...empty, raftGroupId: 'a' }), /promote/)
+})
+
+const FULL = { degraded: 'disk_full', diskLevel: 1 }
+const SLOW = { degraded: 'slow_disk' }
+const unfit = (check, options) => check(cluster(options)).flatMap(({ replicas }) => replicas)
+
+test('a change of votes is rejected only if it makes the majority need a full or slow disk', () => {
+  const [removal, promotion] = [findUnfitMajority('n2', false), findUnfitMajority('n1', true)]
+  for (const n1 of [FULL, SLOW]) {
+    assert.deepEqual(unfit(removal, { views: { n1 } }), ['n1'])
+    assert.deepEqual(unfit(removal, { views: { n1 }, count: 5 }), [])
+    assert.deepEqual(unfit(removal, { views: { n1, n2: CUT } }), [], 'a dead replica is replaced')
+    assert.deepEqual(unfit(removal, { views: { n2: n1 } }), [], 'the unfit one is removed')
+    const runtimes = { n0: { dLegerPeers: 'n0-h0:1;n1-h1:1', dLegerLearners: 'n1' } }
+    assert.deepEqual(unfit(promotion, { views: { n1 }, runtimes, count: 2 }), ['n1'])
+  }
+  assert.deepEqual(unfit(removal, { views: { n1: FULL, n2: SLOW } }), ['n1'], 'slow sends succeed')
+  assert.deepEqual(unfit(removal, { views: { n1: { ...FULL, ...SLOW }, n2: SLOW } }), ['n1'])
+  assert.deepEqual(unfit(removal, { views: { n1: { degraded: 'slow_dispatch' } } }), [])
+})
+
+test('a transfer is rejected only if the successor would serve worse than the leader', () => {
+  const transfer = findUnfitSuccessor(2)
+  for (const n1 of [FULL, SLOW, { degraded: 'no_name_server' }]) {
+    assert.deepEqual(unfit(transfer, { views: { n1 } }), ['n1'])
+    assert.deepEqual(unfit(transfer, { views: { n0: n1, n1 } }), [])
+    assert.deepEqual(unfit(transfer, { views: { n2: n1 } }), [])
+  }
+  assert.deepEqual(unfit(transfer, { views: { n0: SLOW, n1: FULL } }), ['n1'])
+  assert.deepEqual(unfit(transfer, { views: { n0: FULL, n1: SLOW } }), [])
 })

@@ -4,12 +4,14 @@
  */
 import { visible } from '@ringledger/base'
 import { type Degradation, describeDegradation, isDegradation } from '@ringledger/base/internal'
+import { followerBrokerId } from '@ringledger/broker/settings'
 import { roundTripText } from '../queries/replica-health.ts'
 import { isCatchingUp } from './broker-group-findings.ts'
-import { byBroker, type ClusterFacts, type Finding, type NodeFacts } from './facts.ts'
+import { byBroker, type Check, type ClusterFacts, type Finding, type NodeFacts } from './facts.ts'
 import {
   hasOnlyStandbySite,
   isImpaired,
+  leaderIdOf,
   leaderIn,
   memberId,
   presenceOf,
@@ -46,6 +48,52 @@ export function findDegradedReplicas(facts: ClusterFacts): Finding[] {
 /** These do not hold up a rolling restart, which may be what brings the larger disks. */
 export function findReservesInUse(facts: ClusterFacts): Finding[] {
   return degradedAmong(facts, usesReserve)
+}
+
+/** The replicas on which sends would fail or stall once `id` has gained its vote, or lost it. */
+export function findUnfitMajority(id: string, gainsVote: boolean): Check {
+  return ({ nodes }) => {
+    const replicas = replicasOf(nodes)
+    const before = replicas.filter(({ votes }) => votes)
+    const after = replicas.filter((one) => (one.id === id ? gainsVote : one.votes))
+    // With the other causes, a follower still stores the log in time.
+    return worsening(nodes, before, after, ({ degraded }) => degraded === 'slow_disk')
+  }
+}
+
+/** Why the follower with this broker id would serve worse than the leader. */
+export function findUnfitSuccessor(brokerId: number): Check {
+  return ({ nodes }) => {
+    const replicas = replicasOf(nodes)
+    const before = replicas.filter(({ id }) => id === leaderIdOf(nodes[0]))
+    const after = replicas.filter(({ id }) => followerBrokerId(id) === brokerId)
+    return worsening(nodes, before, after, ({ degraded }) => degraded !== undefined)
+  }
+}
+
+/**
+ * Compares the replicas of which a send needs a majority, before and after a change. A change that
+ * makes nothing worse has no finding, because it may be the remedy.
+ */
+function worsening(
+  nodes: readonly NodeFacts[],
+  before: readonly Replica[],
+  after: readonly Replica[],
+  isSlow: (replica: Replica) => boolean,
+): Finding[] {
+  const isFull = ({ degraded, progress }: Replica): boolean =>
+    degraded === 'disk_full' || Boolean(progress?.diskLevel)
+  // A leader that does not report on itself may be worse than any slow follower.
+  const levels = leaderIn(nodes) ? [isFull, (one: Replica) => isFull(one) || isSlow(one)] : [isFull]
+  const works = (replicas: readonly Replica[], isUnfit: (one: Replica) => boolean): boolean =>
+    2 * replicas.filter((one) => one.progress?.connected !== false && !isUnfit(one)).length >
+    replicas.length
+  const isUnfit = levels.find((level) => works(before, level) && !works(after, level))
+  if (isUnfit === undefined) return []
+  const broker = nodes[0]?.broker ?? ''
+  return after
+    .filter(isUnfit)
+    .flatMap((one) => degradedFinding(broker, one, replicasOf(nodes)) ?? [])
 }
 
 function degradedAmong({ nodes }: ClusterFacts, isWanted: (one: Replica) => boolean): Finding[] {

@@ -69,8 +69,7 @@ function namesOf(nodes: readonly ReplicaLocation[]): string {
 export function findSplitBrains({ split = [] }: ClusterFacts): Finding[] {
   return Array.from(byBroker(split), ([broker, members]) => {
     const sides = Array.from(sidesOf(members), ([groupId, side]) => {
-      const hasLeader = side.some((node) => latestOf(node)?.or('raftRole', undefined) === 'leader')
-      return `${namesOf(side)} with the group id ${groupId}${hasLeader ? ' and a leader' : ''}`
+      return `${namesOf(side)} with the group id ${groupId}${hasLeader(side) ? ' and a leader' : ''}`
     })
     return {
       kind: 'splitBrain',
@@ -79,6 +78,18 @@ export function findSplitBrains({ split = [] }: ClusterFacts): Finding[] {
         'stop all replicas of one side now, normally the one that a restore or a forced new group was to replace, and keep them stopped. Keep their stores: the logs cannot be merged. See docs/operate/disaster-recovery.md#split-brain',
     }
   })
+}
+
+/** Only these split brains leave open which side a change would reach. The other side may be lost. */
+export function findRivalLeaders(facts: ClusterFacts): Finding[] {
+  const split = [...byBroker(facts.split ?? []).values()].filter(
+    (members) => [...sidesOf(members).values()].filter(hasLeader).length > 1,
+  )
+  return findSplitBrains({ ...facts, split: split.flat() })
+}
+
+function hasLeader(side: readonly NodeFacts[]): boolean {
+  return side.some((node) => latestOf(node)?.or('raftRole', undefined) === 'leader')
 }
 
 export function findFencedReplicas(facts: ClusterFacts): Finding[] {

@@ -12,9 +12,9 @@ import type { TextSink, View } from '../client/view.ts'
 import { requireChecks } from '../doctor/preconditions.ts'
 import { findSplitBrains } from '../doctor/succession-findings.ts'
 import type { BrokerGroupControl } from '../queries/broker-group-control.ts'
+import { retryCheck } from '../scaling/patience.ts'
 import { asAdminError } from '../upgrade/failures.ts'
 import { membershipView } from './membership-view.ts'
-import { retryCheck } from './patience.ts'
 import { runSteps, stepToAdd, stepToStandby } from './steps.ts'
 import {
   type BrokerGroup,

@@ -19,8 +19,8 @@ import { AdminError } from '../client/errors.ts'
 import { sizeText } from '../client/text.ts'
 import type { TextSink } from '../client/view.ts'
 import type { BrokerGroupControl } from '../queries/broker-group-control.ts'
+import { PATIENCE_MS } from '../scaling/patience.ts'
 import { reporter } from '../scaling/progress.ts'
-import { PATIENCE_MS } from './patience.ts'
 import { isIn, type Site } from './survey.ts'
 
 /** A leadership transfer must pass on the rest within an election timeout. */

@@ -17,8 +17,8 @@ import { failedChecks, requireChecks } from '../doctor/preconditions.ts'
 import { findUnfitSite } from '../doctor/standby-findings.ts'
 import { findSplitBrains } from '../doctor/succession-findings.ts'
 import type { BrokerGroupControl } from '../queries/broker-group-control.ts'
+import { retryCheck } from '../scaling/patience.ts'
 import { membershipView } from './membership-view.ts'
-import { retryCheck } from './patience.ts'
 import { type Output, runSteps, stepBack, stepOfSwitchover } from './steps.ts'
 import {
   type BrokerGroup,

@@ -2,7 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { factOf } from '../client/fact.ts'
 import type { TextSink } from '../client/view.ts'
-import { reporter } from '../scaling/progress.ts'
+import { reporter } from './progress.ts'
 
 /** Longer than an election and a reconnection take. */
 export const PATIENCE_MS = 20_000
