@@ -19,12 +19,20 @@ export function remoteReplicas(
       throw new LedgerError('CLOSED', `the replica ${id} failed: ${messageOf(cause)}`, { cause })
     }
   }
-  const askAll = (action: string, argument: object): Promise<Table[]> =>
-    Promise.all(Object.keys(replicas).map((id) => ask(id, action, argument)))
+  const ids = Object.keys(replicas)
   return {
     addresses: Object.values(replicas),
-    catchUp: async (endPosition) =>
-      (await askAll('catchUp', { endPosition })).every((one) => one.isCaughtUp === true),
-    confirm: async (confirmation) => void (await askAll('confirm', confirmation)),
+    async catchUp(endPosition) {
+      const responses = await Promise.all(ids.map((id) => ask(id, 'catchUp', { endPosition })))
+      return ids.filter((_, at) => responses[at]?.isCaughtUp !== true)
+    },
+    async confirm(confirmation, awaitedIds) {
+      const confirmAt = async (id: string): Promise<void> => {
+        awaitedIds.add(id)
+        await ask(id, 'confirm', confirmation)
+        awaitedIds.delete(id)
+      }
+      await Promise.all(ids.map(confirmAt))
+    },
   }
 }

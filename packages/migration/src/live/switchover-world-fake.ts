@@ -440,7 +440,7 @@ export class SwitchoverWorld {
         addresses: this.#replicas.map(({ address }) => address),
         catchUp: () =>
           Promise.all(this.#replicas.map((to) => this.#call(replica, to, () => true))).then(
-            () => true,
+            () => [],
           ),
         confirm: async (confirmation) => void (await this.#confirm(replica, confirmation)),
       },

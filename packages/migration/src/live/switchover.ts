@@ -51,9 +51,10 @@ export interface Relay {
 export interface Replicas {
   /** The addresses of their relays. */
   readonly addresses: readonly string[]
-  /** Whether all reach this end of the master's log soon. @throws LedgerError if one cannot */
-  catchUp(endPosition: number): Promise<boolean>
-  confirm(confirmation: Confirmation): Promise<void>
+  /** The ids of those that do not reach this end of the master's log soon. @throws LedgerError if one cannot */
+  catchUp(endPosition: number): Promise<string[]>
+  /** `awaitedIds` has the ids of those that have not confirmed yet. */
+  confirm(confirmation: Confirmation, awaitedIds: Set<string>): Promise<void>
 }
 
 export interface SwitchoverDependencies {
@@ -119,6 +120,11 @@ class Run {
       return change
     })
   }
+}
+
+function heldTooLong({ holdLimitMs }: SwitchOptions, awaitedIds: ReadonlySet<string>): string {
+  const waiting = awaitedIds.size === 0 ? '' : `, waiting for ${[...awaitedIds].join(' and ')}`
+  return `requests were held for ${holdLimitMs} ms without a seal${waiting}`
 }
 
 export class Switchover {
@@ -311,17 +317,19 @@ export class Switchover {
       if (tunedMs === undefined && waitedMs >= waitMs - TUNING_MS) {
         tunedMs = (await run.doChange(() => old.tune(attempt))) + timers.nowMs()
       }
-      const isReady = (await this.#checkAll(run)) && timers.nowMs() >= (tunedMs ?? 0)
+      const behindIds = await this.#checkAll(run)
+      const isReady = behindIds.length === 0 && timers.nowMs() >= (tunedMs ?? 0)
       const isOverdue = waitedMs >= 2 * waitMs + ROUND_MS
       if (waitedMs >= waitMs && isReady && (isOverdue || !relay.lacksHeartbeats)) return
       if (isOverdue && waitedMs >= 10 * ROUND_MS + TUNING_MS) {
-        throw new LedgerError('BUSY', 'a replica does not keep up with the old master')
+        const which = behindIds.join(' and ') || 'a replica'
+        throw new LedgerError('BUSY', `the copy of ${which} does not keep up with the old master`)
       }
     }
   }
 
-  /** Also renews the registration. True if all replicas have caught up. */
-  async #checkAll(run: Run): Promise<boolean> {
+  /** Also renews the registration. Returns the replicas that have not caught up. */
+  async #checkAll(run: Run): Promise<string[]> {
     const { routes, relay } = this.#dependencies
     await run.do(() => routes.expectRelay())
     await run.do(() => routes.readTopics(run.master))
@@ -333,7 +341,7 @@ export class Switchover {
     return await this.#catchUp(run)
   }
 
-  async #catchUp(run: Run): Promise<boolean> {
+  async #catchUp(run: Run): Promise<string[]> {
     const { old, replicas } = this.#dependencies
     const { maxPosition } = await run.do(() => old.expectMaster(run.attempt, 'writable'))
     return await run.do(() => replicas.catchUp(maxPosition))
@@ -351,8 +359,8 @@ export class Switchover {
     run.step = 'switching'
     log('live migration: holding requests')
     this.heldSinceMs = timers.nowMs()
-    const late = `requests were held for ${options.holdLimitMs} ms without a seal`
-    void timers.after(options.holdLimitMs).then(() => run.cancel(late))
+    const awaitedIds = new Set<string>()
+    void timers.after(options.holdLimitMs).then(() => run.cancel(heldTooLong(options, awaitedIds)))
     await run.do(() => relay.hold())
     const direct = senders.findDirect()
     if (direct !== undefined) {
@@ -376,7 +384,7 @@ export class Switchover {
     const end = { term, attempt: attempt.number, master: master.address, endPosition }
     await run.do(() =>
       Promise.all([
-        replicas.confirm({ ...end, bootedAt: attempt.bootedAt }),
+        replicas.confirm({ ...end, bootedAt: attempt.bootedAt }, awaitedIds),
         journal.stage(term, records, expired),
       ]),
     )
