@@ -45,6 +45,8 @@ export function describeConflicts(
 ): string[] {
   const all = [...running, ...added]
   return added.flatMap((place, index) => {
+    if (running.some(({ file }) => file === place.file))
+      return `the broker group of ${place.file} already runs in this process`
     const before = all.slice(0, running.length + index)
     return before.flatMap((other) => conflictsBetween(other, place))
   })

@@ -1,5 +1,8 @@
 /** The name servers of a run. A restart loses their routes, but not their KV configuration. */
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import type { Credentials } from '@ringledger/protocol'
+import { loadNameServerConfig } from '../../../packages/config/src/name-server-config.ts'
 import { runNameServer } from '../../../packages/name-server/src/index.ts'
 import { KvConfig } from '../../../packages/name-server/src/kv.ts'
 import { Host, Thread } from './event-loop.ts'
@@ -11,6 +14,8 @@ interface Server {
   /** Stands in for its file. */
   kv: KvConfig
   users?: readonly Credentials[] | undefined
+  /** Its namesrv.conf. Without one, it starts with the same settings every time. */
+  configFile?: string
 }
 
 export class NameServers {
@@ -25,6 +30,14 @@ export class NameServers {
       const thread = new Thread(new Host(address.split(':')[0] as string))
       return { thread, kv: KvConfig.open(undefined) }
     })
+  }
+
+  /** Before `start`: gives each a real namesrv.conf, which keeps its changed settings. */
+  attachConfigFiles(directory: string): void {
+    for (const server of this.#servers) {
+      server.configFile = join(directory, `${server.thread.host.address}-namesrv.conf`)
+      writeFileSync(server.configFile, 'orderMessageEnable=true\n')
+    }
   }
 
   start(): void {
@@ -65,7 +78,11 @@ export class NameServers {
     loop.spawn(server.thread, () => {
       const { open } = KvConfig
       KvConfig.open = () => server.kv
-      const started = runNameServer({ settings: { orderMessageEnable: true }, users: server.users })
+      const { users, configFile } = server
+      const { settings } = configFile
+        ? loadNameServerConfig(configFile).options
+        : { settings: { orderMessageEnable: true } }
+      const started = runNameServer({ settings, users, configStorePath: configFile })
       KvConfig.open = open
       return started
     })

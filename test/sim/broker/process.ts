@@ -17,7 +17,10 @@ import { BrokerNameCheck } from '../../../packages/broker/src/process/broker-nam
 import { ReaderThread } from '../../../packages/broker/src/reader/reader-thread.ts'
 import { BrokerThread } from '../../../packages/broker/src/service/broker-thread.ts'
 import type { NodeSettings } from '../../../packages/broker/src/settings/node-settings.ts'
-import type { Promotion } from '../../../packages/broker/src/shared/broker-group-changes.ts'
+import type {
+  ChangeBrokerGroups,
+  Promotion,
+} from '../../../packages/broker/src/shared/broker-group-changes.ts'
 import { isRepairReport } from '../../../packages/broker/src/shared/entry-repairs.ts'
 import { startPulse } from '../../../packages/broker/src/shared/pulses.ts'
 import type {
@@ -74,6 +77,7 @@ export interface ProcessHost {
   guard(run: () => void): void
   onHalted(reason: string): void
   readonly onRemoval?: () => Promise<void>
+  readonly onAddition?: ChangeBrokerGroups
   onLog(level: string, line: string): void
   /** Only a replica of a site has these. */
   onSuperseded?(claim: Succession): void
@@ -426,6 +430,12 @@ export class SimProcess {
     if (note.kind === 'changeGroups' && note.change.kind === 'remove' && node.onRemoval) {
       this.#tell({ kind: 'groupsChanged', id: note.id, result: { code: ResponseCode.SUCCESS } })
       node.world.loop.spawn(this.threads.main, node.onRemoval)
+    }
+    if (note.kind === 'changeGroups' && note.change.kind === 'add' && node.onAddition) {
+      const { onAddition } = node
+      node.world.loop.spawn(this.threads.main, async () =>
+        this.#tell({ kind: 'groupsChanged', id: note.id, result: await onAddition(note.change) }),
+      )
     }
     if (note.kind === 'lookup') this.lookupCount++
     if (note.kind === 'serving') {

@@ -7,6 +7,7 @@ import type { SimNode } from '../broker/node.ts'
 import type { Scenario } from '../broker/settings.ts'
 import type { Broker } from '../model/cluster.ts'
 import type { Drill } from '../remedies/drill.ts'
+import type { Fault } from './faults.ts'
 
 export const BROKER_NAMES: readonly string[] = ['broker-a', 'broker-b']
 
@@ -33,6 +34,11 @@ export interface CommandCase {
   scenario?(drawn: Scenario): Partial<Scenario>
   /** It has several steps, and may reject a cluster with any fault. */
   readonly isProcedure?: boolean
+  /** A fault begins within one of these numbers of requests. By default it follows from the effects. */
+  readonly requestCounts?: readonly number[]
+  /** For servers beside the cluster: faults in place of those of the same name, and their service. */
+  readonly faults?: Readonly<Record<string, (drill: Drill) => Fault>>
+  serves?(): Promise<boolean>
   /** The error with which it may reject a repetition of the complete change. */
   readonly alreadyDone?: RegExp
   /** The broker group whose sends it is meant to stop. Only the others must continue to serve. */

@@ -12,8 +12,6 @@ const EXCLUDED: Readonly<Record<string, RegExp>> = {
   'connects to no server': /^(upgrade|store|context|completion)\b/,
   'acts as a client, so a repetition is a new message or notification':
     /^(sendMessage|checkMsgSendRT|clusterRT|triggerLiteDispatch)$/,
-  'is one request to a main thread, which is not simulated': /^addBroker$/,
-  "needs Apache's brokers: switchover.slow.test.ts simulates the faults": /^migrate$/,
 }
 
 test('every command of mqadmin that changes something has a case', () => {

@@ -13,6 +13,8 @@ export interface Fault {
   readonly names: readonly string[]
   /** Every broker group keeps a working leader, so only the faulty server may miss the change. */
   readonly spared?: string
+  /** The host of a replica that does not run. */
+  readonly stopped?: string
   end(): void
 }
 
@@ -40,6 +42,7 @@ function onReplicas(allRate: number, begin: (drill: Drill, node: SimNode) => () 
       text: `${nodes.map(({ name }) => name)} of ${broker.name}`,
       names: [...namesOf(broker), ...nodes.map(({ name }) => name)],
       spared: isFollower ? `${nodes[0].host.address}:` : undefined,
+      stopped: nodes[0].process ? undefined : `${nodes[0].host.address}:`,
       end() {
         for (const end of ends) end()
       },

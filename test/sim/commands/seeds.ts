@@ -7,12 +7,19 @@ import { withDrill } from '../remedies/drill.ts'
 import type { CommandCase } from './case.ts'
 import { CASES as MESSAGES } from './cases/messages.ts'
 import { CASES as METADATA } from './cases/metadata.ts'
+import { CASES as NEW_BROKERS } from './cases/new-brokers.ts'
 import { CASES as PROCEDURES } from './cases/procedures.ts'
 import { CASES as RECOVERY } from './cases/recovery.ts'
 import { FAULTS } from './faults.ts'
 import { KILL, Trial } from './trial.ts'
 
-export const CASES: readonly CommandCase[] = [...METADATA, ...MESSAGES, ...PROCEDURES, ...RECOVERY]
+export const CASES: readonly CommandCase[] = [
+  ...METADATA,
+  ...MESSAGES,
+  ...PROCEDURES,
+  ...RECOVERY,
+  ...NEW_BROKERS,
+]
 const FAULT_NAMES = [...Object.keys(FAULTS), KILL]
 export const ROUND_SEEDS: number = CASES.length * FAULT_NAMES.length
 

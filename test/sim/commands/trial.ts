@@ -43,7 +43,7 @@ export class Trial {
     const partCount = await this.#prepare()
     const words = this.#words()
     const strike = (): void => {
-      this.#fault = FAULTS[faultName](drill)
+      this.#fault = (this.#case.faults?.[faultName] ?? FAULTS[faultName])(drill)
       drill.cluster.say('fault', `${faultName}: ${this.#fault.text}`)
     }
     const wasServing = await this.#serves()
@@ -54,7 +54,8 @@ export class Trial {
     const mustServe = isMidway
       ? wasServing && !/replica|disk/.test(faultName)
       : await this.#serves()
-    const changeCount = this.#case.isProcedure ? pick(random, [3, 16]) : Math.max(1, partCount)
+    const { isProcedure, requestCounts = [3, 16] } = this.#case
+    const changeCount = isProcedure ? pick(random, requestCounts) : Math.max(1, partCount)
     let changesLeft = isMidway ? randomBetween(random, 0, changeCount) : -1
     const exit = await this.#invoke(words, () => {
       if (changesLeft-- !== 0) return false
@@ -121,11 +122,15 @@ export class Trial {
     if (outcome === 'killed') return
     check(!NO_CAUSE.test(output), 'the output has a false cause, or none')
     if (outcome === 'succeeded') {
-      // docs/operate/doctor.md: "The warning goes to stderr, and does not change the exit code."
+      // docs/operate/doctor.md, of a broker group that is down: "The warning goes to stderr, and
+      // does not change the exit code." mqadmin.md: "Change a setting of running brokers".
       const warnings =
         output.match(/^(warning: |skipped: |Run this command again).*/gm)?.join() ?? ''
       for (const part of left)
         check(isNamed(part, warnings), `it leaves out ${part.names[0]} silently`)
+      const [, skipped] = / at (\S+:)\d+ is not registered/.exec(warnings) ?? []
+      const isStopped = fault?.stopped === skipped
+      check(skipped === undefined || isStopped, `it leaves out ${skipped}, which runs`)
     } else {
       check(fault !== undefined, `it has ${outcome} without a fault`)
       check(isNamed(fault, output), `it has ${outcome}, and does not name ${fault.text}`)
@@ -210,6 +215,7 @@ export class Trial {
 
   /** Whether a producer that follows the route gets its message acknowledged. */
   async #serves(): Promise<boolean> {
+    if (this.#case.serves !== undefined) return await this.#case.serves()
     const { cluster, producer } = this.#drill
     for (const broker of cluster.brokers.filter(({ leader }) => leader)) {
       if (broker.name === this.#case.closes) continue

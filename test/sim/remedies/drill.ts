@@ -103,6 +103,7 @@ export class Drill {
     this.producer = new Producer(cluster)
     this.consumer = this.addConsumer(GROUP)
     for (const replica of cluster.brokers.flatMap(replicasOf)) attachConfigFile(replica, directory)
+    cluster.nameServers.attachConfigFiles(directory)
   }
 
   get leader(): SimNode {

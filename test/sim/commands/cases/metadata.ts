@@ -152,8 +152,6 @@ export const CASES: readonly CommandCase[] = [
   },
   {
     line: 'updateNamesrvConfig -k orderMessageEnable -v false',
-    // Simulated name servers have no configuration file.
-    isVolatile: true,
     effects: [
       onNameServers(RequestCode.GET_NAMESRV_CONFIG, {}, (text) =>
         text.includes('orderMessageEnable=false'),
@@ -172,6 +170,8 @@ export const CASES: readonly CommandCase[] = [
   },
   {
     line: 'wipeWritePerm -b broker-b',
+    // docs/reference/mqadmin.md: "Make a broker group read-only in the routes". Its example closes
+    // RaftNode00, the only broker group of the quick start, so the last one may be closed too.
     closes: 'broker-b',
     // docs/reference/remoting.md: "It ends with `addWritePerm`, a new leader or a restart of the
     // name server"
