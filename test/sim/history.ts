@@ -2,8 +2,8 @@
  * What must hold over a whole run, whatever happens to the nodes. Keeps the committed log as it was
  * first seen committed anywhere, and compares every node with it. Checked: what is committed is in
  * the files of a majority; every node that commits, leads or starts agrees with it; what a node
- * showed to readers from its files is there after its restart; a term has one leader, and a term and
- * index one entry; a read misses nothing that was acknowledged before it began.
+ * showed to readers from its files is there after its restart; a term has one leader, and a term
+ * and index one entry; a read misses nothing that was acknowledged before it began.
  */
 import { type DiskRecord, hasSynced } from './disk-record.ts'
 import { ensure } from './failure.ts'

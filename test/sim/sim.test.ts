@@ -42,7 +42,7 @@ test('the same seed gives the same run in another process', async () => {
 
 test('a failure names its seed and the command that repeats it exactly', async () => {
   const mutated = ['--mutate', 'no-check-quorum', '--ticks', '10000']
-  const many = [RUN, '--seeds', '3', '--jobs', '1', ...mutated]
+  const many = [RUN, '--seeds', '5', '--jobs', '1', ...mutated]
   const failed = await run(process.execPath, many).catch((error) => error)
   assert.equal(failed.code, 1)
   const [, seed, tick] = /FAILED seed (\d+) at tick (\d+): /.exec(failed.stdout) ?? []

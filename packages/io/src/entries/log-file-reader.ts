@@ -259,8 +259,8 @@ export class LogFileReader {
   }
 
   /**
-   * {@link range} and {@link readEntriesPastCache} in one read, without the blocking lookups of
-   * the range: it ends at the last whole entry of the bytes that were read. `limit` must be durable.
+   * {@link range} and {@link readEntriesPastCache} in one read, without blocking lookups: the
+   * range ends at the last whole entry of the bytes that were read. `limit` must be durable.
    * Undefined if the first entry has a corrupt header, or does not fit into `target`.
    */
   async readBatch(

@@ -142,8 +142,8 @@ export class UnsyncedEpisode {
     leader.stop(ending, Math.max(downMs, leader.slowSyncs ? STALL_MS : 0))
     this.#group.count('unsyncedCrashes')
     if (nodes.length > 1) return
-    // docs/concepts/delivery.md: "message loss is possible if a majority of the replicas fails at
-    // once", and "Consumers can see a message that is on no disk yet"
+    // docs/concepts/delivery.md: "A failure of a majority loses what was not synced yet"
+    // docs/concepts/delivery.md: "Consumers can see a message that is on no disk yet"
     this.#acknowledged = this.#acknowledged.filter(({ position }) => position < syncedEnd)
     loop.plan(loop.director, 0, () => history.forgetFrom(syncedEnd))
   }
