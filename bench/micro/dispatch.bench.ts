@@ -144,7 +144,6 @@ export const bench: MicroBench = {
       close: () => {
         alone.queues.close()
         whole.queues.close()
-        whole.index.close()
       },
     }
   },

@@ -21,8 +21,8 @@ export interface PlainLog {
   walk(): PlainWalk
   /** A line for the operator about a part without a message; '' when it was reported before. */
   describeGap(from: number, to: number, reason: string): string
-  /** Deletes the files that end at or below `position`, oldest first, durably. */
-  removeBelow(position: number): void
+  /** Forgets the files that end at or below `position`, and passes them to `remove`, oldest first. */
+  removeBelow(position: number, remove: (path: string) => void): void
   close(): void
 }
 

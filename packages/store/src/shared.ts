@@ -12,3 +12,4 @@ export {
 export { type FoundMessages, Pieces, Source } from './store/cache/pieces.ts'
 export type { OnRangeRead, RangeRead, RangeReader } from './store/cache/range-reader.ts'
 export { topicPrefixHash } from './store/index/key-hash.ts'
+export { allocateWriter, type WriterShared } from './store/writer/writer-memory.ts'

@@ -65,7 +65,7 @@ export const LIMITS: readonly Limit[] = [
   limit('service/retention/snapshot-writer.ts', 'SHARE', 2),
   // A part must fit into the smallest entry.
   limit('state/snapshot.ts', 'PART_CHARACTERS', KIB, 4 * KIB),
-  limit('store/queues/queue-storage.ts', 'DEFAULT_MAX_OPEN_FILES', 4, 256),
+  limit('store/writer/store-writer.ts', 'DEFAULT_MAX_OPEN_FILES', 4, 256),
   limit('store/dispatch/state-keeper.ts', 'STATE_SAVE_MS', 300, 2_000),
   limit('store/dispatch/state-keeper.ts', 'SAVE_SLICE_STEPS', 1, 10),
   limit('store/timers/waiting-timers.ts', 'SAVE_MS', 300, 2_000),
@@ -89,10 +89,10 @@ export const LIMITS: readonly Limit[] = [
   limit('store/queues/queue-readers.ts', 'NEAR_UNITS', 1),
   limit('store/log/recent-log.ts', 'MAX_EXTENT_BYTES', 4 * KIB),
   // At their shipped sizes, these buffers cost more garbage collection than all the rest.
-  limit('store/index/index-batch.ts', 'BATCH_ITEMS', 24, 1_024),
-  limit('store/index/index-batch.ts', 'CHAINS', 4, 256),
-  limit('store/index/index-appender.ts', 'MAX_PAGE_BYTES', 16 * KIB),
-  limit('store/index/index-appender.ts', 'ENTRIES_PER_STEP', 8, 1_024),
+  limit('store/writer/index-batch.ts', 'BATCH_ITEMS', 24, 1_024),
+  limit('store/writer/index-batch.ts', 'CHAINS', 4, 256),
+  limit('store/writer/index-appender.ts', 'MAX_PAGE_BYTES', 16 * KIB),
+  limit('store/writer/index-appender.ts', 'ENTRIES_PER_STEP', 8, 1_024),
   limit('store/index/index-recovery.ts', 'CHUNK_ENTRIES', 16, 1_024),
   limit('store/entries/log-walk.ts', 'WINDOW_BYTES', 2 * KIB, 64 * KIB),
 ]
@@ -123,6 +123,16 @@ export const POPS_LIMITS: readonly Limit[] = [
   limit('service/pop/pop-positions.ts', 'SWEEP_MS', 100, 30_000),
   limit('service/pop/record-order.ts', 'MIN_DROPPED', 2, 512),
 ]
+/** Drawn after those of pops. */
+export const WRITER_LIMITS: readonly Limit[] = [
+  limit('store/writer/store-files.ts', 'MAX_PENDING_BYTES', 32 * KIB, 16 * MIB, 16 * MIB),
+  limit('store/writer/store-files.ts', 'BATCH_BYTES', KIB, 128 * KIB),
+  limit('store/writer/writer-memory.ts', 'RING_BYTES', 4 * KIB, 256 * KIB),
+  limit('store/writer/writer-port.ts', 'CHUNK_BYTES', 100, KIB),
+  limit('store/writer/store-writer.ts', 'JOBS_PER_SYNC_STEP', 1, 64),
+  limit('store/writer/store-writer.ts', 'TEXT_PIECE_BYTES', 2 * KIB, MIB),
+  limit('store/queues/unit-buffer.ts', 'LARGEST_BUFFER_UNITS', 16, 256),
+]
 /** Only the sequences of the model draw these. */
 export const MODEL_LIMITS: readonly Limit[] = [
   limit('service/groups/recent-readers.ts', 'SWITCHED_AFTER_MS', SWITCHED_AFTER_MS),
@@ -147,6 +157,7 @@ const OPTIONAL_LIMITS = [
   ...HISTORY_LIMITS,
   ...MODEL_LIMITS,
   ...POPS_LIMITS,
+  ...WRITER_LIMITS,
 ]
 
 /**

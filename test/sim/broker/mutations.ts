@@ -403,9 +403,9 @@ const IN_STORE_AND_LEADERSHIP: readonly BrokerMutation[] = [
   bug(
     'index-not-synced',
     'the checkpoint counts index entries as synced that are not',
-    'store/dispatch/write-back.ts',
-    'queues.syncStep() || index.syncStep()',
-    'queues.syncStep()',
+    'store/writer/store-writer.ts',
+    'this.#files.noteUnsynced(job.path, job.first === 1 ? 1 : 0)',
+    'undefined',
     (seed) =>
       POWER_LOSSES(seed) &&
       seed.faults.lostFiles + seed.faults.unitRot + seed.faults.indexRot === 0,

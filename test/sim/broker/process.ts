@@ -39,7 +39,7 @@ import { startTier } from './backup/tier.ts'
 import { SimBell } from './bell.ts'
 import type { ReplicaEnvironment } from './environment.ts'
 import { type Host, Thread } from './event-loop.ts'
-import { chargeSyncs, type SlowSyncs, withholdAfterSyncs } from './gray/slow-syncs.ts'
+import type { SlowSyncs } from './gray/slow-syncs.ts'
 import { QueueReader, type Unit } from './history.ts'
 import { EAGER_QUEUES, SHIPPED_WINDOW, WINDOW } from './limits.ts'
 import { hubOf, startIo } from './log-threads.ts'
@@ -47,6 +47,7 @@ import { OlderLeader } from './older-replicas.ts'
 import { disturbPops, overwriteDeliveries } from './overwritten-deliveries.ts'
 import { readerDisk } from './reader-disk.ts'
 import { Registration } from './registration.ts'
+import { startWriter } from './writer.ts'
 
 /** A broken invariant of a table lasts, so checking every round would only slow a seed down. */
 const ROUNDS_PER_CHECK = 16
@@ -85,7 +86,7 @@ export interface ProcessHost {
 }
 
 export class SimProcess {
-  readonly threads: Readonly<Record<'main' | 'io' | 'broker' | 'core', Thread>>
+  readonly threads: Readonly<Record<'main' | 'io' | 'broker' | 'core' | 'writer', Thread>>
   readonly allThreads: Thread[] = []
   registration: Registration | undefined
   log: LogStore | undefined
@@ -117,15 +118,22 @@ export class SimProcess {
     this.#shared = allocateShared(node.settings)
     this.#clock = node.world.loop.clockOf(node.host)
     const thread = (): Thread => this.#newThread()
-    this.threads = { main: thread(), io: thread(), broker: thread(), core: thread() }
+    this.threads = {
+      main: thread(),
+      io: thread(),
+      broker: thread(),
+      core: thread(),
+      writer: thread(),
+    }
     node.world.loop.spawn(this.threads.main, () => this.#start())
   }
 
   end(): void {
     const { sleepers } = this.#node.world.loop
-    const { ioPort, brokerBell, coreBell, networkWorkers, reader } = this.#shared
+    const { ioPort, brokerBell, coreBell, networkWorkers, reader, writer } = this.#shared
     for (const thread of this.allThreads) thread.isDead = true
-    for (const bell of [ioPort.doorbell, brokerBell, coreBell, reader.bell]) sleepers.delete(bell)
+    for (const bell of [ioPort.doorbell, brokerBell, coreBell, reader.bell, writer.bell])
+      sleepers.delete(bell)
     for (const { bell } of networkWorkers) sleepers.delete(bell)
   }
 
@@ -151,8 +159,8 @@ export class SimProcess {
   }
 
   /**
-   * Stalls the broker thread in its next duty that has work: after it has synced its files, and
-   * before it publishes what it has decided.
+   * Stalls the broker thread in its next duty that has work: after it has decided something, and
+   * before it publishes that.
    */
   stallInDuty(stallMs: number): void {
     const { port, store } = this.broker as BrokerThread
@@ -331,8 +339,8 @@ export class SimProcess {
       this.#restOfDuty = undefined
       rest?.()
       if (broker.takeCommand()) {
-        broker.close()
-        this.#isBrokerClosed = this.threads.broker.isDead = true
+        if (!broker.close()) return
+        this.#isBrokerClosed = this.threads.broker.isDead = this.threads.writer.isDead = true
         return
       }
       narrowWindow()
@@ -350,20 +358,23 @@ export class SimProcess {
     })
   }
 
-  /** The broker thread may read the log, the queues and the index only for a declared reason. */
+  /**
+   * The broker thread may read the log, the queues and the index only for a declared reason. It
+   * changes files only to check a queue that the start has left unopened.
+   */
   #stepWithoutBlocking(broker: BrokerThread): void {
-    const { disk, name, world, slowSyncs } = this.#node
+    const { disk, name, world } = this.#node
     let undeclared: string | undefined
     disk.trace = (operation, path) => {
-      if (operation !== 'read' || !BULK_FILES.test(path)) return
       const reason = broker.store.reads.blockingReason
+      const isChange = operation !== 'read' && operation !== 'open'
+      if (isChange && reason !== 'start') undeclared ??= `${operation} of ${path}\n${callers()}`
+      if (operation !== 'read' || !BULK_FILES.test(path)) return
       if (reason === undefined) undeclared ??= `${path}\n${callers()}`
       if (reason === 'oversized') world.count('oversizedReads')
     }
-    const slowStep = (): void => withholdAfterSyncs(world.loop, broker.port, () => broker.step())
     try {
-      if (slowSyncs?.includesStore) chargeSyncs(world.loop, disk, slowSyncs, slowStep)
-      else broker.step()
+      broker.step()
     } finally {
       disk.trace = () => {}
     }
@@ -387,6 +398,12 @@ export class SimProcess {
       new ReaderThread(this.#shared.reader, disk)
       startPulse(this.#shared.pulses, 'reader')
     })
+  }
+
+  #startWriter(): void {
+    const thread = this.threads.writer
+    const data = { ...this.#shared, rootDirectory: this.#settings.storePathRootDir }
+    this.#node.world.loop.plan(thread, SLOT_MS, () => startWriter(this.#node, data, thread))
   }
 
   /**
@@ -417,6 +434,7 @@ export class SimProcess {
     if (note.kind === 'role' && note.leaderId !== '') this.#nameCheck?.close()
     if (note.kind === 'offsetsFlushed') this.#areOffsetsFlushed = true
     if (note.kind === 'startReader') this.#startReader()
+    if (note.kind === 'startWriter') this.#startWriter()
     if (note.kind === 'backup' || note.kind === 'history' || note.kind === 'lookup')
       this.#tellTier?.(note)
     if (note.kind === 'probeBucket' || note.kind === 'findEntry') this.#tellTier?.(note)

@@ -27,6 +27,7 @@ import {
   POPS_LIMITS,
   RING_RESERVE,
   SCRUB_REST,
+  WRITER_LIMITS,
 } from './limits.ts'
 import { FIRST_NAMES_SEED, fileSystemsOf } from './names/scenario.ts'
 import {
@@ -191,6 +192,7 @@ export interface Scenario {
   /** Of the consumer groups' flow control; 0: none. */
   readonly coldThresholdBytes: number
   readonly flushMs: number
+  readonly flushBytes: number
   readonly syncMs: number
   readonly backup: BackupScenario | undefined
   /** Undefined: no topic has a history. */
@@ -250,7 +252,7 @@ export function groupScenariosOf(seed: number): Scenario[] {
   const first = drawScenario(seed, 0)
   const all = Array.from({ length: first.groups }, (_, group) => drawScenario(seed, group))
   // One thread runs all broker groups, and they share their users.
-  const { usesWebAssembly, flushMs, syncMs, hasUsers } = first
+  const { usesWebAssembly, flushMs, flushBytes, syncMs, hasUsers } = first
   const rots = all.some(({ faults }) => faults.unitRot > 0)
   const hasHistory = seed % (2 * FIRST_BACKUP_SEED) >= FIRST_HISTORY_SEED
   const random = seededRandom(Math.imul(seed, 0x165667b1) ^ 0x71e2ed)
@@ -260,11 +262,13 @@ export function groupScenariosOf(seed: number): Scenario[] {
   const limits = {
     ...first.limits,
     ...drawLimits(popsRandom, POPS_LIMITS),
+    ...drawLimits(popsRandom, WRITER_LIMITS),
     ...(rots && { [SCRUB_REST]: 3_000 }),
     ...(hasHistory && drawLimits(random, HISTORY_LIMITS)),
   }
   const { workloads, busyGroups } = drawClients(seed, first.groups)
-  const common = { usesWebAssembly, flushMs, syncMs, hasUsers, limits, workloads, olderReplicas }
+  const intervals = { flushMs, flushBytes, syncMs }
+  const common = { usesWebAssembly, ...intervals, hasUsers, limits, workloads, olderReplicas }
   return all.map((own) => {
     const hasOwnClients = !own.scales && busyGroups.includes(own.group)
     const scenario = { ...own, ...common, hasOwnClients, tiering: undefined }
@@ -513,6 +517,7 @@ function drawScenario(
     maxDelaySlots: pick(random, [0, 1, 2]),
     directBlockBytes: pick(random, [0, 0, 512, 4096]),
     flushMs: pick(random, [200, 1_000]),
+    flushBytes: [0, 0, 8_192, 2 ** 26][seed % 4] as number,
     syncMs: pick(random, [700, 2_000]),
     broker: hasStraggler ? { ...broker, mappedFileSizeCommitLog: 16 * KIB } : broker,
     limits: drawLimits(random),

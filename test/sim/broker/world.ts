@@ -52,6 +52,7 @@ export class World implements Shared {
     for (const scenario of scenarios) print?.(JSON.stringify(scenario))
     process.env.RINGLEDGER_WASM = this.scenario.usesWebAssembly ? 'on' : 'off'
     DEFAULT_INTERVALS.flushMs = this.scenario.flushMs
+    DEFAULT_INTERVALS.flushBytes = this.scenario.flushBytes
     DEFAULT_INTERVALS.syncMs = this.scenario.syncMs
     this.loop = new EventLoop(scheduler, this.random)
     this.loop.uptimeMs = this.scenario.age.uptimeMs

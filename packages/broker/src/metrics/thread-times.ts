@@ -12,7 +12,7 @@ const USER_TICKS = 11
 const SYSTEM_TICKS = 12
 
 /** Matches per-broker threads, and the broker's number, which the first broker omits. */
-const OWN_THREAD = /^(core|io|broker|reader|tier|network-\d+)(?: (\d+))?$/
+const OWN_THREAD = /^(core|io|broker|reader|writer|tier|network-\d+)(?: (\d+))?$/
 
 /** `place`: 1 for the first broker of a process. The kernel keeps 15 characters. */
 export function threadName(name: string, brokerNumber: number): string {

@@ -3,6 +3,7 @@
 import { SPREADS_CONNECTIONS } from '@ringledger/base/internal'
 import { allocateLedgerShared } from '@ringledger/engine/memory'
 import { PlainIoWords } from '@ringledger/plain-log'
+import { allocateWriter } from '@ringledger/store/shared'
 import { Doorbell, Histogram, SpscRing } from 'sharedarraybuffer-ringbuffer'
 import { SEND_TIME_BOUNDS_MS } from '../metrics/bounds.ts'
 import { allocateCoreCounters, allocateRejections } from '../metrics/core-counters.ts'
@@ -26,6 +27,7 @@ export function allocateShared(settings: NodeSettings): BrokerShared {
     ...allocateLedgerShared(ledgerSettingsOf(settings)),
     brokerBell,
     reader: allocateReader(settings.readCacheSizeBytes, brokerBell),
+    writer: allocateWriter(brokerBell),
     clientMemory: allocateClientMemory(settings.clientMemorySizeBytes),
     coreToBroker: SpscRing.allocate(workers === 0 ? requestRingBytes(settings) : PORT_RING_BYTES),
     brokerToCore: SpscRing.allocate(PORT_RING_BYTES),

@@ -102,7 +102,8 @@ export class BrokerProcess implements RunningBroker {
   #broker: Worker | undefined
   #io: Worker | undefined
   #tier: Worker | undefined
-  #reader: Promise<Worker | undefined> | undefined
+  /** The reader and the writer, once the broker thread has asked for them. */
+  readonly #diskThreads: Promise<Worker | undefined>[] = []
   #onServing: () => void = () => {}
   #onFailed: (error: Error) => void = () => {}
   #onTransferred: (() => void) | undefined
@@ -556,7 +557,10 @@ export class BrokerProcess implements RunningBroker {
         this.#tier?.postMessage(note)
         break
       case 'startReader':
-        this.#reader = this.#startReader(shared)
+        this.#startReader(shared)
+        break
+      case 'startWriter':
+        this.#startWriter(shared)
         break
       case 'ready':
       case 'closed':
@@ -564,19 +568,22 @@ export class BrokerProcess implements RunningBroker {
     }
   }
 
-  async #startReader({ reader, pulses }: BrokerShared): Promise<Worker | undefined> {
-    try {
-      return await this.#threads.start({
-        name: 'reader',
-        entry: workerUrl('../reader/reader.worker.ts', import.meta.url),
-        data: { reader, pulses },
-        until: 'ready',
-        onNote: () => {},
-      })
-    } catch (error) {
-      this.#threads.fail(`the reader thread did not start: ${(error as Error).message}`)
-      return undefined
-    }
+  #startReader({ reader, pulses }: BrokerShared): void {
+    const entry = workerUrl('../reader/reader.worker.ts', import.meta.url)
+    this.#startDiskThread('reader', entry, { reader, pulses })
+  }
+
+  #startWriter({ writer, pulses }: BrokerShared): void {
+    const entry = workerUrl('../writer/writer.worker.ts', import.meta.url)
+    const rootDirectory = this.#settings.storePathRootDir
+    this.#startDiskThread('writer', entry, { writer, pulses, rootDirectory })
+  }
+
+  #startDiskThread(name: string, entry: URL, data: unknown): void {
+    const started = this.#threads.start({ name, entry, data, until: 'ready', onNote: () => {} })
+    const onError = (error: Error): undefined =>
+      void this.#threads.fail(`the ${name} thread did not start: ${error.message}`)
+    this.#diskThreads.push(started.catch(onError))
   }
 
   async #changeGroups(id: number, change: BrokerGroupChange): Promise<void> {
@@ -700,7 +707,7 @@ export class BrokerProcess implements RunningBroker {
     await this.#closeThread(this.#core)
     this.#stopRouting()
     await this.#closeThread(this.#broker)
-    await (await this.#reader)?.terminate()
+    for (const thread of this.#diskThreads) await (await thread)?.terminate()
     await this.#networkWorkers.end()
     await ioEnded
     const hasLed = this.#role === 'leader' || this.#deposedMs >= startMs

@@ -45,5 +45,5 @@ try {
   // While closing, a response may find a full ring that nobody empties any more.
   if (!thread.isClosing || !(error instanceof LedgerError) || error.code !== 'CLOSED') throw error
 }
-thread.close()
+while (!thread.close());
 mainPort.close()

@@ -6,7 +6,7 @@
 import type { WatchedOwner } from '@ringledger/engine/internal'
 
 /** The network threads have the last slots. */
-const THREADS = ['main', 'core', 'broker', 'reader', 'tier', 'network'] as const
+const THREADS = ['main', 'core', 'broker', 'reader', 'writer', 'tier', 'network'] as const
 type ThreadName = (typeof THREADS)[number]
 
 /** Also the longest sleep of the broker thread. */

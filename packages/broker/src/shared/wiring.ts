@@ -10,6 +10,7 @@ import type { Recovered } from '@ringledger/io'
 import type { JournalCommand, JournalNote } from '@ringledger/migration/journal-messages'
 import type { GroupRouting } from '@ringledger/network'
 import type { LegacyLog, PlainIoShared, PlainRecovered } from '@ringledger/plain-log'
+import type { WriterShared } from '@ringledger/store/shared'
 import type {
   BackupStatus,
   EntrySearch,
@@ -60,6 +61,7 @@ export interface BrokerShared extends LedgerShared {
   /** Used only by a plain log. */
   readonly plainIo: PlainIoShared
   readonly reader: ReaderShared
+  readonly writer: WriterShared
   /** A `MemoryBudget`. */
   readonly clientMemory: SharedArrayBuffer
   /** See pulses.ts. */
@@ -81,6 +83,11 @@ export interface CoreWorkerData {
   readonly foundingVeto?: string
   /** See `BrokerWorkerData`. */
   readonly liveMigration?: SharedArrayBuffer | undefined
+}
+
+export interface WriterWorkerData extends Pick<BrokerShared, 'writer' | 'pulses'> {
+  /** storePathRootDir */
+  readonly rootDirectory: string
 }
 
 export interface BrokerWorkerData {
@@ -218,6 +225,7 @@ export type BrokerNote =
   | { kind: 'ready' }
   /** Sent once, when reads from disk are needed or likely. */
   | { kind: 'startReader' }
+  | { kind: 'startWriter' }
   | { kind: 'serving'; term: number; leader: boolean }
   /** The current startup work; '' when it is done. */
   | { kind: 'work'; text: string }

@@ -11,7 +11,7 @@ import { basename, dirname, join } from 'node:path'
 import { LedgerError } from '@ringledger/base'
 import type { Disk, NameRules } from './disk.ts'
 import { areExact, keyOfName, probeNameRules } from './name-rules.ts'
-import { readFile, replaceFile } from './whole-files.ts'
+import { readFile } from './whole-files.ts'
 
 /** No topic has a dot, except light queues, which have a prefix. */
 const HASHED = 'ringledger.hashed'
@@ -66,24 +66,29 @@ export class NamedDirectories {
     return this.#hashes.has(hash) ? join(this.#hashedParent, hash) : undefined
   }
 
-  /** Lets other names have the directory, unless it exists. */
+  /** Lets other names have the directory. The caller removes it before it creates another. */
   release(name: string): void {
     const path = this.isPlain ? undefined : this.find(name)
-    if (path === undefined || this.#disk.exists(path)) return
+    if (path === undefined) return
     if (dirname(path) === this.#hashedParent) this.#hashes.delete(basename(path))
     else this.#owners.delete(keyOfName(this.#rules, name) as string)
   }
 
-  /**
-   * Records the name in its directory, which must exist, if the path does not tell it. Returns the
-   * directories to sync so that it survives a power loss.
-   */
-  prepareSync(name: string): string[] {
+  /** The same for all names. */
+  releaseAll(): void {
+    this.#owners.clear()
+    this.#hashes.clear()
+  }
+
+  /** The file that must have the name as its content; undefined if the path tells the name. */
+  nameFileOf(name: string): string | undefined {
     const path = this.pathOf(name)
-    if (dirname(path) !== this.#hashedParent) return [path, this.#parent]
-    const file = join(path, NAME_FILE)
-    if (!this.#disk.exists(file)) replaceFile(this.#disk, file, Buffer.from(name))
-    return [path, this.#hashedParent, this.#parent]
+    return dirname(path) === this.#hashedParent ? join(path, NAME_FILE) : undefined
+  }
+
+  /** How many directories there are from that of the name up to the parent, including both. */
+  depthOf(name: string): number {
+    return this.isPlain || this.nameFileOf(name) === undefined ? 2 : 3
   }
 
   /**
@@ -121,14 +126,6 @@ export class NamedDirectories {
     return names
   }
 
-  /** Removes all directories. */
-  clear(): void {
-    this.#owners.clear()
-    this.#hashes.clear()
-    this.#disk.removeAll(this.#parent)
-    this.#disk.makeDirectory(this.#parent)
-  }
-
   #listPlain(): string[] {
     return this.#disk.listDirectories(this.#parent).filter((name) => name !== HASHED)
   }
@@ -163,7 +160,7 @@ export class NamedDirectories {
 
 /**
  * The directories of a stopped store by name, without a change of the disk. A hashed directory
- * counts from its first sync. @throws LedgerError CORRUPT
+ * counts once it has its name file. @throws LedgerError CORRUPT
  */
 export function readNamedDirectories(disk: Disk, parent: string): Map<string, string> {
   if (disk.stat(parent)?.isDirectory !== true) return new Map()

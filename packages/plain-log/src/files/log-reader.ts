@@ -1,10 +1,9 @@
 /**
- * Reads the files of a plain commit log, and deletes the oldest ones for retention. It never
+ * Reads the files of a plain commit log, and drops the oldest ones for retention. It never
  * writes. Invariant: nothing at or after the end of the log is read.
  */
-import { closeSync, openSync, readSync, rmSync } from 'node:fs'
-import { dirname } from 'node:path'
-import { onDisk, syncDirectory } from '@ringledger/base/internal'
+import { closeSync, openSync, readSync } from 'node:fs'
+import { onDisk } from '@ringledger/base/internal'
 import type { PlainLog, PlainLogFile, PlainWalk } from '../plain-log.ts'
 import { fileEnd, plainLogFiles } from './file-list.ts'
 import { MessageWalk } from './message-walk.ts'
@@ -31,6 +30,8 @@ export class PlainLogReader implements PlainLog {
   readonly #files: PlainLogFile[]
   /** Descriptors by path, in order of last use. */
   readonly #open = new Map<string, number>()
+  /** The files below it are dropped, but may still exist. */
+  #removedPosition = 0
 
   /** Files from `raftFirstPosition` on are left out. */
   constructor(files: readonly PlainLogFile[], raftFirstPosition: number, growing?: GrowingLog) {
@@ -106,16 +107,14 @@ export class PlainLogReader implements PlainLog {
   }
 
   /** Advance the log's first position first, so that no reader accesses the files being deleted. */
-  removeBelow(position: number): void {
+  removeBelow(position: number, remove: (path: string) => void): void {
     for (;;) {
       const oldest = this.#files[0]
       if (oldest === undefined || fileEnd(oldest) > position) return
       this.#files.shift()
+      this.#removedPosition = fileEnd(oldest)
       this.#close(oldest.path)
-      onDisk(`removal of ${oldest.path}`, () => {
-        rmSync(oldest.path)
-        syncDirectory(dirname(oldest.path))
-      })
+      remove(oldest.path)
     }
   }
 
@@ -138,7 +137,7 @@ export class PlainLogReader implements PlainLog {
   /** A growing log gets new files all the time. */
   #addNewFiles(last: PlainLogFile | undefined): void {
     if (this.#growing === undefined) return
-    const from = last === undefined ? 0 : fileEnd(last)
+    const from = last === undefined ? this.#removedPosition : fileEnd(last)
     for (const file of plainLogFiles(this.#growing.directories)) {
       const newest = this.#files.at(-1)
       // A listing can miss a file that is created meanwhile, and still show the next.

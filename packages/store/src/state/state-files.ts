@@ -60,20 +60,46 @@ type Steps = Generator<undefined, void>
 /** A file's JSON without its last brace, with at most one row of a table in each text. */
 type Texts = Iterable<string>
 
+/** Replaces files durably, in the order of the calls. */
+export interface TextWriter {
+  replace(path: string, pieces: Pieces, permissions?: number, onDone?: () => void): void
+}
+type Pieces = readonly [Uint8Array, ...Uint8Array[]]
+
+/** For tools. */
+function blockingWriter(disk: Disk): TextWriter {
+  return {
+    replace(path, pieces, permissions, onDone) {
+      for (const _ of replaceTextInSteps(disk, path, pieces, permissions));
+      onDone?.()
+    },
+  }
+}
+
 const NO_RECORDS = { term: 0, leaderAddress: '', snapshotPosition: 0, takenOver: false } as const
 
 export class StateFiles {
   readonly #disk: Disk
   readonly #directory: string
   readonly #log: EventLog
+  readonly #writer: TextWriter
+  /** What the writer has got. */
   #saved: Versions | undefined
+  #passedPosition = 0
+  #pendingSaves = 0
   #savedPosition = 0
   /** The loaded versions, until `ringledger-state.json` records them. */
   #unnoted: Versions | undefined
   #loadedHistory = false
 
   /** `directory`: `<storePathRootDir>/config` */
-  constructor(directory: string, log: EventLog = () => {}, disk: Disk = new NodeDisk()) {
+  constructor(
+    directory: string,
+    log: EventLog = () => {},
+    disk: Disk = new NodeDisk(),
+    writer: TextWriter = blockingWriter(disk),
+  ) {
+    this.#writer = writer
     this.#disk = disk
     this.#directory = directory
     this.#log = log
@@ -82,6 +108,11 @@ export class StateFiles {
   /** Records that end here or below need not be applied again after a restart. */
   get savedPosition(): number {
     return this.#savedPosition
+  }
+
+  /** The writer has not finished the last save. */
+  get isPending(): boolean {
+    return this.#pendingSaves > 0
   }
 
   /**
@@ -99,7 +130,7 @@ export class StateFiles {
     const recorded = ours === undefined ? undefined : versionsOf(ours)
     const isWhole = recorded !== undefined && isAtLeast(found, recorded)
     const appliedPosition = isWhole ? countOf(appliedPositionOf(ours)) : 0
-    this.#savedPosition = appliedPosition
+    this.#savedPosition = this.#passedPosition = appliedPosition
     if (filesAreAuthoritative) {
       return { ...found, ...NO_RECORDS, appliedPosition: isWhole ? appliedPosition : -1 }
     }
@@ -124,12 +155,12 @@ export class StateFiles {
     const saved = this.#saved
     return (
       saved !== undefined &&
-      state.appliedPosition === this.#savedPosition &&
+      state.appliedPosition === this.#passedPosition &&
       VERSION_NAMES.every((name) => saved[name] === state[name])
     )
   }
 
-  /** Writes what changed since the last call; true if anything did. Durable when it returns. */
+  /** Writes what changed since the last call; true if anything did. */
   save(state: ReplicatedState): boolean {
     if (this.isSaved(state)) return false
     for (const _ of this.saveInSteps(state));
@@ -176,9 +207,14 @@ export class StateFiles {
     const { openSnapshot, deletions = [] } = content
     const optional = { ...(openSnapshot && { openSnapshot }), ...(deletions[0] && { deletions }) }
     const note = { ...progress, ...optional, ...versions }
-    yield* this.#write(TABLES_NOTE, [opened(note)])
+    const pieces = yield* piecesOf([opened(note)])
+    this.#pendingSaves++
+    this.#writer.replace(join(this.#directory, TABLES_NOTE), pieces, undefined, () => {
+      this.#pendingSaves--
+      this.#savedPosition = appliedPosition
+    })
     this.#saved = versions
-    this.#savedPosition = appliedPosition
+    this.#passedPosition = appliedPosition
   }
 
   /** No file for a broker that never had a history, unless it replaces one from a lost log. */
@@ -198,18 +234,22 @@ export class StateFiles {
   }
 
   *#write(name: string, texts: Texts, permissions?: number): Steps {
-    const whole = new ChecksummedText()
-    let count = 0
-    for (const text of texts) {
-      whole.add(text)
-      if (++count % ROWS_PER_STEP === 0) yield
-    }
-    yield* replaceTextInSteps(this.#disk, join(this.#directory, name), whole.finish(), permissions)
+    this.#writer.replace(join(this.#directory, name), yield* piecesOf(texts), permissions)
   }
 
   #read(name: string): Fields | undefined {
     return readText(this.#disk, join(this.#directory, name), this.#log, parseTableFile)
   }
+}
+
+function* piecesOf(texts: Texts): Generator<undefined, Pieces> {
+  const whole = new ChecksummedText()
+  let count = 0
+  for (const text of texts) {
+    whole.add(text)
+    if (++count % ROWS_PER_STEP === 0) yield
+  }
+  return whole.finish()
 }
 
 /** Only Apache's files need the lenient parser, which has limits that our writer lacks. */

@@ -9,6 +9,7 @@ import { readQueueEnds } from '@ringledger/plain-log/state'
 import { ConsumeQueues } from './queues/consume-queues.ts'
 import { StoppedQueues } from './queues/stopped-queues.ts'
 import { assertSame, drain, inDirectory, openStore, World } from './store-world-fake.ts'
+import { StoreFiles } from './writer/store-files.ts'
 
 const ROOT = '/store'
 const QUEUES = `${ROOT}/consumequeue`
@@ -139,8 +140,14 @@ test('migration and rollback find every topic of a stopped store', () => {
 })
 
 test('a rollback rejects a disk on which Apache would confuse two topics', () => {
-  const options = { directory: QUEUES, disk: diskOf('macos'), fileBytes: 200, isForApache: true }
+  const options = {
+    directory: QUEUES,
+    files: new StoreFiles({ disk: diskOf('macos') }),
+    fileBytes: 200,
+    isForApache: true,
+  }
   const queues = new ConsumeQueues(options)
-  for (const topic of ['orders', 'Orders']) queues.append(topic, 0, 0, 0, 100, 0)
-  assert.throws(() => queues.sync(), /does not distinguish "[Oo]rders" from "[Oo]rders"; Apache/)
+  const append = (topic: string) => queues.append(topic, 0, 0, 0, 100, 0)
+  append('orders')
+  assert.throws(() => append('Orders'), /does not distinguish "[Oo]rders" from "[Oo]rders"; Apache/)
 })

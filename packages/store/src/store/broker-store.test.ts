@@ -15,7 +15,6 @@ import { MessageSysFlag, SystemTopic } from '@ringledger/protocol'
 import fc from 'fast-check'
 import { defaultTopicConfig } from '../state/configs.ts'
 import { encodeStateMessage, type StateRecord } from '../state/records.ts'
-import { CheckpointFile } from './dispatch/checkpoint-file.ts'
 import {
   assertSame,
   drain,
@@ -25,6 +24,7 @@ import {
   openStore,
   World,
 } from './store-world-fake.ts'
+import { CheckpointFile } from './writer/checkpoint-file.ts'
 
 const topicName = fc.constantFrom('A', 'B', '%RETRY%g', SystemTopic.SCHEDULE)
 const step = fc.oneof(

@@ -16,10 +16,8 @@ import type { StateRecord } from '../state/records.ts'
 import type { ReplicatedState } from '../state/replicated-state.ts'
 import { ColdReads } from './backlog/cold-reads.ts'
 import { ReadAhead } from './backlog/read-ahead.ts'
-import { cachedDisk } from './cache/cached-disk.ts'
 import { Reads } from './cache/reads.ts'
 import { ApacheMarks } from './dispatch/apache-marks.ts'
-import { CheckpointFile, type DispatchMark, readBootId } from './dispatch/checkpoint-file.ts'
 import type { DispatchListener } from './dispatch/dispatch-listener.ts'
 import { Dispatcher } from './dispatch/dispatcher.ts'
 import { StateKeeper } from './dispatch/state-keeper.ts'
@@ -39,14 +37,14 @@ import type { BrokerStoreOptions, ResolvedStoreOptions, StoreListener } from './
 import { type RecoveryResult, recoverStore } from './store-recovery.ts'
 import { oldestDelayedPosition, storedDelayLevels } from './timers/waiting-delays.ts'
 import { WaitingTimers } from './timers/waiting-timers.ts'
+import { CheckpointFile, type DispatchMark, readBootId } from './writer/checkpoint-file.ts'
+import { StoreFiles } from './writer/store-files.ts'
 
 const SPACE_RETRY_MS = 1000
 const PROGRESS_STEP_BYTES = 64 * 1024 * 1024
 const DEFAULT_DUTY_ENTRIES = 1024
 /** Opening a queue takes about 0.1 ms. */
 const DEFAULT_EAGER_QUEUES = 1000
-/** Ends a duty before a topic's deletion. Dispatch resumes at that record in the next one. */
-const DELETION_WAITS = new Error('the deletion of a topic waits for the next duty')
 
 export class BrokerStore {
   readonly queues: ConsumeQueues
@@ -67,7 +65,7 @@ export class BrokerStore {
   readonly #options: ResolvedStoreOptions
   readonly #listener: StoreListener
   readonly #keeper: StateKeeper
-  readonly #checkpoint: CheckpointFile
+  readonly #files: StoreFiles
   readonly #marks: ApacheMarks
   readonly #dispatcher: Dispatcher
   readonly #writeBack: WriteBack
@@ -81,9 +79,7 @@ export class BrokerStore {
   #stuck = false
   #waitsForRepair = false
   #lackedAtMs = 0
-  /** A full disk interrupted the deletion of this topic, so its files still exist. */
-  #halfDeleted: string | undefined
-  #hasDeletedInDuty = false
+  #isClosing = false
   /** Corruption prevented tables and timers from replaying the log up to this mark. */
   #unreplayed: DispatchMark | undefined
 
@@ -108,11 +104,13 @@ export class BrokerStore {
     this.#listener = listener
     this.#logStart = logFirstPosition
     disk.makeDirectory(rootDirectory)
-    this.#checkpoint = new CheckpointFile(join(rootDirectory, DISPATCH_NOTE), disk)
-    this.#marks = new ApacheMarks(disk, rootDirectory)
+    const checkpointPath = join(rootDirectory, DISPATCH_NOTE)
+    const storeFiles = new StoreFiles({ ...options, checkpointPath })
+    this.#files = storeFiles
+    this.#marks = new ApacheMarks(storeFiles, rootDirectory)
     this.seenKeys = work === undefined ? new LocalSeenKeys() : new SharedSeenKeys(work)
-    this.queues = new ConsumeQueues(queueOptions(options, log))
-    this.index = new KeyIndex(indexOptions(options, log))
+    this.queues = new ConsumeQueues(queueOptions(options, storeFiles, log))
+    this.index = new KeyIndex(indexOptions(options, storeFiles, log))
     this.reads = options.reads
     this.recentLog = new RecentLog(arena, options.recentLog, clock)
     this.reader = makeReader(options, this.recentLog)
@@ -121,7 +119,7 @@ export class BrokerStore {
       coldReadThresholdOf(this.state.groups.get(name)),
     )
     const { queues, index } = this
-    const recovered = this.#recover(bootId, log)
+    const recovered = this.#recover(checkpointPath, bootId, log)
     const { mark } = recovered
     this.rebuilding = recovered.rebuilt && logEndPosition > logFirstPosition
     this.#keeper = this.#makeKeeper(log)
@@ -131,16 +129,16 @@ export class BrokerStore {
     this.#dispatcher = this.#makeDispatcher(mark, log)
     const repair = new QueueRepair({ files, queues, delayLevelsMs, log })
     this.#repair = repair
-    this.timers = new WaitingTimers({ ...options, queues, reader: this.reader, repair, log })
+    const { reader } = this
+    this.timers = new WaitingTimers({ ...options, storeFiles, queues, reader, repair, log })
     // Only a running replica can have a corrupt entry repaired, so `duty` resumes the replay.
     orWhenCorrupt(undefined, () => this.#replayTo(mark))
     this.#writeBack = new WriteBack({
-      arena,
       clock,
+      files: storeFiles,
       queues,
       index,
       dispatcher: this.#dispatcher,
-      checkpoint: this.#checkpoint,
       marks: this.#marks,
       bootId,
       handedOver: mark,
@@ -155,6 +153,7 @@ export class BrokerStore {
     else this.#writeBack.flushAll()
     if (!this.#unreplayed) orWhenCorrupt(undefined, () => this.#keeper.takeSnapshot(mark.position))
     this.#reportAt = mark.position + PROGRESS_STEP_BYTES
+    storeFiles.moveTo(arena, options.writer)
   }
 
   /**
@@ -162,13 +161,13 @@ export class BrokerStore {
    * `CORRUPT` the thread must exit.
    */
   duty(maxEntries: number = DEFAULT_DUTY_ENTRIES): boolean {
+    this.#files.poll()
     return this.reads.blocking('dispatch', () => this.#dispatch(maxEntries))
   }
 
   #dispatch(maxEntries: number): boolean {
-    if (!this.#followLogStart() || this.#stuck) return false
+    if (!this.#followLogStart() || !this.mayDispatch) return false
     const before = this.#dispatcher.position
-    this.#hasDeletedInDuty = false
     try {
       if (this.#unreplayed !== undefined) {
         this.#replayTo(this.#unreplayed)
@@ -178,7 +177,6 @@ export class BrokerStore {
       if (!this.#dispatcher.duty(maxEntries)) return false
       this.#keeper.takeSnapshot(this.#dispatcher.position)
     } catch (error) {
-      if (error === DELETION_WAITS) return true
       if (!this.#followLogStart()) return false
       this.#waitForSpace(error)
       this.#stuck = true
@@ -195,8 +193,36 @@ export class BrokerStore {
 
   /** Dispatch is blocked by a full disk or a corrupt entry, until a `tick` succeeds. */
   get stuck(): boolean {
-    return this.#stuck
+    return this.#stuck || (this.#lacksSpace && this.#files.isFull)
   }
+
+  /** False while dispatch is stuck, or waits for the writer. */
+  get mayDispatch(): boolean {
+    return !this.#stuck && !this.#files.isFull
+  }
+
+  /** Sends new jobs to the writer. Call it at the end of every round. */
+  flushJobs(): void {
+    this.#files.flush()
+  }
+
+  /** The next round has results of the writer to take, or jobs to send. */
+  get hasWriterNews(): boolean {
+    return this.#files.hasNews
+  }
+
+  /** Jobs wait for the log's sync. Nobody rings for that, so the next round should come soon. */
+  get awaitsLog(): boolean {
+    return this.#files.awaitsLog
+  }
+
+  /** The memory of the jobs that the writer has not finished. */
+  get unwrittenBytes(): number {
+    return this.#files.pendingBytes
+  }
+
+  /** For retention: durably removes a file of a plain log, in the background. */
+  readonly removeLogFile = (path: string): void => void this.#files.release(path)
 
   /** Everything that is committed now has been dispatched. */
   get caughtUp(): boolean {
@@ -236,14 +262,14 @@ export class BrokerStore {
     }
     if (this.#lacksSpace && Math.abs(nowMs - this.#lackedAtMs) < SPACE_RETRY_MS) return false
     this.#lackedAtMs = nowMs
+    const files = this.#files
     try {
+      files.poll()
+      if (this.#lacksSpace) files.retry()
       const isSaving = this.#keeper.tick(nowMs)
-      if (isSaving && this.#lacksSpace) {
-        // Only the end of the save shows whether there is space again.
-        this.#lackedAtMs = Number.NEGATIVE_INFINITY
-        return true
-      }
       const more = this.#writeSome(nowMs, idle)
+      files.flush()
+      if (files.noSpace !== undefined) throw files.noSpace
       if (this.#lacksSpace) this.#resume()
       return more || isSaving
     } catch (error) {
@@ -260,9 +286,7 @@ export class BrokerStore {
         this.#legacyScan?.tick(nowMs, this.queues.logMinPosition)
       })
     }
-    // The first checkpoint without a topic must be a synced one: recovery removes its files.
-    if (this.#halfDeleted !== undefined) return false
-    return this.reads.blocking('index write', () => this.#writeBack.tick(nowMs, idle))
+    return this.#writeBack.tick(nowMs, idle)
   }
 
   #resume(): void {
@@ -293,7 +317,6 @@ export class BrokerStore {
       return
     }
     if (!isNoSpace(error)) throw error
-    this.#keeper.saveSoon()
     if (this.#lacksSpace) return
     this.#lacksSpace = true
     this.#options.log?.(
@@ -406,57 +429,54 @@ export class BrokerStore {
     return this.#keeper.lacking
   }
 
-  /** Writes and syncs everything. */
-  close(): void {
-    // Syncing many queues may exceed the shutdown timeout.
-    this.reads.blocking('index write', () => {
-      if (this.#halfDeleted === undefined) this.#writeBack.flushAll()
-      this.#writeBack.settle()
-    })
-    this.#keeper.saveNow()
-    this.timers.save(this.#dispatcher.position)
-    this.queues.close()
-    this.index.close()
-    this.#checkpoint.close()
-    this.#options.files.plain?.close()
-    this.#marks.close(true)
-  }
-
   /**
-   * For a thread that exits on `error`. After a failed fsync the kernel may keep pages that never
-   * reach the disk and report later fsyncs as successful, so the next start must rewrite them.
+   * Writes and syncs everything. False: it waits for the writer or the log, so call it again. Throws
+   * LedgerError `DISK_FULL` or `DISK_FAILED`; then call `abandon`.
    */
-  noteFailure(error: unknown): void {
-    if (!(error instanceof LedgerError) || error.code !== 'DISK_FAILED') return
-    try {
-      this.#writeBack.distrustPageCache()
-    } catch {
-      // Recovery then notices missing units by their totals, and rebuilds the queues.
+  close(): boolean {
+    const files = this.#files
+    files.poll()
+    if (!this.#isClosing) {
+      this.#isClosing = true
+      files.retry()
+      // Syncing many queues may exceed the shutdown timeout.
+      this.#writeBack.flushAll()
+      this.#writeBack.settle()
+      this.#keeper.saveNow()
+      this.timers.save(this.#dispatcher.position)
+      files.add({ kind: 'close' })
     }
+    files.flush()
+    if (files.hasRetryFailed) throw files.noSpace
+    if (!files.isIdle) return false
+    this.queues.close()
+    this.#options.files.plain?.close()
+    this.#marks.noteCleanExit()
+    return true
   }
 
   /** Closes every file without writing, like a crash. For a thread that exits on an error. */
   abandon(): void {
-    this.queues.abandon()
-    this.index.abandon()
-    this.#checkpoint.close()
+    this.#files.abandon()
     this.#options.files.plain?.close()
-    this.#marks.close(false)
   }
 
-  #recover(bootId: string, log: EventLog): RecoveryResult {
+  #recover(checkpointPath: string, bootId: string, log: EventLog): RecoveryResult {
+    const checkpoint = new CheckpointFile(checkpointPath, this.#options.disk)
+    checkpoint.close()
     const { logFirstPosition, logEndPosition, lightQueues = false } = this.#options
     const { asyncFlush = false, eagerQueues = DEFAULT_EAGER_QUEUES } = this.#options
-    const lostPower = this.#checkpoint.found?.bootId !== bootId
+    const lostPower = checkpoint.found?.bootId !== bootId
     return recoverStore({
       queues: this.queues,
       index: this.index,
-      checkpoint: this.#checkpoint.found,
+      checkpoint: checkpoint.found,
       bootId,
       logFirstPosition,
       logEndPosition,
       needsLightQueues: lightQueues,
       mayHaveStaleUnits: !this.lastExitWasClean && (this.#isPlain || (asyncFlush && lostPower)),
+      lastExitWasClean: this.lastExitWasClean,
       eagerQueues,
       log,
       found: findLegacyPart(this.#options, this.queues, log),
@@ -489,11 +509,11 @@ export class BrokerStore {
     if (plain === undefined) return undefined
     // In plain mode the log keeps growing, but dispatch verifies the new messages.
     const { firstPosition, endPosition } = plain
-    const { rootDirectory, disk, clock } = this.#options
+    const { rootDirectory, clock } = this.#options
     const repair = this.#repair
     return new LegacyLogScan({
       rootDirectory,
-      disk,
+      files: this.#files,
       clock,
       repair,
       firstPosition,
@@ -522,12 +542,12 @@ export class BrokerStore {
   }
 
   #makeKeeper(log: EventLog): StateKeeper {
-    const { rootDirectory, arena, logFirstPosition, logEndPosition, limits } = this.#options
-    const { disk, clock } = this.#options
+    const { rootDirectory, logFirstPosition, logEndPosition, limits, clock } = this.#options
+    const files = this.#files
     const directory = join(rootDirectory, 'config')
     const isPlain = this.#isPlain
     return new StateKeeper(
-      { directory, arena, logFirstPosition, logEndPosition, isPlain, limits, disk, clock, log },
+      { directory, logFirstPosition, logEndPosition, isPlain, limits, files, clock, log },
       {
         replay: (from, to) => this.#dispatcher.replayState(from, to),
         deleteQueues: (topic, endPosition) => this.#deleteQueues(topic, endPosition),
@@ -563,16 +583,15 @@ export class BrokerStore {
     this.logFirstPosition = position
     this.recentLog.clear()
     // The legacy files are no longer contiguous with the Raft log.
-    this.#options.files.plain?.removeBelow(position)
+    this.#options.files.plain?.removeBelow(position, this.removeLogFile)
     if (this.#unreplayed !== undefined) this.#keeper.logBeginsAt(position)
     // If dispatch is already past that position, the same entries will be replicated again.
     if (this.#dispatcher.position < position) {
       this.#keeper.logBeginsAt(position)
       this.queues.clear()
-      this.#halfDeleted = undefined
       this.index.clear()
       this.#dispatcher.beginAt(position)
-      this.#writeBack.noteEmptied()
+      this.#writeBack.settle()
     }
     this.#stuck = false
     this.#listener.onReplaced()
@@ -595,21 +614,11 @@ export class BrokerStore {
     }
   }
 
-  /**
-   * The files are removed after the checkpoint that no longer counts them, so that recovery finds
-   * the totals it expects after a crash at any moment. That checkpoint needs all queues on disk.
-   * They are synced over several duties, while dispatch waits and requests are served.
-   */
   #deleteQueues(topic: string, endPosition: number): void {
-    if (!this.queues.hasTopic(topic) && this.#halfDeleted !== topic) return
-    if (!this.#isPlain && (this.#hasDeletedInDuty || this.queues.syncSome())) throw DELETION_WAITS
-    this.#hasDeletedInDuty = true
-    this.#writeBack.settle()
-    this.#halfDeleted = topic
-    this.queues.forgetTopic(topic)
-    this.#writeBack.checkpointAfterRecord(endPosition)
-    this.queues.removeFilesOf(topic)
-    this.#halfDeleted = undefined
+    if (!this.queues.hasTopic(topic)) return
+    this.#writeBack.deleteTopic(topic, endPosition)
+    // A plain log has no record that a start could apply again.
+    if (this.#isPlain) this.#writeBack.settle()
   }
 
   #report(): void {
@@ -631,6 +640,7 @@ function makeReader(options: ResolvedStoreOptions, recent: RecentLog): MessageRe
 
 function queueOptions(
   options: ResolvedStoreOptions,
+  files: StoreFiles,
   log: EventLog,
 ): ConstructorParameters<typeof ConsumeQueues>[0] {
   return {
@@ -638,22 +648,21 @@ function queueOptions(
     listPath: join(options.rootDirectory, QUEUE_LIST),
     keepsChecksums: true,
     listSlackBytes: options.queueListSlackBytes,
-    disk: cachedDisk(options.disk, options.reads),
-    reads: options.reads,
+    files,
     random: options.random,
     log,
     ...(options.consumeQueueFileBytes && { fileBytes: options.consumeQueueFileBytes }),
-    ...(options.maxOpenFiles && { maxOpenFiles: options.maxOpenFiles }),
   }
 }
 
 function indexOptions(
   options: ResolvedStoreOptions,
+  files: StoreFiles,
   log: EventLog,
 ): ConstructorParameters<typeof KeyIndex>[0] {
   return {
     directory: join(options.rootDirectory, 'index'),
-    disk: cachedDisk(options.disk, options.reads),
+    files,
     clock: options.clock,
     log,
     ...(options.indexSlots && { slots: options.indexSlots }),

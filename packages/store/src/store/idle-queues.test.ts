@@ -3,8 +3,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FakeClock, seededRandom } from '@ringledger/base'
 import { FakeDisk } from '@ringledger/io'
-import { CheckpointFile } from './dispatch/checkpoint-file.ts'
 import { assertSame, drain, openStore, World } from './store-world-fake.ts'
+import { CheckpointFile } from './writer/checkpoint-file.ts'
 
 const ROOT = '/store'
 const TOPICS = 200

@@ -1,7 +1,8 @@
 /**
  * The store on a disk that loses power, or whose process is killed, at any call: also during
- * recovery, while the disk is full, and after a failed fsync. After each start, queues, key index
- * and tables must equal what the log says. STORE_SEEDS=first-last runs other seeds.
+ * recovery, while the disk is full, and after a failed fsync. In most seeds the writer runs
+ * independently. After each start, queues, key index and tables must equal what the log says.
+ * STORE_SEEDS=first-last runs other seeds.
  */
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
@@ -12,6 +13,7 @@ import { defaultConsumerGroupConfig, defaultTopicConfig } from '../state/configs
 import { type QueueRow, snapshotParts } from '../state/snapshot.ts'
 import type { BrokerStore } from './broker-store.ts'
 import { describeUnit, drain, openStore, World } from './store-world-fake.ts'
+import { FakeWriterThread } from './writer/writer-thread-fake.ts'
 
 const ROOT = '/no-such-directory/store'
 const SEGMENT_BYTES = 16_384
@@ -57,6 +59,8 @@ class Run {
   readonly fills: boolean
   readonly failsSyncs: boolean
   readonly topics: string[]
+  readonly hasWriterThread: boolean
+  writer: FakeWriterThread | undefined
   boots = 0
   hasStarted = false
 
@@ -67,6 +71,7 @@ class Run {
     this.disk = new StoppingDisk(seededRandom(seed + 1), fileSystem)
     this.disk.wallMs = () => this.clock.wallMs()
     this.consumeQueueFileBytes = this.pick([200, 1400, 20_000])
+    this.hasWriterThread = seed % 5 !== 0
     this.fills = seed % 3 === 0
     this.failsSyncs = seed % 3 === 1
     this.world.record({ kind: 'group', config: defaultConsumerGroupConfig('g') })
@@ -83,7 +88,9 @@ class Run {
   open(): BrokerStore {
     const { disk, clock, random, consumeQueueFileBytes } = this
     this.world.log = this.world.log.restarted()
+    this.writer = this.hasWriterThread ? new FakeWriterThread(disk, ROOT) : undefined
     const { store, seen } = openStore(ROOT, this.world, {
+      writer: this.writer?.link,
       disk,
       clock,
       random,
@@ -108,12 +115,12 @@ class Run {
       if (this.failsSyncs) this.failSync()
       if (this.below(2) === 0) this.check(store)
       for (let steps = this.below(80); steps > 0; steps--) this.step(store)
-      if (this.below(3) === 0) store.close()
+      if (this.below(4) === 0) this.check(store)
+      if (this.below(3) === 0) while (!store.close()) this.writer?.run(1 + this.below(20))
     } catch (error) {
       const isExpected = error.code === (this.failsSyncs ? 'DISK_FAILED' : 'DISK_FULL')
       if (!(error instanceof Stopped) && !isExpected) throw error
       disk.changesLeft = Number.POSITIVE_INFINITY
-      store?.noteFailure(error)
     }
     disk.clearFaults()
     disk.capacityBytes = Number.POSITIVE_INFINITY
@@ -134,6 +141,8 @@ class Run {
     const { world } = this
     const topic = this.pick(this.topics)
     const dice = this.below(40)
+    store.flushJobs()
+    this.writer?.run(this.below(this.pick([1, 10, 100])))
     if (this.fills && this.below(10) === 0) this.changeSpace()
     if (dice < 12) {
       const queueId = this.below(3)
@@ -145,7 +154,7 @@ class Run {
       this.clock.advance(this.pick([1, 1000, 6000]))
       store.tick(this.clock.wallMs(), this.below(4) > 0)
     } else if (dice < 35) world.record({ kind: 'topic', config: defaultTopicConfig(topic) })
-    else if (dice < 36) {
+    else if (dice < 36 || (dice < 37 && this.below(2) === 0)) {
       world.record({ kind: 'deleteTopic', topic })
       this.offsets.delete(topic)
     } else if (dice < 37) {

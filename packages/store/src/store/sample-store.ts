@@ -15,8 +15,8 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { LogArena } from 'sharedarraybuffer-ringbuffer'
-import { CheckpointFile, type DispatchMark, readBootId } from './dispatch/checkpoint-file.ts'
 import type { LogFiles } from './log/log-files.ts'
+import { CheckpointFile, type DispatchMark, readBootId } from './writer/checkpoint-file.ts'
 
 const TESTDATA = join(import.meta.dirname, '../../testdata')
 const SEGMENT_BYTES = 262_144

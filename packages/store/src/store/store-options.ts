@@ -10,6 +10,7 @@ import type { Reads } from './cache/reads.ts'
 import type { WriteBackIntervals } from './dispatch/write-back.ts'
 import type { LocateLog, LogFiles } from './log/log-files.ts'
 import type { ConsumeQueue } from './queues/consume-queue.ts'
+import type { WriterLink } from './writer/jobs.ts'
 
 export interface StoreListener {
   /**
@@ -36,6 +37,8 @@ export interface BrokerStoreOptions {
   /** Reads for the store without blocking. Without it, or without `locate`, reads block. */
   rangeReader?: RangeReader
   locate?: LocateLog
+  /** Writes for the store after its start. Without it, writes block. */
+  writer?: WriterLink | undefined
   /** Memory for the recent log; default: none. */
   recentLog?: SharedArrayBuffer
   /** The log after recovery: where it begins, including a plain part, and its durable end. */
@@ -48,7 +51,7 @@ export interface BrokerStoreOptions {
   logStart?: () => number
   /** mappedFileSizeConsumeQueue, default 6,000,000 */
   consumeQueueFileBytes?: number
-  /** Open consume queue files, default 256 */
+  /** Open consume queue files, unless `writer` has them; default 256 */
   maxOpenFiles?: number
   /** With up to this many queues a start opens them all; default 1,000. */
   eagerQueues?: number

@@ -4,11 +4,11 @@
  * rebuilt from it.
  */
 import { type EventLog, LedgerError } from '@ringledger/base'
-import type { Checkpoint, DispatchMark } from './dispatch/checkpoint-file.ts'
 import type { KeyIndex } from './index/key-index.ts'
 import type { LegacyPart } from './legacy/legacy-store.ts'
 import type { ConsumeQueues } from './queues/consume-queues.ts'
 import type { EndVisitor, SavedQueues } from './queues/saved-queues.ts'
+import type { Checkpoint, DispatchMark } from './writer/checkpoint-file.ts'
 
 export interface RecoveryInput {
   queues: ConsumeQueues
@@ -25,6 +25,7 @@ export interface RecoveryInput {
    * mistake them for units of new messages, so all queues are opened and truncated.
    */
   mayHaveStaleUnits: boolean
+  lastExitWasClean: boolean
   /** With up to this many queues, all are opened. */
   eagerQueues: number
   log: EventLog
@@ -105,6 +106,7 @@ function resume(
   if (saved !== undefined && isLazy) queues.recoverLazily(saved, mark)
   else queues.recover(limit, sameBoot, saved)
   if (isExact) checkTotals(queues, mark)
+  if (saved !== undefined && !input.lastExitWasClean) queues.removeLeftovers(saved)
   if (isExact && saved !== undefined && mark.list !== undefined) queues.continueList(mark.list)
   index.recover(mark.index, sameBoot)
   const synced = checkpoint.synced.position < position ? checkpoint.synced : undefined

@@ -30,20 +30,6 @@ export function chargeSyncs(loop: EventLoop, disk: FakeDisk, slow: SlowSyncs, st
   }
 }
 
-/** Runs a step of the broker thread. What it sends after a sync leaves only when its stall ends. */
-export function withholdAfterSyncs(loop: EventLoop, port: { flush(): void }, step: () => void) {
-  const { flush } = port
-  port.flush = () => {
-    if (loop.blockedMs === 0) flush.call(port)
-    else loop.plan(loop.current, 0, () => flush.call(port))
-  }
-  try {
-    step()
-  } finally {
-    port.flush = flush
-  }
-}
-
 /** Runs a duty of the I/O thread. Other threads see its results only after the returned call. */
 export function withholdResults(arena: LogArena, duty: () => void): () => void {
   const { publish } = SpscRing.prototype

@@ -5,7 +5,7 @@ import { defaultTopicConfig } from '@ringledger/store/state'
 import {
   type Checkpoint,
   CheckpointFile,
-} from '../../../../store/src/store/dispatch/checkpoint-file.ts'
+} from '../../../../store/src/store/writer/checkpoint-file.ts'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import { TestBroker } from '../broker-agent-fake.ts'
 

@@ -73,7 +73,7 @@ export class MigrationJournal {
     const { copiedPosition, lastCommandId } = this.#words
     const end = copiedPosition === files.plain?.raftFirstPosition ? arena.committed : copiedPosition
     const isScanned = this.#isSealed || this.#isCorrupt || this.#position >= arena.committed
-    const isDispatched = arena.dispatched >= end || store.stuck
+    const isDispatched = arena.dispatched >= end || !store.mayDispatch
     const hasOutcome = this.#appends.some((append) => this.#hasEnded(append))
     return !isScanned || !isDispatched || hasOutcome || lastCommandId > this.#lastCommandId
   }

@@ -12,9 +12,13 @@ import type { LocateLog, LogFiles } from '@ringledger/store'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { ledgerSettingsOf } from '../../settings/ledger-settings.ts'
 import { isPlain } from '../../settings/node-settings.ts'
-import type { CorePort } from '../../shared/core-port-api.ts'
 import type { BrokerWorkerData } from '../../shared/wiring.ts'
-import { LogFileSegments, type LogSegments, PlainLogSegments } from './log-segments.ts'
+import {
+  LogFileSegments,
+  type LogSegments,
+  PlainLogSegments,
+  type SegmentRemover,
+} from './log-segments.ts'
 
 export interface BrokerLogFiles {
   readonly files: LogFiles
@@ -28,11 +32,11 @@ export interface BrokerLogFiles {
 export function openBrokerLog(
   data: BrokerWorkerData,
   arena: LogArena,
-  port: Pick<CorePort, 'trim'>,
+  remover: SegmentRemover,
   disk: Disk = new NodeDisk(),
 ): BrokerLogFiles {
   const { settings, shared, legacyLog, logFirstPosition } = data
-  if (isPlain(settings)) return openPlainLog(data, arena, disk)
+  if (isPlain(settings)) return openPlainLog(data, arena, remover, disk)
   const raftFiles = new CommittedLogReader(
     arena,
     ledgerSettingsOf(settings).store,
@@ -60,12 +64,17 @@ export function openBrokerLog(
       return { path, position, sizeBytes: segmentBytes }
     },
     firstPosition: plain?.firstPosition ?? logFirstPosition,
-    segments: new LogFileSegments({ disk, directory, segmentBytes, plain, port }),
+    segments: new LogFileSegments({ disk, directory, segmentBytes, plain, remover }),
     directory,
   }
 }
 
-function openPlainLog(data: BrokerWorkerData, arena: LogArena, disk: Disk): BrokerLogFiles {
+function openPlainLog(
+  data: BrokerWorkerData,
+  arena: LogArena,
+  remover: SegmentRemover,
+  disk: Disk,
+): BrokerLogFiles {
   const { settings, logFirstPosition, logEndPosition } = data
   const directories = settings.storePathCommitLog
   // The core thread starts later and has not set up the arena yet.
@@ -75,7 +84,7 @@ function openPlainLog(data: BrokerWorkerData, arena: LogArena, disk: Disk): Brok
     files: new JoinedLog(plain),
     locate: (position) => plain.fileAt(position),
     firstPosition: logFirstPosition,
-    segments: new PlainLogSegments(plain, disk),
+    segments: new PlainLogSegments(plain, disk, remover.removeFile),
     directory: directories.split(',')[0] as string,
   }
 }

@@ -8,7 +8,6 @@ import { join } from 'node:path'
 import type { Disk } from '@ringledger/io/readers'
 import type { PlainLog } from '@ringledger/plain-log'
 import { offsetOfFileName } from '@ringledger/protocol'
-import type { CorePort } from '../../shared/core-port-api.ts'
 
 export interface LogSegment {
   /** The position after its last byte. */
@@ -24,12 +23,22 @@ export interface LogSegments {
   removeBelow(position: number): void
 }
 
+/** Other threads delete the files. */
+export interface SegmentRemover {
+  /** For the Raft log. */
+  trim(position: number): void
+  /** For a plain log. */
+  readonly removeFile: (path: string) => void
+}
+
 /** For a broker in plain mode. */
 export class PlainLogSegments implements LogSegments {
   readonly #plain: PlainLog
   readonly #disk: Disk
+  readonly #removeFile: (path: string) => void
 
-  constructor(plain: PlainLog, disk: Disk) {
+  constructor(plain: PlainLog, disk: Disk, removeFile: (path: string) => void) {
+    this.#removeFile = removeFile
     this.#disk = disk
     this.#plain = plain
   }
@@ -39,7 +48,7 @@ export class PlainLogSegments implements LogSegments {
   }
 
   removeBelow(position: number): void {
-    this.#plain.removeBelow(position)
+    this.#plain.removeBelow(position, this.#removeFile)
   }
 }
 
@@ -49,7 +58,7 @@ export interface LogFileSegmentsDependencies {
   readonly directory: string
   readonly segmentBytes: number
   readonly plain: PlainLog | undefined
-  readonly port: Pick<CorePort, 'trim'>
+  readonly remover: SegmentRemover
 }
 
 export class LogFileSegments implements LogSegments {
@@ -65,9 +74,9 @@ export class LogFileSegments implements LogSegments {
   }
 
   removeBelow(position: number): void {
-    const { plain, port } = this.#dependencies
-    plain?.removeBelow(position)
-    if (plain === undefined || position > plain.raftFirstPosition) port.trim(position)
+    const { plain, remover } = this.#dependencies
+    plain?.removeBelow(position, remover.removeFile)
+    if (plain === undefined || position > plain.raftFirstPosition) remover.trim(position)
   }
 
   #dataSegments(): LogSegment[] {

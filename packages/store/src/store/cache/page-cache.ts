@@ -2,7 +2,7 @@
  * Pages of files in the memory of a `RangeReader`, and the reads that fill them. Slots are reused
  * in a circle, so neighbouring pages get neighbouring slots and one read fills many. Invariants: a
  * pinned page keeps its slot; a page is pinned while it is queued or loading; the valid bytes of a
- * mapped page equal those of its file, because every write is applied to it.
+ * mapped page equal those of its file with its pending writes, because each is applied to it.
  */
 import { assert } from '@ringledger/base'
 import { passRange, type ReadTarget, Source } from './pieces.ts'

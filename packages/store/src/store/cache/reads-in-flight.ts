@@ -1,5 +1,6 @@
 /** Starts the reads of both caches, and bounds and times them together. */
 import type { Clock } from '@ringledger/base'
+import { completeRead, type PendingWrites } from './pending-writes.ts'
 import type { RangeRead, RangeReader } from './range-reader.ts'
 
 /** The share of the reads in flight that read-ahead may have. */
@@ -10,6 +11,7 @@ export type OnRead = (sizeBytes: number, error: Error | undefined) => void
 
 export class ReadsInFlight {
   readonly #reader: RangeReader
+  readonly #pending: PendingWrites
   readonly #clock: Clock
   readonly #onTimed: (sizeBytes: number, tookMs: number) => void
   readonly #flights: { readonly onRead: OnRead; readonly startedMs: number }[] = []
@@ -18,10 +20,12 @@ export class ReadsInFlight {
 
   constructor(
     reader: RangeReader,
+    pending: PendingWrites,
     clock: Clock,
     onTimed: (sizeBytes: number, tookMs: number) => void,
   ) {
     this.#reader = reader
+    this.#pending = pending
     this.#clock = clock
     this.#onTimed = onTimed
     this.#freeIds = Array.from({ length: reader.maxInFlight }, (_, id) => id)
@@ -34,7 +38,13 @@ export class ReadsInFlight {
 
   start({ path, position, sizeBytes, targetOffset }: Omit<RangeRead, 'id'>, onRead: OnRead): void {
     const id = this.#freeIds.pop() as number
-    this.#flights[id] = { onRead, startedMs: this.#clock.monotonicMs() }
+    const writes = this.#pending.of(path)
+    const complete: OnRead = (readBytes, error) => {
+      const target = this.#reader.bytes.subarray(targetOffset, targetOffset + sizeBytes)
+      onRead(error ? readBytes : completeRead(writes, target, position, readBytes), error)
+    }
+    const startedMs = this.#clock.monotonicMs()
+    this.#flights[id] = { onRead: writes.length === 0 ? onRead : complete, startedMs }
     this.#reader.start({ id, path, position, sizeBytes, targetOffset })
     this.#hasStarted = true
   }

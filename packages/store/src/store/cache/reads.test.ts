@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { FakeClock, randomBetween, seededRandom } from '@ringledger/base'
 import { FakeDisk } from '@ringledger/io'
 import { OpenMode, withFile } from '@ringledger/io/readers'
-import { type CachedFile, cachedDisk } from './cached-disk.ts'
+import { StoreFiles } from '../writer/store-files.ts'
 import { PAGE_BYTES } from './page-cache.ts'
 import { FakeRangeReader } from './range-reader-fake.ts'
 import { orWhenPending, PENDING, Reads } from './reads.ts'
@@ -22,13 +22,17 @@ function setUp(filePages: number, cachePages: number, seed = 1) {
     return withFile(disk, path, OpenMode.READ, (raw) => raw.readAt(target, 0, sizeBytes, position))
   }, cachePages * PAGE_BYTES)
   const reads = new Reads(new FakeClock(0), reader)
-  const file = cachedDisk(disk, reads).open(PATH, OpenMode.CREATE) as CachedFile
+  const files = new StoreFiles({ disk, reads })
   const content = Buffer.alloc(filePages * PAGE_BYTES)
   for (let at = 0; at < content.length; at += 4) content.writeUInt32BE(at, at)
-  file.writeAt(content, 0, content.length, 0)
+  const write = (position: number, sizeBytes: number, isReadSoon = false): void => {
+    const job = { path: PATH, position, fileBytes: content.length, depth: 0 }
+    files.write(job, content.subarray(position, position + sizeBytes), isReadSoon)
+  }
+  write(0, content.length)
   const bytesAt = (position: number, sizeBytes: number): Buffer => {
     const bytes = Buffer.alloc(sizeBytes)
-    return bytes.subarray(0, file.readAt(bytes, 0, sizeBytes, position))
+    return bytes.subarray(0, files.read(PATH, bytes, position))
   }
   const round = (): boolean => {
     reads.beginRound()
@@ -46,12 +50,24 @@ function setUp(filePages: number, cachePages: number, seed = 1) {
   }
   const loadPages = (first: number, count = 1, isUrgent = false): unknown[] =>
     load(() => bytesAt(first * PAGE_BYTES, count * PAGE_BYTES).length, isUrgent)
-  return { random, reader, reads, file, content, badPages, bytesAt, round, settle, load, loadPages }
+  return {
+    random,
+    reader,
+    reads,
+    write,
+    content,
+    badPages,
+    bytesAt,
+    round,
+    settle,
+    load,
+    loadPages,
+  }
 }
 
 test('readers see the current bytes, whatever is written, evicted or reordered meanwhile', () => {
   for (let seed = 1; seed <= 40; seed++) {
-    const { random, reader, reads, file, content, bytesAt, round, settle } = setUp(48, 16, seed)
+    const { random, reader, reads, write, content, bytesAt, round, settle } = setUp(48, 16, seed)
     const between = (low: number, high: number): number => randomBetween(random, low, high)
     const range = (): [number, number] => [between(0, content.length - 5000), between(1, 5000)]
     reader.isPaused = true
@@ -73,8 +89,7 @@ test('readers see the current bytes, whatever is written, evicted or reordered m
       } else if (dice < 0.45) {
         const [position, sizeBytes] = range()
         content.fill(step, position, position + sizeBytes)
-        file.keepsWrites = random() < 0.5
-        file.writeAt(content, position, sizeBytes, position)
+        write(position, sizeBytes, random() < 0.5)
       } else if (dice < 0.5) reads.prefetch(() => bytesAt(...range()))
       else if (dice < 0.52) reads.cache?.forget(() => true)
       else if (dice < 0.55) reads.discard(PATH, ...range())

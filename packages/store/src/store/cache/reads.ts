@@ -10,6 +10,7 @@ import { assert, type Clock } from '@ringledger/base'
 import { bucketOf, READ_TIME_BOUNDS_MS } from '../../constants.ts'
 import { type Extent, ExtentCache } from './extent-cache.ts'
 import { MISSING, PAGE_BYTES, type Page, PageCache, Priority } from './page-cache.ts'
+import { PendingWrites } from './pending-writes.ts'
 import type { RangeReader } from './range-reader.ts'
 import { ReadTurns, ReadWait } from './read-turns.ts'
 import { ReadsInFlight } from './reads-in-flight.ts'
@@ -27,7 +28,6 @@ export type BlockingReason =
   | 'dispatch'
   | 'failover'
   | 'first offset'
-  | 'index write'
   | 'migration'
   | 'oversized'
   | 'plain tail'
@@ -102,6 +102,7 @@ export class Reads {
   readonly stats: ReadStats = new ReadStats()
   /** `waitingCount` leaves these out. */
   readonly remote: RemoteWaits = new RemoteWaits()
+  readonly pending: PendingWrites = new PendingWrites()
   /** Undefined: all reads block, as in tools. */
   readonly cache: PageCache | undefined
   readonly extents: ExtentCache | undefined
@@ -131,7 +132,7 @@ export class Reads {
   constructor(clock: Clock, reader?: RangeReader) {
     this.#reader = reader
     if (reader === undefined) return
-    this.#flights = new ReadsInFlight(reader, clock, (sizeBytes, tookMs) =>
+    this.#flights = new ReadsInFlight(reader, this.pending, clock, (sizeBytes, tookMs) =>
       this.stats.add(sizeBytes, tookMs),
     )
     this.cache = new PageCache(reader, this.#flights)
@@ -182,6 +183,11 @@ export class Reads {
   /** How much all consumers together should read ahead. */
   get aheadBytes(): number {
     return (this.cache?.slotCount ?? 0) * AHEAD_SHARE * PAGE_BYTES
+  }
+
+  /** Files were deleted or replaced, so later reads must open them again. */
+  forgetDescriptors(): void {
+    this.#reader?.forgetFiles()
   }
 
   prepare(): void {
@@ -511,8 +517,9 @@ export class Reads {
           added.push(page)
         }
         if (page.mark === mark) continue
-        // Only the log is written past this cache.
-        if (page.state !== 'loaded' && Number.isFinite(stableBytes)) missesLog = true
+        // Only the log, and the key index during a job, are written past this cache.
+        const isLog = Number.isFinite(stableBytes) && !this.pending.has(path)
+        if (page.state !== 'loaded' && isLog) missesLog = true
         page.mark = mark
         cache.pin(page)
         pages.push(page)

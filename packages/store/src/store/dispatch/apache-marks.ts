@@ -4,8 +4,9 @@
  * while a broker runs. RingLedger's recovery uses them only to detect an unclean shutdown.
  */
 import { join } from 'node:path'
-import { type Disk, type DiskFile, openOrCreate } from '@ringledger/io/readers'
+import { openOrCreate } from '@ringledger/io/readers'
 import { setInt64 } from '@ringledger/protocol'
+import type { StoreFiles } from '../writer/store-files.ts'
 
 const CHECKPOINT_BYTES = 4096
 const USED_BYTES = 24
@@ -13,14 +14,16 @@ const USED_BYTES = 24
 export class ApacheMarks {
   /** False when the last run was killed or crashed. */
   readonly lastExitWasClean: boolean
-  readonly #disk: Disk
+  readonly #files: StoreFiles
   readonly #abortPath: string
-  readonly #file: DiskFile
+  readonly #path: string
   readonly #bytes: Buffer = Buffer.alloc(USED_BYTES)
   readonly #view: DataView = new DataView(this.#bytes.buffer, this.#bytes.byteOffset, USED_BYTES)
 
-  constructor(disk: Disk, rootDirectory: string) {
-    this.#disk = disk
+  constructor(files: StoreFiles, rootDirectory: string) {
+    const { disk } = files
+    this.#files = files
+    this.#path = join(rootDirectory, 'checkpoint')
     this.#abortPath = join(rootDirectory, 'abort')
     this.lastExitWasClean = !disk.exists(this.#abortPath)
     const abort = openOrCreate(disk, this.#abortPath)
@@ -31,8 +34,6 @@ export class ApacheMarks {
     } finally {
       abort.close()
     }
-    this.#file = openOrCreate(disk, join(rootDirectory, 'checkpoint'))
-    this.#file.setLength(CHECKPOINT_BYTES)
   }
 
   /**
@@ -42,12 +43,12 @@ export class ApacheMarks {
     setInt64(this.#view, 0, queuesTimestampMs)
     setInt64(this.#view, 8, queuesTimestampMs)
     setInt64(this.#view, 16, indexTimestampMs)
-    this.#file.writeAt(this.#bytes, 0, USED_BYTES, 0)
+    const file = { path: this.#path, fileBytes: CHECKPOINT_BYTES, depth: 0, isOptional: true }
+    this.#files.write({ ...file, position: 0 }, this.#bytes)
   }
 
-  /** `clean`: everything was written, so `abort` is removed. */
-  close(clean: boolean): void {
-    this.#file.close()
-    if (clean) this.#disk.removeAll(this.#abortPath)
+  /** Everything was written. */
+  noteCleanExit(): void {
+    this.#files.disk.removeAll(this.#abortPath)
   }
 }

@@ -68,7 +68,6 @@ function withParts(withModule: boolean, use: (parts: Parts) => void): void {
   try {
     use({ log, queues, dispatcher, marks, send })
     queues.close()
-    index.close()
   } finally {
     rmSync(directory, { recursive: true })
   }

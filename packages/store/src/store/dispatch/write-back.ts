@@ -1,37 +1,43 @@
 /**
- * Flushes and syncs consume queues and key index in small background steps, and records the
- * progress in the checkpoint. Invariant: a mark is written only when everything below its position
- * is in the page cache (or on disk, for a synced mark), and the log is durable up to that position.
+ * Flushes and syncs consume queues and key index through the writer, and records the progress in
+ * the checkpoint (docs/design/writer.md). Invariants: a checkpoint's job follows those that write
+ * everything below its mark, and for a synced mark their sync; the first checkpoint without a
+ * deleted topic is a synced one, and the topic's files are removed after it.
  */
 import type { Clock } from '@ringledger/base'
-import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import type { KeyIndex } from '../index/key-index.ts'
 import type { ConsumeQueues } from '../queues/consume-queues.ts'
+import type { DispatchMark } from '../writer/checkpoint-file.ts'
+import type { StoreFiles } from '../writer/store-files.ts'
 import type { ApacheMarks } from './apache-marks.ts'
-import type { CheckpointFile, DispatchMark } from './checkpoint-file.ts'
 import type { Dispatcher } from './dispatcher.ts'
 
 export interface WriteBackIntervals {
-  /** The checkpoint interval. After a process crash, dispatch resumes at the last checkpoint. */
+  /** The shortest time between two flushes. After a process crash, dispatch resumes at the last. */
   flushMs: number
+  /** With less new log than this, a flush waits for the sync interval. Default: 0. */
+  flushBytes?: number
   /** The sync interval. After a host crash, dispatch resumes at the last synced checkpoint. */
   syncMs: number
 }
 
-export const DEFAULT_INTERVALS: WriteBackIntervals = { flushMs: 1000, syncMs: 30_000 }
+export const DEFAULT_INTERVALS: WriteBackIntervals = {
+  flushMs: 1000,
+  // A flush costs a write for each active queue. Replaying this much takes about a second.
+  flushBytes: 64 * 1024 * 1024,
+  syncMs: 30_000,
+}
 /** The time budget of one call, with and without other pending work. */
 const BUSY_BUDGET_MS = 0.5
 const IDLE_BUDGET_MS = 2
-const QUEUES_PER_STEP = 2
-const INDEX_STEPS = 4
+const QUEUES_PER_STEP = 16
 
 export interface WriteBackDependencies {
-  arena: LogArena
   clock: Clock
+  files: StoreFiles
   queues: ConsumeQueues
   index: KeyIndex
   dispatcher: Dispatcher
-  checkpoint: CheckpointFile
   marks: ApacheMarks
   bootId: string
   handedOver: DispatchMark
@@ -47,148 +53,156 @@ interface NewestTimes {
 
 export class WriteBack {
   readonly #dependencies: WriteBackDependencies
+  /** The marks of the last checkpoint's job. */
   #handedOver: DispatchMark
   #synced: DispatchMark
-  /** The mark to write when this flush is complete. */
-  #flushing: DispatchMark | undefined
-  #syncing: DispatchMark | undefined
-  /** For Apache's marks: the newest message when this flush began. */
-  #flushingTimes: NewestTimes = { queuesMs: 0, indexMs: 0 }
+  /** The writer has the jobs for everything below it. */
+  #flushed: DispatchMark
+  #newest: DispatchMark
+  #flushing: { readonly mark: DispatchMark; readonly times: NewestTimes } | undefined
+  #syncing: { readonly mark: DispatchMark; isDone: boolean } | undefined
+  #syncedPosition: number
+  #pendingCheckpoints = 0
   #flushedAtMs = 0
   #syncedAtMs = 0
 
   constructor(dependencies: WriteBackDependencies) {
     this.#dependencies = dependencies
-    this.#handedOver = dependencies.handedOver
+    this.#handedOver = this.#flushed = this.#newest = dependencies.handedOver
     this.#synced = dependencies.synced
+    this.#syncedPosition = dependencies.synced.position
+    // No unit of the new topic exists yet, so the newest mark describes files without the old one.
+    dependencies.queues.beforeReuse = () => this.#settleAt(this.#newest)
   }
 
   /** Where dispatch resumes after a host crash. */
   get syncedPosition(): number {
-    return this.#synced.position
+    return this.#syncedPosition
   }
 
-  /**
-   * `idle`: no other work is pending, so a sync of several milliseconds delays nothing. Returns
-   * true to request another call immediately.
-   */
+  /** `idle`: no other work is pending. Returns true to request another call immediately. */
   tick(nowMs: number, idle: boolean): boolean {
-    const { clock } = this.#dependencies
-    const endMs = clock.monotonicMs() + (idle ? IDLE_BUDGET_MS : BUSY_BUDGET_MS)
-    if (this.#flush(nowMs, endMs)) return true
-    while (this.#syncStep(nowMs, idle)) if (clock.monotonicMs() >= endMs) return true
+    this.#finishSync()
+    if (this.#flush(nowMs, idle ? IDLE_BUDGET_MS : BUSY_BUDGET_MS)) return true
+    this.#beginSync(nowMs)
+    this.#finishSync()
     return false
   }
 
   /** Syncs the dispatched data in the next turns, without waiting for the interval. */
   syncSoon(): void {
-    this.#flushedAtMs = 0
-    this.#syncedAtMs = 0
+    this.#flushedAtMs = Number.NEGATIVE_INFINITY
+    this.#syncedAtMs = Number.NEGATIVE_INFINITY
   }
 
-  /** Flushes all dispatched data to the page cache, and writes the checkpoint. */
+  /** Flushes all dispatched data, and writes the checkpoint. */
   flushAll(): void {
     const { queues, index } = this.#dependencies
-    const mark = this.#markOfNow()
+    const mark = this.#takeMark()
     queues.flush()
     index.flush()
-    this.#flushing = undefined
-    this.#handedOver = mark
-    this.#write()
+    this.#onFlushed(mark, this.#timesOfNow())
   }
 
-  /** Syncs all dispatched data and the checkpoint to disk. */
+  /** Syncs all dispatched data and the checkpoint before any later job. */
   settle(): void {
-    const { queues, index } = this.#dependencies
-    queues.sync()
-    index.sync()
-    this.#noteSynced(this.#markOfNow())
+    this.#settleAt(this.#takeMark())
   }
 
-  /**
-   * Checkpoints the current queues at `endPosition`. Call it after `settle`, and after applying the
-   * state record that ends there.
-   */
-  checkpointAfterRecord(endPosition: number): void {
-    this.#noteSynced({ ...this.#markOfNow(), position: endPosition, stateEnd: endPosition })
+  /** Deletes the topic's queues for the record that ends at `endPosition`. */
+  deleteTopic(topic: string, endPosition: number): void {
+    this.#dependencies.queues.deleteTopic(topic, endPosition)
+    this.#takeMark(endPosition, endPosition)
   }
 
-  /** Queues and key index were cleared, and the log starts at the dispatch position. */
-  noteEmptied(): void {
-    this.#noteSynced(this.#markOfNow())
-  }
-
-  /** Makes the next start resume at the synced mark, as after a host crash. */
-  distrustPageCache(): void {
-    this.#write('')
-  }
-
-  #noteSynced(mark: DispatchMark): void {
-    this.#dependencies.queues.syncList()
-    this.#flushing = undefined
-    this.#syncing = undefined
-    this.#handedOver = mark
-    this.#synced = mark
-    this.#write()
-    this.#dependencies.checkpoint.sync()
+  #settleAt(mark: DispatchMark): void {
+    const { queues, index, files } = this.#dependencies
+    queues.flush()
+    index.flush()
+    files.barrier()
+    this.#flushing = this.#syncing = undefined
+    this.#flushed = this.#handedOver = mark
+    this.#onSynced(mark)
     this.#writeApacheMarks(this.#timesOfNow())
   }
 
-  #flush(nowMs: number, endMs: number): boolean {
-    const { queues, index, dispatcher, arena, clock } = this.#dependencies
+  #flush(nowMs: number, budgetMs: number): boolean {
+    const { queues, index, files, clock } = this.#dependencies
     if (this.#flushing === undefined) {
-      // A clock that was set back must not stall write-back.
-      const isDue = Math.abs(nowMs - this.#flushedAtMs) >= this.#dependencies.intervals.flushMs
-      if (!isDue || dispatcher.position === this.#handedOver.position) return false
-      this.#flushing = this.#markOfNow()
-      this.#flushingTimes = this.#timesOfNow()
+      if (!this.#isFlushDue(nowMs)) return false
+      this.#flushing = { mark: this.#takeMark(), times: this.#timesOfNow() }
+      this.#flushedAtMs = nowMs
       queues.beginFlush()
-      index.beginFlush()
+      index.flush()
     }
-    while (queues.flushStep(QUEUES_PER_STEP) || index.flushStep(INDEX_STEPS)) {
+    const endMs = clock.monotonicMs() + budgetMs
+    for (;;) {
+      if (files.isHalfFull) return false
+      if (!queues.flushStep(QUEUES_PER_STEP)) break
       if (clock.monotonicMs() >= endMs) return true
     }
-    if (arena.durable < this.#flushing.position) return false
-    this.#handedOver = this.#flushing
+    this.#onFlushed(this.#flushing.mark, this.#flushing.times)
+    return false
+  }
+
+  #isFlushDue(nowMs: number): boolean {
+    const { dispatcher, queues } = this.#dependencies
+    const newBytes = dispatcher.position - this.#flushed.position
+    if (newBytes === 0 || this.#pendingCheckpoints > 0) return false
+    const { flushMs, flushBytes = 0, syncMs } = this.#dependencies.intervals
+    const hasDeletion = this.#syncing === undefined && queues.oldestDeletion < Infinity
+    const intervalMs = hasDeletion || newBytes >= flushBytes ? flushMs : Math.max(flushMs, syncMs)
+    // A clock that was set back must not stall write-back.
+    return Math.abs(nowMs - this.#flushedAtMs) >= intervalMs
+  }
+
+  #onFlushed(mark: DispatchMark, times: NewestTimes): void {
     this.#flushing = undefined
-    this.#flushedAtMs = nowMs
-    this.#write()
-    this.#writeApacheMarks(this.#flushingTimes)
-    return false
+    this.#flushed = mark
+    // A start from this mark would remove files that the synced one counts.
+    if (this.#dependencies.queues.oldestDeletion <= mark.position) return
+    this.#handedOver = mark
+    this.#writeCheckpoint(false)
+    this.#writeApacheMarks(times)
   }
 
-  #syncStep(nowMs: number, idle: boolean): boolean {
-    const { queues, index, checkpoint, intervals } = this.#dependencies
-    const waitedMs = Math.abs(nowMs - this.#syncedAtMs)
-    if (this.#syncing === undefined) {
-      const isNew = this.#synced.position !== this.#handedOver.position
-      if (waitedMs < intervals.syncMs || !isNew) return false
-      this.#syncing = this.#handedOver
-      queues.beginSync()
-      index.beginSync()
-    }
-    if (!idle && waitedMs < 2 * intervals.syncMs) return false
-    if (queues.syncStep() || index.syncStep()) return true
-    queues.syncList()
-    this.#synced = this.#syncing
-    this.#syncing = undefined
+  #beginSync(nowMs: number): void {
+    const { queues, files, intervals } = this.#dependencies
+    const mark = this.#flushed
+    if (this.#syncing !== undefined || mark.position === this.#synced.position) return
+    const isDue = Math.abs(nowMs - this.#syncedAtMs) >= intervals.syncMs
+    if (!isDue && queues.oldestDeletion > mark.position) return
+    const syncing = { mark, isDone: false }
+    this.#syncing = syncing
     this.#syncedAtMs = nowMs
-    this.#write()
-    checkpoint.sync()
-    return false
+    files.sync(() => {
+      syncing.isDone = true
+    })
   }
 
-  #markOfNow(): DispatchMark {
-    const { queues, index, dispatcher } = this.#dependencies
-    const { units, queues: queueTotal } = queues.totals
-    return {
-      position: dispatcher.position,
-      unitTotal: units,
-      queueTotal,
-      index: index.mark,
-      list: queues.markList(this.#synced.list),
-      stateEnd: dispatcher.stateEnd,
-    }
+  #finishSync(): void {
+    if (this.#syncing?.isDone !== true) return
+    const { mark } = this.#syncing
+    this.#syncing = undefined
+    if (this.#handedOver.position < mark.position) this.#handedOver = mark
+    this.#onSynced(mark)
+  }
+
+  #onSynced(mark: DispatchMark): void {
+    this.#synced = mark
+    this.#writeCheckpoint(true)
+    this.#dependencies.queues.removeDeleted(mark.position)
+  }
+
+  #takeMark(
+    position: number = this.#dependencies.dispatcher.position,
+    stateEnd: number = this.#dependencies.dispatcher.stateEnd,
+  ): DispatchMark {
+    const { queues, index } = this.#dependencies
+    const { units: unitTotal, queues: queueTotal } = queues.totals
+    const list = queues.markList(this.#synced.list)
+    this.#newest = { position, unitTotal, queueTotal, index: index.mark, list, stateEnd }
+    return this.#newest
   }
 
   #timesOfNow(): NewestTimes {
@@ -196,12 +210,14 @@ export class WriteBack {
     return { queuesMs: dispatcher.storeTimestampMs, indexMs: index.lastUpdateTimestampMs }
   }
 
-  #write(bootId: string = this.#dependencies.bootId): void {
-    this.#dependencies.checkpoint.write({
-      bootId,
-      handedOver: this.#handedOver,
-      synced: this.#synced,
-      hasLightQueues: true,
+  #writeCheckpoint(isSynced: boolean): void {
+    const { bootId, files } = this.#dependencies
+    const synced = this.#synced
+    const checkpoint = { bootId, handedOver: this.#handedOver, synced, hasLightQueues: true }
+    this.#pendingCheckpoints++
+    files.add({ kind: 'checkpoint', checkpoint, isSynced }, [], () => {
+      this.#pendingCheckpoints--
+      if (isSynced) this.#syncedPosition = synced.position
     })
   }
 

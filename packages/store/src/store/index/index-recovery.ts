@@ -14,9 +14,9 @@ import {
   keyIndexFileBytes,
   keyIndexSlotAt,
   readKeyIndexEntry,
-  readKeyIndexHeader,
 } from '@ringledger/protocol'
-import { type IndexShape, readEntryAt, writeHeader } from './index-writer.ts'
+import { readHeader, writeHeader } from '../writer/index-appender.ts'
+import type { IndexShape } from '../writer/jobs.ts'
 
 const CHUNK_ENTRIES = 8192
 const CHUNK_SLOTS = 65_536
@@ -72,10 +72,11 @@ export function readHeaderOf(disk: Disk, path: string): KeyIndexHeader {
   return withFile(disk, path, OpenMode.READ, readHeader)
 }
 
-export function readHeader(file: DiskFile): KeyIndexHeader {
-  const bytes = Buffer.alloc(KEY_INDEX_HEADER_BYTES)
-  file.readAt(bytes, 0, bytes.length, 0)
-  return readKeyIndexHeader(new DataView(bytes.buffer, bytes.byteOffset, bytes.length), 0)
+/** Reads an entry; past the end of the file, all fields are zero. */
+export function readEntryAt(file: DiskFile, number: number, slots: number): KeyIndexEntry {
+  const bytes = new Uint8Array(KEY_INDEX_ENTRY_BYTES)
+  file.readAt(bytes, 0, bytes.length, keyIndexEntryAt(number, slots))
+  return readKeyIndexEntry(new DataView(bytes.buffer), 0)
 }
 
 /** From the newest entry on: a slot that points at a dropped entry gets the one before it. */

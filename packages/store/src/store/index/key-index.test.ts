@@ -13,8 +13,9 @@ import { join } from 'node:path'
 import { describe, test } from 'node:test'
 import { keyIndexHash, keyIndexKey } from '@ringledger/protocol'
 import fc from 'fast-check'
+import type { IndexMark } from '../writer/checkpoint-file.ts'
 import { keyHashOf, topicPrefixHash } from './key-hash.ts'
-import { type IndexMark, KeyIndex } from './key-index.ts'
+import { KeyIndex } from './key-index.ts'
 
 const SLOTS = 3000
 const ENTRIES = 150
@@ -73,7 +74,7 @@ class Model {
 const KEYS = 12
 const step = fc.oneof(
   { weight: 6, arbitrary: fc.array(fc.nat(KEYS - 1), { minLength: 1, maxLength: 90 }) },
-  { weight: 2, arbitrary: fc.integer({ min: 1, max: 8 }) },
+  { weight: 2, arbitrary: fc.constant('flush' as const) },
   { weight: 1, arbitrary: fc.constant('mark' as const) },
   { weight: 1, arbitrary: fc.constant('crash' as const) },
   { weight: 1, arbitrary: fc.constant('close' as const) },
@@ -88,26 +89,23 @@ describe('the key index', () => {
           let index = opened(directory, NONE, true)
           let marked = { mark: NONE, puts: 0 }
           for (const action of steps) {
-            if (typeof action === 'number') {
-              index.beginFlush()
-              for (let n = 0; n < action; n++) index.flushStep(1)
+            if (action === 'flush') {
+              index.flush()
             } else if (action === 'mark') {
               index.flush()
               marked = { mark: index.mark, puts: model.puts.length }
             } else if (action === 'crash') {
-              index.abandon()
               index = opened(directory, marked.mark, true)
               for (const put of model.puts.slice(marked.puts)) Model.put(index, put)
             } else if (action === 'close') {
               marked = { mark: index.mark, puts: model.puts.length }
-              index.close()
+              index.flush()
               index = opened(directory, marked.mark, true)
             } else {
               for (const key of action) model.add(index, key)
             }
           }
           model.assertSame(index, KEYS)
-          index.close()
         })
       }),
       { numRuns: 60 },
@@ -125,13 +123,12 @@ describe('the key index', () => {
         index.put(keyHash, place, START_MS + place)
         places.set(keyHash, [place, ...(places.get(keyHash) ?? [])])
       }
-      index.close()
+      index.flush()
       const again = new KeyIndex(shape)
       again.recover({ fileName: String(readdirSync(directory)[0]), indexCount: 90_001 }, true)
       for (const [keyHash, expected] of places) {
         assert.deepEqual(again.hashQuery(keyHash), expected)
       }
-      again.close()
     })
   })
 
@@ -144,7 +141,7 @@ describe('the key index', () => {
           const model = new Model()
           const index = opened(directory, NONE, true)
           for (const key of synced) model.add(index, key)
-          index.sync()
+          index.flush()
           const { mark } = index
           const copy = mkdtempSync(join(directory, '../copy-'))
           for (const name of readdirSync(directory)) {
@@ -154,20 +151,18 @@ describe('the key index', () => {
           more.puts.push(...model.puts)
           for (const key of lost) more.add(index, key)
           index.flush()
-          index.abandon()
           for (const name of readdirSync(directory)) mixPages(directory, copy, name, kept)
           const again = opened(directory, mark, false)
           model.assertSame(again, KEYS)
           for (const put of more.puts.slice(model.puts.length)) Model.put(again, put)
           more.assertSame(again, KEYS)
-          again.close()
         })
       }),
       { numRuns: 40 },
     )
   })
 
-  test('finds keys while batches of entries are being written, and after a kill in between', () => {
+  test('finds keys across batches and files, and after a kill in between', () => {
     inDirectory((directory) => {
       const options = { directory, slots: 50_000, entries: 180_000 }
       const index = new KeyIndex(options)
@@ -187,11 +182,9 @@ describe('the key index', () => {
           for (let back = 0; back <= n; back += 1777) assert.ok(found(index, n - back), `${n}`)
         }
       }
-      index.abandon()
       const again = new KeyIndex(options)
       again.recover(mark, true)
       for (let n = 0; n < 250_000; n += 331) assert.equal(found(again, n), n < marked, `${n}`)
-      again.close()
     })
   })
 
@@ -208,8 +201,8 @@ describe('the key index', () => {
       assert.ok(found.length <= expected.length + 4)
       assert.equal(index.lastUpdatePhysicalOffset, model.puts.at(-1)!.physicalOffset)
       assert.equal(index.lastUpdateTimestampMs, model.puts.at(-1)!.timestampMs)
+      index.flush()
       assert.equal(readdirSync(directory).length, 3)
-      index.close()
     })
   })
 
@@ -217,7 +210,7 @@ describe('the key index', () => {
     inDirectory((directory) => {
       const index = opened(directory, NONE, true)
       new Model().add(index, 1)
-      index.close()
+      index.flush()
       const name = readdirSync(directory)[0]!
       assert.throws(() => opened(directory, { fileName: '9'.repeat(17), indexCount: 2 }, true), {
         code: 'CORRUPT',

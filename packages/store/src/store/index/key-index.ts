@@ -6,7 +6,6 @@
  */
 import { join } from 'node:path'
 import { type Clock, type EventLog, LedgerError, systemClock } from '@ringledger/base'
-import { type Disk, NodeDisk, OpenMode, syncOrFail, withFile } from '@ringledger/io/readers'
 import {
   KEY_INDEX_DEFAULT_ENTRIES,
   KEY_INDEX_DEFAULT_SLOTS,
@@ -16,9 +15,11 @@ import {
   keyIndexHash,
   keyIndexKey,
 } from '@ringledger/protocol'
+import type { IndexMark } from '../writer/checkpoint-file.ts'
+import { StoreFiles } from '../writer/store-files.ts'
+import { IndexFile, type IndexFileDependencies } from './index-file.ts'
 import { isIndexFileName, nextIndexFileName } from './index-file-name.ts'
-import { hasShape, readHeader, readHeaderOf, truncateIndexFile } from './index-recovery.ts'
-import { type IndexShape, IndexWriter, searchFile } from './index-writer.ts'
+import { hasShape, readHeaderOf, truncateIndexFile } from './index-recovery.ts'
 
 /**
  * The most entries that a query visits. A chain has every key of its slot, and files from other
@@ -33,66 +34,51 @@ export interface KeyIndexOptions {
   slots?: number
   /** maxIndexNum */
   entries?: number
-  disk?: Disk
+  files?: StoreFiles
   clock?: Clock
   log?: EventLog
 }
 
-/**
- * A position in the index: the name of the newest file ('' if there is none) and the number of its
- * next entry.
- */
-export interface IndexMark {
-  fileName: string
-  indexCount: number
-}
-
 export class KeyIndex {
   readonly #directory: string
-  readonly #shape: IndexShape
-  readonly #disk: Disk
+  readonly #dependencies: IndexFileDependencies
+  readonly #files: StoreFiles
   readonly #clock: Clock
   readonly #log: EventLog
-  /** Oldest first. The writer has the last one open, if there is a writer. */
-  #names: string[] = []
-  #writer: IndexWriter | undefined
-  #unsynced = new Set<string>()
-  #syncing: string[] = []
+  /** Oldest first. */
+  #all: IndexFile[] = []
+  #newest: IndexFile | undefined
 
   constructor(options: KeyIndexOptions) {
     this.#directory = options.directory
-    this.#shape = {
+    const shape = {
       slots: options.slots ?? KEY_INDEX_DEFAULT_SLOTS,
       entries: options.entries ?? KEY_INDEX_DEFAULT_ENTRIES,
     }
-    this.#disk = options.disk ?? new NodeDisk()
+    this.#files = options.files ?? new StoreFiles()
+    this.#dependencies = { files: this.#files, shape, spare: undefined }
     this.#clock = options.clock ?? systemClock
     this.#log = options.log ?? (() => {})
-    if (this.#shape.slots < 1 || this.#shape.entries < 2) {
+    if (shape.slots < 1 || shape.entries < 2) {
       throw new LedgerError(
         'BAD_CONFIG',
         'maxHashSlotNum must be at least 1, and maxIndexNum at least 2',
       )
     }
-    this.#disk.makeDirectory(this.#directory)
+    this.#files.disk.makeDirectory(this.#directory)
   }
 
   get lastUpdateTimestampMs(): number {
-    return this.#writer?.header.endTimestampMs ?? 0
+    return this.#newest?.header.endTimestampMs ?? 0
   }
 
   get lastUpdatePhysicalOffset(): number {
-    return this.#writer?.header.endPhysicalOffset ?? 0
-  }
-
-  get memoryBytes(): number {
-    return this.#writer?.memoryBytes ?? 0
+    return this.#newest?.header.endPhysicalOffset ?? 0
   }
 
   get mark(): IndexMark {
-    const writer = this.#writer
-    if (writer === undefined) return { fileName: '', indexCount: 0 }
-    return { fileName: this.#names.at(-1)!, indexCount: writer.header.indexCount }
+    const newest = this.#newest
+    return { fileName: newest?.name ?? '', indexCount: newest?.header.indexCount ?? 0 }
   }
 
   /**
@@ -100,52 +86,54 @@ export class KeyIndex {
    * since. Throws LedgerError `CORRUPT` if the files do not reach the mark; then call `clear`.
    */
   recover(mark: IndexMark, pagesTrusted: boolean): void {
-    const names = this.#disk.list(this.#directory).filter(isIndexFileName)
-    for (const name of names) if (name > mark.fileName) this.#remove(name)
-    this.#names = names.filter((name) => name <= mark.fileName)
+    const { disk } = this.#files
+    const { shape } = this.#dependencies
+    const names = disk.list(this.#directory).filter(isIndexFileName)
+    for (const name of names) if (name > mark.fileName) disk.remove(this.#pathOf(name))
     if (mark.fileName === '') return
-    if (this.#names.at(-1) !== mark.fileName) {
+    if (!names.includes(mark.fileName)) {
       throw new LedgerError('CORRUPT', `index file ${mark.fileName} is missing`)
     }
     const path = this.#pathOf(mark.fileName)
-    const { slots, entries } = this.#shape
-    if (!hasShape(this.#disk, path, this.#shape, mark.indexCount)) {
+    if (!hasShape(disk, path, shape, mark.indexCount)) {
       throw new LedgerError(
         'CORRUPT',
         `${path} was created with a different maxHashSlotNum or maxIndexNum`,
       )
     }
-    const header = truncateIndexFile(
-      this.#disk,
-      path,
-      slots,
-      entries,
-      mark.indexCount,
-      pagesTrusted,
-    )
-    this.#writer = new IndexWriter(this.#disk, path, this.#shape, header)
+    const { slots, entries } = shape
+    const header = truncateIndexFile(disk, path, slots, entries, mark.indexCount, pagesTrusted)
+    for (const name of names.filter((name) => name < mark.fileName)) {
+      const full = this.#add(name, readHeaderOf(disk, this.#pathOf(name)))
+      full.hasOtherShape = disk.stat(full.path)?.sizeBytes !== keyIndexFileBytes(slots, entries)
+    }
+    this.#add(mark.fileName, header)
+    this.#files.add({ kind: 'unsynced', path, depth: 1 })
   }
 
   /** For recovery: an earlier process wrote the entries after `mark` without syncing them. */
   noteUnsynced(mark: IndexMark): void {
-    for (const name of this.#names)
-      if (name >= mark.fileName) this.#unsynced.add(this.#pathOf(name))
+    for (const { name, path } of this.#all) {
+      if (name >= mark.fileName) this.#files.add({ kind: 'unsynced', path, depth: 1 })
+    }
   }
 
   /** Deletes every file of the index. */
   clear(): void {
-    this.abandon()
-    this.#names = []
-    this.#unsynced.clear()
-    this.#syncing = []
-    for (const name of this.#disk.list(this.#directory).filter(isIndexFileName)) this.#remove(name)
+    const found = this.#files.disk.list(this.#directory).filter(isIndexFileName)
+    const names = new Set([...found, ...this.#all.map(({ name }) => name)])
+    this.#all = []
+    this.#newest = undefined
+    for (const name of names) {
+      this.#files.remove({ kind: 'remove', path: this.#pathOf(name), isSynced: false })
+    }
   }
 
   /** Adds one key of a message. `keyHash` comes from `keyIndexHash`. */
   put(keyHash: number, physicalOffset: number, storeTimestampMs: number): void {
-    let writer = this.#writer
-    if (writer === undefined || writer.isFull) writer = this.#roll()
-    writer.put(keyHash, physicalOffset, storeTimestampMs)
+    let file = this.#newest
+    if (file === undefined || file.isFull) file = this.#roll()
+    file.put(keyHash, physicalOffset, storeTimestampMs)
   }
 
   /**
@@ -165,12 +153,14 @@ export class KeyIndex {
     endMs: number = Number.MAX_SAFE_INTEGER,
   ): number[] {
     const search = { keyHash, beginMs, endMs, maxNum, found: [], stepsLeft: MAX_CHAIN_STEPS }
-    for (let at = this.#names.length - 1; at >= 0 && search.found.length < maxNum; at--) {
-      const isNewest = at === this.#names.length - 1
-      const writer = isNewest ? this.#writer : undefined
-      if (writer === undefined) this.#searchFile(this.#names[at]!, search)
-      else if (mayHold(writer.header, search)) {
-        writer.search(search.keyHash, (entry) => take(entry, writer.header, search))
+    for (let at = this.#all.length - 1; at >= 0 && search.found.length < maxNum; at--) {
+      const file = this.#all[at] as IndexFile
+      const { path, header } = file
+      if (file.hasOtherShape) {
+        const text = `skipped key index file ${path}: it has another maxHashSlotNum or maxIndexNum`
+        this.#log(text, 'store.file_ignored', { path })
+      } else if (mayHold(header, search)) {
+        file.search(keyHash, (entry) => take(entry, header, search))
       }
     }
     return search.found
@@ -181,116 +171,38 @@ export class KeyIndex {
    * when nothing was deleted.
    */
   removeOldestFile(position: number): boolean {
-    const name = this.#names[0]
-    if (name === undefined || this.#names.length < 2) return false
-    const path = this.#pathOf(name)
-    const header = readHeaderOf(this.#disk, path)
-    if (header.endPhysicalOffset >= position) return false
-    this.#remove(name)
-    this.#names.shift()
-    this.#unsynced.delete(path)
-    this.#syncing = this.#syncing.filter((other) => other !== path)
+    const [oldest, next] = this.#all
+    if (oldest === undefined || next === undefined) return false
+    if (oldest.header.endPhysicalOffset >= position || !this.#files.release(oldest.path)) {
+      return false
+    }
+    this.#all.shift()
     return true
   }
 
-  beginFlush(): void {
-    this.#writer?.beginFlush()
-  }
-
-  /** Does up to `steps` write steps of a few microseconds each; true while more are left. */
-  flushStep(steps: number): boolean {
-    const writer = this.#writer
-    if (writer === undefined) return false
-    this.#unsynced.add(writer.path)
-    return writer.flushStep(steps)
-  }
-
+  /** Passes all entries to the writer. */
   flush(): void {
-    this.beginFlush()
-    while (this.flushStep(1024));
+    this.#newest?.flush()
   }
 
-  beginSync(): void {
-    this.#syncing = [...this.#unsynced]
-    this.#unsynced.clear()
-  }
-
-  /** Syncs one file; true while more are left. */
-  syncStep(): boolean {
-    const path = this.#syncing.pop()
-    if (path === undefined) return false
-    if (path === this.#writer?.path) this.#writer.sync()
-    else withFile(this.#disk, path, OpenMode.WRITE, syncOrFail)
-    if (this.#syncing.length === 0) this.#disk.syncDirectory(this.#directory)
-    return this.#syncing.length > 0
-  }
-
-  /** Flushes, and waits until everything is on the disk. */
-  sync(): void {
-    while (this.syncStep());
-    this.flush()
-    this.beginSync()
-    while (this.syncStep());
-  }
-
-  close(): void {
-    this.#writer?.flush()
-    this.abandon()
-  }
-
-  /** Closes the newest file and writes nothing. */
-  abandon(): void {
-    this.#writer?.abandon()
-    this.#writer = undefined
-  }
-
-  #roll(): IndexWriter {
-    const full = this.#writer
-    let end = { timestampMs: 0, physicalOffset: 0 }
-    if (full !== undefined) {
-      full.flush()
-      this.#unsynced.add(full.path)
-      const { endTimestampMs, endPhysicalOffset } = full.header
-      end = { timestampMs: endTimestampMs, physicalOffset: endPhysicalOffset }
-    }
-    const name = nextIndexFileName(this.#clock.wallMs(), this.#names.at(-1))
-    const writer = new IndexWriter(this.#disk, this.#pathOf(name), this.#shape, {
-      beginTimestampMs: end.timestampMs,
-      endTimestampMs: end.timestampMs,
-      beginPhysicalOffset: end.physicalOffset,
-      endPhysicalOffset: end.physicalOffset,
+  #roll(): IndexFile {
+    const full = this.#newest
+    full?.flush()
+    const { endTimestampMs = 0, endPhysicalOffset = 0 } = full?.header ?? {}
+    return this.#add(nextIndexFileName(this.#clock.wallMs(), full?.name), {
+      beginTimestampMs: endTimestampMs,
+      endTimestampMs,
+      beginPhysicalOffset: endPhysicalOffset,
+      endPhysicalOffset,
       slotCount: 0,
       indexCount: 1,
     })
-    // Up to this line, a full disk leaves the state unchanged.
-    full?.abandon()
-    this.#names.push(name)
-    this.#writer = writer
-    return writer
   }
 
-  #searchFile(name: string, search: Search): void {
-    const path = this.#pathOf(name)
-    const { slots, entries } = this.#shape
-    withFile(this.#disk, path, OpenMode.READ, (file) => {
-      if (file.sizeBytes() !== keyIndexFileBytes(slots, entries)) {
-        this.#log(
-          `skipped key index file ${path}: it has another maxHashSlotNum or maxIndexNum`,
-          'store.file_ignored',
-          { path },
-        )
-        return
-      }
-      const header = readHeader(file)
-      if (!mayHold(header, search)) return
-      searchFile(file, slots, search.keyHash, header.indexCount, (entry) =>
-        take(entry, header, search),
-      )
-    })
-  }
-
-  #remove(name: string): void {
-    this.#disk.remove(this.#pathOf(name))
+  #add(name: string, header: KeyIndexHeader): IndexFile {
+    this.#newest = new IndexFile(this.#dependencies, name, this.#pathOf(name), header)
+    this.#all.push(this.#newest)
+    return this.#newest
   }
 
   #pathOf(name: string): string {

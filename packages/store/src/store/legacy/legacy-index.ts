@@ -7,9 +7,9 @@ import { join } from 'node:path'
 import { type Disk, type DiskFile, OpenMode, withFile } from '@ringledger/io/readers'
 import { type KeyIndexHeader, keyIndexFileBytes } from '@ringledger/protocol'
 import { isIndexFileName } from '../index/index-file-name.ts'
-import { readHeaderOf } from '../index/index-recovery.ts'
-import { type IndexShape, readEntryAt } from '../index/index-writer.ts'
-import type { IndexMark } from '../index/key-index.ts'
+import { readEntryAt, readHeaderOf } from '../index/index-recovery.ts'
+import type { IndexMark } from '../writer/checkpoint-file.ts'
+import type { IndexShape } from '../writer/jobs.ts'
 
 interface LegacyIndexFile {
   readonly name: string

@@ -21,11 +21,11 @@ import {
 } from '@ringledger/protocol'
 import { DEFAULT_DELAY_LEVELS_MS } from '../../state/delay-levels.ts'
 import { EntryPlan } from '../entries/entry-plan.ts'
-import type { IndexShape } from '../index/index-writer.ts'
-import type { IndexMark } from '../index/key-index.ts'
 import type { LogFiles } from '../log/log-files.ts'
 import type { ConsumeQueue } from '../queues/consume-queue.ts'
 import type { ConsumeQueues } from '../queues/consume-queues.ts'
+import type { IndexMark } from '../writer/checkpoint-file.ts'
+import type { IndexShape } from '../writer/jobs.ts'
 import { LegacyIndex, type Unindexed } from './legacy-index.ts'
 import { findQueues, type LegacyQueues } from './legacy-queues.ts'
 

@@ -189,7 +189,7 @@ describe('an old log that is not whole', () => {
       4 * sample.segmentBytes,
     )
     store.logFirstPosition = sample.segmentBytes
-    plain.removeBelow(sample.segmentBytes)
+    plain.removeBelow(sample.segmentBytes, store.removeLogFile)
     assert.equal(plain.firstPosition, sample.segmentBytes)
     assert.equal(existsSync(fileOf(sample, 0)), false)
     assert.ok(store.queues.minOffset('FixTopicB', 0) > 0)

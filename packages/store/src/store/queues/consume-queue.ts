@@ -1,7 +1,8 @@
 /**
  * One consume queue in Apache's format: unit k is the message with queue offset k. Invariants: the
- * units [first, max) are contiguous; those below the buffer's first unit are in files, the others
- * in memory; every unit below the buffer's `written` is also in a file. Appends are idempotent.
+ * units [first, max) are contiguous; those below the buffer's first unit are read from files, the
+ * others from memory; the writer has got every unit below the buffer's `written`. Appends are
+ * idempotent.
  */
 import { assert, LedgerError } from '@ringledger/base'
 import {
@@ -11,21 +12,17 @@ import {
   crc32,
   writeConsumeQueueUnit,
 } from '@ringledger/protocol'
-import { CachedFile } from '../cache/cached-disk.ts'
 import type { AddedMessages } from './added-messages.ts'
-import type { OpenFile } from './open-files.ts'
 import type { QueueReaders } from './queue-readers.ts'
 import { openListedQueue } from './queue-recovery.ts'
 import { findOffsetByTime, findOldestReadable, type TimeBoundary } from './queue-search.ts'
 import type { QueueStorage, Scratch } from './queue-storage.ts'
 import { LARGEST_BUFFER_UNITS, SMALLEST_BUFFER_UNITS, UnitBuffer } from './unit-buffer.ts'
-import { CHECKSUM_BYTES, type UnitCheck, UnitChecksums } from './unit-checksums.ts'
+import { type UnitCheck, UnitChecksums } from './unit-checksums.ts'
 import { readUnit, type UnitVisitor, visitUnits } from './units.ts'
 
 /** A gap of more than this many files gets no fillers: the queue restarts after it. */
 const MAX_GAP_FILES = 2
-/** The `fileStart` of the checksum file among the queue's open files. */
-const CHECKSUM_FILE = -1
 
 export class ConsumeQueue {
   readonly topic: string
@@ -48,7 +45,6 @@ export class ConsumeQueue {
   /** Statistics of dispatched messages, shared by the topic's queues. */
   readonly added: AddedMessages
   readonly #storage: QueueStorage
-  readonly #files: OpenFile[] = []
   #buffer: UnitBuffer | undefined
   #checksums: UnitChecksums | undefined
   #first = 0
@@ -59,8 +55,9 @@ export class ConsumeQueue {
   /** The files have not been opened yet, so `#first` is unknown. */
   #isUnopened: boolean
   #listedUnwritten = false
-  #unsyncedFrom = -1
-  #madeFiles = false
+  /** The file that was used last. */
+  #pathStart = -1
+  #path = ''
   /** Then the cache keeps the units that leave the buffer: a reader is often a few behind. */
   #hasReaders = false
 
@@ -68,7 +65,7 @@ export class ConsumeQueue {
   constructor(storage: QueueStorage, topic: string, queueId: number, listedOffset = 0) {
     this.#max = listedOffset
     this.listedOffset = listedOffset
-    this.#isUnopened = storage.opensLazily
+    this.#isUnopened = listedOffset > 0
     this.#storage = storage
     this.added = storage.addedTo(topic)
     this.topic = topic
@@ -140,7 +137,8 @@ export class ConsumeQueue {
     if (this.#isUnopened) this.#open()
     if (this.#max === 0 || this.#bufferWrittenEnd() < this.#max) return Number.POSITIVE_INFINITY
     const storage = this.#storage
-    const path = storage.filePath(this.topic, this.queueId, storage.fileStartOf(this.#max - 1))
+    const path = this.#pathOf(storage.fileStartOf(this.#max - 1))
+    if (storage.reads.pending.has(path)) return Number.POSITIVE_INFINITY
     return storage.disk.stat(path)?.modifiedMs ?? Number.POSITIVE_INFINITY
   }
 
@@ -175,10 +173,7 @@ export class ConsumeQueue {
       if (this.#bufferWrittenEnd() < this.#max) return false
       this.#dropBuffer()
     }
-    const open = this.#files.find((file) => file.fileStart === fileStart)
-    if (open !== undefined) storage.files.close(open)
-    storage.disk.removeAll(storage.filePath(this.topic, this.queueId, fileStart))
-    storage.disk.syncDirectory(storage.queueDirectory(this.topic, this.queueId))
+    if (!storage.files.release(this.#pathOf(fileStart))) return false
     this.#first = next
     return true
   }
@@ -192,14 +187,15 @@ export class ConsumeQueue {
 
   /** For recovery: an earlier process wrote the units from `queueOffset` on, and did not sync. */
   noteUnsynced(queueOffset: number): void {
-    this.#madeFiles = true
-    this.#listUnsynced(this.#storage.fileStartOf(queueOffset))
+    const { files, fileBytes } = this.#storage
+    const from = this.#storage.fileStartOf(Math.max(queueOffset, this.firstStoredOffset))
+    const depth = this.#storage.depthOf(this.topic)
+    for (let start = from; start < this.#max * CQ_UNIT_BYTES; start += fileBytes) {
+      files.add({ kind: 'unsynced', path: this.#pathOf(start), depth })
+    }
   }
 
-  /**
-   * Adds the unit of a message. Throws LedgerError `CORRUPT` for an invalid offset, and `DISK_FULL`
-   * or `DISK_FAILED` when buffered units cannot be written.
-   */
+  /** Adds the unit of a message. Throws LedgerError `CORRUPT` for an invalid offset. */
   append(queueOffset: number, physicalOffset: number, sizeBytes: number, tagsCode: number): void {
     if (
       queueOffset !== this.#max &&
@@ -217,6 +213,7 @@ export class ConsumeQueue {
       tagsCode,
     )
     buffer.units++
+    if (this.#max === this.listedOffset) this.#storage.unlisted.add(this)
     if (this.#max++ === this.#first) this.#storage.queueTotal++
     this.#storage.unitTotal++
     if (!this.#listedUnwritten) this.#listUnwritten()
@@ -313,34 +310,14 @@ export class ConsumeQueue {
     return findOffsetByTime(this, timestampMs, boundary, storeTimestampOf)
   }
 
-  /** Writes the buffered units to the file, and frees the buffer of a mostly idle queue. */
+  /** Passes the buffered units to the writer, and frees the buffer of a mostly idle queue. */
   writeOut(): void {
     const buffer = this.#buffer
     this.#listedUnwritten = false
-    if (this.#max !== this.listedOffset && !this.#deleted) this.#storage.unlisted.add(this)
     if (buffer === undefined) return
     this.#write(buffer)
-    if (buffer.units * 4 < buffer.capacity) this.#dropBuffer()
-  }
-
-  /**
-   * Syncs one file; true while more files of this queue are unsynced. Unwritten units are ignored.
-   */
-  syncOne(): boolean {
-    const storage = this.#storage
-    if (this.#unsyncedFrom < 0 || this.#deleted) return false
     this.#checksums?.save()
-    const fileStart = Math.max(this.#unsyncedFrom, storage.fileStartOf(this.firstStoredOffset))
-    const file = this.#file(fileStart, false)
-    if (file !== undefined) storage.files.sync(file)
-    if (this.#madeFiles) {
-      storage.syncDirectoryOf(this.topic, this.queueId)
-      this.#madeFiles = false
-    }
-    const next = fileStart + storage.fileBytes
-    const more = next <= storage.fileStartOf(this.#bufferWrittenEnd() - 1)
-    this.#unsyncedFrom = more ? next : -1
-    return more
+    if (buffer.units * 4 < buffer.capacity) this.#dropBuffer()
   }
 
   /** Discards all state of a deleted topic's queue. The caller deletes the files. */
@@ -422,9 +399,13 @@ export class ConsumeQueue {
     const hadUnits = this.#max > this.#first
     if (hadUnits) storage.list?.discard()
     this.#forget()
-    if (hadUnits) storage.disk.removeAll(storage.queueDirectory(this.topic, this.queueId))
+    if (hadUnits) {
+      const path = storage.queueDirectory(this.topic, this.queueId)
+      storage.files.remove({ kind: 'remove', path, isSynced: false })
+    }
     this.#first = storage.fileStartOf(queueOffset) / CQ_UNIT_BYTES
     this.#setMax(this.#first)
+    storage.unlisted.add(this)
     this.#fillers(queueOffset)
   }
 
@@ -436,11 +417,10 @@ export class ConsumeQueue {
   #forget(): void {
     this.#dropBuffer()
     this.#checksums = undefined
-    for (const file of [...this.#files]) this.#storage.files.close(file)
     if (this.#max > this.#first) this.#storage.queueTotal--
     this.#first = 0
     this.#setMax(0)
-    this.#unsyncedFrom = -1
+    this.#pathStart = -1
     this.#minFor = -1
   }
 
@@ -479,6 +459,7 @@ export class ConsumeQueue {
     const storage = this.#storage
     const buffer = this.#buffer
     if (buffer === undefined) {
+      if (this.#max === this.#first) storage.beforeFirstUnit(this)
       storage.bufferBytes += SMALLEST_BUFFER_UNITS * CQ_UNIT_BYTES
       return (this.#buffer = new UnitBuffer(SMALLEST_BUFFER_UNITS, this.#max))
     }
@@ -511,11 +492,8 @@ export class ConsumeQueue {
     const storage = this.#storage
     const layout = storage.checksumLayout
     if (this.#checksums !== undefined || layout === undefined) return this.#checksums
-    this.#checksums = new UnitChecksums(layout, (create) => {
-      const path = (): string => storage.checksumPath(this.topic, this.queueId)
-      const sizeBytes = layout.slotCount * CHECKSUM_BYTES
-      return storage.files.use(this.#files, CHECKSUM_FILE, path, sizeBytes, create)?.handle
-    })
+    const pathOf = (): string => storage.checksumPath(this.topic, this.queueId)
+    this.#checksums = new UnitChecksums(layout, storage.files, pathOf)
     return this.#checksums
   }
 
@@ -538,26 +516,14 @@ export class ConsumeQueue {
   #writePiece(bytes: Buffer, offset: number, queueOffset: number, units: number): void {
     const storage = this.#storage
     const fileStart = storage.fileStartOf(queueOffset)
-    const file = this.#file(fileStart, true)!
-    // Before the write: it may fail, and the file be closed before the next attempt.
-    if (file.created) {
-      file.created = false
-      this.#madeFiles = true
+    const job = {
+      path: this.#pathOf(fileStart),
+      position: queueOffset * CQ_UNIT_BYTES - fileStart,
+      fileBytes: storage.fileBytes,
+      depth: storage.depthOf(this.topic),
     }
-    const position = queueOffset * CQ_UNIT_BYTES - fileStart
-    const sizeBytes = units * CQ_UNIT_BYTES
-    if (file.handle instanceof CachedFile) {
-      file.handle.keepsWrites =
-        bytes === this.#buffer?.bytes && (this.#hasReaders || this.waiters > 0)
-    }
-    file.handle.writeAt(bytes, offset, sizeBytes, position)
-    storage.files.wrote(file, sizeBytes)
-    this.#listUnsynced(fileStart)
-  }
-
-  #listUnsynced(fileStart: number): void {
-    if (this.#unsyncedFrom < 0) this.#storage.unsynced.push(this)
-    if (this.#unsyncedFrom < 0 || fileStart < this.#unsyncedFrom) this.#unsyncedFrom = fileStart
+    const isReadSoon = bytes === this.#buffer?.bytes && (this.#hasReaders || this.waiters > 0)
+    storage.files.write(job, bytes.subarray(offset, offset + units * CQ_UNIT_BYTES), isReadSoon)
   }
 
   /**
@@ -570,33 +536,25 @@ export class ConsumeQueue {
     const leftInFile = storage.unitsPerFile - (at % storage.unitsPerFile)
     const capacityUnits = scratch.bytes.length / CQ_UNIT_BYTES
     const count = Math.min(end - at, leftInFile, capacityUnits)
-    const file = this.#file(fileStart, false)
     const position = at * CQ_UNIT_BYTES - fileStart
-    const sizeBytes = count * CQ_UNIT_BYTES
-    if (
-      file === undefined ||
-      file.handle.readAt(scratch.bytes, 0, sizeBytes, position) < sizeBytes
-    ) {
+    const target = new Uint8Array(scratch.bytes.buffer, 0, count * CQ_UNIT_BYTES)
+    if (storage.files.read(this.#pathOf(fileStart), target, position) < target.length) {
       throw new LedgerError('CORRUPT', `queue ${this.#name()}: the file of offset ${at} is missing`)
     }
     return count
   }
 
-  #file(fileStart: number, create: boolean): OpenFile | undefined {
-    const storage = this.#storage
-    return storage.files.use(
-      this.#files,
-      fileStart,
-      () => storage.filePath(this.topic, this.queueId, fileStart),
-      storage.fileBytes,
-      create,
-    )
+  #pathOf(fileStart: number): string {
+    if (fileStart !== this.#pathStart) {
+      this.#path = this.#storage.filePath(this.topic, this.queueId, fileStart)
+      this.#pathStart = fileStart
+    }
+    return this.#path
   }
 
   #listUnwritten(): void {
     this.#listedUnwritten = true
     this.#storage.unwritten.push(this)
-    this.#storage.unlisted.add(this)
   }
 
   #dropBuffer(): void {

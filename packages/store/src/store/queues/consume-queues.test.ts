@@ -18,10 +18,14 @@ import { LedgerError } from '@ringledger/base'
 import { DiskError, NodeDisk } from '@ringledger/io/readers'
 import { CQ_FILLER_SIZE } from '@ringledger/protocol'
 import fc from 'fast-check'
+import { StoreFiles } from '../writer/store-files.ts'
 import { ConsumeQueues } from './consume-queues.ts'
 
 const FILE_BYTES = 200
-const OPTIONS = { fileBytes: FILE_BYTES, maxOpenFiles: 3, bufferLimitBytes: 4000 }
+const OPTIONS = { fileBytes: FILE_BYTES, bufferLimitBytes: 4000 }
+const MAX_OPEN_FILES = 3
+/** Of the queues that were opened last. */
+let files: StoreFiles
 
 function inDirectory(use: (directory: string) => void): void {
   const parent = mkdtempSync(join(tmpdir(), 'ringledger-queues-'))
@@ -33,9 +37,15 @@ function inDirectory(use: (directory: string) => void): void {
 }
 
 function opened(directory: string, limit: number, log: string[] = []): ConsumeQueues {
-  const queues = new ConsumeQueues({ ...OPTIONS, directory, log: (line) => log.push(line) })
+  files = new StoreFiles({ maxOpenFiles: MAX_OPEN_FILES })
+  const queues = new ConsumeQueues({ ...OPTIONS, directory, files, log: (line) => log.push(line) })
   queues.recover(limit, true)
   return queues
+}
+
+function deleteTopic(queues: ConsumeQueues, topic: string): void {
+  queues.deleteTopic(topic)
+  queues.removeDeleted()
 }
 
 type Unit = [queueOffset: number, physicalOffset: number, sizeBytes: number, tagsCode: number]
@@ -90,7 +100,7 @@ function assertSame(queues: ConsumeQueues, model: Model): void {
   }
   const used = model.next.filter((next) => next > 0).length
   assert.deepEqual(queues.totals, { units: model.log.length, queues: used })
-  assert.ok(queues.openFileCount <= OPTIONS.maxOpenFiles)
+  assert.ok(files.openFileCount <= MAX_OPEN_FILES)
 }
 
 describe('consume queues', () => {
@@ -279,7 +289,7 @@ describe('consume queues', () => {
       }
       queues.flush()
       const handle = queues.find('T', 1)!
-      queues.deleteTopic('T')
+      deleteTopic(queues, 'T')
       assert.equal(handle.deleted, true)
       assert.equal(queues.find('T', 1), undefined)
       assert.equal(existsSync(join(directory, 'T')), false)
@@ -315,7 +325,7 @@ describe('consume queues', () => {
       assert.deepEqual(again.totals, { units: 100, queues: 4 })
       assert.deepEqual(allUnits(again, 'Late', 1), allUnits(again, 'T', 1))
       fill(again, 'Late', 2)
-      again.deleteTopic('Batch')
+      deleteTopic(again, 'Batch')
       fill(again, 'Batch', 0)
       again.close()
       assert.deepEqual(namesOf('Late'), ['b0', 'b1', 'b2'])
@@ -337,7 +347,7 @@ describe('consume queues', () => {
         }
       }
       queues.flush()
-      assert.ok(queues.openFileCount <= OPTIONS.maxOpenFiles)
+      assert.ok(files.openFileCount <= MAX_OPEN_FILES)
       assert.deepEqual(queues.totals, { units: 2000, queues: 1000 })
       assert.deepEqual(allUnits(queues, 'T49', 19), [
         [0, 999, 5, 0],
@@ -397,7 +407,7 @@ test('after any deletions, exactly the remaining topics are found by their bytes
         const left = new Set(names)
         for (const name of names) queues.obtain(name, 0)
         for (const gone of deleted) {
-          queues.deleteTopic(gone)
+          deleteTopic(queues, gone)
           left.delete(gone)
           const found = names.filter((name) =>
             queues.topicByBytes(Buffer.from(name), 0, name.length),
@@ -422,19 +432,22 @@ test('a recreated topic restarts a queue whose first messages had expired', () =
 test('files of deleted topics that another program holds are removed later', (context) => {
   inDirectory((root) => {
     const disk = new NodeDisk()
-    const queues = new ConsumeQueues({ directory: join(root, 'queues'), disk })
+    const queues = new ConsumeQueues({
+      directory: join(root, 'queues'),
+      files: new StoreFiles({ disk }),
+    })
     for (const topic of ['T', 'U', 'V']) queues.append(topic, 0, 0, 0, 100, 0)
     queues.flush()
-    const files = () => readdirSync(root, { recursive: true }).filter((name) => /0{20}$/.test(name))
+    const names = () => readdirSync(root, { recursive: true }).filter((name) => /0{20}$/.test(name))
     const { mock } = context.mock.method(disk, 'removeAll', (path) => {
       throw new DiskError('remove', path, 'EBUSY', 'resource busy or locked')
     })
-    for (const topic of ['T', 'U']) queues.deleteTopic(topic)
+    for (const topic of ['T', 'U']) deleteTopic(queues, topic)
     assert.deepEqual(readdirSync(join(root, 'queues')), ['V'])
-    assert.equal(files().length, 3)
+    assert.equal(names().length, 3)
     mock.restore()
-    queues.deleteTopic('V')
-    assert.deepEqual(files(), [])
+    deleteTopic(queues, 'V')
+    assert.deepEqual(names(), [])
     queues.close()
   })
 })

@@ -1,17 +1,15 @@
 /**
  * All consume queues of a store, in the directory `consumequeue`. Looks them up by topic name or by
- * the name's bytes in a message, and flushes and syncs them in small steps. A ConsumeQueue stays
+ * the name's bytes in a message, and flushes them in small steps. A ConsumeQueue stays
  * valid until its topic is deleted. After a start from the queue list, a topic's queue objects are
  * created on its first lookup.
  */
-import { dirname, join } from 'node:path'
 import { assert, LedgerError } from '@ringledger/base'
-import { IN_USE_CODES } from '@ringledger/base/internal'
-import { DiskError } from '@ringledger/io/readers'
 import { LIGHT_TOPIC_PREFIX } from '@ringledger/protocol'
+import type { ListMark } from '../writer/checkpoint-file.ts'
+import { emptyTrash } from '../writer/store-writer.ts'
 import type { AddedMessages } from './added-messages.ts'
 import { ConsumeQueue } from './consume-queue.ts'
-import type { ListMark } from './queue-list.ts'
 import { recoverQueue } from './queue-recovery.ts'
 import type { TimeBoundary } from './queue-search.ts'
 import { QueueStorage, type QueueStorageOptions, type WritableQueue } from './queue-storage.ts'
@@ -22,14 +20,14 @@ import type { UnitVisitor } from './units.ts'
 const TRASH_SUFFIX = '.deleted'
 /** A start from the queue list opens this many topics, to notice deleted directories. */
 const SAMPLED_TOPICS = 32
-/** Queues that `syncSome` writes, and files that it syncs. */
-const SYNC_STEPS = 4
 
 export class ConsumeQueues {
   /** Whether Apache keeps batch queues for the topic (its attribute is `queue.type=BatchCQ`). */
   isBatchTopic: (topic: string) => boolean = () => false
   /** Whether a topic is deduplicated. Call `followTopics` when a result changes. */
   isDeduplicatedTopic: (topic: string) => boolean = () => false
+  /** A deleted topic that still has its files is about to get a unit. It must lose them first. */
+  beforeReuse: () => void = () => this.removeDeleted()
   readonly #storage: QueueStorage
   readonly #table: TopicQueueTable
   /** The topics that `#table` does not have yet. */
@@ -39,12 +37,14 @@ export class ConsumeQueues {
   /** Light queues that may exist only because a reader waits for their first message. */
   readonly #provisional = new Set<ConsumeQueue>()
   #flushing: WritableQueue[] = []
-  #syncing: WritableQueue[] = []
+  /** Deleted topics that still have their files, with the log positions of their deletions. */
+  readonly #deleted = new Map<string, number>()
 
   constructor(options: QueueStorageOptions) {
     this.#storage = new QueueStorage(options)
     this.#table = new TopicQueueTable(options.random)
-    this.#emptyTrash()
+    this.#storage.beforeFirstUnit = (queue) => this.#beforeFirstUnit(queue)
+    emptyTrash(this.#storage.disk, this.#trashPath())
   }
 
   /**
@@ -64,8 +64,9 @@ export class ConsumeQueues {
     return this.#storage.unitsPerFile
   }
 
-  get openFileCount(): number {
-    return this.#storage.files.count
+  /** The log position of the oldest deletion whose files remain; Infinity if there is none. */
+  get oldestDeletion(): number {
+    return this.#deleted.values().next().value ?? Number.POSITIVE_INFINITY
   }
 
   /** The log's first position: units of messages below it do not count as stored any more. */
@@ -128,8 +129,11 @@ export class ConsumeQueues {
     storage.opensLazily = true
     storage.unitTotal = totals.unitTotal
     storage.queueTotal = totals.queueTotal
-    const { lastDeleted } = saved
-    if (lastDeleted !== undefined) this.removeFilesOf(lastDeleted)
+  }
+
+  /** After recovery: a crash may have left the files of any topic that the list has as deleted. */
+  removeLeftovers(saved: SavedQueues): void {
+    for (const topic of saved.deletedTopics()) this.#removeFilesOf(topic)
   }
 
   /** @throws LedgerError CORRUPT when one of a few queues of the list lacks its files */
@@ -146,14 +150,13 @@ export class ConsumeQueues {
   }
 
   /**
-   * Adds the queues' current ends to the list; `flushStep` writes them. `synced`: the list of the
-   * last synced checkpoint. Returns undefined if no list is kept.
+   * Adds the queues' current ends to the list. `synced`: the list of the last synced checkpoint.
+   * Returns undefined if no list is kept.
    */
   markList(synced: ListMark | undefined): ListMark | undefined {
     const { list, unlisted, corruption } = this.#storage
     if (list === undefined || corruption !== undefined) return undefined
-    // The row of a deleted topic stays the last one until its files are gone.
-    const isWhole = list.needsRewrite(this.#rows.bytes.length > 0 ? undefined : synced)
+    const isWhole = list.needsRewrite(synced)
     const rows = isWhole ? new RowWriter() : this.#rows
     this.#rows = new RowWriter()
     for (const queue of unlisted) {
@@ -163,6 +166,7 @@ export class ConsumeQueues {
     }
     unlisted.clear()
     if (!isWhole) return list.append(rows.bytes)
+    for (const topic of this.#deleted.keys()) rows.add(topic, DELETED_TOPIC, 0)
     this.forEachEnd((topic, queueId, maxOffset) => {
       if (maxOffset > 0) rows.add(topic, queueId, maxOffset)
     })
@@ -178,10 +182,14 @@ export class ConsumeQueues {
     for (const queue of this.#table.all()) queue.drop()
     this.#table.clear()
     storage.forgetTopics()
-    this.#forgetLists()
+    this.#deleted.clear()
+    this.#flushing = []
+    storage.unwritten = []
     storage.unitTotal = 0
     storage.queueTotal = 0
-    storage.topicDirectories.clear()
+    storage.topicDirectories.releaseAll()
+    storage.files.remove({ kind: 'remove', path: storage.directory, isSynced: false })
+    storage.files.add({ kind: 'makeDirectory', path: storage.directory })
     storage.opensLazily = false
     storage.corruption = undefined
   }
@@ -331,115 +339,91 @@ export class ConsumeQueues {
   }
 
   /**
-   * Removes the topic's queues and their files. Their ConsumeQueue objects must not be used
-   * afterwards.
+   * Removes the topic's queues, whose ConsumeQueue objects must not be used afterwards. Their files
+   * stay until `removeDeleted`. `position`: the end of the record that deletes it.
    */
-  deleteTopic(topic: string): void {
-    if (!this.hasTopic(topic)) return
-    this.forgetTopic(topic)
-    this.removeFilesOf(topic)
-  }
-
-  /** The first half of `deleteTopic`. A checkpoint may be written between the two. */
-  forgetTopic(topic: string): void {
+  deleteTopic(topic: string, position = 0): void {
     const queues = this.topicByName(topic)
     if (queues === undefined) return
-    for (const queue of queues.queues.values()) queue.drop()
+    for (const queue of queues.queues.values()) {
+      // An earlier mark, which may yet become a checkpoint, counts these units.
+      queue.writeOut()
+      queue.drop()
+    }
     this.#table.remove(topic)
     this.#storage.forgetTopic(topic)
     if (this.#storage.list !== undefined) this.#rows.add(topic, DELETED_TOPIC, 0)
+    if (!this.#deleted.has(topic)) this.#deleted.set(topic, position)
   }
 
-  removeFilesOf(topic: string): void {
-    const { disk, topicDirectories } = this.#storage
+  /** Removes the files of the topics that were deleted up to `position`. */
+  removeDeleted(position: number = Number.POSITIVE_INFINITY): void {
+    for (const [topic, deletedAt] of this.#deleted) {
+      if (deletedAt > position) return
+      this.#deleted.delete(topic)
+      this.#removeFilesOf(topic)
+    }
+  }
+
+  #removeFilesOf(topic: string): void {
+    const { files, topicDirectories } = this.#storage
     checkName(topic, 0)
     const path = topicDirectories.find(topic)
-    if (path === undefined || !disk.exists(path)) return
-    const trash = this.#trashPath()
-    disk.rename(path, disk.exists(trash) ? join(trash, disk.uniqueId()) : trash)
-    disk.syncDirectory(dirname(path))
+    if (path === undefined) return
     topicDirectories.release(topic)
-    this.#emptyTrash()
+    files.remove({ kind: 'discard', path, trash: this.#trashPath() })
   }
 
-  /** Files that another program keeps open stay until the next deletion or start. */
-  #emptyTrash(): void {
-    try {
-      this.#storage.disk.removeAll(this.#trashPath())
-    } catch (error) {
-      if (!(error instanceof DiskError && IN_USE_CODES.has(error.errno))) throw error
+  /** A new queue must not meet the files of an earlier one. */
+  #beforeFirstUnit(queue: WritableQueue): void {
+    const { topic, queueId } = queue
+    const storage = this.#storage
+    if (this.#deleted.has(topic)) this.beforeReuse()
+    const sibling = this.#table
+      .byName(topic)
+      ?.queues.values()
+      .find((other) => other !== queue && other.maxOffset > 0)
+    // A start that opens no queue leaves the files that were created after its checkpoint.
+    if (storage.opensLazily) {
+      // Opening a queue shows how the directories of its topic are named.
+      void sibling?.firstStoredOffset
+      const { topicDirectories } = storage
+      const path = sibling ? storage.queueDirectory(topic, queueId) : topicDirectories.pathOf(topic)
+      storage.files.remove({ kind: 'remove', path, isSynced: false })
     }
+    const path = sibling ? undefined : storage.topicDirectories.nameFileOf(topic)
+    if (path !== undefined) storage.files.add({ kind: 'create', path }, [Buffer.from(topic)])
   }
 
   /** From now on `flushStep` writes the units that were appended before this call. */
   beginFlush(): void {
-    // A full disk may have interrupted `flush`.
     this.#flushing = this.#flushing.concat(this.#storage.unwritten)
     this.#storage.unwritten = []
   }
 
-  /** Writes the units of up to `maxQueues` queues; true while more are left. */
+  /** Passes the units of up to `maxQueues` queues to the writer; true while more are left. */
   flushStep(maxQueues: number): boolean {
-    this.#storage.list?.flush()
     for (let count = 0; count < maxQueues; count++) {
-      const queue = this.#flushing.at(-1)
+      const queue = this.#flushing.pop()
       if (queue === undefined) return false
       queue.writeOut()
-      this.#flushing.pop()
     }
     return this.#flushing.length > 0
   }
 
-  /** From now on `syncStep` syncs what was written before this call. */
-  beginSync(): void {
-    this.#syncing = this.#syncing.concat(this.#storage.unsynced)
-    this.#storage.unsynced = []
-  }
-
-  /** Syncs one file; true while more are left. */
-  syncStep(): boolean {
-    const { disk, unsyncedDirectories } = this.#storage
-    const queue = this.#syncing.at(-1)
-    if (queue !== undefined) {
-      if (!queue.syncOne()) this.#syncing.pop()
-      return true
-    }
-    const [directory] = unsyncedDirectories
-    if (directory === undefined) return false
-    disk.syncDirectory(directory)
-    unsyncedDirectories.delete(directory)
-    return true
-  }
-
-  /** Everything that `markList` has returned is durable on return. */
-  syncList(): void {
-    this.#storage.list?.flush()
-    this.#storage.list?.sync()
-  }
-
-  /** Writes everything to the files. */
+  /** Passes all units to the writer. */
   flush(): void {
     this.beginFlush()
     while (this.flushStep(1024));
   }
 
-  /** Flushes, and waits until everything is on the disk. */
+  /** Flushes, and syncs before any later job. */
   sync(): void {
     this.flush()
-    this.beginSync()
-    while (this.syncStep());
+    this.#storage.files.barrier()
   }
 
-  /** A bounded part of `sync`; true while more is left. */
-  syncSome(): boolean {
-    if (this.#storage.unwritten.length > 0) this.beginFlush()
-    if (this.flushStep(SYNC_STEPS)) return true
-    if (this.#storage.unsynced.length > 0) this.beginSync()
-    for (let step = 0; step < SYNC_STEPS; step++) if (!this.syncStep()) return false
-    return true
-  }
-
-  /** Writes everything and closes every file. */
+  /** Flushes and closes every file. A writer thread must have finished before. */
   close(): void {
     this.flush()
     this.abandon()
@@ -453,8 +437,7 @@ export class ConsumeQueues {
 
   /** Closes every file and writes nothing. */
   abandon(): void {
-    this.#storage.files.closeAll()
-    this.#storage.list?.close()
+    this.#storage.files.abandon()
   }
 
   /** Returns the list's topics; undefined on an ordinary disk, where a start need not walk them. */
@@ -485,13 +468,6 @@ export class ConsumeQueues {
 
   #trashPath(): string {
     return this.#storage.directory + TRASH_SUFFIX
-  }
-
-  #forgetLists(): void {
-    this.#flushing = []
-    this.#syncing = []
-    this.#storage.unwritten = []
-    this.#storage.unsynced = []
   }
 }
 

@@ -78,6 +78,7 @@ export function openListedQueue(
   queueId: number,
   maxOffset: number,
 ): number {
+  storage.reads.countBlocking()
   try {
     storage.findQueueIds(topic)
     const directory = storage.queueDirectory(topic, queueId)
@@ -89,7 +90,7 @@ export function openListedQueue(
   } catch (error) {
     if (error instanceof LedgerError && error.code === 'CORRUPT') {
       storage.corruption ??= error
-      storage.list?.discard()
+      storage.list?.discardNow()
     }
     throw error
   }

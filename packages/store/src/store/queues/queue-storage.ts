@@ -1,29 +1,21 @@
 /**
- * State shared by all consume queues of a store: descriptors, scratch memory, the limit on buffered
- * units, the flush and sync lists, and the totals by which recovery detects a missing queue.
+ * State shared by all consume queues of a store: their paths, scratch memory, the limit on buffered
+ * units, the flush list, and the totals by which recovery detects a missing queue.
  * Invariant: `unitTotal` is the sum of maxOffset over all queues, and `queueTotal` the number of
  * queues with units.
  */
 
 import { join } from 'node:path'
-import {
-  assert,
-  type EventLog,
-  LedgerError,
-  openFileLimit,
-  type Random,
-  systemClock,
-} from '@ringledger/base'
-import { type Disk, NamedDirectories, NodeDisk } from '@ringledger/io/readers'
+import { assert, type EventLog, LedgerError, type Random } from '@ringledger/base'
+import { type Disk, NamedDirectories } from '@ringledger/io/readers'
 import { CQ_UNIT_BYTES, fileNameOfOffset } from '@ringledger/protocol'
-import { Reads } from '../cache/reads.ts'
+import type { Reads } from '../cache/reads.ts'
+import { StoreFiles } from '../writer/store-files.ts'
 import { AddedMessages } from './added-messages.ts'
-import { OpenFiles } from './open-files.ts'
 import { QueueList } from './queue-list.ts'
 import { type ChecksumLayout, MAX_BLOCK_UNITS } from './unit-checksums.ts'
 
 export const DEFAULT_CONSUME_QUEUE_FILE_BYTES = 6_000_000
-const DEFAULT_MAX_OPEN_FILES = 256
 const DEFAULT_BUFFER_LIMIT_BYTES = 16 * 1024 * 1024
 const SCRATCH_UNITS = 800
 /** Precedes the queue id in the name of a directory that Apache must not load. */
@@ -47,7 +39,6 @@ export interface WritableQueue {
   readonly maxOffset: number
   listedOffset: number
   writeOut(): void
-  syncOne(): boolean
 }
 
 export interface QueueStorageOptions {
@@ -61,13 +52,11 @@ export interface QueueStorageOptions {
   keepsChecksums?: boolean
   /** A topic that cannot have the directory in which Apache looks is an error. */
   isForApache?: boolean
-  disk?: Disk
-  reads?: Reads
+  files?: StoreFiles
   /** Seeds the hash of topic names. */
   random?: Random | undefined
   /** mappedFileSizeConsumeQueue; a multiple of 20. */
   fileBytes?: number
-  maxOpenFiles?: number
   /**
    * Limit for all unwritten units together. Above it, queues write more often instead of growing.
    */
@@ -84,7 +73,7 @@ export class QueueStorage {
   readonly unitsPerFile: number
   /** Undefined: no checksums are kept. */
   readonly checksumLayout: ChecksumLayout | undefined
-  readonly files: OpenFiles
+  readonly files: StoreFiles
   readonly list: QueueList | undefined
   readonly log: EventLog
   readonly bufferLimitBytes: number
@@ -99,10 +88,8 @@ export class QueueStorage {
   unwritten: WritableQueue[] = []
   /** Topics with messages that statistics have not counted yet. */
   readonly added: AddedMessages[] = []
-  /** Queues with files that are not synced yet. */
-  unsynced: WritableQueue[] = []
-  /** Directories above queues with new files. Each is synced once for all of them. */
-  readonly unsyncedDirectories: Set<string> = new Set()
+  /** Called before an empty queue gets a unit. */
+  beforeFirstUnit: (queue: WritableQueue) => void = () => {}
   /** Queues whose end may differ from that in the queue list. */
   readonly unlisted: Set<WritableQueue> = new Set()
   /** Startup did not open the queue files, so each queue opens its own on first use. */
@@ -120,8 +107,9 @@ export class QueueStorage {
   #scratchDepth = 0
 
   constructor(options: QueueStorageOptions) {
-    this.disk = options.disk ?? new NodeDisk()
-    this.reads = options.reads ?? new Reads(systemClock)
+    this.files = options.files ?? new StoreFiles()
+    this.disk = this.files.disk
+    this.reads = this.files.reads
     this.directory = options.directory
     this.fileBytes = options.fileBytes ?? DEFAULT_CONSUME_QUEUE_FILE_BYTES
     if (this.fileBytes <= 0 || this.fileBytes % CQ_UNIT_BYTES !== 0) {
@@ -135,10 +123,9 @@ export class QueueStorage {
     this.checksumLayout = options.keepsChecksums
       ? { blockUnits: Math.min(MAX_BLOCK_UNITS, this.unitsPerFile), slotCount: this.unitsPerFile }
       : undefined
-    this.files = new OpenFiles(this.disk, options.maxOpenFiles ?? usualOpenFiles())
     const { listPath, listSlackBytes } = options
     this.list =
-      listPath === undefined ? undefined : new QueueList(this.disk, listPath, listSlackBytes)
+      listPath === undefined ? undefined : new QueueList(this.files, listPath, listSlackBytes)
     this.bufferLimitBytes = options.bufferLimitBytes ?? DEFAULT_BUFFER_LIMIT_BYTES
     this.log = options.log ?? (() => {})
   }
@@ -159,15 +146,11 @@ export class QueueStorage {
     if (added !== undefined) added.isTopicDeleted = true
     this.#addedByTopic.delete(topic)
     this.batchTopics.delete(topic)
-    const path = this.topicDirectories.find(topic)
-    if (path !== undefined) this.unsyncedDirectories.delete(path)
-    this.topicDirectories.release(topic)
   }
 
   forgetTopics(): void {
     this.#addedByTopic.clear()
     this.batchTopics.clear()
-    this.unsyncedDirectories.clear()
   }
 
   queueDirectory(topic: string, queueId: number): string {
@@ -175,10 +158,9 @@ export class QueueStorage {
     return join(this.topicDirectories.pathOf(topic), `${prefix}${queueId}`)
   }
 
-  /** The queue has new files. The directories above it are left to `unsyncedDirectories`. */
-  syncDirectoryOf(topic: string, queueId: number): void {
-    this.disk.syncDirectory(this.queueDirectory(topic, queueId))
-    for (const path of this.topicDirectories.prepareSync(topic)) this.unsyncedDirectories.add(path)
+  /** How many directories, up to `consumequeue`, lead to a file of the topic's queues. */
+  depthOf(topic: string): number {
+    return 1 + this.topicDirectories.depthOf(topic)
   }
 
   /**
@@ -241,9 +223,4 @@ export class QueueStorage {
     assert(this.#scratchDepth > 0, 'scratch memory is returned as often as it is taken')
     this.#scratchDepth--
   }
-}
-
-/** Lower if the process has a low open file limit, to leave descriptors for other uses. */
-function usualOpenFiles(): number {
-  return Math.min(DEFAULT_MAX_OPEN_FILES, Math.floor(openFileLimit() / 4))
 }

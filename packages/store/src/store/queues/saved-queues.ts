@@ -75,10 +75,11 @@ export class SavedQueues {
     }
   }
 
-  /** The topic that the last row deletes, if it does. */
-  get lastDeleted(): string | undefined {
-    const row = this.#previous.length - 1
-    return row >= 0 && this.#queueId(row) === DELETED_TOPIC ? this.#topic(row) : undefined
+  /** The topics whose newest row deletes them. */
+  *deletedTopics(): Generator<string> {
+    for (let row = 0; row < this.#previous.length; row++) {
+      if (this.#isNewest[row] === 1 && this.#queueId(row) === DELETED_TOPIC) yield this.#topic(row)
+    }
   }
 
   /** Next offsets by queue id; undefined when the topic is unknown or was taken. */

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { seededRandom } from '@ringledger/base'
 import { FakeDisk } from '@ringledger/io'
+import { StoreFiles } from '../writer/store-files.ts'
 import { ConsumeQueues } from './consume-queues.ts'
 
 /** Also the size of a block, and the number of checksums that their file holds. */
@@ -9,7 +10,7 @@ const FILE_UNITS = 4
 
 function open(disk) {
   const queues = new ConsumeQueues({
-    ...{ directory: '/queues', disk, keepsChecksums: true },
+    ...{ directory: '/queues', files: new StoreFiles({ disk }), keepsChecksums: true },
     fileBytes: FILE_UNITS * 20,
   })
   queues.recover(Number.POSITIVE_INFINITY, true)

@@ -4,12 +4,13 @@
  * so a match proves that they are intact. Anything else proves nothing and sends the reader to the
  * log, which is why the file needs neither a sync nor recovery.
  */
-import { DiskError, type DiskFile, isNoSpace } from '@ringledger/io/readers'
+import { DiskError } from '@ringledger/io/readers'
 import { CQ_UNIT_BYTES, crc32 } from '@ringledger/protocol'
+import type { StoreFiles } from '../writer/store-files.ts'
 
 export const MAX_BLOCK_UNITS = 256
-export const CHECKSUM_BYTES = 4
-/** More unsaved checksums than this do not wait for the queue's next sync. */
+const CHECKSUM_BYTES = 4
+/** More unsaved checksums than this do not wait for the queue's next flush. */
 const MAX_UNSAVED = 1_024
 
 /** `unknown`: the block has no checksum. `suspect`: the block or its checksum has changed. */
@@ -27,14 +28,12 @@ export interface ChecksumLayout {
   readonly slotCount: number
 }
 
-/** Undefined: there is no file, and `create` is false. */
-type OpenChecksums = (create: boolean) => DiskFile | undefined
-
 const slot: Buffer = Buffer.alloc(CHECKSUM_BYTES)
 
 export class UnitChecksums {
   readonly #layout: ChecksumLayout
-  readonly #open: OpenChecksums
+  readonly #files: StoreFiles
+  readonly #pathOf: () => string
   /** Of the complete blocks that precede the open one. */
   #unsaved: number[] = []
   /** The next offset to include; -1 before the first write. */
@@ -42,9 +41,10 @@ export class UnitChecksums {
   /** Of the open block's units below `#endOffset`. */
   #openCrc = 0
 
-  constructor(layout: ChecksumLayout, open: OpenChecksums) {
+  constructor(layout: ChecksumLayout, files: StoreFiles, pathOf: () => string) {
     this.#layout = layout
-    this.#open = open
+    this.#files = files
+    this.#pathOf = pathOf
   }
 
   /** Includes `count` units that were written at `queueOffset`. Repeated ones are ignored. */
@@ -89,23 +89,20 @@ export class UnitChecksums {
     const bytes = Buffer.allocUnsafe(unsaved.length * CHECKSUM_BYTES)
     for (const [at, crc] of unsaved.entries()) bytes.writeUInt32BE(crc, at * CHECKSUM_BYTES)
     const firstBlock = Math.floor(this.#endOffset / blockUnits) - unsaved.length
-    try {
-      const file = this.#open(true) as DiskFile
-      for (let done = 0; done < bytes.length; ) {
-        const position = (firstBlock * CHECKSUM_BYTES + done) % (slotCount * CHECKSUM_BYTES)
-        const sizeBytes = Math.min(bytes.length - done, slotCount * CHECKSUM_BYTES - position)
-        file.writeAt(bytes, done, sizeBytes, position)
-        done += sizeBytes
-      }
-    } catch (error) {
-      if (!isNoSpace(error)) throw error
+    const fileBytes = slotCount * CHECKSUM_BYTES
+    const file = { path: this.#pathOf(), fileBytes, depth: 0, isOptional: true }
+    for (let done = 0; done < bytes.length; ) {
+      const position = (firstBlock * CHECKSUM_BYTES + done) % fileBytes
+      const piece = bytes.subarray(done, done + fileBytes - position)
+      this.#files.write({ ...file, position }, piece)
+      done += piece.length
     }
   }
 
   /** 0: none. */
   #read(position: number): number {
     try {
-      const count = this.#open(false)?.readAt(slot, 0, CHECKSUM_BYTES, position)
+      const count = this.#files.read(this.#pathOf(), slot, position)
       return count === CHECKSUM_BYTES ? slot.readUInt32BE(0) : 0
     } catch (error) {
       if (error instanceof DiskError) return 0

@@ -8,6 +8,7 @@
 import { join } from 'node:path'
 import type { Clock, EventLog } from '@ringledger/base'
 import { type Disk, replaceFile } from '@ringledger/io/readers'
+import type { StoreFiles } from '../writer/store-files.ts'
 import type { QueueRepair } from './queue-repair.ts'
 
 const NOTE = 'ringledger-unread'
@@ -28,7 +29,7 @@ export function requestLegacyScan(disk: Disk, rootDirectory: string): void {
 export interface LegacyLogScanOptions {
   /** storePathRootDir */
   readonly rootDirectory: string
-  readonly disk: Disk
+  readonly files: StoreFiles
   readonly clock: Clock
   readonly repair: QueueRepair
   /** The range of the plain log to scan. */
@@ -50,7 +51,7 @@ export class LegacyLogScan {
     this.#path = join(options.rootDirectory, NOTE)
     this.#position = options.firstPosition
     this.#logAt = options.firstPosition + LOG_EVERY_BYTES
-    this.#isOver = !options.disk.exists(this.#path)
+    this.#isOver = !options.files.disk.exists(this.#path)
   }
 
   /** Scans a small range if a step is due. The log starts at `first`. */
@@ -87,9 +88,9 @@ export class LegacyLogScan {
   }
 
   #finish(): void {
-    const { disk, repair, log } = this.#options
+    const { files, repair, log } = this.#options
     this.#isOver = true
-    disk.removeAll(this.#path)
+    files.remove({ kind: 'remove', path: this.#path, isSynced: false })
     log(
       `scanned the old commit log: skipped ${repair.dropped} units of corrupt messages, repaired ${repair.repairs} units`,
     )

@@ -118,7 +118,6 @@ test('queues, keys and times of messages are what a broker would build', () => {
   const [name] = readdirSync(join(world.root, 'index'))
   index.recover({ fileName: name!, indexCount: 7 }, true)
   assert.equal(index.query('T', 'U1', 10, 0, 9e12).length, 2)
-  index.abandon()
   const checkpoint = readFileSync(join(world.root, 'checkpoint'))
   assert.deepEqual([checkpoint.length, checkpoint.readBigInt64BE(0)], [4096, 1000n])
   assert.ok(!existsSync(join(world.root, 'abort')))

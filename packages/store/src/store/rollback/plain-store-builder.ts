@@ -31,10 +31,12 @@ import { decodeStateRecord } from '../../state/records.ts'
 import { ReplicatedState } from '../../state/replicated-state.ts'
 import { StateFiles } from '../../state/state-files.ts'
 import { EntryPlan, PlanKind } from '../entries/entry-plan.ts'
-import { type IndexMark, KeyIndex } from '../index/key-index.ts'
+import { KeyIndex } from '../index/key-index.ts'
 import { ConsumeQueues } from '../queues/consume-queues.ts'
 import { setQueueFileTimes } from '../queues/queue-file-times.ts'
 import { StoppedQueues } from '../queues/stopped-queues.ts'
+import type { IndexMark } from '../writer/checkpoint-file.ts'
+import { StoreFiles } from '../writer/store-files.ts'
 
 export interface PlainStoreBuilderOptions {
   /** The store that is being built. Its commit log is written elsewhere. */
@@ -109,10 +111,12 @@ export class PlainStoreBuilder {
     const { rootDirectory, sourceDirectory, resume, logFirstOffset } = options
     const log = options.log ?? (() => {})
     this.#options = options
+    const files = new StoreFiles()
     this.#queues = new ConsumeQueues({
       directory: join(rootDirectory, 'consumequeue'),
       fileBytes: options.consumeQueueFileBytes,
       isForApache: true,
+      files,
       log,
     })
     this.#plan = new EntryPlan(this.#queues, options.delayLevelsMs ?? DEFAULT_DELAY_LEVELS_MS)
@@ -121,6 +125,7 @@ export class PlainStoreBuilder {
       directory: join(rootDirectory, 'index'),
       slots: options.indexSlots,
       entries: options.indexEntries,
+      files,
       log,
     })
     this.#queues.logMinPosition = logFirstOffset
@@ -169,7 +174,10 @@ export class PlainStoreBuilder {
   /** Applies a state record from the source's log. */
   applyRecord(text: string, position: number, endPosition: number): void {
     const record = decodeStateRecord(text)
-    if (record.kind === 'deleteTopic') this.#queues.deleteTopic(record.topic)
+    if (record.kind === 'deleteTopic') {
+      this.#queues.deleteTopic(record.topic)
+      this.#queues.removeDeleted()
+    }
     this.#state.apply(record, position, endPosition)
   }
 
@@ -188,8 +196,8 @@ export class PlainStoreBuilder {
 
   /** Everything that was added so far is durable on return. */
   save(): BuilderMark {
+    this.#index.flush()
     this.#queues.sync()
-    this.#index.sync()
     if (this.#state.appliedPosition !== this.#tablesApplied) this.#stateFiles.save(this.#state)
     return {
       index: this.#index.mark,
@@ -220,14 +228,13 @@ export class PlainStoreBuilder {
   }
 
   close(): void {
+    this.#index.flush()
     this.#queues.close()
-    this.#index.close()
   }
 
   /** Closes every file and writes nothing, as a crash would. */
   abandon(): void {
     this.#queues.abandon()
-    this.#index.abandon()
   }
 
   #addUnit(wasPlain: boolean): void {

@@ -8,7 +8,7 @@
 
 import { join } from 'node:path'
 import type { Clock, EventLog } from '@ringledger/base'
-import { type Disk, readText, replaceText } from '@ringledger/io/readers'
+import { readText } from '@ringledger/io/readers'
 import {
   type ConsumeQueueUnit,
   decodeMessage,
@@ -18,7 +18,6 @@ import {
   SystemTopic,
   transactionType,
 } from '@ringledger/protocol'
-import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { TIMERS_NOTE } from '../../constants.ts'
 import { formatChecksummed, verifyChecksummed } from '../../state/checksummed-json.ts'
 import { doneOffsetOfMark, isWaitingMark } from '../../state/timer-marks.ts'
@@ -32,6 +31,7 @@ import type { MessageReader } from '../log/message-reader.ts'
 import type { ConsumeQueue } from '../queues/consume-queue.ts'
 import type { ConsumeQueues } from '../queues/consume-queues.ts'
 import type { QueueRepair } from '../repair/queue-repair.ts'
+import type { StoreFiles } from '../writer/store-files.ts'
 import { DoneOffsets } from './done-offsets.ts'
 
 const SAVE_MS = 5_000
@@ -53,9 +53,8 @@ const MAX_VERIFIED_TIMERS = 10_000
 export interface WaitingTimersDependencies {
   /** storePathRootDir */
   readonly rootDirectory: string
-  readonly disk: Disk
+  readonly storeFiles: StoreFiles
   readonly clock: Clock
-  readonly arena: LogArena
   readonly files: LogFiles
   readonly queues: ConsumeQueues
   readonly reader: MessageReader
@@ -81,8 +80,9 @@ export class WaitingTimers {
   readonly #unit: ConsumeQueueUnit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
   #queue: ConsumeQueue | undefined
   #done = new DoneOffsets()
-  /** Marks below this position are in the file. */
+  /** Marks below this position are in the file, or in its pending job. */
   #savedPosition = 0
+  #pendingSaves = 0
   #isChanged = false
   /** Until then marks are missing, and nothing may be saved. */
   #hasCaughtUp = false
@@ -232,16 +232,18 @@ export class WaitingTimers {
     const isLate = position - this.#savedPosition > MAX_UNSAVED_BYTES
     const isNeeded = this.#isChanged || (isLate && this.floor < this.maxOffset)
     if (!isNeeded || Math.abs(nowMs - this.#savedMs) < this.#pauseMs) return
-    if (this.#dependencies.arena.durable < position) return
+    if (this.#pendingSaves > 0) return
     this.#savedMs = nowMs
     this.save(position)
   }
 
   save(position: number): void {
     if (!this.#hasCaughtUp || (!this.#isChanged && this.floor >= this.maxOffset)) return
-    const { disk, clock } = this.#dependencies
+    const { storeFiles, clock } = this.#dependencies
     const startedMs = clock.monotonicMs()
-    replaceText(disk, this.#path, formatChecksummed({ position, ...this.#done.saved() }))
+    const text = Buffer.from(formatChecksummed({ position, ...this.#done.saved() }))
+    this.#pendingSaves++
+    storeFiles.replace(this.#path, [text], undefined, () => this.#pendingSaves--)
     this.#savedPosition = position
     this.#isChanged = false
     this.#pauseMs = Math.max(SAVE_MS, (clock.monotonicMs() - startedMs) * SAVE_PAUSE_FACTOR)
@@ -272,13 +274,13 @@ export class WaitingTimers {
 
   /** An unusable file loses nothing: the log has the marks of all its messages. */
   #load(): void {
-    const { disk, log, logEndPosition } = this.#dependencies
+    const { storeFiles, log, logEndPosition } = this.#dependencies
     const parse = (text: string): unknown => {
       verifyChecksummed(text)
       return JSON.parse(text)
     }
     try {
-      const saved = readText(disk, this.#path, log, (text) => {
+      const saved = readText(storeFiles.disk, this.#path, log, (text) => {
         const value = parse(text) as { position?: unknown }
         return { position: Number(value.position), done: DoneOffsets.from(value) }
       })

@@ -1,19 +1,25 @@
 /**
- * Writes a batch of entries to an index file in small steps: it reads the slots, writes the
- * entries, then writes the slots. Invariant: a slot never points to an unwritten entry, so recovery
- * can undo the chains after a process crash. The batch is sorted by slot page, so that random keys
- * cost three system calls per page instead of two per key; Node.js has no mmap. A large batch
- * touches every small page anyway, so it uses larger pages.
+ * Writes a batch of entries to an index file in small steps: it reads the slots, then writes the
+ * entries, the slots and the header. Invariant: a slot never points to an unwritten entry, so
+ * readers can follow it at any time, and recovery can undo the chains after a process crash. The
+ * batch is sorted by slot page, so that random keys cost three system calls per page instead of two
+ * per key; Node.js has no mmap. A large batch touches every small page anyway, so it uses larger
+ * pages.
  */
-import type { DiskFile } from '@ringledger/io/readers'
+import { type Disk, type DiskFile, OpenMode, openOrCreate } from '@ringledger/io/readers'
 import {
   KEY_INDEX_ENTRY_BYTES,
   KEY_INDEX_HEADER_BYTES,
   KEY_INDEX_SLOT_BYTES,
+  type KeyIndexHeader,
   keyIndexEntryAt,
+  keyIndexFileBytes,
+  readKeyIndexHeader,
   writeKeyIndexEntry,
+  writeKeyIndexHeader,
 } from '@ringledger/protocol'
 import { IndexBatch } from './index-batch.ts'
+import type { IndexJob } from './jobs.ts'
 
 /** Slots of a page, as a power of two: pages of 16 KiB and of 256 KiB. */
 const SMALL_PAGE_BITS = 12
@@ -22,72 +28,57 @@ const LARGE_FROM_ITEMS = 16_384
 const MAX_PAGE_BYTES = KEY_INDEX_SLOT_BYTES << LARGE_PAGE_BITS
 const ENTRIES_PER_STEP = 8192
 
-const Phase = { LOOK_UP: 0, WRITE_ENTRIES: 1, WRITE_SLOTS: 2, DONE: 3 } as const
+const Phase = { LOOK_UP: 0, WRITE_ENTRIES: 1, WRITE_SLOTS: 2, WRITE_HEADER: 3, DONE: 4 } as const
 type Phase = (typeof Phase)[keyof typeof Phase]
 
 export class IndexAppender {
-  readonly #file: DiskFile
-  readonly #syncedFile: DiskFile
-  readonly #slots: number
-  readonly #smallPageEnds: Int32Array
-  readonly #largePageEnds: Int32Array
+  readonly #disk: Disk
+  #file!: DiskFile
+  /** Large batches write their entries synchronously, or the kernel would stall the log later. */
+  #entriesFile!: DiskFile
+  #slots = 0
+  #header!: KeyIndexHeader
   /** The page size of the current batch. */
   #pageBits = SMALL_PAGE_BITS
-  #pageEnds: Int32Array
+  #pageEnds = new Int32Array(0)
   readonly #page: Buffer = Buffer.allocUnsafeSlow(MAX_PAGE_BYTES)
   readonly #pageView: DataView = new DataView(this.#page.buffer)
   readonly #entries: Buffer = Buffer.allocUnsafeSlow(ENTRIES_PER_STEP * KEY_INDEX_ENTRY_BYTES)
   readonly #entriesView: DataView = new DataView(this.#entries.buffer)
-  #batch: IndexBatch = new IndexBatch()
+  readonly #batch: IndexBatch = new IndexBatch()
   #phase: Phase = Phase.DONE
   /** The next page, or the next item while entries are written. */
   #at = 0
-  #usedSlots = 0
 
-  /**
-   * Both handles refer to the same file; the second one writes synchronously. Large batches use it,
-   * because the kernel would otherwise flush 30 s of writes at once and stall the log.
-   */
-  constructor(file: DiskFile, syncedFile: DiskFile, slots: number) {
-    this.#file = file
-    this.#syncedFile = syncedFile
-    this.#slots = slots
-    this.#smallPageEnds = new Int32Array(Math.ceil(slots / 2 ** SMALL_PAGE_BITS))
-    this.#largePageEnds = new Int32Array(Math.ceil(slots / 2 ** LARGE_PAGE_BITS))
-    this.#pageEnds = this.#smallPageEnds
+  constructor(disk: Disk) {
+    this.#disk = disk
   }
 
   get isBusy(): boolean {
     return this.#phase !== Phase.DONE
   }
 
-  /** The current batch. Its items must be searched here until `isBusy` is false. */
-  get batch(): IndexBatch {
-    return this.#batch
-  }
-
-  get memoryBytes(): number {
-    return this.#batch.memoryBytes + this.#page.length + this.#entries.length
-  }
-
-  /** How many slots were used for the first time since the last call. */
-  takeUsedSlots(): number {
-    const used = this.#usedSlots
-    this.#usedSlots = 0
-    return used
-  }
-
-  /** Starts writing a batch and returns an empty one. Not allowed while busy. */
-  begin(batch: IndexBatch): IndexBatch {
-    const empty = this.#batch
-    this.#batch = batch
+  /** Not allowed while busy. It and `step` can be repeated after a full disk. */
+  begin({ path, shape, first, header }: IndexJob, payload: Uint8Array): void {
+    const batch = this.#batch
+    batch.load(first, payload)
     const isLarge = batch.count >= LARGE_FROM_ITEMS
+    const file = openOrCreate(this.#disk, path)
+    try {
+      if (first === 1) file.setLength(0)
+      if (first === 1) file.setLength(keyIndexFileBytes(shape.slots, shape.entries))
+      this.#header = { ...header, slotCount: readHeader(file).slotCount }
+      this.#entriesFile = isLarge ? this.#disk.open(path, OpenMode.WRITE_SYNCED) : file
+    } catch (error) {
+      file.close()
+      throw error
+    }
+    this.#file = file
+    this.#slots = shape.slots
     this.#pageBits = isLarge ? LARGE_PAGE_BITS : SMALL_PAGE_BITS
-    this.#pageEnds = isLarge ? this.#largePageEnds : this.#smallPageEnds
+    this.#pageEnds = new Int32Array(Math.ceil(shape.slots / 2 ** this.#pageBits))
     batch.sort(this.#slots, this.#pageBits, this.#pageEnds)
-    this.#phase = Phase.LOOK_UP
-    this.#at = 0
-    return empty
+    this.#enter(Phase.LOOK_UP)
   }
 
   /** Does a few system calls. */
@@ -102,10 +93,22 @@ export class IndexAppender {
         else this.#writeEntries()
         break
       case Phase.WRITE_SLOTS:
-        if (!this.#nextPage()) this.#enter(Phase.DONE)
+        if (!this.#nextPage()) this.#enter(Phase.WRITE_HEADER)
         else this.#writeSlots()
         break
+      case Phase.WRITE_HEADER:
+        writeHeader(this.#file, this.#header)
+        this.close()
+        break
     }
+  }
+
+  /** Closes the file, and gives up the batch if that is unfinished. */
+  close(): void {
+    if (!this.isBusy) return
+    this.#enter(Phase.DONE)
+    if (this.#entriesFile !== this.#file) this.#entriesFile.close()
+    this.#file.close()
   }
 
   #enter(phase: Phase): void {
@@ -141,7 +144,7 @@ export class IndexAppender {
       const slotAt = this.#slotAt(item)
       const found = view.getInt32(slotAt)
       const isEntry = found > 0 && found < first + item
-      if (!isEntry) this.#usedSlots++
+      if (!isEntry) this.#header.slotCount++
       previousEntries[item] = isEntry ? found : 0
       view.setInt32(slotAt, first + item)
     }
@@ -154,9 +157,7 @@ export class IndexAppender {
     this.#layEntries(count)
     const position = keyIndexEntryAt(batch.first + this.#at, this.#slots)
     const sizeBytes = count * KEY_INDEX_ENTRY_BYTES
-    const isMany = batch.count >= LARGE_FROM_ITEMS
-    const file = isMany ? this.#syncedFile : this.#file
-    file.writeAt(this.#entries, 0, sizeBytes, position)
+    this.#entriesFile.writeAt(this.#entries, 0, sizeBytes, position)
     this.#at += count
   }
 
@@ -201,4 +202,16 @@ export class IndexAppender {
     const slot = this.#batch.slots[item]!
     return (slot & ((1 << this.#pageBits) - 1)) * KEY_INDEX_SLOT_BYTES
   }
+}
+
+export function readHeader(file: DiskFile): KeyIndexHeader {
+  const bytes = new Uint8Array(KEY_INDEX_HEADER_BYTES)
+  file.readAt(bytes, 0, bytes.length, 0)
+  return readKeyIndexHeader(new DataView(bytes.buffer), 0)
+}
+
+export function writeHeader(file: DiskFile, header: KeyIndexHeader): void {
+  const bytes = new Uint8Array(KEY_INDEX_HEADER_BYTES)
+  writeKeyIndexHeader(new DataView(bytes.buffer), 0, header)
+  file.writeAt(bytes, 0, bytes.length, 0)
 }

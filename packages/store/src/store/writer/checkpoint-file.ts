@@ -16,13 +16,30 @@ import {
   withFile,
 } from '@ringledger/io/readers'
 import { crc32 } from '@ringledger/protocol'
-import type { IndexMark } from '../index/key-index.ts'
-import type { ListMark } from '../queues/queue-list.ts'
 
 const SLOT_BYTES = 4096
 const HEADER_BYTES = 8
 const BOOT_ID_PATH = '/proc/sys/kernel/random/boot_id'
 const BOOT_ID_BYTES = 36
+
+/**
+ * A position in the index: the name of the newest file ('' if there is none) and the number of its
+ * next entry.
+ */
+export interface IndexMark {
+  fileName: string
+  indexCount: number
+}
+
+/** A prefix of one of the two files of the queue list. */
+export interface ListMark {
+  /** 0 or 1 */
+  readonly file: number
+  readonly sizeBytes: number
+  readonly crc: number
+  /** The size after the last rewrite. */
+  readonly baseBytes: number
+}
 
 /** What queues and key index contain when everything below `position` has been dispatched. */
 export interface DispatchMark {
@@ -63,7 +80,7 @@ export function readBootId(disk: Disk = new NodeDisk()): string {
 export class CheckpointFile {
   readonly #disk: Disk
   readonly #file: DiskFile
-  #sequence: number
+  #last: Checkpoint | undefined
   /** The slot to write. */
   #slot: number
   #isSlotWritten = false
@@ -75,7 +92,7 @@ export class CheckpointFile {
     this.#file = openOrCreate(disk, path)
     const slots = [0, 1].map((slot) => readSlot(this.#file, slot))
     this.found = newest(slots)
-    this.#sequence = this.found?.sequence ?? 0
+    this.#last = this.found
     this.#slot = this.found === slots[1] ? 0 : 1
     // A killed process may have left the newer slot unsynced.
     syncOrFail(this.#file)
@@ -83,15 +100,23 @@ export class CheckpointFile {
 
   /** Writes the checkpoint without syncing it. */
   write(checkpoint: Omit<Checkpoint, 'sequence'>): void {
-    const sequence = this.#sequence + 1
-    const text = Buffer.from(JSON.stringify({ ...checkpoint, sequence }))
+    const next = { ...checkpoint, sequence: (this.#last?.sequence ?? 0) + 1 }
+    const text = Buffer.from(JSON.stringify(next))
     const slot = Buffer.alloc(SLOT_BYTES)
     slot.writeInt32BE(text.length, 0)
     slot.writeInt32BE(crc32(text, 0, text.length) | 0, 4)
     text.copy(slot, HEADER_BYTES)
     this.#file.writeAt(slot, 0, SLOT_BYTES, this.#slot * SLOT_BYTES)
     this.#isSlotWritten = true
-    this.#sequence = sequence
+    this.#last = next
+  }
+
+  /**
+   * Makes the next start resume at the synced mark, as after a host crash. After a failed fsync the
+   * kernel may keep pages that never reach the disk, and report later fsyncs as successful.
+   */
+  distrustPageCache(): void {
+    if (this.#last !== undefined) this.write({ ...this.#last, bootId: '' })
   }
 
   /** Also syncs the parent directory, which lists this file and the queue and index directories. */

@@ -8,6 +8,7 @@ import { assert } from '@ringledger/base'
 export const BATCH_ITEMS = 65_536
 /** Number of chains: a power of two, so that a mask finds the chain of a hash. */
 const CHAINS = 32_768
+const ITEM_BYTES = 16
 
 export class IndexBatch {
   /** The number of the entry that is item 0. */
@@ -29,10 +30,6 @@ export class IndexBatch {
     return this.count === BATCH_ITEMS
   }
 
-  get memoryBytes(): number {
-    return BATCH_ITEMS * 36 + CHAINS * 4
-  }
-
   /** The number of the entry after the last item. */
   get end(): number {
     return this.first + this.count
@@ -42,6 +39,28 @@ export class IndexBatch {
     this.first = first
     this.count = 0
     this.#heads.fill(0)
+  }
+
+  /** The items as the payload of a job. They are not copied. */
+  get payload(): Uint8Array[] {
+    return this.#columns(this.count)
+  }
+
+  /** Takes the items of a payload, without their chains. */
+  load(first: number, payload: Uint8Array): void {
+    this.first = first
+    this.count = payload.length / ITEM_BYTES
+    let at = 0
+    for (const column of this.#columns(this.count)) {
+      column.set(payload.subarray(at, at + column.length))
+      at += column.length
+    }
+  }
+
+  #columns(count: number): Uint8Array[] {
+    return [this.keyHashes, this.physicalOffsets, this.timeDifferencesSeconds].map(
+      ({ buffer, BYTES_PER_ELEMENT }) => new Uint8Array(buffer, 0, count * BYTES_PER_ELEMENT),
+    )
   }
 
   add(keyHash: number, physicalOffset: number, timeDifferenceSeconds: number): void {

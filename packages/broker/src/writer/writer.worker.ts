@@ -1,0 +1,16 @@
+/** Entry of the writer thread. The main thread terminates it after the broker thread has closed. */
+import { flushCompileCache } from 'node:module'
+import { setImmediate } from 'node:timers/promises'
+import { parentPort, workerData } from 'node:worker_threads'
+import { NodeDisk } from '@ringledger/io/readers'
+import { Doorbell } from 'sharedarraybuffer-ringbuffer'
+import type { WriterWorkerData } from '../shared/wiring.ts'
+import { WriterThread } from './writer-thread.ts'
+
+const data = workerData as WriterWorkerData
+const thread = new WriterThread(data, new NodeDisk(), new Doorbell(data.writer.bell))
+parentPort?.postMessage({ kind: 'ready' })
+flushCompileCache()
+// As in the broker thread, the loop must not run inside the module loader's call.
+await setImmediate()
+for (;;) thread.step()
