@@ -25,6 +25,7 @@ export class BrokerThreads {
   readonly #place: number
   readonly #all: Worker[] = []
   #ending = false
+  #isTerminated = false
 
   /** `place`: 1 for the first broker of the process. */
   constructor(onFailed: OnFailed, place = 1) {
@@ -41,6 +42,8 @@ export class BrokerThreads {
   start<Note extends { readonly kind: string }>(start: ThreadStart<Note>): Promise<Worker> {
     const { name, entry, data, until } = start
     return new Promise((resolve, reject) => {
+      // A thread's last note may ask for another, which nobody would stop.
+      if (this.#isTerminated) throw new LedgerError('CLOSED', 'the broker has stopped')
       const worker = startWorker(entry, this.nameOf(name), data, start.youngGenerationMib)
       this.#all.push(worker)
       worker.on('message', (note: Note) => {
@@ -79,7 +82,7 @@ export class BrokerThreads {
 
   /** Terminates all threads immediately. */
   async terminate(): Promise<void> {
-    this.#ending = true
+    this.#ending = this.#isTerminated = true
     await Promise.all(this.#all.map((worker) => worker.terminate()))
   }
 }

@@ -81,7 +81,7 @@ test('the store makes no file call while it dispatches, flushes, syncs and delet
 })
 
 test('units and keys are read while the disk is full and their files do not exist', () => {
-  const { disk, world, store, seen, settle, load, send } = setUp()
+  const { disk, world, store, seen, settle, load, send, restart } = setUp()
   disk.capacityBytes = disk.usedBytes
   send('A', 700)
   settle()
@@ -96,31 +96,35 @@ test('units and keys are read while the disk is full and their files do not exis
   settle()
   assert.equal(seen.lines.at(-1), 'dispatch resumed: the disk has space again')
   assert.equal(store.neededFromPosition, world.log.end)
+  disk.crash()
+  restart({ bootId: 'boot 2' })
 })
 
 test('a key is found between any two steps of the writer, whatever the cache has', () => {
-  for (const probedStep of Array.from({ length: 12 }, (_, step) => step)) {
+  for (let steps = 0, isDone = false; !isDone; steps++) {
     const { world, writer, store, tick, settle, load, send } = setUp({
-      indexSlots: 2_048,
+      indexSlots: 20_000,
       indexEntries: 10_000,
       consumeQueueFileBytes: 20_000,
     })
     const find = (key: string) => load(() => store.index.query('A', key, 1e9, 0, Infinity))
+    const findAll = (): void => {
+      for (const key of new Set(world.messages.flatMap(({ keys }) => keys))) {
+        const expected = world.messages.filter(({ keys }) => keys.includes(key))
+        const positions = expected.map(({ physicalOffset }) => physicalOffset).reverse()
+        assert.deepEqual(find(key), positions, `${key} after ${steps} steps`)
+      }
+    }
     send('A', 30)
     settle()
-    find('K1')
     send('A', 30)
     tick()
-    // The page of the last entries is cached first. The page of this key's slot is read later.
+    // The page of the last entries is cached now, and most pages of slots only later.
     find('U29')
-    writer.run(probedStep)
-    for (const key of ['K0', 'K1', 'K2', 'K3', 'K4', 'K5', 'K6']) {
-      const expected = world.messages.filter(({ keys }) => keys.includes(key))
-      const positions = expected.map(({ physicalOffset }) => physicalOffset).reverse()
-      assert.deepEqual(find(key), positions, `${key} after ${probedStep} steps`)
-    }
+    isDone = writer.run(steps) < steps
+    findAll()
     settle()
-    assert.equal(find('U59').length, 1)
+    findAll()
   }
 })
 
@@ -147,38 +151,55 @@ test('dispatch waits for a writer that is 16 MiB behind, and then continues', ()
   while (store.mayDispatch) {
     world.send('A', 0, 10, 200)
     store.duty()
+    assert.ok(store.unwrittenBytes < 17 * 1024 * 1024)
   }
   world.send('A', 0, 10)
   assert.equal(store.duty(), false)
-  assert.ok(store.unwrittenBytes < 17 * 1024 * 1024)
   assert.equal(store.stuck, false)
   settle()
   assert.equal(store.duty(), true)
 })
 
-test('dispatch passes deletions and a recreated topic without the writer', () => {
-  for (let steps = 0, isDone = false; !isDone; steps += 3) {
-    for (const isPowerLoss of [false, true]) {
-      const { disk, world, writer, store, tick, settle, load, send, restart } = setUp()
-      for (const topic of ['A', 'B', 'C']) send(topic, 25)
-      settle()
-      load(() => positionsOf(store, 'A'))
-      for (const topic of ['A', 'B']) world.record({ kind: 'deleteTopic', topic })
-      send('A', 12)
+const ENDINGS = [['kill'], ['power loss'], ['kill', 'power loss']]
+
+/** Deletes A and B while the writer stands, and then ends the process at each of its steps. */
+function crashAtEachStep(isRecreated: boolean): void {
+  for (let steps = 0, isDone = false; !isDone; steps++) {
+    const { disk, world, writer, store, tick, settle, load, send, restart } = setUp()
+    for (const topic of ['A', 'B', 'C']) send(topic, 12)
+    settle()
+    load(() => positionsOf(store, 'A'))
+    send('C', 12)
+    for (const topic of ['A', 'B']) world.record({ kind: 'deleteTopic', topic })
+    send('A', isRecreated ? 5 : 0)
+    for (let left = steps; left > 0 && !isDone; left--) {
       tick()
-      isDone = writer.run(steps) < steps
-      tick()
-      const expected = world.messages.filter(({ topic }) => topic === 'A')
-      assert.deepEqual(
-        load(() => positionsOf(store, 'A')),
-        expected.map(({ physicalOffset }) => physicalOffset),
-      )
-      if (isPowerLoss) disk.crash()
-      else disk.kill()
-      restart({ eagerQueues: 0, bootId: isPowerLoss ? 'boot 2' : 'boot 1' }).close()
-      assert.deepEqual(disk.list(`${ROOT}/consumequeue`), ['A', 'C'])
+      isDone = writer.run(1) === 0
     }
+    const expected = world.messages.filter(({ topic }) => topic === 'A')
+    assert.deepEqual(
+      load(() => positionsOf(store, 'A')),
+      expected.map(({ physicalOffset }) => physicalOffset),
+    )
+    let boots = 1
+    let again = store
+    for (const ending of ENDINGS[steps % ENDINGS.length]) {
+      if (ending === 'kill') disk.kill()
+      else {
+        disk.crash()
+        boots++
+      }
+      again = restart({ eagerQueues: 0, bootId: `boot ${boots}` })
+    }
+    again.close()
+    assert.deepEqual(disk.list(`${ROOT}/consumequeue`), isRecreated ? ['A', 'C'] : ['C'])
   }
+}
+
+test('a crash after deletions costs no rebuild, and leaves no files', () => crashAtEachStep(false))
+
+test('a crash after a recreation leaves the topic with its new messages', () => {
+  crashAtEachStep(true)
 })
 
 test('retention deletes files while other jobs wait for space', () => {

@@ -82,10 +82,10 @@ export class WriteBack {
 
   /** `idle`: no other work is pending. Returns true to request another call immediately. */
   tick(nowMs: number, idle: boolean): boolean {
-    this.#finishSync()
+    this.#finishSync(nowMs)
     if (this.#flush(nowMs, idle ? IDLE_BUDGET_MS : BUSY_BUDGET_MS)) return true
     this.#beginSync(nowMs)
-    this.#finishSync()
+    this.#finishSync(nowMs)
     return false
   }
 
@@ -174,16 +174,16 @@ export class WriteBack {
     if (!isDue && queues.oldestDeletion > mark.position) return
     const syncing = { mark, isDone: false }
     this.#syncing = syncing
-    this.#syncedAtMs = nowMs
     files.sync(() => {
       syncing.isDone = true
     })
   }
 
-  #finishSync(): void {
+  #finishSync(nowMs: number): void {
     if (this.#syncing?.isDone !== true) return
     const { mark } = this.#syncing
     this.#syncing = undefined
+    this.#syncedAtMs = nowMs
     if (this.#handedOver.position < mark.position) this.#handedOver = mark
     this.#onSynced(mark)
   }

@@ -35,7 +35,7 @@ export interface IndexJob {
 export type Job =
   | WriteJob
   | IndexJob
-  /** Replaces the file from `position` on with the payload. */
+  /** Writes the payload to a file that grows. At position 0 it empties the file first. */
   | { readonly kind: 'append'; readonly path: string; readonly position: number }
   /** An earlier process has written the file, and may not have synced it. */
   | { readonly kind: 'unsynced'; readonly path: string; readonly depth: number }

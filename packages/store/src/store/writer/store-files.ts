@@ -128,7 +128,7 @@ export class StoreFiles {
     const { progress, hasNewCapacity } = this.#link
     const seen = this.#seen
     return (
-      hasNewCapacity ||
+      (hasNewCapacity && !this.awaitsLog) ||
       progress.jobCount !== seen.jobCount ||
       progress.syncCount !== seen.syncCount ||
       progress.failureCount !== seen.failureCount

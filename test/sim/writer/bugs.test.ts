@@ -1,0 +1,22 @@
+/** Shows that the store's tests with a writer thread find deliberate bugs in the shipped code. */
+import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { BUGS } from './bugs.ts'
+
+const PLANT = new URL('./plant.ts', import.meta.url).href
+const TESTS = join(
+  import.meta.dirname,
+  '../../../packages/store/src/store/writer-thread.slow.test.ts',
+)
+
+for (const [name, bug] of Object.entries(BUGS)) {
+  test(`a deliberate bug is found: ${name}`, () => {
+    const words = ['--import', PLANT, `--test-name-pattern=^${bug.test}`, TESTS]
+    const env = { ...process.env, NODE_TEST_CONTEXT: undefined, BUG: name }
+    const { status, stdout, stderr } = spawnSync(process.execPath, words, { env, encoding: 'utf8' })
+    assert.equal(status, 1, stdout + stderr)
+    assert.match(stdout, new RegExp(`✖ ${bug.test}`), stderr)
+  })
+}
