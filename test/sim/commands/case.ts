@@ -7,7 +7,6 @@ import type { SimNode } from '../broker/node.ts'
 import type { Scenario } from '../broker/settings.ts'
 import type { Broker } from '../model/cluster.ts'
 import type { Drill } from '../remedies/drill.ts'
-import type { Fault } from './faults.ts'
 
 export const BROKER_NAMES: readonly string[] = ['broker-a', 'broker-b']
 
@@ -20,6 +19,17 @@ export interface Part {
 
 /** Reads the servers' state without `mqadmin`, and only while there is no fault. */
 export type Effect = (drill: Drill) => Part[] | Promise<Part[]>
+
+export interface Fault {
+  readonly text: string
+  /** An error must contain one of these. */
+  readonly names: readonly string[]
+  /** Every broker group keeps a working leader, so only the faulty server may miss the change. */
+  readonly spared?: string
+  /** The host of a replica that does not run. */
+  readonly stopped?: string
+  end(): void
+}
 
 export interface CommandCase {
   /** `prepare` returns the values of words such as `<file>`. */

@@ -5,18 +5,7 @@ import { pick } from '../broker/settings.ts'
 import type { Broker } from '../model/cluster.ts'
 import type { Drill } from '../remedies/drill.ts'
 import { FOREVER_MS } from '../remedies/faults.ts'
-import { namesOf } from './case.ts'
-
-export interface Fault {
-  readonly text: string
-  /** An error must contain one of these. */
-  readonly names: readonly string[]
-  /** Every broker group keeps a working leader, so only the faulty server may miss the change. */
-  readonly spared?: string
-  /** The host of a replica that does not run. */
-  readonly stopped?: string
-  end(): void
-}
+import { type Fault, namesOf } from './case.ts'
 
 function onNameServer(begin: (drill: Drill, address: string) => () => void) {
   return (drill: Drill): Fault => {

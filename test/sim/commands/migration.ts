@@ -32,7 +32,7 @@ import { Host, Thread } from '../broker/event-loop.ts'
 import { pick } from '../broker/settings.ts'
 import { ensure } from '../failure.ts'
 import type { Drill } from '../remedies/drill.ts'
-import type { Fault } from './faults.ts'
+import type { Fault } from './case.ts'
 
 const NAMES = { clusterName: 'Old', brokerName: 'broker-old' }
 const IDS = ['m0', 'm1', 'm2']

@@ -186,14 +186,18 @@ export function createContext(
     uniqueIds: new UniqueIds(addressTail(ownHost(settings)), dependencies.processId, random),
     delayLevelsMs: parseDelayLevels(settings.messageDelayLevel),
     startedAtMs: clock.wallMs(),
-    everyMemberReadsPops: dependencies.everyMemberReadsPops,
-    // The handshake announces both records with one field.
-    everyMemberDeletesOffsets: () => isPlain(settings) || dependencies.everyMemberReadsPops(),
+    ...recordSupportOf(local),
     diskFull: dependencies.diskFull,
     damagedEntries: dependencies.damagedEntries,
     respond: createResponder({ clock, port, memory, connections, stats, requestTimes, log }),
     log,
   }
+}
+
+/** The handshake announces both records with one field. */
+function recordSupportOf({ settings, everyMemberReadsPops }: AgentDependencies) {
+  const everyMemberDeletesOffsets = (): boolean => isPlain(settings) || everyMemberReadsPops()
+  return { everyMemberReadsPops, everyMemberDeletesOffsets }
 }
 
 function createSubscriptionGroups(
