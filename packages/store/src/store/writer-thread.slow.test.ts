@@ -81,7 +81,7 @@ test('the store makes no file call while it dispatches, flushes, syncs and delet
 })
 
 test('units and keys are read while the disk is full and their files do not exist', () => {
-  const { disk, world, store, seen, settle, load, send, restart } = setUp()
+  const { disk, world, store, seen, settle, load, send, restart } = setUp({ indexEntries: 10_000 })
   disk.capacityBytes = disk.usedBytes
   send('A', 700)
   settle()
