@@ -1,11 +1,10 @@
 /**
  * How long one duty of the broker thread lasts, for each administrative request and for the
  * periodic work, with 10,000 topics and consumer groups. The agent and its store are real, on the
- * real disk and clock; the core thread is a fake. A duty includes fsync, but not garbage collection
- * or waits for a core.
+ * real disk and clock; the core thread is a fake, and the writer runs between duties. A duty does
+ * not include garbage collection or waits for a core.
  */
 import fs from 'node:fs'
-import { syncBuiltinESMExports } from 'node:module'
 import { PerformanceObserver } from 'node:perf_hooks'
 import { setImmediate } from 'node:timers/promises'
 import { RequestCode as Code } from '@ringledger/protocol'
@@ -33,17 +32,6 @@ const pauses: PerformanceEntry[] = []
 const observer = new PerformanceObserver((list) => pauses.push(...list.getEntries()))
 observer.observe({ entryTypes: ['gc'] })
 
-let syncMs = 0
-for (const name of ['fsyncSync', 'fdatasyncSync'] as const) {
-  const sync = fs[name]
-  fs[name] = (descriptor) => {
-    const startMs = performance.now()
-    sync(descriptor)
-    syncMs += performance.now() - startMs
-  }
-}
-syncBuiltinESMExports()
-
 const SCHEDULER_FILE = '/proc/thread-self/schedstat'
 
 /** How long this thread has waited for a core so far; 0 where the kernel does not tell. */
@@ -52,7 +40,7 @@ function preemptedMs(): number {
   return Number(fs.readFileSync(SCHEDULER_FILE, 'latin1').split(' ')[1]) / 1e6
 }
 
-const broker = new TestBroker({ mappedFileSizeCommitLog: SEGMENT_BYTES }, 4 * SEGMENT_BYTES)
+const broker = new TestBroker({ mappedFileSizeCommitLog: SEGMENT_BYTES }, 4 * SEGMENT_BYTES, true)
 
 /** Each consumer group reads a topic of its own and `T`; the consumer group `Wide` reads all. */
 function fillTables(): void {
@@ -95,19 +83,20 @@ function startClock(): void {
 interface Duty {
   readonly startMs: number
   readonly endMs: number
-  readonly syncMs: number
   readonly waitMs: number
 }
 
 function runDuties(duties: Duty[]): void {
   const { agent, port, disk } = broker
   for (let isBusy = true; isBusy; ) {
-    syncMs = 0
     const startMs = performance.now()
     const beforeMs = preemptedMs()
     isBusy = agent.duty()
     const waitMs = preemptedMs() - beforeMs
-    duties.push({ startMs, endMs: performance.now(), syncMs, waitMs })
+    duties.push({ startMs, endMs: performance.now(), waitMs })
+    broker.store.flushJobs()
+    broker.writer?.run()
+    isBusy ||= broker.store.hasWriterNews
     isBusy ||= disk.hasCompleted || agent.hasUnwritten || port.pending || agent.waitMs() === 0
   }
 }
@@ -131,7 +120,7 @@ async function measure(name: string, start: () => number | undefined): Promise<v
   await setImmediate()
   await setImmediate()
   const collections = [...pauses.splice(0), ...observer.takeRecords()]
-  const longest = { dutyMs: 0, syncMs: 0, pauseMs: 0, waitMs: 0 }
+  const longest = { dutyMs: 0, pauseMs: 0, waitMs: 0 }
   for (const duty of duties) {
     const pauseMs = collections
       .filter(({ startTime }) => startTime >= duty.startMs && startTime < duty.endMs)
@@ -140,7 +129,6 @@ async function measure(name: string, start: () => number | undefined): Promise<v
     const dutyMs = duty.endMs - duty.startMs - Math.max(pauseMs, duty.waitMs)
     longest.dutyMs = Math.max(longest.dutyMs, dutyMs)
     longest.waitMs = Math.max(longest.waitMs, duty.waitMs)
-    longest.syncMs = Math.max(longest.syncMs, duty.syncMs)
     longest.pauseMs = Math.max(longest.pauseMs, pauseMs)
   }
   const figures = { code, duties: duties.length, ...longest }

@@ -20,6 +20,7 @@ import { BrokerStore } from '@ringledger/store'
 import { FakeRangeReader } from '@ringledger/store/range-reader-fake'
 import type { RangeRead } from '@ringledger/store/shared'
 import { encodeStateMessage, parseDelayLevels, type StateRecord } from '@ringledger/store/state'
+import { FakeWriterThread } from '@ringledger/store/writer-thread-fake'
 import type { HistoryProgress } from '@ringledger/tier'
 import type { LookupRequest } from '@ringledger/tier/history'
 import { Histogram } from 'sharedarraybuffer-ringbuffer'
@@ -78,11 +79,15 @@ export class TestBroker {
   everyMemberReadsPops = true
   segments: LogSegment[] = []
   usedRatios: { log: number; rest: number } = { log: 0.5, rest: 0.5 }
+  /** With `hasWriter`; its user must run it. Otherwise the store writes on this thread. */
+  writer: FakeWriterThread | undefined
+  readonly #hasWriter: boolean
   readonly #directory: string
   #opaque = 100
   #others: SentFrame[] = []
 
-  constructor(override: Partial<NodeSettings> = {}, logBytes?: number) {
+  constructor(override: Partial<NodeSettings> = {}, logBytes?: number, hasWriter = false) {
+    this.#hasWriter = hasWriter
     this.#directory = mkdtempSync(join(tmpdir(), 'broker-agent-'))
     const configFile = this.pathOf('broker.conf')
     writeFileSync(configFile, '')
@@ -99,7 +104,7 @@ export class TestBroker {
    * No client is connected.
    */
   restart(clean: boolean): void {
-    if (clean) this.store.close()
+    if (clean) this.#closeStore()
     const opened = this.#open()
     this.store = opened.store
     this.agent = opened.agent
@@ -116,8 +121,10 @@ export class TestBroker {
       CACHE_BYTES,
     )
     this.port.cacheBytes = this.disk.bytes
+    if (this.#hasWriter) this.writer = new FakeWriterThread(new NodeDisk(), this.#directory)
     const store = BrokerStore.open(
       {
+        writer: this.writer?.link,
         rootDirectory: this.#directory,
         arena,
         files: { read: (...args) => this.#readLog(...args) },
@@ -223,8 +230,12 @@ export class TestBroker {
   }
 
   close(): void {
-    this.store.close()
+    this.#closeStore()
     rmSync(this.#directory, { recursive: true, force: true })
+  }
+
+  #closeStore(): void {
+    while (!this.store.close() && this.writer !== undefined) this.writer.run()
   }
 
   /** Runs duties until the agent would sleep. */
