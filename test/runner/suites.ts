@@ -168,6 +168,8 @@ export const SUITES: readonly Suite[] = [
       seeds(BROKER_SIM, 400_006_424, 1),
       seeds(MODEL, 400_000_000, 24),
       seeds(BROKER_SIM, 100_000_012, 12),
+      // The leader's writer thread hangs.
+      seeds(BROKER_SIM, 100_000_277, 1),
       seeds(BROKER_SIM, 150_000_002, 4),
       seeds(BROKER_SIM, 200_000_004, 8),
       seeds(BROKER_SIM, 300_000_060, 12),

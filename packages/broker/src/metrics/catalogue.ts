@@ -312,6 +312,9 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
     'Reads that the broker thread has done itself, by reason.',
     'reason',
   ),
+  ringledger_pending_write_bytes: gauge(
+    'Changes of queues and key index that wait for the writer thread. Dispatch stops at 16 MiB.',
+  ),
   ringledger_cold_read_bytes_total: counter(
     'Bytes of the messages that the consumer group has read cold on this replica.',
     'consumer_group',

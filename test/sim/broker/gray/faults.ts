@@ -63,7 +63,8 @@ export class GrayFault {
     ioThread: (victim) => this.#slowThreads(victim, [victim.process!.threads.io]),
     coreThread: (victim) => this.#slowThreads(victim, [victim.process!.threads.core]),
     brokerThread: (victim) => {
-      this.#slowThreads(victim, [(victim as SimNode).process!.threads.broker])
+      const { broker, writer } = (victim as SimNode).process!.threads
+      this.#slowThreads(victim, [this.#gray.sharesDisk ? broker : writer])
     },
     networkThread: (victim) => {
       this.#slowThreads(victim, (victim as SimNode).process!.networkThreads.slice(0, 1))

@@ -30,7 +30,8 @@ export const GRAY_MUTATIONS: readonly BrokerMutation[] = [
     'stuck-thread-unnoticed',
     'a leader whose broker thread is stuck stays, and delivers nothing',
     NO_PROGRESS,
-    atLeast('brokerThread', 15_000, 'leader'),
+    (scenario) =>
+      atLeast('brokerThread', 15_000, 'leader')(scenario) && !!scenario.gray?.sharesDisk,
     [HEALTH, 'owner?.slowestThread(nowMs)', 'undefined'],
   ),
   bug(

@@ -41,7 +41,10 @@ export interface GrayScenario {
   readonly role: 'leader' | 'follower' | 'witness'
   /** Of five voters, a follower has the same fault. */
   readonly hasSecondVictim: boolean
-  /** The slow disk also has the consume queues and the index, which the broker thread syncs. */
+  /**
+   * The slow disk also has the consume queues and the index. For `brokerThread`, false makes the
+   * writer thread the slow one, as on a slow disk that has only those.
+   */
   readonly sharesDisk: boolean
   /** Of slow links, as the victim sees them. */
   readonly direction: 'out' | 'in' | 'both'

@@ -79,6 +79,8 @@ export interface StoreView {
   readonly undispatchedBytes: number
   /** Appended to the log, but not on this replica's disk yet. */
   readonly unsyncedBytes: number
+  /** The memory of the jobs that the writer has not finished. */
+  readonly unwrittenBytes: number
   /** Where the log begins for readers. */
   logFirstPosition: number
   /** The log may be deleted below this position. */

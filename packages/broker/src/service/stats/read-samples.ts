@@ -15,6 +15,7 @@ export function addReadSamples(
   samples.add('ringledger_read_cache_bytes', recentLog.usedBytes, 'recent')
   samples.add('ringledger_read_cache_bytes', reads.usedBytes, 'files')
   samples.add('ringledger_read_cache_limit_bytes', settings.readCacheSizeBytes)
+  samples.add('ringledger_pending_write_bytes', store.unwrittenBytes)
   samples.add('ringledger_waiting_reads', reads.waitingCount)
   samples.addHistogram('ringledger_disk_read_seconds', stats.counts, stats.totalMs / 1_000)
   samples.add('ringledger_disk_read_bytes_total', stats.totalBytes)
