@@ -342,7 +342,8 @@ export const MUTATIONS: readonly Mutation[] = [
     find: '    return state.healing === null\n',
     replace: '    return (state.healing?.term ?? Infinity) > state.term\n',
     breaks: 'a member that has lost its disk elects a leader that lacks what it had acknowledged',
-    seeds: 10,
+    from: 14,
+    seeds: 50,
   },
   {
     name: 'follower-rests-too-long',
@@ -591,6 +592,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'this.#durable',
     breaks: "committed entries wait for the leader's disk",
     seeds: 200,
+    from: 14,
   },
   {
     name: 'slow-disk-unnoticed',
@@ -599,6 +601,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'Math.max(thread.lagMs, dispatchMs',
     breaks: 'a leader whose disk hangs stays',
     seeds: 200,
+    from: 20,
   },
   {
     name: 'stuck-thread-unnoticed',
