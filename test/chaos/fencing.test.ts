@@ -151,15 +151,6 @@ async function restoreBesideOriginal() {
   await cluster().boot('n0')
   const advice = await onlyAdvice('splitBrain', /n\d .* and a leader; n\d .* and a leader/)
   advice.says(/^stop all replicas of one side/)
-  const change = await run(
-    'addMember',
-    '-i',
-    'n2',
-    '-m',
-    cluster().peerAddressOf('n0'),
-    '--learner',
-  )
-  assert.match(change.stderr, /nothing was changed: .* has a split brain/)
   await cluster().kill('n0', 'SIGKILL')
   assert.ok((await findings()).every(({ kind }) => kind !== 'splitBrain'))
 

@@ -98,3 +98,31 @@ test('an older release is named as the reason', async (t) => {
   assert.equal(code, 1)
   assert.match(err, /upgrade every replica of the broker group first/)
 })
+
+test('a split brain with two leaders is changed only by address, or with --skipChecks', async (t) => {
+  const cluster = await FakeCluster.start()
+  t.after(() => cluster.close())
+  const status = (dLegerSelfId: string, raftRole: string) => () => {
+    const table = { dLegerSelfId, raftRole, raftGroupId: `of-${dLegerSelfId}` }
+    return { code: 0, body: Buffer.from(JSON.stringify({ table })) }
+  }
+  const STATUS = RequestCode.GET_BROKER_RUNTIME_INFO
+  const leader = new Leader()
+  const own = await cluster.addBroker(
+    'b',
+    0,
+    [],
+    [...leader.handlers, [STATUS, status('n0', 'leader')]],
+  )
+  const rival = await cluster.addBroker('b', 2, [], [[STATUS, status('n1', 'leader')]])
+  const add = (id: string, ...words: string[]) =>
+    cluster.run('addMember', '-i', id, '-m', '10.0.0.4:40911', '--learner', ...words)
+  for (const { err } of [await add('n3'), await cluster.run('electMaster', '-b', '2')])
+    assert.match(err, /nothing was changed: b has a split brain.*--skipChecks/s)
+  assert.deepEqual(own.asked(RequestCode.CONTROLLER_ELECT_MASTER), [])
+  await add('n4', '--skipChecks')
+  await add('n5', '-b', own.address)
+  rival.handlers.set(STATUS, status('n1', 'follower'))
+  await add('n6')
+  assert.deepEqual(leader.changes, ['add n4', 'add n5', 'add n6'])
+})
