@@ -20,18 +20,23 @@ export const TOPICS: readonly string[] = PROTOCOLS.flatMap((one) => [
 export const USER = { accessKey: 'shop', secretKey: 'shop-secret' }
 export const QUEUES = 2
 const CACHE = new ProgramCache('ringledger-test', 8 * 60_000)
-const JVM_OPTIONS = ['-Xmx128m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Dtls.enable=true']
+export const JVM_OPTIONS: readonly string[] = [
+  '-Xmx128m',
+  '-XX:+UseSerialGC',
+  '-XX:TieredStopAtLevel=1',
+  '-Dtls.enable=true',
+]
 /** Clients may try the lost name server first, and ask for routes only every 30 s. */
 const LIMIT_MS = 300_000
 
 /** Needs the package registry once, so call it before entering a lab. */
-export function shopClassPaths(): Record<Protocol, string> {
+export function classPathsOf(program: string): Record<Protocol, string> {
   const pom = join(ROOT, 'test/clients/java/rocketmq-5.5.0/pom.xml')
   const [remoting, grpc] = [CACHE.jars('java-5.5.0', pom), jarsOf('grpc-lite')].map((jars) =>
     join(jars, '*'),
   )
-  const source = join(import.meta.dirname, 'Shop.java')
-  const classes = CACHE.once('Shop', [source], (made) => {
+  const source = join(import.meta.dirname, `${program}.java`)
+  const classes = CACHE.once(program, [source], (made) => {
     CACHE.run('javac', ['-nowarn', '-d', made, '-cp', remoting + delimiter + grpc, source], made)
   })
   return { remoting: classes + delimiter + remoting, grpc: classes + delimiter + grpc }
@@ -43,7 +48,7 @@ export class Applications {
   readonly delivered: Set<string> = new Set()
   failedSends = 0
   readonly #lab: SiteLab
-  readonly #classPaths = shopClassPaths()
+  readonly #classPaths = classPathsOf('Shop')
   readonly #processes = new Map<Protocol, OwnProcess>()
   #runs = 0
 

@@ -59,6 +59,19 @@ export class SiteNetwork extends Network {
     this.#onRouters('ip route replace blackhole 10.0.0.0/15')
   }
 
+  /** The site's servers silently drop every packet, also those of clients in the same site. */
+  vanish({ brokers, balancer }: Site): void {
+    const chains = ['input', 'output'].map(
+      (hook) => `add chain ip lab ${hook} { type filter hook ${hook} priority 0 ; policy drop ; }`,
+    )
+    for (const host of [balancer, ...brokers])
+      this.run(host, `nft add table ip lab ; ${chains.join(' ; ')}`)
+  }
+
+  reappear({ brokers, balancer }: Site): void {
+    for (const host of [balancer, ...brokers]) this.run(host, 'nft delete table ip lab')
+  }
+
   limitLink(megabitsPerSecond: number): void {
     this.#onRouters(
       `tc qdisc replace dev wan0 root tbf rate ${megabitsPerSecond}mbit burst 16k latency 50ms`,
