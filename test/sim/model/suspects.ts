@@ -13,6 +13,7 @@ export type Order = 'no order' | 'queue order' | 'key order' | 'lite topics'
 
 /** A crashed push consumer's messages return as late as those that have timed out. */
 const TIMEOUT = 'wait 1200'
+const WILDCARD = `mqadmin updateSubGroup -c ${CLUSTER} -g Lite --attributes +lite.sub.wildcard=true`
 
 /** Adds them to every fifth script. */
 export function withSuspects(script: string[], seed: number): string[] {
@@ -45,7 +46,8 @@ export function withLiteSuspects(script: string[], seed: number): string[] {
     return `consume Lite topic=L as=${protocol} does=${conduct}`
   }
   const send = (): string => `send L lite count=${one('4', '6')} broker=${one('0', '1')}`
-  const create = [LITE_PARENT, `${LITE_GROUP} -r ${one('1', '1', '2')}`, consume('ack')]
+  const group = `${LITE_GROUP} -r ${one('1', '1', '2')}`
+  const create = [LITE_PARENT, group, ...(seed % 11 < 2 ? [WILDCARD] : []), consume('ack')]
   const parts = [[...create, send(), consume('stop', 'die', 'miss')]]
   for (let left = 3; left > 0; left--) {
     const between = one('', '', send(), `failover ${one('kill', 'stop', 'power')}`)
