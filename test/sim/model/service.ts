@@ -11,6 +11,7 @@ import {
 } from '@ringledger/protocol'
 import { readHandle } from '../../../packages/broker/src/service/grpc/receipts.ts'
 import * as lite from '../../../packages/broker/src/service/lite/lite-client-fake.ts'
+import { ACTIONS } from '../../../packages/broker/src/service/lite/lite-subscriptions.ts'
 import { poppedIn } from '../../../packages/broker/src/service/pop/pop-client-fake.ts'
 import { openDeliveries } from '../../../packages/broker/src/service/steering/waits.ts'
 import { FilterType, framed } from '../../../packages/broker/src/shared/grpc/schema.ts'
@@ -320,15 +321,22 @@ export class Service {
 
   async #subscribeLite(site: Site, topic: string): Promise<boolean> {
     const [client, group, liteTopicSet] = [this.#client, this.group, LITE_TOPICS]
+    // A wildcard consumer group rejects subscriptions to single lite topics.
+    const isWildcard = site.model.groupConfigs.get(group)?.attributes['lite.sub.wildcard']
+    const action = isWildcard ? 'COMPLETE_ADD' : 'PARTIAL_ADD'
     let isSubscribed: boolean
     if (this.#speaksGrpc) {
       const names = { group: { name: group }, topic: { name: topic } }
-      const request = framed('SyncLiteSubscriptionRequest', { ...names, liteTopicSet })
+      const request = framed('SyncLiteSubscriptionRequest', {
+        ...names,
+        action: ACTIONS.indexOf(action),
+        liteTopicSet,
+      })
       const { address } = site.broker
       const [response] = await client.call(address, 'SyncLiteSubscription', request, 'Response')
       isSubscribed = response?.status.code === GrpcCode.OK
     } else {
-      const change = { clientId: client.name, group, topic, action: 'PARTIAL_ADD', liteTopicSet }
+      const change = { clientId: client.name, group, topic, action, liteTopicSet }
       const request = {
         code: RequestCode.LITE_SUBSCRIPTION_CTL,
         body: { subscriptionSet: [change] },

@@ -6,7 +6,6 @@ import { randomBetween, seededRandom } from '@ringledger/base'
 import type { Cluster } from './cluster.ts'
 import type { Debt } from './model.ts'
 import { CLUSTER, LITE_GROUP, LITE_PARENT } from './script.ts'
-import type { Conduct } from './service.ts'
 import type { Site } from './site.ts'
 
 export type Order = 'no order' | 'queue order' | 'key order' | 'lite topics'
@@ -75,13 +74,13 @@ export const reached: Set<string> = new Set()
 /** Follows the messages that a consumer has left without calling a handler. */
 export class Bystanders {
   readonly #cluster: Cluster
-  readonly #abandoned = new Map<Debt, { conducts: Conduct[]; leader: unknown; offsetMs: number }>()
+  readonly #abandoned = new Map<Debt, { conducts: string[]; leader: unknown; offsetMs: number }>()
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster
   }
 
-  onAbandoned(debt: Debt, { broker }: Site, conduct: Conduct): void {
+  onAbandoned(debt: Debt, { broker }: Site, conduct: string): void {
     const { offsetMs } = this.#cluster.loop.director.host
     const first = { conducts: [], leader: broker.leader?.process, offsetMs }
     this.#abandoned.getOrInsert(debt, first).conducts.push(conduct)

@@ -29,8 +29,8 @@ export function checkOrderLevel(config: ConsumerGroupConfig, context: OrderLevel
 }
 
 /**
- * Consumers create a deleted consumer group again, without order. Only connected ones count, so that
- * a deletion succeeds as soon as they have stopped. @throws RequestError INVALID_PARAMETER
+ * Consumers create a deleted consumer group again, without order. Only connected ones count, so
+ * that a deletion succeeds as soon as they have stopped. @throws RequestError INVALID_PARAMETER
  */
 export function checkGroupDeletion(
   group: string,

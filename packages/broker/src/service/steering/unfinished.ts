@@ -1,6 +1,6 @@
 /**
- * Why a consumer group has not finished. It splits the lag of `service/backlog` by what each message
- * waits for, and adds the messages that have not reached their queue, such as open transactions.
+ * Why a consumer group has not finished. It splits the lag of `service/backlog` by what each
+ * message waits for, and adds those that have not reached their queue, such as open transactions.
  */
 import { retryTopicOf } from '@ringledger/protocol'
 import { nextOffset, readQueueCount, storedLag } from '../backlog/consumer-lag.ts'
