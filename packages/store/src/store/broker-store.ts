@@ -430,8 +430,8 @@ export class BrokerStore {
   }
 
   /**
-   * Writes and syncs everything. False: it waits for the writer or the log, so call it again. Throws
-   * LedgerError `DISK_FULL` or `DISK_FAILED`; then call `abandon`.
+   * Writes and syncs everything. False: it waits for the writer or the log, so call it again.
+   * Throws LedgerError `DISK_FULL` or `DISK_FAILED`; then call `abandon`.
    */
   close(): boolean {
     const files = this.#files
