@@ -168,6 +168,8 @@ export const SUITES: readonly Suite[] = [
       seeds(BROKER_SIM, 400_006_424, 1),
       seeds(MODEL, 400_000_000, 24),
       seeds(BROKER_SIM, 100_000_012, 12),
+      // Retention on a follower that has restarted, and gets no further entry.
+      seeds(BROKER_SIM, 801_037_013, 1),
       // The leader's writer thread hangs.
       seeds(BROKER_SIM, 100_000_277, 1),
       seeds(BROKER_SIM, 150_000_002, 4),

@@ -79,6 +79,8 @@ export class Replica {
     this.#writer = new EntryWriter(arena, segmentBytes, end, entrySeal)
     this.#publishedEnd = end.endPosition
     this.#committed = options.committedPosition
+    // In an idle Raft group no later entry follows, and retention would wait for one.
+    if (end.endPosition > this.#committed) this.#boundaries.add(end.endPosition, end.lastIndex)
     this.#durable = end.endPosition
     this.#soundPosition = options.soundPosition ?? Number.POSITIVE_INFINITY
     this.#visible = Math.min(options.committedPosition, this.#soundPosition)

@@ -335,8 +335,8 @@ export class LedgerCore {
   trimApplied(position: number): void {
     const boundary = { ...this.replica.committedBoundary }
     const isCovered = position <= boundary.position
-    // A full disk cannot wait for the boundary, which is unknown without a leader.
-    const isRecorded = isCovered || (this.health.isDiskFull && position <= this.#recoveredCommit)
+    // After a start there is no boundary until a leader commits more than the store has recorded.
+    const isRecorded = isCovered || position <= this.#recoveredCommit
     if (!isRecorded || position > this.#storedPosition) return
     this.#trimBelow = Math.max(this.#trimBelow, position)
     if (isCovered) this.#trimCommitted = boundary
