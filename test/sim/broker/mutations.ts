@@ -337,14 +337,24 @@ const IN_DELIVERY: readonly BrokerMutation[] = [
     'false',
     ALONE,
   ),
-  bug(
-    'recall-before-index',
-    'a recall is acknowledged without effect while the disk of the leader is slow',
-    'service/timers/timer-recalls.ts',
-    'appendedPosition <= dispatchedPosition',
-    'this.#store.undispatchedBytes === 0',
-    mostly('slowDisk'),
-  ),
+  {
+    ...bug(
+      'recall-before-index',
+      'a recall is acknowledged without effect while a leader waits for its disk, as on a full one',
+      'service/timers/timer-recalls.ts',
+      'appendedPosition <= dispatchedPosition',
+      'this.#store.undispatchedBytes === 0',
+      mostly('slowDisk'),
+    ),
+    // Such a leader dispatches only what it has synced.
+    others: [
+      {
+        file: 'packages/engine/src/core/ledger-core.ts',
+        find: 'this.#hooks.mayReadUnsynced?.() === true',
+        replace: 'false',
+      },
+    ],
+  },
   bug(
     'delay-progress-lost',
     'a new leader delivers delayed messages again',
