@@ -337,24 +337,6 @@ const IN_DELIVERY: readonly BrokerMutation[] = [
     'false',
     ALONE,
   ),
-  {
-    ...bug(
-      'recall-before-index',
-      'a recall is acknowledged without effect while a leader waits for its disk, as on a full one',
-      'service/timers/timer-recalls.ts',
-      'appendedPosition <= dispatchedPosition',
-      'this.#store.undispatchedBytes === 0',
-      mostly('slowDisk'),
-    ),
-    // Such a leader dispatches only what it has synced.
-    others: [
-      {
-        file: 'packages/engine/src/core/ledger-core.ts',
-        find: 'this.#hooks.mayReadUnsynced?.() === true',
-        replace: 'false',
-      },
-    ],
-  },
   bug(
     'delay-progress-lost',
     'a new leader delivers delayed messages again',
@@ -510,14 +492,6 @@ const SLOW_READS: Suits = (seed) =>
   FAILOVERS(seed) && seed.maxReadMs > 0 && seed.broker.readCacheSizeBytes === 0
 
 const IN_READS: readonly BrokerMutation[] = [
-  bug(
-    'read-in-flight-misses-write',
-    'units that are written while their page is being read are missing in the cache',
-    'store/cache/page-cache.ts',
-    'page.patches ?? []',
-    '[]',
-    SLOW_READS,
-  ),
   bug(
     'pull-reads-on-broker-thread',
     'the broker thread waits for the disk on behalf of a consumer',

@@ -1,4 +1,4 @@
-/** Shows that the store's tests with a writer thread find deliberate bugs in the shipped code. */
+/** Shows that the tests of pending writes find deliberate bugs in the shipped code. */
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
@@ -6,14 +6,11 @@ import { test } from 'node:test'
 import { BUGS } from './bugs.ts'
 
 const PLANT = new URL('./plant.ts', import.meta.url).href
-const TESTS = join(
-  import.meta.dirname,
-  '../../../packages/store/src/store/writer-thread.slow.test.ts',
-)
+const ROOT = join(import.meta.dirname, '../../..')
 
 for (const [name, bug] of Object.entries(BUGS)) {
   test(`a deliberate bug is found: ${name}`, () => {
-    const words = ['--import', PLANT, `--test-name-pattern=^${bug.test}`, TESTS]
+    const words = ['--import', PLANT, `--test-name-pattern=^${bug.test}`, join(ROOT, bug.testFile)]
     const env = { ...process.env, NODE_TEST_CONTEXT: undefined, BUG: name }
     const { status, stdout, stderr } = spawnSync(process.execPath, words, { env, encoding: 'utf8' })
     assert.equal(status, 1, stdout + stderr)

@@ -1,13 +1,21 @@
-/** Deliberate bugs around the writer thread, each with the test of the store that must find it. */
+/**
+ * Deliberate bugs around writes that are not on the disk yet, each with the test that must find it.
+ * Their moments are too rare in the seeds of whole brokers.
+ */
 import type { SourceEdit } from '../../support/planted-bugs.ts'
 
 interface Bug extends SourceEdit {
   /** The beginning of the test's name. */
   readonly test: string
+  readonly testFile: string
 }
 
+const STORE = 'packages/store/src/store'
+const TIMERS = 'packages/broker/src/service/timers'
+
 function bug(test: string, file: string, find: string, replace: string): Bug {
-  return { test, file: `packages/store/src/store/${file}`, find, replace }
+  const testFile = `${STORE}/writer-thread.slow.test.ts`
+  return { test, testFile, file: `${STORE}/${file}`, find, replace }
 }
 
 export const BUGS: Readonly<Record<string, Bug>> = {
@@ -23,6 +31,17 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     'writes.length === 0',
     'true',
   ),
+  'read-in-flight-misses-write': {
+    ...bug('readers see the current bytes', 'cache/page-cache.ts', 'page.patches ?? []', '[]'),
+    testFile: `${STORE}/cache/reads.test.ts`,
+  },
+  'recall-before-index': {
+    test: 'a recall finds an acknowledged message',
+    testFile: `${TIMERS}/recall.test.ts`,
+    file: `${TIMERS}/timer-recalls.ts`,
+    find: 'appendedPosition <= dispatchedPosition',
+    replace: 'this.#store.undispatchedBytes === 0',
+  },
   'job-dropped-on-full-disk': bug(
     'units and keys are read',
     'writer/store-writer.ts',

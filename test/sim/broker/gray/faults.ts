@@ -14,6 +14,7 @@ type Voter = SimNode | SimWitness
 const RUNNING_MS = 3 * SLOT_MS
 /** The peers of a core thread that is silent for so long close their connections. */
 const SILENCE_MS = 4_000
+const FROZEN_DISK_MS = 5_000
 
 export class GrayFault {
   readonly victims: readonly Voter[]
@@ -59,7 +60,15 @@ export class GrayFault {
   readonly #faults: Record<GrayKind, (victim: Voter) => void> = {
     disk: (victim) => this.#slowDisk(victim),
     vote: (victim) => this.#slowDisk(victim),
-    allDisks: (victim) => this.#slowDisk(victim),
+    allDisks: (victim) => {
+      this.#slowDisk(victim)
+      const { threads } = victim.process!
+      const { severityMs, sharesDisk } = this.#gray
+      // Such a disk also delays the broker thread's few file calls, as that of a status request.
+      if (sharesDisk && severityMs >= FROZEN_DISK_MS && 'broker' in threads) {
+        this.#slowThreads(victim, [threads.broker])
+      }
+    },
     ioThread: (victim) => this.#slowThreads(victim, [victim.process!.threads.io]),
     coreThread: (victim) => this.#slowThreads(victim, [victim.process!.threads.core]),
     brokerThread: (victim) => {

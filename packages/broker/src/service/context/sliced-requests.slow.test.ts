@@ -168,25 +168,17 @@ test('new topics and added queues get their initial offsets in slices', (t) => {
   assert.equal(update.mock.callCount(), 2 * COUNT)
 })
 
-test('the deletion of a topic syncs a few files per duty, and requests are served meanwhile', (t) => {
-  const broker = new TestBroker()
+test('the deletion of a topic, and later messages, wait for no write of the store', (t) => {
+  const hasWriter = true
+  const broker = new TestBroker({}, undefined, hasWriter)
   t.after(() => broker.close())
   broker.lead()
   for (let at = 0; at < 30; at++) produce(broker, `m${at}`, {}, { b: `T${at}` })
-  const syncs = t.mock.method(broker.store.queues, 'syncStep')
   const deletion = broker.post({ code: RequestCode.DELETE_TOPIC_IN_BROKER, ext: { topic: 'T0' } })
-  let duties = 0
-  for (; broker.responseFor(deletion) === undefined; duties++) {
-    syncs.mock.resetCalls()
-    const other = broker.post({
-      code: RequestCode.GET_MAX_OFFSET,
-      ext: { topic: 'T1', queueId: '0' },
-    })
-    broker.agent.duty()
-    assert.equal(broker.responseFor(other).ext.offset, '1')
-    assert.ok(syncs.mock.callCount() <= 8)
-  }
-  assert.ok(duties > 30 / 4)
+  broker.run()
+  assert.equal(broker.responseFor(deletion).code, 0)
+  produce(broker, 'later', {}, { b: 'T1' })
+  assert.equal(broker.store.queues.maxOffset('T1', 0), 2)
   broker.restart(false)
   assert.deepEqual(
     [broker.store.queues.hasTopic('T0'), broker.store.queues.maxOffset('T29', 0)],
