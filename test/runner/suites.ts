@@ -217,7 +217,7 @@ export const SUITES: readonly Suite[] = [
     files: [
       'test/linear/mutations.test.ts',
       'test/sim/capacity/bugs.test.ts',
-      'test/sim/writer/bugs.test.ts',
+      'test/sim/rare/bugs.test.ts',
       'test/sim/access/mutations.test.ts',
     ],
     programs: [

@@ -373,15 +373,6 @@ export const MUTATIONS: readonly Mutation[] = [
     from: 5,
   },
   {
-    name: 'majority-founds-at-once',
-    file: `${CORE}founding.ts`,
-    find: '  if (!isFounding(state)) return majority\n',
-    replace: '  if (state.log.lastTerm === NO_TERM || !isFounding(state)) return majority\n',
-    breaks: 'two empty replicas found a second group while the one with the log is not heard',
-    seeds: 200,
-    from: 55,
-  },
-  {
     name: 'restored-log-outvoted',
     file: `${CORE}founding.ts`,
     find: 'if (isRestoring(state)) return state.voteCount',
@@ -619,15 +610,6 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: "if (own !== 'disk_full') return NEVER",
     breaks: 'a leader that knows that it cannot serve does not transfer leadership',
     seeds: 200,
-  },
-  {
-    name: 'lag-not-compared',
-    file: `${CORE}placement.ts`,
-    find: 'const LAG_RATIO = 8',
-    replace: 'const LAG_RATIO = 0',
-    breaks: 'leadership moves between disks that are equally slow',
-    seeds: 200,
-    from: 32,
   },
   {
     name: 'idle-replica-stays-degraded',

@@ -1,6 +1,6 @@
 /**
- * Deliberate bugs around writes that are not on the disk yet, each with the test that must find it.
- * Their moments are too rare in the seeds of whole brokers.
+ * Deliberate bugs whose moments are too rare in the seeds of the simulations, each with the unit
+ * test that must find it. Most concern writes that are not on the disk yet.
  */
 import type { SourceEdit } from '../../support/planted-bugs.ts'
 
@@ -11,6 +11,7 @@ interface Bug extends SourceEdit {
 }
 
 const STORE = 'packages/store/src/store'
+const RAFT = 'packages/consensus/src/core'
 const TIMERS = 'packages/broker/src/service/timers'
 
 function bug(test: string, file: string, find: string, replace: string): Bug {
@@ -41,6 +42,20 @@ export const BUGS: Readonly<Record<string, Bug>> = {
     file: `${TIMERS}/timer-recalls.ts`,
     find: 'appendedPosition <= dispatchedPosition',
     replace: 'this.#store.undispatchedBytes === 0',
+  },
+  'lag-not-compared': {
+    test: 'a slow leader stays until',
+    testFile: `${RAFT}/placement.test.ts`,
+    file: `${RAFT}/placement.ts`,
+    find: 'const LAG_RATIO = 8',
+    replace: 'const LAG_RATIO = 0',
+  },
+  'majority-founds-at-once': {
+    test: 'trace: founding waits for all',
+    testFile: `${RAFT}/interaction.test.ts`,
+    file: `${RAFT}/founding.ts`,
+    find: 'if (!isFounding(state)) return majority',
+    replace: 'if (state.log.lastTerm === NO_TERM || !isFounding(state)) return majority',
   },
   'job-dropped-on-full-disk': bug(
     'units and keys are read',

@@ -1,4 +1,4 @@
-/** Shows that the tests of pending writes find deliberate bugs in the shipped code. */
+/** Shows that unit tests find deliberate bugs in the shipped code. */
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
