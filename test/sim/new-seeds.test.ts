@@ -27,7 +27,11 @@ test('each family has seeds of its own, with the features that its name says', (
       const parts = hasWitness ? ['broker', 'witness'] : [kind, groupAddress && 'address', bucket]
       const features = gray ? `${kind}-gray` : parts.filter(Boolean).join('-')
       const special = (standby && 'standby') || (keys && 'keys') || (age.position > 0 && 'aged')
-      assert.equal(scenarioOf(seed).fileSystems ? 'names' : special || features, name)
+      const { fileSystems, unsynced } = scenarioOf(seed)
+      assert.equal(
+        (fileSystems && 'names') || (unsynced && 'unsynced') || special || features,
+        name,
+      )
       assert.ok(!seen.has(seed), `${seed} comes twice`)
       seen.add(seed)
     }
