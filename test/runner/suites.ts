@@ -222,8 +222,10 @@ export const SUITES: readonly Suite[] = [
     ],
     programs: [
       `${LOG_SIM} --mutate all`,
-      `${MODEL} --mutate all`,
-      ...['local', 'backup', 'history'].map((part) => `${BROKER_SIM} --mutate ${part}`),
+      // In parts, so that each ends within the time limit of a job on a slow machine too.
+      ...[1, 2, 3].map((part) => `${MODEL} --mutate all --part ${part}/3`),
+      ...[1, 2, 3].map((part) => `${BROKER_SIM} --mutate local --part ${part}/3`),
+      ...['backup', 'history'].map((part) => `${BROKER_SIM} --mutate ${part}`),
     ],
     paths: ['test/sim', 'test/linear', 'test/support/planted-bugs.ts'],
   },

@@ -145,7 +145,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'file.writeAt(this.#slot, 0, SLOT_BYTES, 0)',
     breaks: 'the only copy of term and vote is overwritten in place, and a torn write loses it',
     seeds: 200,
-    from: 129,
+    from: 148,
   },
   {
     name: 'truncation-not-zeroed',
@@ -154,7 +154,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '',
     breaks: 'a tail that was cut off stays in the file and is found by a later start',
     seeds: 300,
-    from: 84,
+    from: 118,
   },
   {
     name: 'tail-without-checksum',
@@ -224,7 +224,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '',
     breaks: 'what a failed sync left in the page cache is believed to be on the disk',
     seeds: 300,
-    from: 101,
+    from: 122,
   },
   {
     name: 'restart-in-the-same-term',
@@ -265,7 +265,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'if (state.commitPosition < 0) {',
     breaks: 'two leaders make changes that the other does not know (the correction of 2015)',
     seeds: 50,
-    from: 11,
+    from: 32,
   },
   {
     name: 'list-outlives-its-entry',
@@ -397,7 +397,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '',
     breaks: 'a start overwrites the only durable copy of term and vote, and both are torn',
     seeds: 200,
-    from: 236,
+    from: 300,
   },
   {
     name: 'foreign-store-accepted',
@@ -406,7 +406,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '  if (ours.groupCommitted && theirs.groupId === undefined) {\n',
     breaks: 'the store of another group runs as a replica of this one',
     seeds: 200,
-    from: 59,
+    from: 67,
   },
   {
     name: 'copy-not-recognized',
@@ -470,7 +470,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '',
     breaks: 'a replica on a new disk forgets at a restart that its group exists',
     seeds: 200,
-    from: 71,
+    from: 84,
   },
   {
     name: 'admitted-on-old-commit',
@@ -496,7 +496,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'forget(truncated.endPosition)',
     breaks: 'a replica asks for ever for a corrupt entry that a reset of its log has deleted',
     seeds: 200,
-    from: 36,
+    from: 85,
   },
   {
     name: 'floor-ignores-follower',
@@ -583,7 +583,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'this.#durable',
     breaks: "committed entries wait for the leader's disk",
     seeds: 200,
-    from: 14,
+    from: 25,
   },
   {
     name: 'slow-disk-unnoticed',
@@ -601,7 +601,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '{ ...owner?.slowestThread(nowMs), ...NO_THREAD }',
     breaks: 'a leader with a stuck thread stays for as long as a busy one',
     seeds: 200,
-    from: 48,
+    from: 61,
   },
   {
     name: 'degraded-leader-stays',
@@ -610,6 +610,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: "if (own !== 'disk_full') return NEVER",
     breaks: 'a leader that knows that it cannot serve does not transfer leadership',
     seeds: 200,
+    from: 20,
   },
   {
     name: 'idle-replica-stays-degraded',
@@ -626,6 +627,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '',
     breaks: 'a large entry on a narrow link deposes a healthy leader',
     seeds: 200,
+    from: 16,
   },
   {
     name: 'arriving-bytes-not-acknowledged',
@@ -643,7 +645,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: 'state.role === Role.candidate',
     breaks: 'a vote that takes longer to sync than a candidate waits elects nobody',
     seeds: 200,
-    from: 20,
+    from: 67,
   },
   {
     name: 'pre-vote-while-saving',
@@ -652,7 +654,7 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: '',
     breaks: 'each new term voids the vote that a slow disk is still saving',
     seeds: 200,
-    from: 10,
+    from: 42,
   },
   {
     name: 'preferred-returns-at-once',

@@ -8,3 +8,10 @@ export function wholeNumber(name: string, text: string, low: number, high: numbe
   if (Number.isSafeInteger(value) && value >= low && value <= high) return value
   throw new Error(`--${name} is a whole number from ${low} to ${high}, not ${text}`)
 }
+
+/** The range of `count` items that `--part K/N` selects. @throws Error */
+export function partOf(text: string, count: number): { from: number; to: number } {
+  const [part = 0, parts = 0] = /^\d+\/\d+$/.test(text) ? text.split('/').map(Number) : []
+  if (part < 1 || part > parts) throw new Error(`--part is K/N, such as 1/2, not ${text}`)
+  return { from: Math.floor(((part - 1) * count) / parts), to: Math.floor((part * count) / parts) }
+}

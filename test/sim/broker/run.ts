@@ -5,7 +5,7 @@
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { enlargeHeaps, runRanges } from '../jobs.ts'
-import { wholeNumber } from '../options.ts'
+import { partOf, wholeNumber } from '../options.ts'
 import { checkCoverage } from './coverage.ts'
 import type { HuntResult } from './hunt.ts'
 import { loadWorld } from './loader.ts'
@@ -33,6 +33,7 @@ const HELP = `npm run sim:broker -- [options]: whole brokers and their clients, 
                  "backup", "history", "local": for those of "all" in these features, and the rest;
                  "quotas", "memory", "slots", "pops",
                  "keys", "gray", "aged", "standby", "names", "unsynced": parts of "local"
+  --part K/N     only this part of such a set of bugs (1/1)
   --coverage     the lines of store, state and delivery services that these seeds reach;
                  with several broker groups, those of the gRPC service
   --help
@@ -89,15 +90,16 @@ async function runSeeds(options: Options): Promise<boolean> {
   return failures === 0
 }
 
-async function huntAll({ jobs, mutation }: Options): Promise<boolean> {
-  const seeds = HUNTS[mutation]?.length ?? 0
+async function huntAll({ jobs, mutation }: Options, part: string): Promise<boolean> {
+  const { from, to } = partOf(part, HUNTS[mutation]?.length ?? 0)
+  const seeds = to - from
   let found = 0
   const onReport = ({ isFound, line }: HuntResult): boolean => {
     console.log(line)
     if (isFound) found++
     return true
   }
-  await runRanges(WORKER, mutation, { from: 0, seeds, jobs, rangeSeeds: 1, onReport })
+  await runRanges(WORKER, mutation, { from, seeds, jobs, rangeSeeds: 1, onReport })
   console.log(`${found} of ${seeds} found`)
   return found === seeds
 }
@@ -121,6 +123,7 @@ async function main(): Promise<boolean> {
       jobs: { type: 'string', default: String(availableParallelism()) },
       json: { type: 'boolean', default: false },
       mutate: { type: 'string', default: '' },
+      part: { type: 'string', default: '1/1' },
       coverage: { type: 'boolean', default: false },
       help: { type: 'boolean', default: false },
     },
@@ -138,7 +141,7 @@ async function main(): Promise<boolean> {
   }
   if (values.seed !== undefined) return replay(options, values.json)
   if (values.coverage) return checkCoverage(options.from, options.seeds)
-  return Object.hasOwn(HUNTS, values.mutate) ? huntAll(options) : runSeeds(options)
+  return Object.hasOwn(HUNTS, values.mutate) ? huntAll(options, values.part) : runSeeds(options)
 }
 
 enlargeHeaps()

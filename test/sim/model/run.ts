@@ -3,7 +3,7 @@ import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { setEnvironmentData } from 'node:worker_threads'
 import { enlargeHeaps, runRanges } from '../jobs.ts'
-import { wholeNumber } from '../options.ts'
+import { partOf, wholeNumber } from '../options.ts'
 import { BUGS, SEQUENCES_PER_BUG } from './bugs.ts'
 import { uncovered } from './coverage.ts'
 import { loadModel } from './loader.ts'
@@ -18,6 +18,7 @@ const HELP = `npm run sim:model -- [options]: what operators and applications do
   --script TEXT    the same for these steps, separated by semicolons
   --jobs J         threads (as many as there are cores)
   --mutate NAME    with this former defect; "all": each within ${SEQUENCES_PER_BUG} sequences
+  --part K/N       with "--mutate all": only this part of the defects (1/1)
   --coverage       also fails if a request, command or situation is neither generated nor excluded
   --help
 
@@ -54,11 +55,13 @@ async function runSeeds(options: Options, bug: string, checksCoverage: boolean):
   return failed + missing.length === 0
 }
 
-async function huntAll({ from }: Options): Promise<boolean> {
+async function huntAll({ from }: Options, part: string): Promise<boolean> {
   // Shrinking a script takes longer than finding the bug.
   setEnvironmentData('shrinks', false)
   let count = 0
-  for (const bug of Object.keys(BUGS)) {
+  const range = partOf(part, Object.keys(BUGS).length)
+  const bugs = Object.keys(BUGS).slice(range.from, range.to)
+  for (const bug of bugs) {
     let found: SeedResult | undefined
     const onReport = (result: SeedResult): boolean => {
       if (result.failure !== '') found = result
@@ -74,8 +77,8 @@ async function huntAll({ from }: Options): Promise<boolean> {
     console.log(found ? `found ${bug} in seed ${found.seed}: ${found.failure}` : `MISSED ${bug}`)
     if (found !== undefined) count++
   }
-  console.log(`${count} of ${Object.keys(BUGS).length} found`)
-  return count === Object.keys(BUGS).length
+  console.log(`${count} of ${bugs.length} found`)
+  return count === bugs.length
 }
 
 function describe({ seed, failure, script }: SeedResult, bug: string): string {
@@ -93,6 +96,7 @@ async function main(): Promise<boolean> {
       script: { type: 'string' },
       jobs: { type: 'string', default: String(availableParallelism()) },
       mutate: { type: 'string', default: '' },
+      part: { type: 'string', default: '1/1' },
       coverage: { type: 'boolean', default: false },
       help: { type: 'boolean', default: false },
     },
@@ -107,7 +111,7 @@ async function main(): Promise<boolean> {
     minutes: wholeNumber('minutes', values.minutes, 1, 60_000),
     jobs: wholeNumber('jobs', values.jobs, 1, 256),
   }
-  if (values.mutate === 'all') return huntAll(options)
+  if (values.mutate === 'all') return huntAll(options, values.part)
   if ((values.seed ?? values.script) === undefined) {
     return runSeeds(options, values.mutate, values.coverage)
   }
