@@ -38,6 +38,8 @@ const HEALTH_TICKS = 800
 const SETTLE_TURNS = 32
 /** Mean pause in ticks between two batches of a client while there are no faults. */
 const IDLE_TICKS = 12
+/** An append that met a stalled leader is retried in every tick after this long. */
+const RETRY_TICKS = 150
 const BODY_SIZES = [8, 20, 60, 120, 200]
 
 /** Memory that is kept between runs, so that a run allocates little. */
@@ -76,6 +78,7 @@ export class World implements Group {
   #settle = false
   #bodies = 0
   #writing = true
+  #retryTick = Number.POSITIVE_INFINITY
   #failure: SimFailure | undefined
 
   constructor(settings: SimSettings, memory: SimMemory, print?: (line: string) => void) {
@@ -334,12 +337,16 @@ export class World implements Group {
   #clients(): void {
     if (!this.#writing) return
     const dice = this.#random() * (this.network.troubled ? this.settings.appendTicks : IDLE_TICKS)
-    if (dice < 1) this.#append()
+    if (this.network.troubled) this.#retryTick = Number.POSITIVE_INFINITY
+    if (dice < 1 || this.tick >= this.#retryTick) this.#append()
     else if (dice < 1.5) this.#read()
   }
 
   #append(): void {
     const machine = this.#someLeader()
+    const isStalled = machine === undefined && this.machines.some((one) => one.leads && one.paused)
+    if (isStalled) this.#retryTick = Math.min(this.#retryTick, this.tick + RETRY_TICKS)
+    else this.#retryTick = Number.POSITIVE_INFINITY
     if (machine?.process === undefined) return
     const random = this.#random
     const count = random() < 0.1 ? randomBetween(random, 8, 20) : randomBetween(random, 1, 5)
