@@ -53,6 +53,8 @@ export class World implements Shared {
     process.env.RINGLEDGER_WASM = this.scenario.usesWebAssembly ? 'on' : 'off'
     DEFAULT_INTERVALS.flushMs = this.scenario.flushMs
     DEFAULT_INTERVALS.flushBytes = this.scenario.flushBytes
+    // A scenario has few queues, and must reach the rare flushes of a broker with many.
+    DEFAULT_INTERVALS.flushQueues = 0
     DEFAULT_INTERVALS.syncMs = this.scenario.syncMs
     this.loop = new EventLoop(scheduler, this.random)
     this.loop.uptimeMs = this.scenario.age.uptimeMs

@@ -17,6 +17,8 @@ export interface WriteBackIntervals {
   flushMs: number
   /** With less new log than this, a flush waits for the sync interval. Default: 0. */
   flushBytes?: number
+  /** With new units in fewer queues than this, it does not wait. Default: 0. */
+  flushQueues?: number
   /** The sync interval. After a host crash, dispatch resumes at the last synced checkpoint. */
   syncMs: number
 }
@@ -25,6 +27,8 @@ export const DEFAULT_INTERVALS: WriteBackIntervals = {
   flushMs: 1000,
   // A flush costs a write for each active queue. Replaying this much takes about a second.
   flushBytes: 64 * 1024 * 1024,
+  // Only a flushed unit tells whose message a corrupt entry was.
+  flushQueues: 64,
   syncMs: 30_000,
 }
 /** The time budget of one call, with and without other pending work. */
@@ -149,9 +153,10 @@ export class WriteBack {
     const { dispatcher, queues } = this.#dependencies
     const newBytes = dispatcher.position - this.#flushed.position
     if (newBytes === 0 || this.#pendingCheckpoints > 0) return false
-    const { flushMs, flushBytes = 0, syncMs } = this.#dependencies.intervals
+    const { flushMs, flushBytes = 0, flushQueues = 0, syncMs } = this.#dependencies.intervals
     const hasDeletion = this.#syncing === undefined && queues.oldestDeletion < Infinity
-    const intervalMs = hasDeletion || newBytes >= flushBytes ? flushMs : Math.max(flushMs, syncMs)
+    const isCheap = newBytes >= flushBytes || queues.unwrittenCount < flushQueues
+    const intervalMs = hasDeletion || isCheap ? flushMs : Math.max(flushMs, syncMs)
     // A clock that was set back must not stall write-back.
     return Math.abs(nowMs - this.#flushedAtMs) >= intervalMs
   }

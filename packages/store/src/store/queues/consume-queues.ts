@@ -401,6 +401,11 @@ export class ConsumeQueues {
     this.#storage.unwritten = []
   }
 
+  /** How many queues the next flush would write. */
+  get unwrittenCount(): number {
+    return this.#storage.unwritten.length
+  }
+
   /** Passes the units of up to `maxQueues` queues to the writer; true while more are left. */
   flushStep(maxQueues: number): boolean {
     for (let count = 0; count < maxQueues; count++) {
