@@ -96,10 +96,19 @@ function worsening(
     .flatMap((one) => degradedFinding(broker, one, replicasOf(nodes)) ?? [])
 }
 
-function degradedAmong({ nodes }: ClusterFacts, isWanted: (one: Replica) => boolean): Finding[] {
+function degradedAmong(
+  { nodes, nameServers }: ClusterFacts,
+  isWanted: (one: Replica) => boolean,
+): Finding[] {
+  // A replica reports a rejected registration like a lost one. `superseded` explains it.
+  const isRejected = ({ degraded, node }: Replica): boolean =>
+    degraded === 'no_name_server' &&
+    nameServers.some(({ superseded }) => superseded?.includes(node?.groupId ?? ''))
   return [...byBroker(nodes)].flatMap(([broker, members]) => {
     const replicas = replicasOf(members)
-    return replicas.filter(isWanted).flatMap((one) => degradedFinding(broker, one, replicas) ?? [])
+    return replicas
+      .filter((one) => isWanted(one) && !isRejected(one))
+      .flatMap((one) => degradedFinding(broker, one, replicas) ?? [])
   })
 }
 
