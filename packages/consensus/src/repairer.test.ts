@@ -109,6 +109,16 @@ test('a peer that connects is asked at once', () => {
   assert.equal(repairer.count, 0)
 })
 
+test('a request that was sent before a peer connected is repeated at once', () => {
+  const { repairer, sent } = start(['n1'])
+  repairer.damaged(ENTRY)
+  repairer.onPeerConnected('n1')
+  assert.deepEqual(
+    sent.map(({ to }) => to),
+    ['n1', 'n1'],
+  )
+})
+
 test('a peer that asks gets an intact entry or nothing', async () => {
   const { repairer, sent, files } = start()
   const ask = { ...ENTRY, type: 'repairAsk', from: 'n1', to: 'n0', term: 0 } as const

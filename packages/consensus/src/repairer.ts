@@ -171,6 +171,8 @@ export class Repairer {
   }
 
   onPeerConnected(id: string): void {
+    // A request from before this connection gets no response.
+    this.onPeerDisconnected(id)
     for (const wanted of this.#wanted.values()) {
       wanted.tried.delete(id)
       wanted.lacking.delete(id)
