@@ -3,6 +3,7 @@
  * beyond them. Invariant: `read` returns every committed byte that is not deleted, so that nobody
  * takes a part that is still to be written for corruption. The other methods know only the files.
  */
+import { assert } from '@ringledger/base'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import type { Disk } from '../disk/disk.ts'
 import type { StoreConfig } from '../files/config.ts'
@@ -32,7 +33,8 @@ export class CommittedLogReader extends LogFileReader {
     arena.forEachPiece(from, to, (at, start, sizeBytes) => {
       arena.bytes.copy(target, offset + at - position, start, start + sizeBytes)
     })
-    // What was overwritten meanwhile is in the files now.
-    return arena.holds(from) ? to - position : this.read(position, target, offset, maxBytes)
+    if (arena.holds(from)) return to - position
+    assert(arena.durable > from, 'what the arena has overwritten is in the files')
+    return this.read(position, target, offset, maxBytes)
   }
 }

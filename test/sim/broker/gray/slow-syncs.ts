@@ -34,7 +34,8 @@ export function chargeSyncs(loop: EventLoop, disk: FakeDisk, slow: SlowSyncs, st
 export function withholdResults(arena: LogArena, duty: () => void): () => void {
   const { publish } = SpscRing.prototype
   const rings = new Set<SpscRing>()
-  const shadow = { value: arena.durable, writable: true, configurable: true }
+  const before = arena.durable
+  const shadow = { value: before, writable: true, configurable: true }
   Object.defineProperty(arena, 'durable', shadow)
   SpscRing.prototype.publish = function (this: SpscRing) {
     rings.add(this)
@@ -48,7 +49,8 @@ export function withholdResults(arena: LogArena, duty: () => void): () => void {
   return () => {
     const { durable } = arena
     Reflect.deleteProperty(arena, 'durable')
-    arena.durable = durable
+    // A core thread that has started meanwhile has set it too.
+    if (durable !== before) arena.durable = durable
     for (const ring of rings) ring.publish()
   }
 }
