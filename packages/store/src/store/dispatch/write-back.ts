@@ -155,8 +155,8 @@ export class WriteBack {
     if (newBytes === 0 || this.#pendingCheckpoints > 0) return false
     const { flushMs, flushBytes = 0, flushQueues = 0, syncMs } = this.#dependencies.intervals
     const hasDeletion = this.#syncing === undefined && queues.oldestDeletion < Infinity
-    const isCheap = newBytes >= flushBytes || queues.unwrittenCount < flushQueues
-    const intervalMs = hasDeletion || isCheap ? flushMs : Math.max(flushMs, syncMs)
+    const isWorthwhile = newBytes >= flushBytes || queues.unwrittenCount < flushQueues
+    const intervalMs = hasDeletion || isWorthwhile ? flushMs : Math.max(flushMs, syncMs)
     // A clock that was set back must not stall write-back.
     return Math.abs(nowMs - this.#flushedAtMs) >= intervalMs
   }
