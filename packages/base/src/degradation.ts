@@ -17,7 +17,7 @@ const DESCRIPTIONS: Readonly<Record<Degradation, string>> = {
   slow_disk: 'writes to its disk are slow or hang',
   stuck_thread: 'one of its threads is stuck',
   slow_dispatch: 'it dispatches committed messages too slowly',
-  no_name_server: 'it reaches no name server',
+  no_name_server: 'its registration fails at every name server',
 }
 
 /** The lag from which on a replica is degraded: 3 s, unless its operator expects longer pauses. */

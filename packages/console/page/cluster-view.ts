@@ -75,7 +75,7 @@ const CAUSES: Readonly<Record<string, Text>> = {
   slow_disk: 'slow disk',
   stuck_thread: 'stuck thread',
   slow_dispatch: 'slow dispatch',
-  no_name_server: 'no name server',
+  no_name_server: 'not registered',
 }
 
 /** Undefined for a healthy replica. */

@@ -36,7 +36,8 @@ export const REMEDIES: Readonly<Record<Degradation, string>> = {
   slow_disk: 'check its disk (iostat -x, dmesg) and the I/O limits of its volume',
   stuck_thread: 'check its disk (dmesg) and its CPU limit',
   slow_dispatch: 'compare its CPU and disk with those of the other replicas, or reduce the load',
-  no_name_server: 'check namesrvAddr and the firewall on its host; its log has the error',
+  no_name_server:
+    'its log has the errors: check namesrvAddr, the firewall on its host, and its credentials',
 }
 export const STALL_ADVICE = 'check its disk (iostat -x, dmesg), its CPU limit and its log'
 const NO_RESTART = 'Stop no other replica until it has recovered'
@@ -100,7 +101,7 @@ function degradedAmong(
   { nodes, nameServers }: ClusterFacts,
   isWanted: (one: Replica) => boolean,
 ): Finding[] {
-  // A replica reports a rejected registration like a lost one. `superseded` explains it.
+  // The finding `superseded` has the cause of these failed registrations, and the remedy.
   const isRejected = ({ degraded, node }: Replica): boolean =>
     degraded === 'no_name_server' &&
     nameServers.some(({ superseded }) => superseded?.includes(node?.groupId ?? ''))
