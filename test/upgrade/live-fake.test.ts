@@ -42,9 +42,9 @@ test('a migration that must not switch leaves the old master as it was', async (
       master.firstEpochPosition = master.maxPosition
       const { code, output } = await scene.migrate()
       assert.equal(code, 1)
-      assert.match(output, /STOP {2}messageDelayLevel is 1h on the master/)
-      assert.match(output, /STOP {2}enableLmq=true: .* use the offline migration/)
-      assert.match(output, /STOP {2}the master still has messages from before controller mode/)
+      assert.match(output, /STOP .*: messageDelayLevel is 1h on the master/)
+      assert.match(output, /STOP .*: enableLmq=true: .* use the offline migration/)
+      assert.match(output, /STOP .*: the master still has messages from before controller mode/)
       for (const key of Object.keys(BLOCKING)) delete master.settings[key]
       Object.assign(master.settings, ownSettings)
       const dry = await scene.migrate('--dry-run')

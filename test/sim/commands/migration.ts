@@ -103,11 +103,7 @@ export class Migration {
     const ends = replicas.map(begin)
     return {
       text: `${replicas.map(({ id }) => id)}`,
-      // The plan lists a problem that all replicas have once, without their ids.
-      names: [
-        ...replicas.flatMap(({ id, address }) => [id, address]),
-        ...(ends[1] ? ['STOP'] : []),
-      ],
+      names: replicas.flatMap(({ id, address }) => [id, address]),
       end() {
         for (const end of ends) end()
       },

@@ -95,14 +95,14 @@ function checkHoldLimit(
   }
 }
 
-/** Each text once, with the replicas that report it unless all do. */
+/** Each text once, with the replicas that report it. */
 function merged(
   replicas: readonly MigrationStatus[],
   texts: readonly (readonly string[])[],
 ): string[] {
   return [...new Set(texts.flat())].map((text) => {
     const ids = replicas.filter((_, at) => texts[at]?.includes(text)).map(({ id }) => id)
-    return ids.length === replicas.length ? text : `${ids.join(', ')}: ${text}`
+    return `${ids.join(', ')}: ${text}`
   })
 }
 
