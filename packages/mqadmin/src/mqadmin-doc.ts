@@ -36,8 +36,8 @@ mqadmin: the name server at 10.0.0.11:9876 does not respond: …; the change is 
 
 A server that has not responded may still apply the change. Repeating a command also finishes one
 that was interrupted. Procedures such as \`spread\`, \`drain\` and \`replaceMember\` also print
-how to go back. A broker group or replica that is not registered gets a warning, which does not
-change the exit code.
+how to go back. A broker group that is not registered gets a warning, which does not change the
+exit code. So does a stopped replica in \`updateBrokerConfig\`, which is for running brokers.
 
 ## Common options
 

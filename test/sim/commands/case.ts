@@ -55,6 +55,8 @@ export interface CommandCase {
   readonly closes?: string
   /** Its effect is only in memory, so a server that stops during the command may lose it. */
   readonly isVolatile?: boolean
+  /** Replicas respond first and work afterwards, so one that stops in between leaves its part. */
+  readonly isDeferred?: boolean
   /** Whether the consumer runs while the command does. */
   readonly needsConsumer?: boolean
   /** Messages may be counted instead of delivered. */

@@ -70,7 +70,9 @@ export class Trial {
     await this.#endFault()
     const left = await this.#left()
     const mayBeLost = this.#case.isVolatile && isMidway && faultName.includes('stopped')
-    this.#judge(exit, mayBeLost ? [] : left, partCount)
+    const forgetful = this.#case.isDeferred && isMidway ? this.#fault?.stopped : undefined
+    const owed = left.filter(({ names }) => !mayBeLost && names[0] !== forgetful)
+    this.#judge(exit, owed, partCount)
     await this.#repeat(left.length === 0)
     for (const consumer of drill.consumers) await drill.audit(consumer)
     return exit.outcome
@@ -129,8 +131,8 @@ export class Trial {
       for (const part of left)
         check(isNamed(part, warnings), `it leaves out ${part.names[0]} silently`)
       const [, skipped] = / at (\S+:)\d+ is not registered/.exec(warnings) ?? []
-      const isStopped = fault?.stopped === skipped
-      check(skipped === undefined || isStopped, `it leaves out ${skipped}, which runs`)
+      const mayLeaveOut = fault?.stopped === skipped && /^updateBrokerConfig/.test(this.#case.line)
+      check(skipped === undefined || mayLeaveOut, `it succeeds without ${skipped}`)
     } else {
       check(fault !== undefined, `it has ${outcome} without a fault`)
       check(isNamed(fault, output), `it has ${outcome}, and does not name ${fault.text}`)

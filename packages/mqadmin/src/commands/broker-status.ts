@@ -75,10 +75,15 @@ export const updateBrokerConfig: AdminCommand<ChangeOptions> = {
   async run(admin, options, progress) {
     if (options.brokerName === undefined) brokerOrCluster(options)
     const { key, value } = options
-    const addresses =
-      options.brokerAddr === undefined
-        ? await replicasToChange(admin, await brokersOf(admin, options), progress)
-        : [options.brokerAddr]
+    const { addresses, unregistered } = await replicasToChange(
+      admin,
+      options.brokerAddr ?? (await brokersOf(admin, options)),
+    )
+    for (const reason of unregistered.values()) {
+      progress?.write(
+        `warning: ${reason}, and is not included: run this command again when it is back\n`,
+      )
+    }
     const losses = await settingWarnings(admin, addresses, options)
     const preview = announceLosses(losses, options, progress)
     if (preview !== undefined) return preview

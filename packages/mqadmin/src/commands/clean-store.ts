@@ -4,8 +4,9 @@
  */
 
 import { RequestCode } from '@ringledger/protocol'
-import { changeBrokers } from '../client/change.ts'
+import { changeEach } from '../client/change.ts'
 import { type AdminCommand, brokerOrCluster } from '../client/command.ts'
+import { AdminError } from '../client/errors.ts'
 import {
   announceLosses,
   expiryWarnings,
@@ -46,18 +47,18 @@ function command(name: string, summary: string, code: number): AdminCommand<Opti
     example: `${name} -c RaftCluster`,
     async run(admin, options, progress) {
       brokerOrCluster(options)
-      const addresses =
-        options.brokerAddr === undefined
-          ? await replicasToChange(
-              admin,
-              await clusterBrokers(admin, options.clusterName),
-              progress,
-            )
-          : [options.brokerAddr]
+      const { addresses, unregistered } = await replicasToChange(
+        admin,
+        options.brokerAddr ?? (await clusterBrokers(admin, options.clusterName)),
+      )
       const losses = deletesMessages ? await expiryWarnings(admin, addresses, {}, options) : []
       const preview = announceLosses(losses, options, progress)
       if (preview !== undefined) return preview
-      await changeBrokers(admin, addresses, { code })
+      await changeEach([...addresses, ...unregistered.keys()], async (address) => {
+        const reason = unregistered.get(address)
+        if (reason !== undefined) throw new AdminError(reason)
+        await admin.invokeBroker(address, { code })
+      })
       return {
         json: { brokers: addresses },
         sections: [{ kind: 'text', text: `success: ${addresses.join(', ')}` }],

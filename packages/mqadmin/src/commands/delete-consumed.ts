@@ -128,7 +128,9 @@ async function free(
   outcome.changed = isConfirmed && !dryRun
   const ext = { brokerName: name, position: String(position), dryRun: String(!outcome.changed) }
   const request = { code: RequestCode.DELETE_CONSUMED_COMMITLOG, ext }
-  for (const address of await replicasToChange(admin, [broker], progress)) {
+  const { addresses, unregistered } = await replicasToChange(admin, [broker])
+  for (const reason of unregistered.values()) outcome.failures.push(`not included: ${reason}`)
+  for (const address of addresses) {
     const response = await admin.invokeBroker(address, request).catch(onError)
     if (response !== undefined) outcome.consumedBytes[address] = Number(response.ext.sizeBytes)
   }

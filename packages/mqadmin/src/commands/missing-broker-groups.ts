@@ -5,7 +5,6 @@
 import type { Admin } from '../client/admin.ts'
 import type { AdminCommand } from '../client/command.ts'
 import { answerOf, factOf } from '../client/fact.ts'
-import type { TextSink } from '../client/view.ts'
 import { promptlyKnownBrokers } from '../queries/known-brokers.ts'
 import { type Broker, clusterBrokers, compare } from '../queries/queries.ts'
 import { progressAt } from '../queries/replica-health.ts'
@@ -68,12 +67,19 @@ async function missingIn(admin: Admin, options: Selection): Promise<string[]> {
   return [...known.keys()].filter((name) => !listed.has(name)).sort(compare)
 }
 
-/** The replicas for a change that each must apply. Warns of members that are not registered. */
+export interface Replicas {
+  readonly addresses: readonly string[]
+  /** Why a member is left out, by its last address. Another server may have that address now. */
+  readonly unregistered: ReadonlyMap<string, string>
+}
+
+/** The replicas for a change that each must apply: all of `brokers`, or one by its address. */
 export async function replicasToChange(
   admin: Admin,
-  brokers: readonly Broker[],
-  progress: TextSink | undefined,
-): Promise<string[]> {
+  brokers: readonly Broker[] | string,
+): Promise<Replicas> {
+  const unregistered = new Map<string, string>()
+  if (typeof brokers === 'string') return { addresses: [brokers], unregistered }
   const known = await promptlyKnownBrokers(admin)
   const registered = new Set(brokers.flatMap(({ addresses }) => [...addresses.values()]))
   for (const { name, addresses } of brokers) {
@@ -87,10 +93,8 @@ export async function replicasToChange(
       leader === undefined ? undefined : answerOf(await factOf(progressAt(admin, leader)))
     for (const [address, id] of absent) {
       if (members?.length && !members.some((member) => member.id === id)) continue
-      progress?.write(
-        `warning: ${id} of ${name} at ${address} is not registered, and is not included: run this command again when it is back\n`,
-      )
+      unregistered.set(address, `${id} of ${name} at ${address} is not registered`)
     }
   }
-  return [...registered]
+  return { addresses: [...registered], unregistered }
 }

@@ -34,6 +34,8 @@ async function fillSegments({ cluster, producer, consumer }: Drill): Promise<voi
 
 const NO_DEAD_LETTERS = listsNo('queues', RequestCode.GET_DEAD_LETTERS, { group: 'Audit' })
 const FREES_SEGMENTS = {
+  // docs/design/retention.md: "A replica that is down keeps its segments."
+  isDeferred: true,
   scenario: ({ broker }) => ({ broker: { ...broker, deleteWhen: '' } }),
   effects: [
     // Replicas delete in the background, after their next checkpoint.
