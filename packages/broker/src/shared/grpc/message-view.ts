@@ -108,8 +108,11 @@ export class MessageView {
   readonly #properties = new ByteRange()
   readonly #starts = new Int32Array(NAMES.length)
   readonly #ends = new Int32Array(NAMES.length)
-  /** For each property: the `#readCount` of the last message that had it. */
-  readonly #seenAt = new Float64Array(NAMES.length)
+  /**
+   * For each property: the `#readCount` of the last message that had it. An `Int32Array` would
+   * overflow, and each read of a `Float64Array` allocates until V8 has optimized the caller.
+   */
+  readonly #seenAt: number[] = NAMES.map(() => 0)
   #readCount = 1
   readonly #bornHosts = new RecentTexts(hostText)
   readonly #storeHosts = new RecentTexts(hostText)
