@@ -245,7 +245,7 @@ export const CHINESE = {
   'No leader: this broker group rejects sends.': '没有 Leader：该 Broker 组拒绝发送请求。',
   'No match so far. Continue on the next page.': '目前没有匹配项，请继续查看下一页。',
   'No message found.': '未找到消息。',
-  'no name server': '无法访问 NameServer',
+  'not registered': '未注册',
   'no permission to read its metrics': '无权读取其指标',
   'No producer is connected.': '没有已连接的生产者。',
   'No quota, and no recent traffic.': '没有配额，近期也没有流量。',
