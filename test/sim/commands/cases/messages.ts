@@ -34,8 +34,6 @@ async function fillSegments({ cluster, producer, consumer }: Drill): Promise<voi
 
 const NO_DEAD_LETTERS = listsNo('queues', RequestCode.GET_DEAD_LETTERS, { group: 'Audit' })
 const FREES_SEGMENTS = {
-  // docs/design/retention.md: "A replica that is down keeps its segments."
-  isDeferred: true,
   scenario: ({ broker }) => ({ broker: { ...broker, deleteWhen: '' } }),
   effects: [
     // Replicas delete in the background, after their next checkpoint.
@@ -139,7 +137,13 @@ export const CASES: readonly CommandCase[] = [
       listsNo('transactions', RequestCode.GET_ABANDONED_TRANSACTIONS, { topic: '', fromOffset: 0 }),
     ],
   },
-  { line: 'deleteConsumedCommitLog -c C', prepare: fillSegments, ...FREES_SEGMENTS },
+  {
+    line: 'deleteConsumedCommitLog -c C',
+    prepare: fillSegments,
+    ...FREES_SEGMENTS,
+    // docs/design/retention.md: "A replica that is down keeps its segments."
+    isDeferred: true,
+  },
   {
     line: 'deleteExpiredCommitLog -c C',
     prepare: (drill) => fillSegments(drill).then(() => drill.cluster.age(80 * HOUR_MS)),
