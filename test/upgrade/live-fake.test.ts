@@ -30,6 +30,8 @@ function removeMigrationPort({ cluster }: Scene, id: string): void {
   writeFileSync(path, readFileSync(path, 'utf8').replace(/^migrationPort=.*\n/m, ''))
 }
 
+const stopFor = (problem) => new RegExp(`STOP {2}\\w+(, \\w+)*: ${problem}`)
+
 test('a migration that must not switch leaves the old master as it was', async (context) => {
   await Scene.play(OPTIONS, async (scene) => {
     const { cluster } = scene
@@ -42,9 +44,9 @@ test('a migration that must not switch leaves the old master as it was', async (
       master.firstEpochPosition = master.maxPosition
       const { code, output } = await scene.migrate()
       assert.equal(code, 1)
-      assert.match(output, /STOP .*: messageDelayLevel is 1h on the master/)
-      assert.match(output, /STOP .*: enableLmq=true: .* use the offline migration/)
-      assert.match(output, /STOP .*: the master still has messages from before controller mode/)
+      assert.match(output, stopFor('messageDelayLevel is 1h on the master'))
+      assert.match(output, stopFor('enableLmq=true: .* use the offline migration'))
+      assert.match(output, stopFor('the master still has messages from before controller mode'))
       for (const key of Object.keys(BLOCKING)) delete master.settings[key]
       Object.assign(master.settings, ownSettings)
       const dry = await scene.migrate('--dry-run')
