@@ -112,6 +112,17 @@ test('a broker that has a topic says its type, which is remembered while it does
   assert.deepEqual([configs, await typeOf()], [[], 'PRIORITY'])
 })
 
+test('the first route of a topic is not left to a name server with an empty disk', async (t) => {
+  const whole = route({ own: [4, NOBODY], other: [4, NOBODY] })
+  const empty = await serving(t, (_code, topic) => ({ T: route({ own: [4, NOBODY] }) })[topic])
+  const nameServers = [empty, NOBODY, await serving(t, () => whole)]
+  // A route does not wait long for the others, so a slow machine may need another view.
+  for (let sizes = ''; sizes !== '2,2'; ) {
+    const { routes } = await viewOf(t, nameServers).ask({ routes: ['T', 'U'], consumers: [] })
+    sizes = [...routes.values()].map(({ size }) => size).join()
+  }
+})
+
 test('a route loses a broker group only when no name server has it', async (t) => {
   const whole = route({ own: [4, NOBODY], other: [4, NOBODY] })
   const partial = route({ own: [4, NOBODY] })

@@ -45,7 +45,8 @@ interface FoundRoute {
 }
 
 const TIMEOUT_MS = 3_000
-/** Clients wait for the route meanwhile. */
+/** Clients wait for the route during both. */
+const FIRST_ROUTE_WAIT_MS = 250
 const TYPES_WAIT_MS = 400
 const MAX_TOPICS = 100_000
 const MAX_BROKERS = 10_000
@@ -54,8 +55,10 @@ const NOWHERE: FoundRoute = { queues: new Map(), others: [] }
 
 export class ClusterView {
   readonly #options: ClusterViewOptions
-  /** The connection to the name server that responded last. */
-  #nameServer: RemotingClient | undefined
+  /** By address. */
+  readonly #nameServers = new Map<string, RemotingClient>()
+  /** The name server that responded last is asked first. */
+  #lastAddress: string | undefined
   /** The last reported message type of other broker groups' topics. */
   readonly #types = new Map<string, string>()
   /** By topic: the broker groups of its last route, with the absent ones. */
@@ -88,59 +91,81 @@ export class ClusterView {
 
   async close(): Promise<void> {
     this.#isClosed = true
-    await this.#nameServer?.close()
+    await Promise.all([...this.#nameServers.keys()].map((address) => this.#disconnect(address)))
   }
 
   /**
    * A name server with a new disk does not know which broker groups have yet to register, and its
-   * shorter route would move keys. So a route shrinks only if no other name server has more.
+   * shorter route would move keys. So all are asked for a topic's first route, and before a route
+   * shrinks.
    */
   async #routesOf(topics: readonly string[]): Promise<Map<string, FoundRoute>> {
     const found = new Map<string, FoundRoute>()
-    const hasShrunk = ([topic, route]: [string, FoundRoute]): boolean =>
-      groupCountOf(route) < (this.#groupCounts.get(topic) ?? 0)
-    for (const address of this.#addresses()) {
-      try {
-        const client = await this.#connectedTo(address)
-        await Promise.all(
-          topics.map(async (topic) => {
-            const route = await this.#routeOf(topic, client)
-            const best = found.get(topic) ?? NOWHERE
-            if (route && groupCountOf(route) >= groupCountOf(best)) found.set(topic, route)
-          }),
-        )
-        if (!found.entries().some(hasShrunk)) break
-      } catch {
-        // Try the next one. The registrar already logs unreachable name servers.
-        await this.#disconnect()
-      }
+    const others = this.#addresses()
+    for (let address = others.shift(); address !== undefined; address = others.shift()) {
+      if (!(await this.#addRoutes(address, topics, found))) continue
+      this.#lastAddress = address
+      break
     }
-    if (this.#groupCounts.size >= MAX_TOPICS) this.#groupCounts.clear()
-    for (const [topic, route] of found) this.#groupCounts.set(topic, groupCountOf(route))
-    return found
+    const counts = this.#groupCounts
+    const fresh = [...found.keys()].filter((topic) => !counts.has(topic))
+    const shrunk = [...found].flatMap(([topic, route]) => {
+      return groupCountOf(route) < (counts.get(topic) ?? 0) ? [topic] : []
+    })
+    if (fresh.length + shrunk.length > 0 && others.length > 0) {
+      const asked = others.map((one) => this.#addRoutes(one, [...fresh, ...shrunk], found))
+      await (shrunk.length > 0 ? Promise.all(asked) : settledWithin(FIRST_ROUTE_WAIT_MS, asked))
+    }
+    if (counts.size >= MAX_TOPICS) counts.clear()
+    for (const [topic, route] of found) counts.set(topic, groupCountOf(route))
+    return new Map(found)
   }
 
-  /** The name server that responded last comes first. */
+  /** Keeps the route with the most broker groups. False if the name server is unreachable. */
+  async #addRoutes(
+    address: string,
+    topics: readonly string[],
+    found: Map<string, FoundRoute>,
+  ): Promise<boolean> {
+    try {
+      const client = await this.#connectedTo(address)
+      const asked = topics.map(async (topic) => {
+        const route = await this.#routeOf(topic, client)
+        const best = found.get(topic)
+        if (route === undefined) return
+        if (best === undefined || groupCountOf(route) > groupCountOf(best)) found.set(topic, route)
+      })
+      await Promise.all(asked)
+      return true
+    } catch {
+      // The registrar already logs unreachable name servers.
+      await this.#disconnect(address)
+      return false
+    }
+  }
+
   #addresses(): string[] {
-    const { nameServers } = this.#options
-    const last = this.#nameServer?.address
-    const others = nameServers.filter((address) => address !== last)
+    const last = this.#lastAddress
+    const others = this.#options.nameServers.filter((address) => address !== last)
     return last === undefined ? others : [last, ...others]
   }
 
   async #connectedTo(address: string): Promise<RemotingClient> {
-    const known = this.#nameServer
-    if (known?.connected && known.address === address) return known
-    await this.#disconnect()
+    const known = this.#nameServers.get(address)
+    if (known?.connected) return known
     const client = await this.#connect(address)
-    this.#nameServer = client
-    if (this.#isClosed) await client.close()
-    return client
+    // Another query may have connected meanwhile.
+    const other = this.#nameServers.get(address)
+    const [kept, spare] = other?.connected ? [other, client] : [client, other]
+    this.#nameServers.set(address, kept)
+    await spare?.close()
+    if (this.#isClosed) await kept.close()
+    return kept
   }
 
-  async #disconnect(): Promise<void> {
-    const client = this.#nameServer
-    this.#nameServer = undefined
+  async #disconnect(address: string): Promise<void> {
+    const client = this.#nameServers.get(address)
+    this.#nameServers.delete(address)
     await client?.close()
   }
 
@@ -181,8 +206,7 @@ export class ClusterView {
     const asked = [...byBroker].flatMap(([address, there]) =>
       address === undefined ? [] : [this.#typesAt(address, there)],
     )
-    if (asked.length === 0) return
-    await Promise.race([Promise.allSettled(asked), sleep(TYPES_WAIT_MS, undefined, { ref: false })])
+    if (asked.length > 0) await settledWithin(TYPES_WAIT_MS, asked)
   }
 
   async #typesAt(address: string, topics: readonly string[]): Promise<void> {
@@ -239,6 +263,10 @@ export class ClusterView {
       await client.close()
     }
   }
+}
+
+async function settledWithin(waitMs: number, queries: readonly Promise<unknown>[]): Promise<void> {
+  await Promise.race([Promise.allSettled(queries), sleep(waitMs, undefined, { ref: false })])
 }
 
 function groupCountOf({ queues, absent }: FoundRoute): number {
