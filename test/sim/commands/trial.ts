@@ -4,10 +4,12 @@
  * - A cluster that accepted sends still does, and loses no message.
  * - Repeating the command after the fault finishes the change.
  */
+
 import { randomBetween } from '@ringledger/base'
 import { RequestCode } from '@ringledger/protocol'
 import { pick } from '../broker/settings.ts'
 import { ensure } from '../failure.ts'
+import { afterAdvisedWait } from '../model/deletions.ts'
 import { wordsOf } from '../remedies/advice.ts'
 import { TOPIC } from '../remedies/applications.ts'
 import type { Drill } from '../remedies/drill.ts'
@@ -154,7 +156,8 @@ export class Trial {
   }
 
   async #repeat(wasComplete: boolean): Promise<void> {
-    const exit = await this.#invoke(this.#words())
+    const run = () => this.#invoke(this.#words())
+    const exit = await afterAdvisedWait(this.#drill.cluster, run, ({ output }) => output)
     const isRedundant = wasComplete && this.#case.alreadyDone?.test(exit.output)
     ensure(
       exit.outcome === 'succeeded' || isRedundant,

@@ -22,8 +22,27 @@ export function withDeletions(script: readonly string[], random: Random): string
   return lines
 }
 
+/** docs/concepts/ordering.md and docs/operate/lag.md: a deletion may ask to wait for up to 60 s. */
+export async function afterAdvisedWait<Result>(
+  { loop }: Pick<Cluster, 'loop'>,
+  attempt: () => Promise<Result>,
+  textOf: (result: Result) => string | undefined,
+): Promise<Result> {
+  const result = await attempt()
+  const waits = [...(textOf(result) ?? '').matchAll(/ry again (?:in|after up to) (\d+) s/g)]
+  if (waits.length === 0) return result
+  const waitMs = 1_000 * Math.max(...waits.map(([, seconds]) => Number(seconds)))
+  ensure(waitMs <= 60_000, `a deletion asks to wait for ${waitMs} ms`)
+  await loop.pass(waitMs + 1)
+  return await attempt()
+}
+
 /** `batch COMMAND`: the brokers get a list before the command, which then does the rest. */
-export async function deleteInBatch(sites: readonly Site[], step: Step): Promise<void> {
+export async function deleteInBatch(
+  cluster: Cluster,
+  sites: readonly Site[],
+  step: Step,
+): Promise<void> {
   const [topic, group] = [step.flag('-t'), step.flag('-g') ?? '']
   const request = topic
     ? { code: RequestCode.DELETE_TOPIC_IN_BROKER_LIST, body: { topicList: ['Unknown', topic] } }
@@ -32,7 +51,8 @@ export async function deleteInBatch(sites: readonly Site[], step: Step): Promise
         body: { groupNameList: ['Unknown', group], cleanOffset: step.flag('-r') === 'true' },
       }
   for (const site of sites) {
-    const { code, remark } = await site.admin.ask(site.broker.address, request)
+    const ask = () => site.admin.ask(site.broker.address, request)
+    const { code, remark } = await afterAdvisedWait(cluster, ask, (response) => response.remark)
     ensure(code === ResponseCode.SUCCESS, `a batch deletion fails: ${remark}`)
     const config = await (topic ? site.readTopic(topic) : site.readGroup(group))
     ensure(config === undefined, `a batch deletion leaves ${topic ?? group}`)
@@ -49,7 +69,8 @@ export async function dropTopic(
   const owners = sites.filter(({ model }) => model.topics.has(topic))
   if (owners.length === 0) return
   const command = ['deleteGroupOffset', '-g', group, '-t', topic]
-  const { exitCode, output } = await cluster.mqadmin([...command, '--yes'])
+  const run = () => cluster.mqadmin([...command, '--yes'])
+  const { exitCode, output } = await afterAdvisedWait(cluster, run, (result) => result.output)
   if (exitCode !== 0) {
     const mayBeOld = owners.some(({ broker }) => broker.nodes.length > 1)
     const isInUse = service !== undefined && output.includes('consumer of')

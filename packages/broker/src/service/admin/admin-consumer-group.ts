@@ -74,7 +74,7 @@ export const handleUpdateConsumerGroupList: SlicedHandler<'changes' | keyof Orde
     return SUCCESS
   }
 
-type DeletionNeeds = 'changes' | 'groups' | 'role' | 'store' | 'subscriptionGroups'
+type DeletionNeeds = 'changes' | 'store' | keyof OrderLevelContext
 
 /** Deleting an unknown consumer group succeeds. Version 4 tools name the flag `removeOffset`. */
 export const handleDeleteConsumerGroup: SlicedHandler<DeletionNeeds> = function* (

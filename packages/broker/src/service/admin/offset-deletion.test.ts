@@ -133,6 +133,10 @@ test('a rejected deletion names its cause, and changes nothing', (t) => {
   subscribe('T')
   rejects(/a running consumer of G subscribes to T/)
   subscribe('U')
+  failOver(broker)
+  broker.advance(45_000)
+  rejects(/this leader is new.* in 15 s/)
+  broker.advance(15_000)
   assert.equal(broker.request(deletion()).ext.skipped, '4')
 })
 

@@ -21,6 +21,7 @@ import { requireKnownPops } from '../backlog/unconsumed.ts'
 import { applied, batchesOf } from '../context/change-responses.ts'
 import type { BrokerContext } from '../context/context.ts'
 import { RequestError, SUCCESS } from '../context/request.ts'
+import { newLeaderProblem } from '../context/role.ts'
 import { type AnyHandler, callback, type SlicedHandler } from '../context/sliced-requests.ts'
 import { POLLING_MS } from '../groups/pop-consumers.ts'
 import { appendFailure } from '../messages/put-message.ts'
@@ -76,7 +77,7 @@ function checkDeletion(group: string, topic: string, context: BrokerContext): vo
 }
 
 function problemOf(group: string, topic: string, context: BrokerContext): string | undefined {
-  const { clock, groups, popConsumers, readers, subscriptionGroups } = context
+  const { clock, groups, popConsumers, readers, role, subscriptionGroups } = context
   const config = subscriptionGroups.get(group)
   if (isRetryTopic(topic)) {
     return `${topic} is a retry topic, and all of its retries would be repeated: name the topic that ${group} has consumed`
@@ -93,7 +94,8 @@ function problemOf(group: string, topic: string, context: BrokerContext): string
   if (isRecent && popConsumers.of(group, nowMs)?.subscriptions.has(topic)) {
     return `a consumer of ${group} has polled ${topic} in the last ${POLLING_MS / 1_000} s: stop it, and wait that long`
   }
-  return config === undefined ? groupNameProblem(group) : undefined
+  const nameProblem = config === undefined ? groupNameProblem(group) : undefined
+  return nameProblem ?? newLeaderProblem(role, nowMs, POLLING_MS)
 }
 
 export const OFFSET_DELETION_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map([

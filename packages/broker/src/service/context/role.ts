@@ -66,6 +66,20 @@ export function mayHaveOldRoute({ changedMs, term }: RoleView, nowMs: number): b
   return term > FIRST_TERM && nowMs - changedMs <= OLD_ROUTE_MS
 }
 
+/**
+ * A leader knows only the consumers that have reached it, which takes them up to `reachMs` after a
+ * failover. Until then their absence proves nothing, and this returns the reason for a rejection.
+ */
+export function newLeaderProblem(
+  { changedMs, term }: RoleView,
+  nowMs: number,
+  reachMs: number,
+): string | undefined {
+  const leftMs = changedMs + reachMs - nowMs
+  if (term <= FIRST_TERM || leftMs <= 0) return undefined
+  return `this leader is new, and may not know all consumers yet. Try again in ${Math.ceil(leftMs / 1_000)} s`
+}
+
 /** The remark for a change that only the leader can make. */
 export function whoLeads(leaderId: string): string {
   return leaderId === ''

@@ -9,11 +9,26 @@ import { ORDER_LEVEL, orderLevelOf } from '@ringledger/protocol/internal'
 import type { ConsumerGroupConfig } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'
-import { mayHaveOldRoute } from '../context/role.ts'
+import { newLeaderProblem } from '../context/role.ts'
 import { boundTopicOf } from '../topics/lite-names.ts'
 
 /** Running consumers have reached a new leader after this time. */
 const RECONNECT_MS = 10_000
+
+/** A change that ends key order, in the words of its rejection. */
+interface Leaving {
+  readonly rejection: string
+  readonly harm: string
+}
+
+const LEVEL_CHANGE: Leaving = {
+  rejection: 'cannot leave key order',
+  harm: 'process the messages of one key concurrently',
+}
+const DELETION: Leaving = {
+  rejection: 'is in key order, and cannot be deleted',
+  harm: 'continue without order',
+}
 
 export type OrderLevelContext = Needs<
   'clock' | 'groups' | 'openWork' | 'popConsumers' | 'role' | 'subscriptionGroups'
@@ -24,25 +39,14 @@ export function checkOrderLevel(config: ConsumerGroupConfig, context: OrderLevel
   const problem =
     config.attributes[ORDER_LEVEL] === 'key'
       ? keyOrderProblem(config)
-      : leavingProblem(config.groupName, context)
+      : leavingProblem(config.groupName, context, LEVEL_CHANGE)
   if (problem !== undefined) throw new RequestError(ResponseCode.INVALID_PARAMETER, problem)
 }
 
-/**
- * Consumers create a deleted consumer group again, without order. Only connected ones count, so
- * that a deletion succeeds as soon as they have stopped. @throws RequestError INVALID_PARAMETER
- */
-export function checkGroupDeletion(
-  group: string,
-  { groups, subscriptionGroups }: Needs<'groups' | 'subscriptionGroups'>,
-): void {
-  if (orderLevelOf(subscriptionGroups.get(group)) !== 'key') return
-  if (!groups.get(group)?.members.size) return
-  throw new RequestError(
-    ResponseCode.INVALID_PARAMETER,
-    `consumer group ${group} is in key order, and cannot be deleted while its consumers run, ` +
-      'because they would continue without order. Stop all of them first',
-  )
+/** Consumers create a deleted consumer group again. @throws RequestError INVALID_PARAMETER */
+export function checkGroupDeletion(group: string, context: OrderLevelContext): void {
+  const problem = leavingProblem(group, context, DELETION)
+  if (problem !== undefined) throw new RequestError(ResponseCode.INVALID_PARAMETER, problem)
 }
 
 function keyOrderProblem(config: ConsumerGroupConfig): string | undefined {
@@ -54,20 +58,25 @@ function keyOrderProblem(config: ConsumerGroupConfig): string | undefined {
   return `${rejected}: a consumer group with lite.bind.topic is ordered by lite topic`
 }
 
-function leavingProblem(group: string, context: OrderLevelContext): string | undefined {
+function leavingProblem(
+  group: string,
+  context: OrderLevelContext,
+  { rejection, harm }: Leaving,
+): string | undefined {
   const { clock, groups, popConsumers, role, subscriptionGroups } = context
   if (orderLevelOf(subscriptionGroups.get(group)) !== 'key') return undefined
   const nowMs = clock.monotonicMs()
-  const rejected = `consumer group ${group} cannot leave key order`
+  const rejected = `consumer group ${group} ${rejection}`
   // A consumer whose cache is full does not pop, but the log shows what it holds.
   const isPushing = context.openWork().pop.checkpoints?.isPushing(group)
   if (isPushing || groups.get(group)?.members.size || popConsumers.each(group, nowMs).length > 0) {
     return (
-      `${rejected} while its consumers run, because they would process the messages of one key ` +
-      'concurrently. Stop all of them, and try again after up to 60 s'
+      `${rejected} while its consumers run, because they would ${harm}. ` +
+      'Stop all of them, and try again after up to 60 s'
     )
   }
-  const isNew = mayHaveOldRoute(role, nowMs) && nowMs - role.changedMs < RECONNECT_MS
-  if (!isNew && isPushing !== undefined) return undefined
-  return `${rejected} yet: this leader is new, and may not know all of its consumers. Try again in 10 s`
+  const doubt = newLeaderProblem(role, nowMs, RECONNECT_MS)
+  if (doubt !== undefined) return `${rejected}: ${doubt}`
+  if (isPushing !== undefined) return undefined
+  return `${rejected}: this leader is new, and still reads its open pops. Try again in 10 s`
 }
