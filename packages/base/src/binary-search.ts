@@ -1,10 +1,14 @@
-/** Binary search in anything that has an index. Invariant: only indexes below `count` are probed. */
+/** Binary search in anything that has an index. Invariant: only indexes in the range are probed. */
 
-/** The first number in [0, count) for which `isBefore` is false; `count` if there is none. */
-export function firstNotBefore(count: number, isBefore: (index: number) => boolean): number {
-  let low = 0
-  for (let high = count; low < high; ) {
-    const middle = (low + high) >>> 1
+/** The first number in [from, to) for which `isBefore` is false; `to` if there is none. */
+export function firstNotBefore(
+  from: number,
+  to: number,
+  isBefore: (index: number) => boolean,
+): number {
+  let low = from
+  for (let high = to; low < high; ) {
+    const middle = Math.floor((low + high) / 2)
     if (isBefore(middle)) low = middle + 1
     else high = middle
   }

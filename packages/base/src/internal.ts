@@ -58,7 +58,7 @@ export {
   writeFully,
 } from './file-io.ts'
 export * from './limits.ts'
-export { LruCache } from './lru-cache.ts'
+export { LruCache, setNewest } from './lru-cache.ts'
 export * from './platform.ts'
 export { spend } from './rate-limit.ts'
 export { readAll } from './read-window.ts'

@@ -58,3 +58,15 @@ export class LruCache<Value> {
     this.#onDropped?.(entry.value)
   }
 }
+
+/** Uses a plain map as such a cache, for values of one size. Only this call counts as a use. */
+export function setNewest<Key, Value>(
+  map: Map<Key, Value>,
+  key: Key,
+  value: Value,
+  maxCount: number,
+): void {
+  map.delete(key)
+  map.set(key, value)
+  if (map.size > maxCount) map.delete(map.keys().next().value as Key)
+}

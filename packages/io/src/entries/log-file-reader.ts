@@ -3,8 +3,10 @@
  * open files. It does not track the end of the log: read only positions before the arena's
  * `durable`. Call `forget` after a truncation, or it may read a deleted file.
  */
+
 import { join } from 'node:path'
 import { assert, LedgerError } from '@ringledger/base'
+import { setNewest } from '@ringledger/base/internal'
 import {
   anchoredChainCrc,
   type ChainAnchor,
@@ -322,8 +324,7 @@ export class LogFileReader {
       lastIndex: to === this.#lastEnd ? this.#lastIndex : undefined,
     })
     if (checked.corruptAt >= 0) throw this.damaged(checked.corruptAt, checked.reason)
-    checkedEnds.set(to, checked.chainCrc)
-    if (checkedEnds.size > MAX_CHECKED_ENDS) checkedEnds.delete(checkedEnds.keys().next().value!)
+    setNewest(checkedEnds, to, checked.chainCrc, MAX_CHECKED_ENDS)
   }
 
   /** Reports that the bytes at `position` are corrupt. Returns the error to throw. */

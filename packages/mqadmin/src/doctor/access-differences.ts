@@ -4,7 +4,7 @@
  */
 
 import { visible } from '@ringledger/base'
-import { shellWord } from '@ringledger/base/internal'
+import { firstNotBefore, shellWord } from '@ringledger/base/internal'
 import { weakenedDenial } from '@ringledger/broker/acl-effects'
 import {
   type AclEntry,
@@ -65,13 +65,8 @@ function pairOf(source: Metadata, target: Metadata, shared: Shared): Pair[] {
 
 /** A binary search, because every user may have its own prefix. */
 function hasPrefix(sortedNames: readonly string[], prefix: string): boolean {
-  let low = 0
-  for (let high = sortedNames.length; low < high; ) {
-    const middle = (low + high) >>> 1
-    if (sortedNames[middle]! < prefix) low = middle + 1
-    else high = middle
-  }
-  return sortedNames[low]?.startsWith(prefix) ?? false
+  const first = firstNotBefore(0, sortedNames.length, (at) => sortedNames[at]! < prefix)
+  return sortedNames[first]?.startsWith(prefix) ?? false
 }
 
 function differencesOf(name: string, pair: Pair): Finding[] {

@@ -6,7 +6,7 @@
 import { closeSync, existsSync, fstatSync, openSync, readFileSync, readSync } from 'node:fs'
 import { join } from 'node:path'
 import { LedgerError, makeDirectory } from '@ringledger/base'
-import { replaceFile } from '@ringledger/base/internal'
+import { firstNotBefore, replaceFile } from '@ringledger/base/internal'
 import { NodeDisk, readNamedDirectories } from '@ringledger/io/readers'
 import {
   CQ_FILLER_SIZE,
@@ -120,16 +120,14 @@ function endOf(directory: string, isBatch: boolean): Pick<QueueEnd, 'nextOffset'
 function readLastUnit(path: string, unit: Buffer): number {
   const descriptor = openSync(path, 'r')
   try {
-    let low = 0
-    let high = Math.floor(fstatSync(descriptor).size / unit.length)
-    while (low < high) {
-      const middle = Math.floor((low + high) / 2)
-      readSync(descriptor, unit, 0, unit.length, middle * unit.length)
-      if (unit.readInt32BE(SIZE_AT) > 0) low = middle + 1
-      else high = middle
-    }
-    if (low > 0) readSync(descriptor, unit, 0, unit.length, (low - 1) * unit.length)
-    return low
+    const read = (at: number): number =>
+      readSync(descriptor, unit, 0, unit.length, at * unit.length)
+    const count = firstNotBefore(0, Math.floor(fstatSync(descriptor).size / unit.length), (at) => {
+      read(at)
+      return unit.readInt32BE(SIZE_AT) > 0
+    })
+    if (count > 0) read(count - 1)
+    return count
   } finally {
     closeSync(descriptor)
   }

@@ -4,6 +4,7 @@
  * snapshotted and deleted with it, and older replicas carry them along. Invariant: the ranges of a
  * queue are ascending, not empty, and do not touch.
  */
+import { firstNotBefore } from '@ringledger/base/internal'
 import type { TopicConfig } from './configs.ts'
 
 /** `to` is excluded. */
@@ -133,13 +134,7 @@ export function remainderOf(
 }
 
 function firstEndingAfter(offset: number, ranges: readonly OffsetRange[]): number {
-  let [low, high] = [0, ranges.length]
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (ranges[middle]![1] > offset) high = middle
-    else low = middle + 1
-  }
-  return low
+  return firstNotBefore(0, ranges.length, (at) => ranges[at]![1] <= offset)
 }
 
 export function lengthOf(ranges: readonly OffsetRange[]): number {

@@ -92,13 +92,14 @@ export class PackReader {
   ): Promise<Row<Column>[]> {
     const { pageCount, fencesAt, fencesEnd } = pack.tables[table.name]
     const fences = pack.prefix.subarray(fencesAt, fencesEnd)
-    const after = firstNotBefore(pageCount, (page) => isBefore(table.read(fences, page)))
+    const after = firstNotBefore(0, pageCount, (page) => isBefore(table.read(fences, page)))
     const found: Row<Column>[] = []
     for (let page = Math.max(0, after - 1); page < pageCount; page++) {
       if (page >= after && !isWithin(table.read(fences, page), found)) break
       const rows = await this.#page(pack, table, page)
       const count = table.count(rows)
-      let index = page < after ? firstNotBefore(count, (at) => isBefore(table.read(rows, at))) : 0
+      let index =
+        page < after ? firstNotBefore(0, count, (at) => isBefore(table.read(rows, at))) : 0
       for (; index < count; index++) {
         const row = table.read(rows, index)
         if (!isWithin(row, found)) return found

@@ -3,7 +3,9 @@
  * Invariant: the messages of a result are consecutive. Read-ahead only fills the caches, so its
  * failures and its guesses change no result.
  */
+
 import { assert } from '@ringledger/base'
+import { setNewest } from '@ringledger/base/internal'
 import { ObjectStoreError } from '../objects/object-store.ts'
 import type { LookupRequests, LookupResults, SpanRun } from './contract.ts'
 import { storedMsAt } from './pack-messages.ts'
@@ -133,8 +135,7 @@ export class QueueLookups {
     }
     const { span, queueId, offset, pack } = next
     const state = { pack, servedBytes: this.#servedBytes, windowBytes, aheadBytes }
-    this.#streams.set(streamKey(span, queueId, offset), state)
-    if (this.#streams.size > MAX_STREAMS) this.#streams.delete(this.#streams.keys().next().value!)
+    setNewest(this.#streams, streamKey(span, queueId, offset), state, MAX_STREAMS)
   }
 }
 

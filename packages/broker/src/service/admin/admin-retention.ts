@@ -3,6 +3,7 @@
  * consumed, and how many unconsumed messages a deletion would take. Each replica deletes its own.
  */
 
+import { firstNotBefore } from '@ringledger/base/internal'
 import {
   extLong,
   jsonBody,
@@ -75,13 +76,9 @@ function positionOf({ store }: BrokerContext, queue: QueueView, offset: number):
 
 /** The first queue offset whose message is at or after the position. */
 function offsetAt(queue: QueueView, position: number): number {
-  let [low, high] = [queue.loggedMinOffset, queue.maxOffset]
-  while (low < high) {
-    const middle = Math.floor((low + high) / 2)
-    if ((unitOf(queue, middle)?.physicalOffset ?? 0) < position) low = middle + 1
-    else high = middle
-  }
-  return low
+  const isBefore = (offset: number): boolean =>
+    (unitOf(queue, offset)?.physicalOffset ?? 0) < position
+  return firstNotBefore(queue.loggedMinOffset, queue.maxOffset, isBefore)
 }
 
 /**

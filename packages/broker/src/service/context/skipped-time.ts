@@ -40,7 +40,7 @@ export class SkippedTime {
   #sinceMs(key: 'position' | 'wallMs', from: number): number {
     const skips = this.#skips
     if (skips.length === 0) return 0
-    const first = skips[firstNotBefore(skips.length, (at) => (skips[at] as Skip)[key] < from)]
+    const first = skips[firstNotBefore(0, skips.length, (at) => (skips[at] as Skip)[key] < from)]
     return first === undefined ? 0 : this.#totalMs - first.earlierMs
   }
 }

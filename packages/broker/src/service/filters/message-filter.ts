@@ -2,6 +2,7 @@
  * Compiles and caches the SQL92 filters of subscriptions. Heartbeats and some pulls repeat the same
  * expression, so it is parsed only once.
  */
+import { setNewest } from '@ringledger/base/internal'
 import { ByteRange, findProperty, msgPropertiesRange } from '@ringledger/protocol'
 import { passes } from './evaluate.ts'
 import type { Expression, Property } from './expression.ts'
@@ -29,10 +30,7 @@ export function messageFilter(type: string | undefined, text: string | undefined
   if (type !== EXPRESSION_SQL92) return { problem: `Unsupported filter type ${type}.` }
   if (text === undefined || text === '') return { problem: 'The filter is empty.' }
   const filter = known.get(text) ?? parse(text)
-  // LRU order: the most recently used entry is last, and the first is evicted.
-  known.delete(text)
-  known.set(text, filter)
-  if (known.size > MAX_KNOWN) known.delete(known.keys().next().value as string)
+  setNewest(known, text, filter, MAX_KNOWN)
   return filter
 }
 

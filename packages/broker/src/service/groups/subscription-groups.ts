@@ -2,7 +2,9 @@
  * Consumer group configuration, created on first use. Invariants: only the leader proposes a
  * creation, at most one per consumer group is in flight, and requests never wait for it.
  */
+
 import type { Clock } from '@ringledger/base'
+import { setNewest } from '@ringledger/base/internal'
 import {
   groupNameProblem,
   isSystemGroup,
@@ -85,10 +87,7 @@ export class SubscriptionGroups {
   }
 
   #noteRejection(group: string): void {
-    const times = this.#rejectedAtMs
-    times.delete(group)
-    times.set(group, this.#dependencies.clock.monotonicMs())
-    if (times.size > MAX_REJECTED) times.delete(times.keys().next().value ?? '')
+    setNewest(this.#rejectedAtMs, group, this.#dependencies.clock.monotonicMs(), MAX_REJECTED)
   }
 
   /** Rejections from before it existed say nothing about a consumer group that is deleted now. */

@@ -2,6 +2,7 @@
  * Consecutive messages of one queue, as a lookup has returned them from the bucket. Invariant: a
  * run is never modified, so a reader may keep it after the cache has dropped it.
  */
+import { firstNotBefore } from '@ringledger/base/internal'
 import {
   ByteRange,
   checkMessage,
@@ -91,15 +92,13 @@ export class HistoryRun {
   }
 
   messageAtPosition(physicalOffset: number): Buffer | undefined {
-    let low = this.firstOffset
-    let high = this.endOffset - 1
-    while (low <= high) {
-      const middle = Math.floor((low + high) / 2)
-      const found = msgPhysicalOffset(this.bytes, this.startOf(middle))
-      if (found === physicalOffset) return this.messageAt(middle)
-      if (found < physicalOffset) low = middle + 1
-      else high = middle - 1
-    }
-    return undefined
+    const positionOf = (offset: number): number =>
+      msgPhysicalOffset(this.bytes, this.startOf(offset))
+    const at = firstNotBefore(
+      this.firstOffset,
+      this.endOffset,
+      (one) => positionOf(one) < physicalOffset,
+    )
+    return at < this.endOffset && positionOf(at) === physicalOffset ? this.messageAt(at) : undefined
   }
 }

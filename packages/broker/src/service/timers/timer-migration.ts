@@ -6,6 +6,7 @@
  * earlier leader rewrote before it failed.
  */
 
+import { firstNotBefore } from '@ringledger/base/internal'
 import {
   type ConsumeQueueUnit,
   decodeMessage,
@@ -257,14 +258,7 @@ export class TimerMigration implements BrokerService {
       }
       return end
     }
-    let low = first
-    let high = end
-    while (low < high) {
-      const middle = Math.floor((low + high) / 2)
-      if (nextOfOurs(middle) < end) high = middle
-      else low = middle + 1
-    }
-    return nextOfOurs(low)
+    return nextOfOurs(firstNotBefore(first, end, (offset) => nextOfOurs(offset) >= end))
   }
 
   #scan(migration: Migration): void {

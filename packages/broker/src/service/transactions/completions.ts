@@ -5,6 +5,7 @@
  */
 
 import { assert } from '@ringledger/base'
+import { setNewest } from '@ringledger/base/internal'
 import { PropertyName, SystemTopic } from '@ringledger/protocol'
 import type { MessageCopy, MessageView } from '@ringledger/protocol/internal'
 import { orWhenCorrupt } from '@ringledger/store'
@@ -274,9 +275,12 @@ export class TransactionCompletions {
   /** What the key index does not show yet. */
   #remember({ halfOffset, writes }: Ending): void {
     if (writes === 'abandoned') {
-      if (this.#abandoned.size >= 2 * MAX_IN_FLIGHT)
-        this.#abandoned.delete(this.#abandoned.keys().next().value as number)
-      this.#abandoned.set(halfOffset, this.#context.store.appendedPosition)
+      setNewest(
+        this.#abandoned,
+        halfOffset,
+        this.#context.store.appendedPosition,
+        2 * MAX_IN_FLIGHT,
+      )
     } else if (writes === 'late') {
       // Older ones are in the key index by now.
       if (this.#late.size >= MAX_LATE) this.#late.clear()

@@ -5,7 +5,7 @@
  */
 
 import type { Clock } from '@ringledger/base'
-import { spend } from '@ringledger/base/internal'
+import { setNewest, spend } from '@ringledger/base/internal'
 
 /** RocketMQ's thresholds are bytes per period of this length. */
 export const COLD_PERIOD_MS = 5_000
@@ -44,9 +44,7 @@ export class ColdReads {
   add(group: string, sizeBytes: number): void {
     const wallMs = this.#clock.wallMs()
     const reader = this.#readers.get(group) ?? newReader(wallMs)
-    this.#readers.delete(group)
-    if (this.#readers.size >= MAX_GROUPS) this.#readers.delete(this.#readers.keys().next().value!)
-    this.#readers.set(group, reader)
+    setNewest(this.#readers, group, reader, MAX_GROUPS)
     reader.periodBytes = this.periodBytesOf(reader) + sizeBytes
     reader.period = this.#period
     reader.totalBytes += sizeBytes

@@ -3,7 +3,9 @@
  * files, it lists the log ranges before and between the files; those must contain no message with a
  * key.
  */
+
 import { join } from 'node:path'
+import { firstNotBefore } from '@ringledger/base/internal'
 import { type Disk, type DiskFile, OpenMode, withFile } from '@ringledger/io/readers'
 import { type KeyIndexHeader, keyIndexFileBytes } from '@ringledger/protocol'
 import { isIndexFileName } from '../index/index-file-name.ts'
@@ -96,14 +98,10 @@ export class LegacyIndex {
   }
 
   #countBelow(file: DiskFile, { indexCount }: KeyIndexHeader, position: number): number {
-    let low = 1
-    let high = indexCount
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      const { physicalOffset } = readEntryAt(file, middle, this.#slots)
-      if (physicalOffset < position) low = middle + 1
-      else high = middle
-    }
-    return low
+    return firstNotBefore(
+      1,
+      indexCount,
+      (at) => readEntryAt(file, at, this.#slots).physicalOffset < position,
+    )
   }
 }

@@ -4,6 +4,7 @@
  */
 
 import { join } from 'node:path'
+import { firstNotBefore } from '@ringledger/base/internal'
 import { type Disk, OpenMode, withFile } from '@ringledger/io/readers'
 import {
   CQ_UNIT_BYTES,
@@ -41,15 +42,11 @@ export function setQueueFileTimes(disk: Disk, root: string): void {
 
 /** The physical offset of a file's last unit; -1 when it has none. */
 function lastOffset(disk: Disk, path: string, fileBytes: number): number {
-  let low = 0
-  let high = fileBytes / CQ_UNIT_BYTES
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    read(disk, path, middle * CQ_UNIT_BYTES, CQ_UNIT_BYTES)
-    if (cqSizeBytes(view, 0) > 0) low = middle + 1
-    else high = middle
-  }
-  if (low === 0 || !read(disk, path, (low - 1) * CQ_UNIT_BYTES, CQ_UNIT_BYTES)) return -1
+  const count = firstNotBefore(0, fileBytes / CQ_UNIT_BYTES, (at) => {
+    read(disk, path, at * CQ_UNIT_BYTES, CQ_UNIT_BYTES)
+    return cqSizeBytes(view, 0) > 0
+  })
+  if (count === 0 || !read(disk, path, (count - 1) * CQ_UNIT_BYTES, CQ_UNIT_BYTES)) return -1
   return cqPhysicalOffset(view, 0)
 }
 

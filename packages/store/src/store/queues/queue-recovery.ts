@@ -3,8 +3,10 @@
  * whose message is at or above the limit. Trailing fillers are dropped, except one with a log
  * position (`ConsumeQueue.raise`). Everything after the end is zeroed.
  */
+
 import { join, sep } from 'node:path'
 import { LedgerError } from '@ringledger/base'
+import { firstNotBefore } from '@ringledger/base/internal'
 import {
   type Disk,
   DiskError,
@@ -152,11 +154,7 @@ function unitsOf(
   }
   const from = low
   readUnits(file, from, high - from)
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (isGood((middle - from) * CQ_UNIT_BYTES, limitPosition)) low = middle + 1
-    else high = middle
-  }
+  low = firstNotBefore(from, high, (at) => isGood((at - from) * CQ_UNIT_BYTES, limitPosition))
   const endsWithMessage = low > from && !isPlainFiller((low - from - 1) * CQ_UNIT_BYTES)
   return endsWithMessage ? low : withoutFillers(file, low)
 }

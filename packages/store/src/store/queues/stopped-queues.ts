@@ -4,6 +4,7 @@
  */
 
 import { join } from 'node:path'
+import { firstNotBefore } from '@ringledger/base/internal'
 import {
   type Disk,
   NodeDisk,
@@ -85,16 +86,13 @@ export class StoppedQueues {
       .sort((left, right) => right - left)
     for (const start of starts) {
       const path = join(directory, fileNameOfOffset(start))
-      let low = 0
-      let high = Math.floor((this.#disk.stat(path)?.sizeBytes ?? 0) / CQ_UNIT_BYTES)
-      while (low < high) {
-        const middle = (low + high) >>> 1
-        const unit = this.#read(path, middle * CQ_UNIT_BYTES)
-        if (unit !== undefined && unit.physicalOffset < logEnd) low = middle + 1
-        else high = middle
-      }
-      const lastUnit = low === 0 ? undefined : this.#read(path, (low - 1) * CQ_UNIT_BYTES)
-      if (lastUnit !== undefined) return { maxOffset: start / CQ_UNIT_BYTES + low, lastUnit }
+      const capacity = Math.floor((this.#disk.stat(path)?.sizeBytes ?? 0) / CQ_UNIT_BYTES)
+      const count = firstNotBefore(0, capacity, (at) => {
+        const unit = this.#read(path, at * CQ_UNIT_BYTES)
+        return unit !== undefined && unit.physicalOffset < logEnd
+      })
+      const lastUnit = count === 0 ? undefined : this.#read(path, (count - 1) * CQ_UNIT_BYTES)
+      if (lastUnit !== undefined) return { maxOffset: start / CQ_UNIT_BYTES + count, lastUnit }
     }
     return undefined
   }

@@ -8,6 +8,7 @@
 
 import { join } from 'node:path'
 import type { Clock, EventLog } from '@ringledger/base'
+import { firstNotBefore } from '@ringledger/base/internal'
 import { readText } from '@ringledger/io/readers'
 import {
   type ConsumeQueueUnit,
@@ -262,14 +263,7 @@ export class WaitingTimers {
       for (let at = queueOffset; at < end; at++) if (isOurs(at)) return true
       return false
     }
-    let low = queue.firstStoredOffset
-    let high = queue.maxOffset
-    while (low < high) {
-      const middle = Math.floor((low + high) / 2)
-      if (isBehind(middle)) high = middle
-      else low = middle + 1
-    }
-    return low
+    return firstNotBefore(queue.firstStoredOffset, queue.maxOffset, (offset) => !isBehind(offset))
   }
 
   /** An unusable file loses nothing: the log has the marks of all its messages. */
