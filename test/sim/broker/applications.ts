@@ -2,15 +2,17 @@
  * Applications that stay alive while an operator follows the manual. Owns the promise that every
  * acknowledged message reaches every consumer group, unless the manual says that it is lost.
  */
+
 import {
-  decodeMessage,
   formatProperties,
   parseOffsetMessageId,
   RequestCode,
   ResponseCode,
   retryTopicOf,
+  type StoredMessage,
 } from '@ringledger/protocol'
 import * as pop from '../../../packages/broker/src/service/pop/pop-client-fake.ts'
+import { messagesIn, pullRequest, sendRequest } from '../requests.ts'
 import { type Request, SimClient } from './client.ts'
 import type { Environment, Model } from './environment.ts'
 import { nameOf, QUEUE_IDS } from './history.ts'
@@ -123,22 +125,9 @@ export class Applications implements Model {
     for (let number = 0; this.isProducing; number++) {
       const name = `order-${number}`
       const i = formatProperties(new Map([['UNIQ_KEY', name]]))
-      const ext = {
-        a: 'P',
-        b: ORDERS,
-        c: 'none',
-        d: 2,
-        e: pick(random, QUEUE_IDS),
-        f: 0,
-        g: 1,
-        h: 0,
-        i,
-      }
+      const request = sendRequest(ORDERS, name, { e: pick(random, QUEUE_IDS), i })
       const askedMs = loop.nowMs
-      const response = await client.ask(
-        { code: RequestCode.SEND_MESSAGE_V2, ext, body: name },
-        name,
-      )
+      const response = await client.ask(request, name)
       if (response?.code === ResponseCode.SUCCESS) {
         const position = parseOffsetMessageId(response.ext.msgId as string).physicalOffset
         this.#orders.push({ name, askedMs, position })
@@ -243,14 +232,14 @@ class PushConsumer {
   async #pull(): Promise<void> {
     const client = this.#client
     const commits = !this.#broadcasts && this.#consumedOffset > 0
-    const ext = {
+    const request = pullRequest({
       ...{ ...this.#queue, queueOffset: this.#pullOffset, commitOffset: this.#consumedOffset },
-      ...{ maxMsgNums: 8, subscription: '*', subVersion: 0, suspendTimeoutMillis: 800 },
+      ...{ maxMsgNums: 8, suspendTimeoutMillis: 800 },
       sysFlag: PullFlag.SUSPEND | (commits ? PullFlag.COMMIT : 0),
-    }
-    const about = `${ext.topic}/${ext.queueId} at ${ext.queueOffset}`
+    })
+    const about = `${this.#queue.topic}/${this.#queue.queueId} at ${this.#pullOffset}`
     const address = this.#sometimes(0.1) ? client.anyReplica() : undefined
-    const response = await client.ask({ code: RequestCode.PULL_MESSAGE, ext }, about, address)
+    const response = await client.ask(request, about, address)
     if (response?.code === ResponseCode.SUBSCRIPTION_NOT_EXIST) {
       await client.ask(client.heartbeat as Request)
     }
@@ -260,16 +249,15 @@ class PushConsumer {
       this.#consumedOffset = next
       return await this.#release()
     }
-    const { body } = response
-    for (let at = 0; at < body.length; at += body.readInt32BE(at)) {
-      await this.#consume(decodeMessage(body, at))
+    for (const message of messagesIn(response.body)) {
+      await this.#consume(message)
     }
     this.#pullOffset = next
     this.#consumedOffset = Math.max(this.#consumedOffset, next)
   }
 
   /** Some messages become dead letters, and count only when the operator has resent them. */
-  async #consume(message: ReturnType<typeof decodeMessage>): Promise<void> {
+  async #consume(message: StoredMessage): Promise<void> {
     const name = nameOf(message)
     const { consumerGroup: group, topic } = this.#queue
     if (group === Reader.PUSH && topic === ORDERS && this.#sometimes(0.1)) {

@@ -4,7 +4,7 @@
  * and that a user has no permission that was never granted or has been revoked.
  */
 
-import { decodeMessage, formatProperties, RequestCode, ResponseCode } from '@ringledger/protocol'
+import { formatProperties, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { DOUBTED_SENDS } from '../../../packages/broker/src/core/granted-sends.ts'
 import {
   ackRequest,
@@ -13,6 +13,7 @@ import {
 } from '../../../packages/broker/src/service/pop/pop-client-fake.ts'
 import type { BrokerStore } from '../../../packages/store/src/store/broker-store.ts'
 import { ensure } from '../failure.ts'
+import { messagesIn, sendRequest } from '../requests.ts'
 import { type Request, SimClient } from './client.ts'
 import type { Environment, Model } from './environment.ts'
 import { PASSING, Topic } from './history.ts'
@@ -139,11 +140,7 @@ export class Operator implements Model {
     const group = `${topic}Group`
     const client = this.#client
     if (await this.#succeeds(createGroup(group), group)) this.#exists.set(group, true)
-    const firstSend = {
-      code: RequestCode.SEND_MESSAGE_V2,
-      ext: { ...sendFields(topic), c: 'TBW102' },
-      body: 'first',
-    }
+    const firstSend = plainSend(topic, 'first', { c: 'TBW102' })
     const creation = pick(this.#world.random, [createTopic(topic), firstSend])
     if (!(await this.#succeeds(creation, topic))) return
     this.#exists.set(topic, true)
@@ -151,7 +148,7 @@ export class Operator implements Model {
     const pop = { ...queue, maxMsgNums: 1, invisibleTime: 500, initMode: 0, order: false }
     const reset = { topic, group, timestamp: 0, isForce: true, queueId: 0, offset: 0 }
     const uses = [
-      { code: RequestCode.SEND_MESSAGE_V2, ext: sendFields(topic), body: 'passing' },
+      plainSend(topic, 'passing'),
       { code: RequestCode.POP_MESSAGE, ext: pop },
       { code: RequestCode.INVOKE_BROKER_TO_RESET_OFFSET, ext: reset },
     ]
@@ -184,8 +181,8 @@ export class Operator implements Model {
     const response = await this.#client.ask({ code, ext }, '', this.#client.anyReplica())
     if (response?.code !== ResponseCode.SUCCESS || unit === undefined) return
     if (code !== RequestCode.QUERY_MESSAGE && code !== RequestCode.VIEW_MESSAGE_BY_ID) return
-    for (let at = 0; at < response.body.length; at += response.body.readInt32BE(at)) {
-      const found = history.sentAs(decodeMessage(response.body, at))
+    for (const message of messagesIn(response.body)) {
+      const found = history.sentAs(message)
       const isWanted = isByTag ? found.properties.TAGS === 'A' : found === unit.sent
       ensure(isWanted, `a query for ${isByTag ? 'tag A' : unit.sent?.name} finds ${found.name}`)
     }
@@ -222,7 +219,7 @@ export class Operator implements Model {
     const topic = `${PASSING}For${username}`
     const guest = new SimClient(this.#world, username)
     const sends = async (to: string): Promise<boolean> => {
-      const request = { code: RequestCode.SEND_MESSAGE_V2, ext: sendFields(to), body: 'guest' }
+      const request = plainSend(to, 'guest')
       return (await guest.ask(request, to))?.code === ResponseCode.SUCCESS
     }
     guest.credentials = { accessKey: username, secretKey: `${username}-password` }
@@ -247,7 +244,7 @@ export class Operator implements Model {
     if (!(await this.#succeeds(revocation, username))) return
     const hasPopped = await pops(guest, topic, 'Stuck', '*')
     ensure(!hasPopped, `${username} pops after its permission was revoked`)
-    const late = { code: RequestCode.SEND_MESSAGE_V2, ext: sendFields(topic, 'Late'), body: 'late' }
+    const late = plainSend(topic, 'late', {}, 'Late')
     await this.#client.ask(late, topic)
     ensure(!(await waiting), `a long poll of ${username} outlasts its permission`)
     ensure(!(await sends(topic)), `${username} sends after its permission was revoked`)
@@ -286,13 +283,13 @@ function grant(username: string, resources: readonly string[]): Request {
   return { code: RequestCode.AUTH_CREATE_ACL, ext: { subject: `User:${username}` }, body }
 }
 
-/** With a default topic that creates nothing. */
-export function sendFields(topic: string, tag = 'BB'): Request['ext'] {
+/** A message that no oracle of the producers tracks. */
+export function plainSend(topic: string, body: string | Buffer, fields = {}, tag = 'BB'): Request {
   const i = formatProperties(
     new Map([
       ['UNIQ_KEY', topic],
       ['TAGS', tag],
     ]),
   )
-  return { a: 'Operator', b: topic, c: 'none', d: 2, e: 0, f: 0, g: 1, h: 0, i }
+  return sendRequest(topic, body, { a: 'Operator', i, ...fields })
 }

@@ -3,7 +3,8 @@
  * message is invisible for its time, does not return after a timely acknowledgement, and returns
  * until it is acknowledged, whatever the other group does.
  */
-import { decodeMessage, formatProperties, RequestCode, ResponseCode } from '@ringledger/protocol'
+
+import { formatProperties, RequestCode, ResponseCode } from '@ringledger/protocol'
 import {
   ackRequest,
   changeTimeRequest,
@@ -12,6 +13,7 @@ import {
   popRequest,
 } from '../../../packages/broker/src/service/pop/pop-client-fake.ts'
 import { ensure } from '../failure.ts'
+import { messagesIn, pullRequest, sendRequest } from '../requests.ts'
 import { type Request, SimClient } from './client.ts'
 import type { Environment, Model } from './environment.ts'
 import { nameOf, QUEUE_IDS, type Sent, TOLERANCE_MS, Topic } from './history.ts'
@@ -81,18 +83,13 @@ export class PopConsumers implements Model {
     const world = this.#world
     const topic = `%RETRY%${NAMESAKE}`
     const i = formatProperties(new Map([['RETRY_TOPIC', 'Other']]))
-    const send = { a: 'P', b: topic, c: 'TBW102', d: 1, e: 0, f: 0, g: 1, h: 0, i }
-    const pull = {
-      ...{ consumerGroup: NAMESAKE, topic, queueId: 0, queueOffset: 0, maxMsgNums: 32 },
-      ...{ sysFlag: 4, commitOffset: 0, suspendTimeoutMillis: 0, subscription: '*', subVersion: 0 },
-    }
     await client.pause(world.scenario.faultPhaseMs / 2)
     for (let round = 0; round < NAMESAKE_ROUNDS && world.phase === 'trouble'; round++) {
-      await client.ask({ code: RequestCode.SEND_MESSAGE_V2, ext: send, body: FOREIGN })
-      const response = await client.ask({ code: RequestCode.PULL_MESSAGE, ext: pull })
+      await client.ask(sendRequest(topic, FOREIGN, { c: 'TBW102', d: 1, i }))
+      const response = await client.ask(pullRequest({ consumerGroup: NAMESAKE, topic }))
       const body = response?.body ?? Buffer.alloc(0)
-      for (let at = 0; at < body.length; at += body.readInt32BE(at)) {
-        const name = nameOf(decodeMessage(body, at))
+      for (const message of messagesIn(body)) {
+        const name = nameOf(message)
         ensure(name === FOREIGN, `${NAMESAKE} gets ${name}, a retry of G`)
       }
       await client.pause(300)

@@ -3,21 +3,20 @@
  * promises that a pull leaves out no offset that retention has kept, that a stored offset was
  * committed by its consumer, and that a message which is sent back reaches the retry topic.
  */
+
 import {
-  decodeMessage,
   formatProperties,
+  PullSysFlag,
   type RemotingCommand,
   RequestCode,
   ResponseCode,
 } from '@ringledger/protocol'
 import { ensure } from '../failure.ts'
+import { messagesIn, pullRequest, sendRequest } from '../requests.ts'
 import { type Request, SimClient } from './client.ts'
 import type { Environment, Model } from './environment.ts'
 import { QUEUE_IDS, type Sent, Topic, type Unit } from './history.ts'
 import { pick } from './settings.ts'
-
-const SUSPEND_FLAG = 2
-const SUBSCRIPTION_FLAG = 4
 
 interface Filter {
   readonly subscription: string
@@ -108,13 +107,12 @@ export class PullConsumer implements Model {
   async #pull(): Promise<void> {
     const client = this.#client
     const { subscription, expressionType } = this.#filter
-    const ext = {
-      ...{ ...this.#queue, queueOffset: this.#offset, maxMsgNums: 16, commitOffset: 0 },
-      ...{ subscription, expressionType, subVersion: 0, suspendTimeoutMillis: 800 },
-      sysFlag: SUBSCRIPTION_FLAG | SUSPEND_FLAG,
-    }
+    const request = pullRequest({
+      ...{ ...this.#queue, queueOffset: this.#offset, maxMsgNums: 16 },
+      ...{ subscription, expressionType, suspendTimeoutMillis: 800 },
+      sysFlag: PullSysFlag.SUBSCRIPTION | PullSysFlag.SUSPEND,
+    })
     const address = client.misbehaves(0.3) ? client.anyReplica() : undefined
-    const request = { code: RequestCode.PULL_MESSAGE, ext }
     const response = await client.ask(request, `${this.#offset}`, address)
     if (response?.ext.nextBeginOffset === undefined) return
     const units = this.#check(response)
@@ -132,11 +130,9 @@ export class PullConsumer implements Model {
       const ext = { offset: position, group: 'Pull', delayLevel: isDead ? -1 : 1 }
       return { code: RequestCode.CONSUMER_SEND_MSG_BACK, ext }
     }
-    const ext = {
-      ...{ a: 'P', b: '%RETRY%Pull', c: 'TBW102', d: 1, e: 0, f: 0, g: 1, h: 0 },
-      ...{ i: formatProperties(new Map([['DELAY', '1']])), j: isDead ? 3 : 1, l: 2 },
-    }
-    return { code: RequestCode.SEND_MESSAGE_V2, ext, body: (sent as Sent).body }
+    const i = formatProperties(new Map([['DELAY', '1']]))
+    const fields = { c: 'TBW102', d: 1, i, j: isDead ? 3 : 1, l: 2 }
+    return sendRequest('%RETRY%Pull', (sent as Sent).body, fields)
   }
 
   #check({ code, ext, body }: RemotingCommand): Unit[] {
@@ -144,8 +140,7 @@ export class PullConsumer implements Model {
     const { name } = this.#client
     const next = Number(ext.nextBeginOffset)
     const got: Unit[] = []
-    for (let at = 0; at < body.length; at += body.readInt32BE(at)) {
-      const message = decodeMessage(body, at)
+    for (const message of messagesIn(body)) {
       const sent = history.sentAs(message)
       const unit = history.unitAt(Topic.MIXED, this.queueId, message.queueOffset)
       ensure(unit?.sent === sent, `${name} gets ${sent.name} at offset ${message.queueOffset}`)

@@ -2,15 +2,17 @@
  * A tenant with quotas of its own, on the leader that the faults have left. Owns the invariants of
  * docs/design/quotas.md about rates and delays, which need a broker group without failovers.
  */
+
 import { randomBetween } from '@ringledger/base'
-import { decodeMessage, RequestCode, ResponseCode } from '@ringledger/protocol'
+import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { Meter } from '../../../packages/broker/src/service/quotas/meter.ts'
 import { ensure } from '../failure.ts'
+import { messagesIn, pullRequest } from '../requests.ts'
 import { type Request, SimClient } from './client.ts'
 import type { Environment } from './environment.ts'
 import { PASSING } from './history.ts'
 import type { SimNode } from './node.ts'
-import { createGroup, createTopic, type Operator, sendFields } from './operator.ts'
+import { createGroup, createTopic, type Operator, plainSend } from './operator.ts'
 
 const USER = 'metered'
 const TOPIC = `${PASSING}Metered`
@@ -58,7 +60,7 @@ export class QuotaTenant {
 
   /** It must cost nothing, or the next sends are throttled. */
   async #sendIllegal(): Promise<void> {
-    const request = sendTo(TOPIC, 'x'.repeat(LARGE_BYTES))
+    const request = plainSend(TOPIC, 'x'.repeat(LARGE_BYTES))
     const { code } = await this.#ask({ ...request, ext: { ...request.ext, e: 99 } })
     ensure(code === ResponseCode.INVALID_PARAMETER, `a send to a missing queue gets ${code}`)
   }
@@ -89,7 +91,7 @@ export class QuotaTenant {
     const { loop } = this.#world
     await loop.pass(MAX_DELAY_MS)
     const startMs = loop.nowMs
-    await this.#succeed(sendTo(TOPIC, 'x'.repeat(LARGE_BYTES)))
+    await this.#succeed(plainSend(TOPIC, 'x'.repeat(LARGE_BYTES)))
     this.#acknowledged++
     const tookMs = loop.nowMs - startMs
     ensure(tookMs <= MAX_DELAY_MS + ROUND_TRIP_MS, `a success is delayed by ${tookMs} ms`)
@@ -111,11 +113,12 @@ export class QuotaTenant {
     let offset = last
     for (let wanted = last; this.#received < 5; ) {
       ensure(loop.nowMs < startMs + PATIENCE_MS, 'a throttled consumer makes no progress')
-      const { code, ext, body, remark } = await this.#ask(pullFrom(offset))
+      const { code, ext, body, remark } = await this.#ask(
+        pullRequest({ consumerGroup: GROUP, topic: TOPIC, queueOffset: offset }),
+      )
       const isUsual = code === ResponseCode.SUCCESS || code === ResponseCode.PULL_RETRY_IMMEDIATELY
       ensure(isUsual, `a throttled consumer gets the error ${code} ${remark}`)
-      for (let at = 0; at < body.length; at += body.readInt32BE(at)) {
-        const { queueOffset } = decodeMessage(body, at)
+      for (const { queueOffset } of messagesIn(body)) {
         ensure(queueOffset === wanted, `a throttled consumer skips offset ${wanted}`)
         wanted = (wanted + 1) % this.#acknowledged
         this.#received++
@@ -129,7 +132,7 @@ export class QuotaTenant {
   async #checkCharges(): Promise<void> {
     const ext = { consumerGroup: GROUP, topic: TOPIC, queueId: 0, commitOffset: 1 }
     await this.#succeed({ code: RequestCode.UPDATE_CONSUMER_OFFSET, ext })
-    await this.#succeed(sendTo(`%RETRY%${GROUP}`, 'retried'))
+    await this.#succeed(plainSend(`%RETRY%${GROUP}`, 'retried'))
     const users = this.#world.scenario.hasUsers ? [USER] : []
     for (const [direction, subject, count] of [
       ['send', TOPIC, this.#acknowledged],
@@ -143,7 +146,7 @@ export class QuotaTenant {
   }
 
   async #burst(count: number): Promise<void> {
-    const sends = Array.from({ length: count }, () => this.#ask(sendTo(TOPIC, 'small')))
+    const sends = Array.from({ length: count }, () => this.#ask(plainSend(TOPIC, 'small')))
     for (const { code, remark = '' } of await Promise.all(sends)) {
       if (code === ResponseCode.SUCCESS) this.#acknowledged++
       else {
@@ -172,15 +175,4 @@ export class QuotaTenant {
     ensure(response !== undefined, `${USER} gets no response`)
     return response
   }
-}
-
-function sendTo(topic: string, body: string): Request {
-  return { code: RequestCode.SEND_MESSAGE_V2, ext: sendFields(topic), body }
-}
-
-function pullFrom(queueOffset: number): Request {
-  const queue = { consumerGroup: GROUP, topic: TOPIC, queueId: 0, queueOffset }
-  const subscription = { sysFlag: 4, subscription: '*', subVersion: 0 }
-  const ext = { ...queue, ...subscription, maxMsgNums: 32, commitOffset: 0 }
-  return { code: RequestCode.PULL_MESSAGE, ext: { ...ext, suspendTimeoutMillis: 0 } }
 }

@@ -3,6 +3,7 @@
  * Owns the bounds of docs/operate/memory.md. The other clients of the run must get all their
  * messages while these stay connected.
  */
+
 import { encodeCommand, RequestCode, signed } from '@ringledger/protocol'
 import { framed } from '../../../packages/broker/src/shared/grpc/schema.ts'
 import { Share } from '../../../packages/network/src/internal.ts'
@@ -15,7 +16,7 @@ import { awaitNoProblem, type Environment } from './environment.ts'
 import { PASSING } from './history.ts'
 import { FIRST_MEMORY_SEED, RING_RESERVE } from './limits.ts'
 import type { SimNode } from './node.ts'
-import { createGroup, createTopic, sendFields } from './operator.ts'
+import { createGroup, createTopic, plainSend } from './operator.ts'
 import { ADMIN, pick, type Scenario } from './settings.ts'
 import { connect, type Socket } from './sockets.ts'
 
@@ -80,7 +81,7 @@ export class StalledClients {
     for (const group of GROUPS) await client.insist(createGroup(group))
     const body = 'x'.repeat(3_500)
     for (let count = 0; count < MESSAGES; count++) {
-      await client.insist({ code: RequestCode.SEND_MESSAGE_V2, ext: sendFields(TOPIC), body })
+      await client.insist(plainSend(TOPIC, body))
     }
     for (let count = 0; count < CLIENTS; count++) client.run(() => this.#stallRepeatedly())
     client.run(async () => {

@@ -4,7 +4,8 @@
  * to have happened. `check` calls the leader directly, with blocking reads, so that it takes no
  * simulated time and no random number.
  */
-import { crc32, decodeMessage, RequestCode, ResponseCode } from '@ringledger/protocol'
+
+import { crc32, RequestCode, ResponseCode } from '@ringledger/protocol'
 import {
   filterSubscription,
   tagSubscription,
@@ -15,6 +16,7 @@ import type {
   GroupOutcome,
 } from '../../../packages/broker/src/service/timeline/timeline-types.ts'
 import { ensure } from '../failure.ts'
+import { messagesIn } from '../requests.ts'
 import { SimClient } from './client.ts'
 import type { Environment } from './environment.ts'
 import { type Exchange, nameOf, type Sent, TOLERANCE_MS, Topic } from './history.ts'
@@ -257,9 +259,5 @@ function keysOf(exchange: Exchange, names: ReadonlyMap<number, string | undefine
     return [`${names.get(Number(ext.offset))} Pull ${ext.delayLevel === -1 ? 'dead' : 'retry'}`]
   }
   if (!RECEIVING.includes(code) || response?.code !== ResponseCode.SUCCESS) return []
-  const keys: string[] = []
-  for (let at = 0; at < response.body.length; at += response.body.readInt32BE(at)) {
-    keys.push(`${nameOf(decodeMessage(response.body, at))} ${ext.consumerGroup} receive`)
-  }
-  return keys
+  return messagesIn(response.body).map((one) => `${nameOf(one)} ${ext.consumerGroup} receive`)
 }

@@ -1,9 +1,9 @@
 /** Runs one script against the real brokers, and then the audit. */
 
-import { RequestCode } from '@ringledger/protocol'
 import { UsedRatio } from '../broker/nemesis.ts'
 import { APPLICATION } from '../broker/settings.ts'
 import { ensure, SimFailure } from '../failure.ts'
+import { sendRequest } from '../requests.ts'
 import { Audit } from './audit.ts'
 import { shareSubscriptions } from './backlogs.ts'
 import { Cluster } from './cluster.ts'
@@ -214,8 +214,7 @@ class Sequence {
   }
 
   async #roll({ admin, broker }: Site): Promise<void> {
-    const ext = { a: 'P', b: 'Filler', c: 'TBW102', d: 1, e: 0, f: 0, g: 1, h: 0, i: '' }
-    const request = { code: RequestCode.SEND_MESSAGE_V2, ext, body: 'x'.repeat(FILLER_BYTES) }
+    const request = sendRequest('Filler', 'x'.repeat(FILLER_BYTES), { c: 'TBW102', d: 1, i: '' })
     for (let sentBytes = 0; sentBytes < 2 * SEGMENT_BYTES; sentBytes += FILLER_BYTES) {
       await admin.ask(broker.address, request)
     }

@@ -22,10 +22,11 @@ import { SWITCHED_AFTER_MS } from '../broker/limits.ts'
 import { LITE_TOPICS } from '../broker/producers.ts'
 import { APPLICATION } from '../broker/settings.ts'
 import { ensure } from '../failure.ts'
+import { messagesIn, pullFields, sendRequest } from '../requests.ts'
 import { Client } from './client.ts'
 import type { Cluster } from './cluster.ts'
 import { type Debt, namesOf } from './model.ts'
-import { filterOf, messagesIn, type Site } from './site.ts'
+import { filterOf, type Site } from './site.ts'
 import { Bystanders, type Order } from './suspects.ts'
 
 export const INVISIBLE_MS = 1_000
@@ -36,7 +37,6 @@ export const FIXED_KINDS: Readonly<Record<string, Kind>> = {
   Lite: 'lite',
 }
 const RETRY_LIMIT = 2
-const SUBSCRIPTION_FLAG = 4
 const DEFAULT_RETRIES = 16
 const PUSH_POLL_MS = 100
 const PREFETCHED_BATCHES = 3
@@ -200,11 +200,10 @@ export class Service {
       if (isRetryTopic) this.#noteRetryPull(site, key)
       const { code, ext, body, remark } = await this.#ask(site, {
         code: this.kind === 'litePull' ? RequestCode.LITE_PULL_MESSAGE : RequestCode.PULL_MESSAGE,
-        ext: {
-          ...{ ...queue, queueOffset: offset, maxMsgNums: isBrief ? 1 : 32, commitOffset: 0 },
+        ext: pullFields({
+          ...{ ...queue, queueOffset: offset, maxMsgNums: isBrief ? 1 : 32 },
           ...{ subscription: expression, expressionType: type, subVersion: 1 },
-          ...{ suspendTimeoutMillis: 0, sysFlag: SUBSCRIPTION_FLAG },
-        },
+        }),
       })
       if (ext.nextBeginOffset === undefined) return
       if (!isRetryTopic) site.model.subscribe(this.group, topic, false)
@@ -259,15 +258,10 @@ export class Service {
       },
     }
     const properties = new Map([...message.properties, ['RETRY_TOPIC', topic], ['DELAY', '3']])
-    const resend = {
-      code: RequestCode.SEND_MESSAGE_V2,
-      ext: {
-        ...{ a: 'CLIENT_INNER_PRODUCER', b: `%RETRY%${this.group}`, c: 'TBW102', d: 1, e: 0, f: 0 },
-        ...{ g: 1, h: 0, i: formatProperties(properties), j: message.reconsumeTimes + 1 },
-        l: RETRY_LIMIT,
-      },
-      body: message.body,
-    }
+    const resend = sendRequest(`%RETRY%${this.group}`, message.body, {
+      ...{ a: 'CLIENT_INNER_PRODUCER', c: 'TBW102', d: 1, i: formatProperties(properties) },
+      ...{ j: message.reconsumeTimes + 1, l: RETRY_LIMIT },
+    })
     if ((await this.#ask(site, conduct === 'resend' ? resend : sendBack)).code !== SUCCESS) {
       return false
     }

@@ -1,8 +1,10 @@
 /** One broker group together with its model, as the actors of a script use them. */
-import { decodeMessage, RequestCode, type StoredMessage } from '@ringledger/protocol'
+
+import { RequestCode } from '@ringledger/protocol'
 import { ADMIN } from '../broker/settings.ts'
 import { showSettings } from '../broker/shown-settings.ts'
 import { ensure } from '../failure.ts'
+import { messagesIn, pullRequest } from '../requests.ts'
 import { Client } from './client.ts'
 import type { Broker, Cluster } from './cluster.ts'
 import { type GroupConfig, Model, type TopicConfig } from './model.ts'
@@ -27,14 +29,6 @@ export function filterOf(group: string): Filter {
 
 export function hasFilter(group: string): boolean {
   return group in FILTERS
-}
-
-export function messagesIn(body: Buffer): StoredMessage[] {
-  const messages: StoredMessage[] = []
-  for (let at = 0; at < body.length; at += body.readInt32BE(at)) {
-    messages.push(decodeMessage(body, at))
-  }
-  return messages
 }
 
 export class Site {
@@ -114,12 +108,11 @@ export class Site {
 
   async #readSomeDeadLetters(group: string): Promise<boolean> {
     const queueOffset = this.deadLetterOffsets.get(group) ?? 0
-    const ext = {
-      ...{ consumerGroup: 'TOOLS_CONSUMER', topic: `%DLQ%${group}`, queueId: 0, queueOffset },
-      ...{ maxMsgNums: 32, sysFlag: 4, commitOffset: 0, suspendTimeoutMillis: 0 },
-      ...{ subscription: '*', subVersion: 0 },
-    }
-    const request = { code: RequestCode.PULL_MESSAGE, ext }
+    const request = pullRequest({
+      consumerGroup: 'TOOLS_CONSUMER',
+      topic: `%DLQ%${group}`,
+      queueOffset,
+    })
     const { ext: next, body } = await this.admin.ask(this.broker.address, request)
     for (const message of messagesIn(body)) this.model.onDeadLetter(group, `${message.body}`)
     const nextOffset = Number(next.nextBeginOffset ?? queueOffset)

@@ -1,16 +1,16 @@
 /** The producer and the consumers of a drill, which remember each message that they have handled. */
+
 import assert from 'node:assert/strict'
 import { RequestCode, ResponseCode, type StoredMessage } from '@ringledger/protocol'
 import { propertiesOf } from '../broker/producers.ts'
 import { APPLICATION } from '../broker/settings.ts'
 import { Client } from '../model/client.ts'
 import type { Broker, Cluster } from '../model/cluster.ts'
-import { messagesIn } from '../model/site.ts'
+import { messagesIn, pullFields, sendRequest } from '../requests.ts'
 
 export const TOPIC = 'Orders'
 export const GROUP = 'Billing'
 export const QUEUES = 2
-const SUBSCRIPTION_FLAG = 4
 
 export interface SendOptions {
   readonly topic?: string
@@ -41,11 +41,10 @@ export class Producer {
     const { queueId = this.#count % QUEUES } = options
     const body = name.padEnd(sizeBytes)
     const properties = { UNIQ_KEY: name, TAGS: 'A', ...options.properties }
-    const ext = {
-      ...{ a: 'P', b: topic, c: 'TBW102', d: QUEUES, e: queueId, f: sysFlag },
-      ...{ g: broker.loop.wallMs(), h: 0, i: propertiesOf({ properties }) },
-    }
-    const request = { code: RequestCode.SEND_MESSAGE_V2, ext, body }
+    const request = sendRequest(topic, body, {
+      ...{ c: 'TBW102', d: QUEUES, e: queueId, f: sysFlag },
+      ...{ g: broker.loop.wallMs(), i: propertiesOf({ properties }) },
+    })
     const { code, remark } = await this.client.ask(broker.address, request)
     if (code !== ResponseCode.SUCCESS) return `${code} ${remark}`
     this.acknowledged.set(name, topic)
@@ -123,10 +122,8 @@ export class Consumer {
     }
     let queueOffset = Number((await ask(RequestCode.QUERY_CONSUMER_OFFSET, {})).ext.offset ?? 0)
     for (;;) {
-      const { ext, body } = await ask(RequestCode.PULL_MESSAGE, {
-        ...{ queueOffset, maxMsgNums: 32, commitOffset: 0, suspendTimeoutMillis: 0 },
-        ...{ subscription, expressionType: 'TAG', subVersion: 1, sysFlag: SUBSCRIPTION_FLAG },
-      })
+      const fields = pullFields({ queueOffset, subscription, expressionType: 'TAG', subVersion: 1 })
+      const { ext, body } = await ask(RequestCode.PULL_MESSAGE, fields)
       if (ext.nextBeginOffset === undefined) return
       for (const message of messagesIn(body)) await this.#handle(address, message)
       const commitOffset = Number(ext.nextBeginOffset)

@@ -1,4 +1,5 @@
 /** Producers and consumers that speak remoting, and follow routes as the Java and Go clients do. */
+
 import {
   decodeMessage,
   formatProperties,
@@ -10,6 +11,7 @@ import {
 import * as lite from '../../../../packages/broker/src/service/lite/lite-client-fake.ts'
 import * as pop from '../../../../packages/broker/src/service/pop/pop-client-fake.ts'
 import { ensure } from '../../failure.ts'
+import { messagesIn, pullFields, sendRequest } from '../../requests.ts'
 import type { BrokerGroup } from '../broker-group.ts'
 import { POLL_MS, type Request, SimClient } from '../client.ts'
 import { nameOf } from '../history.ts'
@@ -99,20 +101,19 @@ function startPlain(world: Outside): void {
 /** Stores a timer message on this broker group that outlasts all else that `drain` waits for. */
 export async function sendLongTimer(world: Outside, group: BrokerGroup): Promise<void> {
   const message = world.deliveries.create(Routed.PLAIN, 'timer')
-  const request = sendRequest(message, 0, { TIMER_DELAY_MS: `${LONG_TIMER_MS}` })
+  const request = requestOf(message, 0, { TIMER_DELAY_MS: `${LONG_TIMER_MS}` })
   await new SimClient(group, 'timerProducer').insist(request, message.name)
   message.isAcknowledged = true
 }
 
-function sendRequest(
+function requestOf(
   { name, topic }: Message,
   queueId: number,
   properties: Readonly<Record<string, string>>,
 ): Request {
   const i = formatProperties(new Map(Object.entries({ UNIQ_KEY: name, ...properties })))
   const f = properties.TRAN_MSG === undefined ? 0 : Flag.PREPARED
-  const ext = { a: 'Shop', b: topic, c: 'none', d: 2, e: queueId, f, g: 1, h: 0, i }
-  return { code: RequestCode.SEND_MESSAGE_V2, ext, body: name }
+  return sendRequest(topic, name, { a: 'Shop', e: queueId, f, i })
 }
 
 /** Returns the response if it acknowledges the message. */
@@ -127,7 +128,7 @@ export async function send(
   const address = queue && route.leaderOf(queue.brokerName)
   if (queue === undefined || address === undefined) return undefined
   const { name, hadBadRoute } = message
-  const request = sendRequest(message, queue.queueId, properties)
+  const request = requestOf(message, queue.queueId, properties)
   // A consumer can have the message before its producer has the response.
   message.hadBadRoute ||= !isSound
   const response = await client.ask(request, `${name} to ${queue.queueId}`, address)
@@ -217,20 +218,16 @@ function pullsOf(world: Outside, client: SimClient, topic: string, { brokerName,
       if (response?.code !== ResponseCode.SUCCESS) return
       offset = Number(response.ext.offset)
     }
-    const response = await ask(RequestCode.PULL_MESSAGE, {
-      ...{ queueOffset: offset, maxMsgNums: 8, subscription: '*', subVersion: 0 },
-      ...{ sysFlag: SUSPEND_WITH_SUBSCRIPTION | 1, commitOffset: offset },
-      suspendTimeoutMillis: POLL_MS,
-    })
+    const response = await ask(
+      RequestCode.PULL_MESSAGE,
+      pullFields({
+        ...{ queueOffset: offset, commitOffset: offset, maxMsgNums: 8 },
+        ...{ sysFlag: SUSPEND_WITH_SUBSCRIPTION | 1, suspendTimeoutMillis: POLL_MS },
+      }),
+    )
     if (response?.ext.nextBeginOffset === undefined) return
-    const { body } = response
-    for (let at = 0; at < body.length; at += body.readInt32BE(at)) {
-      world.deliveries.onDelivered(
-        Readers.PULL,
-        nameOf(decodeMessage(body, at)),
-        brokerName,
-        queueId,
-      )
+    for (const message of messagesIn(response.body)) {
+      world.deliveries.onDelivered(Readers.PULL, nameOf(message), brokerName, queueId)
     }
     offset = Number(response.ext.nextBeginOffset)
   }

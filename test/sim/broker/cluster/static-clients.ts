@@ -3,8 +3,10 @@
  * owners in the route's mapping. Owns the promises that the mapping is right, that two consumers
  * never hold one queue, and that its consumer offset follows them.
  */
-import { decodeMessage, RequestCode, ResponseCode } from '@ringledger/protocol'
+
+import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { ensure } from '../../failure.ts'
+import { messagesIn } from '../../requests.ts'
 import type { BrokerGroup } from '../broker-group.ts'
 import { POLL_MS, SimClient } from '../client.ts'
 import type { Model } from '../environment.ts'
@@ -228,8 +230,8 @@ class QueueConsumer {
     })
     if (response?.ext.nextBeginOffset === undefined || this.#world.phase === 'idle') return
     const { body, ext } = response
-    for (let at = 0, next = queueOffset; at < body.length; at += body.readInt32BE(at), next++) {
-      const message = decodeMessage(body, at)
+    for (const [at, message] of messagesIn(body).entries()) {
+      const next = queueOffset + at
       const found = message.queueOffset + Number(ext.offsetDelta ?? 0)
       ensure(found === next, `${nameOf(message)} has the logical offset ${found}, not ${next}`)
       this.#world.deliveries.onDelivered(

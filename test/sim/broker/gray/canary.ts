@@ -2,8 +2,8 @@
  * An application that measures progress: it sends, pulls and pops at a fixed pace. No request waits
  * for an earlier one, so that the times are those of the brokers and not of a client's timeouts.
  */
+
 import {
-  decodeMessage,
   parseOffsetMessageId,
   type RemotingCommand,
   RequestCode,
@@ -11,10 +11,11 @@ import {
 } from '@ringledger/protocol'
 import * as pop from '../../../../packages/broker/src/service/pop/pop-client-fake.ts'
 import type { ReplicaView } from '../../../../packages/engine/src/shared/membership-steps.ts'
+import { messagesIn, pullRequest } from '../../requests.ts'
 import { type Request, SimClient } from '../client.ts'
 import type { Environment, Model } from '../environment.ts'
 import { nameOf } from '../history.ts'
-import { createGroup, createTopic, sendFields } from '../operator.ts'
+import { createGroup, createTopic, plainSend } from '../operator.ts'
 import { ADMIN } from '../settings.ts'
 import { LARGE_MESSAGE_BYTES } from './scenario.ts'
 
@@ -28,7 +29,6 @@ const TIMEOUT_MS = 60_000
 const INVISIBLE_MS = 2_000
 /** Without a timely response, each request asks for the route and opens a new connection. */
 const RECONNECT_MS = 1_000
-const SUBSCRIPTION_FLAG = 4
 
 interface Acknowledged {
   readonly name: string
@@ -90,7 +90,7 @@ export class Canary implements Model {
     const { loop } = this.#world
     const askedMs = loop.nowMs
     const body = Buffer.alloc(LARGE_MESSAGE_BYTES, 'large ')
-    const request = { code: RequestCode.SEND_MESSAGE_V2, ext: sendFields(LARGE_TOPIC), body }
+    const request = plainSend(LARGE_TOPIC, body)
     this.#largeSends.add(askedMs)
     loop.spawn(loop.director, async () => {
       const response = await this.#producer.ask(request, 'large')
@@ -121,7 +121,7 @@ export class Canary implements Model {
   async #send(): Promise<void> {
     if (!this.isSending) return
     const name = `canary-${this.#sentCount++}`
-    const request = { code: RequestCode.SEND_MESSAGE_V2, ext: sendFields(TOPIC), body: name }
+    const request = plainSend(TOPIC, name)
     const response = await this.#producer.ask(request, name)
     if (response?.code !== ResponseCode.SUCCESS) return
     const position = parseOffsetMessageId(response.ext.msgId as string).physicalOffset
@@ -130,17 +130,12 @@ export class Canary implements Model {
   }
 
   async #pull(connection: Connection): Promise<void> {
-    const ext = {
-      ...{ consumerGroup: Group.PULL, topic: TOPIC, queueId: 0, queueOffset: this.#pullOffset },
-      ...{ maxMsgNums: 32, sysFlag: SUBSCRIPTION_FLAG, commitOffset: 0, suspendTimeoutMillis: 0 },
-      ...{ subscription: '*', subVersion: 0 },
-    }
-    const request = { code: RequestCode.PULL_MESSAGE, ext }
-    const response = await connection.ask(request, `${ext.queueOffset}`)
+    const queueOffset = this.#pullOffset
+    const request = pullRequest({ consumerGroup: Group.PULL, topic: TOPIC, queueOffset })
+    const response = await connection.ask(request, `${queueOffset}`)
     if (response?.ext.nextBeginOffset === undefined) return
-    const { body } = response
-    for (let at = 0; at < body.length; at += body.readInt32BE(at)) {
-      this.#received.pull.add(nameOf(decodeMessage(body, at)))
+    for (const message of messagesIn(response.body)) {
+      this.#received.pull.add(nameOf(message))
     }
     this.#pullOffset = Math.max(this.#pullOffset, Number(response.ext.nextBeginOffset))
   }

@@ -13,7 +13,7 @@ import { POLL_MS, type Request, SimClient } from '../client.ts'
 import { ClientType, SimGrpcClient } from '../cluster/grpc-client.ts'
 import type { Environment, Model } from '../environment.ts'
 import { QUEUE_IDS } from '../history.ts'
-import { createTopic, Operator, sendFields } from '../operator.ts'
+import { createTopic, Operator, plainSend } from '../operator.ts'
 import { ADMIN, pick } from '../settings.ts'
 import { type Delivery, KeyLedger } from './key-ledger.ts'
 import type { KeyScenario } from './scenario.ts'
@@ -121,9 +121,9 @@ export class KeyClients implements Model {
     const name = `${key}${tag}${this.#sentCount++}`
     const ledger = pick(random, this.#ledgers)
     const properties = new Map(Object.entries({ UNIQ_KEY: name, TAGS: tag, __SHARDINGKEY: key }))
-    const ext = { ...sendFields(this.#topic), e: ledger.queueId, i: formatProperties(properties) }
+    const fields = { e: ledger.queueId, i: formatProperties(properties) }
     const body = `${name} ${'.'.repeat(pick(random, [0, 100, 1_200]))}`
-    const response = await client.ask({ code: RequestCode.SEND_MESSAGE_V2, ext, body }, name)
+    const response = await client.ask(plainSend(this.#topic, body, fields), name)
     if (response?.code !== SUCCESS || tag !== 'Wanted') return
     ledger.note(name, Number(response.ext.queueOffset))
   }

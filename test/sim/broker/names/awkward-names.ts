@@ -16,7 +16,7 @@ import { ensure } from '../../failure.ts'
 import { SimClient } from '../client.ts'
 import type { Environment, Model } from '../environment.ts'
 import { PASSING } from '../history.ts'
-import { sendFields } from '../operator.ts'
+import { plainSend } from '../operator.ts'
 import { ADMIN, pick } from '../settings.ts'
 
 /** Deleted again and again, so nothing is promised for their messages. */
@@ -73,8 +73,7 @@ export class AwkwardNames implements Model {
 
   async #send(topic: string, lightQueues: readonly string[]): Promise<void> {
     const properties = new Map(lightQueues.map((name) => [PropertyName.INNER_MULTI_DISPATCH, name]))
-    const ext = { ...sendFields(topic), c: 'TBW102', i: formatProperties(properties) }
-    const request = { code: RequestCode.SEND_MESSAGE_V2, ext, body: 'awkward' }
+    const request = plainSend(topic, 'awkward', { c: 'TBW102', i: formatProperties(properties) })
     const response = await this.#client.ask(request, topic)
     if (response?.code !== ResponseCode.SUCCESS) return
     const { physicalOffset } = parseOffsetMessageId(response.ext.msgId as string)

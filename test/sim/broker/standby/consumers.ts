@@ -2,8 +2,8 @@
  * Consumers that outlive a promotion. Push consumers prefetch, rebalance and keep their offsets as
  * the Java client does, and each finds the promoted site at another time.
  */
+
 import {
-  decodeMessage,
   PullSysFlag,
   RequestCode,
   ResponseCode,
@@ -11,6 +11,7 @@ import {
   type StoredMessage,
 } from '@ringledger/protocol'
 import * as pop from '../../../../packages/broker/src/service/pop/pop-client-fake.ts'
+import { messagesIn } from '../../requests.ts'
 import { heartbeatOf, ORDERS, Reader } from '../applications.ts'
 import { POLL_MS, type Request, SimClient } from '../client.ts'
 import type { Environment } from '../environment.ts'
@@ -191,9 +192,7 @@ class PushConsumer {
       queue.consumedOffset = queue.pullOffset
       return await this.#release(queue)
     }
-    for (let at = 0; at < body.length; at += body.readInt32BE(at)) {
-      prefetched.push(decodeMessage(body, at))
-    }
+    prefetched.push(...messagesIn(body))
   }
 
   async #work(queue: Queue): Promise<void> {

@@ -17,7 +17,7 @@ import type { Model } from '../environment.ts'
 import { QUEUE_IDS } from '../history.ts'
 import type { Cluster } from '../nemesis.ts'
 import type { SimNode } from '../node.ts'
-import { sendFields } from '../operator.ts'
+import { plainSend } from '../operator.ts'
 import { propertiesOf } from '../producers.ts'
 import { brokerNameOf, pick } from '../settings.ts'
 
@@ -146,13 +146,12 @@ export class Orders implements Model {
       ...(kind === 'timer' && { TIMER_DELIVER_MS: `${this.#dueMs.get(name)}` }),
       ...(isHalf && { TRAN_MSG: 'true', PGROUP: 'P' }),
     }
-    const ext = {
-      ...sendFields(ORDERS),
+    const fields = {
       ...{ e: pick(random, QUEUE_IDS), f: isHalf ? TRANSACTION_PREPARED_TYPE : 0 },
       ...{ g: loop.wallMs(), i: propertiesOf({ properties }) },
     }
     const body = name.padEnd(scenario.standby?.hasRetention ? 1_500 : 0)
-    const response = await client.ask({ code: RequestCode.SEND_MESSAGE_V2, ext, body }, name)
+    const response = await client.ask(plainSend(ORDERS, body, fields), name)
     if (response?.code !== ResponseCode.SUCCESS) return
     const { msgId = '', queueOffset = '' } = response.ext
     const position = parseOffsetMessageId(msgId).physicalOffset

@@ -3,9 +3,11 @@
  * that open pops, retries, deliveries, dead letters, timelines, first offsets and scrapes stay
  * right when their messages leave the local log, and that a purged or deleted topic stays away.
  */
+
 import { decodeMessage, RequestCode, ResponseCode, retryTopicOf } from '@ringledger/protocol'
 import * as pop from '../../../../packages/broker/src/service/pop/pop-client-fake.ts'
 import { ensure } from '../../failure.ts'
+import { pullRequest } from '../../requests.ts'
 import type { SimClient } from '../client.ts'
 import { nameOf, QUEUE_IDS } from '../history.ts'
 import { UsedRatio } from '../nemesis.ts'
@@ -91,13 +93,15 @@ async function pullRetry(world: TieredWorld, client: SimClient, { name }: Stored
   const { queueId, queueOffset } = messagesOf(world, RETRIES).find(
     (one) => one.name === name,
   )!.message
-  const ext = {
-    ...{ consumerGroup: Group.DRILL, topic: RETRIES, queueId, queueOffset, maxMsgNums: 1 },
-    ...{ sysFlag: 4, commitOffset: 0, suspendTimeoutMillis: 0, subscription: '*', subVersion: 0 },
-  }
+  const pull = pullRequest({
+    consumerGroup: Group.DRILL,
+    topic: RETRIES,
+    queueId,
+    queueOffset,
+    maxMsgNums: 1,
+  })
   await insist(world, `${name} is in the history, but its retry is gone`, async () => {
-    const request = { code: RequestCode.PULL_MESSAGE, ext, timeoutMs: TIMEOUT_MS }
-    const response = await client.ask(request, name)
+    const response = await client.ask({ ...pull, timeoutMs: TIMEOUT_MS }, name)
     const isFound = response?.code === ResponseCode.SUCCESS
     return isFound && nameOf(decodeMessage(response.body, 0)) === name
   })

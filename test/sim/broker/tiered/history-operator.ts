@@ -1,6 +1,8 @@
 /** An administrator who gives topics a history, changes and removes it, and fills the topics. */
+
 import { formatProperties, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { HISTORY_RETENTION } from '../../../../packages/store/src/state/configs.ts'
+import { sendRequest } from '../../requests.ts'
 import type { Request, SimClient } from '../client.ts'
 import { QUEUE_IDS } from '../history.ts'
 import { createGroup, createTopic, Operator } from '../operator.ts'
@@ -130,12 +132,8 @@ export class HistoryOperator {
     }
     const i = formatProperties(properties)
     const e = pick(random, QUEUE_IDS)
-    const ext = { a: 'P', b: topic, c: 'none', d: 2, e, f: 0, g: 1, h: 0, i }
     const body = `${name} ${'x'.repeat(pick(random, SIZES_BYTES))}`
-    const response = await this.#producer.ask(
-      { code: RequestCode.SEND_MESSAGE_V2, ext, body },
-      name,
-    )
+    const response = await this.#producer.ask(sendRequest(topic, body, { e, i }), name)
     return response?.code === ResponseCode.SUCCESS
   }
 }

@@ -3,9 +3,9 @@
  * promises that a message keeps its offset, id and content, that nothing which is owed is skipped
  * or reported missing, whatever fails, and that a message which has left the history stays away.
  */
+
 import {
   crc32,
-  decodeMessage,
   type RemotingCommand,
   RequestCode,
   ResponseCode,
@@ -13,6 +13,7 @@ import {
 } from '@ringledger/protocol'
 import type { BrokerTimeline } from '../../../../packages/broker/src/service/timeline/timeline-types.ts'
 import { ensure } from '../../failure.ts'
+import { messagesIn, pullFields } from '../../requests.ts'
 import type { Request, SimClient } from '../client.ts'
 import type { SimNode } from '../node.ts'
 import type { CommittedLog, Stored } from './committed-log.ts'
@@ -21,7 +22,6 @@ import type { TieredWorld } from './world.ts'
 
 /** Longer than a broker waits for its bucket, so that clients see what it makes of a failure. */
 export const TIMEOUT_MS = 6_000
-const SUBSCRIPTION_FLAG = 4
 /** The texts of JavaScript's own errors and of assertions, which a broker returns like any other. */
 const BUG = /is not (defined|a function|iterable)|Cannot (read|set|destructure)|Invariant/
 const NOT_FOUND = /can not find message|look message by offset failed/
@@ -47,11 +47,13 @@ export class HistoryReader {
 
   /** Resolves to the next offset. */
   async pull(node: SimNode, topic: string, queueId: number, offset: number, more = {}) {
-    const ext = {
-      ...{ consumerGroup: Group.PULL, topic, queueId, queueOffset: offset, maxMsgNums: 32 },
-      ...{ sysFlag: SUBSCRIPTION_FLAG, commitOffset: 0, suspendTimeoutMillis: 0 },
-      ...{ subscription: '*', subVersion: 0, ...more },
-    }
+    const ext = pullFields({
+      consumerGroup: Group.PULL,
+      topic,
+      queueId,
+      queueOffset: offset,
+      ...more,
+    })
     const about = `${topic}/${queueId} at ${offset}`
     const reply = await this.#ask(node, { code: RequestCode.PULL_MESSAGE, ext }, about)
     if (reply?.ext.nextBeginOffset === undefined) return undefined
@@ -228,10 +230,7 @@ export class HistoryReader {
   }
 
   #messagesOf(reply: Reply, counter: string): Stored[] {
-    const found: Stored[] = []
-    for (let at = 0; at < reply.body.length; at += reply.body.readInt32BE(at)) {
-      found.push(this.identify(decodeMessage(reply.body, at)))
-    }
+    const found = messagesIn(reply.body).map((message) => this.identify(message))
     for (const stored of found) this.#checkPresence(reply, stored, counter)
     return found
   }

@@ -4,19 +4,16 @@
  * delivered, they outlive the leader, and nobody takes their absence from the files for corruption.
  * Invariant: one replica fails at a time, and all have caught up before the next.
  */
-import {
-  decodeMessage,
-  parseOffsetMessageId,
-  RequestCode,
-  ResponseCode,
-} from '@ringledger/protocol'
+
+import { parseOffsetMessageId, ResponseCode } from '@ringledger/protocol'
 import { Ending } from '../../ending.ts'
 import { ensure } from '../../failure.ts'
+import { messagesIn, pullRequest } from '../../requests.ts'
 import { SimClient } from '../client.ts'
 import { nameOf } from '../history.ts'
 import type { Cluster, Nemesis } from '../nemesis.ts'
 import type { SimNode } from '../node.ts'
-import { createGroup, createTopic, sendFields } from '../operator.ts'
+import { createGroup, createTopic, plainSend } from '../operator.ts'
 import { ADMIN } from '../settings.ts'
 import type { Outcome, UnsyncedScenario } from './scenario.ts'
 
@@ -167,7 +164,7 @@ export class UnsyncedEpisode {
   async #send(to: SimNode, sizeBytes = 0): Promise<Stored | undefined> {
     const name = `unsynced-${this.#sentCount++}`
     const body = `${name} `.padEnd(sizeBytes)
-    const request = { code: RequestCode.SEND_MESSAGE_V2, ext: sendFields(TOPIC), body }
+    const request = plainSend(TOPIC, body)
     const response = await this.#client.ask({ ...request, timeoutMs: TIMEOUT_MS }, name, portOf(to))
     if (response?.code !== ResponseCode.SUCCESS) return undefined
     const position = parseOffsetMessageId(response.ext.msgId as string).physicalOffset
@@ -178,19 +175,11 @@ export class UnsyncedEpisode {
 
   /** The names of the messages from `queueOffset` on. */
   async #pull(from: SimNode, queueOffset: number): Promise<string[]> {
-    const ext = {
-      ...{ consumerGroup: GROUP, topic: TOPIC, queueId: 0, queueOffset, maxMsgNums: 32 },
-      ...{ sysFlag: SUSPEND_AND_SUBSCRIPTION, commitOffset: 0, suspendTimeoutMillis: DELIVERY_MS },
-      ...{ subscription: '*', subVersion: 0 },
-    }
-    const request = { code: RequestCode.PULL_MESSAGE, ext, timeoutMs: TIMEOUT_MS }
+    const wait = { sysFlag: SUSPEND_AND_SUBSCRIPTION, suspendTimeoutMillis: DELIVERY_MS }
+    const pull = pullRequest({ consumerGroup: GROUP, topic: TOPIC, queueOffset, ...wait })
+    const request = { ...pull, timeoutMs: TIMEOUT_MS }
     const response = await this.#client.ask(request, `${queueOffset}`, portOf(from))
-    const names: string[] = []
-    if (response?.code !== ResponseCode.SUCCESS) return names
-    for (let at = 0; at < response.body.length; at += response.body.readInt32BE(at)) {
-      names.push(nameOf(decodeMessage(response.body, at)))
-    }
-    return names
+    return response?.code === ResponseCode.SUCCESS ? messagesIn(response.body).map(nameOf) : []
   }
 }
 

@@ -1,8 +1,9 @@
 /** Consumer groups that are idle, lag, disagree, hold too many pops or have dead letters. */
+
 import assert from 'node:assert/strict'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { HOUR_MS } from '../../model/setup.ts'
-import { messagesIn } from '../../model/site.ts'
+import { messagesIn } from '../../requests.ts'
 import { Consumer, GROUP, TOPIC } from '../applications.ts'
 import type { Case, Drill } from '../drill.ts'
 

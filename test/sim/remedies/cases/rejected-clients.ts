@@ -1,4 +1,5 @@
 /** Consumers and producers whose requests keep being rejected. */
+
 import assert from 'node:assert/strict'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { framed } from '../../../../packages/broker/src/shared/grpc/schema.ts'
@@ -6,6 +7,7 @@ import { GrpcCode } from '../../../../packages/broker/src/shared/grpc/status.ts'
 import { APPLICATION } from '../../broker/settings.ts'
 import { Client } from '../../model/client.ts'
 import { CLUSTER } from '../../model/script.ts'
+import { pullRequest } from '../../requests.ts'
 import type { Advice } from '../advice.ts'
 import { GROUP, TOPIC } from '../applications.ts'
 import type { Case, Drill } from '../drill.ts'
@@ -15,22 +17,14 @@ type Attempt = (drill: Drill) => Promise<boolean>
 
 function pull(consumerGroup: string, sysFlag = 4): Attempt {
   return async ({ consumer, broker }) => {
-    const ext = {
+    const request = pullRequest({
       consumerGroup,
       topic: TOPIC,
-      queueId: 0,
-      queueOffset: 0,
       maxMsgNums: 1,
       sysFlag,
-      commitOffset: 0,
-      suspendTimeoutMillis: 0,
-      subscription: '*',
       subVersion: 1,
-    }
-    const { code } = await consumer.client.ask(broker.address, {
-      code: RequestCode.PULL_MESSAGE,
-      ext,
     })
+    const { code } = await consumer.client.ask(broker.address, request)
     return code === ResponseCode.SUCCESS
   }
 }
