@@ -28,13 +28,16 @@ export async function afterAdvisedWait<Result>(
   attempt: () => Promise<Result>,
   textOf: (result: Result) => string | undefined,
 ): Promise<Result> {
-  const result = await attempt()
-  const waits = [...(textOf(result) ?? '').matchAll(/ry again (?:in|after up to) (\d+) s/g)]
-  if (waits.length === 0) return result
-  const waitMs = 1_000 * Math.max(...waits.map(([, seconds]) => Number(seconds)))
-  ensure(waitMs <= 60_000, `a deletion asks to wait for ${waitMs} ms`)
-  await loop.pass(waitMs + 1)
-  return await attempt()
+  // The leaders of two broker groups may ask one after the other.
+  for (let waitedMs = 0; ; ) {
+    const result = await attempt()
+    const waits = [...(textOf(result) ?? '').matchAll(/ry again (?:in|after up to) (\d+) s/g)]
+    if (waits.length === 0) return result
+    ensure(waitedMs < 60_000, `a deletion still asks to wait after 60 s: ${textOf(result)}`)
+    const waitMs = 1_000 * Math.max(...waits.map(([, seconds]) => Number(seconds))) + 1
+    await loop.pass(waitMs)
+    waitedMs += waitMs
+  }
 }
 
 /** `batch COMMAND`: the brokers get a list before the command, which then does the rest. */
