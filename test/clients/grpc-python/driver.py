@@ -5,6 +5,7 @@ messages of transactions and ends them, or leaves that to the check; and `take`,
 acknowledges. Its argument is where the client begins.
 """
 
+import asyncio
 import json
 import os
 import re
@@ -17,6 +18,7 @@ from collections import Counter
 from rocketmq import (ClientConfiguration, ConsumeResult, Credentials, FilterExpression, Message,
                       MessageListener, Producer, PushConsumer, SimpleConsumer, TransactionChecker,
                       TransactionResolution)
+from rocketmq.v5.client.connection import RpcClient
 
 LIMIT_SECONDS = 60
 PAUSE_SECONDS = 0.1
@@ -34,6 +36,12 @@ def say(line):
         sys.stdout.flush()
 
 
+def start(client):
+    """If its first route arrives quickly, the client opens its telemetry stream on this thread."""
+    asyncio.set_event_loop(RpcClient.get_channel_io_loop())
+    client.startup()
+
+
 class Checker(TransactionChecker):
     """Every transaction that was left open is committed."""
 
@@ -45,7 +53,7 @@ def producer_of(topic):
     with starting:
         if topic not in producers:
             producer = Producer(configuration, [topic], checker=Checker())
-            producer.startup()
+            start(producer)
             producers[topic] = producer
         return producers[topic]
 
@@ -102,7 +110,7 @@ def transact(topic, prefix, count, end):
 def take(topic, group, count):
     """Receives and acknowledges, until there were so many messages."""
     consumer = SimpleConsumer(configuration, group, {topic: FilterExpression()})
-    consumer.startup()
+    start(consumer)
     left = int(count)
     while left > 0:
         for message in again(lambda: consumer.receive(32, INVISIBLE_SECONDS)) or []:
@@ -144,7 +152,7 @@ def push(topic, group, member=None):
     member = member or group
     subscription = {topic: FilterExpression()}
     consumer = PushConsumer(configuration, group, Listener(member), subscription)
-    consumer.startup()
+    start(consumer)
     consumers[member] = consumer
 
 
