@@ -72,14 +72,7 @@ export class Audit {
     const settledMs = Math.max(INVISIBLE_MS, SWITCHED_AFTER_MS + 1_000) + 200
     for (const line of ['commit', 'age 1', `wait ${settledMs}`]) await this.#step(line)
     for (const line of ['age 0.25', 'doctor overdue']) await this.#step(line)
-    for (const service of this.#services.values()) {
-      if (!this.#leavesRetries(service)) continue
-      const isByKey = ({ model }: Site): boolean =>
-        model.groupConfigs.get(service.group)?.attributes['order.level'] === 'key'
-      // docs/limitations.md: "Resolve blocked keys and stop the consumers before such a change"
-      if (this.#sites.some(isByKey)) await this.#step(`consume ${service.group}`)
-      await this.#step(`consume ${service.group} as=pull`)
-    }
+    const blocked = await this.#changeToPull()
     await this.#drain(true)
     const before = new Map(
       [...this.#figures].map(([group, one]) => [group, progressOf(group, one)]),
@@ -100,13 +93,35 @@ export class Audit {
       if (figures === undefined) continue
       const announced = stranded.get(group) ?? 0
       const arrived = progressOf(group, figures) - (before.get(group) ?? Number.NaN)
-      const isRight = hasFilter(group.name) ? arrived <= announced : arrived === announced
+      // docs/limitations.md: "Finished messages behind a blocked key can repeat."
+      const repeats = blocked.has(group) ? group.repeats : 0
+      const isRight =
+        arrived - repeats <= announced && (hasFilter(group.name) || arrived >= announced)
       const what = `${arrived} messages for ${group.name} were out of reach`
       ensure(isRight || !before.has(group), `${what}, and the accounting said ${announced}`)
       checkLosses(group, figures)
     }
     for (const line of [`stop ${BROADCASTING_GROUP}`, 'age 0.25', 'doctor consumed'])
       await this.#step(line)
+  }
+
+  /** Returns the consumer groups in key order whose keys could not be resolved before. */
+  async #changeToPull(): Promise<Set<Group>> {
+    const blocked = new Set<Group>()
+    for (const service of this.#services.values()) {
+      if (!this.#leavesRetries(service)) continue
+      const byKey = this.#sites.filter(({ model }) => {
+        return model.groupConfigs.get(service.group)?.attributes['order.level'] === 'key'
+      })
+      // docs/limitations.md: "Resolve blocked keys and stop the consumers before such a change"
+      if (byKey.length > 0) await this.#step(`consume ${service.group}`)
+      for (const { model } of byKey) {
+        const group = model.groups.get(service.group)
+        if (group && owed(group).some(({ place }) => place !== 'retry')) blocked.add(group)
+      }
+      await this.#step(`consume ${service.group} as=pull`)
+    }
+    return blocked
   }
 
   /**

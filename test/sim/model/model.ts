@@ -80,6 +80,8 @@ export interface Group {
   wasOrderly?: boolean
   wasReset?: boolean
   deliveries: number
+  /** Deliveries of messages that it had finished. */
+  repeats: number
   deadLetters: number
   /** Upper bounds of the accounting's figures. */
   readonly atMost: { expired: number; skipped: number }
@@ -166,7 +168,12 @@ export class Model {
   /** Its consumers ask for the topic, which the broker may not know or remember. */
   want(name: string, topic: string): Group {
     const group = this.groups.getOrInsertComputed(name, () => {
-      const counts = { deliveries: 0, deadLetters: 0, atMost: { expired: 0, skipped: 0 } }
+      const counts = {
+        deliveries: 0,
+        repeats: 0,
+        deadLetters: 0,
+        atMost: { expired: 0, skipped: 0 },
+      }
       return {
         name,
         topics: new Map(),
@@ -218,6 +225,7 @@ export class Model {
     if (!message.hasArrived) this.advance(wallMs)
     message.hasArrived = true
     group.deliveries++
+    if (debt.state !== 'waiting') group.repeats++
     if (this.groupConfigs.get(name)?.consumeMessageOrderly) group.wasOrderly = true
     return debt
   }

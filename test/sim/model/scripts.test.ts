@@ -64,6 +64,11 @@ const SCRIPTS = {
     mqadmin updateSubGroup -c C -g G -o true --attributes +order.level=key;
     send T plain keyed count=9; consume G topic=T does=reject as=grpc; stop G;
     mqadmin resendDeadLetters -g G --yes; failover kill; check`,
+  'a pull repeats what was finished behind a stranded key': `cluster seed=400042120;
+    mqadmin updateSubGroup -c C -g G -o true --attributes +order.level=key;
+    send T plain keyed count=4 queue=1; consume G topic=T does=fail as=grpc; failover stop;
+    mqadmin updateSubGroupList -c C -g G -s false; unblock G;
+    mqadmin resendDeadLetters -m PULL -g G --yes`,
   'cloned offsets hold the log before their consumer group exists': `cluster configured;
     send U plain; consume G topic=U; mqadmin cloneGroupOffset -s G -d H -t U; send U plain count=4;
     drainDisks`,
