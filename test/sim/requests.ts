@@ -1,4 +1,4 @@
-/** The sends and pulls of all simulated remoting clients, which name only the fields they vary. */
+/** Sends and pulls for simulated remoting clients, which name only the fields that they vary. */
 import { decodeMessage, PullSysFlag, RequestCode, type StoredMessage } from '@ringledger/protocol'
 
 type Fields = Readonly<Record<string, string | number | boolean>>
