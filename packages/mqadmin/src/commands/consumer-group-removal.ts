@@ -2,7 +2,7 @@
 
 import { dlqTopicOf, RequestCode, retryTopicOf } from '@ringledger/protocol'
 import type { Admin } from '../client/admin.ts'
-import { changeBrokers, changeInSteps, type OnDone } from '../client/change.ts'
+import { changeBrokers, changeEach, changeInSteps, type OnDone } from '../client/change.ts'
 import { type AdminCommand, ON_BROKERS, OPTION, trueOrFalse } from '../client/command.ts'
 import { answerOf, factOrDenial } from '../client/fact.ts'
 import { amount } from '../client/text.ts'
@@ -21,6 +21,7 @@ import {
   type LossOptions,
 } from '../queries/loss-warning.ts'
 import { leadersOf, routesAtEach } from '../queries/queries.ts'
+import { type Patience, retryCheck } from '../scaling/patience.ts'
 import { resetOffsetByTime } from './consumer-group-change.ts'
 import { deleteRoutes } from './topic-change.ts'
 
@@ -29,6 +30,13 @@ interface DeleteOptions extends LossOptions {
   readonly brokerAddr?: string
   readonly clusterName?: string
   readonly removeOffset?: boolean
+}
+
+/** A leader needs up to 60 s to be sure that the consumers in key order have stopped. */
+const FOR_STOPPED_CONSUMERS: Patience = {
+  limitMs: 65_000,
+  pauseMs: 2_000,
+  mayPass: ({ message }) => message.includes('is in key order, and cannot be deleted'),
 }
 
 export const deleteSubGroup: AdminCommand<DeleteOptions> = {
@@ -60,7 +68,11 @@ export const deleteSubGroup: AdminCommand<DeleteOptions> = {
       clusterName === undefined ? 0 : await deadLettersOf(admin, targets, groupName)
     // RocketMQ 4 uses a different field name.
     const ext = { groupName, cleanOffset: removeOffset, removeOffset }
-    await changeBrokers(admin, targets, { code: RequestCode.DELETE_SUBSCRIPTIONGROUP, ext })
+    await changeEach(targets, (address) => {
+      const ask = () =>
+        admin.invokeBroker(address, { code: RequestCode.DELETE_SUBSCRIPTIONGROUP, ext })
+      return progress ? retryCheck(ask, progress, FOR_STOPPED_CONSUMERS) : ask()
+    })
     const { topics, kept } = await changeInSteps((done) => {
       done(`deleted ${groupName} on ${targets.join(', ')}`)
       return deleteOwnTopics(admin, targets, options, done)
