@@ -157,7 +157,9 @@ export class Trial {
 
   async #repeat(wasComplete: boolean): Promise<void> {
     const run = () => this.#invoke(this.#words())
-    const exit = await afterAdvisedWait(this.#drill.cluster, run, ({ output }) => output)
+    const exit = await (this.#words()[0] === 'deleteGroupOffset'
+      ? afterAdvisedWait(this.#drill.cluster, run, ({ output }) => output)
+      : run())
     const isRedundant = wasComplete && this.#case.alreadyDone?.test(exit.output)
     ensure(
       exit.outcome === 'succeeded' || isRedundant,

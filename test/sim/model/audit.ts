@@ -94,7 +94,7 @@ export class Audit {
       const announced = stranded.get(group) ?? 0
       const arrived = progressOf(group, figures) - (before.get(group) ?? Number.NaN)
       // docs/limitations.md: "Finished messages behind a blocked key can repeat."
-      const repeats = blocked.has(group) ? group.repeats : 0
+      const repeats = group.repeats - (blocked.get(group) ?? group.repeats)
       const isRight =
         arrived - repeats <= announced && (hasFilter(group.name) || arrived >= announced)
       const what = `${arrived} messages for ${group.name} were out of reach`
@@ -105,9 +105,9 @@ export class Audit {
       await this.#step(line)
   }
 
-  /** Returns the consumer groups in key order whose keys could not be resolved before. */
-  async #changeToPull(): Promise<Set<Group>> {
-    const blocked = new Set<Group>()
+  /** Returns the consumer groups in key order whose keys stay blocked, with their repeats until then. */
+  async #changeToPull(): Promise<Map<Group, number>> {
+    const blocked = new Map<Group, number>()
     for (const service of this.#services.values()) {
       if (!this.#leavesRetries(service)) continue
       const byKey = this.#sites.filter(({ model }) => {
@@ -117,7 +117,8 @@ export class Audit {
       if (byKey.length > 0) await this.#step(`consume ${service.group}`)
       for (const { model } of byKey) {
         const group = model.groups.get(service.group)
-        if (group && owed(group).some(({ place }) => place !== 'retry')) blocked.add(group)
+        if (group && owed(group).some(({ place }) => place !== 'retry'))
+          blocked.set(group, group.repeats)
       }
       await this.#step(`consume ${service.group} as=pull`)
     }

@@ -5,7 +5,27 @@ export const SEQUENCES_PER_BUG = 200
 const SERVICE = 'packages/broker/src/service'
 const MQADMIN = 'packages/mqadmin/src'
 
+/** Only the seeds with key order can find these. */
+export const KEY_ORDER_BUGS: Readonly<Record<string, SourceEdit>> = {
+  'first-route-from-one': {
+    file: 'packages/broker/src/process/cluster-view.ts',
+    find: '(topic) => !counts.has(topic)',
+    replace: '() => false',
+  },
+  'new-leader-deletes': {
+    file: `${SERVICE}/groups/order-level.ts`,
+    find: 'newLeaderProblem(role, nowMs, RECONNECT_MS)',
+    replace: 'undefined',
+  },
+  'deletion-does-not-wait': {
+    file: `${MQADMIN}/commands/consumer-group-removal.ts`,
+    find: 'retryCheck(ask, progress, FOR_STOPPED_CONSUMERS)',
+    replace: 'ask()',
+  },
+}
+
 export const BUGS: Readonly<Record<string, SourceEdit | SourceEdit[]>> = {
+  ...KEY_ORDER_BUGS,
   'reset-outlives-topic': {
     file: `${SERVICE}/groups/offsets.ts`,
     find: 'if (isDeleted(reset)) this.#resets.delete(reset.topic, reset.group, reset.queueId)',

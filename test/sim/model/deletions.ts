@@ -1,4 +1,4 @@
-/** Deletions of one subscription, and of several topics or consumer groups in one request. */
+/** Deletions of one subscription, of several names in one request, and of what is still in use. */
 import { type Random, randomBetween } from '@ringledger/base'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { pick } from '../broker/settings.ts'
@@ -22,7 +22,7 @@ export function withDeletions(script: readonly string[], random: Random): string
   return lines
 }
 
-/** docs/concepts/ordering.md and docs/operate/lag.md: a deletion may ask to wait for up to 60 s. */
+/** Only for `deleteGroupOffset` and batch deletions, which may ask to wait for up to 60 s. */
 export async function afterAdvisedWait<Result>(
   { loop }: Pick<Cluster, 'loop'>,
   attempt: () => Promise<Result>,
@@ -38,6 +38,29 @@ export async function afterAdvisedWait<Result>(
     await loop.pass(waitMs)
     waitedMs += waitMs
   }
+}
+
+/**
+ * `deleteRunning GROUP`, right after it has consumed. docs/concepts/ordering.md: the broker rejects
+ * the deletion of a consumer group in key order "while consumers are connected".
+ */
+export async function deleteRunning(sites: readonly Site[], service: Service | undefined) {
+  for (const site of sites.filter((one) => service?.servedAt.has(one))) {
+    const groupName = service?.group as string
+    if (site.model.groupConfigs.get(groupName)?.attributes['order.level'] !== 'key') continue
+    const request = { code: RequestCode.DELETE_SUBSCRIPTIONGROUP, ext: { groupName } }
+    const { code } = await site.admin.ask(site.broker.address, request)
+    const isKept = code === ResponseCode.INVALID_PARAMETER && (await site.readGroup(groupName))
+    ensure(Boolean(isKept), `${site.broker.name} deletes ${groupName} while its consumers run`)
+  }
+}
+
+/** Adds that attempt to half of the scripts, also before the consumers can reach a new leader. */
+export function withRunningDeletion(script: readonly string[], random: Random): string[] {
+  if (random() < 0.5) return [...script]
+  const failover = `failover ${pick(random, ['kill', 'stop', 'power'])} broker=${pick(random, [0, 1])}`
+  const added = ['consume G topic=T as=grpc', ...pick(random, [[], [failover]]), 'deleteRunning G']
+  return script.toSpliced(randomBetween(random, 3, script.length), 0, ...added)
 }
 
 /** `batch COMMAND`: the brokers get a list before the command, which then does the rest. */

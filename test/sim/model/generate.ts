@@ -4,7 +4,8 @@
  */
 import { type Random, randomBetween, seededRandom } from '@ringledger/base'
 import { FIRST_KEY_ORDER_SEED } from '../broker/keys/scenario.ts'
-import { withDeletions } from './deletions.ts'
+import { withDeletions, withRunningDeletion } from './deletions.ts'
+import { withEmptyNameServer } from './message-groups.ts'
 import { CLUSTER, LITE_GROUP, LITE_PARENT } from './script.ts'
 import { withLiteSuspects, withSuspects } from './suspects.ts'
 
@@ -140,7 +141,10 @@ function withKeyOrder([setup = '', create = '', ...rest]: string[], random: Rand
     if (/^consume G\b/.test(line)) return `${line.replace(/ as=\w+/, '')} as=grpc`
     return /deleteSubGroup .*-g G\b/.test(line) ? [line, KEY_ORDER] : line
   })
-  return [setup, create, KEY_ORDER, ...steps]
+  return withEmptyNameServer(
+    withRunningDeletion([setup, create, KEY_ORDER, ...steps], random),
+    random,
+  )
 }
 
 function ordinaryScriptOf(seed: number): string[] {

@@ -10,7 +10,7 @@ import { RequestCode } from '@ringledger/protocol'
 import type { BlockedKeys } from '@ringledger/protocol/internal'
 import { ensure } from '../failure.ts'
 import type { Cluster, CommandResult } from './cluster.ts'
-import { afterAdvisedWait, deleteInBatch } from './deletions.ts'
+import { deleteInBatch } from './deletions.ts'
 import { Exemptions } from './manual.ts'
 import type { Step } from './script.ts'
 import type { Service } from './service.ts'
@@ -49,8 +49,9 @@ export class Operator {
     const stopped = command === 'deleteSubGroup' ? step.flag('-g') : step.flag('-d')
     await this.#services.get(stopped ?? '')?.stop(this.#sites)
     if (step.verb === 'batch') await deleteInBatch(this.#cluster, this.#sites, step)
-    const run = () => this.#mqadmin(step.words)
-    const { exitCode } = await afterAdvisedWait(this.#cluster, run, ({ output }) => output)
+    const { exitCode, output } = await this.#mqadmin(step.words)
+    const isPrevented = exitCode !== 0 && output.includes('is in key order')
+    ensure(!isPrevented, `stopped consumers prevent a deletion: ${output}`)
     await this.#cluster.settle()
     for (const site of this.#targetsOf(step)) {
       site.model.advance(this.#cluster.loop.wallMs(), command !== 'electMaster')

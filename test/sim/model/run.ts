@@ -2,9 +2,10 @@
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { setEnvironmentData } from 'node:worker_threads'
+import { FIRST_KEY_ORDER_SEED } from '../broker/keys/scenario.ts'
 import { enlargeHeaps, runRanges } from '../jobs.ts'
 import { partOf, wholeNumber } from '../options.ts'
-import { BUGS, SEQUENCES_PER_BUG } from './bugs.ts'
+import { BUGS, KEY_ORDER_BUGS, SEQUENCES_PER_BUG } from './bugs.ts'
 import { uncovered } from './coverage.ts'
 import { loadModel } from './loader.ts'
 import type { SeedResult } from './seeds.ts'
@@ -68,7 +69,7 @@ async function huntAll({ from }: Options, part: string): Promise<boolean> {
       return found === undefined
     }
     await runRanges(WORKER, bug, {
-      from,
+      from: bug in KEY_ORDER_BUGS ? FIRST_KEY_ORDER_SEED + from : from,
       seeds: SEQUENCES_PER_BUG,
       jobs: 1,
       rangeSeeds: 1,

@@ -7,8 +7,9 @@ import { sendRequest } from '../requests.ts'
 import { Audit } from './audit.ts'
 import { shareSubscriptions } from './backlogs.ts'
 import { Cluster } from './cluster.ts'
-import { dropTopic } from './deletions.ts'
+import { deleteRunning, dropTopic } from './deletions.ts'
 import { whileDisksAreFull } from './full-disks.ts'
+import { replaceNameServer } from './message-groups.ts'
 import { Operator } from './operator.ts'
 import { Producer } from './producer.ts'
 import { type Phase, Reports } from './reports.ts'
@@ -104,7 +105,9 @@ class Sequence {
     }
     await this.#perform(step)
     shareSubscriptions(this.#sites)
-    const wasCalm = !['failover', 'restart', 'age', 'fillDisk'].includes(step.verb)
+    const wasCalm = !['failover', 'restart', 'age', 'fillDisk', 'emptyNameServer'].includes(
+      step.verb,
+    )
     for (const { model } of this.#sites) model.advance(loop.wallMs(), wasCalm)
   }
 
@@ -119,6 +122,9 @@ class Sequence {
       batch: () => this.#operator.run(step),
       drop: () =>
         dropTopic(this.#cluster, this.#sites, this.#services.get(step.word(0)), step.words),
+      deleteRunning: () => deleteRunning(this.#sites, this.#services.get(step.word(0))),
+      emptyNameServer: () =>
+        replaceNameServer(this.#cluster, this.#sites, step, (line) => this.#step(new Step(line))),
       unblock: () => this.#operator.unblock(step.word(0)),
       wait: () => this.#cluster.loop.pass(Number(step.word(0))),
       age: () => this.#age(step),

@@ -76,6 +76,8 @@ interface Turn {
 export class Service {
   readonly group: string
   readonly topics: Set<string> = new Set()
+  /** The broker groups that have served a gRPC receive in its last turn there. */
+  readonly servedAt: Set<Site> = new Set()
   kind: Kind = 'pull'
   /** The protocol of the kind `lite`. */
   liteAs: 'pop' | 'grpc' = 'pop'
@@ -101,6 +103,7 @@ export class Service {
       await this.#ask(site, { code: RequestCode.UNREGISTER_CLIENT, ext })
     }
     await this.#client.close()
+    this.servedAt.clear()
     if (this.kind !== 'broadcast') this.#offsets.clear()
   }
 
@@ -113,6 +116,7 @@ export class Service {
   /** Consumes all of its topics on one broker group. */
   async consume(site: Site, conduct: Conduct, isBrief: boolean): Promise<void> {
     const known = new Set(this.#speaksGrpc ? this.#invisibleAt(site) : [])
+    this.servedAt.delete(site)
     const turn = { site, conduct, isBrief, commits: [], known }
     const retryTopic = `%RETRY%${this.group}`
     const pulls = this.kind !== 'grpc' && this.kind !== 'lite'
@@ -388,6 +392,7 @@ export class Service {
     )
     const code = responses.find(({ status }) => status?.code)?.status?.code
     if (code !== GrpcCode.OK && code !== GrpcCode.MESSAGE_NOT_FOUND) return []
+    this.servedAt.add(site)
     site.model.subscribe(this.group, topic, true)
     const messages = responses.flatMap(({ message }) => message ?? [])
     for (const { systemProperties } of messages) {
