@@ -1,6 +1,6 @@
 /**
- * The step `emptyNameServer`. CHANGELOG.md: "A name server with an empty disk does not move the keys
- * of FIFO topics while another one responds."
+ * The step `emptyNameServer`. CHANGELOG.md: "A name server with an empty disk does not move the
+ * keys of FIFO topics while another one responds."
  */
 import { type Random, randomBetween } from '@ringledger/base'
 import { framed } from '../../../packages/broker/src/shared/grpc/schema.ts'
