@@ -57,6 +57,8 @@ export interface CommandCase {
   readonly isVolatile?: boolean
   /** Replicas respond first and work afterwards, so one that stops in between leaves its part. */
   readonly isDeferred?: boolean
+  /** A new leader may reject its repetition, and say how long to wait. */
+  readonly mayAskToWait?: boolean
   /** Whether the consumer runs while the command does. */
   readonly needsConsumer?: boolean
   /** Messages may be counted instead of delivered. */

@@ -157,7 +157,7 @@ export class Trial {
 
   async #repeat(wasComplete: boolean): Promise<void> {
     const run = () => this.#invoke(this.#words())
-    const exit = await (this.#words()[0] === 'deleteGroupOffset'
+    const exit = await (this.#case.mayAskToWait
       ? afterAdvisedWait(this.#drill.cluster, run, ({ output }) => output)
       : run())
     const isRedundant = wasComplete && this.#case.alreadyDone?.test(exit.output)

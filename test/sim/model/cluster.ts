@@ -23,6 +23,7 @@ import { Ending } from '../ending.ts'
 import { ensure } from '../failure.ts'
 import type { SimNetwork } from '../network.ts'
 import { Scheduler } from '../scheduler.ts'
+import { CLUSTER } from './script.ts'
 
 /** Until a change has reached the name server and the followers. */
 export const PROPAGATION_MS = 30
@@ -204,5 +205,11 @@ export class Cluster {
     this.say('mqadmin', `${words.join(' ')}: exit code ${exitCode}\n${output.trimEnd()}`)
     await this.loop.pass(PROPAGATION_MS)
     return { exitCode, output }
+  }
+
+  /** Runs a command that must succeed on every broker group. */
+  async administer(line: string): Promise<void> {
+    const { exitCode, output } = await this.mqadmin(`${line} -c ${CLUSTER}`.split(' '))
+    ensure(exitCode === 0, `${line} fails: ${output}`)
   }
 }

@@ -4,7 +4,6 @@ import { UsedRatio } from '../broker/nemesis.ts'
 import type { SimNode } from '../broker/node.ts'
 import { ensure } from '../failure.ts'
 import type { Cluster } from './cluster.ts'
-import { CLUSTER } from './script.ts'
 import { CLEAN_INTERVAL_MS } from './setup.ts'
 
 export async function whileDisksAreFull(
@@ -44,8 +43,6 @@ async function setUsage({ loop }: Cluster, nodes: readonly SimNode[], ratio: num
 }
 
 async function deleteConsumed(cluster: Cluster): Promise<void> {
-  const line = `deleteConsumedCommitLog -c ${CLUSTER} --ignoreTopics Filler --yes`
-  const { exitCode, output } = await cluster.mqadmin(line.split(' '))
-  ensure(exitCode === 0, output)
+  await cluster.administer('deleteConsumedCommitLog --ignoreTopics Filler --yes')
   await cluster.loop.pass(3 * CLEAN_INTERVAL_MS)
 }

@@ -10,7 +10,7 @@ import { APPLICATION, pick } from '../broker/settings.ts'
 import { ensure } from '../failure.ts'
 import { Client } from './client.ts'
 import type { Cluster } from './cluster.ts'
-import { CLUSTER, type Step } from './script.ts'
+import type { Step } from './script.ts'
 import type { Site } from './site.ts'
 
 const TOPIC = 'Sequenced'
@@ -42,12 +42,8 @@ export async function replaceNameServer(
   const at = step.number('broker', 0)
   const [site, other] = [sites[at], sites[1 - at]]
   if (site === undefined || other === undefined) return
-  const run = async (command: string): Promise<void> => {
-    const { exitCode, output } = await cluster.mqadmin(`${command} -c ${CLUSTER}`.split(' '))
-    ensure(exitCode === 0, `${command} fails: ${output}`)
-  }
   const client = new Client(cluster, 'keyed-producer', APPLICATION)
-  await run(`updateTopic -t ${TOPIC} -r 2 -w 2 -a +message.type=FIFO`)
+  await cluster.administer(`updateTopic -t ${TOPIC} -r 2 -w 2 -a +message.type=FIFO`)
   const before = await sendEachKey(client, site, other)
   await perform('age 80 busy')
   const [address = ''] = cluster.nameServers.addresses
@@ -64,7 +60,7 @@ export async function replaceNameServer(
     waitedMs += POLL_MS
   }
   await client.close()
-  await run(`deleteTopic -t ${TOPIC}`)
+  await cluster.administer(`deleteTopic -t ${TOPIC}`)
 }
 
 /** Returns the broker group of each key. */

@@ -2,7 +2,7 @@
 
 import { UsedRatio } from '../broker/nemesis.ts'
 import { APPLICATION } from '../broker/settings.ts'
-import { ensure, SimFailure } from '../failure.ts'
+import { SimFailure } from '../failure.ts'
 import { sendRequest } from '../requests.ts'
 import { Audit } from './audit.ts'
 import { shareSubscriptions } from './backlogs.ts'
@@ -13,7 +13,7 @@ import { replaceNameServer } from './message-groups.ts'
 import { Operator } from './operator.ts'
 import { Producer } from './producer.ts'
 import { type Phase, Reports } from './reports.ts'
-import { CLUSTER, LITE_GROUP, Step } from './script.ts'
+import { LITE_GROUP, Step } from './script.ts'
 import {
   BROADCASTING_GROUP,
   type Conduct,
@@ -84,10 +84,7 @@ class Sequence {
       `createUser -u ${accessKey} -p ${secretKey}`,
       `createAcl -s User:${accessKey} -r Topic:*,Group:* -a All -d Allow`,
     ]) {
-      const { exitCode, output } = await this.#cluster.mqadmin(
-        `${command} -c ${CLUSTER}`.split(' '),
-      )
-      ensure(exitCode === 0, output)
+      await this.#cluster.administer(command)
     }
   }
 
@@ -105,9 +102,7 @@ class Sequence {
     }
     await this.#perform(step)
     shareSubscriptions(this.#sites)
-    const wasCalm = !['failover', 'restart', 'age', 'fillDisk', 'emptyNameServer'].includes(
-      step.verb,
-    )
+    const wasCalm = !['failover', 'restart', 'age', 'fillDisk'].includes(step.verb)
     for (const { model } of this.#sites) model.advance(loop.wallMs(), wasCalm)
   }
 

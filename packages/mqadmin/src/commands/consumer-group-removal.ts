@@ -22,6 +22,7 @@ import {
 } from '../queries/loss-warning.ts'
 import { leadersOf, routesAtEach } from '../queries/queries.ts'
 import { type Patience, retryCheck } from '../scaling/patience.ts'
+import { SAMPLE_INTERVAL_MS } from '../scaling/progress.ts'
 import { resetOffsetByTime } from './consumer-group-change.ts'
 import { deleteRoutes } from './topic-change.ts'
 
@@ -35,7 +36,7 @@ interface DeleteOptions extends LossOptions {
 /** A leader needs up to 60 s to be sure that the consumers in key order have stopped. */
 const FOR_STOPPED_CONSUMERS: Patience = {
   limitMs: 65_000,
-  pauseMs: 2_000,
+  pauseMs: SAMPLE_INTERVAL_MS,
   mayPass: ({ message }) => message.includes('is in key order, and cannot be deleted'),
 }
 

@@ -65,6 +65,7 @@ export const CASES: readonly CommandCase[] = [
     given: ['updateSubGroup -c C -g Audit', 'cloneGroupOffset -s Billing -d Audit -t Orders'],
     effects: offsetsAre('Audit', (offset) => offset < 0),
     isProcedure: true,
+    mayAskToWait: true,
   },
   {
     line: 'purgeTopic -t Orders --yes',
