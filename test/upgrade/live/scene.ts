@@ -202,8 +202,10 @@ export class Scene {
     killed?.catch(() => this.#command?.end('SIGKILL'))
     const outcomes: Outcome[] = []
     while (outcomes.at(-1)?.code !== 0) {
-      if (outcomes.length === MAX_COMMANDS)
-        throw new Error(`not migrated:\n${outcomes.at(-1)?.output}`)
+      if (outcomes.length === MAX_COMMANDS) {
+        const outputs = outcomes.map(({ output }) => output).join('--- the next run\n')
+        throw new Error(`not migrated (kill in ${this.killedIn ?? 'no phase'}):\n${outputs}`)
+      }
       outcomes.push(await this.migrate(...more))
       // A command may also fail before the phase of the kill.
       if (this.killedIn !== undefined) await killed

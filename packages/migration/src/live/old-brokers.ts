@@ -98,7 +98,7 @@ export class OldBrokers {
   async findMaster(candidates: readonly string[]): Promise<Master> {
     let failure: unknown = new LedgerError(
       'BAD_REQUEST',
-      `the name servers list no master of ${this.#brokerName}`,
+      `the name servers list no master of ${this.#brokerName}: wait until it has registered, or check brokerName and namesrvAddr`,
     )
     for (const candidate of new Set(candidates)) {
       try {

@@ -3,9 +3,10 @@
  * the work and take every decision. The command keeps no state, so repeating it resumes.
  */
 import { setTimeout as wait } from 'node:timers/promises'
-import type { MigrationPlan, MigrationStatus } from '@ringledger/migration'
+import type { MigrationPlan, MigrationRequests, MigrationStatus } from '@ringledger/migration'
 import { type AdminCommand, count, separated } from '../client/command.ts'
 import { AdminError, ExitCode } from '../client/errors.ts'
+import { answered, factOf } from '../client/fact.ts'
 import { show, type TextSink, type View } from '../client/view.ts'
 import { MEBIBYTE, makePlan, planView } from './migrate-plan.ts'
 import { MigratingGroup } from './migrate-replicas.ts'
@@ -90,35 +91,79 @@ async function run(group: MigratingGroup, options: Options, display: Display): P
   const { rate = DEFAULT_MIB_PER_S, wait: waitS = DEFAULT_WAIT_S, headroom } = options
   const known = await group.reachable()
   const current = newest(known)
-  const isSwitching = ['verifying', 'moving', 'switching'].includes(current.phase)
   if (options.abort === true) {
-    if (!isSwitching)
+    if (!isSwitching(current))
       throw new AdminError(`there is no switch to abort: the migration is ${current.phase}`)
     await group.ask(current.address, 'abort', {})
   }
-  if (isSwitching || isSealed(current)) {
+  if (hasBegun(current)) {
     if (options.dryRun === true) return textView(current, `the migration is ${current.phase}`)
     return await follow(group, current.attempt, display, options.abort === true)
   }
   const [bytesPerSecond, waitMs] = [rate * MEBIBYTE, waitS * 1_000]
   const holdLimitMs = options.holdLimit ?? DEFAULT_HOLD_LIMIT_MS
-  const checked = await makePlan(group, { bytesPerSecond, waitMs, holdLimitMs, headroom })
+  // Before the first copy, a missing master is more likely a wrong setting than a restart.
+  const mayWait = options.dryRun !== true && known.some(({ plan }) => plan !== undefined)
+  const checked = await retry(
+    () => makePlan(group, { bytesPerSecond, waitMs, holdLimitMs, headroom }),
+    ({ lacksMaster, problems }) => (mayWait && lacksMaster ? problems[0] : undefined),
+    display,
+  )
   const view = planView(checked)
   if (options.dryRun === true || checked.plan === undefined) return view
   display.show(view)
   const plan = await group.prepare(checked.plan, bytesPerSecond)
-  const leader = await copy(group, plan, display)
   if (options.copyOnly === true) {
+    const leader = await copy(group, plan, display)
+    if (hasBegun(leader)) return await follow(group, leader.attempt, display, false)
     return textView(
       leader,
       'The replicas have the commit log and follow it. Run the command without --copy-only to switch.',
     )
   }
-  const { attempt } = await group.ask(leader.address, 'switch', { waitMs, holdLimitMs })
+  const attempt = await copyAndSwitch(group, plan, { waitMs, holdLimitMs }, display)
   return await follow(group, attempt, display, false)
 }
 
-/** Resolves with the leader, once every replica follows the master closely. */
+/** Repeats `step` while its result has an obstacle, for `PATIENCE_MS`. Returns the last result. */
+async function retry<Result>(
+  step: () => Promise<Result>,
+  obstacleOf: (result: Result) => string | undefined,
+  display: Display,
+): Promise<Result> {
+  for (let deadlineMs: number | undefined; ; await wait(POLL_MS)) {
+    const result = await step()
+    const obstacle = obstacleOf(result)
+    deadlineMs ??= performance.now() + PATIENCE_MS
+    if (obstacle === undefined || performance.now() > deadlineMs) return result
+    display.say('waiting', obstacle)
+  }
+}
+
+/**
+ * Returns the number of the attempt. A restarted master serves the copy before it has registered,
+ * and until then the leader rejects the switch. Without a response the switch may have begun.
+ */
+async function copyAndSwitch(
+  group: MigratingGroup,
+  plan: MigrationPlan,
+  options: MigrationRequests['switch']['argument'],
+  display: Display,
+): Promise<number> {
+  const fact = await retry(
+    async () => {
+      const leader = await copy(group, plan, display)
+      if (hasBegun(leader)) return answered({ attempt: leader.attempt })
+      return await factOf(group.ask(leader.address, 'switch', options))
+    },
+    (one) => (one.kind === 'rejected' ? one.error.message : undefined),
+    display,
+  )
+  if (fact.kind !== 'answered') throw fact.error
+  return fact.value.attempt
+}
+
+/** Resolves with the leader once all replicas follow the master closely, or another run switches. */
 async function copy(
   group: MigratingGroup,
   plan: MigrationPlan,
@@ -130,7 +175,8 @@ async function copy(
     const { all, problem } = await group.poll()
     const lost = all.find(({ mustStartOver }) => mustStartOver)
     if (lost !== undefined) throw startOver(lost)
-    const leader = all.find(({ leads }) => leads)
+    const leader = all.find(isSealed) ?? all.find(({ leads }) => leads)
+    if (leader !== undefined && hasBegun(leader)) return leader
     const isSettled = leader?.phase === 'copying' || leader?.phase === 'reverted'
     if (problem === '' && isSettled && all.every(({ isCaughtUp }) => isCaughtUp)) return leader
     const obstacle = problem || (leader === undefined ? 'the replicas have no leader yet' : '')
@@ -200,6 +246,14 @@ function describe({ phase, remainingMs, relayedClients }: MigrationStatus): stri
   return phase === 'switching' ? 'requests are held' : 'waiting for the leader'
 }
 
+function hasBegun(status: MigrationStatus): boolean {
+  return isSwitching(status) || isSealed(status)
+}
+
+function isSwitching({ phase }: MigrationStatus): boolean {
+  return phase === 'verifying' || phase === 'moving' || phase === 'switching'
+}
+
 function isSealed({ phase }: MigrationStatus): boolean {
   return phase === 'sealed' || phase === 'finished'
 }
@@ -260,6 +314,7 @@ class Display {
   }
 
   show(view: View): void {
+    this.end()
     if (this.#sink !== undefined) show(view, this.#sink, false)
   }
 

@@ -25,6 +25,8 @@ export interface CheckedPlan {
   /** Undefined if there are problems. */
   readonly plan: MigrationPlan | undefined
   readonly source: SourceFacts | undefined
+  /** A replica could not inspect the master. */
+  readonly lacksMaster: boolean
   readonly problems: readonly string[]
   readonly notes: readonly string[]
   readonly copyBytes: number
@@ -50,7 +52,9 @@ export async function makePlan(group: MigratingGroup, options: PlanOptions): Pro
   const tablesMs = Math.min(...found.map((one) => one.source?.tablesMs ?? 0))
   checkHoldLimit(tablesMs, options.holdLimitMs, problems, notes)
   const source = found[0]?.source
-  const common = { brokerName: replicas[0]?.brokerName ?? '', source, problems, notes, waitMs }
+  const lacksMaster = found.some((one) => one.source === undefined)
+  const brokerName = replicas[0]?.brokerName ?? ''
+  const common = { brokerName, source, lacksMaster, problems, notes, waitMs }
   if (source === undefined) return { ...common, plan: undefined, copyBytes: 0, copyMs: 0 }
   const { minPosition, maxPosition, writeBytesPerSecond, fileBytes } = source
   const copied = Math.min(...replicas.map(({ copiedPosition }) => copiedPosition))
