@@ -26,8 +26,6 @@ const HOST = '127.0.0.1'
 const PIECE_BYTES = 32 * 1024
 const KEYS = 8
 const QUEUES = 4
-/** Apache 5 skips its first registration if it is not yet connected to the name server. */
-const REGISTRATION_DELAY_MS = 10_000
 
 export class FakeGroup implements OldGroup {
   readonly master: ApacheFake
@@ -38,7 +36,6 @@ export class FakeGroup implements OldGroup {
   #listener: RemotingListener | undefined
   #ha: Server | undefined
   #registrar = new RemotingClient()
-  #registration: NodeJS.Timeout | undefined
 
   private constructor(master: ApacheFake, nameServer: string) {
     this.master = master
@@ -75,10 +72,15 @@ export class FakeGroup implements OldGroup {
   }
 
   async crashMaster(): Promise<void> {
+    await this.restartUnregistered()
+    await this.#register()
+  }
+
+  /** Apache 5 skips its first registration if it is not yet connected to the name server. */
+  async restartUnregistered(): Promise<void> {
     await this.stop()
     this.master.restart()
     await this.#listen()
-    this.#registration = setTimeout(this.master.onRegister, REGISTRATION_DELAY_MS)
   }
 
   logs(): string {
@@ -86,7 +88,6 @@ export class FakeGroup implements OldGroup {
   }
 
   async stop(): Promise<void> {
-    clearTimeout(this.#registration)
     for (const socket of this.#readers.keys()) socket.destroy()
     for (const connection of this.#listener?.connections ?? []) connection.reset('killed')
     const haClosed = new Promise((resolve) => this.#ha?.close(resolve))

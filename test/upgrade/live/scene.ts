@@ -83,6 +83,7 @@ const ROUTE_WATCH_MS = 500
 /** A popped message whose response was lost returns after a minute. */
 const DRAIN_LIMIT_MS = 180_000
 const MQADMIN = programPath('mqadmin')
+const AWAITS_MASTER = /^waiting .*list no master/
 
 export class Scene {
   readonly cluster: Cluster
@@ -188,6 +189,7 @@ export class Scene {
       (line) => {
         output += `${line}\n`
         say?.(line)
+        if (this.old instanceof FakeGroup && AWAITS_MASTER.test(line)) this.old.master.onRegister()
       },
     )
     this.#command = command
@@ -438,7 +440,7 @@ export class Scene {
       this.killedIn = actual
       this.options.say?.(`kill -9 of the ${victim} in the phase ${actual}`)
       if (victim === 'command') await this.#command?.end('SIGKILL')
-      else if (victim === 'master') await this.old.crashMaster()
+      else if (victim === 'master') await this.#crashMaster(actual)
       else await this.crashReplica(phase === 'sealed' ? await this.#relayInUse(id) : id)
     }
     const { old } = this
@@ -450,6 +452,13 @@ export class Scene {
       await this.whenIn(phase).then(strike).then(done.resolve, done.reject)
     }
     await done.promise
+  }
+
+  /** During the copy, the fake registers again only once the command says that it waits for that. */
+  #crashMaster(phase: MigrationStatus['phase']): Promise<void> {
+    const { old } = this
+    const isLate = old instanceof FakeGroup && phase === 'copying'
+    return isLate ? old.restartUnregistered() : old.crashMaster()
   }
 
   /** After the seal no status says who leads, but the leader held the requests. */
