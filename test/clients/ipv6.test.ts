@@ -36,7 +36,9 @@ test('on IPv6 alone, Java and gRPC clients outlive a failover, and message ids r
     assert.equal((await java.call('view', { topic, messageId: id })).key, key)
   }
 
-  await grpc.outlivesLeader()
+  // docs/design/group-address.md: "With an IPv6 `bindAddress` … connections are refused for some
+  // milliseconds."
+  await grpc.outlivesLeader({ mayBeRefused: true })
 
   const after = await produce(java, { topic, mode: 'sync', count: COUNT })
   await members.got(after)

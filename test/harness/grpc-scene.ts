@@ -91,8 +91,11 @@ export class GrpcScene {
     return driver.deliveries.filter(({ member }) => member === group).map(({ key }) => key)
   }
 
-  /** Sends, receives and acknowledges; the rest is redelivered, though the leader is killed. */
-  async outlivesLeader(): Promise<void> {
+  /**
+   * Sends, receives and acknowledges; the rest is redelivered, though the leader is killed.
+   * With `mayBeRefused`, the sends after the kill are also retried when their connection fails.
+   */
+  async outlivesLeader({ mayBeRefused = false } = {}): Promise<void> {
     const driver = await this.client()
     const from = await this.newGroup()
     await driver.call('send', { topic: from.topic, prefix: 'before', count: 4 })
@@ -102,7 +105,7 @@ export class GrpcScene {
     for (const key of acknowledged) await driver.call('ack', { ...from, key })
     for (const key of left) await driver.call('renew', { ...from, key, invisibleMs: 5_000 })
     await this.cluster().kill(await this.cluster().leader(), 'SIGKILL')
-    await driver.call('send', { topic: from.topic, prefix: 'after', count: 4 })
+    await driver.call('send', { topic: from.topic, prefix: 'after', count: 4, mayBeRefused })
     const rest = [...left, 'after-0', 'after-1', 'after-2', 'after-3']
     const got = await this.receive(driver, from, rest, 60_000)
     assert.deepEqual(

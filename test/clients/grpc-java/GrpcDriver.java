@@ -1,4 +1,5 @@
 import java.io.BufferedReader;
+import java.io.IOException;
 import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -28,6 +29,7 @@ import org.apache.rocketmq.client.apis.message.MessageView;
 import org.apache.rocketmq.client.apis.producer.Producer;
 import org.apache.rocketmq.client.apis.producer.SendReceipt;
 import org.apache.rocketmq.client.java.message.MessageViewImpl;
+import org.apache.rocketmq.shaded.io.grpc.StatusRuntimeException;
 
 /**
  * The Java client that speaks gRPC with RocketMQ's proxy. Reads commands from stdin, `id command
@@ -132,6 +134,7 @@ public final class GrpcDriver {
     // To learn why it fails, a test asks for a single try.
     boolean isOnce = values.containsKey("once");
     Producer producer = isOnce ? producerOf(topic) : again(() -> producerOf(topic));
+    boolean mayBeRefused = Boolean.parseBoolean(values.get("mayBeRefused"));
     int count = Integer.parseInt(values.get("count"));
     for (int i = 0; i < count; i++) {
       String key = values.get("prefix") + "-" + i;
@@ -143,7 +146,7 @@ public final class GrpcDriver {
               .setBody(key.getBytes(StandardCharsets.UTF_8));
       if (values.containsKey("fifo")) builder.setMessageGroup(values.get("fifo"));
       Message message = builder.build();
-      SendReceipt receipt = again(() -> producer.send(message));
+      SendReceipt receipt = again(() -> producer.send(message), mayBeRefused);
       say(
           "{\"event\":\"sent\",\"topic\":\"" + topic + "\",\"key\":\"" + key
               + "\",\"messageId\":\"" + receipt.getMessageId() + "\"}");
@@ -154,8 +157,15 @@ public final class GrpcDriver {
     T run() throws ClientException;
   }
 
-  /** The proxy remembers a leader that is gone for a while, and its clients do not try again. */
   private static <T> T again(Call<T> call) throws ClientException {
+    return again(call, false);
+  }
+
+  /**
+   * The proxy remembers a leader that is gone for a while, and its clients do not try again. A failed
+   * connection is retried only if it `mayBeRefused`.
+   */
+  private static <T> T again(Call<T> call, boolean mayBeRefused) throws ClientException {
     long endMs = System.currentTimeMillis() + LIMIT_MS;
     while (true) {
       try {
@@ -163,8 +173,11 @@ public final class GrpcDriver {
       } catch (ClientException | IllegalStateException error) {
         // A client whose start has failed throws the second.
         if (System.currentTimeMillis() > endMs) throw error;
-        LockSupport.parkNanos(PAUSE_NANOS);
+      } catch (StatusRuntimeException error) {
+        boolean isExpected = mayBeRefused && error.getCause() instanceof IOException;
+        if (!isExpected || System.currentTimeMillis() > endMs) throw error;
       }
+      LockSupport.parkNanos(PAUSE_NANOS);
     }
   }
 
