@@ -27,7 +27,10 @@ const NOTES: ReadonlyMap<number, string> = new Map<number, string>([
     'deletes files on the replica that receives it; maximum offsets are kept',
   ],
   [RequestCode.CLEAN_UNUSED_TOPIC, 'success: there is nothing to clean'],
-  [RequestCode.DELETE_EXPIRED_COMMITLOG, 'on the replica that receives it'],
+  [
+    RequestCode.DELETE_EXPIRED_COMMITLOG,
+    'on the replica that receives it; responds with the `segmentCount` that is left. `dryRun=true` only counts',
+  ],
   [
     RequestCode.GET_EXPIRING_MESSAGES,
     'RingLedger only: the unconsumed messages that a retention period would delete',

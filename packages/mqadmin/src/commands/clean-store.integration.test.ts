@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { type TestContext, test } from 'node:test'
 import { FakeCluster } from '../cluster-fake.ts'
 
 const DELETE_EXPIRED = 329
@@ -25,4 +25,54 @@ test('deleteExpiredCommitLog and cleanExpiredCQ ask one broker, or every node of
   assert.equal(leader.asked(CLEAN_QUEUES).length, 0)
   assert.equal(follower.asked(CLEAN_QUEUES).length, 1)
   assert.equal((await cluster.run('cleanExpiredCQ')).code, 64)
+})
+
+/** A leader without expired segments, and a follower that has as many as `count` returns. */
+async function withExpiredSegments(t: TestContext, count: () => number) {
+  const cluster = await FakeCluster.start()
+  t.after(() => cluster.close())
+  const replica = (id: number, left: () => number) =>
+    cluster.addBroker(
+      'b',
+      id,
+      [],
+      [[DELETE_EXPIRED, () => ({ code: 0, ext: { segmentCount: String(left()) } })]],
+    )
+  const leader = await replica(0, () => 0)
+  const follower = await replica(2, count)
+  return { leader, follower, run: () => cluster.run('deleteExpiredCommitLog', '-c', 'RaftCluster') }
+}
+
+test('deleteExpiredCommitLog waits until the expired segments are deleted', async (t) => {
+  let count = 2
+  const { leader, follower, run } = await withExpiredSegments(t, () => count--)
+  const { code, out, err } = await run()
+  assert.deepEqual([code, err], [0, `waiting: ${follower.address} still has 1 expired segment\n`])
+  assert.match(out, /^success: /)
+  assert.deepEqual(leader.asked(DELETE_EXPIRED), [{}])
+  assert.deepEqual(follower.asked(DELETE_EXPIRED), [{}, { dryRun: 'true' }, { dryRun: 'true' }])
+})
+
+test('deleteExpiredCommitLog fails if a replica stops before it has deleted them', async (t) => {
+  let requestCount = 0
+  const { follower, run } = await withExpiredSegments(t, () => {
+    if (++requestCount === 2) setImmediate(() => void follower.close())
+    return 3
+  })
+  const { code, err } = await run()
+  assert.equal(code, 1)
+  assert.match(err, /the change is incomplete/)
+  assert.ok(err.includes(`left: ${follower.address}`), err)
+})
+
+test('deleteExpiredCommitLog warns of the segments that outlast its wait', async (t) => {
+  let nowMs = performance.now()
+  t.mock.method(performance, 'now', () => nowMs)
+  const { follower, run } = await withExpiredSegments(t, () => {
+    nowMs += 15_000
+    return 3
+  })
+  const { code, err } = await run()
+  assert.equal(code, 0)
+  assert.ok(err.includes(`warning: ${follower.address} still has 3 expired segments; run`), err)
 })

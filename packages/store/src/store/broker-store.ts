@@ -393,9 +393,13 @@ export class BrokerStore {
    */
   get deletableTo(): number {
     const kept = Math.min(this.neededFromPosition, this.timers.oldestPosition)
-    const needed = Math.min(kept, this.oldestDelayedPosition)
-    const { snapshotPosition, history } = this.state
-    return this.#isPlain ? needed : Math.min(needed, snapshotPosition, history.packedTo)
+    const needed = Math.min(kept, this.oldestDelayedPosition, this.keptForSnapshotFrom)
+    return this.#isPlain ? needed : Math.min(needed, this.state.history.packedTo)
+  }
+
+  /** The position of the newest snapshot, which stays until the next. A plain log has none. */
+  get keptForSnapshotFrom(): number {
+    return this.#isPlain ? Number.POSITIVE_INFINITY : this.state.snapshotPosition
   }
 
   /** The position of the oldest pending message with a delay level; Infinity if there is none. */

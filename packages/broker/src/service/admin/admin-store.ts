@@ -80,10 +80,13 @@ const handleCleanQueues: Handler<'retention'> = (_request, { retention }) => {
   return SUCCESS
 }
 
-/** Deletes expired files at any hour, in up to 20 rounds, as RocketMQ does. */
-const handleDeleteExpiredLog: Handler<'retention'> = (_request, { retention }) => {
-  retention.deleteExpiredNow()
-  return SUCCESS
+/**
+ * Deletes expired files at any hour, in up to 20 rounds, as RocketMQ does. A tool follows the
+ * progress with `dryRun`.
+ */
+const handleDeleteExpiredLog: Handler<'retention'> = ({ ext }, { retention }) => {
+  if (ext.dryRun !== 'true') retention.deleteExpiredNow()
+  return { code: ResponseCode.SUCCESS, ext: { segmentCount: String(retention.countExpired()) } }
 }
 
 const handleHaStatus: Handler<'role'> = ({ code }, { role }) => {

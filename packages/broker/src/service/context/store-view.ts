@@ -85,6 +85,8 @@ export interface StoreView {
   logFirstPosition: number
   /** The log may be deleted below this position. */
   readonly deletableTo: number
+  /** `deletableTo` does not exceed this position until the log grows. */
+  readonly keptForSnapshotFrom: number
   /** The position of the oldest pending message with a delay level; Infinity if there is none. */
   readonly oldestDelayedPosition: number
   /** The highest delay level that has a queue, whether or not it is still configured. */

@@ -106,6 +106,20 @@ test('an administrator can delete expired segments at any hour, and nothing else
   assert.deepEqual(deleted(broker).slice(0, 3), OLDEST)
 })
 
+test('a dry run counts the expired segments that are left, and deletes none', (t) => {
+  const broker = started(t, { fileReservedTime: 2 })
+  const count = (ext = {}) =>
+    Number(broker.request({ code: RequestCode.DELETE_EXPIRED_COMMITLOG, ext })?.ext.segmentCount)
+  assert.equal(count({ dryRun: 'true' }), 0)
+  broker.advance(HOUR_MS * 3)
+  const expiredCount = count({ dryRun: 'true' })
+  assert.ok(expiredCount >= OLDEST.length)
+  assert.deepEqual(deleted(broker), [])
+  assert.equal(count(), expiredCount)
+  assert.equal(deleted(broker).length, expiredCount)
+  assert.equal(count({ dryRun: 'true' }), 0, 'the segments of the newest snapshot do not count')
+})
+
 test('above diskMaxUsedSpaceRatio expired segments are deleted at any hour', (t) => {
   const broker = started(t, { fileReservedTime: 2 })
   broker.usedRatios = { log: 0.76, rest: 0.1 }

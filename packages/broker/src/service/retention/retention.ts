@@ -87,6 +87,16 @@ export class Retention implements BrokerService {
     this.#nextRoundMs = this.#dependencies.clock.monotonicMs()
   }
 
+  /** The expired segments that are still on the disk, without those that the snapshot keeps. */
+  countExpired(): number {
+    const { keptForSnapshotFrom } = this.#dependencies.store
+    const { complete, expiredMs } = this.#ages()
+    const firstKept = complete.findIndex(
+      ({ endPosition, modifiedMs }) => modifiedMs > expiredMs || endPosition > keptForSnapshotFrom,
+    )
+    return firstKept < 0 ? complete.length : firstKept
+  }
+
   /** Deletes the segments below a position up to which the leader has found the log consumed. */
   deleteConsumedNow(position: number): void {
     this.#consumed = { position, rounds: MANUAL_ROUNDS }
@@ -219,14 +229,21 @@ export class Retention implements BrokerService {
     this.#isHeldByPop = this.#ends.length < ends.length
   }
 
+  /** The segments that are no longer written. Those modified by `expiredMs` have expired. */
+  #ages(): { complete: LogSegment[]; expiredMs: number } {
+    const { settings, segments, clock } = this.#dependencies
+    const wallMs = clock.wallMs()
+    const complete = withPastTimes(segments.list(), wallMs).slice(0, -1)
+    return { complete, expiredMs: wallMs - settings.fileReservedTime * HOUR_MS }
+  }
+
   /** The end positions of the oldest segments that are due by age, disk usage or request. */
   #dueEnds(isUrgent: boolean, deletesExpired: boolean): number[] {
-    const { settings, store, segments, clock } = this.#dependencies
-    const wallMs = clock.wallMs()
-    const expiredMs = wallMs - settings.fileReservedTime * HOUR_MS
+    const { settings, store, segments } = this.#dependencies
+    const { complete, expiredMs } = this.#ages()
     const atOnce = isUrgent && settings.cleanFileForciblyEnable
     const ends: number[] = []
-    for (const { endPosition, modifiedMs } of withPastTimes(segments.list(), wallMs).slice(0, -1)) {
+    for (const { endPosition, modifiedMs } of complete) {
       if (endPosition <= store.logFirstPosition) {
         // An earlier request to delete it is still pending, or was rejected.
         segments.removeBelow(endPosition)
