@@ -69,7 +69,7 @@ test('deleteExpiredCommitLog warns of the segments that outlast its wait', async
   let nowMs = performance.now()
   t.mock.method(performance, 'now', () => nowMs)
   const { follower, run } = await withExpiredSegments(t, () => {
-    nowMs += 15_000
+    nowMs += 20_000
     return 3
   })
   const { code, err } = await run()

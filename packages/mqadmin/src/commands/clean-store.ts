@@ -17,7 +17,7 @@ import {
   type LossOptions,
 } from '../queries/loss-warning.ts'
 import { clusterBrokers } from '../queries/queries.ts'
-import { PATIENCE_MS, retryCheck } from '../scaling/patience.ts'
+import { retryCheck } from '../scaling/patience.ts'
 import { replicasToChange } from './missing-broker-groups.ts'
 
 interface Options extends LossOptions {
@@ -25,6 +25,8 @@ interface Options extends LossOptions {
   readonly clusterName?: string
 }
 
+/** Rounds of retention are 10 s apart by default, and segments with a history take three. */
+const DELETION_LIMIT_MS = 35_000
 const POLL_MS = 500
 
 class SegmentsLeftError extends AdminError {}
@@ -68,7 +70,7 @@ function command(name: string, summary: string, code: number): AdminCommand<Opti
         if (reason !== undefined) throw new AdminError(reason)
         if (segmentsLeft(await admin.invokeBroker(address, { code })) > 0) deleting.add(address)
       })
-      const deadlineMs = performance.now() + PATIENCE_MS
+      const deadlineMs = performance.now() + DELETION_LIMIT_MS
       await changeEach(addresses, async (address) => {
         if (deleting.has(address)) await awaitDeletion(admin, address, deadlineMs, progress)
       })
