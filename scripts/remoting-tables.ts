@@ -29,7 +29,7 @@ const NOTES: ReadonlyMap<number, string> = new Map<number, string>([
   [RequestCode.CLEAN_UNUSED_TOPIC, 'success: there is nothing to clean'],
   [
     RequestCode.DELETE_EXPIRED_COMMITLOG,
-    'on the replica that receives it; responds with the `segmentCount` that is left. `dryRun=true` only counts',
+    'on the replica that receives it; with `dryRun=true`, only returns the `segmentCount` that was left after the previous request, or -1',
   ],
   [
     RequestCode.GET_EXPIRING_MESSAGES,

@@ -44,8 +44,8 @@ async function withExpiredSegments(t: TestContext, count: () => number) {
 }
 
 test('deleteExpiredCommitLog waits until the expired segments are deleted', async (t) => {
-  let count = 2
-  const { leader, follower, run } = await withExpiredSegments(t, () => count--)
+  const counts = [-1, 1, 0]
+  const { leader, follower, run } = await withExpiredSegments(t, () => counts.shift()!)
   const { code, out, err } = await run()
   assert.deepEqual([code, err], [0, `waiting: ${follower.address} still has 1 expired segment\n`])
   assert.match(out, /^success: /)

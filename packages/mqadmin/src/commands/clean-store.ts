@@ -68,7 +68,7 @@ function command(name: string, summary: string, code: number): AdminCommand<Opti
       await changeEach([...addresses, ...unregistered.keys()], async (address) => {
         const reason = unregistered.get(address)
         if (reason !== undefined) throw new AdminError(reason)
-        if (segmentsLeft(await admin.invokeBroker(address, { code })) > 0) deleting.add(address)
+        if (segmentsLeft(await admin.invokeBroker(address, { code })) !== 0) deleting.add(address)
       })
       const deadlineMs = performance.now() + DELETION_LIMIT_MS
       await changeEach(addresses, async (address) => {
@@ -82,7 +82,7 @@ function command(name: string, summary: string, code: number): AdminCommand<Opti
   }
 }
 
-/** Apache's brokers and those of earlier releases report none, so nothing waits for them. */
+/** -1: not counted yet. Apache's brokers and earlier releases report none, so nothing waits. */
 function segmentsLeft({ ext }: RemotingCommand): number {
   return Number(ext.segmentCount ?? 0)
 }
@@ -101,6 +101,7 @@ async function awaitDeletion(
     const request = { code: RequestCode.DELETE_EXPIRED_COMMITLOG, ext: { dryRun: 'true' } }
     const count = segmentsLeft(await admin.invokeBroker(address, request))
     if (count === 0) return
+    if (count < 0) throw new SegmentsLeftError(`${address} has not counted its expired segments`)
     const segments = amount(count, 'expired segment', 'expired segments')
     throw new SegmentsLeftError(`${address} still has ${segments}`)
   }

@@ -393,8 +393,9 @@ export class BrokerStore {
    */
   get deletableTo(): number {
     const kept = Math.min(this.neededFromPosition, this.timers.oldestPosition)
-    const needed = Math.min(kept, this.oldestDelayedPosition, this.keptForSnapshotFrom)
-    return this.#isPlain ? needed : Math.min(needed, this.state.history.packedTo)
+    const needed = Math.min(kept, this.oldestDelayedPosition)
+    const { history } = this.state
+    return this.#isPlain ? needed : Math.min(needed, this.keptForSnapshotFrom, history.packedTo)
   }
 
   /** The position of the newest snapshot, which stays until the next. A plain log has none. */

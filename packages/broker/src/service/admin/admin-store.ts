@@ -86,7 +86,8 @@ const handleCleanQueues: Handler<'retention'> = (_request, { retention }) => {
  */
 const handleDeleteExpiredLog: Handler<'retention'> = ({ ext }, { retention }) => {
   if (ext.dryRun !== 'true') retention.deleteExpiredNow()
-  return { code: ResponseCode.SUCCESS, ext: { segmentCount: String(retention.countExpired()) } }
+  const segmentCount = String(retention.pollExpiredCount())
+  return { code: ResponseCode.SUCCESS, ext: { segmentCount } }
 }
 
 const handleHaStatus: Handler<'role'> = ({ code }, { role }) => {

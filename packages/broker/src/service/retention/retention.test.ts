@@ -108,16 +108,22 @@ test('an administrator can delete expired segments at any hour, and nothing else
 
 test('a dry run counts the expired segments that are left, and deletes none', (t) => {
   const broker = started(t, { fileReservedTime: 2 })
-  const count = (ext = {}) =>
+  const ask = (ext = {}) =>
     Number(broker.request({ code: RequestCode.DELETE_EXPIRED_COMMITLOG, ext })?.ext.segmentCount)
-  assert.equal(count({ dryRun: 'true' }), 0)
+  const count = (): number => {
+    ask({ dryRun: 'true' })
+    broker.advance(1)
+    return ask({ dryRun: 'true' })
+  }
+  assert.equal(ask({ dryRun: 'true' }), -1)
+  assert.equal(count(), 0)
   broker.advance(HOUR_MS * 3)
-  const expiredCount = count({ dryRun: 'true' })
+  const expiredCount = count()
   assert.ok(expiredCount >= OLDEST.length)
   assert.deepEqual(deleted(broker), [])
-  assert.equal(count(), expiredCount)
+  assert.equal(ask(), -1, 'an earlier count is outdated')
   assert.equal(deleted(broker).length, expiredCount)
-  assert.equal(count({ dryRun: 'true' }), 0, 'the segments of the newest snapshot do not count')
+  assert.equal(count(), 0, 'the segments of the newest snapshot do not count')
 })
 
 test('above diskMaxUsedSpaceRatio expired segments are deleted at any hour', (t) => {

@@ -20,6 +20,7 @@ import { QueueCleaner } from './queue-cleaner.ts'
 const MANUAL_ROUNDS = 20
 /** The first round waits for this many intervals: a minute by default. */
 const INTERVALS_BEFORE_FIRST = 6
+const NOT_COUNTED = -1
 const HOUR_MS = 60 * 60 * 1000
 
 export interface RetentionDependencies {
@@ -54,6 +55,8 @@ export class Retention implements BrokerService {
   readonly #cleaner: QueueCleaner
   #nextRoundMs: number
   #manualRounds = 0
+  #expiredCount = NOT_COUNTED
+  #isCountWanted = false
   /** An administrator's request to delete the log below a position, expired or not. */
   #consumed = { position: 0, rounds: 0 }
   /** End positions of the segments that this round deletes. */
@@ -77,6 +80,7 @@ export class Retention implements BrokerService {
   }
 
   get nextMs(): number {
+    if (this.#isCountWanted) return 0
     if (this.#ends.length > 0) return this.#nextEndMs
     return Math.min(this.#nextRoundMs, this.#cleaner.nextMs)
   }
@@ -84,17 +88,17 @@ export class Retention implements BrokerService {
   /** Deletes expired segments from the next duty on, at any hour. */
   deleteExpiredNow(): void {
     this.#manualRounds = MANUAL_ROUNDS
+    this.#expiredCount = NOT_COUNTED
     this.#nextRoundMs = this.#dependencies.clock.monotonicMs()
   }
 
-  /** The expired segments that are still on the disk, without those that the snapshot keeps. */
-  countExpired(): number {
-    const { keptForSnapshotFrom } = this.#dependencies.store
-    const { complete, expiredMs } = this.#ages()
-    const firstKept = complete.findIndex(
-      ({ endPosition, modifiedMs }) => modifiedMs > expiredMs || endPosition > keptForSnapshotFrom,
-    )
-    return firstKept < 0 ? complete.length : firstKept
+  /**
+   * The number of expired segments that were left after the previous call; -1 if a deletion was
+   * requested since. The next duty counts again, because a request must not wait for the disk.
+   */
+  pollExpiredCount(): number {
+    this.#isCountWanted = true
+    return this.#expiredCount
   }
 
   /** Deletes the segments below a position up to which the leader has found the log consumed. */
@@ -153,6 +157,11 @@ export class Retention implements BrokerService {
   }
 
   #work(nowMs: number): boolean {
+    if (this.#isCountWanted) {
+      this.#isCountWanted = false
+      this.#expiredCount = this.#countExpired()
+      return true
+    }
     if (this.#ends.length > 0) return this.#deleteNext(nowMs)
     if (nowMs < this.#nextRoundMs) return this.#cleaner.duty(nowMs)
     this.#nextRoundMs = nowMs + this.#dependencies.settings.cleanResourceInterval
@@ -227,6 +236,16 @@ export class Retention implements BrokerService {
     const popPosition = ends.length === 0 ? 0 : this.#dependencies.openPopPosition()
     this.#ends = ends.filter((end) => end <= popPosition)
     this.#isHeldByPop = this.#ends.length < ends.length
+  }
+
+  /** The expired segments that are still on the disk, without those that the snapshot keeps. */
+  #countExpired(): number {
+    const { keptForSnapshotFrom } = this.#dependencies.store
+    const { complete, expiredMs } = this.#ages()
+    const firstKept = complete.findIndex(
+      ({ endPosition, modifiedMs }) => modifiedMs > expiredMs || endPosition > keptForSnapshotFrom,
+    )
+    return firstKept < 0 ? complete.length : firstKept
   }
 
   /** The segments that are no longer written. Those modified by `expiredMs` have expired. */
