@@ -1,5 +1,5 @@
 /** Finds the files of a plain commit log: each is named by the position of its first byte. */
-import { existsSync, readdirSync, statSync } from 'node:fs'
+import { existsSync, lstatSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { offsetOfFileName } from '@ringledger/protocol'
 import type { PlainLogFile } from '../plain-log.ts'
@@ -14,11 +14,22 @@ export function plainLogFiles(directories: string): PlainLogFile[] {
     if (!existsSync(directory)) continue
     for (const name of readdirSync(directory)) {
       const position = offsetOfFileName(name)
+      if (position === undefined) continue
       const path = join(directory, name)
-      if (position !== undefined) files.push({ path, position, sizeBytes: statSync(path).size })
+      const sizeBytes = sizeOf(path)
+      if (sizeBytes !== undefined) files.push({ path, position, sizeBytes })
     }
   }
   return files.sort((left, right) => left.position - right.position)
+}
+
+/**
+ * Undefined if another thread has deleted the file since the listing, as retention does.
+ * @throws Error for a link to a missing file, whose messages may be on a disk that is not mounted
+ */
+function sizeOf(path: string): number | undefined {
+  const entry = lstatSync(path, { throwIfNoEntry: false })
+  return entry?.isSymbolicLink() ? statSync(path).size : entry?.size
 }
 
 /** The directory for a file of this name: the one that contains it, or else the first. */
