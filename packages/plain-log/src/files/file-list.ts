@@ -28,8 +28,12 @@ export function plainLogFiles(directories: string): PlainLogFile[] {
  * @throws Error for a link to a missing file, whose messages may be on a disk that is not mounted
  */
 function sizeOf(path: string): number | undefined {
-  const entry = lstatSync(path, { throwIfNoEntry: false })
-  return entry?.isSymbolicLink() ? statSync(path).size : entry?.size
+  try {
+    return statSync(path).size
+  } catch (error) {
+    if (lstatSync(path, { throwIfNoEntry: false }) !== undefined) throw error
+    return undefined
+  }
 }
 
 /** The directory for a file of this name: the one that contains it, or else the first. */
