@@ -141,6 +141,13 @@ export class EventLoop {
     this.current = before
   }
 
+  /** Ends a stall of `thread` after at most `leftMs`. */
+  shortenStall(thread: Thread, leftMs: number): void {
+    if (thread.stalledUntilMs <= this.nowMs + leftMs) return
+    thread.stalledUntilMs = this.nowMs + leftMs
+    this.#resumeLater(thread)
+  }
+
   fail(error: unknown): void {
     this.#failure ??= { error }
   }

@@ -60,6 +60,8 @@ export const FAULTS: Readonly<Record<string, (drill: Drill) => Fault>> = {
     node.slowSyncs = { syncMs, untilMs: FOREVER_MS, includesStore: cluster.random() < 0.5 }
     return () => {
       node.slowSyncs = undefined
+      // A thread is charged for all syncs of its step, but only the pending one is still slow.
+      for (const thread of node.process?.allThreads ?? []) cluster.loop.shortenStall(thread, syncMs)
     }
   }),
   'a full disk': onReplicas(0.5, (_, { disk }) => {

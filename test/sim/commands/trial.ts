@@ -176,11 +176,6 @@ export class Trial {
     this.#fault?.end()
     await cluster.loop.pass(this.#fault || this.#case.isProcedure ? NOTICED_MS : 200)
     if (this.#fault === undefined) return
-    // A thread is stalled for all slow syncs of its step at once, so the fault lasts until then.
-    const stalls = cluster.brokers
-      .flatMap(({ nodes }) => nodes.flatMap(({ process }) => process?.allThreads ?? []))
-      .map(({ stalledUntilMs }) => stalledUntilMs - cluster.loop.nowMs)
-    if (Math.max(...stalls) > 0) await cluster.loop.pass(Math.max(...stalls))
     // It does not end early where the command has left a broker group incomplete.
     const endMs = cluster.loop.nowMs + RECOVERY_MS
     while (cluster.loop.nowMs < endMs && !(await this.#hasRecovered())) await cluster.loop.pass(500)
@@ -196,6 +191,8 @@ export class Trial {
     for (const { name, nodes, address } of cluster.brokers) {
       const running = nodes.filter(({ process }) => process)
       if (running.length === 0) continue
+      const threads = running.flatMap(({ process }) => process?.allThreads ?? [])
+      if (threads.some(({ stalledUntilMs }) => stalledUntilMs > cluster.loop.nowMs)) return false
       const view = await read(address, RequestCode.GET_MEMBERS)
       if (!view?.leads || view.members.some((one) => one.degraded || one.diskLevel)) return false
       const members = running.filter((node) => view.members.some(({ id }) => id === node.name))
