@@ -47,13 +47,15 @@ export class LegacyLogCopy {
   async state(digestAt: readonly number[]): Promise<CopyState> {
     const report = await this.#withDigests(digestAt)
     const there = plainLogFiles(this.#paths.commitLog)
-    const names = new Map(there.map((file) => [file.position, file.path]))
-    const files = report.files.filter(({ offset }) => names.has(offset))
+    const paths = new Map(there.map((file) => [file.position, file.path]))
     const modifiedMs: Record<string, number> = {}
-    for (const { name, offset } of files) {
-      modifiedMs[name] = Math.round(statSync(names.get(offset) as string).mtimeMs)
+    // Retention may have deleted files since the report, and since the listing.
+    for (const { name, offset } of report.files) {
+      const path = paths.get(offset)
+      const stats = path === undefined ? undefined : statSync(path, { throwIfNoEntry: false })
+      if (stats !== undefined) modifiedMs[name] = Math.round(stats.mtimeMs)
     }
-    // Retention may have deleted files since.
+    const files = report.files.filter(({ name }) => name in modifiedMs)
     const firstOffset = files[0]?.offset ?? report.endOffset
     return { formed: this.formed, report: { ...report, files, firstOffset }, modifiedMs }
   }

@@ -29,6 +29,24 @@ test('a file that retention deletes during the listing is left out', (t) => {
   }
 })
 
+test('a link that retention deletes during the listing is left out', (t) => {
+  const directory = logDirectory(t)
+  fs.symlinkSync(join(directory, SECOND), join(directory, FIRST))
+  const { statSync } = fs
+  const stat = t.mock.method(fs, 'statSync', (path) => {
+    fs.rmSync(join(directory, FIRST), { force: true })
+    return statSync(path)
+  })
+  syncBuiltinESMExports()
+  try {
+    const positions = plainLogFiles(directory).map(({ position }) => position)
+    assert.deepEqual(positions, [4])
+  } finally {
+    stat.mock.restore()
+    syncBuiltinESMExports()
+  }
+})
+
 test('a link counts with the size of its file, and fails if that is missing', (t) => {
   const directory = logDirectory(t)
   const target = join(directory, 'elsewhere')
