@@ -41,7 +41,7 @@ const NOTES: ReadonlyMap<number, string> = new Map<number, string>([
   ],
   [
     RequestCode.DELETE_CONSUMED_COMMITLOG,
-    'RingLedger only: deletes the segments below that position, on the replica that receives it',
+    'RingLedger only: deletes the segments below that position, on the replica that receives it; `segmentCount` and `dryRun` as in 329',
   ],
   [RequestCode.QUERY_TOPIC_CONSUME_BY_WHO, 'without `topic`: the consumer groups of every topic'],
   [RequestCode.GET_CONSUMER_RUNNING_INFO, 'forwarded to the client'],

@@ -249,6 +249,9 @@ export class Workload {
     const oldest = await eventually(findOldest, { what: 'the first files' })
     const everywhere = (request: RequestInit) =>
       Promise.all(ids.map((id) => ask(this.#cluster.addressOf(id), request)))
+    await this.#ask({ code: RequestCode.GET_CONSUMED_POSITION })
+    const ext = { brokerName: this.#cluster.name, position: '0' }
+    await everywhere({ code: RequestCode.DELETE_CONSUMED_COMMITLOG, ext })
     const body = Buffer.from('fileReservedTime=0')
     await everywhere({ code: RequestCode.UPDATE_BROKER_CONFIG, body })
     await until('the deletion of old files', async () => {

@@ -55,8 +55,6 @@ export interface CommandCase {
   readonly closes?: string
   /** Its effect is only in memory, so a server that stops during the command may lose it. */
   readonly isVolatile?: boolean
-  /** Replicas respond first and work afterwards, so one that stops in between leaves its part. */
-  readonly isDeferred?: boolean
   /** A new leader may reject its repetition, and say how long to wait. */
   readonly mayAskToWait?: boolean
   /** Whether the consumer runs while the command does. */

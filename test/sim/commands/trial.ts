@@ -72,9 +72,7 @@ export class Trial {
     await this.#endFault()
     const left = await this.#left()
     const mayBeLost = this.#case.isVolatile && isMidway && faultName.includes('stopped')
-    const forgetful = this.#case.isDeferred && isMidway ? this.#fault?.stopped : undefined
-    const owed = left.filter(({ names }) => !mayBeLost && names[0] !== forgetful)
-    this.#judge(exit, owed, partCount)
+    this.#judge(exit, mayBeLost ? [] : left, partCount)
     await this.#repeat(left.length === 0)
     for (const consumer of drill.consumers) await drill.audit(consumer)
     return exit.outcome

@@ -36,7 +36,7 @@ import { scannedPull } from '../shared/pull-header-fake.ts'
 import { BrokerAgent } from './broker-agent.ts'
 import type { StoreWithHistory } from './context/context.ts'
 import { FakeCorePort, type SentFrame } from './port/core-port-fake.ts'
-import type { LogSegment } from './retention/log-segments.ts'
+import type { LogSegment, LogSegments } from './retention/log-segments.ts'
 
 const MAX_DUTIES = 10_000
 const LOG_FILE = { path: 'log', position: 0, sizeBytes: 2 ** 40 }
@@ -152,10 +152,7 @@ export class TestBroker {
       port: this.port,
       store,
       processId: 4711,
-      segments: {
-        list: () => this.#segmentsLeft(),
-        removeBelow: (position) => this.port.trim(position),
-      },
+      segments: this.#logSegments(),
       usedRatios: () => this.usedRatios,
       everyMemberReadsUsers: () => this.everyMemberReadsUsers,
       everyMemberKeepsHistory: () => this.everyMemberKeepsHistory,
@@ -215,9 +212,16 @@ export class TestBroker {
     this.port.arena.oldest = this.port.arena.committed
   }
 
-  #segmentsLeft(): LogSegment[] {
-    const first = Math.max(0, ...this.port.trims)
-    return this.segments.filter(({ endPosition }) => endPosition > first)
+  #logSegments(): LogSegments {
+    return {
+      list: () => {
+        const first = Math.max(0, ...this.port.trims)
+        return this.segments.filter(({ endPosition }) => endPosition > first)
+      },
+      endAtOrBelow: (position) =>
+        this.segments.findLast(({ endPosition }) => endPosition <= position)?.endPosition ?? 0,
+      removeBelow: (position) => this.port.trim(position),
+    }
   }
 
   /** A file of the store, by its path there. */

@@ -19,6 +19,7 @@ import { Leaders, NoLeaderError, UnsupportedError } from '../queries/at-leader.t
 import { type LossOptions, lossWarnings } from '../queries/loss-warning.ts'
 import { type Broker, clusterBrokers, onlyBrokerGroup } from '../queries/queries.ts'
 import { replicasToChange } from './missing-broker-groups.ts'
+import { SegmentDeletions } from './segment-deletions.ts'
 
 interface Options extends LossOptions {
   readonly brokerName?: string
@@ -71,7 +72,11 @@ export const deleteConsumedCommitLog: AdminCommand<Options> = {
         ? await clusterBrokers(admin, clusterName)
         : [await onlyBrokerGroup(admin, options)]
     const outcomes: Outcome[] = []
-    for (const broker of brokers) outcomes.push(await free(admin, broker, options, progress))
+    const deletions = new SegmentDeletions(admin, 'consumed', progress)
+    for (const broker of brokers) {
+      outcomes.push(await free(admin, broker, options, deletions, progress))
+    }
+    for (const outcome of outcomes) if (outcome.changed) await awaitReplicas(outcome, deletions)
     return {
       json: outcomes,
       sections: [{ kind: 'text', text: outcomes.flatMap(linesOf).join('\n') }],
@@ -87,6 +92,7 @@ async function free(
   admin: Admin,
   broker: Broker,
   { ignoreTopics = [], dryRun, yes }: Options,
+  deletions: SegmentDeletions,
   progress: TextSink | undefined,
 ): Promise<Outcome> {
   const { name } = broker
@@ -131,10 +137,24 @@ async function free(
   const { addresses, unregistered } = await replicasToChange(admin, [broker])
   for (const reason of unregistered.values()) outcome.failures.push(`not included: ${reason}`)
   for (const address of addresses) {
-    const response = await admin.invokeBroker(address, request).catch(onError)
+    const response = await deletions.start(address, request).catch(onError)
     if (response !== undefined) outcome.consumedBytes[address] = Number(response.ext.sizeBytes)
   }
   return outcome
+}
+
+async function awaitReplicas(
+  { consumedBytes, failures }: Outcome,
+  deletions: SegmentDeletions,
+): Promise<void> {
+  for (const address of Object.keys(consumedBytes)) {
+    await deletions.wait(address).catch((error: unknown) => {
+      if (!(error instanceof AdminError)) throw error
+      // A replica that has stopped is no longer deleting.
+      Reflect.deleteProperty(consumedBytes, address)
+      failures.push(`not included: ${error.message}; it may have deleted a part`)
+    })
+  }
 }
 
 function linesOf({ broker, changed, holder, consumedBytes, failures }: Outcome): string[] {

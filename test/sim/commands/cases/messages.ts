@@ -142,8 +142,6 @@ export const CASES: readonly CommandCase[] = [
     line: 'deleteConsumedCommitLog -c C',
     prepare: fillSegments,
     ...FREES_SEGMENTS,
-    // docs/design/retention.md: "A replica that is down keeps its segments."
-    isDeferred: true,
   },
   {
     line: 'deleteExpiredCommitLog -c C',

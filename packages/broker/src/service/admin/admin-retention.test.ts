@@ -88,6 +88,20 @@ test('the log is consumed up to the oldest message that is waiting or in flight'
   assert.deepEqual(ask(Code.GET_CONSUMED_POSITION).holder, { topic: 'T', group: 'Slow' })
 })
 
+test('a dry run counts the consumed segments that are left', (t) => {
+  const { broker, deleteBelow, firstPositionLater } = withBacklog(t)
+  const { brokerName } = broker.agent.context.settings
+  const ext = { brokerName, position: `${SEGMENT_BYTES}`, dryRun: 'true' }
+  const poll = () => broker.request({ code: Code.DELETE_CONSUMED_COMMITLOG, ext }).ext.segmentCount
+  assert.equal(poll(), '-1')
+  assert.equal(firstPositionLater(), 0)
+  assert.equal(poll(), '1')
+  deleteBelow(SEGMENT_BYTES)
+  assert.equal(firstPositionLater(), SEGMENT_BYTES)
+  poll()
+  assert.equal(poll(), '0')
+})
+
 test('a topic that nobody reads holds the log back, or is counted if it is ignored', (t) => {
   const { broker, ask } = withBacklog(t)
   const held = ask(Code.GET_CONSUMED_POSITION)

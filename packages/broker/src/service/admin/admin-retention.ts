@@ -162,7 +162,8 @@ const handleDeleteConsumed: Handler<
     offsets.flushWithPositions(clock.monotonicMs())
   }
   if (deletes) retention.deleteConsumedNow(position)
-  return { code: ResponseCode.SUCCESS, ext: { sizeBytes: String(sizeBytes) } }
+  const segmentCount = String(retention.pollCountBelow(position))
+  return { code: ResponseCode.SUCCESS, ext: { sizeBytes: String(sizeBytes), segmentCount } }
 }
 
 export const ADMIN_RETENTION_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map<

@@ -6,7 +6,7 @@
 
 import { join } from 'node:path'
 import type { Disk } from '@ringledger/io/readers'
-import type { PlainLog } from '@ringledger/plain-log'
+import { fileEnd, type PlainLog } from '@ringledger/plain-log'
 import { offsetOfFileName } from '@ringledger/protocol'
 
 export interface LogSegment {
@@ -19,6 +19,8 @@ export interface LogSegment {
 export interface LogSegments {
   /** Oldest first; the last one is being written. */
   list(): LogSegment[]
+  /** The last end of a segment at or below `position`, or 0. It needs no listing of files. */
+  endAtOrBelow(position: number): number
   /** Deletes the segments that end at or below `position`, perhaps with a delay. */
   removeBelow(position: number): void
 }
@@ -47,6 +49,10 @@ export class PlainLogSegments implements LogSegments {
     return segmentsOf(this.#disk, this.#plain)
   }
 
+  endAtOrBelow(position: number): number {
+    return fileEndAtOrBelow(this.#plain, position)
+  }
+
   removeBelow(position: number): void {
     this.#plain.removeBelow(position, this.#removeFile)
   }
@@ -73,6 +79,13 @@ export class LogFileSegments implements LogSegments {
     return [...(plain === undefined ? [] : segmentsOf(disk, plain)), ...this.#dataSegments()]
   }
 
+  endAtOrBelow(position: number): number {
+    const { plain, segmentBytes } = this.#dependencies
+    return plain !== undefined && position < plain.raftFirstPosition
+      ? fileEndAtOrBelow(plain, position)
+      : position - (position % segmentBytes)
+  }
+
   removeBelow(position: number): void {
     const { plain, remover } = this.#dependencies
     plain?.removeBelow(position, remover.removeFile)
@@ -90,6 +103,10 @@ export class LogFileSegments implements LogSegments {
     }
     return segments
   }
+}
+
+function fileEndAtOrBelow(plain: PlainLog, position: number): number {
+  return plain.files.map(fileEnd).findLast((end) => end <= position) ?? 0
 }
 
 function segmentsOf(disk: Disk, plain: PlainLog): LogSegment[] {

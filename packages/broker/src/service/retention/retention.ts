@@ -23,6 +23,12 @@ const INTERVALS_BEFORE_FIRST = 6
 const NOT_COUNTED = -1
 const HOUR_MS = 60 * 60 * 1000
 
+/** The complete segments that are still on the disk, without those that the snapshot keeps. */
+interface SegmentsLeft {
+  readonly endPositions: readonly number[]
+  readonly expiredCount: number
+}
+
 export interface RetentionDependencies {
   readonly settings: NodeSettings
   readonly store: StoreView
@@ -55,7 +61,7 @@ export class Retention implements BrokerService {
   readonly #cleaner: QueueCleaner
   #nextRoundMs: number
   #manualRounds = 0
-  #expiredCount = NOT_COUNTED
+  #left: SegmentsLeft | undefined
   #isCountWanted = false
   /** An administrator's request to delete the log below a position, expired or not. */
   #consumed = { position: 0, rounds: 0 }
@@ -88,7 +94,7 @@ export class Retention implements BrokerService {
   /** Deletes expired segments from the next duty on, at any hour. */
   deleteExpiredNow(): void {
     this.#manualRounds = MANUAL_ROUNDS
-    this.#expiredCount = NOT_COUNTED
+    this.#left = undefined
     this.#nextRoundMs = this.#dependencies.clock.monotonicMs()
   }
 
@@ -98,12 +104,19 @@ export class Retention implements BrokerService {
    */
   pollExpiredCount(): number {
     this.#isCountWanted = true
-    return this.#expiredCount
+    return this.#left?.expiredCount ?? NOT_COUNTED
+  }
+
+  /** The same for the segments below a position. */
+  pollCountBelow(position: number): number {
+    this.#isCountWanted = true
+    return this.#left?.endPositions.filter((end) => end <= position).length ?? NOT_COUNTED
   }
 
   /** Deletes the segments below a position up to which the leader has found the log consumed. */
   deleteConsumedNow(position: number): void {
     this.#consumed = { position, rounds: MANUAL_ROUNDS }
+    this.#left = undefined
     this.#nextRoundMs = this.#dependencies.clock.monotonicMs()
   }
 
@@ -116,12 +129,13 @@ export class Retention implements BrokerService {
 
   /** The whole segments below a position. `isAll`: only the one that is being written follows. */
   segmentsBelow(position: number): { endPosition: number; sizeBytes: number; isAll: boolean } {
-    const { logFirstPosition, dispatchedPosition } = this.#dependencies.store
-    const ends = this.#dependencies.segments.list().map(({ endPosition }) => endPosition)
-    const complete = ends.slice(0, -1).filter((end) => end <= dispatchedPosition)
-    const endPosition = Math.max(logFirstPosition, complete.findLast((end) => end <= position) ?? 0)
-    const isAll = endPosition >= (complete.at(-1) ?? 0)
-    return { endPosition, sizeBytes: endPosition - logFirstPosition, isAll }
+    const { segments, store } = this.#dependencies
+    const { logFirstPosition, dispatchedPosition } = store
+    // The segment of the last dispatched byte may still be written.
+    const lastEnd = segments.endAtOrBelow(dispatchedPosition - 1)
+    const end = Math.min(segments.endAtOrBelow(position), lastEnd)
+    const endPosition = Math.max(logFirstPosition, end)
+    return { endPosition, sizeBytes: endPosition - logFirstPosition, isAll: endPosition >= lastEnd }
   }
 
   get openTransactionPosition(): number {
@@ -159,7 +173,7 @@ export class Retention implements BrokerService {
   #work(nowMs: number): boolean {
     if (this.#isCountWanted) {
       this.#isCountWanted = false
-      this.#expiredCount = this.#countExpired()
+      this.#left = this.#listLeft()
       return true
     }
     if (this.#ends.length > 0) return this.#deleteNext(nowMs)
@@ -238,14 +252,15 @@ export class Retention implements BrokerService {
     this.#isHeldByPop = this.#ends.length < ends.length
   }
 
-  /** The expired segments that are still on the disk, without those that the snapshot keeps. */
-  #countExpired(): number {
+  #listLeft(): SegmentsLeft {
     const { keptForSnapshotFrom } = this.#dependencies.store
     const { complete, expiredMs } = this.#ages()
-    const firstKept = complete.findIndex(
-      ({ endPosition, modifiedMs }) => modifiedMs > expiredMs || endPosition > keptForSnapshotFrom,
-    )
-    return firstKept < 0 ? complete.length : firstKept
+    const left = complete.filter(({ endPosition }) => endPosition <= keptForSnapshotFrom)
+    const firstKept = left.findIndex(({ modifiedMs }) => modifiedMs > expiredMs)
+    return {
+      endPositions: left.map(({ endPosition }) => endPosition),
+      expiredCount: firstKept < 0 ? left.length : firstKept,
+    }
   }
 
   /** The segments that are no longer written. Those modified by `expiredMs` have expired. */
