@@ -7,7 +7,9 @@
 /** Fields with a plain object that is changed in place. */
 const MUTABLE = new Set(['effects', 'output', 'lastAcknowledgement', 'transfer'])
 /** Constants, diagnostics, and fields that are computed from the membership configuration. */
-const IGNORED = new Set('config output effects reason scratch peers peerIds voters'.split(' '))
+const IGNORED = new Set(
+  'config output effects reason campaignReason scratch peers peerIds voters'.split(' '),
+)
 const isRound = (key: string): boolean => key.endsWith('round') || key.endsWith('Round')
 
 /** Gives equal keys the same number, counting from 0. */

@@ -55,6 +55,7 @@ export function campaign(state: RaftState, transfer: boolean, reason: string): v
   if (isFounding(state)) becomeFounder(state, state.log.lastTerm !== NO_TERM, founding.founds)
   state.enterTerm(state.term + 1, state.config.selfId)
   state.campaignPersistId = state.persistId
+  state.campaignReason = reason
   state.setRole(Role.candidate, null, reason)
   state.setRetryTimer()
   for (const progress of state.voters) {
@@ -181,7 +182,8 @@ function outcomeOf(state: RaftState, responses: ReadonlyMap<NodeId, VoteResponse
 function settle(state: RaftState, rejection: string): void {
   const outcome = outcomeOf(state, state.voteResponses)
   if (outcome === Tally.won) {
-    if (state.role === Role.preCandidate) state.reason = 'a late vote completed the majority'
+    // After a late vote too: brokers tell a leadership transfer from a failover by this reason.
+    state.reason = state.campaignReason
     becomeLeader(state)
   }
   if (outcome === Tally.lost) {

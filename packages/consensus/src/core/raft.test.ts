@@ -393,6 +393,18 @@ test('a pre-vote that was granted long ago does not count, a recent one does', (
   assert.equal(raft.role, Role.candidate)
 })
 
+test('an election that a late vote decides keeps its reason', () => {
+  const raft = start()
+  while (raft.role !== Role.preCandidate) raft.tick()
+  raft.step(preVoteGrant(raft))
+  const reason = raft.status().lastElectionReason
+  save(raft)
+  while (raft.role !== Role.preCandidate) raft.tick()
+  raft.step({ type: 'voteReply', from: 'n1', to: 'n0', term: 1, granted: true, reason: 'none' })
+  assert.equal(raft.role, Role.leader)
+  assert.equal(raft.status().lastElectionReason, reason)
+})
+
 test('a candidate starts no further term until its own vote is synced', () => {
   const raft = start()
   while (raft.role !== Role.preCandidate) raft.tick()

@@ -158,6 +158,8 @@ export class RaftState implements MemberState {
   priority = 0
   /** Candidate: the id of the hard state that contains its own vote. */
   campaignPersistId = 0
+  /** Why the latest campaign began. */
+  campaignReason = ''
 
   /** Leader: the end of the log when it won the election. Entries of its own term start there. */
   termStartPosition = -1
