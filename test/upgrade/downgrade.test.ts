@@ -1,12 +1,13 @@
 /** The rolling downgrade of docs/operate/upgrade.md, under load. */
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { type TestContext, test } from 'node:test'
 import { Cluster } from '../harness/cluster.ts'
 import { createTopic } from '../harness/name-server.ts'
 import {
   LAST_RELEASE,
   lacksRelease,
   NO_KEY_ORDER_RELEASE,
+  NO_POPS_RECORD_RELEASE,
   NO_QUOTAS_RELEASE,
   releasedCheckout,
 } from '../harness/released.ts'
@@ -17,11 +18,21 @@ import { OpenPops } from './open-pops.ts'
 import { transferLeadership } from './rolling-upgrade.ts'
 
 const SOME = 200
-const TARGETS = { n0: LAST_RELEASE, n1: NO_KEY_ORDER_RELEASE, n2: NO_QUOTAS_RELEASE }
+
+test('a rolling downgrade to the last release loses nothing', {
+  skip: lacksRelease(),
+}, (context) => {
+  return downgrade({ n0: LAST_RELEASE, n1: LAST_RELEASE, n2: LAST_RELEASE }, context)
+})
 
 test('0.4.0 and both builds of 0.3.0 open a current store and lead with it, and nothing is lost', {
   skip: lacksRelease(NO_QUOTAS_RELEASE),
-}, async (context) => {
+}, (context) => {
+  const targets = { n0: NO_POPS_RECORD_RELEASE, n1: NO_KEY_ORDER_RELEASE, n2: NO_QUOTAS_RELEASE }
+  return downgrade(targets, context)
+})
+
+async function downgrade(targets: Record<string, string>, context: TestContext): Promise<void> {
   const checkouts = new Map<string, string>()
   const cluster = await Cluster.start({ nodes: 3, checkout: (id) => checkouts.get(id) ?? ROOT })
   context.after(async () => {
@@ -34,7 +45,7 @@ test('0.4.0 and both builds of 0.3.0 open a current store and lead with it, and 
   await load.more(SOME)
   const pops = new OpenPops(cluster)
 
-  for (const [id, release] of Object.entries(TARGETS)) {
+  for (const [id, release] of Object.entries(targets)) {
     checkouts.set(id, releasedCheckout(release))
     await pops.leaveOne()
     await cluster.kill(id, 'SIGTERM')
@@ -46,4 +57,4 @@ test('0.4.0 and both builds of 0.3.0 open a current store and lead with it, and 
   await pops.assertReturned()
   assert.deepEqual(pops.repeated, [])
   await endAndAudit(load, context)
-})
+}

@@ -1,5 +1,5 @@
 /**
- * The last release opens a store of this version, however the broker ended. There is one replica,
+ * Earlier releases open a store of this version, however the broker ended. There is one replica,
  * so no peer can repair what the store lacks.
  */
 import assert from 'node:assert/strict'
@@ -7,7 +7,12 @@ import { describe, test } from 'node:test'
 import { RequestCode } from '@ringledger/protocol'
 import { Cluster } from '../harness/cluster.ts'
 import { ask, topicRequest } from '../harness/name-server.ts'
-import { lacksRelease, releasedCheckout } from '../harness/released.ts'
+import {
+  LAST_RELEASE,
+  lacksRelease,
+  NO_POPS_RECORD_RELEASE,
+  releasedCheckout,
+} from '../harness/released.ts'
 import { sendRequest } from '../load/load-message.ts'
 import { messagesIn, readTopic } from '../load/read-topic.ts'
 import { QUEUES } from '../load/record.ts'
@@ -106,10 +111,20 @@ const CASES = [true, false].flatMap((deletes) =>
   (['SIGKILL', 'SIGTERM'] as const).map((signal) => ({ signal, deletes })),
 )
 
-describe('0.4.0 has all messages, keys and offsets', { skip: lacksRelease() }, () => {
+describe('the last release has all messages, keys and offsets', { skip: lacksRelease() }, () => {
+  testDowngradesTo(LAST_RELEASE)
+})
+
+describe('0.4.0 has all messages, keys and offsets', {
+  skip: lacksRelease(NO_POPS_RECORD_RELEASE),
+}, () => {
+  testDowngradesTo(NO_POPS_RECORD_RELEASE)
+})
+
+function testDowngradesTo(release: string): void {
   for (const { signal, deletes } of CASES) {
     test(`after ${signal}${deletes ? ', right after deletions of topics' : ''}`, async (context) => {
-      const released = releasedCheckout()
+      const released = releasedCheckout(release)
       let checkout = ROOT
       const cluster = await Cluster.start({
         nodes: 1,
@@ -143,4 +158,4 @@ describe('0.4.0 has all messages, keys and offsets', { skip: lacksRelease() }, (
       await restartAs(ROOT)
     })
   }
-})
+}

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { Cluster } from '../harness/cluster.ts'
 import { mqadmin } from '../harness/mqadmin.ts'
-import { LAST_RELEASE, lacksRelease, releasedCheckout } from '../harness/released.ts'
+import { lacksRelease, NO_POPS_RECORD_RELEASE, releasedCheckout } from '../harness/released.ts'
 import { missingTools } from '../support/external-tools.ts'
 import { ROOT } from '../support/run-command.ts'
 import { ApacheBroker } from './apache-broker.ts'
@@ -23,9 +23,9 @@ async function assertHasPopsRecord(cluster: Cluster): Promise<void> {
 }
 
 test('0.4.0 repeats no pop after a clean stop, and loses none after a kill', {
-  skip: lacksRelease(),
+  skip: lacksRelease(NO_POPS_RECORD_RELEASE),
 }, async (t) => {
-  const older = releasedCheckout(LAST_RELEASE)
+  const older = releasedCheckout(NO_POPS_RECORD_RELEASE)
   let checkout = ROOT
   const cluster = await Cluster.start({ nodes: 1, checkout: () => checkout })
   t.after(() => cluster.stop())

@@ -8,7 +8,7 @@ import { RequestCode } from '@ringledger/protocol'
 import { Cluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { ask } from '../harness/name-server.ts'
-import { LAST_RELEASE, releasedCheckout } from '../harness/released.ts'
+import { LAST_RELEASE, NO_POPS_RECORD_RELEASE, releasedCheckout } from '../harness/released.ts'
 import { endAndAudit } from '../load/audit.ts'
 import { Load } from '../load/load.ts'
 import { ROOT } from '../support/run-command.ts'
@@ -16,6 +16,7 @@ import { OpenPops } from './open-pops.ts'
 
 /** Acknowledgements that show that the group works. */
 const SOME = 200
+const WITH_OPEN_POPS = [LAST_RELEASE, NO_POPS_RECORD_RELEASE]
 
 /** Returns the final group id, and that of each replica before the last one is upgraded. */
 export async function upgradeFrom(
@@ -31,7 +32,7 @@ export async function upgradeFrom(
     await cluster.stop()
   })
   const load = new Load({ nameServer: cluster.nameServer, topic: 'Upgraded' })
-  const pops = release === LAST_RELEASE ? new OpenPops(cluster) : undefined
+  const pops = WITH_OPEN_POPS.includes(release) ? new OpenPops(cluster) : undefined
   const configOf = (id: string): string => join(cluster.directory, `${id}.conf`)
   const oldConfigs = new Map(cluster.ids.map((id) => [id, readFileSync(configOf(id))]))
   mkdirSync(join(cluster.directory, 'bucket'))
