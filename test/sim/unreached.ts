@@ -73,7 +73,7 @@ export const UNREACHED: readonly Unreached[] = [
       'engine/src/core/ledger-core.ts everyMemberKeepsHistory everyMemberOrdersByKey repairs',
       'engine/src/core/ledger-core.ts sendForeign confirmsReads preferLeader whyNoHeir',
       'engine/src/core/ledger-core.ts everyMemberReadsUsers peers check onMessage',
-      'engine/src/core/ledger-core.ts everyMemberReadsPops',
+      'engine/src/core/ledger-core.ts everyMemberReadsPops commonCapabilities',
     ],
   },
   {

@@ -4,10 +4,11 @@
  */
 
 import { isReplicaIdentity, type ReplicaIdentity } from '@ringledger/base'
+import { type CapabilityFields, capabilityFields, capabilityMask } from './capabilities.ts'
 
 export const PEER_PROTOCOL_VERSION = 2
 
-export interface Hello {
+export interface Hello extends CapabilityFields {
   readonly version: number
   readonly group: string
   readonly selfId: string
@@ -15,26 +16,6 @@ export interface Hello {
   readonly segmentBytes: number
   /** The largest entry that the replica accepts. It would reject larger ones from its leader. */
   readonly maxEntryBytes: number
-  /** Whether the node understands repair messages. Older releases do not send this field. */
-  readonly repairs?: boolean
-  /**
-   * Whether the replica serves requests about its old commit log. Older releases omit this field.
-   */
-  readonly oldLogs?: boolean
-  /**
-   * Whether the replica can read the broker's user and ACL records. Older releases omit this field.
-   */
-  readonly users?: boolean
-  /** Whether the replica supports the history of topics. Releases up to 0.2.0 omit this field. */
-  readonly tiered?: boolean
-  /** Whether the replica supports key order. Releases before 0.4.0 omit this field. */
-  readonly keyOrder?: boolean
-  /** Whether it applies `pops` and `deleteOffsets` records. Releases up to 0.4.0 omit this field. */
-  readonly pops?: boolean
-  /** Whether the replica, as leader, confirms follower reads. Older releases omit this field. */
-  readonly reads?: boolean
-  /** Whether the replica supports membership changes. Older releases omit this field. */
-  readonly members?: boolean
   /**
    * Sent only if the replica uses the membership configuration in the log, or is waiting to be
    * added to it, instead of its settings.
@@ -74,7 +55,7 @@ export function asHello(value: unknown): Hello | undefined {
   if (typeof value !== 'object' || value === null) return undefined
   const { version, group, selfId, targetId, segmentBytes, maxEntryBytes, refusal } =
     value as Partial<Hello>
-  const { repairs, oldLogs, users, reads, members, listed, joinsAt, run } = value as Partial<Hello>
+  const { listed, joinsAt, run } = value as Partial<Hello>
   if (
     typeof version !== 'number' ||
     !isName(group) ||
@@ -85,22 +66,14 @@ export function asHello(value: unknown): Hello | undefined {
   ) {
     return undefined
   }
-  const { identity, greeting, tiered, keyOrder, pops, witnesses, program, release } =
-    value as Partial<Hello>
+  const { identity, greeting, witnesses, program, release } = value as Partial<Hello>
   if (witnesses !== undefined && !(Array.isArray(witnesses) && witnesses.every(isName)))
     return undefined
   if (identity !== undefined && !isReplicaIdentity(identity)) return undefined
   const known = { version, group, selfId, targetId, segmentBytes, maxEntryBytes }
   const hello = {
     ...known,
-    ...(repairs === true ? { repairs } : {}),
-    ...(oldLogs === true ? { oldLogs } : {}),
-    ...(users === true ? { users } : {}),
-    ...(keyOrder === true ? { keyOrder } : {}),
-    ...(pops === true ? { pops } : {}),
-    ...(tiered === true ? { tiered } : {}),
-    ...(reads === true ? { reads } : {}),
-    ...(members === true ? { members } : {}),
+    ...capabilityFields(capabilityMask(value)),
     ...(listed === true ? { listed } : {}),
     ...(isName(joinsAt) ? { joinsAt } : {}),
     ...(witnesses === undefined ? {} : { witnesses }),

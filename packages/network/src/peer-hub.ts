@@ -20,7 +20,7 @@ import {
   releaseText,
 } from '@ringledger/base'
 import { shellWord } from '@ringledger/base/internal'
-
+import { ALL_CAPABILITIES, Capability, capabilityFields, capabilityMask } from './capabilities.ts'
 import { listenOn } from './listen.ts'
 import { connectionLogLimiter, type NetworkLog, silentLog } from './log.ts'
 import type { PeerPiece } from './peer-batch.ts'
@@ -124,7 +124,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
   readonly #greeting = new Set<PeerLink>()
   readonly #loggedReasons = new Set<string>()
   readonly #rejected = new WeakSet<PeerLink>()
-  readonly #lastHellos = new Map<string, Hello>()
+  readonly #capabilities = new Map<string, number>()
   /** Peers whose last handshake showed a release without witnesses. */
   readonly #unawareOfWitnesses = new Set<string>()
   #witnessIds: readonly string[]
@@ -241,49 +241,51 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
 
   /** Whether the peer is connected and serves copies of corrupt entries. */
   repairs(id: string): boolean {
-    const link = this.#links.get(id)
-    return link?.up === true && link.repairs
+    return this.#has(id, Capability.repairs)
   }
 
   /** Whether the peer is connected and serves requests about its old commit log. */
   oldLogs(id: string): boolean {
-    const link = this.#links.get(id)
-    return link?.up === true && link.oldLogs
+    return this.#has(id, Capability.oldLogs)
   }
 
   /** Whether the peer is connected and, as the leader, can confirm reads of this node. */
   confirmsReads(id: string): boolean {
-    const link = this.#links.get(id)
-    return link?.up === true && link.reads
+    return this.#has(id, Capability.reads)
   }
 
   /** Whether the peer is connected and supports membership changes. */
   readsMembers(id: string): boolean {
-    const link = this.#links.get(id)
-    return link?.up === true && link.members
+    return this.#has(id, Capability.members)
   }
 
+  #has(id: string, capability: Capability): boolean {
+    return this.isConnected(id) && ((this.#capabilities.get(id) ?? 0) & capability) !== 0
+  }
+
+  /** A mask of the capabilities that every peer has announced in its last handshake. */
+  commonCapabilities(): number {
+    let mask = ALL_CAPABILITIES
+    for (const id of this.#peers.keys()) mask &= this.#capabilities.get(id) ?? 0
+    // Membership changes only in Raft groups in which every replica reads users.
+    return this.#isListed ? mask | Capability.users : mask
+  }
+
+  /** This method and the next three are released names. A new capability needs none. */
   everyPeerReadsUsers(): boolean {
-    // Membership changes only in Raft groups in which every replica has this capability.
-    if (this.#isListed) return true
-    return this.#isAnnouncedByAll('users')
+    return (this.commonCapabilities() & Capability.users) !== 0
   }
 
   everyPeerKeepsHistory(): boolean {
-    return this.#isAnnouncedByAll('tiered')
+    return (this.commonCapabilities() & Capability.tiered) !== 0
   }
 
   everyPeerOrdersByKey(): boolean {
-    return this.#isAnnouncedByAll('keyOrder')
+    return (this.commonCapabilities() & Capability.keyOrder) !== 0
   }
 
   everyPeerReadsPops(): boolean {
-    return this.#isAnnouncedByAll('pops')
-  }
-
-  /** Whether every peer announced this capability in its last handshake. */
-  #isAnnouncedByAll(capability: 'users' | 'tiered' | 'keyOrder' | 'pops'): boolean {
-    return [...this.#peers.keys()].every((id) => this.#lastHellos.get(id)?.[capability] === true)
+    return (this.commonCapabilities() & Capability.pops) !== 0
   }
 
   /** The peers that ran a release without witnesses when they were last connected. */
@@ -342,13 +344,9 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     link.peerId = hello.selfId
     link.up = true
     link.wasUp = true
-    link.repairs = hello.repairs === true
-    link.oldLogs = hello.oldLogs === true
-    link.reads = hello.reads === true
-    link.members = hello.members === true
     link.run = hello.run
     link.release = hello.release
-    this.#lastHellos.set(hello.selfId, hello)
+    this.#capabilities.set(hello.selfId, capabilityMask(hello))
     if (hello.witnesses === undefined) this.#unawareOfWitnesses.add(hello.selfId)
     else this.#unawareOfWitnesses.delete(hello.selfId)
     this.#greeting.delete(link)
@@ -457,14 +455,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
       targetId,
       segmentBytes,
       maxEntryBytes,
-      repairs: true,
-      oldLogs: true,
-      users: true,
-      tiered: true,
-      keyOrder: true,
-      pops: true,
-      reads: true,
-      members: true,
+      ...capabilityFields(ALL_CAPABILITIES),
       witnesses: this.#witnessIds,
       ...(program && { program }),
       ...(this.#isListed ? { listed: true } : {}),

@@ -67,14 +67,6 @@ export class PeerLink implements ByteTaker {
   /** Whether both nodes have accepted each other. */
   up = false
   wasUp = false
-  /** Whether the other node understands repair messages. */
-  repairs = false
-  /** Whether the peer serves requests about its old commit log. */
-  oldLogs = false
-  /** Whether the other node confirms reads of this one. */
-  reads = false
-  /** Whether the peer supports membership changes. */
-  members = false
   /** See the HELLO; undefined for older releases. */
   run: string | undefined
   release: string | undefined

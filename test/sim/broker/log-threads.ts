@@ -3,6 +3,7 @@ import type { PeerMessage } from '@ringledger/consensus'
 import type { LedgerHub, LedgerShared } from '@ringledger/engine/internal'
 import { type FakeDisk, IoAgent, type LogStore, openStore, type Recovered } from '@ringledger/io'
 import type { PeerHubHandlers } from '@ringledger/network'
+import { ALL_CAPABILITIES, Capability } from '@ringledger/network/internal'
 import { Doorbell, LogArena } from 'sharedarraybuffer-ringbuffer'
 import { ledgerSettingsOf } from '../../../packages/broker/src/settings/ledger-settings.ts'
 import type { NodeSettings } from '../../../packages/broker/src/settings/node-settings.ts'
@@ -80,7 +81,10 @@ export function hubOf(
       network.nodeGone(number, false)
     },
     send: (to, message, pieces) => !core.isDead && network.send(number, peer(to), message, pieces),
-    everyPeerReadsPops: () => areAllAnnounced(world.scenario, number, world.loop.nowMs),
+    commonCapabilities: () =>
+      areAllAnnounced(world.scenario, number, world.loop.nowMs)
+        ? ALL_CAPABILITIES
+        : ALL_CAPABILITIES & ~Capability.pops,
     queuedBytes: (id) => network.queuedBytes(number, peer(id)),
     unflushedPosition: (id) => network.unflushedPosition(number, peer(id)),
     drop: (id) => {

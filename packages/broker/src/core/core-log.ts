@@ -50,11 +50,8 @@ export interface RaftLog extends CoreLog {
   /** The port for peers; 0 when none is open. */
   readonly peerPort: number
   readonly damagedEntries: number
-  /** Every replica has announced this capability on its latest connection. */
-  readonly everyMemberReadsUsers: boolean
-  readonly everyMemberKeepsHistory: boolean
-  readonly everyMemberOrdersByKey: boolean
-  readonly everyMemberReadsPops: boolean
+  /** A mask of what every replica has announced on its latest connection. */
+  readonly commonCapabilities: number
   readonly groupView: RaftGroupView
   readonly health: OwnHealth
   readonly groupId: string

@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { FakeClock, seededRandom } from '@ringledger/base'
 import { hasSpaceFor } from '@ringledger/base/internal'
 import { NodeDisk, OpenMode, withFile } from '@ringledger/io/readers'
-import { MemoryBudget } from '@ringledger/network/internal'
+import { ALL_CAPABILITIES, MemoryBudget } from '@ringledger/network/internal'
 import {
   encodeCommand,
   encodeHost,
@@ -73,10 +73,7 @@ export class TestBroker {
   readonly lookups: { id: number; request: LookupRequest }[] = []
   /** The result of a probe of the bucket. Undefined: it hangs. */
   bucketProblem: string | undefined = ''
-  everyMemberReadsUsers = true
-  everyMemberKeepsHistory = true
-  everyMemberOrdersByKey = true
-  everyMemberReadsPops = true
+  commonCapabilities: number = ALL_CAPABILITIES
   segments: LogSegment[] = []
   usedRatios: { log: number; rest: number } = { log: 0.5, rest: 0.5 }
   /** With `hasWriter`; its user must run it. Otherwise the store writes on this thread. */
@@ -154,10 +151,7 @@ export class TestBroker {
       processId: 4711,
       segments: this.#logSegments(),
       usedRatios: () => this.usedRatios,
-      everyMemberReadsUsers: () => this.everyMemberReadsUsers,
-      everyMemberKeepsHistory: () => this.everyMemberKeepsHistory,
-      everyMemberOrdersByKey: () => this.everyMemberOrdersByKey,
-      everyMemberReadsPops: () => this.everyMemberReadsPops,
+      everyReplicaHas: (capability) => (this.commonCapabilities & capability) !== 0,
       diskFull: (kind = 'message') => !hasSpaceFor(kind, this.port.diskLevel),
       damagedEntries: () => 0,
       budget: new MemoryBudget(allocateClientMemory(this.settings.clientMemorySizeBytes)),

@@ -11,7 +11,7 @@ import {
 } from '@ringledger/base'
 import { LIMITS, type WriteKind } from '@ringledger/base/internal'
 import type { SendMeters } from '@ringledger/hot-path/internal'
-import type { MemoryBudget } from '@ringledger/network/internal'
+import { Capability, type MemoryBudget } from '@ringledger/network/internal'
 import {
   decodeCommand,
   encodeCommand,
@@ -107,12 +107,8 @@ export interface AgentDependencies {
   readonly segments: LogSegments
   /** How full their disk is, and that of the rest of the store; 0 to 1. */
   usedRatios(): { readonly log: number; readonly rest: number }
-  /** Whether every replica of the broker group can read user and ACL records. */
-  everyMemberReadsUsers(): boolean
-  /** The same for the history of topics. */
-  everyMemberKeepsHistory(): boolean
-  everyMemberOrdersByKey(): boolean
-  everyMemberReadsPops(): boolean
+  /** Whether every replica of the broker group has announced it. Always in plain mode. */
+  everyReplicaHas(capability: Capability): boolean
   /** This replica's disk has no space for this kind of write; by default, for a new message. */
   diskFull(kind?: WriteKind): boolean
   /** Corrupt entries of this replica's log that are not repaired yet. */
@@ -186,18 +182,12 @@ export function createContext(
     uniqueIds: new UniqueIds(addressTail(ownHost(settings)), dependencies.processId, random),
     delayLevelsMs: parseDelayLevels(settings.messageDelayLevel),
     startedAtMs: clock.wallMs(),
-    ...recordSupportOf(local),
+    everyReplicaHas: local.everyReplicaHas,
     diskFull: dependencies.diskFull,
     damagedEntries: dependencies.damagedEntries,
     respond: createResponder({ clock, port, memory, connections, stats, requestTimes, log }),
     log,
   }
-}
-
-/** The handshake announces both records with one field. */
-function recordSupportOf({ settings, everyMemberReadsPops }: AgentDependencies) {
-  const everyMemberDeletesOffsets = (): boolean => isPlain(settings) || everyMemberReadsPops()
-  return { everyMemberReadsPops, everyMemberDeletesOffsets }
 }
 
 function createSubscriptionGroups(
@@ -350,17 +340,17 @@ function checkChange(
   latest: LatestTables,
   dependencies: AgentDependencies,
 ): void {
-  const { store, everyMemberReadsUsers, everyMemberKeepsHistory } = dependencies
+  const { store, everyReplicaHas } = dependencies
   const { accessVersion, history } = store.state
   const condition = 'only when every replica of the broker group is connected and runs a version'
-  if (isAccessRecord(record) && accessVersion.counter === 0 && !everyMemberReadsUsers()) {
+  if (isAccessRecord(record) && accessVersion.counter === 0 && !everyReplicaHas(Capability.users)) {
     throw new LedgerError('BAD_REQUEST', `users can be created ${condition} that supports them`)
   }
   const hasHistory = record.kind === 'topic' && historyRetentionMs(record.config) !== undefined
   // A leader that lacks the bucket must still change such a topic, and write its retries.
   const isNew = hasHistory && !history.topics.has(record.config.topicName)
   if (isNew && !isRetryTopic(record.config.topicName)) checkCanPack(dependencies)
-  if (hasHistory && !history.isEnabled && !everyMemberKeepsHistory()) {
+  if (hasHistory && !history.isEnabled && !everyReplicaHas(Capability.tiered)) {
     const reason = `${HISTORY_RETENTION} can be set ${condition} that supports it`
     throw new LedgerError('BAD_REQUEST', reason)
   }
@@ -368,7 +358,7 @@ function checkChange(
     record.kind === 'group' &&
     orderLevelOf(record.config) === 'key' &&
     orderLevelOf(store.state.groups.get(record.config.groupName)) !== 'key'
-  if (beginsKeyOrder && !dependencies.everyMemberOrdersByKey()) {
+  if (beginsKeyOrder && !everyReplicaHas(Capability.keyOrder)) {
     throw new LedgerError(
       'BAD_REQUEST',
       `${ORDER_LEVEL}=key can be set ${condition} that supports it`,

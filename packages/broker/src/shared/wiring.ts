@@ -154,18 +154,12 @@ export const CORRUPT_WORD_AT = 68
  * its last reset, or at startup if it was never reset.
  */
 export const LOG_START_WORD_AT = 72
-/** Byte offset in `coreState` of a word that is 1 once every replica can read user records. */
-export const USERS_READ_WORD_AT = 80
+/** Byte offset in `coreState` of the mask of capabilities that every replica has. */
+export const CAPABILITIES_WORD_AT = 80
 /** Byte offset in `coreState` of the number of user and ACL changes. */
 export const ACCESS_CHANGES_WORD_AT = 84
-/** Byte offset in `coreState` of a word that is 1 while every replica supports history. */
-export const HISTORY_KEPT_WORD_AT = 88
 /** Byte offset in `coreState` of a word that the broker thread sets once history is enabled. */
 export const HISTORY_ENABLED_WORD_AT = 92
-/** Byte offset in `coreState` of a word that is 1 while every replica supports key order. */
-export const KEY_ORDER_WORD_AT = 96
-/** Byte offset in `coreState` of a word that is 1 while every replica can replay `pops` records. */
-export const POPS_READ_WORD_AT = 100
 /** Core thread to main thread. */
 export type CoreNote =
   /** `port` of the clients, where this thread has them. */

@@ -16,6 +16,7 @@ export type LedgerHub = Pick<
   /** Whether the peer can confirm reads of this node. Absent: every peer can. */
   confirmsReads?(id: string): boolean
   /** Absent: every peer runs this release. */
+  commonCapabilities?(): number
   everyPeerReadsUsers?(): boolean
   everyPeerKeepsHistory?(): boolean
   everyPeerOrdersByKey?(): boolean

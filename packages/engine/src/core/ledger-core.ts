@@ -567,7 +567,12 @@ export class LedgerCore {
     this.#storage.flush()
   }
 
-  /** Whether every peer has announced that it can read the broker's user records. */
+  /** A mask of the capabilities that every peer has announced. */
+  get commonCapabilities(): number {
+    return this.#hub.commonCapabilities?.() ?? ~0
+  }
+
+  /** This getter and the next three are released names. A new capability needs none. */
   get everyMemberReadsUsers(): boolean {
     return this.#hub.everyPeerReadsUsers?.() ?? true
   }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { Capability } from '@ringledger/network/internal'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { TestBroker } from '../broker-agent-fake.ts'
 
@@ -88,10 +89,10 @@ test('a probe that hangs fails its request in time, and its late success counts'
 
 test('only the first history waits for every replica', (t) => {
   const { broker, update, assertRejected } = leader(t)
-  broker.everyMemberKeepsHistory = false
+  broker.commonCapabilities &= ~Capability.tiered
   assertRejected('T', HISTORY, /only when every replica .* supports it/)
-  broker.everyMemberKeepsHistory = true
+  broker.commonCapabilities |= Capability.tiered
   assert.equal(update('T', HISTORY).code, ResponseCode.SUCCESS)
-  broker.everyMemberKeepsHistory = false
+  broker.commonCapabilities &= ~Capability.tiered
   assert.equal(update('U', HISTORY).code, ResponseCode.SUCCESS)
 })

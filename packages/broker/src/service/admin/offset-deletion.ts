@@ -3,6 +3,8 @@
  * open pops and POP retries. Invariants: a rejected request changes nothing; a repetition completes
  * one that a failover has interrupted.
  */
+
+import { Capability } from '@ringledger/network/internal'
 import {
   extBool,
   groupNameProblem,
@@ -48,7 +50,7 @@ const handleDeleteOffsets: SlicedHandler = function* ({ ext }, context) {
   checkDeletion(group, topic, context)
   refreshLag(context)
   const hadOffsets = names.some((name) => context.offsets.hasAny(name, group))
-  const mayDelete = context.everyMemberDeletesOffsets()
+  const mayDelete = context.everyReplicaHas(Capability.pops)
   if (hadOffsets && !mayDelete) throw new RequestError(ResponseCode.INVALID_PARAMETER, TOO_OLD)
   // Without any offset, the account has all messages of the topic.
   const lost = hadOffsets ? account : undefined

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { Capability } from '@ringledger/network/internal'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { bodiesOf, failOver, keyLeader, popKeys, setLevel } from '../pop/order/key-client-fake.ts'
 import { ack, changeTimeRequest, pop, poppedIn, popRequest } from '../pop/pop-client-fake.ts'
@@ -88,7 +89,7 @@ test('changes that would break order are rejected with the reason', (t) => {
   assert.match(setLevel(broker, 'queue').remark, /while its consumers run/)
   failOver(broker)
   assert.match(setLevel(broker, 'queue').remark, /this leader is new/)
-  broker.everyMemberOrdersByKey = false
+  broker.commonCapabilities &= ~Capability.keyOrder
   assert.equal(setLevel(broker, 'key', { retryMaxTimes: 3 }).code, ResponseCode.SUCCESS)
   broker.advance(10_000)
   assert.equal(setLevel(broker, 'queue').code, ResponseCode.SUCCESS)

@@ -7,6 +7,7 @@
 
 import type { Clock, EventLog, Random } from '@ringledger/base'
 import type { WriteKind } from '@ringledger/base/internal'
+import type { Capability } from '@ringledger/network/internal'
 import type { UniqueIds } from '@ringledger/protocol'
 import type { InvalidDenial } from '@ringledger/protocol/internal'
 import type { LiveSettings } from '../../settings/live-settings.ts'
@@ -125,10 +126,8 @@ export interface BrokerContext {
   readonly delayLevelsMs: readonly number[]
   /** Wall time at which this thread started. */
   readonly startedAtMs: number
-  /** Whether every replica has announced that it replays `pops` records. Never in plain mode. */
-  everyMemberReadsPops(): boolean
-  /** Whether no replica would ignore a `deleteOffsets` record, as 0.4.0 does. */
-  everyMemberDeletesOffsets(): boolean
+  /** Whether every replica of the broker group has announced it. Always in plain mode. */
+  everyReplicaHas(capability: Capability): boolean
   /** This replica's disk has no space for this kind of write; by default, for a new message. */
   diskFull(kind?: WriteKind): boolean
   /** The number of corrupt entries in this replica's log that are not repaired yet. */

@@ -72,7 +72,7 @@ export interface OrderedRecords {
 
 type CheckpointLogContext = Needs<
   | 'clock'
-  | 'everyMemberReadsPops'
+  | 'everyReplicaHas'
   | 'log'
   | 'offsets'
   | 'port'

@@ -1,6 +1,7 @@
 /** What older releases find in the log, and what the leader's readers see meanwhile. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { Capability } from '@ringledger/network/internal'
 import { RequestCode as Code, decodeMessage } from '@ringledger/protocol'
 import { queueLag } from '../backlog/consumer-lag.ts'
 import type { TestBroker } from '../broker-agent-fake.ts'
@@ -9,6 +10,7 @@ import { reviveTopicOf } from '../messages/revive-queue.ts'
 import { must } from '../timeline/timeline-client-fake.ts'
 import { failOver } from './order/key-client-fake.ts'
 import { ack, pop, popLeader, send, texts } from './pop-client-fake.ts'
+import { PopsOnly } from './pops-only.ts'
 
 const QUEUE = { topic: 'T', consumerGroup: 'G', queueId: 0 }
 
@@ -87,7 +89,7 @@ test('very many positions are saved every 5 s, and few again every second', (t) 
 const REWRITES = {
   'after 5 s': (broker) => pass(broker, 5_000),
   'when an older replica connects': (broker) => {
-    broker.everyMemberReadsPops = false
+    broker.commonCapabilities &= ~Capability.pops
     broker.run()
   },
   'before a clean stop': (broker) => {
@@ -125,7 +127,7 @@ test('a rewrite that fails keeps the offset back, and is repeated', (t) => {
   const { broker } = withOpenPop(t)
   let appends = 0
   broker.port.failWith = () => (appends++ === 0 ? 'DISK_FULL' : undefined)
-  broker.everyMemberReadsPops = false
+  broker.commonCapabilities &= ~Capability.pops
   broker.run()
   send(broker, 'd')
   assert.deepEqual(texts(pop(broker)), ['d'])
@@ -234,4 +236,11 @@ test('an idle queue is dropped, and keeps its position', (t) => {
   assert.equal(queue.isDropped, true)
   send(broker, 'd')
   assert.deepEqual(texts(pop(broker)), ['d'])
+})
+
+test('plain mode writes no pops records, although no replica lacks a capability', () => {
+  for (const isRaft of [false, true]) {
+    const context = { settings: { enableDLegerCommitLog: isRaft }, everyReplicaHas: () => true }
+    assert.equal(new PopsOnly(context).isAllowed, isRaft)
+  }
 })

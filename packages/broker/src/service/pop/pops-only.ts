@@ -4,6 +4,8 @@
  * all messages. Invariant: no checkpoint enters `pops` while a replica may be unable to read it.
  */
 
+import { Capability } from '@ringledger/network/internal'
+import { isPlain } from '../../settings/node-settings.ts'
 import type { Needs } from '../context/context.ts'
 import type { Checkpoint } from './checkpoint.ts'
 import type { PopQueue } from './pop-queue.ts'
@@ -19,7 +21,7 @@ export class PopsOnly {
   readonly order: RecordOrder = new RecordOrder()
   /** With those in flight. */
   count = 0
-  readonly #context: Needs<'everyMemberReadsPops' | 'offsets'>
+  readonly #context: Needs<'everyReplicaHas' | 'offsets' | 'settings'>
   /** The records below each `end` are due at that time. */
   readonly #ages: { readonly dueMs: number; end: number }[] = []
   #dueBelow = 0
@@ -28,9 +30,9 @@ export class PopsOnly {
   #owesOffsets = false
   readonly #waiting: (() => void)[] = []
 
-  constructor(context: Needs<'everyMemberReadsPops' | 'offsets'>) {
+  constructor(context: Needs<'everyReplicaHas' | 'offsets' | 'settings'>) {
     this.#context = context
-    this.#isAnnounced = context.everyMemberReadsPops()
+    this.#isAnnounced = isAnnounced(context)
   }
 
   get isAllowed(): boolean {
@@ -75,7 +77,7 @@ export class PopsOnly {
   }
 
   duty(nowMs: number): void {
-    this.#isAnnounced = this.#context.everyMemberReadsPops()
+    this.#isAnnounced = isAnnounced(this.#context)
     for (let age = this.#ages[0]; age !== undefined && age.dueMs <= nowMs; age = this.#ages[0]) {
       this.makeDue(age.end)
       this.#ages.shift()
@@ -95,4 +97,8 @@ export class PopsOnly {
     queue.popsOnlyCount += change
     this.count += change
   }
+}
+
+function isAnnounced(context: Needs<'everyReplicaHas' | 'settings'>): boolean {
+  return !isPlain(context.settings) && context.everyReplicaHas(Capability.pops)
 }
