@@ -3,8 +3,8 @@
  * list an unsupported request as supported. `npm run docs` writes them, and test/house checks them.
  */
 import { TestBroker } from '../packages/broker/src/service/broker-agent-fake.ts'
-import type { BrokerContext } from '../packages/broker/src/service/context/context.ts'
-import { RequestError } from '../packages/broker/src/service/context/request.ts'
+import type { BrokerContext } from '../packages/broker/src/service/common/context/context.ts'
+import { RequestError } from '../packages/broker/src/service/common/context/request.ts'
 import { isLikelySend } from '../packages/broker/src/sockets/likely-sends.ts'
 import { handlers as nameServerHandlers } from '../packages/name-server/src/handlers/index.ts'
 import {

@@ -14,7 +14,7 @@ export async function prepareLitePops(
   limit: Limit,
 ): Promise<() => Promise<Done>> {
   // It loads the whole broker, which the other loads need not wait for.
-  const lite = await import('../../packages/broker/src/service/lite/lite-client-fake.ts')
+  const lite = await import('../../packages/broker/src/service/consuming/lite/lite-client-fake.ts')
   let acknowledged = 0
   const read = async (client: Requester, continuesAfter: (count: number) => boolean) => {
     const request = (init: Parameters<Requester['request']>[0]) => client.request(init, TIMEOUT_MS)

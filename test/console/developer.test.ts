@@ -5,7 +5,7 @@ import {
   changeTimeRequest,
   poppedIn,
   popRequest,
-} from '../../packages/broker/src/service/pop/pop-client-fake.ts'
+} from '../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
 import { Admin } from '../../packages/mqadmin/src/client/admin.ts'
 import { runAdmin } from '../../packages/mqadmin/src/cluster-fake.ts'
 import { sendTo } from '../../packages/mqadmin/src/queries/send.ts'

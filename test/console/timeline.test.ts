@@ -7,8 +7,8 @@ import {
   ackRequest,
   poppedIn,
   popRequest,
-} from '../../packages/broker/src/service/pop/pop-client-fake.ts'
-import { propertiesText } from '../../packages/broker/src/service/timeline/timeline-client-fake.ts'
+} from '../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
+import { propertiesText } from '../../packages/broker/src/service/consuming/timeline/timeline-client-fake.ts'
 import { runAdmin } from '../../packages/mqadmin/src/cluster-fake.ts'
 import { Cluster, STEADY_LEADER } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'

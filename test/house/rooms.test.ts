@@ -35,10 +35,10 @@ test('an import that runs up and a circle are found', () => {
   const down = sample('packages/broker/src/core/a.ts', "import { b } from '../shared/b.ts'")
   assert.deepEqual(roomProblems(down), [])
   const service = 'packages/broker/src/service'
-  const types = "import type { A } from '../pop/a.ts'\nimport { b } from '../pop/b.ts'"
+  const types = "import type { A } from '../consuming/a.ts'\nimport { b } from '../consuming/b.ts'"
   assert.match(
-    roomProblems(sample(`${service}/context/a.ts`, types)).join('\n'),
-    /^[^\n]*a\.ts:2: service\/context must not import service\/pop; it may[^\n]*$/,
+    roomProblems(sample(`${service}/common/a.ts`, types)).join('\n'),
+    /^[^\n]*a\.ts:2: service\/common must not import service\/consuming; it may[^\n]*$/,
   )
   const circle = [
     sample('bench/a.ts', "import { b } from './b.ts'"),

@@ -11,11 +11,6 @@ import { getHeapSnapshot, getHeapSpaceStatistics, setFlagsFromString } from 'nod
 import { runInNewContext } from 'node:vm'
 import { seededRandom } from '@ringledger/base'
 import { RequestCode as Code, encodeCommand, signed } from '@ringledger/protocol'
-import { TestBroker } from '../../packages/broker/src/service/broker-agent-fake.ts'
-import { GROUP_EXPIRY_MS } from '../../packages/broker/src/service/groups/group-expiry.ts'
-import { call, resource } from '../../packages/broker/src/service/grpc/grpc-client-fake.ts'
-import * as lite from '../../packages/broker/src/service/lite/lite-client-fake.ts'
-import { popRequest } from '../../packages/broker/src/service/pop/pop-client-fake.ts'
 import {
   commit,
   createGroup,
@@ -29,13 +24,18 @@ import {
   sendTo,
   succeed,
   usedLimits,
-} from '../../packages/broker/src/service/stats/limits-fake.ts'
+} from '../../packages/broker/src/service/admin/metrics/limits-fake.ts'
+import { TestBroker } from '../../packages/broker/src/service/broker-agent-fake.ts'
+import { GROUP_EXPIRY_MS } from '../../packages/broker/src/service/consuming/groups/group-expiry.ts'
+import * as lite from '../../packages/broker/src/service/consuming/lite/lite-client-fake.ts'
+import { popRequest } from '../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
+import { call, resource } from '../../packages/broker/src/service/grpc/grpc-client-fake.ts'
 import {
   COMMIT,
   end,
   ROLLBACK,
   sendHalf,
-} from '../../packages/broker/src/service/transactions/transactions-fake.ts'
+} from '../../packages/broker/src/service/producing/transactions/transactions-fake.ts'
 import { scannedPull } from '../../packages/broker/src/shared/pull-header-fake.ts'
 import { readName } from '../../packages/grpc/src/protobuf/names.ts'
 

@@ -86,7 +86,7 @@ export const SUITES: readonly Suite[] = [
       'packages/plain-log',
       'packages/protocol',
       'packages/store',
-      'packages/broker/src/service/migration',
+      'packages/broker/src/service/storage/migration',
       'test/upgrade',
     ],
   },

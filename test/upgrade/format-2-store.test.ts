@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeMessage, formatProperties, RequestCode, ResponseCode } from '@ringledger/protocol'
-import { popRequest } from '../../packages/broker/src/service/pop/pop-client-fake.ts'
+import { popRequest } from '../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
 import { Cluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { ask } from '../harness/name-server.ts'

@@ -6,7 +6,7 @@ import {
   type Popped,
   poppedIn,
   popRequest,
-} from '../../packages/broker/src/service/pop/pop-client-fake.ts'
+} from '../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
 import type { Cluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import { ask } from '../harness/name-server.ts'

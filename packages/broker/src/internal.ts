@@ -26,5 +26,5 @@ export {
 export * from './process/fenced-store.ts'
 export { promoteStore } from './process/promotion.ts'
 export type { FileAccount, Permission } from './service/access/files/acl-yaml.ts'
-export type { SiteReport } from './service/context/site.ts'
-export type * from './service/timeline/timeline-types.ts'
+export type { SiteReport } from './service/common/context/site.ts'
+export type * from './service/consuming/timeline/timeline-types.ts'

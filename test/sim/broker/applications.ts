@@ -11,7 +11,7 @@ import {
   retryTopicOf,
   type StoredMessage,
 } from '@ringledger/protocol'
-import * as pop from '../../../packages/broker/src/service/pop/pop-client-fake.ts'
+import * as pop from '../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
 import { messagesIn, pullRequest, sendRequest } from '../requests.ts'
 import { type Request, SimClient } from './client.ts'
 import type { Environment, Model } from './environment.ts'

@@ -5,7 +5,7 @@
  */
 
 import type { Random } from '@ringledger/base'
-import { liteQueueOf } from '../../../packages/broker/src/service/topics/lite-names.ts'
+import { liteQueueOf } from '../../../packages/broker/src/service/common/topics/lite-names.ts'
 import { snapshotParts } from '../../../packages/store/src/state/snapshot.ts'
 import type { BrokerStore } from '../../../packages/store/src/store/broker-store.ts'
 import { Ending } from '../ending.ts'

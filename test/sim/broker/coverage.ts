@@ -6,11 +6,13 @@ import { type FileCoverage, measureCoverage } from '../coverage.ts'
 import { FIRST_CLUSTER_SEED, sourcePath } from './limits.ts'
 import { loadWorld } from './loader.ts'
 
-const SERVICES = ['send', 'pull', 'pop', 'lite', 'timers', 'transactions', 'locks', 'messages']
 const FOLDERS = [
   'store',
   'state',
-  ...[...SERVICES, 'retention', 'scan'].map((name) => `service/${name}`),
+  'service/common/messages',
+  'service/storage/retention',
+  ...['send', 'timers', 'transactions'].map((name) => `service/producing/${name}`),
+  ...['pull', 'pop', 'lite', 'locks', 'scan'].map((name) => `service/consuming/${name}`),
 ]
 const CLUSTER_FOLDERS = ['service/grpc']
 /** They unpack sample stores for unit tests, and no shipped code imports them. */

@@ -27,7 +27,7 @@ export const WINDOW = '../../hot-path/src/layout.ts SEEN_KEYS_LIMIT'
 export const EAGER_QUEUES = 'store/broker-store.ts DEFAULT_EAGER_QUEUES'
 export const ENTRY_EXTRA = 'settings/ledger-settings.ts ENTRY_EXTRA_BYTES'
 export const SCRUB_REST = 'store/repair/queue-scrub.ts REST_MS'
-export const LOCK_RELEASE = 'service/locks/lock-log.ts RELEASE_MS'
+export const LOCK_RELEASE = 'service/consuming/locks/lock-log.ts RELEASE_MS'
 export const RING_RESERVE = 'shared/broker-port.ts CONNECTIONS_BYTES'
 /** A reserve that leaves 8 KiB of a request ring for requests. */
 const NEARLY_ALL_OF_RING = 7 * MIB - 136 * KIB
@@ -44,25 +44,25 @@ function limit(file: string, name: string, ...values: number[]): Limit {
 export const LIMITS: readonly Limit[] = [
   limit('settings/ledger-settings.ts', 'ENTRY_EXTRA_BYTES', 8 * KIB, 8 * KIB, 128 * KIB),
   limit('service/broker-agent.ts', 'DISPATCHED_PER_DUTY', 3, 32, 1_024),
-  limit('service/port/core-port.ts', 'MAX_PENDING_APPENDS', 40, 16_384, 16_384),
-  limit('service/pop/checkpoint-log.ts', 'MIN_RECORDS_BEHIND', 8, 16, 20_000),
-  limit('service/pop/checkpoint-log.ts', 'READ_PER_DUTY', 2, 512),
-  limit('service/pop/rounds.ts', 'MAX_MARKS_PER_RECORD', 1, 2_000),
-  limit('service/pop/open-pop-limit.ts', 'MIN_SHARE', 4),
-  limit('service/pop/redelivery.ts', 'MAX_IN_FLIGHT', 2, 1_024),
-  limit('service/timers/schedule.ts', 'MAX_IN_FLIGHT', 2, 4_096),
-  limit('service/timers/timer-delivery.ts', 'MAX_IN_FLIGHT', 2, 8_192),
-  limit('service/timers/timer-delivery.ts', 'MAX_READY', 2, 8_192),
-  limit('service/timers/timer-window.ts', 'MAX_IN_MEMORY', 8, 128 * KIB),
-  limit('service/transactions/completions.ts', 'MAX_IN_FLIGHT', 2, 10_000),
-  limit('service/lite/lite-subscription-log.ts', 'MAX_RECORDS_BEHIND', 4, 20_000),
-  limit('service/lite/lite-subscription-log.ts', 'SAVE_MS', 1_000),
-  limit('service/lite/lite-expiry.ts', 'CHECK_MS', 2_000),
-  limit('service/locks/lock-log.ts', 'RELEASE_MS', 1_000),
-  limit('service/groups/offsets.ts', 'MAX_RECORDS_IN_FLIGHT', 1, 4),
-  limit('service/groups/offsets.ts', 'ENTRIES_PER_RECORD', 2, 1_000),
+  limit('service/common/port/core-port.ts', 'MAX_PENDING_APPENDS', 40, 16_384, 16_384),
+  limit('service/consuming/pop/checkpoint-log.ts', 'MIN_RECORDS_BEHIND', 8, 16, 20_000),
+  limit('service/consuming/pop/checkpoint-log.ts', 'READ_PER_DUTY', 2, 512),
+  limit('service/consuming/pop/rounds.ts', 'MAX_MARKS_PER_RECORD', 1, 2_000),
+  limit('service/consuming/pop/open-pop-limit.ts', 'MIN_SHARE', 4),
+  limit('service/consuming/pop/redelivery.ts', 'MAX_IN_FLIGHT', 2, 1_024),
+  limit('service/producing/timers/schedule.ts', 'MAX_IN_FLIGHT', 2, 4_096),
+  limit('service/producing/timers/timer-delivery.ts', 'MAX_IN_FLIGHT', 2, 8_192),
+  limit('service/producing/timers/timer-delivery.ts', 'MAX_READY', 2, 8_192),
+  limit('service/producing/timers/timer-window.ts', 'MAX_IN_MEMORY', 8, 128 * KIB),
+  limit('service/producing/transactions/completions.ts', 'MAX_IN_FLIGHT', 2, 10_000),
+  limit('service/consuming/lite/lite-subscription-log.ts', 'MAX_RECORDS_BEHIND', 4, 20_000),
+  limit('service/consuming/lite/lite-subscription-log.ts', 'SAVE_MS', 1_000),
+  limit('service/consuming/lite/lite-expiry.ts', 'CHECK_MS', 2_000),
+  limit('service/consuming/locks/lock-log.ts', 'RELEASE_MS', 1_000),
+  limit('service/consuming/groups/offsets.ts', 'MAX_RECORDS_IN_FLIGHT', 1, 4),
+  limit('service/consuming/groups/offsets.ts', 'ENTRIES_PER_RECORD', 2, 1_000),
   // With the shipped share, the snapshots alone would keep most of so short a log.
-  limit('service/retention/snapshot-writer.ts', 'SHARE', 2),
+  limit('service/storage/retention/snapshot-writer.ts', 'SHARE', 2),
   // A part must fit into the smallest entry.
   limit('state/snapshot.ts', 'PART_CHARACTERS', KIB, 4 * KIB),
   limit('store/writer/store-writer.ts', 'DEFAULT_MAX_OPEN_FILES', 4, 256),
@@ -81,11 +81,11 @@ export const LIMITS: readonly Limit[] = [
   limit('store/cache/extent-cache.ts', 'PAGES_PER_EXTENT', 2, 16),
   limit('store/backlog/read-ahead.ts', 'MIN_SLOTS', 0),
   limit('shared/broker-port.ts', 'DELIVERY_BYTES_PER_DRAIN', KIB, 512 * KIB),
-  limit('service/pull/pull-response.ts', 'COPY_AFTER_DOUBT_MS', 100),
+  limit('service/consuming/pull/pull-response.ts', 'COPY_AFTER_DOUBT_MS', 100),
   limit('store/cache/page-cache.ts', 'PAGE_BYTES', 128, 512, 4 * KIB),
   limit('store/cache/page-cache.ts', 'MAX_PAGES_PER_READ', 4, 64),
   limit('store/cache/read-turns.ts', 'TURNS_PER_ROUND', 1, 4),
-  limit('service/scan/find-messages.ts', 'NEAR_UNITS', 2, 1_024),
+  limit('service/consuming/scan/find-messages.ts', 'NEAR_UNITS', 2, 1_024),
   limit('store/queues/queue-readers.ts', 'NEAR_UNITS', 1),
   limit('store/log/recent-log.ts', 'MAX_EXTENT_BYTES', 4 * KIB),
   // At their shipped sizes, these buffers cost more garbage collection than all the rest.
@@ -99,13 +99,13 @@ export const LIMITS: readonly Limit[] = [
 
 /** Only seeds with a history draw these. The others have the shipped values. */
 export const HISTORY_LIMITS: readonly Limit[] = [
-  limit('service/pop/redelivery.ts', 'MAX_LOADING', 2),
-  limit('service/pop/redelivery.ts', 'MAX_FETCHING', 1, 16),
-  limit('service/tier/history-reader.ts', 'MESSAGE_CACHE_BYTES', 32 * KIB, 64 * MIB),
-  limit('service/tier/history-reader.ts', 'IDLE_MS', 300, 60_000),
-  limit('service/tier/history-reader.ts', 'MIN_RUN_BYTES', KIB),
-  limit('service/tier/history-reader.ts', 'FIRST_RUN_BYTES', KIB, 4 * KIB, 128 * KIB),
-  limit('service/tier/lookups.ts', 'MAX_IN_FLIGHT', 4, 64),
+  limit('service/consuming/pop/redelivery.ts', 'MAX_LOADING', 2),
+  limit('service/consuming/pop/redelivery.ts', 'MAX_FETCHING', 1, 16),
+  limit('service/common/history/history-reader.ts', 'MESSAGE_CACHE_BYTES', 32 * KIB, 64 * MIB),
+  limit('service/common/history/history-reader.ts', 'IDLE_MS', 300, 60_000),
+  limit('service/common/history/history-reader.ts', 'MIN_RUN_BYTES', KIB),
+  limit('service/common/history/history-reader.ts', 'FIRST_RUN_BYTES', KIB, 4 * KIB, 128 * KIB),
+  limit('service/common/history/lookups.ts', 'MAX_IN_FLIGHT', 4, 64),
   limit('../../tier/src/history/expiry.ts', 'MAX_PACE_MS', 700, 1_500),
   limit('../../tier/src/history/message-lookups.ts', 'GROUPS_AT_ONCE', 2, 32),
   limit('../../tier/src/history/queue-lookups.ts', 'PACKS_PER_LOOKUP', 2, 32),
@@ -116,12 +116,12 @@ export const HISTORY_LIMITS: readonly Limit[] = [
 
 /** Drawn apart from the others, by seeds and by sequences of the model. */
 export const POPS_LIMITS: readonly Limit[] = [
-  limit('service/pop/pops-only.ts', 'REWRITE_AFTER_MS', 200, 1_200, 5_000, 5_000),
-  limit('service/pop/pops-record.ts', 'FULL_BYTES', 12, 4_096, 4_096),
-  limit('service/pop/checkpoint-log.ts', 'POPS_REWRITTEN_AT_ONCE', 1, 256),
-  limit('service/pop/pop-positions.ts', 'SAVED_PER_DUTY', 1, 1_000),
-  limit('service/pop/pop-positions.ts', 'SWEEP_MS', 100, 30_000),
-  limit('service/pop/record-order.ts', 'MIN_DROPPED', 2, 512),
+  limit('service/consuming/pop/pops-only.ts', 'REWRITE_AFTER_MS', 200, 1_200, 5_000, 5_000),
+  limit('service/consuming/pop/pops-record.ts', 'FULL_BYTES', 12, 4_096, 4_096),
+  limit('service/consuming/pop/checkpoint-log.ts', 'POPS_REWRITTEN_AT_ONCE', 1, 256),
+  limit('service/consuming/pop/pop-positions.ts', 'SAVED_PER_DUTY', 1, 1_000),
+  limit('service/consuming/pop/pop-positions.ts', 'SWEEP_MS', 100, 30_000),
+  limit('service/consuming/pop/record-order.ts', 'MIN_DROPPED', 2, 512),
 ]
 /** Drawn after those of pops. */
 export const WRITER_LIMITS: readonly Limit[] = [
@@ -135,22 +135,29 @@ export const WRITER_LIMITS: readonly Limit[] = [
 ]
 /** Only the sequences of the model draw these. */
 export const MODEL_LIMITS: readonly Limit[] = [
-  limit('service/groups/recent-readers.ts', 'SWITCHED_AFTER_MS', SWITCHED_AFTER_MS),
+  limit('service/consuming/groups/recent-readers.ts', 'SWITCHED_AFTER_MS', SWITCHED_AFTER_MS),
 ]
 /** Only for the test of remedies. */
 export const EXPIRY_LIMITS: readonly Limit[] = [
-  limit('service/groups/group-expiry.ts', 'GROUP_EXPIRY_MS', 3_000),
-  limit('service/groups/group-expiry.ts', 'CHECK_MS', 500),
+  limit('service/consuming/groups/group-expiry.ts', 'GROUP_EXPIRY_MS', 3_000),
+  limit('service/consuming/groups/group-expiry.ts', 'CHECK_MS', 500),
 ]
 /** Only for seeds with key order. */
 export const KEY_LIMITS: readonly Limit[] = [
-  limit('service/pop/order/window-budget.ts', 'MAX_WINDOW_MESSAGES', 6, 16_384, 16_384, 16_384),
-  limit('service/pop/order/window-budget.ts', 'MIN_WINDOW_MESSAGES', 2),
-  limit('service/pop/order/windows.ts', 'IDLE_MS', 700, 300_000),
-  limit('service/pop/order/consumer-shares.ts', 'EXTRA_MESSAGES', 1, 4),
-  limit('service/pop/pop-scan.ts', 'LOOK_AHEAD_BYTES', KIB, 64 * KIB),
+  limit(
+    'service/consuming/pop/order/window-budget.ts',
+    'MAX_WINDOW_MESSAGES',
+    6,
+    16_384,
+    16_384,
+    16_384,
+  ),
+  limit('service/consuming/pop/order/window-budget.ts', 'MIN_WINDOW_MESSAGES', 2),
+  limit('service/consuming/pop/order/windows.ts', 'IDLE_MS', 700, 300_000),
+  limit('service/consuming/pop/order/consumer-shares.ts', 'EXTRA_MESSAGES', 1, 4),
+  limit('service/consuming/pop/pop-scan.ts', 'LOOK_AHEAD_BYTES', KIB, 64 * KIB),
 ]
-export const KEY_WINDOW = 'service/pop/order/window-budget.ts MAX_WINDOW_MESSAGES'
+export const KEY_WINDOW = 'service/consuming/pop/order/window-budget.ts MAX_WINDOW_MESSAGES'
 const OPTIONAL_LIMITS = [
   ...KEY_LIMITS,
   ...EXPIRY_LIMITS,
@@ -173,12 +180,12 @@ const PERIODS: readonly Limit[] = [
   limit('../../tier/src/backup/merge.ts', 'REPLACED_MS', 5_000),
   limit('../../tier/src/backup/local-log.ts', 'OBJECT_BYTES', 6 * KIB),
   limit('shared/broker-port.ts', 'BACKLOG_BYTES_PER_DRAIN', KIB / 2),
-  limit('service/topics/cluster-routes.ts', 'REFRESH_MS', 1_500),
+  limit('service/common/topics/cluster-routes.ts', 'REFRESH_MS', 1_500),
   limit('sockets/grpc/plain-sends.ts', 'KNOWN_MS', 1_500),
-  limit('service/topics/cluster-routes.ts', 'FORGET_MS', 4_000),
+  limit('service/common/topics/cluster-routes.ts', 'FORGET_MS', 4_000),
   limit('service/access/slot-grants.ts', 'MAX_SLOTS_PER_CONNECTION', 6),
   limit('service/access/slot-grants.ts', 'SWEEP_MS', 3_000),
-  limit('service/pop/cursors.ts', 'SWEEP_MS', 1_000),
+  limit('service/consuming/pop/cursors.ts', 'SWEEP_MS', 1_000),
   limit('shared/pop/slot-calls.ts', 'MAX_KEYS_BYTES', 8 * KIB),
   limit('service/grpc/receives.ts', 'UNRENEWED_MS', 2_500),
   limit('shared/grpc/call-header.ts', 'RENEWED_MS', 4_999),

@@ -5,9 +5,9 @@ const SEEDS = 40
 const UPLOADER = '../../tier/src/history/uploader.ts'
 const FIND_PACKS = '../../tier/src/history/find-packs.ts'
 const GARBAGE = '../../tier/src/history/garbage.ts'
-const READER = 'service/tier/history-reader.ts'
-const REDELIVERY = 'service/pop/redelivery.ts'
-const COPIES = 'service/timeline/copies.ts'
+const READER = 'service/common/history/history-reader.ts'
+const REDELIVERY = 'service/consuming/pop/redelivery.ts'
+const COPIES = 'service/consuming/timeline/copies.ts'
 const PUT = 'store.put(packKey(groupId, classId, nextPack, term), bytes)'
 const RETRIED_PUT = 'upload(store, packKey(groupId, classId, nextPack, term), bytes, onFailure)'
 
@@ -50,7 +50,7 @@ const AGAINST_INVARIANTS: readonly BrokerMutation[] = [
     /deletes its log below/,
     ALONE,
     ['store/broker-store.ts', 'history.packedTo', 'Infinity'],
-    ['service/retention/retention.ts', 'end <= store.state.history.packedTo', 'true'],
+    ['service/storage/retention/retention.ts', 'end <= store.state.history.packedTo', 'true'],
   ),
   bug(
     'pack-number-used-twice',
@@ -82,7 +82,7 @@ const AGAINST_INVARIANTS: readonly BrokerMutation[] = [
     'deletion follows the backup: a restore refers to a deleted pack',
     /is deleted, but (the backup|a restore)/,
     alone(({ backup }) => backup?.rewindHours === 24),
-    ['service/tier/history-keeper.ts', 'this.#mayBeRestored(sealed)', 'false'],
+    ['service/storage/tier/history-keeper.ts', 'this.#mayBeRestored(sealed)', 'false'],
   ),
   bug(
     'predecessor-swept-unasked',
@@ -90,7 +90,7 @@ const AGAINST_INVARIANTS: readonly BrokerMutation[] = [
     /^(list|delete) .* by the group/,
     alone(({ tiering }) => tiering?.adopts === false),
     [
-      'service/tier/history-keeper.ts',
+      'service/storage/tier/history-keeper.ts',
       'root.adopterId === groupId ? root.adoptedIds : []',
       '[...classes.values()].flatMap(({ writers }) => writers.map((one) => one.groupId))',
     ],
@@ -167,14 +167,14 @@ const WITH_LOST_PACKS: readonly BrokerMutation[] = [
     'advice works when followed: readers still fail after mqadmin tier lost',
     /in the history fails without a fault/,
     LOSES,
-    ['service/tier/verify-requests.ts', 'hasGap = true', 'hasGap = false'],
+    ['service/storage/tier/verify-requests.ts', 'hasGap = true', 'hasGap = false'],
   ),
   bug(
     'history-without-probe',
     'a history is enabled although the bucket stores nothing',
     /enabled without a working bucket/,
     inDrill('unwritable'),
-    ['service/tier/bucket-probe.ts', 'nowMs < this.#validToMs', 'true'],
+    ['service/storage/tier/bucket-probe.ts', 'nowMs < this.#validToMs', 'true'],
   ),
 ]
 
@@ -185,7 +185,7 @@ const IN_LOCAL_CODE: readonly BrokerMutation[] = [
     /stays full after an outage/,
     inDrill('fullDisk'),
     [
-      'service/context/state-changes.ts',
+      'service/common/context/state-changes.ts',
       "isForRetention ? 'retention' : 'record'",
       "isHistoryRecord(record) ? 'message' : 'record'",
     ],
@@ -196,7 +196,7 @@ const IN_LOCAL_CODE: readonly BrokerMutation[] = [
     /a pull of .* skips/,
     (seed) => OVERTAKEN(seed) && seed.broker.threads === 'separate' && seed.usesWebAssembly,
     [
-      'service/scan/found-messages.ts',
+      'service/consuming/scan/found-messages.ts',
       'offsetAfterDeleted(context, queue, queueOffset, physicalOffset)',
       'physicalOffset < store.queues.logMinPosition ? queueOffset + 1 : -1',
     ],
@@ -207,7 +207,7 @@ const IN_LOCAL_CODE: readonly BrokerMutation[] = [
     /is in the history, but never reaches/,
     OVERTAKEN,
     [
-      'service/pop/pop-scan.ts',
+      'service/consuming/pop/pop-scan.ts',
       'this.#unfetched.push({ queue, offset })',
       'this.#positions.skipTo(queue.topic, group, queue.queueId, queue.localMinOffset)',
     ],
@@ -238,8 +238,8 @@ const IN_LOCAL_CODE: readonly BrokerMutation[] = [
     'retention deletes the record of an open pop, so a restart forgets its redelivery',
     /is in the history, but never reaches/,
     OVERTAKEN,
-    ['service/pop/checkpoint-log.ts', 'state.history.topics.size > 0', 'false'],
-    ['service/pop/checkpoint-log.ts', 'store.state.history.topics.size === 0', 'true'],
+    ['service/consuming/pop/checkpoint-log.ts', 'state.history.topics.size > 0', 'false'],
+    ['service/consuming/pop/checkpoint-log.ts', 'store.state.history.topics.size === 0', 'true'],
   ),
   bug(
     'pop-retry-without-history',
@@ -263,7 +263,7 @@ const IN_LOCAL_CODE: readonly BrokerMutation[] = [
     /but its retry is gone/,
     OVERTAKEN,
     [
-      'service/send/send-back.ts',
+      'service/producing/send/send-back.ts',
       'poppedTopicOf(originalTopic(original, group), group)',
       'undefined',
     ],
@@ -274,18 +274,26 @@ const IN_LOCAL_CODE: readonly BrokerMutation[] = [
     /cannot be acknowledged/,
     OVERTAKEN,
     [
-      'service/pop/ack-request.ts',
+      'service/consuming/pop/ack-request.ts',
       '[queues.keptMinOffset(topic, queueId), queues.maxOffset(topic, queueId)]',
       '[queues.find(topic, queueId)?.loggedMinOffset ?? 0, queues.maxOffset(topic, queueId)]',
     ],
-    ['service/pop/slot-acks.ts', 'queue.stored.keptMinOffset', 'queue.stored.loggedMinOffset'],
+    [
+      'service/consuming/pop/slot-acks.ts',
+      'queue.stored.keptMinOffset',
+      'queue.stored.loggedMinOffset',
+    ],
   ),
   bug(
     'removal-purges-history',
     'discarding one dead letter removes all that are below the log',
     /a pull of %DLQ%.* skips|the minimum offset \d+ hides/,
     OVERTAKEN,
-    ['service/admin/message-removal.ts', '[0, keptMinOffset]', '[0, queue.loggedMinOffset]'],
+    [
+      'service/consuming/admin/message-removal.ts',
+      '[0, keptMinOffset]',
+      '[0, queue.loggedMinOffset]',
+    ],
   ),
   bug(
     'timeline-trusts-history',
@@ -309,7 +317,7 @@ const IN_LOCAL_CODE: readonly BrokerMutation[] = [
       'physicalOffset < context.store.logFirstPosition && !read.bytes',
     ],
     [
-      'service/timeline/consumption.ts',
+      'service/consuming/timeline/consumption.ts',
       'ofDelivery(one, facts)',
       "!one.isQueued && one.progress.stage === 'passed' ? { status: 'CONSUMED' } : ofDelivery(one, facts)",
     ],
@@ -319,7 +327,11 @@ const IN_LOCAL_CODE: readonly BrokerMutation[] = [
     'the first local message is taken for the first one, so a new consumer group reads months',
     /a new consumer group starts/,
     OVERTAKEN,
-    ['service/groups/initial-offsets.ts', 'queue.localMinOffset > 0', 'queue.minOffset > 0'],
+    [
+      'service/consuming/groups/initial-offsets.ts',
+      'queue.localMinOffset > 0',
+      'queue.minOffset > 0',
+    ],
   ),
   bug(
     'query-by-id-blocks',

@@ -14,7 +14,7 @@ export const MEMORY_MUTATIONS: readonly BrokerMutation[] = [
     'messages are fetched for a client that reads nothing',
     /bytes of unread responses/,
     ALONE,
-    ['service/pull/pull.ts', 'memory.allowanceOf(ticket)', 'undefined'],
+    ['service/consuming/pull/pull.ts', 'memory.allowanceOf(ticket)', 'undefined'],
   ),
   bug(
     'memory-kept-after-close',

@@ -15,14 +15,18 @@ export const POPS_MUTATIONS: readonly BrokerMutation[] = [
     'the offset in the log passes messages that only a pops record covers',
     /after the consumer offset, an older leader would lose/,
     ALONE,
-    ['service/pop/pop-queue.ts', 'this.#firstUncovered()', 'this.offset'],
+    ['service/consuming/pop/pop-queue.ts', 'this.#firstUncovered()', 'this.offset'],
   ),
   rareBug(140)(
     'ck-passes-pops',
     'a ck moves an older leader past messages that only a pops record covers',
     /after a ck, an older leader would lose/,
     (seed) => seed.olderReplicas === 'at times',
-    ['service/pop/checkpoint-log.ts', 'queue.popsOnlyCount > 0 && !followsReset', 'false'],
+    [
+      'service/consuming/pop/checkpoint-log.ts',
+      'queue.popsOnlyCount > 0 && !followsReset',
+      'false',
+    ],
   ),
   rareBug(66)(
     'pops-ids-collide',
@@ -30,7 +34,7 @@ export const POPS_MUTATIONS: readonly BrokerMutation[] = [
     /./,
     (seed) => seed.olderReplicas === 'at times',
     [
-      'service/pop/checkpoint.ts',
+      'service/consuming/pop/checkpoint.ts',
       'FIRST_POPS_ID + (recordOffset % RECORDS_PER_CYCLE) * POPS_PER_RECORD + index',
       'recordOffset + index',
     ],
@@ -40,10 +44,10 @@ export const POPS_MUTATIONS: readonly BrokerMutation[] = [
     'a leader writes pops records that a replica has not announced',
     /written for an older replica/,
     (seed) => seed.olderReplicas === 'always',
-    ['service/pop/pops-only.ts', 'this.#isAnnounced && !this.#isEnded', '!this.#isEnded'],
+    ['service/consuming/pop/pops-only.ts', 'this.#isAnnounced && !this.#isEnded', '!this.#isEnded'],
   ),
   bug('timeline-skips-pops', 'the timeline lacks the pops of a pops record', /status of/, ALONE, [
-    'service/timeline/pop-history.ts',
+    'service/consuming/timeline/pop-history.ts',
     "read.kind !== 'checkpoint'",
     "read.kind !== 'checkpoint' || read.isInPops",
   ]),

@@ -1,8 +1,8 @@
 import { type BrokerMutation, bugsFrom, type Suits } from './mutation-types.ts'
 import { FIRST_QUOTA_SEED } from './settings.ts'
 
-const QUOTAS = 'service/quotas/quotas.ts'
-const SEND = 'service/send/send.ts'
+const QUOTAS = 'service/common/quotas/quotas.ts'
+const SEND = 'service/producing/send/send.ts'
 /** Without the module, the broker thread decides every send. */
 const BROKER_THREAD: Suits = (seed) => !seed.usesWebAssembly && seed.nodes === 1
 const MODULE: Suits = (seed) => seed.usesWebAssembly && seed.nodes === 1
@@ -42,7 +42,7 @@ export const QUOTA_MUTATIONS: readonly BrokerMutation[] = [
     /within their quota are throttled/,
     BROKER_THREAD,
     [
-      'service/quotas/meter.ts',
+      'service/common/quotas/meter.ts',
       'spend(this.#spentUntilMs, nowMs, costMs, QUOTA_BURST_MS)',
       'spend(this.#spentUntilMs, nowMs, costMs, 0)',
     ],
@@ -60,7 +60,7 @@ export const QUOTA_MUTATIONS: readonly BrokerMutation[] = [
     /skips|never/,
     BROKER_THREAD,
     [
-      'service/pull/pull.ts',
+      'service/consuming/pull/pull.ts',
       'responseTo(context, checked, code, remark, checked.pull.queueOffset)',
       'responseTo(context, checked, code, remark, checked.pull.queueOffset + 1)',
     ],
@@ -78,7 +78,7 @@ export const QUOTA_MUTATIONS: readonly BrokerMutation[] = [
     /the quota admits \d+ messages/,
     MODULE,
     [
-      'service/quotas/meter.ts',
+      'service/common/quotas/meter.ts',
       'this.#shared?.setCosts(this.address, 1000 / limits.messages, 1000 / limits.bytes)',
       'this.#shared?.setCosts(this.address, 0, 1000 / limits.bytes)',
     ],

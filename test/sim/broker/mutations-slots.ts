@@ -13,7 +13,7 @@ export const SLOT_MUTATIONS: readonly BrokerMutation[] = [
     'a pop lacks the messages that left the arena during its commit',
     /succeeds without messages/,
     ALONE,
-    ['service/pop/popped-messages.ts', 'popped.queues.every(isCopied)', 'true'],
+    ['service/consuming/pop/popped-messages.ts', 'popped.queues.every(isCopied)', 'true'],
   ),
   bug(
     'popped-not-verified',
@@ -31,7 +31,7 @@ export const SLOT_MUTATIONS: readonly BrokerMutation[] = [
     'a consumer gets a message whose tag only has the hash of a subscribed one',
     /despite its filter/,
     WITH_USERS,
-    ['service/pop/pop-scan.ts', 'this.#mustCopy || tags.length > 0', 'this.#mustCopy'],
+    ['service/consuming/pop/pop-scan.ts', 'this.#mustCopy || tags.length > 0', 'this.#mustCopy'],
   ),
   bug(
     'slot-not-revoked',
@@ -52,7 +52,7 @@ export const SLOT_MUTATIONS: readonly BrokerMutation[] = [
     'a waiting pop gets a message after its permission was revoked',
     /outlasts its permission/,
     WITH_USERS,
-    ['service/pop/pop-delivery.ts', 'this.#reauthorize(pop, ticket)', 'undefined'],
+    ['service/consuming/pop/pop-delivery.ts', 'this.#reauthorize(pop, ticket)', 'undefined'],
   ),
   bug(
     'slots-unbounded',
@@ -66,13 +66,13 @@ export const SLOT_MUTATIONS: readonly BrokerMutation[] = [
     'a cursor does not mark the queue of a new message',
     /an unread queue is marked/,
     ALONE,
-    ['service/pop/long-polling.ts', 'cursor.marks |= markOf(cursor, queue)', 'undefined'],
+    ['service/consuming/pop/long-polling.ts', 'cursor.marks |= markOf(cursor, queue)', 'undefined'],
   ),
   bug(
     'cursor-misses-retry-topic',
     'a cursor neither reads nor watches a retry topic that was created after it',
     /a cursor has all queues/,
     ALONE,
-    ['service/pop/long-polling.ts', 'cursor.retryTopics.includes(topic)', 'false'],
+    ['service/consuming/pop/long-polling.ts', 'cursor.retryTopics.includes(topic)', 'false'],
   ),
 ]

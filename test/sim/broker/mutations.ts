@@ -70,7 +70,7 @@ export const FORMER_DEFECTS: readonly BrokerMutation[] = [
   bug(
     'stale-offsets-trusted',
     'running consumers skip the messages that follow a restore',
-    'service/groups/stale-offsets.ts',
+    'service/consuming/groups/stale-offsets.ts',
     'point === undefined',
     'true',
     (seed) => seed.hasProcedures,
@@ -78,7 +78,7 @@ export const FORMER_DEFECTS: readonly BrokerMutation[] = [
   bug(
     'pop-identity-by-time',
     'a message that was stored while the clock was ahead is never redelivered',
-    'service/pop/redelivery.ts',
+    'service/consuming/pop/redelivery.ts',
     'msgPhysicalOffset(bytes, 0) < recordPosition',
     'new MessageView(bytes).storeTimestampMs <= checkpoint.popTimeMs + 60_000',
     CLOCK_STEPS,
@@ -86,7 +86,7 @@ export const FORMER_DEFECTS: readonly BrokerMutation[] = [
   bug(
     'check-back-by-store-time',
     'a transaction that was opened while the clock was ahead is never checked back',
-    'service/transactions/check-back.ts',
+    'service/producing/transactions/check-back.ts',
     'this.#ages.ageMs(half.queueOffset, half.storeTimestampMs, this.#halves.maxOffset)',
     'this.#context.clock.wallMs() - half.storeTimestampMs',
     CLOCK_STEPS,
@@ -95,7 +95,7 @@ export const FORMER_DEFECTS: readonly BrokerMutation[] = [
     ...bug(
       'delays-after-clock-set-back',
       'store times stay ahead of a corrected clock, so delayed messages are delivered at once',
-      'service/timers/schedule.ts',
+      'service/producing/timers/schedule.ts',
       'delayMs - ages.ageMs(next, dueWallMs - delayMs, queue.maxOffset)',
       '(dueWallMs > Date.now() + delayMs ? 0 : dueWallMs - Date.now())',
       CLOCK_STEPS,
@@ -111,7 +111,7 @@ export const FORMER_DEFECTS: readonly BrokerMutation[] = [
   bug(
     'once-by-id-alone',
     'store.once acknowledges and drops another message with the same id',
-    'service/messages/same-message.ts',
+    'service/common/messages/same-message.ts',
     'sent.body.equals(stored.body) &&\n    isSubset(sent.properties, stored.properties, ignored) &&\n    isSubset(stored.properties, sent.properties, ignored)',
     'true',
     ALONE,
@@ -120,14 +120,14 @@ export const FORMER_DEFECTS: readonly BrokerMutation[] = [
     ...bug(
       'once-reads-before-commit',
       'store.once reads its keys before the commit position is known, and forgets them',
-      'service/messages/stored-keys.ts',
+      'service/common/messages/stored-keys.ts',
       'nowMs < this.nextMs',
       'false',
       RESTARTS,
     ),
     others: [
       {
-        file: 'packages/broker/src/service/messages/read-or-repair.ts',
+        file: 'packages/broker/src/service/common/messages/read-or-repair.ts',
         find: 'nowMs - first.atMs < limitMs',
         replace: "scope === 'per offset' && nowMs - first.atMs < limitMs",
       },
@@ -136,18 +136,18 @@ export const FORMER_DEFECTS: readonly BrokerMutation[] = [
   bug(
     'open-pops-rewritten-for-ever',
     'an idle leader with many open pops never stops writing',
-    'service/pop/checkpoint-log.ts',
+    'service/consuming/pop/checkpoint-log.ts',
     'RECORDS_BEHIND_PER_OPEN * this.#openCount',
     '0',
     (seed) =>
       ALONE(seed) &&
       seed.hasStuckGroup &&
-      seed.limits['service/pop/checkpoint-log.ts MIN_RECORDS_BEHIND'] === 8,
+      seed.limits['service/consuming/pop/checkpoint-log.ts MIN_RECORDS_BEHIND'] === 8,
   ),
   bug(
     'timers-pin-the-log',
     'a burst of timer messages in one segment stops all deletion',
-    'service/timers/timer-mover.ts',
+    'service/producing/timers/timer-mover.ts',
     'waitingBytes * share > endPosition - position',
     'waitingBytes * share > endPosition - (blocked.endPositions[index - 1] ?? position)',
     (seed) => ALONE(seed) && seed.farTimers > 10 && seed.broker.mappedFileSizeCommitLog === 16_384,
@@ -155,7 +155,7 @@ export const FORMER_DEFECTS: readonly BrokerMutation[] = [
   bug(
     'one-group-takes-all-pops',
     'a consumer group that never acknowledges starves the others',
-    'service/pop/open-pop-limit.ts',
+    'service/consuming/pop/open-pop-limit.ts',
     'this.countOf(group) >= Math.max(MIN_SHARE, maxOpenPops - this.#size)',
     'this.#size >= maxOpenPops',
     (seed) =>
@@ -167,7 +167,7 @@ export const FORMER_DEFECTS: readonly BrokerMutation[] = [
   bug(
     'lite-topics-outlive-log',
     'a lite topic never expires once retention has deleted its last message',
-    'service/lite/lite-expiry.ts',
+    'service/consuming/lite/lite-expiry.ts',
     'logBeginsMs < 0 ? queue.writtenAtMs : Math.min(queue.writtenAtMs, logBeginsMs)',
     'Infinity',
     ALONE,
@@ -175,7 +175,7 @@ export const FORMER_DEFECTS: readonly BrokerMutation[] = [
   bug(
     'open-transactions-deleted',
     'retention deletes the half message of an open transaction',
-    'service/retention/retention.ts',
+    'service/storage/retention/retention.ts',
     'batch.filter((end) => end <= openPosition)',
     'batch',
     (seed) =>
@@ -187,7 +187,7 @@ export const FORMER_DEFECTS: readonly BrokerMutation[] = [
   bug(
     'full-disk-rejects-pops',
     'POP consumers cannot drain a full disk',
-    'service/messages/revive-queue.ts',
+    'service/common/messages/revive-queue.ts',
     "'record'",
     "'message'",
     ({ faults, nodes }) => nodes === 1 && faults.fullDisk > 0,
@@ -195,7 +195,7 @@ export const FORMER_DEFECTS: readonly BrokerMutation[] = [
   bug(
     'locks-not-restored',
     'after a failover two consumers hold one queue',
-    'service/locks/lock-log.ts',
+    'service/consuming/locks/lock-log.ts',
     'this.#context.locks.restore(group, clientId, queues, mark.atMs)',
     'undefined',
   ),
@@ -205,7 +205,7 @@ const IN_DELIVERY: readonly BrokerMutation[] = [
   bug(
     'shared-retry-topic',
     'consumer groups with similar names read the retries of each other',
-    'service/topics/retry-owners.ts',
+    'service/consuming/groups/retry-owners.ts',
     '!isOwnRetry(context, retry, reader)',
     'false',
     (scenario) => scenario.seed % 2 === 0 && keepsLog(scenario),
@@ -213,7 +213,7 @@ const IN_DELIVERY: readonly BrokerMutation[] = [
   bug(
     'checkpoints-released-early',
     'a new leader skips the oldest open checkpoint',
-    'service/pop/checkpoint-log.ts',
+    'service/consuming/pop/checkpoint-log.ts',
     'this.#queue.release(next, nowMs)',
     'this.#queue.release(Math.min(next + 1, end), nowMs)',
     (seed) => FAILOVERS(seed) && seed.invisibleMs === 3_000 && seed.faultPhaseMs > 6_000,
@@ -221,35 +221,35 @@ const IN_DELIVERY: readonly BrokerMutation[] = [
   bug(
     'acks-not-restored',
     'a new leader redelivers what was acknowledged',
-    'service/pop/checkpoint-log.ts',
+    'service/consuming/pop/checkpoint-log.ts',
     "read.kind === 'done'",
     'false',
   ),
   bug(
     'invisible-time-not-restored',
     'a new leader redelivers at once',
-    'service/pop/checkpoint-log.ts',
+    'service/consuming/pop/checkpoint-log.ts',
     'nowMs - Math.max(0, wallMs - record.messages.popTimeMs)',
     'nowMs - record.messages.invisibleMs',
   ),
   bug(
     'pop-offsets-not-restored',
     'a new leader pops again what the saved consumer offset has not passed',
-    'service/pop/offset-recovery.ts',
+    'service/consuming/pop/offset-recovery.ts',
     'nextOffset > knownOffset',
     'false',
   ),
   bug(
     'ordered-hold-not-restored',
     'a new leader opens a queue that an ordered consumer holds',
-    'service/pop/order-recovery.ts',
+    'service/consuming/pop/order-recovery.ts',
     'hadMessage(this.#context, queue, lastOffset, notedAt)',
     'delivery.isDone',
   ),
   bug(
     'ordered-offset-skips',
     'one acknowledgement moves an ordered group past the whole pop',
-    'service/pop/order/windows.ts',
+    'service/consuming/pop/order/windows.ts',
     'this.commit(queue, firstUnfinished)',
     'this.commit(queue, window.delivery.offsets.at(-1) + 1)',
     ALONE,
@@ -257,14 +257,14 @@ const IN_DELIVERY: readonly BrokerMutation[] = [
   bug(
     'lite-offsets-from-zero',
     'a new leader numbers the messages of a lite topic from 0 again',
-    'service/messages/light-queues.ts',
+    'service/common/messages/light-queues.ts',
     '{ next, stored: next, inFlight: 0 }',
     '{ next: 0, stored: 0, inFlight: 0 }',
   ),
   bug(
     'lite-counters-stale',
     'a leader that returns gives offsets in lite topics that another leader has given',
-    'service/messages/light-queues.ts',
+    'service/common/messages/light-queues.ts',
     'this.#counters = new Map()',
     'undefined',
     (seed) => FAILOVERS(seed) && seed.favouriteKind === 'lite' && seed.faults.kill === 0,
@@ -285,7 +285,7 @@ const IN_DELIVERY: readonly BrokerMutation[] = [
     ...bug(
       'commit-not-looked-up',
       'a transaction that is committed across a failover is delivered twice',
-      'service/transactions/completions.ts',
+      'service/producing/transactions/completions.ts',
       'mayBeDone && wasCommitted(this.#context, half)',
       'false',
       (seed) =>
@@ -299,7 +299,7 @@ const IN_DELIVERY: readonly BrokerMutation[] = [
     // A leader hardly ever fails between two entries of one batch, so the op message comes later.
     others: [
       {
-        file: sourcePath('service/transactions/completions.ts'),
+        file: sourcePath('service/producing/transactions/completions.ts'),
         find: 'this.#writes.extend(opSlot, this.#ops.encode(ending.halfOffset))',
         replace: "this.#writeLater({ ...ending, writes: 'nothing' })",
       },
@@ -308,7 +308,7 @@ const IN_DELIVERY: readonly BrokerMutation[] = [
   bug(
     'open-transactions-forgotten',
     'the saved offset passes open transactions, so the next leader never checks them back',
-    'service/transactions/outcome-log.ts',
+    'service/producing/transactions/outcome-log.ts',
     'offsets.update(SystemTopic.TRANS_HALF, GROUP, 0, floor, nowMs)',
     'offsets.update(SystemTopic.TRANS_HALF, GROUP, 0, store.queues.maxOffset(SystemTopic.TRANS_HALF, 0), nowMs)',
   ),
@@ -316,14 +316,14 @@ const IN_DELIVERY: readonly BrokerMutation[] = [
     ...bug(
       'timer-early',
       'a timer message that was read ahead is delivered at once',
-      'service/timers/timer-delivery.ts',
+      'service/producing/timers/timer-delivery.ts',
       'this.#ready.nextMs <= nowMs',
       'this.#ready.nextMs <= nowMs + READY_AHEAD_MS',
       ALONE,
     ),
     others: [
       {
-        file: 'packages/broker/src/service/timers/timer-delivery.ts',
+        file: 'packages/broker/src/service/producing/timers/timer-delivery.ts',
         find: 'dueMs > nowMs',
         replace: 'false',
       },
@@ -332,7 +332,7 @@ const IN_DELIVERY: readonly BrokerMutation[] = [
   bug(
     'recall-ignored',
     'a timer message is delivered although it was recalled',
-    'service/timers/timer-delivery.ts',
+    'service/producing/timers/timer-delivery.ts',
     'store.timers.isDone(queueOffset)',
     'false',
     ALONE,
@@ -347,7 +347,7 @@ const IN_DELIVERY: readonly BrokerMutation[] = [
   bug(
     'once-ignores-uncommitted',
     'store.once looks for a repetition before the first message is in the index',
-    'service/messages/deduplicator.ts',
+    'service/common/messages/deduplicator.ts',
     'position <= dispatchedPosition',
     'true',
     mostly('slowDisk'),
@@ -379,7 +379,7 @@ const IN_STORE_AND_LEADERSHIP: readonly BrokerMutation[] = [
   bug(
     'grants-not-withdrawn',
     'the fast path takes sends of a user whose permission was revoked',
-    'service/port/core-port.ts',
+    'service/common/port/core-port.ts',
     'Atomics.add(this.#accessChanges, 0, 1)',
     'undefined',
     (seed) => ALONE(seed) && seed.hasUsers && seed.usesWebAssembly,
@@ -414,7 +414,7 @@ const IN_STORE_AND_LEADERSHIP: readonly BrokerMutation[] = [
     ...bug(
       'tag-codes-trusted',
       'a tag filter skips a message whose unit has a corrupt tag code',
-      'service/scan/pull-scan.ts',
+      'service/consuming/scan/pull-scan.ts',
       "state === 'intact'",
       'true',
       mostly('unitRot'),
@@ -457,7 +457,7 @@ const IN_STORE_AND_LEADERSHIP: readonly BrokerMutation[] = [
   bug(
     'snapshot-revives-queue',
     'a snapshot that is written while a topic is deleted brings its queue back',
-    'service/retention/snapshot-writer.ts',
+    'service/storage/retention/snapshot-writer.ts',
     'part.queues === undefined',
     'true',
     (seed) =>
@@ -495,7 +495,7 @@ const IN_READS: readonly BrokerMutation[] = [
   bug(
     'pull-reads-on-broker-thread',
     'the broker thread waits for the disk on behalf of a consumer',
-    'service/scan/find-messages.ts',
+    'service/consuming/scan/find-messages.ts',
     'reader.require(scan)',
     '0',
     SLOW_READS,

@@ -10,7 +10,7 @@ import {
   ackRequest,
   poppedIn,
   popRequest,
-} from '../../../packages/broker/src/service/pop/pop-client-fake.ts'
+} from '../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
 import type { BrokerStore } from '../../../packages/store/src/store/broker-store.ts'
 import { ensure } from '../failure.ts'
 import { messagesIn, sendRequest } from '../requests.ts'

@@ -4,9 +4,9 @@
  * that two consumers never hold one queue.
  */
 import { type RemotingCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
-import * as lite from '../../../packages/broker/src/service/lite/lite-client-fake.ts'
-import * as pop from '../../../packages/broker/src/service/pop/pop-client-fake.ts'
-import { liteQueueOf } from '../../../packages/broker/src/service/topics/lite-names.ts'
+import { liteQueueOf } from '../../../packages/broker/src/service/common/topics/lite-names.ts'
+import * as lite from '../../../packages/broker/src/service/consuming/lite/lite-client-fake.ts'
+import * as pop from '../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
 import { ensure } from '../failure.ts'
 import { type Request, SimClient } from './client.ts'
 import type { Environment, Model } from './environment.ts'

@@ -11,7 +11,7 @@ import {
   type Popped,
   poppedIn,
   popRequest,
-} from '../../../packages/broker/src/service/pop/pop-client-fake.ts'
+} from '../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
 import { ensure } from '../failure.ts'
 import { messagesIn, pullRequest, sendRequest } from '../requests.ts'
 import { type Request, SimClient } from './client.ts'

@@ -5,7 +5,7 @@
 
 import { randomBetween } from '@ringledger/base'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
-import type { Meter } from '../../../packages/broker/src/service/quotas/meter.ts'
+import type { Meter } from '../../../packages/broker/src/service/common/quotas/meter.ts'
 import { ensure } from '../failure.ts'
 import { messagesIn, pullRequest } from '../requests.ts'
 import { type Request, SimClient } from './client.ts'

@@ -9,12 +9,12 @@ import { crc32, RequestCode, ResponseCode } from '@ringledger/protocol'
 import {
   filterSubscription,
   tagSubscription,
-} from '../../../packages/broker/src/service/groups/subscription.ts'
-import { TimelineBuilder } from '../../../packages/broker/src/service/timeline/timeline.ts'
+} from '../../../packages/broker/src/service/consuming/groups/subscription.ts'
+import { TimelineBuilder } from '../../../packages/broker/src/service/consuming/timeline/timeline.ts'
 import type {
   BrokerTimeline,
   GroupOutcome,
-} from '../../../packages/broker/src/service/timeline/timeline-types.ts'
+} from '../../../packages/broker/src/service/consuming/timeline/timeline-types.ts'
 import { ensure } from '../failure.ts'
 import { messagesIn } from '../requests.ts'
 import { SimClient } from './client.ts'

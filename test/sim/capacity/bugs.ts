@@ -26,14 +26,14 @@ export const BUGS: Readonly<Record<string, Bug>> = {
   'offsets-in-flight-not-counted': {
     limit: 'consumerOffsets',
     symptom: /requests have passed the limit/,
-    file: 'packages/broker/src/service/groups/offsets.ts',
+    file: 'packages/broker/src/service/consuming/groups/offsets.ts',
     find: ' + this.#unstored.size + this.#addedByResets',
     replace: '',
   },
   'limit-at-lock-replay': {
     limit: 'queueLocks',
     symptom: /after a restart/,
-    file: 'packages/broker/src/service/groups/locks.ts',
+    file: 'packages/broker/src/service/consuming/groups/locks.ts',
     find: 'locks.set(keyOf(queue), { queue, ...grant })',
     replace: 'if (this.#count < MAX_LOCKS) locks.set(keyOf(queue), { queue, ...grant })',
   },

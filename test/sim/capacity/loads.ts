@@ -1,7 +1,6 @@
 /** For each row of the table of limits, the requests that use it up. */
 import type { LimitName } from '@ringledger/base/internal'
 import { RequestCode as Code, encodeCommand, ResponseCode, signed } from '@ringledger/protocol'
-import { popRequest } from '../../../packages/broker/src/service/pop/pop-client-fake.ts'
 import {
   commit,
   createGroup,
@@ -10,7 +9,8 @@ import {
   pull,
   reset,
   sendTo,
-} from '../../../packages/broker/src/service/stats/limits-fake.ts'
+} from '../../../packages/broker/src/service/admin/metrics/limits-fake.ts'
+import { popRequest } from '../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
 import { framed } from '../../../packages/broker/src/shared/grpc/schema.ts'
 import type { Request } from '../broker/client.ts'
 import { GrpcChannel } from '../broker/cluster/grpc-channel.ts'

@@ -6,12 +6,12 @@ import assert from 'node:assert/strict'
 import { LedgerError } from '@ringledger/base'
 import { LIMITS, type LimitName, parseLimitUsages } from '@ringledger/base/internal'
 import { type RemotingCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
-import { limitUsages } from '../../../packages/broker/src/service/stats/limit-usage.ts'
+import { limitUsages } from '../../../packages/broker/src/service/admin/metrics/limit-usage.ts'
 import {
   createGroup,
   createTopic,
   sendTo,
-} from '../../../packages/broker/src/service/stats/limits-fake.ts'
+} from '../../../packages/broker/src/service/admin/metrics/limits-fake.ts'
 import { ledgerSettingsOf } from '../../../packages/broker/src/settings/ledger-settings.ts'
 import { writeNewGroup } from '../../../packages/io/src/backup/restore-log.ts'
 import { readTableSnapshot } from '../../../packages/store/src/state/table-snapshot.ts'

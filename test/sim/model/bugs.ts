@@ -13,7 +13,7 @@ export const KEY_ORDER_BUGS: Readonly<Record<string, SourceEdit>> = {
     replace: '() => false',
   },
   'new-leader-deletes': {
-    file: `${SERVICE}/groups/order-level.ts`,
+    file: `${SERVICE}/consuming/groups/order-level.ts`,
     find: 'newLeaderProblem(role, nowMs, RECONNECT_MS)',
     replace: 'undefined',
   },
@@ -27,12 +27,12 @@ export const KEY_ORDER_BUGS: Readonly<Record<string, SourceEdit>> = {
 export const BUGS: Readonly<Record<string, SourceEdit | SourceEdit[]>> = {
   ...KEY_ORDER_BUGS,
   'reset-outlives-topic': {
-    file: `${SERVICE}/groups/offsets.ts`,
+    file: `${SERVICE}/consuming/groups/offsets.ts`,
     find: 'if (isDeleted(reset)) this.#resets.delete(reset.topic, reset.group, reset.queueId)',
     replace: ';',
   },
   'lag-from-logged-offset': {
-    file: `${SERVICE}/groups/offsets.ts`,
+    file: `${SERVICE}/consuming/groups/offsets.ts`,
     find: 'Math.max(this.query(topic, group, queueId), filteredTo)',
     replace: 'Math.max(this.#newest(topic, group, queueId), filteredTo)',
   },
@@ -42,37 +42,37 @@ export const BUGS: Readonly<Record<string, SourceEdit | SourceEdit[]>> = {
     replace: 'undefined',
   },
   'delayed-into-removed-queue': {
-    file: `${SERVICE}/messages/real-queue.ts`,
+    file: `${SERVICE}/common/messages/real-queue.ts`,
     find: 'wanted % queues',
     replace: 'wanted',
   },
   'retries-after-switch': {
-    file: `${SERVICE}/groups/recent-readers.ts`,
+    file: `${SERVICE}/consuming/groups/recent-readers.ts`,
     find: 'sinceMs) >= SWITCHED_AFTER_MS',
     replace: 'sinceMs) >= Infinity',
   },
   'history-loses-retries': {
-    file: `${SERVICE}/pop/redelivery.ts`,
+    file: `${SERVICE}/consuming/pop/redelivery.ts`,
     find: 'const source = poppedTopicOf(topic, group)',
     replace: 'const source = undefined',
   },
   'poison-takes-batch': {
-    file: `${SERVICE}/pop/suspects.ts`,
+    file: `${SERVICE}/consuming/pop/suspects.ts`,
     find: 'if (!isRetry && window === undefined) return -1',
     replace: 'return -1',
   },
   'poison-takes-prefetched': {
-    file: `${SERVICE}/pop/isolation.ts`,
+    file: `${SERVICE}/consuming/pop/isolation.ts`,
     find: 'if (pushConsumer === undefined) return alone',
     replace: 'return alone',
   },
   'poison-takes-lite-batch': {
-    file: `${SERVICE}/lite/lite-delivery.ts`,
+    file: `${SERVICE}/consuming/lite/lite-delivery.ts`,
     find: 'this.#isolation.select(isolated, found.queues)',
     replace: 'found.queues',
   },
   'poison-takes-prefetched-lite': {
-    file: `${SERVICE}/lite/lite-delivery.ts`,
+    file: `${SERVICE}/consuming/lite/lite-delivery.ts`,
     find: 'this.#isolation.onDelivered(pop, ',
     replace: 'void (',
   },
@@ -82,17 +82,17 @@ export const BUGS: Readonly<Record<string, SourceEdit | SourceEdit[]>> = {
     replace: '',
   },
   'full-disk-rejects-pops': {
-    file: `${SERVICE}/messages/revive-queue.ts`,
+    file: `${SERVICE}/common/messages/revive-queue.ts`,
     find: "onWritten, 'record')",
     replace: 'onWritten)',
   },
   'remedy-deletes-backlog': {
-    file: `${SERVICE}/admin/admin-retention.ts`,
+    file: `${SERVICE}/storage/retention/admin-retention.ts`,
     find: 'if (at < position)',
     replace: 'if (false)',
   },
   'unread-queues': {
-    file: `${SERVICE}/backlog/message-accounting.ts`,
+    file: `${SERVICE}/consuming/backlog/message-accounting.ts`,
     find: 'if (backlog + popped === 0) return',
     replace: 'if (queueId >= context.store.state.topics.get(name)?.readQueueNums) return',
   },
@@ -103,7 +103,7 @@ export const BUGS: Readonly<Record<string, SourceEdit | SourceEdit[]>> = {
       replace: '[]',
     },
     {
-      file: `${SERVICE}/groups/subscription-groups.ts`,
+      file: `${SERVICE}/common/configs/subscription-groups.ts`,
       find: 'this.#noteRejection(group)',
       replace: ';',
     },
@@ -124,12 +124,12 @@ export const BUGS: Readonly<Record<string, SourceEdit | SourceEdit[]>> = {
     replace: 'true',
   },
   'removed-delay-level': {
-    file: `${SERVICE}/timers/schedule.ts`,
+    file: `${SERVICE}/producing/timers/schedule.ts`,
     find: 'Math.max(delayLevelsMs.length, store.storedDelayLevels)',
     replace: 'delayLevelsMs.length',
   },
   'broadcast-progress': {
-    file: `${SERVICE}/admin/admin-consume-stats.ts`,
+    file: `${SERVICE}/consuming/admin/admin-consume-stats.ts`,
     find: 'const isBroadcasting = keepsOwnOffsets(context, group)',
     replace: 'const isBroadcasting = false',
   },
@@ -140,7 +140,7 @@ export const BUGS: Readonly<Record<string, SourceEdit | SourceEdit[]>> = {
       replace: "withBroadcasting: 'true'",
     },
     {
-      file: `${SERVICE}/groups/broadcasting.ts`,
+      file: `${SERVICE}/consuming/groups/broadcasting.ts`,
       find: 'if (!groups.isBroadcasting(group)) return false',
       replace: "if (groups.get(group)?.messageModel !== 'BROADCASTING') return false",
     },

@@ -12,7 +12,7 @@ interface Bug extends SourceEdit {
 
 const STORE = 'packages/store/src/store'
 const RAFT = 'packages/consensus/src/core'
-const TIMERS = 'packages/broker/src/service/timers'
+const TIMERS = 'packages/broker/src/service/producing/timers'
 
 function bug(test: string, file: string, find: string, replace: string): Bug {
   const testFile = `${STORE}/writer-thread.slow.test.ts`

@@ -10,8 +10,8 @@ import {
   signed,
 } from '@ringledger/protocol'
 import { defaultTopicConfig } from '@ringledger/store/state'
-import { Meters } from '../service/quotas/meters.ts'
-import { Quotas } from '../service/quotas/quotas.ts'
+import { Meters } from '../service/common/quotas/meters.ts'
+import { Quotas } from '../service/common/quotas/quotas.ts'
 import { SendWorld, topicOf } from './bulk-world-fake.ts'
 import { NOW_MS } from './sends-fake.ts'
 

@@ -34,9 +34,9 @@ import type { ClusterQuestions } from '../shared/cluster-questions.ts'
 import { FORWARDED_FLAG } from '../shared/leader-requests.ts'
 import { scannedPull } from '../shared/pull-header-fake.ts'
 import { BrokerAgent } from './broker-agent.ts'
-import type { StoreWithHistory } from './context/context.ts'
-import { FakeCorePort, type SentFrame } from './port/core-port-fake.ts'
-import type { LogSegment, LogSegments } from './retention/log-segments.ts'
+import type { StoreWithHistory } from './common/context/context.ts'
+import { FakeCorePort, type SentFrame } from './common/port/core-port-fake.ts'
+import type { LogSegment, LogSegments } from './storage/retention/log-segments.ts'
 
 const MAX_DUTIES = 10_000
 const LOG_FILE = { path: 'log', position: 0, sizeBytes: 2 ** 40 }

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { TestBroker } from './broker-agent-fake.ts'
-import { OFFSETS_FLUSH_MS } from './groups/offsets.ts'
-import { popLeader, send } from './pop/pop-client-fake.ts'
+import { OFFSETS_FLUSH_MS } from './consuming/groups/offsets.ts'
+import { popLeader, send } from './consuming/pop/pop-client-fake.ts'
 
 test('a leader serves when it has applied its first entry, and creates the system topics', (t) => {
   const broker = new TestBroker()

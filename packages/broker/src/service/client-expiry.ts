@@ -5,9 +5,9 @@
  */
 
 import type { MetricSamples } from '../metrics/samples.ts'
-import type { BrokerService } from './context/broker-service.ts'
-import type { Needs } from './context/context.ts'
-import { groupsWithConsumers, mixedSubscriptions } from './groups/mixed-subscriptions.ts'
+import type { BrokerService } from './common/context/broker-service.ts'
+import type { Needs } from './common/context/context.ts'
+import { groupsWithConsumers, mixedSubscriptions } from './consuming/groups/mixed-subscriptions.ts'
 
 const SCAN_MS = 10_000
 /** Every pull may name another light queue, so these must not accumulate for long. */

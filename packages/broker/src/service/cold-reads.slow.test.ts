@@ -3,8 +3,15 @@ import { type TestContext, test } from 'node:test'
 import { Share } from '@ringledger/network/internal'
 import { type RemotingCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { TestBroker, TestRequest } from './broker-agent-fake.ts'
-import { MAX_WAITING_PER_CONNECTION } from './context/after-reads.ts'
-import { pop, popLeader, poppedIn, popRequest, send, texts } from './pop/pop-client-fake.ts'
+import { MAX_WAITING_PER_CONNECTION } from './common/context/after-reads.ts'
+import {
+  pop,
+  popLeader,
+  poppedIn,
+  popRequest,
+  send,
+  texts,
+} from './consuming/pop/pop-client-fake.ts'
 import { messagesIn } from './recorded-frames-fake.ts'
 
 const MIB = 1024 * 1024

@@ -4,8 +4,8 @@ import { existsSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'n
 import { mock, test } from 'node:test'
 import { CQ_UNIT_BYTES, decodeMessage, SystemTopic } from '@ringledger/protocol'
 import { QueueScrub } from '../../../store/src/store/repair/queue-scrub.ts'
-import { pop, popLeader, send, texts } from './pop/pop-client-fake.ts'
-import { delivered, leader, send as sendWith } from './timers/timer-world-fake.ts'
+import { pop, popLeader, send, texts } from './consuming/pop/pop-client-fake.ts'
+import { delivered, leader, send as sendWith } from './producing/timers/timer-world-fake.ts'
 
 /** Two blocks with a checksum, and the beginning of a third. */
 const COUNT = 520

@@ -3,14 +3,14 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { SystemTopic } from '@ringledger/protocol'
 import type { TestBroker } from './broker-agent-fake.ts'
-import { reviveTopicOf } from './messages/revive-queue.ts'
-import { pop, popLeader, send, texts } from './pop/pop-client-fake.ts'
+import { reviveTopicOf } from './common/messages/revive-queue.ts'
+import { pop, popLeader, send, texts } from './consuming/pop/pop-client-fake.ts'
 import {
   connectProducer,
   questions,
   sendHalf,
   transactionLeader,
-} from './transactions/transactions-fake.ts'
+} from './producing/transactions/transactions-fake.ts'
 
 const INVISIBLE = { invisibleTime: '5000' }
 const FLIPS = {

@@ -3,9 +3,9 @@
  * Invariant: on every replica, a new one of that name inherits only the connected clients.
  */
 import type { StateRecord } from '@ringledger/store/state'
-import type { BrokerService } from './context/broker-service.ts'
-import type { Needs } from './context/context.ts'
-import { isLiteQueue } from './topics/lite-names.ts'
+import type { BrokerService } from './common/context/broker-service.ts'
+import type { Needs } from './common/context/context.ts'
+import { isLiteQueue } from './common/topics/lite-names.ts'
 
 type Context = Needs<'groups' | 'priorityOrder' | 'stats'>
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
-import * as lite from './lite/lite-client-fake.ts'
-import { popLeader, poppedIn, popRequest, send, texts } from './pop/pop-client-fake.ts'
+import * as lite from './consuming/lite/lite-client-fake.ts'
+import { popLeader, poppedIn, popRequest, send, texts } from './consuming/pop/pop-client-fake.ts'
 
 const PULL = {
   code: RequestCode.PULL_MESSAGE,

@@ -3,12 +3,19 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { restoredGroupOf } from '@ringledger/store/state'
-import { RESTORED_LOCK_EXPIRY_MS } from './groups/locks.ts'
+import { RESTORED_LOCK_EXPIRY_MS } from './consuming/groups/locks.ts'
+import * as lite from './consuming/lite/lite-client-fake.ts'
+import {
+  ack,
+  changeTimeRequest,
+  pop,
+  popLeader,
+  send,
+  texts,
+} from './consuming/pop/pop-client-fake.ts'
 import * as grpc from './grpc/grpc-client-fake.ts'
-import * as lite from './lite/lite-client-fake.ts'
-import { ack, changeTimeRequest, pop, popLeader, send, texts } from './pop/pop-client-fake.ts'
-import * as timers from './timers/timer-world-fake.ts'
-import * as transactions from './transactions/transactions-fake.ts'
+import * as timers from './producing/timers/timer-world-fake.ts'
+import * as transactions from './producing/transactions/transactions-fake.ts'
 
 /** Two brokers whose logs have the same length. The second is restored one second later. */
 function forked(create) {

@@ -15,10 +15,15 @@ import {
 import { MessageView } from '@ringledger/protocol/internal'
 import { defaultConsumerGroupConfig, defaultTopicConfig } from '@ringledger/store/state'
 import { TestBroker } from './broker-agent-fake.ts'
-import { encodeStored } from './messages/put-message.ts'
-import { readKept } from './messages/read-or-repair.ts'
-import { changeTime, popRequest } from './pop/pop-client-fake.ts'
-import { commit, must, propertiesText, sendFields } from './timeline/timeline-client-fake.ts'
+import { encodeStored } from './common/messages/put-message.ts'
+import { readKept } from './common/messages/read-or-repair.ts'
+import { changeTime, popRequest } from './consuming/pop/pop-client-fake.ts'
+import {
+  commit,
+  must,
+  propertiesText,
+  sendFields,
+} from './consuming/timeline/timeline-client-fake.ts'
 
 const PHYSICAL_OFFSET = [28, 36]
 const TRACES = `ORIGIN_MESSAGE_ID ORIGIN_GROUP DELAY REAL_TOPIC REAL_QUEUE_ID RECONSUME_TIME

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ResponseCode } from '@ringledger/protocol'
-import { leader, pop, send, subscribe, texts } from './lite/lite-client-fake.ts'
+import { leader, pop, send, subscribe, texts } from './consuming/lite/lite-client-fake.ts'
 
 test('a send that meets a leadership transfer is dispatched again, and stored once', (t) => {
   const broker = leader(t)

@@ -11,7 +11,7 @@ export const AGED_MUTATIONS: readonly BrokerMutation[] = [
     'a pull truncates the end of its queue',
     /sent back|sent beyond the end/,
     hasClients,
-    ['service/scan/pull-scan.ts', 'queue?.maxOffset ?? 0', '(queue?.maxOffset ?? 0) | 0'],
+    ['service/consuming/scan/pull-scan.ts', 'queue?.maxOffset ?? 0', '(queue?.maxOffset ?? 0) | 0'],
   ),
   bug(
     'uptime-overflows',
@@ -19,7 +19,7 @@ export const AGED_MUTATIONS: readonly BrokerMutation[] = [
     /its queue is held/,
     hasClients,
     [
-      'service/pop/order/ordered-queues.ts',
+      'service/consuming/pop/order/ordered-queues.ts',
       'new Checkpoint(messages, nowMs, window.queue)',
       'new Checkpoint(messages, nowMs >>> 0, window.queue)',
     ],

@@ -22,7 +22,7 @@ export const CLUSTER_MUTATIONS = [
   bug(
     'pause-skips-fast-path',
     'producers with an old route send while the keys move',
-    'broker/src/service/topics/topics.ts',
+    'broker/src/service/common/topics/topics.ts',
     '!isPaused(config)',
     'true',
     'marked',
@@ -30,7 +30,7 @@ export const CLUSTER_MUTATIONS = [
   bug(
     'pause-skips-slow-path',
     'a paused topic accepts sends',
-    'broker/src/service/send/send.ts',
+    'broker/src/service/producing/send/send.ts',
     'isPaused(context.topics.get(config.topicName))',
     'false',
     'lite',
@@ -126,7 +126,7 @@ export const CLUSTER_MUTATIONS = [
   bug(
     'static-foreign-queue',
     'a broker group accepts sends to a static queue that another one holds',
-    'broker/src/service/send/send.ts',
+    'broker/src/service/producing/send/send.ts',
     'own.includes(queueId)',
     'true',
     'static',

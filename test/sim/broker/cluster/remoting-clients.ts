@@ -8,8 +8,8 @@ import {
   RequestCode,
   ResponseCode,
 } from '@ringledger/protocol'
-import * as lite from '../../../../packages/broker/src/service/lite/lite-client-fake.ts'
-import * as pop from '../../../../packages/broker/src/service/pop/pop-client-fake.ts'
+import * as lite from '../../../../packages/broker/src/service/consuming/lite/lite-client-fake.ts'
+import * as pop from '../../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
 import { ensure } from '../../failure.ts'
 import { messagesIn, pullFields, sendRequest } from '../../requests.ts'
 import type { BrokerGroup } from '../broker-group.ts'

@@ -5,7 +5,7 @@
  */
 import { randomBetween } from '@ringledger/base'
 import { isWriteable, RequestCode, ResponseCode } from '@ringledger/protocol'
-import { LOCK_EXPIRY_MS } from '../../../../packages/broker/src/service/groups/locks.ts'
+import { LOCK_EXPIRY_MS } from '../../../../packages/broker/src/service/consuming/groups/locks.ts'
 import { Ending } from '../../ending.ts'
 import { ensure } from '../../failure.ts'
 import type { BrokerGroup } from '../broker-group.ts'

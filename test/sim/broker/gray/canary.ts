@@ -9,7 +9,7 @@ import {
   RequestCode,
   ResponseCode,
 } from '@ringledger/protocol'
-import * as pop from '../../../../packages/broker/src/service/pop/pop-client-fake.ts'
+import * as pop from '../../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
 import type { ReplicaView } from '../../../../packages/engine/src/shared/membership-steps.ts'
 import { messagesIn, pullRequest } from '../../requests.ts'
 import { type Request, SimClient } from '../client.ts'

@@ -5,7 +5,7 @@
  */
 import { formatProperties, RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { BlockedKeys } from '@ringledger/protocol/internal'
-import * as pop from '../../../../packages/broker/src/service/pop/pop-client-fake.ts'
+import * as pop from '../../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
 import { FilterType, framed } from '../../../../packages/broker/src/shared/grpc/schema.ts'
 import { GrpcCode } from '../../../../packages/broker/src/shared/grpc/status.ts'
 import { ensure } from '../../failure.ts'

@@ -3,8 +3,8 @@
 import { type BrokerMutation, bugsFrom, type Suits } from '../mutation-types.ts'
 import { FIRST_KEY_ORDER_SEED } from './scenario.ts'
 
-const QUEUES = 'service/pop/order/ordered-queues.ts'
-const WINDOWS = 'service/pop/order/windows.ts'
+const QUEUES = 'service/consuming/pop/order/ordered-queues.ts'
+const WINDOWS = 'service/consuming/pop/order/windows.ts'
 const PLAIN: Suits = ({ groups, backup, hasOwnClients, keys }) =>
   groups === 1 && !backup && !hasOwnClients && !keys?.resets
 
@@ -38,7 +38,7 @@ export const KEY_MUTATIONS: readonly BrokerMutation[] = [
     'a new leader lacks the records of acknowledgements above the consumer offset',
     /returns after its acknowledgement/,
     (seed) => PLAIN(seed) && seed.members >= 3,
-    ['service/pop/checkpoint-log.ts', 'Math.min(next, firstRecord)', 'next'],
+    ['service/consuming/pop/checkpoint-log.ts', 'Math.min(next, firstRecord)', 'next'],
   ),
   bug(
     'key-wakes-nobody',

@@ -10,7 +10,7 @@ import {
   retryTopicOf,
   type StoredMessage,
 } from '@ringledger/protocol'
-import * as pop from '../../../../packages/broker/src/service/pop/pop-client-fake.ts'
+import * as pop from '../../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
 import { messagesIn } from '../../requests.ts'
 import { heartbeatOf, ORDERS, Reader } from '../applications.ts'
 import { POLL_MS, type Request, SimClient } from '../client.ts'

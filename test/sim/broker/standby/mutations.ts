@@ -15,7 +15,7 @@ export const STANDBY_MUTATIONS: readonly BrokerMutation[] = [
     /never reaches Billing/,
     isSmall,
     [
-      'service/groups/stale-offsets.ts',
+      'service/consuming/groups/stale-offsets.ts',
       '`${connectionId} ${this.mayBroadcast(consumer)}`',
       "this.mayBroadcast(consumer) ? String(connectionId) : 'all'",
     ],
@@ -54,7 +54,7 @@ export const STANDBY_MUTATIONS: readonly BrokerMutation[] = [
     'a promoted site at once grants the locks that it does not know',
     /two consumers of \w+ hold the lock/,
     (scenario) => isSmall(scenario) && scenario.standby?.hasLocks === true,
-    ['service/locks/lock-service.ts', 'role.serving && knowsAllLocks', 'role.serving'],
+    ['service/consuming/locks/lock-service.ts', 'role.serving && knowsAllLocks', 'role.serving'],
   ),
   bug(
     'fence-not-saved',

@@ -4,7 +4,7 @@
  */
 import { decodeMessage, RequestCode } from '@ringledger/protocol'
 import { messagesAfterFork } from '../../../../packages/broker/src/process/fenced-store.ts'
-import { readStoredMessage } from '../../../../packages/broker/src/service/messages/read-message.ts'
+import { readStoredMessage } from '../../../../packages/broker/src/service/common/messages/read-message.ts'
 import type { BrokerStore } from '../../../../packages/store/src/store/broker-store.ts'
 import { Ending } from '../../ending.ts'
 import { ensure } from '../../failure.ts'

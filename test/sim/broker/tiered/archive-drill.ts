@@ -5,7 +5,7 @@
  */
 
 import { decodeMessage, RequestCode, ResponseCode, retryTopicOf } from '@ringledger/protocol'
-import * as pop from '../../../../packages/broker/src/service/pop/pop-client-fake.ts'
+import * as pop from '../../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
 import { ensure } from '../../failure.ts'
 import { pullRequest } from '../../requests.ts'
 import type { SimClient } from '../client.ts'

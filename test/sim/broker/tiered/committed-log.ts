@@ -20,7 +20,7 @@ import {
   SystemTopic,
 } from '@ringledger/protocol'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
-import { popRetryTopicsOf } from '../../../../packages/broker/src/service/topics/pop-retry-topics.ts'
+import { popRetryTopicsOf } from '../../../../packages/broker/src/service/common/topics/pop-retry-topics.ts'
 import {
   historyRetentionMs,
   type TopicConfig,

@@ -3,8 +3,8 @@
  * promises that each gets every message of a topic with a history, and can acknowledge it.
  */
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
-import * as pop from '../../../../packages/broker/src/service/pop/pop-client-fake.ts'
-import { popRetryTopicsOf } from '../../../../packages/broker/src/service/topics/pop-retry-topics.ts'
+import { popRetryTopicsOf } from '../../../../packages/broker/src/service/common/topics/pop-retry-topics.ts'
+import * as pop from '../../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
 import { framed } from '../../../../packages/broker/src/shared/grpc/schema.ts'
 import { GrpcCode } from '../../../../packages/broker/src/shared/grpc/status.ts'
 import { ensure } from '../../failure.ts'

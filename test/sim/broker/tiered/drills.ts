@@ -5,9 +5,9 @@
  */
 
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
-import { openPopPosition } from '../../../../packages/broker/src/service/pop/checkpoint-log.ts'
-import * as pop from '../../../../packages/broker/src/service/pop/pop-client-fake.ts'
-import { popRetryTopicsOf } from '../../../../packages/broker/src/service/topics/pop-retry-topics.ts'
+import { popRetryTopicsOf } from '../../../../packages/broker/src/service/common/topics/pop-retry-topics.ts'
+import { openPopPosition } from '../../../../packages/broker/src/service/consuming/pop/checkpoint-log.ts'
+import * as pop from '../../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
 import { ensure } from '../../failure.ts'
 import { awaitNoProblem } from '../environment.ts'
 import { nameOf } from '../history.ts'

@@ -1,6 +1,6 @@
 /** Commands that move offsets, and that resend, give up or delete messages. */
 import { RequestCode } from '@ringledger/protocol'
-import { popRequest } from '../../../../packages/broker/src/service/pop/pop-client-fake.ts'
+import { popRequest } from '../../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
 import { HOUR_MS } from '../../model/setup.ts'
 import { GROUP, TOPIC } from '../../remedies/applications.ts'
 import type { Drill } from '../../remedies/drill.ts'

@@ -4,7 +4,7 @@ import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import {
   poppedIn,
   popRequest,
-} from '../../../../packages/broker/src/service/pop/pop-client-fake.ts'
+} from '../../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
 import { CLUSTER } from '../../model/script.ts'
 import { Advice } from '../advice.ts'
 import { GROUP, QUEUES, TOPIC } from '../applications.ts'

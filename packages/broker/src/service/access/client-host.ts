@@ -3,7 +3,7 @@ import type { RemotingCommand } from '@ringledger/protocol'
 import type { AccessSettings } from '../../settings/access-keys.ts'
 import { claimedAddress, hostIn, vouchedAddress } from '../../shared/forwarded-address.ts'
 import { FORWARDED_FLAG } from '../../shared/leader-requests.ts'
-import type { Connections } from '../port/connections.ts'
+import type { Connections } from '../common/port/connections.ts'
 
 interface Dependencies {
   readonly settings: Pick<AccessSettings, 'innerCredentials' | 'alternateCredentials'>

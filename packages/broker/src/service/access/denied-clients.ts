@@ -15,9 +15,14 @@ import type {
 } from '@ringledger/protocol/internal'
 import { ACTIONS } from '@ringledger/store/state'
 import { isGrpcCall } from '../../shared/leader-requests.ts'
-import { type ClientNames, clientRoleOf, topicIn, validNames } from '../context/client-subject.ts'
-import { RecentRejections } from '../context/recent-rejections.ts'
-import type { BrokerRequest, Caller } from '../context/request.ts'
+import {
+  type ClientNames,
+  clientRoleOf,
+  topicIn,
+  validNames,
+} from '../common/context/client-subject.ts'
+import { RecentRejections } from '../common/context/recent-rejections.ts'
+import type { BrokerRequest, Caller } from '../common/context/request.ts'
 import { needsOf, type RuleEnvironment } from './needs.ts'
 import type { Need } from './permissions.ts'
 import { accessKeyOf } from './request-signer.ts'

@@ -3,8 +3,8 @@
  * after startup; RocketMQ does so at every start. Retries until every replica supports user
  * records.
  */
-import type { BrokerService } from '../context/broker-service.ts'
-import type { Needs } from '../context/context.ts'
+import type { BrokerService } from '../common/context/broker-service.ts'
+import type { Needs } from '../common/context/context.ts'
 import { superUser } from './users.ts'
 
 const RETRY_MS = 1_000

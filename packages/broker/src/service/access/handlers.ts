@@ -1,5 +1,5 @@
 /** The handlers of admin requests for users and ACLs. */
-import type { Handler } from '../context/context.ts'
+import type { Handler } from '../common/context/context.ts'
 import { PERMISSIONS_HANDLERS } from './permission-requests.ts'
 import { USER_HANDLERS } from './user-requests.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { BrokerRequest } from '../context/request.ts'
+import type { BrokerRequest } from '../common/context/request.ts'
 import { needsOf } from './needs.ts'
 
 const WORLD = { clusterName: 'C', topicAt: () => undefined }

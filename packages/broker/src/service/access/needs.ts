@@ -20,9 +20,14 @@ import {
   SystemTopic,
 } from '@ringledger/protocol'
 import type { Action, ResourceType } from '@ringledger/store/state'
-import { consumerGroupNeed, metadataNeed, topicNeed } from '../context/authorize.ts'
-import { type BrokerRequest, bodyObject, namesListedIn, RequestError } from '../context/request.ts'
-import { poppedTopicOf } from '../pop/receipt.ts'
+import { consumerGroupNeed, metadataNeed, topicNeed } from '../common/context/authorize.ts'
+import {
+  type BrokerRequest,
+  bodyObject,
+  namesListedIn,
+  RequestError,
+} from '../common/context/request.ts'
+import { poppedTopicOf } from '../consuming/pop/receipt.ts'
 import type { Need } from './permissions.ts'
 
 /** The broker state that rules need in addition to the request. */

@@ -4,9 +4,9 @@
  */
 import { jsonBody, parseJsonBody, RequestCode } from '@ringledger/protocol'
 import { type AclRow, isObject, subjectOf, usernameOf } from '@ringledger/store/state'
-import { respondWhenApplied } from '../context/change-responses.ts'
-import type { Handler, Needs } from '../context/context.ts'
-import { type BrokerRequest, SUCCESS } from '../context/request.ts'
+import { respondWhenApplied } from '../common/context/change-responses.ts'
+import type { Handler, Needs } from '../common/context/context.ts'
+import { type BrokerRequest, SUCCESS } from '../common/context/request.ts'
 import {
   AclSyntaxError,
   entriesOf,

@@ -2,8 +2,8 @@
 import { type Clock, type EventLog, LogRateLimiter } from '@ringledger/base'
 
 import { requestName } from '@ringledger/protocol'
-import type { RequestOrigin } from '../context/authorize.ts'
-import type { Connections } from '../port/connections.ts'
+import type { RequestOrigin } from '../common/context/authorize.ts'
+import type { Connections } from '../common/port/connections.ts'
 
 interface Dependencies {
   readonly clock: Clock

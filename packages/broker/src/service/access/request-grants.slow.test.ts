@@ -8,7 +8,7 @@ import {
   signed,
 } from '@ringledger/protocol'
 import { FORWARDED_FLAG } from '../../shared/leader-requests.ts'
-import { ackRequest, popLeader, poppedIn, popRequest } from '../pop/pop-client-fake.ts'
+import { ackRequest, popLeader, poppedIn, popRequest } from '../consuming/pop/pop-client-fake.ts'
 import { MAX_REQUEST_GRANTS, RequestGrants } from './request-grants.ts'
 import { sendHeader } from './tenants-fake.ts'
 

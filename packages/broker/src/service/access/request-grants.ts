@@ -9,7 +9,7 @@ import { assert } from '@ringledger/base'
 import { RequestCode } from '@ringledger/protocol'
 import { isHeaderSigned } from '../../shared/header-signature.ts'
 import { SigningKey } from '../../shared/signing-key.ts'
-import type { BrokerRequest, Caller } from '../context/request.ts'
+import type { BrokerRequest, Caller } from '../common/context/request.ts'
 import type { Signer } from './send-grants.ts'
 
 /** A connection's grants, by consumer group and topic. */

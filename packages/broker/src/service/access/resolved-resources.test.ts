@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeMessage, encodeBatch, RequestCode, SystemTopic } from '@ringledger/protocol'
 import { at, readMessage, receiving, resource } from '../grpc/grpc-client-fake.ts'
-import { messagesOf, questions } from '../transactions/transactions-fake.ts'
+import { messagesOf, questions } from '../producing/transactions/transactions-fake.ts'
 import { CONNECTIONS, propertiesText, sendHeader, Tenants } from './tenants-fake.ts'
 
 const NO_PERMISSION = 16

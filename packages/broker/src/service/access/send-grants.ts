@@ -7,8 +7,8 @@ import type { UserRow } from '@ringledger/store/state'
 import type { AccessSettings } from '../../settings/access-keys.ts'
 import { type CorePort, grantKey, hostDigits } from '../../shared/core-port-api.ts'
 import { isSend } from '../../shared/leader-requests.ts'
-import type { Connections } from '../port/connections.ts'
-import type { Meter } from '../quotas/meter.ts'
+import type { Connections } from '../common/port/connections.ts'
+import type { Meter } from '../common/quotas/meter.ts'
 
 export type Signer = Pick<UserRow, 'username' | 'password'>
 

@@ -7,9 +7,9 @@
 import { assert } from '@ringledger/base'
 import type { StateRecord } from '@ringledger/store/state'
 import type { CallFields } from '../../shared/grpc/call-header.ts'
-import type { BrokerService } from '../context/broker-service.ts'
-import type { Needs } from '../context/context.ts'
-import type { BrokerRequest, SlotHandler } from '../context/request.ts'
+import type { BrokerService } from '../common/context/broker-service.ts'
+import type { Needs } from '../common/context/context.ts'
+import type { BrokerRequest, SlotHandler } from '../common/context/request.ts'
 
 const MAX_SLOTS = 32_768
 const MAX_SLOTS_PER_CONNECTION = 4_096

@@ -18,7 +18,7 @@ import {
   signed,
 } from '@ringledger/protocol'
 import { TestBroker } from '../broker-agent-fake.ts'
-import { messagesOf } from '../transactions/transactions-fake.ts'
+import { messagesOf } from '../producing/transactions/transactions-fake.ts'
 
 export type Ext = Readonly<Record<string, string>>
 export type User = 'bank' | 'shop'

@@ -16,9 +16,14 @@ import {
 import { secretDigestOf } from '@ringledger/protocol/internal'
 import { readUser, type UserRow } from '@ringledger/store/state'
 import { type AccessSettings, acceptedCredentials } from '../../settings/access-keys.ts'
-import { respondWhenApplied } from '../context/change-responses.ts'
-import type { Handler, Needs } from '../context/context.ts'
-import { type BrokerRequest, RequestError, type Response, SUCCESS } from '../context/request.ts'
+import { respondWhenApplied } from '../common/context/change-responses.ts'
+import type { Handler, Needs } from '../common/context/context.ts'
+import {
+  type BrokerRequest,
+  RequestError,
+  type Response,
+  SUCCESS,
+} from '../common/context/request.ts'
 import { seal, unseal } from './sealed-secret.ts'
 
 /** RocketMQ returns the same code, but its text does not explain the remedy. */

@@ -17,15 +17,15 @@ import {
   statusOf,
   writeStatus,
 } from '../../shared/grpc/status.ts'
-import { afterReads } from '../context/after-reads.ts'
-import { respondLater } from '../context/failures.ts'
-import { physicalOffsetAt } from '../messages/read-message.ts'
-import type { PoppedMessage } from '../pop/ack-request.ts'
-import { checkPopped, inLiteTopic } from '../pop/ack-request.ts'
-import { VOID_RECEIPT } from '../pop/acknowledgements.ts'
-import { MAX_INVISIBLE_MS } from '../pop/pop-request.ts'
-import { sendBack } from '../send/send-back.ts'
-import { boundTopicOf } from '../topics/lite-names.ts'
+import { afterReads } from '../common/context/after-reads.ts'
+import { respondLater } from '../common/context/failures.ts'
+import { physicalOffsetAt } from '../common/messages/read-message.ts'
+import { boundTopicOf } from '../common/topics/lite-names.ts'
+import type { PoppedMessage } from '../consuming/pop/ack-request.ts'
+import { checkPopped, inLiteTopic } from '../consuming/pop/ack-request.ts'
+import { VOID_RECEIPT } from '../consuming/pop/acknowledgements.ts'
+import { MAX_INVISIBLE_MS } from '../consuming/pop/pop-request.ts'
+import { sendBack } from '../producing/send/send-back.ts'
 import {
   type BrokerGroup,
   forwardToOwner,

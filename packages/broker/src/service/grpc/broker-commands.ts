@@ -9,8 +9,8 @@ import { framed, type Proto, type ProtoDraft } from '../../shared/grpc/schema.ts
 import { GrpcCode } from '../../shared/grpc/status.ts'
 import { decompressed, writeMessage } from '../../shared/grpc/stored-messages.ts'
 import { transactionIdOf } from '../../shared/grpc/transaction-id.ts'
-import { EMPTY_RUNNING_INFO } from '../groups/running-info.ts'
-import type { ClientRequest, ClientResponse } from '../port/client-calls.ts'
+import type { ClientRequest, ClientResponse } from '../common/port/client-calls.ts'
+import { EMPTY_RUNNING_INFO } from '../consuming/groups/running-info.ts'
 
 const CONSUME_RESULTS: ReadonlyMap<number, string> = new Map<number, string>([
   [GrpcCode.OK, 'CR_SUCCESS'],

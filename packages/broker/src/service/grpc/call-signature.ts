@@ -7,7 +7,7 @@ import { createHmac, timingSafeEqual } from 'node:crypto'
 import { type Credentials, ResponseCode } from '@ringledger/protocol'
 import { readAuthorization } from '../../shared/grpc/call-header.ts'
 import type { RequestGate } from '../access/access-gate.ts'
-import { type BrokerRequest, RequestError } from '../context/request.ts'
+import { type BrokerRequest, RequestError } from '../common/context/request.ts'
 
 interface Verified extends Credentials {
   readonly dateTime: string

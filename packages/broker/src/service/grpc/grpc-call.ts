@@ -22,12 +22,12 @@ import {
   consumerGroupNeed,
   type RequestOrigin,
   topicNeed,
-} from '../context/authorize.ts'
-import type { BrokerContext } from '../context/context.ts'
-import { type BrokerRequest, RequestError, type Response } from '../context/request.ts'
-import type { LiteService } from '../lite/lite-service.ts'
-import type { PopService } from '../pop/pop-service.ts'
-import type { Transactions } from '../transactions/transactions.ts'
+} from '../common/context/authorize.ts'
+import type { BrokerContext } from '../common/context/context.ts'
+import { type BrokerRequest, RequestError, type Response } from '../common/context/request.ts'
+import type { LiteService } from '../consuming/lite/lite-service.ts'
+import type { PopService } from '../consuming/pop/pop-service.ts'
+import type { Transactions } from '../producing/transactions/transactions.ts'
 
 /** The operations that belong to a service; the others are functions of the context. */
 export interface Operations {

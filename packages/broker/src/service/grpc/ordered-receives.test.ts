@@ -2,10 +2,16 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { proto } from '../../shared/grpc/schema.ts'
 import { GrpcCode } from '../../shared/grpc/status.ts'
-import { queueLag } from '../backlog/consumer-lag.ts'
-import { bodiesOf, failOver, keyLeader, sendKeyed, setLevel } from '../pop/order/key-client-fake.ts'
-import { pop } from '../pop/pop-client-fake.ts'
-import { timelineOf } from '../timeline/timeline-client-fake.ts'
+import { queueLag } from '../consuming/backlog/consumer-lag.ts'
+import {
+  bodiesOf,
+  failOver,
+  keyLeader,
+  sendKeyed,
+  setLevel,
+} from '../consuming/pop/order/key-client-fake.ts'
+import { pop } from '../consuming/pop/pop-client-fake.ts'
+import { timelineOf } from '../consuming/timeline/timeline-client-fake.ts'
 import { acknowledging, at, call, postCall, receiving, responseTo } from './grpc-client-fake.ts'
 
 /** Starts a push consumer's long poll. The result returns its messages, once it has ended. */

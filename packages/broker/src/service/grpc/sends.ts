@@ -17,13 +17,13 @@ import {
 } from '../../shared/grpc/status.ts'
 import { TRANSACTION_ID, transactionIdOf } from '../../shared/grpc/transaction-id.ts'
 import { sendNeeds } from '../access/needs.ts'
-import { topicNeed } from '../context/authorize.ts'
-import { respondLater } from '../context/failures.ts'
-import { sendMessage as send } from '../send/send.ts'
-import type { StoredSend } from '../send/stored-send.ts'
-import { recall } from '../timers/recall.ts'
-import { readRecallHandle } from '../timers/timer-message.ts'
-import { isLiteName, isLiteParent } from '../topics/lite-names.ts'
+import { topicNeed } from '../common/context/authorize.ts'
+import { respondLater } from '../common/context/failures.ts'
+import { isLiteName, isLiteParent } from '../common/topics/lite-names.ts'
+import { sendMessage as send } from '../producing/send/send.ts'
+import type { StoredSend } from '../producing/send/stored-send.ts'
+import { recall } from '../producing/timers/recall.ts'
+import { readRecallHandle } from '../producing/timers/timer-message.ts'
 import {
   acceptsSends,
   type BrokerGroup,

@@ -6,9 +6,9 @@
 import { ResponseCode } from '@ringledger/protocol'
 import type { GrantProposal } from '@ringledger/protocol/internal'
 import type { AclPaths } from '../../../settings/node-settings.ts'
-import type { RequestOrigin } from '../../context/authorize.ts'
-import type { BrokerService } from '../../context/broker-service.ts'
-import { type BrokerRequest, type Caller, RequestError } from '../../context/request.ts'
+import type { RequestOrigin } from '../../common/context/authorize.ts'
+import type { BrokerService } from '../../common/context/broker-service.ts'
+import { type BrokerRequest, type Caller, RequestError } from '../../common/context/request.ts'
 import {
   ABOUT_USERS,
   AccessGate,

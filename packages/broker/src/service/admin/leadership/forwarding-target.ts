@@ -1,0 +1,137 @@
+/**
+ * Sets the address to which the threads with client sockets forward leader-only requests. A
+ * follower forwards to its leader, whose address is in the first entry of the term. A removed
+ * replica keeps forwarding, because clients cache their routes; it gets the current leader from the
+ * name servers. For the same reason, the leader of a new broker group initially forwards to another
+ * broker group.
+ */
+import type { Clock } from '@ringledger/base'
+import type { RaftGroupView } from '@ringledger/engine/internal'
+import type { StateRecord } from '@ringledger/store/state'
+import type { NodeSettings } from '../../../settings/node-settings.ts'
+import type { ClusterResponses } from '../../../shared/cluster-questions.ts'
+import { type CorePort, MEMBERS_CHANGED, type RoleName } from '../../../shared/core-port-api.ts'
+import type { ForwardedKinds } from '../../../shared/leader-requests.ts'
+import type { BrokerService } from '../../common/context/broker-service.ts'
+import type { BrokerReport } from '../../common/context/report.ts'
+import type { StateView } from '../../common/context/store-view.ts'
+
+const NOT_FOLLOWING = -1
+/** A removed replica polls for the leader at this interval, until cached routes have expired. */
+const ASK_EVERY_MS = 200
+const ASK_FOR_MS = 120_000
+
+interface Target {
+  readonly address: string
+  readonly forwarded: ForwardedKinds
+}
+
+const NOBODY: Target = { address: '', forwarded: 'all' }
+
+export interface ForwardingTargetDependencies {
+  readonly port: Pick<CorePort, 'forwardTo'>
+  readonly clock: Clock
+  readonly settings: Pick<NodeSettings, 'brokerName' | 'dLegerSelfId' | 'followersTakeSends'>
+  readonly store: { readonly state: Pick<StateView, 'term' | 'leaderAddress'> }
+}
+
+export class ForwardingTarget implements BrokerService {
+  readonly runsOn = 'every node'
+  nextMs: number = Number.POSITIVE_INFINITY
+  readonly #dependencies: ForwardingTargetDependencies
+  readonly #ask: BrokerReport['askCluster']
+  /** The term of the leader that this replica follows. */
+  #followedTerm = NOT_FOLLOWING
+  /** The target last sent to the other threads. */
+  #target = NOBODY
+  /** The broker group that takes this one's requests until clients have the new route. */
+  #helper = NOBODY
+  #isServing = false
+  /** The last followed leader, or a newer one from the name servers. */
+  #lastLeader = ''
+  #hasLeft = false
+  #asksUntilMs = Number.NEGATIVE_INFINITY
+
+  constructor(
+    dependencies: ForwardingTargetDependencies,
+    { askCluster }: Pick<BrokerReport, 'askCluster'>,
+  ) {
+    this.#dependencies = dependencies
+    this.#ask = askCluster
+  }
+
+  duty(nowMs: number): boolean {
+    if (nowMs < this.nextMs) return false
+    // The response schedules the next query, so that none pile up at a slow name server.
+    this.nextMs = Number.POSITIVE_INFINITY
+    // Every broker group has a topic with its own name.
+    this.#ask({ routes: [this.#dependencies.settings.brokerName], consumers: [] })
+    return false
+  }
+
+  onClusterResponses({ routes }: ClusterResponses): void {
+    if (!this.#hasLeft) return
+    const { brokerName } = this.#dependencies.settings
+    this.#lastLeader = routes.get(brokerName)?.get(brokerName)?.members[0] ?? this.#lastLeader
+    this.#scheduleQuery()
+    this.#update()
+  }
+
+  #scheduleQuery(): void {
+    const atMs = this.#dependencies.clock.monotonicMs() + ASK_EVERY_MS
+    if (atMs < this.#asksUntilMs) this.nextMs = Math.min(this.nextMs, atMs)
+  }
+
+  start(): void {
+    this.#isServing = true
+    this.#update()
+  }
+
+  stop(): void {
+    this.#isServing = false
+    this.#update()
+  }
+
+  /** Applies while this replica is the leader. An empty address turns forwarding off. */
+  setHelper(address: string, forwarded: ForwardedKinds): void {
+    this.#helper = { address, forwarded }
+    this.#update()
+  }
+
+  onRole(role: RoleName, term: number, leaderId: string): void {
+    this.#followedTerm = role === 'follower' && leaderId !== '' ? term : NOT_FOLLOWING
+    this.#update()
+  }
+
+  onRecord(record: StateRecord): void {
+    if (record.kind === 'barrier') this.#update()
+  }
+
+  onMembers(question: number, _rejection: string, { members }: RaftGroupView): void {
+    if (question !== MEMBERS_CHANGED) return
+    this.#hasLeft = !members.some(({ id }) => id === this.#dependencies.settings.dLegerSelfId)
+    // A replica that never had a leader is about to join.
+    if (this.#hasLeft && this.#lastLeader !== '') {
+      this.#asksUntilMs = this.#dependencies.clock.monotonicMs() + ASK_FOR_MS
+      this.#scheduleQuery()
+    }
+    this.#update()
+  }
+
+  onReplaced(): void {
+    this.#update()
+  }
+
+  #update(): void {
+    const { port, settings, store } = this.#dependencies
+    const followed = this.#followedTerm === store.state.term ? store.state.leaderAddress : ''
+    if (followed !== '') this.#lastLeader = followed
+    const leader = followed === '' && this.#hasLeft ? this.#lastLeader : followed
+    const forwarded = settings.followersTakeSends ? 'all' : 'all but sends'
+    const target = this.#isServing ? this.#helper : ({ address: leader, forwarded } as const)
+    const isSame = target.address === '' || target.forwarded === this.#target.forwarded
+    if (target.address === this.#target.address && isSame) return
+    this.#target = target
+    port.forwardTo(target.address, target.forwarded)
+  }
+}

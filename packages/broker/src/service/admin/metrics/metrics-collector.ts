@@ -1,0 +1,237 @@
+/**
+ * Collects the broker thread's metrics. For each scrape it iterates over the tables in steps of
+ * about 1 ms, so that a scrape never blocks clients.
+ */
+
+import { isDlqTopic, isRetryTopic, isSystemGroup, isSystemTopic } from '@ringledger/protocol'
+import { splitTopicGroup } from '@ringledger/protocol/internal'
+import type { StateRecord } from '@ringledger/store/state'
+import { MetricSamples, type SamplePiece } from '../../../metrics/samples.ts'
+import type { BrokerService } from '../../common/context/broker-service.ts'
+import type { BrokerContext } from '../../common/context/context.ts'
+import { oncePerClient } from '../../common/context/once-per-client.ts'
+import { entryStoreTime } from '../../common/context/store-view.ts'
+import { STEP_ITEMS, STORAGE, versionText } from '../../common/stats/sample-labels.ts'
+import { StatName, WHOLE_BROKER } from '../../common/stats/stats.ts'
+import { isLightTopic } from '../../common/topics/light-topics.ts'
+import { backlogSamples } from '../../consuming/backlog/backlog-samples.ts'
+import { StoreTimes } from '../../consuming/backlog/lag-samples.ts'
+import { addClientMemorySamples } from './client-memory.ts'
+import { limitUsages } from './limit-usage.ts'
+import { addReadSamples } from './read-samples.ts'
+import { addTimes } from './time-samples.ts'
+
+/** The number of samples per batch to the main thread. */
+const PIECE_SAMPLES = 2_000
+const CONSUME_MODES: Readonly<Record<string, string>> = {
+  CONSUME_ACTIVELY: 'pull',
+  CONSUME_PASSIVELY: 'push',
+  CONSUME_POP: 'pop',
+}
+
+interface Client {
+  readonly connectionId: number
+  readonly language: string
+  readonly version: number
+}
+
+/** `workMs`: what all pieces together have taken. */
+export type OnSampleBatch = (piece: SamplePiece, isLast: boolean, workMs: number) => void
+
+export class MetricsCollector implements BrokerService {
+  readonly runsOn = 'every node'
+  readonly #context: BrokerContext
+  readonly #services: readonly BrokerService[]
+  readonly #onPiece: OnSampleBatch
+  readonly #storeTimes: StoreTimes
+  #samples = new MetricSamples(0)
+  #steps: Generator<void> | undefined
+  #workMs = 0
+
+  /** Each of `services` may add its own metrics. */
+  constructor(context: BrokerContext, services: readonly BrokerService[], onPiece: OnSampleBatch) {
+    this.#context = context
+    this.#services = services
+    this.#onPiece = onPiece
+    this.#storeTimes = new StoreTimes(context.clock, context.store.reads)
+  }
+
+  get nextMs(): number {
+    return this.#steps === undefined || this.#storeTimes.isWaiting ? Number.POSITIVE_INFINITY : 0
+  }
+
+  onRecord(record: StateRecord): void {
+    if (record.kind === 'deleteTopic') this.#storeTimes.forget(record.topic)
+    else if (record.kind === 'deleteGroup') this.#storeTimes.forgetGroup(record.group)
+  }
+
+  /** Ignored while an earlier collection is in progress. */
+  request(maxSeries: number): void {
+    if (this.#steps !== undefined) return
+    this.#samples = new MetricSamples(maxSeries)
+    this.#steps = this.#collect()
+    this.#workMs = 0
+  }
+
+  duty(): boolean {
+    if (this.#steps === undefined || this.#storeTimes.isWaiting) return false
+    const { clock } = this.#context
+    const startedMs = clock.monotonicMs()
+    const isLast = this.#steps.next().done === true
+    this.#workMs += clock.monotonicMs() - startedMs
+    if (isLast) this.#steps = undefined
+    if (isLast || this.#samples.size >= PIECE_SAMPLES) {
+      this.#onPiece(this.#samples.take(), isLast, this.#workMs)
+    }
+    return !isLast
+  }
+
+  *#collect(): Generator<void> {
+    const samples = this.#samples
+    const context = this.#context
+    while (context.putCounts.refreshSome(STEP_ITEMS)) yield
+    yield* this.#addTotals(samples)
+    yield
+    for (const service of this.#services) service.measure?.(samples)
+    addTimes(context, samples)
+    addReadSamples(context, samples)
+    addClientMemorySamples(context, samples)
+    for (const { name, used, capacity } of limitUsages(context)) {
+      samples.add('ringledger_limit_used', used, name)
+      samples.add('ringledger_limit_capacity', capacity, name)
+    }
+    yield
+    yield* this.#messageTotals(samples)
+    yield* this.#topicHistograms(samples)
+    yield* this.#clients(samples)
+    for (const service of this.#services) yield* service.measureInSteps?.(samples) ?? []
+    yield* backlogSamples(context, this.#storeTimes, samples)
+  }
+
+  *#addTotals(samples: MetricSamples): Generator<void> {
+    const { clock, held, settings, stats, store, subscriptionGroups } = this.#context
+    samples.add('rocketmq_topic_number', store.state.topics.size)
+    samples.add('rocketmq_consumer_group_number', subscriptionGroups.size)
+    samples.add('rocketmq_broker_permission', settings.brokerPermission)
+    samples.add('rocketmq_processor_watermark', held.size, 'pull')
+    samples.add('rocketmq_storage_flush_behind_bytes', store.unsyncedBytes, ...STORAGE)
+    samples.add('rocketmq_storage_dispatch_behind_bytes', store.undispatchedBytes, ...STORAGE)
+    samples.add('ringledger_busy_answers_total', stats.total(StatName.BUSY_ANSWERS, WHOLE_BROKER))
+    samples.add('ringledger_denied_requests_total', this.#context.access?.gate.rejections ?? 0)
+    const firstMs = yield* this.#storeTimes.load(() =>
+      entryStoreTime(store, store.queues.logMinPosition),
+    )
+    if (firstMs <= 0) return
+    const ageMs = Math.max(0, clock.wallMs() - firstMs)
+    samples.add('rocketmq_storage_message_reserve_time_milliseconds', ageMs, ...STORAGE)
+  }
+
+  *#messageTotals(samples: MetricSamples): Generator<void> {
+    let items = 0
+    for (const { name, key, value } of this.#context.stats.counters()) {
+      this.#addTotal(samples, name, key, value)
+      items += 1
+      if (items % STEP_ITEMS === 0) yield
+    }
+  }
+
+  #addTotal(samples: MetricSamples, name: StatName, key: string, value: number): void {
+    const [topic, group] = splitTopicGroup(key)
+    const isDead = name === StatName.DLQ_PUT_NUMS
+    if (!isDead && (isRetryTopic(topic) || isDlqTopic(topic))) return
+    // A transaction can end after its topic's deletion, and a snapshot deletes without a record.
+    if (!isLightTopic(topic) && this.#context.topics.get(topic) === undefined) return
+    const isSystem = String(isSystemTopic(topic) || isSystemGroup(group))
+    switch (name) {
+      case StatName.TOPIC_PUT_NUMS:
+        samples.add('rocketmq_messages_in_total', value, topic, this.#typeOf(topic), isSystem)
+        break
+      case StatName.TOPIC_PUT_SIZE:
+        samples.add('rocketmq_throughput_in_total', value, topic, this.#typeOf(topic), isSystem)
+        break
+      case StatName.GROUP_GET_NUMS:
+        samples.add('rocketmq_messages_out_total', value, topic, group, isSystem)
+        break
+      case StatName.GROUP_GET_SIZE:
+        samples.add('rocketmq_throughput_out_total', value, topic, group, isSystem)
+        break
+      case StatName.COMMITTED_NUMS:
+        samples.add('rocketmq_commit_messages_total', value, topic)
+        break
+      case StatName.ROLLED_BACK_NUMS:
+        samples.add('rocketmq_rollback_messages_total', value, topic)
+        break
+      case StatName.TIMED_NUMS:
+        samples.add('rocketmq_timer_dequeue_total', value, ...STORAGE, topic)
+        break
+      case StatName.POP_RETURNED_NUMS:
+        samples.add('rocketmq_pop_revive_retry_messages_total', value, topic, group, 'PUT_OK')
+        break
+      case StatName.DLQ_PUT_NUMS:
+        samples.add('rocketmq_send_to_dlq_messages_total', value, topic, group, isSystem)
+        break
+      default:
+    }
+  }
+
+  *#topicHistograms(samples: MetricSamples): Generator<void> {
+    const { stats, store } = this.#context
+    const { messageSizes, transactionTimes } = stats
+    let items = 0
+    for (const [topic, { counts, sum }] of messageSizes.all()) {
+      items += 1
+      if (items % STEP_ITEMS === 0) yield
+      if (!store.state.topics.has(topic)) messageSizes.forget(topic)
+      else if (!isRetryTopic(topic) && !isDlqTopic(topic)) {
+        const labels = [topic, this.#typeOf(topic), String(isSystemTopic(topic))]
+        samples.addHistogram('rocketmq_message_size', counts, sum, ...labels)
+      }
+    }
+    for (const [topic, { counts, sum }] of transactionTimes.all()) {
+      if (!store.state.topics.has(topic)) transactionTimes.forget(topic)
+      else {
+        samples.addHistogram('rocketmq_finish_message_latency_milliseconds', counts, sum, topic)
+      }
+    }
+    yield
+  }
+
+  /** The fast path does not distinguish message types, but most topics have only one. */
+  #typeOf(topic: string): string {
+    const config = this.#context.store.state.topics.get(topic)
+    return (config?.attributes['message.type'] ?? 'normal').toLowerCase()
+  }
+
+  *#clients(samples: MetricSamples): Generator<void> {
+    const producers = new Map<string, number>()
+    for (const [, members] of this.#context.producers.all()) {
+      for (const member of oncePerClient(members.values(), this.#context))
+        count(producers, this.#labelsOf(member))
+      yield
+    }
+    for (const [key, connections] of producers) {
+      samples.add('rocketmq_producer_connections', connections, ...key.split('\n'))
+    }
+    for (const { name, consumeType, members } of this.#context.groups.all()) {
+      const consumers = new Map<string, number>()
+      for (const member of oncePerClient(members.values(), this.#context))
+        count(consumers, this.#labelsOf(member))
+      const mode = CONSUME_MODES[consumeType] ?? 'unknown'
+      for (const [key, connections] of consumers) {
+        const [language = '', version = '', protocol = ''] = key.split('\n')
+        const labels = [name, language, version, mode, protocol, String(isSystemGroup(name))]
+        samples.add('rocketmq_consumer_connections', connections, ...labels)
+      }
+      yield
+    }
+  }
+
+  #labelsOf({ connectionId, language, version }: Client): string {
+    const protocol = this.#context.calls.speaksGrpc(connectionId) ? 'grpc' : 'remoting'
+    return `${language.toLowerCase()}\n${versionText(version)}\n${protocol}`
+  }
+}
+
+function count(counts: Map<string, number>, key: string): void {
+  counts.set(key, (counts.get(key) ?? 0) + 1)
+}

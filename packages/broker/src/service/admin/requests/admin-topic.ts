@@ -1,0 +1,434 @@
+/**
+ * Admin requests for topics: create and update (17, 18), delete (215, 5002), get one (351) or all
+ * (21), and get queue offsets (202) and system topics (305).
+ */
+
+import { shellWord } from '@ringledger/base/internal'
+import {
+  extBool,
+  extInt,
+  isSystemTopic,
+  jsonBody,
+  RequestCode,
+  ResponseCode,
+  requireExt,
+  SystemTopic,
+  type TopicFilterType,
+  topicNameProblem,
+} from '@ringledger/protocol'
+import {
+  isSharedStatic,
+  onlyRemovedRanges,
+  retentionMs,
+  STATIC_EPOCH,
+  type StateRecord,
+  type TopicConfig,
+} from '@ringledger/store/state'
+import { pageOf } from '../../common/configs/admin-page.ts'
+import {
+  attributeChangeOf,
+  changedAttributes,
+} from '../../common/configs/admin-topic-attributes.ts'
+import { listInBody } from '../../common/configs/body-list.ts'
+import { requestedTopicConfig } from '../../common/configs/requested-configs.ts'
+import {
+  onlyRetryHistory,
+  shownAttributes,
+  shownTopic,
+  storedAttributes,
+} from '../../common/configs/shown-attributes.ts'
+import {
+  applied,
+  batchesOf,
+  messageQueue,
+  requireServing,
+  respondWhenApplied,
+} from '../../common/context/change-responses.ts'
+import type { BrokerContext, Handler, Needs } from '../../common/context/context.ts'
+import { failureResponse } from '../../common/context/failures.ts'
+import {
+  bodyObject,
+  namesListedIn,
+  RequestError,
+  type Response,
+  SUCCESS,
+} from '../../common/context/request.ts'
+import { jsonResponse, Lazy } from '../../common/context/sliced-json.ts'
+import type { AnyHandler, SlicedHandler, Steps } from '../../common/context/sliced-requests.ts'
+import { callback, loaded } from '../../common/context/sliced-requests.ts'
+import { keptStoreTimeAt } from '../../common/messages/store-time.ts'
+import { StatName } from '../../common/stats/stats.ts'
+import { isLightTopic, topicToRead } from '../../common/topics/light-topics.ts'
+import { isLiteParent } from '../../common/topics/lite-names.ts'
+import { popRetryTopicsOf } from '../../common/topics/pop-retry-topics.ts'
+import type { RetryPair } from '../../common/topics/retry-users.ts'
+import { systemTopics } from '../../common/topics/system-topics.ts'
+import { carryCounts } from '../../consuming/backlog/message-accounting.ts'
+import { queuesBelow } from '../../consuming/groups/lite-queues.ts'
+import { PULL, requestModeOf, withRequestMode } from '../../consuming/groups/request-mode.ts'
+import {
+  hasOpenRetries,
+  hasOtherUser,
+  isOfDeletedGroup,
+  pairsNamed,
+  usersOf,
+} from '../../consuming/groups/retry-owners.ts'
+import { beginsHistory, checkHistory, requireProbed } from './history-attribute.ts'
+import { mappingOf } from './static-mapping.ts'
+import { estimatedSizeBytes } from './topic-size.ts'
+
+const MAX_TOPICS_PER_REQUEST = 10_000
+/** Their reads from disk are fetched together. */
+const QUEUES_PER_STEP = 16
+const HOUR_MS = 3_600_000
+
+/** Names that no administrator may create or delete. */
+function systemTopicNames(context: Needs<'delayLevelsMs' | 'settings'>): Set<string> {
+  const { STATE, ...visible } = SystemTopic
+  const own = systemTopics(context.settings, context.delayLevelsMs.length)
+  return new Set([...Object.values(visible), ...own.map(({ topicName }) => topicName)])
+}
+
+/** @throws RequestError INVALID_PARAMETER for a name that an administrator may not use. */
+export function checkTopicName(topic: string, context: Needs<'delayLevelsMs' | 'settings'>): void {
+  const problem = topicNameProblem(topic)
+  if (problem !== undefined) throw new RequestError(ResponseCode.INVALID_PARAMETER, problem)
+  if (isSystemTopic(topic) || systemTopicNames(context).has(topic)) {
+    throw new RequestError(
+      ResponseCode.INVALID_PARAMETER,
+      `The topic[${topic}] is conflict with system topic.`,
+    )
+  }
+}
+
+/**
+ * The record that changes a topic; undefined if nothing would change. `own`: internal attributes,
+ * which administrators cannot set.
+ */
+export function topicChange(
+  config: Omit<TopicConfig, 'attributes'>,
+  attributeChange: string,
+  context: Needs<TopicChangeNeeds>,
+  own: Readonly<Record<string, string>> = {},
+): StateRecord | undefined {
+  checkTopicName(config.topicName, context)
+  const known = context.topics.get(config.topicName)
+  // As with RocketMQ, a light queue has no configuration, and it is no error to give it one.
+  const isLight = known === undefined && isLightTopic(config.topicName)
+  if (isLight && context.lightQueues.isOn) return undefined
+  if (known !== undefined && !(STATIC_EPOCH in own)) checkSharedQueues(known, config)
+  const before = known && shownAttributes(known.attributes)
+  const shown = changedAttributes(before, attributeChange)
+  if (shown['retention.time'] !== before?.['retention.time']) checkRetention(shown, context)
+  // A purge in flight must not be undone, and a topic that is created again has new messages.
+  const latest = context.changes.latestTopic(config.topicName, known)
+  const removed = onlyRemovedRanges(latest?.attributes ?? {})
+  const attributes = { ...storedAttributes(shown, known?.attributes), ...removed, ...own }
+  const retryHistory = onlyRetryHistory(latest?.attributes ?? {})
+  const changed: TopicConfig = { ...config, attributes: { ...retryHistory, ...attributes } }
+  if (known !== undefined && sameTopic(known, changed)) return undefined
+  checkHistory({ ...config, attributes }, known, context)
+  return { kind: 'topic', config: changed }
+}
+
+/** Only a new mapping says which broker group holds a new queue. */
+function checkSharedQueues(known: TopicConfig, config: Omit<TopicConfig, 'attributes'>): void {
+  const { readQueueNums, writeQueueNums } = known
+  const isSame = config.readQueueNums === readQueueNums && config.writeQueueNums === writeQueueNums
+  if (isSame || !isSharedStatic(known)) return
+  throw new RequestError(
+    ResponseCode.INVALID_PARAMETER,
+    `${known.topicName} is a static topic of several broker groups, so its ${writeQueueNums} ` +
+      "queue ids here must stay. Add queues with updateStaticTopic of Apache's mqadmin",
+  )
+}
+
+/** All topics share one log, so none can keep its messages longer. */
+function checkRetention(
+  attributes: TopicConfig['attributes'],
+  { settings }: Needs<'settings'>,
+): void {
+  const { fileReservedTime } = settings
+  const hours = Math.ceil((retentionMs({ attributes }) ?? 0) / HOUR_MS)
+  if (hours <= fileReservedTime) return
+  throw new RequestError(
+    ResponseCode.INVALID_PARAMETER,
+    `the attribute retention.time=${attributes['retention.time']} is rejected: the log's ` +
+      `retention period is ${fileReservedTime} hours. To extend it for all topics, set ` +
+      `fileReservedTime=${hours} on every replica of the broker group (mqadmin ` +
+      `updateBrokerConfig -k fileReservedTime -v ${shellWord(hours)}). To keep only this topic ` +
+      'longer, in object storage, use tiered.retention.time.',
+  )
+}
+
+function sameTopic(left: TopicConfig, right: TopicConfig): boolean {
+  const { attributes: leftAttributes, ...leftRest } = left
+  const { attributes: rightAttributes, ...rightRest } = right
+  return sameFields(leftRest, rightRest) && sameFields(leftAttributes, rightAttributes)
+}
+
+function sameFields(left: object, right: object): boolean {
+  const ours = Object.entries(left)
+  const theirs = new Map<string, unknown>(Object.entries(right))
+  return ours.length === theirs.size && ours.every(([name, value]) => theirs.get(name) === value)
+}
+
+export function topicInHeader(
+  ext: Readonly<Record<string, string>>,
+): Omit<TopicConfig, 'attributes'> {
+  return {
+    topicName: requireExt(ext, 'topic'),
+    readQueueNums: extInt(ext, 'readQueueNums'),
+    writeQueueNums: extInt(ext, 'writeQueueNums'),
+    perm: extInt(ext, 'perm'),
+    topicFilterType: (ext.topicFilterType ?? 'SINGLE_TAG') as TopicFilterType,
+    topicSysFlag: extInt(ext, 'topicSysFlag', 0),
+    order: extBool(ext, 'order', false),
+  }
+}
+
+/** What `topicChange` uses of the context. */
+export type TopicChangeNeeds =
+  | 'bucketProbe'
+  | 'changes'
+  | 'delayLevelsMs'
+  | 'lightQueues'
+  | 'openWork'
+  | 'settings'
+  | 'topics'
+
+export const handleUpdateTopic: Handler<TopicChangeNeeds | 'respond' | 'log' | 'role'> = (
+  { ext, ticket },
+  context,
+) => {
+  const changes = (): StateRecord[] => {
+    requireServing(context)
+    const change = topicChange(topicInHeader(ext), ext.attributes ?? '', context)
+    return change === undefined ? [] : [change]
+  }
+  const records = changes()
+  if (!beginsHistory(records[0], context)) return respondWhenApplied(ticket, context, records)
+  context.bucketProbe.check((problem) => {
+    let response: Response | undefined
+    try {
+      requireProbed(problem)
+      // The topic may have changed meanwhile.
+      response = respondWhenApplied(ticket, context, changes())
+    } catch (error) {
+      response = failureResponse(context, error)
+    }
+    if (response !== undefined) context.respond(ticket, response)
+  })
+  return undefined
+}
+
+export const handleUpdateTopicList: SlicedHandler<TopicChangeNeeds | 'role'> = function* (
+  request,
+  context,
+) {
+  requireServing(context)
+  const listed = yield* listInBody(request, 'topicConfigList', MAX_TOPICS_PER_REQUEST)
+  const changeOf = (data: (typeof listed)[number]): StateRecord | undefined => {
+    const config = requestedTopicConfig(data)
+    if (typeof config === 'string') throw new RequestError(ResponseCode.INVALID_PARAMETER, config)
+    return topicChange(config, attributeChangeOf(config.attributes), context)
+  }
+  // An invalid entry rejects the whole list.
+  for (const data of listed) {
+    if (beginsHistory(changeOf(data), context)) {
+      requireProbed(yield* callback<string>((done) => context.bucketProbe.check(done)))
+    }
+    yield
+  }
+  yield* applied(listed, changeOf, context)
+  return SUCCESS
+}
+
+export const handleDeleteTopic: SlicedHandler = function* ({ ext }, context) {
+  const topic = requireExt(ext, 'topic')
+  if (topic.trim() === '') {
+    throw new RequestError(ResponseCode.INVALID_PARAMETER, 'The specified topic is blank.')
+  }
+  return yield* deleteTopics([topic], context)
+}
+
+const handleDeleteTopicList: SlicedHandler = function* (request, context) {
+  return yield* deleteTopics(namesListedIn(bodyObject(request), 'topicList'), context)
+}
+
+/** One name that may not be deleted rejects the whole list. */
+function* deleteTopics(topics: readonly string[], context: BrokerContext): Steps<Response> {
+  requireServing(context)
+  for (const [at, topic] of topics.entries()) {
+    // A single deletion keeps its place among the requests that arrive with it.
+    if (at > 0) yield
+    checkTopicName(topic, context)
+    checkNoForeignRetries(topic, context)
+  }
+  for (const batch of batchesOf(topics)) yield* deleteBatch(batch, context)
+  return SUCCESS
+}
+
+function* deleteBatch(topics: readonly string[], context: BrokerContext): Steps {
+  const lite: string[] = []
+  const pairs: RetryPair[] = []
+  const countKeepers: (() => void)[] = []
+  const deletionOf = (name: string): StateRecord | undefined =>
+    topicToRead(context, name) && { kind: 'deleteTopic', topic: name }
+  const firstDeletionOf = (topic: string): StateRecord | undefined => {
+    checkNoForeignRetries(topic, context)
+    const isLite = isLiteParent(context.topics.get(topic)) || context.lightQueues.count > 0
+    for (const queue of isLite ? queuesBelow(topic, context) : []) lite.push(queue.topic)
+    // The deletion removes the offsets that tell its consumer groups.
+    context.store.state.forEachGroupOfTopic(topic, (group) => pairs.push({ topic, group }))
+    countKeepers.push(carryCounts(context, topic, 'skipped'))
+    return deletionOf(topic)
+  }
+  yield* applied(topics, firstDeletionOf, context)
+  for (const keepCounts of countKeepers) keepCounts()
+  const firstRetriesOf = ({ topic, group }: RetryPair): StateRecord | undefined => {
+    const [name] = popRetryTopicsOf(topic, group)
+    if (!hasOtherUser(context, name, group)) return deletionOf(name)
+    // The topic stays for its other users, and this consumer group skips what it has there.
+    if (hasOpenRetries(context, name, group) === false) return undefined
+    const end = context.store.queues.maxOffset(name, 0)
+    return { kind: 'offsets', entries: [[name, group, 0, end]] }
+  }
+  yield* applied(pairs, firstRetriesOf, context)
+  yield* applied(
+    pairs,
+    ({ topic, group }) => deletionOf(popRetryTopicsOf(topic, group)[1]),
+    context,
+  )
+  yield* applied(lite, deletionOf, context)
+  const withoutMode = (name: string): StateRecord | undefined => {
+    const group = context.subscriptionGroups.get(name)
+    const popped = topics.filter((topic) => requestModeOf(group, topic).mode === 'POP')
+    if (group === undefined || popped.length === 0) return undefined
+    const config = popped.reduce((rest, topic) => withRequestMode(rest, topic, PULL), group)
+    return { kind: 'group', config }
+  }
+  yield* applied([...context.store.state.groups.keys()], withoutMode, context)
+}
+
+/** A name with several meanings may be deleted for another of them. @throws RequestError */
+function checkNoForeignRetries(
+  name: string,
+  context: Needs<'offsets' | 'openWork' | 'store'>,
+): void {
+  const users = usersOf(context, name)
+  if (users.length < 2 && !isOfDeletedGroup(context, name)) return
+  for (const { group, topic } of pairsNamed(name)) {
+    const isOpen = users.includes(group) && hasOpenRetries(context, name, group)
+    if (isOpen === false) continue
+    throw new RequestError(
+      ResponseCode.INVALID_PARAMETER,
+      `the topic ${name} is kept: it ${isOpen ? 'holds' : 'may hold'} POP retries of consumer ` +
+        `group ${group} for topic ${topic}. Repeat the request when they are consumed, or delete ` +
+        'that topic or consumer group first',
+    )
+  }
+}
+
+export const handleTopicConfig: Handler<'lightQueues' | 'settings' | 'store' | 'topics'> = (
+  { ext },
+  context,
+) => {
+  const config = requireTopic(requireExt(ext, 'topic'), context, NOT_HERE)
+  const mappingDetail = mappingOf(config, context)
+  const isStatic = mappingDetail !== undefined
+  const shown = shownTopic(config)
+  return {
+    code: ResponseCode.SUCCESS,
+    body: jsonBody(isStatic ? { ...shown, mappingDetail } : shown),
+  }
+}
+
+const NOT_HERE = (topic: string): string => `No topic in this broker. topic: ${topic}`
+const NOT_THERE = (topic: string): string => `topic[${topic}] not exist`
+
+function requireTopic(
+  topic: string,
+  context: Needs<'lightQueues' | 'store' | 'topics'>,
+  remark: (topic: string) => string,
+): TopicConfig {
+  const config = topicToRead(context, topic)
+  if (config === undefined) throw new RequestError(ResponseCode.TOPIC_NOT_EXIST, remark(topic))
+  return config
+}
+
+export const handleTopicStats: SlicedHandler<
+  'clock' | 'openWork' | 'lightQueues' | 'putCounts' | 'settings' | 'stats' | 'store' | 'topics'
+> = function* ({ ext }, context) {
+  const topic = requireExt(ext, 'topic')
+  const config = requireTopic(topic, context, NOT_THERE)
+  const row = context.store.state.history.topics.get(topic)
+  const history = row && {
+    sizeBytes: row.sizeBytes,
+    messageCount: row.messageCount,
+    hasGap: row.hasGap,
+    retentionMs: row.retentionMs,
+  }
+  const entryOf = (queueId: number): [object, object] => {
+    const queue = context.store.queues.find(topic, queueId)
+    const maxOffset = queue?.maxOffset ?? 0
+    const minOffset = queue?.minOffset ?? 0
+    const lastMs = maxOffset > 0 ? keptStoreTimeAt(context, queue, maxOffset - 1) : 0
+    const local = history && { localMinOffset: queue?.localMinOffset ?? 0 }
+    const stats = { lastUpdateTimestamp: Math.max(lastMs, 0), maxOffset, minOffset, ...local }
+    return [messageQueue(context, topic, queueId), stats]
+  }
+  const queueCount = Math.max(config.readQueueNums, config.writeQueueNums)
+  const entries: [object, object][] = []
+  for (let first = 0; first < queueCount; first += QUEUES_PER_STEP) {
+    const length = Math.min(QUEUES_PER_STEP, queueCount - first)
+    const read = (): typeof entries => Array.from({ length }, (_, at) => entryOf(first + at))
+    entries.push(...(yield* loaded(context, read)))
+    yield
+  }
+  const offsetTable = Lazy.object(entries, (entry) => entry)
+  yield* context.putCounts.refresh()
+  const nowMs = context.clock.monotonicMs()
+  const topicPutTps = context.stats.view(StatName.TOPIC_PUT_NUMS, topic, nowMs)?.minute.tps ?? 0
+  const size = extBool(ext, 'withSize', false) && {
+    estimatedSizeBytes: yield* estimatedSizeBytes(context, topic),
+  }
+  return yield* jsonResponse({ offsetTable, topicPutTps, ...size, ...(history && { history }) })
+}
+
+export const handleAllTopics: SlicedHandler<'startedAtMs' | 'store' | 'topics'> = function* (
+  { ext },
+  context,
+) {
+  const { topicsVersion } = context.store.state
+  const all = [...context.topics.all()]
+  const fields = { first: 'topicSeq', most: 'maxTopicNum' }
+  const page = yield* pageOf(ext, fields, topicsVersion, all, (config) => config.topicName)
+  const response = yield* jsonResponse({
+    dataVersion: topicsVersion,
+    mappingDataVersion: { counter: 0, stateVersion: 0, timestamp: context.startedAtMs },
+    topicConfigTable: Lazy.object(page, (config) => [config.topicName, shownTopic(config)]),
+    topicQueueMappingDetailMap: {},
+    topicQueueMappingInfoMap: {},
+  })
+  return { ...response, ext: { totalTopicNum: String(all.length) } }
+}
+
+export const handleSystemTopics: Handler<'delayLevelsMs' | 'settings'> = (
+  _request,
+  context,
+): Response => ({
+  code: ResponseCode.SUCCESS,
+  body: jsonBody({ topicList: [...systemTopicNames(context)] }),
+})
+
+export const ADMIN_TOPIC_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map<number, AnyHandler>([
+  [RequestCode.UPDATE_AND_CREATE_TOPIC, handleUpdateTopic],
+  [RequestCode.UPDATE_AND_CREATE_TOPIC_LIST, handleUpdateTopicList],
+  [RequestCode.DELETE_TOPIC_IN_BROKER, handleDeleteTopic],
+  [RequestCode.DELETE_TOPIC_IN_BROKER_LIST, handleDeleteTopicList],
+  [RequestCode.GET_TOPIC_CONFIG, handleTopicConfig],
+  [RequestCode.GET_TOPIC_STATS_INFO, handleTopicStats],
+  [RequestCode.GET_ALL_TOPIC_CONFIG, handleAllTopics],
+  [RequestCode.GET_SYSTEM_TOPIC_LIST_FROM_BROKER, handleSystemTopics],
+])

@@ -1,0 +1,153 @@
+/**
+ * Why a consumer group has not finished. It splits the lag of `backlog` by what each
+ * message waits for, and adds those that have not reached their queue, such as open transactions.
+ */
+import { retryTopicOf } from '@ringledger/protocol'
+import type { BrokerContext } from '../../common/context/context.ts'
+import type { QueueView } from '../../common/context/store-view.ts'
+import { nextOffset, readQueueCount, storedLag } from '../../consuming/backlog/consumer-lag.ts'
+import { accountsOf } from '../../consuming/backlog/message-accounting.ts'
+import {
+  accountedTopicOf,
+  consumedTopics,
+  laggingSources,
+} from '../../consuming/backlog/sources.ts'
+import { queueKeyOf } from '../../consuming/pop/checkpoint.ts'
+import type { PopService } from '../../consuming/pop/pop-service.ts'
+import { type OpenDelivery, openDeliveries, pendingMessages } from './waits.ts'
+
+const REASONS = {
+  ready: 'not received yet',
+  inflight: 'received, but not acknowledged or committed',
+  retrying: 'waiting for a retry',
+  blocked: 'in order behind a retry',
+  half: 'in an open transaction',
+} as const
+
+type Reason = keyof typeof REASONS
+
+export class Unfinished {
+  /** The time until the next retry that is not due yet. */
+  nextRetryMs: number = Number.POSITIVE_INFINITY
+  /** Whether anything is left that does not wait for such a retry. */
+  hasWork: boolean
+  readonly #context: BrokerContext
+  readonly #pop: PopService
+  readonly #group: string
+  readonly #isSubscribed: boolean
+  /** By topic and reason, as a text. */
+  readonly #counts = new Map<string, number>()
+  readonly #lagging: QueueView[] = []
+
+  /** Blocks on the disk. */
+  constructor(context: BrokerContext, pop: PopService, group: string) {
+    this.#context = context
+    this.#pop = pop
+    this.#group = group
+    const consumed = resultOf(consumedTopics(context, group)).filter((one) => one.isSubscribed)
+    this.#isSubscribed = consumed.some(({ topic }) => topic !== retryTopicOf(group))
+    this.hasWork = !this.#isSubscribed
+    const open = Map.groupBy(openDeliveries(context, pop), (one) =>
+      queueKeyOf(one.checkpoint.queue),
+    )
+    for (const { name: topic } of consumed.flatMap(laggingSources)) {
+      for (let queueId = 0; queueId < readQueueCount(context, topic); queueId++) {
+        const queue = context.store.queues.find(topic, queueId)
+        if (queue) this.#addQueue(queue, open.get(queueKeyOf({ topic, group, queueId })) ?? [])
+      }
+    }
+    const topics = new Set(consumed.map(({ topic }) => topic))
+    for (const { topic, kind, dueMs } of pendingMessages(context)) {
+      if (!topics.has(topic)) continue
+      const leftMs = dueMs - context.clock.wallMs()
+      if (kind === 'half') this.#add(topic, 'half', 1)
+      else if (leftMs <= 0) this.#add(topic, 'ready', 1)
+      else if (topic === retryTopicOf(group)) this.#addRetry(topic, leftMs)
+    }
+  }
+
+  /**
+   * Ends the long polls of the queues with lag. A remoting push consumer commits only every 5 s,
+   * but also with each pull, and a poll passes filtered messages only when it is resumed.
+   */
+  promptConsumers(): void {
+    const { held, popLongPolls } = this.#context
+    for (const queue of this.#lagging) {
+      held.wakeQueue(queue)
+      popLongPolls.wakeGroup(queue.topic, this.#group)
+    }
+  }
+
+  /** Blocks on the disk. */
+  describe(): string {
+    const { clock, groups, popConsumers } = this.#context
+    const group = this.#group
+    if (!this.#isSubscribed) return 'none of its consumers has subscribed to an existing topic'
+    const parts = Array.from(this.#counts, ([text, count]) => `${count} ${text}`)
+    if (Number.isFinite(this.nextRetryMs)) {
+      const seconds = Math.ceil(this.nextRetryMs / 1000)
+      parts.push(`the next retry is due in ${seconds} s (set retries to "advance" to skip that)`)
+    }
+    for (const { totals } of resultOf(accountsOf(this.#context, group))) {
+      for (const { reason } of totals.stranded) parts.push(`${totals.topic}: ${reason}`)
+    }
+    if (!groups.get(group) && !popConsumers.of(group, clock.monotonicMs())) {
+      parts.push('no consumer is connected')
+    }
+    return parts.join('; ')
+  }
+
+  #addQueue(queue: QueueView, deliveries: readonly OpenDelivery[]): void {
+    const { clock } = this.#context
+    const { topic, queueId } = queue
+    const group = this.#group
+    const next = nextOffset(this.#context, queue, group)
+    let { messages: rest, inflight } = storedLag(this.#context, queue, group)
+    let hasOrderedRetry = false
+    for (const { checkpoint, offset, state, visibleAtMs } of deliveries) {
+      const leftMs = visibleAtMs - clock.monotonicMs()
+      const isOrdered = checkpoint.order !== undefined
+      if (isOrdered && leftMs <= 0) continue
+      // The lag omits a message whose record is in flight, and the pop of one that is replayed.
+      if (offset < next ? checkpoint.openBit(offset) !== 0 : isOrdered) {
+        rest -= 1
+        inflight -= 1
+      }
+      // A checkpoint that is being redelivered or replaced has no deadline that counts.
+      const isWaiting = leftMs > 0 && (isOrdered || checkpoint.heapIndex >= 0)
+      if (state === 'failed' && isWaiting) this.#addRetry(topic, leftMs)
+      else this.#add(topic, leftMs > 0 ? 'inflight' : 'ready', 1)
+      hasOrderedRetry ||= isOrdered && state === 'failed'
+    }
+    if (rest <= 0) return
+    const { orderedQueues } = this.#pop
+    if (hasOrderedRetry && orderedQueues.isBlockedByOthers(topic, group, queueId, undefined)) {
+      this.#add(topic, 'blocked', rest)
+      return
+    }
+    const received = Math.min(rest, Math.max(0, inflight))
+    this.#add(topic, 'inflight', received)
+    this.#add(topic, 'ready', rest - received)
+    this.#lagging.push(queue)
+  }
+
+  #addRetry(topic: string, leftMs: number): void {
+    this.nextRetryMs = Math.min(this.nextRetryMs, leftMs)
+    this.#add(topic, 'retrying', 1)
+  }
+
+  #add(topic: string, reason: Reason, count: number): void {
+    if (count === 0) return
+    const text = `of ${accountedTopicOf(this.#context, topic, this.#group)} ${REASONS[reason]}`
+    this.#counts.set(text, (this.#counts.get(text) ?? 0) + count)
+    this.hasWork ||= reason !== 'retrying' && reason !== 'blocked'
+  }
+}
+
+/** Runs all steps at once, so that no message moves between two tables meanwhile. */
+function resultOf<Result>(steps: Generator<undefined, Result>): Result {
+  for (;;) {
+    const step = steps.next()
+    if (step.done) return step.value
+  }
+}

@@ -1,0 +1,138 @@
+/**
+ * The shared dependencies of handlers and services: the broker's tables, and the means to respond,
+ * to change replicated state and to call clients. Code declares the members that it uses with
+ * `Needs`.
+ * Invariant: only the broker thread uses the context.
+ */
+
+import type { Clock, EventLog, Random } from '@ringledger/base'
+import type { WriteKind } from '@ringledger/base/internal'
+import type { Capability } from '@ringledger/network/internal'
+import type { UniqueIds } from '@ringledger/protocol'
+import type { InvalidDenial } from '@ringledger/protocol/internal'
+import type { LiveSettings } from '../../../settings/live-settings.ts'
+import type { NodeSettings } from '../../../settings/node-settings.ts'
+import type { CorePort } from '../../../shared/core-port-api.ts'
+import type { RequestGate } from '../../access/access-gate.ts'
+import type { Grants } from '../../access/grants.ts'
+import type { ConsumerGroups } from '../../consuming/groups/consumer-groups.ts'
+import type { QueueLocks } from '../../consuming/groups/locks.ts'
+import type { ConsumerOffsets } from '../../consuming/groups/offsets.ts'
+import type { PopConsumers } from '../../consuming/groups/pop-consumers.ts'
+import type { RebalanceNotifier } from '../../consuming/groups/rebalance-notifier.ts'
+import type { RecentReaders } from '../../consuming/groups/recent-readers.ts'
+import type { LiteClients } from '../../consuming/lite/lite-clients.ts'
+import type { PopLongPolls } from '../../consuming/pop/long-polling.ts'
+import type { PriorityOrder } from '../../consuming/pull/priority-order.ts'
+import type { PullLongPolls } from '../../consuming/pull/pull-long-polls.ts'
+import type { TimerRecalls } from '../../producing/timers/timer-recalls.ts'
+import type { Retention } from '../../storage/retention/retention.ts'
+import type { BucketProbe } from '../../storage/tier/bucket-probe.ts'
+import type { SubscriptionGroups } from '../configs/subscription-groups.ts'
+import type { HistoryReader } from '../history/history-reader.ts'
+import type { Deduplicator } from '../messages/deduplicator.ts'
+import type { LightQueues } from '../messages/light-queues.ts'
+import type { ClientCalls } from '../port/client-calls.ts'
+import type { Connections } from '../port/connections.ts'
+import type { Producers } from '../port/producers.ts'
+import type { ResponseMemory } from '../port/response-memory.ts'
+import type { Quotas } from '../quotas/quotas.ts'
+import type { PutCounts } from '../stats/put-counts.ts'
+import type { RequestTimes } from '../stats/request-times.ts'
+import type { BrokerStats } from '../stats/stats.ts'
+import type { ClusterRoutes } from '../topics/cluster-routes.ts'
+import type { Topics } from '../topics/topics.ts'
+import type { OpenWork } from './open-work.ts'
+import type { BrokerRequest, Response, Ticket } from './request.ts'
+import type { RoleView } from './role.ts'
+import type { SkippedTime } from './skipped-time.ts'
+import type { StateChanges } from './state-changes.ts'
+import type { StoreView } from './store-view.ts'
+
+/**
+ * Handles requests of one code. Returns the response, or undefined if it calls `context.respond`
+ * later. A thrown error becomes the response: a RequestError with its code, a LedgerError
+ * BAD_REQUEST with code 1, and any other with code 1 and a log line. Responses to one-way requests
+ * are dropped, so handlers need not check for them.
+ */
+export type Handler<Part extends ContextPart = ContextPart> = (
+  request: BrokerRequest,
+  context: Needs<Part>,
+) => Response | undefined
+
+type ContextPart = keyof BrokerContext
+/** The members of the context that a class or function uses. Prefer it up to about eight. */
+export type Needs<Part extends ContextPart> = Pick<BrokerContext, Part>
+
+/** Authentication and authorization of requests. */
+export interface Access {
+  readonly gate: RequestGate
+  readonly grants: Grants
+  invalidDenials(): InvalidDenial[]
+}
+
+/** The local store, and the reader of the messages that only the bucket still has. */
+export type StoreWithHistory = StoreView & { readonly history: HistoryReader }
+
+export interface BrokerContext {
+  readonly settings: NodeSettings
+  readonly liveSettings: LiveSettings
+  /** Undefined if authentication is disabled. */
+  readonly access: Access | undefined
+  readonly clock: Clock
+  readonly skipped: SkippedTime
+  readonly random: Random
+  readonly port: CorePort
+  /** This replica's Raft role. Client writes require `serving`. */
+  readonly role: RoleView
+  /** The group address, or else this replica's own, as bytes; part of every offset message id. */
+  readonly storeHost: Buffer
+  readonly store: StoreWithHistory
+  readonly bucketProbe: BucketProbe
+  readonly quotas: Quotas
+  readonly changes: StateChanges
+  readonly topics: Topics
+  readonly clusterRoutes: ClusterRoutes
+  readonly subscriptionGroups: SubscriptionGroups
+  readonly groups: ConsumerGroups
+  readonly popConsumers: PopConsumers
+  readonly producers: Producers
+  readonly lightQueues: LightQueues
+  readonly deduplicator: Deduplicator
+  readonly recalls: TimerRecalls
+  readonly offsets: ConsumerOffsets
+  readonly readers: RecentReaders
+  readonly locks: QueueLocks
+  readonly held: PullLongPolls
+  readonly priorityOrder: PriorityOrder
+  readonly popLongPolls: PopLongPolls
+  readonly liteClients: LiteClients
+  readonly connections: Connections
+  /** Requests of the broker to its clients. */
+  readonly calls: ClientCalls
+  readonly rebalanceNotifier: RebalanceNotifier
+  readonly stats: BrokerStats
+  /** To be refreshed before `stats` are shown. */
+  readonly putCounts: PutCounts
+  /** Not available in the constructor of a service. */
+  openWork(): OpenWork
+  readonly requestTimes: RequestTimes
+  readonly retention: Retention
+  /** The memory budget for clients. */
+  readonly memory: ResponseMemory
+  /** Makes the property UNIQ_KEY for messages that have none. */
+  readonly uniqueIds: UniqueIds
+  /** Delay of each level, level 1 first. */
+  readonly delayLevelsMs: readonly number[]
+  /** Wall time at which this thread started. */
+  readonly startedAtMs: number
+  /** Whether every replica of the broker group has announced it. Always in plain mode. */
+  everyReplicaHas(capability: Capability): boolean
+  /** This replica's disk has no space for this kind of write; by default, for a new message. */
+  diskFull(kind?: WriteKind): boolean
+  /** The number of corrupt entries in this replica's log that are not repaired yet. */
+  damagedEntries(): number
+  respond(ticket: Ticket, response: Response): void
+  /** Rate limited. */
+  log: EventLog
+}

@@ -1,0 +1,211 @@
+/**
+ * Admin queries about connected clients: the consumers of a consumer group (203), the producers of
+ * one producer group (204) or of all (328), the consumer groups of a topic (300), and a consumer
+ * group's topics (343) and subscription (345).
+ */
+
+import {
+  extBool,
+  jsonBody,
+  RequestCode,
+  ResponseCode,
+  requireExt,
+  type SubscriptionData,
+} from '@ringledger/protocol'
+import { ownAddress } from '../../../shared/own-host.ts'
+import type { Handler, Needs } from '../../common/context/context.ts'
+import { oncePerClient } from '../../common/context/once-per-client.ts'
+import { RequestError } from '../../common/context/request.ts'
+import { jsonResponse, Lazy } from '../../common/context/sliced-json.ts'
+import type { AnyHandler, SlicedHandler } from '../../common/context/sliced-requests.ts'
+import { isDeletedGroup } from '../backlog/deleted-groups.ts'
+import { keepsOwnOffsets } from '../groups/broadcasting.ts'
+import type { Member } from '../groups/consumer-groups.ts'
+import { mixedSubscriptions } from '../groups/mixed-subscriptions.ts'
+import type { Subscription } from '../groups/subscription.ts'
+
+export function subscriptionData(subscription: Subscription): SubscriptionData {
+  return {
+    classFilterMode: subscription.classFilterMode,
+    codeSet: [...(subscription.codes ?? [])],
+    expressionType: subscription.expressionType,
+    subString: subscription.subString,
+    subVersion: subscription.subVersion,
+    tagsSet: [...subscription.tags],
+    topic: subscription.topic,
+  }
+}
+
+function connectionsOf(members: Iterable<Member>, context: Needs<'connections'>): object[] {
+  return Array.from(members, ({ connectionId, clientId, language, version }) => ({
+    clientAddr: context.connections.addressOf(connectionId),
+    clientId,
+    language,
+    version,
+  }))
+}
+
+/** What RocketMQ's tools see for a consumer group that has only POP consumers. */
+const POPPED_ONLY = {
+  consumeType: 'CONSUME_POP',
+  messageModel: 'CLUSTERING',
+  consumeFromWhere: 'CONSUME_FROM_FIRST_OFFSET',
+}
+
+/**
+ * A POP consumer without heartbeats is a proxy, or a follower that names its client. A proxy is
+ * listed in place of its clients, so that an active consumer group does not appear offline.
+ */
+export function consumersOfGroup(
+  name: string,
+  context: Needs<'calls' | 'clock' | 'connections' | 'groups' | 'popConsumers'>,
+): Member[] {
+  const group = context.groups.get(name)
+  const popped = context.popConsumers.of(name, context.clock.monotonicMs())
+  if (group === undefined && popped === undefined) return []
+  const members = oncePerClient(group?.members.values() ?? [], context)
+  const known = new Set(members.map(({ clientId }) => clientId))
+  const others = (popped?.members ?? [])
+    .filter(({ connectionId, clientId }) => {
+      return clientId === '' ? !group?.members.has(connectionId) : !known.has(clientId)
+    })
+    .map((member) => {
+      const address = context.connections.addressOf(member.connectionId)
+      return { ...member, clientId: member.clientId || `proxy@${address}` }
+    })
+  return [...members, ...others]
+}
+
+export const handleConsumerConnections: Handler<
+  'calls' | 'clock' | 'connections' | 'groups' | 'popConsumers'
+> = ({ ext }, context) => {
+  const name = requireExt(ext, 'consumerGroup')
+  const group = context.groups.get(name)
+  const popped = context.popConsumers.of(name, context.clock.monotonicMs())
+  if (group === undefined && popped === undefined) {
+    throw new RequestError(
+      ResponseCode.CONSUMER_NOT_ONLINE,
+      `the consumer group[${name}] not online`,
+    )
+  }
+  const { consumeFromWhere, consumeType, messageModel } = group ?? POPPED_ONLY
+  const subscriptions = new Map([...(popped?.subscriptions ?? []), ...(group?.subscriptions ?? [])])
+  const mixed = mixedSubscriptions(context, name)
+  const table = Array.from(
+    subscriptions.values(),
+    (subscription) => [subscription.topic, subscriptionData(subscription)] as const,
+  )
+  return {
+    code: ResponseCode.SUCCESS,
+    body: jsonBody({
+      connectionSet: connectionsOf(consumersOfGroup(name, context), context),
+      consumeFromWhere,
+      consumeType,
+      messageModel,
+      ...(mixed.length > 0 && { mixedSubscriptions: mixed }),
+      subscriptionTable: Object.fromEntries(table),
+    }),
+  }
+}
+
+export const handleProducerConnections: Handler<'calls' | 'connections' | 'producers'> = (
+  { ext },
+  context,
+) => {
+  const group = requireExt(ext, 'producerGroup')
+  const producers = context.producers.of(group)
+  if (producers === undefined) {
+    throw new RequestError(ResponseCode.SYSTEM_ERROR, `the producer group[${group}] not exist`)
+  }
+  const clients = oncePerClient(producers.values(), context)
+  return {
+    code: ResponseCode.SUCCESS,
+    body: jsonBody({ connectionSet: connectionsOf(clients, context) }),
+  }
+}
+
+export const handleAllProducers: SlicedHandler<'calls' | 'clock' | 'connections' | 'producers'> =
+  function* (_request, context) {
+    const wallBehindMs = context.clock.wallMs() - context.clock.monotonicMs()
+    const data = Lazy.object([...context.producers.all()], ([group, producers]) => {
+      const clients = oncePerClient(producers.values(), context).map((producer) => ({
+        clientId: producer.clientId,
+        language: producer.language,
+        lastUpdateTimestamp: Math.round(producer.lastUpdateMs + wallBehindMs),
+        remoteIP: `/${context.connections.addressOf(producer.connectionId)}`,
+        version: producer.version,
+      }))
+      return [group, clients]
+    })
+    return yield* jsonResponse({ data })
+  }
+
+/**
+ * The consumer groups that subscribe to the topic or have committed offsets on it. Without a topic,
+ * which RocketMQ rejects, it returns those of every topic in one response. A broker group that is
+ * new to the topic asks with `withBroadcasting=false` for those that need initial offsets.
+ */
+export const handleWhoConsumes: SlicedHandler<'clock' | 'groups' | 'popConsumers' | 'store'> =
+  function* ({ ext }, context) {
+    const { groups } = context
+    const { state } = context.store
+    const wanted = ext.topic ?? ''
+    const withBroadcasting = extBool(ext, 'withBroadcasting', true)
+    const subscribers = new Map<string, string[]>()
+    for (const { name, subscriptions } of groups.all()) {
+      for (const topic of wanted === '' ? subscriptions.keys() : [wanted]) {
+        const names = subscribers.get(topic) ?? []
+        if (subscriptions.has(topic)) names.push(name)
+        subscribers.set(topic, names)
+        yield
+      }
+    }
+    const groupsOf = (topic: string): Lazy => {
+      const names = subscribers.get(topic) ?? []
+      state.forEachGroupOfTopic(topic, (group) => names.push(group))
+      const seen = new Set<string>()
+      return Lazy.array(names, (name) => {
+        if (isDeletedGroup(context, name) && groups.get(name) === undefined) return undefined
+        if (!withBroadcasting && keepsOwnOffsets(context, name)) return undefined
+        return seen.size < seen.add(name).size ? name : undefined
+      })
+    }
+    if (wanted !== '') return yield* jsonResponse({ groupList: groupsOf(wanted) })
+    const groupsOfTopics = Lazy.object([...state.topics.keys()], (topic) => [
+      topic,
+      groupsOf(topic),
+    ])
+    return yield* jsonResponse({ groupsOfTopics })
+  }
+
+export const handleTopicsOfGroup: SlicedHandler<'settings' | 'store'> = function* (
+  { ext },
+  { settings, store },
+) {
+  const topics: string[] = []
+  store.state.forEachTopicOfGroup(requireExt(ext, 'group'), (topic) => topics.push(topic))
+  return yield* jsonResponse({ brokerAddr: ownAddress(settings), topicList: Lazy.array(topics) })
+}
+
+export const handleSubscriptionOfGroup: Handler<'groups'> = ({ ext }, context) => {
+  const group = requireExt(ext, 'group')
+  const topic = requireExt(ext, 'topic')
+  const subscription = context.groups.get(group)?.subscriptions.get(topic)
+  return {
+    code: ResponseCode.SUCCESS,
+    body: jsonBody({
+      group,
+      subscriptionData: subscription === undefined ? undefined : subscriptionData(subscription),
+      topic,
+    }),
+  }
+}
+
+export const ADMIN_CLIENT_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map<number, AnyHandler>([
+  [RequestCode.GET_CONSUMER_CONNECTION_LIST, handleConsumerConnections],
+  [RequestCode.GET_PRODUCER_CONNECTION_LIST, handleProducerConnections],
+  [RequestCode.GET_ALL_PRODUCER_INFO, handleAllProducers],
+  [RequestCode.QUERY_TOPIC_CONSUME_BY_WHO, handleWhoConsumes],
+  [RequestCode.QUERY_TOPICS_BY_CONSUMER, handleTopicsOfGroup],
+  [RequestCode.QUERY_SUBSCRIPTION_BY_CONSUMER, handleSubscriptionOfGroup],
+])

@@ -1,0 +1,256 @@
+/**
+ * Admin requests for offsets: reset a consumer group's offsets (222), clone them to another
+ * consumer group (314), and get the tables of consumer offsets (43) and delay progress (45).
+ */
+
+import {
+  extInt,
+  extLong,
+  jsonBody,
+  objectKeyMap,
+  RequestCode,
+  ResponseCode,
+  requireExt,
+  retryTopicOf,
+} from '@ringledger/protocol'
+import { orWhenPending } from '@ringledger/store'
+import { afterReads } from '../../common/context/after-reads.ts'
+import { messageQueue, requireServing } from '../../common/context/change-responses.ts'
+import type { BrokerContext, Handler, Needs } from '../../common/context/context.ts'
+import { changeError, failureResponse } from '../../common/context/failures.ts'
+import { RequestError, SUCCESS, type Ticket } from '../../common/context/request.ts'
+import { whoLeads } from '../../common/context/role.ts'
+import { jsonResponse, Lazy } from '../../common/context/sliced-json.ts'
+import {
+  type AnyHandler,
+  callback,
+  type SlicedHandler,
+  type Steps,
+} from '../../common/context/sliced-requests.ts'
+import type { ChangeFailure } from '../../common/context/state-changes.ts'
+import { appendFailure } from '../../common/messages/put-message.ts'
+import { topicToRead } from '../../common/topics/light-topics.ts'
+import { nextOffset, openPopsIn, refreshLag, topicLag } from '../backlog/consumer-lag.ts'
+import { mayFilter } from '../backlog/message-accounting.ts'
+import { consumedTopics, type Source } from '../backlog/sources.ts'
+import { broadcastingDoubt, requireOffsetsOnBroker } from '../groups/broadcasting.ts'
+
+/** Queue id or offset of a request that names none. */
+const NOT_GIVEN = -1
+
+export const handleResetOffset: Handler = ({ ext, ticket }, context) => {
+  const topic = requireExt(ext, 'topic')
+  const group = requireExt(ext, 'group')
+  if (context.role.role !== 'leader') {
+    throw new RequestError(
+      ResponseCode.SYSTEM_ERROR,
+      `Can not reset offset in slave broker: ${whoLeads(context.role.leaderId)}`,
+    )
+  }
+  requireServing(context)
+  const config = topicToRead(context, topic)
+  if (config === undefined) {
+    throw new RequestError(ResponseCode.TOPIC_NOT_EXIST, `Topic ${topic} does not exist`)
+  }
+  if (context.subscriptionGroups.get(group) === undefined) {
+    throw new RequestError(
+      ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST,
+      `Group ${group} does not exist`,
+    )
+  }
+  requireOffsetsOnBroker(context, group)
+  const read = (): Entries => resetEntries(ext, topic, config.readQueueNums, context)
+  return afterReads(context, ticket, read, (entries) =>
+    reset(topic, group, entries, ticket, context),
+  )
+}
+
+type Entries = [queueId: number, offset: number][]
+
+function reset(
+  topic: string,
+  group: string,
+  entries: Entries,
+  ticket: Ticket,
+  context: BrokerContext,
+): undefined {
+  requireServing(context)
+  const table = objectKeyMap(
+    entries.map(([queueId, offset]) => [messageQueue(context, topic, queueId), offset] as const),
+  )
+  const remark = broadcastingDoubt(context, group, topic)
+  const body = jsonBody({ offsetTable: table })
+  let skipped = 0
+  for (const entry of entries) skipped += context.offsets.missed.skippedBy(topic, group, ...entry)
+  const ext = { skipped: String(skipped), isUpperBound: String(mayFilter(context, group, topic)) }
+  const response = { ...SUCCESS, ext, body, ...(remark !== undefined && { remark }) }
+  const onDone = (failure: ChangeFailure): void => {
+    context.respond(
+      ticket,
+      failure === undefined ? response : failureResponse(context, changeError(failure)),
+    )
+  }
+  const rejection = context.offsets.reset(topic, group, entries, onDone, true)
+  if (rejection !== undefined) throw changeError(rejection)
+  return undefined
+}
+
+function resetEntries(
+  ext: Readonly<Record<string, string>>,
+  topic: string,
+  queueCount: number,
+  context: Needs<'store'>,
+): Entries {
+  const queueId = extInt(ext, 'queueId', NOT_GIVEN)
+  const offset = extLong(ext, 'offset', NOT_GIVEN)
+  const timestampMs = extLong(ext, 'timestamp')
+  if (queueId < 0) {
+    return Array.from({ length: queueCount }, (_, id) => [
+      id,
+      orWhenPending(0, () => offsetAt(topic, id, timestampMs, context)),
+    ])
+  }
+  if (queueId >= queueCount) {
+    throw new RequestError(ResponseCode.SYSTEM_ERROR, `topic ${topic} has no queue ${queueId}`)
+  }
+  if (offset === NOT_GIVEN) return [[queueId, offsetAt(topic, queueId, timestampMs, context)]]
+  const min = context.store.queues.minOffset(topic, queueId)
+  const max = context.store.queues.maxOffset(topic, queueId)
+  if (offset < min || offset > max + 1) {
+    throw new RequestError(
+      ResponseCode.SYSTEM_ERROR,
+      `Target offset ${offset} not in consume queue range [${min}-${max}]`,
+    )
+  }
+  return [[queueId, offset]]
+}
+
+/** A negative time means the end of the queue. */
+function offsetAt(
+  topic: string,
+  queueId: number,
+  timestampMs: number,
+  context: Needs<'store'>,
+): number {
+  const queue = context.store.queues.find(topic, queueId)
+  if (queue === undefined) return 0
+  if (timestampMs < 0) return queue.maxOffset
+  return context.store.history.offsetByTime(queue, timestampMs, 'lower')
+}
+
+/** Without a topic, offsets of all topics are copied. */
+export const handleCloneOffsets: SlicedHandler = function* ({ ext }, context) {
+  requireServing(context)
+  const source = requireExt(ext, 'srcGroup')
+  const target = requireExt(ext, 'destGroup')
+  for (const group of [source, target]) requireOffsetsOnBroker(context, group)
+  const topics: string[] = []
+  const wanted = ext.topic ?? ''
+  if (wanted !== '') topics.push(wanted)
+  else context.store.state.forEachTopicOfGroup(source, (topic) => topics.push(topic))
+  const consumed = yield* consumedTopics(context, source, {
+    topics: wanted === '' ? undefined : [wanted],
+    skipsUnreadLiteTopics: true,
+  })
+  const sources = consumed.flatMap((one) => one.sources)
+  // The offsets of a parent topic are those of its lite topics.
+  for (const { name, kind } of wanted === '' ? [] : sources) {
+    if (kind === 'lite' && name !== wanted) topics.push(name)
+  }
+  requireServing(context)
+  const { clock, offsets } = context
+  const { term } = context.role
+  let [total, copied] = [0, 0]
+  for (const topic of topics) {
+    if (topicToRead(context, topic) !== undefined) {
+      // The first offsets of a consumer group are its start, and skip nothing.
+      const isCounting = offsets.missed.isCounting(topic, target)
+      offsets.forEach(topic, source, (queueId, offset) => {
+        // An earlier reset would make `update` ignore this offset.
+        offsets.takeReset(topic, target, queueId)
+        const skipped = isCounting ? offsets.missed.skippedBy(topic, target, queueId, offset) : 0
+        const nowMs = clock.monotonicMs()
+        const isAccepted = offsets.update(topic, target, queueId, offset, nowMs, skipped)
+        if (!isAccepted) throw appendFailure('BUSY')
+        total += skipped
+        copied += 1
+      })
+    }
+    yield
+    requireServing(context)
+    // A failover in between has dropped the offsets that were not written yet.
+    if (context.role.term !== term) throw appendFailure('LEADERSHIP_LOST')
+  }
+  const failure = yield* callback<ChangeFailure>((done) => offsets.sync(done, clock.monotonicMs()))
+  if (failure !== undefined) throw changeError(failure)
+  const isUpperBound = topics.some((topic) => mayFilter(context, target, topic))
+  const left = yield* leftBehind(source, sources, context)
+  const counts = { copied: String(copied), skipped: String(total), ...left }
+  return { ...SUCCESS, ext: { ...counts, isUpperBound: String(isUpperBound) } }
+}
+
+/** Counts the unfinished messages that the consumer group's offsets have passed. */
+function* leftBehind(
+  group: string,
+  sources: readonly Source[],
+  context: BrokerContext,
+): Steps<Record<string, string>> {
+  const isCounted = refreshLag(context)
+  const pullRetryTopic = retryTopicOf(group)
+  let popped = 0
+  // A redelivery between two steps moves a message to a retry topic, so those come last.
+  for (const { name, kind } of sources) {
+    if (kind !== 'topic') continue
+    context.store.queues.forEachQueueOf(name, (queue) => {
+      const place = { topic: name, group, queueId: queue.queueId }
+      popped += openPopsIn(context, place, queue.keptMinOffset, nextOffset(context, queue, group))
+    })
+    yield
+  }
+  for (const { name, kind } of sources) {
+    if (kind !== 'retry' || name === pullRetryTopic) continue
+    popped += topicLag(context, name, group).messages
+    yield
+  }
+  const pullRetries = topicLag(context, pullRetryTopic, group).messages
+  return {
+    popRetries: String(popped),
+    pullRetries: String(pullRetries),
+    isCounted: String(isCounted),
+  }
+}
+
+export const handleAllOffsets: SlicedHandler<'store'> = function* (_request, { store: { state } }) {
+  const dataVersion = state.offsetsVersion
+  const pairs = [...state.offsetPairs()]
+  const topicsOfGroups = new Map<string, string[]>()
+  for (const { topic, group } of pairs) {
+    const topics = topicsOfGroups.get(group)
+    if (topics === undefined) topicsOfGroups.set(group, [topic])
+    else topics.push(topic)
+    yield
+  }
+  return yield* jsonResponse({
+    dataVersion,
+    groupTopicMap: Lazy.object(topicsOfGroups, ([group, topics]) => [group, Lazy.array(topics)]),
+    offsetTable: Lazy.object(pairs, ({ topic, group, offsets }) => [`${topic}@${group}`, offsets]),
+  })
+}
+
+export const handleDelayOffsets: Handler<'store'> = (_request, context) => {
+  const { state } = context.store
+  return {
+    code: ResponseCode.SUCCESS,
+    body: jsonBody({
+      dataVersion: state.delayVersion,
+      offsetTable: new Map(state.content().delayOffsets),
+    }),
+  }
+}
+
+export const ADMIN_OFFSET_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map<number, AnyHandler>([
+  [RequestCode.INVOKE_BROKER_TO_RESET_OFFSET, handleResetOffset],
+  [RequestCode.CLONE_GROUP_OFFSET, handleCloneOffsets],
+  [RequestCode.GET_ALL_CONSUMER_OFFSET, handleAllOffsets],
+  [RequestCode.GET_ALL_DELAY_OFFSET, handleDelayOffsets],
+])

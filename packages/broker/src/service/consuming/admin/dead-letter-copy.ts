@@ -1,0 +1,162 @@
+/**
+ * Builds the copy with which a dead letter is resent. Invariant: it goes to a retry topic that only
+ * its consumer group reads, and is rejected if the consumers would never read it there.
+ */
+
+import {
+  isRetryTopic,
+  MessageSysFlag,
+  PropertyName,
+  ResponseCode,
+  retryTopicOf,
+  TopicPerm,
+} from '@ringledger/protocol'
+import type { MessageView } from '@ringledger/protocol/internal'
+import { messagesWithKey } from '@ringledger/store'
+import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/state'
+import type { BrokerContext } from '../../common/context/context.ts'
+import { RequestError } from '../../common/context/request.ts'
+import { encodeCopy } from '../../common/messages/put-message.ts'
+import { boundTopicOf } from '../../common/topics/lite-names.ts'
+import { poppedTopicOf, popRetryTopicsOf } from '../../common/topics/pop-retry-topics.ts'
+import { isForeignRetryTopic, pairsNamed, popRetryTarget } from '../groups/retry-owners.ts'
+
+export interface ResentCopy {
+  /** The retry topic, which may not exist yet. */
+  readonly target: TopicConfig
+  readonly bytes: Buffer
+  /** The topic of its original, if it names one. */
+  readonly source: string | undefined
+  /** For POP: the topic under whose name consumers receive the copy. */
+  readonly poppedTopic: string | undefined
+}
+
+/** They describe earlier deliveries, or the dead letter itself. */
+const DROPPED: readonly string[] = [
+  PropertyName.DELAY,
+  PropertyName.RECONSUME_TIME,
+  PropertyName.MAX_RECONSUME_TIMES,
+  PropertyName.POP_CK,
+  PropertyName.FIRST_POP_TIME,
+  PropertyName.TIMED_OUT_ATTEMPT,
+  PropertyName.ORIGIN_GROUP,
+  PropertyName.INNER_MULTI_DISPATCH,
+  PropertyName.INNER_MULTI_QUEUE_OFFSET,
+  PropertyName.DLQ_ORIGIN_TOPIC,
+  PropertyName.DLQ_ORIGIN_MESSAGE_ID,
+  PropertyName.RETRY_TOPIC,
+]
+
+/** `wantedMode`: PULL or POP; undefined to detect it. Reads the log. @throws RequestError */
+export function resentCopy(
+  letter: MessageView,
+  group: string,
+  wantedMode: string | undefined,
+  context: BrokerContext,
+): ResentCopy {
+  if (resendingOf(group, context) === 'impossible') {
+    throw invalid(
+      `${group} consumes lite topics, which have no retry topic: let the producer send again, and discard the dead letter`,
+    )
+  }
+  const lastTopic = letter.properties.get(PropertyName.RETRY_TOPIC)
+  const named = lastTopic === undefined ? undefined : poppedTopicOf(lastTopic, group)
+  const consumed = consumedTopicsOf(group, context)
+  const isForeign = named !== undefined && consumed.size > 0 && !consumed.has(named)
+  const found = isForeign ? topicWith(letter, consumed, context) : undefined
+  const topic = found ?? named
+  const mode = wantedMode ?? (named === lastTopic ? modeOf(group, topic, context) : 'POP')
+  if (mode !== 'PULL' && mode !== 'POP') throw invalid('consumeMode must be PULL or POP')
+  if (mode === 'POP' && isForeign && found === undefined && context.topics.get(named)) {
+    throw invalid(
+      `the dead letter at offset ${letter.queueOffset} names the topic ${named}, which ${group} ` +
+        'does not consume: start a consumer of that topic, or discard the dead letter',
+    )
+  }
+  const name = mode === 'PULL' ? retryTopicOf(group) : popRetryTopic(group, topic, context)
+  const copy = letter.copyTo(name, 0)
+  const { properties } = copy
+  for (const name of DROPPED) properties.delete(name)
+  // A push consumer restores the topic's name from it.
+  if (mode === 'PULL' && topic !== undefined) properties.set(PropertyName.RETRY_TOPIC, topic)
+  if (mode === 'POP' && pairsNamed(name).length > 1)
+    properties.set(PropertyName.ORIGIN_GROUP, group)
+  copy.sysFlag &= ~MessageSysFlag.TRANSACTION_MASK
+  copy.reconsumeTimes = 0
+  return {
+    target: defaultTopicConfig(name, 1, TopicPerm.READ_WRITE),
+    bytes: Buffer.from(encodeCopy(context, copy)),
+    source: topic,
+    poppedTopic: mode === 'POP' ? topic : undefined,
+  }
+}
+
+function consumedTopicsOf(group: string, context: BrokerContext): Set<string> {
+  const { clock, groups, popConsumers, store } = context
+  const topics = [
+    ...(groups.get(group)?.subscriptions.keys() ?? []),
+    ...(popConsumers.of(group, clock.monotonicMs())?.subscriptions.keys() ?? []),
+  ]
+  store.state.forEachTopicOfGroup(group, (topic) => topics.push(topic))
+  return new Set(topics.filter((topic) => !isRetryTopic(topic)))
+}
+
+/** RocketMQ and 0.2.0 keep the RETRY_TOPIC that a forwarded message has inherited. */
+function topicWith(
+  letter: MessageView,
+  topics: ReadonlySet<string>,
+  context: BrokerContext,
+): string | undefined {
+  const key = letter.properties.get(PropertyName.UNIQ_KEY)
+  if (key === undefined) return undefined
+  return [...topics].find(
+    (topic) => topic !== letter.topic && !messagesWithKey(context, topic, key).next().done,
+  )
+}
+
+/**
+ * Remoting push consumers pull `%RETRY%group`, also in POP mode. gRPC consumers only pop, and read
+ * one retry topic per topic. Connected consumers count first, then the traces of earlier ones.
+ */
+function modeOf(group: string, topic: string | undefined, context: BrokerContext): string {
+  const { clock, groups, offsets, popConsumers, topics } = context
+  if (groups.get(group)?.subscriptions.has(retryTopicOf(group))) return 'PULL'
+  if (popConsumers.of(group, clock.monotonicMs()) !== undefined) return 'POP'
+  const hasPulled = offsets.query(retryTopicOf(group), group, 0) >= 0
+  const hasPopped =
+    topic !== undefined &&
+    popRetryTopicsOf(topic, group).some(
+      (name) => topics.get(name) && !isForeignRetryTopic(context, name, group),
+    )
+  if (hasPulled !== hasPopped) return hasPulled ? 'PULL' : 'POP'
+  // Ordered pops retry in their queue, so they leave no retry topic as a trace.
+  if (!hasPulled && resendingOf(group, context) === 'outOfOrder') return 'POP'
+  throw new RequestError(
+    ResponseCode.CONSUMER_NOT_ONLINE,
+    `it is unknown how ${group} receives retries: start one of its consumers, or name the consume mode`,
+  )
+}
+
+/**
+ * `outOfOrder`: the consumer group is ordered, and its keys have continued. `impossible`: consumers
+ * of lite topics read no retry topic.
+ */
+export function resendingOf(
+  group: string,
+  context: Pick<BrokerContext, 'subscriptionGroups'>,
+): 'outOfOrder' | 'impossible' | undefined {
+  const config = context.subscriptionGroups.get(group)
+  if (boundTopicOf(config) !== undefined) return 'impossible'
+  return config?.consumeMessageOrderly ? 'outOfOrder' : undefined
+}
+
+function popRetryTopic(group: string, topic: string | undefined, context: BrokerContext): string {
+  if (topic === undefined || context.topics.get(topic) === undefined) {
+    throw invalid(`the topic of a dead letter does not exist: ${topic ?? 'it names none'}`)
+  }
+  return popRetryTarget(context, topic, group)
+}
+
+function invalid(reason: string): RequestError {
+  return new RequestError(ResponseCode.INVALID_PARAMETER, reason)
+}

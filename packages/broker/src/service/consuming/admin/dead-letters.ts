@@ -1,0 +1,243 @@
+/**
+ * A consumer group's dead letters: lists those that are pending, resends them to that consumer
+ * group, or discards them. Invariant: a dead letter counts as resent only after its copy has
+ * committed, so an interruption can duplicate one batch, but loses nothing.
+ */
+
+import {
+  dlqTopicOf,
+  extInt,
+  extLong,
+  jsonBody,
+  RequestCode,
+  ResponseCode,
+  requireExt,
+} from '@ringledger/protocol'
+import { MessageView } from '@ringledger/protocol/internal'
+import {
+  isCount,
+  lengthOf,
+  type OffsetRange,
+  remainderOf,
+  removedRangesOf,
+  unionOf,
+} from '@ringledger/store/state'
+import type { AppendResult } from '../../../shared/core-port-api.ts'
+import { authorize, topicNeed } from '../../common/context/authorize.ts'
+import { requireServing } from '../../common/context/change-responses.ts'
+import type { BrokerContext, Needs } from '../../common/context/context.ts'
+import { changeError } from '../../common/context/failures.ts'
+import {
+  type BrokerRequest,
+  bodyObject,
+  RequestError,
+  type Response,
+} from '../../common/context/request.ts'
+import {
+  type AnyHandler,
+  callback,
+  loaded,
+  type SlicedHandler,
+  type Steps,
+} from '../../common/context/sliced-requests.ts'
+import type { ChangeFailure } from '../../common/context/state-changes.ts'
+import type { QueueView } from '../../common/context/store-view.ts'
+import { appendFailure } from '../../common/messages/put-message.ts'
+import { readKept } from '../../common/messages/read-or-repair.ts'
+import { remainingIn } from '../../common/topics/removed-messages.ts'
+import {
+  isTopicReady,
+  prepareTopic,
+  type RetryHistoryContext,
+} from '../../common/topics/retry-history.ts'
+import { type ResentCopy, resendingOf, resentCopy } from './dead-letter-copy.ts'
+import { afterRemoval, remove } from './message-removal.ts'
+
+/** One request reads at most this many dead letters, and stops after this many bytes. */
+const BATCH_LETTERS = 256
+const BATCH_BYTES = 1024 * 1024
+
+/** Queues with a resend in progress. A second one would duplicate its dead letters. */
+const busyQueues = new WeakSet<QueueView>()
+
+/**
+ * Without `queueId`: how many dead letters are pending in each queue, and between which offsets.
+ */
+const handleGetDeadLetters: SlicedHandler = function* ({ ext }, context) {
+  requireServing(context)
+  const group = requireExt(ext, 'group')
+  const topic = dlqTopicOf(group)
+  if (ext.queueId === undefined) {
+    const resending = resendingOf(group, context)
+    return { ...(yield* pendingQueues(topic, context)), ...(resending && { ext: { resending } }) }
+  }
+  const queue = context.store.queues.find(topic, extInt(ext, 'queueId'))
+  const to = extLong(ext, 'toOffset')
+  const range: OffsetRange = [extLong(ext, 'fromOffset'), to]
+  const { letters, next } = yield* readBatch(queue, [range], context)
+  const body = Buffer.concat(letters.map(({ bytes }) => bytes))
+  return { code: ResponseCode.SUCCESS, ext: { nextOffset: String(next ?? to) }, body }
+}
+
+function* pendingQueues(topic: string, context: Needs<'store' | 'topics'>): Steps<Response> {
+  const config = context.topics.get(topic)
+  const all: QueueView[] = []
+  context.store.queues.forEachQueueOf(topic, (queue) => all.push(queue))
+  const queues = []
+  for (const queue of all) {
+    const pending = config === undefined ? [] : remainingIn(queue, config)
+    const { queueId, maxOffset: toOffset } = queue
+    const [first] = pending
+    if (first) queues.push({ queueId, fromOffset: first[0], toOffset, count: lengthOf(pending) })
+    yield
+  }
+  return { code: ResponseCode.SUCCESS, body: jsonBody({ queues }) }
+}
+
+interface Batch {
+  readonly letters: readonly { readonly offset: number; readonly bytes: Buffer }[]
+  /** The first offset that was not read; undefined if the ranges were read completely. */
+  readonly next: number | undefined
+}
+
+function* readBatch(
+  queue: QueueView | undefined,
+  ranges: readonly OffsetRange[],
+  context: Needs<'log' | 'store' | 'topics'>,
+): Steps<Batch> {
+  const letters: { offset: number; bytes: Buffer }[] = []
+  if (queue === undefined) return { letters, next: undefined }
+  const { attributes = {} } = context.topics.get(queue.topic) ?? {}
+  const removed = removedRangesOf(attributes).get(queue.queueId) ?? []
+  const pending = existing(ranges, queue).flatMap((range) => remainderOf(range, removed))
+  let sizeBytes = 0
+  for (const [from, to] of pending) {
+    for (let offset = from; offset < to; offset++) {
+      if (letters.length >= BATCH_LETTERS || sizeBytes >= BATCH_BYTES) {
+        return { letters, next: offset }
+      }
+      const bytes = yield* loaded(context, () => letterAt(queue, offset, context))
+      if (bytes !== undefined) letters.push({ offset, bytes })
+      sizeBytes += bytes?.length ?? 0
+      yield
+    }
+  }
+  return { letters, next: undefined }
+}
+
+/** Offsets beyond the end must not be removed, because later dead letters get them. */
+function existing(ranges: readonly OffsetRange[], queue: QueueView): OffsetRange[] {
+  const { minOffset, maxOffset } = queue
+  return unionOf(ranges.map(([from, to]) => [Math.max(from, minOffset), Math.min(to, maxOffset)]))
+}
+
+/** Undefined if there is none, for example because retention has just deleted it. */
+function letterAt(
+  queue: QueueView,
+  offset: number,
+  context: Needs<'log' | 'store'>,
+): Buffer | undefined {
+  if (offset < queue.minOffset) return undefined
+  const bytes = readKept(context, queue, offset)
+  // A copy, because a batch would otherwise keep whole runs of the history in memory.
+  if (bytes !== 'unreadable') return bytes === 'gone' ? undefined : Buffer.from(bytes)
+  const reason = `the dead letter at offset ${offset} of ${queue.topic} cannot be read now`
+  throw new RequestError(ResponseCode.SYSTEM_ERROR, reason)
+}
+
+function selectionOf(
+  request: BrokerRequest,
+  context: Needs<'role' | 'store'>,
+): { group: string; queue: QueueView | undefined; ranges: readonly OffsetRange[] } {
+  requireServing(context)
+  const group = requireExt(request.ext, 'group')
+  const queue = context.store.queues.find(dlqTopicOf(group), extInt(request.ext, 'queueId'))
+  const { ranges } = bodyObject(request)
+  const isRange = (range: unknown): range is OffsetRange =>
+    Array.isArray(range) && range.length === 2 && range.every((offset) => isCount(offset))
+  if (Array.isArray(ranges) && ranges.length <= BATCH_LETTERS && ranges.every(isRange)) {
+    return { group, queue, ranges }
+  }
+  const reason = `ranges must be a list of at most ${BATCH_LETTERS} pairs of offsets`
+  throw new RequestError(ResponseCode.INVALID_PARAMETER, reason)
+}
+
+function countResponse(count: number, nextOffset?: number): Response {
+  return { code: ResponseCode.SUCCESS, body: jsonBody({ count, nextOffset }) }
+}
+
+const handleDiscard: SlicedHandler<'changes' | 'role' | 'store' | 'topics'> = function* (
+  request,
+  context,
+) {
+  const { queue, ranges } = selectionOf(request, context)
+  if (queue === undefined) return countResponse(0)
+  const removal = new Map([[queue, existing(ranges, queue)]])
+  return countResponse(yield* remove(queue.topic, removal, context))
+}
+
+/** Resends one batch. `nextOffset` in the response tells where the ranges continue. */
+const handleResend: SlicedHandler = function* (request, context) {
+  const { group, queue, ranges } = selectionOf(request, context)
+  if (queue === undefined) return countResponse(0)
+  if (busyQueues.has(queue)) {
+    const reason = `another request is resending dead letters of ${group}`
+    throw new RequestError(ResponseCode.SYSTEM_BUSY, reason)
+  }
+  busyQueues.add(queue)
+  try {
+    const { letters, next } = yield* readBatch(queue, ranges, context)
+    if (letters.length === 0) return countResponse(0)
+    const copies: ResentCopy[] = []
+    for (const { bytes } of letters) {
+      const letter = new MessageView(bytes)
+      const copy = yield* loaded(context, () =>
+        resentCopy(letter, group, request.ext.consumeMode, context),
+      )
+      if (copy.poppedTopic) authorize(request, topicNeed(copy.poppedTopic, ['Sub']), context)
+      copies.push(copy)
+      yield
+    }
+    const resent = unionOf(letters.map(({ offset }) => [offset, offset + 1]))
+    const removal = new Map([[queue, resent]])
+    // If the removal were rejected only afterwards, each attempt would add duplicates.
+    afterRemoval(queue.topic, removal, context)
+    yield
+    yield* append(copies, context)
+    yield* remove(queue.topic, removal, context)
+    return countResponse(letters.length, next)
+  } finally {
+    busyQueues.delete(queue)
+  }
+}
+
+/** Returns when all copies have committed. @throws RequestError */
+function* append(copies: readonly ResentCopy[], context: BrokerContext): Steps {
+  const byTopic = Map.groupBy(copies, ({ target }) => target.topicName)
+  for (const [topic, ofTopic] of byTopic) {
+    for (const copy of ofTopic) yield* prepare(copy, context)
+    requireServing(context)
+    const slot = context.topics.slotOf(topic, 0)
+    const bytes = Buffer.concat(ofTopic.map((copy) => copy.bytes))
+    const result = yield* callback<AppendResult>((done) => {
+      if (slot < 0) throw appendFailure('CLOSED')
+      if (!context.port.appendAsOne(slot, bytes, done)) throw appendFailure('BUSY')
+    })
+    if (!result.ok) throw appendFailure(result.code)
+  }
+}
+
+function* prepare({ target, source }: ResentCopy, context: RetryHistoryContext): Steps {
+  if (isTopicReady(context, target, source)) return
+  const failure = yield* callback<ChangeFailure>((done) => {
+    const rejection = prepareTopic(context, target, source, done)
+    if (rejection !== undefined) done(rejection)
+  })
+  if (failure !== undefined) throw changeError(failure)
+}
+
+export const DEAD_LETTER_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map<number, AnyHandler>([
+  [RequestCode.GET_DEAD_LETTERS, handleGetDeadLetters],
+  [RequestCode.RESEND_DEAD_LETTERS, handleResend],
+  [RequestCode.DISCARD_DEAD_LETTERS, handleDiscard],
+])

@@ -1,0 +1,109 @@
+/**
+ * DELETE_CONSUMER_OFFSETS: ends a consumer group's subscription to one topic, with its offsets,
+ * open pops and POP retries. Invariants: a rejected request changes nothing; a repetition completes
+ * one that a failover has interrupted.
+ */
+
+import { Capability } from '@ringledger/network/internal'
+import {
+  extBool,
+  groupNameProblem,
+  isRetryTopic,
+  RequestCode,
+  ResponseCode,
+  requireExt,
+  retryTopicOf,
+} from '@ringledger/protocol'
+import type { StateRecord } from '@ringledger/store/state'
+import type { AppendResult } from '../../../shared/core-port-api.ts'
+import { checkTopicName } from '../../admin/requests/admin-topic.ts'
+import { applied, batchesOf } from '../../common/context/change-responses.ts'
+import type { BrokerContext } from '../../common/context/context.ts'
+import { RequestError, SUCCESS } from '../../common/context/request.ts'
+import { newLeaderProblem } from '../../common/context/role.ts'
+import {
+  type AnyHandler,
+  callback,
+  type SlicedHandler,
+} from '../../common/context/sliced-requests.ts'
+import { appendFailure } from '../../common/messages/put-message.ts'
+import { boundTopicOf } from '../../common/topics/lite-names.ts'
+import { popRetryTopicsOf } from '../../common/topics/pop-retry-topics.ts'
+import { refreshLag, topicLag } from '../backlog/consumer-lag.ts'
+import { accountOf } from '../backlog/message-accounting.ts'
+import { consumedTopics } from '../backlog/sources.ts'
+import { requireKnownPops } from '../backlog/unconsumed.ts'
+import { POLLING_MS } from '../groups/pop-consumers.ts'
+import { ownRetryTopicDeletion } from './admin-consumer-group.ts'
+
+const TOO_OLD =
+  'offsets can be deleted only when every replica of the broker group is connected and runs 0.5.0 or later'
+
+/** With `dryRun`, it only checks and counts. */
+const handleDeleteOffsets: SlicedHandler = function* ({ ext }, context) {
+  const [group, topic] = [requireExt(ext, 'group'), requireExt(ext, 'topic')]
+  const { term } = context.role
+  requireKnownPops(context, term)
+  const [consumed] = yield* consumedTopics(context, group, { topics: [topic] })
+  const account = consumed && (yield* accountOf(context, group, consumed)).totals
+  const retryTopics = popRetryTopicsOf(topic, group)
+  const names = [
+    ...new Set([topic, ...retryTopics, ...(consumed?.sources ?? []).map(({ name }) => name)]),
+  ]
+  requireKnownPops(context, term)
+  checkDeletion(group, topic, context)
+  refreshLag(context)
+  const hadOffsets = names.some((name) => context.offsets.hasAny(name, group))
+  const mayDelete = context.everyReplicaHas(Capability.pops)
+  if (hadOffsets && !mayDelete) throw new RequestError(ResponseCode.INVALID_PARAMETER, TOO_OLD)
+  // Without any offset, the account has all messages of the topic.
+  const lost = hadOffsets ? account : undefined
+  const counts = {
+    hadOffsets: String(hadOffsets),
+    skipped: String(lost?.stranded.reduce((sum, one) => sum + one.messages, lost.waiting) ?? 0),
+    isUpperBound: String(lost?.isUpperBound ?? false),
+    pullRetries: String(topicLag(context, retryTopicOf(group), group).messages),
+  }
+  if (extBool(ext, 'dryRun', false)) return { ...SUCCESS, ext: counts }
+  const deletionOf = (topics: string[]): StateRecord => ({ kind: 'deleteOffsets', group, topics })
+  if (mayDelete) yield* applied(batchesOf(names), deletionOf, context)
+  // Until the end of the pops has committed, the next leader would restore offsets from them.
+  requireKnownPops(context, term)
+  const result = yield* callback<AppendResult>((done) => context.openWork().pop.sync(done))
+  if (!result.ok) throw appendFailure(result.code)
+  yield* applied(retryTopics, (name) => ownRetryTopicDeletion(name, group, context), context)
+  return { ...SUCCESS, ext: counts }
+}
+
+/** @throws RequestError */
+function checkDeletion(group: string, topic: string, context: BrokerContext): void {
+  checkTopicName(topic, context)
+  const problem = problemOf(group, topic, context)
+  if (problem !== undefined) throw new RequestError(ResponseCode.INVALID_PARAMETER, problem)
+}
+
+function problemOf(group: string, topic: string, context: BrokerContext): string | undefined {
+  const { clock, groups, popConsumers, readers, role, subscriptionGroups } = context
+  const config = subscriptionGroups.get(group)
+  if (isRetryTopic(topic)) {
+    return `${topic} is a retry topic, and all of its retries would be repeated: name the topic that ${group} has consumed`
+  }
+  if (boundTopicOf(config) === topic) {
+    return `${group} is bound to the lite topics of ${topic}: delete the consumer group instead`
+  }
+  if (groups.declarationsOf(group).some(({ subscriptions }) => subscriptions.has(topic))) {
+    return `a running consumer of ${group} subscribes to ${topic}: stop it, or remove its subscription`
+  }
+  // The connection of a proxy or a follower outlives its consumers.
+  const nowMs = clock.monotonicMs()
+  const isRecent = nowMs - readers.lastPopMs(group, topic) < POLLING_MS
+  if (isRecent && popConsumers.of(group, nowMs)?.subscriptions.has(topic)) {
+    return `a consumer of ${group} has polled ${topic} in the last ${POLLING_MS / 1_000} s: stop it, and wait that long`
+  }
+  const nameProblem = config === undefined ? groupNameProblem(group) : undefined
+  return nameProblem ?? newLeaderProblem(role, nowMs, POLLING_MS)
+}
+
+export const OFFSET_DELETION_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map([
+  [RequestCode.DELETE_CONSUMER_OFFSETS, handleDeleteOffsets],
+])

@@ -1,0 +1,103 @@
+/**
+ * Finds the stored messages that someone has yet to consume, before an operator deletes any. It
+ * includes the queues that no consumer group reads. Invariant: in doubt, a message is unconsumed.
+ */
+import { isSystemTopic, ResponseCode, SystemTopic, topicsOfNames } from '@ringledger/protocol'
+import { requireServing } from '../../common/context/change-responses.ts'
+import type { BrokerContext } from '../../common/context/context.ts'
+import { RequestError } from '../../common/context/request.ts'
+import { loaded, type Steps } from '../../common/context/sliced-requests.ts'
+import type { QueueView } from '../../common/context/store-view.ts'
+import { isLiteParent, namesIn } from '../../common/topics/lite-names.ts'
+import { keepsOwnOffsets } from '../groups/broadcasting.ts'
+import { nextOffset, oldestUnconsumed, openPopsIn } from './consumer-lag.ts'
+import { consumedTopics, knownGroups } from './sources.ts'
+
+const READABLE_SYSTEM_TOPICS: ReadonlySet<string> = new Set([
+  SystemTopic.TRACE,
+  SystemTopic.BENCHMARK,
+  SystemTopic.TRANS_CHECK_MAX_TIME,
+])
+
+/** One reader's unconsumed messages in one queue. */
+export interface Backlog {
+  readonly queue: QueueView
+  /** As operators know it: for a lite topic, its parent. */
+  readonly topic: string
+  /** Empty if no consumer group reads the queue. */
+  readonly group: string
+  readonly oldestOffset: number
+  /** The unconsumed messages below this queue offset. */
+  countBelow(offset: number): number
+}
+
+/** `visit` may read, so it must be safe to abort at any read and to repeat. @throws RequestError */
+export function* forEachBacklog(
+  context: BrokerContext,
+  isWanted: (topic: string) => boolean,
+  visit: (backlog: Backlog) => void,
+): Steps {
+  const { queues } = context.store
+  const { term } = context.role
+  requireKnownPops(context, term)
+  const visited = new Set<string>()
+  function* visitTopic(name: string, group: string): Steps {
+    visited.add(name)
+    yield
+    // Retention itself keeps what is pending in the broker's own queues.
+    if (isSystemTopic(name) && !READABLE_SYSTEM_TOPICS.has(name)) return
+    if (!isWanted(namesIn(name)?.parent ?? name)) return
+    const ofTopic: QueueView[] = []
+    queues.forEachQueueOf(name, (queue) => ofTopic.push(queue))
+    for (const queue of ofTopic) {
+      yield* loaded(context, () => {
+        const backlog = queue.deleted ? undefined : backlogOf(context, queue, group)
+        if (backlog !== undefined) visit(backlog)
+      })
+      yield
+    }
+  }
+  // Offsets without a consumer group count too: they were cloned or kept for a later one.
+  for (const group of yield* knownGroups(context)) {
+    for (const { sources } of yield* consumedTopics(context, group)) {
+      for (const { name } of sources) yield* visitTopic(name, group)
+    }
+  }
+  const names: string[] = []
+  queues.forEachEnd((name, _queueId, maxOffset) => {
+    if (maxOffset > 0) names.push(name)
+  })
+  for (const name of names) {
+    if (visited.has(name) || needsNoReader(context, name)) yield
+    else yield* visitTopic(name, '')
+  }
+  requireKnownPops(context, term)
+}
+
+/** Only a leader knows which popped messages are not acknowledged. */
+export function requireKnownPops(context: BrokerContext, term: number): void {
+  requireServing(context)
+  if (context.role.term === term && context.openWork().pop.checkpoints !== undefined) return
+  const remark = 'this leader is still replaying the pops of its predecessor'
+  throw new RequestError(ResponseCode.SERVICE_NOT_AVAILABLE, remark)
+}
+
+function needsNoReader({ settings, store }: BrokerContext, name: string): boolean {
+  return (
+    name === SystemTopic.TRACE ||
+    isLiteParent(store.state.topics.get(name)) ||
+    topicsOfNames(settings.brokerClusterName, settings.brokerName).includes(name)
+  )
+}
+
+function backlogOf(context: BrokerContext, queue: QueueView, group: string): Backlog | undefined {
+  const { topic: name, queueId, minOffset, maxOffset } = queue
+  const isTracked = group !== '' && !keepsOwnOffsets(context, group)
+  const oldestOffset = isTracked ? oldestUnconsumed(context, queue, group) : minOffset
+  if (oldestOffset === undefined || oldestOffset >= maxOffset) return undefined
+  const next = isTracked ? nextOffset(context, queue, group) : minOffset
+  const countBelow = (offset: number): number =>
+    context.offsets.missed.unfinishedIn(queue, group, next, offset) +
+    openPopsIn(context, { topic: name, group, queueId }, oldestOffset, Math.min(offset, next))
+  return { queue, topic: namesIn(name)?.parent ?? name, group, oldestOffset, countBelow }
+}

@@ -1,0 +1,13 @@
+/** The handlers for heartbeats, rebalancing and consumer offsets. */
+import type { Handler } from '../../common/context/context.ts'
+import { ASSIGNMENT_HANDLERS } from './assignment.ts'
+import { CONSUMER_OFFSET_HANDLERS } from './consumer-offset.ts'
+import { CLIENT_HANDLERS } from './heartbeat.ts'
+import { REBALANCE_HANDLERS } from './rebalance.ts'
+
+export const CONSUMER_GROUP_HANDLERS: ReadonlyMap<number, Handler> = new Map([
+  ...ASSIGNMENT_HANDLERS,
+  ...CLIENT_HANDLERS,
+  ...CONSUMER_OFFSET_HANDLERS,
+  ...REBALANCE_HANDLERS,
+])

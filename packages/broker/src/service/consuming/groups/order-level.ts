@@ -1,0 +1,82 @@
+/**
+ * Decides whether a consumer group may change its order level. Invariant: a consumer that has
+ * started in key order, and therefore runs its batches concurrently, never gets a batch in queue
+ * order.
+ */
+
+import { ResponseCode } from '@ringledger/protocol'
+import { ORDER_LEVEL, orderLevelOf } from '@ringledger/protocol/internal'
+import type { ConsumerGroupConfig } from '@ringledger/store/state'
+import type { Needs } from '../../common/context/context.ts'
+import { RequestError } from '../../common/context/request.ts'
+import { newLeaderProblem } from '../../common/context/role.ts'
+import { boundTopicOf } from '../../common/topics/lite-names.ts'
+
+/** Running consumers have reached a new leader after this time. */
+const RECONNECT_MS = 10_000
+
+/** A change that ends key order, in the words of its rejection. */
+interface Leaving {
+  readonly rejection: string
+  readonly harm: string
+}
+
+const LEVEL_CHANGE: Leaving = {
+  rejection: 'cannot leave key order',
+  harm: 'process the messages of one key concurrently',
+}
+const DELETION: Leaving = {
+  rejection: 'is in key order, and cannot be deleted',
+  harm: 'continue without order',
+}
+
+export type OrderLevelContext = Needs<
+  'clock' | 'groups' | 'openWork' | 'popConsumers' | 'role' | 'subscriptionGroups'
+>
+
+/** @throws RequestError INVALID_PARAMETER */
+export function checkOrderLevel(config: ConsumerGroupConfig, context: OrderLevelContext): void {
+  const problem =
+    config.attributes[ORDER_LEVEL] === 'key'
+      ? keyOrderProblem(config)
+      : leavingProblem(config.groupName, context, LEVEL_CHANGE)
+  if (problem !== undefined) throw new RequestError(ResponseCode.INVALID_PARAMETER, problem)
+}
+
+/** Consumers create a deleted consumer group again. @throws RequestError INVALID_PARAMETER */
+export function checkGroupDeletion(group: string, context: OrderLevelContext): void {
+  const problem = leavingProblem(group, context, DELETION)
+  if (problem !== undefined) throw new RequestError(ResponseCode.INVALID_PARAMETER, problem)
+}
+
+function keyOrderProblem(config: ConsumerGroupConfig): string | undefined {
+  const rejected = `the attribute ${ORDER_LEVEL}=key is rejected`
+  if (!config.consumeMessageOrderly) {
+    return `${rejected}: it needs an ordered consumer group. Add -o true, or remove it with -${ORDER_LEVEL}`
+  }
+  if (boundTopicOf(config) === undefined) return undefined
+  return `${rejected}: a consumer group with lite.bind.topic is ordered by lite topic`
+}
+
+function leavingProblem(
+  group: string,
+  context: OrderLevelContext,
+  { rejection, harm }: Leaving,
+): string | undefined {
+  const { clock, groups, popConsumers, role, subscriptionGroups } = context
+  if (orderLevelOf(subscriptionGroups.get(group)) !== 'key') return undefined
+  const nowMs = clock.monotonicMs()
+  const rejected = `consumer group ${group} ${rejection}`
+  // A consumer whose cache is full does not pop, but the log shows what it holds.
+  const isPushing = context.openWork().pop.checkpoints?.isPushing(group)
+  if (isPushing || groups.get(group)?.members.size || popConsumers.each(group, nowMs).length > 0) {
+    return (
+      `${rejected} while its consumers run, because they would ${harm}. ` +
+      'Stop all of them, and try again after up to 60 s'
+    )
+  }
+  const doubt = newLeaderProblem(role, nowMs, RECONNECT_MS)
+  if (doubt !== undefined) return `${rejected}: ${doubt}`
+  if (isPushing !== undefined) return undefined
+  return `${rejected}: this leader is new, and still reads its open pops. Try again in 10 s`
+}

@@ -1,0 +1,349 @@
+/**
+ * Detects the offsets that consumers still hold from before a restore (docs/design/restore.md).
+ * The restored broker group reuses queue offsets, so a consumer that continued at such an offset
+ * would skip new messages. Invariant: while a queue is checked, a pull or commit beyond the stored
+ * offset is accepted only as far as this leader has delivered that queue to that client.
+ */
+import { assert, type Clock } from '@ringledger/base'
+import { isRetryTopic, isSystemGroup } from '@ringledger/protocol'
+import { findOldestReadable } from '@ringledger/store'
+import { type Count, countRowId, type StateRecord } from '@ringledger/store/state'
+import type { BrokerService } from '../../common/context/broker-service.ts'
+import type { Ticket } from '../../common/context/request.ts'
+import type { RoleView } from '../../common/context/role.ts'
+import type { QueueView, StoreView } from '../../common/context/store-view.ts'
+import { BROADCASTING, type ConsumerGroups } from './consumer-groups.ts'
+
+/** For so long after a restore, every offset is checked. Each failover then rewinds consumers. */
+export const CHECK_ALL_MS: number = 30 * 60_000
+/** Until then, only consumer groups that have committed no new message yet. */
+export const CHECK_IDLE_MS: number = 72 * 3_600_000
+/** Forgetting a position only rewinds its consumer. */
+const MAX_POSITIONS = 500_000
+
+export interface ConsumerQueue {
+  readonly topic: string
+  readonly group: string
+  readonly queueId: number
+}
+
+export interface StaleOffsetsEnvironment {
+  readonly clock: Clock
+  readonly connections: { has(id: number): boolean; addressOf(id: number): string }
+  readonly groups: ConsumerGroups
+  readonly role: RoleView
+  readonly store: StoreView
+  /** Whether every consumer group without an offset starts at this queue's first message. */
+  beginsAtFirst(topic: string, queueId: number): boolean
+}
+
+export type Lookup = 'end' | 'time'
+
+type Use = 'pull' | 'commit'
+
+interface StoredOffsets {
+  query(topic: string, group: string, queueId: number): number
+  count(topic: string, group: string, kind: 'staleTo', queueId: number): number
+  mayStore(topic: string, group: string): boolean
+  updateCounts(topic: string, group: string, rows: readonly Count[], nowMs: number): void
+}
+
+/** The last pull of a queue that this leader has served on a connection. */
+interface ServedPull {
+  readonly ticket: Ticket
+  readonly offset: number
+  readonly nextOffset: number
+  /** How far all pulls of the connection have read. */
+  readonly highestOffset: number
+  /** It was accepted only as the sequel of a pull from the same host, and validates nothing. */
+  readonly isProvisional: boolean
+}
+
+export class StaleOffsets implements BrokerService {
+  readonly runsOn = 'every node'
+  readonly nextMs: number = Number.POSITIVE_INFINITY
+  readonly #context: StaleOffsetsEnvironment
+  readonly #offsets: StoredOffsets
+  /** Of the restore point; -1 without one. */
+  #position = -1
+  /** Monotonic, so that a later step of the wall clock does not end the checks. */
+  #restoredMs = Number.NEGATIVE_INFINITY
+  #isRecent = false
+  #firstNewOffsets = new WeakMap<QueueView, number>()
+  /** By queue and consumer group, and then by connection, by client id and by host. */
+  readonly #pulls = new Map<string, ServedPull>()
+  /** By connection, queue and kind: the response to the last offset lookup. */
+  readonly #lookedUp = new Map<string, number>()
+
+  constructor(context: StaleOffsetsEnvironment, offsets: StoredOffsets) {
+    this.#offsets = offsets
+    this.#context = context
+    this.onReplaced()
+  }
+
+  onRecord(record: StateRecord): void {
+    if (record.kind === 'barrier') this.onReplaced()
+    if (record.kind === 'deleteTopic') {
+      forget(this.#pulls, 0, record.topic)
+      forget(this.#lookedUp, 1, record.topic)
+    }
+    if (record.kind === 'deleteGroup' && record.cleanOffset) forget(this.#pulls, 2, record.group)
+  }
+
+  onReplaced(): void {
+    const { clock, store } = this.#context
+    const point = store.state.restorePoint
+    if (point === undefined || point.position === this.#position) return
+    this.#position = point.position
+    this.#restoredMs = clock.monotonicMs() - Math.max(0, clock.wallMs() - point.atMs)
+    this.#firstNewOffsets = new WeakMap()
+    this.#isRecent = true
+    this.#pulls.clear()
+    this.#lookedUp.clear()
+    this.duty(clock.monotonicMs())
+  }
+
+  duty(nowMs: number): boolean {
+    if (!this.#isRecent || nowMs - this.#restoredMs < CHECK_IDLE_MS) return false
+    this.#isRecent = false
+    this.#pulls.clear()
+    this.#lookedUp.clear()
+    return false
+  }
+
+  checkInvariants(): void {
+    assert(this.#position >= 0 || this.#pulls.size === 0, 'pulls are noted only after a restore')
+    for (const { nextOffset, highestOffset } of this.#pulls.values()) {
+      assert(nextOffset <= highestOffset, 'a connection has read as far as its last pull')
+    }
+  }
+
+  /** Whether the broker group was restored within `CHECK_IDLE_MS`. */
+  get isRecent(): boolean {
+    return this.#isRecent
+  }
+
+  /** Infinite if the broker group was never restored. */
+  get sinceRestoreMs(): number {
+    return this.#context.clock.monotonicMs() - this.#restoredMs
+  }
+
+  /** The offset at which the consumer must continue; -1 if its own is valid. */
+  correctionOf(consumer: ConsumerQueue, offset: number, ticket: Ticket, use: Use): number {
+    const correction = this.#check(consumer, offset, ticket.connectionId, use)
+    return correction < 0 || this.#continuesSinglePull(consumer, offset, ticket) ? -1 : correction
+  }
+
+  #check(consumer: ConsumerQueue, offset: number, connectionId: number, use: Use): number {
+    if (!this.#isChecked(consumer, offset)) return -1
+    const { topic, group, queueId } = consumer
+    const { store } = this.#context
+    const queue = store.queues.find(topic, queueId)
+    const firstNew = this.#firstNewOffset(queue)
+    const stored = this.mayBroadcast(consumer) ? -1 : this.#offsets.query(topic, group, queueId)
+    // Not the restore point: retries of the messages before it may be among what was lost.
+    let start = stored
+    if (stored < 0) start = this.#startsOver(consumer, use) ? (queue?.minOffset ?? 0) : firstNew
+    if (offset <= start || offset <= (queue?.minOffset ?? 0)) return -1
+    if (offset <= (queue?.maxOffset ?? 0)) {
+      const isIdle = stored >= 0 && stored <= firstNew
+      if (!isIdle && !this.#checksAll && !this.#mayBeInFile(consumer, offset)) return -1
+      if (this.#hasReceived(consumer, offset, connectionId, use)) return -1
+      if (this.#hasLookedUp(consumer, offset, connectionId)) return -1
+    }
+    return start
+  }
+
+  /**
+   * A broadcasting consumer never lowers the offset in its file, and returns to it at its next
+   * start. So the log must have a stale offset before the consumer is rewound, and stops naming it.
+   * Leader only. False: it is being written.
+   */
+  saveStale({ topic, group, queueId }: ConsumerQueue, offset: number): boolean {
+    const { clock, groups, store } = this.#context
+    const offsets = this.#offsets
+    if (!groups.isBroadcasting(group) || !offsets.mayStore(topic, group)) return true
+    if (!Number.isSafeInteger(offset)) return true
+    if (offset > offsets.count(topic, group, 'staleTo', queueId)) {
+      offsets.updateCounts(topic, group, [['staleTo', queueId, offset]], clock.monotonicMs())
+    }
+    return offset <= store.state.offset(topic, group, countRowId('staleTo', queueId))
+  }
+
+  /**
+   * Where a consumer group without an offset starts instead of at the end of the queue; -1 if it
+   * may start there. Its offsets may have been lost with everything else after the backup.
+   */
+  startOffsetOf(topic: string, queueId: number): number {
+    if (!this.#checksAll) return -1
+    return this.#firstNewOffset(this.#context.store.queues.find(topic, queueId))
+  }
+
+  /** Only the leader notes pulls, because only it can accept the commits that follow. */
+  notePull(consumer: ConsumerQueue, offset: number, nextOffset: number, ticket: Ticket): void {
+    if (!this.#isChecked(consumer, offset) || !this.#context.role.serving) return
+    const { connectionId } = ticket
+    const pulls = this.#pulls
+    const key = this.#connectionKey(consumer, connectionId)
+    const last = pulls.get(key)
+    const readTo = last === undefined || last.isProvisional ? 0 : last.highestOffset
+    const highestOffset = Math.max(nextOffset, readTo)
+    const isProvisional = this.#check(consumer, offset, connectionId, 'pull') >= 0
+    const pull = { ticket, offset, nextOffset, highestOffset, isProvisional }
+    remember(pulls, key, pull)
+    const clientKey = this.#clientKey(consumer, connectionId)
+    const isOnlyPull = last === undefined || last.ticket === ticket
+    if (clientKey !== undefined) remember(pulls, clientKey, pull)
+    else if (isOnlyPull) remember(pulls, this.#hostKey(consumer, connectionId), pull)
+    else pulls.delete(this.#hostKey(consumer, connectionId))
+  }
+
+  /**
+   * Java clients up to 4.4.0 commit on a second connection, the VIP channel. A push consumer also
+   * commits with its pulls, but a pull consumer can be recognized only by its host.
+   */
+  admitsVipCommit(consumer: ConsumerQueue, offset: number, connectionId: number): boolean {
+    const known = this.#context.groups.get(consumer.group)
+    if (known?.consumeType !== 'CONSUME_ACTIVELY' || known.members.has(connectionId)) return false
+    const host = this.#hostOf(connectionId)
+    const ids = known.members.keys().filter((id) => this.#hostOf(id) === host)
+    return ids.some((id) => this.#hasReceived(consumer, offset, id, 'commit'))
+  }
+
+  /** New consumers and resets by tools continue at an offset that they have looked up. */
+  noteLookup(by: Lookup, topic: string, queueId: number, offset: number, connection: number): void {
+    if (!this.#isRecent) return
+    remember(this.#lookedUp, `${connection} ${topic} ${queueId} ${by}`, offset)
+  }
+
+  /** Pulls can precede the first heartbeat. Only a stored offset then shows a clustering group. */
+  mayBroadcast({ topic, group, queueId }: ConsumerQueue): boolean {
+    const known = this.#context.groups.get(group)
+    if (known !== undefined) return known.messageModel === BROADCASTING
+    return this.#offsets.query(topic, group, queueId) < 0
+  }
+
+  #isChecked(consumer: ConsumerQueue, offset: number): boolean {
+    if (this.#position < 0 || isSystemGroup(consumer.group)) return false
+    return this.#isRecent || this.#mayBeInFile(consumer, offset)
+  }
+
+  #mayBeInFile({ topic, group, queueId }: ConsumerQueue, offset: number): boolean {
+    const isLow = offset <= this.#offsets.count(topic, group, 'staleTo', queueId)
+    return isLow && this.#context.groups.isBroadcasting(group)
+  }
+
+  /** What another consumer has received proves nothing: it drops its prefetch at a rebalance. */
+  #hasReceived(consumer: ConsumerQueue, offset: number, connectionId: number, use: Use): boolean {
+    const { connections, groups } = this.#context
+    const { group } = consumer
+    // Without PULL_OFFSET_MOVED, which awaits its heartbeat, it still commits its stale offset.
+    const awaitsHeartbeat = groups.reportOf(connectionId, group) !== undefined
+    if (use === 'commit' && awaitsHeartbeat && this.mayBroadcast(consumer)) return false
+    const own = this.#pulls.get(this.#connectionKey(consumer, connectionId))
+    const mayBeInFile = this.#mayBeInFile(consumer, offset)
+    if (own?.isProvisional) return false
+    if (own !== undefined) {
+      // A push consumer goes back only when it has dropped its prefetch and reloaded its file.
+      const isExact = mayBeInFile && groups.get(group)?.consumeType !== 'CONSUME_ACTIVELY'
+      return isExact
+        ? offset === own.nextOffset || offset === own.offset
+        : offset <= own.highestOffset
+    }
+    // A client id outlives a restart, and two running processes can share one.
+    const former = this.#pulls.get(this.#clientKey(consumer, connectionId) ?? '')
+    if (former === undefined || mayBeInFile) return false
+    return !connections.has(former.ticket.connectionId) && offset <= former.highestOffset
+  }
+
+  /**
+   * A reader that connects for every request has no identity, and would never pass the restore
+   * point. A consumer that is mistaken for it keeps its connection, and its next pull is rewound.
+   */
+  #continuesSinglePull(consumer: ConsumerQueue, offset: number, ticket: Ticket): boolean {
+    const { connections, groups } = this.#context
+    const { connectionId } = ticket
+    const { group } = consumer
+    if (groups.get(group) !== undefined || groups.reportOf(connectionId, group)) return false
+    const own = this.#pulls.get(this.#connectionKey(consumer, connectionId))
+    // A long poll is checked again when it resumes.
+    if (own !== undefined) return own.ticket === ticket
+    const former = this.#pulls.get(this.#hostKey(consumer, connectionId))
+    return former?.nextOffset === offset && !connections.has(former.ticket.connectionId)
+  }
+
+  #hasLookedUp(consumer: ConsumerQueue, offset: number, connectionId: number): boolean {
+    const { topic, group, queueId } = consumer
+    const queue = `${connectionId} ${topic} ${queueId}`
+    if (offset === this.#lookedUp.get(`${queue} time`)) return true
+    if (offset !== this.#lookedUp.get(`${queue} end`)) return false
+    // A consumer that asked for its lost offset before its heartbeat got none, and chose the end.
+    const broadcasts = this.#context.groups.get(group)?.messageModel === BROADCASTING
+    return broadcasts || this.#offsets.query(topic, group, queueId) >= 0
+  }
+
+  /** Whether it is a push consumer that, without an offset, would start at the first message. */
+  #startsOver({ topic, group, queueId }: ConsumerQueue, use: Use): boolean {
+    const known = this.#context.groups.get(group)
+    // A commit can precede the first heartbeat, and would settle the question.
+    if (known === undefined) return use === 'commit'
+    const { messageModel, consumeType, consumeFromWhere } = known
+    if (messageModel === BROADCASTING || consumeType !== 'CONSUME_PASSIVELY') return false
+    return (
+      consumeFromWhere === 'CONSUME_FROM_FIRST_OFFSET' ||
+      isRetryTopic(topic) ||
+      this.#context.beginsAtFirst(topic, queueId)
+    )
+  }
+
+  get #checksAll(): boolean {
+    return this.sinceRestoreMs < CHECK_ALL_MS
+  }
+
+  /** A heartbeat that shows a consumer to be clustering voids its pulls, so it is rewound as one. */
+  #connectionKey(consumer: ConsumerQueue, connectionId: number): string {
+    return keyOf(consumer, `${connectionId} ${this.mayBroadcast(consumer)}`)
+  }
+
+  #clientKey(consumer: ConsumerQueue, connectionId: number): string | undefined {
+    const member = this.#context.groups.get(consumer.group)?.members.get(connectionId)
+    return member && keyOf(consumer, `client ${member.clientId}`)
+  }
+
+  #hostKey(consumer: ConsumerQueue, connectionId: number): string {
+    return keyOf(consumer, `host ${this.#hostOf(connectionId)}`)
+  }
+
+  #hostOf(connectionId: number): string {
+    const address = this.#context.connections.addressOf(connectionId)
+    return address.slice(0, address.lastIndexOf(':'))
+  }
+
+  /** The offset of the first message after the restore point that can still be read. */
+  #firstNewOffset(queue: QueueView | undefined): number {
+    if (queue === undefined) return 0
+    let offset = this.#firstNewOffsets.get(queue)
+    if (offset === undefined) {
+      const search = (): number => findOldestReadable(queue, this.#position)
+      offset = this.#context.store.reads.mayBlock('first offset', search)
+      this.#firstNewOffsets.set(queue, offset)
+    }
+    return Math.max(offset, queue.minOffset)
+  }
+}
+
+function keyOf({ topic, group, queueId }: ConsumerQueue, reader: string): string {
+  return `${topic} ${queueId} ${group} ${reader}`
+}
+
+/** Removes the positions whose key has the name as this word. */
+function forget(positions: Map<string, unknown>, word: number, name: string): void {
+  for (const key of positions.keys()) {
+    if (key.includes(name) && key.split(' ')[word] === name) positions.delete(key)
+  }
+}
+
+function remember<Value>(positions: Map<string, Value>, key: string, value: Value): void {
+  if (positions.size >= MAX_POSITIONS && !positions.has(key)) positions.clear()
+  positions.set(key, value)
+}

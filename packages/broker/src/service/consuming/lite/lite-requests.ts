@@ -1,0 +1,92 @@
+/** Parses and validates the header of POP_LITE_MESSAGE (200070). */
+import { extInt, extLong, isReadable, ResponseCode, requireExt } from '@ringledger/protocol'
+import { authorize, consumerGroupNeed, type RequestOrigin } from '../../common/context/authorize.ts'
+import type { Needs } from '../../common/context/context.ts'
+import { type BrokerRequest, RequestError } from '../../common/context/request.ts'
+import { appendFailure } from '../../common/messages/put-message.ts'
+import { isLiteParent } from '../../common/topics/lite-names.ts'
+import { checkLiteConsumerGroup, invalid } from '../pop/ack-request.ts'
+import {
+  checkId,
+  checkInvisibleTime,
+  checkMaxMessages,
+  type PopRequest,
+  waitOf,
+} from '../pop/pop-request.ts'
+import type { OnPopped } from '../pop/pop-responses.ts'
+import { topicMissing } from '../pull/pull-request.ts'
+
+export interface LitePopParameters
+  extends Pick<
+    PopRequest,
+    'group' | 'maxMessages' | 'invisibleMs' | 'attemptId' | 'pushConsumer' | 'needsDistinctKeys'
+  > {
+  readonly clientId: string
+  readonly parent: string
+  readonly waitMs: number
+}
+
+export interface LitePop extends LitePopParameters, Pick<RequestOrigin, 'caller'> {
+  readonly deadlineMs: number
+  /** Gets the messages. Every other outcome goes to the ticket. */
+  readonly onPopped: OnPopped
+}
+
+export function readLitePop(
+  request: BrokerRequest,
+  context: Needs<'clock' | 'settings'>,
+): LitePopParameters {
+  const { ext } = request
+  return {
+    maxMessages: checkMaxMessages(extInt(ext, 'maxMsgNum'), context),
+    invisibleMs: checkInvisibleTime(extLong(ext, 'invisibleTime')),
+    waitMs: waitOf(request),
+    parent: requireExt(ext, 'topic'),
+    group: requireExt(ext, 'consumerGroup'),
+    clientId: requireExt(ext, 'clientId'),
+    attemptId: checkId('attemptId', ext.attemptId),
+  }
+}
+
+/** @throws RequestError */
+export function checkLitePop(
+  { parent, group, clientId }: LitePopParameters,
+  origin: RequestOrigin,
+  context: Needs<'access' | 'liteClients' | 'role' | 'settings' | 'subscriptionGroups' | 'topics'>,
+): void {
+  if (!context.role.serving) throw appendFailure('NOT_LEADER')
+  checkLiteParent(parent, context)
+  checkLiteConsumerGroup(group, parent, context)
+  authorizeClientId(origin, checkId('clientId', clientId), context)
+}
+
+/**
+ * Subscriptions are keyed by client id alone, so a request with the id of another consumer group's
+ * client would replace or remove that client's subscriptions.
+ * @throws RequestError
+ */
+export function authorizeClientId(
+  request: RequestOrigin,
+  clientId: string,
+  context: Needs<'access' | 'liteClients'>,
+): void {
+  const client = context.liteClients.get(clientId)
+  if (client !== undefined) authorize(request, consumerGroupNeed(client.group, ['Sub']), context)
+}
+
+export function checkLiteParent(
+  name: string,
+  { settings, topics }: Needs<'settings' | 'topics'>,
+): void {
+  const config = topics.get(name)
+  if (config === undefined) throw topicMissing(name)
+  if (!isReadable(settings.brokerPermission) || !isReadable(config.perm)) {
+    throw new RequestError(
+      ResponseCode.NO_PERMISSION,
+      `the topic [${name}] pop message is forbidden`,
+    )
+  }
+  if (!isLiteParent(config)) {
+    throw invalid(`the topic [${name}] has no lite topics: its message.type is not LITE`)
+  }
+}

@@ -1,0 +1,154 @@
+/**
+ * Serves POP_LITE_MESSAGE (200070) and LITE_SUBSCRIPTION_CTL (200071) on the leader. A subscription
+ * change is confirmed after its record commits, so that it survives a failover.
+ */
+
+import type { ErrorCode } from '@ringledger/base'
+import { RequestCode } from '@ringledger/protocol'
+import type { RequestOrigin } from '../../common/context/authorize.ts'
+import type { BrokerService } from '../../common/context/broker-service.ts'
+import { requireServing } from '../../common/context/change-responses.ts'
+import type { BrokerContext } from '../../common/context/context.ts'
+import { changeError, failureResponse } from '../../common/context/failures.ts'
+import { type BrokerRequest, SUCCESS, type Ticket } from '../../common/context/request.ts'
+import type { AnyHandler } from '../../common/context/sliced-requests.ts'
+import { DeferredRequests } from '../../common/messages/deferred-requests.ts'
+import { appendFailure } from '../../common/messages/put-message.ts'
+import type { OnPopped } from '../pop/pop-responses.ts'
+import type { PopService } from '../pop/pop-service.ts'
+import { LITE_ADMIN_HANDLERS } from './lite-admin.ts'
+import { LiteDelivery, litePopResponse } from './lite-delivery.ts'
+import {
+  authorizeClientId,
+  checkLitePop,
+  type LitePopParameters,
+  readLitePop,
+} from './lite-requests.ts'
+import { LiteSubscriptionLog } from './lite-subscription-log.ts'
+import { applyChange, readChanges, type SubscriptionChange } from './lite-subscriptions.ts'
+
+interface LeaderState {
+  readonly delivery: LiteDelivery
+  readonly log: LiteSubscriptionLog
+  readonly waiting: DeferredRequests
+}
+
+export class LiteService implements BrokerService {
+  readonly runsOn = 'leader'
+  readonly #context: BrokerContext
+  readonly #pop: PopService
+  #leading: LeaderState | undefined
+  readonly handlers: ReadonlyMap<number, AnyHandler> = new Map<number, AnyHandler>([
+    ...LITE_ADMIN_HANDLERS,
+    [RequestCode.POP_LITE_MESSAGE, (request) => this.#onPop(request)],
+    [RequestCode.LITE_SUBSCRIPTION_CTL, (request) => this.#onRequest(request)],
+  ])
+
+  /** `pop` starts first. */
+  constructor(context: BrokerContext, pop: PopService) {
+    this.#context = context
+    this.#pop = pop
+  }
+
+  start(): void {
+    const context = this.#context
+    this.#leading = {
+      delivery: new LiteDelivery(context, this.#pop.orderedQueues, this.#pop.isolation),
+      log: new LiteSubscriptionLog(context),
+      waiting: new DeferredRequests(context),
+    }
+  }
+
+  stop(): void {
+    const leading = this.#leading
+    this.#leading = undefined
+    leading?.waiting.proceed()
+  }
+
+  get nextMs(): number {
+    return this.#leading?.log.nextMs ?? Number.POSITIVE_INFINITY
+  }
+
+  duty(nowMs: number): boolean {
+    const { log, waiting } = this.#leading as LeaderState
+    const hasRead = log.duty(nowMs)
+    if (log.isRead) waiting.proceed()
+    return hasRead
+  }
+
+  /**
+   * Messages go to `onPopped`; an empty poll and failures go to the ticket. Here and below, the
+   * caller has authorized the consumer group and the topic. @throws RequestError
+   */
+  pop(wanted: LitePopParameters, origin: RequestOrigin, onPopped: OnPopped): void {
+    checkLitePop(wanted, origin, this.#context)
+    const { ticket, caller } = origin
+    const pop = {
+      ...wanted,
+      caller,
+      deadlineMs: this.#context.clock.monotonicMs() + wanted.waitMs,
+      onPopped,
+    }
+    this.#pop.whenReplayed(ticket, () => this.#leading?.delivery.pop(pop, ticket))
+  }
+
+  #onPop(request: BrokerRequest): undefined {
+    const { ticket } = request
+    const wanted = readLitePop(request, this.#context)
+    this.pop(wanted, request, (popped) =>
+      this.#context.respond(ticket, litePopResponse(wanted, popped)),
+    )
+  }
+
+  #onRequest(request: BrokerRequest): undefined {
+    requireServing(this.#context)
+    this.changeSubscriptions(readChanges(request), request)
+  }
+
+  /** @throws RequestError */
+  changeSubscriptions(changes: readonly SubscriptionChange[], origin: RequestOrigin): void {
+    const { code, ticket, caller } = origin
+    const proceed = (): void => {
+      if (this.#leading === undefined) throw appendFailure('NOT_LEADER')
+      for (const { clientId } of changes) {
+        authorizeClientId({ code, ticket, caller }, clientId, this.#context)
+      }
+      this.#apply(changes, ticket, this.#leading.log)
+    }
+    const leading = this.#leading
+    if (leading === undefined || leading.log.isRead) proceed()
+    else leading.waiting.add(ticket, proceed)
+  }
+
+  #apply(changes: readonly SubscriptionChange[], ticket: Ticket, log: LiteSubscriptionLog): void {
+    const { respond, liteClients, offsets } = this.#context
+    const moves = changes.flatMap((change) =>
+      applyChange(change, ticket.connectionId, this.#context),
+    )
+    let waiting = 1
+    let failure: Error | undefined
+    const onDone = (failed?: Error): void => {
+      failure ??= failed
+      waiting -= 1
+      if (waiting > 0) return
+      respond(ticket, failure === undefined ? SUCCESS : failureResponse(this.#context, failure))
+    }
+    for (const { queueName, group, offset } of moves) {
+      waiting += 1
+      const rejection = offsets.reset(queueName, group, [[0, offset]], (outcome) =>
+        onDone(outcome && changeError(outcome)),
+      )
+      if (rejection !== undefined) onDone(changeError(rejection))
+    }
+    const changed = new Set(liteClients.takeChanged())
+    for (const { clientId } of changes) {
+      const client = liteClients.get(clientId)
+      if (client !== undefined && client.queues.size > 0) changed.add(client)
+    }
+    for (const client of changed) {
+      waiting += 1
+      log.write(client, (failed?: ErrorCode) => onDone(failed && appendFailure(failed)))
+    }
+    onDone()
+  }
+}

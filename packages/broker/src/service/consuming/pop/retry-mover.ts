@@ -1,0 +1,225 @@
+/**
+ * Moves retries when a consumer group changes between pull and POP. Pull consumers read only
+ * `%RETRY%group`, and POP consumers only the POP retry topic of their topic. The mover consumes the
+ * retry queue that was left, and writes each retry where the present consumers read. Delayed
+ * retries and open pops follow when they are due. Invariant: a consumer offset passes a retry only
+ * after its copy has committed, so a failover can duplicate it, but not lose it.
+ */
+
+import { isReadable, msgTotalSize, retryTopicOf, TopicPerm } from '@ringledger/protocol'
+import { MessageView } from '@ringledger/protocol/internal'
+import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/state'
+import type { BrokerContext } from '../../common/context/context.ts'
+import { RequestError } from '../../common/context/request.ts'
+import { StatName } from '../../common/stats/stats.ts'
+import { isTopicReady, prepareTopic } from '../../common/topics/retry-history.ts'
+import { hasOtherUser, isForeignRetryTopic } from '../groups/retry-owners.ts'
+import { queueKeyOf } from './checkpoint.ts'
+import { type MovedRetry, retryForPop, retryForPull } from './moved-retry.ts'
+import type { PopPositions } from './pop-positions.ts'
+import { PopScan, type PopScanResult } from './pop-scan.ts'
+import { popRetryTopicsOf } from './receipt.ts'
+import type { ScannedQueue } from './scanned-messages.ts'
+
+/** Also the pause after a failure. */
+const SWEEP_MS = 1_000
+const CHECKS_PER_DUTY = 256
+/** Between the duties of one sweep, which bounds its CPU time with many consumer groups. */
+const PAUSE_MS = 50
+/** Retry queues that are moved at once, each with the messages of one pop in flight. */
+const MAX_MOVES = 8
+
+/** A retry queue that the consumer group may have left. */
+interface Move {
+  readonly group: string
+  readonly topic: string
+  readonly queueId: number
+  /** For a POP retry topic: the topic that was popped. */
+  readonly source?: string
+}
+
+type Convert = (retry: MessageView) => MovedRetry
+
+export class RetryMover {
+  readonly #context: BrokerContext
+  readonly #positions: PopPositions
+  readonly #scan: PopScan
+  readonly #moving = new Set<string>()
+  /** Moves that continue with their next messages. */
+  readonly #ready: Move[] = []
+  #sweep: Generator<Move | undefined> | undefined
+  #sweepAtMs = 0
+  #isClosed = false
+
+  constructor(context: BrokerContext, positions: PopPositions) {
+    this.#context = context
+    this.#positions = positions
+    this.#scan = new PopScan(context, positions)
+  }
+
+  /** Leadership was lost. */
+  close(): void {
+    this.#isClosed = true
+  }
+
+  get nextMs(): number {
+    if (this.#ready.length > 0) return 0
+    if (this.#moving.size >= MAX_MOVES) return Number.POSITIVE_INFINITY
+    const hasChecks = this.#sweep !== undefined || this.#context.readers.hasActive
+    return hasChecks ? this.#sweepAtMs : Number.POSITIVE_INFINITY
+  }
+
+  duty(nowMs: number): boolean {
+    if (nowMs < this.nextMs) return false
+    const ready = this.#ready.shift()
+    if (ready === undefined) this.#continueSweep(nowMs)
+    else this.#step(ready)
+    return this.nextMs === 0
+  }
+
+  #continueSweep(nowMs: number): void {
+    this.#sweep ??= this.#backlogs(nowMs)
+    this.#sweepAtMs = nowMs + PAUSE_MS
+    for (let count = 0; count < CHECKS_PER_DUTY && this.#moving.size < MAX_MOVES; count++) {
+      const { done, value: move } = this.#sweep.next()
+      if (done) {
+        this.#sweep = undefined
+        this.#sweepAtMs = nowMs + SWEEP_MS
+        return
+      }
+      if (move === undefined || this.#moving.has(queueKeyOf(move))) continue
+      this.#moving.add(queueKeyOf(move))
+      this.#ready.push(move)
+    }
+  }
+
+  /** The retry queues that were left with messages. Yields undefined after each other check. */
+  *#backlogs(nowMs: number): Generator<Move | undefined> {
+    const { readers, topics } = this.#context
+    const ifDue = (move: Move): Move | undefined =>
+      this.#hasBacklog(move) && this.#converterOf(move) ? move : undefined
+    for (const group of readers.active(nowMs)) {
+      const topic = retryTopicOf(group)
+      const queueCount = topics.get(topic)?.readQueueNums ?? 0
+      for (let queueId = 0; queueId < queueCount; queueId++) yield ifDue({ group, topic, queueId })
+      for (const source of readers.topicsOf(group)) {
+        // Most consumer groups never pull, and building the names costs more than this.
+        if (readers.retryQueuesAfterPop(group, source).length === 0) {
+          yield
+          continue
+        }
+        for (const name of popRetryTopicsOf(source, group)) {
+          yield ifDue({ group, topic: name, queueId: 0, source })
+        }
+      }
+      yield
+    }
+  }
+
+  #hasBacklog({ group, topic, queueId }: Move): boolean {
+    const { offsets, store, topics } = this.#context
+    const queue = topics.get(topic) && store.queues.find(topic, queueId)
+    if (queue === undefined) return false
+    // Expired retries are reported until the offset has passed them, and no consumer does that.
+    return queue.maxOffset > Math.max(offsets.query(topic, group, queueId), 0)
+  }
+
+  /** Undefined if the retries must stay where they are. */
+  #converterOf({ group, topic, queueId, source }: Move): Convert | undefined {
+    const context = this.#context
+    const { readers } = context
+    const pulled = context.topics.get(retryTopicOf(group))
+    // An administrator may have closed it to hold the retries back.
+    if (pulled === undefined || !isReadable(pulled.perm)) return undefined
+    if (source === undefined) {
+      if (!readers.hasLeftRetryQueue(group, queueId)) return undefined
+      return (retry) => retryForPop(retry, group, context)
+    }
+    const to = readers.retryQueuesAfterPop(group, source).find((id) => id < pulled.readQueueNums)
+    if (to === undefined) return undefined
+    // Once all its retries have expired, nothing in the topic shows whose they were.
+    const { queues } = context.store
+    const isEmpty = queues.minOffset(topic, queueId) === queues.maxOffset(topic, queueId)
+    const isOwn = isEmpty && !hasOtherUser(context, topic, group)
+    if (!isOwn && isForeignRetryTopic(context, topic, group)) return undefined
+    return (retry) => retryForPull(retry, { group, source, queueId: to }, context)
+  }
+
+  #step(move: Move): void {
+    const { store, topics } = this.#context
+    const read = (): { found: PopScanResult; convert: Convert } | undefined => {
+      const config = this.#isClosed ? undefined : topics.get(move.topic)
+      const convert = config && this.#converterOf(move)
+      if (config === undefined || convert === undefined) return undefined
+      return { found: this.#scan.runQueue(move.group, config, move.queueId), convert }
+    }
+    const fail = (error: unknown): void => {
+      // The bucket is unavailable.
+      if (!(error instanceof RequestError)) throw error
+      this.#end(move, false)
+    }
+    const use = (result: ReturnType<typeof read>): void => {
+      const [queue] = result?.found.queues ?? []
+      if (result !== undefined && queue !== undefined) this.#copy(move, queue, result.convert)
+      else this.#end(move, result?.found.hasUnread === true)
+    }
+    try {
+      store.reads.load({ read, use, fail })
+    } catch (error) {
+      fail(error)
+    }
+  }
+
+  #copy(move: Move, queue: ScannedQueue, convert: Convert): void {
+    const context = this.#context
+    const copies: MovedRetry[] = []
+    for (let at = 0; at < queue.bytes.length; at += msgTotalSize(queue.bytes, at)) {
+      copies.push(convert(new MessageView(queue.bytes.subarray(at))))
+    }
+    this.#scan.release([queue])
+    const early = copies.find((copy) => !isTopicReady(context, newTopicOf(copy), copy.source))
+    if (early === undefined) {
+      this.#append(move, queue, copies)
+      return
+    }
+    // The messages are read again afterwards, because anything may have changed by then.
+    const onDone = (failure: unknown): void => this.#end(move, failure === undefined)
+    const failure = prepareTopic(context, newTopicOf(early), early.source, onDone)
+    if (failure !== undefined) onDone(failure)
+  }
+
+  #append(move: Move, queue: ScannedQueue, copies: readonly MovedRetry[]): void {
+    const { port, stats, topics } = this.#context
+    const byTopic = Map.groupBy(copies, ({ topic }) => topic)
+    const position = this.#positions.obtain(move)
+    const reservations = position.reserve(queue)
+    let waiting = byTopic.size
+    let isCopied = true
+    for (const [topic, ofTopic] of byTopic) {
+      const { queueId, source } = ofTopic[0] as MovedRetry
+      const onDone = ({ ok }: { readonly ok: boolean }): void => {
+        isCopied &&= ok
+        if (ok && source === undefined) {
+          stats.add(StatName.DLQ_PUT_NUMS, `${move.topic}@${move.group}`, ofTopic.length)
+        }
+        if (--waiting > 0) return
+        position.endRange(reservations, queue.fromOffset, isCopied)
+        // The offset table may have rejected the update, and the copies must not pile up.
+        const offset = this.#context.offsets.query(move.topic, move.group, move.queueId)
+        this.#end(move, offset > queue.fromOffset)
+      }
+      const slot = topics.slotOf(topic, queueId)
+      const bytes = Buffer.concat(ofTopic.map((copy) => copy.bytes))
+      if (slot < 0 || !port.appendAsOne(slot, bytes, onDone)) onDone({ ok: false })
+    }
+  }
+
+  #end(move: Move, continues: boolean): void {
+    if (continues) this.#ready.push(move)
+    else this.#moving.delete(queueKeyOf(move))
+  }
+}
+
+function newTopicOf({ topic }: MovedRetry): TopicConfig {
+  return defaultTopicConfig(topic, 1, TopicPerm.READ_WRITE)
+}

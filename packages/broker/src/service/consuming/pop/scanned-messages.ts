@@ -1,0 +1,48 @@
+/** The messages that a pop has read from one queue, and the checks that each of them gets. */
+
+import { ByteRange, findProperty, msgPropertiesRange, PropertyName } from '@ringledger/protocol'
+import type { QueueMessages } from '../../../shared/pop/popped.ts'
+import type { Needs } from '../../common/context/context.ts'
+import type { QueueView } from '../../common/context/store-view.ts'
+import { recover } from '../scan/found-messages.ts'
+
+const TAGS = Buffer.from(PropertyName.TAGS)
+const range = new ByteRange()
+
+export interface ScannedQueue extends QueueMessages {
+  /** The buffer behind `bytes`, valid until `release`. */
+  readonly buffer: Buffer
+  /** The consumer group's offset before this pop. */
+  readonly fromOffset: number
+  /** The consumer group's offset after this pop. */
+  readonly nextOffset: number
+  /** Its only message is a suspect. */
+  readonly isAlone?: boolean
+}
+
+/** Skips a message that is gone. For a corrupt one, the consumer group waits for the repair. */
+export function offsetAfterMissing(
+  context: Needs<'log' | 'store'>,
+  queue: QueueView,
+  queueOffset: number,
+  physicalOffset: number,
+): number {
+  const { topic, queueId } = queue
+  const next = recover(context, { topic, queueId, queueOffset }, physicalOffset)
+  if (typeof next === 'number') return next
+  if (next === 'corrupt') {
+    context.log(
+      `pop of ${topic}, queue ${queueId}, offset ${queueOffset} failed: the message is unreadable; retrying`,
+      'store.read_failed',
+      { topic, queueId, queueOffset },
+    )
+  }
+  return queueOffset
+}
+
+/** The consume queue has only the hash of a tag, and gRPC clients do not compare the text. */
+export function hasTag(bytes: Buffer, messageAt: number, tags: readonly string[]): boolean {
+  const { start, end } = msgPropertiesRange(bytes, messageAt, range)
+  const tag = findProperty(bytes, start, end, TAGS, range)
+  return tag !== undefined && tags.includes(bytes.toString('utf8', tag.start, tag.end))
+}

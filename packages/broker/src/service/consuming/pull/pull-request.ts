@@ -1,0 +1,247 @@
+/** Parses and validates the header of PULL_MESSAGE (11) and LITE_PULL_MESSAGE (361). */
+import {
+  extInt,
+  extLong,
+  isReadable,
+  PullSysFlag,
+  RequestCode,
+  ResponseCode,
+  requireExt,
+} from '@ringledger/protocol'
+import { isToolRead } from '@ringledger/protocol/internal'
+import type { ConsumerGroupConfig, TopicConfig } from '@ringledger/store/state'
+import { INT_MAX, type PullRequest } from '../../../shared/pull-header.ts'
+import type { BrokerContext, Needs } from '../../common/context/context.ts'
+import { filtersDisabled } from '../../common/context/failures.ts'
+import { type BrokerRequest, RequestError } from '../../common/context/request.ts'
+import { topicToRead } from '../../common/topics/light-topics.ts'
+import { BROADCASTING } from '../groups/consumer-groups.ts'
+import {
+  filterSubscription,
+  isTagExpression,
+  type Subscription,
+  tagSubscription,
+} from '../groups/subscription.ts'
+
+/** A decoded pull. */
+export interface PullCall extends Pick<BrokerRequest, 'ticket' | 'language' | 'caller'> {
+  readonly pull: PullRequest
+}
+
+export function readPullRequest({ ext }: Pick<BrokerRequest, 'ext'>): PullRequest {
+  return {
+    group: requireExt(ext, 'consumerGroup'),
+    topic: requireExt(ext, 'topic'),
+    queueId: extInt(ext, 'queueId'),
+    queueOffset: extLong(ext, 'queueOffset'),
+    maxMessages: extInt(ext, 'maxMsgNums'),
+    maxBytes: extInt(ext, 'maxMsgBytes', INT_MAX),
+    sysFlag: extInt(ext, 'sysFlag'),
+    commitOffset: extLong(ext, 'commitOffset'),
+    suspendTimeoutMs: extLong(ext, 'suspendTimeoutMillis'),
+    subVersion: extLong(ext, 'subVersion'),
+    subscriptionText: ext.subscription,
+    expressionType: ext.expressionType,
+  }
+}
+
+interface FilterSetting {
+  readonly settings: Pick<BrokerContext['settings'], 'enablePropertyFilter'>
+}
+
+export interface CheckedPull extends Pick<BrokerRequest, 'caller'> {
+  readonly connectionId: number
+  readonly pull: PullRequest
+  readonly topic: TopicConfig
+  readonly group: ConsumerGroupConfig
+  readonly subscription: Subscription
+}
+
+/** Why a pull is forbidden, for the ext field `forbiddenType`. */
+const Forbidden = { BROKER: 1, GROUP: 2, TOPIC: 3, BROADCASTING: 4 } as const
+
+/** A rejection that carries `forbiddenType`. */
+export class PullForbidden extends RequestError {
+  readonly forbiddenType: number
+
+  constructor(forbiddenType: number, remark: string) {
+    super(ResponseCode.NO_PERMISSION, remark)
+    this.forbiddenType = forbiddenType
+  }
+}
+
+export function checkPull(
+  { pull, ticket, caller }: PullCall,
+  context: Needs<
+    | 'connections'
+    | 'groups'
+    | 'lightQueues'
+    | 'settings'
+    | 'store'
+    | 'subscriptionGroups'
+    | 'topics'
+  >,
+): CheckedPull {
+  const { connectionId } = ticket
+  const { settings } = context
+  if (!isReadable(settings.brokerPermission)) {
+    throw new PullForbidden(
+      Forbidden.BROKER,
+      `the broker[${settings.brokerIP1}] pulling message is forbidden`,
+    )
+  }
+  if (ticket.code === RequestCode.LITE_PULL_MESSAGE && !settings.litePullMessageEnable) {
+    throw new PullForbidden(
+      Forbidden.BROKER,
+      `the broker[${settings.brokerIP1}] for lite pull consumer is forbidden`,
+    )
+  }
+  const group = checkGroup(pull, context)
+  const topic = checkQueue(pull, connectionId, context)
+  const subscription = subscriptionOf(connectionId, pull, group, context)
+  return { connectionId, pull, topic, group, subscription, caller }
+}
+
+/** The subscription for a resumed long poll: the consumer group may have changed it meanwhile. */
+export function currentSubscription(
+  { connectionId, pull, group, subscription }: CheckedPull,
+  context: Needs<'groups' | 'settings'>,
+): Subscription {
+  return isNamed(pull) ? subscription : subscriptionOf(connectionId, pull, group, context)
+}
+
+/** Whether the request carries its own subscription. Otherwise the consumer group's applies. */
+function isNamed(pull: PullRequest): boolean {
+  return (pull.sysFlag & PullSysFlag.SUBSCRIPTION) !== 0
+}
+
+function subscriptionOf(
+  connectionId: number,
+  pull: PullRequest,
+  group: ConsumerGroupConfig,
+  context: Needs<'groups' | 'settings'>,
+): Subscription {
+  return isNamed(pull)
+    ? namedSubscription(pull, context)
+    : ifEnabled(registeredSubscription(connectionId, pull, group, context), context)
+}
+
+function ifEnabled(subscription: Subscription, { settings }: FilterSetting): Subscription {
+  if (subscription.filter !== undefined && !settings.enablePropertyFilter) {
+    throw filtersDisabled(subscription.expressionType)
+  }
+  return subscription
+}
+
+function checkGroup(pull: PullRequest, context: Needs<'subscriptionGroups'>): ConsumerGroupConfig {
+  const groups = context.subscriptionGroups
+  const group = isToolRead(pull.group, pull.sysFlag)
+    ? (groups.get(pull.group) ?? groups.wouldBe(pull.group))
+    : groups.findOrCreate(pull.group)
+  if (group === undefined) {
+    throw new RequestError(
+      ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST,
+      `subscription group [${pull.group}] does not exist`,
+    )
+  }
+  if (!group.consumeEnable) {
+    throw new PullForbidden(Forbidden.GROUP, `subscription group no permission, ${pull.group}`)
+  }
+  return group
+}
+
+function checkQueue(
+  pull: PullRequest,
+  connectionId: number,
+  context: Needs<'connections' | 'lightQueues' | 'store' | 'topics'>,
+): TopicConfig {
+  const topic = topicToRead(context, pull.topic)
+  if (topic === undefined) throw topicMissing(pull.topic)
+  if (!isReadable(topic.perm)) {
+    throw new PullForbidden(
+      Forbidden.TOPIC,
+      `the topic[${pull.topic}] pulling message is forbidden`,
+    )
+  }
+  if (pull.queueId < 0 || pull.queueId >= topic.readQueueNums) {
+    const consumer = context.connections.addressOf(connectionId)
+    throw new RequestError(
+      ResponseCode.INVALID_PARAMETER,
+      `queueId[${pull.queueId}] is illegal, topic:[${pull.topic}] ` +
+        `topicConfig.readQueueNums:[${topic.readQueueNums}] consumer:[/${consumer}]`,
+    )
+  }
+  return topic
+}
+
+export function topicMissing(topic: string): RequestError {
+  return new RequestError(
+    ResponseCode.TOPIC_NOT_EXIST,
+    `topic[${topic}] not exist, apply first please!`,
+  )
+}
+
+/** The request carries its own expression, so the consumer group need not be registered here. */
+export function namedSubscription(
+  pull: Pick<PullRequest, 'topic' | 'subscriptionText' | 'subVersion' | 'expressionType'>,
+  context: FilterSetting,
+): Subscription {
+  const { topic, subscriptionText, subVersion, expressionType } = pull
+  const subscription = isTagExpression(expressionType)
+    ? tagSubscription(topic, subscriptionText, subVersion)
+    : filterSubscription(topic, subscriptionText, subVersion, expressionType)
+  const problem = subscription?.filter?.problem
+  const isUsed = problem === undefined || !context.settings.enablePropertyFilter
+  if (subscription !== undefined && isUsed) return ifEnabled(subscription, context)
+  const remark = "parse the consumer's subscription failed"
+  throw new RequestError(
+    ResponseCode.SUBSCRIPTION_PARSE_FAILED,
+    problem === undefined ? remark : `${remark}: ${problem}`,
+  )
+}
+
+function registeredSubscription(
+  connectionId: number,
+  pull: PullRequest,
+  config: ConsumerGroupConfig,
+  context: Needs<'groups'>,
+): Subscription {
+  const registered = context.groups.get(pull.group)
+  const isCurrent = (registered?.subscriptions.get(pull.topic)?.subVersion ?? -1) >= pull.subVersion
+  const group = isCurrent
+    ? registered
+    : (context.groups.reportOf(connectionId, pull.group) ?? registered)
+  if (group === undefined) {
+    throw new RequestError(
+      ResponseCode.SUBSCRIPTION_NOT_EXIST,
+      "the consumer's group info not exist",
+    )
+  }
+  if (group.messageModel === BROADCASTING && !config.consumeBroadcastEnable) {
+    throw new PullForbidden(
+      Forbidden.BROADCASTING,
+      `the consumer group[${pull.group}] can not consume by broadcast way`,
+    )
+  }
+  const subscription = group.subscriptions.get(pull.topic)
+  if (subscription === undefined) {
+    throw new RequestError(
+      ResponseCode.SUBSCRIPTION_NOT_EXIST,
+      "the consumer's subscription not exist",
+    )
+  }
+  if (subscription.subVersion < pull.subVersion) {
+    throw new RequestError(
+      ResponseCode.SUBSCRIPTION_NOT_LATEST,
+      "the consumer's subscription not latest",
+    )
+  }
+  const problem = subscription.filter?.problem
+  if (problem !== undefined) {
+    throw new RequestError(
+      ResponseCode.FILTER_DATA_NOT_EXIST,
+      `The broker's consumer filter data is not exist!Your expression may be wrong! ${problem}`,
+    )
+  }
+  return subscription
+}

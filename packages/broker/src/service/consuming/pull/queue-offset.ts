@@ -1,0 +1,67 @@
+/**
+ * Queue offset lookups: GET_MAX_OFFSET (30), GET_MIN_OFFSET (31), SEARCH_OFFSET_BY_TIMESTAMP (29)
+ * and GET_EARLIEST_MSG_STORETIME (32).
+ */
+import { extInt, extLong, RequestCode, ResponseCode, requireExt } from '@ringledger/protocol'
+import type { Handler, Needs } from '../../common/context/context.ts'
+import type { BrokerRequest, Response } from '../../common/context/request.ts'
+import type { QueueView } from '../../common/context/store-view.ts'
+import type { Lookup } from '../groups/stale-offsets.ts'
+
+function queueOf({ ext }: BrokerRequest, context: Needs<'store'>): QueueView | undefined {
+  const topic = requireExt(ext, 'topic')
+  return context.store.queues.find(topic, extInt(ext, 'queueId'))
+}
+
+function offsetResponse(offset: number): Response {
+  return { code: ResponseCode.SUCCESS, ext: { offset: String(offset) } }
+}
+
+/** The client may continue at this offset. */
+function lookupResponse(
+  by: Lookup,
+  offset: number,
+  { ext, ticket }: BrokerRequest,
+  { offsets }: Needs<'offsets'>,
+): Response {
+  const topic = requireExt(ext, 'topic')
+  offsets.stale.noteLookup(by, topic, extInt(ext, 'queueId'), offset, ticket.connectionId)
+  return offsetResponse(offset)
+}
+
+/** Returns 0 for unknown topics and queues, as RocketMQ does. */
+export const handleMaxOffset: Handler<'offsets' | 'store'> = (request, context) =>
+  lookupResponse('end', queueOf(request, context)?.maxOffset ?? 0, request, context)
+
+export const handleMinOffset: Handler<'store'> = (request, context) => {
+  context.store.history.requireTables()
+  return offsetResponse(queueOf(request, context)?.minOffset ?? 0)
+}
+
+export const handleSearchOffset: Handler<'offsets' | 'store'> = (request, context) => {
+  context.store.history.requireTables()
+  const queue = queueOf(request, context)
+  const timestampMs = extLong(request.ext, 'timestamp')
+  if (queue === undefined) return offsetResponse(0)
+  const boundary = request.ext.boundaryType?.toLowerCase() === 'upper' ? 'upper' : 'lower'
+  return lookupResponse(
+    'time',
+    context.store.history.offsetByTime(queue, timestampMs, boundary),
+    request,
+    context,
+  )
+}
+
+export const handleEarliestStoreTime: Handler<'store'> = (request, context) => {
+  context.store.history.requireTables()
+  const queue = queueOf(request, context)
+  const timestampMs = queue === undefined ? -1 : context.store.history.earliestStoreTime(queue)
+  return { code: ResponseCode.SUCCESS, ext: { timestamp: String(timestampMs) } }
+}
+
+export const QUEUE_OFFSET_HANDLERS: ReadonlyMap<number, Handler> = new Map<number, Handler>([
+  [RequestCode.GET_MAX_OFFSET, handleMaxOffset],
+  [RequestCode.GET_MIN_OFFSET, handleMinOffset],
+  [RequestCode.SEARCH_OFFSET_BY_TIMESTAMP, handleSearchOffset],
+  [RequestCode.GET_EARLIEST_MSG_STORETIME, handleEarliestStoreTime],
+])

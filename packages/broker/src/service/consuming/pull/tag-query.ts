@@ -1,0 +1,62 @@
+/**
+ * Finds a topic's newest messages with a tag. RocketMQ keeps tags in its key index; this search
+ * uses the tag hash in the consume queue units, so a frequent tag costs no storage. Invariant: a
+ * search reads a bounded number of units. A topic's history has none, and is not searched.
+ */
+import { tagsCode } from '@ringledger/protocol'
+import type { Needs } from '../../common/context/context.ts'
+import type { QueueView } from '../../common/context/store-view.ts'
+
+/** Some milliseconds of the broker thread; shared by the queues of the topic. */
+const MAX_UNITS = 200_000
+const BLOCK_UNITS = 4_096
+
+export interface TagSearch {
+  readonly topic: string
+  readonly tag: string
+  readonly maxNum: number
+  readonly beginMs: number
+  readonly endMs: number
+}
+
+/** Physical offsets, the newest first. Another tag may have the same hash. */
+export function findByTag(
+  { topic, tag, maxNum, beginMs, endMs }: TagSearch,
+  { store, topics }: Needs<'store' | 'topics'>,
+): number[] {
+  const config = topics.get(topic)
+  const count = Math.max(config?.readQueueNums ?? 0, config?.writeQueueNums ?? 0)
+  const code = tagsCode(tag)
+  const timeOf = (physicalOffset: number, sizeBytes: number): number =>
+    store.reader.storeTimestampAt(physicalOffset, sizeBytes)
+  const found: number[] = []
+  for (let queueId = 0; queueId < count; queueId++) {
+    const queue = store.queues.find(topic, queueId)
+    if (queue === undefined) continue
+    const first = Math.max(queue.localMinOffset, queue.offsetByTime(beginMs, 'lower', timeOf))
+    const end = queue.offsetByTime(endMs + 1, 'lower', timeOf)
+    const lowest = Math.max(first, end - Math.ceil(MAX_UNITS / count))
+    found.push(...newestWith(code, queue, lowest, end, maxNum))
+  }
+  return found.sort((left, right) => right - left).slice(0, maxNum)
+}
+
+function newestWith(
+  code: number,
+  queue: QueueView,
+  lowest: number,
+  end: number,
+  maxNum: number,
+): number[] {
+  let found: number[] = []
+  for (let to = end; to > lowest && found.length < maxNum; to -= BLOCK_UNITS) {
+    const from = Math.max(lowest, to - BLOCK_UNITS)
+    const block: number[] = []
+    queue.read(from, to - from, (_queueOffset, physicalOffset, _sizeBytes, unitCode) => {
+      if (unitCode === code) block.push(physicalOffset)
+      return true
+    })
+    found = [...block, ...found]
+  }
+  return found.slice(-maxNum)
+}

@@ -1,0 +1,150 @@
+/**
+ * Pulls with an SQL92 filter: scans the queue in steps and keeps the matching messages. Invariant:
+ * one pull scans a bounded part of the queue. If nothing matches, the client continues after that
+ * part, so other clients are served in between.
+ */
+import { MAX_FILTER_MESSAGES } from '@ringledger/hot-path'
+import { ResponseCode } from '@ringledger/protocol'
+import type { Needs } from '../../common/context/context.ts'
+import type { QueueView } from '../../common/context/store-view.ts'
+import { isBatchOf, isOfQueue, readInto } from '../../common/messages/read-message.ts'
+import type { Expression } from '../filters/expression.ts'
+import { type MessageFilter, passesFilter } from '../filters/message-filter.ts'
+import type { Subscription } from '../groups/subscription.ts'
+import { type PullLimits, PullScan } from './pull-scan.ts'
+
+/** A pull stops after the step that reaches this number of scanned messages, */
+const MAX_MESSAGES = 4_096
+/** or this duration, or before a step whose messages are not in memory. */
+const MAX_SCAN_MS = 4
+/** Size of the first step. Later steps grow up to fourfold while they stay fast. */
+const FIRST_STEP_MESSAGES = 32
+const STEP_GROWTH = 4
+const QUICK_STEP_MS = 1
+const STEP_BYTES = 512 * 1024
+
+/** Larger messages get a buffer of their own. */
+const usualMessage = Buffer.allocUnsafeSlow(64 * 1024)
+
+type Condition = Extract<MessageFilter, { problem?: undefined }>
+type Reading = Needs<'clock' | 'log' | 'store'>
+export type ReadQueue = Readonly<{ topic: string; queueId: number; queueOffset: number }>
+
+/** The messages of one step. */
+const step = new PullScan()
+
+/** Returns the bytes of the cold messages that it has scanned. */
+export function runFiltered(
+  scan: PullScan,
+  queue: QueueView | undefined,
+  { pull, subscription }: { readonly pull: ReadQueue; readonly subscription: Subscription },
+  limits: PullLimits,
+  context: Reading,
+): number {
+  const { filter } = subscription
+  const { reader } = context.store
+  if (filter?.condition === undefined) {
+    scan.run(queue, pull.queueOffset, subscription, limits)
+    return reader.require(scan)
+  }
+  scan.clear(queue)
+  const { topic, queueId } = pull
+  const { program } = filter
+  const isPrepared = program !== undefined && reader.prepareFilter({ program, topic, queueId })
+  const sizer = new StepSizer(context.clock.monotonicMs(), limits)
+  let next = pull.queueOffset
+  let coldBytes = 0
+  do {
+    step.run(queue, next, subscription, sizer.stepLimits)
+    if (step.code !== ResponseCode.SUCCESS) {
+      if (sizer.scannedCount === 0) {
+        scan.corruptOffset = step.corruptOffset
+        scan.end(step.code, step.remark, step.nextBeginOffset)
+        return 0
+      }
+      next = Math.max(next, step.nextBeginOffset)
+      break
+    }
+    if (sizer.scannedCount > 0 && !reader.has(step)) break
+    coldBytes += reader.require(step)
+    const endedAt = keepPassing(scan, filter, isPrepared, pull, limits, context)
+    if (endedAt < step.count) {
+      next = step.queueOffsets[endedAt] as number
+      break
+    }
+    next = step.nextBeginOffset
+  } while (sizer.shouldContinue(scan, context))
+  if (scan.count > 0) scan.end(ResponseCode.SUCCESS, 'FOUND', next)
+  else scan.end(ResponseCode.PULL_RETRY_IMMEDIATELY, 'NO_MATCHED_MESSAGE', next)
+  return coldBytes
+}
+
+/** Decides whether another step follows, and how much of the queue it scans. */
+class StepSizer {
+  readonly stepLimits = {
+    maxMessages: FIRST_STEP_MESSAGES,
+    maxBytes: STEP_BYTES,
+  }
+  scannedCount = 0
+  readonly #startMs: number
+  readonly #wanted: number
+  #stepMs: number
+
+  constructor(nowMs: number, { maxMessages }: PullLimits) {
+    this.#wanted = maxMessages
+    this.#startMs = nowMs
+    this.#stepMs = nowMs
+  }
+
+  /** Call after each step, with the matches so far. */
+  shouldContinue({ unitCount }: PullScan, { clock }: Reading): boolean {
+    const nowMs = clock.monotonicMs()
+    this.scannedCount += step.count
+    if (nowMs - this.#stepMs < QUICK_STEP_MS) {
+      // Scanning past the last requested match would be wasted work.
+      const likelyEnd = Math.ceil((this.scannedCount * (this.#wanted - unitCount)) / unitCount)
+      const longest = Math.min(STEP_GROWTH * this.stepLimits.maxMessages, MAX_FILTER_MESSAGES)
+      this.stepLimits.maxMessages = Math.max(FIRST_STEP_MESSAGES, Math.min(likelyEnd, longest))
+    }
+    this.#stepMs = nowMs
+    return this.scannedCount < MAX_MESSAGES && nowMs - this.#startMs < MAX_SCAN_MS
+  }
+}
+
+/** Returns the index of the first message of the step that is left to the next pull. */
+function keepPassing(
+  scan: PullScan,
+  { condition }: Condition,
+  isPrepared: boolean,
+  pull: ReadQueue,
+  limits: PullLimits,
+  context: Reading,
+): number {
+  const { reader } = context.store
+  const isFiltered = isPrepared && reader.filter(step)
+  for (let at = 0; at < step.count; at++) {
+    if (scan.unitCount >= limits.maxMessages) return at
+    const units = step.units[at] as number
+    const isKnown = isFiltered && units === 1 ? reader.passes(at) : undefined
+    if (!(isKnown ?? isWanted(condition, at, pull, context))) continue
+    const sizeBytes = step.sizesBytes[at] as number
+    const isFull =
+      scan.unitCount + units > limits.maxMessages || scan.totalBytes + sizeBytes > limits.maxBytes
+    if (scan.count > 0 && isFull) return at
+    scan.keep(step, at)
+  }
+  return step.count
+}
+
+/** Also true for an unreadable message, so that the corruption is reported and repaired. */
+function isWanted(condition: Expression, at: number, pull: ReadQueue, context: Reading): boolean {
+  const sizeBytes = step.sizesBytes[at] as number
+  const bytes = sizeBytes <= usualMessage.length ? usualMessage : Buffer.allocUnsafe(sizeBytes)
+  const queueOffset = step.queueOffsets[at] as number
+  const units = step.units[at] as number
+  const isThere =
+    readInto(step.physicalOffsets[at] as number, sizeBytes, bytes, 0, context) &&
+    isOfQueue(bytes, 0, pull, queueOffset) &&
+    (units === 1 || isBatchOf(bytes, 0, queueOffset, units))
+  return !isThere || passesFilter(condition, bytes, 0)
+}

@@ -1,0 +1,242 @@
+/**
+ * CONSUMER_SEND_MSG_BACK (36): a consumer sends a message back for retry. It is redelivered after a
+ * delay through the consumer group's retry topic, or goes to the dead-letter topic.
+ */
+
+import {
+  extInt,
+  extLong,
+  isRetryTopic,
+  isWriteable,
+  MessageSysFlag,
+  offsetMessageIdOfHost,
+  PropertyName,
+  ResponseCode,
+  RocketMqVersion,
+  requireExt,
+  retryTopicOf,
+  TopicPerm,
+} from '@ringledger/protocol'
+import { type MessageCopy, MessageView } from '@ringledger/protocol/internal'
+import { type ConsumerGroupConfig, defaultTopicConfig } from '@ringledger/store/state'
+import { afterReads } from '../../common/context/after-reads.ts'
+import type { BrokerContext, Handler, Needs } from '../../common/context/context.ts'
+import { failureResponse } from '../../common/context/failures.ts'
+import { RequestError, type Response, SUCCESS, type Ticket } from '../../common/context/request.ts'
+import { hasId } from '../../common/messages/message-id.ts'
+import {
+  appendFailure,
+  appendMessage,
+  encodeCopy,
+  routeDelayed,
+} from '../../common/messages/put-message.ts'
+import { readKeptMessage } from '../../common/messages/read-message.ts'
+import { StatName } from '../../common/stats/stats.ts'
+import { poppedTopicOf } from '../../common/topics/pop-retry-topics.ts'
+import { addOtherMissed } from '../../consuming/backlog/message-accounting.ts'
+import { accountedTopicOf } from '../../consuming/backlog/sources.ts'
+import { deadLetterTopic, withTopic } from './send-retry.ts'
+
+/** Delay level of the first retry; each further one waits a level longer. */
+const FIRST_RETRY_LEVEL = 3
+const NO_BODY = Buffer.alloc(0)
+
+export interface SendBack {
+  /** The physical offset of the message. */
+  readonly offset: number
+  /** The id by which the consumer knows it, if the client says. */
+  readonly messageId?: string | undefined
+  readonly group: string
+  /** Below 0: to the dead letters; 0: by the number of attempts. */
+  readonly delayLevel: number
+  /** Below 0: as many as the consumer group allows. */
+  readonly maxRetries: number
+  /**
+   * Like a POP retry, its dead letter needs no write permission. No client can take it to another
+   * broker, and it would block its ordered queue.
+   */
+  readonly isPopped?: boolean
+}
+
+export const handleSendBack: Handler = ({ ext, ticket, version }, context) => {
+  const back = {
+    offset: extLong(ext, 'offset'),
+    messageId: ext.originMsgId,
+    group: requireExt(ext, 'group'),
+    delayLevel: extInt(ext, 'delayLevel'),
+    maxRetries: version < RocketMqVersion.V3_4_9 ? -1 : extInt(ext, 'maxReconsumeTimes', -1),
+  }
+  return sendBack(back, ticket, context)
+}
+
+/**
+ * The caller has authorized the consumer group and the message. Returns the response, or sends it
+ * to the ticket later. @throws RequestError
+ */
+export function sendBack(
+  back: SendBack,
+  ticket: Ticket,
+  context: BrokerContext,
+): Response | undefined {
+  const read = (): Buffer | undefined =>
+    context.role.serving ? readKeptMessage(context, back.offset) : undefined
+  return afterReads(context, ticket, read, (bytes) => sendBackRead(back, bytes, ticket, context))
+}
+
+/** As in RocketMQ, a consumer group without retry queues loses the messages that it sends back. */
+function discard(group: string, bytes: Buffer | undefined, context: BrokerContext): Response {
+  if (bytes === undefined) return SUCCESS
+  const topic = accountedTopicOf(context, new MessageView(bytes).topic, group)
+  addOtherMissed(context, topic, group, { expired: 0, skipped: 1 })
+  return SUCCESS
+}
+
+function sendBackRead(
+  { offset, messageId, group, delayLevel: wantedLevel, maxRetries, isPopped }: SendBack,
+  bytes: Buffer | undefined,
+  ticket: Ticket,
+  context: BrokerContext,
+): Response | undefined {
+  if (!context.role.serving) throw appendFailure('NOT_LEADER')
+  // The message of an earlier test must not return in the next one.
+  if (bytes !== undefined && offset < context.skipped.resetPosition) return SUCCESS
+  const config = context.subscriptionGroups.findOrCreate(group)
+  if (config === undefined) {
+    throw new RequestError(
+      ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST,
+      `subscription group not exist, ${group}`,
+    )
+  }
+  const { brokerPermission, brokerIP1 } = context.settings
+  if (!isPopped && !isWriteable(brokerPermission)) throw forbidden(`the broker[${brokerIP1}]`)
+  // A dead letter needs no retry queue.
+  if (config.retryQueueNums <= 0 && wantedLevel >= 0) return discard(group, bytes, context)
+  const retryTopic = context.topics.get(retryTopicOf(group))
+  if (!isPopped && retryTopic !== undefined && !isWriteable(retryTopic.perm)) {
+    throw forbidden(`the topic[${retryTopic.topicName}]`)
+  }
+  if (bytes === undefined) {
+    throw new RequestError(ResponseCode.SYSTEM_ERROR, `look message by offset failed, ${offset}`)
+  }
+  const original = new MessageView(bytes)
+  // Only a restore reuses physical offsets. The client then sends its own copy for retry.
+  if (context.store.state.restorePoint !== undefined && messageId && !hasId(original, messageId)) {
+    throw new RequestError(
+      ResponseCode.SYSTEM_ERROR,
+      `the message ${messageId} is not at offset ${offset}: this broker group was restored since ` +
+        'its delivery',
+    )
+  }
+  // Only one message of the batch failed. The client now sends that to the retry topic itself.
+  if ((original.sysFlag & MessageSysFlag.INNER_BATCH) !== 0) {
+    throw new RequestError(
+      ResponseCode.SYSTEM_ERROR,
+      `the message at offset ${offset} is an inner batch, which cannot be sent back as a ` +
+        'whole',
+    )
+  }
+  const limit = maxRetries < 0 ? config.retryMaxTimes : maxRetries
+  const dead = wantedLevel < 0 || original.reconsumeTimes >= limit
+  const level = wantedLevel > 0 ? wantedLevel : FIRST_RETRY_LEVEL + original.reconsumeTimes
+  const message = dead
+    ? deadMessage(group, original)
+    : retryMessage(group, config, original, level, context)
+  const target = dead
+    ? deadLetterTopic(group)
+    : defaultTopicConfig(message.topic, config.retryQueueNums, TopicPerm.READ_WRITE)
+  withTopic(target, original.totalSize, context, {
+    ticket,
+    // The copy has its own bytes.
+    body: NO_BODY,
+    source: dead ? undefined : poppedTopicOf(originalTopic(original, group), group),
+    onError: (error) => failureResponse(context, error),
+    proceed: () =>
+      append(message, ticket, `${originalTopic(original, group)}@${group}`, dead, context),
+  })
+  return undefined
+}
+
+/** Clients then try to send the message to another broker. */
+function forbidden(place: string): RequestError {
+  return new RequestError(ResponseCode.NO_PERMISSION, `${place} sending message is forbidden`)
+}
+
+function retryMessage(
+  group: string,
+  config: ConsumerGroupConfig,
+  original: MessageView,
+  level: number,
+  context: Needs<'random'>,
+): MessageCopy {
+  const queueId = Math.floor(context.random() * config.retryQueueNums)
+  const message = copyOf(original, group, retryTopicOf(group), queueId)
+  message.properties.set(PropertyName.DELAY, String(level))
+  // It marks POP retries, which may be in a topic of the same name.
+  message.properties.delete(PropertyName.FIRST_POP_TIME)
+  return message
+}
+
+function deadMessage(group: string, original: MessageView): MessageCopy {
+  const message = copyOf(original, group, deadLetterTopic(group).topicName, 0)
+  const { properties } = message
+  properties.set(PropertyName.DELAY, '0')
+  properties.set(PropertyName.DLQ_ORIGIN_TOPIC, originalTopic(original, group))
+  properties.set(PropertyName.DLQ_ORIGIN_MESSAGE_ID, idOf(original, group))
+  return message
+}
+
+function copyOf(original: MessageView, group: string, topic: string, queueId: number): MessageCopy {
+  const copy = original.copyTo(topic, queueId)
+  const { properties } = copy
+  properties.set(PropertyName.RETRY_TOPIC, originalTopic(original, group))
+  properties.set(PropertyName.ORIGIN_MESSAGE_ID, idOf(original, group))
+  properties.set(PropertyName.WAIT, 'false')
+  // Dispatch would enter the copy at these offsets, in whichever queues the original names.
+  properties.delete(PropertyName.INNER_MULTI_QUEUE_OFFSET)
+  copy.reconsumeTimes += 1
+  return copy
+}
+
+function append(
+  message: MessageCopy,
+  ticket: Ticket,
+  statKey: string,
+  dead: boolean,
+  context: Needs<
+    'respond' | 'delayLevelsMs' | 'log' | 'port' | 'settings' | 'stats' | 'storeHost' | 'topics'
+  >,
+): Response | undefined {
+  routeDelayed(message, context.delayLevelsMs.length)
+  const bytes = encodeCopy(context, message)
+  appendMessage(
+    context,
+    message.topic,
+    message.queueId,
+    bytes,
+    (result) => {
+      if (result.ok) context.stats.add(StatName.SNDBCK_PUT_NUMS, statKey, 1)
+      if (result.ok && dead) context.stats.add(StatName.DLQ_PUT_NUMS, statKey, 1)
+      const response = result.ok ? SUCCESS : failureResponse(context, appendFailure(result.code))
+      context.respond(ticket, response)
+    },
+    'copy',
+  )
+  return undefined
+}
+
+/**
+ * The topic in which the consumer group failed. Outside of its retry topic, RETRY_TOPIC is
+ * inherited from a forwarded message, and names a topic that this consumer group may never read.
+ */
+function originalTopic({ topic, properties }: MessageView, group: string): string {
+  return (topic === retryTopicOf(group) && properties.get(PropertyName.RETRY_TOPIC)) || topic
+}
+
+/** Likewise. POP's redelivery sets ORIGIN_MESSAGE_ID only in a message without a unique key. */
+function idOf(original: MessageView, group: string): string {
+  const { topic, properties, storeHost, physicalOffset } = original
+  const isOwn =
+    topic === retryTopicOf(group) || (isRetryTopic(topic) && !properties.has(PropertyName.UNIQ_KEY))
+  const id = isOwn ? properties.get(PropertyName.ORIGIN_MESSAGE_ID) : undefined
+  return id ?? offsetMessageIdOfHost(storeHost, physicalOffset)
+}

@@ -1,0 +1,215 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { type RemotingCommand, RequestCode } from '@ringledger/protocol'
+import type { TestBroker } from '../../broker-agent-fake.ts'
+import { delivered, leader, send, stored, TIMER_TOPIC } from './timer-world-fake.ts'
+
+const ON = { recallMessageEnable: true }
+
+function sentWithHandle(broker: TestBroker, body: string, delaySec: number): string {
+  const response = send(broker, body, { TIMER_DELAY_SEC: delaySec })
+  assert.equal(response?.code, 0)
+  return response.ext.recallHandle ?? ''
+}
+
+function recallRequest(recallHandle: string, topic = 'T'): Parameters<TestBroker['request']>[0] {
+  return { code: RequestCode.RECALL_MESSAGE, ext: { producerGroup: 'P', topic, recallHandle } }
+}
+
+function recall(broker: TestBroker, handle: string, topic?: string): RemotingCommand | undefined {
+  return broker.request(recallRequest(handle, topic))
+}
+
+test('a recalled message is never delivered, others are, also by the next leader', (t) => {
+  const broker = leader(t, ON)
+  const handles = ['a', 'b', 'c', 'd'].map((body) => sentWithHandle(broker, body, 100))
+  const response = recall(broker, handles[1] ?? '')
+  assert.deepEqual([response?.code, response?.ext.msgId], [0, 'U-b'])
+  const last = stored(broker, TIMER_TOPIC, 0).at(-1)
+  assert.equal(last?.properties.get('TIMER_DEL_UNIQKEY'), 'T+U-b')
+  broker.restart(false)
+  broker.lead(2)
+  assert.equal(recall(broker, handles[2] ?? '')?.code, 0)
+  broker.advance(100_000)
+  assert.deepEqual(delivered(broker), ['a', 'd'])
+  broker.run()
+  const { timers } = broker.store
+  assert.equal(timers.floor, timers.maxOffset, 'nothing waits')
+})
+
+test('a recall that cannot be done is rejected as by RocketMQ', (t) => {
+  const off = leader(t)
+  assert.equal(recall(off, sentWithHandle(off, 'a', 100))?.code, 16)
+  const broker = leader(t, ON)
+  const handle = sentWithHandle(broker, 'a', 100)
+  const changed = (find: string, put: string): string =>
+    Buffer.from(Buffer.from(handle, 'base64url').toString().replace(find, put)).toString(
+      'base64url',
+    )
+  assert.equal(recall(broker, handle, 'Unknown')?.code, 17)
+  for (const bad of ['', 'abc', 'ä', changed('v1', 'v2'), changed(' U-a', '')]) {
+    assert.equal(recall(broker, bad)?.code, 604, bad)
+  }
+  assert.match(recall(broker, handle, 'TBW102')?.remark ?? '', /topic not match/)
+  assert.equal(recall(broker, changed('broker-a', 'broker-b'))?.code, 604)
+  broker.advance(100_000)
+  const late = recall(broker, handle)
+  assert.deepEqual([late?.code, late?.remark], [604, 'recall failed, timestamp invalid'])
+  assert.equal(late?.ext.MSG_REGION, 'DefaultRegion')
+  assert.deepEqual(delivered(broker), ['a'])
+  broker.follow(2)
+  assert.equal(recall(broker, handle)?.code, 11)
+})
+
+test('a message with an unknown unique key is recalled with success, as by RocketMQ', (t) => {
+  const broker = leader(t, ON)
+  const handle = sentWithHandle(broker, 'a', 100)
+  const other = Buffer.from(handle, 'base64url').toString().replace('U-a', 'U-z')
+  assert.equal(recall(broker, Buffer.from(other).toString('base64url'))?.code, 0)
+  broker.advance(100_000)
+  assert.deepEqual(delivered(broker), ['a'])
+})
+
+test('a recall fails if a clock that was ahead has delivered its message early', (t) => {
+  const broker = leader(t, ON)
+  const early = sentWithHandle(broker, 'early', 100)
+  const recalled = sentWithHandle(broker, 'recalled', 100)
+  assert.equal(recall(broker, recalled)?.code, 0)
+  broker.clock.jump(120_000)
+  broker.advance(2_000)
+  assert.deepEqual(delivered(broker), ['early'])
+  broker.clock.jump(-120_000)
+  assert.equal(recall(broker, early)?.code, 604)
+  broker.restart(false)
+  broker.lead(2)
+  assert.equal(recall(broker, early)?.code, 604)
+  assert.equal(recall(broker, recalled)?.code, 0, 'a repeated recall')
+})
+
+test('a message that was sent twice is recalled twice', (t) => {
+  const broker = leader(t, ON)
+  sentWithHandle(broker, 'a', 100)
+  assert.equal(recall(broker, sentWithHandle(broker, 'a', 100))?.code, 0)
+  broker.advance(200_000)
+  assert.deepEqual(delivered(broker), [])
+})
+
+test('a message with TIMER_DEL_UNIQKEY recalls another one', (t) => {
+  const broker = leader(t)
+  const dueMs = broker.clock.wallMs() + 50_000
+  send(broker, 'a', { TIMER_DELIVER_MS: dueMs })
+  send(broker, 'b', { TIMER_DELIVER_MS: dueMs })
+  const taken = { TIMER_DELIVER_MS: dueMs, TIMER_DEL_UNIQKEY: 'T+U-a' }
+  assert.equal(send(broker, 'delete', taken)?.code, 0)
+  assert.equal(send(broker, 'late', { ...taken, TIMER_DELIVER_MS: 1000 })?.code, 13)
+  broker.advance(60_000)
+  assert.deepEqual(delivered(broker), ['b'])
+})
+
+test('a message is not delivered while its recall is being written, but after that failed', (t) => {
+  const broker = leader(t, ON)
+  const first = sentWithHandle(broker, 'first', 10)
+  const second = sentWithHandle(broker, 'second', 10)
+  broker.port.autoCommit = false
+  const opaque = broker.post(recallRequest(first))
+  broker.run()
+  broker.advance(20_000)
+  broker.port.commit()
+  broker.run()
+  assert.equal(broker.responseFor(opaque)?.code, 0)
+  broker.port.commit()
+  broker.run()
+  assert.deepEqual(delivered(broker), ['second'])
+  assert.notEqual(second, first)
+  broker.port.autoCommit = true
+  const third = sentWithHandle(broker, 'third', 10)
+  broker.port.failWith = () => 'BUSY'
+  assert.equal(recall(broker, third)?.code, 2)
+  broker.port.failWith = () => undefined
+  broker.advance(20_000)
+  assert.deepEqual(delivered(broker), ['second', 'third'])
+})
+
+test('a recall that is rejected leaves the message as it was', (t) => {
+  const broker = leader(t, ON)
+  const handle = sentWithHandle(broker, 'a', 5)
+  const request = recallRequest(handle)
+  const ext = { ...request.ext, producerGroup: 'g'.repeat(40_000) }
+  assert.equal(broker.request({ ...request, ext })?.code, 13)
+  broker.advance(5_000)
+  assert.deepEqual(delivered(broker), ['a'])
+})
+
+const FAR_MS = 100_000
+
+/** A message that takes back `a`, whatever the time. */
+function cancelTimer(broker: TestBroker): number | undefined {
+  const atMs = broker.clock.wallMs() + FAR_MS
+  return send(broker, 'x', { TIMER_DEL_UNIQKEY: 'T+U-a', TIMER_DELIVER_MS: atMs })?.code
+}
+
+test('a message whose delivery is in flight cannot be recalled', (t) => {
+  const broker = leader(t)
+  send(broker, 'a', { TIMER_DELAY_SEC: 1 })
+  broker.port.autoCommit = false
+  broker.advance(1_000)
+  assert.equal(cancelTimer(broker), undefined)
+  broker.port.commit()
+  broker.run()
+  assert.deepEqual(delivered(broker), ['a'])
+  assert.deepEqual(
+    broker.frames().map(({ command }) => command.code),
+    [1],
+  )
+})
+
+test('an undelivered message can be recalled, and the thread stays idle', (t) => {
+  const broker = leader(t)
+  send(broker, 'a', { TIMER_DELAY_SEC: 1 })
+  broker.port.failWith = () => 'BUSY'
+  broker.advance(1_000)
+  broker.port.failWith = () => undefined
+  assert.equal(cancelTimer(broker), 0)
+  broker.advance(FAR_MS)
+  assert.deepEqual(delivered(broker), [])
+})
+
+/** The followers commit what is appended, and this replica shows it only after the returned call. */
+function slowDownDisk({ port }: TestBroker): () => void {
+  const { commit, arena } = port
+  const shownPosition = arena.committed
+  port.commit = () => {
+    commit.call(port)
+    arena.committed = shownPosition
+  }
+  return () => {
+    port.commit = commit
+    port.commit()
+  }
+}
+
+test('a recall finds an acknowledged message that the leader has not synced yet', (t) => {
+  const broker = leader(t, ON)
+  const sync = slowDownDisk(broker)
+  const opaque = broker.post(recallRequest(sentWithHandle(broker, 'a', 100)))
+  broker.run()
+  sync()
+  broker.run()
+  assert.equal(broker.responseFor(opaque)?.code, 0)
+  broker.advance(100_000)
+  assert.deepEqual(delivered(broker), [])
+})
+
+test('a recall fails if its message is delivered while it waits for the key index', (t) => {
+  const broker = leader(t, ON)
+  const handle = sentWithHandle(broker, 'a', 10)
+  const sync = slowDownDisk(broker)
+  sentWithHandle(broker, 'b', 100)
+  const opaque = broker.post(recallRequest(handle))
+  broker.run()
+  broker.advance(10_000)
+  sync()
+  broker.run()
+  assert.deepEqual(delivered(broker), ['a'])
+  assert.equal(broker.responseFor(opaque)?.code, 604)
+})

@@ -1,0 +1,158 @@
+/**
+ * Recall of a timer message before it is due: by RECALL_MESSAGE (370), or by a message with
+ * TIMER_DEL_UNIQKEY. Codes, remarks and stored messages match RocketMQ's.
+ */
+import type { ErrorCode } from '@ringledger/base'
+import {
+  PropertyName,
+  RequestCode,
+  ResponseCode,
+  requireExt,
+  SystemTopic,
+} from '@ringledger/protocol'
+import type { AppendResult } from '../../../shared/core-port-api.ts'
+import type { Handler, Needs } from '../../common/context/context.ts'
+import { failureResponse } from '../../common/context/failures.ts'
+import { RequestError, type Response } from '../../common/context/request.ts'
+import {
+  appendFailure,
+  encodeOutgoing,
+  type OutgoingMessage,
+} from '../../common/messages/put-message.ts'
+import { type RecallHandle, readRecallHandle, routeTimer } from './timer-message.ts'
+import { DELIVERED } from './timer-recalls.ts'
+
+const RECALL_TAG = '_RECALL_TAG_'
+
+export interface Recall {
+  readonly topic: string
+  readonly handle: string
+  readonly producerGroup: string
+}
+
+const handleRecall: Handler = ({ ext, ticket }, context) => {
+  const region = { MSG_REGION: context.settings.regionId }
+  const fail = (error: unknown): Response => ({ ...failureResponse(context, error), ext: region })
+  try {
+    const topic = requireExt(ext, 'topic')
+    const handle = requireExt(ext, 'recallHandle')
+    const wanted = { topic, handle, producerGroup: ext.producerGroup ?? '' }
+    recall(wanted, ticket.connectionId, context, (failure, msgId) => {
+      const done = { code: ResponseCode.SUCCESS, ext: { ...region, msgId } }
+      context.respond(ticket, failure === undefined ? done : fail(failure))
+    })
+    return undefined
+  } catch (error) {
+    return fail(error)
+  }
+}
+
+/** The caller has authorized the topic. @throws RequestError */
+export function recall(
+  wanted: Recall,
+  connectionId: number,
+  context: Needs<
+    'clock' | 'connections' | 'port' | 'recalls' | 'role' | 'settings' | 'storeHost' | 'topics'
+  >,
+  onDone: (failure: RequestError | undefined, messageId: string) => void,
+): void {
+  const handle = checkedHandle(wanted, context)
+  const message = recallMessage(wanted, connectionId, handle, context)
+  routeTimer(message, context)
+  cancelTimer(context, message, (result) => {
+    onDone(result.ok ? undefined : recallFailure(result.code), handle.uniqueKey)
+  })
+}
+
+/**
+ * Stores a message with TIMER_DEL_UNIQKEY, and cancels the pending timer message that it names.
+ * @throws RequestError when the message exceeds a limit
+ */
+export function cancelTimer(
+  context: Needs<'port' | 'recalls' | 'settings' | 'storeHost' | 'topics'>,
+  message: OutgoingMessage,
+  onDone: (result: AppendResult) => void,
+): void {
+  // Rejects an oversized message before anything waits for it.
+  encodeOutgoing(context, message)
+  context.recalls.add({
+    name: message.properties.get(PropertyName.TIMER_DEL_UNIQKEY) ?? '',
+    write: (preparedTransactionOffset, onWritten) => {
+      const bytes = encodeOutgoing(context, { ...message, preparedTransactionOffset })
+      return context.port.append(
+        context.topics.slotOf(SystemTopic.TIMER, 0),
+        bytes,
+        onWritten,
+        'record',
+      )
+    },
+    onDone,
+  })
+}
+
+function checkedHandle(
+  { topic, handle: text }: Recall,
+  context: Needs<'clock' | 'role' | 'settings' | 'topics'>,
+): RecallHandle {
+  const { settings, role, topics, clock } = context
+  if (!settings.recallMessageEnable) {
+    throw rejected(ResponseCode.NO_PERMISSION, 'operation is forbidden')
+  }
+  if (!role.serving)
+    throw rejected(ResponseCode.SLAVE_NOT_AVAILABLE, 'broker service not available')
+  if (topics.get(topic) === undefined) {
+    throw rejected(ResponseCode.TOPIC_NOT_EXIST, `the topic[${topic}] not exist`)
+  }
+  const handle = readRecallHandle(text)
+  if (handle === undefined) {
+    throw new RequestError(ResponseCode.ILLEGAL_OPERATION, 'recall handle is invalid')
+  }
+  if (handle.topic !== topic) throw rejected(ResponseCode.ILLEGAL_OPERATION, 'topic not match')
+  if (handle.brokerName !== settings.brokerName) {
+    throw rejected(ResponseCode.ILLEGAL_OPERATION, 'broker service not available')
+  }
+  const leftMs = handle.timeMs - clock.wallMs()
+  if (leftMs <= 0 || leftMs >= settings.timerMaxDelaySec * 1000) {
+    throw rejected(ResponseCode.ILLEGAL_OPERATION, 'timestamp invalid')
+  }
+  return handle
+}
+
+function recallFailure(code: ErrorCode): RequestError {
+  return code === DELIVERED
+    ? rejected(ResponseCode.ILLEGAL_OPERATION, 'timestamp invalid')
+    : appendFailure(code)
+}
+
+function rejected(code: number, reason: string): RequestError {
+  return new RequestError(code, `recall failed, ${reason}`)
+}
+
+function recallMessage(
+  { producerGroup }: Recall,
+  connectionId: number,
+  handle: RecallHandle,
+  { clock, connections }: Needs<'clock' | 'connections'>,
+): OutgoingMessage {
+  return {
+    topic: handle.topic,
+    queueId: 0,
+    body: Buffer.from('0'),
+    properties: new Map([
+      [PropertyName.TAGS, RECALL_TAG],
+      [PropertyName.TIMER_DEL_UNIQKEY, `${handle.topic}+${handle.uniqueKey}`],
+      [PropertyName.UNIQ_KEY, handle.uniqueKey],
+      [PropertyName.TIMER_DELIVER_MS, String(handle.timeMs)],
+      [PropertyName.PRODUCER_GROUP, producerGroup],
+    ]),
+    flag: 0,
+    sysFlag: 0,
+    bornTimestampMs: clock.wallMs(),
+    bornHost: connections.hostOf(connectionId),
+    reconsumeTimes: 0,
+  }
+}
+
+export const RECALL_HANDLERS: ReadonlyMap<number, Handler> = new Map<number, Handler>([
+  [RequestCode.RECALL_MESSAGE, handleRecall],
+])

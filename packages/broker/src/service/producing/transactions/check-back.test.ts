@@ -1,0 +1,260 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { decodeCommand, decodeMessage, offsetMessageIdOfHost } from '@ringledger/protocol'
+import type { TestBroker } from '../../broker-agent-fake.ts'
+import { recorded, replay } from '../../recorded-frames-fake.ts'
+import {
+  COMMIT,
+  connectProducer,
+  delivered,
+  end,
+  HALF_TOPIC,
+  type Half,
+  messagesOf,
+  OP_TOPIC,
+  questions,
+  ROLLBACK,
+  sendHalf,
+  transactionLeader,
+} from './transactions-fake.ts'
+
+const SETTINGS = {
+  transactionTimeOut: 6_000,
+  transactionCheckInterval: 1_000,
+  transactionCheckMax: 3,
+}
+const GIVEN_UP = 'TRANS_CHECK_MAX_TIME_TOPIC'
+const FROM_CHECK = { fromTransactionCheck: 'true' }
+
+test('a producer is asked about an open transaction, and its response ends it', (t) => {
+  const broker = transactionLeader(t, SETTINGS)
+  connectProducer(broker, 1)
+  connectProducer(broker, 2, 'Other')
+  const [ended, open] = ['ended', 'open'].map((body) => sendHalf(broker, body))
+  assert.ok(ended && open)
+  end(broker, ended, ROLLBACK)
+  broker.advance(6_000)
+  assert.deepEqual(questions(broker), [])
+  broker.advance(1_000)
+  const [question, ...others] = questions(broker)
+  assert.deepEqual(others, [])
+  assert.ok(question)
+  const { connectionId, message } = question
+  assert.deepEqual([connectionId, question.offset, question.key], [1, open.offset, 'open'])
+  assert.deepEqual(
+    [message.topic, message.queueId, message.body.toString(), message.physicalOffset],
+    ['T', 1, 'open', open.physicalOffset],
+  )
+  assert.equal(message.properties.get('TRANSACTION_CHECK_TIMES'), '1')
+  assert.equal(end(broker, question, COMMIT, FROM_CHECK), 0)
+  broker.advance(1_000)
+  assert.deepEqual(questions(broker), [])
+  assert.deepEqual(delivered(broker), ['open'])
+})
+
+test('a producer is asked in time after the clock was set back', (t) => {
+  const broker = transactionLeader(t, SETTINGS)
+  connectProducer(broker, 1)
+  sendHalf(broker, 'open')
+  broker.clock.jump(-3_600_000)
+  for (let second = 0; second < 6; second++) broker.advance(1_000)
+  assert.deepEqual(questions(broker), [])
+  for (let second = 0; second < 2; second++) broker.advance(1_000)
+  assert.deepEqual(
+    questions(broker).map(({ key }) => key),
+    ['open'],
+  )
+})
+
+test('a commit is not repeated at the next leader, however far the clock was set back', (t) => {
+  const broker = transactionLeader(t, SETTINGS)
+  const half = sendHalf(broker, 'once')
+  assert.ok(half)
+  broker.clock.jump(-86_400_000)
+  broker.port.storedOfBatch = 1
+  end(broker, half, COMMIT)
+  assert.deepEqual([delivered(broker), messagesOf(broker, OP_TOPIC)], [['once'], []])
+  broker.follow(2)
+  broker.lead(3)
+  assert.equal(end(broker, half, COMMIT), 0)
+  assert.deepEqual(delivered(broker), ['once'])
+})
+
+test('the check-back has the fields and properties of a recorded one', (t) => {
+  const broker = transactionLeader(t, SETTINGS)
+  connectProducer(broker, 1, 'GID_TX_54')
+  assert.equal(replay(broker, 'br-310-send-transaction-prepared')?.code, 0)
+  for (let second = 0; second < 8; second++) broker.advance(1_000)
+  const ours = broker.frames().find(({ command }) => command.code === 39)?.command
+  assert.ok(ours)
+  const theirs = decodeCommand(recorded('br-39-check-transaction-state-to-client').request)
+  assert.equal(ours.flag, theirs.flag)
+  assert.deepEqual(Object.keys(ours.ext).sort(), Object.keys(theirs.ext).sort())
+  assert.equal(ours.ext.topic, theirs.ext.topic)
+  const [our, their] = [ours, theirs].map(({ body }) => decodeMessage(body, 0).properties)
+  assert.deepEqual([...(our?.keys() ?? [])].sort(), [...(their?.keys() ?? [])].sort())
+
+  const end = decodeCommand(recorded('br-37-end-transaction-commit-oneway').request)
+  const { tranStateTableOffset = '', commitLogOffset = '' } = ours.ext
+  const ext = { ...end.ext, tranStateTableOffset, commitLogOffset }
+  assert.equal(broker.request({ code: end.code, oneWay: true, ext }), undefined)
+  const committed = messagesOf(broker, 'Cap54Tx', 2).map(({ body }) => body.toString())
+  assert.deepEqual(committed, ['tx commit'])
+})
+
+test('producers of a group take turns, and one that has left is not asked', (t) => {
+  const broker = transactionLeader(t, { ...SETTINGS, transactionCheckMax: 10 })
+  for (const connectionId of [1, 2, 3]) connectProducer(broker, connectionId)
+  broker.disconnect(2)
+  sendHalf(broker, 'open')
+  broker.advance(6_001)
+  const asked = [...questions(broker)]
+  for (let round = 0; round < 3; round++) {
+    broker.advance(1_000)
+    asked.push(...questions(broker))
+  }
+  assert.deepEqual(asked.map(({ connectionId }) => connectionId).sort(), [1, 1, 3, 3])
+})
+
+test('a producer with two connections is checked on the one that it used last', (t) => {
+  const broker = transactionLeader(t, SETTINGS)
+  for (const connectionId of [2, 1]) {
+    const body = JSON.stringify({ clientID: 'same', producerDataSet: [{ groupName: 'P' }] })
+    if (connectionId !== 1) broker.connect(connectionId)
+    assert.equal(broker.request({ code: 34, body, connectionId })?.code, 0)
+    broker.advance(1)
+  }
+  for (const key of ['a', 'b', 'c']) sendHalf(broker, key)
+  broker.advance(6_001)
+  assert.deepEqual(
+    questions(broker).map(({ connectionId }) => connectionId),
+    [1, 1, 1],
+  )
+})
+
+test('a message has its own time until its producer is asked', (t) => {
+  const broker = transactionLeader(t, SETTINGS)
+  connectProducer(broker, 1)
+  sendHalf(broker, 'patient', { CHECK_IMMUNITY_TIME_IN_SECONDS: '20' })
+  sendHalf(broker, 'usual')
+  for (let second = 0; second < 8; second++) broker.advance(1_000)
+  assert.deepEqual([...new Set(questions(broker).map(({ key }) => key))], ['usual'])
+  for (let second = 0; second < 14; second++) broker.advance(1_000)
+  assert.ok(questions(broker).some(({ key }) => key === 'patient'))
+})
+
+/** A transaction whose producer never says how it ended. */
+function givenUp(broker: TestBroker): { half: Half; msgId: string } {
+  connectProducer(broker, 1)
+  const half = sendHalf(broker, 'silent')
+  assert.ok(half)
+  for (let second = 0; second < 20; second++) broker.advance(1_000)
+  assert.equal(questions(broker).length, SETTINGS.transactionCheckMax)
+  const [message, ...others] = messagesOf(broker, GIVEN_UP)
+  assert.deepEqual(others, [])
+  assert.equal(message?.properties.get('REAL_TOPIC'), 'T')
+  return { half, msgId: offsetMessageIdOfHost(broker.storeHost, message.physicalOffset) }
+}
+
+/** An administrator brings the message back, and its producer commits it. */
+function resumeAndCommit(broker: TestBroker, msgId: string): void {
+  for (let time = 0; time < 2; time++) {
+    assert.equal(broker.request({ code: 323, ext: { topic: GIVEN_UP, msgId } })?.code, 0)
+  }
+  assert.equal(messagesOf(broker, HALF_TOPIC).length, 2)
+  for (let second = 0; second < 8; second++) broker.advance(1_000)
+  const [question] = questions(broker)
+  assert.ok(question)
+  assert.equal(end(broker, question, COMMIT, FROM_CHECK), 0)
+}
+
+test('after the last check the message is abandoned, and an administrator resumes it', (t) => {
+  const broker = transactionLeader(t, SETTINGS)
+  const { half, msgId } = givenUp(broker)
+  assert.equal(end(broker, half, ROLLBACK), 0)
+  assert.deepEqual(delivered(broker), [])
+  resumeAndCommit(broker, msgId)
+  assert.equal(end(broker, half, COMMIT), 0)
+  assert.deepEqual(delivered(broker), ['silent'])
+  const wrong = offsetMessageIdOfHost(broker.storeHost, half.physicalOffset)
+  assert.equal(broker.request({ code: 323, ext: { topic: GIVEN_UP, msgId: wrong } })?.code, 1)
+})
+
+test('an abandoned transaction can still be committed, once', (t) => {
+  const broker = transactionLeader(t, SETTINGS)
+  const { half, msgId } = givenUp(broker)
+  for (let time = 0; time < 2; time++) assert.equal(end(broker, half, COMMIT), 0)
+  assert.deepEqual(delivered(broker), ['silent'])
+  broker.follow(2)
+  broker.lead(3)
+  assert.equal(end(broker, half, COMMIT), 0)
+  resumeAndCommit(broker, msgId)
+  assert.deepEqual(delivered(broker), ['silent'])
+})
+
+test('a transaction that outlives the retention is abandoned', (t) => {
+  const broker = transactionLeader(t, { ...SETTINGS, fileReservedTime: 1 })
+  sendHalf(broker, 'old', { CHECK_IMMUNITY_TIME_IN_SECONDS: '999999' })
+  broker.advance(3_600_000)
+  assert.equal(messagesOf(broker, GIVEN_UP).length, 0)
+  for (let second = 0; second < 3; second++) broker.advance(1_000)
+  assert.deepEqual(
+    messagesOf(broker, GIVEN_UP).map(({ body }) => body.toString()),
+    ['old'],
+  )
+})
+
+test('the next leader knows how often a producer was asked', (t) => {
+  const broker = transactionLeader(t, SETTINGS)
+  connectProducer(broker, 1)
+  sendHalf(broker, 'silent')
+  broker.advance(6_001)
+  broker.advance(1_000)
+  assert.equal(questions(broker).length, 2)
+  broker.restart(false)
+  broker.lead(3)
+  connectProducer(broker, 1)
+  for (let second = 0; second < 5; second++) broker.advance(1_000)
+  assert.equal(questions(broker).length, 1)
+  assert.equal(messagesOf(broker, GIVEN_UP).length, 1)
+  // What RocketMQ reads there ends no transaction but the one that was given up.
+  const bodies = messagesOf(broker, OP_TOPIC).map(({ body }) => body.toString())
+  assert.deepEqual(bodies, ['-1', '-1', '-1', '0'])
+})
+
+test('many open transactions are asked for in one round, at a pace, none twice', (t) => {
+  const broker = transactionLeader(t, SETTINGS)
+  connectProducer(broker, 1)
+  const count = 700
+  for (let at = 0; at < count; at++) sendHalf(broker, `open-${at}`)
+  broker.advance(6_001)
+  const asked = questions(broker)
+  assert.ok(asked.length < count)
+  for (let step = 0; step < 80; step++) {
+    broker.advance(5)
+    asked.push(...questions(broker))
+  }
+  assert.equal(asked.length, count)
+  for (const question of asked) end(broker, question, COMMIT, FROM_CHECK)
+  assert.equal(new Set(delivered(broker)).size, count)
+  broker.advance(1_000)
+  assert.deepEqual(questions(broker), [])
+})
+
+test('a commit that arrives while its transaction is being abandoned is delivered, once', (t) => {
+  const broker = transactionLeader(t, SETTINGS)
+  connectProducer(broker, 1)
+  sendHalf(broker, 'creates the topic of given-up messages')
+  for (let second = 0; second < 15; second++) broker.advance(1_000)
+  assert.equal(messagesOf(broker, GIVEN_UP).length, 1)
+  const half = sendHalf(broker, 'late')
+  broker.port.autoCommit = false
+  for (let second = 0; second < 15; second++) broker.advance(1_000)
+  end(broker, half, COMMIT)
+  end(broker, half, COMMIT)
+  broker.port.autoCommit = true
+  broker.port.commit()
+  broker.run()
+  assert.equal(messagesOf(broker, GIVEN_UP).length, 2)
+  assert.deepEqual(delivered(broker), ['late'])
+})

@@ -1,0 +1,244 @@
+/**
+ * Transaction check-back on the leader: sends CHECK_TRANSACTION_STATE (39) to producers. Each round
+ * passes once over the open half messages, a bounded number per duty. Decides when and how often a
+ * transaction is checked, and when it is abandoned.
+ */
+
+import { decodeMessage, PropertyName, SystemTopic } from '@ringledger/protocol'
+import type { MessageView } from '@ringledger/protocol/internal'
+import { CorruptLogError, PENDING, type ReadWait } from '@ringledger/store'
+import type { BrokerContext } from '../../common/context/context.ts'
+import { RequestError } from '../../common/context/request.ts'
+import type { QueueView } from '../../common/context/store-view.ts'
+import { MessageAges } from '../../common/messages/message-ages.ts'
+import { type Missing, readWaiting } from '../../common/messages/read-or-repair.ts'
+import { abandoned, hasAbandonedTopic } from './abandoned.ts'
+import {
+  CHECK_BYTES_PER_MS,
+  MAX_BYTES_AT_ONCE,
+  producersToCheck,
+  sendCheck,
+} from './check-requests.ts'
+import type { TransactionCompletions } from './completions.ts'
+import { ownImmunityMs } from './half-message.ts'
+import type { OutcomeLog } from './outcome-log.ts'
+
+const MAX_PER_DUTY = 64
+/** Backoff after a transaction could not be abandoned. */
+const RETRY_MS = 100
+const HOUR_MS = 3_600_000
+
+/** Transactions that are abandoned because retention wants to delete their half messages. */
+interface Eviction {
+  readonly belowPosition: number
+  next: number
+  dueMs: number
+}
+
+export class CheckBack {
+  readonly #context: BrokerContext
+  readonly #outcomes: OutcomeLog
+  readonly #completions: TransactionCompletions
+  readonly #halves: QueueView
+  readonly #ages: MessageAges
+  readonly #wait: ReadWait
+  /** End offset of the current round; -1 between rounds. */
+  #roundEnd = -1
+  #next = 0
+  #dueMs: number
+  /** Offsets of the half messages that were checked in this duty. */
+  #checked: number[] = []
+  #sentBytes = 0
+  /** Round-robin counter over the producers of a producer group. */
+  #turn = 0
+  #eviction: Eviction | undefined
+
+  constructor(context: BrokerContext, outcomes: OutcomeLog, completions: TransactionCompletions) {
+    this.#context = context
+    this.#wait = context.store.reads.newWait()
+    this.#outcomes = outcomes
+    this.#completions = completions
+    this.#halves = context.store.queues.obtain(SystemTopic.TRANS_HALF, 0)
+    this.#ages = new MessageAges(context.clock)
+    this.#dueMs = context.clock.monotonicMs() + context.settings.transactionCheckInterval
+  }
+
+  get nextMs(): number {
+    if (this.#wait.isWaiting) return Number.POSITIVE_INFINITY
+    return Math.min(this.#eviction?.dueMs ?? Number.POSITIVE_INFINITY, this.#roundMs)
+  }
+
+  /** A round is due or in progress. */
+  get isChecking(): boolean {
+    return this.#roundEnd >= 0 || this.#roundMs <= this.#context.clock.monotonicMs()
+  }
+
+  skipTime(durationMs: number): void {
+    this.#dueMs -= durationMs
+  }
+
+  get #roundMs(): number {
+    const hasOpen = this.#outcomes.table.floor < this.#halves.maxOffset
+    return hasOpen || this.#roundEnd >= 0 ? this.#dueMs : Number.POSITIVE_INFINITY
+  }
+
+  duty(nowMs: number): boolean {
+    if (this.#wait.isWaiting) return false
+    const belowPosition = this.#context.retention.takeGiveUpPosition()
+    if (belowPosition > 0) {
+      this.#outcomes.beginAt(this.#halves.minOffset)
+      this.#outcomes.saveLater()
+      this.#eviction = { belowPosition, next: 0, dueMs: nowMs }
+    }
+    if (this.#eviction !== undefined && nowMs >= this.#eviction.dueMs) {
+      this.#evict(this.#eviction, nowMs)
+      return true
+    }
+    if (nowMs < this.#roundMs) return false
+    if (this.#roundEnd < 0) this.#beginRound()
+    const isDone = this.#advance()
+    if (this.#checked.length > 0) this.#outcomes.countChecks(this.#checked)
+    const pauseMs = isDone ? Math.ceil(this.#sentBytes / CHECK_BYTES_PER_MS) : RETRY_MS
+    this.#dueMs = nowMs + pauseMs
+    this.#checked = []
+    this.#sentBytes = 0
+    if (this.#next < this.#roundEnd) return true
+    this.#roundEnd = -1
+    this.#dueMs = nowMs + this.#context.settings.transactionCheckInterval
+    return true
+  }
+
+  /** What fails here is tried again after the next round of retention. */
+  #evict(eviction: Eviction, nowMs: number): void {
+    const { table } = this.#outcomes
+    const { maxOffset } = this.#halves
+    let sizeBytes = 0
+    for (let count = 0; count < MAX_PER_DUTY && sizeBytes < MAX_BYTES_AT_ONCE; count++) {
+      const offset = table.nextOpen(eviction.next, maxOffset)
+      const half = offset < maxOffset ? this.#read(offset, true) : undefined
+      if (half === PENDING) return
+      const isRead = typeof half === 'object'
+      if (half === undefined || (isRead && half.physicalOffset >= eviction.belowPosition)) {
+        this.#eviction = undefined
+        return
+      }
+      if (isRead && !this.#completions.isEnding(offset)) {
+        if (!this.#abandon(half, 'because retention is deleting its log segment')) {
+          eviction.dueMs = nowMs + RETRY_MS
+          return
+        }
+        sizeBytes += half.totalSize
+      }
+      // The message is beyond repair, and would block retention permanently.
+      if (half === 'gone') this.#completions.endLost(offset)
+      eviction.next = offset + 1
+    }
+  }
+
+  /** Processes the next open half messages. Returns false if one must be retried. */
+  #advance(): boolean {
+    let sizeBytes = 0
+    for (let count = 0; count < MAX_PER_DUTY && sizeBytes < MAX_BYTES_AT_ONCE; count++) {
+      this.#next = this.#outcomes.table.nextOpen(this.#next, this.#roundEnd)
+      if (this.#next >= this.#roundEnd) return true
+      const half = this.#completions.isEnding(this.#next) ? 'gone' : this.#read(this.#next, false)
+      if (half === PENDING) return true
+      if (typeof half === 'object') {
+        if (!this.#check(half)) return false
+        sizeBytes += half.totalSize
+      }
+      this.#next += 1
+    }
+    return true
+  }
+
+  /** The half message, and all that abandoning it reads, if that is due. */
+  #read(offset: number, isEvicted: boolean): MessageView | Missing | typeof PENDING {
+    return this.#context.store.reads.attempt(this.#wait, () => {
+      const half = readWaiting(this.#context, SystemTopic.TRANS_HALF, 0, offset)
+      if (typeof half === 'object' && (isEvicted || this.#isOverdue(half))) {
+        this.#completions.preload(half)
+      }
+      return half
+    })
+  }
+
+  #ageMs(half: MessageView): number {
+    return this.#ages.ageMs(half.queueOffset, half.storeTimestampMs, this.#halves.maxOffset)
+  }
+
+  #isOverdue(half: MessageView): boolean {
+    const { settings } = this.#context
+    const isExpired = this.#ageMs(half) > settings.fileReservedTime * HOUR_MS
+    return isExpired || this.#checksOf(half) >= settings.transactionCheckMax
+  }
+
+  #beginRound(): void {
+    this.#outcomes.beginAt(this.#halves.minOffset)
+    this.#next = this.#outcomes.table.floor
+    this.#roundEnd = this.#halves.maxOffset
+  }
+
+  /** Returns false if the half message must be retried. */
+  #check(half: MessageView): boolean {
+    const { settings } = this.#context
+    const checks = this.#checksOf(half)
+    if (this.#isOverdue(half)) return this.#abandon(half, `after ${checks} checks`)
+    const ageMs = this.#ageMs(half) + this.#context.skipped.sinceStoredMs(half.physicalOffset)
+    if (ageMs <= (ownImmunityMs(half) ?? settings.transactionTimeOut)) return true
+    this.#sendCheck(half, checks + 1)
+    this.#checked.push(half.queueOffset)
+    return true
+  }
+
+  #checksOf({ properties, queueOffset }: MessageView): number {
+    const before = Number(properties.get(PropertyName.TRANSACTION_CHECK_TIMES) ?? 0) || 0
+    return before + this.#outcomes.table.checksOf(queueOffset)
+  }
+
+  /** The check counts even if no producer is connected, as in RocketMQ. */
+  #sendCheck(half: MessageView, checks: number): void {
+    const connectionId = this.#producerOf(half)
+    if (connectionId === undefined) return
+    this.#sentBytes += sendCheck(this.#context, connectionId, half, checks)
+  }
+
+  #producerOf(half: MessageView): number | undefined {
+    const producers = producersToCheck(half, this.#context)
+    this.#turn += 1
+    return producers[this.#turn % producers.length] ?? this.#senderOf(half)
+  }
+
+  /** A test may advance the time before a remoting producer has sent its first heartbeat. */
+  #senderOf({ bytes, physicalOffset, properties }: MessageView): number | undefined {
+    const { access, connections, skipped } = this.#context
+    if (access !== undefined || skipped.sinceStoredMs(physicalOffset) === 0) return undefined
+    // A gRPC producer, whose producer group is its topic, registers before it sends.
+    const group = properties.get(PropertyName.PRODUCER_GROUP)
+    if (group === properties.get(PropertyName.REAL_TOPIC)) return undefined
+    const { bornHost } = decodeMessage(bytes, 0)
+    return [...connections.ids()].find((id) => connections.hostOf(id).equals(bornHost))
+  }
+
+  #abandon(half: MessageView, reason: string): boolean {
+    if (!hasAbandonedTopic(this.#context)) return false
+    const { log } = this.#context
+    const key = half.properties.get(PropertyName.UNIQ_KEY)
+    try {
+      this.#completions.end(half, abandoned(half, this.#checksOf(half)), (failure) => {
+        if (failure !== undefined) return
+        log(
+          `abandoned the transaction of message ${key} ${reason}; moved the message to ${SystemTopic.TRANS_CHECK_MAX_TIME}`,
+          'transaction.abandoned',
+          { messageId: key, topic: half.properties.get(PropertyName.REAL_TOPIC) },
+        )
+      })
+      return true
+    } catch (error) {
+      if (error instanceof RequestError) return false
+      // An earlier outcome is unreadable for now. The next round retries.
+      if (error instanceof CorruptLogError) return true
+      throw error
+    }
+  }
+}

@@ -1,0 +1,105 @@
+/**
+ * Works out which messages a corrupt entry has, and accounts for them once it is given up. The
+ * entry cannot be trusted, so the consume queues tell. Invariant: each consumer group that had not
+ * consumed such a message counts it once.
+ */
+import { ENTRY_HEADER_BYTES, MAX_INNER_BATCH } from '@ringledger/protocol'
+import { findOldestReadable } from '@ringledger/store'
+import type { HistoryRecord } from '@ringledger/store/state'
+import { applied } from '../../common/context/change-responses.ts'
+import type { Needs } from '../../common/context/context.ts'
+import { loaded, type Steps } from '../../common/context/sliced-requests.ts'
+import { openPopsIn } from '../../consuming/backlog/consumer-lag.ts'
+import { addOtherMissed } from '../../consuming/backlog/message-accounting.ts'
+import { accountedTopicOf, readersOf } from '../../consuming/backlog/sources.ts'
+import { recover } from '../../consuming/scan/found-messages.ts'
+
+export type LossContext = Needs<'changes' | 'clock' | 'offsets' | 'openWork' | 'role' | 'store'>
+
+interface LostMessages {
+  readonly topic: string
+  readonly queueId: number
+  readonly fromOffset: number
+  readonly toOffset: number
+  /** The consumer groups that have not consumed them, each with the first one that it lacks. */
+  readonly waiting: readonly (readonly [group: string, offset: number])[]
+}
+
+export interface EntryLoss {
+  readonly position: number
+  /** Otherwise nothing is known about its content. */
+  readonly isDispatched: boolean
+  readonly queues: readonly LostMessages[]
+}
+
+export function* lossAt(context: LossContext, position: number): Steps<EntryLoss> {
+  const { store, offsets } = context
+  const physicalOffset = position + ENTRY_HEADER_BYTES
+  const isDispatched = position < store.dispatchedPosition
+  const all: [string, number][] = []
+  const queues: LostMessages[] = []
+  store.queues.forEachEnd((topic, queueId) => all.push([topic, queueId]))
+  for (const [topic, queueId] of all) {
+    yield
+    const [fromOffset, toOffset] = yield* loaded(context, (): [number, number] => {
+      const queue = store.queues.find(topic, queueId)
+      const from = queue === undefined ? 0 : findOldestReadable(queue, position)
+      let to = from
+      queue?.read(from, MAX_INNER_BATCH, (queueOffset, unitOffset) => {
+        if (unitOffset === physicalOffset) to = queueOffset + 1
+        return unitOffset === physicalOffset
+      })
+      return [from, to]
+    })
+    if (fromOffset === toOffset) continue
+    const waiting = [...readersOf(context, topic)]
+      .map((group) => {
+        const next = Math.max(fromOffset, offsets.firstUnconsumed(topic, group, queueId))
+        const isPopped = openPopsIn(context, { topic, group, queueId }, fromOffset, toOffset) > 0
+        const isFinished = offsets.missed.windowOf({ topic, group, queueId })?.isFinished(next)
+        return [group, isPopped ? fromOffset : isFinished ? toOffset : next] as const
+      })
+      .filter(([, offset]) => offset < toOffset)
+    queues.push({ topic, queueId, fromOffset, toOffset, waiting })
+  }
+  return { position, isDispatched, queues }
+}
+
+/** Readers of a history wait at an offset that no pack has, unless its topic has a gap. */
+export function* recordGaps(context: LossContext, loss: EntryLoss): Steps {
+  const { history } = context.store.state
+  const rows = [...history.topics.values()].filter(({ name, hasGap }) => {
+    return !hasGap && (!loss.isDispatched || loss.queues.some(({ topic }) => topic === name))
+  })
+  const records = rows.map(({ name: topic, id }): HistoryRecord => {
+    return { kind: 'tierTopic', topic, id, firstOffsets: [], firstPacks: [], hasGap: true }
+  })
+  yield* applied(records, (record) => record, context)
+}
+
+/** Call it when the tombstone is in the log. */
+export function* dropUnits(context: LossContext, { queues }: EntryLoss): Steps {
+  for (const { topic, queueId, fromOffset, toOffset } of queues) {
+    for (let offset = fromOffset; offset < toOffset; offset++) {
+      recover(context, { topic, queueId, queueOffset: offset })
+      yield
+    }
+  }
+}
+
+/** They count as expired. So do those below a queue's first offset, without any record. */
+export function countEntryLoss(context: LossContext, { queues }: EntryLoss): void {
+  const { store } = context
+  for (const { topic, queueId, toOffset, waiting } of queues) {
+    const minOffset = store.reads.blocking('first offset', () =>
+      store.queues.minOffset(topic, queueId),
+    )
+    for (const [group, offset] of waiting) {
+      const expired = Math.max(0, toOffset - Math.max(offset, minOffset))
+      addOtherMissed(context, accountedTopicOf(context, topic, group), group, {
+        expired,
+        skipped: 0,
+      })
+    }
+  }
+}

@@ -1,0 +1,366 @@
+/**
+ * Deletes the oldest log segments by RocketMQ's rules: at the hour `deleteWhen`, when the disk
+ * fills up, or on an administrator's request. It then deletes the corresponding consume queue and
+ * key index files. Each replica decides by its own clock and disk. Invariants: nothing is deleted
+ * that recovery, a topic's history or a replica with a reset log needs; an open transaction is
+ * deleted only if the disk is full; the active segment is never deleted; a segment is hidden from
+ * readers before it is deleted.
+ */
+
+import type { Clock, EventLog } from '@ringledger/base'
+import type { DeletionObstacle } from '@ringledger/protocol/internal'
+import type { StateRecord } from '@ringledger/store/state'
+import type { NodeSettings } from '../../../settings/node-settings.ts'
+import type { BrokerService } from '../../common/context/broker-service.ts'
+import { entryStoreTime, type StoreView } from '../../common/context/store-view.ts'
+import type { LogSegment, LogSegments } from './log-segments.ts'
+import { QueueCleaner } from './queue-cleaner.ts'
+
+/** How many rounds one request of an administrator lasts. */
+const MANUAL_ROUNDS = 20
+/** The first round waits for this many intervals: a minute by default. */
+const INTERVALS_BEFORE_FIRST = 6
+const NOT_COUNTED = -1
+const HOUR_MS = 60 * 60 * 1000
+
+/** The complete segments that are still on the disk, without those that the snapshot keeps. */
+interface SegmentsLeft {
+  readonly endPositions: readonly number[]
+  readonly expiredCount: number
+}
+
+export interface RetentionDependencies {
+  readonly settings: NodeSettings
+  readonly store: StoreView
+  readonly segments: LogSegments
+  readonly clock: Clock
+  /** Used part of the log's disk and of that of the rest of the store, 0 to 1. */
+  usedRatios(): { readonly log: number; readonly rest: number }
+  diskFull(kind: 'message' | 'copy'): boolean
+  /** The position of the oldest possibly open transaction; Infinity if there is none. */
+  openTransactionPosition(): number
+  /** The same for the record of a pop whose messages may be in a history. */
+  openPopPosition(): number
+  log: EventLog
+}
+
+/** Consecutive segments that are due for deletion, the first of which is still needed. */
+export interface BlockedSegments {
+  readonly fromPosition: number
+  readonly endPositions: readonly number[]
+  /** The disk is above `diskSpaceCleanForciblyRatio`. */
+  readonly isUrgent: boolean
+}
+
+export class Retention implements BrokerService {
+  readonly runsOn = 'every node'
+  obstacle: DeletionObstacle = ''
+  /** The last round wanted to delete the log below this position, but it was not packed yet. */
+  awaitedPackPosition = 0
+  readonly #dependencies: RetentionDependencies
+  readonly #cleaner: QueueCleaner
+  #nextRoundMs: number
+  #manualRounds = 0
+  #left: SegmentsLeft | undefined
+  #isCountWanted = false
+  /** An administrator's request to delete the log below a position, expired or not. */
+  #consumed = { position: 0, rounds: 0 }
+  /** End positions of the segments that this round deletes. */
+  #ends: number[] = []
+  #nextEndMs = 0
+  #why = ''
+  #loggedStuck = false
+  #blocked: BlockedSegments | undefined
+  #abandonPosition = 0
+  #isHeldByPop = false
+
+  constructor(dependencies: RetentionDependencies) {
+    this.#dependencies = dependencies
+    this.#cleaner = new QueueCleaner(
+      dependencies.store,
+      dependencies.segments,
+      dependencies.settings,
+    )
+    const firstMs = INTERVALS_BEFORE_FIRST * dependencies.settings.cleanResourceInterval
+    this.#nextRoundMs = dependencies.clock.monotonicMs() + firstMs
+  }
+
+  get nextMs(): number {
+    if (this.#isCountWanted) return 0
+    if (this.#ends.length > 0) return this.#nextEndMs
+    return Math.min(this.#nextRoundMs, this.#cleaner.nextMs)
+  }
+
+  /** Deletes expired segments from the next duty on, at any hour. */
+  deleteExpiredNow(): void {
+    this.#manualRounds = MANUAL_ROUNDS
+    this.#left = undefined
+    this.#nextRoundMs = this.#dependencies.clock.monotonicMs()
+  }
+
+  /**
+   * The number of expired segments that were left after the previous call; -1 if a deletion was
+   * requested since. The next duty counts again, because a request must not wait for the disk.
+   */
+  pollExpiredCount(): number {
+    this.#isCountWanted = true
+    return this.#left?.expiredCount ?? NOT_COUNTED
+  }
+
+  /** The same for the segments below a position. */
+  pollCountBelow(position: number): number {
+    this.#isCountWanted = true
+    return this.#left?.endPositions.filter((end) => end <= position).length ?? NOT_COUNTED
+  }
+
+  /** Deletes the segments below a position up to which the leader has found the log consumed. */
+  deleteConsumedNow(position: number): void {
+    this.#consumed = { position, rounds: MANUAL_ROUNDS }
+    this.#left = undefined
+    this.#nextRoundMs = this.#dependencies.clock.monotonicMs()
+  }
+
+  /** A reset makes consumed messages unconsumed again. */
+  onRecord({ kind }: StateRecord): void {
+    if (kind !== 'resetOffset' || this.#consumed.position === 0) return
+    this.#consumed = { position: 0, rounds: 0 }
+    this.#ends = []
+  }
+
+  /** The whole segments below a position. `isAll`: only the one that is being written follows. */
+  segmentsBelow(position: number): { endPosition: number; sizeBytes: number; isAll: boolean } {
+    const { segments, store } = this.#dependencies
+    const { logFirstPosition, dispatchedPosition } = store
+    // The segment of the last dispatched byte may still be written.
+    const lastEnd = segments.endAtOrBelow(dispatchedPosition - 1)
+    const end = Math.min(segments.endAtOrBelow(position), lastEnd)
+    const endPosition = Math.max(logFirstPosition, end)
+    return { endPosition, sizeBytes: endPosition - logFirstPosition, isAll: endPosition >= lastEnd }
+  }
+
+  get openTransactionPosition(): number {
+    return this.#dependencies.openTransactionPosition()
+  }
+
+  get usedRatios(): { readonly log: number; readonly rest: number } {
+    return this.#dependencies.usedRatios()
+  }
+
+  /** Deletes the files of consume queues and key index that only point to deleted messages. */
+  cleanQueuesNow(): void {
+    this.#cleaner.begin(this.#dependencies.clock.monotonicMs())
+  }
+
+  /** For the leader, which moves timer and delayed messages out of them. Once for each round. */
+  takeBlocked(): BlockedSegments | undefined {
+    const blocked = this.#blocked
+    this.#blocked = undefined
+    return blocked
+  }
+
+  /** The leader must abandon open transactions below this position; 0: none. Once per round. */
+  takeGiveUpPosition(): number {
+    const position = this.#abandonPosition
+    this.#abandonPosition = 0
+    return position
+  }
+
+  duty(nowMs: number): boolean {
+    if (nowMs < this.nextMs) return false
+    return this.#dependencies.store.reads.blocking('retention', () => this.#work(nowMs))
+  }
+
+  #work(nowMs: number): boolean {
+    if (this.#isCountWanted) {
+      this.#isCountWanted = false
+      this.#left = this.#listLeft()
+      return true
+    }
+    if (this.#ends.length > 0) return this.#deleteNext(nowMs)
+    if (nowMs < this.#nextRoundMs) return this.#cleaner.duty(nowMs)
+    this.#nextRoundMs = nowMs + this.#dependencies.settings.cleanResourceInterval
+    this.#beginRound()
+    return true
+  }
+
+  #beginRound(): void {
+    const { settings, clock } = this.#dependencies
+    this.#blocked = undefined
+    this.#abandonPosition = 0
+    this.#isHeldByPop = false
+    this.obstacle = ''
+    this.awaitedPackPosition = 0
+    const { log, rest } = this.#dependencies.usedRatios()
+    const usedRatio = Math.max(log, rest)
+    const isUrgent = usedRatio > settings.diskSpaceCleanForciblyRatio / 100
+    // A small disk can be full by `minimumFreeDiskBytes` below every ratio.
+    const lacksSpace =
+      isUrgent ||
+      this.#dependencies.diskFull('message') ||
+      usedRatio < 0 ||
+      usedRatio > settings.diskMaxUsedSpaceRatio / 100
+    const hour = new Date(clock.wallMs()).getHours()
+    const isManual = this.#manualRounds > 0
+    if (isManual) this.#manualRounds -= 1
+    if (this.#consumed.rounds > 0) this.#consumed.rounds -= 1
+    else this.#consumed.position = 0
+    const deletesExpired = lacksSpace || isManual || isHour(settings.deleteWhen, hour)
+    if (lacksSpace) this.#why = `disk usage is ${Math.round(usedRatio * 100)}%`
+    else if (isManual || this.#consumed.position > 0) this.#why = 'requested by an administrator'
+    else if (deletesExpired) this.#why = `deleteWhen hour ${hour}`
+    else return
+    this.#choose(isUrgent, deletesExpired)
+    if (this.#ends.length > 0 || !lacksSpace) return
+    this.obstacle = this.#findObstacle()
+    this.#logStuck()
+  }
+
+  #findObstacle(): DeletionObstacle {
+    const { store, segments } = this.#dependencies
+    if (this.#isHeldByPop) return 'pops'
+    if (this.#abandonPosition > 0) return 'transactions'
+    const blockedEnd = this.#blocked?.endPositions[0]
+    if (blockedEnd === undefined && this.awaitedPackPosition > 0) return 'history'
+    if (blockedEnd === undefined) return segments.list().length > 1 ? 'unexpired' : 'lastSegment'
+    const oldestPosition = Math.min(store.timers.oldestPosition, store.oldestDelayedPosition)
+    return oldestPosition < blockedEnd ? 'timers' : 'snapshot'
+  }
+
+  /** Oldest first, up to the first segment that must stay. */
+  #choose(isUrgent: boolean, deletesExpired: boolean): void {
+    const { settings, store, diskFull, openTransactionPosition } = this.#dependencies
+    const due = this.#dueEnds(isUrgent, deletesExpired)
+    const consumed = due.filter((end) => end <= this.#consumed.position)
+    const maxCount = Math.max(settings.deleteFileBatchMax, consumed.length)
+    // Moving timer messages out of the other segments would only fill the disk.
+    const expired = due.filter((end) => end <= store.state.history.packedTo)
+    if (expired.length < due.length) this.awaitedPackPosition = due.at(-1) as number
+    const limit = store.deletableTo
+    const batch = expired.filter((end) => end <= limit).slice(0, maxCount)
+    if (batch.length < Math.min(expired.length, maxCount)) {
+      store.syncSoon()
+      const fromPosition = batch.at(-1) ?? store.logFirstPosition
+      this.#blocked = { fromPosition, endPositions: expired.slice(batch.length), isUrgent }
+    }
+    // Without space for the copy of a half message, waiting for it would never end.
+    const openPosition = diskFull('copy') ? Number.POSITIVE_INFINITY : openTransactionPosition()
+    const ends = batch.filter((end) => end <= openPosition)
+    if (ends.length < batch.length) this.#abandonPosition = batch.at(-1) as number
+    // Also on a full disk: the leader keeps these records within about a segment of the log's end.
+    const popPosition = ends.length === 0 ? 0 : this.#dependencies.openPopPosition()
+    this.#ends = ends.filter((end) => end <= popPosition)
+    this.#isHeldByPop = this.#ends.length < ends.length
+  }
+
+  #listLeft(): SegmentsLeft {
+    const { keptForSnapshotFrom } = this.#dependencies.store
+    const { complete, expiredMs } = this.#ages()
+    const left = complete.filter(({ endPosition }) => endPosition <= keptForSnapshotFrom)
+    const firstKept = left.findIndex(({ modifiedMs }) => modifiedMs > expiredMs)
+    return {
+      endPositions: left.map(({ endPosition }) => endPosition),
+      expiredCount: firstKept < 0 ? left.length : firstKept,
+    }
+  }
+
+  /** The segments that are no longer written. Those modified by `expiredMs` have expired. */
+  #ages(): { complete: LogSegment[]; expiredMs: number } {
+    const { settings, segments, clock } = this.#dependencies
+    const wallMs = clock.wallMs()
+    const complete = withPastTimes(segments.list(), wallMs).slice(0, -1)
+    return { complete, expiredMs: wallMs - settings.fileReservedTime * HOUR_MS }
+  }
+
+  /** The end positions of the oldest segments that are due by age, disk usage or request. */
+  #dueEnds(isUrgent: boolean, deletesExpired: boolean): number[] {
+    const { settings, store, segments } = this.#dependencies
+    const { complete, expiredMs } = this.#ages()
+    const atOnce = isUrgent && settings.cleanFileForciblyEnable
+    const ends: number[] = []
+    for (const { endPosition, modifiedMs } of complete) {
+      if (endPosition <= store.logFirstPosition) {
+        // An earlier request to delete it is still pending, or was rejected.
+        segments.removeBelow(endPosition)
+        continue
+      }
+      const from = ends.at(-1) ?? store.logFirstPosition
+      const mayRead = isUrgent && ends.length < settings.deleteFileBatchMax
+      const isDue =
+        atOnce ||
+        endPosition <= this.#consumed.position ||
+        (deletesExpired && modifiedMs <= expiredMs) ||
+        (mayRead && isStoredBy(store, from, endPosition, expiredMs))
+      if (!isDue) break
+      ends.push(endPosition)
+    }
+    return ends
+  }
+
+  #deleteNext(nowMs: number): boolean {
+    const { settings, store, segments, log, openTransactionPosition } = this.#dependencies
+    const position = this.#ends.shift()
+    if (position === undefined || position > store.deletableTo) return false
+    this.#nextEndMs = nowMs + settings.deleteCommitLogFilesInterval
+    this.#loggedStuck = false
+    if (openTransactionPosition() < position) {
+      log(
+        `the disk is full: rolling back open transactions below position ${position}`,
+        'transaction.rolled_back',
+        { position },
+      )
+    }
+    store.logFirstPosition = Math.max(store.logFirstPosition, position)
+    segments.removeBelow(position)
+    log(`retention: the log is deleted below position ${position} (${this.#why})`)
+    if (this.#ends.length === 0) this.#cleaner.begin(nowMs)
+    return true
+  }
+
+  #logStuck(): void {
+    if (this.#loggedStuck) return
+    this.#loggedStuck = true
+    const { store, log } = this.#dependencies
+    let cause = ''
+    if (this.obstacle === 'transactions')
+      cause = ': the leader must abandon open transactions first'
+    else if (this.obstacle === 'timers') {
+      cause = ': the oldest one contains pending timer messages or delayed messages'
+    } else if (this.obstacle === 'pops') {
+      cause = ': the oldest one contains the record of an unacknowledged pop'
+    } else if (this.obstacle === 'history') {
+      cause = ': the oldest one contains history that is not in the bucket yet'
+    }
+    log(`retention: ${this.#why}, but no segment can be deleted yet${cause}`, 'retention.blocked', {
+      position: store.logFirstPosition,
+    })
+  }
+}
+
+/**
+ * A segment with a future timestamp was written while the clock was ahead, and would block all
+ * deletion until then. It is at least as old as the next segment.
+ */
+function withPastTimes(segments: readonly LogSegment[], wallMs: number): LogSegment[] {
+  let laterMs = wallMs
+  return segments
+    .toReversed()
+    .map(({ endPosition, modifiedMs }) => {
+      if (modifiedMs <= wallMs) laterMs = modifiedMs
+      return { endPosition, modifiedMs: laterMs }
+    })
+    .reverse()
+}
+
+/**
+ * A replica that has copied its log has old messages in new files, which would keep its disk full.
+ * Both ends count, so that one entry from a wrong clock deletes nothing.
+ */
+function isStoredBy(store: StoreView, from: number, to: number, timeMs: number): boolean {
+  const lastMs = entryStoreTime(store, to)
+  return lastMs > 0 && lastMs <= timeMs && entryStoreTime(store, from) <= timeMs
+}
+
+/** `deleteWhen`: hours of the day, separated by ";". */
+function isHour(text: string, hour: number): boolean {
+  return text.split(';').some((part) => part.trim() !== '' && Number(part) === hour)
+}
