@@ -1,8 +1,8 @@
 /**
  * Fetches and builds the real clients and brokers that the tests use, so that no test has to wait
- * for it. The runner calls this beside its first jobs, with `few` for `npm test`, `gate` or `all`.
- * What cannot be fetched here is fetched by the test that needs it, which then says what went
- * wrong.
+ * for it. The runner calls this beside its first jobs, with `few` for `npm test`, `gate`, `fixed` or
+ * `all`. What cannot be fetched here is fetched by the test that needs it, which then says what
+ * went wrong.
  */
 import { goExample, JAVA_EXAMPLES, java4Example, javaExample } from './examples/client-examples.ts'
 import { GRPC_CLIENTS } from './harness/grpc-clients.ts'
@@ -51,20 +51,28 @@ function fetchForGate(): void {
   for (const fetch of [historyClient, grpcClient]) quietly(() => fetch(HOME))
 }
 
-function fetchAll(): void {
+function fetchFixed(): void {
   fetchForGate()
   for (const commit of RELEASES) fetchRelease(commit)
   quietly(() => GRPC_CLIENTS.nodejs?.(HOME))
   if (missingTools('python3') === false) quietly(() => GRPC_CLIENTS.python?.(HOME))
-  if (hasGo) for (const fetch of [goExample, h2spec]) quietly(fetch)
+  if (hasGo) quietly(h2spec)
+  if (!hasJava) return
+  quietly(() => fetchBroker('5.4.0'))
+  for (const version of ['5.4.0', '5.5.0'] as const) quietly(() => javaAdmin(HOME, version))
+  quietly(() => liteClient(HOME))
+}
+
+function fetchAll(): void {
+  fetchFixed()
+  if (hasGo) quietly(goExample)
   if (!hasJava) return
   for (const version of APACHE_VERSIONS) quietly(() => fetchBroker(version))
-  for (const version of ['5.4.0', '5.5.0'] as const) quietly(() => javaAdmin(HOME, version))
   quietly(() => jarsOf('proxy'))
-  quietly(() => liteClient(HOME))
   quietly(() => java4Example(HOME))
   for (const name of JAVA_EXAMPLES) quietly(() => javaExample(name, HOME))
 }
 
-const fetch = { few: fetchFew, gate: fetchForGate }[process.argv[2] ?? ''] ?? fetchAll
+const fetch =
+  { few: fetchFew, gate: fetchForGate, fixed: fetchFixed }[process.argv[2] ?? ''] ?? fetchAll
 fetch()

@@ -10,10 +10,10 @@ concurrency:
   group: ci-${{ github.event.pull_request.number || github.sha }}
   cancel-in-progress: true
 jobs:
-  gate:
+  test:
     uses: ./.github/workflows/suite.yml
     with:
-      suite: gate
+      suite: ${{ github.event_name == 'push' && 'fixed' || 'fixed required' }}
   platforms:
     if: github.event_name == 'push'
     uses: ./.github/workflows/platforms.yml

@@ -1,8 +1,9 @@
-name: The gate or one suite
+name: Suites
 on:
   workflow_call:
     inputs:
       suite:
+        description: The arguments of .ci/run
         type: string
         required: true
 permissions:
@@ -10,7 +11,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 150
     steps:
       - uses: actions/checkout@v6
         with:
@@ -22,19 +23,19 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      # The suites start without a cache, which shows that everything can still be fetched.
-      - if: inputs.suite == 'gate'
+      # Nightly runs and releases start without a cache, which shows that everything can still be fetched.
+      - if: startsWith(inputs.suite, 'fixed')
         uses: actions/cache@v5
         with:
           path: |
             ~/.cache/ringledger-test
             ~/.local/share/pnpm/store
             ~/.npm
-          key: gate-${{ hashFiles('pnpm-lock.yaml', '.ci/run', 'test/harness/released.ts', 'test/pack/nodes/package.json', 'test/**/pom.xml', 'test/**/go.sum') }}
+          key: fixed-${{ hashFiles('pnpm-lock.yaml', '.ci/run', 'test/harness/released.ts', 'test/pack/nodes/package.json', 'test/**/pom.xml', 'test/**/go.sum') }}
       # As root, because it installs tools and creates network namespaces.
       - run: |
           sudo git config --system --add safe.directory '*'
-          sudo env "PATH=$PATH" "HOME=$HOME" RINGLEDGER_CI_COMPLETE=true .ci/run "$SUITE"
+          sudo env "PATH=$PATH" "HOME=$HOME" RINGLEDGER_CI_COMPLETE=true .ci/run $SUITE
         env:
           SUITE: ${{ inputs.suite }}
       - name: Make root's files readable for the cache

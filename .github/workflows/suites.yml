@@ -1,4 +1,4 @@
-name: Gate and all suites
+name: Fixed set and release stage
 on:
   workflow_call:
 permissions:
@@ -8,7 +8,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: [gate, apache, clients, deploy, faults, gray, mutants, windows, bench]
+        suite: [gate, upgrade, clients, faults, gray, mutants, apache, tools, install, deploy, standby, minio, seeds, windows, bench]
     uses: ./.github/workflows/suite.yml
     with:
       suite: ${{ matrix.suite }}

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { eventually } from '../harness/eventually.ts'
-import { packAll } from '../pack/empty-project.ts'
+import { packTarball } from '../pack/tarball.ts'
 import { Network } from './namespaces.ts'
 import { commandsOf } from './page.ts'
 import { noSystemd, SystemdServer } from './systemd-server.ts'
@@ -36,8 +36,7 @@ describe('three servers, by the page alone', { skip }, () => {
   let servers = []
 
   before(async () => {
-    const { tarballs } = await packAll(directory)
-    tarball = tarballs.find((path) => /^ringledger-\d/.test(basename(path)))
+    tarball = await packTarball(directory)
     writeFileSync(join(directory, 'scp'), SCP)
     chmodSync(join(directory, 'scp'), 0o755)
     servers = await Promise.all([0, 1, 2].map((at) => newServer(`n${at}`, `10.0.0.1${at + 1}`)))

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { GATE, SUITES, suiteOf } from '../runner/suites.ts'
+import { SUITES, suiteOf } from '../runner/suites.ts'
 import { ROOT } from './sources.ts'
 
 const DOCUMENT = readFileSync(`${ROOT}/test/guarantees.md`, 'utf8')
@@ -41,7 +41,7 @@ function suitesOfSeeds(row: string): (string | undefined)[] {
           const index = Number(first) + at - from
           return line.includes(program) && index >= 0 && index < count
         }
-        return [GATE, ...SUITES].find(({ programs }) => programs.some(runs))?.name
+        return SUITES.find(({ programs }) => programs.some(runs))?.name
       })
     },
   )

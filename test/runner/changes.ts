@@ -1,4 +1,4 @@
-/** What git says about changes, which decide the suites that run and their order. */
+/** What git says about changes, which decide the suites of `--required`. */
 import { spawnSync } from 'node:child_process'
 import { ROOT } from '../support/run-command.ts'
 
@@ -20,10 +20,4 @@ export function changedSince(base: string): string[] {
   }
   const added = git(['ls-files', '-z', '--others', '--exclude-standard']) ?? ''
   return (changed + added).split('\0').filter((path) => path !== '')
-}
-
-/** In seconds since 1970; Infinity for uncommitted changes, and 0 without a history. */
-export function lastChangeOf(paths: readonly string[]): number {
-  if (git(['status', '--porcelain', '--', ...paths])) return Number.POSITIVE_INFINITY
-  return Number(git(['log', '-1', '--format=%ct', '--', ...paths]) ?? 0)
 }

@@ -42,7 +42,11 @@ export class JobRunner {
   #started = 0
 
   constructor(environment: NodeJS.ProcessEnv) {
-    this.#environment = { ...testEnvironment(), ...environment }
+    this.#environment = {
+      ...testEnvironment(),
+      RINGLEDGER_TESTS_SHARED: this.#scratch,
+      ...environment,
+    }
   }
 
   interrupt(): void {
@@ -56,8 +60,11 @@ export class JobRunner {
     }
   }
 
-  /** A program's exit code is its result, and counts as one test. */
-  async run(job: Job): Promise<Outcome> {
+  /**
+   * A program's exit code is its result, and counts as one test. `onReport` gets the failed and
+   * skipped tests of files while they run.
+   */
+  async run(job: Job, onReport?: (text: Buffer) => void): Promise<Outcome> {
     const { names, kind } = job
     const resultPath = join(this.#scratch, `${++this.#started}.json`)
     const isUnit = kind === 'unit' || kind === 'slow'
@@ -72,7 +79,8 @@ export class JobRunner {
         ? names.flatMap((line) => line.split(' '))
         : ['node', 'test/runner/run-files.mjs', options, ...names]
     const environment = isUnit ? { TMPDIR: this.#unitScratch } : {}
-    const { problem, output, cost } = await this.#spawn(words, environment)
+    const onOutput = kind === 'program' ? undefined : onReport
+    const { problem, output, cost } = await this.#spawn(words, environment, onOutput)
     const passed = Number(kind === 'program' && problem === '')
     const result = existsSync(resultPath)
       ? JSON.parse(readFileSync(resultPath, 'utf8'))
@@ -93,7 +101,11 @@ export class JobRunner {
     }
   }
 
-  async #spawn(words: readonly string[], environment: NodeJS.ProcessEnv) {
+  async #spawn(
+    words: readonly string[],
+    environment: NodeJS.ProcessEnv,
+    onOutput?: (text: Buffer) => void,
+  ) {
     const startMs = performance.now()
     const child = spawn('sh', ['-c', TIMED, 'sh', ...words], {
       cwd: ROOT,
@@ -105,6 +117,7 @@ export class JobRunner {
     for (const [at, parts] of [output, output, times].entries()) {
       ;(child.stdio[at + 1] as Readable).on('data', (part) => parts.push(part))
     }
+    if (onOutput) for (const stream of [child.stdout, child.stderr]) stream?.on('data', onOutput)
     let problem = ''
     const end = (): void => {
       signalGroup(child.pid, 'SIGTERM')

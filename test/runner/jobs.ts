@@ -60,6 +60,14 @@ function needsOwnProcess(file: string): boolean {
   return /^(before|after|mock\b)/m.test(readFileSync(join(ROOT, file), 'utf8'))
 }
 
+/** A failure that names none of the job's files may come from any of them. */
+export function failedNamesOf({ names }: Job, failures: readonly string[]): string[] {
+  const blamed = failures.flatMap((text) => {
+    return names.find((name) => text.startsWith(`${name}:`)) ?? names
+  })
+  return [...new Set(blamed)]
+}
+
 export function titleOf({ names }: Job): string {
   return names.length === 1 ? `${names[0]}` : `${names[0]} and ${names.length - 1} more`
 }

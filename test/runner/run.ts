@@ -1,6 +1,7 @@
 /**
- * `npm test`, the gate and the suites (`--help`). A run continues after failures. It ends with the
- * slowest files, what did not run, the failures, and `N passed, N failed, N skipped`.
+ * `npm test` and the suites (`--help`). A run prints each failure at once, and continues. It ends
+ * with the slowest files, what did not run, the failures, and `N passed, N failed, N skipped`.
+ * Invariant: it fails unless every selected job has run.
  */
 import { spawnSync } from 'node:child_process'
 import { availableParallelism } from 'node:os'
@@ -8,12 +9,15 @@ import { ROOT } from '../support/run-command.ts'
 import { type Costs, costText, recordCosts, recordedCosts } from './costs.ts'
 import { allTestFiles } from './files.ts'
 import { type Counts, JobRunner, type Outcome, testEnvironment } from './job-runner.ts'
-import { type Job, jobsOf, titleOf } from './jobs.ts'
+import { failedNamesOf, type Job, jobsOf, titleOf } from './jobs.ts'
 import { type Plan, planOf, type Stage, USAGE } from './plan.ts'
 import { runQueue } from './queue.ts'
-import { GATE, QUICK_PROGRAMS, SUITES } from './suites.ts'
+import { SUITES } from './suites.ts'
 
-/** At most as many as `test/support/ports.ts` has shares. */
+/**
+ * At most as many as `test/support/ports.ts` has shares. Jobs that mostly wait get no extra lane:
+ * they wait for election and health timeouts, which a shortage of CPU time would trigger.
+ */
 const LANES = Math.min(4, Math.max(2, availableParallelism()))
 const SLOWEST = 10
 const BUILD = 'node scripts/build-ringledger.mjs --always'
@@ -28,6 +32,8 @@ class Run {
   readonly #measured: Costs = new Map()
   readonly #total: Counts = { passed: 0, failed: 0, skipped: 0 }
   readonly #failures: string[] = []
+  /** Files and programs. */
+  readonly #failedNames: string[] = []
   readonly #notRun: string[] = []
   readonly #summaries: string[] = []
   #cpuSeconds = 0
@@ -54,8 +60,8 @@ class Run {
     if (this.#runner.isInterrupted) this.#fail('the run was interrupted')
     else if (this.#total.passed + this.#total.failed === 0) this.#fail('no test has passed')
     if (this.#plan.mode === 'record') {
-      const programs = [GATE, ...SUITES].flatMap((suite) => suite.programs)
-      recordCosts(this.#measured, new Set([...allTestFiles(), ...programs, ...QUICK_PROGRAMS]))
+      const programs = SUITES.flatMap((suite) => suite.programs)
+      recordCosts(this.#measured, new Set([...allTestFiles(), ...programs]))
     }
     this.#printSummary()
     return this.#total.failed === 0
@@ -79,7 +85,7 @@ class Run {
     return { integration: built, process: fetched }
   }
 
-  async #runStage({ name, files, programs, isOptional }: Stage, prepared: Prepared) {
+  async #runStage({ name, files, programs }: Stage, prepared: Prepared) {
     const jobs = jobsOf(files, programs, this.#recorded)
     const [startSeconds, startCpuSeconds, failedBefore] = [
       process.uptime(),
@@ -95,7 +101,8 @@ class Run {
       whenReady: ({ kind }) => prepared[kind],
       mayStart: () => this.#mayStart(),
       run: async (job) => {
-        const outcome = await this.#runner.run(job)
+        const outcome = await this.#runner.run(job, (text) => process.stdout.write(text))
+        this.#failedNames.push(...failedNamesOf(job, outcome.failures))
         done.plannedSeconds += job.seconds
         done.seconds += outcome.cost.seconds
         // The first minute says little about this machine's pace.
@@ -104,16 +111,16 @@ class Run {
         this.#onOutcome(job, outcome, ` [${++done.jobs} of ${jobs.length}, ${minutes} min left]`)
       },
     })
+    const hasFailures = this.#total.failed > failedBefore
     const leftNames = left.flatMap(({ names }) => names)
     if (left.length > 0) {
       this.#notRun.push(
         left.length === jobs.length ? `all of ${name}` : `of ${name}: ${leftNames.join(', ')}`,
       )
-      if (!isOptional) this.#fail(`${name} is incomplete`)
+      this.#fail(`${name} is incomplete`)
     }
     const minutes = (seconds: number): string => `${(seconds / 60).toFixed(1)} min`
-    const result =
-      this.#total.failed > failedBefore ? 'failed' : left.length > 0 ? 'incomplete' : 'passed'
+    const result = hasFailures ? 'failed' : left.length > 0 ? 'incomplete' : 'passed'
     const cpu = `${minutes(this.#cpuSeconds - startCpuSeconds)} of CPU time`
     this.#summaries.push(`${name}: ${result}, ${minutes(process.uptime() - startSeconds)}, ${cpu}`)
   }
@@ -127,14 +134,14 @@ class Run {
     const isProgram = job.kind === 'program'
     // A program's last line has its totals.
     const shown =
-      isProgram && counts.failed === 0
+      counts.failed === 0
         ? output.trimEnd().split('\n').at(-1)?.replace(/^./, '    $&')
         : output.trimEnd()
     const tests = isProgram ? '' : `${counts.passed} passed, `
     print(
       `  ${counts.failed > 0 ? 'FAILED' : 'ok'} ${titleOf(job)}: ${tests}${costText(cost)}${progress}`,
     )
-    if (shown) print(shown)
+    if (isProgram && shown) print(shown)
   }
 
   #fail(text: string): void {
@@ -151,6 +158,10 @@ class Run {
     print(`\n${this.#summaries.join('\n')}`)
     for (const text of this.#notRun) print(`\nNOT RUN ${text}`)
     for (const text of this.#failures) print(`\nFAILED ${text}`)
+    if (this.#plan.hasSuites && this.#failedNames.length > 0) {
+      const options = this.#failedNames.map((name) => `--only '${name}'`)
+      print(`\nTo repeat what has failed:\n  .ci/run ${options.join(' ')}`)
+    }
     const { passed, failed, skipped } = this.#total
     print(`\n${passed} passed, ${failed} failed, ${skipped} skipped`)
   }

@@ -6,12 +6,14 @@ import { test } from 'node:test'
 import { ROOT, runCommand } from '../support/run-command.ts'
 import { allTestFiles } from './files.ts'
 import { JobRunner } from './job-runner.ts'
-import { jobsOf } from './jobs.ts'
-import { lastChangedFirst, planOf } from './plan.ts'
+import { failedNamesOf, jobsOf } from './jobs.ts'
+import { planOf } from './plan.ts'
 import { runQueue } from './queue.ts'
 import { GATE, requiredBy, SUITES, suiteOf } from './suites.ts'
 
 const namesOf = (some) => some.map(({ name }) => name)
+const selectedBy = (...args) =>
+  planOf(args).stages.flatMap(({ files, programs }) => [...files, ...programs])
 
 test('all suites together run every test file once, and the gate includes npm test', () => {
   const { stages } = planOf(['--all'])
@@ -25,8 +27,31 @@ test('all suites together run every test file once, and the gate includes npm te
   )
 })
 
+test('the fixed set and the release stage share nothing, and omit nothing', () => {
+  const both = [...selectedBy('--suite', 'fixed'), ...selectedBy('--suite', 'release')]
+  const programs = SUITES.flatMap((suite) => suite.programs)
+  assert.deepEqual(both.sort(), [...new Set([...allTestFiles(), ...programs])].sort())
+})
+
+test('the fixed set has the gate and all planted bugs, and compares with no commit', () => {
+  const { stages } = planOf(['--suite', 'fixed', '--since', 'no-such-commit'])
+  assert.deepEqual(namesOf(stages), ['gate', 'upgrade', 'clients', 'faults', 'gray', 'mutants'])
+  assert.doesNotMatch(selectedBy('--suite', 'release').join('\n'), /mutat|bugs/)
+})
+
+test('single jobs can be repeated as their suite runs them', () => {
+  const [file, other] = ['test/chaos/outage.test.ts', 'test/chaos/members.test.ts']
+  const program = 'node test/sim/commands/run.ts'
+  assert.deepEqual(selectedBy('--only', 'chaos/outage', '--only', program), [file, program])
+  assert.ok(planOf(['--only', file]).hasSuites)
+  assert.throws(() => planOf(['--suite', 'gate', '--only', file]), /no file or program matches/)
+  const job = { names: [file, other] }
+  assert.deepEqual(failedNamesOf(job, [`${other}:3 a`, `${other}:9 b`]), [other])
+  assert.deepEqual(failedNamesOf(job, [`${file} and 1 more: ended with 1`]), [file, other])
+})
+
 test('the files and paths that the suites name exist', () => {
-  const paths = [GATE, ...SUITES].flatMap(({ files, paths }) => [...files, ...paths])
+  const paths = SUITES.flatMap(({ files, paths }) => [...files, ...paths])
   assert.deepEqual(
     paths.filter((path) => !existsSync(join(ROOT, path))),
     [],
@@ -35,15 +60,18 @@ test('the files and paths that the suites name exist', () => {
 
 test('CONTRIBUTING.md has the paths of each suite', () => {
   const rows = readFileSync(join(ROOT, 'CONTRIBUTING.md'), 'utf8').split('\n')
-  for (const { name, paths } of SUITES) {
+  for (const { name, paths } of SUITES.filter((suite) => suite !== GATE)) {
     const cell = rows.find((row) => row.startsWith(`| \`${name}\` |`))?.split(' | ')[2]
     assert.equal(cell, `${paths.map((path) => `\`${path}\``).join(', ')} |`)
   }
 })
 
-test('the workflows run every suite', () => {
+test('the workflows run every suite, nightly and for a release', () => {
   const workflow = readFileSync(join(ROOT, '.github/workflows/suites.yml'), 'utf8')
-  assert.ok(workflow.includes(`suite: [${namesOf([GATE, ...SUITES]).join(', ')}]`))
+  assert.ok(workflow.includes(`suite: [${namesOf(SUITES).join(', ')}]`))
+  for (const name of ['nightly', 'release']) {
+    assert.match(readFileSync(join(ROOT, `.github/workflows/${name}.yml`), 'utf8'), /suites\.yml/)
+  }
 })
 
 test('the image has the Node.js that the tests run on', () => {
@@ -54,24 +82,37 @@ test('the image has the Node.js that the tests run on', () => {
 
 test('a change requires the suites of its paths, and a changed test file only its own', () => {
   assert.deepEqual(namesOf(requiredBy(['README.md', 'binary.txt'])), [])
-  assert.deepEqual(namesOf(requiredBy(['packages/migration/src/start.ts'])), ['apache'])
+  assert.deepEqual(namesOf(requiredBy(['packages/migration/src/start.ts'])), ['upgrade', 'apache'])
   assert.deepEqual(namesOf(requiredBy(['bin/run', 'packages/io/package.json'])), [
-    'deploy',
     'faults',
     'gray',
+    'install',
   ])
   assert.deepEqual(namesOf(requiredBy(['test/console/console.test.ts'])), ['clients'])
   assert.deepEqual(namesOf(requiredBy(['packages/io/src/store/recovery.test.ts'])), [])
   assert.equal(suiteOf('test/new-folder/new.test.ts'), GATE)
 })
 
-test('the suite whose paths changed last goes first', () => {
-  const changeOf = (paths) => (paths.includes('bench') ? Infinity : paths.includes('bin') ? 2 : 1)
-  assert.deepEqual(namesOf(lastChangedFirst(SUITES, changeOf)).slice(0, 3), [
-    'bench',
-    'deploy',
-    'apache',
-  ])
+test('a failure is reported while its file still runs', async (context) => {
+  const directory = mkdtempSync(join(tmpdir(), 'runner-'))
+  const runner = new JobRunner({ NODE_TEST_CONTEXT: undefined, TMPDIR: directory })
+  context.after(() => {
+    runner.close()
+    rmSync(directory, { recursive: true })
+  })
+  const path = join(directory, 'endless.test.mjs')
+  writeFileSync(
+    path,
+    `import { test } from 'node:test'
+    test('first', () => { throw new Error('no') })
+    test('endless', () => new Promise(() => setInterval(() => {}, 1e6)))`,
+  )
+  let reported = ''
+  await runner.run({ names: [relative(ROOT, path)], kind: 'house' }, (text) => {
+    reported += text
+    if (reported.includes('FAILED')) runner.interrupt()
+  })
+  assert.match(reported, /FAILED .* first\n/)
 })
 
 test('jobs are sorted by the record, and only small files share a process', () => {
@@ -133,10 +174,10 @@ test('a job reports failures, crashes, and the cost of each file in its process'
   assert.match(program.failures[0], /^no-such-program: ended with 127\n.*not found/)
 })
 
-test('a run without time names what did not run, and fails only for the gate', async () => {
+test('a run without time names what did not run, and fails for each suite', async () => {
   const args = ['test/runner/run.ts', '--suite', 'gate', '--suite', 'bench', '--minutes', '0']
   const { code, stdout } = await runCommand(process.execPath, args, { cwd: ROOT })
   assert.equal(code, 1)
   assert.match(stdout, /NOT RUN all of gate\n\nNOT RUN all of bench\n\nFAILED gate is incomplete\n/)
-  assert.doesNotMatch(stdout, /bench is incomplete/)
+  assert.match(stdout, /FAILED bench is incomplete/)
 })

@@ -1,6 +1,6 @@
 /**
- * The gate and the suites behind it. Invariant: every test file is in exactly one of them, and a
- * new file is in the gate unless its folder belongs to a suite.
+ * The fixed set, which every CI run completes, and the release stage. Invariant: every test file is
+ * in exactly one suite, and a new file is in the gate unless its folder belongs to another.
  */
 import { allTestFiles, kindOf } from './files.ts'
 
@@ -76,10 +76,15 @@ export const GATE: Suite = {
   paths: [],
 }
 
-export const SUITES: readonly Suite[] = [
+/** What best notices a broken broker. It does not depend on the change. */
+export const FIXED_SUITES: readonly Suite[] = [
+  GATE,
   {
-    name: 'apache',
-    files: ['test/upgrade/', 'test/clients/proxy.test.ts', 'test/quick-start/proxy.test.ts'],
+    name: 'upgrade',
+    files: [
+      ...testsIn('upgrade', 'downgrade downgraded-store open-pops older-member quotas'),
+      ...testsIn('upgrade', 'controller-mode pending-state plain-mode live-fake'),
+    ],
     programs: [],
     paths: [
       'packages/migration',
@@ -94,10 +99,11 @@ export const SUITES: readonly Suite[] = [
     name: 'clients',
     files: [
       'test/clients/',
-      'test/console/',
-      'test/examples/',
       'test/procedures/',
-      'test/sim/remedies/remedies.test.ts',
+      ...testsIn('console', 'console'),
+      ...testsIn('deploy', 'alert-rules schemas three-servers'),
+      ...testsIn('examples', 'examples'),
+      ...testsIn('quick-start', 'commands first-messages'),
     ],
     programs: [],
     paths: [
@@ -109,6 +115,8 @@ export const SUITES: readonly Suite[] = [
       'packages/mqadmin',
       'packages/console',
       'packages/cli',
+      'deploy',
+      'docs/operate',
       'examples',
       'test/clients',
       'test/console',
@@ -117,31 +125,10 @@ export const SUITES: readonly Suite[] = [
     ],
   },
   {
-    name: 'deploy',
-    files: ['test/deploy/', 'test/kubernetes/', 'test/pack/', 'test/quick-start/', 'test/standby/'],
-    programs: [],
-    paths: [
-      'bin',
-      'deploy',
-      'docs/operate',
-      'scripts',
-      'package.json',
-      'pnpm-lock.yaml',
-      'fast-try.sh',
-      'packages/cli/bin',
-      'packages/config',
-      'packages/cli/src/quick-start',
-      'test/deploy',
-      'test/kubernetes',
-      'test/pack',
-      'test/standby',
-    ],
-  },
-  {
     name: 'faults',
     files: [
+      'bench/budget.integration.test.ts',
       'test/chaos/',
-      'test/ledger/',
       'test/linear/',
       'test/load/',
       'test/power/',
@@ -149,29 +136,12 @@ export const SUITES: readonly Suite[] = [
       'test/tier/',
     ],
     programs: [
-      'node test/search/run.ts --quick',
-      ...[101, 351].map((from) => seeds(LOG_SIM, from, 250)),
-      seeds(LOG_SIM, 523_320, 20),
-      seeds(BROKER_SIM, 13, 28),
-      seeds(BROKER_SIM, 20_002, 4),
-      seeds(BROKER_SIM, 1_020_000, 1),
-      seeds(BROKER_SIM, 50_002, 4),
-      seeds(BROKER_SIM, 75_002, 2),
-      seeds(BROKER_SIM, 400_000, 4),
-      seeds(BROKER_SIM, 500_002, 6),
-      seeds(BROKER_SIM, 400_000_004, 8),
-      seeds(BROKER_SIM, 700_000_002, 4),
       // All kinds of gRPC sends and cold lite topics, with users, two broker groups and retention.
       seeds(BROKER_SIM, 400_006_424, 1),
-      seeds(MODEL, 400_000_000, 24),
-      seeds(BROKER_SIM, 100_000_012, 12),
       // Retention on a follower that has restarted, and gets no further entry.
       seeds(BROKER_SIM, 801_037_013, 1),
       // The leader's writer thread hangs.
       seeds(BROKER_SIM, 100_000_277, 1),
-      seeds(BROKER_SIM, 150_000_002, 4),
-      seeds(BROKER_SIM, 200_000_004, 8),
-      seeds(BROKER_SIM, 300_000_060, 12),
     ],
     paths: [
       'packages/ring',
@@ -183,18 +153,17 @@ export const SUITES: readonly Suite[] = [
       'packages/store',
       'packages/tier',
       'packages/broker',
-      'packages/ledger-cli',
       'test/chaos',
       'test/load',
       'test/power',
-      'test/search',
       'test/sim',
+      'test/tier',
     ],
   },
   {
     name: 'gray',
     files: ['test/gray/'],
-    programs: [COMMANDS],
+    programs: [],
     paths: [
       'packages/consensus',
       'packages/io',
@@ -202,12 +171,9 @@ export const SUITES: readonly Suite[] = [
       'packages/engine',
       'packages/broker',
       'packages/config',
-      'packages/mqadmin',
-      'packages/console',
       'packages/cli',
       'test/deploy/namespaces.ts',
       'test/gray',
-      'test/sim/commands',
     ],
   },
   {
@@ -227,27 +193,137 @@ export const SUITES: readonly Suite[] = [
     ],
     paths: ['test/sim', 'test/linear', 'test/support/planted-bugs.ts'],
   },
+]
+
+/** Slow installations, tools and extra seeds. The paths of each are only its own code. */
+export const RELEASE_SUITES: readonly Suite[] = [
+  {
+    name: 'apache',
+    files: ['test/upgrade/', 'test/clients/proxy.test.ts', 'test/quick-start/proxy.test.ts'],
+    programs: [],
+    paths: [
+      'packages/migration',
+      'packages/plain-log',
+      'packages/store/src/store/legacy',
+      'packages/store/src/store/rollback',
+      'packages/mqadmin/src/upgrade',
+      'test/harness/proxy.ts',
+      'test/harness/released.ts',
+      'test/upgrade',
+    ],
+  },
+  {
+    name: 'tools',
+    files: [
+      'test/console/',
+      'test/examples/',
+      'test/ledger/',
+      'test/clients/mqadmin-pairs.test.ts',
+      'test/sim/remedies/remedies.test.ts',
+    ],
+    programs: [COMMANDS],
+    paths: [
+      'examples/clients',
+      'packages/console',
+      'packages/ledger-cli',
+      'packages/mqadmin',
+      'test/console',
+      'test/examples',
+      'test/ledger',
+      'test/sim/commands',
+      'test/sim/remedies',
+    ],
+  },
+  {
+    name: 'install',
+    files: ['test/pack/', 'test/quick-start/'],
+    programs: [],
+    paths: [
+      'bin',
+      'fast-try.sh',
+      'package.json',
+      'pnpm-lock.yaml',
+      'scripts',
+      'packages/cli/bin',
+      'packages/cli/src/dev',
+      'packages/cli/src/quick-start',
+      'test/pack',
+      'test/quick-start',
+    ],
+  },
+  {
+    name: 'deploy',
+    files: ['test/deploy/', 'test/kubernetes/'],
+    programs: [],
+    paths: [
+      'deploy',
+      'docs/operate/three-servers.md',
+      'docs/operate/maintenance.md',
+      'docs/operate/helm.md',
+      'docs/operate/containers.md',
+      'packages/cli/src/commands/configure',
+      'scripts/site',
+      'test/deploy',
+      'test/kubernetes',
+    ],
+  },
+  {
+    name: 'standby',
+    files: ['test/standby/'],
+    programs: [],
+    paths: [
+      'docs/operate/standby.md',
+      'packages/mqadmin/src/site',
+      'packages/broker/src/core/standby-site-watch.ts',
+      'packages/broker/src/process/promotion.ts',
+      'test/standby',
+    ],
+  },
+  {
+    name: 'minio',
+    files: testsIn('tier', 'minio-backup minio-history'),
+    programs: [],
+    paths: ['packages/tier/src/objects', 'test/harness/s3-servers.ts'],
+  },
+  {
+    name: 'seeds',
+    files: [],
+    programs: [
+      'node test/search/run.ts --quick',
+      ...[101, 351].map((from) => seeds(LOG_SIM, from, 250)),
+      seeds(LOG_SIM, 523_320, 20),
+      seeds(BROKER_SIM, 13, 28),
+      seeds(BROKER_SIM, 20_002, 4),
+      seeds(BROKER_SIM, 1_020_000, 1),
+      seeds(BROKER_SIM, 50_002, 4),
+      seeds(BROKER_SIM, 75_002, 2),
+      seeds(BROKER_SIM, 400_000, 4),
+      seeds(BROKER_SIM, 500_002, 6),
+      seeds(BROKER_SIM, 400_000_004, 8),
+      seeds(BROKER_SIM, 700_000_002, 4),
+      seeds(MODEL, 400_000_000, 24),
+      seeds(BROKER_SIM, 100_000_012, 12),
+      seeds(BROKER_SIM, 150_000_002, 4),
+      seeds(BROKER_SIM, 200_000_004, 8),
+      seeds(BROKER_SIM, 300_000_060, 12),
+    ],
+    paths: ['packages/consensus', 'test/search', 'test/sim'],
+  },
   {
     name: 'windows',
     files: ['test/windows/'],
     programs: [],
-    paths: [
-      'bin/js',
-      'packages/base',
-      'packages/io/src/disk',
-      'packages/store',
-      'packages/config',
-      'packages/cli',
-      'test/windows',
-    ],
+    paths: ['bin/js', 'packages/base/src/platform.ts', 'packages/io/src/disk', 'test/windows'],
   },
   {
     name: 'bench',
     files: ['bench/'],
     programs: [],
-    paths: ['bench', 'test/gray', 'test/harness'],
+    paths: ['bench'],
   },
 ]
+
+export const SUITES: readonly Suite[] = [...FIXED_SUITES, ...RELEASE_SUITES]
 
 export function suiteOf(file: string): Suite {
   const matchOf = ({ files }: Suite): number => {
@@ -268,7 +344,7 @@ export function filesOf(suite: Suite): string[] {
 export function requiredBy(changed: readonly string[]): Suite[] {
   return SUITES.filter((suite) =>
     changed.some((file) => {
-      if (file.endsWith('.test.ts')) return suiteOf(file) === suite
+      if (file.endsWith('.test.ts')) return suite !== GATE && suiteOf(file) === suite
       return suite.paths.some((path) => file === path || file.startsWith(`${path}/`))
     }),
   )

@@ -6,15 +6,18 @@ import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { homedir } from 'node:os'
-import { basename, dirname, join } from 'node:path'
+import { basename, dirname, join, resolve } from 'node:path'
 
 export class ProgramCache {
   readonly #directory: string
   readonly #limitMs: number
 
-  /** The cache is in `~/.cache/<name>`. No fetch or build may take longer than `limitMs`. */
+  /**
+   * The cache is in `~/.cache/<name>`, or in `name` if that is an absolute path. No fetch or build
+   * may take longer than `limitMs`.
+   */
   constructor(name: string, limitMs: number) {
-    this.#directory = join(homedir(), '.cache', name)
+    this.#directory = resolve(homedir(), '.cache', name)
     this.#limitMs = limitMs
   }
 
