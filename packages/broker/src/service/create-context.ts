@@ -77,6 +77,7 @@ import { openPopPosition } from './consuming/pop/checkpoint-log.ts'
 import { PopLongPolls } from './consuming/pop/long-polling.ts'
 import { PriorityOrder } from './consuming/pull/priority-order.ts'
 import { PullLongPolls } from './consuming/pull/pull-long-polls.ts'
+import { LongPolls } from './consuming/scan/long-polls.ts'
 import { TimerRecalls } from './producing/timers/timer-recalls.ts'
 import { openTransactionPosition } from './producing/transactions/outcome-log.ts'
 import type { MigratedState } from './storage/migration/migration-records.ts'
@@ -84,8 +85,6 @@ import type { LogSegments } from './storage/retention/log-segments.ts'
 import { Retention } from './storage/retention/retention.ts'
 import { BucketProbe } from './storage/tier/bucket-probe.ts'
 
-/** Limit of concurrent long polls; further requests get an empty response immediately. */
-const MAX_PULL_LONG_POLLS = LIMITS.longPolls.capacity
 /** The largest response body: the frame limit minus space for the header. */
 const MAX_RESPONSE_BODY_BYTES = 16 * 1024 * 1024 - 128 * 1024
 const SUCCESS = 0
@@ -167,10 +166,8 @@ export function createContext(
     readers: new RecentReaders(role),
     openWork,
     locks: new QueueLocks(),
-    held: new PullLongPolls(MAX_PULL_LONG_POLLS),
+    ...createLongPolls({ clock, store, topics }),
     priorityOrder: new PriorityOrder(),
-    popLongPolls: new PopLongPolls(MAX_PULL_LONG_POLLS, { store, topics }),
-    liteClients: new LiteClients({ store, clock }),
     connections,
     calls,
     rebalanceNotifier: new RebalanceNotifier({ groups, subscriptionGroups, calls }),
@@ -187,6 +184,16 @@ export function createContext(
     damagedEntries: dependencies.damagedEntries,
     respond: createResponder({ clock, port, memory, connections, stats, requestTimes, log }),
     log,
+  }
+}
+
+function createLongPolls({ clock, store, topics }: Needs<'clock' | 'store' | 'topics'>) {
+  const longPolls = new LongPolls(LIMITS.longPolls.capacity)
+  return {
+    longPolls,
+    held: new PullLongPolls(longPolls),
+    popLongPolls: new PopLongPolls(longPolls, { store, topics }),
+    liteClients: new LiteClients({ store, clock, longPolls }),
   }
 }
 

@@ -3,6 +3,7 @@ import { createHmac } from 'node:crypto'
 import { test } from 'node:test'
 import { defaultTopicConfig } from '@ringledger/store/state'
 import { TestBroker } from '../broker-agent-fake.ts'
+import * as lite from '../consuming/lite/lite-client-fake.ts'
 import {
   acknowledging,
   at,
@@ -429,6 +430,20 @@ test('a call that the client cancels takes no message from the others', (t) => {
   const [none, one] = waiting.map((opaque) => received(responseTo(broker, opaque)))
   assert.deepEqual(none, [])
   assert.deepEqual([one[0].body, one[0].attempt], ['hello', 1])
+})
+
+test('a cancelled receive of lite topics ends at once, and the next one gets the message', (t) => {
+  const broker = lite.leader(t)
+  lite.subscribe(broker, 'client', ['chat'])
+  const [first, second] = ['first', 'second'].map((callName) =>
+    postCall(broker, 'ReceiveMessage', receiving({ topic: 'P' }), { callName }),
+  )
+  broker.run()
+  call(broker, 'Cancel', () => {}, { callName: 'first' })
+  assert.deepEqual([responseTo(broker, first), responseTo(broker, second)], [[], undefined])
+  lite.send(broker, 'chat', 'hello')
+  const [{ body, attempt }] = received(responseTo(broker, second))
+  assert.deepEqual([body, attempt], ['hello', 1])
 })
 
 test('an administrator sees the threads of a client, only on request', (t) => {

@@ -140,8 +140,7 @@ export class GrpcService implements BrokerService {
       )
     if (waiting !== undefined) {
       waiting.call.isCancelled = true
-      const { held, popLongPolls } = this.#context
-      if (popLongPolls.cancel(waiting) || held.cancel(waiting)) waiting.call.respond(NO_BODY)
+      if (this.#context.longPolls.cancel(waiting)) waiting.call.respond(NO_BODY)
     }
     call.reply(OK)
   }

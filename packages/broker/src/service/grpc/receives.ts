@@ -46,7 +46,6 @@ import { isLightTopic } from '../common/topics/light-topics.ts'
 import { boundTopicOf, namesIn } from '../common/topics/lite-names.ts'
 import type { PoppedMessage } from '../consuming/pop/ack-request.ts'
 import { MAX_MESSAGES_PER_POP } from '../consuming/pop/checkpoint.ts'
-import type { CancellableTicket, PopLongPoll } from '../consuming/pop/long-polling.ts'
 import type { OnDelivered } from '../consuming/pop/pop-delivery.ts'
 import { checkId } from '../consuming/pop/pop-request.ts'
 import type { RepeatedPop } from '../consuming/pop/repeated-pop.ts'
@@ -137,14 +136,13 @@ export class Receiver {
  * A receive that awaits its response, and the ticket of its pop. Most of them wait long enough to
  * be copied by the garbage collector, so one with a slot becomes a `GrpcCall` only if it must.
  */
-export class Receive implements CancellableTicket {
+export class Receive implements Ticket {
   readonly connectionId: number
   readonly opaque = 0
   readonly oneWay = false
   readonly code: number
   readonly receivedMs: number | undefined
   credit: Credit | undefined
-  longPoll: PopLongPoll | undefined
   /** Its place among the pending receives of its connection. */
   readonly link: Link<Receive>
   readonly receiver: Receiver
@@ -312,7 +310,7 @@ function pollTimeOf({ receiver: { context, longPollMs, isPush }, leftMs }: Recei
   const limitMs = leftMs - Math.max(MIN_RESERVE_MS, Math.min(RESERVE_MS, leftMs / 2))
   const wantedMs = Math.max(0, Math.min(longPollMs ?? limitMs, limitMs, MAX_POLL_MS))
   if (!isPush) return wantedMs
-  const waiting = context.popLongPolls.size + context.liteClients.heldCount
+  const waiting = context.popLongPolls.size + context.liteClients.polls.size
   return Math.min(wantedMs, Math.max(SHORT_POLL_MS, (1_000 * waiting) / EMPTY_RESPONSES_A_SECOND))
 }
 

@@ -6,7 +6,7 @@ import type { BrokerContext } from '../../common/context/context.ts'
 import { clientMemoryUsage } from './client-memory.ts'
 
 export function limitUsages(context: BrokerContext): LimitUsage[] {
-  const { groups, held, lightQueues, liteClients, popLongPolls, role, settings } = context
+  const { groups, lightQueues, liteClients, longPolls, role, settings } = context
   const { state } = context.store
   const { grpc, pop } = context.openWork()
   // Only the leader counts them.
@@ -28,7 +28,7 @@ export function limitUsages(context: BrokerContext): LimitUsage[] {
     usageOf('liteClients', liteClients.clientCount),
     usageOf('liteSubscriptions', liteClients.subscriptionCount),
     usageOf('queueLocks', context.locks.size),
-    usageOf('longPolls', Math.max(held.size, popLongPolls.size, liteClients.heldCount)),
+    usageOf('longPolls', longPolls.usage),
     { name: 'openPops', used: pop.openPops, capacity: settings.maxOpenPops },
     {
       name: 'keyOrderMessages',

@@ -2,6 +2,7 @@
  * The interface of the broker thread's background services, which run on deadlines or events.
  * `broker-services.ts` lists all of them.
  */
+
 import type { RaftGroupView } from '@ringledger/engine/internal'
 import type { StateRecord } from '@ringledger/store/state'
 import type { LookupResult } from '@ringledger/tier/history'
@@ -9,7 +10,6 @@ import type { MetricSamples } from '../../../metrics/samples.ts'
 import type { BrokerGroupChanged } from '../../../shared/broker-group-changes.ts'
 import type { ClusterResponses } from '../../../shared/cluster-questions.ts'
 import type { RoleName } from '../../../shared/core-port-api.ts'
-import type { Ticket } from '../../../shared/response-frames.ts'
 
 export interface BrokerService {
   /** With 'leader', `duty` and `nextMs` are used only between `start` and `stop`. */
@@ -40,8 +40,6 @@ export interface BrokerService {
   onReplaced?(): void
   /** The connection of a client was closed: nothing may be kept for it. */
   onClosed?(connectionId: number): void
-  /** Removes the long polls of a connection. The caller responds to them. */
-  takeLongPolls?(connectionId: number): Ticket[]
   /** The result of `BrokerReport.askCluster`. */
   onClusterResponses?(responses: ClusterResponses): void
   /** The result of `BrokerReport.changeGroups`. */

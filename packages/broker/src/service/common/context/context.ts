@@ -25,6 +25,7 @@ import type { LiteClients } from '../../consuming/lite/lite-clients.ts'
 import type { PopLongPolls } from '../../consuming/pop/long-polling.ts'
 import type { PriorityOrder } from '../../consuming/pull/priority-order.ts'
 import type { PullLongPolls } from '../../consuming/pull/pull-long-polls.ts'
+import type { LongPolls } from '../../consuming/scan/long-polls.ts'
 import type { TimerRecalls } from '../../producing/timers/timer-recalls.ts'
 import type { Retention } from '../../storage/retention/retention.ts'
 import type { BucketProbe } from '../../storage/tier/bucket-probe.ts'
@@ -103,6 +104,7 @@ export interface BrokerContext {
   readonly offsets: ConsumerOffsets
   readonly readers: RecentReaders
   readonly locks: QueueLocks
+  readonly longPolls: LongPolls
   readonly held: PullLongPolls
   readonly priorityOrder: PriorityOrder
   readonly popLongPolls: PopLongPolls

@@ -1,34 +1,25 @@
 /**
- * Lite topic subscriptions per client, the queues that may have messages for each, and their long
- * polls. Invariants: a subscribed queue reports its messages; a pop is in the deadline heap and its
- * client's set, or in neither; the numbers of subscriptions and long polls are bounded.
+ * Lite topic subscriptions per client, and the queues that may have messages for each. Invariants:
+ * a subscribed queue reports its messages; the number of subscriptions is bounded.
  */
 
 import { assert, type Clock } from '@ringledger/base'
 import { LIMITS } from '@ringledger/base/internal'
 import type { StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../../common/context/broker-service.ts'
-import type { Ticket } from '../../common/context/request.ts'
 import type { StoreView } from '../../common/context/store-view.ts'
 import { namesIn } from '../../common/topics/lite-names.ts'
-import { type LongPoll, LongPolls } from '../pull/long-polls.ts'
 import type { WatchedQueue } from '../pull/pull-long-polls.ts'
+import type { LongPolls } from '../scan/long-polls.ts'
+import { LiteLongPolls } from './lite-long-polls.ts'
 
 /** RocketMQ's `maxLiteSubscriptionCount`. */
 export const MAX_SUBSCRIPTIONS: number = LIMITS.liteSubscriptions.capacity
 /** Includes clients without a subscription. */
 export const MAX_CLIENTS: number = LIMITS.liteClients.capacity
-const MAX_LONG_POLLS = LIMITS.longPolls.capacity
 /** A client expires after this time without a request. */
 const SILENCE_MS = 180_000
 const CHECK_MS = 30_000
-
-export interface LitePopLongPoll extends LongPoll {
-  /** The id of the `LiteClient` whose messages it waits for. */
-  readonly clientId: string
-  readonly pushConsumer?: string | undefined
-  readonly ticket: Ticket
-}
 
 export interface LiteClient {
   readonly id: string
@@ -64,15 +55,15 @@ interface Subscribed {
 export interface LiteClientsDependencies {
   readonly store: Pick<StoreView, 'queues' | 'state'>
   readonly clock: Clock
+  readonly longPolls: LongPolls
 }
 
 export class LiteClients implements BrokerService {
   readonly runsOn = 'every node'
+  readonly polls: LiteLongPolls
   readonly #dependencies: LiteClientsDependencies
   readonly #clients = new Map<string, LiteClient>()
   readonly #queues = new Map<string, Subscribed>()
-  readonly #pops = new Map<string, Set<LitePopLongPoll>>()
-  readonly #polls = new LongPolls<LitePopLongPoll>((pop) => this.#forget(pop))
   readonly #wholeGroups = new Set<LiteClient>()
   #changed = new Set<LiteClient>()
   #subscriptionCount = 0
@@ -80,11 +71,8 @@ export class LiteClients implements BrokerService {
 
   constructor(dependencies: LiteClientsDependencies) {
     this.#dependencies = dependencies
-  }
-
-  /** The number of suspended pops. */
-  get heldCount(): number {
-    return this.#polls.size
+    const mayHaveMessages = (id: string): boolean => Boolean(this.get(id)?.readyQueues.size)
+    this.polls = new LiteLongPolls(dependencies.longPolls, mayHaveMessages)
   }
 
   get clientCount(): number {
@@ -213,31 +201,14 @@ export class LiteClients implements BrokerService {
 
   /** A message wakes only one pop of a wildcard consumer group. A rejected pop passes that on. */
   wakeWholeGroup(group: string): void {
-    for (const client of this.#wholeGroups) if (client.group === group) this.#wakeOne(client.id)
-  }
-
-  /** `mayTake` selects among the push consumers of a wildcard consumer group. */
-  wakePolls(clientId: string, mayTake?: (pushConsumer: string) => boolean): void {
-    for (const pop of this.#pops.get(clientId) ?? []) {
-      if (pop.pushConsumer !== undefined && mayTake?.(pop.pushConsumer) === false) continue
-      this.#polls.wake(pop)
-    }
+    for (const client of this.#wholeGroups)
+      if (client.group === group) this.polls.wakeOne(client.id)
   }
 
   /** Marks all subscribed queues of these clients as possibly having messages. */
   wakeClients(clients: Iterable<LiteClient>): void {
     for (const client of clients)
       for (const queueName of client.queues) this.#markReady(client, queueName)
-  }
-
-  /** Returns false at the limit of long polls. */
-  hold(pop: LitePopLongPoll): boolean {
-    if (this.#polls.size >= MAX_LONG_POLLS) return false
-    this.#polls.add(pop)
-    const pops = this.#pops.get(pop.clientId)
-    if (pops === undefined) this.#pops.set(pop.clientId, new Set([pop]))
-    else pops.add(pop)
-    return true
   }
 
   checkInvariants(): void {
@@ -255,16 +226,11 @@ export class LiteClients implements BrokerService {
     for (const { queue, clients } of this.#queues.values()) {
       assert(clients.size > 0 && queue.waiters > 0, 'a subscribed queue reports its messages')
     }
-    const popCount = this.#pops.values().reduce((sum, { size }) => sum + size, 0)
-    assert(popCount <= this.#polls.size, 'every waiting lite pop has a deadline')
-  }
-
-  wakeAll(): void {
-    for (const pops of [...this.#pops.values()]) for (const pop of [...pops]) this.#polls.wake(pop)
+    this.polls.checkInvariants()
   }
 
   get nextMs(): number {
-    return Math.min(this.#polls.nextMs, this.#checkAtMs)
+    return Math.min(this.polls.nextMs, this.#checkAtMs)
   }
 
   duty(nowMs: number): boolean {
@@ -275,7 +241,7 @@ export class LiteClients implements BrokerService {
       if (this.#wholeGroups.size > 0) this.#joinMissed()
       this.#checkAtMs = this.#clients.size > 0 ? nowMs + CHECK_MS : Number.POSITIVE_INFINITY
     }
-    return this.#polls.duty(nowMs)
+    return this.polls.duty(nowMs)
   }
 
   onRecord(record: StateRecord): void {
@@ -296,25 +262,6 @@ export class LiteClients implements BrokerService {
     this.#clear()
   }
 
-  onClosed(connectionId: number): void {
-    this.takeLongPolls(connectionId)
-  }
-
-  takeLongPolls(connectionId: number): Ticket[] {
-    const isOwn = ({ ticket }: LitePopLongPoll): boolean => ticket.connectionId === connectionId
-    const suspended = [...this.#pops.values()].flatMap((pops) => [...pops].filter(isOwn))
-    for (const pop of suspended) {
-      this.#polls.drop(pop)
-      this.#forget(pop)
-    }
-    const woken = this.#polls.dropWoken(isOwn)
-    // Other pops may be waiting for the messages that woke these.
-    for (const { clientId } of woken) {
-      if (this.#clients.get(clientId)?.readyQueues.size) this.#wakeOne(clientId)
-    }
-    return [...suspended, ...woken].map(({ ticket }) => ticket)
-  }
-
   #onTopicDeleted(topic: string): void {
     // A queue must not be used after its deletion.
     for (const client of [...this.subscribersOf(topic)]) this.unsubscribe(client, topic)
@@ -325,7 +272,7 @@ export class LiteClients implements BrokerService {
   #clear(): void {
     for (const id of [...this.#clients.keys()]) this.remove(id)
     this.#changed.clear()
-    this.wakeAll()
+    this.polls.wakeAll()
   }
 
   #join(client: LiteClient, queueName: string): void {
@@ -359,19 +306,7 @@ export class LiteClients implements BrokerService {
 
   #markReady(client: LiteClient, queueName: string): void {
     client.readyQueues.add(queueName)
-    this.#wakeOne(client.id)
-  }
-
-  #wakeOne(clientId: string): void {
-    for (const pop of this.#pops.get(clientId) ?? []) {
-      this.#polls.wake(pop)
-      return
-    }
-  }
-
-  #forget(pop: LitePopLongPoll): void {
-    const pops = this.#pops.get(pop.clientId)
-    if (pops?.delete(pop) && pops.size === 0) this.#pops.delete(pop.clientId)
+    this.polls.wakeOne(client.id)
   }
 }
 

@@ -243,9 +243,7 @@ export class LiteDelivery {
       delayMs > 0 ? clock.monotonicMs() + delayMs : Infinity,
     )
     const resume = (): void => this.#resume(pop, ticket, delayMs === 0)
-    const { pushConsumer } = pop
-    const waiting = { clientId, pushConsumer, ticket, deadlineMs, heapIndex: -1, resume }
-    if (!isOver && liteClients.hold(waiting)) return
+    if (!isOver && liteClients.polls.hold(clientId, pop, ticket, deadlineMs, resume)) return
     if (delayMs > 0 && !isOverQuota) {
       this.#reject(pop, ticket, flowControlRemark(pop.group))
       return

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { LongPolls } from '../scan/long-polls.ts'
 import { checkMarks, mayHaveMessages, updateMarks } from './cursors.ts'
 import { PopLongPolls } from './long-polling.ts'
 
@@ -16,7 +17,10 @@ function setUp() {
   })
   const positions = { rewindCount: 0, obtain: ({ queueId }) => all[queueId] }
   const store = { queues: { obtain: (_, queueId) => queues[queueId] } }
-  const polls = new PopLongPolls(1, { store, topics: new Map([['T', { readQueueNums: QUEUES }]]) })
+  const polls = new PopLongPolls(new LongPolls(1), {
+    store,
+    topics: new Map([['T', { readQueueNums: QUEUES }]]),
+  })
   const cursor = polls.cursors.obtain('T', 'G')
   const unread = () => {
     visited.clear()

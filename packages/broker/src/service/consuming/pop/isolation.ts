@@ -231,7 +231,7 @@ export class Isolation {
   #wake({ group }: Watch, polls: Polls, mayTake?: (pushConsumer: string) => boolean): void {
     const { liteClients, popLongPolls } = this.#context
     for (const [name, { isLite }] of polls) {
-      if (isLite) liteClients.wakePolls(name, mayTake)
+      if (isLite) liteClients.polls.wakeClient(name, mayTake)
       else if (mayTake === undefined) popLongPolls.wakeGroup(name, group)
       else popLongPolls.wakeOne(name, group, -1, mayTake)
     }

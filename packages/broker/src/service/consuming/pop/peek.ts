@@ -17,7 +17,9 @@ import { flowControlRemark } from './pop-responses.ts'
 import { PopScan, type PopScanResult } from './pop-scan.ts'
 import { popRetryTopicsOf } from './receipt.ts'
 
-type Notification = Omit<PopRequest, 'maxMessages' | 'invisibleMs' | 'fromFirst'>
+type Notification = Omit<PopRequest, 'maxMessages' | 'invisibleMs' | 'fromFirst'> & {
+  isNotice: true
+}
 
 export class PeekHandler {
   readonly #context: BrokerContext
@@ -43,7 +45,7 @@ export class PeekHandler {
     const { ext, ticket } = request
     const waiting = checkPoll(readPoll(request), this.#context)
     const isOrdered = extBool(ext, 'order', false)
-    this.#notify({ ...waiting, isOrdered, attemptId: ext.attemptId }, ticket)
+    this.#notify({ ...waiting, isOrdered, attemptId: ext.attemptId, isNotice: true }, ticket)
   }
 
   peek({ ext, ticket }: BrokerRequest): void {
@@ -106,7 +108,7 @@ export class PeekHandler {
     const mayWait = clock.monotonicMs() < wanted.deadlineMs && !role.isDraining && !ticket.oneWay
     const resume = (): void => this.#resume(wanted, ticket)
     const cursor = mayWait && popLongPolls.cursors.obtain(wanted.topic.topicName, wanted.group)
-    if (cursor && popLongPolls.hold(cursor, wanted, ticket, resume, true)) return
+    if (cursor && popLongPolls.hold(cursor, wanted, ticket, wanted.deadlineMs, resume)) return
     respond(ticket, noticeResponse(false, mayWait))
   }
 

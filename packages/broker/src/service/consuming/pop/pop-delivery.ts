@@ -212,9 +212,9 @@ export class PopDelivery {
   #hold(pop: Pop, ticket: Ticket, delayMs: number): boolean {
     const { clock, popLongPolls } = this.#context
     const delayedToMs = delayMs > 0 ? clock.monotonicMs() + delayMs : pop.deadlineMs
-    const awaited = delayedToMs < pop.deadlineMs ? { ...pop, deadlineMs: delayedToMs } : pop
+    const untilMs = Math.min(delayedToMs, pop.deadlineMs)
     const resume = (): void => this.#resume(pop, ticket, delayMs === 0)
-    return popLongPolls.hold(this.#cursorOf(pop), awaited, ticket, resume)
+    return popLongPolls.hold(this.#cursorOf(pop), pop, ticket, untilMs, resume)
   }
 
   #resume(suspended: Pop, ticket: Ticket, isFirst: boolean): void {

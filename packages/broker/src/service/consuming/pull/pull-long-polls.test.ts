@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { randomBetween, seededRandom } from '@ringledger/base'
 import { DeadlineHeap } from '../../../shared/deadline-heap.ts'
 import { tagSubscription } from '../groups/subscription.ts'
+import { LongPolls } from '../scan/long-polls.ts'
 import { PullLongPolls, type WatchedQueue } from './pull-long-polls.ts'
 
 const ALL = tagSubscription('T', '*', 0)
@@ -24,15 +25,9 @@ function holdOn(
 ): boolean {
   const subscription = given.tagged ? TAG_A : ALL
   assert.ok(subscription)
-  return held.hold({
-    ticket: { connectionId: given.connectionId, opaque: id, oneWay: false, code: 11 },
-    queue,
-    queueOffset: given.queueOffset,
-    deadlineMs: given.deadlineMs,
-    heapIndex: -1,
-    subscription,
-    resume: () => resumed.push(id),
-  })
+  const ticket = { connectionId: given.connectionId, opaque: id, oneWay: false, code: 11 }
+  const awaited = { pull: given, subscription }
+  return held.hold(queue, awaited, ticket, given.deadlineMs, () => resumed.push(id))
 }
 
 test('a deadline heap gives items in order, whatever is removed in between', () => {
@@ -69,7 +64,7 @@ test('a deadline heap gives items in order, whatever is removed in between', () 
 })
 
 test('a pull wakes once: by its message or at its deadline', () => {
-  const held = new PullLongPolls(10)
+  const held = new PullLongPolls(new LongPolls(10))
   const queue: WatchedQueue = { topic: 'T', waiters: 0 }
   const resumed: number[] = []
   holdOn(held, queue, { connectionId: 1, queueOffset: 5, deadlineMs: 100 }, resumed, 1)
@@ -89,7 +84,8 @@ test('a pull wakes once: by its message or at its deadline', () => {
 })
 
 test('the number of long polls is bounded, and a closed connection frees its own', () => {
-  const held = new PullLongPolls(2)
+  const table = new LongPolls(2)
+  const held = new PullLongPolls(table)
   const queue: WatchedQueue = { topic: 'T', waiters: 0 }
   const resumed: number[] = []
   const one = { connectionId: 1, queueOffset: 0, deadlineMs: 100 }
@@ -97,13 +93,13 @@ test('the number of long polls is bounded, and a closed connection frees its own
   assert.ok(holdOn(held, queue, { ...one, connectionId: 2 }, resumed, 2))
   assert.equal(holdOn(held, queue, one, resumed, 3), false)
   held.onMessage(queue, 0, 0)
-  held.onClosed(1)
+  table.takeOf(1)
   assert.equal(held.duty(0), true)
   assert.deepEqual(resumed, [2])
 })
 
 test('a topic that changes wakes only its own pulls', () => {
-  const held = new PullLongPolls(10)
+  const held = new PullLongPolls(new LongPolls(10))
   const mine: WatchedQueue = { topic: 'T', waiters: 0 }
   const other: WatchedQueue = { topic: 'U', waiters: 0 }
   const resumed: number[] = []
@@ -117,7 +113,8 @@ test('a topic that changes wakes only its own pulls', () => {
 })
 
 test('a delayed pull counts against the limit, and ends with its time, connection or a drain', () => {
-  const held = new PullLongPolls(3)
+  const table = new LongPolls(3)
+  const held = new PullLongPolls(table)
   const resumed: number[] = []
   const suspend = (connectionId: number, deadlineMs: number): boolean =>
     held.holdUntil({ connectionId }, deadlineMs, () => resumed.push(connectionId))
@@ -125,7 +122,7 @@ test('a delayed pull counts against the limit, and ends with its time, connectio
   assert.deepEqual(accepted, [true, true, true, false])
   assert.equal(held.duty(9), false)
   held.duty(10)
-  assert.deepEqual(held.takeLongPolls(2), [{ connectionId: 2 }])
+  assert.deepEqual(table.takeOf(2), [{ connectionId: 2 }])
   held.wakeAll()
   held.duty(10)
   assert.deepEqual([resumed, held.size, held.duty(100)], [[1, 3], 0, false])

@@ -396,16 +396,9 @@ function suspendPull(
   context: BrokerContext,
   deadlineMs: number = deadlineOf(checked, context),
 ): boolean {
-  const { pull, subscription } = checked
-  return context.held.hold({
-    ticket,
-    queue: context.store.queues.obtain(pull.topic, pull.queueId),
-    queueOffset: pull.queueOffset,
-    subscription,
-    deadlineMs,
-    heapIndex: -1,
-    resume: () => resumePull(checked, ticket, context, deadlineMs),
-  })
+  const queue = context.store.queues.obtain(checked.pull.topic, checked.pull.queueId)
+  const resume = (): void => resumePull(checked, ticket, context, deadlineMs)
+  return context.held.hold(queue, checked, ticket, deadlineMs, resume)
 }
 
 function resumePull(
