@@ -12,7 +12,6 @@ import { layoutOfTurn, type ThreadLayout } from '../harness/thread-layout.ts'
 import { ROOT } from '../support/run-command.ts'
 import type { ClientsConfig } from './clients.ts'
 import type { Lab, LabNode } from './lab.ts'
-import { MUTATION_VARIABLE } from './mutations.ts'
 import type { NodeConfig } from './node.ts'
 
 export type Target = ClientsConfig['target']
@@ -28,7 +27,7 @@ export interface MembersOptions {
   readonly target: Target
   readonly lab: Lab
   readonly directory: string
-  /** The name of a deliberate bug in mutations.ts. */
+  /** The id of a planted bug. */
   readonly mutation?: string
   /** Called when a process of the node begins; the one before has ended. */
   readonly onStart: (nodeId: string) => void
@@ -61,7 +60,7 @@ export class Members {
 
   start(id: string): void {
     const { target, lab, directory, mutation, onStart, onProblem } = this.#options
-    const hooks = join(ROOT, 'test/linear/mutations.ts')
+    const hooks = join(ROOT, 'test/bugs/preload.ts')
     const mutate = mutation === undefined ? [] : ['--import', hooks]
     const node = lab.nodes.find((candidate) => candidate.id === id)
     if (node === undefined) throw new Error(`no node ${id}`)
@@ -121,7 +120,7 @@ export class Members {
 
   #environment(): NodeJS.ProcessEnv {
     const { directory, mutation } = this.#options
-    if (mutation !== undefined) return { ...process.env, [MUTATION_VARIABLE]: mutation }
+    if (mutation !== undefined) return { ...process.env, BUG: mutation }
     return { ...process.env, NODE_COMPILE_CACHE: join(directory, '..', 'compiled') }
   }
 

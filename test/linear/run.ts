@@ -4,12 +4,13 @@
  */
 import { randomInt } from 'node:crypto'
 import { parseArgs } from 'node:util'
+import { bugsOf } from '../bugs/registry.ts'
 import { noNamespaces } from '../deploy/namespaces.ts'
 import { missingTools } from '../support/external-tools.ts'
 import type { Target } from './members.ts'
-import { MUTATIONS } from './mutations.ts'
 import { runTrial, type TrialResult } from './trial.ts'
 
+const MUTATIONS = bugsOf('linear').map(({ name }) => name)
 const HELP = `node test/linear/run.ts [options]
 
 Runs groups of three on servers of their own (network namespaces; needs root, Go), lets clients
@@ -23,7 +24,7 @@ and its picture are.
                   both (default); store: a key-value store on openStateMachine(), with wiped disks
   --only WORDS    only faults whose description has these words ("kill -9 of all")
   --clients N     for each target (default 12)
-  --mutation NAME a deliberate bug, which must be found: ${Object.keys(MUTATIONS).join(', ')}
+  --mutation NAME a deliberate bug, which must be found: ${MUTATIONS.join(', ')}
   --keep          keep the histories although nothing was found
   --json          one line of JSON at the end in place of words
   --help
@@ -85,7 +86,7 @@ function problemOf(
 ): string | undefined {
   if (targets === undefined) return 'the target is engine, broker, both or store'
   if (numbers.some((number) => !(number >= 0))) return 'minutes, seed and clients are numbers'
-  if (mutation !== undefined && MUTATIONS[mutation] === undefined) return `no mutation ${mutation}`
+  if (mutation !== undefined && !MUTATIONS.includes(mutation)) return `no mutation ${mutation}`
   const missing = noNamespaces() || missingTools('go')
   return missing === false ? undefined : missing
 }
@@ -111,7 +112,7 @@ async function main(): Promise<number> {
     clients,
     keep: values.keep,
     ...(values.only === undefined ? {} : { only: values.only }),
-    ...(values.mutation === undefined ? {} : { mutation: values.mutation }),
+    ...(values.mutation === undefined ? {} : { mutation: `linear/${values.mutation}` }),
     onProgress: (progress) => process.stderr.write(`${words(progress)}\n`),
   })
   process.stdout.write(values.json ? `${JSON.stringify(result)}\n` : `${report(result)}\n`)

@@ -21,7 +21,7 @@ export interface TrialOptions {
   readonly targets: readonly Target[]
   /** The number of clients for each target. */
   readonly clients?: number
-  /** The name of a deliberate bug in mutations.ts. */
+  /** The id of a planted bug. */
   readonly mutation?: string
   /** Only faults whose description contains this text. */
   readonly only?: string

@@ -178,20 +178,13 @@ export const FIXED_SUITES: readonly Suite[] = [
   },
   {
     name: 'mutants',
-    files: [
-      'test/linear/mutations.test.ts',
-      'test/sim/capacity/bugs.test.ts',
-      'test/sim/rare/bugs.test.ts',
-      'test/sim/access/mutations.test.ts',
-    ],
+    files: [],
+    // In parts, so that a job ends within its time limit even if it has to search.
     programs: [
-      `${LOG_SIM} --mutate all`,
-      // In parts, so that each ends within the time limit of a job on a slow machine too.
-      ...[1, 2, 3].map((part) => `${MODEL} --mutate all --part ${part}/3`),
-      ...[1, 2, 3].map((part) => `${BROKER_SIM} --mutate local --part ${part}/3`),
-      ...['backup', 'history'].map((part) => `${BROKER_SIM} --mutate ${part}`),
-    ],
-    paths: ['test/sim', 'test/linear', 'test/support/planted-bugs.ts'],
+      ...[1, 2, 3, 4].map((part) => `broker --part ${part}/4`),
+      ...['log', 'model', 'access test search', 'linear'],
+    ].map((bugs) => `node test/bugs/run.ts --jobs 1 ${bugs}`),
+    paths: ['test/bugs', 'test/sim', 'test/search', 'test/linear', 'test/support/source-edits.ts'],
   },
 ]
 

@@ -4,20 +4,23 @@
  */
 import { spawnSync } from 'node:child_process'
 import { parseArgs } from 'node:util'
+import type { Bug } from '../bugs/bug.ts'
+import { plant } from '../bugs/plant.ts'
+import { bugsOf } from '../bugs/registry.ts'
 import { describeBudget, KINDS } from './budget.ts'
-import { BUGS, type PlantedBug } from './bugs.ts'
 import type { Counts } from './explore.ts'
 import { openCore } from './load.ts'
 import { SCENARIOS, type Scenario } from './scenarios.ts'
 
 const USAGE = `npm run search -- [options]
-  (none)             every scenario, then every planted bug
+  (none)             every scenario
   --quick            the same with the smaller budgets, as in the suite faults
   --scenario NAME    one scenario
   --budget K=N,...   with --scenario: other budgets, such as race=2,timeout=3
   --bug NAME|all     plant a bug; the search must find it
   --replay HISTORY   with --scenario: play one history and show every step
   --list             scenarios with their bounds, and planted bugs`
+const BUGS = bugsOf('search')
 const PROGRESS_MS = 5_000
 
 const text = { type: 'string' } as const
@@ -98,7 +101,7 @@ async function replay(scenario: Scenario, history: string, showsSteps: boolean):
   }
 }
 
-async function search(scenario: Scenario, bug: PlantedBug | undefined): Promise<boolean> {
+async function search(scenario: Scenario, bug: Bug | undefined): Promise<boolean> {
   const { explore } = await import('./explore.ts')
   const name = bug?.name ?? scenario.name
   let shownMs = performance.now()
@@ -115,7 +118,7 @@ async function search(scenario: Scenario, bug: PlantedBug | undefined): Promise<
     print(`  ${wrong.length === 0 ? 'ok' : `FAILED (${wrong.join(', ')})`} ${name}: ${counts}`)
     return wrong.length === 0
   }
-  const isExpected = bug?.violates.test(violation.message) === true
+  const isExpected = bug?.failure?.test(violation.message) === true
   print(`  ${isExpected ? 'found' : 'FAILED'} ${name}: ${counts}\n    ${violation.message}`)
   if (isExpected && values.quick) return true
   await replay(scenario, violation.history, false)
@@ -126,14 +129,10 @@ async function search(scenario: Scenario, bug: PlantedBug | undefined): Promise<
   return isExpected
 }
 
-/** A process each, because a bug is planted at load, and the states of one take much memory. */
+/** A process each, because the states of one take much memory. */
 function runEach(): boolean {
   const quick = values.quick ? ['--quick'] : []
-  const scenarios = values.bug === 'all' ? [] : SCENARIOS
-  const runs = [
-    ...scenarios.map(({ name }) => ['--scenario', name, ...quick]),
-    ...BUGS.map(({ name }) => ['--bug', name, '--quick']),
-  ]
+  const runs = SCENARIOS.map(({ name }) => ['--scenario', name, ...quick])
   const failed = runs.filter((args) => {
     return (
       spawnSync(process.execPath, [import.meta.filename, ...args], { stdio: 'inherit' }).status !==
@@ -150,17 +149,22 @@ function list(): void {
     print(`  full: ${describeBudget({ ...budget, ...deeper })}`)
     for (const [kind, ids] of Object.entries(only)) print(`  ${kind} only on ${ids}`)
   }
-  for (const { name, about, scenario } of BUGS) print(`bug ${name}, in ${scenario}: ${about}`)
+  for (const { name, breaks, scenario } of BUGS) print(`bug ${name}, in ${scenario}: ${breaks}`)
 }
 
 async function main(): Promise<boolean> {
   const needsScenario = (values.budget ?? values.replay) !== undefined
   if (needsScenario && values.scenario === undefined)
     reject('--budget and --replay need --scenario')
-  if (values.bug === 'all' || (values.bug ?? values.scenario) === undefined) return runEach()
+  if (values.bug === 'all') {
+    const { huntBugs } = await import('../bugs/runner.ts')
+    return huntBugs(BUGS, { jobs: 1 })
+  }
+  if ((values.bug ?? values.scenario) === undefined) return runEach()
   const bug = values.bug === undefined ? undefined : named(BUGS, values.bug)
-  const scenario = named(SCENARIOS, values.scenario ?? (bug as PlantedBug).scenario)
-  openCore(bug)
+  const scenario = named(SCENARIOS, values.scenario ?? bug?.scenario ?? '')
+  if (bug !== undefined) plant(bug)
+  openCore()
   if (values.replay !== undefined) return await replay(scenario, values.replay, true)
   return await search(withBudget(scenario, values.quick === true || bug !== undefined), bug)
 }

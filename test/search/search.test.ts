@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
-import { edited } from '../support/planted-bugs.ts'
+import { bugsOf } from '../bugs/registry.ts'
 import {
   ANY,
   BUDGET_WORDS,
@@ -14,7 +14,6 @@ import {
   setBudget,
   spend,
 } from './budget.ts'
-import { BUGS } from './bugs.ts'
 import { copyOf, fingerprintOf } from './objects.ts'
 import { SCENARIOS } from './scenarios.ts'
 
@@ -28,15 +27,6 @@ function packed(budget) {
   setBudget(state, budget)
   return state
 }
-
-test('the texts of each planted bug are in the core exactly once', () => {
-  for (const bug of BUGS) {
-    for (const { file } of bug.edits) {
-      const source = readFileSync(new URL(`../../${file}`, import.meta.url), 'utf8')
-      assert.notEqual(edited(file, source, bug.edits), source)
-    }
-  }
-})
 
 test('a budget covers another only if it has at least as much of every kind', () => {
   for (const [at, kind] of KINDS.entries()) {
@@ -117,5 +107,5 @@ test('search-scenarios.md states the bounds of every scenario, and every planted
     const cells = [describeBudget(budget), describeBudget(deeper), limits.join('; ')]
     assert.ok(rowOf(name).includes(`| ${cells.join(' | ')} |`), name)
   }
-  for (const { name, scenario } of BUGS) assert.ok(rowOf(name).includes(scenario), name)
+  for (const { name, scenario } of bugsOf('search')) assert.ok(rowOf(name).includes(scenario), name)
 })

@@ -4,9 +4,9 @@
  */
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
+import { bugsOf } from '../bugs/registry.ts'
 import { checkCoverage } from './coverage.ts'
 import { enlargeHeaps } from './jobs.ts'
-import { checkMutations } from './mutation-check.ts'
 import { DEFAULT_TICKS, wholeNumber } from './options.ts'
 import { replay, runSeeds, type SimArguments } from './seeds.ts'
 
@@ -20,7 +20,7 @@ const HELP = `npm run sim -- [options]: whole groups of nodes in a world made fr
   --members M    nodes in the group (1 to 5; the seed chooses)
   --jobs J       threads (as many as there are cores)
   --json         the result as JSON; with --seed without the trace
-  --mutate NAME  with this deliberate bug; "all": that each one is found within its seeds
+  --mutate NAME  with this planted bug; "all": the same as npm run bugs -- log
   --coverage     lists the lines of consensus, io and engine/src/core that these seeds never reach
   --help
 
@@ -60,8 +60,10 @@ async function main(): Promise<boolean> {
   }
   if (values.seed !== undefined) return replay(options)
   if (values.coverage) return checkCoverage(options)
-  if (values.mutate === 'all') return checkMutations(options)
-  return runSeeds(options)
+  if (values.mutate !== 'all') return runSeeds(options)
+  const { huntBugs } = await import('../bugs/runner.ts')
+  const { jobs, json, ticks, members } = options
+  return huntBugs(bugsOf('log'), { jobs, json, log: { ticks, members } })
 }
 
 enlargeHeaps()

@@ -1,9 +1,9 @@
 /** Runs many seeds, or one with its trace, and prints the results. */
 
-import { plant } from '../support/planted-bugs.ts'
+import { plant } from '../bugs/plant.ts'
+import { bugNamed } from '../bugs/registry.ts'
 import { addCounts, type Counts, noCounts } from './counts.ts'
 import { runJobs } from './jobs.ts'
-import { mutationNamed } from './mutate.ts'
 import type { SeedFailure } from './seed-range.ts'
 
 export interface SimArguments {
@@ -34,7 +34,7 @@ export function replayCommand(options: SimArguments, seed: number): string {
 
 /** Runs one seed in this thread. Resolves with true if all promises held. */
 export async function replay(options: SimArguments): Promise<boolean> {
-  if (options.mutation !== '') plant(mutationNamed(options.mutation))
+  if (options.mutation !== '') plant(bugNamed(options.mutation, 'log'))
   const { settingsOf } = await import('./settings.ts')
   const { SimMemory, World } = await import('./world.ts')
   const settings = settingsOf(options.from, options.ticks, options.members)

@@ -2,8 +2,6 @@ import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
-import { occurrences } from './mutate.ts'
-import { MUTATIONS } from './mutations.ts'
 import { settingsOf } from './settings.ts'
 import { type RunResult, SimMemory, World } from './world.ts'
 
@@ -54,13 +52,6 @@ test('a failure names its seed and the command that repeats it exactly', async (
   const result = JSON.parse(again.stdout)
   assert.equal(result.tick, Number(tick))
   assert.ok(failed.stdout.includes(result.failure.split('\n', 1)[0]))
-})
-
-test('the text that each mutation replaces is there exactly once', () => {
-  assert.ok(MUTATIONS.length >= 12)
-  for (const mutation of MUTATIONS) {
-    assert.equal(occurrences(mutation), 1, `${mutation.name} in ${mutation.file}`)
-  }
 })
 
 test('a former leader whose log is truncated while it reads for a follower reports no corruption', async () => {

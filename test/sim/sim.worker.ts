@@ -3,12 +3,12 @@
  * before the code under test is loaded.
  */
 import { parentPort, workerData } from 'node:worker_threads'
-import { plant } from '../support/planted-bugs.ts'
-import { mutationNamed } from './mutate.ts'
+import { plant } from '../bugs/plant.ts'
+import { bugNamed } from '../bugs/registry.ts'
 import type { SeedRange, SimWorkerData, WorkerReport } from './seed-range.ts'
 
 const { mutation, ticks, members } = workerData as SimWorkerData
-if (mutation !== '') plant(mutationNamed(mutation))
+if (mutation !== '') plant(bugNamed(mutation, 'log'))
 const { settingsOf } = await import('./settings.ts')
 const { SimMemory, World } = await import('./world.ts')
 const { addCounts, noCounts } = await import('./counts.ts')

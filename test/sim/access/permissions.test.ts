@@ -1,13 +1,11 @@
-/** `SEEDS=FIRST-LAST` selects other sequences, `BUG` plants one of bugs.ts, and `TRACE=1` prints all events. */
+/** `SEEDS=FIRST-LAST` selects other sequences, `BUG` plants a bug, and `TRACE=1` prints all events. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { plant } from '../../support/planted-bugs.ts'
+import '../../bugs/preload.ts'
 import { loadModel } from '../model/loader.ts'
-import { BUGS } from './bugs.ts'
 
-if (process.env.BUG) plant(BUGS[process.env.BUG])
 await loadModel('')
 const { runSequence } = await import('./sequence.ts')
 const [first, last = first] = (process.env.SEEDS ?? '1-2').split('-').map(Number)

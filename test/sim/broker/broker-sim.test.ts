@@ -2,10 +2,8 @@ import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
-import { mutationNamed, occurrences } from '../mutate.ts'
+import { bugNamed } from '../../bugs/registry.ts'
 import { loadWorld } from './loader.ts'
-import type { BrokerMutation } from './mutation-types.ts'
-import { BROKER_MUTATIONS, CHANGES } from './mutations.ts'
 
 const RUN = new URL('./run.ts', import.meta.url).pathname
 const run = promisify(execFile)
@@ -23,7 +21,7 @@ test('a seed gives the same run in another process, and after other seeds', asyn
 
 test('a failure names its seed and the command that replays it', async () => {
   // Not every seed shows the bug, and which ones do changes with the code.
-  const { name, seeds, suits } = mutationNamed('timer-early', BROKER_MUTATIONS) as BrokerMutation
+  const { name, seeds, suits } = bugNamed('timer-early')
   for (let seed = 1, runs = 0; runs < seeds; seed++) {
     if (!suits(scenarioOf(seed))) continue
     runs++
@@ -36,11 +34,4 @@ test('a failure names its seed and the command that replays it', async () => {
     return
   }
   assert.fail(`no seed shows ${name}`)
-})
-
-test('the text that each deliberate bug replaces is there exactly once', () => {
-  assert.ok(BROKER_MUTATIONS.length >= 25)
-  for (const mutation of CHANGES) {
-    assert.equal(occurrences(mutation), 1, `${mutation.name} in ${mutation.file}`)
-  }
 })

@@ -5,17 +5,18 @@
  */
 import crypto from 'node:crypto'
 import { registerHooks, syncBuiltinESMExports } from 'node:module'
-import { rewriteSources } from '../../support/planted-bugs.ts'
+import { plant } from '../../bugs/plant.ts'
+import { bugNamed } from '../../bugs/registry.ts'
+import { rewriteSources } from '../../support/source-edits.ts'
 import { withLimits } from './limits.ts'
-import { activateBug, withBugs } from './mutations.ts'
 
 const PACKAGES = new URL('../../../packages/', import.meta.url).href
 const SOCKETS = new URL('./sockets.ts', import.meta.url).href
 const TIMERS = new URL('./timers.ts', import.meta.url).href
 
-/** With the name of a deliberate bug, the others can be activated later. */
+/** `mutation` is the name of a planted bug, or empty. */
 export async function loadWorld(mutation: string): Promise<typeof import('./world.ts')> {
-  if (mutation !== '') activateBug(mutation)
+  if (mutation !== '') plant(bugNamed(mutation, 'broker'))
   // The proof of a succession is slow on purpose, and every replica computes it.
   const { scryptSync } = crypto
   crypto.scryptSync = (secret, salt, sizeBytes) => scryptSync(secret, salt, sizeBytes, { N: 2 })
@@ -27,9 +28,6 @@ export async function loadWorld(mutation: string): Promise<typeof import('./worl
       return nextResolve(context.parentURL?.startsWith(PACKAGES) ? fake : specifier, context)
     },
   })
-  rewriteSources((file, source) => {
-    const mutated = mutation === '' ? source : withBugs(file, source)
-    return withLimits(file, mutated)
-  })
+  rewriteSources(withLimits)
   return await import('./world.ts')
 }

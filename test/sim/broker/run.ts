@@ -4,12 +4,12 @@
  */
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
+import type { Bug } from '../../bugs/bug.ts'
+import { bugsOf } from '../../bugs/registry.ts'
 import { enlargeHeaps, runRanges } from '../jobs.ts'
-import { partOf, wholeNumber } from '../options.ts'
+import { wholeNumber } from '../options.ts'
 import { checkCoverage } from './coverage.ts'
-import type { HuntResult } from './hunt.ts'
 import { loadWorld } from './loader.ts'
-import { HUNTS } from './mutations.ts'
 import type { RunResult } from './world.ts'
 
 const HELP = `npm run sim:broker -- [options]: whole brokers and their clients, from a seed
@@ -28,11 +28,9 @@ const HELP = `npm run sim:broker -- [options]: whole brokers and their clients, 
   --seed S       one seed, with a trace of requests, faults and log lines
   --jobs J       threads (as many as there are cores)
   --json         with --seed: only the result, as JSON
-  --mutate NAME  with this deliberate bug; "all": that each one is found within its seeds;
-                 "cluster": the same for the bugs that need several broker groups;
-                 "backup", "history", "local": for those of "all" in these features, and the rest;
-                 "quotas", "memory", "slots", "pops",
-                 "keys", "gray", "aged", "standby", "names", "unsynced": parts of "local"
+  --mutate NAME  with this planted bug; for a set, such as "cluster" or "quotas", the same as
+                 npm run bugs -- NAME; "all": the sets with one broker group;
+                 "local": those without "backup" and "history"
   --part K/N     only this part of such a set of bugs (1/1)
   --coverage     the lines of store, state and delivery services that these seeds reach;
                  with several broker groups, those of the gRPC service
@@ -90,18 +88,12 @@ async function runSeeds(options: Options): Promise<boolean> {
   return failures === 0
 }
 
-async function huntAll({ jobs, mutation }: Options, part: string): Promise<boolean> {
-  const { from, to } = partOf(part, HUNTS[mutation]?.length ?? 0)
-  const seeds = to - from
-  let found = 0
-  const onReport = ({ isFound, line }: HuntResult): boolean => {
-    console.log(line)
-    if (isFound) found++
-    return true
-  }
-  await runRanges(WORKER, mutation, { from, seeds, jobs, rangeSeeds: 1, onReport })
-  console.log(`${found} of ${seeds} found`)
-  return found === seeds
+/** Empty if `--mutate` names no set of bugs. */
+function bugsIn(name: string): Bug[] {
+  return bugsOf('broker').filter(({ set }) => {
+    if (name === 'local') return !['cluster', 'backup', 'history'].includes(set)
+    return name === 'all' ? set !== 'cluster' : set === name
+  })
 }
 
 function failureOf({ seed, atMs, failure }: RunResult): string {
@@ -141,7 +133,10 @@ async function main(): Promise<boolean> {
   }
   if (values.seed !== undefined) return replay(options, values.json)
   if (values.coverage) return checkCoverage(options.from, options.seeds)
-  return Object.hasOwn(HUNTS, values.mutate) ? huntAll(options, values.part) : runSeeds(options)
+  const bugs = bugsIn(values.mutate)
+  if (bugs.length === 0) return runSeeds(options)
+  const { huntBugs } = await import('../../bugs/runner.ts')
+  return huntBugs(bugs, { jobs: options.jobs, part: values.part })
 }
 
 enlargeHeaps()

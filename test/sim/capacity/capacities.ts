@@ -1,5 +1,5 @@
 /** Lets a test change a capacity of the table of limits, also where the product has copied it. */
-import { rewriteSources } from '../../support/planted-bugs.ts'
+import { rewriteSources } from '../../support/source-edits.ts'
 
 const CONSTANT = /\bconst (\w+)(?:: number)? = (LIMITS\.\w+\.capacity)$/gm
 const PROPERTY = /^ {2}(\w+): (LIMITS\.\w+\.capacity),$/gm

@@ -4,11 +4,9 @@
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { plant } from '../../support/planted-bugs.ts'
-import { BUGS } from './bugs.ts'
+import '../../bugs/preload.ts'
 import { makeCapacitiesVariable } from './capacities.ts'
 
-if (process.env.BUG) plant(BUGS[process.env.BUG])
 makeCapacitiesVariable()
 await (await import('../broker/loader.ts')).loadWorld('')
 const { LIMITS } = await import('@ringledger/base/internal')

@@ -1,11 +1,9 @@
 /** `npm run sim:model`: random scripts against the model. Exit code 0: all promises held. */
 import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
-import { setEnvironmentData } from 'node:worker_threads'
-import { FIRST_KEY_ORDER_SEED } from '../broker/keys/scenario.ts'
+import { bugsOf } from '../../bugs/registry.ts'
 import { enlargeHeaps, runRanges } from '../jobs.ts'
-import { partOf, wholeNumber } from '../options.ts'
-import { BUGS, KEY_ORDER_BUGS, SEQUENCES_PER_BUG } from './bugs.ts'
+import { wholeNumber } from '../options.ts'
 import { uncovered } from './coverage.ts'
 import { loadModel } from './loader.ts'
 import type { SeedResult } from './seeds.ts'
@@ -18,7 +16,7 @@ const HELP = `npm run sim:model -- [options]: what operators and applications do
   --seed S         one sequence, with a trace
   --script TEXT    the same for these steps, separated by semicolons
   --jobs J         threads (as many as there are cores)
-  --mutate NAME    with this former defect; "all": each within ${SEQUENCES_PER_BUG} sequences
+  --mutate NAME    with this former defect; "all": the same as npm run bugs -- model
   --part K/N       with "--mutate all": only this part of the defects (1/1)
   --coverage       also fails if a request, command or situation is neither generated nor excluded
   --help
@@ -56,32 +54,6 @@ async function runSeeds(options: Options, bug: string, checksCoverage: boolean):
   return failed + missing.length === 0
 }
 
-async function huntAll({ from }: Options, part: string): Promise<boolean> {
-  // Shrinking a script takes longer than finding the bug.
-  setEnvironmentData('shrinks', false)
-  let count = 0
-  const range = partOf(part, Object.keys(BUGS).length)
-  const bugs = Object.keys(BUGS).slice(range.from, range.to)
-  for (const bug of bugs) {
-    let found: SeedResult | undefined
-    const onReport = (result: SeedResult): boolean => {
-      if (result.failure !== '') found = result
-      return found === undefined
-    }
-    await runRanges(WORKER, bug, {
-      from: bug in KEY_ORDER_BUGS ? FIRST_KEY_ORDER_SEED + from : from,
-      seeds: SEQUENCES_PER_BUG,
-      jobs: 1,
-      rangeSeeds: 1,
-      onReport,
-    })
-    console.log(found ? `found ${bug} in seed ${found.seed}: ${found.failure}` : `MISSED ${bug}`)
-    if (found !== undefined) count++
-  }
-  console.log(`${count} of ${bugs.length} found`)
-  return count === bugs.length
-}
-
 function describe({ seed, failure, script }: SeedResult, bug: string): string {
   const mutate = bug && ` --mutate ${bug}`
   return `seed ${seed}: ${failure}\n  npm run sim:model --${mutate} --script '${script.join('; ')}'`
@@ -112,7 +84,11 @@ async function main(): Promise<boolean> {
     minutes: wholeNumber('minutes', values.minutes, 1, 60_000),
     jobs: wholeNumber('jobs', values.jobs, 1, 256),
   }
-  if (values.mutate === 'all') return huntAll(options, values.part)
+  if (values.mutate === 'all') {
+    const { huntBugs } = await import('../../bugs/runner.ts')
+    const skip = options.from > 1 ? options.from - 1 : undefined
+    return huntBugs(bugsOf('model'), { jobs: options.jobs, part: values.part, skip })
+  }
   if ((values.seed ?? values.script) === undefined) {
     return runSeeds(options, values.mutate, values.coverage)
   }

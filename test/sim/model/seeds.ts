@@ -35,7 +35,7 @@ drain.run = (...values) => {
   return run(...values)
 }
 
-export async function runSeed(seed: number, shrinks = true): Promise<SeedResult> {
+export async function runSeed(seed: number): Promise<SeedResult> {
   const script = scriptOf(seed)
   used.clear()
   reached.clear()
@@ -43,6 +43,6 @@ export async function runSeed(seed: number, shrinks = true): Promise<SeedResult>
   const result = { seed, used: [...used, ...reached] }
   return {
     ...result,
-    ...(found.failure === '' || !shrinks ? found : await shrink(found, runScript)),
+    ...(found.failure === '' ? found : await shrink(found, runScript)),
   }
 }

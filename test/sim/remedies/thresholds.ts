@@ -1,5 +1,5 @@
 /** Lets a case lower a threshold of `doctor` that would take too long to reach. */
-import { rewriteSources } from '../../support/planted-bugs.ts'
+import { rewriteSources } from '../../support/source-edits.ts'
 
 const NAMES = ['BEHIND_BYTES', 'MAX_NAMED'] as const
 /** A use, as opposed to the declaration. */

@@ -1,0 +1,73 @@
+/**
+ * All planted bugs. Invariant: no set imports product code, because a file that is loaded already
+ * cannot get a bug.
+ */
+import type { Bug, Oracle } from './bug.ts'
+import { ACCESS } from './sets/access.ts'
+import { AGED } from './sets/aged.ts'
+import { BACKUP } from './sets/backup.ts'
+import { CAPACITY } from './sets/capacity.ts'
+import { CLUSTER } from './sets/cluster.ts'
+import { CORE } from './sets/core.ts'
+import { GRAY } from './sets/gray.ts'
+import { HISTORY } from './sets/history.ts'
+import { KEYS } from './sets/keys.ts'
+import { LINEAR } from './sets/linear.ts'
+import { LOG } from './sets/log.ts'
+import { MEMORY } from './sets/memory.ts'
+import { MODEL } from './sets/model.ts'
+import { NAMES } from './sets/names.ts'
+import { POPS } from './sets/pops.ts'
+import { QUOTAS } from './sets/quotas.ts'
+import { RARE } from './sets/rare.ts'
+import { SEARCH } from './sets/search.ts'
+import { SLOTS } from './sets/slots.ts'
+import { STANDBY } from './sets/standby.ts'
+import { UNSYNCED } from './sets/unsynced.ts'
+
+export const BUGS: readonly Bug[] = [
+  LOG,
+  CORE,
+  QUOTAS,
+  MEMORY,
+  SLOTS,
+  POPS,
+  KEYS,
+  NAMES,
+  GRAY,
+  AGED,
+  STANDBY,
+  UNSYNCED,
+  BACKUP,
+  HISTORY,
+  CLUSTER,
+  MODEL,
+  ACCESS,
+  CAPACITY,
+  RARE,
+  SEARCH,
+  LINEAR,
+].flat()
+
+export function bugsOf(oracle: Oracle): Bug[] {
+  return BUGS.filter((bug) => bug.oracle === oracle)
+}
+
+/** Takes an id, or a name that only one bug of the oracle has. @throws Error */
+export function bugNamed(name: string, oracle?: Oracle): Bug {
+  const known = oracle === undefined ? BUGS : bugsOf(oracle)
+  const matches = known.filter((bug) => bug.id === name || bug.name === name)
+  if (matches.length === 1) return matches[0]!
+  const ids = (matches.length === 0 ? known : matches).map(({ id }) => id)
+  throw new Error(`"${name}" must be one of ${ids.join(', ')}`)
+}
+
+/** Each word is an oracle, a set, a bug, or the beginning of an edited path. @throws Error */
+export function selectBugs(words: readonly string[]): Bug[] {
+  const matches = ({ oracle, set, id, name, edits }: Bug, word: string): boolean =>
+    [oracle, set, id, name].includes(word) ||
+    (word.includes('/') && edits.some(([file]) => file.startsWith(word)))
+  const unknown = words.find((word) => !BUGS.some((bug) => matches(bug, word)))
+  if (unknown !== undefined) throw new Error(`no bug matches "${unknown}"; see --list`)
+  return BUGS.filter((bug) => words.length === 0 || words.some((word) => matches(bug, word)))
+}

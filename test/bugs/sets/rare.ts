@@ -1,0 +1,175 @@
+/**
+ * Bugs whose moments are too rare in the seeds of the simulations, each with the unit test that
+ * must find it. Most concern writes that are not on the disk yet.
+ */
+import { type Bug, bugSet } from '../bug.ts'
+
+const WRITER = 'packages/store/src/store/writer-thread.slow.test.ts'
+
+export const RARE: Bug[] = bugSet('rare', { oracle: 'test' }, [
+  {
+    name: 'job-before-log',
+    breaks: 'derived files are written before their log entries are durable',
+    test: [WRITER, 'nothing is written'],
+    edits: [
+      [
+        'packages/store/src/store/writer/store-files.ts',
+        'position <= (this.#log?.durable ?? 0)',
+        'true',
+      ],
+    ],
+  },
+  {
+    name: 'read-without-pending-writes',
+    breaks: 'a read misses the writes that are still pending',
+    test: [WRITER, 'units and keys are read'],
+    edits: [['packages/store/src/store/cache/reads-in-flight.ts', 'writes.length === 0', 'true']],
+  },
+  {
+    name: 'read-in-flight-misses-write',
+    breaks: 'a page misses a write that happens while it is read',
+    test: ['packages/store/src/store/cache/reads.test.ts', 'readers see the current bytes'],
+    edits: [['packages/store/src/store/cache/page-cache.ts', 'page.patches ?? []', '[]']],
+  },
+  {
+    name: 'recall-before-index',
+    breaks: 'a recall misses a message that is acknowledged but not dispatched',
+    test: [
+      'packages/broker/src/service/producing/timers/recall.test.ts',
+      'a recall finds an acknowledged message',
+    ],
+    edits: [
+      [
+        'packages/broker/src/service/producing/timers/timer-recalls.ts',
+        'appendedPosition <= dispatchedPosition',
+        'this.#store.undispatchedBytes === 0',
+      ],
+    ],
+  },
+  {
+    name: 'lag-not-compared',
+    breaks: 'a slow leader transfers leadership to a replica that is no faster',
+    test: ['packages/consensus/src/core/placement.test.ts', 'a slow leader stays until'],
+    edits: [
+      ['packages/consensus/src/core/placement.ts', 'const LAG_RATIO = 8', 'const LAG_RATIO = 0'],
+    ],
+  },
+  {
+    name: 'majority-founds-at-once',
+    breaks: 'a majority founds a Raft group without waiting for the other replicas',
+    test: ['packages/consensus/src/core/interaction.test.ts', 'trace: founding waits for all'],
+    edits: [
+      [
+        'packages/consensus/src/core/founding.ts',
+        'if (!isFounding(state)) return majority',
+        'if (state.log.lastTerm === NO_TERM || !isFounding(state)) return majority',
+      ],
+    ],
+  },
+  {
+    name: 'job-dropped-on-full-disk',
+    breaks: 'a full disk drops a write that is not optional',
+    test: [WRITER, 'units and keys are read'],
+    edits: [['packages/store/src/store/writer/store-writer.ts', 'job.isOptional !== true || ', '']],
+  },
+  {
+    name: 'index-entries-cached-early',
+    breaks: 'index entries are cached before they are written',
+    test: [WRITER, 'a key is found'],
+    edits: [
+      [
+        'packages/store/src/store/index/index-file.ts',
+        'isWritten ? stableBytes : Infinity',
+        'Infinity',
+      ],
+    ],
+  },
+  {
+    name: 'index-slots-stay-cached',
+    breaks: 'the cache keeps index slots that the writer has changed',
+    test: [WRITER, 'a key is found'],
+    edits: [
+      [
+        'packages/store/src/store/writer/store-files.ts',
+        'cache?.forgetFile(job.path)\n      pending.removeOldest',
+        'pending.removeOldest',
+      ],
+    ],
+  },
+  {
+    name: 'jobs-unbounded',
+    breaks: 'dispatch continues while the writer is full',
+    test: [WRITER, 'dispatch waits'],
+    edits: [
+      [
+        'packages/store/src/store/broker-store.ts',
+        '!this.#stuck && !this.#files.isFull',
+        '!this.#stuck',
+      ],
+    ],
+  },
+  {
+    name: 'removal-waits-for-space',
+    breaks: 'a full disk stops the deletions that would free it',
+    test: [WRITER, 'retention deletes'],
+    edits: [
+      [
+        'packages/store/src/store/writer/store-writer.ts',
+        'this.#released.length > 0 &&',
+        'this.#released.length > 0 && !this.failure &&',
+      ],
+    ],
+  },
+  {
+    name: 'failed-sync-forgotten',
+    breaks: 'a restart trusts the page cache after a failed sync',
+    test: [WRITER, 'after a failed sync'],
+    edits: [
+      [
+        'packages/store/src/store/writer/store-writer.ts',
+        'this.#openCheckpoint().distrustPageCache()',
+        'undefined',
+      ],
+    ],
+  },
+  {
+    name: 'deleted-files-stay',
+    breaks: 'the files of deleted queues stay after a crash',
+    test: [WRITER, 'a crash after deletions'],
+    edits: [
+      ['packages/store/src/store/store-recovery.ts', 'queues.removeLeftovers(saved)', 'undefined'],
+    ],
+  },
+  {
+    name: 'unsynced-checkpoint-passes-deletion',
+    breaks: 'a checkpoint passes a deletion that is not synced',
+    test: [WRITER, 'a crash after deletions'],
+    edits: [
+      [
+        'packages/store/src/store/dispatch/write-back.ts',
+        'this.#dependencies.queues.oldestDeletion <= mark.position',
+        'false',
+      ],
+    ],
+  },
+  {
+    name: 'new-topic-meets-old-files',
+    breaks: 'after a crash, a recreated topic has the files of the deleted one',
+    test: [WRITER, 'a crash after a recreation'],
+    edits: [
+      [
+        'packages/store/src/store/queues/consume-queues.ts',
+        'this.#deleted.has(topic)) this.beforeReuse()',
+        'false) this.beforeReuse()',
+      ],
+    ],
+  },
+  {
+    name: 'checkpoint-overtakes-sync',
+    breaks: 'later jobs overtake the sync of a checkpoint',
+    test: [WRITER, 'a crash after a recreation'],
+    edits: [
+      ['packages/store/src/store/writer/store-files.ts', 'isBarrier: true', 'isBarrier: false'],
+    ],
+  },
+])
