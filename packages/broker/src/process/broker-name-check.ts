@@ -4,7 +4,8 @@
  * a broker group of that name. A silent one is awaited for `foundingWaitMs`, like a missing peer.
  */
 import { shellWord } from '@ringledger/base/internal'
-import { RemotingClient } from '@ringledger/network'
+import type { RemotingClient } from '@ringledger/network'
+import { ConnectionPool } from '@ringledger/network/connection-pool'
 import {
   asJsonObject,
   KNOWN_BROKERS_NAMESPACE,
@@ -26,7 +27,7 @@ export class BrokerNameCheck {
   readonly #onChange: (veto: string) => void
   /** By name server. */
   readonly #verdicts = new Map<string, Verdict>()
-  readonly #clients = new Set<RemotingClient>()
+  readonly #pool: ConnectionPool
   readonly #timers = new Set<NodeJS.Timeout>()
   #awaitsSilent = true
   #isClosed = false
@@ -34,6 +35,7 @@ export class BrokerNameCheck {
   constructor(settings: NodeSettings, onChange: (veto: string) => void) {
     this.#settings = settings
     this.#onChange = onChange
+    this.#pool = new ConnectionPool({ connectTimeoutMs: TIMEOUT_MS, tls: settings.tls?.client })
   }
 
   /** Does nothing for a restored or migrated log, which is meant to continue a known broker group. */
@@ -74,7 +76,7 @@ export class BrokerNameCheck {
   close(): void {
     this.#isClosed = true
     for (const timer of this.#timers) clearTimeout(timer)
-    for (const client of this.#clients) void client.close()
+    void this.#pool.close()
   }
 
   #having(...verdicts: Verdict[]): string[] {
@@ -82,18 +84,15 @@ export class BrokerNameCheck {
   }
 
   async #ask(address: string): Promise<void> {
-    const { tls, brokerName } = this.#settings
-    const client = new RemotingClient({ connectTimeoutMs: TIMEOUT_MS, tls: tls?.client })
+    const { brokerName } = this.#settings
     const before = this.#verdicts.get(address)
-    this.#clients.add(client)
     try {
-      await client.connect(address)
-      this.#verdicts.set(address, (await knows(client, brokerName)) ? 'taken' : 'free')
+      await this.#pool.once(address, async (client) => {
+        this.#verdicts.set(address, (await knows(client, brokerName)) ? 'taken' : 'free')
+      })
     } catch {
       if (before === 'pending') this.#verdicts.set(address, 'silent')
     }
-    this.#clients.delete(client)
-    void client.close()
     if (this.#isClosed) return
     if (this.#verdicts.get(address) !== before) this.#onChange(this.veto)
     this.#after(ASK_EVERY_MS, () => void this.#ask(address))

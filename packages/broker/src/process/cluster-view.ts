@@ -4,7 +4,8 @@
  * servers.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { RemotingClient, type RequestInit, type TlsClientSettings } from '@ringledger/network'
+import type { RemotingClient, RequestInit, TlsClientSettings } from '@ringledger/network'
+import { ConnectionPool } from '@ringledger/network/connection-pool'
 import {
   asJsonObject,
   type Credentials,
@@ -55,18 +56,17 @@ const NOWHERE: FoundRoute = { queues: new Map(), others: [] }
 
 export class ClusterView {
   readonly #options: ClusterViewOptions
-  /** By address. */
-  readonly #nameServers = new Map<string, RemotingClient>()
+  readonly #pool: ConnectionPool
   /** The name server that responded last is asked first. */
   #lastAddress: string | undefined
   /** The last reported message type of other broker groups' topics. */
   readonly #types = new Map<string, string>()
   /** By topic: the broker groups of its last route, with the absent ones. */
   readonly #groupCounts = new Map<string, number>()
-  #isClosed = false
 
   constructor(options: ClusterViewOptions) {
     this.#options = options
+    this.#pool = new ConnectionPool({ connectTimeoutMs: TIMEOUT_MS, tls: options.tls })
   }
 
   async ask({ routes, consumers }: ClusterQuestions): Promise<ClusterResponses> {
@@ -89,9 +89,8 @@ export class ClusterView {
     }
   }
 
-  async close(): Promise<void> {
-    this.#isClosed = true
-    await Promise.all([...this.#nameServers.keys()].map((address) => this.#disconnect(address)))
+  close(): Promise<void> {
+    return this.#pool.close()
   }
 
   /**
@@ -128,7 +127,7 @@ export class ClusterView {
     found: Map<string, FoundRoute>,
   ): Promise<boolean> {
     try {
-      const client = await this.#connectedTo(address)
+      const client = await this.#pool.connect(address)
       const asked = topics.map(async (topic) => {
         const route = await this.#routeOf(topic, client)
         const best = found.get(topic)
@@ -139,7 +138,7 @@ export class ClusterView {
       return true
     } catch {
       // The registrar already logs unreachable name servers.
-      await this.#disconnect(address)
+      this.#pool.forget(address)
       return false
     }
   }
@@ -148,31 +147,6 @@ export class ClusterView {
     const last = this.#lastAddress
     const others = this.#options.nameServers.filter((address) => address !== last)
     return last === undefined ? others : [last, ...others]
-  }
-
-  async #connectedTo(address: string): Promise<RemotingClient> {
-    const known = this.#nameServers.get(address)
-    if (known?.connected) return known
-    const client = await this.#connect(address)
-    // Another query may have connected meanwhile.
-    const other = this.#nameServers.get(address)
-    const [kept, spare] = other?.connected ? [other, client] : [client, other]
-    this.#nameServers.set(address, kept)
-    await spare?.close()
-    if (this.#isClosed) await kept.close()
-    return kept
-  }
-
-  async #disconnect(address: string): Promise<void> {
-    const client = this.#nameServers.get(address)
-    this.#nameServers.delete(address)
-    await client?.close()
-  }
-
-  async #connect(address: string): Promise<RemotingClient> {
-    const client = new RemotingClient({ connectTimeoutMs: TIMEOUT_MS, tls: this.#options.tls })
-    await client.connect(address)
-    return client
   }
 
   #request(client: RemotingClient, command: RequestInit): Promise<RemotingCommand> {
@@ -204,13 +178,12 @@ export class ClusterView {
       return route?.queues.has(this.#options.brokerName) ? undefined : route?.others[0]
     })
     const asked = [...byBroker].flatMap(([address, there]) =>
-      address === undefined ? [] : [this.#typesAt(address, there)],
+      address === undefined ? [] : this.#pool.once(address, (one) => this.#typesAt(one, there)),
     )
     if (asked.length > 0) await settledWithin(TYPES_WAIT_MS, asked)
   }
 
-  async #typesAt(address: string, topics: readonly string[]): Promise<void> {
-    const client = await this.#connect(address)
+  async #typesAt(client: RemotingClient, topics: readonly string[]): Promise<void> {
     const asked = topics.map(async (topic) => {
       const code = RequestCode.GET_TOPIC_CONFIG
       const response = await this.#request(client, { code, ext: { topic } })
@@ -220,7 +193,6 @@ export class ClusterView {
       this.#types.set(topic, String(attributes['message.type'] ?? ''))
     })
     await Promise.allSettled(asked)
-    await client.close()
   }
 
   /** Returns only the topics for which every other broker responded. */
@@ -234,7 +206,8 @@ export class ClusterView {
     await Promise.all(
       [...brokers].map(async (address) => {
         const here = topics.filter((topic) => routes.get(topic)?.others.includes(address))
-        const found = await this.#consumersAt(address, here).catch(() => undefined)
+        const asked = this.#pool.once(address, (client) => this.#consumersAt(client, here))
+        const found = await asked.catch(() => undefined)
         for (const topic of here) {
           if (found === undefined) groups.delete(topic)
           else groups.get(topic)?.push(...(found.get(topic) ?? []))
@@ -245,23 +218,18 @@ export class ClusterView {
   }
 
   async #consumersAt(
-    address: string,
+    client: RemotingClient,
     topics: readonly string[],
   ): Promise<Map<string, readonly string[]>> {
-    const client = await this.#connect(address)
-    try {
-      const found = topics.map(async (topic) => {
-        const code = RequestCode.QUERY_TOPIC_CONSUME_BY_WHO
-        const ext = { topic, withBroadcasting: 'false' }
-        const response = await this.#request(client, { code, ext })
-        if (response.code !== ResponseCode.SUCCESS) throw new Error(response.remark)
-        const body = asJsonObject(parseJsonBody(response.body), 'the consumer groups')
-        return [topic, listMember(body, 'groupList', MAX_GROUPS).map(String)] as const
-      })
-      return new Map(await Promise.all(found))
-    } finally {
-      await client.close()
-    }
+    const found = topics.map(async (topic) => {
+      const code = RequestCode.QUERY_TOPIC_CONSUME_BY_WHO
+      const ext = { topic, withBroadcasting: 'false' }
+      const response = await this.#request(client, { code, ext })
+      if (response.code !== ResponseCode.SUCCESS) throw new Error(response.remark)
+      const body = asJsonObject(parseJsonBody(response.body), 'the consumer groups')
+      return [topic, listMember(body, 'groupList', MAX_GROUPS).map(String)] as const
+    })
+    return new Map(await Promise.all(found))
   }
 }
 

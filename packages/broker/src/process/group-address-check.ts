@@ -3,7 +3,8 @@
  * because a load balancer accepts it without a backend. Invariant: scrapes cause at most one
  * attempt per `KEPT_MS`.
  */
-import { RemotingClient, type TlsClientSettings } from '@ringledger/network'
+import type { TlsClientSettings } from '@ringledger/network'
+import { ConnectionPool } from '@ringledger/network/connection-pool'
 import { type Credentials, RequestCode, signed } from '@ringledger/protocol'
 
 export interface GroupAddressCheckOptions {
@@ -37,16 +38,13 @@ export class GroupAddressCheck {
 
   async #try(): Promise<boolean> {
     const { address, brokerName, credentials, tls, timeoutMs = TIMEOUT_MS } = this.#options
-    const client = new RemotingClient({ connectTimeoutMs: timeoutMs, tls })
+    const pool = new ConnectionPool({ connectTimeoutMs: timeoutMs, tls })
     const request = { code: RequestCode.GET_MAX_OFFSET, ext: { topic: brokerName, queueId: 0 } }
     try {
-      await client.connect(address)
-      await client.request(signed(request, credentials), timeoutMs)
+      await pool.once(address, (client) => client.request(signed(request, credentials), timeoutMs))
       return true
     } catch {
       return false
-    } finally {
-      await client.close()
     }
   }
 }

@@ -1,6 +1,7 @@
 /** Queries the name server for the quick-start cluster's brokers, and creates the sample topic. */
 import { LedgerError } from '@ringledger/base'
-import { RemotingClient } from '@ringledger/network'
+import type { RequestInit } from '@ringledger/network'
+import { ConnectionPool } from '@ringledger/network/connection-pool'
 import {
   type ClusterInfo,
   parseJsonBody,
@@ -106,22 +107,11 @@ async function poll<Result>(
 async function sendRequest(
   layout: ClusterLayout,
   address: string,
-  request: Parameters<RemotingClient['request']>[0],
+  request: RequestInit,
   expectedCodes: readonly number[] = [ResponseCode.SUCCESS],
 ): Promise<RemotingCommand> {
-  const client = new RemotingClient({
-    connectTimeoutMs: REQUEST_TIMEOUT_MS,
-    tls: clientTls(layout),
-  })
-  await client.connect(address)
-  try {
-    const response = await client.request(request, REQUEST_TIMEOUT_MS)
-    if (expectedCodes.includes(response.code)) return response
-    throw new LedgerError(
-      'BAD_REQUEST',
-      `${address}: ${response.remark ?? `code ${response.code}`}`,
-    )
-  } finally {
-    client.close()
-  }
+  const pool = new ConnectionPool({ connectTimeoutMs: REQUEST_TIMEOUT_MS, tls: clientTls(layout) })
+  const response = await pool.once(address, (client) => client.request(request, REQUEST_TIMEOUT_MS))
+  if (expectedCodes.includes(response.code)) return response
+  throw new LedgerError('BAD_REQUEST', `${address}: ${response.remark ?? `code ${response.code}`}`)
 }

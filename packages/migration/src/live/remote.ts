@@ -1,6 +1,7 @@
 /** The network and the time, as the parts of a live migration see them. A simulation replaces both. */
 import { LedgerError } from '@ringledger/base'
-import { RemotingClient, type RequestInit, type TlsClientSettings } from '@ringledger/network'
+import type { RequestInit, TlsClientSettings } from '@ringledger/network'
+import { ConnectionPool } from '@ringledger/network/connection-pool'
 import {
   type Credentials,
   parseJsonBody,
@@ -34,65 +35,22 @@ export const systemTimers: Timers = {
 
 const TIMEOUT_MS = 10_000
 const CONNECT_TIMEOUT_MS = 3_000
-const STOPPING = 'the broker is stopping'
 
 export class RemoteServers implements Remote {
   readonly #credentials: Credentials | undefined
-  readonly #tls: TlsClientSettings | undefined
-  readonly #clients = new Map<string, Promise<RemotingClient>>()
-  /** The number of requests in flight, also on connections that get no new ones. */
-  readonly #inFlight = new Map<Promise<RemotingClient>, number>()
-  #isClosed = false
+  readonly #pool: ConnectionPool
 
   constructor(credentials: Credentials | undefined, tls?: TlsClientSettings) {
     this.#credentials = credentials
-    this.#tls = tls
+    this.#pool = new ConnectionPool({ connectTimeoutMs: CONNECT_TIMEOUT_MS, tls })
   }
 
-  async request(
-    address: string,
-    request: RequestInit,
-    timeoutMs: number = TIMEOUT_MS,
-  ): Promise<Result> {
-    if (this.#isClosed) throw new LedgerError('CLOSED', STOPPING)
-    const connected = this.#clients.get(address) ?? this.#connect(address)
-    this.#inFlight.set(connected, (this.#inFlight.get(connected) ?? 0) + 1)
-    try {
-      return await (await connected).request(signed(request, this.#credentials), timeoutMs)
-    } catch (error) {
-      // A new connection works as soon as the network does. Other requests keep their own timeouts.
-      if (this.#clients.get(address) === connected) this.#clients.delete(address)
-      throw error
-    } finally {
-      this.#release(address, connected)
-    }
+  request(address: string, request: RequestInit, timeoutMs: number = TIMEOUT_MS): Promise<Result> {
+    return this.#pool.request(address, signed(request, this.#credentials), timeoutMs)
   }
 
   close(): void {
-    this.#isClosed = true
-    for (const connected of [...this.#clients.values(), ...this.#inFlight.keys()]) {
-      connected.then((client) => client.close(STOPPING)).catch(() => {})
-    }
-  }
-
-  #release(address: string, connected: Promise<RemotingClient>): void {
-    const left = (this.#inFlight.get(connected) ?? 0) - 1
-    if (left > 0) this.#inFlight.set(connected, left)
-    else this.#inFlight.delete(connected)
-    if (left > 0 || this.#clients.get(address) === connected) return
-    connected.then((client) => client.close()).catch(() => {})
-  }
-
-  #connect(address: string): Promise<RemotingClient> {
-    const client = new RemotingClient({ connectTimeoutMs: CONNECT_TIMEOUT_MS, tls: this.#tls })
-    const connected = client.connect(address).then(() => client)
-    const forget = (): void => {
-      if (this.#clients.get(address) === connected) this.#clients.delete(address)
-    }
-    client.onClose = forget
-    connected.catch(forget)
-    this.#clients.set(address, connected)
-    return connected
+    void this.#pool.close('the broker is stopping')
   }
 }
 

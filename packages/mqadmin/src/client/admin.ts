@@ -4,7 +4,8 @@
  */
 
 import { LedgerError } from '@ringledger/base'
-import { RemotingClient, type TlsClientSettings } from '@ringledger/network'
+import type { RemotingClient, TlsClientSettings } from '@ringledger/network'
+import { ConnectionPool } from '@ringledger/network/connection-pool'
 import {
   type CommandInit,
   type Credentials,
@@ -88,11 +89,9 @@ export class Admin {
   readonly #nameServers: NameServers
   readonly #timeoutMs: number
   readonly #credentials: Credentials | undefined
-  readonly #tls: TlsClientSettings | undefined
   readonly #signal: AbortSignal | undefined
   readonly #guard: AdminOptions['guard']
-  readonly #clients = new Map<string, Promise<RemotingClient>>()
-  readonly #dialing = new Set<RemotingClient>()
+  readonly #pool: ConnectionPool
   readonly #unreachable = new Silences()
   /** Only name servers: a broker may need long for one request, and not for the next. */
   readonly #unresponsive = new Silences()
@@ -103,7 +102,7 @@ export class Admin {
     this.#nameServers = nameServers
     this.#timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS
     this.#credentials = options.credentials
-    this.#tls = options.tls
+    this.#pool = new ConnectionPool({ tls: options.tls })
     this.#signal = options.signal
     this.#guard = options.guard
   }
@@ -141,10 +140,6 @@ export class Admin {
     return (await Promise.all(asked.map(unlessLate)))
       .filter((one) => one !== undefined)
       .map(({ address, response }) => this.#accepted(response, address, request, 'name server'))
-  }
-
-  get nameServerAddresses(): readonly string[] {
-    return this.#nameServers.addresses
   }
 
   /** @throws SilentError, RejectedError */
@@ -191,24 +186,16 @@ export class Admin {
 
   /** When the certificate of a connected server expires; undefined without TLS. */
   async certificateEndsAtMs(address: string): Promise<number | undefined> {
-    return (await this.#clients.get(address)?.catch(() => undefined))?.certificateEndsAtMs
+    return (await this.#pool.find(address))?.certificateEndsAtMs
   }
 
   /** Closes the connection, so that the next request to this server opens a new one. */
   forget(address: string): void {
-    const client = this.#clients.get(address)
-    this.#clients.delete(address)
-    client?.then(
-      (one) => one.close('mqadmin reconnects, because another request on it failed'),
-      () => {},
-    )
+    this.#pool.forget(address, 'mqadmin reconnects, because another request on it failed')
   }
 
-  async close(): Promise<void> {
-    await Promise.all([...this.#dialing].map((client) => client.close()))
-    const clients = await Promise.allSettled(this.#clients.values())
-    this.#clients.clear()
-    for (const client of clients) if (client.status === 'fulfilled') await client.value.close()
+  close(): Promise<void> {
+    return this.#pool.close()
   }
 
   async #query(address: string, request: AdminRequest): Promise<NameServerResponse> {
@@ -229,7 +216,7 @@ export class Admin {
     const signedRequest = signed({ code, ext, body }, this.#credentials)
     let client: RemotingClient | undefined
     try {
-      client = await this.#unreachable.limit(address, this.#connected(address, timeoutMs))
+      client = await this.#unreachable.limit(address, this.#pool.connect(address, timeoutMs))
       // Name servers return producer routes to Java and Go clients.
       const response = client.request({ ...signedRequest, language: 'OTHER' }, timeoutMs)
       return await (role === 'broker' ? response : this.#unresponsive.limit(address, response))
@@ -239,33 +226,6 @@ export class Admin {
       const silence = silenceOf(error, client !== undefined)
       throw new SilentError(`the ${role} at ${address}`, silence, reasonOf(error), hint)
     }
-  }
-
-  #connected(address: string, timeoutMs: number): Promise<RemotingClient> {
-    let connected = this.#clients.get(address)
-    if (connected === undefined) {
-      connected = this.#dial(address, timeoutMs)
-      this.#clients.set(address, connected)
-      this.#redialAfterFailure(address, connected)
-    }
-    return connected
-  }
-
-  async #dial(address: string, connectTimeoutMs: number): Promise<RemotingClient> {
-    const client = new RemotingClient({ connectTimeoutMs, tls: this.#tls })
-    this.#dialing.add(client)
-    await client.connect(address).finally(() => this.#dialing.delete(client))
-    return client
-  }
-
-  /** Commands that wait must see a server come back. */
-  #redialAfterFailure(address: string, connected: Promise<RemotingClient>): void {
-    const drop = (): void => {
-      if (this.#clients.get(address) === connected) this.#clients.delete(address)
-    }
-    connected.then((client) => {
-      client.onClose = drop
-    }, drop)
   }
 
   #accepted(
