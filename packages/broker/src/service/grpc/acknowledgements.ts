@@ -25,7 +25,7 @@ import type { PoppedMessage } from '../consuming/pop/ack-request.ts'
 import { checkPopped, inLiteTopic } from '../consuming/pop/ack-request.ts'
 import { VOID_RECEIPT } from '../consuming/pop/acknowledgements.ts'
 import { MAX_INVISIBLE_MS } from '../consuming/pop/pop-request.ts'
-import { sendBack } from '../producing/send/send-back.ts'
+import { sendBack } from '../consuming/pull/send-back.ts'
 import {
   type BrokerGroup,
   forwardToOwner,

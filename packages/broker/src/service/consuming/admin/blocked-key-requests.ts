@@ -34,7 +34,6 @@ import { appendFailure } from '../../common/messages/put-message.ts'
 import { physicalOffsetAt } from '../../common/messages/read-message.ts'
 import { isLiteQueue } from '../../common/topics/lite-names.ts'
 import { poppedTopicOf } from '../../common/topics/pop-retry-topics.ts'
-import { sendBack } from '../../producing/send/send-back.ts'
 import type { PoppedQueue } from '../pop/checkpoint.ts'
 import { blockedKeysOf, fullWindowOf, withNames } from '../pop/order/blocked-keys.ts'
 import { KeyWindow } from '../pop/order/key-window.ts'
@@ -43,6 +42,7 @@ import type { Head, OrderWindow } from '../pop/order/window.ts'
 import type { Windows } from '../pop/order/windows.ts'
 import type { PopService } from '../pop/pop-service.ts'
 import { ORDERED_QUEUE_ID } from '../pop/receipt.ts'
+import { sendBack } from '../pull/send-back.ts'
 
 const DEFAULT_LISTED = 100
 const MAX_LISTED = 1_000

@@ -3,49 +3,23 @@
  * its consumer group reads, and is rejected if the consumers would never read it there.
  */
 
-import {
-  isRetryTopic,
-  MessageSysFlag,
-  PropertyName,
-  ResponseCode,
-  retryTopicOf,
-  TopicPerm,
-} from '@ringledger/protocol'
+import { isRetryTopic, PropertyName, ResponseCode, retryTopicOf } from '@ringledger/protocol'
 import type { MessageView } from '@ringledger/protocol/internal'
 import { messagesWithKey } from '@ringledger/store'
-import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/state'
 import type { BrokerContext } from '../../common/context/context.ts'
 import { RequestError } from '../../common/context/request.ts'
-import { encodeCopy } from '../../common/messages/put-message.ts'
+import { encodeRetry } from '../../common/retries/retry-copy.ts'
+import { popTarget, pullTarget, type RetryTarget } from '../../common/retries/retry-writer.ts'
 import { boundTopicOf } from '../../common/topics/lite-names.ts'
 import { poppedTopicOf, popRetryTopicsOf } from '../../common/topics/pop-retry-topics.ts'
-import { isForeignRetryTopic, pairsNamed, popRetryTarget } from '../groups/retry-owners.ts'
+import { isForeignRetryTopic, popRetryTarget } from '../groups/retry-owners.ts'
 
 export interface ResentCopy {
-  /** The retry topic, which may not exist yet. */
-  readonly target: TopicConfig
+  readonly target: RetryTarget
   readonly bytes: Buffer
-  /** The topic of its original, if it names one. */
-  readonly source: string | undefined
   /** For POP: the topic under whose name consumers receive the copy. */
   readonly poppedTopic: string | undefined
 }
-
-/** They describe earlier deliveries, or the dead letter itself. */
-const DROPPED: readonly string[] = [
-  PropertyName.DELAY,
-  PropertyName.RECONSUME_TIME,
-  PropertyName.MAX_RECONSUME_TIMES,
-  PropertyName.POP_CK,
-  PropertyName.FIRST_POP_TIME,
-  PropertyName.TIMED_OUT_ATTEMPT,
-  PropertyName.ORIGIN_GROUP,
-  PropertyName.INNER_MULTI_DISPATCH,
-  PropertyName.INNER_MULTI_QUEUE_OFFSET,
-  PropertyName.DLQ_ORIGIN_TOPIC,
-  PropertyName.DLQ_ORIGIN_MESSAGE_ID,
-  PropertyName.RETRY_TOPIC,
-]
 
 /** `wantedMode`: PULL or POP; undefined to detect it. Reads the log. @throws RequestError */
 export function resentCopy(
@@ -73,22 +47,13 @@ export function resentCopy(
         'does not consume: start a consumer of that topic, or discard the dead letter',
     )
   }
-  const name = mode === 'PULL' ? retryTopicOf(group) : popRetryTopic(group, topic, context)
-  const copy = letter.copyTo(name, 0)
-  const { properties } = copy
-  for (const name of DROPPED) properties.delete(name)
-  // A push consumer restores the topic's name from it.
-  if (mode === 'PULL' && topic !== undefined) properties.set(PropertyName.RETRY_TOPIC, topic)
-  if (mode === 'POP' && pairsNamed(name).length > 1)
-    properties.set(PropertyName.ORIGIN_GROUP, group)
-  copy.sysFlag &= ~MessageSysFlag.TRANSACTION_MASK
-  copy.reconsumeTimes = 0
-  return {
-    target: defaultTopicConfig(name, 1, TopicPerm.READ_WRITE),
-    bytes: Buffer.from(encodeCopy(context, copy)),
-    source: topic,
-    poppedTopic: mode === 'POP' ? topic : undefined,
-  }
+  const isPulled = mode === 'PULL'
+  const target = isPulled
+    ? pullTarget(group, topic)
+    : popTarget(group, topic, popRetryTopic(group, topic, context))
+  const cause = { reason: 'resent', failedTopic: isPulled ? topic : undefined } as const
+  const bytes = Buffer.from(encodeRetry(context, letter, target, cause))
+  return { target, bytes, poppedTopic: isPulled ? undefined : topic }
 }
 
 function consumedTopicsOf(group: string, context: BrokerContext): Set<string> {

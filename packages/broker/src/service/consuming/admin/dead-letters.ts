@@ -44,12 +44,8 @@ import type { ChangeFailure } from '../../common/context/state-changes.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { readKept } from '../../common/messages/read-or-repair.ts'
+import { appendRetries, prepareTarget } from '../../common/retries/retry-writer.ts'
 import { remainingIn } from '../../common/topics/removed-messages.ts'
-import {
-  isTopicReady,
-  prepareTopic,
-  type RetryHistoryContext,
-} from '../../common/topics/retry-history.ts'
 import { type ResentCopy, resendingOf, resentCopy } from './dead-letter-copy.ts'
 import { afterRemoval, remove } from './message-removal.ts'
 
@@ -213,27 +209,20 @@ const handleResend: SlicedHandler = function* (request, context) {
 
 /** Returns when all copies have committed. @throws RequestError */
 function* append(copies: readonly ResentCopy[], context: BrokerContext): Steps {
-  const byTopic = Map.groupBy(copies, ({ target }) => target.topicName)
-  for (const [topic, ofTopic] of byTopic) {
-    for (const copy of ofTopic) yield* prepare(copy, context)
+  for (const ofTopic of Map.groupBy(copies, ({ target }) => target.topic).values()) {
+    for (const { target } of ofTopic) {
+      const failure = yield* callback<ChangeFailure>((done) => {
+        if (prepareTarget(context, target, done)) done(undefined)
+      })
+      if (failure !== undefined) throw changeError(failure)
+    }
     requireServing(context)
-    const slot = context.topics.slotOf(topic, 0)
     const bytes = Buffer.concat(ofTopic.map((copy) => copy.bytes))
-    const result = yield* callback<AppendResult>((done) => {
-      if (slot < 0) throw appendFailure('CLOSED')
-      if (!context.port.appendAsOne(slot, bytes, done)) throw appendFailure('BUSY')
-    })
+    const result = yield* callback<AppendResult>((done) =>
+      appendRetries(context, ofTopic[0]!.target, bytes, done),
+    )
     if (!result.ok) throw appendFailure(result.code)
   }
-}
-
-function* prepare({ target, source }: ResentCopy, context: RetryHistoryContext): Steps {
-  if (isTopicReady(context, target, source)) return
-  const failure = yield* callback<ChangeFailure>((done) => {
-    const rejection = prepareTopic(context, target, source, done)
-    if (rejection !== undefined) done(rejection)
-  })
-  if (failure !== undefined) throw changeError(failure)
 }
 
 export const DEAD_LETTER_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map<number, AnyHandler>([

@@ -4,27 +4,23 @@
  * counted. Invariant: a message is marked as done only after its copy has committed.
  */
 
-import {
-  checkMessage,
-  isDlqTopic,
-  isRetryTopic,
-  msgPhysicalOffset,
-  offsetMessageIdOfHost,
-  PropertyName,
-  TopicPerm,
-} from '@ringledger/protocol'
-import { type MessageCopy, MessageView } from '@ringledger/protocol/internal'
+import { checkMessage, isRetryTopic, msgPhysicalOffset } from '@ringledger/protocol'
+import { MessageView } from '@ringledger/protocol/internal'
 import { orWhenPending } from '@ringledger/store'
-import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/state'
 import type { Needs } from '../../common/context/context.ts'
+import { Join } from '../../common/context/join.ts'
 import { RequestError } from '../../common/context/request.ts'
-import type { OnChange } from '../../common/context/state-changes.ts'
-import { encodeCopy, plainCopy, tryEncodeCopy } from '../../common/messages/put-message.ts'
 import { type Missing, readKept } from '../../common/messages/read-or-repair.ts'
+import { encodeRetry, type RetryCause } from '../../common/retries/retry-copy.ts'
+import {
+  appendRetries,
+  popTarget,
+  prepareTarget,
+  type RetryTarget,
+} from '../../common/retries/retry-writer.ts'
 import { StatName } from '../../common/stats/stats.ts'
-import { isTopicReady, prepareTopic } from '../../common/topics/retry-history.ts'
 import { storeExpiredPops } from '../backlog/expired-pops.ts'
-import { hasOtherUser, pairsNamed, popRetryTarget } from '../groups/retry-owners.ts'
+import { hasOtherUser, popRetryTarget } from '../groups/retry-owners.ts'
 import type { Checkpoint } from './checkpoint.ts'
 import type { CheckpointLog } from './checkpoint-log.ts'
 import { poppedTopicOf } from './receipt.ts'
@@ -63,12 +59,8 @@ type RedeliveryContext = Needs<
 type Outcome = 'found' | 'in history' | 'unavailable'
 
 /** Where a consumer group's expired messages of one topic go. */
-interface Target {
-  readonly topic: string
-  readonly group: string
-  readonly retryTopic: string
-  /** The consumer group, if the name of the retry topic does not tell it. */
-  readonly originGroup: string | undefined
+interface Target extends RetryTarget {
+  readonly from: string
   readonly statKey: string
 }
 
@@ -142,7 +134,7 @@ export class Redelivery {
       else this.#loading += change
     }
     const read = (): Outcome =>
-      this.#copies.begin(checkpoint, target, log.firstRecordPosition(checkpoint), mayFetch)
+      this.#copies.begin(checkpoint, log.firstRecordPosition(checkpoint), mayFetch)
     const use = (outcome: Outcome): void => {
       count(-1)
       if (log.isClosed) return
@@ -158,36 +150,32 @@ export class Redelivery {
   #targetOf(checkpoint: Checkpoint, nowMs: number): Target | undefined {
     const { topic, group } = checkpoint.queue
     const last = this.#lastTarget
-    if (last?.topic === topic && last.group === group) return last
-    const retryTopic = this.#retryTopicOf(topic, group)
-    const fresh = defaultTopicConfig(retryTopic, 1, TopicPerm.READ_WRITE)
-    const source = poppedTopicOf(topic, group)
-    if (!isTopicReady(this.#context, fresh, source)) {
-      this.#prepare(fresh, source, (isThere) => {
-        this.#log.table.retryAt(checkpoint, isThere ? nowMs : nowMs + RETRY_MS)
-      })
-      return undefined
-    }
-    const isAmbiguous = pairsNamed(retryTopic).some((pair) => pair.group !== group)
-    const originGroup = isAmbiguous ? group : undefined
-    this.#lastTarget = { topic, group, retryTopic, originGroup, statKey: `${topic}@${group}` }
+    if (last?.from === topic && last.group === group) return last
+    const target = popTarget(group, poppedTopicOf(topic, group), this.#retryTopicOf(topic, group))
+    const isReady = prepareTarget(this.#context, target, (failure) => {
+      if (failure !== undefined) {
+        const line = `creating topic ${target.topic} failed: ${failure.message}; retrying`
+        this.#context.log(line, 'broker.topic_creation_failed', { topic: target.topic })
+      }
+      this.#log.table.retryAt(checkpoint, failure === undefined ? nowMs : nowMs + RETRY_MS)
+    })
+    if (!isReady) return undefined
+    this.#lastTarget = { ...target, from: topic, statKey: `${topic}@${group}` }
     return this.#lastTarget
   }
 
   #writeCopies(checkpoint: Checkpoint, target: Target): void {
-    let waiting = 1
-    const onDone = (): void => {
-      waiting -= 1
-      if (waiting === 0 && !checkpoint.isDone) this.#log.table.add(checkpoint)
-    }
+    const writes = new Join(1, () => {
+      if (!checkpoint.isDone) this.#log.table.add(checkpoint)
+    })
     const copies = this.#copies
-    for (let bytes = copies.next(); bytes !== undefined; bytes = copies.next()) {
-      waiting += 1
-      this.#write(checkpoint, target, bytes, copies.copiedMask, onDone)
+    const cause = causeOf(checkpoint)
+    for (let bytes = copies.next(target, cause); bytes; bytes = copies.next(target, cause)) {
+      this.#write(checkpoint, target, bytes, copies.copiedMask, writes)
     }
     if (copies.goneMask !== 0) storeExpiredPops(this.#context, checkpoint.queue)
     this.#finish(checkpoint, copies.goneMask)
-    onDone()
+    writes.done()
   }
 
   #retryTopicOf(topic: string, group: string): string {
@@ -200,51 +188,21 @@ export class Redelivery {
       : topic
   }
 
-  #prepare(fresh: TopicConfig, source: string, onDone: (isThere: boolean) => void): void {
-    const { log } = this.#context
-    const retryTopic = fresh.topicName
-    const onCreated: OnChange = (failure) => {
-      if (failure !== undefined)
-        log(
-          `creating topic ${retryTopic} failed: ${failure.message}; retrying`,
-          'broker.topic_creation_failed',
-          { topic: retryTopic },
-        )
-      onDone(failure === undefined)
-    }
-    const failure = prepareTopic(this.#context, fresh, source, onCreated)
-    if (failure !== undefined) onCreated(failure)
-  }
-
-  /** Writes the copies of some messages, all or none. */
-  #write(
-    checkpoint: Checkpoint,
-    { retryTopic, statKey }: Target,
-    copies: Buffer,
-    mask: number,
-    onDone: () => void,
-  ): void {
-    const { port, topics, stats } = this.#context
-    const slot = topics.slotOf(retryTopic, 0)
+  #write(checkpoint: Checkpoint, target: Target, copies: Buffer, mask: number, writes: Join): void {
     const count = bitCount(mask)
     const sizeBytes = copies.length
-    const isAccepted =
-      slot >= 0 &&
-      port.appendAsOne(slot, copies, ({ ok }) => {
-        this.#inFlight -= count
-        this.#inFlightBytes -= sizeBytes
-        if (ok) {
-          stats.add(StatName.POP_RETURNED_NUMS, statKey, count, count)
-          this.#finish(checkpoint, mask)
-        }
-        onDone()
-      })
-    if (!isAccepted) {
-      onDone()
-      return
-    }
     this.#inFlight += count
     this.#inFlightBytes += sizeBytes
+    writes.add()
+    appendRetries(this.#context, target, copies, ({ ok }) => {
+      this.#inFlight -= count
+      this.#inFlightBytes -= sizeBytes
+      if (ok) {
+        this.#context.stats.add(StatName.POP_RETURNED_NUMS, target.statKey, count, count)
+        this.#finish(checkpoint, mask)
+      }
+      writes.done()
+    })
   }
 
   /** Some may have been acknowledged meanwhile. */
@@ -252,6 +210,12 @@ export class Redelivery {
     const open = (mask & checkpoint.openMask) >>> 0
     if (open !== 0) this.#log.timedOut(checkpoint, open)
   }
+}
+
+function causeOf(checkpoint: Checkpoint): RetryCause {
+  const popTime = String(checkpoint.popTimeMs)
+  if (checkpoint.isSuspended) return { reason: 'suspended', popTime }
+  return { reason: endsInSilence(checkpoint) ? 'timedOut' : 'failed', popTime }
 }
 
 function bitCount(mask: number): number {
@@ -264,7 +228,7 @@ function bitCount(mask: number): number {
  * Builds the retry topic copies of popped messages. Reads a checkpoint's messages together and
  * encodes the copies back to back into reused buffers, because thousands can expire at once.
  */
-export class RedeliveryCopies {
+class RedeliveryCopies {
   /** Messages that neither the log nor the history has, as bits of the checkpoint. */
   goneMask = 0
   /** The bits of the copies that `next` returned last. */
@@ -274,12 +238,6 @@ export class RedeliveryCopies {
   /** Holds the originals of one checkpoint, as far as they fit. */
   #originals: Buffer | undefined
   #originalsBytes = 0
-  #topic = ''
-  #firstPopTime = ''
-  #originGroup: string | undefined
-  /** The number of attempts that this pop counts as. */
-  #attempts = 1
-  #hasTimedOut = false
   /** By ascending offset, with their bits in the checkpoint. */
   #messages: { readonly bit: number; readonly bytes: Buffer }[] = []
   #at = 0
@@ -292,18 +250,7 @@ export class RedeliveryCopies {
    * Finds the open messages of a checkpoint; `next` returns their copies. Messages after
    * `recordPosition` were not popped: they belong to a topic that was deleted and recreated.
    */
-  begin(
-    checkpoint: Checkpoint,
-    { retryTopic, originGroup }: Pick<Target, 'retryTopic' | 'originGroup'>,
-    recordPosition: number,
-    mayFetch: boolean,
-  ): Outcome {
-    const { popTimeMs, isSuspended } = checkpoint
-    this.#attempts = isSuspended ? 0 : 1
-    this.#hasTimedOut = !isSuspended && endsInSilence(checkpoint)
-    this.#topic = retryTopic
-    this.#firstPopTime = String(popTimeMs)
-    this.#originGroup = originGroup
+  begin(checkpoint: Checkpoint, recordPosition: number, mayFetch: boolean): Outcome {
     try {
       return this.#read(checkpoint, recordPosition, mayFetch)
     } catch (error) {
@@ -349,7 +296,7 @@ export class RedeliveryCopies {
   }
 
   /** As many copies as fit into the reused buffer, until the next call; undefined at the end. */
-  next(): Buffer | undefined {
+  next(target: RetryTarget, cause: RetryCause): Buffer | undefined {
     // Allocated lazily, because most replicas never redeliver.
     this.#written ??= Buffer.allocUnsafeSlow(KEPT_BYTES)
     const written = this.#written
@@ -357,7 +304,7 @@ export class RedeliveryCopies {
     let end = 0
     for (; this.#at < this.#messages.length; this.#at++) {
       const { bit, bytes } = this.#messages[this.#at]!
-      const copy = this.#encode(new MessageView(bytes))
+      const copy = encodeRetry(this.#context, new MessageView(bytes), target, cause)
       const isTooLong = end + copy.length > KEPT_BYTES
       if (isTooLong && end > 0) break
       this.copiedMask |= bit
@@ -368,32 +315,5 @@ export class RedeliveryCopies {
       end += copy.copy(written, end)
     }
     return end === 0 ? undefined : written.subarray(0, end)
-  }
-
-  #encode(original: MessageView): Buffer {
-    const copy = this.#copyOf(original)
-    const { properties } = copy
-    // RocketMQ's property for the owner of a retry. A forwarded message may have an old value.
-    if (this.#originGroup !== undefined)
-      properties.set(PropertyName.ORIGIN_GROUP, this.#originGroup)
-    if (!properties.has(PropertyName.FIRST_POP_TIME)) {
-      properties.set(PropertyName.FIRST_POP_TIME, this.#firstPopTime)
-      // A message without a unique key is identified by its original offset id.
-      if (!properties.has(PropertyName.UNIQ_KEY)) {
-        const id = offsetMessageIdOfHost(original.storeHost, original.physicalOffset)
-        properties.set(PropertyName.ORIGIN_MESSAGE_ID, id)
-      }
-    }
-    if (this.#hasTimedOut) properties.set(PropertyName.TIMED_OUT_ATTEMPT, `${copy.reconsumeTimes}`)
-    // With full properties, it is still redelivered.
-    return tryEncodeCopy(this.#context, copy) ?? encodeCopy(this.#context, this.#copyOf(original))
-  }
-
-  #copyOf(original: MessageView): MessageCopy {
-    const copy = plainCopy(original, this.#topic, 0)
-    // The attempts of the consumer group that gave up do not count against a dead letter's reader.
-    if (isDlqTopic(original.topic)) copy.reconsumeTimes = 0
-    copy.reconsumeTimes += this.#attempts
-    return copy
   }
 }

@@ -6,19 +6,33 @@
  * after its copy has committed, so a failover can duplicate it, but not lose it.
  */
 
-import { isReadable, msgTotalSize, retryTopicOf, TopicPerm } from '@ringledger/protocol'
+import {
+  isReadable,
+  isRetryTopic,
+  msgTotalSize,
+  PropertyName,
+  retryTopicOf,
+} from '@ringledger/protocol'
 import { MessageView } from '@ringledger/protocol/internal'
-import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/state'
+import { isBatchTopic } from '@ringledger/store/state'
 import type { BrokerContext } from '../../common/context/context.ts'
+import { Join } from '../../common/context/join.ts'
 import { RequestError } from '../../common/context/request.ts'
+import { encodeRetry, type RetryCause } from '../../common/retries/retry-copy.ts'
+import {
+  appendRetries,
+  deadLetterTarget,
+  popTarget,
+  prepareTarget,
+  pullTarget,
+  type RetryTarget,
+} from '../../common/retries/retry-writer.ts'
 import { StatName } from '../../common/stats/stats.ts'
-import { isTopicReady, prepareTopic } from '../../common/topics/retry-history.ts'
-import { hasOtherUser, isForeignRetryTopic } from '../groups/retry-owners.ts'
+import { hasOtherUser, isForeignRetryTopic, popRetryTarget } from '../groups/retry-owners.ts'
 import { queueKeyOf } from './checkpoint.ts'
-import { type MovedRetry, retryForPop, retryForPull } from './moved-retry.ts'
 import type { PopPositions } from './pop-positions.ts'
 import { PopScan, type PopScanResult } from './pop-scan.ts'
-import { popRetryTopicsOf } from './receipt.ts'
+import { poppedTopicOf, popRetryTopicsOf } from './receipt.ts'
 import type { ScannedQueue } from './scanned-messages.ts'
 
 /** Also the pause after a failure. */
@@ -38,7 +52,8 @@ interface Move {
   readonly source?: string
 }
 
-type Convert = (retry: MessageView) => MovedRetry
+type Convert = (retry: MessageView) => [RetryTarget, RetryCause]
+type MovedRetry = { readonly target: RetryTarget; readonly bytes: Buffer }
 
 export class RetryMover {
   readonly #context: BrokerContext
@@ -133,7 +148,7 @@ export class RetryMover {
     if (pulled === undefined || !isReadable(pulled.perm)) return undefined
     if (source === undefined) {
       if (!readers.hasLeftRetryQueue(group, queueId)) return undefined
-      return (retry) => retryForPop(retry, group, context)
+      return (retry) => forPop(retry, group, context)
     }
     const to = readers.retryQueuesAfterPop(group, source).find((id) => id < pulled.readQueueNums)
     if (to === undefined) return undefined
@@ -142,7 +157,7 @@ export class RetryMover {
     const isEmpty = queues.minOffset(topic, queueId) === queues.maxOffset(topic, queueId)
     const isOwn = isEmpty && !hasOtherUser(context, topic, group)
     if (!isOwn && isForeignRetryTopic(context, topic, group)) return undefined
-    return (retry) => retryForPull(retry, { group, source, queueId: to }, context)
+    return () => [pullTarget(group, source, to), { reason: 'moved', failedTopic: source }]
   }
 
   #step(move: Move): void {
@@ -174,43 +189,36 @@ export class RetryMover {
     const context = this.#context
     const copies: MovedRetry[] = []
     for (let at = 0; at < queue.bytes.length; at += msgTotalSize(queue.bytes, at)) {
-      copies.push(convert(new MessageView(queue.bytes.subarray(at))))
+      const retry = new MessageView(queue.bytes.subarray(at))
+      const [target, cause] = convert(retry)
+      copies.push({ target, bytes: Buffer.from(encodeRetry(context, retry, target, cause)) })
     }
     this.#scan.release([queue])
-    const early = copies.find((copy) => !isTopicReady(context, newTopicOf(copy), copy.source))
-    if (early === undefined) {
-      this.#append(move, queue, copies)
-      return
-    }
     // The messages are read again afterwards, because anything may have changed by then.
-    const onDone = (failure: unknown): void => this.#end(move, failure === undefined)
-    const failure = prepareTopic(context, newTopicOf(early), early.source, onDone)
-    if (failure !== undefined) onDone(failure)
+    const onPrepared = (failure: unknown): void => this.#end(move, failure === undefined)
+    const isReady = copies.every(({ target }) => prepareTarget(context, target, onPrepared))
+    if (isReady) this.#append(move, queue, copies)
   }
 
   #append(move: Move, queue: ScannedQueue, copies: readonly MovedRetry[]): void {
-    const { port, stats, topics } = this.#context
-    const byTopic = Map.groupBy(copies, ({ topic }) => topic)
+    const { offsets, stats } = this.#context
+    const byTopic = Map.groupBy(copies, ({ target }) => target.topic)
     const position = this.#positions.obtain(move)
     const reservations = position.reserve(queue)
-    let waiting = byTopic.size
-    let isCopied = true
-    for (const [topic, ofTopic] of byTopic) {
-      const { queueId, source } = ofTopic[0] as MovedRetry
-      const onDone = ({ ok }: { readonly ok: boolean }): void => {
-        isCopied &&= ok
-        if (ok && source === undefined) {
+    const writes = new Join<string>(byTopic.size, (failure) => {
+      position.endRange(reservations, queue.fromOffset, failure === undefined)
+      // The offset table may have rejected the update, and the copies must not pile up.
+      this.#end(move, offsets.query(move.topic, move.group, move.queueId) > queue.fromOffset)
+    })
+    for (const ofTopic of byTopic.values()) {
+      const { target } = ofTopic[0] as MovedRetry
+      const bytes = Buffer.concat(ofTopic.map((copy) => copy.bytes))
+      appendRetries(this.#context, target, bytes, (result) => {
+        if (result.ok && target.source === undefined) {
           stats.add(StatName.DLQ_PUT_NUMS, `${move.topic}@${move.group}`, ofTopic.length)
         }
-        if (--waiting > 0) return
-        position.endRange(reservations, queue.fromOffset, isCopied)
-        // The offset table may have rejected the update, and the copies must not pile up.
-        const offset = this.#context.offsets.query(move.topic, move.group, move.queueId)
-        this.#end(move, offset > queue.fromOffset)
-      }
-      const slot = topics.slotOf(topic, queueId)
-      const bytes = Buffer.concat(ofTopic.map((copy) => copy.bytes))
-      if (slot < 0 || !port.appendAsOne(slot, bytes, onDone)) onDone({ ok: false })
+        writes.done(result.ok ? undefined : result.code)
+      })
     }
   }
 
@@ -220,6 +228,14 @@ export class RetryMover {
   }
 }
 
-function newTopicOf({ topic }: MovedRetry): TopicConfig {
-  return defaultTopicConfig(topic, 1, TopicPerm.READ_WRITE)
+/** A pop asks for one topic, so a retry of a topic that cannot be popped becomes a dead letter. */
+function forPop(retry: MessageView, group: string, context: BrokerContext): ReturnType<Convert> {
+  const failedTopic = retry.properties.get(PropertyName.RETRY_TOPIC) ?? retry.topic
+  const source = poppedTopicOf(failedTopic, group)
+  const config = context.topics.get(source)
+  if (config === undefined || isRetryTopic(source) || isBatchTopic(config)) {
+    return [deadLetterTarget(group), { reason: 'movedDead', failedTopic }]
+  }
+  const target = popTarget(group, source, popRetryTarget(context, source, group))
+  return [target, { reason: 'moved', popTime: String(context.clock.wallMs()) }]
 }

@@ -5,6 +5,7 @@
  */
 import {
   countBatchElements,
+  groupOfRetryOrDlqTopic,
   isDlqTopic,
   isForbiddenToSend,
   isRetryTopic,
@@ -13,6 +14,7 @@ import {
   PropertyName,
   parseProperties,
   ResponseCode,
+  RocketMqVersion,
   SystemTopic,
   topicNameProblem,
   transactionType,
@@ -43,7 +45,9 @@ import {
   routeDelayed,
 } from '../../common/messages/put-message.ts'
 import { sendResponse } from '../../common/messages/send-response.ts'
+import { withTopic } from '../../common/messages/with-topic.ts'
 import type { SendCharge } from '../../common/quotas/quotas.ts'
+import { deadLetterTarget, newTopicOf } from '../../common/retries/retry-writer.ts'
 import { isLightTopic } from '../../common/topics/light-topics.ts'
 import { isTopicReady } from '../../common/topics/retry-history.ts'
 import { cancelTimer } from '../timers/recall.ts'
@@ -62,7 +66,6 @@ import { queueOfPriority } from './priority.ts'
 import { sendBatch } from './send-batch.ts'
 import { sendDeduplicated } from './send-deduplicated.ts'
 import { type PendingSend, readSendRequest, type SendRequest } from './send-request.ts'
-import { deadLetterOf, withTopic } from './send-retry.ts'
 import { type StoredSend, storedResponse } from './stored-send.ts'
 
 const MULTI_TAGS = MessageSysFlag.MULTI_TAGS
@@ -438,4 +441,26 @@ function routeAndAppend(
   if (isRecall) cancelTimer(context, message, onDone)
   else appendMessage(context, message.topic, message.queueId, bytes, onDone, kind)
   places?.take()
+}
+
+/** The dead-letter topic, if the message may not go to its retry topic any more. */
+function deadLetterOf(
+  retryTopic: string,
+  { send, version }: PendingSend,
+  context: Needs<'clock' | 'locks' | 'subscriptionGroups'>,
+): TopicConfig | undefined {
+  const group = groupOfRetryOrDlqTopic(retryTopic) ?? ''
+  const config = context.subscriptionGroups.findOrCreate(group)
+  if (config === undefined) {
+    throw new RequestError(
+      ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST,
+      `subscription group not exist, ${group}`,
+    )
+  }
+  // The field has this meaning since RocketMQ 3.4.9.
+  const wanted = version >= RocketMqVersion.V3_4_9 ? (send.maxReconsumeTimes ?? -1) : -1
+  const limit = wanted < 0 ? config.retryMaxTimes : wanted
+  const consumesInOrder = context.locks.anyHeld(group, context.clock.monotonicMs())
+  const isDead = send.reconsumeTimes > limit || consumesInOrder
+  return isDead ? newTopicOf(deadLetterTarget(group)) : undefined
 }

@@ -6,36 +6,34 @@
 import {
   extInt,
   extLong,
-  isRetryTopic,
   isWriteable,
   MessageSysFlag,
-  offsetMessageIdOfHost,
   PropertyName,
   ResponseCode,
   RocketMqVersion,
   requireExt,
   retryTopicOf,
-  TopicPerm,
 } from '@ringledger/protocol'
 import { type MessageCopy, MessageView } from '@ringledger/protocol/internal'
-import { type ConsumerGroupConfig, defaultTopicConfig } from '@ringledger/store/state'
 import { afterReads } from '../../common/context/after-reads.ts'
 import type { BrokerContext, Handler, Needs } from '../../common/context/context.ts'
 import { failureResponse } from '../../common/context/failures.ts'
 import { RequestError, type Response, SUCCESS, type Ticket } from '../../common/context/request.ts'
 import { hasId } from '../../common/messages/message-id.ts'
-import {
-  appendFailure,
-  appendMessage,
-  encodeCopy,
-  routeDelayed,
-} from '../../common/messages/put-message.ts'
+import { appendFailure, encodeCopy, routeDelayed } from '../../common/messages/put-message.ts'
 import { readKeptMessage } from '../../common/messages/read-message.ts'
+import { withTopic } from '../../common/messages/with-topic.ts'
+import { retryCopy } from '../../common/retries/retry-copy.ts'
+import {
+  appendRetries,
+  deadLetterTarget,
+  newTopicOf,
+  pullTarget,
+} from '../../common/retries/retry-writer.ts'
 import { StatName } from '../../common/stats/stats.ts'
 import { poppedTopicOf } from '../../common/topics/pop-retry-topics.ts'
-import { addOtherMissed } from '../../consuming/backlog/message-accounting.ts'
-import { accountedTopicOf } from '../../consuming/backlog/sources.ts'
-import { deadLetterTopic, withTopic } from './send-retry.ts'
+import { addOtherMissed } from '../backlog/message-accounting.ts'
+import { accountedTopicOf } from '../backlog/sources.ts'
 
 /** Delay level of the first retry; each further one waits a level longer. */
 const FIRST_RETRY_LEVEL = 3
@@ -138,20 +136,21 @@ function sendBackRead(
   const limit = maxRetries < 0 ? config.retryMaxTimes : maxRetries
   const dead = wantedLevel < 0 || original.reconsumeTimes >= limit
   const level = wantedLevel > 0 ? wantedLevel : FIRST_RETRY_LEVEL + original.reconsumeTimes
-  const message = dead
-    ? deadMessage(group, original)
-    : retryMessage(group, config, original, level, context)
+  const failedTopic = originalTopic(original, group)
+  const queueCount = dead ? 1 : config.retryQueueNums
+  const source = poppedTopicOf(failedTopic, group)
   const target = dead
-    ? deadLetterTopic(group)
-    : defaultTopicConfig(message.topic, config.retryQueueNums, TopicPerm.READ_WRITE)
-  withTopic(target, original.totalSize, context, {
+    ? deadLetterTarget(group)
+    : pullTarget(group, source, Math.floor(context.random() * queueCount))
+  const reason = dead ? 'sentBackDead' : 'sentBack'
+  const message = retryCopy(original, target, { reason, failedTopic, delayLevel: dead ? 0 : level })
+  withTopic(newTopicOf(target, queueCount), original.totalSize, context, {
     ticket,
     // The copy has its own bytes.
     body: NO_BODY,
-    source: dead ? undefined : poppedTopicOf(originalTopic(original, group), group),
+    source: target.source,
     onError: (error) => failureResponse(context, error),
-    proceed: () =>
-      append(message, ticket, `${originalTopic(original, group)}@${group}`, dead, context),
+    proceed: () => append(message, ticket, `${failedTopic}@${group}`, dead, context),
   })
   return undefined
 }
@@ -159,42 +158,6 @@ function sendBackRead(
 /** Clients then try to send the message to another broker. */
 function forbidden(place: string): RequestError {
   return new RequestError(ResponseCode.NO_PERMISSION, `${place} sending message is forbidden`)
-}
-
-function retryMessage(
-  group: string,
-  config: ConsumerGroupConfig,
-  original: MessageView,
-  level: number,
-  context: Needs<'random'>,
-): MessageCopy {
-  const queueId = Math.floor(context.random() * config.retryQueueNums)
-  const message = copyOf(original, group, retryTopicOf(group), queueId)
-  message.properties.set(PropertyName.DELAY, String(level))
-  // It marks POP retries, which may be in a topic of the same name.
-  message.properties.delete(PropertyName.FIRST_POP_TIME)
-  return message
-}
-
-function deadMessage(group: string, original: MessageView): MessageCopy {
-  const message = copyOf(original, group, deadLetterTopic(group).topicName, 0)
-  const { properties } = message
-  properties.set(PropertyName.DELAY, '0')
-  properties.set(PropertyName.DLQ_ORIGIN_TOPIC, originalTopic(original, group))
-  properties.set(PropertyName.DLQ_ORIGIN_MESSAGE_ID, idOf(original, group))
-  return message
-}
-
-function copyOf(original: MessageView, group: string, topic: string, queueId: number): MessageCopy {
-  const copy = original.copyTo(topic, queueId)
-  const { properties } = copy
-  properties.set(PropertyName.RETRY_TOPIC, originalTopic(original, group))
-  properties.set(PropertyName.ORIGIN_MESSAGE_ID, idOf(original, group))
-  properties.set(PropertyName.WAIT, 'false')
-  // Dispatch would enter the copy at these offsets, in whichever queues the original names.
-  properties.delete(PropertyName.INNER_MULTI_QUEUE_OFFSET)
-  copy.reconsumeTimes += 1
-  return copy
 }
 
 function append(
@@ -205,23 +168,14 @@ function append(
   context: Needs<
     'respond' | 'delayLevelsMs' | 'log' | 'port' | 'settings' | 'stats' | 'storeHost' | 'topics'
   >,
-): Response | undefined {
+): undefined {
   routeDelayed(message, context.delayLevelsMs.length)
-  const bytes = encodeCopy(context, message)
-  appendMessage(
-    context,
-    message.topic,
-    message.queueId,
-    bytes,
-    (result) => {
-      if (result.ok) context.stats.add(StatName.SNDBCK_PUT_NUMS, statKey, 1)
-      if (result.ok && dead) context.stats.add(StatName.DLQ_PUT_NUMS, statKey, 1)
-      const response = result.ok ? SUCCESS : failureResponse(context, appendFailure(result.code))
-      context.respond(ticket, response)
-    },
-    'copy',
-  )
-  return undefined
+  appendRetries(context, message, encodeCopy(context, message), (result) => {
+    if (result.ok) context.stats.add(StatName.SNDBCK_PUT_NUMS, statKey, 1)
+    if (result.ok && dead) context.stats.add(StatName.DLQ_PUT_NUMS, statKey, 1)
+    const response = result.ok ? SUCCESS : failureResponse(context, appendFailure(result.code))
+    context.respond(ticket, response)
+  })
 }
 
 /**
@@ -230,13 +184,4 @@ function append(
  */
 function originalTopic({ topic, properties }: MessageView, group: string): string {
   return (topic === retryTopicOf(group) && properties.get(PropertyName.RETRY_TOPIC)) || topic
-}
-
-/** Likewise. POP's redelivery sets ORIGIN_MESSAGE_ID only in a message without a unique key. */
-function idOf(original: MessageView, group: string): string {
-  const { topic, properties, storeHost, physicalOffset } = original
-  const isOwn =
-    topic === retryTopicOf(group) || (isRetryTopic(topic) && !properties.has(PropertyName.UNIQ_KEY))
-  const id = isOwn ? properties.get(PropertyName.ORIGIN_MESSAGE_ID) : undefined
-  return id ?? offsetMessageIdOfHost(storeHost, physicalOffset)
 }

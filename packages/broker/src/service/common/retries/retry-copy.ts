@@ -1,0 +1,169 @@
+/**
+ * How a retry or dead letter differs from its original, by the reason for the copy. Invariants: the
+ * copy keeps the message's id, and its properties tell its owner (`topics/retry-owners.ts`).
+ * `packages/broker/testdata/retries` has the resulting bytes.
+ */
+import {
+  isDlqTopic,
+  isRetryTopic,
+  MessageSysFlag,
+  PropertyName as Name,
+  offsetMessageIdOfHost,
+  retryTopicOf,
+} from '@ringledger/protocol'
+import type { MessageCopy, MessageView } from '@ringledger/protocol/internal'
+import type { Needs } from '../context/context.ts'
+import { encodeCopy, tryEncodeCopy } from '../messages/put-message.ts'
+import type { RetryTarget } from './retry-writer.ts'
+
+/** How the invisible time of a popped message ended. */
+type PopOutcome = 'failed' | 'timedOut' | 'suspended'
+/** `moved`: the consumer group changed between pull and POP. `resent`: from its dead letters. */
+type RetryReason = 'sentBack' | 'sentBackDead' | PopOutcome | 'moved' | 'movedDead' | 'resent'
+
+export interface RetryCause {
+  readonly reason: RetryReason
+  /** The topic in which the consumer group failed. A push consumer restores the name from it. */
+  readonly failedTopic?: string | undefined
+  readonly delayLevel?: number
+  readonly popTime?: string
+}
+
+/** A property and its value. Undefined leaves it as it is. */
+type Stamp = readonly [
+  name: string,
+  value: (copy: MessageCopy, cause: RetryCause, target: RetryTarget) => string | undefined,
+]
+
+interface Rule {
+  attempts(original: MessageView): number
+  readonly clearedFlags: number
+  readonly dropped: readonly string[]
+  /** In their stored order. */
+  readonly stamps: readonly Stamp[]
+  /** If the stamps do not fit. A copy that no request waits for must be delivered all the same. */
+  readonly whenFull: 'reject' | 'keep the old values' | 'drop them'
+}
+
+const FAILED_TOPIC: Stamp = [Name.RETRY_TOPIC, (_, cause) => cause.failedTopic]
+const DEAD_TOPIC: Stamp = [Name.DLQ_ORIGIN_TOPIC, (_, cause) => cause.failedTopic]
+const OWNER: Stamp = [Name.ORIGIN_GROUP, (_copy, _cause, target) => target.owner]
+const FIRST_POP: Stamp = [
+  Name.FIRST_POP_TIME,
+  (copy, cause) => (copy.properties.has(Name.FIRST_POP_TIME) ? undefined : cause.popTime),
+]
+/** They describe the way into the topic that the message leaves. */
+const ROUTE = [
+  ...[Name.DELAY, Name.RETRY_TOPIC, Name.POP_CK, Name.FIRST_POP_TIME, Name.ORIGIN_GROUP],
+  ...[Name.INNER_MULTI_DISPATCH, Name.INNER_MULTI_QUEUE_OFFSET],
+]
+
+const SENT_BACK: Rule = {
+  attempts: (original) => original.reconsumeTimes + 1,
+  clearedFlags: 0,
+  // Dispatch would enter the copy at these offsets, in whichever queues the original names.
+  dropped: [Name.INNER_MULTI_QUEUE_OFFSET],
+  stamps: [
+    FAILED_TOPIC,
+    [Name.ORIGIN_MESSAGE_ID, firstIdOf],
+    [Name.WAIT, () => 'false'],
+    [Name.DELAY, (_, cause) => String(cause.delayLevel)],
+  ],
+  whenFull: 'reject',
+}
+
+const POPPED: Rule = {
+  attempts: (original) => ownAttempts(original) + 1,
+  clearedFlags: MessageSysFlag.TRANSACTION_MASK | MessageSysFlag.INNER_BATCH,
+  dropped: [],
+  stamps: [OWNER, FIRST_POP, [Name.ORIGIN_MESSAGE_ID, idWithoutKey]],
+  whenFull: 'keep the old values',
+}
+
+const MOVED: Rule = {
+  attempts: (original) => original.reconsumeTimes,
+  clearedFlags: POPPED.clearedFlags,
+  dropped: [...ROUTE, Name.REAL_TOPIC, Name.REAL_QUEUE_ID],
+  stamps: [FAILED_TOPIC, FIRST_POP, OWNER],
+  whenFull: 'drop them',
+}
+
+const RULES: Record<RetryReason, Rule> = {
+  // The time marks POP retries, which may be in a topic of the same name.
+  sentBack: { ...SENT_BACK, dropped: [...SENT_BACK.dropped, Name.FIRST_POP_TIME] },
+  sentBackDead: withStamps(SENT_BACK, DEAD_TOPIC, [Name.DLQ_ORIGIN_MESSAGE_ID, firstIdOf]),
+  failed: POPPED,
+  timedOut: withStamps(POPPED, [Name.TIMED_OUT_ATTEMPT, (copy) => `${copy.reconsumeTimes}`]),
+  suspended: { ...POPPED, attempts: ownAttempts },
+  moved: MOVED,
+  movedDead: withStamps(MOVED, DEAD_TOPIC),
+  resent: {
+    attempts: () => 0,
+    clearedFlags: MessageSysFlag.TRANSACTION_MASK,
+    dropped: [
+      ...[...ROUTE, Name.DLQ_ORIGIN_TOPIC, Name.DLQ_ORIGIN_MESSAGE_ID],
+      ...[Name.RECONSUME_TIME, Name.MAX_RECONSUME_TIMES, Name.TIMED_OUT_ATTEMPT],
+    ],
+    stamps: [FAILED_TOPIC, OWNER],
+    whenFull: 'reject',
+  },
+}
+
+function withStamps(rule: Rule, ...stamps: Stamp[]): Rule {
+  return { ...rule, stamps: [...rule.stamps, ...stamps] }
+}
+
+export function retryCopy(from: MessageView, target: RetryTarget, cause: RetryCause): MessageCopy {
+  const rule = RULES[cause.reason]
+  const copy = unstampedCopy(from, target, rule)
+  for (const stamp of rule.stamps) {
+    const value = stamp[1](copy, cause, target)
+    if (value !== undefined) copy.properties.set(stamp[0], value)
+  }
+  return copy
+}
+
+/** The bytes are valid until the next message is encoded. @throws RequestError */
+export function encodeRetry(
+  context: Needs<'storeHost'>,
+  original: MessageView,
+  target: RetryTarget,
+  cause: RetryCause,
+): Buffer {
+  const rule = RULES[cause.reason]
+  let copy = retryCopy(original, target, cause)
+  const bytes = tryEncodeCopy(context, copy)
+  if (bytes !== undefined) return bytes
+  if (rule.whenFull === 'keep the old values') copy = unstampedCopy(original, target, rule)
+  if (rule.whenFull === 'drop them') for (const [name] of rule.stamps) copy.properties.delete(name)
+  return encodeCopy(context, copy)
+}
+
+function unstampedCopy(original: MessageView, target: RetryTarget, rule: Rule): MessageCopy {
+  const copy = original.copyTo(target.topic, target.queueId)
+  copy.sysFlag &= ~rule.clearedFlags
+  copy.reconsumeTimes = rule.attempts(original)
+  for (const name of rule.dropped) copy.properties.delete(name)
+  return copy
+}
+
+/** The attempts of the consumer group that gave up do not count against a dead letter's reader. */
+function ownAttempts(original: MessageView): number {
+  return isDlqTopic(original.topic) ? 0 : original.reconsumeTimes
+}
+
+/** A popped message without a unique key is identified by its first offset id. */
+function idWithoutKey({ original }: MessageCopy): string | undefined {
+  const { properties } = original
+  if (properties.has(Name.UNIQ_KEY) || properties.has(Name.FIRST_POP_TIME)) return undefined
+  return offsetMessageIdOfHost(original.storeHost, original.physicalOffset)
+}
+
+/** An id that neither a send-back nor `idWithoutKey` wrote is that of a forwarded message. */
+function firstIdOf({ original }: MessageCopy, _: RetryCause, { group }: RetryTarget): string {
+  const { topic, properties, storeHost, physicalOffset } = original
+  const isOwn =
+    topic === retryTopicOf(group) || (isRetryTopic(topic) && !properties.has(Name.UNIQ_KEY))
+  const id = isOwn ? properties.get(Name.ORIGIN_MESSAGE_ID) : undefined
+  return id ?? offsetMessageIdOfHost(storeHost, physicalOffset)
+}
