@@ -441,18 +441,18 @@ export class SimProcess {
     if (isRepairReport(note)) this.#tell(note)
     if (note.kind === 'replaceEntry')
       node.world.loop.plan(this.threads.core, 0, () => this.core?.replaceEntry(note))
-    if (note.kind === 'changeGroups' && note.change.kind === 'promote' && node.onPromotion) {
-      this.#tell({ kind: 'groupsChanged', id: note.id, result: { code: ResponseCode.SUCCESS } })
-      node.onPromotion(note.change)
+    if (note.kind === 'changeGroups' && note.request.kind === 'promote' && node.onPromotion) {
+      this.#tell({ kind: 'response', id: note.id, result: { code: ResponseCode.SUCCESS } })
+      node.onPromotion(note.request)
     }
-    if (note.kind === 'changeGroups' && note.change.kind === 'remove' && node.onRemoval) {
-      this.#tell({ kind: 'groupsChanged', id: note.id, result: { code: ResponseCode.SUCCESS } })
+    if (note.kind === 'changeGroups' && note.request.kind === 'remove' && node.onRemoval) {
+      this.#tell({ kind: 'response', id: note.id, result: { code: ResponseCode.SUCCESS } })
       node.world.loop.spawn(this.threads.main, node.onRemoval)
     }
-    if (note.kind === 'changeGroups' && note.change.kind === 'add' && node.onAddition) {
+    if (note.kind === 'changeGroups' && note.request.kind === 'add' && node.onAddition) {
       const { onAddition } = node
       node.world.loop.spawn(this.threads.main, async () =>
-        this.#tell({ kind: 'groupsChanged', id: note.id, result: await onAddition(note.change) }),
+        this.#tell({ kind: 'response', id: note.id, result: await onAddition(note.request) }),
       )
     }
     if (note.kind === 'lookup') this.lookupCount++

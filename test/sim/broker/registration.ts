@@ -114,8 +114,8 @@ export class Registration {
     else if (note.kind === 'followerStops') {
       this.#tellPorts({ kind: 'drainForwarded', followerId: note.id })
     } else if (note.kind === 'askCluster') {
-      void this.#clusterView.ask(note.questions).then((responses) => {
-        this.#tell({ kind: 'cluster', responses })
+      void this.#clusterView.ask(note.request).then((responses) => {
+        this.#tell({ kind: 'response', id: note.id, result: responses })
       })
     } else if (this.#changesRoute(note)) this.#register()
     this.#routeClients()

@@ -28,7 +28,7 @@ import { groupListenPortOf } from '../settings/group-address.ts'
 import { withListenAddresses } from '../settings/listen-addresses.ts'
 import { currentLevel, withSharedLevel } from '../settings/log-level.ts'
 import { isAlone, type NodeSettings } from '../settings/node-settings.ts'
-import type { BrokerGroupChange, ChangeBrokerGroups } from '../shared/broker-group-changes.ts'
+import type { ChangeBrokerGroups } from '../shared/broker-group-changes.ts'
 import { updateOwnHost, withSharedHost } from '../shared/own-host.ts'
 import type { TellProgress } from '../shared/start-progress.ts'
 import { withSharedStoreHost } from '../shared/store-host.ts'
@@ -41,6 +41,8 @@ import {
   type CoreCommand,
   type CoreNote,
   type CoreWorkerData,
+  responseTo,
+  type ThreadRequest,
   transferListOf,
 } from '../shared/wiring.ts'
 import { allocateShared } from './allocate-shared.ts'
@@ -527,12 +529,12 @@ export class BrokerProcess implements RunningBroker {
         this.#metrics?.onPiece(note.piece, note.isLast, note.workMs)
         break
       case 'askCluster':
-        void this.#clusterView.ask(note.questions).then((responses) => {
-          this.#tellBroker({ kind: 'cluster', responses })
+        void this.#clusterView.ask(note.request).then((responses) => {
+          this.#tellBroker(responseTo(note, responses))
         })
         break
       case 'changeGroups':
-        void this.#changeGroups(note.id, note.change)
+        void this.#changeGroups(note)
         break
       case 'liveMigration':
         this.#liveMigration?.onNote(note)
@@ -586,10 +588,10 @@ export class BrokerProcess implements RunningBroker {
     this.#diskThreads.push(started.catch(onError))
   }
 
-  async #changeGroups(id: number, change: BrokerGroupChange): Promise<void> {
-    const result = await this.#program.changeGroups(change)
-    this.#isPromoted ||= change.kind === 'promote' && result.code === ResponseCode.SUCCESS
-    this.#tellBroker({ kind: 'groupsChanged', id, result })
+  async #changeGroups(note: ThreadRequest<'changeGroups'>): Promise<void> {
+    const result = await this.#program.changeGroups(note.request)
+    this.#isPromoted ||= note.request.kind === 'promote' && result.code === ResponseCode.SUCCESS
+    this.#tellBroker(responseTo(note, result))
   }
 
   #onMembers(members: readonly ReplicaView[]): void {

@@ -33,6 +33,7 @@ import { allocateClientMemory } from '../shared/client-memory.ts'
 import type { ClusterQuestions } from '../shared/cluster-questions.ts'
 import { FORWARDED_FLAG } from '../shared/leader-requests.ts'
 import { scannedPull } from '../shared/pull-header-fake.ts'
+import type { ThreadRequest } from '../shared/wiring.ts'
 import { BrokerAgent } from './broker-agent.ts'
 import type { StoreWithHistory } from './common/context/context.ts'
 import { FakeCorePort, type SentFrame } from './common/port/core-port-fake.ts'
@@ -69,8 +70,8 @@ export class TestBroker {
   readonly metricPieces: SamplePiece[] = []
   metricsDone = 0
   readonly clusterQuestions: ClusterQuestions[] = []
-  readonly groupChanges: { id: number; change: BrokerGroupChange }[] = []
-  readonly lookups: { id: number; request: LookupRequest }[] = []
+  readonly groupChanges: { change: BrokerGroupChange; done(result: unknown): void }[] = []
+  readonly lookups: { request: LookupRequest; done(result: unknown): void }[] = []
   /** The result of a probe of the bucket. Undefined: it hangs. */
   bucketProblem: string | undefined = ''
   commonCapabilities: number = ALL_CAPABILITIES
@@ -162,9 +163,7 @@ export class TestBroker {
         },
         serving: () => {},
         askCluster: (questions) => this.clusterQuestions.push(questions),
-        changeGroups: (id, change) => this.groupChanges.push({ id, change }),
-        lookUp: (id, request) => this.lookups.push({ id, request }),
-        probeBucket: () => this.#probeBucket(),
+        ask: (kind, request, done) => this.#ask({ kind, request } as ThreadRequest, done as never),
         metrics: (piece, isLast) => this.#onMetrics(piece, isLast),
         history: (progress) => this.historyProgress.push(progress),
         log: (_level, line) => this.logLines.push(line),
@@ -178,9 +177,10 @@ export class TestBroker {
     if (isLast) this.metricsDone += 1
   }
 
-  #probeBucket(): void {
-    if (this.bucketProblem === undefined) return
-    this.agent.context.bucketProbe.onProbed(this.bucketProblem)
+  #ask({ kind, request }: ThreadRequest, done: (result: unknown) => void): void {
+    if (kind === 'changeGroups') this.groupChanges.push({ change: request, done })
+    if (kind === 'lookup') this.lookups.push({ request, done })
+    if (kind === 'probeBucket' && this.bucketProblem !== undefined) done(this.bucketProblem)
   }
 
   /** The fake arena never fills, so it also replaces the segment files. */

@@ -235,8 +235,8 @@ function withHistory(
   role: RoleView,
   log: EventLog,
 ): StoreWithHistory {
-  const lookUp = hasBackup(settings) ? report.lookUp?.bind(report) : undefined
-  const history = new HistoryReader({ clock, log, role, store, lookUp })
+  const ask = hasBackup(settings) ? report.ask : undefined
+  const history = new HistoryReader({ clock, log, role, store, ask })
   return Object.assign(store, { history })
 }
 

@@ -118,27 +118,56 @@ export interface TierWorkerData {
   readonly raftFirstPosition: number
 }
 
+/** What the broker thread can ask the main thread, and through it the tier thread. */
+interface Requests {
+  askCluster(questions: ClusterQuestions): ClusterResponses
+  /** For the program that started the process. */
+  changeGroups(change: BrokerGroupChange): BrokerGroupChanged
+  lookup(request: LookupRequest): LookupResult
+  /** The result is the problem, or ''. */
+  probeBucket(nothing: undefined): string
+  findEntry(search: EntrySearch): FoundEntry
+}
+
+type RequestKind = keyof Requests
+type ResultOf<Kind extends RequestKind> = ReturnType<Requests[Kind]>
+type ThreadResponse = { kind: 'response'; id: number; result: ResultOf<RequestKind> }
+export type ThreadRequest<Kind extends RequestKind = RequestKind> = {
+  [One in Kind]: { kind: One; id: number; request: Parameters<Requests[One]>[0] }
+}[Kind]
+
+/** `done` may run while the thread waits for space in a ring. Only ask a tier thread that exists. */
+export type Ask = <Kind extends RequestKind>(
+  kind: Kind,
+  request: Parameters<Requests[Kind]>[0],
+  done: (result: ResultOf<Kind>) => void,
+) => void
+
+export function responseTo<Kind extends RequestKind>(
+  { id }: { kind: Kind; id: number },
+  result: ResultOf<Kind>,
+): ThreadResponse {
+  return { kind: 'response', id, result }
+}
+
 /** Broker thread to tier thread, through the main thread. No progress: it no longer leads. */
 export type TierRequest =
   | { kind: 'backup'; progress: LogProgress | undefined }
   | { kind: 'history'; progress: HistoryProgress | undefined }
-  | { kind: 'lookup'; id: number; request: LookupRequest }
-  | { kind: 'probeBucket' }
-  | { kind: 'findEntry'; search: EntrySearch }
+  | ThreadRequest<'lookup' | 'probeBucket' | 'findEntry'>
 
 /** Tier thread to broker thread, through the main thread. */
 export type TierReport =
   | { kind: 'backupStatus'; status: BackupStatus }
   | { kind: 'historyStatus'; status: HistoryStatus }
   | { kind: 'historyChange'; term: number; id: number; change: UploaderChange }
-  | { kind: 'lookedUp'; id: number; result: LookupResult }
-  | { kind: 'bucketProbed'; problem: string }
-  | { kind: 'entryFound'; found: FoundEntry }
+  | ThreadResponse
 
 /** The messages that a lookup has found pass two threads without a copy. */
 export function transferListOf(report: TierReport): ArrayBuffer[] {
-  if (report.kind !== 'lookedUp' || !('bytes' in report.result)) return []
-  return [report.result.bytes.buffer as ArrayBuffer]
+  const result = report.kind === 'response' && report.result
+  if (typeof result !== 'object' || !('kind' in result && 'bytes' in result)) return []
+  return [result.bytes.buffer as ArrayBuffer]
 }
 
 /** Sends that wait for their commit. */
@@ -235,9 +264,7 @@ export type BrokerNote =
     }
   /** A chunk of the metrics that the main thread requested. */
   | { kind: 'metrics'; piece: SamplePiece; isLast: boolean; workMs: number }
-  | { kind: 'askCluster'; questions: ClusterQuestions }
-  /** For the program that started the process. */
-  | { kind: 'changeGroups'; id: number; change: BrokerGroupChange }
+  | ThreadRequest
   /** All pending requests have received a response. */
   | { kind: 'drained' }
   | { kind: 'offsetsFlushed' }
@@ -261,8 +288,7 @@ export type BrokerCommand =
   | { kind: 'standIns'; areGiven: boolean }
   /** This replica has been without a leader for longer than an election takes. */
   | { kind: 'leaderless'; isLeaderless: boolean }
-  | { kind: 'cluster'; responses: ClusterResponses }
-  | { kind: 'groupsChanged'; id: number; result: BrokerGroupChanged }
+  | ThreadResponse
   | JournalCommand
   | TierReport
   | RepairReport

@@ -15,7 +15,12 @@ import {
 import type { LookupResult, PackLookupKind } from '@ringledger/tier/history'
 import { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
-import type { TierReport, TierRequest, TierWorkerData } from '../shared/wiring.ts'
+import {
+  responseTo,
+  type TierReport,
+  type TierRequest,
+  type TierWorkerData,
+} from '../shared/wiring.ts'
 
 const HOUR_MS = 3_600_000
 
@@ -87,14 +92,14 @@ export class TierThread {
     if (message.kind === 'backup') this.#backup.onProgress(message.progress)
     else if (message.kind === 'history') this.#uploader.onProgress(message.progress)
     else if (message.kind === 'probeBucket') {
-      void this.#probe().then((problem) => this.#note({ kind: 'bucketProbed', problem }))
+      void this.#probe().then((problem) => this.#note(responseTo(message, problem)))
     } else if (message.kind === 'findEntry') {
-      void findEntry(this.#store, message.search).then((found) =>
-        this.#note({ kind: 'entryFound', found }),
+      void findEntry(this.#store, message.request).then((found) =>
+        this.#note(responseTo(message, found)),
       )
     } else {
-      const { id, request } = message
-      const respond = (result: LookupResult): void => this.#note({ kind: 'lookedUp', id, result })
+      const { request } = message
+      const respond = (result: LookupResult): void => this.#note(responseTo(message, result))
       if (request.kind === 'verify') respond(this.#verifications.poll(request))
       else if (request.kind === 'probe')
         void this.#probe().then((problem) => respond({ kind: 'probe', problem }))

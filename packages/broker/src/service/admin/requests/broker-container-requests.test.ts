@@ -25,7 +25,7 @@ test('the process is asked for a change, and its response is forwarded', (contex
     brokerId: 0,
   })
   assert.equal(broker.responseFor(opaque), undefined)
-  broker.agent.onGroupsChanged(asked.id, { code: 211, remark: 'Broker not exist' })
+  asked.done({ code: 211, remark: 'Broker not exist' })
   assert.equal(broker.responseFor(opaque)?.remark, 'Broker not exist')
 })
 

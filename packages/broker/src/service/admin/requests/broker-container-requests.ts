@@ -25,14 +25,13 @@ interface Waiting {
 export class BrokerContainerRequests implements BrokerService {
   readonly runsOn = 'every node'
   readonly #context: Context
-  readonly #ask: BrokerReport['changeGroups']
+  readonly #ask: BrokerReport['ask']
   /** The oldest first. */
-  readonly #waiting = new Map<number, Waiting>()
-  #lastId = 0
+  readonly #waiting = new Set<Waiting>()
 
-  constructor(context: Context, { changeGroups }: Pick<BrokerReport, 'changeGroups'>) {
+  constructor(context: Context, { ask }: Pick<BrokerReport, 'ask'>) {
     this.#context = context
-    this.#ask = changeGroups
+    this.#ask = ask
   }
 
   readonly handlers: ReadonlyMap<number, Handler> = new Map<number, Handler>([
@@ -42,23 +41,21 @@ export class BrokerContainerRequests implements BrokerService {
   ])
 
   get nextMs(): number {
-    const [oldest] = this.#waiting.values()
+    const [oldest] = this.#waiting
     return oldest?.deadlineMs ?? Number.POSITIVE_INFINITY
   }
 
   duty(nowMs: number): boolean {
-    for (const [id, { deadlineMs }] of this.#waiting) {
-      if (nowMs < deadlineMs) break
+    for (const waiting of this.#waiting) {
+      if (nowMs < waiting.deadlineMs) break
       const remark = 'the change is still in progress; see the broker log'
-      this.onGroupsChanged(id, { code: ResponseCode.SYSTEM_ERROR, remark })
+      this.#respond(waiting, { code: ResponseCode.SYSTEM_ERROR, remark })
     }
     return false
   }
 
-  onGroupsChanged(id: number, response: BrokerGroupChanged): void {
-    const waiting = this.#waiting.get(id)
-    if (!this.#waiting.delete(id) || waiting === undefined) return
-    this.#context.respond(waiting.ticket, response)
+  #respond(waiting: Waiting, response: BrokerGroupChanged): void {
+    if (this.#waiting.delete(waiting)) this.#context.respond(waiting.ticket, response)
   }
 
   #add({ ext, ticket }: BrokerRequest): undefined {
@@ -87,9 +84,8 @@ export class BrokerContainerRequests implements BrokerService {
         'too many broker group changes are in progress',
       )
     }
-    this.#lastId += 1
-    const deadlineMs = this.#context.clock.monotonicMs() + LIMIT_MS
-    this.#waiting.set(this.#lastId, { ticket, deadlineMs })
-    this.#ask(this.#lastId, change)
+    const waiting = { ticket, deadlineMs: this.#context.clock.monotonicMs() + LIMIT_MS }
+    this.#waiting.add(waiting)
+    this.#ask('changeGroups', change, (response) => this.#respond(waiting, response))
   }
 }

@@ -5,9 +5,7 @@
 
 import type { RaftGroupView } from '@ringledger/engine/internal'
 import type { StateRecord } from '@ringledger/store/state'
-import type { LookupResult } from '@ringledger/tier/history'
 import type { MetricSamples } from '../../../metrics/samples.ts'
-import type { BrokerGroupChanged } from '../../../shared/broker-group-changes.ts'
 import type { ClusterResponses } from '../../../shared/cluster-questions.ts'
 import type { RoleName } from '../../../shared/core-port-api.ts'
 
@@ -42,10 +40,6 @@ export interface BrokerService {
   onClosed?(connectionId: number): void
   /** The result of `BrokerReport.askCluster`. */
   onClusterResponses?(responses: ClusterResponses): void
-  /** The result of `BrokerReport.changeGroups`. */
-  onGroupsChanged?(id: number, response: BrokerGroupChanged): void
-  /** The result of `BrokerReport.lookUp`. */
-  onLookedUp?(id: number, result: LookupResult): void
   /** Adds this service's metrics. Called at each scrape, and must take only microseconds. */
   measure?(samples: MetricSamples): void
   /** The same for metrics that walk a table. Yields after about 1 ms. */

@@ -45,7 +45,7 @@ export interface HistoryDependencies {
   readonly role: RoleView
   readonly store: StoreView
   /** Undefined: this replica has no bucket. */
-  readonly lookUp: BrokerReport['lookUp']
+  readonly ask: BrokerReport['ask'] | undefined
 }
 
 export interface KeyQuery {
@@ -104,7 +104,7 @@ export class HistoryReader implements BrokerService {
   }
 
   measure(samples: MetricSamples): void {
-    if (this.#dependencies.lookUp === undefined && !this.#store.state.history.isEnabled) return
+    if (this.#dependencies.ask === undefined && !this.#store.state.history.isEnabled) return
     samples.add('ringledger_history_failed_reads_total', this.lookups.failedCount)
     samples.add('ringledger_history_waiting_readers', this.#store.reads.remote.waitingCount)
   }
@@ -112,7 +112,7 @@ export class HistoryReader implements BrokerService {
   /** @throws RequestError if this replica cannot know which topics have a history */
   requireTables(): void {
     const { lacksState, state } = this.#store
-    if (lacksState && (this.#dependencies.lookUp !== undefined || state.history.isEnabled)) {
+    if (lacksState && (this.#dependencies.ask !== undefined || state.history.isEnabled)) {
       throw historyUnavailable('this replica has not received its tables yet')
     }
   }

@@ -57,7 +57,8 @@ export interface LookupDependencies {
   readonly log: EventLog
   readonly reads: Reads
   readonly role: Pick<RoleView, 'isDraining'>
-  readonly lookUp: BrokerReport['lookUp']
+  /** Undefined without a bucket. */
+  readonly ask: BrokerReport['ask'] | undefined
 }
 
 /** Clients retry after this code, and none takes it for a missing message. */
@@ -74,11 +75,10 @@ export class Lookups implements BrokerService {
   readonly #dependencies: LookupDependencies
   readonly #flights = new Map<string, Flight>()
   readonly #queued = new Set<Flight>()
-  readonly #started = new Map<number, Flight>()
+  readonly #started = new Set<Flight>()
   /** The oldest first. */
   readonly #failures = new Map<string, { readonly error: Error; readonly untilMs: number }>()
-  readonly #results: [id: number, result: LookupResult][] = []
-  #lastId = 0
+  readonly #results: [Flight, LookupResult][] = []
   #failedCount = 0
   #lastFailure = { cause: '', atMs: Number.NEGATIVE_INFINITY }
 
@@ -138,18 +138,18 @@ export class Lookups implements BrokerService {
   }
 
   /** The thread may be in the middle of an attempt, waiting for space in a ring. */
-  onLookedUp(id: number, result: LookupResult): void {
-    this.#results.push([id, result])
+  #onLookedUp(flight: Flight, result: LookupResult): void {
+    this.#results.push([flight, result])
     this.nextMs = 0
   }
 
   duty(nowMs: number): boolean {
     const { isDraining } = this.#dependencies.role
     if (nowMs < this.nextMs && !(isDraining && this.#flights.size > 0)) return false
-    for (const [id, result] of this.#results.splice(0)) this.#take(id, result)
-    for (const [id, flight] of this.#started) {
+    for (const [flight, result] of this.#results.splice(0)) this.#take(flight, result)
+    for (const flight of this.#started) {
       if (nowMs < flight.abandonMs) continue
-      this.#started.delete(id)
+      this.#started.delete(flight)
       this.report(ABANDONED, 'timeout')
       this.#end(flight, historyUnavailable(ABANDONED))
     }
@@ -175,26 +175,24 @@ export class Lookups implements BrokerService {
   }
 
   #startQueued(): void {
-    const { clock, lookUp } = this.#dependencies
+    const { clock, ask } = this.#dependencies
     for (const flight of this.#queued) {
       if (this.#started.size >= MAX_IN_FLIGHT) return
       this.#queued.delete(flight)
       this.#try(flight, () => {
-        if (lookUp === undefined) {
+        if (ask === undefined) {
           this.report(NO_BUCKET, 'bucket')
           throw historyUnavailable(NO_BUCKET)
         }
-        lookUp(this.#lastId + 1, flight.lookup.request())
+        ask('lookup', flight.lookup.request(), (result) => this.#onLookedUp(flight, result))
         flight.abandonMs = clock.monotonicMs() + ABANDON_MS
-        this.#started.set(++this.#lastId, flight)
+        this.#started.add(flight)
       })
     }
   }
 
-  #take(id: number, result: LookupResult): void {
-    const flight = this.#started.get(id)
-    if (flight === undefined) return
-    this.#started.delete(id)
+  #take(flight: Flight, result: LookupResult): void {
+    if (!this.#started.delete(flight)) return
     this.#try(flight, () => {
       if (result.kind === 'failed') throw this.#errorOf(result)
       flight.lookup.keep(result)

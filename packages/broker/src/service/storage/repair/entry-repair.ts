@@ -35,7 +35,7 @@ const RETRY_MS = { afterFailure: 5_000, afterAbsence: 600_000 }
 const SNAPSHOT_WAIT_MS = 30_000
 
 type Context = LossContext & Needs<'log' | 'settings'>
-type Report = Pick<BrokerReport, 'findEntry' | 'replaceEntry'>
+type Report = Pick<BrokerReport, 'ask' | 'replaceEntry'>
 
 export class EntryRepair implements BrokerService {
   readonly runsOn = 'every node'
@@ -52,7 +52,6 @@ export class EntryRepair implements BrokerService {
   readonly #waiting: (() => void)[] = []
   #snapshotWait: { position: number; untilMs: number; done(isWritten: boolean): void } | undefined
   #onReplaced = (_rejection: string): void => {}
-  #onFound = (_found: FoundEntry): void => {}
   #recordAtMs = 0
   #givenUpCount = 0
 
@@ -85,9 +84,8 @@ export class EntryRepair implements BrokerService {
     }
   }
 
-  onReport(report: RepairReport | { kind: 'entryFound'; found: FoundEntry }): void {
-    if (report.kind === 'entryFound') this.#onFound(report.found)
-    else if (report.kind === 'entryReplaced') this.#onReplaced(report.rejection)
+  onReport(report: RepairReport): void {
+    if (report.kind === 'entryReplaced') this.#onReplaced(report.rejection)
     else if (report.kind === 'tombstone')
       this.#sliced.run(this.#alone(this.#forget(report.position)))
     else {
@@ -186,8 +184,7 @@ export class EntryRepair implements BrokerService {
     if (!hasBackup(this.#context.settings)) return { problem: '' }
     if (groupId === '') return { problem: 'this replica does not know the id of its broker group' }
     return yield* callback<FoundEntry>((done) => {
-      this.#onFound = done
-      this.#report.findEntry?.({ groupId, position, endPosition })
+      this.#report.ask('findEntry', { groupId, position, endPosition }, done)
     })
   }
 

@@ -27,13 +27,13 @@ export class BucketProbe implements BrokerService {
   readonly runsOn = 'every node'
   nextMs: number = Number.POSITIVE_INFINITY
   readonly #context: Dependencies
-  readonly #report: Pick<BrokerReport, 'probeBucket'>
+  readonly #report: Pick<BrokerReport, 'ask'>
   readonly #waiting: Done[] = []
   #isInFlight = false
   #problem = LATE
   #validToMs = Number.NEGATIVE_INFINITY
 
-  constructor(context: Dependencies, report: Pick<BrokerReport, 'probeBucket'>) {
+  constructor(context: Dependencies, report: Pick<BrokerReport, 'ask'>) {
     this.#context = context
     this.#report = report
   }
@@ -50,7 +50,7 @@ export class BucketProbe implements BrokerService {
       if (this.#isInFlight) return
       this.#isInFlight = true
       this.#problem = LATE
-      this.#report.probeBucket?.()
+      this.#report.ask('probeBucket', undefined, (problem) => this.onProbed(problem))
     }
   }
 

@@ -97,7 +97,7 @@ export class FakeHistory {
     for (let next = broker.lookups.shift(); next !== undefined; next = broker.lookups.shift()) {
       this.served.push(next.request)
       broker.agent.wakeServices()
-      broker.agent.onLookedUp(next.id, result ?? this.#resultOf(next.request))
+      next.done(result ?? this.#resultOf(next.request))
       broker.run()
     }
   }

@@ -69,8 +69,7 @@ class World {
     this.broker.advance(timeMs)
     while (historyProgress.length + lookups.length > 0) {
       for (const one of historyProgress.splice(0)) this.uploader.onProgress(structuredClone(one))
-      for (const { id, request } of lookups.splice(0))
-        agent.onLookedUp(id, await this.packs.lookup(request))
+      for (const { request, done } of lookups.splice(0)) done(await this.packs.lookup(request))
       await new Promise(setImmediate)
       agent.wakeServices()
       this.broker.run()
