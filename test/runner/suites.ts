@@ -67,6 +67,7 @@ export const GATE: Suite = {
     seeds(BROKER_SIM, 700_000_000, 2),
     seeds(BROKER_SIM, 100_000_000, 12),
     seeds(BROKER_SIM, 800_000_000, 6),
+    seeds(BROKER_SIM, 900_000_000, 4),
     seeds(BROKER_SIM, 150_000_000, 2),
     seeds(BROKER_SIM, 200_000_000, 4),
     seeds(BROKER_SIM, 300_000_000, 4),

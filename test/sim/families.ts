@@ -7,7 +7,7 @@ import { FIRST_GRAY_CLUSTER_SEED, FIRST_GRAY_SEED } from './broker/gray/scenario
 import { FIRST_KEY_ORDER_SEED } from './broker/keys/scenario.ts'
 import { FIRST_NAMES_SEED } from './broker/names/scenario.ts'
 import { FIRST_STANDBY_SEED } from './broker/standby/scenario.ts'
-import { FIRST_UNSYNCED_SEED } from './broker/unsynced/scenario.ts'
+import { FIRST_ASYNC_SEED, FIRST_UNSYNCED_SEED } from './broker/unsynced/scenario.ts'
 
 export interface Family {
   readonly name: string
@@ -77,4 +77,5 @@ export const FAMILIES: readonly Family[] = [
   familyFrom(FIRST_STANDBY_SEED, 'standby'),
   familyFrom(FIRST_NAMES_SEED, 'names'),
   familyFrom(FIRST_UNSYNCED_SEED, 'unsynced'),
+  familyFrom(FIRST_ASYNC_SEED, 'async'),
 ]

@@ -27,9 +27,13 @@ test('each family has seeds of its own, with the features that its name says', (
       const parts = hasWitness ? ['broker', 'witness'] : [kind, groupAddress && 'address', bucket]
       const features = gray ? `${kind}-gray` : parts.filter(Boolean).join('-')
       const special = (standby && 'standby') || (keys && 'keys') || (age.position > 0 && 'aged')
-      const { fileSystems, unsynced } = scenarioOf(seed)
+      const { fileSystems, unsynced, keepsPower } = scenarioOf(seed)
       assert.equal(
-        (fileSystems && 'names') || (unsynced && 'unsynced') || special || features,
+        (keepsPower && 'async') ||
+          (fileSystems && 'names') ||
+          (unsynced && 'unsynced') ||
+          special ||
+          features,
         name,
       )
       assert.ok(!seen.has(seed), `${seed} comes twice`)

@@ -9,6 +9,10 @@ export interface Unreached {
 
 export const UNREACHED: readonly Unreached[] = [
   {
+    reason: 'ASYNC_FLUSH, which the broker simulation runs',
+    places: ['io/src/thread/append', 'io/src/thread/async-flush.ts'],
+  },
+  {
     reason: 'the real disk, lock, threads, sockets and timer, which the simulation replaces',
     places: [
       'io/src/disk/',

@@ -26,6 +26,8 @@ export interface LogStorage {
   saveIdentity?(identity: ReplicaIdentity): void
   /** Nothing is missing any more: deletes the record of what was lost. */
   healed(): void
+  /** Deletes the record of a power loss. */
+  caughtUp?(): void
   /** `onHardStateSaved` is called once the state is synced. */
   saveHardState(state: HardState, id: number): void
   /** Wakes the I/O thread if there were requests since the last flush. */

@@ -252,6 +252,8 @@ export class FakeReader implements CatchUpReader {
 export interface TestReplicaOptions {
   readonly peerIds?: readonly string[]
   readonly syncBeforeAck?: boolean
+  readonly writeBeforeAck?: boolean
+  readonly hasLostPower?: boolean
   readonly readsUnsynced?: boolean
 }
 
@@ -265,6 +267,8 @@ export class TestReplica {
   readonly roles: { role: Role; term: number; barrierEnd: number }[] = []
   readonly commits: number[] = []
   readonly log: string[] = []
+  /** The terms whose barriers report a power loss. */
+  readonly lossTerms: number[] = []
   halted = ''
   wakes = 0
 
@@ -298,9 +302,14 @@ export class TestReplica {
       peerIds,
       reader: this.reader,
       syncBeforeAck: options.syncBeforeAck ?? true,
+      writeBeforeAck: options.writeBeforeAck,
+      hasLostPower: options.hasLostPower,
       maxUncommittedBytes: ARENA_BYTES / 2,
       hooks: {
-        barrier: (term) => Buffer.from(`barrier of term ${term}`.padEnd(BARRIER_BYTES)),
+        barrier: (term, mayLackCommits) => {
+          if (mayLackCommits) this.lossTerms.push(term)
+          return Buffer.from(`barrier of term ${term}`.padEnd(BARRIER_BYTES))
+        },
         patchBarrier: () => {},
         onRole: (role, term, _leaderId, barrierEnd) => {
           this.roles.push({ role, term, barrierEnd })
@@ -331,7 +340,7 @@ export class TestReplica {
   }
 
   /** Campaigns until the replica is the leader, with the votes of `n1`. */
-  elect(): void {
+  elect(vote: { hasLostPower?: boolean } = {}): void {
     const { raft } = this.replica
     for (let ticks = 0; ticks < 200 && raft.role !== 'preCandidate'; ticks++) this.replica.tick()
     const common = { from: 'n1', to: 'n0', granted: true, reason: 'none' } as const
@@ -341,7 +350,7 @@ export class TestReplica {
     const { nextTerm, askedTick } = asked
     this.receive({ ...common, type: 'preVoteReply', term, nextTerm, askedTick })
     this.storage.run(this.replica)
-    this.receive({ ...common, type: 'voteReply', term: term + 1 })
+    this.receive({ ...common, ...vote, type: 'voteReply', term: term + 1 })
     assert(this.replica.leading, 'a majority voted')
     this.replica.endTurn()
     this.storage.run(this.replica)

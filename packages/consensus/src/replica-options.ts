@@ -10,9 +10,10 @@ import type { CatchUpReader, EntryCheck, EntrySeal, LogStorage, PeerTransport } 
 export interface ReplicaHooks {
   /**
    * A valid body for the entry that opens a term. `patchBarrier` can write the entry's position
-   * into it before the checksums are computed.
+   * into it before the checksums are computed. `mayLackCommits`: a power loss may have taken
+   * committed entries, whose positions this leader reuses.
    */
-  barrier(term: number): Buffer
+  barrier(term: number, mayLackCommits?: boolean): Buffer
   patchBarrier(view: DataView, bodyOffset: number, bodyPosition: number): void
   /**
    * `barrierEnd` is set on a leader: it may serve once the log is applied up to there. On a
@@ -61,8 +62,12 @@ export interface ReplicaOptions {
   /** The other replicas at startup. */
   peerIds: readonly string[]
   reader: CatchUpReader
-  /** False: an entry counts as durable once it is in memory (ASYNC_FLUSH). */
+  /** False: an entry counts as durable once it is in memory. */
   syncBeforeAck: boolean
+  /** Without `syncBeforeAck`: it counts only once `onWritten` has reported it (ASYNC_FLUSH). */
+  writeBeforeAck?: boolean | undefined
+  /** The log may lack entries that were acknowledged before their sync. */
+  hasLostPower?: boolean | undefined
   /**
    * The end of the last entry before the first corrupt one at recovery; Infinity if there is none.
    */

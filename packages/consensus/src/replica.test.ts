@@ -417,7 +417,44 @@ test('entries that were taken back leave no trace on disk, at peers or in later 
   assert.equal(node.storage.file.subarray(0, endPosition).indexOf(Buffer.alloc(16, 0xee)), -1)
 })
 
-test("with ASYNC_FLUSH, memory counts for the commit, but readers see only what is on the node's own disk", () => {
+test('with ASYNC_FLUSH, an entry counts for the commit once the kernel has it', () => {
+  const node = new TestReplica({ syncBeforeAck: false, writeBeforeAck: true })
+  node.elect()
+  const end = node.append(100)
+  node.replica.endTurn()
+  node.accept('n1', end)
+  assert.equal(node.replica.committedPosition, 0)
+  assert.ok(node.replica.awaitsOwnDisk)
+  node.replica.onWritten(end)
+  assert.equal(node.replica.committedPosition, end)
+})
+
+test('a barrier reports the power loss of its leader or of a voter', () => {
+  for (const [isOwn, isOfVoter] of [
+    [false, false],
+    [true, false],
+    [false, true],
+  ]) {
+    const node = new TestReplica({ hasLostPower: isOwn })
+    node.elect({ hasLostPower: isOfVoter })
+    assert.deepEqual(node.lossTerms, isOwn || isOfVoter ? [1] : [])
+  }
+})
+
+test('votes report a power loss until a barrier after it has committed', () => {
+  for (const commits of [false, true]) {
+    const node = new TestReplica({ hasLostPower: true })
+    node.elect()
+    node.settle(commits ? ['n1'] : [])
+    const log = { lastTerm: 1, endPosition: node.replica.endPosition }
+    node.receive({ type: 'vote', from: 'n2', to: 'n0', term: 2, transfer: true, ...log })
+    node.storage.run(node.replica)
+    const [{ message }] = node.peers.take('voteReply')
+    assert.deepEqual([message.granted, message.hasLostPower === true], [true, !commits])
+  }
+})
+
+test("without syncBeforeAck, memory counts for the commit, but readers see only what is on the node's own disk", () => {
   const node = new TestReplica({ syncBeforeAck: false })
   node.elect()
   node.settle()

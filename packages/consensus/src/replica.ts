@@ -30,6 +30,7 @@ import { hasWitness } from './core/membership.ts'
 import type { Health } from './core/messages.ts'
 import { ClaimRefusal, EntryWriter, type LogEnd } from './entry-writer.ts'
 import { checkPayload } from './payload-check.ts'
+import { PowerLoss } from './power-loss.ts'
 import { RaftDebug } from './raft-debug.ts'
 import type { ReplicaOptions } from './replica-options.ts'
 import { Replicator } from './replicator.ts'
@@ -50,12 +51,15 @@ export class Replica {
   readonly #options: ReplicaOptions
   readonly #writer: EntryWriter
   readonly #replicator: Replicator
+  readonly #powerLoss: PowerLoss
   #leading = false
   #term = 0
   #publishedEnd: number
   #committed: number
   /** Everything before this position is on this node's disk. */
   #durable: number
+  /** The same for the page cache, with `writeBeforeAck`. */
+  #written = 0
   /** Readers see everything before this position as committed. */
   #visible: number
   /** The end of the last entry before the first corrupt one. Readers see nothing beyond it. */
@@ -85,6 +89,7 @@ export class Replica {
     this.#soundPosition = options.soundPosition ?? Number.POSITIVE_INFINITY
     this.#visible = Math.min(options.committedPosition, this.#soundPosition)
     this.#replicator = new Replicator(options)
+    this.#powerLoss = new PowerLoss(options.hasLostPower === true)
     const { log, debug } = options.hooks
     const clock = { monotonicMs: () => this.#ticks * TICK_MS }
     this.#rejections = new LogRateLimiter(eventLogOf(log), { clock })
@@ -112,7 +117,7 @@ export class Replica {
    * have an entry that is not durable here; until then, their responses wake the thread anyway.
    */
   get awaitsOwnDisk(): boolean {
-    return !this.#leading || this.raft.heldWithOwnDisk > this.#durable
+    return !this.#leading || this.raft.heldWithOwnDisk > Math.max(this.#durable, this.#written)
   }
 
   get endPosition(): number {
@@ -278,6 +283,7 @@ export class Replica {
     // An Append that announces entries but has none is also verified as a payload, and rejected.
     const announced = message.type === 'append' && message.endPosition !== message.prevPosition
     if (message.type !== 'append' || (end === start && !announced)) {
+      this.#powerLoss.onMessage(message)
       this.#step(message)
       this.#act()
       return
@@ -290,6 +296,13 @@ export class Replica {
     this.#durable = position
     this.#advanceVisible()
     if (!this.#options.syncBeforeAck) return
+    this.raft.step({ type: 'durable', position })
+    this.#act()
+  }
+
+  onWritten(position: number): void {
+    if (this.#halted) return
+    this.#written = position
     this.raft.step({ type: 'durable', position })
     this.#act()
   }
@@ -364,6 +377,7 @@ export class Replica {
     } else {
       this.#replicator.pin()
     }
+    if (this.#powerLoss.endsWith(this.raft)) this.#options.storage.caughtUp?.()
     this.#options.storage.flush()
   }
 
@@ -395,7 +409,8 @@ export class Replica {
     if (this.#leading) {
       this.raft.step({ type: 'appended', endPosition: end, lastIndex: this.#writer.lastIndex })
     }
-    if (!this.#options.syncBeforeAck) this.raft.step({ type: 'durable', position: end })
+    const { syncBeforeAck, writeBeforeAck } = this.#options
+    if (!syncBeforeAck && !writeBeforeAck) this.raft.step({ type: 'durable', position: end })
     this.#act()
   }
 
@@ -493,7 +508,7 @@ export class Replica {
     if (effects.truncate !== undefined) this.#truncate(effects.truncate.position)
     this.#save(effects)
     if (effects.reset !== undefined) this.#resetLog(effects.reset)
-    for (const message of effects.send) peers.send(message.to, message)
+    for (const message of effects.send) peers.send(message.to, this.#powerLoss.addTo(message))
     if (effects.roleChange !== undefined) this.#changeRole(effects.roleChange)
     if (effects.becameLeader !== undefined) {
       this.#beginTerm(effects.becameLeader.term)
@@ -588,16 +603,16 @@ export class Replica {
   #beginTerm(term: number): void {
     this.#leading = true
     this.#term = term
-    this.#appendBarrier(term)
+    this.#appendBarrier(term, this.#powerLoss.affects(term))
     const { selfId, lastElectionReason } = this.raft.status()
     const end = this.#writer.endPosition
     this.#options.hooks.onRole(Role.leader, term, selfId, end, lastElectionReason)
     this.#publish()
   }
 
-  #appendBarrier(term: number): void {
+  #appendBarrier(term: number, mayLackCommits = false): void {
     const { hooks } = this.#options
-    const body = hooks.barrier(term)
+    const body = hooks.barrier(term, mayLackCommits)
     const offset = this.#claimSpace(body.length)
     assert(offset >= 0, 'a new leader has capacity for its barrier')
     body.copy(this.arena.bytes, offset)

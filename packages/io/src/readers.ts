@@ -1,4 +1,6 @@
 /** The read-only subset of `index.ts`, which loads faster. */
+
+export { readBootId } from './disk/boot-id.ts'
 export {
   type Disk,
   DiskError,

@@ -7,6 +7,7 @@ import { ALL_CAPABILITIES, Capability } from '@ringledger/network/internal'
 import { Doorbell, LogArena } from 'sharedarraybuffer-ringbuffer'
 import { ledgerSettingsOf } from '../../../packages/broker/src/settings/ledger-settings.ts'
 import type { NodeSettings } from '../../../packages/broker/src/settings/node-settings.ts'
+import { AppendAgent } from '../../../packages/io/src/thread/append-agent.ts'
 import { SLOT_MS } from '../scheduler.ts'
 import { SimBell } from './bell.ts'
 import type { ReplicaEnvironment } from './environment.ts'
@@ -61,6 +62,22 @@ export function startIo(
   })
   for (const line of recovered.report) node.onLog('info', line)
   return { store, agent, recovered }
+}
+
+/** Only with ASYNC_FLUSH. */
+export function startAppend(
+  { world, disk }: LogHost,
+  settings: NodeSettings,
+  { arena, ioPort: port, coreBell: coreDoorbell }: LedgerShared,
+  thread: Thread,
+): void {
+  const config = ledgerSettingsOf(settings).store
+  const agent = new AppendAgent({ config, arena, port, coreDoorbell }, disk)
+  const bell = new SimBell(agent.port.doorbell.shared, world.loop, thread)
+  bell.repeat(() => {
+    agent.duty()
+    bell.wait(Number.POSITIVE_INFINITY, agent.hasWork)
+  })
 }
 
 export function hubOf(

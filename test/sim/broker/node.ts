@@ -90,8 +90,9 @@ export class SimNode implements ProcessHost {
   }
 
   /** Ends the process at once, and starts the next one after `downMs`. */
-  stop(ending: Ending, downMs: number = randomBetween(this.world.random, 20, 1_500)): void {
+  stop(wanted: Ending, downMs: number = randomBetween(this.world.random, 20, 1_500)): void {
     const { loop, network, wires, random } = this.world
+    const ending = this.world.scenario.keepsPower ? Ending.kill : wanted
     const isSilent = ending === Ending.power && random() < 0.5
     this.world.say(this.name, `ends: ${ending}`)
     this.process?.end()

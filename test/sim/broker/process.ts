@@ -42,7 +42,7 @@ import { type Host, Thread } from './event-loop.ts'
 import type { SlowSyncs } from './gray/slow-syncs.ts'
 import { QueueReader, type Unit } from './history.ts'
 import { EAGER_QUEUES, SHIPPED_WINDOW, WINDOW } from './limits.ts'
-import { hubOf, startIo } from './log-threads.ts'
+import { hubOf, startAppend, startIo } from './log-threads.ts'
 import { OlderLeader } from './older-replicas.ts'
 import { disturbPops, overwriteDeliveries } from './overwritten-deliveries.ts'
 import { readerDisk } from './reader-disk.ts'
@@ -88,6 +88,7 @@ export interface ProcessHost {
 export class SimProcess {
   readonly threads: Readonly<Record<'main' | 'io' | 'broker' | 'core' | 'writer', Thread>>
   readonly allThreads: Thread[] = []
+  appendThread: Thread | undefined
   registration: Registration | undefined
   log: LogStore | undefined
   broker: BrokerThread | undefined
@@ -135,6 +136,7 @@ export class SimProcess {
     for (const bell of [ioPort.doorbell, brokerBell, coreBell, reader.bell, writer.bell])
       sleepers.delete(bell)
     for (const { bell } of networkWorkers) sleepers.delete(bell)
+    sleepers.delete(ioPort.append!.doorbell)
   }
 
   /** An orderly stop, in the steps of the shipped main thread. Call it on the main thread. */
@@ -303,6 +305,10 @@ export class SimProcess {
     )
     this.log = store
     this.#io = agent
+    if (store.layout.asyncFlush) {
+      this.appendThread = this.#newThread()
+      startAppend(this.#node, this.#settings, this.#shared, this.appendThread)
+    }
     return recovered
   }
 

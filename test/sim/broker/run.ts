@@ -23,7 +23,8 @@ const HELP = `npm run sim:broker -- [options]: whole brokers and their clients, 
                  one broker group with a lasting slow disk, thread or link, from 300000000 on
                  a standby site, from 400000000 on a consumer group in key order, from
                  700000000 on file systems that confuse or reject names, and from 800000000 on
-                 a leader whose disk stalls, the odd ones with ASYNC_FLUSH
+                 a leader whose disk stalls, the odd ones with ASYNC_FLUSH. From 900000000 on,
+                 ASYNC_FLUSH with kills of all replicas
   --minutes M    begins no more of them after this time (60000)
   --seed S       one seed, with a trace of requests, faults and log lines
   --jobs J       threads (as many as there are cores)

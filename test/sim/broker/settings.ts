@@ -39,7 +39,12 @@ import {
   siteOf,
   withFeatures,
 } from './standby/scenario.ts'
-import { drawUnsynced, FIRST_UNSYNCED_SEED, type UnsyncedScenario } from './unsynced/scenario.ts'
+import {
+  drawUnsynced,
+  FIRST_ASYNC_SEED,
+  FIRST_UNSYNCED_SEED,
+  type UnsyncedScenario,
+} from './unsynced/scenario.ts'
 
 /** Within each million, seeds from here on have a group address behind a load balancer. */
 export const FIRST_GROUP_ADDRESS_SEED = 500_000
@@ -201,6 +206,8 @@ export interface Scenario {
   readonly gray?: GrayScenario
   /** Also in place of `faults`. */
   readonly unsynced?: UnsyncedScenario
+  /** A process is killed where its host would lose power. */
+  readonly keepsPower?: true
   /** The replicas after `members` are a standby site. */
   readonly standby?: StandbyScenario
   readonly age: Age
@@ -242,6 +249,7 @@ export function scenarioOf(seed: number): Scenario {
 }
 
 export function groupScenariosOf(seed: number): Scenario[] {
+  if (seed >= FIRST_ASYNC_SEED) return asyncScenariosOf(seed)
   if (seed >= FIRST_UNSYNCED_SEED) return [unsyncedScenarioOf(seed)]
   if (seed >= FIRST_NAMES_SEED) return [namesScenarioOf(seed)]
   if (seed >= FIRST_KEY_ORDER_SEED) return keyScenariosOf(seed)
@@ -337,7 +345,25 @@ function namesScenarioOf(seed: number): Scenario {
   return { ...base, seed, fileSystems: fileSystemsOf(seed, base.nodes) }
 }
 
-/** Only ASYNC_FLUSH commits without the disk of a single replica. Its crash loses messages. */
+/**
+ * All replicas are often killed at once, and the oracles are those of SYNC_FLUSH. Of four seeds, one
+ * has several broker groups, and one a gray failure.
+ */
+function asyncScenariosOf(seed: number): Scenario[] {
+  const random = seededRandom(Math.imul(seed, 0x2c1b3c6d) ^ 0xa5f1)
+  const first = [0, 0, FIRST_CLUSTER_SEED, FIRST_GRAY_SEED][seed % 4] as number
+  return groupScenariosOf(first + drawOrdinarySeed(random)).map((base) => {
+    const powerOfAll = base.gray ? 0 : Math.max(1, ...Object.values(base.faults))
+    return {
+      ...{ ...base, seed, keepsPower: true },
+      // Only a start after a power loss checks the key index.
+      faults: { ...base.faults, powerOfAll, indexRot: 0 },
+      broker: { ...base.broker, flushDiskType: 'ASYNC_FLUSH' },
+    }
+  })
+}
+
+/** Only ASYNC_FLUSH commits without the disk of a single replica. Its power loss loses messages. */
 function unsyncedScenarioOf(seed: number): Scenario {
   const random = seededRandom(Math.imul(seed, 0x2c1b3c6d) ^ 0xa51c)
   const base = scenarioOf(drawOrdinarySeed(random))

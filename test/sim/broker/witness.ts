@@ -12,13 +12,13 @@ import { ensure } from '../failure.ts'
 import type { ReplicaEnvironment } from './environment.ts'
 import { Host, Thread } from './event-loop.ts'
 import type { SlowSyncs } from './gray/slow-syncs.ts'
-import { hubOf, type Linked, startIo } from './log-threads.ts'
+import { hubOf, type Linked, startAppend, startIo } from './log-threads.ts'
 import { addressOf, nodeSettingsOf } from './settings.ts'
 
 const MAX_SEGMENTS = 3
 
 interface WitnessProcess extends Linked {
-  readonly threads: { readonly core: Thread; readonly io: Thread }
+  readonly threads: { readonly core: Thread; readonly io: Thread; readonly append: Thread }
   readonly shared: LedgerShared
   isReady: boolean
 }
@@ -60,7 +60,11 @@ export class SimWitness {
     const { loop, random } = this.world
     const settings = this.settings
     const shared = allocateLedgerShared(ledgerSettingsOf(settings))
-    const threads = { core: new Thread(this.host), io: new Thread(this.host) }
+    const threads = {
+      core: new Thread(this.host),
+      io: new Thread(this.host),
+      append: new Thread(this.host),
+    }
     const process: WitnessProcess = { threads, shared, handlers: undefined, isReady: false }
     this.process = process
     const onNote = (note: CoreNote): void => {
@@ -70,7 +74,8 @@ export class SimWitness {
       if (note.kind === 'readiness') process.isReady = note.problem === ''
     }
     loop.plan(threads.io, 0, () => {
-      const { recovered } = startIo(this, settings, shared, threads.io)
+      const { store, recovered } = startIo(this, settings, shared, threads.io)
+      if (store.layout.asyncFlush) startAppend(this, settings, shared, threads.append)
       loop.spawn(threads.core, () =>
         new WitnessThread({ settings, shared, recovered }, onNote, {
           clock: loop.clockOf(this.host),
@@ -83,12 +88,14 @@ export class SimWitness {
   }
 
   /** Ends the process at once, and starts the next one after `downMs`. */
-  stop(ending: Ending, downMs: number = randomBetween(this.world.random, 20, 1_500)): void {
+  stop(wanted: Ending, downMs: number = randomBetween(this.world.random, 20, 1_500)): void {
     const { loop, network } = this.world
+    const ending = this.world.scenario.keepsPower ? Ending.kill : wanted
     this.onLog('info', `ends: ${ending}`)
     if (this.process !== undefined) {
       const { threads, shared } = this.process
-      threads.core.isDead = threads.io.isDead = true
+      threads.core.isDead = threads.io.isDead = threads.append.isDead = true
+      loop.sleepers.delete(shared.ioPort.append!.doorbell)
       for (const bell of [shared.ioPort.doorbell, shared.coreBell]) loop.sleepers.delete(bell)
     }
     this.process = undefined

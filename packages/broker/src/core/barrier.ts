@@ -14,13 +14,14 @@ export function barrierHooks(
   const storeHost = ownHost(settings)
   const nodeId = settings.dLegerSelfId
   return {
-    barrier: (term) => {
+    barrier: (term, mayLackCommits) => {
       // Followers forward requests to this address.
       const place = isWitness(settings) ? {} : { address: ownAddress(settings) }
       const nowMs = clock.wallMs()
       const identity = identityOf()
       const origin = identity?.restored && { restored: restoredGroupOf(identity.groupId, nowMs) }
-      const record = { kind: 'barrier', term, nodeId, ...place, ...origin } as const
+      const loss = mayLackCommits && { powerLossAtMs: nowMs }
+      const record = { kind: 'barrier', term, nodeId, ...place, ...origin, ...loss } as const
       return encodeStateMessage(record, storeHost, nowMs)
     },
     patchBarrier: (view, offset, physicalOffset) => {

@@ -281,7 +281,7 @@ class StoreSchema {
     defaultValue: '',
   })
   readonly flushDiskType: Setting<'SYNC_FLUSH' | 'ASYNC_FLUSH'> = choiceSetting({
-    doc: "Durability of an acknowledged message. SYNC_FLUSH: synced (fsync) to the disks of a majority. ASYNC_FLUSH: in the memory of a majority, and lost if all of them crash or lose power, even after its delivery. RocketMQ's default: ASYNC_FLUSH.",
+    doc: "Durability of an acknowledged message. SYNC_FLUSH: synced (fsync) to the disks of a majority. ASYNC_FLUSH: in the page cache of a majority: it outlives their processes, but is lost if their hosts lose power, even after its delivery. RocketMQ's default: ASYNC_FLUSH.",
     defaultValue: 'SYNC_FLUSH',
     choices: ['SYNC_FLUSH', 'ASYNC_FLUSH'],
   })
@@ -326,7 +326,7 @@ class StoreSchema {
     max: 1024 * MIB,
   })
   readonly directLogWrites: Setting<boolean> = booleanSetting({
-    doc: 'Write the log with O_DIRECT, bypassing the page cache, where the file system supports it. This saves CPU time per message, but reads beyond the arena and readCacheSizeBytes wait for the disk. RingLedger only.',
+    doc: 'Write the log with O_DIRECT, bypassing the page cache, with SYNC_FLUSH and where the file system supports it. This saves CPU time per message, but reads beyond the arena and readCacheSizeBytes wait for the disk. RingLedger only.',
     defaultValue: true,
   })
 }

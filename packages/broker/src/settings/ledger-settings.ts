@@ -50,10 +50,10 @@ export function ledgerSettingsOf(settings: NodeSettings): LedgerSettings {
       usesReserve: true,
       scrubBytesPerSecond: settings.scrubBytesPerSecond,
       directWrites: settings.directLogWrites,
+      asyncFlush: settings.flushDiskType === 'ASYNC_FLUSH',
     },
     segmentBytes: settings.mappedFileSizeCommitLog,
     syncBeforeAck: settings.flushDiskType === 'SYNC_FLUSH',
-    writesLazily: settings.flushDiskType === 'ASYNC_FLUSH',
     arenaBytes: settings.logArenaSizeBytes,
     maxEntryBytes: maxEntryBytesOf(settings),
   }

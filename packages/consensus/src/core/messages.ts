@@ -110,6 +110,8 @@ export interface VoteReply extends Addressed {
   readonly reason: VoteRefusal
   /** Sent only by 3057885, whose replicas respond on a new disk. Such a vote does not count. */
   readonly learns?: boolean
+  /** The voter may lack entries that it has acknowledged: see `PowerLoss`. */
+  readonly hasLostPower?: boolean
 }
 
 /**

@@ -195,6 +195,15 @@ export class Raft {
     return Math.min(this.#state.durablePosition, this.#state.verifiedEnd)
   }
 
+  /** Whether its log has the leader's commits, including one of this term and so all earlier ones. */
+  get hasEveryCommit(): boolean {
+    const { role, log, term, commitPosition, durablePosition, leaderCommitPosition } = this.#state
+    const isLeader = role === Role.leader
+    const committed = isLeader ? commitPosition : leaderCommitPosition
+    const held = isLeader ? durablePosition : this.matchedPosition
+    return committed > log.firstPosition && committed <= held && log.termAt(committed) === term
+  }
+
   /** False for a learner, and for a replica outside the membership configuration. */
   get isVoter(): boolean {
     return this.#state.votes

@@ -25,7 +25,7 @@ async function appendThenKill(
   return end
 }
 
-test('ASYNC_FLUSH: killing one member at a time loses nothing that was acknowledged', async (t) => {
+test('without syncBeforeAck, killing one member at a time loses nothing that was acknowledged', async (t) => {
   const root = mkdtempSync(join(tmpdir(), 'ringledger-async-'))
   const group = new TestGroup(root, await freePorts(3), { syncBeforeAck: false })
   t.after(async () => {
@@ -48,4 +48,34 @@ test('ASYNC_FLUSH: killing one member at a time loses nothing that was acknowled
   const [first, ...others] = group.members.map((member) => dataOf(root, member, acknowledged))
   for (const other of others) assert.ok(first?.equals(other))
   for (const member of group.members) assert.doesNotMatch(member.log.join(), /halted/)
+})
+
+test('ASYNC_FLUSH: killing all replicas at once loses nothing that was acknowledged', async (t) => {
+  const root = mkdtempSync(join(tmpdir(), 'ringledger-async-'))
+  const group = new TestGroup(
+    root,
+    await freePorts(3),
+    { syncBeforeAck: false },
+    { asyncFlush: true },
+  )
+  t.after(async () => {
+    await group.stop()
+    rmSync(root, { recursive: true, force: true })
+  })
+  for (let round = 0; round < 3; round++) {
+    await Promise.all(group.members.map((member) => member.start()))
+    const leader = await group.leader()
+    let end = 0
+    let body = Buffer.alloc(0)
+    for (let at = 0; at < 50; at++) {
+      body = Buffer.from(`entry ${at} of round ${round}`.padEnd(9_000, '.'))
+      end = leader.append(body)
+      leader.core.replica.endTurn()
+      // The group reports only what is synced.
+      while (leader.core.replica.committedPosition < end) await new Promise(setImmediate)
+    }
+    await Promise.all(group.members.map((member) => member.kill()))
+    const holders = group.members.filter((member) => dataOf(root, member, end).includes(body))
+    assert.ok(holders.length >= 2, `${holders.length} replicas have the last entry`)
+  }
 })

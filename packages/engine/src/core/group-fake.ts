@@ -160,6 +160,7 @@ export class TestGroup {
     directory: string,
     ports: readonly number[],
     overrides: Partial<LedgerSettings> = {},
+    store: Partial<LedgerSettings['store']> = {},
   ) {
     const peers: GroupMember[] = ports.map((port, at) => ({
       id: `n${at}`,
@@ -180,6 +181,7 @@ export class TestGroup {
           selfId: id,
           segmentBytes,
           indexSegmentBytes: 32 * KIB * KIB,
+          ...store,
         },
         segmentBytes,
         syncBeforeAck: true,

@@ -197,7 +197,8 @@ export class LedgerCore {
     this.arena.reset(recovered.tail.endPosition)
     this.arena.committed = Math.min(recovered.committedPosition, soundPositionOf(recovered.holes))
     this.#recoveredCommit = this.arena.committed
-    this.#storage = new IoClient(shared.ioPort, this.arena, settings.writesLazily)
+    const isLazy = settings.store.asyncFlush || settings.writesLazily
+    this.#storage = new IoClient(shared.ioPort, this.arena, isLazy)
     this.files = new LogFileReader(settings.store, environment.disk, (position) =>
       this.#storage.check(position),
     )
@@ -791,6 +792,8 @@ export class LedgerCore {
       entryCheck: this.work && new EntryCheck(this.work),
       entrySeal: this.work && new EntrySeal(this.work),
       syncBeforeAck: this.#settings.syncBeforeAck,
+      writeBeforeAck: this.#settings.store.asyncFlush,
+      hasLostPower: recovered.hasLostPower,
       maxUncommittedBytes: this.arena.sizeBytes / 2,
       barrierChannel: this.#settings.barrierChannel ?? CHANNEL_NORMAL,
       hooks: {
@@ -845,6 +848,7 @@ export class LedgerCore {
     const hooks = this.#hooks
     return {
       onDurable: (position) => replica.onDurable(position),
+      onWritten: (position) => replica.onWritten(position),
       onHardStateSaved: (id) => replica.onHardStateSaved(id),
       onTruncated: (truncated) => {
         this.files.forget(truncated.endPosition)

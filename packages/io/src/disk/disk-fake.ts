@@ -87,6 +87,7 @@ export class FakeDisk implements Disk {
   readonly #locks: Set<string> = new Set()
   /** Increases with every crash: files that were opened before no longer work. */
   #life = 0
+  #boots = 0
 
   /** `fileSystem` decides which names are invalid, and which are the same. */
   constructor(random: Random, fileSystem: FakeFileSystem = 'linux') {
@@ -97,6 +98,10 @@ export class FakeDisk implements Disk {
   /** The unusual ones are left to the probe, so that it meets the faults too. */
   nameRules(): NameRules | undefined {
     return areExact(this.#names.rules) ? this.#names.rules : undefined
+  }
+
+  get bootId(): string {
+    return `boot ${this.#boots}`
   }
 
   failOn(fault: FakeFault): void {
@@ -112,6 +117,7 @@ export class FakeDisk implements Disk {
    * released.
    */
   crash(): void {
+    this.#boots++
     this.#life++
     this.#locks.clear()
     this.#faults = []

@@ -135,6 +135,8 @@ export interface NameRules {
 }
 
 export interface Disk {
+  /** For a disk whose power losses are not those of this host. */
+  readonly bootId?: string
   /** For a disk that knows them without a probe. */
   nameRules?(): NameRules | undefined
   /** `permissions`: of a file that is created, 0o644 by default. */

@@ -74,6 +74,11 @@ export interface StoreConfig {
    * supports it. Default true.
    */
   readonly directWrites?: boolean
+  /**
+   * Entries are acknowledged once they are in the page cache, where an append thread writes them.
+   * It overrides `directWrites` and `zeroAheadBytes`, which make syncs faster. Default false.
+   */
+  readonly asyncFlush?: boolean
   /** The time from the start of one scrub pass to the start of the next. Default one day. */
   readonly scrubIntervalMs?: number
 }
@@ -100,6 +105,7 @@ export interface StoreLayout {
   readonly scrubBytesPerSecond: number
   readonly scrubIntervalMs: number
   readonly directWrites: boolean
+  readonly asyncFlush?: boolean
   readonly lockPath: string
   readonly hardStatePath: string
   readonly markPath: string
@@ -141,7 +147,7 @@ export function storeLayout(config: StoreConfig): StoreLayout {
       `mappedFileSizeCommitLog ${segmentBytes} is not an integer of at least ${MIN_SEGMENT_BYTES}`,
     )
   }
-  const beginsAt = config.beginsAt ?? 0
+  const { beginsAt = 0, asyncFlush = false } = config
   assert(beginsAt >= 0 && beginsAt % segmentBytes === 0, 'a log starts with a segment')
   if (indexSegmentBytes <= 0 || indexSegmentBytes % INDEX_UNIT_BYTES !== 0) {
     throw new LedgerError(
@@ -162,11 +168,12 @@ export function storeLayout(config: StoreConfig): StoreLayout {
     fullAboveRatio: config.fullAboveRatio ?? 1,
     fullUntilRatio: config.fullUntilRatio ?? config.fullAboveRatio ?? 1,
     usesReserve: config.usesReserve ?? false,
-    zeroAheadBytes: config.zeroAheadBytes ?? ZERO_AHEAD_BYTES,
+    zeroAheadBytes: asyncFlush ? 0 : (config.zeroAheadBytes ?? ZERO_AHEAD_BYTES),
     markEveryBytes: config.markEveryBytes ?? DEFAULT_MARK_EVERY_BYTES,
     scrubBytesPerSecond: config.scrubBytesPerSecond ?? DEFAULT_SCRUB_BYTES_PER_SECOND,
     scrubIntervalMs: config.scrubIntervalMs ?? DEFAULT_SCRUB_INTERVAL_MS,
-    directWrites: config.directWrites ?? true,
+    directWrites: !asyncFlush && (config.directWrites ?? true),
+    asyncFlush,
     lockPath: join(directory, 'ringledger-lock'),
     hardStatePath: join(directory, 'ringledger-hardstate'),
     markPath: join(directory, 'ringledger-durable'),

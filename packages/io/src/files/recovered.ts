@@ -54,9 +54,11 @@ export interface Recovered {
    * written.
    */
   readonly cleanShutdown: boolean
+  /** With `asyncFlush`, a power loss may have taken entries that this replica acknowledged. */
+  readonly hasLostPower?: boolean
   /** Lines for the operator. */
   readonly report: readonly string[]
-  /** The incomplete tail of the log that was truncated. None of it had been acknowledged. */
+  /** The incomplete tail of the log that was truncated. None of it had been synced. */
   readonly damage: readonly Damage[]
   /**
    * Entries that were durable and are unreadable now. They must not be served, and nothing beyond

@@ -188,6 +188,13 @@ export class SegmentFiles {
     this.#closeSpareFiles()
   }
 
+  /** Another thread has written [from, to). Durable after the next `sync`. */
+  noteWritten(from: number, to: number): void {
+    for (let base = from - (from % this.segmentBytes); base < to; base += this.segmentBytes) {
+      this.#markUnsynced(base)
+    }
+  }
+
   /** Makes all written bytes durable. */
   sync(): void {
     for (const base of this.#unsynced) this.#file(base).sync()

@@ -38,6 +38,7 @@ import { writePropertyFile } from '../files/property-file.ts'
 import type { Hole, LostLog } from '../files/recovered.ts'
 import { type MarkFile, MarkState, type ResumeMark } from '../files/resume-mark.ts'
 import type { SegmentFiles } from '../files/segment-files.ts'
+import type { UnsyncedMarkers } from '../files/unsynced-markers.ts'
 import { ZeroAhead } from '../files/zero-ahead.ts'
 import { repairEntry } from '../repair/entry-repair.ts'
 import { PaddingRepair } from '../repair/padding-repair.ts'
@@ -53,6 +54,7 @@ export interface StoreDependencies {
   readonly layout: StoreLayout
   readonly lock: StoreLock
   readonly ballast: Ballast
+  readonly markers?: UnsyncedMarkers
   readonly data: SegmentFiles
   readonly index: SegmentFiles
   readonly hardState: HardStateFile
@@ -77,6 +79,7 @@ export class LogStore {
   readonly hardState: HardStateFile
   readonly zeroAhead: ZeroAhead
   readonly ballast: Ballast
+  readonly markers: UnsyncedMarkers | undefined
   readonly holes: HoleList
   readonly scrub: Scrub
   /** Called when corruption is detected. */
@@ -109,6 +112,7 @@ export class LogStore {
     this.layout = dependencies.layout
     this.hardState = dependencies.hardState
     this.ballast = dependencies.ballast
+    this.markers = dependencies.markers
     this.#disk = dependencies.disk
     this.#lock = dependencies.lock
     this.#data = dependencies.data
@@ -142,16 +146,34 @@ export class LogStore {
     return this.#end
   }
 
+  /** The end of the last segment file. */
+  get segmentsEnd(): number {
+    return this.#data.endPosition
+  }
+
+  addSegment(): void {
+    this.#data.ensure(this.segmentsEnd)
+  }
+
+  /** Writes a range of the arena that is after the end of the store, and does not sync it. */
+  write(arena: LogArena, from: number, to: number): void {
+    this.#arena = arena
+    arena.forEachPiece(from, to, this.#writePiece)
+  }
+
   /**
    * Writes the arena's bytes from the end of the store up to `to`, syncs them, and writes their
-   * index units. May be repeated after DISK_FULL.
+   * index units. May be repeated after DISK_FULL. The page cache has the bytes before `writtenTo`.
    */
-  append(arena: LogArena, to: number): void {
+  append(arena: LogArena, to: number, writtenTo = 0): void {
     const from = this.#end.position
     assert(to > from, 'a batch is not empty')
     this.#arena = arena
+    // No later sync writes the pages of one that has failed.
+    const mustWrite = writtenTo < to || this.#leftBehind
     this.#leftBehind = true
-    arena.forEachPiece(from, to, this.#writePiece)
+    if (mustWrite) this.write(arena, from, Math.max(to, writtenTo))
+    else this.#data.noteWritten(from, to)
     this.#data.sync()
     this.zeroAhead.written(to, to - from)
     this.#indexWriter.discard()
@@ -190,7 +212,8 @@ export class LogStore {
   truncate(position: number): ChainEnd {
     assert(position <= this.#end.position, 'truncation does not lengthen the log')
     const end = this.#endAt(position)
-    if (position === this.#end.position && !this.#leftBehind) return end
+    const mayHaveMore = this.#leftBehind || this.layout.asyncFlush
+    if (position === this.#end.position && !mayHaveMore) return end
     if (this.#committedPosition > position) {
       this.#committedPosition = position
       this.#committedIndex = end.index
@@ -395,6 +418,7 @@ export class LogStore {
       if (!isNoSpace(error)) throw error
     }
     this.#mark.replace(this.#markOf(MarkState.CLEAN, this.#end))
+    this.markers?.removeOwn()
     this.abandon()
   }
 

@@ -33,6 +33,7 @@ import { type Damage, type Hole, type Recovered, rejectCorruption } from '../fil
 import { MarkFile, MarkState, type ResumeMark } from '../files/resume-mark.ts'
 import { SegmentFiles } from '../files/segment-files.ts'
 import { rejectLost, SlotFileState } from '../files/slot-file.ts'
+import { UnsyncedMarkers } from '../files/unsynced-markers.ts'
 import { PaddingRepair } from '../repair/padding-repair.ts'
 import { rejectOtherRole, resolveIdentity } from './incarnation.ts'
 import { IndexingScan, type ScanResult } from './indexing-scan.ts'
@@ -156,11 +157,13 @@ class Recovery {
     // From here on, the store no longer counts as properly closed. The mark file exists: either it
     // did before, or `#settleTail` has created it.
     this.#markFile.replace(this.#markOf(MarkState.RUNNING, found.sound, committed))
+    const markers = new UnsyncedMarkers(this.#disk, this.#layout)
     const store = new LogStore({
       disk: this.#disk,
       layout: this.#layout,
       lock: this.#lock,
       ballast,
+      markers,
       data: this.#data,
       index: this.#index,
       hardState: this.#hardState,
@@ -178,10 +181,8 @@ class Recovery {
       committedIndex: committed.index,
     })
     store.anchorFirstEntry()
-    return {
-      store,
-      recovered: { ...this.#recovered(found, spans, committed, untouched), identity },
-    }
+    const recovered = { ...this.#recovered(found, spans, committed, untouched), identity }
+    return { store, recovered: { ...recovered, hasLostPower: markers.hasLostPower } }
   }
 
   #settleIdentity(end: ChainEnd): ReplicaIdentity {
@@ -424,7 +425,7 @@ class Recovery {
     if (stop !== 'unused') {
       this.#corruption.push({ position: stopPosition, index: next, reason: stop })
       this.#report.push(
-        `truncated the log at position ${end.position}: entry ${next}, never acknowledged, is incomplete (${stop})`,
+        `truncated the log at position ${end.position}: entry ${next}, never synced, is incomplete (${stop})`,
       )
     }
     if (entries > 0) {

@@ -25,6 +25,7 @@ import { LOCK_REFRESH_MS } from '../disk/lock.ts'
 import { hardStateOf } from '../files/hard-state.ts'
 import { ZERO_STEP_BYTES } from '../files/zero-ahead.ts'
 import type { LogStore } from '../store/log-store.ts'
+import { AsyncFlush } from './async-flush.ts'
 import { IoMaintenance, type MaintenanceEvents } from './io-maintenance.ts'
 import {
   IoCommand,
@@ -67,6 +68,7 @@ export class IoAgent {
   readonly #writesWake: Int32Array
   readonly #removeBelow: BigInt64Array
   readonly #space: SpaceWatch
+  readonly #asyncFlush: AsyncFlush | undefined
   /** Everything in the arena before this position may be written. */
   #writeTo: number
   /** There was no space for the waiting batch at the last attempt. */
@@ -96,6 +98,7 @@ export class IoAgent {
     this.#writesWake = new Int32Array(options.port.writesWake)
     this.#removeBelow = new BigInt64Array(options.port.removeBelow)
     this.#space = new SpaceWatch(options.store, options.port)
+    if (options.store.layout.asyncFlush) this.#asyncFlush = new AsyncFlush(options, this.#space)
     this.#writeTo = this.#store.end.position
     this.#textMs = this.#clock.monotonicMs()
     this.#markedMs = this.#textMs
@@ -204,6 +207,7 @@ export class IoAgent {
     switch (type) {
       case IoCommand.TRUNCATE.type: {
         const { position, id } = readFrame(commands, IoCommand.TRUNCATE, offset)
+        this.#asyncFlush?.revoke()
         this.#reportTruncated(store.truncate(position), id)
         return
       }
@@ -227,6 +231,7 @@ export class IoAgent {
           offset,
         )
         const lost = { untilPosition: lostUntil, term: lostTerm }
+        this.#asyncFlush?.revoke()
         this.#reportTruncated(store.reset({ position, index }, lost), id)
         return
       }
@@ -244,7 +249,8 @@ export class IoAgent {
       default:
         if (this.#maintenance.carryOut(type, commands, offset)) return
         assert(type === IoCommand.CLOSE.type, 'commands are of the known types')
-        store.closeClean()
+        if (this.#asyncFlush === undefined) store.closeClean()
+        else this.#asyncFlush.closeStore()
         this.#close()
     }
   }
@@ -260,9 +266,14 @@ export class IoAgent {
 
   #tryBatch(): boolean {
     const startedMs = this.#clock.monotonicMs()
-    if (!this.#space.fits(this.#writeTo)) return this.#blockBatch()
+    const asyncFlush = this.#asyncFlush
+    // What the append thread has written has its space already.
+    const fitsTo = this.#space.fits(this.#writeTo) ? this.#writeTo : (asyncFlush?.written ?? 0)
+    const to = Math.min(this.#writeTo, fitsTo)
+    if (to <= this.#store.end.position) return this.#blockBatch()
     try {
-      this.#store.append(this.#arena, this.#writeTo)
+      asyncFlush?.writeRest(to)
+      this.#store.append(this.#arena, to, asyncFlush?.written)
     } catch (error) {
       if (!isNoSpace(error)) throw error
       return this.#blockBatch()
@@ -305,6 +316,7 @@ export class IoAgent {
   #reportTruncated({ position, index, term, chainCrc }: ChainEnd, id: number): void {
     this.#writeTo = position
     this.#arena.durable = position
+    this.#asyncFlush?.restart()
     this.#report(IoEvent.TRUNCATED, {
       endPosition: position,
       lastIndex: index,
@@ -333,6 +345,7 @@ export class IoAgent {
     }
     this.#space.checkIfDue(nowMs, this.#batchBlocked)
     try {
+      this.#asyncFlush?.extendLimit()
       // Under full load, the disk has more important work.
       if (!busy && this.#mayZeroAhead()) {
         store.zeroAhead.step()
@@ -390,6 +403,7 @@ export class IoAgent {
   /** Records the first failure. From now on, nothing is written. */
   #latch(error: unknown): void {
     if (this.failed) throw error
+    this.#asyncFlush?.revoke()
     const file = error instanceof DiskError ? error.path : this.#store.layout.directory
     this.#failure = { file, error: error instanceof Error ? error.message : String(error) }
   }

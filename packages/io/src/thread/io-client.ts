@@ -18,7 +18,8 @@ import {
 import { MAX_VOTE_BYTES } from '../files/hard-state.ts'
 import type { Hole, LostLog } from '../files/recovered.ts'
 import type { Finding } from '../repair/repair-dependencies.ts'
-import { IoCommand, IoEvent, type IoPort } from './io-port.ts'
+import type { AppendPort } from './append-port.ts'
+import { appendPortOf, IoCommand, IoEvent, type IoPort } from './io-port.ts'
 
 /** The end of the log after a truncation. */
 export interface Truncated {
@@ -43,6 +44,8 @@ export interface Repaired {
 export interface IoEventHandlers {
   /** Everything before `position` is on this node's disk. */
   onDurable(position: number): void
+  /** With `asyncFlush`: the kernel has everything before `position`. */
+  onWritten?(position: number): void
   onTruncated(truncated: Truncated): void
   onHardStateSaved(id: number): void
   /**
@@ -92,6 +95,9 @@ export class IoClient {
   readonly #writesWake: Int32Array
   readonly #fullLevel: Int32Array
   readonly #removeBelow: BigInt64Array
+  readonly #append: AppendPort | undefined
+  #writtenSeen = 0
+  #isClosing = false
   #repairing = false
   #writeTo = -1
   readonly #lazyBytes: number
@@ -107,6 +113,7 @@ export class IoClient {
   constructor(port: IoPort, arena: LogArena, isLazy = false) {
     this.#arena = arena
     this.#lazyBytes = isLazy ? Math.min(LAZY_BYTES, arena.sizeBytes * LAZY_ARENA_SHARE) : 0
+    if (isLazy) this.#append = appendPortOf(port)
     this.#commands = new SpscRing(port.commands)
     this.#events = new SpscRing(port.events)
     this.#doorbell = new Doorbell(port.doorbell)
@@ -129,6 +136,9 @@ export class IoClient {
   write(toPosition: number): void {
     assert(toPosition >= this.#writeTo, 'writes are contiguous')
     this.#writeTo = toPosition
+    if (this.#append === undefined || this.#isClosing) return
+    this.#append.requested = toPosition
+    this.#append.doorbell.ring()
   }
 
   /**
@@ -146,7 +156,7 @@ export class IoClient {
    * progress.
    */
   truncate(position: number, id: number): void {
-    this.#truncationsInFlight++
+    this.#beginTruncation()
     this.syncs.requested++
     this.#queue(IoCommand.TRUNCATE, { position, id })
   }
@@ -156,7 +166,7 @@ export class IoClient {
    * until `healed` is called. Completes with `onTruncated`.
    */
   reset(position: number, index: number, lost: LostLog, id: number): void {
-    this.#truncationsInFlight++
+    this.#beginTruncation()
     // The waiting write no longer matters.
     this.#writeTo = -1
     const { untilPosition: lostUntil, term: lostTerm } = lost
@@ -181,6 +191,11 @@ export class IoClient {
   /** This node has everything again that it had lost. */
   healed(): void {
     this.#queue(IoCommand.HEALED, {})
+  }
+
+  /** Ends `Recovered.hasLostPower`. */
+  caughtUp(): void {
+    this.#queue(IoCommand.CAUGHT_UP, {})
   }
 
   /**
@@ -260,6 +275,7 @@ export class IoClient {
    * with `onClosed`.
    */
   close(): void {
+    this.#isClosing = true
     this.#queue(IoCommand.CLOSE, {})
   }
 
@@ -290,11 +306,26 @@ export class IoClient {
     if (this.#events.takeStarved()) this.#doorbell.ring()
     if (this.#waiting.length > 0 || this.#writeTo >= 0) this.flush()
     if (this.#truncationsInFlight > 0) return events > 0
+    const hasWritten = this.#pollWritten(handlers)
     const durable = this.#arena.durable
-    if (durable === this.#durableSeen) return events > 0
+    if (durable === this.#durableSeen) return events > 0 || hasWritten
     this.#durableSeen = durable
     handlers.onDurable(durable)
     return true
+  }
+
+  #pollWritten(handlers: IoEventHandlers): boolean {
+    const written = this.#append?.written ?? 0
+    if (written === this.#writtenSeen) return false
+    this.#writtenSeen = written
+    handlers.onWritten?.(written)
+    return true
+  }
+
+  #beginTruncation(): void {
+    this.#truncationsInFlight++
+    this.#writtenSeen = 0
+    if (this.#append !== undefined) this.#append.requested = 0
   }
 
   #queue<Shape extends FrameShape>(command: Shape, values: FrameValues<Shape>): void {

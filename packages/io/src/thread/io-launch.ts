@@ -31,7 +31,15 @@ export function startIoWorker(
     worker.once('exit', onEnd)
     worker.once('message', (message: IoWorkerMessage) => {
       worker.off('exit', onEnd)
+      if (data.config.asyncFlush) startAppendWorker(data, name.replace('io', 'append'), worker)
       resolve({ worker, recovered: message.recovered })
     })
   })
+}
+
+/** To the owner it is a part of the I/O thread: it fails as that thread, and exits with it. */
+function startAppendWorker(data: IoWorkerData, name: string, io: Worker): void {
+  const worker = startWorker(workerUrl('./append.worker.ts', import.meta.url), name, data)
+  worker.once('error', (error) => io.emit('error', error))
+  io.once('exit', () => void worker.terminate())
 }

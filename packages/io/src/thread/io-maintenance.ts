@@ -60,6 +60,7 @@ export class IoMaintenance {
       this.#check(readFrame(commands, IoCommand.CHECK, offset).position)
     else if (type === IoCommand.SCRUB.type) this.#demand()
     else if (type === IoCommand.HEALED.type) this.#store.healed()
+    else if (type === IoCommand.CAUGHT_UP.type) this.#store.markers?.removeEarlier()
     else if (type === IoCommand.LEARNS.type) {
       const { lostUntil, lostTerm } = readFrame(commands, IoCommand.LEARNS, offset)
       this.#store.learns({ untilPosition: lostUntil, term: lostTerm })

@@ -2,7 +2,10 @@
  * The interface between the core thread and the I/O thread: a ring in each direction, and the I/O
  * thread's doorbell.
  */
+
+import { assert } from '@ringledger/base'
 import { Doorbell, Histogram, type HistogramShared, SpscRing } from 'sharedarraybuffer-ringbuffer'
+import { AppendPort, type AppendShared } from './append-port.ts'
 
 /** Core thread to I/O thread. */
 export const IoCommand = {
@@ -32,6 +35,7 @@ export const IoCommand = {
     successions: 'text',
   },
   PROBE: { type: 13 },
+  CAUGHT_UP: { type: 14 },
 } as const
 
 /** I/O thread to core thread. Their values are those that `IoEventHandlers` get. */
@@ -83,6 +87,8 @@ export interface IoPort {
   readonly removeBelow: SharedArrayBuffer
   /** Milliseconds until a write of the log is durable. The I/O thread counts. */
   readonly writeTimes: HistogramShared
+  /** Used only with `asyncFlush`. */
+  readonly append?: AppendShared
 }
 
 /** Highest value of each bucket of `IoPort.writeTimes`. */
@@ -108,7 +114,13 @@ export function allocateIoPort(maxEntryBytes: number = DEFAULT_REPAIR_BYTES): Io
     fullLevel: new SharedArrayBuffer(4),
     removeBelow: new SharedArrayBuffer(8),
     writeTimes: Histogram.allocate(WRITE_TIME_BOUNDS_MS),
+    append: AppendPort.allocate(),
   }
+}
+
+export function appendPortOf({ append }: IoPort): AppendPort {
+  assert(append !== undefined, 'the port is from allocateIoPort')
+  return new AppendPort(append)
 }
 
 /**

@@ -25,7 +25,6 @@ export class SpaceWatch {
   #sparedBytes = 0
   #checkAtPosition = 0
   #checkAtMs = 0
-  /** The log may grow up to here without another look at the disk. */
   #fitsToPosition = 0
 
   constructor(store: LogStore, port: IoPort) {
@@ -35,6 +34,11 @@ export class SpaceWatch {
 
   get isFull(): boolean {
     return this.#level !== DiskLevel.OK
+  }
+
+  /** The log may grow up to here without another look at the disk. */
+  get fitsToPosition(): number {
+    return this.#fitsToPosition
   }
 
   /** Whether the log may grow up to `position`. */

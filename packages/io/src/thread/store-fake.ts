@@ -7,6 +7,7 @@ import type { StoreConfig } from '../files/config.ts'
 import type { Recovered } from '../files/recovered.ts'
 import type { LogStore } from '../store/log-store.ts'
 import { openStore } from '../store/recovery.ts'
+import { AppendAgent } from './append-agent.ts'
 import { CoreFake } from './core-fake.ts'
 import { IoAgent } from './io-agent.ts'
 import { IoClient, type Truncated } from './io-client.ts'
@@ -36,6 +37,7 @@ export class StoreFake {
   readonly core: CoreFake
   readonly client: IoClient
   readonly agent: IoAgent
+  readonly appendAgent: AppendAgent
   readonly heard: ReportedEvent[] = []
   /** Rung when the client should poll. */
   readonly coreBell: SharedArrayBuffer = Doorbell.allocate()
@@ -51,7 +53,9 @@ export class StoreFake {
     const shared = LogArena.allocate(arena)
     const port = allocateIoPort()
     this.core = new CoreFake(shared, store.layout.segmentBytes, store.end)
-    this.client = new IoClient(port, this.core.arena)
+    this.client = new IoClient(port, this.core.arena, config.asyncFlush)
+    const data = { config, arena: shared, port, coreDoorbell: this.coreBell }
+    this.appendAgent = new AppendAgent(data, disk)
     this.agent = new IoAgent({
       store,
       port,
@@ -77,6 +81,7 @@ export class StoreFake {
    */
   settle(): ReportedEvent[] {
     const before = this.heard.length
+    this.client.tick()
     this.client.flush()
     while (this.agent.duty()) this.#poll()
     this.#poll()

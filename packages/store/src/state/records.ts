@@ -25,14 +25,14 @@ import {
 } from './configs.ts'
 import { MAX_LEVELS } from './delay-levels.ts'
 import { checkHistoryRecord, type HistoryRecord, isHistoryRecord } from './history-rows.ts'
-import type { RestoredGroup } from './restore-point.ts'
+import type { LogLoss } from './restore-point.ts'
 import { type OffsetRow, readSnapshotPart, type SnapshotPart } from './snapshot.ts'
 
 export const STATE_TOPIC: string = SystemTopic.STATE
 
 export type StateRecord =
   /** `address`: where clients of the new leader connect. */
-  | { kind: 'barrier'; term: number; nodeId: string; address?: string; restored?: RestoredGroup }
+  | ({ kind: 'barrier'; term: number; nodeId: string; address?: string } & LogLoss)
   | { kind: 'topic'; config: TopicConfig }
   /** `wasUnused`: no message was ever sent to the topic. */
   | { kind: 'deleteTopic'; topic: string; wasUnused?: true }
@@ -210,13 +210,14 @@ export function readRecord(value: unknown): StateRecord | string {
 }
 
 function readBarrier(value: Record<string, unknown>): StateRecord | string {
-  const { term, nodeId, address, restored } = value
+  const { term, nodeId, address, restored, powerLossAtMs } = value
   if (!isCount(term) || typeof nodeId !== 'string') return 'barrier requires term and nodeId'
   const barrier = {
     kind: 'barrier',
     term,
     nodeId,
     ...(typeof address === 'string' ? { address } : {}),
+    ...(isCount(powerLossAtMs) && { powerLossAtMs }),
   } as const
   if (restored === undefined) return barrier
   if (!isObject(restored) || !isCount(restored.groupNumber) || !isCount(restored.atMs)) {

@@ -27,7 +27,13 @@ import type { OffsetGap } from './offset-gaps.ts'
 import { type FrozenOffsets, OffsetTable, type PairOffsets, rowsOf } from './offset-table.ts'
 import { isQuotaRemoval } from './quotas.ts'
 import { readRecord, type StateRecord } from './records.ts'
-import { noteRestored, type RestorePoint, restorePointIn } from './restore-point.ts'
+import {
+  type LogLoss,
+  notePowerLoss,
+  noteRestored,
+  type RestorePoint,
+  restorePointIn,
+} from './restore-point.ts'
 import { type SnapshotPart, SnapshotTracker } from './snapshot.ts'
 import type { StateContent } from './state-content.ts'
 import { TopicDeletions } from './topic-deletions.ts'
@@ -128,7 +134,7 @@ export class ReplicatedState {
     return this.#leaderAddress
   }
 
-  /** Undefined unless this broker group was restored or forced. */
+  /** Undefined unless this broker group was restored or forced, or has lost power. */
   get restorePoint(): RestorePoint | undefined {
     return restorePointIn(this.#offsets)
   }
@@ -230,12 +236,18 @@ export class ReplicatedState {
     }
     if (record.kind === 'deleteTopic' && !record.wasUnused)
       this.deletions.note(record.topic, position)
-    const restored = record.kind === 'barrier' ? record.restored : undefined
-    if (restored !== undefined && noteRestored(this.#offsets, restored, position)) {
-      this.#offsetsVersion = this.#next(this.#offsetsVersion)
-    }
+    if (record.kind === 'barrier') this.noteLoss(record, position)
     this.#appliedPosition = endPosition
     return true
+  }
+
+  /** Sets the restore point, if `loss` is a new one. Plain mode has no barrier that would. */
+  noteLoss({ restored, powerLossAtMs }: LogLoss, position: number): void {
+    if (restored === undefined || !noteRestored(this.#offsets, restored, position)) {
+      if (powerLossAtMs === undefined) return
+      notePowerLoss(this.#offsets, powerLossAtMs, position)
+    }
+    this.#offsetsVersion = this.#next(this.#offsetsVersion)
   }
 
   /** Applies a record that is not in a log. In plain mode the table files are authoritative. */

@@ -1,7 +1,8 @@
 /**
- * The restore point: where a restored or forced broker group continued the log of its original.
- * Queue offsets after it were possibly used before, for messages that are lost. It is stored as the
- * offsets of a system consumer group, which every release keeps in table files and snapshots.
+ * The restore point: where a restored or forced broker group continued the log of its original, or
+ * where one with ASYNC_FLUSH continued after a power loss. Queue offsets after it were possibly
+ * used before, for messages that are lost. It is stored as the offsets of a system consumer group,
+ * which every release keeps in table files and snapshots.
  */
 import { SystemTopic } from '@ringledger/protocol'
 import type { OffsetTable } from './offset-table.ts'
@@ -10,6 +11,8 @@ const GROUP = 'CID_RMQ_SYS_RESTORE'
 const QueueId = { GROUP_NUMBER: 0, POSITION: 1, TIME: 2 } as const
 /** Of the group id; so many fit into a safe integer. */
 const HEX_DIGITS = 12
+/** For so long after a restore, every offset is checked. Each failover then rewinds consumers. */
+export const CHECK_ALL_MS: number = 30 * 60_000
 
 export interface RestorePoint {
   /** All messages of the new broker group follow this log position. */
@@ -24,6 +27,13 @@ export interface RestoredGroup {
   readonly atMs: number
 }
 
+/** What a barrier says about entries that the log may have lost. */
+export interface LogLoss {
+  readonly restored?: RestoredGroup
+  /** The wall time at which the log continued. */
+  readonly powerLossAtMs?: number
+}
+
 export function restoredGroupOf(groupId: string, atMs: number): RestoredGroup {
   return { groupNumber: Number.parseInt(groupId.slice(0, HEX_DIGITS), 16) || 0, atMs }
 }
@@ -35,6 +45,14 @@ export function noteRestored(table: OffsetTable, group: RestoredGroup, position:
   table.set(SystemTopic.STATE, GROUP, QueueId.POSITION, position)
   table.set(SystemTopic.STATE, GROUP, QueueId.TIME, group.atMs)
   return true
+}
+
+/** A recent restore point keeps its position: some consumers may not have been rewound to it yet. */
+export function notePowerLoss(table: OffsetTable, atMs: number, position: number): void {
+  const lastMs = restorePointIn(table)?.atMs ?? Number.NEGATIVE_INFINITY
+  if (atMs - lastMs >= CHECK_ALL_MS) table.set(SystemTopic.STATE, GROUP, QueueId.POSITION, position)
+  // A new time is what restarts the checks, also on a host whose clock is behind.
+  table.set(SystemTopic.STATE, GROUP, QueueId.TIME, Math.max(atMs, lastMs + 1))
 }
 
 export function restorePointIn(table: OffsetTable): RestorePoint | undefined {

@@ -7,7 +7,7 @@
 import { join } from 'node:path'
 import { assert, type EventLog, LedgerError, systemClock } from '@ringledger/base'
 import { EntryPlans, MessageFilterWork, SharedSeenKeys } from '@ringledger/hot-path'
-import { isNoSpace, NodeDisk } from '@ringledger/io/readers'
+import { isNoSpace, NodeDisk, readBootId } from '@ringledger/io/readers'
 import { DISPATCH_NOTE, LOG_RESETTING, QUEUE_LIST } from '../constants.ts'
 import { coldReadThresholdOf, isBatchTopic, isDeduplicated } from '../state/configs.ts'
 import { DEFAULT_DELAY_LEVELS_MS } from '../state/delay-levels.ts'
@@ -37,7 +37,7 @@ import type { BrokerStoreOptions, ResolvedStoreOptions, StoreListener } from './
 import { type RecoveryResult, recoverStore } from './store-recovery.ts'
 import { oldestDelayedPosition, storedDelayLevels } from './timers/waiting-delays.ts'
 import { WaitingTimers } from './timers/waiting-timers.ts'
-import { CheckpointFile, type DispatchMark, readBootId } from './writer/checkpoint-file.ts'
+import { CheckpointFile, type DispatchMark } from './writer/checkpoint-file.ts'
 import { StoreFiles } from './writer/store-files.ts'
 
 const SPACE_RETRY_MS = 1000
@@ -124,6 +124,11 @@ export class BrokerStore {
     this.rebuilding = recovered.rebuilt && logEndPosition > logFirstPosition
     this.#keeper = this.#makeKeeper(log)
     this.state = this.#keeper.state
+    if (this.#isPlain && recovered.mayHaveLostCommits) {
+      this.state.noteLoss({ powerLossAtMs: clock.wallMs() }, logEndPosition)
+      // The next checkpoint no longer shows the power loss.
+      this.#keeper.saveNow()
+    }
     this.#bindTopicAttributes()
     this.delayProgress = this.#keeper.delayProgress
     this.#dispatcher = this.#makeDispatcher(mark, log)
@@ -466,13 +471,18 @@ export class BrokerStore {
     this.#options.files.plain?.close()
   }
 
-  #recover(checkpointPath: string, bootId: string, log: EventLog): RecoveryResult {
+  #recover(
+    checkpointPath: string,
+    bootId: string,
+    log: EventLog,
+  ): RecoveryResult & { readonly mayHaveLostCommits: boolean } {
     const checkpoint = new CheckpointFile(checkpointPath, this.#options.disk)
     checkpoint.close()
     const { logFirstPosition, logEndPosition, lightQueues = false } = this.#options
     const { asyncFlush = false, eagerQueues = DEFAULT_EAGER_QUEUES } = this.#options
     const lostPower = checkpoint.found?.bootId !== bootId
-    return recoverStore({
+    const mayHaveLostCommits = asyncFlush && lostPower && !this.lastExitWasClean
+    const result = recoverStore({
       queues: this.queues,
       index: this.index,
       checkpoint: checkpoint.found,
@@ -480,12 +490,14 @@ export class BrokerStore {
       logFirstPosition,
       logEndPosition,
       needsLightQueues: lightQueues,
-      mayHaveStaleUnits: !this.lastExitWasClean && (this.#isPlain || (asyncFlush && lostPower)),
+      mayHaveStaleUnits: mayHaveLostCommits || (this.#isPlain && !this.lastExitWasClean),
       lastExitWasClean: this.lastExitWasClean,
       eagerQueues,
       log,
       found: findLegacyPart(this.#options, this.queues, log),
     })
+    // Without a checkpoint, the last run was that of another broker.
+    return { ...result, mayHaveLostCommits: mayHaveLostCommits && checkpoint.found !== undefined }
   }
 
   /** Replays tables and timers from their files up to the checkpoint. Idempotent. */

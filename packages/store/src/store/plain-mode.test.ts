@@ -23,6 +23,7 @@ class Node {
   writer: PlainWriter
   plain: PlainLog
   store: BrokerStore
+  options = {}
   /** What the store has logged. */
   readonly lines: string[] = []
 
@@ -76,6 +77,7 @@ class Node {
     })
     const store = BrokerStore.open(
       {
+        ...this.options,
         rootDirectory: this.root,
         arena: writer.arena,
         files: new JoinedLog(plain),
@@ -206,4 +208,25 @@ test("the search for corruption in another broker's log ends, and finds none", (
   assert.ok(!existsSync(note))
   assert.match(node.lines.join('\n'), /old commit log: skipped 0 units of corrupt messages/)
   assert.doesNotMatch(node.lines.join('\n'), /has no message/)
+})
+
+test('only a power loss with ASYNC_FLUSH sets a restore point, which outlives a kill', (context) => {
+  const node = new Node(context)
+  const pointAfter = (how, asyncFlush, bootId) => {
+    node.options = { asyncFlush, bootId }
+    node.restart(how)
+    node.write(100)
+    node.tick()
+    return node.store.state.restorePoint?.position
+  }
+  assert.equal(pointAfter('killed', false, 'boot 1'), undefined)
+  assert.equal(pointAfter('closed', true, 'boot 2'), undefined)
+  assert.equal(pointAfter('killed', true, 'boot 2'), undefined)
+  const end = node.writer.arena.committed
+  assert.equal(pointAfter('killed', true, 'boot 3'), end)
+  assert.equal(pointAfter('killed', true, 'boot 3'), end)
+  const { atMs } = node.store.state.restorePoint
+  assert.equal(pointAfter('killed', true, 'boot 4'), end, 'a recent point keeps its position')
+  assert.ok(node.store.state.restorePoint.atMs > atMs)
+  node.store.close()
 })

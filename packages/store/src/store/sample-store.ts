@@ -14,9 +14,10 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { readBootId } from '@ringledger/io/readers'
 import { LogArena } from 'sharedarraybuffer-ringbuffer'
 import type { LogFiles } from './log/log-files.ts'
-import { CheckpointFile, type DispatchMark, readBootId } from './writer/checkpoint-file.ts'
+import { CheckpointFile, type DispatchMark } from './writer/checkpoint-file.ts'
 
 const TESTDATA = join(import.meta.dirname, '../../testdata')
 const SEGMENT_BYTES = 262_144

@@ -2,10 +2,10 @@
  * The fault phase of a seed in which the leader's disk stalls several times, for less than it takes
  * to replace it. Owns the promises about messages that are committed and not on that disk: they are
  * delivered, they outlive the leader, and nobody takes their absence from the files for corruption.
- * Invariant: one replica fails at a time, and all have caught up before the next.
+ * Invariant: all replicas have caught up before the next fault.
  */
 
-import { parseOffsetMessageId, ResponseCode } from '@ringledger/protocol'
+import { parseOffsetMessageId, type RemotingCommand, ResponseCode } from '@ringledger/protocol'
 import { Ending } from '../../ending.ts'
 import { ensure } from '../../failure.ts'
 import { messagesIn, pullRequest } from '../../requests.ts'
@@ -18,12 +18,14 @@ import { ADMIN } from '../settings.ts'
 import type { Outcome, UnsyncedScenario } from './scenario.ts'
 
 const TOPIC = 'Unsynced'
-const GROUP = 'UnsyncedPull'
+/** It reads at any offset, which after a power loss only the consumer group of a tool may. */
+const GROUP = 'TOOLS_CONSUMER'
+const RUNNING_GROUP = 'UnsyncedPull'
 /** docs/concepts/delivery.md: "wait for up to 2 s before they are rejected" */
 const STALL_MS = 1_500
 /** A third of a stall, and many round trips. */
 const DELIVERY_MS = 500
-/** docs/concepts/delivery.md: "Each replica writes its log every 25 ms" */
+/** docs/concepts/delivery.md: "Each replica syncs its log every 25 ms" */
 const WRITTEN_MS = 150
 /** The others elect a leader meanwhile. */
 const DOWN_MS = 4_000
@@ -65,7 +67,7 @@ export class UnsyncedEpisode {
   async run(): Promise<void> {
     const { nodes, loop } = this.#group
     for (const node of nodes) forbidCorruption(node)
-    for (const request of [createTopic(TOPIC), createGroup(GROUP)]) {
+    for (const request of [createTopic(TOPIC), createGroup(RUNNING_GROUP)]) {
       await this.#client.insist(request)
     }
     for (const outcome of this.#own.outcomes) {
@@ -73,6 +75,10 @@ export class UnsyncedEpisode {
       await this.#stall(await this.#awaitLeader(), outcome)
       await loop.pass(STALL_MS)
       for (const node of nodes) node.slowSyncs = undefined
+    }
+    if (this.#own.isAsync && this.#isAlone) {
+      await this.#crashMajority(await this.#awaitLeader(), Ending.kill)
+      await this.#crashMajority(await this.#awaitLeader(), Ending.power)
     }
     await this.#checkKept()
   }
@@ -95,7 +101,10 @@ export class UnsyncedEpisode {
     const { loop, random } = this.#group
     const untilMs = loop.nowMs + STALL_MS
     this.#group.say('nemesis', `the disk of ${leader.name} stalls, then: ${outcome}`)
-    const { threads } = leader.process!
+    const { threads, appendThread } = leader.process!
+    // A single replica cannot acknowledge what its kernel does not accept.
+    const stallsWrites = !this.#own.stallsInSync && this.#group.nodes.length > 1
+    if (stallsWrites && appendThread) appendThread.stalledUntilMs = untilMs
     if (!this.#own.stallsInSync) threads.io.stalledUntilMs = untilMs
     else leader.slowSyncs = { syncMs: STALL_MS, untilMs, includesStore: false }
     await this.#checkDelivery(leader)
@@ -133,13 +142,62 @@ export class UnsyncedEpisode {
   }
 
   #crash(leader: SimNode, ending: Ending): void {
-    const { history, nodes, loop, random } = this.#group
+    const { nodes, random } = this.#group
     const syncedEnd = leader.process?.log?.end.position ?? 0
-    const downMs = this.#own.isAsync ? DOWN_MS : random() * DOWN_MS
+    const downMs = this.#own.isAsync && ending === Ending.power ? DOWN_MS : random() * DOWN_MS
     leader.stop(ending, Math.max(downMs, leader.slowSyncs ? STALL_MS : 0))
     this.#group.count('unsyncedCrashes')
-    if (nodes.length > 1) return
-    // docs/concepts/delivery.md: "A failure of a majority loses what was not synced yet"
+    if (nodes.length === 1 && ending === Ending.power) this.#forgetFrom(syncedEnd)
+  }
+
+  /** No disk syncs, and a consumer runs throughout. One follower may be cut off, and survive. */
+  async #crashMajority(leader: SimNode, ending: Ending): Promise<void> {
+    const { loop, nodes, witness, random } = this.#group
+    await loop.pass(DOWN_MS)
+    const replicas = witness ? [...nodes, witness] : nodes
+    const spared = random() < 0.5 ? nodes.find((node) => node !== leader) : undefined
+    const syncedEnd = Math.min(...nodes.map(({ process }) => process?.log?.end.position ?? 0))
+    const crashing = replicas.filter((replica) => replica !== spared)
+    for (const { process } of crashing) process!.threads.io.stalledUntilMs = loop.nowMs + TIMEOUT_MS
+    if (spared)
+      for (const { number } of crashing) this.#group.network.setBlocked(number, spared.number, true)
+    const before = await this.#sendSome(leader, 3)
+    const { nextOffset } = await this.#consume(leader, before[0]?.queueOffset ?? 0)
+    this.#group.say('nemesis', `a majority ends by ${ending}`)
+    for (const replica of crashing) replica.stop(ending)
+    if (spared)
+      for (const { number } of crashing)
+        this.#group.network.setBlocked(number, spared.number, false)
+    if (ending === Ending.power) this.#forgetFrom(syncedEnd)
+    const next = await this.#awaitLeader()
+    const after = await this.#sendSome(next, 5)
+    const { names } = await this.#consume(next, nextOffset)
+    if ((after[0]?.queueOffset ?? nextOffset) < nextOffset) this.#group.count('reusedOffsets')
+    await this.#checkKept()
+    for (const { name } of after) ensure(names.includes(name), `a running consumer skips ${name}`)
+  }
+
+  async #sendSome(leader: SimNode, count: number): Promise<Stored[]> {
+    const first = this.#acknowledged.length
+    for (let sent = 0; sent < count; sent++) await this.#send(leader)
+    return this.#acknowledged.slice(first)
+  }
+
+  /** Pulls to the end of the queue, each time where the last response says. */
+  async #consume(from: SimNode, offset: number): Promise<{ names: string[]; nextOffset: number }> {
+    const names: string[] = []
+    for (let nextOffset = offset; ; ) {
+      const response = await this.#askPull(from, nextOffset, RUNNING_GROUP)
+      if (response?.code === ResponseCode.PULL_NOT_FOUND) return { names, nextOffset }
+      ensure(response?.ext.nextBeginOffset !== undefined, `a pull fails: ${response?.remark}`)
+      names.push(...namesIn(response))
+      nextOffset = Number(response.ext.nextBeginOffset)
+    }
+  }
+
+  #forgetFrom(syncedEnd: number): void {
+    const { history, loop } = this.#group
+    // docs/concepts/delivery.md: "A power loss of a majority loses what was not synced yet"
     // docs/concepts/delivery.md: "Consumers can see a message that is on no disk yet"
     this.#acknowledged = this.#acknowledged.filter(({ position }) => position < syncedEnd)
     loop.plan(loop.director, 0, () => history.forgetFrom(syncedEnd))
@@ -175,12 +233,23 @@ export class UnsyncedEpisode {
 
   /** The names of the messages from `queueOffset` on. */
   async #pull(from: SimNode, queueOffset: number): Promise<string[]> {
-    const wait = { sysFlag: SUSPEND_AND_SUBSCRIPTION, suspendTimeoutMillis: DELIVERY_MS }
-    const pull = pullRequest({ consumerGroup: GROUP, topic: TOPIC, queueOffset, ...wait })
-    const request = { ...pull, timeoutMs: TIMEOUT_MS }
-    const response = await this.#client.ask(request, `${queueOffset}`, portOf(from))
-    return response?.code === ResponseCode.SUCCESS ? messagesIn(response.body).map(nameOf) : []
+    return namesIn(await this.#askPull(from, queueOffset, GROUP))
   }
+
+  #askPull(
+    from: SimNode,
+    queueOffset: number,
+    consumerGroup: string,
+  ): Promise<RemotingCommand | undefined> {
+    const wait = { sysFlag: SUSPEND_AND_SUBSCRIPTION, suspendTimeoutMillis: DELIVERY_MS }
+    const pull = pullRequest({ consumerGroup, topic: TOPIC, queueOffset, ...wait })
+    const request = { ...pull, timeoutMs: TIMEOUT_MS }
+    return this.#client.ask(request, `${queueOffset}`, portOf(from))
+  }
+}
+
+function namesIn(response: RemotingCommand | undefined): string[] {
+  return response?.code === ResponseCode.SUCCESS ? messagesIn(response.body).map(nameOf) : []
 }
 
 function portOf({ settings }: SimNode): string {

@@ -7,20 +7,15 @@
 import { dirname } from 'node:path'
 import {
   type Disk,
-  DiskError,
   type DiskFile,
   NodeDisk,
-  OpenMode,
   openOrCreate,
   syncOrFail,
-  withFile,
 } from '@ringledger/io/readers'
 import { crc32 } from '@ringledger/protocol'
 
 const SLOT_BYTES = 4096
 const HEADER_BYTES = 8
-const BOOT_ID_PATH = '/proc/sys/kernel/random/boot_id'
-const BOOT_ID_BYTES = 36
 
 /**
  * A position in the index: the name of the newest file ('' if there is none) and the number of its
@@ -61,20 +56,6 @@ export interface Checkpoint {
   synced: DispatchMark
   /** Light queues are complete. 0.1.0+f644394 did not build them, and omits this field. */
   hasLightQueues?: boolean
-}
-
-/** The kernel's boot id, or a unique string if there is none. */
-export function readBootId(disk: Disk = new NodeDisk()): string {
-  const bytes = Buffer.alloc(BOOT_ID_BYTES)
-  try {
-    const count = withFile(disk, BOOT_ID_PATH, OpenMode.READ, (file) =>
-      file.readAt(bytes, 0, bytes.length, 0),
-    )
-    if (count === bytes.length) return bytes.toString()
-  } catch (error) {
-    if (!(error instanceof DiskError)) throw error
-  }
-  return `unknown ${disk.uniqueId()}`
 }
 
 export class CheckpointFile {

@@ -109,8 +109,8 @@ export const handleUpdateOffset: Handler = ({ ext, ticket, version }, context) =
   ) {
     throw new RequestError(
       ResponseCode.INVALID_PARAMETER,
-      `offset ${offset} may be from before this broker group was restored: pull from offset ` +
-        `${correction}, or move the offset with "mqadmin resetOffsetByTime"`,
+      `offset ${offset} may be from before this broker group was restored or lost power: pull ` +
+        `from offset ${correction}, or move the offset with "mqadmin resetOffsetByTime"`,
     )
   }
   if (!context.offsets.update(topic, group, queueId, offset, nowMs)) throw appendFailure('BUSY')

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { offsetMessageIdOfHost, RequestCode, ResponseCode } from '@ringledger/protocol'
 import {
+  CHECK_ALL_MS,
   defaultConsumerGroupConfig,
   defaultTopicConfig,
   restoredGroupOf,
@@ -9,7 +10,7 @@ import {
 import { TestBroker } from '../../broker-agent-fake.ts'
 import { messagesOf } from '../../producing/transactions/transactions-fake.ts'
 import { poppedIn, popRequest } from '../pop/pop-client-fake.ts'
-import { CHECK_ALL_MS, CHECK_IDLE_MS } from './stale-offsets.ts'
+import { CHECK_IDLE_MS } from './stale-offsets.ts'
 
 const { SUCCESS, PULL_OFFSET_MOVED, PULL_RETRY_IMMEDIATELY, INVALID_PARAMETER } = ResponseCode
 const QUEUE = { topic: 'T', queueId: '0' }

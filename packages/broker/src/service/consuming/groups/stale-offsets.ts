@@ -4,19 +4,18 @@
  * would skip new messages. Invariant: while a queue is checked, a pull or commit beyond the stored
  * offset is accepted only as far as this leader has delivered that queue to that client.
  */
+
 import { assert, type Clock } from '@ringledger/base'
 import { isRetryTopic, isSystemGroup } from '@ringledger/protocol'
 import { findOldestReadable } from '@ringledger/store'
-import { type Count, countRowId, type StateRecord } from '@ringledger/store/state'
+import { CHECK_ALL_MS, type Count, countRowId, type StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import type { Ticket } from '../../common/context/request.ts'
 import type { RoleView } from '../../common/context/role.ts'
 import type { QueueView, StoreView } from '../../common/context/store-view.ts'
 import { BROADCASTING, type ConsumerGroups } from './consumer-groups.ts'
 
-/** For so long after a restore, every offset is checked. Each failover then rewinds consumers. */
-export const CHECK_ALL_MS: number = 30 * 60_000
-/** Until then, only consumer groups that have committed no new message yet. */
+/** After `CHECK_ALL_MS`, only consumer groups that have committed no new message are checked. */
 export const CHECK_IDLE_MS: number = 72 * 3_600_000
 /** Forgetting a position only rewinds its consumer. */
 const MAX_POSITIONS = 500_000
@@ -66,6 +65,7 @@ export class StaleOffsets implements BrokerService {
   readonly #offsets: StoredOffsets
   /** Of the restore point; -1 without one. */
   #position = -1
+  #pointAtMs = -1
   /** Monotonic, so that a later step of the wall clock does not end the checks. */
   #restoredMs = Number.NEGATIVE_INFINITY
   #isRecent = false
@@ -93,7 +93,9 @@ export class StaleOffsets implements BrokerService {
   onReplaced(): void {
     const { clock, store } = this.#context
     const point = store.state.restorePoint
-    if (point === undefined || point.position === this.#position) return
+    if (point === undefined) return
+    if (point.position === this.#position && point.atMs === this.#pointAtMs) return
+    this.#pointAtMs = point.atMs
     this.#position = point.position
     this.#restoredMs = clock.monotonicMs() - Math.max(0, clock.wallMs() - point.atMs)
     this.#firstNewOffsets = new WeakMap()

@@ -121,8 +121,8 @@ function sendBackRead(
   if (context.store.state.restorePoint !== undefined && messageId && !hasId(original, messageId)) {
     throw new RequestError(
       ResponseCode.SYSTEM_ERROR,
-      `the message ${messageId} is not at offset ${offset}: this broker group was restored since ` +
-        'its delivery',
+      `the message ${messageId} is not at offset ${offset}: this broker group was restored or ` +
+        'lost power since its delivery',
     )
   }
   // Only one message of the batch failed. The client now sends that to the retry topic itself.

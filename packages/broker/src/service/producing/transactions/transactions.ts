@@ -380,7 +380,7 @@ export class Transactions implements BrokerService {
     }
     if (end.messageId && !hasId(half, end.messageId)) {
       throw rejected(
-        `the half message ${end.messageId} was lost when this broker group was restored`,
+        `the half message ${end.messageId} was lost when this broker group was restored or lost power`,
       )
     }
     if (!end.fromCheck && this.#isLate(half)) {
