@@ -253,8 +253,8 @@ export const LOG: Bug[] = bugSet('log', { oracle: 'log' }, [
     edits: [
       [
         'packages/io/src/store/log-store.ts',
-        '    arena.forEachPiece(from, to, this.#writePiece)\n    this.#data.sync()\n',
-        '    arena.forEachPiece(from, to, this.#writePiece)\n',
+        '    else this.#data.noteWritten(from, to)\n    this.#data.sync()\n',
+        '    else this.#data.noteWritten(from, to)\n',
       ],
     ],
   },

@@ -10,6 +10,8 @@ function meets(outcome?: Outcome): Suits {
   }
 }
 
+const isAsync: Suits = (scenario) => meets()(scenario) && scenario.unsynced?.isAsync === true
+
 export const UNSYNCED: Bug[] = bugSet(
   'unsynced',
   { oracle: 'broker', from: 800_000_000, seeds: 8 },
@@ -41,10 +43,27 @@ export const UNSYNCED: Bug[] = bugSet(
       ],
     },
     {
+      name: 'acknowledged-from-memory',
+      breaks: 'with ASYNC_FLUSH, killed processes lose acknowledged messages',
+      failure: /is lost|is the message at/,
+      suits: isAsync,
+      edits: [
+        ['packages/consensus/src/replica.ts', '!writeBeforeAck', 'true'],
+        ['packages/io/src/thread/append-agent.ts', 'position <= limit', 'false'],
+      ],
+    },
+    {
+      name: 'power-loss-keeps-offsets',
+      breaks: 'after a power loss, running consumers skip the messages at reused offsets',
+      failure: /a running consumer skips/,
+      suits: isAsync,
+      edits: [['packages/consensus/src/replica.ts', 'this.#powerLoss.affects(term)', 'false']],
+    },
+    {
       name: 'lazy-write-forgotten',
       breaks: 'with ASYNC_FLUSH, the last messages of a burst stay in memory',
       failure: /is not on the disk/,
-      suits: (scenario) => meets()(scenario) && scenario.unsynced?.isAsync === true,
+      suits: isAsync,
       edits: [['packages/engine/src/core/ledger-core.ts', 'this.#storage.tick()', 'undefined']],
     },
     {
