@@ -95,7 +95,7 @@ export class GrpcScene {
    * Sends, receives and acknowledges; the rest is redelivered, though the leader is killed.
    * With `mayBeRefused`, the sends after the kill are also retried when their connection fails.
    */
-  async outlivesLeader({ mayBeRefused = false } = {}): Promise<void> {
+  async outlivesLeader({ mayBeRefused = false }: { mayBeRefused?: boolean } = {}): Promise<void> {
     const driver = await this.client()
     const from = await this.newGroup()
     await driver.call('send', { topic: from.topic, prefix: 'before', count: 4 })
