@@ -41,7 +41,9 @@ export const LINEAR: Bug[] = bugSet('linear', { oracle: 'linear' }, [
   {
     name: 'vote-for-shorter-log',
     breaks: 'every candidate gets the vote, even one that lacks acknowledged entries',
-    trial: { targets: ['engine'], only: 'which waits for another' },
+    // The replica with the shorter log must win a race.
+    seeds: 3,
+    trial: { targets: ['engine'], only: 'a follower cut off, then the leader' },
     edits: [
       [
         'packages/consensus/src/core/log-view.ts',
