@@ -21,8 +21,8 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
     edits: [
       [
         'packages/broker/src/service/consuming/groups/order-level.ts',
-        'newLeaderProblem(role, nowMs, RECONNECT_MS)',
-        'undefined',
+        'presence(FOR_KEY_ORDER)',
+        'presence({ ...FOR_KEY_ORDER, reachMs: 0 })',
       ],
     ],
   },
@@ -246,7 +246,7 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
     edits: [
       [
         'packages/broker/src/service/consuming/admin/admin-consume-stats.ts',
-        'const isBroadcasting = keepsOwnOffsets(context, group)',
+        'const isBroadcasting = context.consumers.of(group).keepsOwnOffsets',
         'const isBroadcasting = false',
       ],
     ],
@@ -261,9 +261,9 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
         "withBroadcasting: 'true'",
       ],
       [
-        'packages/broker/src/service/consuming/groups/broadcasting.ts',
-        'if (!groups.isBroadcasting(group)) return false',
-        "if (groups.get(group)?.messageModel !== 'BROADCASTING') return false",
+        'packages/broker/src/service/consuming/groups/group-consumers.ts',
+        'if (!this.isBroadcasting) return false',
+        "if (this.#registered?.messageModel !== 'BROADCASTING') return false",
       ],
     ],
   },

@@ -61,7 +61,7 @@ export class Timelines {
     ensure(context !== undefined, 'the leader has no broker thread')
     // The pull consumers send no heartbeats, and name their filters in each request instead.
     // Those filters applied from the first offset on.
-    context.groups.history.offsetsOf = () => new Map()
+    context.consumers.history.offsetsOf = () => new Map()
     for (const { request } of history.exchanges) {
       if (request.code !== RequestCode.PULL_MESSAGE) continue
       const [text, type] = [`${request.ext?.subscription}`, `${request.ext?.expressionType}`]
@@ -69,7 +69,7 @@ export class Timelines {
         type === 'TAG'
           ? tagSubscription(Topic.MIXED, text, 0)
           : filterSubscription(Topic.MIXED, text, 0, type)
-      if (subscription) context.groups.history.note('Pull', subscription, Number.MAX_VALUE)
+      if (subscription) context.consumers.history.note('Pull', subscription, Number.MAX_VALUE)
     }
     const reads = { load: ({ read, use }) => use(read()) }
     const store = new Proxy(context.store, {

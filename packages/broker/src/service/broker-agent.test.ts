@@ -88,7 +88,7 @@ test('a follower keeps members, but creates no topics and rejects commits of off
   const consumer = { groupName: 'G', subscriptionDataSet: [] }
   const body = JSON.stringify({ clientID: 'c', consumerDataSet: [consumer] })
   assert.equal(broker.request({ code: RequestCode.HEART_BEAT, body })?.code, 0)
-  assert.deepEqual(broker.agent.context.groups.clientIds('G'), ['c'])
+  assert.deepEqual(broker.agent.context.consumers.of('G').clientIds, ['c'])
   assert.equal(broker.port.endPosition, 0)
   const ext = { consumerGroup: 'G', topic: 'T', queueId: '0', commitOffset: '1' }
   const commit = broker.request({ code: RequestCode.UPDATE_CONSUMER_OFFSET, ext })

@@ -106,7 +106,6 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     new RouteChange(context, forwardingTarget),
     failoverAlias,
     new InitialOffsets(context, report),
-    context.readers,
     context.offsets,
     context.offsets.stale,
     new RetryTopics(context),

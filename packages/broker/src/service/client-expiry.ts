@@ -7,22 +7,14 @@
 import type { MetricSamples } from '../metrics/samples.ts'
 import type { BrokerService } from './common/context/broker-service.ts'
 import type { Needs } from './common/context/context.ts'
-import { groupsWithConsumers, mixedSubscriptions } from './consuming/groups/mixed-subscriptions.ts'
+import { mixedSubscriptions } from './consuming/groups/mixed-subscriptions.ts'
 
 const SCAN_MS = 10_000
 /** Every pull may name another light queue, so these must not accumulate for long. */
 const RELEASE_MS = 1_000
 
 type ClientExpiryContext = Needs<
-  | 'clock'
-  | 'connections'
-  | 'groups'
-  | 'popConsumers'
-  | 'port'
-  | 'producers'
-  | 'rebalanceNotifier'
-  | 'settings'
-  | 'store'
+  'connections' | 'consumers' | 'port' | 'producers' | 'rebalanceNotifier' | 'settings' | 'store'
 >
 
 export class ClientExpiry implements BrokerService {
@@ -42,17 +34,17 @@ export class ClientExpiry implements BrokerService {
     }
     if (nowMs < this.nextMs) return false
     this.nextMs = nowMs + SCAN_MS
-    const { groups, popConsumers, producers, port, settings } = this.#context
-    popConsumers.expire(nowMs)
-    const beforeMs = nowMs - settings.channelExpiredTimeout
-    const silent = new Set([...groups.expire(beforeMs), ...producers.silentSince(beforeMs)])
+    const { consumers, producers, port, settings } = this.#context
+    const timeoutMs = settings.channelExpiredTimeout
+    const silent = new Set(consumers.expire(nowMs, timeoutMs))
+    for (const connectionId of producers.silentSince(nowMs - timeoutMs)) silent.add(connectionId)
     // `onClosed` follows for each.
     for (const connectionId of silent) port.close(connectionId)
     return silent.size > 0
   }
 
   *measureInSteps(samples: MetricSamples): Generator<void> {
-    for (const group of groupsWithConsumers(this.#context)) {
+    for (const group of this.#context.consumers.groups()) {
       for (const { topic, variants } of mixedSubscriptions(this.#context, group)) {
         for (const { type, expression, consumers, clientIds } of variants) {
           const labels = [group, topic, `${type} ${expression}`.trim(), clientIds.join(',')]
@@ -64,18 +56,19 @@ export class ClientExpiry implements BrokerService {
   }
 
   checkInvariants(): void {
-    const { connections, groups, popConsumers, producers } = this.#context
-    const isOpen = (connectionId: number): boolean => connections.has(connectionId)
-    groups.checkInvariants(isOpen)
-    producers.checkInvariants(isOpen)
-    popConsumers.checkInvariants()
+    const { connections, consumers, producers } = this.#context
+    consumers.checkInvariants()
+    producers.checkInvariants((connectionId) => connections.has(connectionId))
+  }
+
+  stop(): void {
+    this.#context.consumers.readModes.clear()
   }
 
   onClosed(connectionId: number): void {
-    const { groups, popConsumers, producers, rebalanceNotifier } = this.#context
-    popConsumers.dropConnection(connectionId)
+    const { consumers, producers, rebalanceNotifier } = this.#context
     producers.dropConnection(connectionId)
-    for (const group of groups.dropConnection(connectionId))
+    for (const group of consumers.dropConnection(connectionId))
       rebalanceNotifier.onMembersChanged(group)
   }
 }

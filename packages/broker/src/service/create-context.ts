@@ -65,13 +65,11 @@ import { RequestTimes } from './common/stats/request-times.ts'
 import { BrokerStats, StatName, WHOLE_BROKER } from './common/stats/stats.ts'
 import { ClusterRoutes } from './common/topics/cluster-routes.ts'
 import { Topics } from './common/topics/topics.ts'
-import { ConsumerGroups } from './consuming/groups/consumer-groups.ts'
+import { Consumers } from './consuming/groups/consumers.ts'
 import { beginsAtFirst } from './consuming/groups/initial-offsets.ts'
 import { QueueLocks } from './consuming/groups/locks.ts'
 import { ConsumerOffsets } from './consuming/groups/offsets.ts'
-import { PopConsumers } from './consuming/groups/pop-consumers.ts'
 import { RebalanceNotifier } from './consuming/groups/rebalance-notifier.ts'
-import { RecentReaders } from './consuming/groups/recent-readers.ts'
 import { LiteClients } from './consuming/lite/lite-clients.ts'
 import { openPopPosition } from './consuming/pop/checkpoint-log.ts'
 import { PopLongPolls } from './consuming/pop/long-polling.ts'
@@ -132,9 +130,10 @@ export function createContext(
   const changes = createChanges(dependencies, storeHost)
   const { topics, deduplicator } = createTopics(dependencies, changes, meters)
   const subscriptionGroups = createSubscriptionGroups(local, changes, role)
-  const groups = createGroups(dependencies)
   const connections = new Connections()
   const calls = new ClientCalls({ port, clock, connections })
+  const polls = createLongPolls({ clock, store, topics })
+  const consumers = new Consumers({ ...polls, calls, clock, connections, role, store })
   const stats = new BrokerStats()
   const requestTimes = new RequestTimes(clock, dependencies.fastSendTimes)
   const memory = new ResponseMemory(local.budget, clock)
@@ -156,21 +155,19 @@ export function createContext(
     topics,
     clusterRoutes: createClusterRoutes(local, topics),
     subscriptionGroups,
-    groups,
-    popConsumers: new PopConsumers(),
+    consumers,
     producers: new Producers(),
     lightQueues: new LightQueues({ settings, store, topics }),
     deduplicator,
     recalls: new TimerRecalls(store),
-    offsets: createOffsets(dependencies, changes, groups, role, connections),
-    readers: new RecentReaders(role),
+    offsets: createOffsets(dependencies, changes, consumers, role, connections),
     openWork,
     locks: new QueueLocks(),
-    ...createLongPolls({ clock, store, topics }),
+    ...polls,
     priorityOrder: new PriorityOrder(),
     connections,
     calls,
-    rebalanceNotifier: new RebalanceNotifier({ groups, subscriptionGroups, calls }),
+    rebalanceNotifier: new RebalanceNotifier({ consumers, subscriptionGroups, calls }),
     stats,
     putCounts: new PutCounts({ queues: store.queues, stats, sizes: stats.messageSizes, role }),
     requestTimes,
@@ -216,14 +213,14 @@ function createClusterRoutes({ clock, report }: AgentDependencies, topics: Topic
 function createOffsets(
   { clock, settings, store }: Needs<'clock' | 'settings' | 'store'>,
   changes: StateChanges,
-  groups: ConsumerGroups,
+  consumers: Consumers,
   role: RoleView,
   connections: Connections,
 ): ConsumerOffsets {
   return new ConsumerOffsets(store.state, changes, {
     clock,
     connections,
-    groups,
+    consumers,
     role,
     store,
     beginsAtFirst: (topic, queueId) => beginsAtFirst(topic, queueId, { settings, store }),
@@ -249,16 +246,6 @@ function createRetention(
     openPopPosition: () => openPopPosition(dependencies),
     log: eventLogOf(dependencies.report.log),
   })
-}
-
-function createGroups({ clock, store }: AgentDependencies): ConsumerGroups {
-  const groups = new ConsumerGroups(clock)
-  groups.history.offsetsOf = (group, topic) => {
-    const offsets = new Map<number, number>()
-    store.state.forEachOffset(topic, group, (queueId, offset) => offsets.set(queueId, offset))
-    return offsets
-  }
-  return groups
 }
 
 function createChanges(dependencies: AgentDependencies, storeHost: Buffer): StateChanges {

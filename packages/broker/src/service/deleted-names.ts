@@ -7,7 +7,7 @@ import type { BrokerService } from './common/context/broker-service.ts'
 import type { Needs } from './common/context/context.ts'
 import { isLiteQueue } from './common/topics/lite-names.ts'
 
-type Context = Needs<'groups' | 'priorityOrder' | 'stats'>
+type Context = Needs<'consumers' | 'priorityOrder' | 'stats'>
 
 export class DeletedNames implements BrokerService {
   readonly runsOn = 'every node'
@@ -23,13 +23,13 @@ export class DeletedNames implements BrokerService {
   }
 
   onRecord(record: StateRecord): void {
-    const { groups, priorityOrder, stats } = this.#context
+    const { consumers, priorityOrder, stats } = this.#context
     if (record.kind === 'deleteGroup') {
-      for (const table of [groups, priorityOrder, stats]) table.forgetGroup(record.group)
+      for (const table of [consumers, priorityOrder, stats]) table.forgetGroup(record.group)
     }
     // Lite topics expire in large numbers, and these tables know them only by their parent.
     if (record.kind === 'deleteTopic' && !isLiteQueue(record.topic)) {
-      for (const table of [groups, priorityOrder, stats]) table.forgetTopic(record.topic)
+      for (const table of [consumers, priorityOrder, stats]) table.forgetTopic(record.topic)
     }
   }
 }

@@ -171,7 +171,7 @@ test('heartbeats of every client get the recorded responses', (t) => {
   replayAndCompare(broker, 'ons-38')
   replayAndCompare(broker, 'br-35-unregister-client')
   replayAndCompare(broker, 'ons-35')
-  assert.equal(broker.agent.context.groups.get('GID_C_ONS'), undefined)
+  assert.equal(broker.agent.context.consumers.registered('GID_C_ONS'), undefined)
 })
 
 test('commits and queries of offsets get the recorded responses', (t) => {

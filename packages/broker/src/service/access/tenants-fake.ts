@@ -155,7 +155,7 @@ export class Tenants {
   /** Everything on the broker that is not the shop's, as text. */
   outside(): string {
     const { store, agent } = this.broker
-    const { groups, liteClients, locks, clock, offsets, producers, settings } = agent.context
+    const { consumers, liteClients, locks, clock, offsets, producers, settings } = agent.context
     const isOutside = (name: string): boolean => !OF_SHOP.test(name)
     const { access } = store.state
     const content = store.state.content()
@@ -178,7 +178,7 @@ export class Tenants {
       access: [[...access.users], [...access.acls]],
       queues: queues.sort(),
       halves: resumed.length,
-      members: [...groups.all()]
+      members: [...consumers.allRegistered()]
         .filter(({ name }) => isOutside(name))
         .map(({ name, members, subscriptions }) => [name, [...members.keys()], [...subscriptions]]),
       lite: [...liteClients.all()]

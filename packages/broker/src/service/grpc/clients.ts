@@ -92,7 +92,7 @@ export class GrpcClients {
   }
 
   terminate(call: GrpcCall): void {
-    const { groups, producers, rebalanceNotifier } = call.context
+    const { consumers, producers, rebalanceNotifier } = call.context
     for (const client of [...(this.#byKey.get(call.clientKey) ?? [])]) {
       this.#forget(client)
       const { connectionId, membership } = client
@@ -103,7 +103,7 @@ export class GrpcClients {
         }
       }
       const name = membership.consumer?.name
-      if (name !== undefined && groups.unregister(connectionId, name, client.id)) {
+      if (name !== undefined && consumers.registration.unregister(connectionId, name, client.id)) {
         rebalanceNotifier.onMembersChanged(name)
       }
     }

@@ -207,7 +207,7 @@ test('settings come from the group and the request alone', (t) => {
   const settings = readMessage(response.get(2)[0])
   assert.deepEqual([at(response, 1, 1), at(settings, 1), at(settings, 6, 1, 2)], [OK, 2, 'G'])
   assert.deepEqual([at(settings, 3, 1), at(settings, 6, 4)], [17, 32])
-  assert.equal(broker.agent.context.groups.clientIds('G')[0], 'client')
+  assert.equal(broker.agent.context.consumers.of('G').clientIds[0], 'client')
 })
 
 test('a route has each queue with the address of its broker, or that by which the client came', (t) => {
@@ -358,7 +358,7 @@ test('clients of one process may share a connection, and each gets only its own 
   assert.deepEqual([...new Set(asked())], ['producer'])
   call(broker, 'NotifyClientTermination', () => {}, { clientId: 'producer' })
   assert.deepEqual(asked(), [])
-  assert.equal(broker.agent.context.groups.clientIds('G')[0], 'consumer')
+  assert.equal(broker.agent.context.consumers.of('G').clientIds[0], 'consumer')
 })
 
 test('a producer is asked how its transaction ended, and ends it', (t) => {

@@ -186,18 +186,20 @@ test('neither another user nor a wrong signature can end a client by its id', as
   for (const user of ['other', 'shop:guessed'])
     await terminate(new App(cluster, cluster.a, { user }))
   assert.deepEqual(await after(20_000), [])
-  assert.deepEqual(cluster.a.broker.agent.context.groups.clientIds('G'), ['client'])
+  assert.deepEqual(cluster.a.broker.agent.context.consumers.of('G').clientIds, ['client'])
 })
 
 test('heartbeats on other connections keep a client in its group', async (t) => {
   const { cluster, app } = await working(t, { isBalanced: true })
-  const { groups, clock } = cluster.a.broker.agent.context
+  const { consumers, clock } = cluster.a.broker.agent.context
   await cluster.pass(10_000)
   await app.call('Heartbeat', 'Response', {})
-  const heardAtMs = [...groups.get('G').members.values()].map(({ lastUpdateMs }) => lastUpdateMs)
+  const heardAtMs = [...consumers.registered('G').members.values()].map(
+    ({ lastUpdateMs }) => lastUpdateMs,
+  )
   assert.deepEqual(heardAtMs, [clock.monotonicMs()])
   await terminate(app)
-  assert.equal(groups.get('G')?.members.size ?? 0, 0)
+  assert.equal(consumers.registered('G')?.members.size ?? 0, 0)
 })
 
 test('a message of a lite topic is renewed', async (t) => {

@@ -6,7 +6,8 @@ import type { BrokerContext } from '../../common/context/context.ts'
 import { clientMemoryUsage } from './client-memory.ts'
 
 export function limitUsages(context: BrokerContext): LimitUsage[] {
-  const { groups, lightQueues, liteClients, longPolls, role, settings } = context
+  const { lightQueues, liteClients, longPolls, role, settings } = context
+  const { usage } = context.consumers
   const { state } = context.store
   const { grpc, pop } = context.openWork()
   // Only the leader counts them.
@@ -21,10 +22,10 @@ export function limitUsages(context: BrokerContext): LimitUsage[] {
     usageOf('userQuotas', state.access.quotas.size),
     { name: 'connections', used: context.connections.size, capacity: connectionCapacity() },
     usageOf('producers', context.producers.size),
-    usageOf('consumers', groups.consumerCount),
-    usageOf('subscriptionBytes', groups.subscriptionBytes),
+    usageOf('consumers', usage.registered),
+    usageOf('subscriptionBytes', usage.subscriptionBytes),
     usageOf('grpcClients', grpc.clientCount),
-    usageOf('proxiedConsumers', context.popConsumers.size),
+    usageOf('proxiedConsumers', usage.proxied),
     usageOf('liteClients', liteClients.clientCount),
     usageOf('liteSubscriptions', liteClients.subscriptionCount),
     usageOf('queueLocks', context.locks.size),

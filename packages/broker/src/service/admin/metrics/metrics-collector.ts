@@ -212,7 +212,7 @@ export class MetricsCollector implements BrokerService {
     for (const [key, connections] of producers) {
       samples.add('rocketmq_producer_connections', connections, ...key.split('\n'))
     }
-    for (const { name, consumeType, members } of this.#context.groups.all()) {
+    for (const { name, consumeType, members } of this.#context.consumers.allRegistered()) {
       const consumers = new Map<string, number>()
       for (const member of oncePerClient(members.values(), this.#context))
         count(consumers, this.#labelsOf(member))

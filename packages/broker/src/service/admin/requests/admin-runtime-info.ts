@@ -28,12 +28,8 @@ import type { RoleView } from '../../common/context/role.ts'
 import type { AnyHandler, SlicedHandler, Steps } from '../../common/context/sliced-requests.ts'
 import { loaded } from '../../common/context/sliced-requests.ts'
 import { StatName, WHOLE_BROKER } from '../../common/stats/stats.ts'
-import { consumersOfGroup } from '../../consuming/admin/admin-clients.ts'
 import { lastingRejections } from '../../consuming/admin/rejection-report.ts'
-import {
-  groupsWithConsumers,
-  mixedSubscriptions,
-} from '../../consuming/groups/mixed-subscriptions.ts'
+import { mixedSubscriptions } from '../../consuming/groups/mixed-subscriptions.ts'
 import { sameClientIdIn } from '../../consuming/groups/same-client-ids.ts'
 import { slowClientFields } from '../metrics/client-memory.ts'
 import { limitUsages } from '../metrics/limit-usage.ts'
@@ -48,7 +44,7 @@ export const handleRuntimeInfo: SlicedHandler = function* ({ ext, caller }, cont
   yield* context.putCounts.refresh()
   const mixed: string[] = []
   const sameIds: SameClientId[] = []
-  for (const group of groupsWithConsumers(context)) {
+  for (const group of context.consumers.groups()) {
     if (mixed.length < MAX_MIXED_GROUPS && mixedSubscriptions(context, group).length > 0)
       mixed.push(group)
     const same = sameIds.length < MAX_SAME_IDS ? sameClientIdIn(context, group) : undefined
@@ -143,7 +139,7 @@ function clientProblems(caller: Caller | undefined, context: BrokerContext): Sta
   if (gate === undefined) return { rejectedClients: lastingRejections(context) }
   if (!gate.allows(caller, RequestCode.GET_BROKER_RUNTIME_INFO, need)) return {}
   const rejected = gate.deniedClients.recent((group) => {
-    return context.store.state.groups.has(group) && consumersOfGroup(group, context).length === 0
+    return context.store.state.groups.has(group) && context.consumers.of(group).members.length === 0
   })
   const invalid = context.access?.invalidDenials() ?? []
   return {

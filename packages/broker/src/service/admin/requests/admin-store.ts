@@ -27,7 +27,7 @@ import { passesTags } from '../../consuming/groups/subscription.ts'
 const MAX_UNITS = 10_000
 const UNITS_PER_STEP = 500
 
-export const handleQueryConsumeQueue: SlicedHandler<'groups' | 'store'> = function* (
+export const handleQueryConsumeQueue: SlicedHandler<'consumers' | 'store'> = function* (
   { ext },
   context,
 ) {
@@ -40,7 +40,7 @@ export const handleQueryConsumeQueue: SlicedHandler<'groups' | 'store'> = functi
     throw new RequestError(ResponseCode.SYSTEM_ERROR, `${queueId}@${topic} is not exist!`)
   }
   const group = ext.consumerGroup ?? ''
-  const subscription = context.groups.get(group)?.subscriptions.get(topic)
+  const subscription = context.consumers.registered(group)?.subscriptions.get(topic)
   const queueData: object[] = []
   const minQueueIndex = yield* loaded(context, () => queue.minOffset)
   // A topic's history has no units.

@@ -126,7 +126,7 @@ for (const [what, deletion] of Object.entries(DELETIONS)) {
 
   test(`statistics, filters and request modes end with their ${what}`, (t) => {
     const broker = leader(t)
-    const { groups, stats, subscriptionGroups } = broker.agent.context
+    const { consumers, stats, subscriptionGroups } = broker.agent.context
     const mode = JSON.stringify({ topic: 'T', consumerGroup: 'G', mode: 'POP' })
     succeeds(broker, { code: RequestCode.SET_MESSAGE_REQUEST_MODE, body: mode })
     pop(broker)
@@ -138,7 +138,7 @@ for (const [what, deletion] of Object.entries(DELETIONS)) {
     broker.disconnect(2)
     const traces = () => [
       stats.total('GROUP_GET_NUMS', 'T@G'),
-      groups.history.since('G', 'T', 0).length,
+      consumers.history.since('G', 'T', 0).length,
       requestModeOf(subscriptionGroups.get('G'), 'T').mode,
     ]
     assert.deepEqual(traces(), [3, 1, 'POP'])

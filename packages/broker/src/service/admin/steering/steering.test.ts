@@ -61,7 +61,7 @@ test('a year expires no client, lock, transaction or message that is being proce
   assert.deepEqual([texts(pop(broker)), lock('client')], [['held'], 1])
   steer(broker, 'advance-time', YEAR)
   assert.deepEqual([pop(broker), lock('other')], [[], 0])
-  assert.equal(broker.agent.context.groups.get('G').members.size, 1)
+  assert.equal(broker.agent.context.consumers.registered('G').members.size, 1)
   assert.deepEqual(
     listed(broker).map(({ state }) => state),
     ['stored', 'half'],

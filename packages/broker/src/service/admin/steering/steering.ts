@@ -29,7 +29,6 @@ import type { QueueView } from '../../common/context/store-view.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { isLightTopic } from '../../common/topics/light-topics.ts'
 import { remove } from '../../consuming/admin/message-removal.ts'
-import { keepsOwnOffsets } from '../../consuming/groups/broadcasting.ts'
 import { provideTopic } from '../../consuming/groups/on-demand.ts'
 import type { Checkpoint } from '../../consuming/pop/checkpoint.ts'
 import type { PopService } from '../../consuming/pop/pop-service.ts'
@@ -158,7 +157,7 @@ export class Steering implements BrokerService {
     const count = (): Unfinished => new Unfinished(context, this.#services.pop, group)
     // A test that has given up must not go on to advance the time of the next one.
     while (connections.has(ticket.connectionId)) {
-      if (keepsOwnOffsets(context, group)) {
+      if (context.consumers.of(group).keepsOwnOffsets) {
         const remark = `${group} is broadcasting, so only its consumers know their progress`
         return { code: ResponseCode.INVALID_PARAMETER, remark }
       }

@@ -12,6 +12,7 @@ import {
   consumedTopics,
   laggingSources,
 } from '../../consuming/backlog/sources.ts'
+import { FOR_REPORTS } from '../../consuming/groups/presence.ts'
 import { queueKeyOf } from '../../consuming/pop/checkpoint.ts'
 import type { PopService } from '../../consuming/pop/pop-service.ts'
 import { type OpenDelivery, openDeliveries, pendingMessages } from './waits.ts'
@@ -80,7 +81,6 @@ export class Unfinished {
 
   /** Blocks on the disk. */
   describe(): string {
-    const { clock, groups, popConsumers } = this.#context
     const group = this.#group
     if (!this.#isSubscribed) return 'none of its consumers has subscribed to an existing topic'
     const parts = Array.from(this.#counts, ([text, count]) => `${count} ${text}`)
@@ -91,7 +91,7 @@ export class Unfinished {
     for (const { totals } of resultOf(accountsOf(this.#context, group))) {
       for (const { reason } of totals.stranded) parts.push(`${totals.topic}: ${reason}`)
     }
-    if (!groups.get(group) && !popConsumers.of(group, clock.monotonicMs())) {
+    if (this.#context.consumers.of(group).presence(FOR_REPORTS).state !== 'running') {
       parts.push('no consumer is connected')
     }
     return parts.join('; ')

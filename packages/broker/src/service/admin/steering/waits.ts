@@ -70,14 +70,14 @@ export function openDeliveries(context: BrokerContext, pop: PopService): OpenDel
 }
 
 function deliveryOf(
-  { groups }: BrokerContext,
+  { consumers }: BrokerContext,
   checkpoint: Checkpoint,
   offset: number,
 ): OpenDelivery {
   const { writtenOrder: order = checkpoint.order, former, invisibleMs, queue } = checkpoint
   const bit = checkpoint.bitOf(offset)
   const visibleAtMs = order === undefined ? checkpoint.deadlineMs : visibleAtMsOf(order, bit)
-  const { consumeType = 'CONSUME_ACTIVELY' } = groups.get(queue.group) ?? {}
+  const { consumeType = 'CONSUME_ACTIVELY' } = consumers.registered(queue.group) ?? {}
   if (consumeType === 'CONSUME_ACTIVELY') {
     return { checkpoint, offset, visibleAtMs, state: 'invisible' }
   }

@@ -15,12 +15,10 @@ import type { NodeSettings } from '../../../settings/node-settings.ts'
 import type { CorePort } from '../../../shared/core-port-api.ts'
 import type { RequestGate } from '../../access/access-gate.ts'
 import type { Grants } from '../../access/grants.ts'
-import type { ConsumerGroups } from '../../consuming/groups/consumer-groups.ts'
+import type { Consumers } from '../../consuming/groups/consumers.ts'
 import type { QueueLocks } from '../../consuming/groups/locks.ts'
 import type { ConsumerOffsets } from '../../consuming/groups/offsets.ts'
-import type { PopConsumers } from '../../consuming/groups/pop-consumers.ts'
 import type { RebalanceNotifier } from '../../consuming/groups/rebalance-notifier.ts'
-import type { RecentReaders } from '../../consuming/groups/recent-readers.ts'
 import type { LiteClients } from '../../consuming/lite/lite-clients.ts'
 import type { PopLongPolls } from '../../consuming/pop/long-polling.ts'
 import type { PriorityOrder } from '../../consuming/pull/priority-order.ts'
@@ -95,14 +93,12 @@ export interface BrokerContext {
   readonly topics: Topics
   readonly clusterRoutes: ClusterRoutes
   readonly subscriptionGroups: SubscriptionGroups
-  readonly groups: ConsumerGroups
-  readonly popConsumers: PopConsumers
+  readonly consumers: Consumers
   readonly producers: Producers
   readonly lightQueues: LightQueues
   readonly deduplicator: Deduplicator
   readonly recalls: TimerRecalls
   readonly offsets: ConsumerOffsets
-  readonly readers: RecentReaders
   readonly locks: QueueLocks
   readonly longPolls: LongPolls
   readonly held: PullLongPolls

@@ -62,27 +62,13 @@ const OLD_ROUTE_MS = 60_000
 const FIRST_TERM = 1
 
 /** Infinite in the first term, which no failover precedes. */
-function sinceFailoverMs({ changedMs, term }: RoleView, nowMs: number): number {
+export function sinceFailoverMs({ changedMs, term }: RoleView, nowMs: number): number {
   return term > FIRST_TERM ? nowMs - changedMs : Number.POSITIVE_INFINITY
 }
 
 /** Whether clients may still have the route from before the last failover. */
 export function mayHaveOldRoute(role: RoleView, nowMs: number): boolean {
   return sinceFailoverMs(role, nowMs) <= OLD_ROUTE_MS
-}
-
-/**
- * A leader knows only the consumers that have reached it, which takes them up to `reachMs` after a
- * failover. Until then their absence proves nothing, and this returns the reason for a rejection.
- */
-export function newLeaderProblem(
-  role: RoleView,
-  nowMs: number,
-  reachMs: number,
-): string | undefined {
-  const leftMs = reachMs - sinceFailoverMs(role, nowMs)
-  if (leftMs <= 0) return undefined
-  return `this leader is new, and may not know all consumers yet. Try again in ${Math.ceil(leftMs / 1_000)} s`
 }
 
 /** The remark for a change that only the leader can make. */

@@ -22,8 +22,8 @@ import { EMPTY_RUNNING_INFO } from '../groups/running-info.ts'
 const CALL_TIMEOUT_MS = 10_000
 const OLDEST_VERSION: number = RocketMqVersion.V3_1_8_SNAPSHOT
 
-function onlineMember(group: string, clientId: string, context: Needs<'groups'>): Member {
-  for (const member of context.groups.get(group)?.members.values() ?? []) {
+function onlineMember(group: string, clientId: string, context: Needs<'consumers'>): Member {
+  for (const member of context.consumers.registered(group)?.members.values() ?? []) {
     if (member.clientId !== clientId) continue
     if (member.version >= OLDEST_VERSION) return member
     throw new RequestError(
@@ -39,7 +39,7 @@ function onlineMember(group: string, clientId: string, context: Needs<'groups'>)
 
 function callClient(
   request: BrokerRequest,
-  context: Needs<'respond' | 'calls' | 'groups'>,
+  context: Needs<'calls' | 'consumers' | 'respond'>,
   ext: Readonly<Record<string, string>>,
   body?: Buffer,
 ): Response | undefined {
@@ -70,7 +70,7 @@ function callClient(
   throw new RequestError(ResponseCode.SYSTEM_BUSY, 'too many requests to clients are in flight')
 }
 
-export const handleRunningInfo: Handler<'respond' | 'calls' | 'groups'> = (request, context) => {
+export const handleRunningInfo: Handler<'calls' | 'consumers' | 'respond'> = (request, context) => {
   const { ext } = request
   const group = requireExt(ext, 'consumerGroup')
   const { connectionId } = onlineMember(group, requireExt(ext, 'clientId'), context)
@@ -92,7 +92,7 @@ export const handleConsumeDirectly: Handler = (request, context) => {
 function sendToConsumer(
   request: BrokerRequest,
   message: Buffer,
-  context: Needs<'respond' | 'calls' | 'groups' | 'settings' | 'subscriptionGroups' | 'topics'>,
+  context: Needs<'calls' | 'consumers' | 'respond' | 'settings' | 'subscriptionGroups' | 'topics'>,
 ): Response | undefined {
   const { ext } = request
   const topic = ext.topic ?? decodeMessage(message, 0).topic

@@ -19,7 +19,6 @@ import { RequestError } from '../../common/context/request.ts'
 import { jsonResponse, Lazy } from '../../common/context/sliced-json.ts'
 import type { AnyHandler, SlicedHandler } from '../../common/context/sliced-requests.ts'
 import { isDeletedGroup } from '../backlog/deleted-groups.ts'
-import { keepsOwnOffsets } from '../groups/broadcasting.ts'
 import type { Member } from '../groups/consumer-groups.ts'
 import { mixedSubscriptions } from '../groups/mixed-subscriptions.ts'
 import type { Subscription } from '../groups/subscription.ts'
@@ -45,51 +44,19 @@ function connectionsOf(members: Iterable<Member>, context: Needs<'connections'>)
   }))
 }
 
-/** What RocketMQ's tools see for a consumer group that has only POP consumers. */
-const POPPED_ONLY = {
-  consumeType: 'CONSUME_POP',
-  messageModel: 'CLUSTERING',
-  consumeFromWhere: 'CONSUME_FROM_FIRST_OFFSET',
-}
-
-/**
- * A POP consumer without heartbeats is a proxy, or a follower that names its client. A proxy is
- * listed in place of its clients, so that an active consumer group does not appear offline.
- */
-export function consumersOfGroup(
-  name: string,
-  context: Needs<'calls' | 'clock' | 'connections' | 'groups' | 'popConsumers'>,
-): Member[] {
-  const group = context.groups.get(name)
-  const popped = context.popConsumers.of(name, context.clock.monotonicMs())
-  if (group === undefined && popped === undefined) return []
-  const members = oncePerClient(group?.members.values() ?? [], context)
-  const known = new Set(members.map(({ clientId }) => clientId))
-  const others = (popped?.members ?? [])
-    .filter(({ connectionId, clientId }) => {
-      return clientId === '' ? !group?.members.has(connectionId) : !known.has(clientId)
-    })
-    .map((member) => {
-      const address = context.connections.addressOf(member.connectionId)
-      return { ...member, clientId: member.clientId || `proxy@${address}` }
-    })
-  return [...members, ...others]
-}
-
-export const handleConsumerConnections: Handler<
-  'calls' | 'clock' | 'connections' | 'groups' | 'popConsumers'
-> = ({ ext }, context) => {
+export const handleConsumerConnections: Handler<'connections' | 'consumers'> = (
+  { ext },
+  context,
+) => {
   const name = requireExt(ext, 'consumerGroup')
-  const group = context.groups.get(name)
-  const popped = context.popConsumers.of(name, context.clock.monotonicMs())
-  if (group === undefined && popped === undefined) {
+  const { members, mode, subscriptions } = context.consumers.of(name)
+  if (mode === undefined) {
     throw new RequestError(
       ResponseCode.CONSUMER_NOT_ONLINE,
       `the consumer group[${name}] not online`,
     )
   }
-  const { consumeFromWhere, consumeType, messageModel } = group ?? POPPED_ONLY
-  const subscriptions = new Map([...(popped?.subscriptions ?? []), ...(group?.subscriptions ?? [])])
+  const { consumeFromWhere, consumeType, messageModel } = mode
   const mixed = mixedSubscriptions(context, name)
   const table = Array.from(
     subscriptions.values(),
@@ -98,7 +65,7 @@ export const handleConsumerConnections: Handler<
   return {
     code: ResponseCode.SUCCESS,
     body: jsonBody({
-      connectionSet: connectionsOf(consumersOfGroup(name, context), context),
+      connectionSet: connectionsOf(members, context),
       consumeFromWhere,
       consumeType,
       messageModel,
@@ -145,38 +112,38 @@ export const handleAllProducers: SlicedHandler<'calls' | 'clock' | 'connections'
  * which RocketMQ rejects, it returns those of every topic in one response. A broker group that is
  * new to the topic asks with `withBroadcasting=false` for those that need initial offsets.
  */
-export const handleWhoConsumes: SlicedHandler<'clock' | 'groups' | 'popConsumers' | 'store'> =
-  function* ({ ext }, context) {
-    const { groups } = context
-    const { state } = context.store
-    const wanted = ext.topic ?? ''
-    const withBroadcasting = extBool(ext, 'withBroadcasting', true)
-    const subscribers = new Map<string, string[]>()
-    for (const { name, subscriptions } of groups.all()) {
-      for (const topic of wanted === '' ? subscriptions.keys() : [wanted]) {
-        const names = subscribers.get(topic) ?? []
-        if (subscriptions.has(topic)) names.push(name)
-        subscribers.set(topic, names)
-        yield
-      }
-    }
-    const groupsOf = (topic: string): Lazy => {
+export const handleWhoConsumes: SlicedHandler<'consumers' | 'store'> = function* (
+  { ext },
+  context,
+) {
+  const { consumers } = context
+  const { state } = context.store
+  const wanted = ext.topic ?? ''
+  const withBroadcasting = extBool(ext, 'withBroadcasting', true)
+  const subscribers = new Map<string, string[]>()
+  for (const { name, subscriptions } of consumers.allRegistered()) {
+    for (const topic of wanted === '' ? subscriptions.keys() : [wanted]) {
       const names = subscribers.get(topic) ?? []
-      state.forEachGroupOfTopic(topic, (group) => names.push(group))
-      const seen = new Set<string>()
-      return Lazy.array(names, (name) => {
-        if (isDeletedGroup(context, name) && groups.get(name) === undefined) return undefined
-        if (!withBroadcasting && keepsOwnOffsets(context, name)) return undefined
-        return seen.size < seen.add(name).size ? name : undefined
-      })
+      if (subscriptions.has(topic)) names.push(name)
+      subscribers.set(topic, names)
+      yield
     }
-    if (wanted !== '') return yield* jsonResponse({ groupList: groupsOf(wanted) })
-    const groupsOfTopics = Lazy.object([...state.topics.keys()], (topic) => [
-      topic,
-      groupsOf(topic),
-    ])
-    return yield* jsonResponse({ groupsOfTopics })
   }
+  const groupsOf = (topic: string): Lazy => {
+    const names = subscribers.get(topic) ?? []
+    state.forEachGroupOfTopic(topic, (group) => names.push(group))
+    const seen = new Set<string>()
+    return Lazy.array(names, (name) => {
+      if (isDeletedGroup(context, name) && consumers.registered(name) === undefined)
+        return undefined
+      if (!withBroadcasting && context.consumers.of(name).keepsOwnOffsets) return undefined
+      return seen.size < seen.add(name).size ? name : undefined
+    })
+  }
+  if (wanted !== '') return yield* jsonResponse({ groupList: groupsOf(wanted) })
+  const groupsOfTopics = Lazy.object([...state.topics.keys()], (topic) => [topic, groupsOf(topic)])
+  return yield* jsonResponse({ groupsOfTopics })
+}
 
 export const handleTopicsOfGroup: SlicedHandler<'settings' | 'store'> = function* (
   { ext },
@@ -187,10 +154,10 @@ export const handleTopicsOfGroup: SlicedHandler<'settings' | 'store'> = function
   return yield* jsonResponse({ brokerAddr: ownAddress(settings), topicList: Lazy.array(topics) })
 }
 
-export const handleSubscriptionOfGroup: Handler<'groups'> = ({ ext }, context) => {
+export const handleSubscriptionOfGroup: Handler<'consumers'> = ({ ext }, context) => {
   const group = requireExt(ext, 'group')
   const topic = requireExt(ext, 'topic')
-  const subscription = context.groups.get(group)?.subscriptions.get(topic)
+  const subscription = context.consumers.registered(group)?.subscriptions.get(topic)
   return {
     code: ResponseCode.SUCCESS,
     body: jsonBody({

@@ -43,7 +43,6 @@ import {
   laggingSources,
   type SourceContext,
 } from '../backlog/sources.ts'
-import { keepsOwnOffsets } from '../groups/broadcasting.ts'
 
 interface LagFields {
   readonly lag?: ConsumerLag
@@ -116,7 +115,7 @@ function* listedTopics(
   // A consumer group that has never consumed has an empty table, although its retry topic exists.
   const retries = retryTopicOf(group)
   const isUsed =
-    context.groups.get(group) !== undefined ||
+    context.consumers.registered(group) !== undefined ||
     context.offsets.hasAny(retries, group) ||
     hasHadRetries(context, retries)
   if (topics === undefined && listed.size === 1 && !isUsed) listed.delete(retries)
@@ -134,7 +133,7 @@ export const handleConsumeStats: SlicedHandler = function* ({ ext }, context) {
   const completeness = withLag && { isLagComplete: refreshLag(context) }
   const topics = yield* listedTopics(context, group, withLag, requestedTopics(ext))
   const entries: QueueProgress[] = []
-  const isBroadcasting = keepsOwnOffsets(context, group)
+  const isBroadcasting = context.consumers.of(group).keepsOwnOffsets
   let tps = 0
   for (const topic of topics) {
     const config = topicToRead(context, topic)
@@ -163,7 +162,7 @@ export const handleBrokerConsumeStats: SlicedHandler = function* ({ ext }, conte
   for (const { groupName } of [...context.subscriptionGroups.all()]) {
     const statsList: object[] = []
     const reported = yield* listedTopics(context, groupName, withLag)
-    for (const topic of keepsOwnOffsets(context, groupName) ? [] : reported) {
+    for (const topic of context.consumers.of(groupName).keepsOwnOffsets ? [] : reported) {
       if (!withLag && !context.offsets.hasAny(topic, groupName)) continue
       const config = topicToRead(context, topic)
       if (config === undefined || (isOrder && !config.order)) continue

@@ -62,23 +62,24 @@ function groupChange(data: JsonObject, context: OrderLevelContext): StateRecord 
 }
 
 export const handleUpdateConsumerGroup: Handler<
-  'respond' | 'changes' | 'log' | keyof OrderLevelContext
+  'respond' | 'changes' | 'log' | 'role' | keyof OrderLevelContext
 > = (request, context) => {
   requireServing(context)
   return respondWhenApplied(request.ticket, context, [groupChange(bodyObject(request), context)])
 }
 
-export const handleUpdateConsumerGroupList: SlicedHandler<'changes' | keyof OrderLevelContext> =
-  function* (request, context) {
-    requireServing(context)
-    const listed = yield* listInBody(request, 'groupConfigList', MAX_GROUPS_PER_REQUEST)
-    // An invalid entry rejects the whole list.
-    for (const data of listed) yield void groupChange(data, context)
-    yield* applied(listed, (data) => groupChange(data, context), context)
-    return SUCCESS
-  }
+export const handleUpdateConsumerGroupList: SlicedHandler<
+  'changes' | 'role' | keyof OrderLevelContext
+> = function* (request, context) {
+  requireServing(context)
+  const listed = yield* listInBody(request, 'groupConfigList', MAX_GROUPS_PER_REQUEST)
+  // An invalid entry rejects the whole list.
+  for (const data of listed) yield void groupChange(data, context)
+  yield* applied(listed, (data) => groupChange(data, context), context)
+  return SUCCESS
+}
 
-type DeletionNeeds = 'changes' | 'store' | keyof OrderLevelContext
+type DeletionNeeds = 'changes' | 'store' | 'role' | keyof OrderLevelContext
 
 /** Deleting an unknown consumer group succeeds. Version 4 tools name the flag `removeOffset`. */
 export const handleDeleteConsumerGroup: SlicedHandler<DeletionNeeds> = function* (

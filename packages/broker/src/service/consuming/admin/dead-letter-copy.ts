@@ -57,11 +57,8 @@ export function resentCopy(
 }
 
 function consumedTopicsOf(group: string, context: BrokerContext): Set<string> {
-  const { clock, groups, popConsumers, store } = context
-  const topics = [
-    ...(groups.get(group)?.subscriptions.keys() ?? []),
-    ...(popConsumers.of(group, clock.monotonicMs())?.subscriptions.keys() ?? []),
-  ]
+  const { consumers, store } = context
+  const topics = [...consumers.of(group).subscriptions.keys()]
   store.state.forEachTopicOfGroup(group, (topic) => topics.push(topic))
   return new Set(topics.filter((topic) => !isRetryTopic(topic)))
 }
@@ -84,9 +81,9 @@ function topicWith(
  * one retry topic per topic. Connected consumers count first, then the traces of earlier ones.
  */
 function modeOf(group: string, topic: string | undefined, context: BrokerContext): string {
-  const { clock, groups, offsets, popConsumers, topics } = context
-  if (groups.get(group)?.subscriptions.has(retryTopicOf(group))) return 'PULL'
-  if (popConsumers.of(group, clock.monotonicMs()) !== undefined) return 'POP'
+  const { consumers, offsets, topics } = context
+  if (consumers.registered(group)?.subscriptions.has(retryTopicOf(group))) return 'PULL'
+  if (consumers.of(group).popping().length > 0) return 'POP'
   const hasPulled = offsets.query(retryTopicOf(group), group, 0) >= 0
   const hasPopped =
     topic !== undefined &&

@@ -20,7 +20,6 @@ import { checkTopicName } from '../../admin/requests/admin-topic.ts'
 import { applied, batchesOf } from '../../common/context/change-responses.ts'
 import type { BrokerContext } from '../../common/context/context.ts'
 import { RequestError, SUCCESS } from '../../common/context/request.ts'
-import { newLeaderProblem } from '../../common/context/role.ts'
 import {
   type AnyHandler,
   callback,
@@ -33,7 +32,7 @@ import { refreshLag, topicLag } from '../backlog/consumer-lag.ts'
 import { accountOf } from '../backlog/message-accounting.ts'
 import { consumedTopics } from '../backlog/sources.ts'
 import { requireKnownPops } from '../backlog/unconsumed.ts'
-import { POLLING_MS } from '../groups/pop-consumers.ts'
+import { FOR_OFFSET_DELETION } from '../groups/presence.ts'
 import { ownRetryTopicDeletion } from './admin-consumer-group.ts'
 
 const TOO_OLD =
@@ -83,7 +82,7 @@ function checkDeletion(group: string, topic: string, context: BrokerContext): vo
 }
 
 function problemOf(group: string, topic: string, context: BrokerContext): string | undefined {
-  const { clock, groups, popConsumers, readers, role, subscriptionGroups } = context
+  const { consumers, subscriptionGroups } = context
   const config = subscriptionGroups.get(group)
   if (isRetryTopic(topic)) {
     return `${topic} is a retry topic, and all of its retries would be repeated: name the topic that ${group} has consumed`
@@ -91,17 +90,14 @@ function problemOf(group: string, topic: string, context: BrokerContext): string
   if (boundTopicOf(config) === topic) {
     return `${group} is bound to the lite topics of ${topic}: delete the consumer group instead`
   }
-  if (groups.declarationsOf(group).some(({ subscriptions }) => subscriptions.has(topic))) {
-    return `a running consumer of ${group} subscribes to ${topic}: stop it, or remove its subscription`
-  }
-  // The connection of a proxy or a follower outlives its consumers.
-  const nowMs = clock.monotonicMs()
-  const isRecent = nowMs - readers.lastPopMs(group, topic) < POLLING_MS
-  if (isRecent && popConsumers.of(group, nowMs)?.subscriptions.has(topic)) {
-    return `a consumer of ${group} has polled ${topic} in the last ${POLLING_MS / 1_000} s: stop it, and wait that long`
+  const presence = consumers.of(group).presence(FOR_OFFSET_DELETION, topic)
+  if (presence.state === 'running') {
+    return presence.seenBy === 'heartbeat'
+      ? `a running consumer of ${group} subscribes to ${topic}: stop it, or remove its subscription`
+      : `a consumer of ${group} has polled ${topic} in the last ${FOR_OFFSET_DELETION.silentMs / 1_000} s: stop it, and wait that long`
   }
   const nameProblem = config === undefined ? groupNameProblem(group) : undefined
-  return nameProblem ?? newLeaderProblem(role, nowMs, POLLING_MS)
+  return nameProblem ?? (presence.state === 'unknown' ? presence.reason : undefined)
 }
 
 export const OFFSET_DELETION_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map([

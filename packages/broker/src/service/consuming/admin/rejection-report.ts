@@ -14,7 +14,7 @@ export function lastingRejections(context: BrokerContext): RejectedClient[] {
 /** Derived from the current configuration, so that no advice asks for a change that is made. */
 function forbiddingSetting(
   { role, group = '', topic = '' }: RejectedClient,
-  { groups, settings, subscriptionGroups, topics }: BrokerContext,
+  { consumers, settings, subscriptionGroups, topics }: BrokerContext,
 ): RejectionCause | undefined {
   const permits = role === 'consumer' ? isReadable : isWriteable
   const config = subscriptionGroups.get(group)
@@ -22,7 +22,7 @@ function forbiddingSetting(
   if (!permits(settings.brokerPermission)) return 'broker_permission'
   if (config?.consumeEnable === false) return 'consumption_disabled'
   if (perm !== undefined && !permits(perm)) return 'topic_permission'
-  const broadcasts = groups.get(group)?.messageModel === BROADCASTING
+  const broadcasts = consumers.registered(group)?.messageModel === BROADCASTING
   return broadcasts && config?.consumeBroadcastEnable === false
     ? 'broadcasting_disabled'
     : undefined

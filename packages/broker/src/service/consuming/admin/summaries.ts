@@ -35,9 +35,7 @@ import {
   readersOf,
   type SourceContext,
 } from '../backlog/sources.ts'
-import { keepsOwnOffsets } from '../groups/broadcasting.ts'
 import { ACCOUNTING_COLUMNS, accountingRow } from './admin-accounting.ts'
-import { consumersOfGroup } from './admin-clients.ts'
 import { resendingOf } from './dead-letter-copy.ts'
 
 type Need = ReturnType<typeof topicNeed>
@@ -102,7 +100,7 @@ const handleConsumerGroupSummaries: SlicedHandler = function* (request, context)
     const hasLetters = store.state.groupTopics.hasDeadLetterQueue(group)
     const letters = hasLetters ? context.topics.get(dlqTopicOf(group)) : undefined
     const deadLetters = letters === undefined ? 0 : yield* messagesIn(letters, context)
-    const row = [group, consumersOfGroup(group, context).length, outTps, lag, deadLetters]
+    const row = [group, context.consumers.of(group).members.length, outTps, lag, deadLetters]
     // To `doctor` of every release, the column means that dead letters cannot be resent.
     if (withOrder) row.push(Number(resendingOf(group, context) === 'impossible'))
     groups.push(withAccounting ? [...row, ...(yield* accountingRow(context, group, wanted))] : row)
@@ -140,7 +138,7 @@ function* progressOf(
   topics: readonly string[] | undefined,
   context: SourceContext & Needs<'stats'>,
 ): Steps<{ outTps: number; lag: number }> {
-  const isBroadcast = keepsOwnOffsets(context, group)
+  const isBroadcast = context.consumers.of(group).keepsOwnOffsets
   let [outTps, lag] = [0, 0]
   const consumed = yield* consumedTopics(context, group, { topics })
   for (const { name: topic } of consumed.flatMap(laggingSources)) {

@@ -7,7 +7,6 @@ import { isDeletedGroup } from '../backlog/deleted-groups.ts'
 import { earlierExpiry } from '../backlog/expiry.ts'
 import { type Account, type AccountingContext, accountOf } from '../backlog/message-accounting.ts'
 import { type ConsumedTopic, consumedTopics, knownGroups } from '../backlog/sources.ts'
-import { keepsOwnOffsets } from '../groups/broadcasting.ts'
 import { lagSamples, type StoreTimes, storedAtMs } from './lag-samples.ts'
 
 /** The steps in one turn of the broker thread, unless they take this long. */
@@ -51,7 +50,7 @@ function* allSamples(
     const hasLag = !isDeletedGroup(context, group)
     const isInUse = store.state.groups.has(group) || subscriptionGroups.isRejected(group)
     const hasAccounts = isInUse && !isSystemGroup(group)
-    if (keepsOwnOffsets(context, group) || !(hasLag || hasAccounts)) continue
+    if (context.consumers.of(group).keepsOwnOffsets || !(hasLag || hasAccounts)) continue
     for (const consumed of yield* consumedTopics(context, group)) {
       if (hasLag) yield* lagSamples(context, times, samples, group, consumed)
       if (hasAccounts && role.serving)

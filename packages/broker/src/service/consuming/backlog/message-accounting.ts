@@ -9,7 +9,6 @@ import type { Count } from '@ringledger/store/state'
 import type { Needs } from '../../common/context/context.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import { boundTopicOf, namesIn } from '../../common/topics/lite-names.ts'
-import { keepsOwnOffsets } from '../groups/broadcasting.ts'
 import { hasOtherUser } from '../groups/retry-owners.ts'
 import { nextOffset, openPopsIn } from './consumer-lag.ts'
 import { expiredPopsOf } from './expired-pops.ts'
@@ -50,7 +49,7 @@ export function* accountsOf(
   group: string,
   wanted?: readonly string[],
 ): Generator<undefined, Account[]> {
-  if (keepsOwnOffsets(context, group)) return []
+  if (context.consumers.of(group).keepsOwnOffsets) return []
   const { subscriptionGroups } = context
   const isUnused = subscriptionGroups.isMissing(group) && !subscriptionGroups.isRejected(group)
   if (isUnused && wanted === undefined) return []
@@ -222,16 +221,9 @@ function obstacleOf(
 }
 
 /** The log records no filters, so a consumer group that this replica never saw may have one. */
-export function mayFilter(
-  context: Needs<'clock' | 'groups' | 'popConsumers'>,
-  group: string,
-  topic: string,
-): boolean {
+export function mayFilter(context: Needs<'consumers'>, group: string, topic: string): boolean {
   if (topic === retryTopicOf(group)) return false
-  const popped = context.popConsumers
-    .of(group, context.clock.monotonicMs())
-    ?.subscriptions.get(topic)
-  const seen = [...context.groups.history.since(group, topic, 0), ...(popped ? [popped] : [])]
+  const seen = context.consumers.of(group).subscriptionsSince(topic, 0)
   return (
     seen.length === 0 || seen.some(({ filter, tags }) => filter !== undefined || tags.length > 0)
   )

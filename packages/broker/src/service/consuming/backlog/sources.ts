@@ -12,10 +12,8 @@ import { isSubscribedTo, queuesBelow } from '../groups/lite-queues.ts'
 import { isForeignRetryTopic, usersOf } from '../groups/retry-owners.ts'
 
 type Steps<T = void> = Generator<undefined, T>
-type SubscriptionContext = Needs<
-  'clock' | 'groups' | 'offsets' | 'openWork' | 'popConsumers' | 'store'
->
-export type SourceContext = SubscriptionContext & Needs<'liteClients' | 'role'>
+type SubscriptionContext = Needs<'clock' | 'consumers' | 'offsets' | 'openWork' | 'store'>
+export type SourceContext = SubscriptionContext & Needs<'role'>
 
 /** A stored topic that holds messages for a consumer group. */
 export interface Source {
@@ -102,7 +100,9 @@ function* namesByTopic(
   const hasParent = byTopic.keys().some((topic) => isLiteParent(state.topics.get(topic)))
   if (selected !== undefined && !hasParent) return byTopic
   // A list with repetitions, because 10,000 additions to a set would be too long for one step.
-  const names = context.groups.declarationsOf(group).flatMap((one) => [...one.subscriptions.keys()])
+  const names = context.consumers
+    .of(group)
+    .declarations.flatMap((one) => [...one.subscriptions.keys()])
   state.forEachTopicOfGroup(group, (topic) => names.push(topic))
   for (const pair of context.offsets.unstoredPairs()) {
     if (pair.group === group) names.push(pair.topic)
@@ -131,7 +131,7 @@ function* addLiteTopics(
   // Only the leader knows the subscriptions.
   if (!context.role.serving) return
   // They end with their clients. Without a client, any lite topic may be the consumer group's.
-  const isUnknown = context.liteClients.ofGroup(group).length === 0
+  const isUnknown = !context.consumers.of(group).hasLiteClients
   for (const { topic: name } of queuesBelow(parent, context)) {
     if (isUnknown || isSubscribedTo(context, group, name) || context.offsets.hasAny(name, group))
       names.add(name)
@@ -182,7 +182,8 @@ export function accountedTopicOf({ store }: Needs<'store'>, name: string, group:
  */
 export function isConsumed(context: SubscriptionContext, topic: string, group: string): boolean {
   if (topic === boundTopicOf(context.store.state.groups.get(group))) return false
-  const declarations = context.groups.declarationsOf(group)
+  const consumers = context.consumers.of(group)
+  const { declarations } = consumers
   const parent = namesIn(topic)?.parent ?? topic
   return (
     declarations.length === 0 ||
@@ -190,8 +191,7 @@ export function isConsumed(context: SubscriptionContext, topic: string, group: s
     declarations.some(({ subscriptions }) => {
       return subscriptions.size === 0 || subscriptions.has(topic) || subscriptions.has(parent)
     }) ||
-    // Consumers behind a proxy or a follower send no heartbeats to this replica.
-    context.popConsumers.of(group, context.clock.monotonicMs())?.subscriptions.has(parent) === true
+    consumers.pops(parent)
   )
 }
 

@@ -9,7 +9,6 @@ import { RequestError } from '../../common/context/request.ts'
 import { loaded, type Steps } from '../../common/context/sliced-requests.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import { isLiteParent, namesIn } from '../../common/topics/lite-names.ts'
-import { keepsOwnOffsets } from '../groups/broadcasting.ts'
 import { nextOffset, oldestUnconsumed, openPopsIn } from './consumer-lag.ts'
 import { consumedTopics, knownGroups } from './sources.ts'
 
@@ -92,7 +91,7 @@ function needsNoReader({ settings, store }: BrokerContext, name: string): boolea
 
 function backlogOf(context: BrokerContext, queue: QueueView, group: string): Backlog | undefined {
   const { topic: name, queueId, minOffset, maxOffset } = queue
-  const isTracked = group !== '' && !keepsOwnOffsets(context, group)
+  const isTracked = group !== '' && !context.consumers.of(group).keepsOwnOffsets
   const oldestOffset = isTracked ? oldestUnconsumed(context, queue, group) : minOffset
   if (oldestOffset === undefined || oldestOffset >= maxOffset) return undefined
   const next = isTracked ? nextOffset(context, queue, group) : minOffset

@@ -45,7 +45,7 @@ interface CompletedQuery {
   readonly givenMs: number
 }
 
-type AliasContext = Needs<'calls' | 'clock' | 'connections' | 'groups'>
+type AliasContext = Needs<'calls' | 'clock' | 'connections' | 'consumers'>
 
 export class FailoverAlias implements BrokerService {
   readonly runsOn = 'leader'
@@ -64,7 +64,7 @@ export class FailoverAlias implements BrokerService {
   }
 
   start(): void {
-    for (const { name, members, messageModel } of this.#context.groups.all()) {
+    for (const { name, members, messageModel } of this.#context.consumers.allRegistered()) {
       if (messageModel === BROADCASTING) continue
       for (const { connectionId, language } of members.values()) {
         if (language === 'JAVA') this.#asleep.set(connectionId, name)

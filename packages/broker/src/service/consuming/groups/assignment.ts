@@ -38,10 +38,10 @@ interface Queue {
 }
 
 export const handleQueryAssignment: Handler<
-  | 'respond'
   | 'clusterRoutes'
-  | 'groups'
+  | 'consumers'
   | 'lightQueues'
+  | 'respond'
   | 'settings'
   | 'store'
   | 'subscriptionGroups'
@@ -69,13 +69,15 @@ export const handleQueryAssignment: Handler<
 function assign(
   question: AssignmentQuery,
   route: TopicRoute | undefined,
-  context: Needs<'groups' | 'lightQueues' | 'settings' | 'store' | 'subscriptionGroups' | 'topics'>,
+  context: Needs<
+    'consumers' | 'lightQueues' | 'settings' | 'store' | 'subscriptionGroups' | 'topics'
+  >,
 ): Response {
   const { topic, group, clientId, strategy, isBroadcast } = question
   const queues = route === undefined ? [] : queuesOf(topic, route, context)
   if (queues.length === 0) return { code: ResponseCode.SUCCESS, body: jsonBody({}) }
   const { mode, shareCount } = requestModeOf(context.subscriptionGroups.get(group), topic)
-  const clientIds = context.groups.clientIds(group)
+  const clientIds = context.consumers.of(group).clientIds
   const isPopped = mode === 'POP' && !isBroadcast
   let assigned = queues
   if (isPopped) assigned = sharePopped(queues, clientIds, clientId, strategy, shareCount)

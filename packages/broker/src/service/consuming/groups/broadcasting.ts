@@ -6,22 +6,9 @@ import { ResponseCode } from '@ringledger/protocol'
 import type { Needs } from '../../common/context/context.ts'
 import { RequestError } from '../../common/context/request.ts'
 
-/**
- * Whether all consumers of the consumer group broadcast, or the last ones that this replica saw. It
- * then has no lag, whatever offsets are stored for it.
- */
-export function keepsOwnOffsets(
-  { clock, groups, popConsumers }: Needs<'clock' | 'groups' | 'popConsumers'>,
-  group: string,
-): boolean {
-  if (!groups.isBroadcasting(group)) return false
-  if (popConsumers.of(group, clock.monotonicMs()) !== undefined) return false
-  return groups.declarationsOf(group).every((one) => one.isBroadcasting)
-}
-
 /** @throws RequestError */
-export function requireOffsetsOnBroker({ groups }: Needs<'groups'>, group: string): void {
-  if (!groups.isBroadcasting(group)) return
+export function requireOffsetsOnBroker({ consumers }: Needs<'consumers'>, group: string): void {
+  if (!consumers.of(group).isBroadcasting) return
   // With CONSUMER_NOT_ONLINE, RocketMQ's tools would write the offsets themselves.
   throw new RequestError(
     ResponseCode.SYSTEM_ERROR,
@@ -33,7 +20,7 @@ export function requireOffsetsOnBroker({ groups }: Needs<'groups'>, group: strin
 
 /** A remark for the response to a reset, unless the consumer group is known to be clustering. */
 export function broadcastingDoubt(
-  { groups, offsets }: Needs<'groups' | 'offsets'>,
+  { consumers, offsets }: Needs<'consumers' | 'offsets'>,
   group: string,
   topic: string,
 ): string | undefined {
@@ -41,6 +28,6 @@ export function broadcastingDoubt(
   offsets.forEach(topic, group, () => {
     hasOffsets = true
   })
-  if (hasOffsets || groups.get(group) !== undefined) return undefined
+  if (hasOffsets || consumers.registered(group) !== undefined) return undefined
   return `${group} has no connected consumer and had no offsets in ${topic}: if its consumers are broadcasting, they ignore this reset`
 }

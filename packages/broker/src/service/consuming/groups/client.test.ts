@@ -124,7 +124,9 @@ test('the heartbeat of the C++ client counts: its versions are texts, its choice
   const consumerDataSet = [consumer('G', 1), consumer('Everybody', 0)]
   const body = JSON.stringify({ clientID: 'c', producerDataSet: [], consumerDataSet })
   assert.equal(broker.request({ code: 34, body, language: 'CPP' })?.code, 0)
-  const [group, everybody] = ['G', 'Everybody'].map((name) => broker.agent.context.groups.get(name))
+  const [group, everybody] = ['G', 'Everybody'].map((name) =>
+    broker.agent.context.consumers.registered(name),
+  )
   assert.equal(group?.subscriptions.get('T')?.subVersion, 1766556000000)
   assert.equal(group?.messageModel, 'CLUSTERING')
   assert.equal(group?.consumeFromWhere, 'CONSUME_FROM_FIRST_OFFSET')
@@ -169,7 +171,7 @@ test('the response to a V2 heartbeat asks for subscriptions that this node does 
   assert.equal(beat(broker, { ...v2, withoutSub: true }), 'true')
   assert.equal(beat(broker, v2), 'false')
   assert.equal(beat(broker, { ...v2, withoutSub: true }), 'false')
-  assert.ok(broker.agent.context.groups.get('G')?.subscriptions.has('T'))
+  assert.ok(broker.agent.context.consumers.registered('G')?.subscriptions.has('T'))
   assert.equal(beat(broker, { ...v2, fingerprint: 78, withoutSub: true }), 'true')
 })
 

@@ -141,17 +141,6 @@ export class ConsumerGroups {
     return this.#groups.values()
   }
 
-  /** The different subscriptions that its consumers have sent in heartbeats. */
-  declarationsOf(name: string): Declaration[] {
-    return [...(this.#groups.get(name)?.declarations.values() ?? [])]
-  }
-
-  /** Also after its consumers have stopped, as far as this process has seen them. */
-  isBroadcasting(name: string): boolean {
-    const isDeclared = this.declarationsOf(name).some((one) => one.isBroadcasting)
-    return isDeclared || this.history.wasBroadcasting(name)
-  }
-
   register(member: Member, heartbeat: ConsumerGroupHeartbeat, isGrpc = false): HeartbeatOutcome {
     const { connectionId, lastUpdateMs } = member
     const { name, subscriptions } = heartbeat
@@ -210,13 +199,6 @@ export class ConsumerGroups {
       }
     }
     return [...silent]
-  }
-
-  /** The distinct client ids, sorted so that all consumers compute the same allocation. */
-  clientIds(name: string): string[] {
-    const group = this.#groups.get(name)
-    if (group === undefined) return []
-    return [...new Set([...group.members.values()].map((member) => member.clientId))].sort()
   }
 
   /** The consumer group was deleted. Its history begins again with the connected consumers. */

@@ -21,7 +21,7 @@ const FROM_LAST = 'CONSUME_FROM_LAST_OFFSET'
 const LAST_VIP_VERSION = 293
 
 export const handleQueryOffset: Handler<
-  'clock' | 'groups' | 'lightQueues' | 'offsets' | 'role' | 'settings' | 'store' | 'topics'
+  'clock' | 'consumers' | 'lightQueues' | 'offsets' | 'role' | 'settings' | 'store' | 'topics'
 > = ({ ext, ticket }, context) => {
   const group = requireExt(ext, 'consumerGroup')
   const topic = requireExt(ext, 'topic')
@@ -31,8 +31,8 @@ export const handleQueryOffset: Handler<
   const isThere = queueId < (topicToRead(context, topic)?.readQueueNums ?? 0)
   if (!context.role.serving && context.store.lacksState) throw mayLackOffsets(topic)
   const isZeroAllowed = isThere && extBool(ext, 'setZeroIfNotFound', true)
-  const consumers = context.groups.get(group)
-  const startsAtEnd = consumers?.consumeFromWhere === FROM_LAST && !isRetryTopic(topic)
+  const registered = context.consumers.registered(group)
+  const startsAtEnd = registered?.consumeFromWhere === FROM_LAST && !isRetryTopic(topic)
   let first = -1
   if (isZeroAllowed && beginsAtFirst(topic, queueId, context)) first = 0
   else if (isZeroAllowed && startsAtEnd) {
@@ -47,7 +47,7 @@ export const handleQueryOffset: Handler<
       remark: 'Not found, maybe this group consumer boot first',
     }
   }
-  const isMember = consumers?.members.has(ticket.connectionId) ?? false
+  const isMember = registered?.members.has(ticket.connectionId) ?? false
   if (isMember && context.role.serving) {
     context.offsets.update(topic, group, queueId, first, context.clock.monotonicMs())
   }
@@ -88,11 +88,11 @@ export const handleUpdateOffset: Handler = ({ ext, ticket, version }, context) =
     throw new RequestError(ResponseCode.INVALID_PARAMETER, `queueId ${queueId} does not exist`)
   }
   // RocketMQ's tools also reset offsets with this request, and only while no consumer is online.
-  if (context.groups.get(group) === undefined) requireOffsetsOnBroker(context, group)
+  if (context.consumers.registered(group) === undefined) requireOffsetsOnBroker(context, group)
   requireOffsetCapacity(context, topic, group)
   if (offset < 0) throw new RequestError(ResponseCode.INVALID_PARAMETER, 'the offset is negative')
   const nowMs = context.clock.monotonicMs()
-  context.readers.notePull(topic, group, queueId, nowMs)
+  context.consumers.readModes.notePull(topic, group, queueId, nowMs)
   const queue = { topic, group, queueId }
   if (
     context.offsets.hasPendingReset(topic, group, queueId) ||

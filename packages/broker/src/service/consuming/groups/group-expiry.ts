@@ -18,7 +18,7 @@ const GROUPS_PER_DUTY = 16
 
 type Context = Needs<
   | 'changes'
-  | 'groups'
+  | 'consumers'
   | 'log'
   | 'offsets'
   | 'openWork'
@@ -71,7 +71,7 @@ export class GroupExpiry implements BrokerService {
 
   #isIdle(group: string, nowMs: number): boolean {
     const { idleSinceMs } = this.#context.subscriptionGroups
-    const isConnected = this.#context.groups.get(group) !== undefined
+    const isConnected = this.#context.consumers.registered(group) !== undefined
     const sinceMs = isConnected ? nowMs : (idleSinceMs.get(group) ?? nowMs)
     idleSinceMs.set(group, sinceMs)
     return nowMs - sinceMs >= GROUP_EXPIRY_MS

@@ -78,13 +78,13 @@ export function joinConsumerGroups(
   { member, fingerprint, producers, consumers }: ClientRegistration,
   request: RequestOrigin,
   context: Needs<
-    | 'respond'
     | 'calls'
     | 'clock'
-    | 'groups'
+    | 'consumers'
     | 'log'
     | 'producers'
     | 'rebalanceNotifier'
+    | 'respond'
     | 'role'
     | 'stats'
     | 'subscriptionGroups'
@@ -141,10 +141,10 @@ function registerConsumer(
   heartbeat: ConsumerGroupHeartbeat,
   member: Member,
   fingerprint: number,
-  context: Needs<'calls' | 'clock' | 'groups' | 'rebalanceNotifier' | 'stats'>,
+  context: Needs<'calls' | 'clock' | 'consumers' | 'rebalanceNotifier' | 'stats'>,
 ): boolean {
   const isGrpc = context.calls.speaksGrpc(member.connectionId)
-  const outcome = context.groups.register(member, heartbeat, isGrpc)
+  const outcome = context.consumers.registration.register(member, heartbeat, isGrpc)
   if (outcome === 'full') {
     context.stats.rejectedClients.noteLimit(
       heartbeat.name,
@@ -155,7 +155,7 @@ function registerConsumer(
   }
   if (outcome === 'changed') context.rebalanceNotifier.onMembersChanged(heartbeat.name)
   if (fingerprint === 0) return false
-  const group = context.groups.get(heartbeat.name)
+  const group = context.consumers.registered(heartbeat.name)
   if (group === undefined) return false
   const differs = group.fingerprint !== 0 && group.fingerprint !== fingerprint
   group.fingerprint = fingerprint
@@ -241,13 +241,13 @@ export function subscriptionOf(
 }
 
 export const handleUnregisterClient: Handler<
-  'groups' | 'locks' | 'rebalanceNotifier' | 'producers'
+  'consumers' | 'locks' | 'producers' | 'rebalanceNotifier'
 > = ({ ext, ticket }, context) => {
   const clientId = requireExt(ext, 'clientID')
   const { producerGroup, consumerGroup } = ext
   if (consumerGroup !== undefined) {
     context.locks.releaseAll(consumerGroup, clientId, ticket.connectionId)
-    if (context.groups.unregister(ticket.connectionId, consumerGroup)) {
+    if (context.consumers.registration.unregister(ticket.connectionId, consumerGroup)) {
       context.rebalanceNotifier.onMembersChanged(consumerGroup)
     }
   }

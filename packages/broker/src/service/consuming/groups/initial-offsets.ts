@@ -19,7 +19,6 @@ import type { Needs } from '../../common/context/context.ts'
 import type { BrokerReport } from '../../common/context/report.ts'
 import { unitOf } from '../../common/context/store-view.ts'
 import { boundTopicOf, isLiteQueue } from '../../common/topics/lite-names.ts'
-import { keepsOwnOffsets } from './broadcasting.ts'
 
 /** After a failover, the new leader completes unfinished work up to this age. */
 const REMEMBERED_MS = 10 * 60_000
@@ -45,8 +44,12 @@ export function beginsAtFirst(
 }
 
 /** Adds the consumer groups that subscribe to the topic or have committed offsets on it. */
-function addConsumers(topic: string, found: Set<string>, context: Needs<'groups' | 'store'>): void {
-  for (const group of context.groups.all())
+function addConsumers(
+  topic: string,
+  found: Set<string>,
+  context: Needs<'consumers' | 'store'>,
+): void {
+  for (const group of context.consumers.allRegistered())
     if (group.subscriptions.has(topic)) found.add(group.name)
   context.store.state.forEachGroupOfTopic(topic, (group) => found.add(group))
 }
@@ -81,9 +84,7 @@ interface Growth {
   readonly groups: Set<string>
 }
 
-type Context = Needs<
-  'clock' | 'groups' | 'offsets' | 'popConsumers' | 'role' | 'settings' | 'store' | 'topics'
->
+type Context = Needs<'clock' | 'consumers' | 'offsets' | 'role' | 'settings' | 'store' | 'topics'>
 
 /** Rule 1. */
 export class InitialOffsets implements BrokerService {
@@ -233,7 +234,7 @@ export class InitialOffsets implements BrokerService {
       count += 1 + queueIds.length
       // Broadcasting clients keep their offsets themselves, and lite ones have them in lite topics.
       const needsNone =
-        keepsOwnOffsets(this.#context, group) ||
+        this.#context.consumers.of(group).keepsOwnOffsets ||
         boundTopicOf(store.state.groups.get(group)) === topic
       for (const queueId of needsNone ? [] : queueIds) {
         if (offsets.query(topic, group, queueId) >= 0) continue

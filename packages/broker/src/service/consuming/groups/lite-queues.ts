@@ -15,10 +15,10 @@ export function queuesBelow(parent: string, { store }: Needs<'store'>): QueueVie
 
 /** `name`: the queue of a lite topic, whose parent the consumer group is bound to. */
 export function isSubscribedTo(
-  { liteClients, store }: Needs<'liteClients' | 'store'>,
+  { consumers, store }: Needs<'consumers' | 'store'>,
   group: string,
   name: string,
 ): boolean {
   if (takesWholeParent(store.state.groups.get(group))) return true
-  return [...liteClients.subscribersOf(name)].some((one) => one.group === group)
+  return consumers.groupsOfLiteTopic(name).includes(group)
 }

@@ -5,6 +5,8 @@
 import { isRetryTopic } from '@ringledger/protocol'
 import type { Needs } from '../../common/context/context.ts'
 import type { Declaration } from './consumer-groups.ts'
+import type { GroupConsumers } from './group-consumers.ts'
+import { POLLING_MS } from './presence.ts'
 import { filterKey, type Subscription } from './subscription.ts'
 
 const MAX_COMPARED = 32
@@ -30,10 +32,11 @@ interface Party extends Pick<Declaration, 'subscriptions' | 'isBroadcasting' | '
   readonly isComplete: boolean
 }
 
-type MixedContext = Needs<'clock' | 'groups' | 'popConsumers'>
-
-export function mixedSubscriptions(context: MixedContext, group: string): MixedSubscription[] {
-  const parties = partiesOf(context, group)
+export function mixedSubscriptions(
+  context: Needs<'consumers'>,
+  group: string,
+): MixedSubscription[] {
+  const parties = partiesOf(context.consumers.of(group))
   const found: MixedSubscription[] = []
   if (parties.length < 2) return found
   for (const topic of new Set(parties.flatMap(({ subscriptions }) => [...subscriptions.keys()]))) {
@@ -44,15 +47,9 @@ export function mixedSubscriptions(context: MixedContext, group: string): MixedS
   return found
 }
 
-/** The consumer groups that `mixedSubscriptions` may find something in. */
-export function groupsWithConsumers(context: Needs<'groups' | 'popConsumers'>): Set<string> {
-  const names = Array.from(context.groups.all(), ({ name }) => name)
-  return new Set([...names, ...context.popConsumers.groups()])
-}
-
-function partiesOf({ clock, groups, popConsumers }: MixedContext, group: string): Party[] {
-  const declarations = groups.declarationsOf(group)
-  const popping = popConsumers.each(group, clock.monotonicMs())
+function partiesOf(consumers: GroupConsumers): Party[] {
+  const { declarations } = consumers
+  const popping = consumers.popping(POLLING_MS)
   if (declarations.length + popping.length < 2) return []
   // A consumer that assigns queues to itself declares no topic.
   const parties: Party[] = declarations
@@ -64,12 +61,10 @@ function partiesOf({ clock, groups, popConsumers }: MixedContext, group: string)
     })
   const known = new Set(parties.flatMap(({ clientIds }) => clientIds))
   // gRPC consumers that are connected to a follower.
-  const others = popping.filter(
-    ({ member }) => member.clientId !== '' && !known.has(member.clientId),
-  )
-  for (const { member, subscriptions } of others.slice(0, MAX_COMPARED)) {
+  const others = popping.filter(({ clientId }) => clientId !== '' && !known.has(clientId))
+  for (const { clientId, subscriptions } of others.slice(0, MAX_COMPARED)) {
     const traits = { isBroadcasting: false, dividesQueues: false, isComplete: false }
-    parties.push({ ...traits, subscriptions, clientIds: [member.clientId] })
+    parties.push({ ...traits, subscriptions, clientIds: [clientId] })
   }
   return parties
 }

@@ -9,11 +9,8 @@ import { ORDER_LEVEL, orderLevelOf } from '@ringledger/protocol/internal'
 import type { ConsumerGroupConfig } from '@ringledger/store/state'
 import type { Needs } from '../../common/context/context.ts'
 import { RequestError } from '../../common/context/request.ts'
-import { newLeaderProblem } from '../../common/context/role.ts'
 import { boundTopicOf } from '../../common/topics/lite-names.ts'
-
-/** Running consumers have reached a new leader after this time. */
-const RECONNECT_MS = 10_000
+import { FOR_KEY_ORDER } from './presence.ts'
 
 /** A change that ends key order, in the words of its rejection. */
 interface Leaving {
@@ -30,9 +27,7 @@ const DELETION: Leaving = {
   harm: 'continue without order',
 }
 
-export type OrderLevelContext = Needs<
-  'clock' | 'groups' | 'openWork' | 'popConsumers' | 'role' | 'subscriptionGroups'
->
+export type OrderLevelContext = Needs<'consumers' | 'openWork' | 'subscriptionGroups'>
 
 /** @throws RequestError INVALID_PARAMETER */
 export function checkOrderLevel(config: ConsumerGroupConfig, context: OrderLevelContext): void {
@@ -63,20 +58,19 @@ function leavingProblem(
   context: OrderLevelContext,
   { rejection, harm }: Leaving,
 ): string | undefined {
-  const { clock, groups, popConsumers, role, subscriptionGroups } = context
+  const { consumers, subscriptionGroups } = context
   if (orderLevelOf(subscriptionGroups.get(group)) !== 'key') return undefined
-  const nowMs = clock.monotonicMs()
+  const presence = consumers.of(group).presence(FOR_KEY_ORDER)
   const rejected = `consumer group ${group} ${rejection}`
   // A consumer whose cache is full does not pop, but the log shows what it holds.
   const isPushing = context.openWork().pop.checkpoints?.isPushing(group)
-  if (isPushing || groups.get(group)?.members.size || popConsumers.each(group, nowMs).length > 0) {
+  if (isPushing || presence.state === 'running') {
     return (
       `${rejected} while its consumers run, because they would ${harm}. ` +
-      'Stop all of them, and try again after up to 60 s'
+      `Stop all of them, and try again after up to ${FOR_KEY_ORDER.silentMs / 1_000} s`
     )
   }
-  const doubt = newLeaderProblem(role, nowMs, RECONNECT_MS)
-  if (doubt !== undefined) return `${rejected}: ${doubt}`
+  if (presence.state === 'unknown') return `${rejected}: ${presence.reason}`
   if (isPushing !== undefined) return undefined
   return `${rejected}: this leader is new, and still reads its open pops. Try again in 10 s`
 }

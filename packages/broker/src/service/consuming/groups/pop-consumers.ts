@@ -9,24 +9,14 @@ import { LIMITS } from '@ringledger/base/internal'
 import type { Member } from './consumer-groups.ts'
 import type { Subscription } from './subscription.ts'
 
-/** Longer than a pop may wait for messages. */
-const SILENT_MS = 180_000
-/** A running consumer usually pops again within this time. */
-export const POLLING_MS = 60_000
 const MAX_MEMBERS = LIMITS.proxiedConsumers.capacity
 const MAX_TOPICS = 1_000
 
 export type PopClient = Pick<Member, 'connectionId' | 'clientId' | 'language' | 'version'>
 
-export interface PopMember {
+export interface PopMember extends Member {
   readonly group: string
-  readonly member: Member
   /** By topic. */
-  readonly subscriptions: Map<string, Subscription>
-}
-
-export interface PopConsumerGroup {
-  readonly members: Member[]
   readonly subscriptions: Map<string, Subscription>
 }
 
@@ -45,27 +35,14 @@ export class PopConsumers {
     const known = this.#connections.get(client.connectionId)?.get(key)
     const one = known ?? this.#add(client, group, key)
     if (one === undefined) return
-    one.member.lastUpdateMs = nowMs
+    one.lastUpdateMs = nowMs
     const { subscriptions } = one
     if (subscriptions.size < MAX_TOPICS) subscriptions.set(subscription.topic, subscription)
   }
 
-  /** Undefined if the consumer group has no recent pop. */
-  of(group: string, nowMs: number): PopConsumerGroup | undefined {
-    const popped: PopConsumerGroup = { members: [], subscriptions: new Map() }
-    for (const { member, subscriptions } of this.#byGroup.get(group) ?? []) {
-      if (member.lastUpdateMs + SILENT_MS < nowMs) continue
-      popped.members.push(member)
-      for (const [topic, subscription] of subscriptions)
-        popped.subscriptions.set(topic, subscription)
-    }
-    return popped.members.length === 0 ? undefined : popped
-  }
-
-  /** The consumers with a recent pop, each with its own subscriptions. */
-  each(group: string, nowMs: number): PopMember[] {
-    const all = [...(this.#byGroup.get(group) ?? [])]
-    return all.filter(({ member }) => member.lastUpdateMs + POLLING_MS >= nowMs)
+  /** The consumers that have popped at this monotonic time or later. */
+  since(group: string, sinceMs: number): PopMember[] {
+    return [...(this.#byGroup.get(group) ?? [])].filter((one) => one.lastUpdateMs >= sinceMs)
   }
 
   groups(): Iterable<string> {
@@ -73,10 +50,10 @@ export class PopConsumers {
   }
 
   /** Removes idle consumers. */
-  expire(nowMs: number): void {
+  expire(beforeMs: number): void {
     for (const [connectionId, groups] of this.#connections) {
       for (const [name, one] of groups) {
-        if (one.member.lastUpdateMs + SILENT_MS >= nowMs) continue
+        if (one.lastUpdateMs >= beforeMs) continue
         groups.delete(name)
         this.#remove(one)
       }
@@ -106,12 +83,9 @@ export class PopConsumers {
 
   #add(client: PopClient, group: string, key: string): PopMember | undefined {
     if (this.#count >= MAX_MEMBERS) return undefined
-    const { connectionId } = client
-    const member = { ...client, lastUpdateMs: 0 }
-    const added = { group, member, subscriptions: new Map() }
-    const groups = this.#connections.get(connectionId)
-    if (groups === undefined) this.#connections.set(connectionId, new Map([[key, added]]))
-    else groups.set(key, added)
+    const added = { ...client, lastUpdateMs: 0, group, subscriptions: new Map() }
+    const members = this.#connections.get(client.connectionId) ?? new Map()
+    this.#connections.set(client.connectionId, members.set(key, added))
     this.#byGroup.set(group, (this.#byGroup.get(group) ?? new Set()).add(added))
     this.#count += 1
     return added

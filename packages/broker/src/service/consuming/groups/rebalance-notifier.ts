@@ -11,12 +11,13 @@ import { RequestCode } from '@ringledger/protocol'
 import type { SubscriptionGroups } from '../../common/configs/subscription-groups.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import type { ClientCalls } from '../../common/port/client-calls.ts'
-import { BROADCASTING, type ConsumerGroups } from './consumer-groups.ts'
+import { BROADCASTING } from './consumer-groups.ts'
+import type { Consumers } from './consumers.ts'
 
 const GROUPS_PER_DUTY = 100
 
 export interface RebalanceNotifierDependencies {
-  readonly groups: Pick<ConsumerGroups, 'get' | 'all'>
+  readonly consumers: Pick<Consumers, 'registered' | 'allRegistered'>
   readonly subscriptionGroups: Pick<SubscriptionGroups, 'get'>
   readonly calls: Pick<ClientCalls, 'notify'>
 }
@@ -61,7 +62,7 @@ export class RebalanceNotifier implements BrokerService {
   duty(nowMs: number): boolean {
     if (nowMs >= this.#suspendedUntilMs) {
       this.suspendRebalancing(Number.POSITIVE_INFINITY)
-      for (const { name } of this.#dependencies.groups.all()) this.#changed.add(name)
+      for (const { name } of this.#dependencies.consumers.allRegistered()) this.#changed.add(name)
     }
     if (this.#changed.size === 0) return false
     for (const name of this.#changed.values().take(GROUPS_PER_DUTY)) {
@@ -72,8 +73,8 @@ export class RebalanceNotifier implements BrokerService {
   }
 
   #notify(name: string): void {
-    const { groups, subscriptionGroups, calls } = this.#dependencies
-    const group = groups.get(name)
+    const { consumers, subscriptionGroups, calls } = this.#dependencies
+    const group = consumers.registered(name)
     const isWanted = subscriptionGroups.get(name)?.notifyConsumerIdsChangedEnable ?? true
     if (group === undefined || !isWanted || group.messageModel === BROADCASTING) return
     for (const connectionId of group.members.keys()) {

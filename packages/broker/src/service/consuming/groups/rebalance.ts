@@ -21,12 +21,12 @@ import { withRequestMode } from './request-mode.ts'
 /** In the order of Apache's enum. */
 const REQUEST_MODES = ['PULL', 'POP'] as const
 
-export const handleConsumerList: Handler<'clock' | 'groups' | 'rebalanceNotifier'> = (
+export const handleConsumerList: Handler<'clock' | 'consumers' | 'rebalanceNotifier'> = (
   { ext, ticket },
   context,
 ) => {
   const group = requireExt(ext, 'consumerGroup')
-  const consumer = context.groups.get(group)?.members.get(ticket.connectionId)
+  const consumer = context.consumers.registered(group)?.members.get(ticket.connectionId)
   if (consumer !== undefined) consumer.askedMs = context.clock.monotonicMs()
   // Without the list, clients keep their queues.
   if (context.rebalanceNotifier.isSuspendedFor(group)) {
@@ -35,7 +35,7 @@ export const handleConsumerList: Handler<'clock' | 'groups' | 'rebalanceNotifier
       'their queues until all have the new route'
     throw new RequestError(ResponseCode.SYSTEM_ERROR, reason)
   }
-  const consumerIdList = context.groups.clientIds(group)
+  const consumerIdList = context.consumers.of(group).clientIds
   if (consumerIdList.length === 0) {
     throw new RequestError(ResponseCode.SYSTEM_ERROR, `no consumer for this group, ${group}`)
   }

@@ -5,8 +5,6 @@
  * same retry queue at once; time without requests changes no conclusion; memory is bounded.
  */
 import { isRetryTopic, LIGHT_TOPIC_PREFIX, retryTopicOf } from '@ringledger/protocol'
-import type { StateRecord } from '@ringledger/store/state'
-import type { BrokerService } from '../../common/context/broker-service.ts'
 import type { RoleView } from '../../common/context/role.ts'
 
 /** A remoting consumer commits the offsets of its queues every 5 s, even while it does not pull. */
@@ -36,9 +34,9 @@ interface GroupReads {
   readonly topics: Map<string, Reads>
 }
 
-export class RecentReaders implements BrokerService {
-  readonly runsOn = 'leader'
-  readonly nextMs: number = Number.POSITIVE_INFINITY
+export type ReadModes = Omit<RecentReaders, 'lastPopMs' | 'forgetGroup' | 'forgetTopic'>
+
+export class RecentReaders {
   readonly #role: RoleView
   readonly #groups = new Map<string, GroupReads>()
   readonly #active = new Map<string, GroupReads>()
@@ -111,29 +109,19 @@ export class RecentReaders implements BrokerService {
       .map(([queueId]) => queueId)
   }
 
-  onRecord(record: StateRecord): void {
-    if (record.kind === 'deleteTopic') {
-      for (const { topics } of this.#groups.values()) {
-        if (topics.delete(record.topic)) this.#entryCount -= 1
-      }
-    } else if (record.kind === 'deleteGroup') {
-      const reads = this.#groups.get(record.group)
-      if (reads !== undefined) this.#entryCount -= 1 + reads.topics.size
-      this.#groups.delete(record.group)
-      this.#active.delete(record.group)
-    }
+  forgetTopic(topic: string): void {
+    for (const { topics } of this.#groups.values()) if (topics.delete(topic)) this.#entryCount -= 1
   }
 
-  duty(): boolean {
-    return false
-  }
-
-  stop(): void {
-    this.#clear()
+  forgetGroup(group: string): void {
+    const reads = this.#groups.get(group)
+    if (reads !== undefined) this.#entryCount -= 1 + reads.topics.size
+    this.#groups.delete(group)
+    this.#active.delete(group)
   }
 
   /** Only delays the conclusions. */
-  #clear(): void {
+  clear(): void {
     this.#groups.clear()
     this.#active.clear()
     this.#entryCount = 0
@@ -144,7 +132,7 @@ export class RecentReaders implements BrokerService {
     // These are not stored, so no deletion would remove them.
     if (group.startsWith(LIGHT_TOPIC_PREFIX) && topic.startsWith(LIGHT_TOPIC_PREFIX))
       return undefined
-    if (this.#entryCount >= MAX_ENTRIES) this.#clear()
+    if (this.#entryCount >= MAX_ENTRIES) this.clear()
     let reads = this.#groups.get(group)
     if (reads === undefined) {
       reads = {

@@ -87,7 +87,7 @@ test('a subscription that is newer than the last heartbeat is used until the nex
   assert.equal(countOf(broker, first), 2)
   heartbeat(broker, '*', 6)
   assert.equal(countOf(broker, pull(broker)), 3)
-  assert.equal(broker.agent.context.groups.reportOf(1, 'G'), undefined)
+  assert.equal(broker.agent.context.consumers.registration.reportOf(1, 'G'), undefined)
 })
 
 test('a report applies only to its connection, and ends with it', (t) => {
@@ -99,7 +99,7 @@ test('a report applies only to its connection, and ends with it', (t) => {
   broker.advance(3_000)
   assert.equal(broker.responseFor(silent)?.code, ResponseCode.SUBSCRIPTION_NOT_EXIST)
   broker.disconnect(1)
-  assert.equal(broker.agent.context.groups.reportOf(1, 'G'), undefined)
+  assert.equal(broker.agent.context.consumers.registration.reportOf(1, 'G'), undefined)
 })
 
 test('a pull fails if the report is malformed, outdated or of a forbidden broadcast', (t) => {

@@ -12,10 +12,10 @@ const MAX_ID_LENGTH = 200
 
 /** The first such id of the consumer group. */
 export function sameClientIdIn(
-  context: Needs<'calls' | 'connections' | 'groups'>,
+  context: Needs<'calls' | 'connections' | 'consumers'>,
   name: string,
 ): SameClientId | undefined {
-  const group = context.groups.get(name)
+  const group = context.consumers.registered(name)
   if (group === undefined || group.members.size < 2 || group.messageModel === BROADCASTING) return
   const clients = oncePerClient(group.members.values(), context)
   for (const [clientId, same] of Map.groupBy(clients, (one) => one.clientId)) {

@@ -13,7 +13,8 @@ import type { BrokerService } from '../../common/context/broker-service.ts'
 import type { Ticket } from '../../common/context/request.ts'
 import type { RoleView } from '../../common/context/role.ts'
 import type { QueueView, StoreView } from '../../common/context/store-view.ts'
-import { BROADCASTING, type ConsumerGroups } from './consumer-groups.ts'
+import { BROADCASTING } from './consumer-groups.ts'
+import type { Consumers } from './consumers.ts'
 
 /** After `CHECK_ALL_MS`, only consumer groups that have committed no new message are checked. */
 export const CHECK_IDLE_MS: number = 72 * 3_600_000
@@ -29,7 +30,7 @@ export interface ConsumerQueue {
 export interface StaleOffsetsEnvironment {
   readonly clock: Clock
   readonly connections: { has(id: number): boolean; addressOf(id: number): string }
-  readonly groups: ConsumerGroups
+  readonly consumers: Consumers
   readonly role: RoleView
   readonly store: StoreView
   /** Whether every consumer group without an offset starts at this queue's first message. */
@@ -162,9 +163,9 @@ export class StaleOffsets implements BrokerService {
    * Leader only. False: it is being written.
    */
   saveStale({ topic, group, queueId }: ConsumerQueue, offset: number): boolean {
-    const { clock, groups, store } = this.#context
+    const { clock, consumers, store } = this.#context
     const offsets = this.#offsets
-    if (!groups.isBroadcasting(group) || !offsets.mayStore(topic, group)) return true
+    if (!consumers.of(group).isBroadcasting || !offsets.mayStore(topic, group)) return true
     if (!Number.isSafeInteger(offset)) return true
     if (offset > offsets.count(topic, group, 'staleTo', queueId)) {
       offsets.updateCounts(topic, group, [['staleTo', queueId, offset]], clock.monotonicMs())
@@ -205,7 +206,7 @@ export class StaleOffsets implements BrokerService {
    * commits with its pulls, but a pull consumer can be recognized only by its host.
    */
   admitsVipCommit(consumer: ConsumerQueue, offset: number, connectionId: number): boolean {
-    const known = this.#context.groups.get(consumer.group)
+    const known = this.#context.consumers.registered(consumer.group)
     if (known?.consumeType !== 'CONSUME_ACTIVELY' || known.members.has(connectionId)) return false
     const host = this.#hostOf(connectionId)
     const ids = known.members.keys().filter((id) => this.#hostOf(id) === host)
@@ -220,7 +221,7 @@ export class StaleOffsets implements BrokerService {
 
   /** Pulls can precede the first heartbeat. Only a stored offset then shows a clustering group. */
   mayBroadcast({ topic, group, queueId }: ConsumerQueue): boolean {
-    const known = this.#context.groups.get(group)
+    const known = this.#context.consumers.registered(group)
     if (known !== undefined) return known.messageModel === BROADCASTING
     return this.#offsets.query(topic, group, queueId) < 0
   }
@@ -232,22 +233,22 @@ export class StaleOffsets implements BrokerService {
 
   #mayBeInFile({ topic, group, queueId }: ConsumerQueue, offset: number): boolean {
     const isLow = offset <= this.#offsets.count(topic, group, 'staleTo', queueId)
-    return isLow && this.#context.groups.isBroadcasting(group)
+    return isLow && this.#context.consumers.of(group).isBroadcasting
   }
 
   /** What another consumer has received proves nothing: it drops its prefetch at a rebalance. */
   #hasReceived(consumer: ConsumerQueue, offset: number, connectionId: number, use: Use): boolean {
-    const { connections, groups } = this.#context
+    const { connections, consumers } = this.#context
     const { group } = consumer
     // Without PULL_OFFSET_MOVED, which awaits its heartbeat, it still commits its stale offset.
-    const awaitsHeartbeat = groups.reportOf(connectionId, group) !== undefined
+    const awaitsHeartbeat = consumers.registration.reportOf(connectionId, group) !== undefined
     if (use === 'commit' && awaitsHeartbeat && this.mayBroadcast(consumer)) return false
     const own = this.#pulls.get(this.#connectionKey(consumer, connectionId))
     const mayBeInFile = this.#mayBeInFile(consumer, offset)
     if (own?.isProvisional) return false
     if (own !== undefined) {
       // A push consumer goes back only when it has dropped its prefetch and reloaded its file.
-      const isExact = mayBeInFile && groups.get(group)?.consumeType !== 'CONSUME_ACTIVELY'
+      const isExact = mayBeInFile && consumers.registered(group)?.consumeType !== 'CONSUME_ACTIVELY'
       return isExact
         ? offset === own.nextOffset || offset === own.offset
         : offset <= own.highestOffset
@@ -263,10 +264,14 @@ export class StaleOffsets implements BrokerService {
    * point. A consumer that is mistaken for it keeps its connection, and its next pull is rewound.
    */
   #continuesSinglePull(consumer: ConsumerQueue, offset: number, ticket: Ticket): boolean {
-    const { connections, groups } = this.#context
+    const { connections, consumers } = this.#context
     const { connectionId } = ticket
     const { group } = consumer
-    if (groups.get(group) !== undefined || groups.reportOf(connectionId, group)) return false
+    if (
+      consumers.registered(group) !== undefined ||
+      consumers.registration.reportOf(connectionId, group)
+    )
+      return false
     const own = this.#pulls.get(this.#connectionKey(consumer, connectionId))
     // A long poll is checked again when it resumes.
     if (own !== undefined) return own.ticket === ticket
@@ -280,13 +285,13 @@ export class StaleOffsets implements BrokerService {
     if (offset === this.#lookedUp.get(`${queue} time`)) return true
     if (offset !== this.#lookedUp.get(`${queue} end`)) return false
     // A consumer that asked for its lost offset before its heartbeat got none, and chose the end.
-    const broadcasts = this.#context.groups.get(group)?.messageModel === BROADCASTING
+    const broadcasts = this.#context.consumers.registered(group)?.messageModel === BROADCASTING
     return broadcasts || this.#offsets.query(topic, group, queueId) >= 0
   }
 
   /** Whether it is a push consumer that, without an offset, would start at the first message. */
   #startsOver({ topic, group, queueId }: ConsumerQueue, use: Use): boolean {
-    const known = this.#context.groups.get(group)
+    const known = this.#context.consumers.registered(group)
     // A commit can precede the first heartbeat, and would settle the question.
     if (known === undefined) return use === 'commit'
     const { messageModel, consumeType, consumeFromWhere } = known
@@ -308,7 +313,7 @@ export class StaleOffsets implements BrokerService {
   }
 
   #clientKey(consumer: ConsumerQueue, connectionId: number): string | undefined {
-    const member = this.#context.groups.get(consumer.group)?.members.get(connectionId)
+    const member = this.#context.consumers.registered(consumer.group)?.members.get(connectionId)
     return member && keyOf(consumer, `client ${member.clientId}`)
   }
 

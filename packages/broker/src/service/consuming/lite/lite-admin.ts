@@ -150,9 +150,10 @@ const handleClient: Handler<
   return { code: ResponseCode.SUCCESS, body: jsonBody(body) }
 }
 
-const handleGroup: Handler<
-  'access' | 'liteClients' | 'offsets' | 'store' | 'subscriptionGroups'
-> = (request, context) => {
+const handleGroup: Handler<'access' | 'consumers' | 'offsets' | 'store' | 'subscriptionGroups'> = (
+  request,
+  context,
+) => {
   const { ext } = request
   const group = requireExt(ext, 'group')
   const parentTopic = requireLiteGroup(group, context)
@@ -189,7 +190,7 @@ const handleGroup: Handler<
 function unreadBy(
   group: string,
   parent: string,
-  context: Needs<'liteClients' | 'offsets' | 'store'>,
+  context: Needs<'consumers' | 'offsets' | 'store'>,
 ): number {
   let count = 0
   for (const { topic, minOffset, maxOffset } of queuesBelow(parent, context)) {

@@ -9,6 +9,7 @@ import type { StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import type { StoreView } from '../../common/context/store-view.ts'
 import { namesIn } from '../../common/topics/lite-names.ts'
+import { FORGOTTEN_MS } from '../groups/presence.ts'
 import type { WatchedQueue } from '../pull/pull-long-polls.ts'
 import type { LongPolls } from '../scan/long-polls.ts'
 import { LiteLongPolls } from './lite-long-polls.ts'
@@ -17,8 +18,6 @@ import { LiteLongPolls } from './lite-long-polls.ts'
 export const MAX_SUBSCRIPTIONS: number = LIMITS.liteSubscriptions.capacity
 /** Includes clients without a subscription. */
 export const MAX_CLIENTS: number = LIMITS.liteClients.capacity
-/** A client expires after this time without a request. */
-const SILENCE_MS = 180_000
 const CHECK_MS = 30_000
 
 export interface LiteClient {
@@ -236,7 +235,7 @@ export class LiteClients implements BrokerService {
   duty(nowMs: number): boolean {
     if (nowMs >= this.#checkAtMs) {
       for (const { id, lastSeenMs } of [...this.#clients.values()]) {
-        if (nowMs - lastSeenMs >= SILENCE_MS) this.remove(id)
+        if (nowMs - lastSeenMs >= FORGOTTEN_MS) this.remove(id)
       }
       if (this.#wholeGroups.size > 0) this.#joinMissed()
       this.#checkAtMs = this.#clients.size > 0 ? nowMs + CHECK_MS : Number.POSITIVE_INFINITY

@@ -100,7 +100,11 @@ export class PeekHandler {
 
   #notify(wanted: Notification, ticket: Ticket): void {
     const { clock, popLongPolls, role, respond } = this.#context
-    this.#context.readers.notePop(wanted.topic.topicName, wanted.group, clock.monotonicMs())
+    this.#context.consumers.readModes.notePop(
+      wanted.topic.topicName,
+      wanted.group,
+      clock.monotonicMs(),
+    )
     if (this.#hasMessage(wanted)) {
       respond(ticket, noticeResponse(true, false))
       return

@@ -87,7 +87,7 @@ export class PopDelivery {
   /** Responds immediately or after a long poll. */
   pop(pop: Pop, ticket: Ticket, nowMs: number): void {
     if (ticket.oneWay) return
-    this.#context.readers.notePop(pop.topic.topicName, pop.group, nowMs)
+    this.#context.consumers.readModes.notePop(pop.topic.topicName, pop.group, nowMs)
     if (this.#hasNothing(pop, ticket)) this.#wait(pop, ticket, NOTHING, nowMs)
     else this.#search(pop, ticket, true, nowMs)
   }
@@ -218,7 +218,7 @@ export class PopDelivery {
   }
 
   #resume(suspended: Pop, ticket: Ticket, isFirst: boolean): void {
-    const { clock, readers, role, topics, respond } = this.#context
+    const { clock, consumers, role, topics, respond } = this.#context
     const topic = topics.get(suspended.topic.topicName)
     if (!role.serving || topic === undefined) {
       const code = topic === undefined ? 'CLOSED' : 'NOT_LEADER'
@@ -227,7 +227,7 @@ export class PopDelivery {
     }
     const pop = topic === suspended.topic ? suspended : { ...suspended, topic }
     const nowMs = clock.monotonicMs()
-    readers.notePop(topic.topicName, pop.group, nowMs)
+    consumers.readModes.notePop(topic.topicName, pop.group, nowMs)
     respondLater(this.#context, ticket, () => this.#search(pop, ticket, isFirst, nowMs))
   }
 

@@ -141,9 +141,7 @@ export function readPoll(request: BrokerRequest): PollParameters {
 /** Creates the consumer group if it is new. @throws RequestError */
 export function checkPoll(
   poll: PollParameters,
-  context: Needs<
-    'clock' | 'groups' | 'popConsumers' | 'role' | 'settings' | 'subscriptionGroups' | 'topics'
-  >,
+  context: Needs<'clock' | 'consumers' | 'role' | 'settings' | 'subscriptionGroups' | 'topics'>,
 ): Pick<PopRequest, 'group' | 'topic' | 'queueId' | 'deadlineMs' | 'subscription'> {
   const { group, topic: topicName, queueId, waitMs, expression, expressionType, client } = poll
   if (!context.role.serving) throw appendFailure('NOT_LEADER')
@@ -159,11 +157,7 @@ export function checkPoll(
     WITH_FILTERS,
   )
   const nowMs = context.clock.monotonicMs()
-  const member = context.groups.get(group)?.members.get(client.connectionId)
-  // Most consumers are already registered by their heartbeats.
-  if (member?.clientId !== client.clientId) {
-    context.popConsumers.note(client, group, subscription, nowMs)
-  }
+  context.consumers.notePopClient(client, group, subscription, nowMs)
   return { group, topic, queueId, subscription, deadlineMs: nowMs + waitMs }
 }
 

@@ -30,6 +30,7 @@ import {
 import { StatName } from '../../common/stats/stats.ts'
 import { hasOtherUser, isForeignRetryTopic, popRetryTarget } from '../groups/retry-owners.ts'
 import { queueKeyOf } from './checkpoint.ts'
+import { retryForPop } from './moved-retry.ts'
 import type { PopPositions } from './pop-positions.ts'
 import { PopScan, type PopScanResult } from './pop-scan.ts'
 import { poppedTopicOf, popRetryTopicsOf } from './receipt.ts'
@@ -80,7 +81,7 @@ export class RetryMover {
   get nextMs(): number {
     if (this.#ready.length > 0) return 0
     if (this.#moving.size >= MAX_MOVES) return Number.POSITIVE_INFINITY
-    const hasChecks = this.#sweep !== undefined || this.#context.readers.hasActive
+    const hasChecks = this.#sweep !== undefined || this.#context.consumers.readModes.hasActive
     return hasChecks ? this.#sweepAtMs : Number.POSITIVE_INFINITY
   }
 
@@ -110,16 +111,17 @@ export class RetryMover {
 
   /** The retry queues that were left with messages. Yields undefined after each other check. */
   *#backlogs(nowMs: number): Generator<Move | undefined> {
-    const { readers, topics } = this.#context
+    const { topics } = this.#context
+    const { readModes } = this.#context.consumers
     const ifDue = (move: Move): Move | undefined =>
       this.#hasBacklog(move) && this.#converterOf(move) ? move : undefined
-    for (const group of readers.active(nowMs)) {
+    for (const group of readModes.active(nowMs)) {
       const topic = retryTopicOf(group)
       const queueCount = topics.get(topic)?.readQueueNums ?? 0
       for (let queueId = 0; queueId < queueCount; queueId++) yield ifDue({ group, topic, queueId })
-      for (const source of readers.topicsOf(group)) {
+      for (const source of readModes.topicsOf(group)) {
         // Most consumer groups never pull, and building the names costs more than this.
-        if (readers.retryQueuesAfterPop(group, source).length === 0) {
+        if (readModes.retryQueuesAfterPop(group, source).length === 0) {
           yield
           continue
         }
@@ -142,15 +144,15 @@ export class RetryMover {
   /** Undefined if the retries must stay where they are. */
   #converterOf({ group, topic, queueId, source }: Move): Convert | undefined {
     const context = this.#context
-    const { readers } = context
+    const { readModes } = context.consumers
     const pulled = context.topics.get(retryTopicOf(group))
     // An administrator may have closed it to hold the retries back.
     if (pulled === undefined || !isReadable(pulled.perm)) return undefined
     if (source === undefined) {
-      if (!readers.hasLeftRetryQueue(group, queueId)) return undefined
+      if (!readModes.hasLeftRetryQueue(group, queueId)) return undefined
       return (retry) => forPop(retry, group, context)
     }
-    const to = readers.retryQueuesAfterPop(group, source).find((id) => id < pulled.readQueueNums)
+    const to = readModes.retryQueuesAfterPop(group, source).find((id) => id < pulled.readQueueNums)
     if (to === undefined) return undefined
     // Once all its retries have expired, nothing in the topic shows whose they were.
     const { queues } = context.store

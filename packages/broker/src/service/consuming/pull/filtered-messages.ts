@@ -48,11 +48,11 @@ export function noteFilteredMessages(
 function mayLeaveFiltered(
   { pull, subscription }: CheckedPull,
   { code }: Ticket,
-  { groups }: BrokerContext,
+  { consumers }: BrokerContext,
 ): boolean {
   if (subscription.filter === undefined && subscription.tags.length === 0) return false
   const isLitePull = code === RequestCode.LITE_PULL_MESSAGE
-  return isLitePull || groups.get(pull.group)?.consumeType === 'CONSUME_ACTIVELY'
+  return isLitePull || consumers.registered(pull.group)?.consumeType === 'CONSUME_ACTIVELY'
 }
 
 /**

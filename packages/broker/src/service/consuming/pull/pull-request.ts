@@ -74,7 +74,7 @@ export function checkPull(
   { pull, ticket, caller }: PullCall,
   context: Needs<
     | 'connections'
-    | 'groups'
+    | 'consumers'
     | 'lightQueues'
     | 'settings'
     | 'store'
@@ -105,7 +105,7 @@ export function checkPull(
 /** The subscription for a resumed long poll: the consumer group may have changed it meanwhile. */
 export function currentSubscription(
   { connectionId, pull, group, subscription }: CheckedPull,
-  context: Needs<'groups' | 'settings'>,
+  context: Needs<'consumers' | 'settings'>,
 ): Subscription {
   return isNamed(pull) ? subscription : subscriptionOf(connectionId, pull, group, context)
 }
@@ -119,7 +119,7 @@ function subscriptionOf(
   connectionId: number,
   pull: PullRequest,
   group: ConsumerGroupConfig,
-  context: Needs<'groups' | 'settings'>,
+  context: Needs<'consumers' | 'settings'>,
 ): Subscription {
   return isNamed(pull)
     ? namedSubscription(pull, context)
@@ -204,13 +204,13 @@ function registeredSubscription(
   connectionId: number,
   pull: PullRequest,
   config: ConsumerGroupConfig,
-  context: Needs<'groups'>,
+  context: Needs<'consumers'>,
 ): Subscription {
-  const registered = context.groups.get(pull.group)
+  const registered = context.consumers.registered(pull.group)
   const isCurrent = (registered?.subscriptions.get(pull.topic)?.subVersion ?? -1) >= pull.subVersion
   const group = isCurrent
     ? registered
-    : (context.groups.reportOf(connectionId, pull.group) ?? registered)
+    : (context.consumers.registration.reportOf(connectionId, pull.group) ?? registered)
   if (group === undefined) {
     throw new RequestError(
       ResponseCode.SUBSCRIPTION_NOT_EXIST,

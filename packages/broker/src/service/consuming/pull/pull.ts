@@ -114,7 +114,7 @@ function askForSubscription(request: PullCall, context: BrokerContext): boolean 
   if (context.role.isDraining) return false
   const ask = (onReport: OnReport): boolean =>
     askForReport(context.calls, ticket.connectionId, pull.group, onReport)
-  return context.groups.requestReport(ticket.connectionId, pull.group, ask, () =>
+  return context.consumers.registration.requestReport(ticket.connectionId, pull.group, ask, () =>
     proceed(context, ticket, () => beginPull(request, context, false)),
   )
 }
@@ -226,7 +226,7 @@ function servePull(
 ): Response | undefined {
   const { pull } = checked
   const startMs = context.clock.monotonicMs()
-  context.readers.notePull(pull.topic, pull.group, pull.queueId, startMs)
+  context.consumers.readModes.notePull(pull.topic, pull.group, pull.queueId, startMs)
   let remark = COLD_READS
   const read = (): number | undefined => {
     if (!context.connections.has(ticket.connectionId)) return undefined
@@ -448,7 +448,7 @@ function keepsWaiting(
  */
 function redirectWhenDraining(
   checked: CheckedPull,
-  context: Needs<'clock' | 'groups' | 'role' | 'settings' | 'store'>,
+  context: Needs<'clock' | 'consumers' | 'role' | 'settings' | 'store'>,
 ): Response {
   if (isAlone(context.settings)) return STOPPING
   const { queueOffset, sysFlag } = checked.pull
@@ -458,7 +458,7 @@ function redirectWhenDraining(
   return { ...response, ext: { ...ext, suggestWhichBrokerId } }
 }
 
-type ResponseContext = Needs<'store' | 'settings' | 'role' | 'clock' | 'groups'>
+type ResponseContext = Needs<'clock' | 'consumers' | 'role' | 'settings' | 'store'>
 
 function responseTo(
   context: ResponseContext,

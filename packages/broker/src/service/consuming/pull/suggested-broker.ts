@@ -15,7 +15,7 @@ export const LEADER = 0
 /** Not 0: consumers that find no other replica would pull again without a pause. */
 export const LEADERLESS_SUSPEND_MS = 500
 
-type Context = Needs<'settings' | 'role' | 'clock' | 'groups'>
+type Context = Needs<'clock' | 'consumers' | 'role' | 'settings'>
 
 export function suggestedBrokerId(checked: CheckedPull, context: Context): number {
   const { settings, role, clock } = context
@@ -33,8 +33,8 @@ export function suggestedBrokerId(checked: CheckedPull, context: Context): numbe
  * Whether the consumer joined after this replica became leader, and has no offset to commit. Its
  * route lacks this replica's old id, so the Java client would use the follower with the next id.
  */
-function isNewcomer({ pull, connectionId }: CheckedPull, { role, groups }: Context): boolean {
-  const joinedMs = groups.get(pull.group)?.members.get(connectionId)?.joinedMs
+function isNewcomer({ pull, connectionId }: CheckedPull, { role, consumers }: Context): boolean {
+  const joinedMs = consumers.registered(pull.group)?.members.get(connectionId)?.joinedMs
   return (
     role.serving && pull.commitOffset <= 0 && joinedMs !== undefined && joinedMs > role.changedMs
   )

@@ -61,9 +61,7 @@ export interface ConsumerGroupFacts {
   readonly doubt: UnknownReason | undefined
 }
 
-export type ConsumptionContext = Needs<
-  'clock' | 'groups' | 'offsets' | 'openWork' | 'popConsumers' | 'store'
->
+export type ConsumptionContext = Needs<'clock' | 'consumers' | 'offsets' | 'openWork' | 'store'>
 
 /** Checkpoints below `firstRecord` in the revive topic belong to a topic that was deleted. */
 export function progressOf(
@@ -72,8 +70,7 @@ export function progressOf(
   firstRecord: number,
 ): Progress {
   const { topic, group, queueId, offset } = delivery
-  const { clock, popConsumers, store } = context
-  const popping = popConsumers.of(group, clock.monotonicMs())
+  const { consumers, store } = context
   const gap = store.state.offsetGapAt(topic, group, queueId, offset)
   return {
     ...stageOf(context, delivery, firstRecord),
@@ -81,13 +78,13 @@ export function progressOf(
     isBelowLog: delivery.physicalOffset < store.logFirstPosition,
     isPurged: isRemovedAt(context, topic, queueId, offset),
     gap: gap && (gap === 'reset' ? 'OFFSET_RESET' : 'BEFORE_KNOWN_OFFSETS'),
-    isPopping: isLiteQueue(topic) || popping?.subscriptions.has(topic) === true,
+    isPopping: isLiteQueue(topic) || consumers.of(group).pops(topic),
     isWanted: isWanted(context, delivery),
   }
 }
 
 function stageOf(
-  { clock, groups, offsets, openWork }: ConsumptionContext,
+  { clock, consumers, offsets, openWork }: ConsumptionContext,
   delivery: Delivery,
   firstRecord: number,
 ): Pick<Progress, 'stage' | 'dueMs'> {
@@ -115,7 +112,7 @@ function stageOf(
   }
   if (isMarked || offsets.query(topic, group, queueId) > offset) return { stage: 'passed' }
   const isPulled =
-    groups.get(group) !== undefined &&
+    consumers.registered(group) !== undefined &&
     offsets.pullOffset(topic, group, queueId) > offset &&
     !offsets.hasPendingReset(topic, group, queueId)
   return { stage: isPulled ? 'pulled' : 'waiting' }
@@ -123,20 +120,15 @@ function stageOf(
 
 /** Every subscription counts that the consumer group had since the copy was stored. */
 function isWanted(
-  { clock, groups, popConsumers }: ConsumptionContext,
+  { clock, consumers }: ConsumptionContext,
   { topic, group, queueId, offset, copy, isRetry }: Delivery,
 ): Progress['isWanted'] {
   if (isRetry || isLiteQueue(topic)) return true
-  if (offset < groups.history.firstOffset(group, topic, queueId)) return 'NO_SUBSCRIPTION'
+  if (offset < consumers.history.firstOffset(group, topic, queueId)) return 'NO_SUBSCRIPTION'
   const nowMs = clock.monotonicMs()
   const storedAtMs = nowMs - Math.max(0, clock.wallMs() - copy.storeTimestampMs)
-  const subscriptions = [
-    ...groups.history.since(group, topic, storedAtMs),
-    ...groups.declarationsOf(group).map((one) => one.subscriptions.get(topic)),
-    groups.get(group)?.subscriptions.get(topic),
-    popConsumers.of(group, nowMs)?.subscriptions.get(topic),
-  ]
-  const verdicts = new Set(subscriptions.map((one) => one && passesSubscription(one, copy)))
+  const subscriptions = consumers.of(group).subscriptionsSince(topic, storedAtMs)
+  const verdicts = new Set(subscriptions.map((one) => passesSubscription(one, copy)))
   if (verdicts.has(true) !== verdicts.has(false)) return verdicts.has(true)
   return verdicts.has(true) ? 'FILTER_CHANGED' : 'NO_SUBSCRIPTION'
 }
@@ -165,14 +157,12 @@ const UNDELIVERED: readonly DeliveryStatus[] = [
 ]
 
 export function groupOutcome(
-  { clock, groups, popConsumers }: ConsumptionContext,
+  { consumers }: ConsumptionContext,
   facts: ConsumerGroupFacts,
 ): GroupOutcome {
   const { group } = facts
-  const online = groups.get(group)
-  const isPopping = popConsumers.of(group, clock.monotonicMs()) !== undefined
-  const consumeType = online?.consumeType ?? (isPopping ? 'CONSUME_POP' : undefined)
-  const verdict = online?.messageModel === BROADCASTING ? unknown('BROADCASTING') : decide(facts)
+  const { consumeType, messageModel } = consumers.of(group).mode ?? {}
+  const verdict = messageModel === BROADCASTING ? unknown('BROADCASTING') : decide(facts)
   return { group, ...verdict, consumeType }
 }
 

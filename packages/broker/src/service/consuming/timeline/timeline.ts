@@ -52,7 +52,7 @@ const SEARCH_MS = 5_000
 const MAX_EVENTS = 3_000
 const GROUPS_PER_STEP = 500
 
-export type TimelineContext = ConsumptionContext & Needs<'liteClients' | 'settings'>
+export type TimelineContext = ConsumptionContext & Needs<'settings'>
 
 export interface TimelineQuery extends Wanted {
   readonly topic: string
@@ -195,12 +195,12 @@ export class TimelineBuilder {
   }
 
   *#consumersOf(topic: string): Steps<Set<string>> {
-    const { groups, liteClients, store } = this.#context
+    const { consumers, store } = this.#context
     const found = new Set<string>()
     store.state.forEachGroupOfTopic(topic, (group) => found.add(group))
-    for (const { group } of liteClients.subscribersOf(topic)) found.add(group)
+    for (const group of consumers.groupsOfLiteTopic(topic)) found.add(group)
     let count = 0
-    for (const { name, subscriptions } of groups.all()) {
+    for (const { name, subscriptions } of consumers.allRegistered()) {
       if (subscriptions.has(topic)) found.add(name)
       if (++count % GROUPS_PER_STEP === 0) yield
     }
