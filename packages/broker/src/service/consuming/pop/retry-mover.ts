@@ -30,7 +30,6 @@ import {
 import { StatName } from '../../common/stats/stats.ts'
 import { hasOtherUser, isForeignRetryTopic, popRetryTarget } from '../groups/retry-owners.ts'
 import { queueKeyOf } from './checkpoint.ts'
-import { retryForPop } from './moved-retry.ts'
 import type { PopPositions } from './pop-positions.ts'
 import { PopScan, type PopScanResult } from './pop-scan.ts'
 import { poppedTopicOf, popRetryTopicsOf } from './receipt.ts'
