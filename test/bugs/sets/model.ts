@@ -127,8 +127,8 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
     breaks: 'a poison message of a lite topic takes its batch to the dead-letter queue',
     edits: [
       [
-        'packages/broker/src/service/consuming/lite/lite-delivery.ts',
-        'this.#isolation.select(isolated, found.queues)',
+        'packages/broker/src/service/consuming/lite/lite-source.ts',
+        'this.#isolation.select(pop, found.queues)',
         'found.queues',
       ],
     ],
@@ -138,9 +138,9 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
     breaks: 'the same for prefetched messages of lite topics',
     edits: [
       [
-        'packages/broker/src/service/consuming/lite/lite-delivery.ts',
-        'this.#isolation.onDelivered(pop, ',
-        'void (',
+        'packages/broker/src/service/consuming/pop/pop-delivery.ts',
+        'this.#isolation.onDelivered(pop, this.#ordered',
+        "this.#isolation.onDelivered('parent' in pop ? { group: pop.group } : pop, this.#ordered",
       ],
     ],
   },

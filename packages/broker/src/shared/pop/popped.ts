@@ -75,7 +75,6 @@ export function popHeader(
   pop: InvisibleTime,
   { popTimeMs, reviveQueueId, restCount }: PopHead,
   queues: readonly QueueMessages[],
-  emptyCode: number = ResponseCode.POLLING_TIMEOUT,
 ): { code: number; remark: string; ext: Record<string, string> } {
   let startOffsetInfo = ''
   let msgOffsetInfo = ''
@@ -92,6 +91,7 @@ export function popHeader(
     startOffsetInfo,
     msgOffsetInfo,
   }
-  if (queues.length === 0) return { code: emptyCode, remark: 'NO_MESSAGE_IN_QUEUE', ext }
+  if (queues.length === 0)
+    return { code: ResponseCode.POLLING_TIMEOUT, remark: 'NO_MESSAGE_IN_QUEUE', ext }
   return { code: ResponseCode.SUCCESS, remark: 'FOUND', ext }
 }

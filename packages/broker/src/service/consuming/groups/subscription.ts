@@ -26,6 +26,8 @@ const MAX_TAGS = 1_000
 const SQL_TOKEN = /'[^']*'|[\w.]+|\S/g
 const SQL_KEYWORD = /^(and|or|not|in|is|null|between|true|false)$/i
 
+export const EVERYTHING = tagSubscription('', SUBSCRIBE_ALL, 0) as Subscription
+
 /** Undefined when the text names too many tags. */
 export function tagSubscription(
   topic: string,

@@ -6,6 +6,7 @@ import { type BrokerRequest, RequestError } from '../../common/context/request.t
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { isLiteParent } from '../../common/topics/lite-names.ts'
 import { checkLiteConsumerGroup, invalid } from '../pop/ack-request.ts'
+import type { Pop } from '../pop/pop-delivery.ts'
 import {
   checkId,
   checkInvisibleTime,
@@ -13,7 +14,6 @@ import {
   type PopRequest,
   waitOf,
 } from '../pop/pop-request.ts'
-import type { OnPopped } from '../pop/pop-responses.ts'
 import { topicMissing } from '../pull/pull-request.ts'
 
 export interface LitePopParameters
@@ -26,10 +26,10 @@ export interface LitePopParameters
   readonly waitMs: number
 }
 
-export interface LitePop extends LitePopParameters, Pick<RequestOrigin, 'caller'> {
-  readonly deadlineMs: number
-  /** Gets the messages. Every other outcome goes to the ticket. */
-  readonly onPopped: OnPopped
+/** Its topic is the parent. */
+export interface LitePop extends LitePopParameters, Pop {
+  /** Of the `LiteClient` whose subscriptions applied at its last scan, if there was one. */
+  liteClientId: string | undefined
 }
 
 export function readLitePop(

@@ -14,21 +14,24 @@ import { type BrokerRequest, SUCCESS, type Ticket } from '../../common/context/r
 import type { AnyHandler } from '../../common/context/sliced-requests.ts'
 import { DeferredRequests } from '../../common/messages/deferred-requests.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
+import { EVERYTHING } from '../groups/subscription.ts'
+import { PopDelivery } from '../pop/pop-delivery.ts'
 import type { OnPopped } from '../pop/pop-responses.ts'
 import type { PopService } from '../pop/pop-service.ts'
 import { LITE_ADMIN_HANDLERS } from './lite-admin.ts'
-import { LiteDelivery, litePopResponse } from './lite-delivery.ts'
 import {
   authorizeClientId,
   checkLitePop,
+  type LitePop,
   type LitePopParameters,
   readLitePop,
 } from './lite-requests.ts'
+import { LiteSource, litePopResponse } from './lite-source.ts'
 import { LiteSubscriptionLog } from './lite-subscription-log.ts'
 import { applyChange, readChanges, type SubscriptionChange } from './lite-subscriptions.ts'
 
 interface LeaderState {
-  readonly delivery: LiteDelivery
+  readonly delivery: PopDelivery<LitePop>
   readonly log: LiteSubscriptionLog
   readonly waiting: DeferredRequests
 }
@@ -53,7 +56,11 @@ export class LiteService implements BrokerService {
   start(): void {
     const context = this.#context
     this.#leading = {
-      delivery: new LiteDelivery(context, this.#pop.orderedQueues, this.#pop.isolation),
+      delivery: new PopDelivery(
+        context,
+        this.#pop.tables,
+        new LiteSource(context, this.#pop.tables),
+      ),
       log: new LiteSubscriptionLog(context),
       waiting: new DeferredRequests(context),
     }
@@ -83,13 +90,22 @@ export class LiteService implements BrokerService {
   pop(wanted: LitePopParameters, origin: RequestOrigin, onPopped: OnPopped): void {
     checkLitePop(wanted, origin, this.#context)
     const { ticket, caller } = origin
+    const { clock, topics } = this.#context
     const pop = {
       ...wanted,
+      topic: topics.get(wanted.parent)!,
+      queueId: 0,
+      subscription: EVERYTHING,
+      fromFirst: false,
+      isOrdered: true,
+      liteClientId: undefined,
       caller,
-      deadlineMs: this.#context.clock.monotonicMs() + wanted.waitMs,
+      deadlineMs: clock.monotonicMs() + wanted.waitMs,
       onPopped,
     }
-    this.#pop.whenReplayed(ticket, () => this.#leading?.delivery.pop(pop, ticket))
+    this.#pop.whenReplayed(ticket, () =>
+      this.#leading?.delivery.pop(pop, ticket, clock.monotonicMs()),
+    )
   }
 
   #onPop(request: BrokerRequest): undefined {

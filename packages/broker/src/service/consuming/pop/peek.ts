@@ -8,7 +8,7 @@ import { afterReads } from '../../common/context/after-reads.ts'
 import type { BrokerContext } from '../../common/context/context.ts'
 import { respondLater } from '../../common/context/failures.ts'
 import type { BrokerRequest, Response, Ticket } from '../../common/context/request.ts'
-import { tagSubscription } from '../groups/subscription.ts'
+import { EVERYTHING } from '../groups/subscription.ts'
 import { MAX_MESSAGES_PER_POP } from './checkpoint.ts'
 import type { OrderedQueues } from './order/ordered-queues.ts'
 import type { PopPositions } from './pop-positions.ts'
@@ -58,7 +58,7 @@ export class PeekHandler {
       maxMessages: Math.max(1, Math.min(extInt(ext, 'maxMsgNums'), MAX_MESSAGES_PER_POP)),
       invisibleMs: 0,
       deadlineMs: 0,
-      subscription: tagSubscription(name, '*', 0)!,
+      subscription: EVERYTHING,
       fromFirst: true,
       isOrdered: false,
       attemptId: undefined,

@@ -16,7 +16,7 @@ import { isBatchOf } from '../../common/messages/read-message.ts'
 import { type Allowance, allowanceAfter } from '../../common/port/response-memory.ts'
 import { isLiteQueue } from '../../common/topics/lite-names.ts'
 import { beginsAtFirst } from '../groups/initial-offsets.ts'
-import { type Subscription, tagSubscription } from '../groups/subscription.ts'
+import { EVERYTHING, type Subscription } from '../groups/subscription.ts'
 import { readsByPriority } from '../pull/priority-order.ts'
 import { findMessages, HELD_BACK } from '../scan/find-messages.ts'
 import { copyFound, isCopiedAtOnce, recover } from '../scan/found-messages.ts'
@@ -57,6 +57,8 @@ export interface PopScanResult {
   readonly isOverQuota?: boolean
   /** Above 0: the scan has stopped at a message of this size, because of its allowance. */
   readonly neededBytes?: number
+  /** The light queue of that message, if it is in a lite topic. */
+  readonly heldBackQueue?: string
 }
 
 export function messageCountOf(queues: readonly ScannedQueue[]): number {
@@ -95,7 +97,6 @@ export class PopScan {
   readonly #buffers = new ReadBuffers()
   readonly #scan = new PullScan()
   #heads: HeadReader | undefined
-  readonly #everything: Subscription = tagSubscription('', '*', 0) as Subscription
   #found: ScannedQueue[] = []
   #messageCount = 0
   #sizeBytes = 0
@@ -180,7 +181,7 @@ export class PopScan {
       group,
       topic,
       queueId,
-      subscription: this.#everything,
+      subscription: EVERYTHING,
       fromFirst: true,
       maxMessages: MAX_MESSAGES_PER_POP,
       invisibleMs: 0,
@@ -395,7 +396,7 @@ export class PopScan {
     const { topic, queueId } = queue
     // Retries and the entries of a window have passed the filter before.
     const hasPassed = topic !== pop.topic.topicName || from < (window?.cursor ?? 0)
-    const subscription = hasPassed ? this.#everything : pop.subscription
+    const subscription = hasPassed ? EVERYTHING : pop.subscription
     const leavesCopy = !this.#mustCopy && subscription.tags.length === 0
     let queueOffset = from
     for (let start = 0; start < MAX_STARTS; start++) {

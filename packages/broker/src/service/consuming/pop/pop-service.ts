@@ -38,14 +38,20 @@ import {
 } from './ack-request.ts'
 import { AckRequests, changedResponse, type OnChanged, VOID_RECEIPT } from './acknowledgements.ts'
 import { CheckpointLog } from './checkpoint-log.ts'
+import { checkMarks } from './cursors.ts'
 import { EarlyReceipts } from './early-receipts.ts'
-import { NO_CLIENT } from './held-back-pops.ts'
 import { Isolation } from './isolation.ts'
 import { blockerOf, measureWindows } from './order/blocked-keys.ts'
 import { OrderedQueues } from './order/ordered-queues.ts'
 import { SingleKey } from './order/window.ts'
 import { PeekHandler } from './peek.ts'
-import { type OnDelivered, type Pop, PopDelivery } from './pop-delivery.ts'
+import {
+  NO_CLIENT,
+  type OnDelivered,
+  type Pop,
+  PopDelivery,
+  type PopTables,
+} from './pop-delivery.ts'
 import type { PopPositions } from './pop-positions.ts'
 import { clientAheadMsOf, type PopParameters, readPop } from './pop-request.ts'
 import { PopResponses } from './pop-responses.ts'
@@ -54,6 +60,7 @@ import { Redelivery } from './redelivery.ts'
 import { type PopServer, RepeatedPop } from './repeated-pop.ts'
 import { RetryMover } from './retry-mover.ts'
 import { SlotAcks } from './slot-acks.ts'
+import { TopicSource } from './topic-source.ts'
 
 interface LeaderState {
   readonly log: CheckpointLog
@@ -101,6 +108,7 @@ export class PopService implements BrokerService {
     const { positions } = log
     const ordered = new OrderedQueues(context, log)
     const isolation = new Isolation(context, log, ordered.windows)
+    const tables = { log, ordered, isolation }
     const early = new EarlyReceipts()
     this.#leading = {
       log,
@@ -108,7 +116,7 @@ export class PopService implements BrokerService {
       positions,
       ordered,
       isolation,
-      delivery: new PopDelivery(context, log, positions, ordered, isolation),
+      delivery: new PopDelivery(context, tables, new TopicSource(context, tables)),
       acks: new AckRequests(context, log, ordered, positions, early),
       slotAcks: new SlotAcks(context, log, ordered),
       peeks: new PeekHandler(context, positions, ordered),
@@ -160,9 +168,9 @@ export class PopService implements BrokerService {
 
   checkInvariants(): void {
     if (this.#leading === undefined) return
-    const { delivery, log, ordered } = this.#leading
+    const { log, ordered } = this.#leading
     log.checkInvariants(ordered.checkInvariants())
-    delivery.checkInvariants()
+    for (const cursor of this.#context.popLongPolls.cursors.all()) checkMarks(cursor, log.positions)
   }
 
   prepareStop(onDone: () => void): void {
@@ -252,9 +260,9 @@ export class PopService implements BrokerService {
   }
 
   /** Only between `start` and `stop`. */
-  get isolation(): Isolation {
-    assert(this.#leading !== undefined, 'only the leader isolates suspects')
-    return this.#leading.isolation
+  get tables(): PopTables {
+    assert(this.#leading !== undefined, 'only the leader serves pops')
+    return this.#leading
   }
 
   /** Only between `start` and `stop`. */
