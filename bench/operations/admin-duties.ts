@@ -8,12 +8,12 @@ import fs from 'node:fs'
 import { PerformanceObserver } from 'node:perf_hooks'
 import { setImmediate } from 'node:timers/promises'
 import { RequestCode as Code } from '@ringledger/protocol'
-import { ADMIN_HANDLERS } from '../../packages/broker/src/service/admin/requests/handlers.ts'
 import {
   TestBroker,
   type TestRequest,
 } from '../../packages/broker/src/service/broker-agent-fake.ts'
 import * as client from '../../packages/broker/src/service/consuming/timeline/timeline-client-fake.ts'
+import { ADMIN_HANDLERS } from '../../packages/broker/src/service/registry.ts'
 import {
   defaultConsumerGroupConfig,
   defaultTopicConfig,

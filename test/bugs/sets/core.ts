@@ -198,7 +198,7 @@ export const CORE: Bug[] = bugSet('core', { oracle: 'broker', seeds: 40 }, [
     breaks: 'POP consumers cannot drain a full disk',
     suits: ({ faults, nodes }) => nodes === 1 && faults.fullDisk > 0,
     edits: [
-      ['packages/broker/src/service/common/messages/revive-queue.ts', "'record'", "'message'"],
+      ['packages/broker/src/service/consuming/groups/revive-queue.ts', "'record'", "'message'"],
     ],
   },
   {

@@ -160,7 +160,7 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
     breaks: 'POP consumers cannot drain a full disk',
     edits: [
       [
-        'packages/broker/src/service/common/messages/revive-queue.ts',
+        'packages/broker/src/service/consuming/groups/revive-queue.ts',
         "onWritten, 'record')",
         'onWritten)',
       ],

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { SystemTopic } from '@ringledger/protocol'
 import type { TestBroker } from './broker-agent-fake.ts'
-import { reviveTopicOf } from './common/messages/revive-queue.ts'
+import { reviveTopicOf } from './consuming/groups/revive-queue.ts'
 import { pop, popLeader, send, texts } from './consuming/pop/pop-client-fake.ts'
 import {
   connectProducer,

@@ -5,15 +5,17 @@
 import { assert } from '@ringledger/base'
 import { RequestCode } from '@ringledger/protocol'
 import { ACCESS_HANDLERS } from './access/handlers.ts'
-import { ADMIN_HANDLERS } from './admin/requests/handlers.ts'
+import { BROKER_ADMIN_HANDLERS } from './admin/requests/handlers.ts'
 import type { BrokerServices } from './broker-services.ts'
 import { readOnly } from './common/context/after-reads.ts'
 import type { Handler } from './common/context/context.ts'
 import type { AnyHandler } from './common/context/sliced-requests.ts'
+import { CONSUMER_ADMIN_HANDLERS } from './consuming/admin/handlers.ts'
 import { CONSUMER_GROUP_HANDLERS } from './consuming/groups/handlers.ts'
 import { PULL_HANDLERS } from './consuming/pull/handlers.ts'
 import { SEND_HANDLERS } from './producing/send/handlers.ts'
 import { RECALL_HANDLERS } from './producing/timers/recall.ts'
+import { ADMIN_RETENTION_HANDLERS } from './storage/retention/admin-retention.ts'
 import { HISTORY_HANDLERS } from './storage/tier/history-requests.ts'
 import { VERIFY_HANDLERS } from './storage/tier/verify-requests.ts'
 
@@ -30,6 +32,13 @@ const READ_ONLY: readonly number[] = [
 
 /** Rare requests of administrators that read a few local messages, and then act on them. */
 const BLOCKING: readonly number[] = [RequestCode.RESUME_CHECK_HALF_MESSAGE]
+
+/** Requests that only administrators and their tools send. */
+export const ADMIN_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map<number, AnyHandler>([
+  ...BROKER_ADMIN_HANDLERS,
+  ...CONSUMER_ADMIN_HANDLERS,
+  ...ADMIN_RETENTION_HANDLERS,
+])
 
 export function requestHandlers(services: BrokerServices): ReadonlyMap<number, Handler> {
   const subjects: ReadonlyMap<number, AnyHandler>[] = [

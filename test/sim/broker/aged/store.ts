@@ -11,8 +11,8 @@ import {
   writeEntryHeader,
 } from '@ringledger/protocol'
 import { LogArena } from 'sharedarraybuffer-ringbuffer'
-import { reviveTopicOf } from '../../../../packages/broker/src/service/common/messages/revive-queue.ts'
 import { popRetryTopicsOf } from '../../../../packages/broker/src/service/common/topics/pop-retry-topics.ts'
+import { reviveTopicOf } from '../../../../packages/broker/src/service/consuming/groups/revive-queue.ts'
 import { ledgerSettingsOf } from '../../../../packages/broker/src/settings/ledger-settings.ts'
 import type { NodeSettings } from '../../../../packages/broker/src/settings/node-settings.ts'
 import { readDataVersion } from '../../../../packages/store/src/state/configs.ts'

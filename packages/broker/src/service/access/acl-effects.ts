@@ -4,6 +4,7 @@
  */
 import type { GrantProposal, InvalidDenial } from '@ringledger/protocol/internal'
 import type { AccessTables, Action, DataVersion } from '@ringledger/store/state'
+import type { Need } from '../common/context/authorize.ts'
 import {
   type AclEntry,
   entriesOf,
@@ -12,7 +13,7 @@ import {
   policiesOf,
   resourceProblem,
 } from './acl-syntax.ts'
-import { type Need, Permissions } from './permissions.ts'
+import { Permissions } from './permissions.ts'
 
 /** Whether a client's text means only itself in a list of resources, and in an ACL file. */
 export function isLiteralResource(resource: string): boolean {

@@ -15,6 +15,7 @@ import type {
 } from '@ringledger/protocol/internal'
 import { ACTIONS } from '@ringledger/store/state'
 import { isGrpcCall } from '../../shared/leader-requests.ts'
+import type { Need } from '../common/context/authorize.ts'
 import {
   type ClientNames,
   clientRoleOf,
@@ -24,7 +25,6 @@ import {
 import { RecentRejections } from '../common/context/recent-rejections.ts'
 import type { BrokerRequest, Caller } from '../common/context/request.ts'
 import { needsOf, type RuleEnvironment } from './needs.ts'
-import type { Need } from './permissions.ts'
 import { accessKeyOf } from './request-signer.ts'
 
 /** Of one request, so many consumer groups and so many missing permissions are kept. */

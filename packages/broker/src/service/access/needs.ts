@@ -20,15 +20,19 @@ import {
   SystemTopic,
 } from '@ringledger/protocol'
 import type { Action, ResourceType } from '@ringledger/store/state'
-import { consumerGroupNeed, metadataNeed, topicNeed } from '../common/context/authorize.ts'
+import {
+  consumerGroupNeed,
+  metadataNeed,
+  type Need,
+  topicNeed,
+} from '../common/context/authorize.ts'
 import {
   type BrokerRequest,
   bodyObject,
   namesListedIn,
   RequestError,
 } from '../common/context/request.ts'
-import { poppedTopicOf } from '../consuming/pop/receipt.ts'
-import type { Need } from './permissions.ts'
+import { poppedTopicOf } from '../common/topics/pop-retry-topics.ts'
 
 /** The broker state that rules need in addition to the request. */
 export interface RuleEnvironment {

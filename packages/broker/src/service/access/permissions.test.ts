@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { seededRandom } from '@ringledger/base'
 import { ACTIONS, type Policy, type PolicyEntry, readAcl } from '@ringledger/store/state'
-import { type Need, Permissions, type Verdict } from './permissions.ts'
+import type { Need } from '../common/context/authorize.ts'
+import { Permissions, type Verdict } from './permissions.ts'
 
 const random = seededRandom(20)
 const pick = <Item>(items: readonly Item[]): Item =>

@@ -6,21 +6,11 @@
 import { type BlockList, isIPv6 } from 'node:net'
 import {
   type AclRow,
-  type Action,
   addressesIn,
   type PolicyEntry,
   type ResourceType,
 } from '@ringledger/store/state'
-
-/** A permission that a request needs. Any one of the actions is sufficient. */
-export interface Need {
-  readonly type: ResourceType
-  /** Empty: all resources of the type, which requires a wildcard permission. */
-  readonly name: string
-  readonly actions: readonly Action[]
-  /** Shows only names, settings, offsets or statistics, which RocketMQ 4 shows to every account. */
-  readonly isMetadata?: true
-}
+import type { Need } from '../common/context/authorize.ts'
 
 export type Verdict = 'allowed' | 'denied' | 'no policy'
 

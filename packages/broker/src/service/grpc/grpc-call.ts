@@ -16,10 +16,10 @@ import {
   statusOf,
 } from '../../shared/grpc/status.ts'
 import { type Link, unlink } from '../../shared/linked-list.ts'
-import type { Need } from '../access/permissions.ts'
 import {
   authorize,
   consumerGroupNeed,
+  type Need,
   type RequestOrigin,
   topicNeed,
 } from '../common/context/authorize.ts'

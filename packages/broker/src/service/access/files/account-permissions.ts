@@ -3,7 +3,7 @@
  * It only translates the needs of `needs.ts` to PUB and SUB, and knows no request code. Pure.
  */
 import { SystemTopic } from '@ringledger/protocol'
-import type { Need } from '../permissions.ts'
+import type { Need } from '../../common/context/authorize.ts'
 import type { FileAccount, Permission } from './acl-yaml.ts'
 
 /** `any`: one of PUB and SUB. `signature`: every account may do it. */

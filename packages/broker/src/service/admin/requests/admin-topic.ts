@@ -1,20 +1,17 @@
 /**
- * Admin requests for topics: create and update (17, 18), delete (215, 5002), get one (351) or all
- * (21), and get queue offsets (202) and system topics (305).
+ * Admin requests for topics: create and update (17, 18), get one (351) or all (21), and get queue
+ * offsets (202) and system topics (305).
  */
 
 import { shellWord } from '@ringledger/base/internal'
 import {
   extBool,
   extInt,
-  isSystemTopic,
   jsonBody,
   RequestCode,
   ResponseCode,
   requireExt,
-  SystemTopic,
   type TopicFilterType,
-  topicNameProblem,
 } from '@ringledger/protocol'
 import {
   isSharedStatic,
@@ -39,40 +36,24 @@ import {
 } from '../../common/configs/shown-attributes.ts'
 import {
   applied,
-  batchesOf,
   messageQueue,
   requireServing,
   respondWhenApplied,
 } from '../../common/context/change-responses.ts'
-import type { BrokerContext, Handler, Needs } from '../../common/context/context.ts'
+import type { Handler, Needs } from '../../common/context/context.ts'
 import { failureResponse } from '../../common/context/failures.ts'
-import {
-  bodyObject,
-  namesListedIn,
-  RequestError,
-  type Response,
-  SUCCESS,
-} from '../../common/context/request.ts'
+import { RequestError, type Response, SUCCESS } from '../../common/context/request.ts'
 import { jsonResponse, Lazy } from '../../common/context/sliced-json.ts'
-import type { AnyHandler, SlicedHandler, Steps } from '../../common/context/sliced-requests.ts'
-import { callback, loaded } from '../../common/context/sliced-requests.ts'
+import {
+  type AnyHandler,
+  callback,
+  loaded,
+  type SlicedHandler,
+} from '../../common/context/sliced-requests.ts'
 import { keptStoreTimeAt } from '../../common/messages/store-time.ts'
 import { StatName } from '../../common/stats/stats.ts'
 import { isLightTopic, topicToRead } from '../../common/topics/light-topics.ts'
-import { isLiteParent } from '../../common/topics/lite-names.ts'
-import { popRetryTopicsOf } from '../../common/topics/pop-retry-topics.ts'
-import type { RetryPair } from '../../common/topics/retry-users.ts'
-import { systemTopics } from '../../common/topics/system-topics.ts'
-import { carryCounts } from '../../consuming/backlog/message-accounting.ts'
-import { queuesBelow } from '../../consuming/groups/lite-queues.ts'
-import { PULL, requestModeOf, withRequestMode } from '../../consuming/groups/request-mode.ts'
-import {
-  hasOpenRetries,
-  hasOtherUser,
-  isOfDeletedGroup,
-  pairsNamed,
-  usersOf,
-} from '../../consuming/groups/retry-owners.ts'
+import { checkTopicName, systemTopicNames } from '../../common/topics/system-topics.ts'
 import { beginsHistory, checkHistory, requireProbed } from './history-attribute.ts'
 import { mappingOf } from './static-mapping.ts'
 import { estimatedSizeBytes } from './topic-size.ts'
@@ -81,25 +62,6 @@ const MAX_TOPICS_PER_REQUEST = 10_000
 /** Their reads from disk are fetched together. */
 const QUEUES_PER_STEP = 16
 const HOUR_MS = 3_600_000
-
-/** Names that no administrator may create or delete. */
-function systemTopicNames(context: Needs<'delayLevelsMs' | 'settings'>): Set<string> {
-  const { STATE, ...visible } = SystemTopic
-  const own = systemTopics(context.settings, context.delayLevelsMs.length)
-  return new Set([...Object.values(visible), ...own.map(({ topicName }) => topicName)])
-}
-
-/** @throws RequestError INVALID_PARAMETER for a name that an administrator may not use. */
-export function checkTopicName(topic: string, context: Needs<'delayLevelsMs' | 'settings'>): void {
-  const problem = topicNameProblem(topic)
-  if (problem !== undefined) throw new RequestError(ResponseCode.INVALID_PARAMETER, problem)
-  if (isSystemTopic(topic) || systemTopicNames(context).has(topic)) {
-    throw new RequestError(
-      ResponseCode.INVALID_PARAMETER,
-      `The topic[${topic}] is conflict with system topic.`,
-    )
-  }
-}
 
 /**
  * The record that changes a topic; undefined if nothing would change. `own`: internal attributes,
@@ -244,92 +206,6 @@ export const handleUpdateTopicList: SlicedHandler<TopicChangeNeeds | 'role'> = f
   return SUCCESS
 }
 
-export const handleDeleteTopic: SlicedHandler = function* ({ ext }, context) {
-  const topic = requireExt(ext, 'topic')
-  if (topic.trim() === '') {
-    throw new RequestError(ResponseCode.INVALID_PARAMETER, 'The specified topic is blank.')
-  }
-  return yield* deleteTopics([topic], context)
-}
-
-const handleDeleteTopicList: SlicedHandler = function* (request, context) {
-  return yield* deleteTopics(namesListedIn(bodyObject(request), 'topicList'), context)
-}
-
-/** One name that may not be deleted rejects the whole list. */
-function* deleteTopics(topics: readonly string[], context: BrokerContext): Steps<Response> {
-  requireServing(context)
-  for (const [at, topic] of topics.entries()) {
-    // A single deletion keeps its place among the requests that arrive with it.
-    if (at > 0) yield
-    checkTopicName(topic, context)
-    checkNoForeignRetries(topic, context)
-  }
-  for (const batch of batchesOf(topics)) yield* deleteBatch(batch, context)
-  return SUCCESS
-}
-
-function* deleteBatch(topics: readonly string[], context: BrokerContext): Steps {
-  const lite: string[] = []
-  const pairs: RetryPair[] = []
-  const countKeepers: (() => void)[] = []
-  const deletionOf = (name: string): StateRecord | undefined =>
-    topicToRead(context, name) && { kind: 'deleteTopic', topic: name }
-  const firstDeletionOf = (topic: string): StateRecord | undefined => {
-    checkNoForeignRetries(topic, context)
-    const isLite = isLiteParent(context.topics.get(topic)) || context.lightQueues.count > 0
-    for (const queue of isLite ? queuesBelow(topic, context) : []) lite.push(queue.topic)
-    // The deletion removes the offsets that tell its consumer groups.
-    context.store.state.forEachGroupOfTopic(topic, (group) => pairs.push({ topic, group }))
-    countKeepers.push(carryCounts(context, topic, 'skipped'))
-    return deletionOf(topic)
-  }
-  yield* applied(topics, firstDeletionOf, context)
-  for (const keepCounts of countKeepers) keepCounts()
-  const firstRetriesOf = ({ topic, group }: RetryPair): StateRecord | undefined => {
-    const [name] = popRetryTopicsOf(topic, group)
-    if (!hasOtherUser(context, name, group)) return deletionOf(name)
-    // The topic stays for its other users, and this consumer group skips what it has there.
-    if (hasOpenRetries(context, name, group) === false) return undefined
-    const end = context.store.queues.maxOffset(name, 0)
-    return { kind: 'offsets', entries: [[name, group, 0, end]] }
-  }
-  yield* applied(pairs, firstRetriesOf, context)
-  yield* applied(
-    pairs,
-    ({ topic, group }) => deletionOf(popRetryTopicsOf(topic, group)[1]),
-    context,
-  )
-  yield* applied(lite, deletionOf, context)
-  const withoutMode = (name: string): StateRecord | undefined => {
-    const group = context.subscriptionGroups.get(name)
-    const popped = topics.filter((topic) => requestModeOf(group, topic).mode === 'POP')
-    if (group === undefined || popped.length === 0) return undefined
-    const config = popped.reduce((rest, topic) => withRequestMode(rest, topic, PULL), group)
-    return { kind: 'group', config }
-  }
-  yield* applied([...context.store.state.groups.keys()], withoutMode, context)
-}
-
-/** A name with several meanings may be deleted for another of them. @throws RequestError */
-function checkNoForeignRetries(
-  name: string,
-  context: Needs<'offsets' | 'openWork' | 'store'>,
-): void {
-  const users = usersOf(context, name)
-  if (users.length < 2 && !isOfDeletedGroup(context, name)) return
-  for (const { group, topic } of pairsNamed(name)) {
-    const isOpen = users.includes(group) && hasOpenRetries(context, name, group)
-    if (isOpen === false) continue
-    throw new RequestError(
-      ResponseCode.INVALID_PARAMETER,
-      `the topic ${name} is kept: it ${isOpen ? 'holds' : 'may hold'} POP retries of consumer ` +
-        `group ${group} for topic ${topic}. Repeat the request when they are consumed, or delete ` +
-        'that topic or consumer group first',
-    )
-  }
-}
-
 export const handleTopicConfig: Handler<'lightQueues' | 'settings' | 'store' | 'topics'> = (
   { ext },
   context,
@@ -425,8 +301,6 @@ export const handleSystemTopics: Handler<'delayLevelsMs' | 'settings'> = (
 export const ADMIN_TOPIC_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map<number, AnyHandler>([
   [RequestCode.UPDATE_AND_CREATE_TOPIC, handleUpdateTopic],
   [RequestCode.UPDATE_AND_CREATE_TOPIC_LIST, handleUpdateTopicList],
-  [RequestCode.DELETE_TOPIC_IN_BROKER, handleDeleteTopic],
-  [RequestCode.DELETE_TOPIC_IN_BROKER_LIST, handleDeleteTopicList],
   [RequestCode.GET_TOPIC_CONFIG, handleTopicConfig],
   [RequestCode.GET_TOPIC_STATS_INFO, handleTopicStats],
   [RequestCode.GET_ALL_TOPIC_CONFIG, handleAllTopics],

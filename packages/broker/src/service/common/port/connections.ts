@@ -46,3 +46,12 @@ export class Connections {
     return this.#byId.get(id)?.remoteHost ?? UNKNOWN_HOST
   }
 }
+
+/** A producer or a consumer, as its last heartbeat describes it. */
+export interface Member {
+  readonly connectionId: number
+  clientId: string
+  language: string
+  version: number
+  lastUpdateMs: number
+}

@@ -8,8 +8,8 @@
 import { hash } from 'node:crypto'
 import { assert } from '@ringledger/base'
 import { LIMITS } from '@ringledger/base/internal'
-import type { Member } from '../../consuming/groups/consumer-groups.ts'
 import type { Caller } from '../context/request.ts'
+import type { Member } from './connections.ts'
 
 const MAX_PRODUCERS = LIMITS.producers.capacity
 /** Outlasts a reconnect or a restart, and lets a client that keeps its id change its user. */

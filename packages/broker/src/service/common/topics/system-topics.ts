@@ -2,9 +2,18 @@
  * The topics that every RocketMQ broker has. Clients, the proxy and `mqadmin` need the routes of
  * some, above all of those with the names of the cluster and the broker.
  */
-import { replyTopicOf, SystemTopic, TopicPerm } from '@ringledger/protocol'
+import {
+  isSystemTopic,
+  ResponseCode,
+  replyTopicOf,
+  SystemTopic,
+  TopicPerm,
+  topicNameProblem,
+} from '@ringledger/protocol'
 import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/state'
 import type { NodeSettings } from '../../../settings/node-settings.ts'
+import type { Needs } from '../context/context.ts'
+import { RequestError } from '../context/request.ts'
 
 const BENCHMARK_QUEUES = 1_024
 const CLUSTER_TOPIC_QUEUES = 16
@@ -33,4 +42,23 @@ export function systemTopics(settings: NodeSettings, delayLevels: number): Topic
   }
   if (settings.traceTopicEnable) topics.push([settings.msgTraceTopicName, 1, READ_WRITE])
   return topics.map(([name, queues, perm]) => defaultTopicConfig(name, queues, perm))
+}
+
+/** Names that no administrator may create or delete. */
+export function systemTopicNames(context: Needs<'delayLevelsMs' | 'settings'>): Set<string> {
+  const { STATE, ...visible } = SystemTopic
+  const own = systemTopics(context.settings, context.delayLevelsMs.length)
+  return new Set([...Object.values(visible), ...own.map(({ topicName }) => topicName)])
+}
+
+/** @throws RequestError INVALID_PARAMETER for a name that an administrator may not use. */
+export function checkTopicName(topic: string, context: Needs<'delayLevelsMs' | 'settings'>): void {
+  const problem = topicNameProblem(topic)
+  if (problem !== undefined) throw new RequestError(ResponseCode.INVALID_PARAMETER, problem)
+  if (isSystemTopic(topic) || systemTopicNames(context).has(topic)) {
+    throw new RequestError(
+      ResponseCode.INVALID_PARAMETER,
+      `The topic[${topic}] is conflict with system topic.`,
+    )
+  }
 }

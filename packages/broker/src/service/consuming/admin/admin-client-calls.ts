@@ -16,7 +16,7 @@ import { afterReads } from '../../common/context/after-reads.ts'
 import type { Handler, Needs } from '../../common/context/context.ts'
 import { type BrokerRequest, RequestError, type Response } from '../../common/context/request.ts'
 import { readKeptMessage } from '../../common/messages/read-message.ts'
-import type { Member } from '../groups/consumer-groups.ts'
+import type { Member } from '../../common/port/connections.ts'
 import { EMPTY_RUNNING_INFO } from '../groups/running-info.ts'
 
 const CALL_TIMEOUT_MS = 10_000

@@ -11,8 +11,12 @@ import type {
   FullWindow,
 } from '@ringledger/protocol/internal'
 import type { AppendResult } from '../../../shared/core-port-api.ts'
-import type { Need } from '../../access/permissions.ts'
-import { consumerGroupNeed, metadataNeed, topicNeed } from '../../common/context/authorize.ts'
+import {
+  consumerGroupNeed,
+  metadataNeed,
+  type Need,
+  topicNeed,
+} from '../../common/context/authorize.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import { requireServing } from '../../common/context/change-responses.ts'
 import type { BrokerContext } from '../../common/context/context.ts'

@@ -14,7 +14,6 @@ import {
   unionOf,
   withRemovedRanges,
 } from '@ringledger/store/state'
-import { checkTopicName } from '../../admin/requests/admin-topic.ts'
 import { applied, requireServing } from '../../common/context/change-responses.ts'
 import type { Needs } from '../../common/context/context.ts'
 import { RequestError } from '../../common/context/request.ts'
@@ -26,6 +25,7 @@ import {
 } from '../../common/context/sliced-requests.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import { isLiteParent } from '../../common/topics/lite-names.ts'
+import { checkTopicName } from '../../common/topics/system-topics.ts'
 import { readersOf } from '../backlog/sources.ts'
 
 export type Removal = ReadonlyMap<QueueView, readonly OffsetRange[]>

@@ -6,16 +6,9 @@
 
 import { assert, type Clock } from '@ringledger/base'
 import { LIMITS } from '@ringledger/base/internal'
+import type { Member } from '../../common/port/connections.ts'
 import { filterKey, type Subscription } from './subscription.ts'
 import { SubscriptionHistory } from './subscription-history.ts'
-
-export interface Member {
-  readonly connectionId: number
-  clientId: string
-  language: string
-  version: number
-  lastUpdateMs: number
-}
 
 export interface Consumer extends Member {
   readonly group: string

@@ -27,7 +27,8 @@ import type { RequestOrigin } from '../../common/context/authorize.ts'
 import type { Handler, Needs } from '../../common/context/context.ts'
 import { failureResponse, filtersDisabled } from '../../common/context/failures.ts'
 import { bodyObject, RequestError, type Response, SUCCESS } from '../../common/context/request.ts'
-import { BROADCASTING, type ConsumerGroupHeartbeat, type Member } from './consumer-groups.ts'
+import type { Member } from '../../common/port/connections.ts'
+import { BROADCASTING, type ConsumerGroupHeartbeat } from './consumer-groups.ts'
 import { retryTopicConfig } from './retry-topics.ts'
 import {
   EXPRESSION_TAG,

@@ -6,7 +6,7 @@
 
 import { assert } from '@ringledger/base'
 import { LIMITS } from '@ringledger/base/internal'
-import type { Member } from './consumer-groups.ts'
+import type { Member } from '../../common/port/connections.ts'
 import type { Subscription } from './subscription.ts'
 
 const MAX_MEMBERS = LIMITS.proxiedConsumers.capacity

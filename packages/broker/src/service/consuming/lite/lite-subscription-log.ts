@@ -7,8 +7,8 @@
 import type { ErrorCode } from '@ringledger/base'
 import { asJsonObject, decodeMessage, PropertyName } from '@ringledger/protocol'
 import type { BrokerContext } from '../../common/context/context.ts'
-import { encodeReviveRecord, ReviveQueue } from '../../common/messages/revive-queue.ts'
 import { boundTopicOf, isLiteName, liteQueueOf, namesIn } from '../../common/topics/lite-names.ts'
+import { encodeReviveRecord, ReviveQueue } from '../groups/revive-queue.ts'
 import type { LiteClient } from './lite-clients.ts'
 
 /** Queue 0 has the checkpoints. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { defaultTopicConfig } from '@ringledger/store/state'
 import type { TestBroker } from '../../broker-agent-fake.ts'
-import { encodeReviveRecord, reviveTopicOf } from '../../common/messages/revive-queue.ts'
+import { encodeReviveRecord, reviveTopicOf } from '../groups/revive-queue.ts'
 import {
   ack,
   ask,

@@ -7,12 +7,8 @@
 import type { ErrorCode } from '@ringledger/base'
 import { asJsonObject, decodeMessage, PropertyName } from '@ringledger/protocol'
 import type { Needs } from '../../common/context/context.ts'
-import {
-  encodeReviveRecord,
-  ReviveQueue,
-  reviveTopicOf,
-} from '../../common/messages/revive-queue.ts'
 import { LOCK_EXPIRY_MS, type LockedQueue } from '../groups/locks.ts'
+import { encodeReviveRecord, ReviveQueue, reviveTopicOf } from '../groups/revive-queue.ts'
 
 /** Queue 0 has the checkpoints of POP, queue 1 the subscriptions to lite topics. */
 const QUEUE_ID = 2

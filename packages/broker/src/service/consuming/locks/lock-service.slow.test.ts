@@ -3,8 +3,8 @@ import { test } from 'node:test'
 import { randomBetween, seededRandom } from '@ringledger/base'
 import { defaultTopicConfig } from '@ringledger/store/state'
 import { TestBroker } from '../../broker-agent-fake.ts'
-import { reviveTopicOf } from '../../common/messages/revive-queue.ts'
 import { LOCK_EXPIRY_MS, RESTORED_LOCK_EXPIRY_MS } from '../groups/locks.ts'
+import { reviveTopicOf } from '../groups/revive-queue.ts'
 
 const LOCK = 41
 const UNLOCK = 42

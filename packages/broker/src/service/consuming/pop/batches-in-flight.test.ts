@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ResponseCode } from '@ringledger/protocol'
-import { reviveTopicOf } from '../../common/messages/revive-queue.ts'
+import { reviveTopicOf } from '../groups/revive-queue.ts'
 import { BATCH_INTERVAL_MS } from './group-commit.ts'
 import {
   ackRequest,

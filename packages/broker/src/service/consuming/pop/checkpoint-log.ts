@@ -11,7 +11,7 @@ import type { AppendResult } from '../../../shared/core-port-api.ts'
 import type { Needs } from '../../common/context/context.ts'
 import { unitOf } from '../../common/context/store-view.ts'
 import { isApacheRecord, REVIVE_GROUP } from '../../common/messages/migrated-pops.ts'
-import { type OnWritten, ReviveQueue, reviveTopicOf } from '../../common/messages/revive-queue.ts'
+import { type OnWritten, ReviveQueue, reviveTopicOf } from '../groups/revive-queue.ts'
 import {
   Checkpoint,
   type DoneMark,

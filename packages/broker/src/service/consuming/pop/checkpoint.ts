@@ -5,7 +5,7 @@
 
 import type { ErrorCode } from '@ringledger/base'
 import type { Deadlined } from '../../../shared/deadline-heap.ts'
-import type { OnWritten } from '../../common/messages/revive-queue.ts'
+import type { OnWritten } from '../groups/revive-queue.ts'
 
 /** A bit for each message. RocketMQ allows no more in one pop. */
 export const MAX_MESSAGES_PER_POP = 32

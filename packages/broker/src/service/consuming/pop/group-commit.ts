@@ -3,7 +3,7 @@
  * A Raft round costs all replicas more CPU time than the rest of a pop, so busy consumers share
  * rounds, and an idle one waits for nobody. Invariant: records reach the log in call order.
  */
-import type { OnWritten, ReviveQueue } from '../../common/messages/revive-queue.ts'
+import type { OnWritten, ReviveQueue } from '../groups/revive-queue.ts'
 
 /** In a batch, and in flight: half of the appends that the broker thread may have in flight. */
 const MAX_RECORDS = 8_192

@@ -5,7 +5,7 @@ import { FakeClock, seededRandom } from '@ringledger/base'
 import { parseJsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { testSettings } from '../../../settings/settings-fake.ts'
 import type { TestBroker } from '../../broker-agent-fake.ts'
-import { reviveTopicOf } from '../../common/messages/revive-queue.ts'
+import { reviveTopicOf } from '../groups/revive-queue.ts'
 import * as lite from '../lite/lite-client-fake.ts'
 import { OpenPopLimit } from './open-pop-limit.ts'
 import {

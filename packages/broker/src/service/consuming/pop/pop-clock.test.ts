@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { defaultTopicConfig } from '@ringledger/store/state'
 import type { TestBroker } from '../../broker-agent-fake.ts'
-import { reviveTopicOf } from '../../common/messages/revive-queue.ts'
+import { reviveTopicOf } from '../groups/revive-queue.ts'
 import { changeTime, pop, popLeader, send, texts } from './pop-client-fake.ts'
 import { encodeDone } from './revive-records.ts'
 

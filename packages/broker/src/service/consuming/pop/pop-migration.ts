@@ -15,7 +15,7 @@ import {
   REVIVE_GROUP,
   type ReviveRange,
 } from '../../common/messages/migrated-pops.ts'
-import { reviveTopicOf } from '../../common/messages/revive-queue.ts'
+import { reviveTopicOf } from '../groups/revive-queue.ts'
 import { Checkpoint, MAX_MESSAGES_PER_POP, type PoppedQueue } from './checkpoint.ts'
 import type { CheckpointLog } from './checkpoint-log.ts'
 import type { EarlyReceipts } from './early-receipts.ts'

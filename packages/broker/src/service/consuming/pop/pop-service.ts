@@ -26,7 +26,7 @@ import {
 } from '../../common/context/request.ts'
 import { DeferredRequests } from '../../common/messages/deferred-requests.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
-import type { OnWritten } from '../../common/messages/revive-queue.ts'
+import type { OnWritten } from '../groups/revive-queue.ts'
 import {
   checkPopped,
   inLiteTopic,

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { defaultTopicConfig, encodeStateMessage } from '@ringledger/store/state'
 import { encodeStored } from '../../common/messages/put-message.ts'
-import { reviveTopicOf } from '../../common/messages/revive-queue.ts'
 import { OFFSETS_FLUSH_MS } from '../groups/offsets.ts'
+import { reviveTopicOf } from '../groups/revive-queue.ts'
 import {
   ack,
   ackRequest,

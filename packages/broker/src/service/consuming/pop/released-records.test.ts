@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { encodeReviveRecord, ReviveQueue } from '../../common/messages/revive-queue.ts'
+import { encodeReviveRecord, ReviveQueue } from '../groups/revive-queue.ts'
 import { bodiesOf, failOver, popKeys } from './order/key-client-fake.ts'
 import { ack, pop, popLeader, poppedIn, popRequest, send } from './pop-client-fake.ts'
 

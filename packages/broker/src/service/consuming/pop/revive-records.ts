@@ -6,11 +6,7 @@
  */
 
 import { PropertyName, type StoredMessage } from '@ringledger/protocol'
-import {
-  CHECKPOINT_TAG,
-  type Encoding,
-  encodeReviveRecord,
-} from '../../common/messages/revive-queue.ts'
+import { CHECKPOINT_TAG, type Encoding, encodeReviveRecord } from '../groups/revive-queue.ts'
 import {
   type DoneMark,
   type FormerReceipt,

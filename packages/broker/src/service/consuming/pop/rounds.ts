@@ -5,7 +5,7 @@
  */
 
 import type { AppendResult } from '../../../shared/core-port-api.ts'
-import type { Encoding, OnWritten } from '../../common/messages/revive-queue.ts'
+import type { Encoding, OnWritten } from '../groups/revive-queue.ts'
 import type { Checkpoint, OpenMarks } from './checkpoint.ts'
 import type { Reservations } from './pop-queue.ts'
 import { type OpenedRange, PopsWriter } from './pops-record.ts'

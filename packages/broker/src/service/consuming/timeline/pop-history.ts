@@ -7,7 +7,7 @@
 import type { Needs } from '../../common/context/context.ts'
 import { QueueMap } from '../../common/context/queue-map.ts'
 import type { Steps } from '../../common/context/sliced-requests.ts'
-import { reviveTopicOf } from '../../common/messages/revive-queue.ts'
+import { reviveTopicOf } from '../groups/revive-queue.ts'
 import { type DoneMark, firstRecordOf, type PoppedQueue } from '../pop/checkpoint.ts'
 import { type CheckpointRecord, reviveRecordsOf } from '../pop/revive-records.ts'
 import { firstAfter, messageAt, step, unitsOf } from './copies.ts'

@@ -15,7 +15,7 @@ import {
 import { orWhenCorrupt } from '@ringledger/store'
 import { changedAttributes } from '../../common/configs/admin-topic-attributes.ts'
 import type { BrokerContext, Handler } from '../../common/context/context.ts'
-import { RequestError } from '../../common/context/request.ts'
+import { RequestError, SUCCESS } from '../../common/context/request.ts'
 import {
   type AnyHandler,
   loaded,
@@ -166,6 +166,28 @@ const handleDeleteConsumed: Handler<
   return { code: ResponseCode.SUCCESS, ext: { sizeBytes: String(sizeBytes), segmentCount } }
 }
 
+/** The queues of a topic are deleted together with it, so nothing is left to clean. */
+const handleNothingToClean: Handler = () => SUCCESS
+
+/**
+ * Deletes files that refer only to deleted messages. A queue keeps its next offset. RocketMQ loses
+ * it with the files, and new messages then get offsets that were already consumed.
+ */
+const handleCleanQueues: Handler<'retention'> = (_request, { retention }) => {
+  retention.cleanQueuesNow()
+  return SUCCESS
+}
+
+/**
+ * Deletes expired files at any hour, in up to 20 rounds, as RocketMQ does. A tool follows the
+ * progress with `dryRun`.
+ */
+const handleDeleteExpiredLog: Handler<'retention'> = ({ ext }, { retention }) => {
+  if (ext.dryRun !== 'true') retention.deleteExpiredNow()
+  const segmentCount = String(retention.pollExpiredCount())
+  return { code: ResponseCode.SUCCESS, ext: { segmentCount } }
+}
+
 export const ADMIN_RETENTION_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map<
   number,
   AnyHandler
@@ -173,4 +195,7 @@ export const ADMIN_RETENTION_HANDLERS: ReadonlyMap<number, AnyHandler> = new Map
   [RequestCode.GET_CONSUMED_POSITION, handleConsumedPosition],
   [RequestCode.GET_EXPIRING_MESSAGES, handleExpiringMessages],
   [RequestCode.DELETE_CONSUMED_COMMITLOG, handleDeleteConsumed],
+  [RequestCode.CLEAN_EXPIRED_CONSUMEQUEUE, handleCleanQueues],
+  [RequestCode.CLEAN_UNUSED_TOPIC, handleNothingToClean],
+  [RequestCode.DELETE_EXPIRED_COMMITLOG, handleDeleteExpiredLog],
 ])

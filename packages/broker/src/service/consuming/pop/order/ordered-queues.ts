@@ -7,8 +7,8 @@
 
 import { assert } from '@ringledger/base'
 import type { AppendResult } from '../../../../shared/core-port-api.ts'
-import type { OnWritten } from '../../../common/messages/revive-queue.ts'
 import { isLiteQueue } from '../../../common/topics/lite-names.ts'
+import type { OnWritten } from '../../groups/revive-queue.ts'
 import type { TimeChange } from '../ack-request.ts'
 import { Checkpoint, type OrderState, type PoppedQueue } from '../checkpoint.ts'
 import type { CheckpointLog, OrderedRecords } from '../checkpoint-log.ts'
