@@ -20,6 +20,7 @@ import type { BrokerContext, Needs } from './common/context/context.ts'
 import type { OpenWork } from './common/context/open-work.ts'
 import type { BrokerReport } from './common/context/report.ts'
 import { type AnyHandler, SlicedRequests } from './common/context/sliced-requests.ts'
+import { PerTerm, type TermScope } from './common/context/term.ts'
 import { QuotaUsages } from './common/quotas/quota-usage.ts'
 import { StatsSampler } from './common/stats/stats-sampler.ts'
 import { OrderTopics } from './common/topics/order-topics.ts'
@@ -77,7 +78,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
   const forwardingTarget = new ForwardingTarget(context, report)
   const grpc = new GrpcService(context, { pop, lite, transactions })
   const sliced = new SlicedRequests(context)
-  const schedule = new DelaySchedule(context)
+  const schedule = new PerTerm(() => new DelaySchedule(context))
   const delayedRetries = new DelayedRetries(context)
   const orderTopics = new OrderTopics(context)
   const failoverAlias = new FailoverAlias(context)
@@ -92,7 +93,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     sliced,
     new FirstUsers(context),
     ...(context.access?.gate instanceof AclFileGate ? [context.access.gate] : []),
-    new SystemTopicWriter(context, report),
+    new PerTerm(() => new SystemTopicWriter(context, report)),
     context.held,
     context.quotas,
     context.popLongPolls,
@@ -108,7 +109,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
     new InitialOffsets(context, report),
     context.offsets,
     context.offsets.stale,
-    new RetryTopics(context),
+    new PerTerm(() => new RetryTopics(context)),
     ...popServices(context, pop, lite),
     context.lightQueues,
     context.deduplicator,
@@ -137,7 +138,12 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
 }
 
 function popServices(context: BrokerContext, pop: PopService, lite: LiteService): ListedService[] {
-  return [pop, new BlockedKeyRequests(context, pop), lite, new LiteExpiry(context)]
+  return [
+    pop,
+    new BlockedKeyRequests(context, pop),
+    lite,
+    new PerTerm(() => new LiteExpiry(context)),
+  ]
 }
 
 function bucketServices(
@@ -156,7 +162,7 @@ function bucketServices(
 /** How long the messages of single topics stay readable, and unused retry topics exist. */
 function topicLifetimes(context: BrokerContext): BrokerService[] {
   return [
-    new RetryHistoryKeeper(context),
+    new PerTerm(() => new RetryHistoryKeeper(context)),
     new TopicRetention(context),
     new RemovedMessages(context),
     new GroupExpiry(context),
@@ -168,7 +174,7 @@ function statistics(context: BrokerContext, delayedRetries: DelayedRetries): Lis
     new StatsSampler(context),
     delayedRetries,
     new PendingMessages(context),
-    new ExpiredPops(context),
+    new PerTerm(() => new ExpiredPops(context)),
     new QuotaUsages(context),
   ]
 }
@@ -177,18 +183,19 @@ function timerServices(
   context: BrokerContext,
   others: Omit<SteeredServices, 'timers'>,
 ): ListedService[] {
-  const timers = new TimerDelivery(context)
+  const timers = new PerTerm((scope) => new TimerDelivery(context, scope))
   return [
-    timerMigration(context, others.pop),
+    new PerTerm((scope) => timerMigration(context, others.pop, scope)),
     timers,
-    new TimerMover(context, others.schedule),
+    new PerTerm((scope) => new TimerMover(context, others.schedule, scope)),
     ...(context.settings.development ? [new Steering(context, { ...others, timers })] : []),
   ]
 }
 
-function timerMigration(context: BrokerContext, pop: PopService): TimerMigration {
+function timerMigration(context: BrokerContext, pop: PopService, scope: TermScope): TimerMigration {
   return new TimerMigration(
     context,
+    scope,
     () => new PopMigration(context, pop.checkpointLog, pop.earlyReceipts),
     () => pop.earlyReceipts.end(),
   )

@@ -128,7 +128,7 @@ export function createContext(
   const dependencies = { ...local, store }
   const storeHost = storeHostOf(settings)
   const changes = createChanges(dependencies, storeHost)
-  const { topics, deduplicator } = createTopics(dependencies, changes, meters)
+  const { topics, deduplicator } = createTopics(dependencies, changes, meters, role)
   const subscriptionGroups = createSubscriptionGroups(local, changes, role)
   const connections = new Connections()
   const calls = new ClientCalls({ port, clock, connections })
@@ -277,10 +277,11 @@ function createTopics(
   }: AgentDependencies & { readonly store: StoreWithHistory },
   changes: StateChanges,
   meters: Meters,
+  role: RoleView,
 ): Pick<BrokerContext, 'topics' | 'deduplicator'> {
   const log = eventLogOf(report.log)
   const deduplicator = new Deduplicator(
-    sentMessages({ clock, log, store }, () => topics.onSentKeys()),
+    sentMessages({ clock, log, role, store }, () => topics.onSentKeys()),
   )
   const topics: Topics = new Topics({
     table: store.state.topics,

@@ -10,6 +10,7 @@ import { FilterType, framed, type Proto, proto } from '../../shared/grpc/schema.
 import { GrpcCode, GrpcError, OK, type Status, statusOf } from '../../shared/grpc/status.ts'
 import { consumerGroupNeed, topicNeed } from '../common/context/authorize.ts'
 import { requireServing } from '../common/context/change-responses.ts'
+import { Join } from '../common/context/join.ts'
 import type { ConsumerGroupHeartbeat } from '../consuming/groups/consumer-groups.ts'
 import { joinConsumerGroups, subscriptionOf } from '../consuming/groups/heartbeat.ts'
 import { ACTIONS, liteQueuesOf, type OffsetOption } from '../consuming/lite/lite-subscriptions.ts'
@@ -223,16 +224,16 @@ function registerElsewhere(call: GrpcCall, topics: readonly string[], proceed: (
     return
   }
   const others = new Map<string, readonly string[]>()
-  let waiting = topics.length
+  const routes = new Join(topics.length, () => {
+    const settings = { publishing: { topics: topics.map((name) => ({ name })) } }
+    const registration = proto.encode('TelemetryCommand', { settings }).toString('base64')
+    call.forwardToo({ groups: [...others.values()], registration })
+    proceed()
+  })
   for (const topic of topics) {
     withBrokerGroups(call, topic, (groups) => {
       for (const { name, isOwn, members } of groups) if (!isOwn) others.set(name, members)
-      waiting -= 1
-      if (waiting > 0) return
-      const settings = { publishing: { topics: topics.map((name) => ({ name })) } }
-      const registration = proto.encode('TelemetryCommand', { settings }).toString('base64')
-      call.forwardToo({ groups: [...others.values()], registration })
-      proceed()
+      routes.done()
     })
   }
 }

@@ -26,6 +26,7 @@ import {
 } from '../../common/context/request.ts'
 import { type AnyHandler, callback, type Steps } from '../../common/context/sliced-requests.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
+import type { PerTerm } from '../../common/context/term.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { isLightTopic } from '../../common/topics/light-topics.ts'
 import { remove } from '../../consuming/admin/message-removal.ts'
@@ -52,8 +53,8 @@ const AS_RENEWAL = { invisibleMs: 0, isSuspended: false, renewedMs: RENEWED_MS }
 
 export interface SteeredServices {
   readonly pop: PopService
-  readonly schedule: DelaySchedule
-  readonly timers: TimerDelivery
+  readonly schedule: PerTerm<DelaySchedule>
+  readonly timers: PerTerm<TimerDelivery>
   readonly transactions: Transactions
 }
 
@@ -119,7 +120,7 @@ export class Steering implements BrokerService {
     yield* this.#until('a round of check-backs', () => !transactions.isChecking)
     const wallMs = clock.wallMs()
     skipped.add(durationMs, store.dispatchedPosition, wallMs)
-    timers.reschedule()
+    timers.leading?.reschedule()
     transactions.skipTime(durationMs)
     const expired = this.#shortenTimeouts(durationMs)
     yield* this.#flush()

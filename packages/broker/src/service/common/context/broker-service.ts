@@ -1,6 +1,6 @@
 /**
  * The interface of the broker thread's background services, which run on deadlines or events.
- * `broker-services.ts` lists all of them.
+ * `broker-services.ts` lists all of them, and `term.ts` holds their state for one term.
  */
 
 import type { RaftGroupView } from '@ringledger/engine/internal'

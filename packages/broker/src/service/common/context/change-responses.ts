@@ -7,6 +7,7 @@ import { type MessageQueue, ResponseCode } from '@ringledger/protocol'
 import type { StateRecord } from '@ringledger/store/state'
 import type { Needs } from './context.ts'
 import { changeError, failureResponse } from './failures.ts'
+import { Join } from './join.ts'
 import { RequestError, type Response, SUCCESS, type Ticket } from './request.ts'
 import { whoLeads } from './role.ts'
 import { callback, type Steps } from './sliced-requests.ts'
@@ -38,28 +39,19 @@ export function respondWhenApplied(
   records: readonly StateRecord[],
   response: Response = SUCCESS,
 ): Response | undefined {
-  let waiting = 0
-  let failed: ChangeFailure
-  const onDone = (outcome: ChangeFailure): void => {
-    failed ??= outcome
-    waiting -= 1
-    if (waiting > 0) return
-    context.respond(
-      ticket,
-      failed === undefined ? response : failureResponse(context, changeError(failed)),
-    )
-  }
-  for (const record of records) {
-    const rejection = context.changes.propose(record, onDone)
-    if (rejection !== undefined) {
-      failed = rejection
-      break
-    }
-    waiting += 1
-  }
-  if (waiting > 0) return undefined
-  if (failed !== undefined) throw changeError(failed)
+  const writes = new Join<ChangeFailure>(0, (failed) =>
+    context.respond(ticket, failed ? failureResponse(context, changeError(failed)) : response),
+  )
+  for (const record of records) proposeIn(writes, record, context)
+  if (writes.count > 0) return undefined
+  if (writes.failure !== undefined) throw changeError(writes.failure)
   return response
+}
+
+/** Proposes nothing after a failure. */
+function proposeIn(join: Join<ChangeFailure>, record: StateRecord, to: Needs<'changes'>): void {
+  join.failure ??= to.changes.propose(record, (outcome) => join.done(outcome))
+  if (join.failure === undefined) join.add()
 }
 
 /** Records of one request in flight at once. They may all be applied in one duty. */
@@ -81,25 +73,18 @@ export function* applied<Item>(
   recordOf: (item: Item) => StateRecord | undefined,
   context: Needs<'changes' | 'role'>,
 ): Steps {
-  let inFlight = 0
-  let failed: ChangeFailure
   let onIdle = (): void => {}
-  const onDone = (outcome: ChangeFailure): void => {
-    failed ??= outcome
-    inFlight -= 1
-    if (inFlight === 0) onIdle()
-  }
+  const writes = new Join<ChangeFailure>(0, () => onIdle())
   function* settled(): Steps {
-    if (inFlight > 0) yield* callback<void>((done) => (onIdle = done))
+    if (writes.count > 0) yield* callback<void>((done) => (onIdle = done))
     onIdle = (): void => {}
-    if (failed !== undefined) throw changeError(failed)
+    if (writes.failure !== undefined) throw changeError(writes.failure)
   }
   for (const item of items) {
     requireServing(context)
     const record = recordOf(item)
-    if (record !== undefined) failed ??= context.changes.propose(record, onDone)
-    if (record !== undefined && failed === undefined) inFlight += 1
-    if (failed !== undefined || inFlight >= RECORDS_AT_ONCE) yield* settled()
+    if (record !== undefined) proposeIn(writes, record, context)
+    if (writes.failure !== undefined || writes.count >= RECORDS_AT_ONCE) yield* settled()
     yield
   }
   yield* settled()

@@ -2,6 +2,7 @@
 import type { ReplicaStanding, ReplicaView } from '@ringledger/engine/internal'
 import type { StandbyProgress } from '@ringledger/engine/membership-steps'
 import type { RoleName } from '../../../shared/core-port-api.ts'
+import type { TermScope } from './term.ts'
 
 export interface RoleView {
   readonly role: RoleName
@@ -10,6 +11,8 @@ export interface RoleView {
   readonly leaderId: string
   /** This replica leads, and has applied everything up to its own first entry. */
   readonly serving: boolean
+  /** Is over when this replica next stops serving. For a request of several steps. */
+  readonly scope: TermScope
   /** No long polls: this replica is about to close its connections, or was removed. */
   readonly isDraining: boolean
   /** Monotonic time of the last reported change of role or leader. */
@@ -37,6 +40,7 @@ export class RoleState implements RoleView {
   term = 0
   leaderId = ''
   serving = false
+  scope = { isOver: false }
   isDraining = false
   changedMs: number = Number.NEGATIVE_INFINITY
   leaderlessSinceMs: number | undefined

@@ -23,7 +23,7 @@ export class BatchedWrites<Item> {
   count = 0
   sizeBytes = 0
   readonly #port: Pick<CorePort, 'appendInBatch'>
-  #onDone: OnWritten<Item>
+  readonly #onDone: OnWritten<Item>
   #batch: Batch<Item> | undefined
 
   constructor(port: Pick<CorePort, 'appendInBatch'>, onDone: OnWritten<Item>) {
@@ -50,11 +50,6 @@ export class BatchedWrites<Item> {
   extend(slot: number, message: Buffer): void {
     assert(this.#batch?.isClosed === false, 'nothing was written since the item was added')
     this.#append(this.#batch, slot, message)
-  }
-
-  /** Outstanding results are no longer reported. */
-  close(): void {
-    this.#onDone = () => {}
   }
 
   #append(batch: Batch<Item>, slot: number, message: Buffer): boolean {

@@ -6,6 +6,7 @@
 import { assert } from '@ringledger/base'
 import { keyIndexHash, keyIndexKey, type StoredMessage } from '@ringledger/protocol'
 import type { BrokerService } from '../context/broker-service.ts'
+import type { RoleView } from '../context/role.ts'
 import type { StoreView } from '../context/store-view.ts'
 
 const MAX_CLAIMS = 100_000
@@ -37,6 +38,7 @@ interface EarlierKeys {
 
 export interface DeduplicatorDependencies {
   readonly store: StoreView
+  readonly role: RoleView
   /** Forgets all keys, and begins to read those of the stored messages. */
   readEarlier(): EarlierKeys
   /** Searches the log as far as this replica has dispatched it. */
@@ -62,8 +64,6 @@ export class Deduplicator implements BrokerService {
   /** Lookups whose keys the core thread may still be adding. */
   #unsettled: (() => void)[] = []
   #earlier: EarlierKeys | undefined
-  /** Grows when leadership is lost. */
-  #epoch = 0
 
   constructor(dependencies: DeduplicatorDependencies) {
     this.#dependencies = dependencies
@@ -121,14 +121,14 @@ export class Deduplicator implements BrokerService {
   }
 
   #proceed(claimed: MessageKey, claimant: Claimant, isNew: boolean): void {
-    const epoch = this.#epoch
+    const { scope } = this.#dependencies.role
     const fail = (error: unknown): void => {
       claimant.onFailure(error)
       this.release(claimed)
     }
     const read = (): StoredMessage | undefined => {
       // Another leader may have stored the message while the lookup waited for the disk.
-      if (epoch !== this.#epoch) throw this.#dependencies.rejection()
+      if (scope.isOver) throw this.#dependencies.rejection()
       return this.#dependencies.find(claimed)
     }
     const use = (stored: StoredMessage | undefined): void => {
@@ -174,7 +174,6 @@ export class Deduplicator implements BrokerService {
   stop(): void {
     for (const lookup of this.#unsettled.splice(0)) lookup()
     this.#runLookupsUpTo(Number.POSITIVE_INFINITY)
-    this.#epoch += 1
   }
 
   /** Reloads the keys after the tables or queues were replaced. */

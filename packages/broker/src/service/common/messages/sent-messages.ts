@@ -11,11 +11,12 @@ import { StoredKeys } from './stored-keys.ts'
 const WAITING_TOPICS: readonly string[] = [SystemTopic.SCHEDULE, SystemTopic.TIMER]
 
 export function sentMessages(
-  context: ReplayContext,
+  context: ReplayContext & Pick<DeduplicatorDependencies, 'role'>,
   onEarlierKnown: DeduplicatorDependencies['onEarlierKnown'],
 ): DeduplicatorDependencies {
   return {
     store: context.store,
+    role: context.role,
     readEarlier: () => new StoredKeys(context),
     onEarlierKnown,
     find: ({ topic, key, isDelayed, repeats }: MessageKey): StoredMessage | undefined => {

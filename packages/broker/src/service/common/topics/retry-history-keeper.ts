@@ -4,9 +4,9 @@
  */
 import { isRetryTopic } from '@ringledger/protocol'
 import type { StateRecord } from '@ringledger/store/state'
-import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
 import type { ChangeFailure } from '../context/state-changes.ts'
+import type { TermService } from '../context/term.ts'
 import { withRetryHistory } from './retry-history.ts'
 
 /** Changes in flight. They may all be applied in one duty. */
@@ -16,8 +16,7 @@ const AGAIN_MS = 1_000
 
 type Context = Needs<'changes' | 'clock' | 'store' | 'topics'>
 
-export class RetryHistoryKeeper implements BrokerService {
-  readonly runsOn = 'leader'
+export class RetryHistoryKeeper implements TermService {
   readonly #context: Context
   /** The topics with a history that this round has not checked yet. */
   #unchecked: Iterator<string> | undefined
@@ -26,11 +25,7 @@ export class RetryHistoryKeeper implements BrokerService {
 
   constructor(context: Context) {
     this.#context = context
-  }
-
-  /** The previous leader may have failed between a source's change and its own. */
-  start(): void {
-    this.#unchecked = undefined
+    // The previous leader may have failed between a source's change and its own.
     this.#checkAt(0)
   }
 

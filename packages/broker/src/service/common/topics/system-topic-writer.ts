@@ -3,17 +3,16 @@
  * broker group reports that only once clients can create topics, so that their first sends succeed.
  */
 import { SystemTopic } from '@ringledger/protocol'
-import type { BrokerService } from '../context/broker-service.ts'
 import type { Needs } from '../context/context.ts'
 import type { BrokerReport } from '../context/report.ts'
+import type { TermService } from '../context/term.ts'
 import { systemTopics } from './system-topics.ts'
 
 const RETRY_MS = 10_000
 
 type Context = Needs<'delayLevelsMs' | 'log' | 'role' | 'settings' | 'topics'>
 
-export class SystemTopicWriter implements BrokerService {
-  readonly runsOn = 'leader'
+export class SystemTopicWriter implements TermService {
   readonly #context: Context
   readonly #report: Pick<BrokerReport, 'serving'>
   #isReported = false
@@ -22,11 +21,6 @@ export class SystemTopicWriter implements BrokerService {
   constructor(context: Context, report: Pick<BrokerReport, 'serving'>) {
     this.#context = context
     this.#report = report
-  }
-
-  start(): void {
-    this.#isReported = false
-    this.nextMs = 0
   }
 
   duty(nowMs: number): boolean {

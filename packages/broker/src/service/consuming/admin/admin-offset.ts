@@ -159,7 +159,7 @@ export const handleCloneOffsets: SlicedHandler = function* ({ ext }, context) {
   }
   requireServing(context)
   const { clock, offsets } = context
-  const { term } = context.role
+  const { scope } = context.role
   let [total, copied] = [0, 0]
   for (const topic of topics) {
     if (topicToRead(context, topic) !== undefined) {
@@ -179,7 +179,7 @@ export const handleCloneOffsets: SlicedHandler = function* ({ ext }, context) {
     yield
     requireServing(context)
     // A failover in between has dropped the offsets that were not written yet.
-    if (context.role.term !== term) throw appendFailure('LEADERSHIP_LOST')
+    if (scope.isOver) throw appendFailure('LEADERSHIP_LOST')
   }
   const failure = yield* callback<ChangeFailure>((done) => offsets.sync(done, clock.monotonicMs()))
   if (failure !== undefined) throw changeError(failure)

@@ -41,15 +41,15 @@ const TOO_OLD =
 /** With `dryRun`, it only checks and counts. */
 const handleDeleteOffsets: SlicedHandler = function* ({ ext }, context) {
   const [group, topic] = [requireExt(ext, 'group'), requireExt(ext, 'topic')]
-  const { term } = context.role
-  requireKnownPops(context, term)
+  const { scope } = context.role
+  requireKnownPops(context, scope)
   const [consumed] = yield* consumedTopics(context, group, { topics: [topic] })
   const account = consumed && (yield* accountOf(context, group, consumed)).totals
   const retryTopics = popRetryTopicsOf(topic, group)
   const names = [
     ...new Set([topic, ...retryTopics, ...(consumed?.sources ?? []).map(({ name }) => name)]),
   ]
-  requireKnownPops(context, term)
+  requireKnownPops(context, scope)
   checkDeletion(group, topic, context)
   refreshLag(context)
   const hadOffsets = names.some((name) => context.offsets.hasAny(name, group))
@@ -67,7 +67,7 @@ const handleDeleteOffsets: SlicedHandler = function* ({ ext }, context) {
   const deletionOf = (topics: string[]): StateRecord => ({ kind: 'deleteOffsets', group, topics })
   if (mayDelete) yield* applied(batchesOf(names), deletionOf, context)
   // Until the end of the pops has committed, the next leader would restore offsets from them.
-  requireKnownPops(context, term)
+  requireKnownPops(context, scope)
   const result = yield* callback<AppendResult>((done) => context.openWork().pop.sync(done))
   if (!result.ok) throw appendFailure(result.code)
   yield* applied(retryTopics, (name) => ownRetryTopicDeletion(name, group, context), context)

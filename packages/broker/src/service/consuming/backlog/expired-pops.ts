@@ -4,9 +4,9 @@
  * deleted too. Invariant: such a message is counted once, before its checkpoint ends.
  */
 import type { Count, CountKind } from '@ringledger/store/state'
-import type { BrokerService } from '../../common/context/broker-service.ts'
 import type { Needs } from '../../common/context/context.ts'
 import type { GroupQueue } from '../../common/context/open-work.ts'
+import type { TermService } from '../../common/context/term.ts'
 import { openPopsIn } from './consumer-lag.ts'
 
 type Context = Needs<'clock' | 'offsets' | 'openWork' | 'store'>
@@ -39,19 +39,13 @@ function rowOf({ offsets }: Context, queue: GroupQueue, kind: CountKind): number
 }
 
 /** Stores the counts after each deletion from the log. */
-export class ExpiredPops implements BrokerService {
-  readonly runsOn = 'leader'
+export class ExpiredPops implements TermService {
   readonly #context: Context
   #checkedPosition = 0
   #unchecked: Iterator<GroupQueue> | undefined
 
   constructor(context: Context) {
     this.#context = context
-  }
-
-  start(): void {
-    this.#checkedPosition = 0
-    this.#unchecked = undefined
   }
 
   get nextMs(): number {

@@ -8,6 +8,7 @@ import type { BrokerContext } from '../../common/context/context.ts'
 import { RequestError } from '../../common/context/request.ts'
 import { loaded, type Steps } from '../../common/context/sliced-requests.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
+import type { TermScope } from '../../common/context/term.ts'
 import { isLiteParent, namesIn } from '../../common/topics/lite-names.ts'
 import { nextOffset, oldestUnconsumed, openPopsIn } from './consumer-lag.ts'
 import { consumedTopics, knownGroups } from './sources.ts'
@@ -37,8 +38,8 @@ export function* forEachBacklog(
   visit: (backlog: Backlog) => void,
 ): Steps {
   const { queues } = context.store
-  const { term } = context.role
-  requireKnownPops(context, term)
+  const { scope } = context.role
+  requireKnownPops(context, scope)
   const visited = new Set<string>()
   function* visitTopic(name: string, group: string): Steps {
     visited.add(name)
@@ -70,13 +71,13 @@ export function* forEachBacklog(
     if (visited.has(name) || needsNoReader(context, name)) yield
     else yield* visitTopic(name, '')
   }
-  requireKnownPops(context, term)
+  requireKnownPops(context, scope)
 }
 
 /** Only a leader knows which popped messages are not acknowledged. */
-export function requireKnownPops(context: BrokerContext, term: number): void {
+export function requireKnownPops(context: BrokerContext, scope: TermScope): void {
   requireServing(context)
-  if (context.role.term === term && context.openWork().pop.checkpoints !== undefined) return
+  if (!scope.isOver && context.openWork().pop.checkpoints !== undefined) return
   const remark = 'this leader is still replaying the pops of its predecessor'
   throw new RequestError(ResponseCode.SERVICE_NOT_AVAILABLE, remark)
 }

@@ -26,6 +26,7 @@ import type { TopicConfig } from '@ringledger/store/state'
 import type { RequestOrigin } from '../../common/context/authorize.ts'
 import type { Handler, Needs } from '../../common/context/context.ts'
 import { failureResponse, filtersDisabled } from '../../common/context/failures.ts'
+import { Join } from '../../common/context/join.ts'
 import { bodyObject, RequestError, type Response, SUCCESS } from '../../common/context/request.ts'
 import type { Member } from '../../common/port/connections.ts'
 import { BROADCASTING, type ConsumerGroupHeartbeat } from './consumer-groups.ts'
@@ -171,16 +172,12 @@ function respondAfter(
   response: Response,
   context: Needs<'respond' | 'topics'>,
 ): Response | undefined {
-  let missing = 0
   const { ticket } = request
+  const creations = new Join(0, () => context.respond(ticket, response))
   for (const topic of topics) {
-    const failure = context.topics.create(topic, () => {
-      missing -= 1
-      if (missing === 0) context.respond(ticket, response)
-    })
-    if (failure === undefined) missing += 1
+    if (context.topics.create(topic, () => creations.done()) === undefined) creations.add()
   }
-  return missing === 0 ? response : undefined
+  return creations.count === 0 ? response : undefined
 }
 
 function heartbeatResponse(changed: boolean): Response {

@@ -10,38 +10,26 @@ import {
   type StateRecord,
   type TopicConfig,
 } from '@ringledger/store/state'
-import type { BrokerService } from '../../common/context/broker-service.ts'
 import type { Needs } from '../../common/context/context.ts'
+import type { TermService } from '../../common/context/term.ts'
 
 /** Creations in flight. They may all be applied in one duty. */
 const AT_ONCE = 50
 const AGAIN_MS = 1_000
 
-export class RetryTopics implements BrokerService {
-  readonly runsOn = 'leader'
+export class RetryTopics implements TermService {
   readonly #context: Needs<'clock' | 'subscriptionGroups' | 'topics'>
   readonly #missing = new Set<string>()
-  #isLeading = false
   #againMs = 0
   #inFlight = 0
 
   constructor(context: Needs<'clock' | 'subscriptionGroups' | 'topics'>) {
     this.#context = context
-  }
-
-  /** Includes consumer groups that older releases created without a retry topic. */
-  start(): void {
-    this.#isLeading = true
+    // Includes consumer groups that older releases created without a retry topic.
     for (const config of this.#context.subscriptionGroups.all()) this.#look(config)
   }
 
-  stop(): void {
-    this.#isLeading = false
-    this.#missing.clear()
-  }
-
   onRecord(record: StateRecord): void {
-    if (!this.#isLeading) return
     if (record.kind === 'group') this.#look(record.config)
     else if (record.kind === 'deleteGroup') this.#missing.delete(record.group)
   }

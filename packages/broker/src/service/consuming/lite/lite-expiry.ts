@@ -4,10 +4,10 @@
  */
 
 import { PENDING, type ReadWait } from '@ringledger/store'
-import type { BrokerService } from '../../common/context/broker-service.ts'
 import type { Needs } from '../../common/context/context.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import { entryStoreTime } from '../../common/context/store-view.ts'
+import type { TermService } from '../../common/context/term.ts'
 import { storeTimeAt } from '../../common/messages/store-time.ts'
 import { isLiteParent, namesIn } from '../../common/topics/lite-names.ts'
 import { carryCounts } from '../backlog/message-accounting.ts'
@@ -25,22 +25,17 @@ type LiteExpiryContext = Needs<
   'changes' | 'clock' | 'lightQueues' | 'log' | 'offsets' | 'openWork' | 'role' | 'store' | 'topics'
 >
 
-export class LiteExpiry implements BrokerService {
-  readonly runsOn = 'leader'
+export class LiteExpiry implements TermService {
   readonly #context: LiteExpiryContext
   /** Queues that this pass has not checked yet, the next one last. */
   #unchecked: string[] = []
   readonly #wait: ReadWait
   #deleting = 0
-  #checkAtMs = Number.POSITIVE_INFINITY
+  #checkAtMs: number
 
   constructor(context: LiteExpiryContext) {
     this.#context = context
     this.#wait = context.store.reads.newWait()
-  }
-
-  start(): void {
-    this.#unchecked = []
     this.#checkAtMs = this.#context.clock.monotonicMs() + CHECK_MS
   }
 

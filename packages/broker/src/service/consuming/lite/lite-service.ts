@@ -10,8 +10,10 @@ import type { BrokerService } from '../../common/context/broker-service.ts'
 import { requireServing } from '../../common/context/change-responses.ts'
 import type { BrokerContext } from '../../common/context/context.ts'
 import { changeError, failureResponse } from '../../common/context/failures.ts'
+import { Join } from '../../common/context/join.ts'
 import { type BrokerRequest, SUCCESS, type Ticket } from '../../common/context/request.ts'
 import type { AnyHandler } from '../../common/context/sliced-requests.ts'
+import { TermOwner } from '../../common/context/term.ts'
 import { DeferredRequests } from '../../common/messages/deferred-requests.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { EVERYTHING } from '../groups/subscription.ts'
@@ -36,11 +38,10 @@ interface LeaderState {
   readonly waiting: DeferredRequests
 }
 
-export class LiteService implements BrokerService {
+export class LiteService extends TermOwner<LeaderState> implements BrokerService {
   readonly runsOn = 'leader'
   readonly #context: BrokerContext
   readonly #pop: PopService
-  #leading: LeaderState | undefined
   readonly handlers: ReadonlyMap<number, AnyHandler> = new Map<number, AnyHandler>([
     ...LITE_ADMIN_HANDLERS,
     [RequestCode.POP_LITE_MESSAGE, (request) => this.#onPop(request)],
@@ -49,35 +50,30 @@ export class LiteService implements BrokerService {
 
   /** `pop` starts first. */
   constructor(context: BrokerContext, pop: PopService) {
+    super()
     this.#context = context
     this.#pop = pop
   }
 
-  start(): void {
+  protected begin(): LeaderState {
     const context = this.#context
-    this.#leading = {
-      delivery: new PopDelivery(
-        context,
-        this.#pop.tables,
-        new LiteSource(context, this.#pop.tables),
-      ),
+    return {
+      delivery: new PopDelivery(context, this.#pop.state, new LiteSource(context, this.#pop.state)),
       log: new LiteSubscriptionLog(context),
       waiting: new DeferredRequests(context),
     }
   }
 
-  stop(): void {
-    const leading = this.#leading
-    this.#leading = undefined
-    leading?.waiting.proceed()
+  protected override end({ waiting }: LeaderState): void {
+    waiting.proceed()
   }
 
   get nextMs(): number {
-    return this.#leading?.log.nextMs ?? Number.POSITIVE_INFINITY
+    return this.leading?.log.nextMs ?? Number.POSITIVE_INFINITY
   }
 
   duty(nowMs: number): boolean {
-    const { log, waiting } = this.#leading as LeaderState
+    const { log, waiting } = this.state
     const hasRead = log.duty(nowMs)
     if (log.isRead) waiting.proceed()
     return hasRead
@@ -104,7 +100,7 @@ export class LiteService implements BrokerService {
       onPopped,
     }
     this.#pop.whenReplayed(ticket, () =>
-      this.#leading?.delivery.pop(pop, ticket, clock.monotonicMs()),
+      this.leading?.delivery.pop(pop, ticket, clock.monotonicMs()),
     )
   }
 
@@ -125,13 +121,13 @@ export class LiteService implements BrokerService {
   changeSubscriptions(changes: readonly SubscriptionChange[], origin: RequestOrigin): void {
     const { code, ticket, caller } = origin
     const proceed = (): void => {
-      if (this.#leading === undefined) throw appendFailure('NOT_LEADER')
+      if (this.leading === undefined) throw appendFailure('NOT_LEADER')
       for (const { clientId } of changes) {
         authorizeClientId({ code, ticket, caller }, clientId, this.#context)
       }
-      this.#apply(changes, ticket, this.#leading.log)
+      this.#apply(changes, ticket, this.leading.log)
     }
-    const leading = this.#leading
+    const leading = this.leading
     if (leading === undefined || leading.log.isRead) proceed()
     else leading.waiting.add(ticket, proceed)
   }
@@ -141,20 +137,15 @@ export class LiteService implements BrokerService {
     const moves = changes.flatMap((change) =>
       applyChange(change, ticket.connectionId, this.#context),
     )
-    let waiting = 1
-    let failure: Error | undefined
-    const onDone = (failed?: Error): void => {
-      failure ??= failed
-      waiting -= 1
-      if (waiting > 0) return
+    const writes = new Join<Error>(1, (failure) => {
       respond(ticket, failure === undefined ? SUCCESS : failureResponse(this.#context, failure))
-    }
+    })
     for (const { queueName, group, offset } of moves) {
-      waiting += 1
+      writes.add()
       const rejection = offsets.reset(queueName, group, [[0, offset]], (outcome) =>
-        onDone(outcome && changeError(outcome)),
+        writes.done(outcome && changeError(outcome)),
       )
-      if (rejection !== undefined) onDone(changeError(rejection))
+      if (rejection !== undefined) writes.done(changeError(rejection))
     }
     const changed = new Set(liteClients.takeChanged())
     for (const { clientId } of changes) {
@@ -162,9 +153,9 @@ export class LiteService implements BrokerService {
       if (client !== undefined && client.queues.size > 0) changed.add(client)
     }
     for (const client of changed) {
-      waiting += 1
-      log.write(client, (failed?: ErrorCode) => onDone(failed && appendFailure(failed)))
+      writes.add()
+      log.write(client, (failed?: ErrorCode) => writes.done(failed && appendFailure(failed)))
     }
-    onDone()
+    writes.done()
   }
 }

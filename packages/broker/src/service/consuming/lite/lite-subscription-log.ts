@@ -4,9 +4,11 @@
  * replicas of every version store and replicate. Invariant: all subscriptions of a client are in
  * recent records, so the replay is short and retention deletes none that is needed.
  */
+
 import type { ErrorCode } from '@ringledger/base'
 import { asJsonObject, decodeMessage, PropertyName } from '@ringledger/protocol'
 import type { BrokerContext } from '../../common/context/context.ts'
+import { Join } from '../../common/context/join.ts'
 import { boundTopicOf, isLiteName, liteQueueOf, namesIn } from '../../common/topics/lite-names.ts'
 import { encodeReviveRecord, ReviveQueue } from '../groups/revive-queue.ts'
 import type { LiteClient } from './lite-clients.ts'
@@ -105,17 +107,13 @@ export class LiteSubscriptionLog {
       onDone()
       return
     }
-    let waiting = Math.max(1, Math.ceil(names.length / NAMES_PER_RECORD))
-    let failure: ErrorCode | undefined
-    const onPart = (failed?: ErrorCode): void => {
-      failure ??= failed
-      waiting -= 1
-      if (waiting > 0) return
+    const parts = Math.max(1, Math.ceil(names.length / NAMES_PER_RECORD))
+    const writes = new Join<ErrorCode>(parts, (failure) => {
       // What is missing in the log is written with the next request of the client.
       if (failure !== undefined) client.recordOffset = -1
       onDone(failure)
-    }
-    const parts = waiting
+    })
+    const onPart: OnRecorded = (failure) => writes.done(failure)
     for (let part = 0; part < parts; part++) {
       const some = names.slice(part * NAMES_PER_RECORD, (part + 1) * NAMES_PER_RECORD)
       const isFirst = isWhole && part === 0

@@ -4,9 +4,12 @@
  * that may still be valid. Wall clocks play no part: a replica counts the age of a record from the
  * moment when it had applied it.
  */
+
 import type { ErrorCode } from '@ringledger/base'
 import { asJsonObject, decodeMessage, PropertyName } from '@ringledger/protocol'
 import type { Needs } from '../../common/context/context.ts'
+import { Join } from '../../common/context/join.ts'
+import { TermOwner } from '../../common/context/term.ts'
 import { LOCK_EXPIRY_MS, type LockedQueue } from '../groups/locks.ts'
 import { encodeReviveRecord, ReviveQueue, reviveTopicOf } from '../groups/revive-queue.ts'
 
@@ -37,42 +40,37 @@ type LockLogContext = Needs<
   'clock' | 'locks' | 'log' | 'offsets' | 'port' | 'settings' | 'store' | 'storeHost' | 'topics'
 >
 
-export class LockLog {
+export class LockLog extends TermOwner<ReviveQueue> {
   readonly #context: LockLogContext
   readonly #topic: string
   #marks: Mark[] = []
   /** The locks of all records below this offset have expired. */
   #expiredOffset = 0
   #releaseAtMs = 0
-  /** Only on the leader. */
-  #queue: ReviveQueue | undefined
 
   constructor(context: LockLogContext) {
+    super()
     this.#context = context
     this.#topic = reviveTopicOf(context)
   }
 
   /** This leader has not yet read all locks of earlier leaders. */
   get isRestoring(): boolean {
-    return this.#queue?.isRead === false
+    return this.leading?.isRead === false
   }
 
   get nextMs(): number {
-    return this.#queue?.isRead === false ? this.#queue.nextReadMs : Number.POSITIVE_INFINITY
+    return this.leading?.isRead === false ? this.leading.nextReadMs : Number.POSITIVE_INFINITY
   }
 
-  start(): void {
-    this.#queue = new ReviveQueue(this.#context, QUEUE_ID)
-  }
-
-  stop(): void {
-    this.#queue = undefined
+  protected begin(): ReviveQueue {
+    return new ReviveQueue(this.#context, QUEUE_ID)
   }
 
   /** On every replica. */
   duty(nowMs: number): boolean {
     this.#mark(nowMs)
-    const queue = this.#queue
+    const queue = this.leading
     if (queue === undefined) return false
     if (!queue.isRead) {
       return queue.readMore(READ_PER_DUTY, (offset, bytes) => this.#restore(offset, bytes))
@@ -86,26 +84,20 @@ export class LockLog {
 
   /** Calls back once, perhaps at once; without a failure the record is committed. */
   write(record: LockRecord, onDone: (failure?: ErrorCode) => void): void {
-    const queue = this.#queue
-    let waiting = Math.ceil(record.queues.length / QUEUES_PER_RECORD)
+    const queue = this.leading
+    const parts = new Join(Math.ceil(record.queues.length / QUEUES_PER_RECORD), onDone)
     // A store of RocketMQ's with `reviveQueueNum` below 3 lacks the queue.
-    if (waiting === 0 || !queue?.isThere) {
+    if (parts.count === 0 || !queue?.isThere) {
       onDone()
       return
-    }
-    let failure: ErrorCode | undefined
-    const onPart = (failed: ErrorCode | undefined): void => {
-      failure ??= failed
-      waiting -= 1
-      if (waiting === 0) onDone(failure)
     }
     for (let at = 0; at < record.queues.length; at += QUEUES_PER_RECORD) {
       const some = record.queues.slice(at, at + QUEUES_PER_RECORD)
       const queues = some.map(({ topic, queueId }) => ({ topic, queueId }))
       const body = JSON.stringify({ ...record, queues })
       const message = encodeReviveRecord(this.#context, QUEUE_ID, TAG, body)
-      if (!queue.append(message, (result) => onPart(result.ok ? undefined : result.code))) {
-        onPart('BUSY')
+      if (!queue.append(message, (result) => parts.done(result.ok ? undefined : result.code))) {
+        parts.done('BUSY')
       }
     }
   }

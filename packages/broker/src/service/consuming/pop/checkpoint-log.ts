@@ -10,6 +10,7 @@ import { decodeMessage, type StoredMessage } from '@ringledger/protocol'
 import type { AppendResult } from '../../../shared/core-port-api.ts'
 import type { Needs } from '../../common/context/context.ts'
 import { unitOf } from '../../common/context/store-view.ts'
+import type { TermScope } from '../../common/context/term.ts'
 import { isApacheRecord, REVIVE_GROUP } from '../../common/messages/migrated-pops.ts'
 import { type OnWritten, ReviveQueue, reviveTopicOf } from '../groups/revive-queue.ts'
 import {
@@ -100,8 +101,7 @@ export class CheckpointLog {
   readonly table: CheckpointTable
   readonly positions: PopPositions
   readonly popsOnly: PopsOnly
-  /** Leadership was lost. */
-  isClosed = false
+  readonly scope: TermScope
   /** The records whose result has arrived. */
   resultCount = 0
   ordered: OrderedRecords | undefined
@@ -136,11 +136,12 @@ export class CheckpointLog {
   #saveMs = SAVE_MS
   #writeAgainAtMs = 0
 
-  constructor(context: CheckpointLogContext) {
+  constructor(context: CheckpointLogContext, scope: TermScope) {
+    this.scope = scope
     this.#context = context
     this.limit = new OpenPopLimit(context)
     this.popsOnly = new PopsOnly(context)
-    this.positions = new PopPositions(context, () => this.popsOnly.makeDue(this.end))
+    this.positions = new PopPositions(context, () => this.popsOnly.makeDue(this.end), scope)
     this.table = new CheckpointTable(this.limit, this.positions)
     this.#rounds = new Rounds(context, {
       append: (record, onWritten) => this.#append(record, onWritten),
@@ -481,7 +482,6 @@ export class CheckpointLog {
 
   /** Fails all pending callbacks. */
   close(): void {
-    this.isClosed = true
     this.#writeRewrites()
     this.#batches.close()
     this.#rounds.close()

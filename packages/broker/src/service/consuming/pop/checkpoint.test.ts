@@ -17,7 +17,7 @@ test('property: the table finds what was added, and only that, until it is remov
       let counted = 0
       const table = new CheckpointTable(
         { add: () => counted++, remove: () => counted-- },
-        new PopPositions({}, () => {}),
+        new PopPositions({}, () => {}, { isOver: false }),
       )
       const known = new Map<string, Checkpoint>()
       const queueOf = (queueId: number) => ({ topic: 'T', group: 'G', queueId })

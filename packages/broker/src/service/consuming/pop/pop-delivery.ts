@@ -120,7 +120,7 @@ export class PopDelivery<P extends Pop = Pop> {
     const order = this.#source.drawOrder()
     const read = (): PopScanResult | undefined => {
       if (!connections.has(ticket.connectionId)) return undefined
-      if (this.#log.isClosed) throw appendFailure('NOT_LEADER')
+      if (this.#log.scope.isOver) throw appendFailure('NOT_LEADER')
       this.#reauthorize(pop, ticket)
       this.#source.admit(pop, ticket)
       // Ordered messages that are popped again need no further checkpoint.

@@ -9,6 +9,7 @@ import { PropertyName, type StoredMessage } from '@ringledger/protocol'
 import { messagesWithKey } from '@ringledger/store'
 import { isCount, isObject } from '@ringledger/store/state'
 import type { Needs } from '../../common/context/context.ts'
+import { Join } from '../../common/context/join.ts'
 import {
   isApacheRecord,
   type MigratedPops,
@@ -137,11 +138,7 @@ export class PopMigration implements MigratedPops {
     const log = this.#log
     if (!log.isReplayed) return false
     if (this.#unwritten.length === 0) this.#convertOldest()
-    let waiting = 1
-    let ok = true
-    const finish = (): void => {
-      if (--waiting === 0) onDone(ok)
-    }
+    const writes = new Join<'failed'>(1, (failure) => onDone(failure === undefined))
     for (const checkpoint of this.#unwritten.splice(0)) {
       const { messages, doneMask, isSuspended } = checkpoint
       const onWritten = (result: { readonly ok: boolean }): void => {
@@ -149,14 +146,13 @@ export class PopMigration implements MigratedPops {
           log.table.add(checkpoint)
           this.#early.onMigrated(checkpoint)
         } else this.#unwritten.push(checkpoint)
-        ok &&= result.ok
-        finish()
+        writes.done(result.ok ? undefined : 'failed')
       }
-      waiting += 1
+      writes.add()
       const record = { messages, doneMask, isSuspended }
       if (!log.write(checkpoint, record, onWritten)) onWritten({ ok: false })
     }
-    finish()
+    writes.done()
     return true
   }
 

@@ -5,6 +5,7 @@
 
 import { assert } from '@ringledger/base'
 import { QueueMap } from '../../common/context/queue-map.ts'
+import type { TermScope } from '../../common/context/term.ts'
 import type { PoppedQueue } from './checkpoint.ts'
 import type { PopOffsetRecovery } from './offset-recovery.ts'
 import { PopQueue, type PopQueueOwner } from './pop-queue.ts'
@@ -17,14 +18,15 @@ const SWEEP_MS = 30_000
 export class PopPositions implements PopQueueOwner {
   readonly context: PopQueueOwner['context']
   readonly onOverruled: () => void
-  isClosed = false
+  readonly scope: TermScope
   rewindCount = 0
   readonly #queues = new QueueMap<PopQueue>()
   #unsaved: PopQueue[] = []
   #sweep: Iterator<PopQueue> | undefined
   #sweepAtMs = 0
 
-  constructor(context: PopQueueOwner['context'], onOverruled: () => void) {
+  constructor(context: PopQueueOwner['context'], onOverruled: () => void, scope: TermScope) {
+    this.scope = scope
     this.context = context
     this.onOverruled = onOverruled
   }
@@ -139,11 +141,6 @@ export class PopPositions implements PopQueueOwner {
       sum += queue.popsOnlyCount
     }
     return sum
-  }
-
-  /** Stops offset updates after this replica has lost leadership. */
-  close(): void {
-    this.isClosed = true
   }
 
   #drop(queue: PopQueue): void {

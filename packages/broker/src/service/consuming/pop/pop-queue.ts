@@ -6,6 +6,7 @@
  */
 
 import type { Needs } from '../../common/context/context.ts'
+import type { TermScope } from '../../common/context/term.ts'
 import type { PopPosition } from '../groups/offsets.ts'
 import type { Checkpoint, PoppedQueue } from './checkpoint.ts'
 
@@ -19,8 +20,8 @@ export interface PoppedRange {
 
 export interface PopQueueOwner {
   readonly context: Needs<'clock' | 'offsets' | 'store'>
-  /** Leadership was lost, so no offset may change. */
-  readonly isClosed: boolean
+  /** Once it is over, no offset may change. */
+  readonly scope: TermScope
   /** Grows whenever the result of a `next` may have become smaller. */
   rewindCount: number
   saveLater(queue: PopQueue): void
@@ -201,11 +202,13 @@ export class PopQueue implements PopPosition {
   }
 
   #attach(): boolean {
-    return this.offset >= 0 || (!this.#owner.isClosed && this.#owner.context.offsets.attach(this))
+    return (
+      this.offset >= 0 || (!this.#owner.scope.isOver && this.#owner.context.offsets.attach(this))
+    )
   }
 
   #moveTo(offset: number): void {
-    if (this.#owner.isClosed) return
+    if (this.#owner.scope.isOver) return
     const { clock, offsets } = this.#owner.context
     if (!this.#attach() || offset < this.offset) {
       offsets.update(this.topic, this.group, this.queueId, offset, clock.monotonicMs())

@@ -6,7 +6,6 @@
  * describes failover.
  */
 
-import { assert } from '@ringledger/base'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { offsetsDeletedBy, type StateRecord } from '@ringledger/store/state'
 import type { MetricSamples } from '../../../metrics/samples.ts'
@@ -24,6 +23,7 @@ import {
   type Response,
   type Ticket,
 } from '../../common/context/request.ts'
+import { TermOwner, type TermScope } from '../../common/context/term.ts'
 import { DeferredRequests } from '../../common/messages/deferred-requests.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import type { OnWritten } from '../groups/revive-queue.ts'
@@ -45,13 +45,7 @@ import { blockerOf, measureWindows } from './order/blocked-keys.ts'
 import { OrderedQueues } from './order/ordered-queues.ts'
 import { SingleKey } from './order/window.ts'
 import { PeekHandler } from './peek.ts'
-import {
-  NO_CLIENT,
-  type OnDelivered,
-  type Pop,
-  PopDelivery,
-  type PopTables,
-} from './pop-delivery.ts'
+import { NO_CLIENT, type OnDelivered, type Pop, PopDelivery } from './pop-delivery.ts'
 import type { PopPositions } from './pop-positions.ts'
 import { clientAheadMsOf, type PopParameters, readPop } from './pop-request.ts'
 import { PopResponses } from './pop-responses.ts'
@@ -77,13 +71,12 @@ interface LeaderState {
   readonly waiting: DeferredRequests
 }
 
-export class PopService implements BrokerService {
+export class PopService extends TermOwner<LeaderState> implements BrokerService {
   readonly runsOn = 'leader'
   readonly popped: PoppedMessages
   readonly #context: BrokerContext
   readonly #responses: PopResponses
   readonly #server: PopServer
-  #leading: LeaderState | undefined
   readonly handlers: ReadonlyMap<number, Handler> = new Map<number, Handler>([
     [RequestCode.POP_MESSAGE, (request) => this.#onPop(request)],
     [RequestCode.ACK_MESSAGE, (request) => this.#onAck(request)],
@@ -95,22 +88,23 @@ export class PopService implements BrokerService {
   ])
 
   constructor(context: BrokerContext) {
+    super()
     this.#context = context
     this.popped = new PoppedMessages(context, (message) => this.release(message))
     this.#server = { context, serve: (pop, ticket, nowMs) => this.#serve(pop, ticket, nowMs) }
     this.#responses = new PopResponses(context.settings.brokerName)
-    context.offsets.missed.windowOf = (queue) => this.#leading?.ordered.windows.keyedOf(queue)
+    context.offsets.missed.windowOf = (queue) => this.leading?.ordered.windows.keyedOf(queue)
   }
 
-  start(): void {
+  protected begin(scope: TermScope): LeaderState {
     const context = this.#context
-    const log = new CheckpointLog(context)
+    const log = new CheckpointLog(context, scope)
     const { positions } = log
     const ordered = new OrderedQueues(context, log)
     const isolation = new Isolation(context, log, ordered.windows)
     const tables = { log, ordered, isolation }
     const early = new EarlyReceipts()
-    this.#leading = {
+    return {
       log,
       early,
       positions,
@@ -126,18 +120,14 @@ export class PopService implements BrokerService {
     }
   }
 
-  stop(): void {
-    const leading = this.#leading
-    this.#leading = undefined
-    leading?.positions.close()
-    leading?.mover.close()
-    leading?.log.close()
-    leading?.early.end('LEADERSHIP_LOST')
-    leading?.waiting.proceed()
+  protected override end({ log, early, waiting }: LeaderState): void {
+    log.close()
+    early.end('LEADERSHIP_LOST')
+    waiting.proceed()
   }
 
   duty(nowMs: number): boolean {
-    const leading = this.#leading
+    const leading = this.leading
     if (leading === undefined) return false
     const { log, positions, ordered, revive, mover, waiting } = leading
     const wasReplayed = log.isReplayed
@@ -157,7 +147,7 @@ export class PopService implements BrokerService {
   }
 
   get nextMs(): number {
-    const leading = this.#leading
+    const leading = this.leading
     if (leading === undefined) return Number.POSITIVE_INFINITY
     const { log, ordered, isolation, revive, mover, waiting } = leading
     if (!log.isReplayed) return log.nextMs
@@ -167,26 +157,26 @@ export class PopService implements BrokerService {
   }
 
   checkInvariants(): void {
-    if (this.#leading === undefined) return
-    const { log, ordered } = this.#leading
+    if (this.leading === undefined) return
+    const { log, ordered } = this.leading
     log.checkInvariants(ordered.checkInvariants())
     for (const cursor of this.#context.popLongPolls.cursors.all()) checkMarks(cursor, log.positions)
   }
 
   prepareStop(onDone: () => void): void {
-    if (this.#leading === undefined) onDone()
-    else this.#leading.log.popsOnly.end(onDone)
+    if (this.leading === undefined) onDone()
+    else this.leading.log.popsOnly.end(onDone)
   }
 
   get openPops(): number {
-    const leading = this.#leading
+    const leading = this.leading
     if (leading === undefined) return 0
     // Until the replay completes, assume that there are open pops.
     return leading.log.isReplayed ? leading.log.table.size + leading.revive.inFlight : 1
   }
 
   get checkpoints(): OpenCheckpoints | undefined {
-    const leading = this.#leading
+    const leading = this.leading
     if (!leading?.log.isReplayed) return undefined
     return {
       queues: () => leading.log.table.queues(),
@@ -205,17 +195,17 @@ export class PopService implements BrokerService {
   }
 
   get keyOrderMessages(): number {
-    return this.#leading?.ordered.windows.tables.budget.size ?? 0
+    return this.leading?.ordered.windows.tables.budget.size ?? 0
   }
 
   get limitedGroups(): string[] {
-    const limit = this.#leading?.log.limit
+    const limit = this.leading?.log.limit
     return limit === undefined ? [] : [...limit.groups()].filter((group) => limit.isFull(group))
   }
 
   /** RocketMQ reports several revive queues; queue 0 represents all of them here. */
   measure(samples: MetricSamples): void {
-    const leading = this.#leading
+    const leading = this.leading
     if (!leading?.log.isReplayed) return
     const { limit, table } = leading.log
     const lateMs = Math.max(0, this.#context.clock.monotonicMs() - table.nextMs)
@@ -230,8 +220,8 @@ export class PopService implements BrokerService {
   }
 
   onRecord(record: StateRecord): void {
-    if (this.#leading === undefined) return
-    const { log, ordered, positions } = this.#leading
+    if (this.leading === undefined) return
+    const { log, ordered, positions } = this.leading
     ordered.windows.onRecord(record)
     if (record.kind === 'deleteTopic') {
       positions.forget(({ topic }) => topic === record.topic)
@@ -253,43 +243,31 @@ export class PopService implements BrokerService {
     this.checkpointLog.confirmLeadership(onWritten)
   }
 
-  /** Only between `start` and `stop`. */
   get orderedQueues(): OrderedQueues {
-    assert(this.#leading !== undefined, 'ordered queues exist only on the leader')
-    return this.#leading.ordered
+    return this.state.ordered
   }
 
-  /** Only between `start` and `stop`. */
-  get tables(): PopTables {
-    assert(this.#leading !== undefined, 'only the leader serves pops')
-    return this.#leading
-  }
-
-  /** Only between `start` and `stop`. */
   get checkpointLog(): CheckpointLog {
-    assert(this.#leading !== undefined, 'checkpoints exist only on the leader')
-    return this.#leading.log
+    return this.state.log
   }
 
-  /** Only between `start` and `stop`. */
   get earlyReceipts(): EarlyReceipts {
-    assert(this.#leading !== undefined, 'receipts wait only on the leader')
-    return this.#leading.early
+    return this.state.early
   }
 
   /** The monotonic time from which the next checkpoints are written. */
   get roundDueMs(): number {
-    return this.#leading?.log.dueMs ?? 0
+    return this.leading?.log.dueMs ?? 0
   }
 
   /** How many append results of POP's records this term has had. */
   get resultCount(): number {
-    return this.#leading?.log.resultCount ?? 0
+    return this.leading?.log.resultCount ?? 0
   }
 
   /** Grants the slot of an authorized acknowledgement, if it has one. */
   grantAcks({ grantSlot }: BrokerRequest, { topic, group }: PoppedMessage): void {
-    if (this.#leading?.log.isReplayed) grantSlot?.(this.#leading.slotAcks.handlerOf(topic, group))
+    if (this.leading?.log.isReplayed) grantSlot?.(this.leading.slotAcks.handlerOf(topic, group))
   }
 
   /** Makes a message that its consumer has not got visible again, without counting an attempt. */
@@ -314,7 +292,7 @@ export class PopService implements BrokerService {
   }
 
   #serve(pop: Pop, ticket: Ticket, nowMs: number): void {
-    if (this.#leading?.log.isReplayed) this.#leading.delivery.pop(pop, ticket, nowMs)
+    if (this.leading?.log.isReplayed) this.leading.delivery.pop(pop, ticket, nowMs)
     else this.#serveLater(pop, ticket)
   }
 
@@ -429,7 +407,7 @@ export class PopService implements BrokerService {
 
   /** Defers `run` until a new leader has replayed the records of earlier leaders. */
   whenReplayed(ticket: Ticket, run: (leading: LeaderState) => void): void {
-    const leading = this.#leading
+    const leading = this.leading
     if (leading === undefined) throw appendFailure('NOT_LEADER')
     if (leading.log.isReplayed) run(leading)
     else leading.waiting.add(ticket, () => this.whenReplayed(ticket, run))

@@ -137,7 +137,7 @@ export class Redelivery {
       this.#copies.begin(checkpoint, log.firstRecordPosition(checkpoint), mayFetch)
     const use = (outcome: Outcome): void => {
       count(-1)
-      if (log.isClosed) return
+      if (log.scope.isOver) return
       if (outcome === 'found') this.#writeCopies(checkpoint, target)
       else if (outcome === 'in history') this.#unfetched.add(checkpoint)
       else log.table.retryAt(checkpoint, this.#context.clock.monotonicMs() + FETCH_RETRY_MS)

@@ -64,17 +64,11 @@ export class RetryMover {
   readonly #ready: Move[] = []
   #sweep: Generator<Move | undefined> | undefined
   #sweepAtMs = 0
-  #isClosed = false
 
   constructor(context: BrokerContext, positions: PopPositions) {
     this.#context = context
     this.#positions = positions
     this.#scan = new PopScan(context, positions)
-  }
-
-  /** Leadership was lost. */
-  close(): void {
-    this.#isClosed = true
   }
 
   get nextMs(): number {
@@ -164,7 +158,7 @@ export class RetryMover {
   #step(move: Move): void {
     const { store, topics } = this.#context
     const read = (): { found: PopScanResult; convert: Convert } | undefined => {
-      const config = this.#isClosed ? undefined : topics.get(move.topic)
+      const config = this.#positions.scope.isOver ? undefined : topics.get(move.topic)
       const convert = config && this.#converterOf(move)
       if (config === undefined || convert === undefined) return undefined
       return { found: this.#scan.runQueue(move.group, config, move.queueId), convert }

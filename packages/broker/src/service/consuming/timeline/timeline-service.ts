@@ -96,7 +96,7 @@ export class TimelineService implements BrokerService {
 
   *#respond({ code, ext, caller }: BrokerRequest): Steps<Response> {
     const { access, role } = this.#context
-    const { term } = role
+    const { scope } = role
     const offsetMessageId = requireExt(ext, 'offsetMsgId').toUpperCase()
     const builder = new TimelineBuilder(this.#context, {
       topic: requireExt(ext, 'topic'),
@@ -113,7 +113,7 @@ export class TimelineService implements BrokerService {
     if (!role.serving) throw unavailable()
     const timeline = yield* builder.build()
     yield
-    if (!role.serving || role.term !== term) throw unavailable()
+    if (scope.isOver) throw unavailable()
     return { code: ResponseCode.SUCCESS, body: Buffer.from(JSON.stringify(timeline)) }
   }
 

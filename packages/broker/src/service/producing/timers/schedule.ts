@@ -15,10 +15,10 @@ import type { MessageView } from '@ringledger/protocol/internal'
 import { PENDING, type ReadWait } from '@ringledger/store'
 import { delayMark } from '@ringledger/store/state'
 import type { AppendResult } from '../../../shared/core-port-api.ts'
-import type { BrokerService } from '../../common/context/broker-service.ts'
 import type { BrokerContext } from '../../common/context/context.ts'
 import type { SkippedTime } from '../../common/context/skipped-time.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
+import type { TermService } from '../../common/context/term.ts'
 import { BatchedWrites } from '../../common/messages/batched-writes.ts'
 import { MessageAges } from '../../common/messages/message-ages.ts'
 import { plainCopy, tryEncodeCopy } from '../../common/messages/put-message.ts'
@@ -86,12 +86,9 @@ interface LevelState {
 
 type Unit = { physicalOffset: number; sizeBytes: number; tagsCode: number }
 
-export class DelaySchedule implements BrokerService {
-  readonly runsOn = 'leader'
+export class DelaySchedule implements TermService {
   readonly #context: BrokerContext
-  #levels: LevelState[] = []
-  /** Grows with every start and stop, so that results of earlier writes are ignored. */
-  #epoch = 0
+  readonly #levels: LevelState[]
   #inFlight = 0
   #inFlightBytes = 0
   #firstLevel = 0
@@ -101,17 +98,10 @@ export class DelaySchedule implements BrokerService {
   #carryLeftBytes = 0
   readonly #unit: Unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
 
-  constructor(context: BrokerContext) {
-    this.#context = context
-  }
-
   /** All earlier leaders' records have been applied, so the state's progress is exact. */
-  start(): void {
-    const { clock, delayLevelsMs, port, store } = this.#context
-    this.stop()
-    this.#inFlight = 0
-    this.#inFlightBytes = 0
-    this.#announced = false
+  constructor(context: BrokerContext) {
+    const { clock, delayLevelsMs, port, store } = context
+    this.#context = context
     const levelCount = Math.max(delayLevelsMs.length, store.storedDelayLevels)
     this.#levels = Array.from({ length: levelCount }, (_, index) => {
       const next = store.state.delayOffset(index + 1)
@@ -140,13 +130,6 @@ export class DelaySchedule implements BrokerService {
         intactEnd: 0,
       }
     })
-  }
-
-  stop(): void {
-    this.#epoch += 1
-    for (const { writes } of this.#levels) writes.close()
-    this.#levels = []
-    this.#carryLeftBytes = 0
   }
 
   /** Carries about `budgetBytes` of the messages below `position` forward, in the next duties. */
@@ -197,7 +180,6 @@ export class DelaySchedule implements BrokerService {
   }
 
   checkInvariants(): void {
-    if (this.#levels.length === 0) return
     let inFlight = 0
     for (const level of this.#levels) {
       inFlight += level.inFlight
@@ -370,13 +352,10 @@ export class DelaySchedule implements BrokerService {
       level.duePosition = Number.POSITIVE_INFINITY
       return false
     }
-    const epoch = this.#epoch
     const offset = level.next
     const sizeBytes = bytes.length
     const slot = topics.slotOf(SystemTopic.TIMER, 0)
-    const onDone = (result: AppendResult): void => {
-      if (epoch === this.#epoch) this.#written(level, [offset], result, sizeBytes)
-    }
+    const onDone = (result: AppendResult): void => this.#written(level, [offset], result, sizeBytes)
     if (slot < 0 || !port.appendForRetention(slot, bytes, onDone)) {
       level.retryAtMs = nowMs + RETRY_MS
       return false
@@ -450,11 +429,9 @@ export class DelaySchedule implements BrokerService {
   /** Only while no write is in flight: progress must not pass a message whose write may fail. */
   #writeProgress(level: LevelState): void {
     const { changes, clock } = this.#context
-    const epoch = this.#epoch
     const { next } = level
     const entries: [number, number][] = [[level.level, next]]
     const failure = changes.propose({ kind: 'delay', entries }, (outcome) => {
-      if (epoch !== this.#epoch) return
       level.isRecordInFlight = false
       if (outcome !== undefined) {
         level.retryAtMs = clock.monotonicMs() + RETRY_MS

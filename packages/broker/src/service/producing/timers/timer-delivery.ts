@@ -12,8 +12,8 @@ import { PENDING, type ReadWait, timerDueMs } from '@ringledger/store'
 import type { MetricSamples } from '../../../metrics/samples.ts'
 import { isAlone } from '../../../settings/node-settings.ts'
 import type { AppendResult } from '../../../shared/core-port-api.ts'
-import type { BrokerService } from '../../common/context/broker-service.ts'
 import type { BrokerContext } from '../../common/context/context.ts'
+import type { TermScope, TermService } from '../../common/context/term.ts'
 import { BatchedWrites } from '../../common/messages/batched-writes.ts'
 import { type Missing, prefetchQueued } from '../../common/messages/read-or-repair.ts'
 import { STORAGE } from '../../common/stats/sample-labels.ts'
@@ -41,7 +41,6 @@ const MAX_READY = 8_192
 const MADE_READY_PER_DUTY = 64
 /** Due messages that are fetched from disk together. */
 const MAX_UNREAD = 64
-/** Labels of metrics. */
 /** Backoff after a rejected write. */
 const RETRY_MS = 100
 /** Roughly the time in which the broker group repairs a corrupt message. */
@@ -52,12 +51,11 @@ interface Delivered {
   readonly topic: string
 }
 
-export class TimerDelivery implements BrokerService {
-  readonly runsOn = 'leader'
+export class TimerDelivery implements TermService {
   readonly #context: BrokerContext
-  #window: TimerWindow | undefined
+  #window: TimerWindow
   #ready = new TimerHeap(MAX_READY)
-  #writes: BatchedWrites<Delivered>
+  readonly #writes: BatchedWrites<Delivered>
   /** Queue offsets of messages that could not be written. */
   #again: number[] = []
   #againAtMs = 0
@@ -69,20 +67,15 @@ export class TimerDelivery implements BrokerService {
   readonly #messageWait: ReadWait
   readonly #windowWait: ReadWait
 
-  constructor(context: BrokerContext) {
+  /** All that earlier leaders delivered has been dispatched here. */
+  constructor(context: BrokerContext, scope: TermScope) {
     this.#context = context
-    this.#writes = this.#newWrites()
+    this.#writes = new BatchedWrites(context.port, (timers, result) => {
+      if (!scope.isOver) this.#written(timers, result)
+    })
+    this.#window = new TimerWindow(context.store.timers, undefined, context.skipped)
     this.#messageWait = context.store.reads.newWait()
     this.#windowWait = context.store.reads.newWait()
-  }
-
-  /** All that earlier leaders delivered has been dispatched here. */
-  start(): void {
-    this.#writes = this.#newWrites()
-    this.#again = []
-    this.#corrupt = []
-    this.#unread = []
-    this.reschedule()
   }
 
   /** Reads all due times again, as after a skip of time. */
@@ -92,15 +85,8 @@ export class TimerDelivery implements BrokerService {
     this.#window = new TimerWindow(store.timers, undefined, skipped)
   }
 
-  stop(): void {
-    this.#writes.close()
-    this.#window = undefined
-    this.#ready = new TimerHeap(MAX_READY)
-  }
-
   measure(samples: MetricSamples): void {
     const { timers } = this.#context.store
-    if (this.#window === undefined) return
     samples.add('rocketmq_timing_messages', timers.size, ...STORAGE, SystemTopic.TIMER)
     const nextMs = Math.min(this.#ready.nextMs, this.#window.nextMs)
     const lateMs = Math.max(0, this.#context.clock.wallMs() - nextMs)
@@ -113,7 +99,6 @@ export class TimerDelivery implements BrokerService {
     const { store, clock } = this.#context
     const window = this.#window
     const { timers } = store
-    if (window === undefined) return false
     if (timers.floor >= timers.maxOffset) {
       // The messages that awaited a retry have been recalled.
       this.#again = []
@@ -128,10 +113,6 @@ export class TimerDelivery implements BrokerService {
   }
 
   checkInvariants(): void {
-    if (this.#window === undefined) {
-      assert(this.#ready.size === 0, 'only the leader has timer messages ready')
-      return
-    }
     this.#window.checkInvariants()
     const { count, sizeBytes } = this.#writes
     assert(this.#ready.size <= MAX_READY, 'prefetched timer messages are bounded')
@@ -224,8 +205,7 @@ export class TimerDelivery implements BrokerService {
       this.#again.length > 0 ? this.#againAtMs : Number.POSITIVE_INFINITY,
       this.#corrupt.length > 0 ? this.#corruptAtMs : Number.POSITIVE_INFINITY,
     )
-    if (window === undefined || timers.floor >= timers.maxOffset || !this.#hasCapacity())
-      return againMs
+    if (timers.floor >= timers.maxOffset || !this.#hasCapacity()) return againMs
     const aheadMs = this.#ready.isFull ? 0 : READY_AHEAD_MS
     const searchMs = this.#windowWait.isWaiting ? Number.POSITIVE_INFINITY : window.searchMs
     const nextMs = Math.min(this.#ready.nextMs, window.nextMs - aheadMs, searchMs)
@@ -267,7 +247,7 @@ export class TimerDelivery implements BrokerService {
       timerDueMs(waiting.properties, waiting.storeTimestampMs) -
       this.#context.skipped.sinceStoredMs(waiting.physicalOffset)
     if (dueMs > nowMs) {
-      this.#window?.add(dueMs, queueOffset)
+      this.#window.add(dueMs, queueOffset)
       return
     }
     const copy = deliveredCopy(this.#context, waiting, nowMs)
@@ -292,10 +272,6 @@ export class TimerDelivery implements BrokerService {
     if (isAccepted) recalls.hold(queueOffset)
     else this.#tryAgain(queueOffset)
     return true
-  }
-
-  #newWrites(): BatchedWrites<Delivered> {
-    return new BatchedWrites(this.#context.port, (timers, result) => this.#written(timers, result))
   }
 
   #written(timers: readonly Delivered[], result: AppendResult): void {

@@ -18,9 +18,9 @@ import { MessageView } from '@ringledger/protocol/internal'
 import { messagesWithKey, orWhenCorrupt, PENDING, type ReadWait } from '@ringledger/store'
 import { isCount, timerMark } from '@ringledger/store/state'
 import { isAlone } from '../../../settings/node-settings.ts'
-import type { BrokerService } from '../../common/context/broker-service.ts'
 import type { Needs } from '../../common/context/context.ts'
 import { RequestError } from '../../common/context/request.ts'
+import type { TermScope, TermService } from '../../common/context/term.ts'
 import {
   type MigratedPops,
   REVIVE_GROUP,
@@ -74,23 +74,23 @@ type TimerMigrationContext = Needs<
   'clock' | 'log' | 'offsets' | 'port' | 'settings' | 'store' | 'storeHost' | 'topics'
 >
 
-export class TimerMigration implements BrokerService {
-  readonly runsOn = 'leader'
+export class TimerMigration implements TermService {
   readonly #wait: ReadWait
   readonly #context: TimerMigrationContext
   readonly #newPops: () => MigratedPops
   readonly #onPopsMigrated: () => void
   readonly #unit: ConsumeQueueUnit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
   /** Undefined: there is nothing to do. */
-  #migration: Migration | 'not begun' | undefined
+  #migration: Migration | 'not begun' | undefined = 'not begun'
   #isInFlight = false
   #retryAtMs = 0
-  #epoch = 0
-  #endAtStart = 0
+  readonly #scope: TermScope
+  readonly #endAtStart: number
 
   /** `onPopsMigrated` is called in every term, also if there are none, and may be repeated. */
   constructor(
     context: TimerMigrationContext,
+    scope: TermScope,
     newPops: () => MigratedPops,
     onPopsMigrated: () => void,
   ) {
@@ -98,20 +98,9 @@ export class TimerMigration implements BrokerService {
     this.#newPops = newPops
     this.#context = context
     this.#wait = context.store.reads.newWait()
-  }
-
-  start(): void {
-    this.#epoch += 1
-    this.#isInFlight = false
-    this.#migration = 'not begun'
-    this.#context.offsets.pinnedGroup = REVIVE_GROUP
-    this.#retryAtMs = 0
-    this.#endAtStart = this.#context.store.queues.maxOffset(SystemTopic.TIMER, 0)
-  }
-
-  stop(): void {
-    this.#epoch += 1
-    this.#migration = undefined
+    this.#scope = scope
+    this.#endAtStart = context.store.queues.maxOffset(SystemTopic.TIMER, 0)
+    context.offsets.pinnedGroup = REVIVE_GROUP
   }
 
   get nextMs(): number {
@@ -231,10 +220,8 @@ export class TimerMigration implements BrokerService {
   }
 
   #writePops(pops: MigratedPops): boolean {
-    const epoch = this.#epoch
     let hasEnded = false
     const isAccepted = pops.writeSome((ok) => {
-      if (epoch !== this.#epoch) return
       hasEnded = true
       this.#isInFlight = false
       if (!ok) this.#retryAtMs = this.#context.clock.monotonicMs() + RETRY_MS
@@ -305,14 +292,13 @@ export class TimerMigration implements BrokerService {
   #append(messages: Buffer, onStored: () => void): void {
     const { port, topics, clock } = this.#context
     const slot = topics.slotOf(SystemTopic.TIMER, 0)
-    const epoch = this.#epoch
     const tryLater = (): void => {
       this.#retryAtMs = clock.monotonicMs() + RETRY_MS
     }
     const isAccepted =
       slot >= 0 &&
       port.appendBatch(slot, messages, (results) => {
-        if (epoch !== this.#epoch) return
+        if (this.#scope.isOver) return
         this.#isInFlight = false
         if (results.every(({ ok }) => ok)) onStored()
         else tryLater()

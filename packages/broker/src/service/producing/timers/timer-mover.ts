@@ -10,8 +10,8 @@ import { PropertyName, SystemTopic } from '@ringledger/protocol'
 import type { MessageView } from '@ringledger/protocol/internal'
 import { PENDING, type ReadWait } from '@ringledger/store'
 import { timerMark } from '@ringledger/store/state'
-import type { BrokerService } from '../../common/context/broker-service.ts'
 import type { BrokerContext, Needs } from '../../common/context/context.ts'
+import type { PerTerm, TermScope, TermService } from '../../common/context/term.ts'
 import { encodeCopy } from '../../common/messages/put-message.ts'
 import { type Missing, prefetchQueued } from '../../common/messages/read-or-repair.ts'
 import { isOfDeletedTopic } from '../../common/messages/real-queue.ts'
@@ -65,12 +65,11 @@ type TimerMoverContext = Needs<
   | 'topics'
 >
 
-export class TimerMover implements BrokerService {
-  readonly runsOn = 'leader'
+export class TimerMover implements TermService {
   /** Retention's request is polled; the next round is soon enough. */
   readonly nextMs: number = Number.POSITIVE_INFINITY
   readonly #context: TimerMoverContext
-  readonly #schedule: Pick<DelaySchedule, 'carryBelow'>
+  readonly #schedule: PerTerm<DelaySchedule>
   #search: Search | undefined
   #searchAtMs = 0
   #moving: Move | undefined
@@ -78,24 +77,13 @@ export class TimerMover implements BrokerService {
   #chosen: number[] = []
   readonly #wait: ReadWait
   #inFlight = 0
-  #epoch = 0
+  readonly #scope: TermScope
 
-  constructor(context: TimerMoverContext, schedule: Pick<DelaySchedule, 'carryBelow'>) {
+  constructor(context: TimerMoverContext, schedule: PerTerm<DelaySchedule>, scope: TermScope) {
+    this.#scope = scope
     this.#schedule = schedule
     this.#context = context
     this.#wait = context.store.reads.newWait()
-  }
-
-  start(): void {
-    this.#epoch += 1
-    this.#inFlight = 0
-  }
-
-  stop(): void {
-    this.#epoch += 1
-    this.#search = undefined
-    this.#moving = undefined
-    this.#chosen = []
   }
 
   duty(nowMs: number): boolean {
@@ -199,7 +187,7 @@ export class TimerMover implements BrokerService {
     })
     if (isWhole || move.leftBytes <= 0 || move.at >= timers.maxOffset) {
       this.#moving = undefined
-      this.#schedule.carryBelow(move.endPosition, move.leftBytes)
+      this.#schedule.leading?.carryBelow(move.endPosition, move.leftBytes)
     }
     this.#chosen = found
     for (const queueOffset of found)
@@ -231,10 +219,9 @@ export class TimerMover implements BrokerService {
     const bytes = isOfDeletedTopic(waiting, this.#context)
       ? timerTombstoneOf(this.#context, waiting).bytes
       : encodeCopy(this.#context, copy)
-    const epoch = this.#epoch
     const slot = topics.slotOf(SystemTopic.TIMER, 0)
     const isAccepted = port.appendForRetention(slot, bytes, ({ ok }) => {
-      if (epoch !== this.#epoch) return
+      if (this.#scope.isOver) return
       this.#inFlight -= 1
       if (ok) store.timers.add(queueOffset)
       recalls.release(queueOffset)

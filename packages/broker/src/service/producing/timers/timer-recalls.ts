@@ -10,6 +10,7 @@ import { carriedMarkOf, doneOffsetOfMark, isWaitingMark, timerMark } from '@ring
 import type { AppendResult } from '../../../shared/core-port-api.ts'
 import { OffsetMap } from '../../../shared/offset-map.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
+import { Join } from '../../common/context/join.ts'
 import type { StoreView } from '../../common/context/store-view.ts'
 
 /** Recalls that wait for dispatch to reach the log's end at their arrival. */
@@ -177,14 +178,14 @@ export class TimerRecalls implements BrokerService {
       return
     }
     const targets = found.length > 0 ? found : [-1]
-    let left = targets.length
     let outcome: AppendResult | undefined
+    const writes = new Join(targets.length, () => recall.onDone(outcome as AppendResult))
     for (const target of targets) {
       const finish: OnDone = (result) => {
         if (result.ok && target >= 0) this.#store.timers.add(target)
         this.release(target)
         if (outcome === undefined || !result.ok) outcome = result
-        if (--left === 0) recall.onDone(outcome)
+        writes.done()
       }
       this.#inFlight.set(target, true)
       if (!recall.write(timerMark(false, target), finish)) finish({ ok: false, code: 'BUSY' })

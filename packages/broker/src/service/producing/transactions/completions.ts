@@ -13,6 +13,7 @@ import { isDeduplicated } from '@ringledger/store/state'
 import type { AppendResult } from '../../../shared/core-port-api.ts'
 import { OffsetMap } from '../../../shared/offset-map.ts'
 import type { Needs } from '../../common/context/context.ts'
+import type { TermScope } from '../../common/context/term.ts'
 import { BatchedWrites } from '../../common/messages/batched-writes.ts'
 import { appendFailure, encodeCopy } from '../../common/messages/put-message.ts'
 import { isSameMessage, type MessageContent } from '../../common/messages/same-message.ts'
@@ -65,9 +66,10 @@ export class TransactionCompletions {
   /** They need only an op message, which was rejected. */
   #owed: Ending[] = []
   #retryAtMs = Number.POSITIVE_INFINITY
-  #isClosed = false
+  readonly #scope: TermScope
 
-  constructor(context: TransactionCompletionsContext, outcomes: OutcomeLog) {
+  constructor(context: TransactionCompletionsContext, outcomes: OutcomeLog, scope: TermScope) {
+    this.#scope = scope
     this.#context = context
     this.#outcomes = outcomes
     this.#writes = new BatchedWrites(context.port, (...done) => this.#written(done[0], done[1]))
@@ -147,7 +149,6 @@ export class TransactionCompletions {
 
   /** Leadership was lost. Writes in flight may or may not take effect. */
   close(): void {
-    this.#isClosed = true
     const failure = appendFailure('LEADERSHIP_LOST')
     for (const ending of this.#inFlight.values()) this.#finish(ending, failure)
   }
@@ -176,7 +177,7 @@ export class TransactionCompletions {
   #endLate(half: MessageView, result: MessageCopy, onEnded: OnEnded): void {
     const fail = (error: unknown): void => onEnded(error as Error)
     const use = (): void => {
-      if (this.#isClosed) throw appendFailure('LEADERSHIP_LOST')
+      if (this.#scope.isOver) throw appendFailure('LEADERSHIP_LOST')
       this.end(half, result, onEnded)
     }
     try {
@@ -244,7 +245,7 @@ export class TransactionCompletions {
   }
 
   #writeOp(ending: Ending): void {
-    if (this.#isClosed) return
+    if (this.#scope.isOver) return
     const slot = this.#context.topics.slotOf(SystemTopic.TRANS_OP_HALF, 0)
     const op = this.#ops.encode(ending.halfOffset)
     if (slot < 0 || !this.#writes.add(ending, slot, op)) this.#writeLater(ending)
@@ -257,7 +258,7 @@ export class TransactionCompletions {
 
   #written(endings: readonly Ending[], result: AppendResult): void {
     for (const ending of endings) ending.release?.()
-    if (this.#isClosed) return
+    if (this.#scope.isOver) return
     if (result.ok) {
       this.#outcomes.onEnded(
         endings.map(({ halfOffset }) => halfOffset),

@@ -32,6 +32,7 @@ import {
 } from '../../common/context/request.ts'
 import type { AnyHandler } from '../../common/context/sliced-requests.ts'
 import { unitOf } from '../../common/context/store-view.ts'
+import { TermOwner, type TermScope } from '../../common/context/term.ts'
 import { hasId } from '../../common/messages/message-id.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { realQueueOf } from '../../common/messages/real-queue.ts'
@@ -90,16 +91,16 @@ export interface EndRequest {
   readonly fromCheck: boolean
 }
 
-export class Transactions implements BrokerService {
+export class Transactions extends TermOwner<LeaderState> implements BrokerService {
   readonly runsOn = 'leader'
   readonly checksGrants = true
   readonly handlers: ReadonlyMap<number, AnyHandler>
   readonly #context: BrokerContext
   readonly #header = new HeaderScanner(RequestCode.END_TRANSACTION, END_FIELDS)
-  #leading: LeaderState | undefined
   #resumedPosition = 0
 
   constructor(context: BrokerContext) {
+    super()
     this.#context = context
     const onResumed = (): void => {
       this.#resumedPosition = context.store.appendedPosition
@@ -115,27 +116,23 @@ export class Transactions implements BrokerService {
     ])
   }
 
-  start(): void {
+  protected begin(scope: TermScope): LeaderState {
     this.#resumedPosition = 0
     const outcomes = new OutcomeLog(this.#context)
     // The last leader may not have saved its progress.
     if (outcomes.ownFrom > 0) outcomes.saveLater(this.#context.settings.transactionCheckInterval)
-    const completions = new TransactionCompletions(this.#context, outcomes)
+    const completions = new TransactionCompletions(this.#context, outcomes, scope)
     const checkBack = new CheckBack(this.#context, outcomes, completions)
-    this.#leading = { outcomes, completions, checkBack, waiting: [] }
+    return { outcomes, completions, checkBack, waiting: [] }
   }
 
-  stop(): void {
-    const leading = this.#leading
-    this.#leading = undefined
-    leading?.completions.close()
-    for (const end of leading?.waiting ?? []) this.endTransaction(end)
+  protected override end({ completions, waiting }: LeaderState): void {
+    completions.close()
+    for (const end of waiting) this.endTransaction(end)
   }
 
   duty(nowMs: number): boolean {
-    const leading = this.#leading
-    if (leading === undefined) return false
-    const { outcomes, completions, checkBack, waiting } = leading
+    const { outcomes, completions, checkBack, waiting } = this.state
     let hasWorked = outcomes.duty(nowMs)
     if (!outcomes.isRead) return hasWorked
     if (waiting.length > 0 && this.#resume(waiting)) hasWorked = true
@@ -144,18 +141,16 @@ export class Transactions implements BrokerService {
   }
 
   get nextMs(): number {
-    const leading = this.#leading
-    if (leading === undefined) return Number.POSITIVE_INFINITY
-    const { outcomes, completions, checkBack } = leading
+    const { outcomes, completions, checkBack } = this.state
     if (!outcomes.isRead) return outcomes.nextMs
     return Math.min(outcomes.nextMs, completions.nextMs, checkBack.nextMs)
   }
 
   checkInvariants(): void {
     const { role, store } = this.#context
-    assert((this.#leading !== undefined) === role.serving, 'only the leader tracks transactions')
-    if (this.#leading === undefined) return
-    const { outcomes, completions, waiting } = this.#leading
+    assert((this.leading !== undefined) === role.serving, 'only the leader tracks transactions')
+    if (this.leading === undefined) return
+    const { outcomes, completions, waiting } = this.leading
     outcomes.table.checkInvariants()
     completions.checkInvariants()
     const end = store.queues.maxOffset(SystemTopic.TRANS_HALF, 0)
@@ -172,41 +167,39 @@ export class Transactions implements BrokerService {
 
   get openCount(): number | undefined {
     const end = this.#context.store.queues.maxOffset(SystemTopic.TRANS_HALF, 0)
-    return this.#leading?.outcomes.table.countOpen(end)
+    return this.leading?.outcomes.table.countOpen(end)
   }
 
   /** The end of the log when this leader last resumed or committed an abandoned transaction. */
   get resolvedPosition(): number {
-    return Math.max(this.#resumedPosition, this.#leading?.completions.lateCommitPosition ?? 0)
+    return Math.max(this.#resumedPosition, this.leading?.completions.lateCommitPosition ?? 0)
   }
 
   isOpen(halfOffset: number): boolean | undefined {
-    const outcomes = this.#leading?.outcomes
+    const outcomes = this.leading?.outcomes
     return outcomes?.isRead ? !outcomes.table.hasEnded(halfOffset) : undefined
   }
 
   get isChecking(): boolean {
-    return this.#leading?.checkBack.isChecking ?? false
+    return this.leading?.checkBack.isChecking ?? false
   }
 
   /** Brings the next round of check-backs forward. */
   skipTime(durationMs: number): void {
-    this.#leading?.checkBack.skipTime(durationMs)
+    this.leading?.checkBack.skipTime(durationMs)
   }
 
   /** Ends an open transaction without its producer, as a rollback does. */
   discard(halfOffset: number): void {
-    this.#leading?.completions.endLost(halfOffset)
+    this.leading?.completions.endLost(halfOffset)
   }
 
   /** Restarts if an administrator deletes the half topic or the op topic. */
   onRecord(record: StateRecord): void {
-    if (this.#leading === undefined || record.kind !== 'deleteTopic') return
+    if (this.leading === undefined || record.kind !== 'deleteTopic') return
     const isOurs =
       record.topic === SystemTopic.TRANS_HALF || record.topic === SystemTopic.TRANS_OP_HALF
-    if (!isOurs) return
-    this.stop()
-    this.start()
+    if (isOurs) this.start()
   }
 
   /** Nearly every transaction is committed by a request of the same form. */
@@ -286,9 +279,9 @@ export class Transactions implements BrokerService {
   endTransaction(end: EndRequest): void {
     const { ticket } = end.origin
     const read = (): MessageView | undefined => {
-      if (this.#leading === undefined || this.#mustWait(end)) return undefined
+      if (this.leading === undefined || this.#mustWait(end)) return undefined
       const half = this.#halfOf(end)
-      if (half !== undefined) this.#leading.completions.preload(half)
+      if (half !== undefined) this.leading.completions.preload(half)
       return half
     }
     const use = (half: MessageView | undefined): undefined => {
@@ -307,8 +300,8 @@ export class Transactions implements BrokerService {
    * has dispatched it. Most requests are one-way, so a rejection would leave them to a check-back.
    */
   #mustWait({ physicalOffset, halfOffset, fallback }: EndRequest): boolean {
-    if (this.#leading === undefined) return false
-    if (!this.#leading.outcomes.isRead || !this.#leading.completions.hasCapacity) return true
+    if (this.leading === undefined) return false
+    if (!this.leading.outcomes.isRead || !this.leading.completions.hasCapacity) return true
     const { store } = this.#context
     if (fallback !== undefined && halfOffset >= store.queues.maxOffset(SystemTopic.TRANS_HALF, 0)) {
       return store.dispatchedPosition < fallback.endPosition
@@ -317,7 +310,7 @@ export class Transactions implements BrokerService {
   }
 
   #wait(end: EndRequest): void {
-    const waiting = this.#leading?.waiting ?? []
+    const waiting = this.leading?.waiting ?? []
     if (waiting.length >= MAX_WAITING) throw appendFailure('BUSY')
     waiting.push(end)
   }
@@ -334,7 +327,7 @@ export class Transactions implements BrokerService {
   }
 
   #end(end: EndRequest, found: MessageView | undefined): void {
-    const leading = this.#leading
+    const leading = this.leading
     if (leading === undefined) {
       throw new RequestError(
         ResponseCode.SLAVE_NOT_AVAILABLE,

@@ -22,6 +22,7 @@ import type { HistoryView } from '../../common/context/open-work.ts'
 import type { BrokerReport } from '../../common/context/report.ts'
 import { RequestError } from '../../common/context/request.ts'
 import type { SlicedRequests, Steps } from '../../common/context/sliced-requests.ts'
+import { TermOwner } from '../../common/context/term.ts'
 import { HistoryRecords } from './history-records.ts'
 import { HistoryStarts, lacksStart } from './history-starts.ts'
 import { withAllFirstOffsets } from './losses.ts'
@@ -50,14 +51,13 @@ interface Term {
   awaited: { readonly position: number; readonly sinceMs: number } | undefined
 }
 
-export class HistoryKeeper implements BrokerService {
+export class HistoryKeeper extends TermOwner<Term> implements BrokerService {
   readonly runsOn = 'leader'
   readonly #context: Context
   readonly #report: Pick<BrokerReport, 'history'>
   readonly #backup: Backup
   readonly #sliced: SlicedRequests
   readonly #wait: ReadWait
-  #term: Term | undefined
   #status: HistoryStatus = {
     term: 0,
     problem: '',
@@ -72,6 +72,7 @@ export class HistoryKeeper implements BrokerService {
     backup: Backup,
     sliced: SlicedRequests,
   ) {
+    super()
     this.#context = context
     this.#sliced = sliced
     this.#report = report
@@ -80,16 +81,16 @@ export class HistoryKeeper implements BrokerService {
   }
 
   get nextMs(): number {
-    const term = this.#term
+    const term = this.leading
     if (term === undefined || !this.#context.store.state.history.isEnabled) {
       return Number.POSITIVE_INFINITY
     }
     return Math.min(term.progressAtMs, term.records.nextMs)
   }
 
-  start(): void {
+  protected begin(): Term {
     const records = new HistoryRecords(this.#context)
-    this.#term = {
+    return {
       records,
       starts: new HistoryStarts(this.#context.store, records, this.#wait),
       progressAtMs: 0,
@@ -101,14 +102,13 @@ export class HistoryKeeper implements BrokerService {
     }
   }
 
-  stop(): void {
-    if (this.#term?.sentVersion !== undefined) this.#report.history?.(undefined)
-    this.#term = undefined
+  protected override end({ sentVersion }: Term): void {
+    if (sentVersion !== undefined) this.#report.history?.(undefined)
   }
 
   duty(nowMs: number): boolean {
     const { store, settings } = this.#context
-    const term = this.#term
+    const term = this.leading
     if (term === undefined || !store.state.history.isEnabled) return false
     term.records.duty(nowMs)
     if (nowMs >= term.progressAtMs) {
@@ -124,11 +124,11 @@ export class HistoryKeeper implements BrokerService {
   onRecord(record: StateRecord): void {
     const { topics } = this.#context.store.state.history
     const topic = record.kind === 'topic' ? topics.get(record.config.topicName) : undefined
-    if (topic !== undefined && lacksStart(topic)) this.#term?.starts.add(topic)
+    if (topic !== undefined && lacksStart(topic)) this.leading?.starts.add(topic)
   }
 
   onChange(ofTerm: number, id: number, change: UploaderChange): void {
-    const term = this.#term
+    const term = this.leading
     if (term === undefined || ofTerm !== this.#context.role.term) return
     const record = (complete: UploaderChange): void =>
       term.records.addChange(complete, () => {
@@ -176,7 +176,7 @@ export class HistoryKeeper implements BrokerService {
     const nowMs = clock.monotonicMs()
     return {
       lagBytes: Math.max(0, store.committedPosition - history.packedTo),
-      awaitedMs: nowMs - (this.#term?.awaited?.sinceMs ?? nowMs),
+      awaitedMs: nowMs - (this.leading?.awaited?.sinceMs ?? nowMs),
       problem: hasBackup(settings) ? problem : NO_BUCKET,
       failedRequests: Object.values(failedRequests).reduce((sum, one) => sum + one, 0),
     }

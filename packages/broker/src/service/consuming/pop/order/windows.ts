@@ -162,7 +162,7 @@ export class Windows {
 
   commit({ topic, group, queueId }: PoppedQueue, offset: number): void {
     // A record's result may arrive after the loss of leadership.
-    if (this.#log.isClosed) return
+    if (this.#log.scope.isOver) return
     const { offsets, clock } = this.#context
     offsets.update(topic, group, queueId, offset, clock.monotonicMs())
   }
