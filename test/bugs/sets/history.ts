@@ -329,13 +329,8 @@ export const HISTORY: Bug[] = bugSet('history', { oracle: 'broker', from: 75_000
     edits: [
       [
         'packages/broker/src/service/consuming/pop/redelivery.ts',
-        'isTopicReady(this.#context, fresh, source)',
-        'isTopicReady(this.#context, fresh)',
-      ],
-      [
-        'packages/broker/src/service/consuming/pop/redelivery.ts',
-        'prepareTopic(this.#context, fresh, source, onCreated)',
-        'prepareTopic(this.#context, fresh, undefined, onCreated)',
+        'popTarget(group, poppedTopicOf(topic, group), this.#retryTopicOf(topic, group))',
+        'popTarget(group, undefined, this.#retryTopicOf(topic, group))',
       ],
     ],
   },
@@ -346,8 +341,8 @@ export const HISTORY: Bug[] = bugSet('history', { oracle: 'broker', from: 75_000
     suits: OVERTAKEN,
     edits: [
       [
-        'packages/broker/src/service/producing/send/send-back.ts',
-        'poppedTopicOf(originalTopic(original, group), group)',
+        'packages/broker/src/service/consuming/pull/send-back.ts',
+        'poppedTopicOf(failedTopic, group)',
         'undefined',
       ],
     ],

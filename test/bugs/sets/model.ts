@@ -95,8 +95,8 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
     edits: [
       [
         'packages/broker/src/service/consuming/pop/redelivery.ts',
-        'const source = poppedTopicOf(topic, group)',
-        'const source = undefined',
+        'popTarget(group, poppedTopicOf(topic, group), this.#retryTopicOf(topic, group))',
+        'popTarget(group, undefined, this.#retryTopicOf(topic, group))',
       ],
     ],
   },
