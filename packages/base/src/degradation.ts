@@ -9,6 +9,7 @@ export const DEGRADATIONS = [
   'stuck_thread',
   'slow_dispatch',
   'no_name_server',
+  'blocked_dispatch',
 ] as const
 export type Degradation = (typeof DEGRADATIONS)[number]
 
@@ -18,6 +19,7 @@ const DESCRIPTIONS: Readonly<Record<Degradation, string>> = {
   stuck_thread: 'one of its threads is stuck',
   slow_dispatch: 'it dispatches committed messages too slowly',
   no_name_server: 'its registration fails at every name server',
+  blocked_dispatch: 'an unreadable entry blocks its dispatch',
 }
 
 /** The lag from which on a replica is degraded: 3 s, unless its operator expects longer pauses. */

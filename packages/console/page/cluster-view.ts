@@ -76,6 +76,7 @@ const CAUSES: Readonly<Record<string, Text>> = {
   stuck_thread: 'stuck thread',
   slow_dispatch: 'slow dispatch',
   no_name_server: 'not registered',
+  blocked_dispatch: 'blocked dispatch',
 }
 
 /** Undefined for a healthy replica. */

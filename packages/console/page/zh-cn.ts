@@ -368,6 +368,7 @@ export const CHINESE = {
   'Slow clients': '慢客户端',
   'slow disk': '磁盘缓慢',
   'slow dispatch': '消息分发缓慢',
+  'blocked dispatch': '消息分发受阻',
   'slowed down': '已限速',
   'Source addresses': '来源地址',
   'Source addresses, such as 10.1.0.0/16, or empty for any':

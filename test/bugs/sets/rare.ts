@@ -4,6 +4,7 @@
  */
 import { type Bug, bugSet } from '../bug.ts'
 
+const REMEDIES = 'test/sim/remedies/remedies.test.ts'
 const WRITER = 'packages/store/src/store/writer-thread.slow.test.ts'
 
 export const RARE: Bug[] = bugSet('rare', { oracle: 'test' }, [
@@ -170,6 +171,29 @@ export const RARE: Bug[] = bugSet('rare', { oracle: 'test' }, [
     test: [WRITER, 'a crash after a recreation'],
     edits: [
       ['packages/store/src/store/writer/store-files.ts', 'isBarrier: true', 'isBarrier: false'],
+    ],
+  },
+  {
+    name: 'queues-ahead-of-log',
+    breaks: 'a replica truncates entries that it has dispatched, and keeps their queues',
+    test: [
+      REMEDIES,
+      'memberDown: after a power loss of all hosts, the former leader has lost commits in its queues, and the others 12',
+    ],
+    failure: /keeps the queues of entries|log position \d+: found/,
+    edits: [
+      ['packages/consensus/src/core/follower.ts', 'position < state.derivedPosition', 'false'],
+    ],
+  },
+  {
+    name: 'lost-commit-acknowledged',
+    breaks: 'a follower acknowledges committed entries in whose place the leader has others',
+    test: [
+      REMEDIES,
+      'memberDown: after a power loss of all hosts, the former leader has lost commits in its resume mark, and the others 12',
+    ],
+    edits: [
+      ['packages/consensus/src/core/follower.ts', 'endsBeforeOlderCommit(state, message)', 'false'],
     ],
   },
 ])

@@ -317,7 +317,12 @@ export class SimProcess {
     const bell = new SimBell(this.#shared.brokerBell, world.loop, this.threads.broker)
     const data = { settings: this.#settings, shared: this.#shared, legacyLog: NO_LEGACY_LOG }
     const broker = new BrokerThread(
-      { ...data, logFirstPosition: tail.firstPosition, logEndPosition: tail.endPosition },
+      {
+        ...data,
+        logFirstPosition: tail.firstPosition,
+        logEndPosition: tail.endPosition,
+        logSpans: tail.spans,
+      },
       {
         clock: this.#clock,
         random: world.random,

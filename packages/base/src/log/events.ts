@@ -225,7 +225,7 @@ export const LOG_EVENTS = {
   'store.metadata_ahead': {
     level: 'warn',
     meaning:
-      'The saved metadata is newer than the end of the log. Check whether log files were removed.',
+      'The saved metadata has entries that the log lacks. A Raft replica moves it to `config/discarded` and rebuilds it. Check whether log files were removed or replaced.',
   },
   'store.queue_inconsistent': {
     level: 'warn',

@@ -265,7 +265,7 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
     'peer',
   ),
   ringledger_degraded: gauge(
-    '1 for the cause for which this replica should not be the leader: `disk_full`, `slow_disk`, `stuck_thread`, `slow_dispatch` or `no_name_server`.',
+    '1 for the cause for which this replica should not be the leader: `disk_full`, `slow_disk`, `stuck_thread`, `slow_dispatch`, `blocked_dispatch` or `no_name_server`.',
     'cause',
   ),
   ringledger_pending_write_seconds: gauge(

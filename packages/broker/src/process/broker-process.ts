@@ -373,6 +373,7 @@ export class BrokerProcess implements RunningBroker {
       legacyLog,
       logFirstPosition: firstPosition,
       logEndPosition: endPosition,
+      logSpans: 'tail' in recovered ? recovered.tail.spans : undefined,
       liveMigration: this.#liveMigration?.shared,
     }
     this.#tier = await startTier(this.#threads, brokerData, (report) => {

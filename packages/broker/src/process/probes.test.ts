@@ -21,6 +21,7 @@ for (const [name, change, succeeding, balancing] of [
   ['a leader with a full disk', { ...LEADER, diskFull: true }, 'healthy ready leader', 'up'],
   ['a leader that does not serve yet', { role: 'leader' }, 'healthy', 'down'],
   ['a slow leader', { ...LEADER, ...slow() }, 'healthy ready leader', 'up'],
+  ['a blocked leader', { ...LEADER, ...slow({ cause: 'blocked_dispatch' }) }, 'healthy', 'down'],
   ['a slow follower', slow({ stuckMs: 299_000 }), 'healthy', 'drain'],
   ['a follower that is stuck for 5 min', slow({ stuckMs: 300_000 }), '', 'drain'],
   ['a follower with a stuck network thread', slow({ thread: 'network' }), 'healthy', 'down'],

@@ -59,6 +59,7 @@ function unreadyReason(state: State): string {
   const followerProblem = slowReason(state) || state.followerProblem
   if (failure !== '' || isStopping) return failure || STOPPING
   if (state.role === 'fenced') return 'this replica is fenced: its broker group is superseded'
+  if (state.health?.cause === 'blocked_dispatch') return state.health.description
   if (serving || (follows(state) && followerProblem === '')) return ''
   if (work !== '') return `starting: ${work}`
   if (follows(state)) return followerProblem

@@ -97,6 +97,7 @@ export interface BrokerWorkerData {
   /** Of the Raft log, or of the plain log in plain mode. */
   readonly logFirstPosition: number
   readonly logEndPosition: number
+  readonly logSpans?: Recovered['tail']['spans'] | undefined
   /** Set while the replica takes part in a live migration: the memory of `MigrationWords`. */
   readonly liveMigration?: SharedArrayBuffer | undefined
 }
@@ -189,6 +190,10 @@ export const CAPABILITIES_WORD_AT = 80
 export const ACCESS_CHANGES_WORD_AT = 84
 /** Byte offset in `coreState` of a word that the broker thread sets once history is enabled. */
 export const HISTORY_ENABLED_WORD_AT = 92
+/** Byte offset in `coreState` of a 64-bit word: the store's `derivedPosition` at its start. */
+export const DERIVED_WORD_AT = 112
+/** Byte offset in `coreState` of a word that is 1 while dispatch waits at an unreadable entry. */
+export const DISPATCH_BLOCKED_WORD_AT = 120
 /** Core thread to main thread. */
 export type CoreNote =
   /** `port` of the clients, where this thread has them. */

@@ -1,6 +1,6 @@
 /**
  * How a follower accepts entries (Raft §5.3). Invariants:
- * - Committed entries are never truncated.
+ * - Committed entries are never truncated, also if only the owner's saved state shows that they are.
  * - A position is acknowledged only when everything before it is durable here and matches the log
  *   of this term's leader.
  */
@@ -39,7 +39,21 @@ export function onAppend(state: RaftState, message: Append): void {
   if (state.healing !== null && !state.identities.has(message.from)) {
     endRecoveryUnderOlderLeader(state, message.commitPosition)
   }
+  if (endsBeforeOlderCommit(state, message)) {
+    reply(state, message.from, true, message.endPosition, NO_TERM, state.leaderRound)
+    return
+  }
   if (!grown && state.truncatePosition < 0) acknowledge(state)
+}
+
+/**
+ * If a majority has lost entries, the leader has others in place of those that an earlier term has
+ * committed here. It must send them for a comparison, instead of counting them as replicated.
+ */
+function endsBeforeOlderCommit(state: RaftState, { endPosition, term }: Append): boolean {
+  const { commitPosition, log } = state
+  const isWithin = endPosition > log.firstPosition && endPosition < commitPosition
+  return isWithin && log.termAt(commitPosition) < term
 }
 
 /**
@@ -51,6 +65,11 @@ export function onInstall(state: RaftState, message: Install): void {
   if (state.truncatePosition >= 0) {
     reject(state, message, state.log.endPosition, NO_TERM)
     return
+  }
+  // A reset would discard committed entries without comparing them with the leader's.
+  if (message.firstPosition < state.derivedPosition) {
+    state.verifiedEnd = Math.max(state.verifiedEnd, message.firstPosition)
+    state.commitTo(Math.max(state.commitPosition, message.firstPosition))
   }
   if (message.firstPosition > state.commitPosition) restartLog(state, message)
   else acknowledge(state)
@@ -247,7 +266,7 @@ function takeEntries(state: RaftState, message: Append): boolean {
  * This log conflicts with the leader's: truncates it. Entries are accepted again after the sync.
  */
 function truncate(state: RaftState, position: number, lastIndex: number): void {
-  if (position < state.commitPosition) {
+  if (position < state.commitPosition || position < state.derivedPosition) {
     haltContradicted(state, position)
     return
   }
@@ -271,7 +290,8 @@ function truncate(state: RaftState, position: number, lastIndex: number): void {
 function haltContradicted(state: RaftState, position: number): void {
   state.halt(
     `the log of leader ${state.leaderId} contradicts what is committed here, at ${position}: ` +
-      'a majority lost acknowledged entries that this replica has',
+      'a majority lost acknowledged entries that this replica has. To give them up, move ' +
+      "this replica's store away and start it empty",
   )
 }
 
@@ -330,6 +350,7 @@ function reply(
       state.durablePosition,
       state.verifiedEnd,
       state.healing?.soundPosition ?? Number.POSITIVE_INFINITY,
+      accepted ? endPosition : Number.POSITIVE_INFINITY,
     ),
     endPosition,
     conflictTerm,

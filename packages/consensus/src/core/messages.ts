@@ -16,6 +16,11 @@ export interface RecoveredLog extends LogTail {
    * higher.
    */
   readonly commitPosition?: number
+  /**
+   * The owner's saved state contains the entries up to here. They were committed, even if
+   * `commitPosition` is older, so the replica halts instead of truncating them.
+   */
+  readonly derivedPosition?: number
   /** Set if the node must not take part in decisions yet: see healing.ts. */
   readonly healing?: Healing
   /**

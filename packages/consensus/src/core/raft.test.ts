@@ -480,3 +480,42 @@ test('a veto stops campaigns and votes for an empty log, but not for a restored 
   raft.vetoFounding('')
   assert.deepEqual([grantsTo(NO_TERM, 0), sentAfterTicks()[0]], [[true], 'preVote'])
 })
+
+function restartWith(known: { derivedPosition?: number; commitPosition?: number }): Raft {
+  const config = { selfId: 'n0', peerIds: PEERS, random: seededRandom(1) }
+  return new Raft(
+    config,
+    { term: 2, votedFor: null },
+    { ...tailOf(logOfTerms([1, 1, 1])), ...known },
+  )
+}
+
+test('entries that the saved state contains are not truncated, but later ones are', () => {
+  for (const derivedPosition of [100, 200]) {
+    const raft = restartWith({ derivedPosition })
+    const spans = [{ term: 2, firstPosition: 100, firstIndex: 1 }]
+    raft.step(
+      appendOf(2, { prevPosition: 100, prevTerm: 1, endPosition: 250, lastIndex: 1, spans }),
+    )
+    const expected = derivedPosition === 100 ? [Role.follower, 100] : [Role.halted, 300]
+    assert.deepEqual([raft.role, raft.endPosition], expected)
+  }
+})
+
+test('entries that the saved state contains are compared instead of being reset', () => {
+  const raft = restartWith({ derivedPosition: 300 })
+  const header = { from: 'n1', to: 'n0', term: 2, round: 1 }
+  raft.step({ ...header, type: 'install', firstPosition: 200, firstIndex: 2 })
+  const { reset, send } = raft.takeEffects()
+  assert.deepEqual([reset, send.at(-1).matchPosition], [undefined, 200])
+  const spans = [{ term: 2, firstPosition: 200, firstIndex: 2 }]
+  raft.step(appendOf(2, { prevPosition: 200, endPosition: 400, lastIndex: 2, spans }))
+  assert.equal(raft.role, Role.halted)
+})
+
+test("an earlier term's commit is not acknowledged beyond what the leader has shown", () => {
+  const raft = restartWith({ commitPosition: 300 })
+  raft.step(appendOf(2, { prevPosition: 100, prevTerm: 1 }))
+  const { accepted, matchPosition, endPosition } = raft.takeEffects().send.at(-1)
+  assert.deepEqual([accepted, matchPosition, endPosition], [true, 100, 100])
+})

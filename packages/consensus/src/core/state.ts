@@ -82,6 +82,8 @@ export class RaftState implements MemberState {
   role: Role = Role.follower
   leaderId: NodeId | null = null
   commitPosition: number
+  /** See `RecoveredLog`. */
+  readonly derivedPosition: number
   durablePosition: number
   /** Follower: up to here the log equals that of the leader of `term`. */
   verifiedEnd: number
@@ -189,6 +191,7 @@ export class RaftState implements MemberState {
     this.commitPosition = Math.max(tail.firstPosition, known)
     this.verifiedEnd = this.commitPosition
     this.durablePosition = tail.endPosition
+    this.derivedPosition = Math.min(tail.derivedPosition ?? 0, tail.endPosition)
     this.healing = tail.healing ?? null
     // An admission interrupted by a crash is requested again, because the disk may now be a copy.
     if (this.healing?.term === UNKNOWN_LOSS) {

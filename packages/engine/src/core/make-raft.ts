@@ -53,6 +53,7 @@ export function makeRaft(
     {
       ...recovered.tail,
       commitPosition: recovered.committedPosition,
+      derivedPosition: recovered.derivedPosition ?? 0,
       ...healingOf(recovered),
       ...(recovered.identity === undefined ? {} : { identity: recovered.identity }),
     },

@@ -28,6 +28,8 @@ const STEP_MS = 100
 export interface WatchedOwner {
   /** The thread that is most overdue; `lagMs` is 0 if none is. */
   slowestThread(nowMs: number): { readonly name: string; readonly lagMs: number }
+  /** Dispatch waits at an unreadable entry. */
+  isDispatchBlocked?(): boolean
 }
 
 export interface HealthView {
@@ -72,6 +74,7 @@ export class OwnHealth {
   readonly #peaks = { disk: new PeakLag(), all: new PeakLag() }
   #slow: { readonly cause: Degradation; readonly thread?: string } | undefined
   #registeredMs = 0
+  #unblockedMs = 0
   #lastWrite = { position: 0, atMs: 0 }
 
   constructor(dependencies: OwnHealthDependencies) {
@@ -106,12 +109,15 @@ export class OwnHealth {
     )
     const thread = owner?.slowestThread(nowMs) ?? NO_THREAD
     const dispatchMs = owner ? this.#measure(dispatch, arena.committed, arena.dispatched) : 0
-    const lagMs = Math.max(diskMs, thread.lagMs, dispatchMs / DISPATCH_TOLERANCE)
+    if (!owner?.isDispatchBlocked?.()) this.#unblockedMs = nowMs
+    const blockedMs = nowMs - this.#unblockedMs
+    const lagMs = Math.max(diskMs, thread.lagMs, dispatchMs / DISPATCH_TOLERANCE, blockedMs)
     const diskPeakMs = this.#peaks.disk.update(diskMs, nowMs)
     const peakMs = this.#peaks.all.update(lagMs, nowMs)
     if (lagMs < limitMs) {
       if (peakMs < limitMs * RECOVERED_SHARE) this.#slow = undefined
-    } else if (diskPeakMs * SYNCS_PER_STEP >= lagMs) this.#slow = { cause: 'slow_disk' }
+    } else if (blockedMs >= limitMs) this.#slow = { cause: 'blocked_dispatch' }
+    else if (diskPeakMs * SYNCS_PER_STEP >= lagMs) this.#slow = { cause: 'slow_disk' }
     else if (thread.lagMs < limitMs) this.#slow = { cause: 'slow_dispatch' }
     else this.#slow = { cause: 'stuck_thread', thread: thread.name }
     this.stallMs = lagMs < limitMs ? 0 : lagMs

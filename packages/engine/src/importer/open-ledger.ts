@@ -77,6 +77,14 @@ export async function openLedger<Value>(
   return withValues(await openBytes(withoutEncoding(options)), codec)
 }
 
+/** `findDerived` is called with the locked store; see `Recovered.derivedPosition`. */
+export function openUnderState(
+  options: LedgerOptions,
+  findDerived: (recovered: Recovered) => number,
+): Promise<Ledger> {
+  return openIn(options, () => {}, findDerived)
+}
+
 async function openBytes(options: LedgerOptions): Promise<LedgerHandle> {
   if (options?.directory !== IN_MEMORY) return await openIn(options, () => {})
   const memory = inMemory(options)
@@ -94,6 +102,7 @@ interface Program {
   onClosed(): void
   readonly snapshot: LedgerOptions['snapshot']
   readonly debugLog: LedgerOptions['debugLog']
+  readonly findDerived: ((recovered: Recovered) => number) | undefined
 }
 
 /** Without a `log`, a full disk or corruption would stall the application silently. */
@@ -103,13 +112,18 @@ export function warnOfErrors(level: string, line: string): void {
 }
 
 /** `onClosed` is called when the files are no longer used. */
-async function openIn(options: LedgerOptions, onClosed: () => void): Promise<LedgerHandle> {
+async function openIn(
+  options: LedgerOptions,
+  onClosed: () => void,
+  findDerived?: Program['findDerived'],
+): Promise<LedgerHandle> {
   const settings = settingsOf(options)
   const { log = warnOfErrors } = options
   try {
     const say: LedgerLog = (level, line, event) => log?.(level, withOptionNames(line), event)
     return await open(settings, say, {
       onClosed,
+      findDerived,
       snapshot: options.snapshot,
       debugLog: options.debugLog ?? undefined,
     })
@@ -138,7 +152,8 @@ async function open(
   for (const line of io.recovered.report) log('info', line)
   const known = joiningOnlyIfNew(settings, io.recovered)
   const isAlone = isOnlyVoter(known, io.recovered)
-  const recovered = isAlone ? allCommitted(io.recovered) : io.recovered
+  const found = { ...io.recovered, derivedPosition: program.findDerived?.(io.recovered) ?? 0 }
+  const recovered = isAlone ? allCommitted(found) : found
   const opening = new Opening(known, shared, io.worker, recovered, log, program)
   const ledger = await opening.start()
   if (isAlone) await leadsOrRecovers(ledger)

@@ -31,6 +31,10 @@ export class AppliedState<Command, Result> {
     this.#halt = halt
   }
 
+  get lastCommand(): Pick<MachineSnapshot, 'index' | 'endPosition'> {
+    return { index: this.#last.index, endPosition: this.endPosition }
+  }
+
   /** `callers` get the results, one for each command of the entry. */
   apply(
     entry: Appended,

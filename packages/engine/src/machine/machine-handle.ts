@@ -12,7 +12,12 @@ import { AppliedState, messageOf } from './applied-state.ts'
 import type { CommandFormat, Encoded } from './command-format.ts'
 import { Progress } from './progress.ts'
 import { type Batch, MAX_PENDING, Proposals } from './proposals.ts'
-import { Snapshots, type SnapshotsDependencies } from './snapshots.ts'
+import {
+  precedesWithMore,
+  type SavedSnapshot,
+  Snapshots,
+  type SnapshotsDependencies,
+} from './snapshots.ts'
 import type { ReplicatedStateMachine, StateMachine } from './state-machine.ts'
 
 export interface MachineDependencies<Command, Result>
@@ -58,15 +63,15 @@ export class MachineHandle<Command, Result>
     this.#snapshots = new Snapshots({ ...dependencies, state: this.#state, progress })
   }
 
-  async start(): Promise<void> {
+  async start(saved: SavedSnapshot): Promise<void> {
     const progress = this.#progress
-    await this.#snapshots.load()
+    this.#snapshots.load(saved)
     this.ledger.subscribe({
       onCommit: ({ index }) => {
         progress.committedIndex = index
         progress.notify()
       },
-      onSnapshotNeeded: () => this.#snapshots.saveAgain(),
+      onSnapshotNeeded: () => this.#onLogReset(),
       onHalted: (reason) => this.#halt(reason, undefined),
     })
     const { committed, role, failure } = this.ledger.status()
@@ -136,6 +141,13 @@ export class MachineHandle<Command, Result>
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
+  }
+
+  #onLogReset(): void {
+    if (precedesWithMore(this.#state.lastCommand, this.ledger.status().first)) {
+      const found = 'a majority lost acknowledged entries that this state contains'
+      this.#fail(`${found}; open it again to fetch the state of the others`, undefined)
+    } else this.#snapshots.saveAgain()
   }
 
   #admit(caller: string, options: CallOptions | undefined): void {

@@ -7,10 +7,11 @@ import { kindOf } from '../importer/arguments.ts'
 import { settingsOf } from '../importer/ledger-options.ts'
 import { withoutEncoding } from '../importer/ledger-values.ts'
 import { IN_MEMORY, inMemory } from '../importer/memory-directory.ts'
-import { openLedger, warnOfErrors } from '../importer/open-ledger.ts'
+import { openUnderState, warnOfErrors } from '../importer/open-ledger.ts'
 import { isWitness } from '../shared/settings.ts'
 import { formatOf } from './command-format.ts'
 import { MachineHandle } from './machine-handle.ts'
+import { findSaved, type SavedSnapshot } from './snapshots.ts'
 import type { ReplicatedStateMachine, StateMachine, StateMachineOptions } from './state-machine.ts'
 
 /**
@@ -38,9 +39,15 @@ export async function openStateMachine<Command, Result>(
   try {
     const settings = settingsOf(ledgerOptions)
     if (isWitness(settings)) reject('a witness has no state: open it with openLedger')
+    const { directory } = storeLayout(settings.store)
+    let saved: SavedSnapshot = {}
+    const ledger = await openUnderState({ ...ledgerOptions, snapshot }, ({ tail }) => {
+      saved = findSaved(directory, tail, settings.segmentBytes)
+      return saved.snapshot?.endPosition ?? 0
+    })
     handle = new MachineHandle({
-      directory: storeLayout(settings.store).directory,
-      ledger: await openLedger({ ...ledgerOptions, snapshot }),
+      directory,
+      ledger,
       machine,
       format,
       log: options.log ?? warnOfErrors,
@@ -48,7 +55,9 @@ export async function openStateMachine<Command, Result>(
       maxBodyBytes: settings.maxEntryBytes - ENTRY_HEADER_BYTES,
       onClosed: () => memory?.remove(),
     })
-    await handle.start()
+    await handle.start(saved)
+    // The callbacks would keep its bytes alive.
+    saved = {}
     isStarted = true
     return handle
   } catch (error) {

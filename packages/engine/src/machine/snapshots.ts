@@ -12,6 +12,8 @@ import {
   SNAPSHOT_FILE,
   writeSnapshot,
 } from '@ringledger/io/internal'
+import type { LogTail } from '@ringledger/protocol'
+import { logContains } from '@ringledger/protocol/internal'
 import type { Ledger, LedgerLog } from '../shared/ledger.ts'
 import { type AppliedState, messageOf } from './applied-state.ts'
 import type { Progress } from './progress.ts'
@@ -36,6 +38,36 @@ const MAX_FETCH_LIMIT_MS = 600_000
 /** A peer repeats its request while a slow `snapshot` runs. The repeats get the same bytes. */
 const SERVED_FOR_MS = 5_000
 
+export interface SavedSnapshot {
+  readonly snapshot?: MachineSnapshot
+  /** Why the file is not usable. */
+  readonly problem?: string
+}
+
+/** Call it before the replica joins its Raft group, which could truncate the log. */
+export function findSaved(directory: string, tail: LogTail, segmentBytes: number): SavedSnapshot {
+  try {
+    const snapshot = readSnapshot(directory)
+    if (snapshot === undefined) return {}
+    const { index, term, endPosition: position } = snapshot
+    const isOfLog =
+      index <= tail.lastIndex &&
+      logContains({ position, term }, tail.endPosition, { spans: tail.spans, segmentBytes }) &&
+      !precedesWithMore(snapshot, { index: tail.firstIndex, position: tail.firstPosition })
+    return isOfLog ? { snapshot } : { problem: `the log does not have its last entry, ${index}` }
+  } catch (error) {
+    return { problem: messageOf(error) }
+  }
+}
+
+/** A state that ends before the first entry, but includes its index, has another log's entries. */
+export function precedesWithMore(
+  state: Pick<MachineSnapshot, 'index' | 'endPosition'>,
+  first: { readonly index: number; readonly position: number },
+): boolean {
+  return state.endPosition <= first.position && state.index >= first.index
+}
+
 export class Snapshots {
   readonly #dependencies: SnapshotsDependencies
   #savedIndex = -1
@@ -51,24 +83,15 @@ export class Snapshots {
   }
 
   /** Without a usable file, the state is rebuilt from the log or from another replica. */
-  async load(): Promise<void> {
-    const { ledger, state, directory, log } = this.#dependencies
-    let snapshot: MachineSnapshot | undefined
-    try {
-      snapshot = readSnapshot(directory)
-      if (snapshot === undefined) return
-      // The entry may be trimmed, corrupt, or not known to be committed.
-      const { term } = (await ledger.get(snapshot.index).catch(() => undefined)) ?? snapshot
-      if (term !== snapshot.term || snapshot.index > ledger.status().end.index) {
-        throw new Error(`the log does not have its last entry, ${snapshot.index}`)
-      }
-    } catch (error) {
-      const line = `the saved snapshot is ignored: ${messageOf(error)}`
+  load({ snapshot, problem }: SavedSnapshot): void {
+    const { state, directory, log } = this.#dependencies
+    if (problem !== undefined) {
+      const line = `the saved snapshot is ignored: ${problem}`
       logEvent(log, line, 'raft.snapshot_unavailable', { path: directory })
       // The file is evidence, and stays until there is a state to replace it.
       this.#duePosition = 1
-      return
     }
+    if (snapshot === undefined) return
     state.restore(snapshot)
     this.#onSaved(snapshot)
   }

@@ -3,6 +3,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { encodeSnapshot } from '@ringledger/io/internal'
 import { eventually } from '../../../../test/harness/eventually.ts'
 import { freePorts } from '../core/group-fake.ts'
 import { backupLedger, restoreLedger } from '../importer/disaster-recovery.ts'
@@ -215,4 +216,35 @@ test('beside a witness, the leader keeps the entries that the other replica lack
   assert.equal(leader.ledger.status().first.index, 0)
   assert.equal(await (await open({ selfId: idOf(follower) })).total(), 10_000)
   await growUntilTrimmed(leader)
+})
+
+test('a snapshot of entries that the others have lost halts its replica, or is ignored', async (t) => {
+  const { open, options, fileOf, lines } = await scene(t, 3)
+  const openAll = (ids) => Promise.all(ids.map((selfId) => open({ selfId, segmentBytes: 1 << 20 })))
+  const closeAll = (all) =>
+    Promise.all(all.map((one) => one.close({ signal: AbortSignal.abort() })))
+  const first = await leaderFirst(await openAll(['n0', 'n1', 'n2']))
+  const [id, ...others] = first.map(idOf)
+  // Only the leader gets this entry, as if the others had lost it with their power.
+  await closeAll(first.slice(1))
+  const { ledger } = first[0]
+  const { end: before, term } = ledger.status()
+  first[0].propose(7).catch(() => {})
+  await until(() => ledger.status().durablePosition > before.position)
+  const { index, position: endPosition } = ledger.status().end
+  await closeAll(first)
+  const { bytes } = encodeSnapshot({ index, term, endPosition }, Buffer.from('7'))
+  writeFileSync(fileOf(id), bytes)
+  const [leader] = await leaderFirst(await openAll(others))
+  await add(leader, 100)
+  const [halted] = await openAll([id])
+  await assert.rejects(halted.total(), /contradicts what is committed/)
+  await closeAll([halted])
+  rmSync(join(options.directory, `dledger-${id}`), { recursive: true })
+  const [emptied] = await openAll([id])
+  assert.equal(await emptied.total(), 100)
+  await closeAll([emptied])
+  writeFileSync(fileOf(id), bytes)
+  assert.equal(await (await openAll([id]))[0].total(), 100)
+  assert.match(lines.join(), /the saved snapshot is ignored/)
 })

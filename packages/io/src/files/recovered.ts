@@ -49,6 +49,8 @@ export interface Recovered {
   /** Known to have been committed before the start. Never beyond the end of the log. */
   readonly committedPosition: number
   readonly committedIndex: number
+  /** Added by the owner: its saved state contains the entries up to here. */
+  readonly derivedPosition?: number
   /**
    * Whether the store was closed properly. Also false for a new store and for one that Apache has
    * written.

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { type EventLog, LedgerError } from '@ringledger/base'
 import { type Disk, NodeDisk, readText, replaceTextInSteps } from '@ringledger/io/readers'
 import { parseLenientJson } from '@ringledger/protocol'
-import { fromStoredName, toStoredName } from '@ringledger/protocol/internal'
+import { fromStoredName, type LogPoint, toStoredName } from '@ringledger/protocol/internal'
 import { TABLES_NOTE } from '../constants.ts'
 import { type AccessContent, readAccessFile } from './access-tables.ts'
 import { ChecksummedText, verifyChecksummed } from './checksummed-json.ts'
@@ -36,6 +36,15 @@ const DELAY = 'delayOffset.json'
 /** Users with their secrets. RocketMQ has them in a database. */
 const USERS = 'ringledger-users.json'
 const HISTORY = 'ringledger-history.json'
+const TABLE_FILES: Readonly<Record<VersionName, string>> = {
+  topicsVersion: TOPICS,
+  groupsVersion: GROUPS,
+  offsetsVersion: OFFSETS,
+  delayVersion: DELAY,
+  accessVersion: USERS,
+  historyVersion: HISTORY,
+}
+const DISCARDED = 'discarded'
 const APPLIED = 'appliedPosition'
 /**
  * 0.2.0 would delete segments that are in no pack yet. It does not know this name, so it applies
@@ -79,6 +88,11 @@ function blockingWriter(disk: Disk): TextWriter {
 const NO_RECORDS = { term: 0, leaderAddress: '', snapshotPosition: 0, takenOver: false } as const
 
 export class StateFiles {
+  /**
+   * The newest entry of a Raft log that the tables may contain. Every file records it, because a
+   * crash can leave a table ahead of `appliedPosition`.
+   */
+  derivedFrom: { position: number; term?: number | undefined } = { position: 0 }
   readonly #disk: Disk
   readonly #directory: string
   readonly #log: EventLog
@@ -124,7 +138,12 @@ export class StateFiles {
   load(filesAreAuthoritative = false): StateContent {
     // A killed process may have replaced files without syncing their names.
     if (this.#disk.exists(this.#directory)) this.#disk.syncDirectory(this.#directory)
-    const found = readTables((name) => this.#read(name))
+    const points = new Map<string, LogPoint>()
+    const found = readTables((name) => {
+      const fields = this.#read(name)
+      points.set(name, pointOf(fields))
+      return fields
+    })
     this.#loadedHistory = found.history.length > 0
     const ours = this.#read(TABLES_NOTE)
     const recorded = ours === undefined ? undefined : versionsOf(ours)
@@ -134,6 +153,12 @@ export class StateFiles {
     if (filesAreAuthoritative) {
       return { ...found, ...NO_RECORDS, appliedPosition: isWhole ? appliedPosition : -1 }
     }
+    // Other tables are covered by the note, or were copied from another store.
+    this.derivedFrom = VERSION_NAMES.filter(
+      (name) => recorded !== undefined && found[name].counter > recorded[name].counter,
+    )
+      .flatMap((name) => points.get(TABLE_FILES[name]) ?? [])
+      .reduce((left, right) => (right.position > left.position ? right : left), pointOf(ours))
     this.#unnoted = isWhole ? undefined : versionsIn(found)
     return {
       ...found,
@@ -149,6 +174,25 @@ export class StateFiles {
       ...(isWhole ? recorded : {}),
       historyVersion: found.historyVersion,
     }
+  }
+
+  /**
+   * Durably moves the files into a directory, and returns its path. The note goes last, so that the
+   * next start repeats an interrupted call.
+   */
+  discard(): string {
+    const disk = this.#disk
+    const target = join(this.#directory, DISCARDED)
+    disk.makeDirectory(target)
+    const names = [LMQ_OFFSETS, ...Object.values(TABLE_FILES), TABLES_NOTE]
+    for (const name of names.flatMap((one) => [`${one}.bak`, one])) {
+      const path = join(this.#directory, name)
+      if (!disk.exists(path)) continue
+      disk.rename(path, join(target, name))
+      disk.syncDirectory(target)
+      disk.syncDirectory(this.#directory)
+    }
+    return target
   }
 
   isSaved(state: ReplicatedState): boolean {
@@ -173,6 +217,7 @@ export class StateFiles {
    */
   *saveInSteps(state: ReplicatedState): Steps {
     const content = state.content()
+    const point = { ...this.derivedFrom }
     const differs = (name: VersionName): boolean => this.#saved?.[name] !== content[name]
     // Rows are replaced and never modified, so a copy of their list does not change.
     const files: [name: string, texts: Texts, permissions?: number][] = []
@@ -192,7 +237,7 @@ export class StateFiles {
       }
       yield* this.#noteLoaded()
       for (const file of files) {
-        yield* this.#write(...file)
+        yield* this.#write(point, ...file)
         yield
       }
     } finally {
@@ -207,7 +252,7 @@ export class StateFiles {
     const { openSnapshot, deletions = [] } = content
     const optional = { ...(openSnapshot && { openSnapshot }), ...(deletions[0] && { deletions }) }
     const note = { ...progress, ...optional, ...versions }
-    const pieces = yield* piecesOf([opened(note)])
+    const pieces = yield* piecesOf([opened(note)], point)
     this.#pendingSaves++
     this.#writer.replace(join(this.#directory, TABLES_NOTE), pieces, undefined, () => {
       this.#pendingSaves--
@@ -229,12 +274,12 @@ export class StateFiles {
   *#noteLoaded(): Steps {
     if (this.#unnoted === undefined) return
     const note = { appliedPosition: 0, ...NO_RECORDS, ...this.#unnoted }
-    yield* this.#write(TABLES_NOTE, [opened(note)])
+    yield* this.#write(this.derivedFrom, TABLES_NOTE, [opened(note)])
     this.#unnoted = undefined
   }
 
-  *#write(name: string, texts: Texts, permissions?: number): Steps {
-    this.#writer.replace(join(this.#directory, name), yield* piecesOf(texts), permissions)
+  *#write(point: LogPoint, name: string, texts: Texts, permissions?: number): Steps {
+    this.#writer.replace(join(this.#directory, name), yield* piecesOf(texts, point), permissions)
   }
 
   #read(name: string): Fields | undefined {
@@ -242,14 +287,21 @@ export class StateFiles {
   }
 }
 
-function* piecesOf(texts: Texts): Generator<undefined, Pieces> {
+function* piecesOf(texts: Texts, derivedFrom: LogPoint): Generator<undefined, Pieces> {
   const whole = new ChecksummedText()
   let count = 0
   for (const text of texts) {
     whole.add(text)
     if (++count % ROWS_PER_STEP === 0) yield
   }
+  if (derivedFrom.position > 0) whole.add(`,${member('derivedFrom', derivedFrom)}`)
   return whole.finish()
+}
+
+function pointOf(file: Fields | undefined): LogPoint {
+  const point = file?.derivedFrom
+  if (!isObject(point)) return { position: countOf(appliedPositionOf(file)) }
+  return { position: countOf(point.position), term: countOf(point.term) }
 }
 
 /** Only Apache's files need the lenient parser, which has limits that our writer lacks. */

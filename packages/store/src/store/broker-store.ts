@@ -78,6 +78,7 @@ export class BrokerStore {
   #lacksSpace = false
   #stuck = false
   #waitsForRepair = false
+  #isBlocked = false
   #lackedAtMs = 0
   #isClosing = false
   /** Corruption prevented tables and timers from replaying the log up to this mark. */
@@ -132,10 +133,9 @@ export class BrokerStore {
     this.#bindTopicAttributes()
     this.delayProgress = this.#keeper.delayProgress
     this.#dispatcher = this.#makeDispatcher(mark, log)
-    const repair = new QueueRepair({ files, queues, delayLevelsMs, log })
-    this.#repair = repair
-    const { reader } = this
-    this.timers = new WaitingTimers({ ...options, storeFiles, queues, reader, repair, log })
+    this.#repair = new QueueRepair({ files, queues, delayLevelsMs, log })
+    this.timers = this.#makeTimers(log)
+    if (recovered.rebuilt) this.timers.clear()
     // Only a running replica can have a corrupt entry repaired, so `duty` resumes the replay.
     orWhenCorrupt(undefined, () => this.#replayTo(mark))
     this.#writeBack = new WriteBack({
@@ -179,12 +179,16 @@ export class BrokerStore {
         this.#listener.onReplaced()
       }
       this.#keeper.takeSnapshot(before)
-      if (!this.#dispatcher.duty(maxEntries)) return false
+      const hasDispatched = this.#dispatcher.duty(maxEntries)
+      if (this.#isBlocked) this.#options.log?.('dispatch resumed after a repair')
+      this.#isBlocked = false
+      if (!hasDispatched) return false
       this.#keeper.takeSnapshot(this.#dispatcher.position)
     } catch (error) {
       if (!this.#followLogStart()) return false
       this.#waitForSpace(error)
       this.#stuck = true
+      this.#isBlocked = error instanceof CorruptLogError
       return false
     }
     if (before < this.#options.logEndPosition) this.#report()
@@ -199,6 +203,11 @@ export class BrokerStore {
   /** Dispatch is blocked by a full disk or a corrupt entry, until a `tick` succeeds. */
   get stuck(): boolean {
     return this.#stuck || (this.#lacksSpace && this.#files.isFull)
+  }
+
+  /** The last attempt to dispatch has met an unreadable entry. */
+  get isBlocked(): boolean {
+    return this.#isBlocked
   }
 
   /** False while dispatch is stuck, or waits for the writer. */
@@ -236,6 +245,15 @@ export class BrokerStore {
 
   get dispatchedPosition(): number {
     return this.#dispatcher.position
+  }
+
+  /** The store may contain the entries up to here, so the log must not be truncated below it. */
+  get derivedPosition(): number {
+    return Math.max(
+      this.dispatchedPosition,
+      this.#keeper.derivedPosition,
+      this.timers.savedPosition,
+    )
   }
 
   get committedPosition(): number {
@@ -297,11 +315,7 @@ export class BrokerStore {
   #resume(): void {
     this.#lacksSpace = false
     this.#stuck = false
-    this.#options.log?.(
-      this.#waitsForRepair
-        ? 'dispatch resumed after a repair'
-        : 'dispatch resumed: the disk has space again',
-    )
+    if (!this.#waitsForRepair) this.#options.log?.('dispatch resumed: the disk has space again')
     this.#waitsForRepair = false
   }
 
@@ -311,7 +325,7 @@ export class BrokerStore {
    */
   #waitForSpace(error: unknown): void {
     if (error instanceof CorruptLogError) {
-      if (!this.#lacksSpace)
+      if (!this.#lacksSpace && !this.#isBlocked)
         this.#options.log?.(
           `dispatch is waiting for a repair: ${error.message}`,
           'store.dispatch_blocked',
@@ -489,6 +503,8 @@ export class BrokerStore {
       bootId,
       logFirstPosition,
       logEndPosition,
+      logTerms: this.#options.logTerms,
+      isPlain: this.#isPlain,
       needsLightQueues: lightQueues,
       mayHaveStaleUnits: mayHaveLostCommits || (this.#isPlain && !this.lastExitWasClean),
       lastExitWasClean: this.lastExitWasClean,
@@ -521,6 +537,12 @@ export class BrokerStore {
     }
   }
 
+  #makeTimers(log: EventLog): WaitingTimers {
+    const { queues, reader } = this
+    const parts = { storeFiles: this.#files, repair: this.#repair, dispatcher: this.#dispatcher }
+    return new WaitingTimers({ ...this.#options, ...parts, queues, reader, log })
+  }
+
   #makeLegacyScan(log: EventLog): LegacyLogScan | undefined {
     const { plain } = this.#options.files
     if (plain === undefined) return undefined
@@ -539,7 +561,7 @@ export class BrokerStore {
     })
   }
 
-  #makeDispatcher({ position, stateEnd }: DispatchMark, log: EventLog): Dispatcher {
+  #makeDispatcher({ position, stateEnd, term }: DispatchMark, log: EventLog): Dispatcher {
     const { arena, files, work, delayLevelsMs = DEFAULT_DELAY_LEVELS_MS } = this.#options
     const { queues, index, seenKeys, recentLog } = this
     return new Dispatcher({
@@ -551,6 +573,7 @@ export class BrokerStore {
       delayLevelsMs,
       position,
       stateEnd,
+      term,
       plans: work && new EntryPlans(work),
       seenKeys,
       recentLog,
@@ -559,12 +582,12 @@ export class BrokerStore {
   }
 
   #makeKeeper(log: EventLog): StateKeeper {
-    const { rootDirectory, logFirstPosition, logEndPosition, limits, clock } = this.#options
+    const { rootDirectory } = this.#options
     const files = this.#files
     const directory = join(rootDirectory, 'config')
     const isPlain = this.#isPlain
     return new StateKeeper(
-      { directory, logFirstPosition, logEndPosition, isPlain, limits, files, clock, log },
+      { ...this.#options, directory, isPlain, files, log },
       {
         replay: (from, to) => this.#dispatcher.replayState(from, to),
         deleteQueues: (topic, endPosition) => this.#deleteQueues(topic, endPosition),
@@ -602,11 +625,12 @@ export class BrokerStore {
     // The legacy files are no longer contiguous with the Raft log.
     this.#options.files.plain?.removeBelow(position, this.removeLogFile)
     if (this.#unreplayed !== undefined) this.#keeper.logBeginsAt(position)
-    // If dispatch is already past that position, the same entries will be replicated again.
-    if (this.#dispatcher.position < position) {
+    // Raft resets no log below `derivedPosition`.
+    if (this.#dispatcher.position <= position) {
       this.#keeper.logBeginsAt(position)
       this.queues.clear()
       this.index.clear()
+      this.timers.clear()
       this.#dispatcher.beginAt(position)
       this.#writeBack.settle()
     }

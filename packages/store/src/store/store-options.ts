@@ -2,6 +2,7 @@
 import type { Clock, EventLog, Random } from '@ringledger/base'
 import type { WorkModule } from '@ringledger/hot-path'
 import type { Disk } from '@ringledger/io/readers'
+import type { LogTerms } from '@ringledger/protocol/internal'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import type { StateRecord } from '../state/records.ts'
 import type { StateLimits } from '../state/replicated-state.ts'
@@ -44,6 +45,8 @@ export interface BrokerStoreOptions {
   /** The log after recovery: where it begins, including a plain part, and its durable end. */
   logFirstPosition: number
   logEndPosition: number
+  /** Of the Raft log after recovery. Without them, saved state is checked only against its end. */
+  logTerms?: LogTerms | undefined
   /**
    * The current start of the log: `logFirstPosition` unless the log was reset, and LOG_RESETTING
    * during a reset. Called before every duty.

@@ -4,6 +4,7 @@
  * rebuilt from it.
  */
 import { type EventLog, LedgerError } from '@ringledger/base'
+import { type LogTerms, logContains } from '@ringledger/protocol/internal'
 import type { KeyIndex } from './index/key-index.ts'
 import type { LegacyPart } from './legacy/legacy-store.ts'
 import type { ConsumeQueues } from './queues/consume-queues.ts'
@@ -18,6 +19,8 @@ export interface RecoveryInput {
   bootId: string
   logFirstPosition: number
   logEndPosition: number
+  logTerms: LogTerms | undefined
+  isPlain: boolean
   /** Light queues must have every message that belongs there. */
   needsLightQueues: boolean
   /**
@@ -95,8 +98,10 @@ function resume(
   }
   const sameBoot = checkpoint.bootId === bootId
   const mark = sameBoot ? checkpoint.handedOver : checkpoint.synced
-  // The log may have lost a tail that other replicas committed. Replication restores the same
-  // bytes.
+  if (!input.isPlain && !logContains(mark, logEndPosition, input.logTerms)) {
+    throw new LedgerError('CORRUPT', `the log no longer has their entry before ${mark.position}`)
+  }
+  // A plain log may have lost its tail. It has no other history, and no deletion of a topic.
   const position = Math.min(mark.position, logEndPosition)
   const saved = queues.readList(mark.list)
   const isExact = position === mark.position

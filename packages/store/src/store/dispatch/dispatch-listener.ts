@@ -5,7 +5,7 @@ export interface DispatchListener {
   /** Called only for queues with `waiters` above 0, after the unit was appended. */
   onMessage(queue: ConsumeQueue, queueOffset: number, tagsCode: number): void
   /** A committed state record, in log order. */
-  onState(text: string, position: number, endPosition: number): void
+  onState(text: string, position: number, endPosition: number, term: number): void
   /** The entry that ends here was given up. It may have been a state record. */
   onTombstone?(endPosition: number): void
   /** A delivered delayed message with its mark (`delay-levels.ts`), in log order. */

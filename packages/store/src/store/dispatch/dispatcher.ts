@@ -41,6 +41,7 @@ export interface DispatcherOptions {
   position: number
   /** The end of the newest state record below that; 0 when there is none. */
   stateEnd?: number
+  term?: number | undefined
   log?: EventLog
   /** Parses entries in batches; without it they are parsed one by one. */
   plans?: EntryPlans | undefined
@@ -71,6 +72,7 @@ export class Dispatcher {
   #position: number
   #oldestSeen: number
   #stateEnd = 0
+  #term: number
   #storeTimestampMs = 0
   /** Only state records are applied: queues and key index already have these messages. */
   #stateOnly = false
@@ -98,6 +100,7 @@ export class Dispatcher {
       plans && !this.#isPlain ? new BulkDispatch({ ...options, plans, onMark }) : undefined
     this.#position = options.position
     this.#stateEnd = options.stateEnd ?? 0
+    this.#term = options.term ?? 0
     this.#oldestSeen = options.arena.oldest
     this.#arena.dispatched = options.position
   }
@@ -112,6 +115,11 @@ export class Dispatcher {
     return this.#stateEnd
   }
 
+  /** Of the last dispatched entry; 0 if it is unknown. */
+  get term(): number {
+    return this.#term
+  }
+
   /** The store timestamp of the last dispatched message. */
   get storeTimestampMs(): number {
     return this.#storeTimestampMs
@@ -119,6 +127,7 @@ export class Dispatcher {
 
   /** The log was reset to start at `position`. Undispatched entries below it are gone. */
   beginAt(position: number): void {
+    this.#term = 0
     this.#position = position
     this.#oldestSeen = this.#arena.oldest
     this.#walk.forget()
@@ -221,11 +230,13 @@ export class Dispatcher {
         if (!this.#stateOnly) this.#addKeys()
         break
       case PlanKind.TOMBSTONE:
+        if (!this.#stateOnly) this.#term = 0
         this.#listener.onTombstone?.(end)
         if (!this.#stateOnly) this.#stateEnd = end
         break
       case PlanKind.STATE:
-        this.#listener.onState(plan.stateText, position, end)
+        this.#listener.onState(plan.stateText, position, end, plan.term)
+        if (!this.#stateOnly) this.#term = plan.term
         if (!this.#stateOnly) this.#stateEnd = end
         break
     }

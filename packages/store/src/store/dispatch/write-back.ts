@@ -206,7 +206,8 @@ export class WriteBack {
     const { queues, index } = this.#dependencies
     const { units: unitTotal, queues: queueTotal } = queues.totals
     const list = queues.markList(this.#synced.list)
-    this.#newest = { position, unitTotal, queueTotal, index: index.mark, list, stateEnd }
+    const { term } = this.#dependencies.dispatcher
+    this.#newest = { position, term, unitTotal, queueTotal, index: index.mark, list, stateEnd }
     return this.#newest
   }
 

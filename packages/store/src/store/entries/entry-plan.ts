@@ -9,6 +9,7 @@ import {
   entryMagic,
   entryPosition,
   entrySize,
+  entryTerm,
   equalBytes,
   innerBatchOffsets,
   innerNumOf,
@@ -71,6 +72,8 @@ export class EntryPlan {
   topic: TopicQueues | undefined
   topicText = ''
   stateText = ''
+  /** Only of a state record, with which every term begins. */
+  term = 0
   /**
    * The unit's tags code: the tag hash, or the delivery time of a delayed or pending timer message.
    */
@@ -128,6 +131,7 @@ export class EntryPlan {
     this.kind = this.#kindOf(bytes)
     this.carriedMark = this.#carriedMarkOf(bytes)
     if (this.kind === PlanKind.STATE) {
+      this.term = entryTerm(view, offset)
       this.stateText = bytes.toString('utf8', this.message.bodyStart, this.message.bodyEnd)
     } else if (this.kind === PlanKind.SKIPPED) {
       if (isTombstone(bytes, start, bodyBytes)) this.kind = PlanKind.TOMBSTONE

@@ -42,6 +42,8 @@ export class FakeLog implements LogFiles {
   #filesEnd = Number.POSITIVE_INFINITY
   /** Everything below this position is deleted. */
   filesBegin = 0
+  /** Of new entries. */
+  term = 1
 
   constructor(options: FakeLogOptions = {}) {
     this.#segmentBytes = options.segmentBytes ?? 1 << 20
@@ -77,7 +79,7 @@ export class FakeLog implements LogFiles {
       this.#end += padding
     }
     const position = this.#end
-    const header = { index: this.#index++, term: 1, position, bodyBytes: message.length }
+    const header = { index: this.#index++, term: this.term, position, bodyBytes: message.length }
     writeEntryHeader(this.#view, position, header)
     const physicalOffset = position + ENTRY_HEADER_BYTES
     message.copy(this.#bytes, physicalOffset)

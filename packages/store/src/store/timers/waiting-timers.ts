@@ -19,6 +19,7 @@ import {
   SystemTopic,
   transactionType,
 } from '@ringledger/protocol'
+import { type LogTerms, logContains } from '@ringledger/protocol/internal'
 import { TIMERS_NOTE } from '../../constants.ts'
 import { formatChecksummed, verifyChecksummed } from '../../state/checksummed-json.ts'
 import { doneOffsetOfMark, isWaitingMark } from '../../state/timer-marks.ts'
@@ -62,6 +63,8 @@ export interface WaitingTimersDependencies {
   readonly reads: Reads
   readonly repair: QueueRepair
   readonly logEndPosition: number
+  readonly logTerms?: LogTerms | undefined
+  readonly dispatcher: { readonly term: number }
   log: EventLog
 }
 
@@ -95,6 +98,20 @@ export class WaitingTimers {
     this.#wait = dependencies.reads.newWait()
     this.#path = join(dependencies.rootDirectory, 'config', TIMERS_NOTE)
     this.#load()
+  }
+
+  /** The file has the marks below this position. */
+  get savedPosition(): number {
+    return this.#savedPosition
+  }
+
+  /** Forgets all marks, also in the files: their queue offsets may belong to other messages now. */
+  clear(): void {
+    this.#done = new DoneOffsets()
+    if (this.#savedPosition === 0) return
+    for (const path of [`${this.#path}.bak`, this.#path])
+      this.#dependencies.storeFiles.remove({ kind: 'remove', path, isSynced: true })
+    this.#savedPosition = 0
   }
 
   /** Messages below this queue offset are done. */
@@ -240,9 +257,10 @@ export class WaitingTimers {
 
   save(position: number): void {
     if (!this.#hasCaughtUp || (!this.#isChanged && this.floor >= this.maxOffset)) return
-    const { storeFiles, clock } = this.#dependencies
+    const { storeFiles, clock, dispatcher } = this.#dependencies
     const startedMs = clock.monotonicMs()
-    const text = Buffer.from(formatChecksummed({ position, ...this.#done.saved() }))
+    const { term } = dispatcher
+    const text = Buffer.from(formatChecksummed({ position, term, ...this.#done.saved() }))
     this.#pendingSaves++
     storeFiles.replace(this.#path, [text], undefined, () => this.#pendingSaves--)
     this.#savedPosition = position
@@ -268,24 +286,27 @@ export class WaitingTimers {
 
   /** An unusable file loses nothing: the log has the marks of all its messages. */
   #load(): void {
-    const { storeFiles, log, logEndPosition } = this.#dependencies
+    const { storeFiles, log, logEndPosition, logTerms } = this.#dependencies
     const parse = (text: string): unknown => {
       verifyChecksummed(text)
       return JSON.parse(text)
     }
+    let isOutdated = false
     try {
       const saved = readText(storeFiles.disk, this.#path, log, (text) => {
-        const value = parse(text) as { position?: unknown }
-        return { position: Number(value.position), done: DoneOffsets.from(value) }
+        const value = parse(text) as { position?: unknown; term?: number }
+        return { position: Number(value.position), term: value.term, done: DoneOffsets.from(value) }
       })
-      if (saved === undefined || !(saved.position <= logEndPosition)) return
+      if (saved === undefined) return
       this.#savedPosition = saved.position
       this.#done = saved.done
+      isOutdated = !logContains(saved, logEndPosition, logTerms)
     } catch (error) {
       log(`rebuilding the timer state from the log: ${String(error)}`, 'store.rebuilding', {
         path: this.#path,
       })
     }
+    if (isOutdated) this.clear()
   }
 
   /** Advances the floor towards the oldest pending message, by a bounded amount. */

@@ -46,6 +46,8 @@ export interface DispatchMark {
   list?: ListMark | undefined
   /** End of the newest state record below `position`. */
   stateEnd: number
+  /** Of the entry before `position`; see `LogPoint`. */
+  term?: number
 }
 
 export interface Checkpoint {
