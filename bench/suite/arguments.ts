@@ -117,7 +117,7 @@ const OPTIONS = {
 const OWN = ['scenario/catch-up', 'scenario/end-to-end']
 const COMPARED = ['peers/catch-up', 'peers/end-to-end', 'peers/headline']
 const CATCH_UP = ['scenario/catch-up', 'peers/catch-up', 'peers/headline']
-const OPERATIONS = ['transfer', 'follower-catch-up', 'client-pauses']
+const OPERATIONS = ['transfer', 'follower-catch-up', 'client-pauses', 'retention']
 const RECOVERY = ['scenario/failover', ...OPERATIONS.map((name) => `operations/${name}`)]
 const PAIRED = [
   'peers/checkout',
@@ -138,7 +138,7 @@ const TAKEN_BY = {
     'kinds/apache',
     'operations/distance',
   ],
-  checkout: [...OWN, ...PAIRED],
+  checkout: [...OWN, ...PAIRED, 'operations/retention'],
   consumer: [...OWN, 'scenario/history', 'peers/checkout'],
   systems: COMPARED,
   backlog: CATCH_UP,

@@ -64,6 +64,7 @@ export { spend } from './rate-limit.ts'
 export { readAll } from './read-window.ts'
 export { shellExport, shellWord } from './shell-word.ts'
 export * from './succession.ts'
+export { errnoReader } from './system-function.ts'
 export { bytesOfText, decodeUtf8, decodeUtf16, textOfBytes } from './text-encoding.ts'
 export {
   growHeapWithBuffers,

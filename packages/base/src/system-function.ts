@@ -13,6 +13,7 @@ export interface Signature {
 type SystemFunction = (...values: readonly unknown[]) => unknown
 
 interface Ffi {
+  getInt32(address: unknown): number
   dlopen(
     path: null,
     wanted: Readonly<Record<string, Signature>>,
@@ -33,4 +34,12 @@ export function systemFunction(name: string, signature: Signature): SystemFuncti
   } finally {
     process.emitWarning = emitWarning
   }
+}
+
+/** Returns a function that reads this thread's `errno`, for use right after a failed call. */
+export function errnoReader(): (() => number) | undefined {
+  const address = systemFunction('__errno_location', { arguments: [], return: 'pointer' })?.()
+  if (address === undefined) return undefined
+  const ffi = process.getBuiltinModule('node:ffi') as unknown as Ffi
+  return () => ffi.getInt32(address)
 }

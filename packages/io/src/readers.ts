@@ -7,11 +7,13 @@ export {
   type DiskFile,
   type DiskStats,
   isNoSpace,
+  MAX_PENDING_REMOVALS,
   OpenMode,
 } from './disk/disk.ts'
 export { NodeDisk } from './disk/disk-node.ts'
 export { diskUsage } from './disk/disk-usage.ts'
 export { NamedDirectories, readNamedDirectories } from './disk/named-directories.ts'
+export { Reclaimer } from './disk/reclaimer.ts'
 export {
   openExisting,
   openOrCreate,

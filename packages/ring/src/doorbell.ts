@@ -62,6 +62,17 @@ export class Doorbell {
     this.#sleep(PARKED, timeoutMs, hasWork)
   }
 
+  /** Like {@link wait}, but the owner's event loop runs meanwhile. */
+  async waitAsync(timeoutMs: number, hasWork: () => boolean): Promise<void> {
+    Atomics.store(this.#words, DOORBELL_STATE_WORD, PARKED)
+    if (!hasWork()) {
+      const keepAlive = setInterval(() => {}, KEEP_ALIVE_MS)
+      await Atomics.waitAsync(this.#words, DOORBELL_STATE_WORD, PARKED, timeoutMs).value
+      clearInterval(keepAlive)
+    }
+    Atomics.store(this.#words, DOORBELL_STATE_WORD, AWAKE)
+  }
+
   /**
    * Like {@link wait}, but `ringUnlessNapping` does not end it. Work that arrives piece by piece
    * and can wait for `timeoutMs` is so done in one go.

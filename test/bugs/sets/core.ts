@@ -613,6 +613,19 @@ export const CORE: Bug[] = bugSet('core', { oracle: 'broker', seeds: 40 }, [
     ],
   },
   {
+    name: 'segments-freed-by-io-thread',
+    breaks: 'sends wait while retention frees the space of segments',
+    failure: /commits wait while the I\/O thread frees/,
+    suits: (seed) => mostly('retention')(seed) && seed.broker.mappedFileSizeCommitLog === 16_384,
+    edits: [
+      [
+        'packages/io/src/files/segment-files.ts',
+        'this.#disk.removeInBackground(this.#path(base))',
+        'this.#disk.remove(this.#path(base))',
+      ],
+    ],
+  },
+  {
     name: 'forwarded-not-drained',
     breaks: 'a stopping follower resets the connections that it forwards at an arbitrary moment',
     from: 500_000,

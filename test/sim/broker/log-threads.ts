@@ -12,6 +12,7 @@ import { SLOT_MS } from '../scheduler.ts'
 import { SimBell } from './bell.ts'
 import type { ReplicaEnvironment } from './environment.ts'
 import type { Host, Thread } from './event-loop.ts'
+import { watchFreeing } from './freeing.ts'
 import { chargeSyncs, type SlowSyncs, withholdResults } from './gray/slow-syncs.ts'
 import { areAllAnnounced } from './older-replicas.ts'
 
@@ -44,8 +45,9 @@ export function startIo(
   const agent = new IoAgent({ store, port, arena, coreDoorbell, clock })
   const bell = new SimBell(port.doorbell, loop, thread)
   bell.delayMs = () => (random() < 0.5 ? 0 : SLOT_MS + node.slowDiskMs)
+  const watchedDuty = watchFreeing(node, thread, new Doorbell(port.doorbell), () => agent.duty())
   const duty = (): void => {
-    if (!agent.duty()) bell.wait(agent.sleepMs, agent.hasWork)
+    if (!watchedDuty()) bell.wait(agent.sleepMs, agent.hasWork)
   }
   const slowDuty = (slow: SlowSyncs): void => {
     const publish = withholdResults(arena, () => chargeSyncs(loop, node.disk, slow, duty))

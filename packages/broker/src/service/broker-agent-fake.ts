@@ -76,6 +76,7 @@ export class TestBroker {
   bucketProblem: string | undefined = ''
   commonCapabilities: number = ALL_CAPABILITIES
   segments: LogSegment[] = []
+  pendingRemovals = 0
   usedRatios: { log: number; rest: number } = { log: 0.5, rest: 0.5 }
   /** With `hasWriter`; its user must run it. Otherwise the store writes on this thread. */
   writer: FakeWriterThread | undefined
@@ -215,6 +216,7 @@ export class TestBroker {
       endAtOrBelow: (position) =>
         this.segments.findLast(({ endPosition }) => endPosition <= position)?.endPosition ?? 0,
       removeBelow: (position) => this.port.trim(position),
+      pendingRemovals: () => this.pendingRemovals,
     }
   }
 

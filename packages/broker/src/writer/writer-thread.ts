@@ -12,10 +12,14 @@ import type { WriterWorkerData } from '../shared/wiring.ts'
 
 export class WriterThread {
   readonly #server: WriterServer
-  readonly #bell: Doorbell
+  readonly #bell: Pick<Doorbell, 'wait'>
   readonly #pulse: () => void
 
-  constructor({ writer, pulses, rootDirectory }: WriterWorkerData, disk: Disk, bell: Doorbell) {
+  constructor(
+    { writer, pulses, rootDirectory }: WriterWorkerData,
+    disk: Disk,
+    bell: Pick<Doorbell, 'wait'>,
+  ) {
     const checkpointPath = join(rootDirectory, DISPATCH_NOTE)
     this.#server = new WriterServer(writer, new StoreWriter({ disk, checkpointPath }))
     this.#bell = bell

@@ -2,15 +2,19 @@
 import { flushCompileCache } from 'node:module'
 import { setImmediate } from 'node:timers/promises'
 import { parentPort, workerData } from 'node:worker_threads'
-import { NodeDisk } from '@ringledger/io/readers'
+import { NodeDisk, Reclaimer } from '@ringledger/io/readers'
 import { Doorbell } from 'sharedarraybuffer-ringbuffer'
 import type { WriterWorkerData } from '../shared/wiring.ts'
 import { WriterThread } from './writer-thread.ts'
 
 const data = workerData as WriterWorkerData
-const thread = new WriterThread(data, new NodeDisk(), new Doorbell(data.writer.bell))
+const reclaimer = new Reclaimer(new Doorbell(data.writer.bell))
+const thread = new WriterThread(data, new NodeDisk(reclaimer), reclaimer)
 parentPort?.postMessage({ kind: 'ready' })
 flushCompileCache()
 // As in the broker thread, the loop must not run inside the module loader's call.
 await setImmediate()
-for (;;) thread.step()
+for (;;) {
+  thread.step()
+  if (reclaimer.needsTurn()) await reclaimer.turn()
+}

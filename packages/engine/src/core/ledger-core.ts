@@ -103,7 +103,7 @@ export interface LedgerCoreHooks
   /** A write or sync failed for the first time; `onHalted` follows. */
   onStorageFailed?(file: string, error: string): void
   /** Segments were deleted: the log now begins here. */
-  onTrimmed?(firstPosition: number, firstIndex: number): void
+  onTrimmed?(firstPosition: number, firstIndex: number, isDone: boolean): void
   /** The end of the log was truncated: readers must drop what they cached of the files. */
   onCut?(endPosition: number, lastIndex: number): void
   /**
@@ -884,12 +884,12 @@ export class LedgerCore {
         hooks.onRepaired?.(position)
       },
       onScrubbed: () => hooks.onScrubbed?.(),
-      onRemoved: (firstPosition, firstIndex, soundPosition) => {
+      onRemoved: (firstPosition, firstIndex, soundPosition, isDone) => {
         // Cached parts of the files may belong to deleted ones.
         this.files.forget(0)
         this.#repairer.forget(Number.POSITIVE_INFINITY, firstPosition)
         replica.onTrimmed(firstPosition, firstIndex, soundPosition)
-        hooks.onTrimmed?.(firstPosition, firstIndex)
+        hooks.onTrimmed?.(firstPosition, firstIndex, isDone)
       },
     }
   }

@@ -249,6 +249,11 @@ export class CommittedLog {
     }
   }
 
+  /** An open file keeps the space of a deleted segment, and the next read may be far off. */
+  closeFiles(): void {
+    this.#files.forget(0)
+  }
+
   /** The file reader, without its cache if files were truncated or deleted since the last call. */
   #currentFiles(): LogFileReader {
     const changes = this.#state.storeChanges

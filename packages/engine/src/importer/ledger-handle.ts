@@ -409,10 +409,12 @@ export class LedgerHandle implements Ledger, AsyncDisposable {
         this.#onTransferred(note.done, note.reason)
         return
       case 'trimmed':
+        this.#dependencies.reads.onFilesDeleted()
         this.#trim?.resolve({ firstIndex: note.firstIndex })
         this.#trim = undefined
         return
       case 'snapshotNeeded':
+        this.#dependencies.reads.onFilesDeleted()
         this.#wakeResetWaits()
         if (this.#isWitness) return
         for (const { onSnapshotNeeded } of this.#handlers) onSnapshotNeeded?.(note.firstIndex)

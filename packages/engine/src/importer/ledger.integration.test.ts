@@ -322,3 +322,11 @@ test('of appends that expect the same end of the log one succeeds', async (t) =>
   const wrong = { code: 'BAD_REQUEST', message: /^expectedLastIndex must be an integer/ }
   await assert.rejects(ledger.append(Buffer.from('e'), { expectedLastIndex: 1.5 }), wrong)
 })
+
+test('a trim of many segments resolves when the last one is deleted', async (t) => {
+  const ledger = await openOne(t, { segmentBytes: 1024 ** 2, maxEntryBytes: 640 * 1024 })
+  for (let count = 0; count < 14; count++) await ledger.append(Buffer.alloc(600 * 1024, 1))
+  assert.deepEqual(await ledger.trimPrefix(12), { firstIndex: 13 })
+  await assert.rejects(ledger.get(12), { code: 'TRIMMED' })
+  assert.equal((await ledger.get(13)).index, 13)
+})

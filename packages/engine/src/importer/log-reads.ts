@@ -65,6 +65,10 @@ export class LogReads {
     return this.#closed ? -1 : this.#committedLog.indexBefore(position)
   }
 
+  onFilesDeleted(): void {
+    this.#committedLog.closeFiles()
+  }
+
   /** Whether a file holds nothing but entries before `index`, so that a trim can delete it. */
   async hasFileBefore(index: number): Promise<boolean> {
     return index > 0 && (await this.#committedLog.hasFileBefore(index, this.committed))

@@ -216,9 +216,9 @@ export class LedgerThread {
         if (this.#transferEnded === undefined) this.#send({ kind: 'transferred', done, reason })
         else this.#transferEnded()
       },
-      onTrimmed: (firstPosition, firstIndex) => {
+      onTrimmed: (firstPosition, firstIndex, isDone) => {
         this.#showFirst(firstPosition, firstIndex)
-        this.#send({ kind: 'trimmed', firstIndex })
+        if (isDone) this.#send({ kind: 'trimmed', firstIndex })
       },
       onCut: (position, index) => {
         this.#committed.cut(position, index)

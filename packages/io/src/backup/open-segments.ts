@@ -2,9 +2,10 @@
  * Segment files that another process may be writing, opened read-only. An open file stays readable
  * after retention deletes it, so the range that was opened does not shrink.
  */
-import { closeSync, fstatSync, openSync, readdirSync } from 'node:fs'
+import { fstatSync, openSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { offsetOfFileName } from '@ringledger/protocol'
+import { closeAfterReading } from '../disk/disk-node.ts'
 import { readFully } from './copy-file.ts'
 
 export interface OpenSegment {
@@ -60,7 +61,7 @@ export class OpenSegments {
 
   /** Lets the file system free the space of a file that was deleted in the meantime. */
   release(file: OpenSegment): void {
-    if (this.#open.delete(file)) closeSync(file.descriptor)
+    if (this.#open.delete(file)) closeAfterReading(file.descriptor)
   }
 
   close(): void {

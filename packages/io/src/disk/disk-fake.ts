@@ -81,6 +81,12 @@ export class FakeDisk implements Disk {
   beforeChange: () => void = () => {}
   /** Called for every operation on a file or directory. */
   trace: (operation: FakeOperation, path: string) => void = () => {}
+  /** Called with the space that a call frees before it returns, for which its thread waits. */
+  chargeFreeing: (operation: 'remove' | 'truncate', path: string, sizeBytes: number) => void =
+    () => {}
+  /** Decides when the space of `removeInBackground` becomes free. The process' end frees it too. */
+  planFreeing: (free: () => void) => void = (free) => free()
+  readonly #unfreed: Set<Inode> = new Set()
   readonly #random: Random
   readonly #names: FakeNames<Inode>
   #faults: { fault: FakeFault; left: number }[] = []
@@ -118,6 +124,7 @@ export class FakeDisk implements Disk {
    */
   crash(): void {
     this.#boots++
+    this.#unfreed.clear()
     this.#life++
     this.#locks.clear()
     this.#faults = []
@@ -127,6 +134,7 @@ export class FakeDisk implements Disk {
 
   /** Only the process dies: everything that was written stays. */
   kill(): void {
+    this.#unfreed.clear()
     this.#life++
     this.#locks.clear()
     this.#faults = []
@@ -169,6 +177,7 @@ export class FakeDisk implements Disk {
   get usedBytes(): number {
     let sectors = 0
     for (const inode of this.#inodes()) sectors += inode.allocated.size
+    for (const inode of this.#unfreed) sectors += inode.allocated.size
     return sectors * SECTOR_BYTES
   }
 
@@ -261,13 +270,29 @@ export class FakeDisk implements Disk {
   }
 
   remove(path: string): void {
+    this.chargeFreeing('remove', path, this.#unlink(path).allocated.size * SECTOR_BYTES)
+  }
+
+  removeInBackground(path: string): void {
+    const inode = this.#unlink(path)
+    this.#unfreed.add(inode)
+    this.planFreeing(() => this.#unfreed.delete(inode))
+  }
+
+  pendingRemovals(): number {
+    return this.#unfreed.size
+  }
+
+  #unlink(path: string): Inode {
     this.#meet('remove', path)
-    this.#inode(path)
+    const inode = this.#inode(path)
     this.beforeChange()
     this.#names.remove(path)
+    return inode
   }
 
   removeAll(path: string): void {
+    if (this.#names.find(path) instanceof Inode) this.remove(path)
     if (!this.exists(path)) return
     for (const name of this.list(path)) this.removeAll(join(path, name))
     this.#meet('remove', path)
@@ -476,9 +501,12 @@ class FakeFile implements DiskFile {
       return
     }
     this.#inode.now = Buffer.from(before.subarray(0, sizeBytes))
+    const sectorCount = this.#inode.allocated.size
     for (const sector of this.#inode.allocated) {
       if (sector * SECTOR_BYTES >= sizeBytes) this.#inode.allocated.delete(sector)
     }
+    const freedBytes = (sectorCount - this.#inode.allocated.size) * SECTOR_BYTES
+    this.#disk.chargeFreeing('truncate', this.path, freedBytes)
     this.#touch(sizeBytes, before.length - sizeBytes)
   }
 

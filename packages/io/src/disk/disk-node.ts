@@ -4,6 +4,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import {
+  close,
   closeSync,
   constants,
   existsSync,
@@ -43,8 +44,9 @@ import {
   OpenMode,
   type StoreLock,
 } from './disk.ts'
-import { diskUsage } from './disk-usage.ts'
+import { diskUsage, STAT_BLOCK_BYTES } from './disk-usage.ts'
 import { lockStore } from './lock.ts'
+import type { Reclaimer } from './reclaimer.ts'
 import { syncOrFail } from './whole-files.ts'
 
 const OPEN_FLAGS: Record<OpenMode, string | number> = {
@@ -55,8 +57,7 @@ const OPEN_FLAGS: Record<OpenMode, string | number> = {
   [OpenMode.CREATE]: 'wx+',
 }
 
-/** The unit of `Stats.blocks`. */
-const STAT_BLOCK_BYTES = 512
+const QUICKLY_FREED_BYTES = 8 * 1024 ** 2
 /** The errors with which a file system rejects direct I/O, or one particular direct write. */
 const REJECTED_CODES: ReadonlySet<string> = new Set(['EINVAL', 'EOPNOTSUPP', 'ENOTSUP'])
 
@@ -77,11 +78,29 @@ function toDiskError(operation: string, path: string, error: unknown): DiskError
   return new DiskError(operation, path, errno, (error as Error).message)
 }
 
+/** The last close of a removed file frees its space, for which no reader should wait. */
+export function closeAfterReading(descriptor: number): void {
+  if (isLargeAndRemoved(descriptor)) close(descriptor, () => {})
+  else closeSync(descriptor)
+}
+
+function isLargeAndRemoved(descriptor: number): boolean {
+  try {
+    const { nlink, blocks } = fstatSync(descriptor)
+    return nlink === 0 && blocks * STAT_BLOCK_BYTES > QUICKLY_FREED_BYTES
+  } catch {
+    // NFS reports a removed file as stale.
+    return false
+  }
+}
+
 class NodeDiskFile implements DiskFile {
   readonly path: string
   readonly #descriptor: number
+  readonly #close: (descriptor: number) => void
 
-  constructor(path: string, descriptor: number) {
+  constructor(path: string, descriptor: number, closeDescriptor = closeSync) {
+    this.#close = closeDescriptor
     this.path = path
     this.#descriptor = descriptor
   }
@@ -149,7 +168,7 @@ class NodeDiskFile implements DiskFile {
   }
 
   close(): void {
-    attempt('close', this.path, () => closeSync(this.#descriptor))
+    attempt('close', this.path, () => this.#close(this.#descriptor))
   }
 
   #readOnce(
@@ -227,8 +246,18 @@ function reportsBirthTimes(): boolean {
 }
 
 export class NodeDisk implements Disk {
+  readonly #reclaimer: Reclaimer | undefined
+
+  /** Without a reclaimer, every removal frees its space at once. */
+  constructor(reclaimer?: Reclaimer) {
+    this.#reclaimer = reclaimer
+  }
+
   open(path: string, mode: OpenMode, permissions = 0o644): DiskFile {
     const descriptor = attempt('open', path, () => openSync(path, OPEN_FLAGS[mode], permissions))
+    if (mode === OpenMode.READ || mode === OpenMode.READ_BLOCKS) {
+      return new NodeDiskFile(path, descriptor, closeAfterReading)
+    }
     return mode === OpenMode.WRITE_SYNCED && SYNCED_WRITE_FLAG === undefined
       ? new SyncAfterWriteFile(path, descriptor)
       : new NodeDiskFile(path, descriptor)
@@ -313,6 +342,15 @@ export class NodeDisk implements Disk {
 
   remove(path: string): void {
     changeName('remove', path, () => unlinkSync(path))
+  }
+
+  removeInBackground(path: string): void {
+    if (this.#reclaimer === undefined) this.remove(path)
+    else this.#reclaimer.remove(path, () => this.remove(path))
+  }
+
+  pendingRemovals(): number {
+    return this.#reclaimer?.pendingCount ?? 0
   }
 
   removeAll(path: string): void {

@@ -4,6 +4,9 @@
  */
 import { statfsSync } from 'node:fs'
 
+/** The unit of `Stats.blocks`. */
+export const STAT_BLOCK_BYTES = 512
+
 export interface DiskUsage {
   readonly totalBytes: number
   /** The space that an ordinary process can still use. */

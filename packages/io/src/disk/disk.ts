@@ -41,6 +41,9 @@ export function isNoSpace(error: unknown): boolean {
  */
 export const BLOCK_BYTES = 4096
 
+/** At this many `Disk.pendingRemovals`, a caller that can wait removes no further file. */
+export const MAX_PENDING_REMOVALS = 4
+
 export const OpenMode = {
   /** The file must exist. Read only. */
   READ: 'read',
@@ -162,7 +165,12 @@ export interface Disk {
   makeDirectoryUnsynced(directory: string): void
   /** Of a file or a directory. */
   rename(from: string, to: string): void
+  /** The caller waits until the space is free, which may take a second for each GiB. */
   remove(path: string): void
+  /** The name is gone on return, as with {@link remove}, but the space may be freed later. */
+  removeInBackground(path: string): void
+  /** The number of files whose space is being freed in the background. */
+  pendingRemovals(): number
   /** Removes a file, or a directory with its content, if it exists. This is not atomic. */
   removeAll(path: string): void
   /** Makes it durable which files the directory contains. */

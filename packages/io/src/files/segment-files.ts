@@ -235,7 +235,7 @@ export class SegmentFiles {
 
   /**
    * Makes everything from `position` on read as zeros, and deletes later files. Durable on return.
-   * The space is freed, too, so this takes the same time for one byte as for a gigabyte.
+   * It waits only for the space that it frees in the file of `position`.
    */
   cut(position: number): void {
     this.#direct?.close()
@@ -316,7 +316,7 @@ export class SegmentFiles {
   #removeFile(base: number): void {
     this.#open.get(base)?.close()
     this.#open.delete(base)
-    this.#disk.remove(this.#path(base))
+    this.#disk.removeInBackground(this.#path(base))
     this.#unsynced = this.#unsynced.filter((other) => other !== base)
   }
 

@@ -25,7 +25,15 @@ const MAX_CHECK_BYTES: number = 16 * 1024 ** 2
 /** The number of index units tried to find the next entry after corruption of unknown extent. */
 const MAX_UNITS_TRIED = 65_536
 
-const Phase = { ENTRIES: 0, DATA_TAIL: 1, INDEX_TAIL: 2, SLOTS: 3, DONE: 4 } as const
+const Phase = {
+  ENTRIES: 0,
+  DATA_SYNC: 1,
+  INDEX_SYNC: 2,
+  DATA_TAIL: 3,
+  INDEX_TAIL: 4,
+  SLOTS: 5,
+  DONE: 6,
+} as const
 type Phase = (typeof Phase)[keyof typeof Phase]
 
 export class Scrub {
@@ -37,7 +45,8 @@ export class Scrub {
   readonly #part: Buffer
   #phase: Phase = Phase.DONE
   #at: ChainEnd = { position: 0, index: -1, term: -1, chainCrc: 0 }
-  #tailAt = 0
+  /** The position within the phases after the entries. */
+  #phaseAt = 0
   #firstUnit = 0
   #unitCount = 0
 
@@ -76,6 +85,8 @@ export class Scrub {
     const dependencies = this.#dependencies
     const phase = this.#phase
     if (phase === Phase.ENTRIES) return this.#entries(maxBytes)
+    if (phase === Phase.DATA_SYNC) return this.#syncNext(dependencies.data, Phase.INDEX_SYNC)
+    if (phase === Phase.INDEX_SYNC) return this.#syncNext(dependencies.index, Phase.DATA_TAIL)
     if (phase === Phase.DATA_TAIL) {
       return this.#tail(dependencies.data, dependencies.end().position, maxBytes, Phase.INDEX_TAIL)
     }
@@ -143,9 +154,8 @@ export class Scrub {
     const from = this.#at.position
     const end = this.#dependencies.end()
     if (from >= end.position) {
-      this.#makeDurable(first.position, end.position)
-      this.#phase = Phase.DATA_TAIL
-      this.#tailAt = 0
+      this.#phase = Phase.DATA_SYNC
+      this.#phaseAt = 0
       return 0
     }
     this.#walk(Math.min(end.position, from + maxBytes))
@@ -154,12 +164,17 @@ export class Scrub {
 
   /**
    * If a process is killed during a repair, the repaired bytes may be only in the page cache. They
-   * appear intact, but the corruption would return after a power loss.
+   * appear intact, but the corruption would return after a power loss. A step syncs one file,
+   * because even the sync of a clean file flushes the drive's cache.
    */
-  #makeDurable(from: number, to: number): void {
-    const { data, index } = this.#dependencies
-    data.syncRange(from, to)
-    index.syncFrom(this.#dependencies.first().index * INDEX_UNIT_BYTES)
+  #syncNext(files: SegmentFiles, next: Phase): number {
+    const at = Math.max(files.firstPosition, this.#phaseAt)
+    files.syncRange(at, at + 1)
+    this.#phaseAt = at + files.segmentBytes
+    if (this.#phaseAt < files.endPosition) return 0
+    this.#phase = next
+    this.#phaseAt = 0
+    return 0
   }
 
   /**
@@ -263,14 +278,14 @@ export class Scrub {
    * Checks that everything from `from` to the end of the last file is zero, and clears what is not.
    */
   #tail(files: SegmentFiles, from: number, maxBytes: number, next: Phase): number {
-    const at = Math.max(from, this.#tailAt)
+    const at = Math.max(from, this.#phaseAt)
     const sizeBytes = Math.min(files.endPosition - at, this.#part.length, maxBytes)
     if (sizeBytes <= 0) {
       this.#phase = next
-      this.#tailAt = 0
+      this.#phaseAt = 0
       return 0
     }
-    this.#tailAt = at + sizeBytes
+    this.#phaseAt = at + sizeBytes
     files.read(at, this.#part, 0, sizeBytes)
     if (this.#part.compare(this.#zeros, 0, sizeBytes, 0, sizeBytes) === 0) return sizeBytes
     files.writeAt(at, this.#zeros, 0, sizeBytes)

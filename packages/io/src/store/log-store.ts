@@ -363,6 +363,15 @@ export class LogStore {
     return Math.max(this.#disk.usedRatio(this.#data.directory), others)
   }
 
+  pendingRemovals(): number {
+    return this.#disk.pendingRemovals()
+  }
+
+  /** The end of the oldest `count` data segments. */
+  endOfOldest(count: number): number {
+    return this.#data.firstPosition + count * this.layout.segmentBytes
+  }
+
   /**
    * Deletes data segments that end at or before `position`, and the index segments of their
    * entries, but never the last segment. `position` must be committed. Returns the new first
@@ -370,6 +379,9 @@ export class LogStore {
    */
   removeBelow(position: number): { firstPosition: number; firstIndex: number } {
     assert(position <= this.#committedPosition, 'only committed entries are deleted')
+    if (position < this.endOfOldest(1)) {
+      return { firstPosition: this.#firstPosition, firstIndex: this.#firstIndex }
+    }
     if (this.#markedEnd.position < position) {
       this.syncIndex()
       this.#markedEnd = this.#end

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { DiskLevel, seededRandom } from '@ringledger/base'
 import { fileNameOfOffset, INDEX_UNIT_BYTES } from '@ringledger/protocol'
+import { MAX_PENDING_REMOVALS } from '../disk/disk.ts'
 import { FakeDisk } from '../disk/disk-fake.ts'
 import { LogFileReader } from '../entries/log-file-reader.ts'
 import type { StoreConfig } from '../files/config.ts'
@@ -361,4 +362,73 @@ test('a write that is not urgent wakes nobody, and is reported by the next poll'
     assert.deepEqual(io.settle(), [{ kind: 'durable', position: io.core.end.position }])
     assert.equal(state[0] !== sleeps, isUrgent)
   }
+})
+
+/** A committed log of a little more than 12 segments. The test frees the space of removed files. */
+function longLog() {
+  const disk = new FakeDisk(seededRandom(1))
+  const io = new StoreFake({ ...CONFIG, indexSegmentBytes: 32 * 1024 }, disk)
+  while (io.core.end.position <= 12 * CONFIG.segmentBytes) {
+    io.append(4)
+    io.settle()
+    io.core.arena.committed = io.core.end.position
+  }
+  io.client.checkpoint(io.core.end.position, io.core.end.index)
+  const unfreed = []
+  disk.planFreeing = (free) => unfreed.push(free)
+  disk.chargeFreeing = (_operation, path) => assert.doesNotMatch(path, /\/data\//)
+  return { disk, io, unfreed, segmentCount: () => disk.list('/r/dledger-n0/data').length }
+}
+
+test('queued deletions are merged, and follow the batch that waits with them', () => {
+  const { disk, io, segmentCount } = longLog()
+  const calls = []
+  disk.trace = (operation, path) => /\/data/.test(path) && calls.push(operation)
+  for (const count of [1, 2, 3]) {
+    io.append(1)
+    io.client.removeBelow(count * CONFIG.segmentBytes)
+  }
+  assert.deepEqual(kinds(io.settle()).sort(), ['durable', 'removed'])
+  assert.deepEqual(
+    calls.filter((call) => call !== 'read' && call !== 'open'),
+    ['write', 'fdatasync', 'remove', 'remove', 'remove', 'fsync directory'],
+  )
+  assert.equal(segmentCount(), 10)
+  disk.trace = (operation) => assert.fail(`a repeated request causes: ${operation}`)
+  io.client.removeBelow(3 * CONFIG.segmentBytes)
+  assert.deepEqual(kinds(io.settle()), ['removed'])
+})
+
+test('a long deletion proceeds as space is freed, and writes do not wait for it', () => {
+  const { io, unfreed, segmentCount } = longLog()
+  io.client.removeBelow(10 * CONFIG.segmentBytes)
+  io.client.checkpoint(0, -1)
+  io.settle()
+  for (let removed = MAX_PENDING_REMOVALS; removed < 10; removed++) {
+    assert.equal(segmentCount(), 13 - removed)
+    io.append(1)
+    assert.deepEqual(kinds(io.settle()), ['durable'])
+    unfreed.shift()()
+    assert.equal(io.settle()[0].firstPosition, (removed + 1) * CONFIG.segmentBytes)
+  }
+  unfreed.shift()()
+  assert.deepEqual(io.settle(), [])
+})
+
+test('a close completes a deletion', () => {
+  const { io, segmentCount } = longLog()
+  io.client.removeBelow(10 * CONFIG.segmentBytes)
+  io.close()
+  assert.equal(segmentCount(), 3)
+})
+
+test('a scrub syncs every segment, but only one between two batches', () => {
+  const { disk, io } = longLog()
+  const synced = new Set()
+  disk.trace = (operation, path) =>
+    operation === 'fdatasync' && /\d{20}$/.test(path) && synced.add(path)
+  io.client.scrub()
+  io.client.flush()
+  for (let before = 0; io.agent.duty(); before = synced.size) assert.ok(synced.size <= before + 1)
+  assert.equal(synced.size, 13 + 1)
 })

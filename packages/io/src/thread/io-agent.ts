@@ -2,7 +2,8 @@
  * The I/O thread's main loop: reads commands, writes batches of entries and responds with events.
  * Invariants:
  * - Group commit: everything appended during a sync forms the next batch, with no timer or limit.
- * - Commands are executed in order, except that a deletion never waits for disk space.
+ * - Commands are executed in order, except for deletions: they are merged, never wait for disk
+ *   space, and proceed between batches as fast as the space is freed.
  * - After the first failed write or sync, nothing more is written.
  * - A full disk is not a failure: the batch stays in the arena and is retried.
  */
@@ -20,7 +21,7 @@ import {
   SpscRing,
   writeFrame,
 } from 'sharedarraybuffer-ringbuffer'
-import { DiskError, isNoSpace } from '../disk/disk.ts'
+import { DiskError, isNoSpace, MAX_PENDING_REMOVALS } from '../disk/disk.ts'
 import { LOCK_REFRESH_MS } from '../disk/lock.ts'
 import { hardStateOf } from '../files/hard-state.ts'
 import { ZERO_STEP_BYTES } from '../files/zero-ahead.ts'
@@ -46,6 +47,7 @@ const INDEX_SYNCS_PER_MARK_BUSY = 4
 /** The interval at which Apache's text files are updated while the thread is idle. */
 const TEXT_INTERVAL_MS = 3_000
 const BUSY_MARK_MS = 5_000
+const NO_REMOVAL = -1
 
 export interface IoAgentOptions {
   readonly store: LogStore
@@ -67,8 +69,11 @@ export class IoAgent {
   readonly #writeTimes: Histogram
   readonly #writesWake: Int32Array
   readonly #removeBelow: BigInt64Array
+  readonly #pendingRemovals: Int32Array
   readonly #space: SpaceWatch
   readonly #asyncFlush: AsyncFlush | undefined
+  /** The segments below this position are still to be deleted. */
+  #removeTo = NO_REMOVAL
   /** Everything in the arena before this position may be written. */
   #writeTo: number
   /** There was no space for the waiting batch at the last attempt. */
@@ -97,6 +102,7 @@ export class IoAgent {
     this.#writeTimes = new Histogram(options.port.writeTimes)
     this.#writesWake = new Int32Array(options.port.writesWake)
     this.#removeBelow = new BigInt64Array(options.port.removeBelow)
+    this.#pendingRemovals = new Int32Array(options.port.pendingRemovals)
     this.#space = new SpaceWatch(options.store, options.port)
     if (options.store.layout.asyncFlush) this.#asyncFlush = new AsyncFlush(options, this.#space)
     this.#writeTo = this.#store.end.position
@@ -131,12 +137,16 @@ export class IoAgent {
     try {
       worked = this.#commands.drain(this.#onCommand) > 0
       if (this.#held && this.#batchBlocked) this.#removeOutOfTurn()
+      // A deletion goes first only if the batch needs its space.
+      if (this.#batchBlocked) worked = this.#removeSome() || worked
       if (this.#batchWaits && !this.#stalled) worked = this.#writeBatch() || worked
+      worked = this.#removeSome() || worked
       if (!this.failed && !this.#closed) worked = this.#upkeep(worked) || worked
     } catch (error) {
       this.#latch(error)
       worked = true
     }
+    Atomics.store(this.#pendingRemovals, 0, this.#store.pendingRemovals())
     if (this.#commands.takeStarved()) this.#core.ring()
     return this.#reportState() || worked
   }
@@ -177,6 +187,11 @@ export class IoAgent {
     if (this.#batchWaits && !this.#mayOvertake(type, offset)) {
       return this.#batchBlocked ? this.#hold() : false
     }
+    const endsLog = type === IoCommand.RESET.type || type === IoCommand.CLOSE.type
+    if (endsLog && this.#removeTo !== NO_REMOVAL) {
+      this.#remove(Number.POSITIVE_INFINITY)
+      if (!this.#hasEventCapacity()) return this.#hold()
+    }
     this.#carryOut(type, offset)
     return true
   }
@@ -189,9 +204,14 @@ export class IoAgent {
   #mayOvertake(type: number, offset: number): boolean {
     // It touches no file. Ending the batch here would limit each sync to one second of the log.
     if (type === IoCommand.CHECKPOINT.type) return true
-    if (!this.#batchBlocked) return false
     const end = this.#store.end.position
-    const { TRUNCATE, RESET, CLOSE } = IoCommand
+    const { TRUNCATE, RESET, CLOSE, REMOVE_BELOW } = IoCommand
+    if (!this.#batchBlocked) {
+      return (
+        type === REMOVE_BELOW.type &&
+        readFrame(this.#commands, REMOVE_BELOW, offset).position <= end
+      )
+    }
     if (type === TRUNCATE.type && readFrame(this.#commands, TRUNCATE, offset).position > end)
       return false
     if (type === TRUNCATE.type || type === RESET.type || type === CLOSE.type) {
@@ -237,14 +257,15 @@ export class IoAgent {
       }
       case IoCommand.CHECKPOINT.type: {
         const { position, index } = readFrame(commands, IoCommand.CHECKPOINT, offset)
-        store.checkpoint(position, index)
+        // The checkpoint must cover the segments until they are deleted.
+        if (position >= this.#removeTo) store.checkpoint(position, index)
         return
       }
       case IoCommand.PROBE.type:
         this.#probe()
         return
       case IoCommand.REMOVE_BELOW.type:
-        this.#remove(readFrame(commands, IoCommand.REMOVE_BELOW, offset).position)
+        this.#planRemoval(readFrame(commands, IoCommand.REMOVE_BELOW, offset).position)
         return
       default:
         if (this.#maintenance.carryOut(type, commands, offset)) return
@@ -291,16 +312,34 @@ export class IoAgent {
     return false
   }
 
-  #remove(position: number): void {
-    const first = this.#store.removeBelow(position)
-    this.#report(IoEvent.REMOVED, { ...first, soundPosition: this.#store.holes.soundPosition })
+  #planRemoval(position: number): void {
+    assert(position <= this.#store.committedPosition, 'only committed entries are deleted')
+    this.#removeTo = Math.max(this.#removeTo, position)
+  }
+
+  /** False if none is due, or it has to wait. The doorbell rings when a file's space is free. */
+  #removeSome(): boolean {
+    if (this.#removeTo === NO_REMOVAL) return false
+    const count = MAX_PENDING_REMOVALS - this.#store.pendingRemovals()
+    if (count <= 0 || this.failed || !this.#hasEventCapacity()) return false
+    this.#remove(count)
+    return true
+  }
+
+  #remove(maxSegments: number): void {
+    const store = this.#store
+    const position = Math.min(this.#removeTo, store.committedPosition)
+    const isDone = Math.min(position, store.end.position) < store.endOfOldest(maxSegments + 1)
+    if (isDone) this.#removeTo = NO_REMOVAL
+    const first = store.removeBelow(isDone ? position : store.endOfOldest(maxSegments))
+    this.#report(IoEvent.REMOVED, { ...first, soundPosition: store.holes.soundPosition, isDone })
   }
 
   /** A truncation waits for a blocked batch, which may wait for a deletion that is queued last. */
   #removeOutOfTurn(): void {
-    if (!this.#store.layout.usesReserve || this.failed || !this.#hasEventCapacity()) return
+    if (!this.#store.layout.usesReserve) return
     const position = Number(Atomics.exchange(this.#removeBelow, 0, 0n))
-    if (position > 0) this.#remove(Math.min(position, this.#store.committedPosition))
+    if (position > 0) this.#planRemoval(Math.min(position, this.#store.committedPosition))
   }
 
   #probe(): void {

@@ -70,7 +70,12 @@ export interface IoEventHandlers {
    * Segments were deleted, along with their holes, and the log now starts here. For
    * `soundPosition`, see `Repaired`.
    */
-  onRemoved?(firstPosition: number, firstIndex: number, soundPosition: number): void
+  onRemoved?(
+    firstPosition: number,
+    firstIndex: number,
+    soundPosition: number,
+    isDone: boolean,
+  ): void
   onClosed?(): void
 }
 
@@ -263,7 +268,8 @@ export class IoClient {
   }
 
   /**
-   * Deletes whole segments before `position`, which must be committed. Completes with `onRemoved`.
+   * Deletes whole segments before `position`, which must be committed. Queued calls are merged.
+   * `onRemoved` follows each few segments, and with `isDone` the last ones.
    */
   removeBelow(position: number): void {
     Atomics.store(this.#removeBelow, 0, BigInt(Math.floor(position)))
@@ -390,12 +396,12 @@ export class IoClient {
         handlers.onDiskOk()
         break
       case IoEvent.REMOVED.type: {
-        const { firstPosition, firstIndex, soundPosition } = readFrame(
+        const { firstPosition, firstIndex, soundPosition, isDone } = readFrame(
           events,
           IoEvent.REMOVED,
           offset,
         )
-        handlers.onRemoved?.(firstPosition, firstIndex, soundPosition)
+        handlers.onRemoved?.(firstPosition, firstIndex, soundPosition, isDone)
         break
       }
       case IoEvent.CLOSED.type:

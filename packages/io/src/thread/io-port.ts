@@ -53,7 +53,13 @@ export const IoEvent = {
   FAILED: { type: 2, file: 'text', error: 'text' },
   DISK_FULL: { type: 3 },
   DISK_OK: { type: 4 },
-  REMOVED: { type: 5, firstPosition: 'f64', firstIndex: 'f64', soundPosition: 'f64' },
+  REMOVED: {
+    type: 5,
+    firstPosition: 'f64',
+    firstIndex: 'f64',
+    soundPosition: 'f64',
+    isDone: 'flag',
+  },
   CLOSED: { type: 6 },
   FOUND: { type: 7, position: 'f64', index: 'f64', repaired: 'flag', path: 'text', reason: 'text' },
   HOLE: { type: 8, position: 'f64', endPosition: 'f64', index: 'f64', term: 'f64' },
@@ -85,6 +91,8 @@ export interface IoPort {
   readonly fullLevel: SharedArrayBuffer
   /** Int64: the position of the latest REMOVE_BELOW, which may be queued behind a held command. */
   readonly removeBelow: SharedArrayBuffer
+  /** Int32: `Disk.pendingRemovals` of the I/O thread. */
+  readonly pendingRemovals: SharedArrayBuffer
   /** Milliseconds until a write of the log is durable. The I/O thread counts. */
   readonly writeTimes: HistogramShared
   /** Used only with `asyncFlush`. */
@@ -113,6 +121,7 @@ export function allocateIoPort(maxEntryBytes: number = DEFAULT_REPAIR_BYTES): Io
     writesWake: new SharedArrayBuffer(4),
     fullLevel: new SharedArrayBuffer(4),
     removeBelow: new SharedArrayBuffer(8),
+    pendingRemovals: new SharedArrayBuffer(4),
     writeTimes: Histogram.allocate(WRITE_TIME_BOUNDS_MS),
     append: AppendPort.allocate(),
   }

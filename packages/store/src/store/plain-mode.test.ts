@@ -182,7 +182,9 @@ test('after a kill the progress of delays is as exact as the log', (context) => 
 test('the log is only deleted as far as queues and tables are on the disk', (context) => {
   const node = new Node(context)
   for (let count = 0; count < 30; count++) node.write(1000)
-  const segments = new PlainLogSegments(node.plain, new NodeDisk(), node.store.removeLogFile)
+  const segments = new PlainLogSegments(node.plain, new NodeDisk(), {
+    removeFile: node.store.removeLogFile,
+  })
   const [oldest] = segments.list()
   assert.ok(node.store.deletableTo < oldest!.endPosition)
   node.tick()

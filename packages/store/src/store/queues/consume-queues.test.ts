@@ -14,7 +14,8 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
-import { LedgerError } from '@ringledger/base'
+import { LedgerError, seededRandom } from '@ringledger/base'
+import { FakeDisk } from '@ringledger/io'
 import { DiskError, NodeDisk } from '@ringledger/io/readers'
 import { CQ_FILLER_SIZE } from '@ringledger/protocol'
 import fc from 'fast-check'
@@ -439,7 +440,7 @@ test('files of deleted topics that another program holds are removed later', (co
     for (const topic of ['T', 'U', 'V']) queues.append(topic, 0, 0, 0, 100, 0)
     queues.flush()
     const names = () => readdirSync(root, { recursive: true }).filter((name) => /0{20}$/.test(name))
-    const { mock } = context.mock.method(disk, 'removeAll', (path) => {
+    const { mock } = context.mock.method(disk, 'remove', (path) => {
       throw new DiskError('remove', path, 'EBUSY', 'resource busy or locked')
     })
     for (const topic of ['T', 'U']) deleteTopic(queues, topic)
@@ -450,4 +451,22 @@ test('files of deleted topics that another program holds are removed later', (co
     assert.deepEqual(names(), [])
     queues.close()
   })
+})
+
+test("a deleted topic's files go one at a time, and later writes do not wait for them", () => {
+  const disk = new FakeDisk(seededRandom(1))
+  const unfreed = []
+  disk.planFreeing = (free) => unfreed.push(free)
+  const queues = new ConsumeQueues({ directory: '/r/queues', files: new StoreFiles({ disk }) })
+  for (const queueId of [0, 1, 2]) queues.append('T', queueId, 0, 0, 100, 0)
+  queues.flush()
+  deleteTopic(queues, 'T')
+  for (const topic of ['U', 'V', 'W']) {
+    assert.equal(unfreed.length, 1)
+    unfreed.pop()()
+    queues.append(topic, 0, 0, 0, 100, 0)
+    queues.flush()
+    assert.ok(disk.exists(`/r/queues/${topic}`))
+  }
+  assert.deepEqual(disk.listDirectories('/r'), ['queues'])
 })

@@ -3,7 +3,7 @@
  * finish in order; one that finds the disk full is kept and repeated, and no later one overtakes
  * it; after any other error nothing is written, except a checkpoint that distrusts the page cache.
  */
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { LedgerError, openFileLimit } from '@ringledger/base'
 import { IN_USE_CODES } from '@ringledger/base/internal'
 import {
@@ -53,6 +53,8 @@ export class StoreWriter implements WriterProgress {
   #last: QueuedJob | undefined
   /** Of the first job, if that replaces a text. */
   #replacing: Generator<undefined, void> | undefined
+  /** Empties the trash while no job can run. */
+  #emptying: Generator<undefined, void> | undefined
   #hasBegunBarrier = false
   #begunSyncCount = 0
   #stepsSinceSync = 0
@@ -70,6 +72,10 @@ export class StoreWriter implements WriterProgress {
 
   get openFileCount(): number {
     return this.#files.open.count
+  }
+
+  get pendingRemovals(): number {
+    return this.#disk.pendingRemovals()
   }
 
   /** For the writer that succeeds this one. */
@@ -94,7 +100,9 @@ export class StoreWriter implements WriterProgress {
     if (this.failure !== undefined && !isNoSpace(this.failure)) return false
     try {
       if (this.#released.length > 0 && this.#release()) return true
-      if (this.#awaitsRetry || !this.#stepInOrder()) return false
+      if (this.#awaitsRetry || !this.#stepInOrder()) {
+        return this.pendingRemovals === 0 && this.#emptySome()
+      }
     } catch (error) {
       if (!(error instanceof LedgerError)) throw error
       this.#fail(error)
@@ -166,6 +174,7 @@ export class StoreWriter implements WriterProgress {
         this.#discard(job.path, job.trash)
         break
       case 'close':
+        if (this.#emptySome()) return false
         this.closeFiles()
         break
     }
@@ -224,7 +233,8 @@ export class StoreWriter implements WriterProgress {
 
   #remove(path: string, isSynced: boolean): void {
     this.#files.open.closeTree(path)
-    this.#disk.removeAll(path)
+    if (this.#disk.stat(path)?.isDirectory === false) this.#disk.removeInBackground(path)
+    else this.#disk.removeAll(path)
     if (isSynced && this.#disk.exists(dirname(path))) this.#disk.syncDirectory(dirname(path))
   }
 
@@ -249,7 +259,13 @@ export class StoreWriter implements WriterProgress {
     // A killed process, or an attempt on a full disk, may have renamed it.
     if (!disk.exists(trash)) return
     disk.syncDirectory(dirname(path))
-    emptyTrash(disk, trash)
+    this.#emptying = emptyTrashInSteps(disk, trash)
+  }
+
+  /** False if nothing is left to do. */
+  #emptySome(): boolean {
+    if (this.#emptying?.next().done === true) this.#emptying = undefined
+    return this.#emptying !== undefined
   }
 
   #openCheckpoint(): CheckpointFile {
@@ -277,13 +293,32 @@ function usualOpenFiles(): number {
   return Math.min(DEFAULT_MAX_OPEN_FILES, Math.floor(openFileLimit() / 4))
 }
 
-/** Files that another program keeps open stay until the next deletion or start. */
 export function emptyTrash(disk: Disk, trash: string): void {
+  if (disk.exists(trash)) for (const _ of emptyTrashInSteps(disk, trash));
+}
+
+/** Files that are open elsewhere, or whose removal needs space, stay until the next time. */
+function* emptyTrashInSteps(disk: Disk, trash: string): Generator<undefined, void> {
   try {
-    disk.removeAll(trash)
+    // `listDirectories` omits symbolic links, which must not be followed.
+    if (disk.listDirectories(dirname(trash)).includes(basename(trash)))
+      yield* removeTree(disk, trash)
+    else disk.removeAll(trash)
   } catch (error) {
-    if (!(error instanceof DiskError && IN_USE_CODES.has(error.errno))) throw error
+    const isInUse = error instanceof DiskError && IN_USE_CODES.has(error.errno)
+    if (!isInUse && !isNoSpace(error)) throw error
   }
+}
+
+function* removeTree(disk: Disk, directory: string): Generator<undefined, void> {
+  const directories = new Set(disk.listDirectories(directory))
+  for (const name of disk.list(directory)) {
+    const path = join(directory, name)
+    if (directories.has(name)) yield* removeTree(disk, path)
+    else if (disk.exists(path)) disk.removeInBackground(path)
+    yield
+  }
+  disk.removeAll(directory)
 }
 
 function piecesOf(text: Uint8Array): [Uint8Array, ...Uint8Array[]] {

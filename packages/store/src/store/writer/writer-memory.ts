@@ -14,6 +14,8 @@ export interface WriterShared {
   readonly jobs: SharedArrayBuffer
   readonly words: SharedArrayBuffer
   readonly failureText: SharedArrayBuffer
+  /** Int32: `Disk.pendingRemovals` of the writer thread. */
+  readonly pendingRemovals: SharedArrayBuffer
 }
 
 export function allocateWriter(storeBell: SharedArrayBuffer): WriterShared {
@@ -23,5 +25,6 @@ export function allocateWriter(storeBell: SharedArrayBuffer): WriterShared {
     jobs: SpscRing.allocate(RING_BYTES),
     words: new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT * Object.keys(Word).length),
     failureText: new SharedArrayBuffer(FAILURE_TEXT_BYTES),
+    pendingRemovals: new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT),
   }
 }

@@ -124,11 +124,13 @@ export class WriterServer {
   readonly #storeBell: Doorbell
   readonly #words: Int32Array
   readonly #text: Buffer
+  readonly #pendingRemovals: Int32Array
   #chunks: Buffer[] = []
   #noticedJobCount = 0
 
   constructor(shared: WriterShared, writer: StoreWriter) {
     this.#writer = writer
+    this.#pendingRemovals = new Int32Array(shared.pendingRemovals)
     this.#ring = new SpscRing(shared.jobs)
     this.#storeBell = new Doorbell(shared.storeBell)
     this.#words = new Int32Array(shared.words)
@@ -143,6 +145,7 @@ export class WriterServer {
     this.#ring.drain(this.#onFrame)
     if (this.#ring.takeStarved()) this.#storeBell.ring()
     const hasWorked = writer.step()
+    Atomics.store(this.#pendingRemovals, 0, writer.pendingRemovals)
     Atomics.store(this.#words, Word.JOBS, writer.jobCount)
     const hasSynced =
       Atomics.exchange(this.#words, Word.SYNCS, writer.syncCount) !== writer.syncCount

@@ -84,7 +84,14 @@ function openPlainLog(
     files: new JoinedLog(plain),
     locate: (position) => plain.fileAt(position),
     firstPosition: logFirstPosition,
-    segments: new PlainLogSegments(plain, disk, remover.removeFile),
+    segments: new PlainLogSegments(plain, disk, remover),
     directory: directories.split(',')[0] as string,
   }
+}
+
+/** Returns `SegmentRemover.pendingRemovals`, for the I/O thread and the writer thread together. */
+export function removalCounter({ shared }: BrokerWorkerData): () => number {
+  const ofIo = new Int32Array(shared.ioPort.pendingRemovals)
+  const ofWriter = new Int32Array(shared.writer.pendingRemovals)
+  return () => Atomics.load(ofIo, 0) + Atomics.load(ofWriter, 0)
 }

@@ -23,6 +23,8 @@ export interface LogSegments {
   endAtOrBelow(position: number): number
   /** Deletes the segments that end at or below `position`, perhaps with a delay. */
   removeBelow(position: number): void
+  /** The deleted files of log, queues and key index that still count as used space. */
+  pendingRemovals(): number
 }
 
 /** Other threads delete the files. */
@@ -31,16 +33,17 @@ export interface SegmentRemover {
   trim(position: number): void
   /** For a plain log. */
   readonly removeFile: (path: string) => void
+  pendingRemovals(): number
 }
 
 /** For a broker in plain mode. */
 export class PlainLogSegments implements LogSegments {
   readonly #plain: PlainLog
   readonly #disk: Disk
-  readonly #removeFile: (path: string) => void
+  readonly #remover: SegmentRemover
 
-  constructor(plain: PlainLog, disk: Disk, removeFile: (path: string) => void) {
-    this.#removeFile = removeFile
+  constructor(plain: PlainLog, disk: Disk, remover: SegmentRemover) {
+    this.#remover = remover
     this.#disk = disk
     this.#plain = plain
   }
@@ -54,7 +57,11 @@ export class PlainLogSegments implements LogSegments {
   }
 
   removeBelow(position: number): void {
-    this.#plain.removeBelow(position, this.#removeFile)
+    this.#plain.removeBelow(position, this.#remover.removeFile)
+  }
+
+  pendingRemovals(): number {
+    return this.#remover.pendingRemovals()
   }
 }
 
@@ -90,6 +97,10 @@ export class LogFileSegments implements LogSegments {
     const { plain, remover } = this.#dependencies
     plain?.removeBelow(position, remover.removeFile)
     if (plain === undefined || position > plain.raftFirstPosition) remover.trim(position)
+  }
+
+  pendingRemovals(): number {
+    return this.#dependencies.remover.pendingRemovals()
   }
 
   #dataSegments(): LogSegment[] {

@@ -3,6 +3,7 @@
  * Invariants: a queue keeps its last file, and with it its next offset; nothing is deleted while a
  * crash could bring back the segment that it points to.
  */
+import { MAX_PENDING_REMOVALS } from '@ringledger/io/readers'
 import type { NodeSettings } from '../../../settings/node-settings.ts'
 import type { QueueView, StoreView } from '../../common/context/store-view.ts'
 import type { LogSegments } from './log-segments.ts'
@@ -48,7 +49,7 @@ export class QueueCleaner {
   /** True if there was anything to do. */
   duty(nowMs: number): boolean {
     if (nowMs < this.#nextMs) return false
-    if (this.#awaitsSegments()) {
+    if (this.#awaitsSegments() || this.#segments.pendingRemovals() >= MAX_PENDING_REMOVALS) {
       this.#nextMs = nowMs + AWAIT_SEGMENTS_MS
       return false
     }

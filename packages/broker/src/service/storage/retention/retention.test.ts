@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { MAX_PENDING_REMOVALS } from '@ringledger/io/readers'
 import { ENTRY_HEADER_BYTES, parseJsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { NodeSettings } from '../../../settings/node-settings.ts'
 import { TestBroker } from '../../broker-agent-fake.ts'
@@ -267,4 +268,15 @@ test('the runtime statistics say why a filling disk is not freed', (t) => {
   broker.segments = broker.segments.slice(-1)
   assert.equal(obstacle(0.88), 'lastSegment')
   assert.equal(obstacle(0.5), '')
+})
+
+test('disk usage is judged again only when the space of the last round is free', (t) => {
+  const broker = started(t, { fileReservedTime: 72, deleteFileBatchMax: 1 })
+  broker.usedRatios = { log: 0.86, rest: 0.1 }
+  broker.pendingRemovals = MAX_PENDING_REMOVALS
+  assert.deepEqual(deleted(broker), [], 'enough files are being freed')
+  broker.pendingRemovals = 1
+  assert.deepEqual(deleted(broker), [SEGMENT_BYTES])
+  broker.pendingRemovals = 0
+  assert.ok(deleted(broker).includes(2 * SEGMENT_BYTES))
 })

@@ -8,6 +8,7 @@
  */
 
 import type { Clock, EventLog } from '@ringledger/base'
+import { MAX_PENDING_REMOVALS } from '@ringledger/io/readers'
 import type { DeletionObstacle } from '@ringledger/protocol/internal'
 import type { StateRecord } from '@ringledger/store/state'
 import type { NodeSettings } from '../../../settings/node-settings.ts'
@@ -20,6 +21,7 @@ import { QueueCleaner } from './queue-cleaner.ts'
 const MANUAL_ROUNDS = 20
 /** The first round waits for this many intervals: a minute by default. */
 const INTERVALS_BEFORE_FIRST = 6
+const AWAIT_SPACE_MS = 100
 const NOT_COUNTED = -1
 const HOUR_MS = 60 * 60 * 1000
 
@@ -68,6 +70,8 @@ export class Retention implements BrokerService {
   /** End positions of the segments that this round deletes. */
   #ends: number[] = []
   #nextEndMs = 0
+  /** The disk usage may still include segments that the last round has deleted. */
+  #awaitsSpace = false
   #why = ''
   #loggedStuck = false
   #blocked: BlockedSegments | undefined
@@ -178,6 +182,11 @@ export class Retention implements BrokerService {
     }
     if (this.#ends.length > 0) return this.#deleteNext(nowMs)
     if (nowMs < this.#nextRoundMs) return this.#cleaner.duty(nowMs)
+    this.#awaitsSpace &&= this.#dependencies.segments.pendingRemovals() > 0
+    if (this.#awaitsSpace) {
+      this.#nextRoundMs = nowMs + AWAIT_SPACE_MS
+      return false
+    }
     this.#nextRoundMs = nowMs + this.#dependencies.settings.cleanResourceInterval
     this.#beginRound()
     return true
@@ -298,6 +307,10 @@ export class Retention implements BrokerService {
 
   #deleteNext(nowMs: number): boolean {
     const { settings, store, segments, log, openTransactionPosition } = this.#dependencies
+    if (segments.pendingRemovals() >= MAX_PENDING_REMOVALS) {
+      this.#nextEndMs = nowMs + AWAIT_SPACE_MS
+      return false
+    }
     const position = this.#ends.shift()
     if (position === undefined || position > store.deletableTo) return false
     this.#nextEndMs = nowMs + settings.deleteCommitLogFilesInterval
@@ -311,6 +324,7 @@ export class Retention implements BrokerService {
     }
     store.logFirstPosition = Math.max(store.logFirstPosition, position)
     segments.removeBelow(position)
+    this.#awaitsSpace = true
     log(`retention: the log is deleted below position ${position} (${this.#why})`)
     if (this.#ends.length === 0) this.#cleaner.begin(nowMs)
     return true
