@@ -261,7 +261,7 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
         "withBroadcasting: 'true'",
       ],
       [
-        'packages/broker/src/service/consuming/groups/group-consumers.ts',
+        'packages/broker/src/service/consuming/groups/consumers.ts',
         'if (!this.isBroadcasting) return false',
         "if (this.#registered?.messageModel !== 'BROADCASTING') return false",
       ],

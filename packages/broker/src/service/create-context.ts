@@ -337,28 +337,23 @@ function checkChange(
 ): void {
   const { store, everyReplicaHas } = dependencies
   const { accessVersion, history } = store.state
-  const condition = 'only when every replica of the broker group is connected and runs a version'
-  if (isAccessRecord(record) && accessVersion.counter === 0 && !everyReplicaHas(Capability.users)) {
-    throw new LedgerError('BAD_REQUEST', `users can be created ${condition} that supports them`)
+  const need = (capability: Capability, change: string, feature = 'it'): void => {
+    if (everyReplicaHas(capability)) return
+    const reason = `${change} only when every replica of the broker group is connected and runs a version that supports ${feature}`
+    throw new LedgerError('BAD_REQUEST', reason)
   }
+  const beginsUsers = isAccessRecord(record) && accessVersion.counter === 0
+  if (beginsUsers) need(Capability.users, 'users can be created', 'them')
   const hasHistory = record.kind === 'topic' && historyRetentionMs(record.config) !== undefined
   // A leader that lacks the bucket must still change such a topic, and write its retries.
   const isNew = hasHistory && !history.topics.has(record.config.topicName)
   if (isNew && !isRetryTopic(record.config.topicName)) checkCanPack(dependencies)
-  if (hasHistory && !history.isEnabled && !everyReplicaHas(Capability.tiered)) {
-    const reason = `${HISTORY_RETENTION} can be set ${condition} that supports it`
-    throw new LedgerError('BAD_REQUEST', reason)
-  }
+  if (hasHistory && !history.isEnabled) need(Capability.tiered, `${HISTORY_RETENTION} can be set`)
   const beginsKeyOrder =
     record.kind === 'group' &&
     orderLevelOf(record.config) === 'key' &&
     orderLevelOf(store.state.groups.get(record.config.groupName)) !== 'key'
-  if (beginsKeyOrder && !everyReplicaHas(Capability.keyOrder)) {
-    throw new LedgerError(
-      'BAD_REQUEST',
-      `${ORDER_LEVEL}=key can be set ${condition} that supports it`,
-    )
-  }
+  if (beginsKeyOrder) need(Capability.keyOrder, `${ORDER_LEVEL}=key can be set`)
   store.state.check(record, latest)
   checkFitsSnapshot(record, maxEntryBytesOf(dependencies.settings))
 }

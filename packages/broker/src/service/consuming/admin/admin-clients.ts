@@ -134,9 +134,8 @@ export const handleWhoConsumes: SlicedHandler<'consumers' | 'store'> = function*
     state.forEachGroupOfTopic(topic, (group) => names.push(group))
     const seen = new Set<string>()
     return Lazy.array(names, (name) => {
-      if (isDeletedGroup(context, name) && consumers.registered(name) === undefined)
-        return undefined
-      if (!withBroadcasting && context.consumers.of(name).keepsOwnOffsets) return undefined
+      if (isDeletedGroup(context, name) && !consumers.registered(name)) return undefined
+      if (!withBroadcasting && consumers.of(name).keepsOwnOffsets) return undefined
       return seen.size < seen.add(name).size ? name : undefined
     })
   }

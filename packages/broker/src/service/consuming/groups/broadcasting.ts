@@ -24,10 +24,6 @@ export function broadcastingDoubt(
   group: string,
   topic: string,
 ): string | undefined {
-  let hasOffsets = false
-  offsets.forEach(topic, group, () => {
-    hasOffsets = true
-  })
-  if (hasOffsets || consumers.registered(group) !== undefined) return undefined
+  if (offsets.hasAny(topic, group) || consumers.registered(group) !== undefined) return undefined
   return `${group} has no connected consumer and had no offsets in ${topic}: if its consumers are broadcasting, they ignore this reset`
 }

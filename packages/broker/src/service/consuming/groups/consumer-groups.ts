@@ -49,13 +49,16 @@ export interface SubscriptionReport {
 /** Undefined: the client has not responded, or not usefully. */
 export type OnReport = (report: SubscriptionReport | undefined) => void
 
-export interface ConsumerGroup {
-  readonly name: string
+export interface ConsumeMode {
   /** CONSUME_PASSIVELY, CONSUME_ACTIVELY or CONSUME_POP. */
   consumeType: string
   /** CLUSTERING or BROADCASTING. */
   messageModel: string
   consumeFromWhere: string
+}
+
+export interface ConsumerGroup extends ConsumeMode {
+  readonly name: string
   /** By connection: the consumer with the last heartbeat on it. */
   readonly members: Map<number, Consumer>
   /** One per topic, as in RocketMQ, which hides consumers that disagree. */
@@ -66,11 +69,8 @@ export interface ConsumerGroup {
   fingerprint: number
 }
 
-export interface ConsumerGroupHeartbeat {
+export interface ConsumerGroupHeartbeat extends Readonly<ConsumeMode> {
   readonly name: string
-  readonly consumeType: string
-  readonly messageModel: string
-  readonly consumeFromWhere: string
   /** Undefined when a V2 heartbeat leaves them out: the stored ones stay. */
   readonly subscriptions: readonly Subscription[] | undefined
 }
@@ -122,12 +122,8 @@ export class ConsumerGroups {
     return this.#groups.size
   }
 
-  get consumerCount(): number {
-    return this.#consumerCount
-  }
-
-  get subscriptionBytes(): number {
-    return this.#sizeBytes
+  get usage(): { registered: number; subscriptionBytes: number } {
+    return { registered: this.#consumerCount, subscriptionBytes: this.#sizeBytes }
   }
 
   all(): Iterable<ConsumerGroup> {
@@ -363,10 +359,7 @@ function bytesOf(held: Declaration | SubscriptionReport | undefined): number {
 
 function newGroup(heartbeat: ConsumerGroupHeartbeat): ConsumerGroup {
   return {
-    name: heartbeat.name,
-    consumeType: heartbeat.consumeType,
-    messageModel: heartbeat.messageModel,
-    consumeFromWhere: heartbeat.consumeFromWhere,
+    ...heartbeat,
     members: new Map(),
     subscriptions: new Map(),
     declarations: new Map(),

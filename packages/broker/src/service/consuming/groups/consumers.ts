@@ -1,28 +1,39 @@
 /**
  * Who consumes, as far as this replica knows. Heartbeats, pulls and pops report here, and `of`
- * answers for a consumer group. Invariant: no other code holds the tables that this class creates.
+ * answers for a consumer group. Invariant: only this file combines the tables.
  */
 import type { Needs } from '../../common/context/context.ts'
-import { type ConsumerGroup, ConsumerGroups } from './consumer-groups.ts'
-import { type ConsumerTables, GroupConsumers } from './group-consumers.ts'
-import { type PopClient, PopConsumers } from './pop-consumers.ts'
-import { FORGOTTEN_MS } from './presence.ts'
+import { oncePerClient } from '../../common/context/once-per-client.ts'
+import { sinceFailoverMs } from '../../common/context/role.ts'
+import type { Member } from '../../common/port/connections.ts'
+import {
+  type ConsumeMode,
+  type ConsumerGroup,
+  ConsumerGroups,
+  type Declaration,
+} from './consumer-groups.ts'
+import { type PopClient, PopConsumers, type PopMember } from './pop-consumers.ts'
+import { FORGOTTEN_MS, type Presence, type PresencePolicy } from './presence.ts'
 import { type ReadModes, RecentReaders } from './recent-readers.ts'
 import type { Subscription } from './subscription.ts'
 import type { SubscriptionHistory } from './subscription-history.ts'
 
+type Registration = Pick<ConsumerGroups, 'register' | 'unregister' | 'reportOf' | 'requestReport'>
+type Dependencies = Needs<'calls' | 'clock' | 'connections' | 'liteClients' | 'role' | 'store'>
+
+interface ConsumerTables extends Dependencies {
+  readonly heartbeats: ConsumerGroups
+  readonly pops: PopConsumers
+  readonly readers: RecentReaders
+}
+
 export class Consumers {
-  readonly registration: Pick<
-    ConsumerGroups,
-    'register' | 'unregister' | 'reportOf' | 'requestReport'
-  >
+  readonly registration: Registration
   readonly readModes: ReadModes
   readonly history: SubscriptionHistory
   readonly #tables: ConsumerTables
 
-  constructor(
-    context: Needs<'calls' | 'clock' | 'connections' | 'liteClients' | 'role' | 'store'>,
-  ) {
+  constructor(context: Dependencies) {
     const heartbeats = new ConsumerGroups(context.clock)
     const readers = new RecentReaders(context.role)
     this.#tables = { ...context, heartbeats, readers, pops: new PopConsumers() }
@@ -64,8 +75,7 @@ export class Consumers {
   }
 
   get usage(): { registered: number; subscriptionBytes: number; proxied: number } {
-    const { consumerCount, subscriptionBytes } = this.#tables.heartbeats
-    return { registered: consumerCount, subscriptionBytes, proxied: this.#tables.pops.size }
+    return { ...this.#tables.heartbeats.usage, proxied: this.#tables.pops.size }
   }
 
   notePopClient(client: PopClient, group: string, subscription: Subscription, nowMs: number): void {
@@ -101,5 +111,116 @@ export class Consumers {
     const { connections, heartbeats, pops } = this.#tables
     heartbeats.checkInvariants((connectionId) => connections.has(connectionId))
     pops.checkInvariants()
+  }
+}
+
+/** What RocketMQ's tools see for a consumer group that has only POP consumers. */
+const POPPED_ONLY: ConsumeMode = {
+  consumeType: 'CONSUME_POP',
+  messageModel: 'CLUSTERING',
+  consumeFromWhere: 'CONSUME_FROM_FIRST_OFFSET',
+}
+
+/** A live view of one consumer group. Heartbeats take precedence over pops. */
+export class GroupConsumers {
+  readonly #name: string
+  readonly #tables: ConsumerTables
+
+  constructor(name: string, tables: ConsumerTables) {
+    this.#name = name
+    this.#tables = tables
+  }
+
+  /** Whether any consumer runs, or any of this topic. */
+  presence({ silentMs, reachMs }: PresencePolicy, topic?: string): Presence {
+    const { clock, readers, role } = this.#tables
+    const nowMs = clock.monotonicMs()
+    const isRegistered =
+      topic === undefined
+        ? this.#registered !== undefined
+        : this.declarations.some((one) => one.subscriptions.has(topic))
+    if (isRegistered) return { state: 'running', seenBy: 'heartbeat' }
+    const hasPopped =
+      topic === undefined
+        ? this.popping(silentMs).length > 0
+        : this.pops(topic) && nowMs - readers.lastPopMs(this.#name, topic) < silentMs
+    if (hasPopped) return { state: 'running', seenBy: 'pop' }
+    const leftMs = reachMs - sinceFailoverMs(role, nowMs)
+    if (leftMs <= 0) return { state: 'stopped' }
+    const reason = `this leader is new, and may not know all consumers yet. Try again in ${Math.ceil(leftMs / 1_000)} s`
+    return { state: 'unknown', reason }
+  }
+
+  /** A proxy is listed in place of its clients, so that they do not appear offline. */
+  get members(): Member[] {
+    const registered = this.#registered?.members
+    const members = oncePerClient<Member>(registered?.values() ?? [], this.#tables)
+    const known = new Set(members.map(({ clientId }) => clientId))
+    for (const member of this.popping()) {
+      const { connectionId, clientId } = member
+      if (clientId === '' ? registered?.has(connectionId) : known.has(clientId)) continue
+      const address = this.#tables.connections.addressOf(connectionId)
+      members.push({ ...member, clientId: clientId || `proxy@${address}` })
+    }
+    return members
+  }
+
+  /** The distinct ids of those that rebalance, sorted so that all compute the same allocation. */
+  get clientIds(): string[] {
+    return [...new Set(this.#registered?.members.values().map((one) => one.clientId))].sort()
+  }
+
+  /** Undefined without members. */
+  get mode(): ConsumeMode | undefined {
+    return this.#registered ?? (this.popping().length > 0 ? POPPED_ONLY : undefined)
+  }
+
+  /** Also after its consumers have stopped, as far as this process has seen them. */
+  get isBroadcasting(): boolean {
+    const isDeclared = this.declarations.some((one) => one.isBroadcasting)
+    return isDeclared || this.#tables.heartbeats.history.wasBroadcasting(this.#name)
+  }
+
+  /** Whether all consumers broadcast. There is no lag then, whatever offsets are stored. */
+  get keepsOwnOffsets(): boolean {
+    if (!this.isBroadcasting) return false
+    return this.popping().length === 0 && this.declarations.every((one) => one.isBroadcasting)
+  }
+
+  /** One per topic. */
+  get subscriptions(): Map<string, Subscription> {
+    const popped = this.popping().flatMap((one) => [...one.subscriptions])
+    return new Map([...popped, ...(this.#registered?.subscriptions ?? [])])
+  }
+
+  /** All that were in effect for the topic at this monotonic time or later, with repetitions. */
+  subscriptionsSince(topic: string, sinceMs: number): Subscription[] {
+    const popped = this.popping().findLast((one) => one.subscriptions.has(topic))
+    const current = [...this.declarations, this.#registered, popped]
+    const past = this.#tables.heartbeats.history.since(this.#name, topic, sinceMs)
+    return [...past, ...current.flatMap((one) => one?.subscriptions.get(topic) ?? [])]
+  }
+
+  /** The different subscriptions that its consumers have sent in heartbeats. */
+  get declarations(): Declaration[] {
+    return [...(this.#registered?.declarations.values() ?? [])]
+  }
+
+  /** The consumers that are known by their pops, as those behind a proxy or a follower are. */
+  popping(silentMs: number = FORGOTTEN_MS): PopMember[] {
+    return this.#tables.pops.since(this.#name, this.#tables.clock.monotonicMs() - silentMs)
+  }
+
+  pops(topic: string): boolean {
+    return this.popping().some((one) => one.subscriptions.has(topic))
+  }
+
+  /** Only the leader knows them. */
+  get hasLiteClients(): boolean {
+    return this.#tables.liteClients.ofGroup(this.#name).length > 0
+  }
+
+  get #registered(): ConsumerGroup | undefined {
+    return this.#tables.heartbeats.get(this.#name)
   }
 }

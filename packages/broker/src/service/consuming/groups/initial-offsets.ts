@@ -43,17 +43,6 @@ export function beginsAtFirst(
   return behindBytes <= (totalmem() * context.settings.accessMessageInMemoryMaxRatio) / 100
 }
 
-/** Adds the consumer groups that subscribe to the topic or have committed offsets on it. */
-function addConsumers(
-  topic: string,
-  found: Set<string>,
-  context: Needs<'consumers' | 'store'>,
-): void {
-  for (const group of context.consumers.allRegistered())
-    if (group.subscriptions.has(topic)) found.add(group.name)
-  context.store.state.forEachGroupOfTopic(topic, (group) => found.add(group))
-}
-
 /**
  * Of the queue's first message; undefined when that has left the log, or there was none. For a lite
  * topic the oldest kept message counts: its consumer group may have popped the earlier ones, and
@@ -225,7 +214,12 @@ export class InitialOffsets implements BrokerService {
   /** False: too many offsets are waiting to be written. */
   #writeSome(topic: string, growth: Growth): boolean {
     const { offsets, clock, store } = this.#context
-    if (!growth.isListed) addConsumers(topic, growth.groups, this.#context)
+    if (!growth.isListed) {
+      for (const { name, subscriptions } of this.#context.consumers.allRegistered()) {
+        if (subscriptions.has(topic)) growth.groups.add(name)
+      }
+      store.state.forEachGroupOfTopic(topic, (group) => growth.groups.add(group))
+    }
     growth.isListed = true
     const queueIds = this.#newQueues(topic, growth)
     let count = 0

@@ -5,7 +5,7 @@
 import { isRetryTopic } from '@ringledger/protocol'
 import type { Needs } from '../../common/context/context.ts'
 import type { Declaration } from './consumer-groups.ts'
-import type { GroupConsumers } from './group-consumers.ts'
+import type { GroupConsumers } from './consumers.ts'
 import { POLLING_MS } from './presence.ts'
 import { filterKey, type Subscription } from './subscription.ts'
 

@@ -51,19 +51,21 @@ export class PopConsumers {
 
   /** Removes idle consumers. */
   expire(beforeMs: number): void {
-    for (const [connectionId, groups] of this.#connections) {
-      for (const [name, one] of groups) {
-        if (one.lastUpdateMs >= beforeMs) continue
-        groups.delete(name)
-        this.#remove(one)
-      }
-      if (groups.size === 0) this.#connections.delete(connectionId)
-    }
+    for (const connectionId of this.#connections.keys()) this.dropConnection(connectionId, beforeMs)
   }
 
-  dropConnection(connectionId: number): void {
-    for (const one of this.#connections.get(connectionId)?.values() ?? []) this.#remove(one)
-    this.#connections.delete(connectionId)
+  /** Removes its consumers, or those whose last pop was before that time. */
+  dropConnection(connectionId: number, beforeMs: number = Number.POSITIVE_INFINITY): void {
+    const members = this.#connections.get(connectionId)
+    if (members === undefined) return
+    for (const [key, one] of members) {
+      if (one.lastUpdateMs >= beforeMs) continue
+      members.delete(key)
+      const ofGroup = this.#byGroup.get(one.group)
+      if (ofGroup?.delete(one) && ofGroup.size === 0) this.#byGroup.delete(one.group)
+      this.#count -= 1
+    }
+    if (members.size === 0) this.#connections.delete(connectionId)
   }
 
   checkInvariants(): void {
@@ -89,12 +91,5 @@ export class PopConsumers {
     this.#byGroup.set(group, (this.#byGroup.get(group) ?? new Set()).add(added))
     this.#count += 1
     return added
-  }
-
-  #remove(one: PopMember): void {
-    const members = this.#byGroup.get(one.group)
-    members?.delete(one)
-    if (members?.size === 0) this.#byGroup.delete(one.group)
-    this.#count -= 1
   }
 }

@@ -8,19 +8,13 @@
  * exempt.
  */
 import { RequestCode } from '@ringledger/protocol'
-import type { SubscriptionGroups } from '../../common/configs/subscription-groups.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
-import type { ClientCalls } from '../../common/port/client-calls.ts'
+import type { Needs } from '../../common/context/context.ts'
 import { BROADCASTING } from './consumer-groups.ts'
-import type { Consumers } from './consumers.ts'
 
 const GROUPS_PER_DUTY = 100
 
-export interface RebalanceNotifierDependencies {
-  readonly consumers: Pick<Consumers, 'registered' | 'allRegistered'>
-  readonly subscriptionGroups: Pick<SubscriptionGroups, 'get'>
-  readonly calls: Pick<ClientCalls, 'notify'>
-}
+type RebalanceNotifierDependencies = Needs<'calls' | 'consumers' | 'subscriptionGroups'>
 
 export class RebalanceNotifier implements BrokerService {
   readonly runsOn = 'every node'

@@ -3,15 +3,14 @@
  * a subscribed queue reports its messages; the number of subscriptions is bounded.
  */
 
-import { assert, type Clock } from '@ringledger/base'
+import { assert } from '@ringledger/base'
 import { LIMITS } from '@ringledger/base/internal'
 import type { StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../../common/context/broker-service.ts'
-import type { StoreView } from '../../common/context/store-view.ts'
+import type { Needs } from '../../common/context/context.ts'
 import { namesIn } from '../../common/topics/lite-names.ts'
 import { FORGOTTEN_MS } from '../groups/presence.ts'
 import type { WatchedQueue } from '../pull/pull-long-polls.ts'
-import type { LongPolls } from '../scan/long-polls.ts'
 import { LiteLongPolls } from './lite-long-polls.ts'
 
 /** RocketMQ's `maxLiteSubscriptionCount`. */
@@ -51,11 +50,7 @@ interface Subscribed {
   readonly clients: Set<LiteClient>
 }
 
-export interface LiteClientsDependencies {
-  readonly store: Pick<StoreView, 'queues' | 'state'>
-  readonly clock: Clock
-  readonly longPolls: LongPolls
-}
+type LiteClientsDependencies = Needs<'clock' | 'longPolls' | 'store'>
 
 export class LiteClients implements BrokerService {
   readonly runsOn = 'every node'

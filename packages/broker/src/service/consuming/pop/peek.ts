@@ -99,12 +99,8 @@ export class PeekHandler {
   }
 
   #notify(wanted: Notification, ticket: Ticket): void {
-    const { clock, popLongPolls, role, respond } = this.#context
-    this.#context.consumers.readModes.notePop(
-      wanted.topic.topicName,
-      wanted.group,
-      clock.monotonicMs(),
-    )
+    const { clock, consumers, popLongPolls, role, respond } = this.#context
+    consumers.readModes.notePop(wanted.topic.topicName, wanted.group, clock.monotonicMs())
     if (this.#hasMessage(wanted)) {
       respond(ticket, noticeResponse(true, false))
       return
