@@ -48,6 +48,10 @@ function isSimulatedStore(path: string): boolean {
   return /^packages\/store\/src\//.test(path) && !isTest(path) && !isHelper
 }
 
+/** The readers of queues, and the accounting that must answer without the bucket. */
+const KNOWS_TIERS =
+  /\/(history-reader|queue-reader|find-messages|lag-samples|filtered-messages|retry-owners)\.ts$/
+
 const PLATFORM = 'packages/base/src/platform.ts'
 
 export const BANS: readonly Ban[] = [
@@ -71,6 +75,12 @@ export const BANS: readonly Ban[] = [
       /^packages\/broker\/src\/service\/(?!common\/messages|consuming\/scan)/.test(path) &&
       !isTest(path),
     instead: 'readOrRepair, checkedUnit or recover, so that all readers treat corruption alike',
+  },
+  {
+    name: 'tiered storage outside of the read interface',
+    pattern: /\.(isInHistory|mustFetch|runAt)\(/g,
+    where: (path) => packageOf(path) === 'broker' && !isTest(path) && !KNOWS_TIERS.test(path),
+    instead: 'queue-reader.ts or findMessages, which read a message wherever it is stored',
   },
   {
     name: 'sleep in a test',

@@ -39,7 +39,7 @@ export const SLOTS: Bug[] = bugSet('slots', { oracle: 'broker', seeds: 10 }, [
     edits: [
       [
         'packages/broker/src/service/consuming/pop/pop-scan.ts',
-        'this.#mustCopy || tags.length > 0',
+        'this.#mustCopy || selector.hasTags',
         'this.#mustCopy',
       ],
     ],

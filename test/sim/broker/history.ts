@@ -376,9 +376,9 @@ export class QueueReader {
 
 /** Few consumers reach a corrupt unit before the scrub does, so its scan is tried at once. */
 function isHidden(queue: ConsumeQueue, { queueOffset, tagsCode, sent }: Unit): boolean {
-  const subscription = tagSubscription(queue.topic, sent?.properties.TAGS, 0)
-  if (!subscription?.codes?.has(tagsCode)) return false
+  const selector = tagSubscription(queue.topic, sent?.properties.TAGS, 0)?.selector
+  if (!selector?.codes?.has(tagsCode)) return false
   const scan = new PullScan()
-  scan.run(queue, queueOffset, subscription, { maxMessages: 1, maxBytes: 1 })
+  scan.run(queue, queueOffset, selector, { maxMessages: 1, maxBytes: 1 })
   return scan.unverified[0]?.queueOffset !== queueOffset
 }

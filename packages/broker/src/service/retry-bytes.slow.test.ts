@@ -16,7 +16,7 @@ import { MessageView } from '@ringledger/protocol/internal'
 import { defaultConsumerGroupConfig, defaultTopicConfig } from '@ringledger/store/state'
 import { TestBroker } from './broker-agent-fake.ts'
 import { encodeStored } from './common/messages/put-message.ts'
-import { readKept } from './common/messages/read-or-repair.ts'
+import { readKept } from './common/messages/queue-reader.ts'
 import { changeTime, popRequest } from './consuming/pop/pop-client-fake.ts'
 import {
   commit,

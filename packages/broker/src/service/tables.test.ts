@@ -9,7 +9,7 @@ import { BrokerStats, SAMPLE_MS, StatName } from './common/stats/stats.ts'
 import { QueueSlots } from './common/topics/queue-slots.ts'
 import { ConsumerGroups } from './consuming/groups/consumer-groups.ts'
 import { LOCK_EXPIRY_MS, QueueLocks } from './consuming/groups/locks.ts'
-import { passesTags, tagSubscription } from './consuming/groups/subscription.ts'
+import { tagSubscription } from './consuming/groups/subscription.ts'
 
 function member(connectionId: number, lastUpdateMs = 0): Member {
   return {
@@ -29,12 +29,12 @@ const BEAT = {
 
 test('a subscription passes its tags by their hashes, or every message', () => {
   for (const text of ['*', '', undefined]) {
-    assert.equal(passesTags(tagSubscription('T', text, 0)!, 12345), true)
+    assert.equal(tagSubscription('T', text, 0)!.selector.mayMatch(12345), true)
   }
   const some = tagSubscription('T', ' TagA ||TagB|| ', 0)!
   assert.deepEqual(some.tags, ['TagA', 'TagB'])
-  assert.ok(passesTags(some, javaHashCode('TagA')))
-  assert.equal(passesTags(some, javaHashCode('TagC')), false)
+  assert.ok(some.selector.mayMatch(javaHashCode('TagA')))
+  assert.equal(some.selector.mayMatch(javaHashCode('TagC')), false)
   assert.equal(tagSubscription('T', 'a||'.repeat(1_001), 0), undefined)
 })
 

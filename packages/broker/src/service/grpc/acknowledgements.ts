@@ -19,7 +19,7 @@ import {
 } from '../../shared/grpc/status.ts'
 import { afterReads } from '../common/context/after-reads.ts'
 import { respondLater } from '../common/context/failures.ts'
-import { physicalOffsetAt } from '../common/messages/read-message.ts'
+import { physicalOffsetAt } from '../common/messages/queue-reader.ts'
 import { boundTopicOf } from '../common/topics/lite-names.ts'
 import type { PoppedMessage } from '../consuming/pop/ack-request.ts'
 import { checkPopped, inLiteTopic } from '../consuming/pop/ack-request.ts'

@@ -50,7 +50,7 @@ import {
   loaded,
   type SlicedHandler,
 } from '../../common/context/sliced-requests.ts'
-import { keptStoreTimeAt } from '../../common/messages/store-time.ts'
+import { keptStoreTimeAt } from '../../common/messages/queue-reader.ts'
 import { StatName } from '../../common/stats/stats.ts'
 import { isLightTopic, topicToRead } from '../../common/topics/light-topics.ts'
 import { checkTopicName, systemTopicNames } from '../../common/topics/system-topics.ts'

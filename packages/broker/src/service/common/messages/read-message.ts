@@ -3,7 +3,6 @@ import {
   ByteRange,
   equalBytes,
   MessageSysFlag,
-  msgPhysicalOffset,
   msgQueueId,
   msgQueueOffset,
   msgQueueOffsets,
@@ -13,7 +12,7 @@ import {
 } from '@ringledger/protocol'
 import { rethrowIfPending } from '@ringledger/store'
 import type { Needs } from '../context/context.ts'
-import { type QueueView, requireKnownCommit, unitOf } from '../context/store-view.ts'
+import { requireKnownCommit } from '../context/store-view.ts'
 import { isLightTopic } from '../topics/light-topics.ts'
 
 const STATE_TOPIC = Buffer.from(SystemTopic.STATE)
@@ -67,35 +66,6 @@ export function readKeptMessage(
   const bytes = readStoredMessage(context, physicalOffset)
   if (bytes === undefined) requireKnownCommit(context.store, physicalOffset)
   return bytes
-}
-
-/** Of a queue's message, wherever it lives. @throws RequestError */
-export function physicalOffsetAt(
-  { store }: Needs<'store'>,
-  queue: QueueView,
-  offset: number,
-): number | undefined {
-  if (!queue.isInHistory(offset)) return unitOf(queue, offset)?.physicalOffset
-  const bytes = store.history.messageAt(queue, offset)
-  return bytes && msgPhysicalOffset(bytes, 0)
-}
-
-/**
- * Where a consumer continues if retention has deleted a message while it was read: at the message
- * if the history has it, or else behind it. -1: it is unreadable for another reason.
- */
-export function offsetAfterDeleted(
-  { store }: Needs<'store'>,
-  queue: QueueView | undefined,
-  queueOffset: number,
-  physicalOffset: number,
-): number {
-  if (physicalOffset >= store.queues.logMinPosition) return -1
-  if (queue === undefined) return queueOffset + 1
-  if (queue.isInHistory(queueOffset) || store.lacksState) return queueOffset
-  // The log has the message, so its unit is corrupt.
-  const isLogged = store.state.history.topics.has(queue.topic) && queueOffset >= queue.minOffset
-  return isLogged ? -1 : queueOffset + 1
 }
 
 /** Copies a message; returns false if it is missing. A disk error is logged and returns false. */

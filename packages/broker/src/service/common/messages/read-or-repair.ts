@@ -119,26 +119,6 @@ export function readOrRepair(
   return policy.awaits(at) ? 'unreadable' : 'gone'
 }
 
-/** The same wherever it lives. The bytes must not be modified. @throws RequestError */
-export function readKept(
-  context: Needs<'log' | 'store'>,
-  queue: QueueView,
-  queueOffset: number,
-  readAhead: string | false = '',
-  allocate?: Allocate,
-): Buffer | Missing {
-  const { topic, queueId } = queue
-  const { history, logFirstPosition } = context.store
-  if (queue.isInHistory(queueOffset)) return history.messageAt(queue, queueOffset) ?? 'gone'
-  if (queueOffset < queue.loggedMinOffset) return 'gone'
-  const at = { topic, queueId, queueOffset }
-  const bytes = readOrRepair(context, at, ALWAYS_WAIT, readAhead, allocate)
-  if (bytes !== 'gone') return bytes
-  // A corrupt unit may point below the log.
-  checkedUnit(context, queue, queueOffset, (unit) => unit.physicalOffset >= logFirstPosition)
-  return readOrRepair(context, at, ALWAYS_WAIT, readAhead, allocate)
-}
-
 /** The unit at this offset, after an attempt to repair it if it is not plausible. */
 export function checkedUnit(
   { store }: Needs<'store'>,

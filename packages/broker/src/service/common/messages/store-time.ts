@@ -19,15 +19,3 @@ export function storeTimeAt(
     return orWhenCorrupt(-1, () => context.store.reader.storeTimestampAt(physicalOffset, sizeBytes))
   })
 }
-
-/** Also for a topic's history. While the bucket fails, its times are unknown, not an error. */
-export function keptStoreTimeAt(
-  context: Needs<'store'>,
-  queue: QueueView | undefined,
-  queueOffset: number,
-): number {
-  return orWhenPending(-1, () => {
-    if (!queue?.isInHistory(queueOffset)) return storeTimeAt(context, queue, queueOffset)
-    return context.store.history.storeTimeIfKnown(queue, queueOffset, true) ?? -1
-  })
-}

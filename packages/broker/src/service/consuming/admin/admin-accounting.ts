@@ -17,7 +17,7 @@ import {
   type SlicedHandler,
   type Steps,
 } from '../../common/context/sliced-requests.ts'
-import { keptStoreTimeAt } from '../../common/messages/store-time.ts'
+import { keptStoreTimeAt } from '../../common/messages/queue-reader.ts'
 import { refreshLag } from '../backlog/consumer-lag.ts'
 import { earlierExpiry } from '../backlog/expiry.ts'
 import { type Account, accountsOf } from '../backlog/message-accounting.ts'

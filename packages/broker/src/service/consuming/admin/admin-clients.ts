@@ -26,7 +26,7 @@ import type { Subscription } from '../groups/subscription.ts'
 export function subscriptionData(subscription: Subscription): SubscriptionData {
   return {
     classFilterMode: subscription.classFilterMode,
-    codeSet: [...(subscription.codes ?? [])],
+    codeSet: [...(subscription.selector.codes ?? [])],
     expressionType: subscription.expressionType,
     subString: subscription.subString,
     subVersion: subscription.subVersion,

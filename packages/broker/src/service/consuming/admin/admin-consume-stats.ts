@@ -27,7 +27,7 @@ import {
   type SlicedHandler,
   type Steps,
 } from '../../common/context/sliced-requests.ts'
-import { keptStoreTimeAt } from '../../common/messages/store-time.ts'
+import { keptStoreTimeAt } from '../../common/messages/queue-reader.ts'
 import { StatName } from '../../common/stats/stats.ts'
 import { topicToRead } from '../../common/topics/light-topics.ts'
 import {

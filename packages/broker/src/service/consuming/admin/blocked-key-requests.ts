@@ -35,7 +35,7 @@ import {
   type Steps,
 } from '../../common/context/sliced-requests.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
-import { physicalOffsetAt } from '../../common/messages/read-message.ts'
+import { physicalOffsetAt } from '../../common/messages/queue-reader.ts'
 import { isLiteQueue } from '../../common/topics/lite-names.ts'
 import { poppedTopicOf } from '../../common/topics/pop-retry-topics.ts'
 import type { PoppedQueue } from '../pop/checkpoint.ts'

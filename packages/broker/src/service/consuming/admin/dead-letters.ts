@@ -43,7 +43,7 @@ import {
 import type { ChangeFailure } from '../../common/context/state-changes.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
-import { readKept } from '../../common/messages/read-or-repair.ts'
+import { readKept } from '../../common/messages/queue-reader.ts'
 import { appendRetries, prepareTarget } from '../../common/retries/retry-writer.ts'
 import { remainingIn } from '../../common/topics/removed-messages.ts'
 import { type ResentCopy, resendingOf, resentCopy } from './dead-letter-copy.ts'

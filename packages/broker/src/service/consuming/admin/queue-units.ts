@@ -3,7 +3,6 @@ import { extInt, extLong, ResponseCode, requireExt } from '@ringledger/protocol'
 import { RequestError } from '../../common/context/request.ts'
 import { jsonResponse, Lazy } from '../../common/context/sliced-json.ts'
 import { loaded, type SlicedHandler } from '../../common/context/sliced-requests.ts'
-import { passesTags } from '../groups/subscription.ts'
 import { subscriptionData } from './admin-clients.ts'
 
 const MAX_UNITS = 10_000
@@ -36,7 +35,7 @@ export const handleQueryConsumeQueue: SlicedHandler<'consumers' | 'store'> = fun
         from,
         Math.min(UNITS_PER_STEP, end - from),
         (_, physicOffset, physicSize, tagsCode) => {
-          const isMatch = subscription !== undefined && passesTags(subscription, tagsCode)
+          const isMatch = subscription?.selector.mayMatch(tagsCode) ?? false
           units.push({ eval: isMatch, physicOffset, physicSize, tagsCode })
           return true
         },

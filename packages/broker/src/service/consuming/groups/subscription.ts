@@ -1,17 +1,12 @@
-/**
- * A consumer's subscription to a topic. Tag hashes are always computed from the expression, because
- * those that clients send are missing (Go) or computed differently (ali-ons).
- */
-import { javaHashCode } from '@ringledger/protocol'
 import { type MessageFilter, messageFilter } from '../filters/message-filter.ts'
+import { Selector } from '../filters/selector.ts'
 
 export interface Subscription {
   readonly topic: string
   readonly subString: string
   /** Tags named in the text; empty for all. */
   readonly tags: readonly string[]
-  /** Hash codes of `tags`; undefined when every message passes. */
-  readonly codes: ReadonlySet<number> | undefined
+  readonly selector: Selector
   readonly subVersion: number
   readonly expressionType: string
   readonly classFilterMode: boolean
@@ -26,6 +21,7 @@ const MAX_TAGS = 1_000
 const SQL_TOKEN = /'[^']*'|[\w.]+|\S/g
 const SQL_KEYWORD = /^(and|or|not|in|is|null|between|true|false)$/i
 
+const ALL = new Selector([])
 export const EVERYTHING = tagSubscription('', SUBSCRIBE_ALL, 0) as Subscription
 
 /** Undefined when the text names too many tags. */
@@ -41,7 +37,7 @@ export function tagSubscription(
     topic,
     subString: text === '' ? SUBSCRIBE_ALL : text,
     tags,
-    codes: tags.length === 0 ? undefined : new Set(tags.map((tag) => javaHashCode(tag))),
+    selector: tags.length === 0 ? ALL : new Selector(tags),
     subVersion,
     expressionType: EXPRESSION_TAG,
     classFilterMode: false,
@@ -55,21 +51,17 @@ export function filterSubscription(
   subVersion: number,
   expressionType: string | undefined,
 ): Subscription {
+  const filter = messageFilter(expressionType, subString)
   return {
     topic,
     subString: subString ?? '',
     tags: [],
-    codes: undefined,
+    selector: new Selector([], filter),
     subVersion,
     expressionType: expressionType ?? '',
     classFilterMode: false,
-    filter: messageFilter(expressionType, subString),
+    filter,
   }
-}
-
-/** Whether a message with this consume-queue tags code passes. */
-export function passesTags(subscription: Subscription, tagsCode: number): boolean {
-  return subscription.codes === undefined || subscription.codes.has(tagsCode)
 }
 
 export function isTagExpression(expressionType: string | undefined): boolean {

@@ -8,7 +8,7 @@ import { assert } from '@ringledger/base'
 import type { StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
-import { passesTags, type Subscription } from '../groups/subscription.ts'
+import type { Subscription } from '../groups/subscription.ts'
 import { type LongPoll, LongPollKind, type LongPolls } from '../scan/long-polls.ts'
 import { type Cursor, Cursors, type CursorsContext, markOf } from './cursors.ts'
 
@@ -165,5 +165,5 @@ export class PopLongPolls extends LongPollKind<PopCursor, Awaited> implements Br
 function wants({ source, awaited: pop }: PopLongPoll, queue: QueueView, tagsCode: number): boolean {
   if (queue.topic !== source.topic) return true
   if (pop.queueId >= 0 && pop.queueId !== queue.queueId) return false
-  return passesTags(pop.subscription, tagsCode)
+  return pop.subscription.selector.mayMatch(tagsCode)
 }

@@ -11,6 +11,7 @@ import { isPlain } from '../../../settings/node-settings.ts'
 import { sizeOfMessages } from '../../../shared/pop/popped.ts'
 import type { Needs } from '../../common/context/context.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
+import { awaitFetch, isPending, startFetch } from '../../common/messages/queue-reader.ts'
 import { ReadBuffers } from '../../common/messages/read-buffers.ts'
 import { isBatchOf } from '../../common/messages/read-message.ts'
 import { type Allowance, allowanceAfter } from '../../common/port/response-memory.ts'
@@ -31,7 +32,7 @@ import type { Windows } from './order/windows.ts'
 import type { PopPositions } from './pop-positions.ts'
 import type { PopRequest } from './pop-request.ts'
 import { popRetryTopicsOf } from './receipt.ts'
-import { hasTag, offsetAfterMissing, type ScannedQueue } from './scanned-messages.ts'
+import { offsetAfterMissing, type ScannedQueue } from './scanned-messages.ts'
 
 const MAX_STARTS = 2
 /** The queues of one pop whose history is fetched together. */
@@ -230,11 +231,11 @@ export class PopScan {
 
   /** Only a pop without messages waits for the bucket, so an outage stops no other queue. */
   #fetchHistory(): void {
-    const { history } = this.#context.store
+    const context = this.#context
     const wanted = this.#unfetched.slice(0, MAX_FETCHED_QUEUES)
-    for (const { queue, offset } of wanted) history.prefetch(queue, offset)
+    for (const { queue, offset } of wanted) startFetch(context, queue, offset)
     const [first] = wanted
-    if (first && this.#isWaiting && !this.#hasUnread) history.runAt(first.queue, first.offset)
+    if (first && this.#isWaiting && !this.#hasUnread) awaitFetch(context, first.queue, first.offset)
   }
 
   #takeAny(pop: PopRequest, dice: number): void {
@@ -397,7 +398,7 @@ export class PopScan {
     // Retries and the entries of a window have passed the filter before.
     const hasPassed = topic !== pop.topic.topicName || from < (window?.cursor ?? 0)
     const subscription = hasPassed ? EVERYTHING : pop.subscription
-    const leavesCopy = !this.#mustCopy && subscription.tags.length === 0
+    const leavesCopy = !this.#mustCopy && !subscription.selector.hasTags
     let queueOffset = from
     for (let start = 0; start < MAX_STARTS; start++) {
       const pull = { group: pop.group, topic, queueId, queueOffset }
@@ -435,7 +436,7 @@ export class PopScan {
   #mustFetch({ group }: PopRequest, queue: QueueView, from: number): boolean {
     const { store } = this.#context
     const offset = Math.max(from, queue.minOffset)
-    if (!store.history.mustFetch(queue, offset)) return false
+    if (!isPending(this.#context, queue, offset)) return false
     const delayMs = store.coldReads.delayMs(group)
     if (delayMs > 0) {
       this.#delayMs = delayMs
@@ -451,10 +452,10 @@ export class PopScan {
    * The checkpoint would precede the verification. After it, a message with another tag of the same
    * hash could come back as a retry, and a consumer group would pass a corrupt file.
    */
-  #mayLeaveCopy(topic: string, { tags }: Subscription): boolean {
+  #mayLeaveCopy(topic: string, { selector }: Subscription): boolean {
     const { settings, store } = this.#context
     const scan = this.#scan
-    if (this.#mustCopy || tags.length > 0 || scan.totalBytes > MAX_UNCOPIED_BYTES) return false
+    if (this.#mustCopy || selector.hasTags || scan.totalBytes > MAX_UNCOPIED_BYTES) return false
     if (isPlain(settings) || !isCopiedAtOnce(scan, topic, this.#context)) return false
     const first = scan.physicalOffsets[0] as number
     return first >= store.logFirstPosition && store.reader.isAtTail(first)
@@ -484,7 +485,7 @@ export class PopScan {
     { group, needsDistinctKeys }: PopRequest,
     queue: QueueView,
     from: number,
-    { tags }: Subscription,
+    { selector }: Subscription,
     window: KeyWindow | undefined,
   ): number {
     const scan = this.#scan
@@ -511,7 +512,7 @@ export class PopScan {
       const units = scan.units[at] as number
       if (units > 1 && !isBatchOf(buffer, sizeBytes, queueOffset, units))
         nextOffset = queueOffset + 1
-      if (tags.length > 0 && !hasTag(buffer, sizeBytes, tags)) {
+      if (selector.hasTags && !selector.matches(buffer, sizeBytes)) {
         // The following messages must close the gap.
         isCopied = false
         continue

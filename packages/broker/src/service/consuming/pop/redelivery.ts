@@ -10,7 +10,8 @@ import { orWhenPending } from '@ringledger/store'
 import type { Needs } from '../../common/context/context.ts'
 import { Join } from '../../common/context/join.ts'
 import { RequestError } from '../../common/context/request.ts'
-import { type Missing, readKept } from '../../common/messages/read-or-repair.ts'
+import { isPending, readKept } from '../../common/messages/queue-reader.ts'
+import type { Missing } from '../../common/messages/read-or-repair.ts'
 import { encodeRetry, type RetryCause } from '../../common/retries/retry-copy.ts'
 import {
   appendRetries,
@@ -261,7 +262,7 @@ class RedeliveryCopies {
 
   /** A message that cannot be read now stays open, for a later attempt. */
   #read(checkpoint: Checkpoint, recordPosition: number, mayFetch: boolean): Outcome {
-    const { history, queues } = this.#context.store
+    const { queues } = this.#context.store
     const queue = queues.find(checkpoint.queue.topic, checkpoint.queue.queueId)
     this.goneMask = checkpoint.openMask
     this.#messages = []
@@ -269,7 +270,7 @@ class RedeliveryCopies {
     this.#at = 0
     if (queue === undefined) return 'found'
     for (const offset of checkpoint.openOffsets()) {
-      const isRemote = history.mustFetch(queue, offset)
+      const isRemote = isPending(this.#context, queue, offset)
       if (isRemote && !mayFetch) return 'in history'
       const read = (): Buffer | Missing =>
         readKept(this.#context, queue, offset, false, this.#allocate)

@@ -1,13 +1,9 @@
 /** The messages that a pop has read from one queue, and the checks that each of them gets. */
 
-import { ByteRange, findProperty, msgPropertiesRange, PropertyName } from '@ringledger/protocol'
 import type { QueueMessages } from '../../../shared/pop/popped.ts'
 import type { Needs } from '../../common/context/context.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import { recover } from '../scan/found-messages.ts'
-
-const TAGS = Buffer.from(PropertyName.TAGS)
-const range = new ByteRange()
 
 export interface ScannedQueue extends QueueMessages {
   /** The buffer behind `bytes`, valid until `release`. */
@@ -38,11 +34,4 @@ export function offsetAfterMissing(
     )
   }
   return queueOffset
-}
-
-/** The consume queue has only the hash of a tag, and gRPC clients do not compare the text. */
-export function hasTag(bytes: Buffer, messageAt: number, tags: readonly string[]): boolean {
-  const { start, end } = msgPropertiesRange(bytes, messageAt, range)
-  const tag = findProperty(bytes, start, end, TAGS, range)
-  return tag !== undefined && tags.includes(bytes.toString('utf8', tag.start, tag.end))
 }

@@ -50,7 +50,7 @@ function mayLeaveFiltered(
   { code }: Ticket,
   { consumers }: BrokerContext,
 ): boolean {
-  if (subscription.filter === undefined && subscription.tags.length === 0) return false
+  if (!subscription.selector.hasTags && !subscription.selector.readsMessages) return false
   const isLitePull = code === RequestCode.LITE_PULL_MESSAGE
   return isLitePull || consumers.registered(pull.group)?.consumeType === 'CONSUME_ACTIVELY'
 }

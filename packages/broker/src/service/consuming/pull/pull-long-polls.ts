@@ -8,7 +8,7 @@ import type { StateRecord } from '@ringledger/store/state'
 import type { LinkedList } from '../../../shared/linked-list.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import type { Ticket } from '../../common/context/request.ts'
-import { passesTags, type Subscription } from '../groups/subscription.ts'
+import type { Subscription } from '../groups/subscription.ts'
 import { type LongPoll, LongPollKind, listIn } from '../scan/long-polls.ts'
 
 /** The part of a ConsumeQueue that is used here. */
@@ -45,7 +45,8 @@ export class PullLongPolls
       const poll = link.item
       link = link.next
       const { pull, subscription } = poll.awaited as Awaited
-      if (queueOffset >= pull.queueOffset && passesTags(subscription, tagsCode)) this.wake(poll)
+      if (queueOffset >= pull.queueOffset && subscription.selector.mayMatch(tagsCode))
+        this.wake(poll)
     }
   }
 

@@ -432,7 +432,7 @@ function keepsWaiting(
   context: BrokerContext,
   deadlineMs: number,
 ): boolean {
-  if (checked.subscription.filter === undefined || context.role.isDraining) return false
+  if (!checked.subscription.selector.readsMessages || context.role.isDraining) return false
   const { PULL_RETRY_IMMEDIATELY } = ResponseCode
   const noneHasPassed =
     response.code === PULL_RETRY_IMMEDIATELY && scan.code === PULL_RETRY_IMMEDIATELY

@@ -8,9 +8,11 @@ import { MAX_FRAME_BYTES, ResponseCode } from '@ringledger/protocol'
 import { QueueReaders } from '@ringledger/store'
 import type { Needs } from '../../common/context/context.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
+import type { KnownMessage } from '../../common/messages/queue-reader.ts'
 import { MAX_JITTER_MS } from '../../common/quotas/quotas.ts'
+import type { Selector } from '../filters/selector.ts'
 import { isForeign, isForeignAt, mayBeShared } from '../groups/retry-owners.ts'
-import { passesTags, type Subscription } from '../groups/subscription.ts'
+import type { Subscription } from '../groups/subscription.ts'
 import { noteAdmitted } from './after-fetch.ts'
 import { scanHistory } from './history-scan.ts'
 import { type ReadQueue, runFiltered } from './pull-filter.ts'
@@ -47,7 +49,8 @@ export function findMessages(
   context: Needs<'clock' | 'log' | 'random' | 'store'>,
   mayWait = true,
 ): number {
-  const { pull, subscription } = wanted
+  const { pull } = wanted
+  const { selector } = wanted.subscription
   const limits = shortened(wantedLimits)
   if (queue?.isInHistory(pull.queueOffset) && pull.queueOffset >= queue.minOffset) {
     return findInHistory(scan, queue, wanted, limits, context, mayWait)
@@ -55,7 +58,7 @@ export function findMessages(
   const { coldReads, readAhead, reader, reads } = context.store
   reader.noteConsumer()
   const hasNext = queue?.unitAt(pull.queueOffset, first)
-  if (hasNext && exceedsAllowance(first, subscription, limits)) {
+  if (hasNext && exceedsAllowance(first, selector, limits)) {
     scan.clear(queue)
     scan.neededBytes = first.sizeBytes
     return HELD_BACK
@@ -74,8 +77,8 @@ export function findMessages(
   }
   if (isBacklog && mayWait && needsTurn(wanted, context)) reads.awaitTurn()
   let coldBytes: number
-  if (subscription.filter?.condition === undefined) {
-    scan.run(queue, pull.queueOffset, subscription, limits)
+  if (!selector.readsMessages) {
+    scan.run(queue, pull.queueOffset, selector, limits)
     if (holdsBack(scan, limits)) return HELD_BACK
     coldBytes = reader.require(scan)
     if (queue && scan.unverified.length > 0) coldBytes += verifySkipped(scan, queue, context)
@@ -92,17 +95,25 @@ export function findMessages(
   queue.readers ??= new QueueReaders()
   queue.readers.note(pull.group, next, context.clock.monotonicMs())
   if (isBacklog || scan.maxOffset - next > NEAR_UNITS) {
-    const isWanted = (tagsCode: number): boolean => passesTags(subscription, tagsCode)
+    const isWanted = (tagsCode: number): boolean => selector.mayMatch(tagsCode)
     readAhead.advance(queue, pull.group, pull.queueOffset, next, isWanted)
   }
   return 0
+}
+
+/** Lets `scan` list those of the messages that can be read from the log together. */
+export function findKnown(scan: PullScan, queue: QueueView, known: readonly KnownMessage[]): void {
+  scan.clear(queue)
+  for (const { offset, physicalOffset, sizeBytes } of known) {
+    if (!queue.isInHistory(offset)) scan.add(offset, physicalOffset, sizeBytes)
+  }
 }
 
 function needsTurn(
   { leavesCopy, subscription }: WantedMessages,
   { store }: Needs<'store'>,
 ): boolean {
-  if (!leavesCopy || subscription.filter?.condition !== undefined) return true
+  if (!leavesCopy || subscription.selector.readsMessages) return true
   return !store.reader.isAtTail(first.physicalOffset)
 }
 
@@ -128,12 +139,12 @@ function holdsBack(scan: PullScan, { allowance }: PullLimits): boolean {
  */
 function exceedsAllowance(
   { sizeBytes, tagsCode }: typeof first,
-  subscription: Subscription,
+  selector: Selector,
   { allowance }: PullLimits,
 ): boolean {
   if (allowance === undefined || sizeBytes <= allowance.allowedBytes) return false
   // A larger size is corrupt, which the scan reports.
-  return sizeBytes <= MAX_FRAME_BYTES && passesTags(subscription, tagsCode)
+  return sizeBytes <= MAX_FRAME_BYTES && selector.mayMatch(tagsCode)
 }
 
 function findInHistory(
@@ -152,7 +163,7 @@ function findInHistory(
   }
   const run = history.runAt(queue, offset)
   if (mayWait) reads.awaitTurn()
-  const coldBytes = scanHistory(scan, queue, { run, offset }, subscription, limits)
+  const coldBytes = scanHistory(scan, queue, { run, offset }, subscription.selector, limits)
   if (holdsBack(scan, limits)) return HELD_BACK
   coldReads.add(group, coldBytes)
   if (mayBeShared(context, queue.topic, group)) dropForeignRetries(scan, queue, group, context)

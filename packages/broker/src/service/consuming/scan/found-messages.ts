@@ -3,7 +3,8 @@
  * Invariant: a consumer passes an unreadable message only if retention has deleted it.
  */
 import type { Needs } from '../../common/context/context.ts'
-import { isOfQueue, offsetAfterDeleted, readInto } from '../../common/messages/read-message.ts'
+import { offsetAfterDeleted } from '../../common/messages/queue-reader.ts'
+import { isOfQueue, readInto } from '../../common/messages/read-message.ts'
 import type { QueuePosition } from '../../common/messages/read-or-repair.ts'
 import { isLightTopic } from '../../common/topics/light-topics.ts'
 import type { PullScan } from './pull-scan.ts'

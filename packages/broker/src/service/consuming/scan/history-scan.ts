@@ -6,8 +6,7 @@ import { javaHashCodeOfUtf8, msgPhysicalOffset, ResponseCode } from '@ringledger
 import { MessageScan } from '@ringledger/store'
 import type { QueueView } from '../../common/context/store-view.ts'
 import type { HistoryRun } from '../../common/history/history-run.ts'
-import { passesFilter } from '../filters/message-filter.ts'
-import { passesTags, type Subscription } from '../groups/subscription.ts'
+import type { Selector } from '../filters/selector.ts'
 import type { PullLimits, PullScan } from './pull-scan.ts'
 
 /** One pull scans a bounded number of messages, so other clients are served in between. */
@@ -20,7 +19,7 @@ export function scanHistory(
   scan: PullScan,
   queue: QueueView,
   { run, offset }: { readonly run: HistoryRun; readonly offset: number },
-  subscription: Subscription,
+  selector: Selector,
   limits: PullLimits,
 ): number {
   scan.clear(queue)
@@ -32,14 +31,9 @@ export function scanHistory(
   for (; next < end && scan.count < maxMessages; next++) {
     const start = run.startOf(next)
     const sizeBytes = run.startOf(next + 1) - start
-    if (!isWanted(run, start, sizeBytes, subscription)) continue
+    if (!isWanted(run, start, sizeBytes, selector)) continue
     if (scan.count > 0 && scan.totalBytes + sizeBytes > limits.maxBytes) break
-    scan.physicalOffsets[scan.count] = msgPhysicalOffset(run.bytes, start)
-    scan.sizesBytes[scan.count] = sizeBytes
-    scan.queueOffsets[scan.count] = next
-    scan.units[scan.count] = 1
-    scan.unitCount = ++scan.count
-    scan.totalBytes += sizeBytes
+    scan.add(next, msgPhysicalOffset(run.bytes, start), sizeBytes)
   }
   if (scan.count > 0) scan.end(ResponseCode.SUCCESS, 'FOUND', next)
   else scan.end(ResponseCode.PULL_RETRY_IMMEDIATELY, 'NO_MATCHED_MESSAGE', next)
@@ -50,12 +44,11 @@ function isWanted(
   { bytes, view }: HistoryRun,
   start: number,
   sizeBytes: number,
-  subscription: Subscription,
+  selector: Selector,
 ): boolean {
-  const condition = subscription.filter?.condition
-  if (condition !== undefined) return passesFilter(condition, bytes, start)
-  if (subscription.codes === undefined) return true
+  if (selector.readsMessages) return selector.matches(bytes, start)
+  if (!selector.hasTags) return true
   const result = message.scan(bytes, view, start, sizeBytes, msgPhysicalOffset(bytes, start))
   if (result !== 'ok') return true
-  return passesTags(subscription, javaHashCodeOfUtf8(bytes, message.tagsStart, message.tagsEnd))
+  return selector.mayMatch(javaHashCodeOfUtf8(bytes, message.tagsStart, message.tagsEnd))
 }

@@ -8,8 +8,7 @@ import { ResponseCode } from '@ringledger/protocol'
 import type { Needs } from '../../common/context/context.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import { isBatchOf, isOfQueue, readInto } from '../../common/messages/read-message.ts'
-import type { Expression } from '../filters/expression.ts'
-import { type MessageFilter, passesFilter } from '../filters/message-filter.ts'
+import type { Selector } from '../filters/selector.ts'
 import type { Subscription } from '../groups/subscription.ts'
 import { type PullLimits, PullScan } from './pull-scan.ts'
 
@@ -26,7 +25,6 @@ const STEP_BYTES = 512 * 1024
 /** Larger messages get a buffer of their own. */
 const usualMessage = Buffer.allocUnsafeSlow(64 * 1024)
 
-type Condition = Extract<MessageFilter, { problem?: undefined }>
 type Reading = Needs<'clock' | 'log' | 'store'>
 export type ReadQueue = Readonly<{ topic: string; queueId: number; queueOffset: number }>
 
@@ -41,21 +39,21 @@ export function runFiltered(
   limits: PullLimits,
   context: Reading,
 ): number {
-  const { filter } = subscription
+  const { selector } = subscription
   const { reader } = context.store
-  if (filter?.condition === undefined) {
-    scan.run(queue, pull.queueOffset, subscription, limits)
+  if (!selector.readsMessages) {
+    scan.run(queue, pull.queueOffset, selector, limits)
     return reader.require(scan)
   }
   scan.clear(queue)
   const { topic, queueId } = pull
-  const { program } = filter
+  const { program } = selector
   const isPrepared = program !== undefined && reader.prepareFilter({ program, topic, queueId })
   const sizer = new StepSizer(context.clock.monotonicMs(), limits)
   let next = pull.queueOffset
   let coldBytes = 0
   do {
-    step.run(queue, next, subscription, sizer.stepLimits)
+    step.run(queue, next, selector, sizer.stepLimits)
     if (step.code !== ResponseCode.SUCCESS) {
       if (sizer.scannedCount === 0) {
         scan.corruptOffset = step.corruptOffset
@@ -67,7 +65,7 @@ export function runFiltered(
     }
     if (sizer.scannedCount > 0 && !reader.has(step)) break
     coldBytes += reader.require(step)
-    const endedAt = keepPassing(scan, filter, isPrepared, pull, limits, context)
+    const endedAt = keepPassing(scan, selector, isPrepared, pull, limits, context)
     if (endedAt < step.count) {
       next = step.queueOffsets[endedAt] as number
       break
@@ -114,7 +112,7 @@ class StepSizer {
 /** Returns the index of the first message of the step that is left to the next pull. */
 function keepPassing(
   scan: PullScan,
-  { condition }: Condition,
+  selector: Selector,
   isPrepared: boolean,
   pull: ReadQueue,
   limits: PullLimits,
@@ -126,7 +124,7 @@ function keepPassing(
     if (scan.unitCount >= limits.maxMessages) return at
     const units = step.units[at] as number
     const isKnown = isFiltered && units === 1 ? reader.passes(at) : undefined
-    if (!(isKnown ?? isWanted(condition, at, pull, context))) continue
+    if (!(isKnown ?? isWanted(selector, at, pull, context))) continue
     const sizeBytes = step.sizesBytes[at] as number
     const isFull =
       scan.unitCount + units > limits.maxMessages || scan.totalBytes + sizeBytes > limits.maxBytes
@@ -137,7 +135,7 @@ function keepPassing(
 }
 
 /** Also true for an unreadable message, so that the corruption is reported and repaired. */
-function isWanted(condition: Expression, at: number, pull: ReadQueue, context: Reading): boolean {
+function isWanted(selector: Selector, at: number, pull: ReadQueue, context: Reading): boolean {
   const sizeBytes = step.sizesBytes[at] as number
   const bytes = sizeBytes <= usualMessage.length ? usualMessage : Buffer.allocUnsafe(sizeBytes)
   const queueOffset = step.queueOffsets[at] as number
@@ -146,5 +144,5 @@ function isWanted(condition: Expression, at: number, pull: ReadQueue, context: R
     readInto(step.physicalOffsets[at] as number, sizeBytes, bytes, 0, context) &&
     isOfQueue(bytes, 0, pull, queueOffset) &&
     (units === 1 || isBatchOf(bytes, 0, queueOffset, units))
-  return !isThere || passesFilter(condition, bytes, 0)
+  return !isThere || selector.matches(bytes, 0)
 }

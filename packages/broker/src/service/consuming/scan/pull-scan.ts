@@ -15,7 +15,7 @@ import {
 import type { QueueView } from '../../common/context/store-view.ts'
 import type { HistoryRun } from '../../common/history/history-run.ts'
 import type { Allowance } from '../../common/port/response-memory.ts'
-import { passesTags, type Subscription } from '../groups/subscription.ts'
+import type { Selector } from '../filters/selector.ts'
 
 /** Units scanned per pull, unless it requests more messages than that. */
 const MIN_SCANNED_UNITS = 800
@@ -63,7 +63,7 @@ export class PullScan {
   readonly unverified: SkippedUnit[] = []
 
   readonly #unit: ConsumeQueueUnit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
-  #subscription: Subscription | undefined
+  #selector: Selector | undefined
   #maxMessages = 0
   #maxBytes = 0
   /** Queue offset at which the scan stopped early, or -1. */
@@ -79,12 +79,7 @@ export class PullScan {
   #areIntact = false
   #unverifiedBytes = 0
 
-  run(
-    queue: QueueView | undefined,
-    offset: number,
-    subscription: Subscription,
-    limits: PullLimits,
-  ): void {
+  run(queue: QueueView | undefined, offset: number, selector: Selector, limits: PullLimits): void {
     this.clear(queue)
     if (queue === undefined) this.#outside(offset, 'NO_MATCHED_LOGIC_QUEUE')
     else if (this.maxOffset === 0) this.#outside(offset, 'NO_MESSAGE_IN_QUEUE')
@@ -92,7 +87,7 @@ export class PullScan {
     else if (offset > this.maxOffset) this.#moved(this.maxOffset, 'OFFSET_OVERFLOW_BADLY')
     else if (offset === this.maxOffset) {
       this.end(ResponseCode.PULL_NOT_FOUND, 'OFFSET_OVERFLOW_ONE', offset)
-    } else this.#scan(queue, offset, subscription, limits)
+    } else this.#scan(queue, offset, selector, limits)
   }
 
   /** Resets the result for a scan of this queue. */
@@ -108,15 +103,19 @@ export class PullScan {
     this.maxOffset = queue?.maxOffset ?? 0
   }
 
-  /** Adds a message that another scan has found. */
-  keep(other: PullScan, at: number): void {
-    this.physicalOffsets[this.count] = other.physicalOffsets[at] as number
-    this.sizesBytes[this.count] = other.sizesBytes[at] as number
-    this.queueOffsets[this.count] = other.queueOffsets[at] as number
-    this.units[this.count] = other.units[at] as number
+  add(queueOffset: number, physicalOffset: number, sizeBytes: number, units = 1): void {
+    this.physicalOffsets[this.count] = physicalOffset
+    this.sizesBytes[this.count] = sizeBytes
+    this.queueOffsets[this.count] = queueOffset
+    this.units[this.count] = units
     this.count += 1
-    this.unitCount += other.units[at] as number
-    this.totalBytes += other.sizesBytes[at] as number
+    this.unitCount += units
+    this.totalBytes += sizeBytes
+  }
+
+  /** Adds a message that another scan has found. */
+  keep({ queueOffsets, physicalOffsets, sizesBytes, units }: PullScan, at: number): void {
+    this.add(queueOffsets[at]!, physicalOffsets[at]!, sizesBytes[at]!, units[at])
   }
 
   end(code: number, remark: string, nextOffset: number): void {
@@ -134,8 +133,8 @@ export class PullScan {
     this.#endBefore(queueOffset)
   }
 
-  #scan(queue: QueueView, offset: number, subscription: Subscription, limits: PullLimits): void {
-    this.#subscription = subscription
+  #scan(queue: QueueView, offset: number, selector: Selector, limits: PullLimits): void {
+    this.#selector = selector
     this.#maxMessages = Math.max(1, Math.min(limits.maxMessages, MAX_MESSAGES))
     this.#maxBytes = limits.maxBytes
     this.#endedAt = -1
@@ -244,20 +243,14 @@ export class PullScan {
     this.#lastBytes = sizeBytes
     this.#lastTagsCode = tagsCode
     this.#lastPassed = false
-    if (!passesTags(this.#subscription as Subscription, tagsCode)) {
+    if (!(this.#selector as Selector).mayMatch(tagsCode)) {
       return this.#skip(queueOffset, physicalOffset, sizeBytes, tagsCode)
     }
     if (this.count > 0 && this.totalBytes + sizeBytes > this.#maxBytes) {
       this.#endedAt = queueOffset
       return false
     }
-    this.physicalOffsets[this.count] = physicalOffset
-    this.sizesBytes[this.count] = sizeBytes
-    this.queueOffsets[this.count] = queueOffset
-    this.units[this.count] = 1
-    this.count += 1
-    this.unitCount += 1
-    this.totalBytes += sizeBytes
+    this.add(queueOffset, physicalOffset, sizeBytes)
     this.#lastPassed = true
     return true
   }

@@ -3,13 +3,12 @@
  * nothing by itself: a pop, a send-back, a filter, a reset and retention move it too. Invariant: a
  * message is reported as consumed only if each of those is ruled out.
  */
-import { PropertyName, SystemTopic } from '@ringledger/protocol'
+import { SystemTopic } from '@ringledger/protocol'
 import { isCarried } from '@ringledger/store/state'
 import type { Needs } from '../../common/context/context.ts'
 import type { Steps } from '../../common/context/sliced-requests.ts'
 import { isLiteQueue } from '../../common/topics/lite-names.ts'
 import { isRemovedAt } from '../../common/topics/removed-messages.ts'
-import { passes } from '../filters/evaluate.ts'
 import { BROADCASTING } from '../groups/consumer-groups.ts'
 import type { Subscription } from '../groups/subscription.ts'
 import { withNames } from '../pop/order/blocked-keys.ts'
@@ -134,14 +133,8 @@ function isWanted(
 }
 
 /** Undefined for an invalid filter, with which nothing is delivered or skipped. */
-function passesSubscription(
-  { filter, tags }: Subscription,
-  { properties }: Copy,
-): boolean | undefined {
-  if (filter === undefined) {
-    return tags.length === 0 || tags.includes(properties.get(PropertyName.TAGS) ?? '')
-  }
-  return filter.condition && passes(filter.condition, ({ name }) => properties.get(name))
+function passesSubscription({ filter, selector }: Subscription, copy: Copy): boolean | undefined {
+  return filter?.problem === undefined ? selector.matchesProperties(copy.properties) : undefined
 }
 
 type Verdict = Outcome<DeliveryStatus> & Pick<GroupOutcome, 'attempt' | 'copyMs'>

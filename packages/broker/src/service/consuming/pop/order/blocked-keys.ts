@@ -14,7 +14,7 @@ import type { MetricSamples } from '../../../../metrics/samples.ts'
 import type { Needs } from '../../../common/context/context.ts'
 import type { Unnamed } from '../../../common/context/open-work.ts'
 import { loaded, type Steps } from '../../../common/context/sliced-requests.ts'
-import { readQueued } from '../../../common/messages/read-or-repair.ts'
+import { peekKept } from '../../../common/messages/queue-reader.ts'
 import type { Checkpoint, PoppedQueue } from '../checkpoint.ts'
 import { KeyWindow } from './key-window.ts'
 import { keyOfName, messageGroupOf } from './message-key.ts'
@@ -116,13 +116,10 @@ export function* withNames<Found extends PoppedQueue & { readonly offset: number
   context: Needs<'store'>,
   found: Found,
 ): Steps<Found & BlockingMessage> {
-  const { history, queues } = context.store
   const { topic, queueId, offset } = found
   const bytes = yield* loaded(context, () => {
-    const queue = queues.find(topic, queueId)
-    if (queue === undefined || history.mustFetch(queue, offset)) return undefined
-    if (queue.isInHistory(offset)) return history.messageAt(queue, offset)
-    return readQueued(context, { topic, queueId, queueOffset: offset }, false)
+    const queue = context.store.queues.find(topic, queueId)
+    return queue && peekKept(context, queue, offset)
   })
   const properties = typeof bytes === 'object' ? new MessageView(bytes).properties : undefined
   const key = properties === undefined ? '' : messageGroupOf(properties)

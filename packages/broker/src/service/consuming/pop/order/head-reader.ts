@@ -5,16 +5,15 @@
 
 import type { Needs } from '../../../common/context/context.ts'
 import type { QueueView } from '../../../common/context/store-view.ts'
+import { copyKnown, isCold, isPending } from '../../../common/messages/queue-reader.ts'
 import type { ReadBuffers } from '../../../common/messages/read-buffers.ts'
-import { isOfQueue, readInto } from '../../../common/messages/read-message.ts'
-import { passesFilter } from '../../filters/message-filter.ts'
-import type { Subscription } from '../../groups/subscription.ts'
 import { noteAdmitted } from '../../scan/after-fetch.ts'
+import { findKnown } from '../../scan/find-messages.ts'
 import { isCopiedAtOnce } from '../../scan/found-messages.ts'
 import { type PullLimits, PullScan } from '../../scan/pull-scan.ts'
 import { MAX_MESSAGES_PER_POP } from '../checkpoint.ts'
 import type { PopRequest } from '../pop-request.ts'
-import { hasTag, offsetAfterMissing, type ScannedQueue } from '../scanned-messages.ts'
+import { offsetAfterMissing, type ScannedQueue } from '../scanned-messages.ts'
 import type { KeyWindow, WindowEntry } from './key-window.ts'
 import type { Windows } from './windows.ts'
 
@@ -124,12 +123,10 @@ export class HeadReader {
     coldDelayMs: number,
     obstacles: HeadObstacles,
   ): boolean {
-    const { history, reader } = this.#context.store
-    const { offset, physicalOffset, sizeBytes } = head
+    const { offset } = head
     if (offset < queue.minOffset) return false
-    const isInHistory = queue.isInHistory(offset)
-    const isDelayed = coldDelayMs > 0 && (isInHistory || reader.isCold(physicalOffset, sizeBytes))
-    if (!isDelayed && !(isInHistory && history.mustFetch(queue, offset))) return true
+    const isDelayed = coldDelayMs > 0 && isCold(this.#context, queue, head)
+    if (!isDelayed && !isPending(this.#context, queue, offset)) return true
     const nowMs = this.#context.clock.monotonicMs()
     if (isDelayed) obstacles.delayMs = coldDelayMs
     if (deadlineMs - nowMs >= MIN_POLL_MS) {
@@ -148,7 +145,8 @@ export class HeadReader {
   ): ScannedQueue | undefined {
     const { coldReads, reader } = this.#context.store
     const { topic, queueId } = queue
-    const scan = this.#scanOfLocal(queue, heads)
+    const scan = this.#scan
+    findKnown(scan, queue, heads)
     noteAdmitted(capacityBytes)
     const coldBytes = reader.require(scan)
     if (coldBytes > 0) coldReads.add(pop.group, coldBytes)
@@ -165,7 +163,10 @@ export class HeadReader {
         const isInPlace = isCopied && at === offsets.length
         if (!isInPlace && !this.#copyOne(queue, head, buffer, sizeBytes)) continue
         // The subscription may have changed since the look-ahead.
-        if (topic === pop.topic.topicName && !isSubscribed(pop.subscription, buffer, sizeBytes)) {
+        if (
+          topic === pop.topic.topicName &&
+          !pop.subscription.selector.matches(buffer, sizeBytes)
+        ) {
           head.window.finish(head)
           continue
         }
@@ -182,39 +183,15 @@ export class HeadReader {
     }
   }
 
-  #scanOfLocal(queue: QueueView, heads: readonly WindowEntry[]): PullScan {
-    const scan = this.#scan
-    scan.clear(queue)
-    for (const { offset, physicalOffset, sizeBytes } of heads) {
-      if (queue.isInHistory(offset)) continue
-      scan.physicalOffsets[scan.count] = physicalOffset
-      scan.sizesBytes[scan.count] = sizeBytes
-      scan.queueOffsets[scan.count] = offset
-      scan.units[scan.count] = 1
-      scan.unitCount = ++scan.count
-      scan.totalBytes += sizeBytes
-    }
-    return scan
-  }
-
   #copyOne(queue: QueueView, head: WindowEntry, target: Buffer, at: number): boolean {
-    const { offset, physicalOffset, sizeBytes, window } = head
+    const { offset, physicalOffset, window } = head
     const context = this.#context
-    if (queue.isInHistory(offset)) {
-      const bytes = context.store.history.messageAt(queue, offset)
-      if (bytes === undefined) window.lose(head)
-      return bytes?.copy(target, at) === sizeBytes
-    }
-    const isRead = readInto(physicalOffset, sizeBytes, target, at, context)
-    if (isRead && isOfQueue(target, at, queue, offset)) return true
-    context.store.reads.abortIfMissed()
-    if (offsetAfterMissing(context, queue, offset, physicalOffset) > offset) window.lose(head)
+    const outcome = copyKnown(context, queue, head, target, at)
+    if (outcome === 'found') return true
+    const isGone =
+      outcome === 'gone' || offsetAfterMissing(context, queue, offset, physicalOffset) > offset
+    if (isGone) window.lose(head)
     else window.postpone(head, context.clock.monotonicMs() + RETRY_MS)
     return false
   }
-}
-
-function isSubscribed({ filter, tags }: Subscription, bytes: Buffer, messageAt: number): boolean {
-  if (filter?.condition !== undefined) return passesFilter(filter.condition, bytes, messageAt)
-  return tags.length === 0 || hasTag(bytes, messageAt, tags)
 }

@@ -12,6 +12,7 @@ import type { Needs } from '../../../common/context/context.ts'
 import { QueueMap } from '../../../common/context/queue-map.ts'
 import { RequestError } from '../../../common/context/request.ts'
 import type { QueueView } from '../../../common/context/store-view.ts'
+import { awaitFetch } from '../../../common/messages/queue-reader.ts'
 import { isLiteQueue } from '../../../common/topics/lite-names.ts'
 import { poppedTopicOf } from '../../../common/topics/pop-retry-topics.ts'
 import type { PoppedQueue } from '../checkpoint.ts'
@@ -302,9 +303,7 @@ export class Windows {
     const read = (): boolean => {
       const queue = store.queues.find(window.queue.topic, window.queue.queueId)
       try {
-        return (
-          queue?.isInHistory(offset) === true && store.history.runAt(queue, offset) !== undefined
-        )
+        return queue !== undefined && awaitFetch(this.#context, queue, offset)
       } catch (error) {
         // The bucket is unavailable.
         if (error instanceof RequestError) return false

@@ -1,0 +1,57 @@
+/**
+ * Decides which messages a consumer gets: first by a unit of the consume queue, and then, if that
+ * is not enough, by the message. Nothing else evaluates tags or a filter.
+ */
+import {
+  ByteRange,
+  findProperty,
+  javaHashCode,
+  msgPropertiesRange,
+  PropertyName,
+} from '@ringledger/protocol'
+import { passes } from './evaluate.ts'
+import type { Expression } from './expression.ts'
+import { type MessageFilter, passesFilter } from './message-filter.ts'
+
+const TAGS = Buffer.from(PropertyName.TAGS)
+const range = new ByteRange()
+
+export class Selector {
+  /** The hashes of its tags; undefined if every unit may match. */
+  readonly codes: ReadonlySet<number> | undefined
+  /** Tags can share a hash, and gRPC clients do not compare the text, so a pop asks `matches`. */
+  readonly hasTags: boolean
+  /** A unit says too little, so every scan must ask `matches`. */
+  readonly readsMessages: boolean
+  /** `matches` for the WebAssembly module, if that supports it. */
+  readonly program: Buffer | undefined
+  readonly #tags: readonly string[]
+  readonly #condition: Expression | undefined
+
+  constructor(tags: readonly string[], filter?: MessageFilter) {
+    this.hasTags = tags.length > 0
+    this.codes = this.hasTags ? new Set(tags.map((tag) => javaHashCode(tag))) : undefined
+    this.readsMessages = filter?.condition !== undefined
+    this.program = filter?.condition && filter.program
+    this.#tags = tags
+    this.#condition = filter?.condition
+  }
+
+  mayMatch(tagsCode: number): boolean {
+    return this.codes === undefined || this.codes.has(tagsCode)
+  }
+
+  matches(bytes: Buffer, messageAt: number): boolean {
+    if (this.#condition !== undefined) return passesFilter(this.#condition, bytes, messageAt)
+    if (!this.hasTags) return true
+    const { start, end } = msgPropertiesRange(bytes, messageAt, range)
+    const tag = findProperty(bytes, start, end, TAGS, range)
+    return tag !== undefined && this.#tags.includes(bytes.toString('utf8', tag.start, tag.end))
+  }
+
+  /** The same for a message that is decoded. */
+  matchesProperties(properties: ReadonlyMap<string, string>): boolean {
+    if (this.#condition) return passes(this.#condition, ({ name }) => properties.get(name))
+    return !this.hasTags || this.#tags.includes(properties.get(PropertyName.TAGS) ?? '')
+  }
+}
