@@ -60,6 +60,13 @@ export const UNSYNCED: Bug[] = bugSet(
       edits: [['packages/consensus/src/replica.ts', 'this.#powerLoss.affects(term)', 'false']],
     },
     {
+      name: 'scrub-clears-written',
+      breaks: 'the scrub clears entries that are acknowledged and not synced',
+      failure: /sees corruption/,
+      suits: isAsync,
+      edits: [['packages/io/src/store/log-store.ts', 'this.reservedTo', '0']],
+    },
+    {
       name: 'lazy-write-forgotten',
       breaks: 'with ASYNC_FLUSH, the last messages of a burst stay in memory',
       failure: /is not on the disk/,

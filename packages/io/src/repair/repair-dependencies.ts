@@ -27,6 +27,8 @@ export interface RepairDependencies {
   readonly holes: HoleList
   /** The end of the durable log. */
   end(): ChainEnd
+  /** From here on, the segments contain only zeros. */
+  unusedFrom(): number
   /** The first entry that was not deleted. */
   first(): { readonly position: number; readonly index: number }
   saveAnchor(anchor: ChainAnchor): void

@@ -88,7 +88,7 @@ export class Scrub {
     if (phase === Phase.DATA_SYNC) return this.#syncNext(dependencies.data, Phase.INDEX_SYNC)
     if (phase === Phase.INDEX_SYNC) return this.#syncNext(dependencies.index, Phase.DATA_TAIL)
     if (phase === Phase.DATA_TAIL) {
-      return this.#tail(dependencies.data, dependencies.end().position, maxBytes, Phase.INDEX_TAIL)
+      return this.#tail(dependencies.data, dependencies.unusedFrom(), maxBytes, Phase.INDEX_TAIL)
     }
     if (phase === Phase.INDEX_TAIL) {
       const from = (dependencies.end().index + 1) * INDEX_UNIT_BYTES

@@ -82,6 +82,8 @@ export class LogStore {
   readonly markers: UnsyncedMarkers | undefined
   readonly holes: HoleList
   readonly scrub: Scrub
+  /** Up to here, the append thread may write entries after the end of the store. */
+  reservedTo = 0
   /** Called when corruption is detected. */
   onFinding: (finding: Finding) => void = () => {}
   readonly #repairDependencies: RepairDependencies
@@ -483,6 +485,7 @@ export class LogStore {
       paddingRepair: new PaddingRepair(data, table, scan),
       holes: this.holes,
       end: () => this.#end,
+      unusedFrom: () => Math.max(this.#end.position, this.reservedTo),
       first,
       saveAnchor: (anchor) => this.#saveAnchor(anchor),
       repairSlots: () => this.#repairSlots(),

@@ -82,6 +82,17 @@ test('truncated entries are not written again, and their successors reach the ne
   assert.deepEqual([lastIndex, lastTerm], [35, 2])
 })
 
+test('the scrub does not take written entries for garbage after the end of the log', () => {
+  const { disk, node } = started()
+  node.client.scrub()
+  node.client.flush()
+  const written = write(node, 20)
+  while (node.agent.duty()) {}
+  assert.ok(node.store.end.position < written)
+  disk.kill()
+  assert.equal(open(disk).recovered.tail.endPosition, written)
+})
+
 test('a stop keeps written entries whose index units find no space', () => {
   const { disk, node } = started()
   const written = write(node, 20)

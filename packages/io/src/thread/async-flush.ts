@@ -54,7 +54,9 @@ export class AsyncFlush {
     const needsSegment = store.end.position + aheadBytes > store.segmentsEnd
     if (needsSegment && !this.#space.isFull) store.addSegment()
     const before = port.limit
-    port.limit = Math.floor(Math.min(store.segmentsEnd, this.#space.fitsToPosition))
+    store.reservedTo = store.end.position + this.#arena.sizeBytes
+    const fitsTo = Math.floor(this.#space.fitsToPosition)
+    port.limit = Math.min(store.reservedTo, store.segmentsEnd, fitsTo)
     if (port.requested > before) port.doorbell.ring()
   }
 

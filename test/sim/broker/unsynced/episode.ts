@@ -92,9 +92,18 @@ export class UnsyncedEpisode {
   async #checkWritten(leader: SimNode): Promise<void> {
     await this.#send(leader)
     const last = await this.#send(leader)
+    if (this.#own.isAsync) this.#scrub(leader)
     await this.#group.loop.pass(WRITTEN_MS)
     const isWritten = (leader.process?.log?.end.position ?? 0) > (last?.position ?? 0)
     ensure(isWritten, `${last?.name} is not on the disk of ${leader.name} after ${WRITTEN_MS} ms`)
+  }
+
+  /** A whole pass, while the newest entries are written and not synced. */
+  #scrub({ process }: SimNode): void {
+    this.#group.loop.plan(process!.threads.io, 0, () => {
+      const { scrub } = process!.log!
+      for (scrub.begin(); !scrub.done; ) scrub.step(Number.POSITIVE_INFINITY)
+    })
   }
 
   async #stall(leader: SimNode, outcome: Outcome): Promise<void> {
