@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { importCircles, roomProblems } from './rooms.ts'
+import { importCircles } from './import-circles.ts'
+import { roomProblems } from './rooms.ts'
 import { type SourceFile, sourceFiles } from './sources.ts'
 import { scan } from './syntax.ts'
 
@@ -10,7 +11,7 @@ function sample(path: string, text: string): SourceFile {
   return { path, text, ...scan(text) }
 }
 
-test('a folder imports only folders further down its table', () => {
+test('a folder imports only folders further down its chains', () => {
   assert.deepEqual(files.flatMap(roomProblems), [])
 })
 
@@ -23,23 +24,14 @@ test('an import that runs up and a circle are found', () => {
     'packages/store/src/store/log/a.ts',
     "import type { B } from '../dispatch/b.ts'",
   )
-  assert.match(
-    roomProblems(up).join('\n'),
-    /log\/a\.ts:1: store\/log must not import store\/dispatch; it may/,
-  )
+  assert.match(roomProblems(up).join('\n'), /log\/a\.ts:1: log must not import dispatch; it may/)
   const inner = "import '../dispatch/a.ts'\nimport '../a.ts'\nimport '../index/a.ts'"
   const problems = roomProblems(sample('packages/store/src/store/queues/a.ts', inner)).join('\n')
-  assert.match(problems, /a\.ts:1: store\/queues must not import store\/dispatch; it may/)
-  assert.match(problems, /a\.ts:2: store\/queues must not import store; it may/)
+  assert.match(problems, /a\.ts:1: queues must not import dispatch; it may/)
+  assert.match(problems, /a\.ts:2: queues must not import a\.ts; it may/)
   assert.doesNotMatch(problems, /a\.ts:3/)
   const down = sample('packages/broker/src/core/a.ts', "import { b } from '../shared/b.ts'")
   assert.deepEqual(roomProblems(down), [])
-  const service = 'packages/broker/src/service'
-  const types = "import type { A } from '../consuming/a.ts'\nimport { b } from '../consuming/b.ts'"
-  assert.match(
-    roomProblems(sample(`${service}/common/a.ts`, types)).join('\n'),
-    /^[^\n]*a\.ts:2: service\/common must not import service\/consuming; it may[^\n]*$/,
-  )
   const circle = [
     sample('bench/a.ts', "import { b } from './b.ts'"),
     sample('bench/b.ts', "import { c } from './c.ts'"),
@@ -48,4 +40,21 @@ test('an import that runs up and a circle are found', () => {
   ]
   assert.deepEqual(importCircles(circle), ['bench/a.ts ↔ bench/b.ts ↔ bench/c.ts'])
   assert.deepEqual(importCircles([...circle].reverse()), ['bench/a.ts ↔ bench/b.ts ↔ bench/c.ts'])
+})
+
+test('an area is entered only from above, and only through its door', () => {
+  const problems = (path, target, kind = 'type') =>
+    roomProblems(
+      sample(`packages/broker/src/service/${path}`, `import ${kind} { A } from '${target}'`),
+    ).join()
+  assert.equal(problems('grpc/a.ts', '../consuming/door.ts'), '')
+  assert.equal(problems('consuming/pop/a.ts', '../context.ts'), '')
+  assert.match(problems('grpc/a.ts', '../consuming/pop/a.ts'), /through its door/)
+  assert.match(problems('grpc/a.ts', '../consuming/context.ts'), /through its door/)
+  assert.match(problems('grpc/a.ts', '../create-context.ts'), /must not import create-context/)
+  assert.match(problems('consuming/a.ts', '../storage/door.ts'), /must not import storage;/)
+  assert.match(problems('common/context/a.ts', '../../access/door.ts'), /must not import access;/)
+  assert.equal(problems('common/context/a.ts', '../topics/a.ts'), '')
+  assert.match(problems('common/context/a.ts', '../topics/a.ts', ''), /must not import topics;/)
+  assert.match(problems('consuming/new/a.ts', './b.ts'), /no room is called new/)
 })

@@ -13,13 +13,13 @@ import { LeaderTransfer } from './admin/leadership/leader-transfer.ts'
 import { MembershipRequests } from './admin/leadership/membership-requests.ts'
 import { RouteChange } from './admin/leadership/route-change.ts'
 import { BrokerContainerRequests } from './admin/requests/broker-container-requests.ts'
-import { type SteeredServices, Steering } from './admin/steering/steering.ts'
+import { Steering } from './admin/steering/steering.ts'
 import { ClientExpiry } from './client-expiry.ts'
 import type { BrokerService } from './common/context/broker-service.ts'
-import type { BrokerContext, Needs } from './common/context/context.ts'
+import type { Needs } from './common/context/context.ts'
 import type { OpenWork } from './common/context/open-work.ts'
 import type { BrokerReport } from './common/context/report.ts'
-import { type AnyHandler, SlicedRequests } from './common/context/sliced-requests.ts'
+import { type AnyHandlerOf, SlicedRequests } from './common/context/sliced-requests.ts'
 import { PerTerm, type TermScope } from './common/context/term.ts'
 import { QuotaUsages } from './common/quotas/quota-usage.ts'
 import { StatsSampler } from './common/stats/stats-sampler.ts'
@@ -39,7 +39,9 @@ import { LiteService } from './consuming/lite/lite-service.ts'
 import { LockService } from './consuming/locks/lock-service.ts'
 import { PopMigration } from './consuming/pop/pop-migration.ts'
 import { PopService } from './consuming/pop/pop-service.ts'
+import { ConsumerSteering } from './consuming/steering/consumer-steering.ts'
 import { TimelineService } from './consuming/timeline/timeline-service.ts'
+import type { WholeContext } from './create-context.ts'
 import { DeletedNames } from './deleted-names.ts'
 import { GrpcService } from './grpc/grpc-service.ts'
 import { PendingMessages } from './producing/pending/pending-messages.ts'
@@ -56,7 +58,9 @@ import { ContinuousBackup } from './storage/tier/continuous-backup.ts'
 import { HistoryKeeper } from './storage/tier/history-keeper.ts'
 
 /** A service may bring handlers that use its own state. */
-type ListedService = BrokerService & { readonly handlers?: ReadonlyMap<number, AnyHandler> }
+type ListedService = BrokerService & {
+  readonly handlers?: ReadonlyMap<number, AnyHandlerOf<WholeContext>>
+}
 
 export interface BrokerServices extends OpenWork {
   readonly all: readonly ListedService[]
@@ -71,7 +75,7 @@ export interface BrokerServices extends OpenWork {
   readonly repair: EntryRepair
 }
 
-export function brokerServices(context: BrokerContext, report: BrokerReport): BrokerServices {
+export function brokerServices(context: WholeContext, report: BrokerReport): BrokerServices {
   const pop = new PopService(context)
   const lite = new LiteService(context, pop)
   const transactions = new Transactions(context)
@@ -137,7 +141,7 @@ export function brokerServices(context: BrokerContext, report: BrokerReport): Br
   return { ...openWork, all, slots, sliced, orderTopics, failoverAlias }
 }
 
-function popServices(context: BrokerContext, pop: PopService, lite: LiteService): ListedService[] {
+function popServices(context: WholeContext, pop: PopService, lite: LiteService): ListedService[] {
   return [
     pop,
     new BlockedKeyRequests(context, pop),
@@ -147,7 +151,7 @@ function popServices(context: BrokerContext, pop: PopService, lite: LiteService)
 }
 
 function bucketServices(
-  context: BrokerContext,
+  context: WholeContext,
   report: BrokerReport,
   sliced: SlicedRequests,
 ): Pick<BrokerServices, 'backup' | 'history' | 'repair'> {
@@ -160,7 +164,7 @@ function bucketServices(
 }
 
 /** How long the messages of single topics stay readable, and unused retry topics exist. */
-function topicLifetimes(context: BrokerContext): BrokerService[] {
+function topicLifetimes(context: WholeContext): BrokerService[] {
   return [
     new PerTerm(() => new RetryHistoryKeeper(context)),
     new TopicRetention(context),
@@ -169,7 +173,7 @@ function topicLifetimes(context: BrokerContext): BrokerService[] {
   ]
 }
 
-function statistics(context: BrokerContext, delayedRetries: DelayedRetries): ListedService[] {
+function statistics(context: WholeContext, delayedRetries: DelayedRetries): ListedService[] {
   return [
     new StatsSampler(context),
     delayedRetries,
@@ -180,19 +184,20 @@ function statistics(context: BrokerContext, delayedRetries: DelayedRetries): Lis
 }
 
 function timerServices(
-  context: BrokerContext,
-  others: Omit<SteeredServices, 'timers'>,
+  context: WholeContext,
+  others: { pop: PopService; schedule: PerTerm<DelaySchedule>; transactions: Transactions },
 ): ListedService[] {
   const timers = new PerTerm((scope) => new TimerDelivery(context, scope))
+  const steered = { ...others, timers, consumers: new ConsumerSteering(context, others.pop) }
   return [
     new PerTerm((scope) => timerMigration(context, others.pop, scope)),
     timers,
     new PerTerm((scope) => new TimerMover(context, others.schedule, scope)),
-    ...(context.settings.development ? [new Steering(context, { ...others, timers })] : []),
+    ...(context.settings.development ? [new Steering(context, steered)] : []),
   ]
 }
 
-function timerMigration(context: BrokerContext, pop: PopService, scope: TermScope): TimerMigration {
+function timerMigration(context: WholeContext, pop: PopService, scope: TermScope): TimerMigration {
   return new TimerMigration(
     context,
     scope,

@@ -6,7 +6,7 @@
 
 import type { MetricSamples } from '../metrics/samples.ts'
 import type { BrokerService } from './common/context/broker-service.ts'
-import type { Needs } from './common/context/context.ts'
+import type { Needs } from './consuming/context.ts'
 import { mixedSubscriptions } from './consuming/groups/mixed-subscriptions.ts'
 
 const SCAN_MS = 10_000

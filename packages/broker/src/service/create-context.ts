@@ -1,4 +1,4 @@
-/** Creates the broker thread's tables and assembles the `BrokerContext`. */
+/** Creates the broker thread's tables and assembles the context. */
 
 import {
   type Clock,
@@ -40,9 +40,9 @@ import { RETURNED_FLAG } from '../shared/leader-requests.ts'
 import { addressTail, ownHost } from '../shared/own-host.ts'
 import { type Response, type Ticket, writeResponse } from '../shared/response-frames.ts'
 import { storeHostOf } from '../shared/store-host.ts'
-import { createAccess } from './access/create-access.ts'
+import { type Access, createAccess } from './access/create-access.ts'
 import { SubscriptionGroups } from './common/configs/subscription-groups.ts'
-import type { BrokerContext, Needs, StoreWithHistory } from './common/context/context.ts'
+import type { BrokerContext, StoreWithHistory } from './common/context/context.ts'
 import type { OpenWork } from './common/context/open-work.ts'
 import type { BrokerReport } from './common/context/report.ts'
 import type { RoleView } from './common/context/role.ts'
@@ -65,6 +65,8 @@ import { RequestTimes } from './common/stats/request-times.ts'
 import { BrokerStats, StatName, WHOLE_BROKER } from './common/stats/stats.ts'
 import { ClusterRoutes } from './common/topics/cluster-routes.ts'
 import { Topics } from './common/topics/topics.ts'
+import type { ConsumingContext, Needs } from './consuming/context.ts'
+import { Consuming } from './consuming/door.ts'
 import { Consumers } from './consuming/groups/consumers.ts'
 import { beginsAtFirst } from './consuming/groups/initial-offsets.ts'
 import { QueueLocks } from './consuming/groups/locks.ts'
@@ -76,8 +78,11 @@ import { PopLongPolls } from './consuming/pop/long-polling.ts'
 import { PriorityOrder } from './consuming/pull/priority-order.ts'
 import { PullLongPolls } from './consuming/pull/pull-long-polls.ts'
 import { LongPolls } from './consuming/scan/long-polls.ts'
+import type { ProducingContext } from './producing/context.ts'
+import { Producing, type ProducingDoor } from './producing/door.ts'
 import { TimerRecalls } from './producing/timers/timer-recalls.ts'
 import { openTransactionPosition } from './producing/transactions/outcome-log.ts'
+import type { StorageContext } from './storage/context.ts'
 import type { MigratedState } from './storage/migration/migration-records.ts'
 import type { LogSegments } from './storage/retention/log-segments.ts'
 import { Retention } from './storage/retention/retention.ts'
@@ -116,11 +121,27 @@ export interface AgentDependencies {
   readonly sendMeters?: SendMeters | undefined
 }
 
+/** One object serves all areas, and each sees its part. Only the files of this folder see it all. */
+export type WholeContext = { readonly access: Access | undefined } & ConsumingContext &
+  StorageContext &
+  ProducingContext &
+  ProducingDoor
+
 export function createContext(
   local: AgentDependencies,
   role: RoleView,
   openWork: () => OpenWork,
-): BrokerContext {
+): WholeContext {
+  const tables = createTables(local, role, openWork)
+  const context = Object.assign(tables, { consuming: new Consuming(tables) })
+  return Object.assign(context, { producing: new Producing(context) })
+}
+
+function createTables(
+  local: AgentDependencies,
+  role: RoleView,
+  openWork: () => OpenWork,
+): Omit<WholeContext, 'consuming' | 'producing'> {
   const { settings, clock, random, port, report } = local
   const { log } = new LogRateLimiter(eventLogOf(report.log), { clock })
   const store = withHistory(local, role, log)

@@ -4,8 +4,8 @@
  */
 import type { StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from './common/context/broker-service.ts'
-import type { Needs } from './common/context/context.ts'
 import { isLiteQueue } from './common/topics/lite-names.ts'
+import type { Needs } from './consuming/context.ts'
 
 type Context = Needs<'consumers' | 'priorityOrder' | 'stats'>
 

@@ -8,16 +8,20 @@ import { ACCESS_HANDLERS } from './access/handlers.ts'
 import { BROKER_ADMIN_HANDLERS } from './admin/requests/handlers.ts'
 import type { BrokerServices } from './broker-services.ts'
 import { readOnly } from './common/context/after-reads.ts'
-import type { Handler } from './common/context/context.ts'
-import type { AnyHandler } from './common/context/sliced-requests.ts'
+import type { HandlerOf } from './common/context/context.ts'
+import type { AnyHandlerOf } from './common/context/sliced-requests.ts'
 import { CONSUMER_ADMIN_HANDLERS } from './consuming/admin/handlers.ts'
 import { CONSUMER_GROUP_HANDLERS } from './consuming/groups/handlers.ts'
 import { PULL_HANDLERS } from './consuming/pull/handlers.ts'
+import type { WholeContext } from './create-context.ts'
 import { SEND_HANDLERS } from './producing/send/handlers.ts'
 import { RECALL_HANDLERS } from './producing/timers/recall.ts'
 import { ADMIN_RETENTION_HANDLERS } from './storage/retention/admin-retention.ts'
 import { HISTORY_HANDLERS } from './storage/tier/history-requests.ts'
 import { VERIFY_HANDLERS } from './storage/tier/verify-requests.ts'
+
+export type Handler = HandlerOf<WholeContext>
+type AnyHandler = AnyHandlerOf<WholeContext>
 
 /** Their handlers read the store and change nothing, so they are repeated after a miss. */
 const READ_ONLY: readonly number[] = [

@@ -22,10 +22,11 @@ import { forwardedFrom, isForwarded } from './access/client-host.ts'
 import type { Proof, SlotGrants } from './access/slot-grants.ts'
 import { afterReads } from './common/context/after-reads.ts'
 import { clientRoleOf, topicIn } from './common/context/client-subject.ts'
-import type { BrokerContext, Handler } from './common/context/context.ts'
 import { failureResponse } from './common/context/failures.ts'
 import type { BrokerRequest, Caller, Response, Ticket } from './common/context/request.ts'
+import type { WholeContext } from './create-context.ts'
 import { CallSignatures } from './grpc/call-signature.ts'
+import type { Handler } from './registry.ts'
 
 /** Their permission depends on the topic of a stored message, which may have to be fetched. */
 const READS_TO_ADMIT: ReadonlySet<number> = new Set([
@@ -50,13 +51,13 @@ export class RequestRouter {
   /** When the first of those requests arrived. Reading the clock costs as much as serving one. */
   #slotsReceivedMs: number | undefined
   readonly #slots: SlotGrants
-  readonly #context: BrokerContext
+  readonly #context: WholeContext
   readonly #handlers: ReadonlyMap<number, Handler>
   readonly #callSignatures = new CallSignatures()
   /** By connection. */
   readonly #callReaders = new Map<number, CallRecordReader>()
 
-  constructor(context: BrokerContext, handlers: ReadonlyMap<number, Handler>, slots: SlotGrants) {
+  constructor(context: WholeContext, handlers: ReadonlyMap<number, Handler>, slots: SlotGrants) {
     this.#slots = slots
     this.#context = context
     this.#handlers = handlers

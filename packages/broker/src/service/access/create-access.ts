@@ -2,10 +2,10 @@
 
 import { type Clock, eventLogOf } from '@ringledger/base'
 import { isSystemTopic, PropertyName } from '@ringledger/protocol'
-import { MessageView } from '@ringledger/protocol/internal'
+import { type InvalidDenial, MessageView } from '@ringledger/protocol/internal'
 import type { NodeSettings } from '../../settings/node-settings.ts'
 import type { CorePort } from '../../shared/core-port-api.ts'
-import type { Access, StoreWithHistory } from '../common/context/context.ts'
+import type { StoreWithHistory } from '../common/context/context.ts'
 import type { BrokerReport } from '../common/context/report.ts'
 import { unitOf } from '../common/context/store-view.ts'
 import { readKeptMessage } from '../common/messages/read-message.ts'
@@ -16,6 +16,13 @@ import { invalidDenials } from './acl-effects.ts'
 import { AclFileGate } from './files/acl-file-gate.ts'
 import { Grants } from './grants.ts'
 import { Users } from './users.ts'
+
+/** Authentication and authorization of requests. */
+export interface Access {
+  readonly gate: RequestGate
+  readonly grants: Grants
+  invalidDenials(): InvalidDenial[]
+}
 
 interface Dependencies {
   readonly settings: NodeSettings

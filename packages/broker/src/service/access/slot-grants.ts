@@ -10,6 +10,9 @@ import type { CallFields } from '../../shared/grpc/call-header.ts'
 import type { BrokerService } from '../common/context/broker-service.ts'
 import type { Needs } from '../common/context/context.ts'
 import type { BrokerRequest, SlotHandler } from '../common/context/request.ts'
+import type { Access } from './create-access.ts'
+
+type SlotContext = Needs<'clock' | 'connections' | 'port' | 'role'> & { access: Access | undefined }
 
 const MAX_SLOTS = 32_768
 const MAX_SLOTS_PER_CONNECTION = 4_096
@@ -47,13 +50,13 @@ export class SlotGrants implements BrokerService {
   readonly runsOn = 'leader'
   nextMs: number = Number.POSITIVE_INFINITY
   size = 0
-  readonly #context: Needs<'access' | 'clock' | 'connections' | 'port' | 'role'>
+  readonly #context: SlotContext
   readonly #byConnection = new Map<number, ConnectionSlots>()
   #lastSignerId = 0
   /** The acknowledgements of a batch follow each other. Whatever ends a slot clears this. */
   #lastFound: Slot | undefined
 
-  constructor(context: Needs<'access' | 'clock' | 'connections' | 'port' | 'role'>) {
+  constructor(context: SlotContext) {
     this.#context = context
     if (context.access !== undefined) context.access.grants.onWithdrawn = () => this.#revokeAll()
   }

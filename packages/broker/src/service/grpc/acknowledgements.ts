@@ -21,11 +21,13 @@ import { afterReads } from '../common/context/after-reads.ts'
 import { respondLater } from '../common/context/failures.ts'
 import { physicalOffsetAt } from '../common/messages/queue-reader.ts'
 import { boundTopicOf } from '../common/topics/lite-names.ts'
-import type { PoppedMessage } from '../consuming/pop/ack-request.ts'
-import { checkPopped, inLiteTopic } from '../consuming/pop/ack-request.ts'
-import { VOID_RECEIPT } from '../consuming/pop/acknowledgements.ts'
-import { MAX_INVISIBLE_MS } from '../consuming/pop/pop-request.ts'
-import { sendBack } from '../consuming/pull/send-back.ts'
+import {
+  checkPopped,
+  inLiteTopic,
+  MAX_INVISIBLE_MS,
+  type PoppedMessage,
+  VOID_RECEIPT,
+} from '../consuming/door.ts'
 import {
   type BrokerGroup,
   forwardToOwner,
@@ -222,7 +224,8 @@ export function forwardToDeadLetters(
   respondLater(context, ticket, () => {
     const response = afterReads(context, ticket, read, (position) => {
       const back = { group, delayLevel: TO_DEAD_LETTERS, maxRetries: 0, isPopped: true }
-      if (position !== undefined) return sendBack({ ...back, offset: position }, ticket, context)
+      if (position !== undefined)
+        return context.consuming.sendBack({ ...back, offset: position }, ticket)
       onDone(namedStatus(INVALID, `there is no message ${offset} in queue ${queueId}`))
       return undefined
     })

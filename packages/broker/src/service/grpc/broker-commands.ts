@@ -9,8 +9,11 @@ import { framed, type Proto, type ProtoDraft } from '../../shared/grpc/schema.ts
 import { GrpcCode } from '../../shared/grpc/status.ts'
 import { decompressed, writeMessage } from '../../shared/grpc/stored-messages.ts'
 import { transactionIdOf } from '../../shared/grpc/transaction-id.ts'
-import type { ClientRequest, ClientResponse } from '../common/port/client-calls.ts'
-import { EMPTY_RUNNING_INFO } from '../consuming/groups/running-info.ts'
+import {
+  type ClientRequest,
+  type ClientResponse,
+  EMPTY_RUNNING_INFO,
+} from '../common/port/client-calls.ts'
 
 const CONSUME_RESULTS: ReadonlyMap<number, string> = new Map<number, string>([
   [GrpcCode.OK, 'CR_SUCCESS'],

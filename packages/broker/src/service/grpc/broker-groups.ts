@@ -10,7 +10,7 @@ import type { TopicConfig } from '@ringledger/store/state'
 import type { BrokerRoute, TopicRoute } from '../../shared/cluster-questions.ts'
 import { GrpcCode, GrpcError } from '../../shared/grpc/status.ts'
 import { ownAddress } from '../../shared/own-host.ts'
-import type { Needs } from '../common/context/context.ts'
+import type { Needs } from './context.ts'
 import type { GrpcCall } from './grpc-call.ts'
 
 export interface BrokerGroup extends BrokerRoute {

@@ -6,7 +6,7 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import { type Credentials, ResponseCode } from '@ringledger/protocol'
 import { readAuthorization } from '../../shared/grpc/call-header.ts'
-import type { RequestGate } from '../access/access-gate.ts'
+import type { Gate } from '../access/door.ts'
 import { type BrokerRequest, RequestError } from '../common/context/request.ts'
 
 interface Verified extends Credentials {
@@ -23,7 +23,7 @@ export class CallSignatures {
   /** Who signed the call; undefined if it has no such header. @throws RequestError */
   signerOf(
     request: BrokerRequest,
-    gate: Pick<RequestGate, 'deniedClients' | 'secretOf'>,
+    gate: Pick<Gate, 'deniedClients' | 'secretOf'>,
   ): Credentials | undefined {
     const { authorization, dateTime = '' } = request.ext
     if (!authorization) return undefined

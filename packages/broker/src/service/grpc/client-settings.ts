@@ -8,7 +8,7 @@ import { orderLevelOf, retryBackoffOf } from '@ringledger/protocol/internal'
 import { type ConsumerGroupConfig, defaultConsumerGroupConfig } from '@ringledger/store/state'
 import type { Proto, ProtoDraft } from '../../shared/grpc/schema.ts'
 import { boundTopicOf } from '../common/topics/lite-names.ts'
-import { MAX_MESSAGES_PER_POP } from '../consuming/pop/checkpoint.ts'
+import { MAX_MESSAGES_PER_POP } from '../consuming/door.ts'
 import type { GrpcCall } from './grpc-call.ts'
 
 const PRODUCER_POLICY = {

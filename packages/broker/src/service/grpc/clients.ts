@@ -11,10 +11,14 @@ import { GrpcCode, GrpcError, OK, type Status, statusOf } from '../../shared/grp
 import { consumerGroupNeed, topicNeed } from '../common/context/authorize.ts'
 import { requireServing } from '../common/context/change-responses.ts'
 import { Join } from '../common/context/join.ts'
-import type { ConsumerGroupHeartbeat } from '../consuming/groups/consumer-groups.ts'
-import { joinConsumerGroups, subscriptionOf } from '../consuming/groups/heartbeat.ts'
-import { ACTIONS, liteQueuesOf, type OffsetOption } from '../consuming/lite/lite-subscriptions.ts'
-import { checkId } from '../consuming/pop/pop-request.ts'
+import type { ConsumerGroupHeartbeat } from '../consuming/door.ts'
+import {
+  ACTIONS,
+  checkId,
+  liteQueuesOf,
+  type OffsetOption,
+  subscriptionOf,
+} from '../consuming/door.ts'
 import { responseIn } from './broker-commands.ts'
 import { withBrokerGroups } from './broker-groups.ts'
 import { agreedSettings } from './client-settings.ts'
@@ -93,7 +97,7 @@ export class GrpcClients {
   }
 
   terminate(call: GrpcCall): void {
-    const { consumers, producers, rebalanceNotifier } = call.context
+    const { consuming, producers } = call.context
     for (const client of [...(this.#byKey.get(call.clientKey) ?? [])]) {
       this.#forget(client)
       const { connectionId, membership } = client
@@ -104,9 +108,7 @@ export class GrpcClients {
         }
       }
       const name = membership.consumer?.name
-      if (name !== undefined && consumers.registration.unregister(connectionId, name, client.id)) {
-        rebalanceNotifier.onMembersChanged(name)
-      }
+      if (name !== undefined) consuming.leave(connectionId, name, client.id)
     }
     call.reply(OK)
   }
@@ -182,10 +184,9 @@ export class GrpcClients {
     const origin = call.origin(RequestCode.HEART_BEAT, (result) => {
       registerElsewhere(call, topics, () => onDone(statusOf(result)))
     })
-    const response = joinConsumerGroups(
+    const response = context.consuming.join(
       { member, fingerprint: 0, producers, consumers },
       origin,
-      context,
     )
     if (response !== undefined) context.respond(origin.ticket, response)
   }

@@ -23,26 +23,14 @@ import {
   type RequestOrigin,
   topicNeed,
 } from '../common/context/authorize.ts'
-import type { BrokerContext } from '../common/context/context.ts'
 import { type BrokerRequest, RequestError, type Response } from '../common/context/request.ts'
-import type { LiteService } from '../consuming/lite/lite-service.ts'
-import type { PopService } from '../consuming/pop/pop-service.ts'
-import type { Transactions } from '../producing/transactions/transactions.ts'
+import type { PopOperations } from '../consuming/door.ts'
+import type { ProducingServices } from '../producing/door.ts'
+import type { GrpcContext } from './context.ts'
 
 /** The operations that belong to a service; the others are functions of the context. */
-export interface Operations {
-  readonly pop: Pick<
-    PopService,
-    | 'prepare'
-    | 'acknowledge'
-    | 'changeInvisibleTime'
-    | 'grantAcks'
-    | 'popped'
-    | 'release'
-    | 'whenReplayed'
-  >
-  readonly lite: Pick<LiteService, 'pop' | 'changeSubscriptions'>
-  readonly transactions: Pick<Transactions, 'endTransaction'>
+export interface Operations extends PopOperations {
+  readonly transactions: ProducingServices['transactions']
 }
 
 type Ext = Readonly<Record<string, string>>
@@ -51,7 +39,7 @@ const NO_BODY = Buffer.alloc(0)
 const OK_BODY = framed('Response', { status: OK })
 
 export class GrpcCall {
-  readonly context: BrokerContext
+  readonly context: GrpcContext
   readonly operations: Operations
   readonly request: BrokerRequest
   /** The client no longer waits for the response. */
@@ -65,7 +53,7 @@ export class GrpcCall {
   #topic: string | undefined
   #group: string | undefined
 
-  constructor(request: BrokerRequest, context: BrokerContext, operations: Operations) {
+  constructor(request: BrokerRequest, context: GrpcContext, operations: Operations) {
     this.request = request
     this.context = context
     this.operations = operations

@@ -9,11 +9,11 @@ import { GrpcCode, namedStatus, OK } from '../../shared/grpc/status.ts'
 import { LinkedList } from '../../shared/linked-list.ts'
 import type { PoppedFrame } from '../../shared/pop/popped-frames.ts'
 import type { BrokerService } from '../common/context/broker-service.ts'
-import type { BrokerContext, Handler } from '../common/context/context.ts'
 import type { BrokerRequest, SlotHandler, Ticket } from '../common/context/request.ts'
 import { acknowledge, changeInvisibleTime, forwardMessage } from './acknowledgements.ts'
 import { asCommand } from './broker-commands.ts'
 import { GrpcClients, syncLiteSubscription } from './clients.ts'
+import type { GrpcContext, Handler } from './context.ts'
 import { GrpcCall, type Operations } from './grpc-call.ts'
 import { admitReceive, deliverCopies, isUnordered, Receive, Receiver } from './receives.ts'
 import { queryAssignment, queryRoute } from './routes.ts'
@@ -26,7 +26,7 @@ const NO_BODY = Buffer.alloc(0)
 export class GrpcService implements BrokerService {
   readonly runsOn = 'every node'
   readonly nextMs: number = Number.POSITIVE_INFINITY
-  readonly #context: BrokerContext
+  readonly #context: GrpcContext
   readonly #clients = new GrpcClients()
   /** Pending receives, by connection. */
   readonly #receiving = new Map<number, LinkedList<Receive>>()
@@ -54,7 +54,7 @@ export class GrpcService implements BrokerService {
     [RequestCode.GRPC_CALL_FOR_LEADER, (request) => this.#onCall(request)],
   ])
 
-  constructor(context: BrokerContext, operations: Operations) {
+  constructor(context: GrpcContext, operations: Operations) {
     this.#context = context
     this.#operations = operations
     context.calls.speaksGrpc = (connectionId) => this.#clients.has(connectionId)

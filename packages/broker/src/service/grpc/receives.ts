@@ -40,17 +40,14 @@ import {
 } from '../../shared/pop/popped.ts'
 import { Consumer, type Recipient } from '../../shared/pop/popped-frames.ts'
 import type { Credit } from '../../shared/response-frames.ts'
-import type { BrokerContext } from '../common/context/context.ts'
 import type { BrokerRequest, Response, Ticket } from '../common/context/request.ts'
 import { isLightTopic } from '../common/topics/light-topics.ts'
 import { boundTopicOf, namesIn } from '../common/topics/lite-names.ts'
-import type { PoppedMessage } from '../consuming/pop/ack-request.ts'
-import { MAX_MESSAGES_PER_POP } from '../consuming/pop/checkpoint.ts'
-import type { OnDelivered } from '../consuming/pop/pop-delivery.ts'
-import { checkId } from '../consuming/pop/pop-request.ts'
-import type { RepeatedPop } from '../consuming/pop/repeated-pop.ts'
+import type { OnDelivered, PoppedMessage, RepeatedPop } from '../consuming/door.ts'
+import { checkId, MAX_MESSAGES_PER_POP } from '../consuming/door.ts'
 import { checkInvisibleDuration, forwardToDeadLetters } from './acknowledgements.ts'
 import { withBrokerGroups } from './broker-groups.ts'
+import type { GrpcContext } from './context.ts'
 import { creditOf, remainingWaitMs } from './forwarded-credit.ts'
 import { GrpcCall, type Operations } from './grpc-call.ts'
 import { receivesBetweenVisits } from './queue-rotation.ts'
@@ -102,7 +99,7 @@ export function isUnordered({ context }: GrpcCall, wanted: ReceiveRequest, code:
 
 /** What the receives of one slot share. A receive without a slot has its own. */
 export class Receiver {
-  readonly context: BrokerContext
+  readonly context: GrpcContext
   readonly operations: Operations
   readonly request: Omit<BrokerRequest, 'ticket' | 'body'>
   readonly wanted: ReceiveRequest
@@ -310,7 +307,7 @@ function pollTimeOf({ receiver: { context, longPollMs, isPush }, leftMs }: Recei
   const limitMs = leftMs - Math.max(MIN_RESERVE_MS, Math.min(RESERVE_MS, leftMs / 2))
   const wantedMs = Math.max(0, Math.min(longPollMs ?? limitMs, limitMs, MAX_POLL_MS))
   if (!isPush) return wantedMs
-  const waiting = context.popLongPolls.size + context.liteClients.polls.size
+  const waiting = context.consuming.waitingPops
   return Math.min(wantedMs, Math.max(SHORT_POLL_MS, (1_000 * waiting) / EMPTY_RESPONSES_A_SECOND))
 }
 

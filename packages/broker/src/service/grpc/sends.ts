@@ -16,14 +16,12 @@ import {
   statusOf,
 } from '../../shared/grpc/status.ts'
 import { TRANSACTION_ID, transactionIdOf } from '../../shared/grpc/transaction-id.ts'
-import { sendNeeds } from '../access/needs.ts'
+import { sendNeeds } from '../access/door.ts'
 import { topicNeed } from '../common/context/authorize.ts'
 import { respondLater } from '../common/context/failures.ts'
 import { isLiteName, isLiteParent } from '../common/topics/lite-names.ts'
-import { sendMessage as send } from '../producing/send/send.ts'
-import type { StoredSend } from '../producing/send/stored-send.ts'
-import { recall } from '../producing/timers/recall.ts'
-import { readRecallHandle } from '../producing/timers/timer-message.ts'
+import type { StoredSend } from '../producing/door.ts'
+import { readRecallHandle } from '../producing/door.ts'
 import {
   acceptsSends,
   type BrokerGroup,
@@ -201,7 +199,7 @@ function store(
     }
     const { ticket } = origin
     const pending = { send: header, ticket, version: request.version, body, properties, onStored }
-    respondLater(context, ticket, () => send(pending, origin, context))
+    respondLater(context, ticket, () => context.producing.send(pending, origin))
   }
 }
 
@@ -222,7 +220,7 @@ export function recallMessage(call: GrpcCall): void {
   if (forwardToOwner(call, topic, owner, GrpcCode.INTERNAL_SERVER_ERROR)) return
   const { connectionId } = call.request.ticket
   const wanted = { topic, handle, producerGroup: topic }
-  recall(wanted, connectionId, call.context, (failure, messageId) => {
+  call.context.producing.recall(wanted, connectionId, (failure, messageId) => {
     if (failure !== undefined) call.reply(call.statusOfError(failure))
     else call.respond(framed('RecallMessageResponse', { status: OK, messageId }))
   })

@@ -11,7 +11,6 @@ import { followerBrokerId } from '../../../settings/node-settings.ts'
 import type { RoleName } from '../../../shared/core-port-api.ts'
 import { ownAddress } from '../../../shared/own-host.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
-import type { Handler, Needs } from '../../common/context/context.ts'
 import {
   type BrokerRequest,
   RequestError,
@@ -19,6 +18,7 @@ import {
   type Ticket,
 } from '../../common/context/request.ts'
 import { whoLeads } from '../../common/context/role.ts'
+import type { Handler, Needs } from '../context.ts'
 
 /** The core thread times out much earlier. */
 const LIMIT_MS = 3_000

@@ -9,9 +9,9 @@ import type { RaftGroupView } from '@ringledger/engine/internal'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { checkNodeId } from '../../../settings/value-checks.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
-import type { Handler, Needs } from '../../common/context/context.ts'
 import { type BrokerRequest, RequestError, type Ticket } from '../../common/context/request.ts'
 import { siteReportOf } from '../../common/context/site.ts'
+import type { Handler, Needs } from '../context.ts'
 
 /** Far more than tools send concurrently. */
 const MAX_WAITING = 1_000

@@ -9,8 +9,8 @@
 import { LedgerError } from '@ringledger/base'
 import { extLong, RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { BrokerService } from '../../common/context/broker-service.ts'
-import type { Handler, Needs } from '../../common/context/context.ts'
 import type { BrokerRequest, Response } from '../../common/context/request.ts'
+import type { Handler, Needs } from '../context.ts'
 import type { ForwardingTarget } from './forwarding-target.ts'
 
 const MAX_MS = 600_000

@@ -4,7 +4,7 @@ import type { LimitUsage } from '@ringledger/base/internal'
 import { Share } from '@ringledger/network/internal'
 import type { StatusValues } from '@ringledger/protocol/internal'
 import type { MetricSamples } from '../../../metrics/samples.ts'
-import type { Needs } from '../../common/context/context.ts'
+import type { Needs } from '../context.ts'
 
 /** A client is slow if it has had unread responses for this long without a break. */
 const SLOW_SECONDS = 10

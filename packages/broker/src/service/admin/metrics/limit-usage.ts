@@ -2,14 +2,12 @@
 
 import { type LimitUsage, usageOf } from '@ringledger/base/internal'
 import { connectionCapacity } from '../../../shared/connection-capacity.ts'
-import type { BrokerContext } from '../../common/context/context.ts'
+import type { AdminContext } from '../context.ts'
 import { clientMemoryUsage } from './client-memory.ts'
 
-export function limitUsages(context: BrokerContext): LimitUsage[] {
-  const { lightQueues, liteClients, longPolls, role, settings } = context
-  const { usage } = context.consumers
+export function limitUsages(context: AdminContext): LimitUsage[] {
+  const { lightQueues, role, settings } = context
   const { state } = context.store
-  const { grpc, pop } = context.openWork()
   // Only the leader counts them.
   const lightQueueCount = role.serving && lightQueues.isOn ? lightQueues.count : 0
   return [
@@ -22,20 +20,7 @@ export function limitUsages(context: BrokerContext): LimitUsage[] {
     usageOf('userQuotas', state.access.quotas.size),
     { name: 'connections', used: context.connections.size, capacity: connectionCapacity() },
     usageOf('producers', context.producers.size),
-    usageOf('consumers', usage.registered),
-    usageOf('subscriptionBytes', usage.subscriptionBytes),
-    usageOf('grpcClients', grpc.clientCount),
-    usageOf('proxiedConsumers', usage.proxied),
-    usageOf('liteClients', liteClients.clientCount),
-    usageOf('liteSubscriptions', liteClients.subscriptionCount),
-    usageOf('queueLocks', context.locks.size),
-    usageOf('longPolls', longPolls.usage),
-    { name: 'openPops', used: pop.openPops, capacity: settings.maxOpenPops },
-    {
-      name: 'keyOrderMessages',
-      used: pop.keyOrderMessages,
-      capacity: settings.maxKeyOrderMessages,
-    },
+    ...context.consuming.limitUsages(),
     usageOf('routedTopics', context.clusterRoutes.size),
     usageOf('statistics', context.stats.size),
   ]

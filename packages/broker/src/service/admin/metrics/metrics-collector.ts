@@ -8,14 +8,13 @@ import { splitTopicGroup } from '@ringledger/protocol/internal'
 import type { StateRecord } from '@ringledger/store/state'
 import { MetricSamples, type SamplePiece } from '../../../metrics/samples.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
-import type { BrokerContext } from '../../common/context/context.ts'
 import { oncePerClient } from '../../common/context/once-per-client.ts'
 import { entryStoreTime } from '../../common/context/store-view.ts'
 import { STEP_ITEMS, STORAGE, versionText } from '../../common/stats/sample-labels.ts'
 import { StatName, WHOLE_BROKER } from '../../common/stats/stats.ts'
 import { isLightTopic } from '../../common/topics/light-topics.ts'
-import { backlogSamples } from '../../consuming/backlog/backlog-samples.ts'
-import { StoreTimes } from '../../consuming/backlog/lag-samples.ts'
+import { StoreTimes } from '../../consuming/door.ts'
+import type { AdminContext } from '../context.ts'
 import { addClientMemorySamples } from './client-memory.ts'
 import { limitUsages } from './limit-usage.ts'
 import { addReadSamples } from './read-samples.ts'
@@ -40,7 +39,7 @@ export type OnSampleBatch = (piece: SamplePiece, isLast: boolean, workMs: number
 
 export class MetricsCollector implements BrokerService {
   readonly runsOn = 'every node'
-  readonly #context: BrokerContext
+  readonly #context: AdminContext
   readonly #services: readonly BrokerService[]
   readonly #onPiece: OnSampleBatch
   readonly #storeTimes: StoreTimes
@@ -49,7 +48,7 @@ export class MetricsCollector implements BrokerService {
   #workMs = 0
 
   /** Each of `services` may add its own metrics. */
-  constructor(context: BrokerContext, services: readonly BrokerService[], onPiece: OnSampleBatch) {
+  constructor(context: AdminContext, services: readonly BrokerService[], onPiece: OnSampleBatch) {
     this.#context = context
     this.#services = services
     this.#onPiece = onPiece
@@ -105,15 +104,15 @@ export class MetricsCollector implements BrokerService {
     yield* this.#topicHistograms(samples)
     yield* this.#clients(samples)
     for (const service of this.#services) yield* service.measureInSteps?.(samples) ?? []
-    yield* backlogSamples(context, this.#storeTimes, samples)
+    yield* context.consuming.backlogSamples(this.#storeTimes, samples)
   }
 
   *#addTotals(samples: MetricSamples): Generator<void> {
-    const { clock, held, settings, stats, store, subscriptionGroups } = this.#context
+    const { clock, consuming, settings, stats, store, subscriptionGroups } = this.#context
     samples.add('rocketmq_topic_number', store.state.topics.size)
     samples.add('rocketmq_consumer_group_number', subscriptionGroups.size)
     samples.add('rocketmq_broker_permission', settings.brokerPermission)
-    samples.add('rocketmq_processor_watermark', held.size, 'pull')
+    samples.add('rocketmq_processor_watermark', consuming.waitingPulls, 'pull')
     samples.add('rocketmq_storage_flush_behind_bytes', store.unsyncedBytes, ...STORAGE)
     samples.add('rocketmq_storage_dispatch_behind_bytes', store.undispatchedBytes, ...STORAGE)
     samples.add('ringledger_busy_answers_total', stats.total(StatName.BUSY_ANSWERS, WHOLE_BROKER))

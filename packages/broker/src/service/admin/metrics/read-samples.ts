@@ -1,6 +1,6 @@
 /** Metrics of the read path: where messages come from, what the disk does, and who reads cold. */
 import type { MetricSamples } from '../../../metrics/samples.ts'
-import type { Needs } from '../../common/context/context.ts'
+import type { Needs } from '../context.ts'
 
 export function addReadSamples(
   { settings, store }: Needs<'settings' | 'store'>,

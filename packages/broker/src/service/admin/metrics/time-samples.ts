@@ -1,7 +1,7 @@
 /** Request latency metrics. */
 import { REQUEST_TIME_BOUNDS_MS, regrouped, SEND_TIME_BOUNDS_MS } from '../../../metrics/bounds.ts'
 import type { MetricSamples } from '../../../metrics/samples.ts'
-import type { Needs } from '../../common/context/context.ts'
+import type { Needs } from '../context.ts'
 
 const RPC = 'rocketmq_rpc_latency_milliseconds'
 const TOPICS = 'rocketmq_topic_create_execution_time_milliseconds'

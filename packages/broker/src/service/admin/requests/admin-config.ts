@@ -3,8 +3,8 @@
  */
 import { parseProperties } from '@ringledger/base/internal'
 import { RequestCode, ResponseCode, stringifyJson } from '@ringledger/protocol'
-import type { Handler } from '../../common/context/context.ts'
 import { RequestError } from '../../common/context/request.ts'
+import type { Handler } from '../context.ts'
 
 export const handleBrokerConfig: Handler<'liveSettings'> = (_request, context) => {
   const lines = context.liveSettings.entries().map(([key, value]) => `${key}=${value}\n`)

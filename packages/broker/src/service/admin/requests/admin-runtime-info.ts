@@ -16,47 +16,29 @@ import {
   ResponseCode,
   SystemTopic,
 } from '@ringledger/protocol'
-import { BrokerStatus, type SameClientId, type StatusValues } from '@ringledger/protocol/internal'
-import { STATIC_EPOCH } from '@ringledger/store/state'
+import { BrokerStatus, type StatusValues } from '@ringledger/protocol/internal'
 import { regrouped, SEND_TIME_BOUNDS_MS } from '../../../metrics/bounds.ts'
 import { isPlain } from '../../../settings/node-settings.ts'
 import { formatPeers } from '../../../settings/peers.ts'
 import { diskUsageOf } from '../../../shared/disk-state.ts'
-import type { BrokerContext, Needs } from '../../common/context/context.ts'
 import type { Caller } from '../../common/context/request.ts'
 import type { RoleView } from '../../common/context/role.ts'
-import type { AnyHandler, SlicedHandler, Steps } from '../../common/context/sliced-requests.ts'
 import { loaded } from '../../common/context/sliced-requests.ts'
 import { StatName, WHOLE_BROKER } from '../../common/stats/stats.ts'
-import { lastingRejections } from '../../consuming/admin/rejection-report.ts'
-import { mixedSubscriptions } from '../../consuming/groups/mixed-subscriptions.ts'
-import { sameClientIdIn } from '../../consuming/groups/same-client-ids.ts'
+import type { AdminContext, AnyHandler, Needs, SlicedHandler } from '../context.ts'
 import { slowClientFields } from '../metrics/client-memory.ts'
 import { limitUsages } from '../metrics/limit-usage.ts'
 
 /** Time spans of the rates in `putTps` and its like. */
 const RATE_SPANS_MS = [10_000, 60_000, 600_000]
-const MAX_MIXED_GROUPS = 200
-const MAX_SAME_IDS = 50
 const MAX_LOOKED_AT = 200_000
 
 export const handleRuntimeInfo: SlicedHandler = function* ({ ext, caller }, context) {
   yield* context.putCounts.refresh()
-  const mixed: string[] = []
-  const sameIds: SameClientId[] = []
-  for (const group of context.consumers.groups()) {
-    if (mixed.length < MAX_MIXED_GROUPS && mixedSubscriptions(context, group).length > 0)
-      mixed.push(group)
-    const same = sameIds.length < MAX_SAME_IDS ? sameClientIdIn(context, group) : undefined
-    if (same !== undefined) sameIds.push(same)
-    yield
-  }
-  const keyed = ext.withKeyedTopics === 'true' ? yield* keyedTopics(context) : {}
+  const consumers = yield* context.consuming.status(ext.withKeyedTopics === 'true')
   const status = yield* loaded(context, () =>
     BrokerStatus.of({
-      ...keyed,
-      mixedSubscriptionGroups: mixed,
-      sameClientIds: sameIds,
+      ...consumers,
       ...clientProblems(caller, context),
       ...identity(context),
       ...messageTotals(context),
@@ -79,26 +61,6 @@ export const handleRuntimeInfo: SlicedHandler = function* ({ ext, caller }, cont
   )
   const table = { ...status.toJSON(), ...ABSENT_PARTS }
   return { code: ResponseCode.SUCCESS, body: jsonBody({ table }) }
-}
-
-/** For `mqadmin spread` and `drain`: keyed topics that their configuration does not show. */
-function* keyedTopics(
-  context: Needs<'locks' | 'store' | 'subscriptionGroups' | 'topics'>,
-): Steps<StatusValues> {
-  // Orderly consumers lock queues, or belong to a FIFO consumer group.
-  const orderly = new Set<string>()
-  for (const { groupName, consumeMessageOrderly } of [...context.subscriptionGroups.all()]) {
-    for (const topic of context.locks.topicsOf(groupName)) orderly.add(topic)
-    if (consumeMessageOrderly) {
-      context.store.state.forEachTopicOfGroup(groupName, (topic) => orderly.add(topic))
-    }
-    yield
-  }
-  const fixed = [...context.topics.all()].filter(({ attributes }) => STATIC_EPOCH in attributes)
-  return {
-    orderlyTopics: [...orderly].filter((topic) => context.topics.get(topic)),
-    staticTopics: fixed.map(({ topicName }) => topicName),
-  }
 }
 
 function backupState({ openWork }: Needs<'openWork'>): StatusValues {
@@ -129,21 +91,21 @@ function historyState({ openWork, store }: Needs<'openWork' | 'store'>): StatusV
 }
 
 /** It names users, so of RocketMQ 4's accounts only administrators get it. */
-function clientProblems(caller: Caller | undefined, context: BrokerContext): StatusValues {
+function clientProblems(caller: Caller | undefined, context: AdminContext): StatusValues {
   const gate = context.access?.gate
   const need = {
     type: 'Cluster',
     name: context.settings.brokerClusterName,
     actions: ['Get'],
   } as const
-  if (gate === undefined) return { rejectedClients: lastingRejections(context) }
+  if (gate === undefined) return { rejectedClients: context.consuming.lastingRejections() }
   if (!gate.allows(caller, RequestCode.GET_BROKER_RUNTIME_INFO, need)) return {}
   const rejected = gate.deniedClients.recent((group) => {
     return context.store.state.groups.has(group) && context.consumers.of(group).members.length === 0
   })
   const invalid = context.access?.invalidDenials() ?? []
   return {
-    rejectedClients: [...gate.deniedClients.lasting(), ...lastingRejections(context)],
+    rejectedClients: [...gate.deniedClients.lasting(), ...context.consuming.lastingRejections()],
     rejectedConsumers: rejected.length > 0 ? rejected : undefined,
     invalidDenials: invalid.length > 0 ? invalid : undefined,
   }

@@ -23,8 +23,8 @@ import {
   type TopicConfig,
 } from '@ringledger/store/state'
 import { requireServing, respondWhenApplied } from '../../common/context/change-responses.ts'
-import type { Handler } from '../../common/context/context.ts'
 import { bodyObject, RequestError } from '../../common/context/request.ts'
+import type { Handler } from '../context.ts'
 import { type TopicChangeNeeds, topicChange, topicInHeader } from './admin-topic.ts'
 
 const MAX_HISTORY = 1_000

@@ -4,10 +4,9 @@
  */
 
 import { jsonBody, RequestCode, ResponseCode, requireExt } from '@ringledger/protocol'
-import type { Handler, Needs } from '../../common/context/context.ts'
 import { RequestError } from '../../common/context/request.ts'
-import type { AnyHandler, SlicedHandler } from '../../common/context/sliced-requests.ts'
 import { StatName, type StatWindow, WHOLE_BROKER } from '../../common/stats/stats.ts'
+import type { AnyHandler, Handler, Needs, SlicedHandler } from '../context.ts'
 
 const handleHaStatus: Handler<'role'> = ({ code }, { role }) => {
   const { role: ownRole, term, leaderId } = role

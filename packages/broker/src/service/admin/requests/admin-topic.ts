@@ -40,20 +40,15 @@ import {
   requireServing,
   respondWhenApplied,
 } from '../../common/context/change-responses.ts'
-import type { Handler, Needs } from '../../common/context/context.ts'
 import { failureResponse } from '../../common/context/failures.ts'
 import { RequestError, type Response, SUCCESS } from '../../common/context/request.ts'
 import { jsonResponse, Lazy } from '../../common/context/sliced-json.ts'
-import {
-  type AnyHandler,
-  callback,
-  loaded,
-  type SlicedHandler,
-} from '../../common/context/sliced-requests.ts'
+import { callback, loaded } from '../../common/context/sliced-requests.ts'
 import { keptStoreTimeAt } from '../../common/messages/queue-reader.ts'
 import { StatName } from '../../common/stats/stats.ts'
 import { isLightTopic, topicToRead } from '../../common/topics/light-topics.ts'
 import { checkTopicName, systemTopicNames } from '../../common/topics/system-topics.ts'
+import type { AnyHandler, Handler, Needs, SlicedHandler } from '../context.ts'
 import { beginsHistory, checkHistory, requireProbed } from './history-attribute.ts'
 import { mappingOf } from './static-mapping.ts'
 import { estimatedSizeBytes } from './topic-size.ts'

@@ -3,8 +3,8 @@ import { jsonBody, RequestCode, ResponseCode, requireExt } from '@ringledger/pro
 import { DEFAULT_USER } from '@ringledger/store/state'
 import { changedAttributes, USER_RULES } from '../../common/configs/admin-topic-attributes.ts'
 import { requireServing, respondWhenApplied } from '../../common/context/change-responses.ts'
-import type { Handler } from '../../common/context/context.ts'
 import { RequestError } from '../../common/context/request.ts'
+import type { Handler } from '../context.ts'
 
 /** The response has the attributes after the change. */
 const handleUpdate: Handler = ({ ext, ticket }, context) => {

@@ -6,10 +6,10 @@
 import { extInt, RequestCode, ResponseCode, requireExt } from '@ringledger/protocol'
 import type { BrokerGroupChange, BrokerGroupChanged } from '../../../shared/broker-group-changes.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
-import type { Handler, Needs } from '../../common/context/context.ts'
 import type { BrokerReport } from '../../common/context/report.ts'
 import { type BrokerRequest, RequestError, type Ticket } from '../../common/context/request.ts'
 import { promotionIn } from '../../common/context/site.ts'
+import type { Handler, Needs } from '../context.ts'
 
 /** RocketMQ's tools wait for five seconds. */
 const LIMIT_MS = 4_500

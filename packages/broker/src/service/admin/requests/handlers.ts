@@ -1,6 +1,6 @@
 /** The handlers for administrators' requests about the broker and its topics. */
 
-import type { AnyHandler } from '../../common/context/sliced-requests.ts'
+import type { AnyHandler } from '../context.ts'
 import { ADMIN_CONFIG_HANDLERS } from './admin-config.ts'
 import { ADMIN_RUNTIME_HANDLERS } from './admin-runtime-info.ts'
 import { ADMIN_STATIC_TOPIC_HANDLERS } from './admin-static-topic.ts'

@@ -6,10 +6,10 @@ import {
   type StateRecord,
   type TopicConfig,
 } from '@ringledger/store/state'
-import type { Needs } from '../../common/context/context.ts'
 import { RequestError } from '../../common/context/request.ts'
 import { isLightTopic } from '../../common/topics/light-topics.ts'
 import { isLiteParent } from '../../common/topics/lite-names.ts'
+import type { Needs } from '../context.ts'
 
 const UNUSABLE = 'the leader cannot use the bucket'
 

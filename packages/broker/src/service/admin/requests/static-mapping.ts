@@ -1,6 +1,6 @@
 /** How RocketMQ's tools see the mapping of a static topic: each queue is mapped to its own id. */
 import { mappingInfoOf, type TopicConfig } from '@ringledger/store/state'
-import type { Needs } from '../../common/context/context.ts'
+import type { Needs } from '../context.ts'
 
 /** Undefined for an ordinary topic. */
 export function mappingOf(

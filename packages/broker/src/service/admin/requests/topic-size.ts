@@ -2,9 +2,10 @@
  * Estimates the bytes of a topic's messages in the log, for which the store has no counter.
  * Invariant: it reads at most `SAMPLE_UNITS` units, however large the topic is.
  */
-import type { Needs } from '../../common/context/context.ts'
+
 import { loaded, type Steps } from '../../common/context/sliced-requests.ts'
 import { unitOf } from '../../common/context/store-view.ts'
+import type { Needs } from '../context.ts'
 
 const SAMPLE_UNITS = 64
 /** Its multiples vary the distance between samples, because message sizes may be periodic. */

@@ -15,13 +15,13 @@ import {
 } from '@ringledger/protocol'
 import type { MessageView } from '@ringledger/protocol/internal'
 import type { TopicConfig } from '@ringledger/store/state'
-import type { BrokerContext } from '../../common/context/context.ts'
 import { RequestError } from '../../common/context/request.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import { readWaiting } from '../../common/messages/read-or-repair.ts'
 import { poppedTopicOf } from '../../common/topics/pop-retry-topics.ts'
 import { remainingIn } from '../../common/topics/removed-messages.ts'
-import { pendingMessages } from './waits.ts'
+import { pendingMessages } from '../../producing/door.ts'
+import type { AdminContext } from '../context.ts'
 
 /** It must fit into one frame. */
 const MAX_LIST_MIB = 15
@@ -35,7 +35,7 @@ interface Found {
 }
 
 /** A JSON array in the order of the log. Blocks on the disk. @throws RequestError */
-export function messageList(context: BrokerContext, topic: string, state?: string): Buffer {
+export function messageList(context: AdminContext, topic: string, state?: string): Buffer {
   const rows: [physicalOffset: number, json: string][] = []
   let sizeBytes = 0
   for (const { message, ...facts } of messagesOf(context, topic)) {
@@ -52,7 +52,7 @@ export function messageList(context: BrokerContext, topic: string, state?: strin
   return Buffer.from(`[${rows.sort(([a], [b]) => a - b).map(([, json]) => json)}]`)
 }
 
-function* messagesOf(context: BrokerContext, topic: string): Generator<Found> {
+function* messagesOf(context: AdminContext, topic: string): Generator<Found> {
   for (const config of context.topics.all()) {
     const { topicName } = config
     if (topicName === topic) {
@@ -72,13 +72,13 @@ function* messagesOf(context: BrokerContext, topic: string): Generator<Found> {
   }
 }
 
-export function queuesOf({ store }: BrokerContext, topic: string): QueueView[] {
+export function queuesOf({ store }: AdminContext, topic: string): QueueView[] {
   const queues: QueueView[] = []
   store.queues.forEachQueueOf(topic, (queue) => queues.push(queue))
   return queues
 }
 
-function* storedIn(context: BrokerContext, config: TopicConfig): Generator<MessageView> {
+function* storedIn(context: AdminContext, config: TopicConfig): Generator<MessageView> {
   for (const queue of queuesOf(context, config.topicName)) {
     let last = -1
     for (const [from, to] of remainingIn(queue, config)) {

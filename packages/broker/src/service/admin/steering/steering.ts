@@ -12,35 +12,24 @@ import {
   SystemTopic,
 } from '@ringledger/protocol'
 import { STEER_BROKER } from '@ringledger/protocol/internal'
-import type { OffsetRange } from '@ringledger/store/state'
 import type { AppendResult } from '../../../shared/core-port-api.ts'
-import { RENEWED_MS } from '../../../shared/grpc/call-header.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import { applied, requireServing } from '../../common/context/change-responses.ts'
-import type { BrokerContext } from '../../common/context/context.ts'
 import {
   type BrokerRequest,
   RequestError,
   type Response,
   SUCCESS,
 } from '../../common/context/request.ts'
-import { type AnyHandler, callback, type Steps } from '../../common/context/sliced-requests.ts'
-import type { QueueView } from '../../common/context/store-view.ts'
-import type { PerTerm } from '../../common/context/term.ts'
+import { callback, type Steps } from '../../common/context/sliced-requests.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { isLightTopic } from '../../common/topics/light-topics.ts'
-import { remove } from '../../consuming/admin/message-removal.ts'
-import { provideTopic } from '../../consuming/groups/on-demand.ts'
-import type { Checkpoint } from '../../consuming/pop/checkpoint.ts'
-import type { PopService } from '../../consuming/pop/pop-service.ts'
-import type { DelaySchedule } from '../../producing/timers/schedule.ts'
-import { timerTombstoneMessage } from '../../producing/timers/timer-copy.ts'
-import type { TimerDelivery } from '../../producing/timers/timer-delivery.ts'
-import { discardAbandoned } from '../../producing/transactions/abandoned.ts'
-import type { Transactions } from '../../producing/transactions/transactions.ts'
+import type { ConsumerSteering, Unfinished } from '../../consuming/door.ts'
+import { provideTopic } from '../../consuming/door.ts'
+import type { ProducingServices } from '../../producing/door.ts'
+import { pendingMessages } from '../../producing/door.ts'
+import type { AdminContext, AnyHandler } from '../context.ts'
 import { messageList, queuesOf } from './message-list.ts'
-import { Unfinished } from './unfinished.ts'
-import { openDeliveries, orderedCheckpoints, pendingMessages } from './waits.ts'
 
 /** No event tells that a remoting consumer has finished a message, so the calls look again. */
 const PAUSE_MS = 5
@@ -48,14 +37,9 @@ const PAUSE_MS = 5
 const PAUSE_PER_LOOK = 2
 const SETTLE_LIMIT_MS = 30_000
 const DISCARDED_AT_ONCE = 4_096
-/** Like a renewal, a shorter timeout says nothing about the outcome of the delivery. */
-const AS_RENEWAL = { invisibleMs: 0, isSuspended: false, renewedMs: RENEWED_MS }
 
-export interface SteeredServices {
-  readonly pop: PopService
-  readonly schedule: PerTerm<DelaySchedule>
-  readonly timers: PerTerm<TimerDelivery>
-  readonly transactions: Transactions
+export interface SteeredServices extends ProducingServices {
+  readonly consumers: ConsumerSteering
 }
 
 export class Steering implements BrokerService {
@@ -64,13 +48,13 @@ export class Steering implements BrokerService {
     [STEER_BROKER, this.#handle.bind(this)],
   ])
   nextMs: number = Number.POSITIVE_INFINITY
-  readonly #context: BrokerContext
+  readonly #context: AdminContext
   readonly #services: SteeredServices
   readonly #paused: (() => void)[] = []
   #lookMs = 0
   #isChanging = false
 
-  constructor(context: BrokerContext, services: SteeredServices) {
+  constructor(context: AdminContext, services: SteeredServices) {
     this.#context = context
     this.#services = services
   }
@@ -85,7 +69,7 @@ export class Steering implements BrokerService {
   *#handle(request: BrokerRequest): Steps<Response> {
     const context = this.#context
     const { ext } = request
-    const { pop, transactions } = this.#services
+    const { pop, transactions } = context.openWork()
     const isReplayed = (): boolean => !!pop.checkpoints && transactions.isOpen(0) !== undefined
     yield* this.#until('the start of the broker', isReplayed)
     switch (ext.call) {
@@ -122,7 +106,7 @@ export class Steering implements BrokerService {
     skipped.add(durationMs, store.dispatchedPosition, wallMs)
     timers.leading?.reschedule()
     transactions.skipTime(durationMs)
-    const expired = this.#shortenTimeouts(durationMs)
+    const expired = this.#services.consumers.shortenTimeouts(durationMs)
     yield* this.#flush()
     const isDelivered = (): boolean =>
       !transactions.isChecking &&
@@ -131,31 +115,13 @@ export class Steering implements BrokerService {
     yield* this.#until('the delivery of the due messages', isDelivered)
   }
 
-  /** Returns the unordered checkpoints that have timed out. */
-  #shortenTimeouts(byMs: number): Checkpoint[] {
-    const { pop } = this.#services
-    const nowMs = this.#context.clock.monotonicMs()
-    const expired: Checkpoint[] = []
-    for (const { checkpoint, offset, state, visibleAtMs } of openDeliveries(this.#context, pop)) {
-      if (state === 'processing' || checkpoint.id < 0 || checkpoint.openBit(offset) === 0) continue
-      const untilMs = Math.max(nowMs, visibleAtMs - byMs)
-      if (checkpoint.order !== undefined) {
-        if (visibleAtMs <= nowMs) continue
-        pop.orderedQueues.changeTime(checkpoint, offset, untilMs, AS_RENEWAL, () => {})
-      } else if (checkpoint.heapIndex >= 0) {
-        pop.checkpointLog.table.retryAt(checkpoint, untilMs)
-        if (untilMs === nowMs) expired.push(checkpoint)
-      }
-    }
-    return expired
-  }
-
   *#awaitConsumers({ ext, ticket }: BrokerRequest): Steps<Response> {
     const context = this.#context
     const { clock, connections } = context
     const [group, timeoutMs] = [requireExt(ext, 'group'), extLong(ext, 'timeoutMs')]
     const deadlineMs = clock.monotonicMs() + timeoutMs
-    const count = (): Unfinished => new Unfinished(context, this.#services.pop, group)
+    const count = (): Unfinished =>
+      this.#services.consumers.unfinished(group, pendingMessages(context))
     // A test that has given up must not go on to advance the time of the next one.
     while (connections.has(ticket.connectionId)) {
       if (context.consumers.of(group).keepsOwnOffsets) {
@@ -193,13 +159,9 @@ export class Steering implements BrokerService {
       yield* this.#discardDelayed()
       yield* this.#until('the removal of the pending messages', () => this.#discardPending())
       const ext = { endOffset: String(Number.MAX_SAFE_INTEGER) }
-      yield* discardAbandoned({ ...request, ext }, context)
+      yield* context.producing.discardAbandoned({ ...request, ext })
       yield* this.#purgeTopics()
-      const { pop } = this.#services
-      pop.checkpointLog.abandon(() => true)
-      for (const one of orderedCheckpoints(pop)) {
-        if (one.id >= 0 && !one.isDone) pop.checkpointLog.done(one, one.openMask, () => {})
-      }
+      this.#services.consumers.dropDeliveries()
     }
     yield* this.#flush()
   }
@@ -222,7 +184,7 @@ export class Steering implements BrokerService {
 
   /** Ends some timer messages and transactions from before the reset. True: none is left. */
   #discardPending(): boolean {
-    const { port, recalls, skipped, store, topics } = this.#context
+    const { producing, skipped } = this.#context
     const old = pendingMessages(this.#context)
       .map(({ message }) => message)
       .filter(({ physicalOffset }) => physicalOffset < skipped.resetPosition)
@@ -231,15 +193,7 @@ export class Steering implements BrokerService {
     for (const { topic, queueOffset } of old.take(DISCARDED_AT_ONCE)) {
       isDone = false
       if (topic === SystemTopic.TRANS_HALF) this.#services.transactions.discard(queueOffset)
-      else if (!recalls.isInFlight(queueOffset)) {
-        const onWritten = ({ ok }: AppendResult): void => {
-          if (ok) store.timers.add(queueOffset)
-          recalls.release(queueOffset)
-        }
-        const bytes = timerTombstoneMessage(this.#context, queueOffset, '')
-        if (!port.append(topics.slotOf(topic, 0), bytes, onWritten, 'record')) break
-        recalls.hold(queueOffset)
-      }
+      else if (!producing.discardTimer(queueOffset)) break
     }
     return isDone
   }
@@ -252,33 +206,17 @@ export class Steering implements BrokerService {
     })
     for (const topic of names) {
       if (context.topics.get(topic) === undefined) continue
-      const removal = new Map<QueueView, OffsetRange[]>()
-      for (const queue of queuesOf(context, topic)) {
-        if (queue.maxOffset > queue.removedOffset) removal.set(queue, [[0, queue.maxOffset]])
-      }
-      yield* remove(topic, removal, context)
+      yield* this.#services.consumers.purge(topic, queuesOf(context, topic))
     }
     const light = names.values().filter((name) => isLightTopic(name) && !context.topics.get(name))
-    yield* this.#deleteLightQueues([...light])
-  }
-
-  /** They have no configuration that could record a purge. A deletion ends their subscriptions. */
-  *#deleteLightQueues(names: readonly string[]): Steps {
-    const { liteClients } = this.#context
-    const subscribers = new Map(names.map((name) => [name, [...liteClients.subscribersOf(name)]]))
-    yield* applied(names, (topic) => ({ kind: 'deleteTopic', topic }), this.#context)
-    for (const [name, clients] of subscribers) {
-      for (const one of clients) {
-        if (!one.isWholeGroup && liteClients.get(one.id) === one) liteClients.subscribe(one, name)
-      }
-    }
+    yield* this.#services.consumers.deleteLightQueues([...light])
   }
 
   /** Continues when all that this thread has written so far is committed and dispatched. */
   *#flush(): Steps {
     requireServing(this.#context)
-    const { checkpointLog } = this.#services.pop
-    const result = yield* callback<AppendResult>((done) => checkpointLog.confirmLeadership(done))
+    const { consumers } = this.#services
+    const result = yield* callback<AppendResult>((done) => consumers.confirmLeadership(done))
     if (!result.ok) throw appendFailure(result.code)
     yield* this.#look(() => {})
   }

@@ -3,7 +3,7 @@
  * their number is bounded, and that each gets a response whatever its read throws.
  */
 import { ResponseCode } from '@ringledger/protocol'
-import type { Handler, Needs } from './context.ts'
+import type { BrokerContext, HandlerOf, Needs } from './context.ts'
 import { failureResponse } from './failures.ts'
 import { RequestError, type Response, type Ticket } from './request.ts'
 
@@ -43,7 +43,9 @@ export function afterReads<T>(
 }
 
 /** For a handler that changes nothing and returns its response: it is repeated as a whole. */
-export function readOnly(handler: Handler): Handler {
+export function readOnly<Context extends BrokerContext>(
+  handler: HandlerOf<Context>,
+): HandlerOf<Context> {
   return (request, context) => {
     const kept = { ...request, body: Buffer.from(request.body) }
     const read = (): Response | undefined => handler(kept, context)

@@ -1,32 +1,16 @@
 /**
- * The shared dependencies of handlers and services: the broker's tables, and the means to respond,
- * to change replicated state and to call clients. Code declares the members that it uses with
- * `Needs`.
- * Invariant: only the broker thread uses the context.
+ * What all areas share: the common tables, and the means to respond, to change replicated state and
+ * to call clients. An area's `context.ts` adds its own tables, and the doors of the areas below it.
+ * Invariants: only the broker thread uses the context; nothing here names a class of an area.
  */
 
 import type { Clock, EventLog, Random } from '@ringledger/base'
 import type { WriteKind } from '@ringledger/base/internal'
 import type { Capability } from '@ringledger/network/internal'
 import type { UniqueIds } from '@ringledger/protocol'
-import type { InvalidDenial } from '@ringledger/protocol/internal'
 import type { LiveSettings } from '../../../settings/live-settings.ts'
 import type { NodeSettings } from '../../../settings/node-settings.ts'
 import type { CorePort } from '../../../shared/core-port-api.ts'
-import type { RequestGate } from '../../access/access-gate.ts'
-import type { Grants } from '../../access/grants.ts'
-import type { Consumers } from '../../consuming/groups/consumers.ts'
-import type { QueueLocks } from '../../consuming/groups/locks.ts'
-import type { ConsumerOffsets } from '../../consuming/groups/offsets.ts'
-import type { RebalanceNotifier } from '../../consuming/groups/rebalance-notifier.ts'
-import type { LiteClients } from '../../consuming/lite/lite-clients.ts'
-import type { PopLongPolls } from '../../consuming/pop/long-polling.ts'
-import type { PriorityOrder } from '../../consuming/pull/priority-order.ts'
-import type { PullLongPolls } from '../../consuming/pull/pull-long-polls.ts'
-import type { LongPolls } from '../../consuming/scan/long-polls.ts'
-import type { TimerRecalls } from '../../producing/timers/timer-recalls.ts'
-import type { Retention } from '../../storage/retention/retention.ts'
-import type { BucketProbe } from '../../storage/tier/bucket-probe.ts'
 import type { SubscriptionGroups } from '../configs/subscription-groups.ts'
 import type { HistoryReader } from '../history/history-reader.ts'
 import type { Deduplicator } from '../messages/deduplicator.ts'
@@ -54,21 +38,12 @@ import type { StoreView } from './store-view.ts'
  * BAD_REQUEST with code 1, and any other with code 1 and a log line. Responses to one-way requests
  * are dropped, so handlers need not check for them.
  */
-export type Handler<Part extends ContextPart = ContextPart> = (
-  request: BrokerRequest,
-  context: Needs<Part>,
-) => Response | undefined
+export type HandlerOf<Context> = (request: BrokerRequest, context: Context) => Response | undefined
+export type Handler<Part extends ContextPart = ContextPart> = HandlerOf<Needs<Part>>
 
 type ContextPart = keyof BrokerContext
 /** The members of the context that a class or function uses. Prefer it up to about eight. */
 export type Needs<Part extends ContextPart> = Pick<BrokerContext, Part>
-
-/** Authentication and authorization of requests. */
-export interface Access {
-  readonly gate: RequestGate
-  readonly grants: Grants
-  invalidDenials(): InvalidDenial[]
-}
 
 /** The local store, and the reader of the messages that only the bucket still has. */
 export type StoreWithHistory = StoreView & { readonly history: HistoryReader }
@@ -76,8 +51,6 @@ export type StoreWithHistory = StoreView & { readonly history: HistoryReader }
 export interface BrokerContext {
   readonly settings: NodeSettings
   readonly liveSettings: LiveSettings
-  /** Undefined if authentication is disabled. */
-  readonly access: Access | undefined
   readonly clock: Clock
   readonly skipped: SkippedTime
   readonly random: Random
@@ -87,35 +60,23 @@ export interface BrokerContext {
   /** The group address, or else this replica's own, as bytes; part of every offset message id. */
   readonly storeHost: Buffer
   readonly store: StoreWithHistory
-  readonly bucketProbe: BucketProbe
   readonly quotas: Quotas
   readonly changes: StateChanges
   readonly topics: Topics
   readonly clusterRoutes: ClusterRoutes
   readonly subscriptionGroups: SubscriptionGroups
-  readonly consumers: Consumers
   readonly producers: Producers
   readonly lightQueues: LightQueues
   readonly deduplicator: Deduplicator
-  readonly recalls: TimerRecalls
-  readonly offsets: ConsumerOffsets
-  readonly locks: QueueLocks
-  readonly longPolls: LongPolls
-  readonly held: PullLongPolls
-  readonly priorityOrder: PriorityOrder
-  readonly popLongPolls: PopLongPolls
-  readonly liteClients: LiteClients
   readonly connections: Connections
   /** Requests of the broker to its clients. */
   readonly calls: ClientCalls
-  readonly rebalanceNotifier: RebalanceNotifier
   readonly stats: BrokerStats
   /** To be refreshed before `stats` are shown. */
   readonly putCounts: PutCounts
   /** Not available in the constructor of a service. */
   openWork(): OpenWork
   readonly requestTimes: RequestTimes
-  readonly retention: Retention
   /** The memory budget for clients. */
   readonly memory: ResponseMemory
   /** Makes the property UNIQ_KEY for messages that have none. */

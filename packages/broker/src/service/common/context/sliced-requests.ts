@@ -6,7 +6,7 @@
 import { assert } from '@ringledger/base'
 import { ResponseCode } from '@ringledger/protocol'
 import type { BrokerService } from './broker-service.ts'
-import type { BrokerContext, Handler, Needs } from './context.ts'
+import type { BrokerContext, HandlerOf, Needs } from './context.ts'
 import { failureResponse } from './failures.ts'
 import { type BrokerRequest, RequestError, type Response, type Ticket } from './request.ts'
 
@@ -17,12 +17,13 @@ type Suspension = (resume: () => void) => void
 export type Steps<Result = void> = Generator<Suspension | undefined, Result, undefined>
 
 /** Like `Handler`, but the request stays valid until the generator returns. */
-export type SlicedHandler<Part extends keyof BrokerContext = keyof BrokerContext> = (
+export type SlicedHandlerOf<Context> = (
   request: BrokerRequest,
-  context: Needs<Part>,
+  context: Context,
 ) => Steps<Response | undefined>
 
-export type AnyHandler = Handler | SlicedHandler
+export type AnyHandlerOf<Context> = HandlerOf<Context> | SlicedHandlerOf<Context>
+export type AnyHandler = AnyHandlerOf<BrokerContext>
 
 /** A slice ends after this many steps, or after this time if its steps are slow. */
 export const SLICE_STEPS = 250
@@ -54,15 +55,15 @@ export class SlicedRequests implements BrokerService {
   }
 
   /** Returns other handlers than generators unchanged. */
-  adapt(handler: AnyHandler): Handler {
+  adapt<Context>(handler: AnyHandlerOf<Context>): HandlerOf<Context> {
     if (!isSliced(handler)) return handler
-    return (request) => {
+    return (request, context) => {
       const { ticket, body } = request
       const count = this.#waiting.length + this.#running.length + this.#suspendedCount
       if (count >= MAX_REQUESTS || !this.#context.memory.budget.defer(body.length)) {
         throw new RequestError(ResponseCode.SYSTEM_BUSY, 'too many admin requests are in progress')
       }
-      const steps = handler({ ...request, body: Buffer.from(body) }, this.#context)
+      const steps = handler({ ...request, body: Buffer.from(body) }, context)
       this.#waiting.push({ ticket, steps, bodyBytes: body.length })
       return undefined
     }
@@ -118,7 +119,7 @@ export class SlicedRequests implements BrokerService {
   }
 }
 
-function isSliced(handler: AnyHandler): handler is SlicedHandler {
+function isSliced<Context>(handler: AnyHandlerOf<Context>): handler is SlicedHandlerOf<Context> {
   return handler.constructor.name === 'GeneratorFunction'
 }
 

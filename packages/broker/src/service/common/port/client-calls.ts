@@ -143,3 +143,11 @@ export class ClientCalls implements BrokerService {
     return this.#lastOpaque
   }
 }
+
+/** The tables that tools expect, for a client that cannot fill them. */
+export const EMPTY_RUNNING_INFO: object = {
+  properties: {},
+  subscriptionSet: [],
+  mqTable: {},
+  statusTable: {},
+}

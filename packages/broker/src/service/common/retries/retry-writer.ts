@@ -5,10 +5,10 @@
 import { dlqTopicOf, retryTopicOf, TopicPerm } from '@ringledger/protocol'
 import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/state'
 import type { AppendResult } from '../../../shared/core-port-api.ts'
-import { pairsNamed } from '../../consuming/groups/retry-owners.ts'
 import type { Needs } from '../context/context.ts'
 import type { OnChange } from '../context/state-changes.ts'
 import { isTopicReady, prepareTopic, type RetryHistoryContext } from '../topics/retry-history.ts'
+import { pairsNamed } from '../topics/retry-users.ts'
 
 export interface RetryTarget {
   readonly group: string

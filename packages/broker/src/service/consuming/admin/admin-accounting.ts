@@ -9,19 +9,14 @@ import {
   unconsumedIn,
 } from '@ringledger/protocol/internal'
 import { metadataNeed, topicNeed } from '../../common/context/authorize.ts'
-import type { BrokerContext } from '../../common/context/context.ts'
 import { jsonResponse, Lazy } from '../../common/context/sliced-json.ts'
-import {
-  type AnyHandler,
-  loaded,
-  type SlicedHandler,
-  type Steps,
-} from '../../common/context/sliced-requests.ts'
+import { loaded, type Steps } from '../../common/context/sliced-requests.ts'
 import { keptStoreTimeAt } from '../../common/messages/queue-reader.ts'
 import { refreshLag } from '../backlog/consumer-lag.ts'
 import { earlierExpiry } from '../backlog/expiry.ts'
 import { type Account, accountsOf } from '../backlog/message-accounting.ts'
 import { accountedTopicOf } from '../backlog/sources.ts'
+import type { AnyHandler, ConsumingContext, SlicedHandler } from '../context.ts'
 
 /** Their store times are fetched together. */
 const QUEUES_PER_READ = 16
@@ -54,7 +49,7 @@ export const ACCOUNTING_COLUMNS: readonly string[] = [
  * would skip, and `unsubscribed` what it has left unconsumed in its other topics.
  */
 export function* accountingRow(
-  context: BrokerContext,
+  context: ConsumingContext,
   group: string,
   topic: string | undefined,
 ): Steps<number[]> {
@@ -82,7 +77,7 @@ export function* accountingRow(
 
 function* withExpiry(
   { totals, nextMessages }: Account,
-  context: BrokerContext,
+  context: ConsumingContext,
 ): Steps<TopicAccounting> {
   let expiry: Expiry | undefined
   for (let at = 0; at < nextMessages.length; at += QUEUES_PER_READ) {

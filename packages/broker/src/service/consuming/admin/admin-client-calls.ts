@@ -13,11 +13,11 @@ import {
   requireExt,
 } from '@ringledger/protocol'
 import { afterReads } from '../../common/context/after-reads.ts'
-import type { Handler, Needs } from '../../common/context/context.ts'
 import { type BrokerRequest, RequestError, type Response } from '../../common/context/request.ts'
 import { readKeptMessage } from '../../common/messages/read-message.ts'
+import { EMPTY_RUNNING_INFO } from '../../common/port/client-calls.ts'
 import type { Member } from '../../common/port/connections.ts'
-import { EMPTY_RUNNING_INFO } from '../groups/running-info.ts'
+import type { Handler, Needs } from '../context.ts'
 
 const CALL_TIMEOUT_MS = 10_000
 const OLDEST_VERSION: number = RocketMqVersion.V3_1_8_SNAPSHOT

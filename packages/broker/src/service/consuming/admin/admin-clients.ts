@@ -13,13 +13,12 @@ import {
   type SubscriptionData,
 } from '@ringledger/protocol'
 import { ownAddress } from '../../../shared/own-host.ts'
-import type { Handler, Needs } from '../../common/context/context.ts'
 import { oncePerClient } from '../../common/context/once-per-client.ts'
 import { RequestError } from '../../common/context/request.ts'
 import { jsonResponse, Lazy } from '../../common/context/sliced-json.ts'
-import type { AnyHandler, SlicedHandler } from '../../common/context/sliced-requests.ts'
 import type { Member } from '../../common/port/connections.ts'
 import { isDeletedGroup } from '../backlog/deleted-groups.ts'
+import type { AnyHandler, Handler, Needs, SlicedHandler } from '../context.ts'
 import { mixedSubscriptions } from '../groups/mixed-subscriptions.ts'
 import type { Subscription } from '../groups/subscription.ts'
 

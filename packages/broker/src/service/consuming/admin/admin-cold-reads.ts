@@ -12,8 +12,8 @@ import {
 } from '@ringledger/store/state'
 import { changedAttributes, GROUP_RULES } from '../../common/configs/admin-topic-attributes.ts'
 import { requireServing, respondWhenApplied } from '../../common/context/change-responses.ts'
-import type { Handler, Needs } from '../../common/context/context.ts'
 import { RequestError } from '../../common/context/request.ts'
+import type { Handler, Needs } from '../context.ts'
 
 const MAX_GROUPS_PER_REQUEST = 1_000
 

@@ -18,15 +18,9 @@ import { orderLevelOf } from '@ringledger/protocol/internal'
 import type { TopicConfig } from '@ringledger/store/state'
 import { ownAddress } from '../../../shared/own-host.ts'
 import { messageQueue } from '../../common/context/change-responses.ts'
-import type { Handler, Needs } from '../../common/context/context.ts'
 import { RequestError } from '../../common/context/request.ts'
 import { jsonResponse, Lazy } from '../../common/context/sliced-json.ts'
-import {
-  type AnyHandler,
-  loaded,
-  type SlicedHandler,
-  type Steps,
-} from '../../common/context/sliced-requests.ts'
+import { loaded, type Steps } from '../../common/context/sliced-requests.ts'
 import { keptStoreTimeAt } from '../../common/messages/queue-reader.ts'
 import { StatName } from '../../common/stats/stats.ts'
 import { topicToRead } from '../../common/topics/light-topics.ts'
@@ -43,6 +37,7 @@ import {
   laggingSources,
   type SourceContext,
 } from '../backlog/sources.ts'
+import type { AnyHandler, Handler, Needs, SlicedHandler } from '../context.ts'
 
 interface LagFields {
   readonly lag?: ConsumerLag

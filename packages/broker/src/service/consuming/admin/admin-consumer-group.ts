@@ -29,12 +29,12 @@ import {
   requireServing,
   respondWhenApplied,
 } from '../../common/context/change-responses.ts'
-import type { Handler, Needs } from '../../common/context/context.ts'
 import { changeError } from '../../common/context/failures.ts'
 import { bodyObject, namesListedIn, RequestError, SUCCESS } from '../../common/context/request.ts'
 import { jsonResponse, Lazy } from '../../common/context/sliced-json.ts'
-import type { AnyHandler, SlicedHandler, Steps } from '../../common/context/sliced-requests.ts'
+import type { Steps } from '../../common/context/sliced-requests.ts'
 import { poppedTopicOf, popRetryTopicsOf } from '../../common/topics/pop-retry-topics.ts'
+import type { AnyHandler, Handler, Needs, SlicedHandler } from '../context.ts'
 import {
   checkGroupDeletion,
   checkOrderLevel,

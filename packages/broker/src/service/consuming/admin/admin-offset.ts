@@ -16,23 +16,18 @@ import {
 import { orWhenPending } from '@ringledger/store'
 import { afterReads } from '../../common/context/after-reads.ts'
 import { messageQueue, requireServing } from '../../common/context/change-responses.ts'
-import type { BrokerContext, Handler, Needs } from '../../common/context/context.ts'
 import { changeError, failureResponse } from '../../common/context/failures.ts'
 import { RequestError, SUCCESS, type Ticket } from '../../common/context/request.ts'
 import { whoLeads } from '../../common/context/role.ts'
 import { jsonResponse, Lazy } from '../../common/context/sliced-json.ts'
-import {
-  type AnyHandler,
-  callback,
-  type SlicedHandler,
-  type Steps,
-} from '../../common/context/sliced-requests.ts'
+import { callback, type Steps } from '../../common/context/sliced-requests.ts'
 import type { ChangeFailure } from '../../common/context/state-changes.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { topicToRead } from '../../common/topics/light-topics.ts'
 import { nextOffset, openPopsIn, refreshLag, topicLag } from '../backlog/consumer-lag.ts'
 import { mayFilter } from '../backlog/message-accounting.ts'
 import { consumedTopics, type Source } from '../backlog/sources.ts'
+import type { AnyHandler, ConsumingContext, Handler, Needs, SlicedHandler } from '../context.ts'
 import { broadcastingDoubt, requireOffsetsOnBroker } from '../groups/broadcasting.ts'
 
 /** Queue id or offset of a request that names none. */
@@ -72,7 +67,7 @@ function reset(
   group: string,
   entries: Entries,
   ticket: Ticket,
-  context: BrokerContext,
+  context: ConsumingContext,
 ): undefined {
   requireServing(context)
   const table = objectKeyMap(
@@ -193,7 +188,7 @@ export const handleCloneOffsets: SlicedHandler = function* ({ ext }, context) {
 function* leftBehind(
   group: string,
   sources: readonly Source[],
-  context: BrokerContext,
+  context: ConsumingContext,
 ): Steps<Record<string, string>> {
   const isCounted = refreshLag(context)
   const pullRetryTopic = retryTopicOf(group)

@@ -19,7 +19,6 @@ import {
 } from '../../common/context/authorize.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import { requireServing } from '../../common/context/change-responses.ts'
-import type { BrokerContext } from '../../common/context/context.ts'
 import type { Unnamed } from '../../common/context/open-work.ts'
 import {
   type BrokerRequest,
@@ -28,16 +27,12 @@ import {
   SUCCESS,
   type Ticket,
 } from '../../common/context/request.ts'
-import {
-  callback,
-  loaded,
-  type SlicedHandler,
-  type Steps,
-} from '../../common/context/sliced-requests.ts'
+import { callback, loaded, type Steps } from '../../common/context/sliced-requests.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { physicalOffsetAt } from '../../common/messages/queue-reader.ts'
 import { isLiteQueue } from '../../common/topics/lite-names.ts'
 import { poppedTopicOf } from '../../common/topics/pop-retry-topics.ts'
+import type { ConsumingContext, SlicedHandler } from '../context.ts'
 import type { PoppedQueue } from '../pop/checkpoint.ts'
 import { blockedKeysOf, fullWindowOf, withNames } from '../pop/order/blocked-keys.ts'
 import { KeyWindow } from '../pop/order/key-window.ts'
@@ -61,10 +56,10 @@ export class BlockedKeyRequests implements BrokerService {
     [RequestCode.GET_BLOCKED_KEYS, this.#list.bind(this)],
     [RequestCode.DEAD_LETTER_BLOCKING_MESSAGE, this.#deadLetter.bind(this)],
   ])
-  readonly #context: BrokerContext
+  readonly #context: ConsumingContext
   readonly #pop: PopService
 
-  constructor(context: BrokerContext, pop: PopService) {
+  constructor(context: ConsumingContext, pop: PopService) {
     this.#context = context
     this.#pop = pop
   }

@@ -6,12 +6,12 @@
 import { isRetryTopic, PropertyName, ResponseCode, retryTopicOf } from '@ringledger/protocol'
 import type { MessageView } from '@ringledger/protocol/internal'
 import { messagesWithKey } from '@ringledger/store'
-import type { BrokerContext } from '../../common/context/context.ts'
 import { RequestError } from '../../common/context/request.ts'
 import { encodeRetry } from '../../common/retries/retry-copy.ts'
 import { popTarget, pullTarget, type RetryTarget } from '../../common/retries/retry-writer.ts'
 import { boundTopicOf } from '../../common/topics/lite-names.ts'
 import { poppedTopicOf, popRetryTopicsOf } from '../../common/topics/pop-retry-topics.ts'
+import type { ConsumingContext } from '../context.ts'
 import { isForeignRetryTopic, popRetryTarget } from '../groups/retry-owners.ts'
 
 export interface ResentCopy {
@@ -26,7 +26,7 @@ export function resentCopy(
   letter: MessageView,
   group: string,
   wantedMode: string | undefined,
-  context: BrokerContext,
+  context: ConsumingContext,
 ): ResentCopy {
   if (resendingOf(group, context) === 'impossible') {
     throw invalid(
@@ -56,7 +56,7 @@ export function resentCopy(
   return { target, bytes, poppedTopic: isPulled ? undefined : topic }
 }
 
-function consumedTopicsOf(group: string, context: BrokerContext): Set<string> {
+function consumedTopicsOf(group: string, context: ConsumingContext): Set<string> {
   const { consumers, store } = context
   const topics = [...consumers.of(group).subscriptions.keys()]
   store.state.forEachTopicOfGroup(group, (topic) => topics.push(topic))
@@ -67,7 +67,7 @@ function consumedTopicsOf(group: string, context: BrokerContext): Set<string> {
 function topicWith(
   letter: MessageView,
   topics: ReadonlySet<string>,
-  context: BrokerContext,
+  context: ConsumingContext,
 ): string | undefined {
   const key = letter.properties.get(PropertyName.UNIQ_KEY)
   if (key === undefined) return undefined
@@ -80,7 +80,7 @@ function topicWith(
  * Remoting push consumers pull `%RETRY%group`, also in POP mode. gRPC consumers only pop, and read
  * one retry topic per topic. Connected consumers count first, then the traces of earlier ones.
  */
-function modeOf(group: string, topic: string | undefined, context: BrokerContext): string {
+function modeOf(group: string, topic: string | undefined, context: ConsumingContext): string {
   const { consumers, offsets, topics } = context
   if (consumers.registered(group)?.subscriptions.has(retryTopicOf(group))) return 'PULL'
   if (consumers.of(group).popping().length > 0) return 'POP'
@@ -105,14 +105,18 @@ function modeOf(group: string, topic: string | undefined, context: BrokerContext
  */
 export function resendingOf(
   group: string,
-  context: Pick<BrokerContext, 'subscriptionGroups'>,
+  context: Pick<ConsumingContext, 'subscriptionGroups'>,
 ): 'outOfOrder' | 'impossible' | undefined {
   const config = context.subscriptionGroups.get(group)
   if (boundTopicOf(config) !== undefined) return 'impossible'
   return config?.consumeMessageOrderly ? 'outOfOrder' : undefined
 }
 
-function popRetryTopic(group: string, topic: string | undefined, context: BrokerContext): string {
+function popRetryTopic(
+  group: string,
+  topic: string | undefined,
+  context: ConsumingContext,
+): string {
   if (topic === undefined || context.topics.get(topic) === undefined) {
     throw invalid(`the topic of a dead letter does not exist: ${topic ?? 'it names none'}`)
   }

@@ -25,7 +25,6 @@ import {
 import type { AppendResult } from '../../../shared/core-port-api.ts'
 import { authorize, topicNeed } from '../../common/context/authorize.ts'
 import { requireServing } from '../../common/context/change-responses.ts'
-import type { BrokerContext, Needs } from '../../common/context/context.ts'
 import { changeError } from '../../common/context/failures.ts'
 import {
   type BrokerRequest,
@@ -33,19 +32,14 @@ import {
   RequestError,
   type Response,
 } from '../../common/context/request.ts'
-import {
-  type AnyHandler,
-  callback,
-  loaded,
-  type SlicedHandler,
-  type Steps,
-} from '../../common/context/sliced-requests.ts'
+import { callback, loaded, type Steps } from '../../common/context/sliced-requests.ts'
 import type { ChangeFailure } from '../../common/context/state-changes.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { readKept } from '../../common/messages/queue-reader.ts'
 import { appendRetries, prepareTarget } from '../../common/retries/retry-writer.ts'
 import { remainingIn } from '../../common/topics/removed-messages.ts'
+import type { AnyHandler, ConsumingContext, Needs, SlicedHandler } from '../context.ts'
 import { type ResentCopy, resendingOf, resentCopy } from './dead-letter-copy.ts'
 import { afterRemoval, remove } from './message-removal.ts'
 
@@ -208,7 +202,7 @@ const handleResend: SlicedHandler = function* (request, context) {
 }
 
 /** Returns when all copies have committed. @throws RequestError */
-function* append(copies: readonly ResentCopy[], context: BrokerContext): Steps {
+function* append(copies: readonly ResentCopy[], context: ConsumingContext): Steps {
   for (const ofTopic of Map.groupBy(copies, ({ target }) => target.topic).values()) {
     for (const { target } of ofTopic) {
       const failure = yield* callback<ChangeFailure>((done) => {

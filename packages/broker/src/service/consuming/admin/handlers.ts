@@ -1,7 +1,7 @@
 /** The handlers for administrators' requests about consumers. */
 
 import { RequestCode } from '@ringledger/protocol'
-import type { AnyHandler } from '../../common/context/sliced-requests.ts'
+import type { AnyHandler } from '../context.ts'
 import { ADMIN_ACCOUNTING_HANDLERS } from './admin-accounting.ts'
 import { ADMIN_CLIENT_CALL_HANDLERS } from './admin-client-calls.ts'
 import { ADMIN_CLIENT_HANDLERS } from './admin-clients.ts'

@@ -15,18 +15,13 @@ import {
   withRemovedRanges,
 } from '@ringledger/store/state'
 import { applied, requireServing } from '../../common/context/change-responses.ts'
-import type { Needs } from '../../common/context/context.ts'
 import { RequestError } from '../../common/context/request.ts'
-import {
-  type AnyHandler,
-  callback,
-  type SlicedHandler,
-  type Steps,
-} from '../../common/context/sliced-requests.ts'
+import { callback, type Steps } from '../../common/context/sliced-requests.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import { isLiteParent } from '../../common/topics/lite-names.ts'
 import { checkTopicName } from '../../common/topics/system-topics.ts'
 import { readersOf } from '../backlog/sources.ts'
+import type { AnyHandler, Needs, SlicedHandler } from '../context.ts'
 
 export type Removal = ReadonlyMap<QueueView, readonly OffsetRange[]>
 type RemovalContext = Needs<'changes' | 'role' | 'topics'>

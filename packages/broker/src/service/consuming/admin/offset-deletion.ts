@@ -17,13 +17,8 @@ import {
 import type { StateRecord } from '@ringledger/store/state'
 import type { AppendResult } from '../../../shared/core-port-api.ts'
 import { applied, batchesOf } from '../../common/context/change-responses.ts'
-import type { BrokerContext } from '../../common/context/context.ts'
 import { RequestError, SUCCESS } from '../../common/context/request.ts'
-import {
-  type AnyHandler,
-  callback,
-  type SlicedHandler,
-} from '../../common/context/sliced-requests.ts'
+import { callback } from '../../common/context/sliced-requests.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { boundTopicOf } from '../../common/topics/lite-names.ts'
 import { popRetryTopicsOf } from '../../common/topics/pop-retry-topics.ts'
@@ -32,6 +27,7 @@ import { refreshLag, topicLag } from '../backlog/consumer-lag.ts'
 import { accountOf } from '../backlog/message-accounting.ts'
 import { consumedTopics } from '../backlog/sources.ts'
 import { requireKnownPops } from '../backlog/unconsumed.ts'
+import type { AnyHandler, ConsumingContext, SlicedHandler } from '../context.ts'
 import { FOR_OFFSET_DELETION } from '../groups/presence.ts'
 import { ownRetryTopicDeletion } from './admin-consumer-group.ts'
 
@@ -75,13 +71,13 @@ const handleDeleteOffsets: SlicedHandler = function* ({ ext }, context) {
 }
 
 /** @throws RequestError */
-function checkDeletion(group: string, topic: string, context: BrokerContext): void {
+function checkDeletion(group: string, topic: string, context: ConsumingContext): void {
   checkTopicName(topic, context)
   const problem = problemOf(group, topic, context)
   if (problem !== undefined) throw new RequestError(ResponseCode.INVALID_PARAMETER, problem)
 }
 
-function problemOf(group: string, topic: string, context: BrokerContext): string | undefined {
+function problemOf(group: string, topic: string, context: ConsumingContext): string | undefined {
   const { consumers, subscriptionGroups } = context
   const config = subscriptionGroups.get(group)
   if (isRetryTopic(topic)) {

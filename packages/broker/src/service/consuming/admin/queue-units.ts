@@ -1,8 +1,10 @@
 /** QUERY_CONSUME_QUEUE (321): a queue's units, and which of them a consumer group's tags match. */
+
 import { extInt, extLong, ResponseCode, requireExt } from '@ringledger/protocol'
 import { RequestError } from '../../common/context/request.ts'
 import { jsonResponse, Lazy } from '../../common/context/sliced-json.ts'
-import { loaded, type SlicedHandler } from '../../common/context/sliced-requests.ts'
+import { loaded } from '../../common/context/sliced-requests.ts'
+import type { SlicedHandler } from '../context.ts'
 import { subscriptionData } from './admin-clients.ts'
 
 const MAX_UNITS = 10_000

@@ -1,10 +1,10 @@
 /** The lasting rejections in the broker's status, with the setting that causes each, if one does. */
 import { isReadable, isWriteable } from '@ringledger/protocol'
 import type { RejectedClient, RejectionCause } from '@ringledger/protocol/internal'
-import type { BrokerContext } from '../../common/context/context.ts'
+import type { ConsumingContext } from '../context.ts'
 import { BROADCASTING } from '../groups/consumer-groups.ts'
 
-export function lastingRejections(context: BrokerContext): RejectedClient[] {
+export function lastingRejections(context: ConsumingContext): RejectedClient[] {
   return context.stats.rejectedClients.lasting(context.clock.monotonicMs()).map((rejected) => {
     if (rejected.cause !== 'forbidden') return rejected
     return { ...rejected, cause: forbiddingSetting(rejected, context) ?? rejected.cause }
@@ -14,7 +14,7 @@ export function lastingRejections(context: BrokerContext): RejectedClient[] {
 /** Derived from the current configuration, so that no advice asks for a change that is made. */
 function forbiddingSetting(
   { role, group = '', topic = '' }: RejectedClient,
-  { consumers, settings, subscriptionGroups, topics }: BrokerContext,
+  { consumers, settings, subscriptionGroups, topics }: ConsumingContext,
 ): RejectionCause | undefined {
   const permits = role === 'consumer' ? isReadable : isWriteable
   const config = subscriptionGroups.get(group)

@@ -20,10 +20,9 @@ import {
   metadataNeed,
   topicNeed,
 } from '../../common/context/authorize.ts'
-import type { Needs } from '../../common/context/context.ts'
 import type { BrokerRequest } from '../../common/context/request.ts'
 import { jsonResponse, Lazy } from '../../common/context/sliced-json.ts'
-import type { AnyHandler, SlicedHandler, Steps } from '../../common/context/sliced-requests.ts'
+import type { Steps } from '../../common/context/sliced-requests.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import { StatName } from '../../common/stats/stats.ts'
 import { remainingIn } from '../../common/topics/removed-messages.ts'
@@ -35,6 +34,7 @@ import {
   readersOf,
   type SourceContext,
 } from '../backlog/sources.ts'
+import type { AnyHandler, Needs, SlicedHandler } from '../context.ts'
 import { ACCOUNTING_COLUMNS, accountingRow } from './admin-accounting.ts'
 import { resendingOf } from './dead-letter-copy.ts'
 

@@ -2,7 +2,6 @@
 import { ResponseCode, requireExt } from '@ringledger/protocol'
 import type { StateRecord } from '@ringledger/store/state'
 import { applied, batchesOf, requireServing } from '../../common/context/change-responses.ts'
-import type { BrokerContext, Needs } from '../../common/context/context.ts'
 import {
   bodyObject,
   namesListedIn,
@@ -10,13 +9,14 @@ import {
   type Response,
   SUCCESS,
 } from '../../common/context/request.ts'
-import type { SlicedHandler, Steps } from '../../common/context/sliced-requests.ts'
+import type { Steps } from '../../common/context/sliced-requests.ts'
 import { topicToRead } from '../../common/topics/light-topics.ts'
 import { isLiteParent } from '../../common/topics/lite-names.ts'
 import { popRetryTopicsOf } from '../../common/topics/pop-retry-topics.ts'
 import type { RetryPair } from '../../common/topics/retry-users.ts'
 import { checkTopicName } from '../../common/topics/system-topics.ts'
 import { carryCounts } from '../backlog/message-accounting.ts'
+import type { ConsumingContext, Needs, SlicedHandler } from '../context.ts'
 import { queuesBelow } from '../groups/lite-queues.ts'
 import { PULL, requestModeOf, withRequestMode } from '../groups/request-mode.ts'
 import {
@@ -40,7 +40,7 @@ export const handleDeleteTopicList: SlicedHandler = function* (request, context)
 }
 
 /** One name that may not be deleted rejects the whole list. */
-function* deleteTopics(topics: readonly string[], context: BrokerContext): Steps<Response> {
+function* deleteTopics(topics: readonly string[], context: ConsumingContext): Steps<Response> {
   requireServing(context)
   for (const [at, topic] of topics.entries()) {
     // A single deletion keeps its place among the requests that arrive with it.
@@ -52,7 +52,7 @@ function* deleteTopics(topics: readonly string[], context: BrokerContext): Steps
   return SUCCESS
 }
 
-function* deleteBatch(topics: readonly string[], context: BrokerContext): Steps {
+function* deleteBatch(topics: readonly string[], context: ConsumingContext): Steps {
   const lite: string[] = []
   const pairs: RetryPair[] = []
   const countKeepers: (() => void)[] = []

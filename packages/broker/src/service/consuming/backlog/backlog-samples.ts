@@ -3,11 +3,11 @@
 import { isSystemGroup } from '@ringledger/protocol'
 import { type Expiry, unconsumedIn } from '@ringledger/protocol/internal'
 import type { MetricSamples } from '../../../metrics/samples.ts'
-import { isDeletedGroup } from '../backlog/deleted-groups.ts'
-import { earlierExpiry } from '../backlog/expiry.ts'
-import { type Account, type AccountingContext, accountOf } from '../backlog/message-accounting.ts'
-import { type ConsumedTopic, consumedTopics, knownGroups } from '../backlog/sources.ts'
+import { isDeletedGroup } from './deleted-groups.ts'
+import { earlierExpiry } from './expiry.ts'
 import { lagSamples, type StoreTimes, storedAtMs } from './lag-samples.ts'
+import { type Account, type AccountingContext, accountOf } from './message-accounting.ts'
+import { type ConsumedTopic, consumedTopics, knownGroups } from './sources.ts'
 
 /** The steps in one turn of the broker thread, unless they take this long. */
 const TURN_STEPS = 100

@@ -5,9 +5,9 @@
  * the bounded step of `refreshLag`.
  */
 import { isRetryTopic } from '@ringledger/protocol'
-import type { Needs } from '../../common/context/context.ts'
 import type { GroupQueue, OpenCheckpoint } from '../../common/context/open-work.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
+import type { Needs } from '../context.ts'
 
 /** `messages` is the sum of the other three. */
 export interface ConsumerLag {

@@ -10,9 +10,9 @@ import { decodeMessage, isRetryTopic, PropertyName, SystemTopic } from '@ringled
 import type { ReadWait } from '@ringledger/store'
 import { carriedMarkOf, type StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../../common/context/broker-service.ts'
-import type { Needs } from '../../common/context/context.ts'
 import { readQueued } from '../../common/messages/read-or-repair.ts'
 import { isOfDeletedTopic } from '../../common/messages/real-queue.ts'
+import type { Needs } from '../context.ts'
 
 const STEP_MS = 1
 const READS_PER_STEP = 256

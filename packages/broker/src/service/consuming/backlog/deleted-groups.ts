@@ -3,7 +3,7 @@
  * group of that name. Invariant: no report that lists consumer groups derives lag from them.
  */
 import { isSystemGroup, LIGHT_TOPIC_PREFIX } from '@ringledger/protocol'
-import type { Needs } from '../../common/context/context.ts'
+import type { Needs } from '../context.ts'
 
 /** The consumer groups of the broker itself and of light queues never have a configuration. */
 export function isDeletedGroup({ store }: Needs<'store'>, group: string): boolean {

@@ -4,9 +4,9 @@
  * deleted too. Invariant: such a message is counted once, before its checkpoint ends.
  */
 import type { Count, CountKind } from '@ringledger/store/state'
-import type { Needs } from '../../common/context/context.ts'
 import type { GroupQueue } from '../../common/context/open-work.ts'
 import type { TermService } from '../../common/context/term.ts'
+import type { Needs } from '../context.ts'
 import { openPopsIn } from './consumer-lag.ts'
 
 type Context = Needs<'clock' | 'offsets' | 'openWork' | 'store'>

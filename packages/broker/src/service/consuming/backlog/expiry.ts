@@ -1,8 +1,8 @@
 /** How long retention still keeps a consumer group's unconsumed messages. */
 import type { Expiry } from '@ringledger/protocol/internal'
 import { historyRetentionMs, retentionMs, type TopicConfig } from '@ringledger/store/state'
-import type { Needs } from '../../common/context/context.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
+import type { Needs } from '../context.ts'
 
 const HOUR_MS = 3_600_000
 

@@ -8,18 +8,18 @@ import { isDlqTopic, isRetryTopic, isSystemGroup, isSystemTopic } from '@ringled
 import { PENDING, type Reads, type ReadWait } from '@ringledger/store'
 import { STATE_TOPIC } from '@ringledger/store/state'
 import type { MetricSamples } from '../../../metrics/samples.ts'
-import type { Needs } from '../../common/context/context.ts'
 import { QueueMap } from '../../common/context/queue-map.ts'
 import { entryStoreTime, type QueueView } from '../../common/context/store-view.ts'
 import { storeTimeAt } from '../../common/messages/store-time.ts'
+import type { Needs } from '../context.ts'
 import {
   type LagContext,
   nextOffset,
   oldestUnconsumed,
   queueLag,
   readQueueCount,
-} from '../backlog/consumer-lag.ts'
-import { type ConsumedTopic, laggingSources } from '../backlog/sources.ts'
+} from './consumer-lag.ts'
+import { type ConsumedTopic, laggingSources } from './sources.ts'
 
 /** Store times that one scrape reads; further ones follow at the next scrapes. */
 const MAX_READS = 2_000

@@ -4,10 +4,10 @@
  * may omit some of its sources, but never adds one.
  */
 import { isRetryTopic, RETRY_TOPIC_PREFIX, retryTopicOf } from '@ringledger/protocol'
-import type { Needs } from '../../common/context/context.ts'
 import { isLightTopic } from '../../common/topics/light-topics.ts'
 import { boundTopicOf, isLiteParent, namesIn } from '../../common/topics/lite-names.ts'
 import { existingPopRetryTopics, poppedTopicOf } from '../../common/topics/pop-retry-topics.ts'
+import type { Needs } from '../context.ts'
 import { isSubscribedTo, queuesBelow } from '../groups/lite-queues.ts'
 import { isForeignRetryTopic, usersOf } from '../groups/retry-owners.ts'
 

@@ -3,15 +3,16 @@
  * includes the queues that no consumer group reads. Invariant: in doubt, a message is unconsumed.
  */
 import { isSystemTopic, ResponseCode, SystemTopic, topicsOfNames } from '@ringledger/protocol'
+import type { OffsetRange } from '@ringledger/store/state'
 import { requireServing } from '../../common/context/change-responses.ts'
-import type { BrokerContext } from '../../common/context/context.ts'
 import { RequestError } from '../../common/context/request.ts'
 import { loaded, type Steps } from '../../common/context/sliced-requests.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import type { TermScope } from '../../common/context/term.ts'
 import { isLiteParent, namesIn } from '../../common/topics/lite-names.ts'
+import type { ConsumingContext } from '../context.ts'
 import { nextOffset, oldestUnconsumed, openPopsIn } from './consumer-lag.ts'
-import { consumedTopics, knownGroups } from './sources.ts'
+import { consumedTopics, knownGroups, readersOf } from './sources.ts'
 
 const READABLE_SYSTEM_TOPICS: ReadonlySet<string> = new Set([
   SystemTopic.TRACE,
@@ -33,7 +34,7 @@ export interface Backlog {
 
 /** `visit` may read, so it must be safe to abort at any read and to repeat. @throws RequestError */
 export function* forEachBacklog(
-  context: BrokerContext,
+  context: ConsumingContext,
   isWanted: (topic: string) => boolean,
   visit: (backlog: Backlog) => void,
 ): Steps {
@@ -75,14 +76,14 @@ export function* forEachBacklog(
 }
 
 /** Only a leader knows which popped messages are not acknowledged. */
-export function requireKnownPops(context: BrokerContext, scope: TermScope): void {
+export function requireKnownPops(context: ConsumingContext, scope: TermScope): void {
   requireServing(context)
   if (!scope.isOver && context.openWork().pop.checkpoints !== undefined) return
   const remark = 'this leader is still replaying the pops of its predecessor'
   throw new RequestError(ResponseCode.SERVICE_NOT_AVAILABLE, remark)
 }
 
-function needsNoReader({ settings, store }: BrokerContext, name: string): boolean {
+function needsNoReader({ settings, store }: ConsumingContext, name: string): boolean {
   return (
     name === SystemTopic.TRACE ||
     isLiteParent(store.state.topics.get(name)) ||
@@ -90,7 +91,11 @@ function needsNoReader({ settings, store }: BrokerContext, name: string): boolea
   )
 }
 
-function backlogOf(context: BrokerContext, queue: QueueView, group: string): Backlog | undefined {
+function backlogOf(
+  context: ConsumingContext,
+  queue: QueueView,
+  group: string,
+): Backlog | undefined {
   const { topic: name, queueId, minOffset, maxOffset } = queue
   const isTracked = group !== '' && !context.consumers.of(group).keepsOwnOffsets
   const oldestOffset = isTracked ? oldestUnconsumed(context, queue, group) : minOffset
@@ -100,4 +105,22 @@ function backlogOf(context: BrokerContext, queue: QueueView, group: string): Bac
     context.offsets.missed.unfinishedIn(queue, group, next, offset) +
     openPopsIn(context, { topic: name, group, queueId }, oldestOffset, Math.min(offset, next))
   return { queue, topic: namesIn(name)?.parent ?? name, group, oldestOffset, countBelow }
+}
+
+/** The consumer groups that have not consumed these messages, each with the first that it lacks. */
+export function waitingFor(
+  context: ConsumingContext,
+  topic: string,
+  queueId: number,
+  [fromOffset, toOffset]: OffsetRange,
+): (readonly [group: string, offset: number])[] {
+  const { offsets } = context
+  return [...readersOf(context, topic)]
+    .map((group) => {
+      const next = Math.max(fromOffset, offsets.firstUnconsumed(topic, group, queueId))
+      const isPopped = openPopsIn(context, { topic, group, queueId }, fromOffset, toOffset) > 0
+      const isFinished = offsets.missed.windowOf({ topic, group, queueId })?.isFinished(next)
+      return [group, isPopped ? fromOffset : isFinished ? toOffset : next] as const
+    })
+    .filter(([, offset]) => offset < toOffset)
 }

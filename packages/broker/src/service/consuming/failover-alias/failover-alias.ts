@@ -16,8 +16,9 @@ import {
 } from '@ringledger/protocol'
 import { hostIn } from '../../../shared/forwarded-address.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
-import type { Handler, Needs } from '../../common/context/context.ts'
+import type { HandlerOf } from '../../common/context/context.ts'
 import type { BrokerRequest, Response } from '../../common/context/request.ts'
+import type { Needs } from '../context.ts'
 import { BROADCASTING } from '../groups/consumer-groups.ts'
 import { QUERY_NOT_FOUND } from '../pull/message-query.ts'
 
@@ -116,9 +117,9 @@ export class FailoverAlias implements BrokerService {
    * query, so the leader gives one of the two an empty response. A client that asks only the leader
    * or only a follower always gets the whole response.
    */
-  filterQueries(handlers: Map<number, Handler>): void {
+  filterQueries<Context>(handlers: Map<number, HandlerOf<Context>>): void {
     for (const [code, empty] of QUERIES) {
-      const handler = handlers.get(code) as Handler
+      const handler = handlers.get(code) as HandlerOf<Context>
       handlers.set(code, (request, context) =>
         this.isEnabled && this.#isRepeated(request) ? empty : handler(request, context),
       )

@@ -14,9 +14,9 @@ import {
   textMember,
 } from '@ringledger/protocol'
 import type { TopicRoute } from '../../../shared/cluster-questions.ts'
-import type { Handler, Needs } from '../../common/context/context.ts'
 import { bodyObject, type Response } from '../../common/context/request.ts'
 import { isLightTopic, topicToRead } from '../../common/topics/light-topics.ts'
+import type { Handler, Needs } from '../context.ts'
 import { BROADCASTING } from './consumer-groups.ts'
 import { requestModeOf } from './request-mode.ts'
 

@@ -3,8 +3,8 @@
  * such a consumer group is rejected, because it would reach only one consumer per queue.
  */
 import { ResponseCode } from '@ringledger/protocol'
-import type { Needs } from '../../common/context/context.ts'
 import { RequestError } from '../../common/context/request.ts'
+import type { Needs } from '../context.ts'
 
 /** @throws RequestError */
 export function requireOffsetsOnBroker({ consumers }: Needs<'consumers'>, group: string): void {

@@ -8,11 +8,11 @@ import {
   ResponseCode,
   requireExt,
 } from '@ringledger/protocol'
-import type { Handler, Needs } from '../../common/context/context.ts'
 import { changeError, failureResponse } from '../../common/context/failures.ts'
 import { RequestError, SUCCESS } from '../../common/context/request.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { topicToRead } from '../../common/topics/light-topics.ts'
+import type { Handler, Needs } from '../context.ts'
 import { requireOffsetsOnBroker } from './broadcasting.ts'
 import { beginsAtFirst } from './initial-offsets.ts'
 

@@ -19,7 +19,12 @@ import type { Subscription } from './subscription.ts'
 import type { SubscriptionHistory } from './subscription-history.ts'
 
 type Registration = Pick<ConsumerGroups, 'register' | 'unregister' | 'reportOf' | 'requestReport'>
-type Dependencies = Needs<'calls' | 'clock' | 'connections' | 'liteClients' | 'role' | 'store'>
+interface Dependencies extends Needs<'calls' | 'clock' | 'connections' | 'role' | 'store'> {
+  readonly liteClients: {
+    ofGroup(group: string): readonly unknown[]
+    subscribersOf(queueName: string): Iterable<{ readonly group: string }>
+  }
+}
 
 interface ConsumerTables extends Dependencies {
   readonly heartbeats: ConsumerGroups

@@ -7,8 +7,8 @@ import { isDeepStrictEqual } from 'node:util'
 import { retryTopicOf } from '@ringledger/protocol'
 import type { ConsumerGroupConfig, StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../../common/context/broker-service.ts'
-import type { Needs } from '../../common/context/context.ts'
 import { hasOtherUser } from '../../common/topics/retry-users.ts'
+import type { Needs } from '../context.ts'
 import { retryTopicConfig } from './retry-topics.ts'
 
 export const GROUP_EXPIRY_MS = 3_600_000

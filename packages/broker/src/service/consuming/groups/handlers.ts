@@ -1,5 +1,5 @@
 /** The handlers for heartbeats, rebalancing and consumer offsets. */
-import type { Handler } from '../../common/context/context.ts'
+import type { Handler } from '../context.ts'
 import { ASSIGNMENT_HANDLERS } from './assignment.ts'
 import { CONSUMER_OFFSET_HANDLERS } from './consumer-offset.ts'
 import { CLIENT_HANDLERS } from './heartbeat.ts'

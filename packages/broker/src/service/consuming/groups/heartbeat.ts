@@ -24,11 +24,11 @@ import {
 } from '@ringledger/protocol'
 import type { TopicConfig } from '@ringledger/store/state'
 import type { RequestOrigin } from '../../common/context/authorize.ts'
-import type { Handler, Needs } from '../../common/context/context.ts'
 import { failureResponse, filtersDisabled } from '../../common/context/failures.ts'
 import { Join } from '../../common/context/join.ts'
 import { bodyObject, RequestError, type Response, SUCCESS } from '../../common/context/request.ts'
 import type { Member } from '../../common/port/connections.ts'
+import type { Handler, Needs } from '../context.ts'
 import { BROADCASTING, type ConsumerGroupHeartbeat } from './consumer-groups.ts'
 import { retryTopicConfig } from './retry-topics.ts'
 import {

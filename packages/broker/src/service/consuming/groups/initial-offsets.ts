@@ -15,10 +15,10 @@ import { isDlqTopic, isRetryTopic, isSystemTopic, topicsOfNames } from '@ringled
 import type { StateRecord, TopicConfig } from '@ringledger/store/state'
 import type { ClusterResponses } from '../../../shared/cluster-questions.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
-import type { Needs } from '../../common/context/context.ts'
 import type { BrokerReport } from '../../common/context/report.ts'
 import { unitOf } from '../../common/context/store-view.ts'
 import { boundTopicOf, isLiteQueue } from '../../common/topics/lite-names.ts'
+import type { Needs } from '../context.ts'
 
 /** After a failover, the new leader completes unfinished work up to this age. */
 const REMEMBERED_MS = 10 * 60_000

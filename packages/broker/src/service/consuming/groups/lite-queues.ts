@@ -1,7 +1,8 @@
 /** The lite topics of a parent topic, and the consumer groups that read them. */
-import type { Needs } from '../../common/context/context.ts'
+
 import type { QueueView } from '../../common/context/store-view.ts'
 import { namesIn, takesWholeParent } from '../../common/topics/lite-names.ts'
+import type { Needs } from '../context.ts'
 
 /** The lite topics that have messages. */
 export function queuesBelow(parent: string, { store }: Needs<'store'>): QueueView[] {

@@ -3,7 +3,7 @@
  * a difference that makes consumers miss messages is reported.
  */
 import { isRetryTopic } from '@ringledger/protocol'
-import type { Needs } from '../../common/context/context.ts'
+import type { Needs } from '../context.ts'
 import type { Declaration } from './consumer-groups.ts'
 import type { GroupConsumers } from './consumers.ts'
 import { POLLING_MS } from './presence.ts'

@@ -11,9 +11,9 @@ import {
   topicNameProblem,
 } from '@ringledger/protocol'
 import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/state'
-import type { Needs } from '../../common/context/context.ts'
 import { isLightTopic } from '../../common/topics/light-topics.ts'
-import { pairsNamed } from '../../consuming/groups/retry-owners.ts'
+import type { Needs } from '../context.ts'
+import { pairsNamed } from './retry-owners.ts'
 
 type OnDemandContext = Needs<'settings' | 'subscriptionGroups' | 'topics'>
 

@@ -7,9 +7,9 @@
 import { ResponseCode } from '@ringledger/protocol'
 import { ORDER_LEVEL, orderLevelOf } from '@ringledger/protocol/internal'
 import type { ConsumerGroupConfig } from '@ringledger/store/state'
-import type { Needs } from '../../common/context/context.ts'
 import { RequestError } from '../../common/context/request.ts'
 import { boundTopicOf } from '../../common/topics/lite-names.ts'
+import type { Needs } from '../context.ts'
 import { FOR_KEY_ORDER } from './presence.ts'
 
 /** A change that ends key order, in the words of its rejection. */

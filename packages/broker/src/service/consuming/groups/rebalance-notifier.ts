@@ -11,21 +11,22 @@ import { RequestCode } from '@ringledger/protocol'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import type { Needs } from '../../common/context/context.ts'
 import { BROADCASTING } from './consumer-groups.ts'
+import type { Consumers } from './consumers.ts'
 
 const GROUPS_PER_DUTY = 100
 
-type RebalanceNotifierDependencies = Needs<'calls' | 'consumers' | 'subscriptionGroups'>
+type Dependencies = Needs<'calls' | 'subscriptionGroups'> & { consumers: Consumers }
 
 export class RebalanceNotifier implements BrokerService {
   readonly runsOn = 'every node'
-  readonly #dependencies: RebalanceNotifierDependencies
+  readonly #dependencies: Dependencies
   readonly #changed = new Set<string>()
   /** Infinity: rebalancing is not suspended. */
   #suspendedUntilMs = Number.POSITIVE_INFINITY
   /** Consumer groups whose membership changed during the suspension. */
   readonly #released = new Set<string>()
 
-  constructor(dependencies: RebalanceNotifierDependencies) {
+  constructor(dependencies: Dependencies) {
     this.#dependencies = dependencies
   }
 

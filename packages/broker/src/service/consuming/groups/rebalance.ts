@@ -14,8 +14,8 @@ import {
   textMember,
 } from '@ringledger/protocol'
 import { requireServing, respondWhenApplied } from '../../common/context/change-responses.ts'
-import type { Handler } from '../../common/context/context.ts'
 import { bodyObject, RequestError } from '../../common/context/request.ts'
+import type { Handler } from '../context.ts'
 import { withRequestMode } from './request-mode.ts'
 
 /** In the order of Apache's enum. */

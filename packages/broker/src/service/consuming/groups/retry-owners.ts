@@ -13,10 +13,10 @@ import {
   type StoredMessage,
 } from '@ringledger/protocol'
 import { messagesWithKey, orWhenCorrupt, PENDING } from '@ringledger/store'
-import type { Needs } from '../../common/context/context.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import { popRetryTopicsOf } from '../../common/topics/pop-retry-topics.ts'
 import { hasOtherUser, pairsNamed, type RetryPair } from '../../common/topics/retry-users.ts'
+import type { Needs } from '../context.ts'
 
 export { hasOtherUser, pairsNamed, usersOf } from '../../common/topics/retry-users.ts'
 

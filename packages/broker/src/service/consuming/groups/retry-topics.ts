@@ -10,8 +10,8 @@ import {
   type StateRecord,
   type TopicConfig,
 } from '@ringledger/store/state'
-import type { Needs } from '../../common/context/context.ts'
 import type { TermService } from '../../common/context/term.ts'
+import type { Needs } from '../context.ts'
 
 /** Creations in flight. They may all be applied in one duty. */
 const AT_ONCE = 50

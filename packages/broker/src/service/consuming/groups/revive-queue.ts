@@ -12,11 +12,11 @@ import {
 } from '@ringledger/protocol'
 import { orWhenCorrupt } from '@ringledger/store'
 import type { AppendResult } from '../../../shared/core-port-api.ts'
-import type { Needs } from '../../common/context/context.ts'
 import { unitOf } from '../../common/context/store-view.ts'
 import { REVIVE_GROUP } from '../../common/messages/migrated-pops.ts'
 import { waitAtMost } from '../../common/messages/read-or-repair.ts'
 import { forward, Replay } from '../../common/messages/replay.ts'
+import type { Needs } from '../context.ts'
 
 /** The record is skipped after this time. A single replica has no peer to repair from. */
 const REPAIR_MS = 30_000

@@ -16,14 +16,6 @@ import { readSubscription } from './heartbeat.ts'
 const TIMEOUT_MS = 3_000
 const MAX_SUBSCRIPTIONS = 5_000
 
-/** The tables that tools expect, for a client that cannot fill them. */
-export const EMPTY_RUNNING_INFO: object = {
-  properties: {},
-  subscriptionSet: [],
-  mqTable: {},
-  statusTable: {},
-}
-
 /** Calls back once. False: nothing was sent. */
 export function askForReport(
   calls: Pick<ClientCalls, 'call'>,

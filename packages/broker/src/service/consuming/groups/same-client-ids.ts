@@ -3,8 +3,8 @@
  * ones. Invariant: the dead connection that a client has replaced does not count as a consumer.
  */
 import type { SameClientId } from '@ringledger/protocol/internal'
-import type { Needs } from '../../common/context/context.ts'
 import { oncePerClient } from '../../common/context/once-per-client.ts'
+import type { Needs } from '../context.ts'
 import { BROADCASTING } from './consumer-groups.ts'
 
 const MAX_ADDRESSES = 3

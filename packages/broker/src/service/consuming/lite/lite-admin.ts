@@ -11,9 +11,7 @@ import {
   metadataNeed,
   topicNeed,
 } from '../../common/context/authorize.ts'
-import type { Handler, Needs } from '../../common/context/context.ts'
 import { RequestError, SUCCESS } from '../../common/context/request.ts'
-import type { AnyHandler, SlicedHandler } from '../../common/context/sliced-requests.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import { storeTimeAt } from '../../common/messages/store-time.ts'
 import {
@@ -23,6 +21,7 @@ import {
   namesIn,
   takesWholeParent,
 } from '../../common/topics/lite-names.ts'
+import type { AnyHandler, Handler, Needs, SlicedHandler } from '../context.ts'
 import { isSubscribedTo, queuesBelow } from '../groups/lite-queues.ts'
 import { checkLiteConsumerGroup, invalid } from '../pop/ack-request.ts'
 import { topicMissing } from '../pull/pull-request.ts'

@@ -11,6 +11,7 @@ import type { Needs } from '../../common/context/context.ts'
 import { namesIn } from '../../common/topics/lite-names.ts'
 import { FORGOTTEN_MS } from '../groups/presence.ts'
 import type { WatchedQueue } from '../pull/pull-long-polls.ts'
+import type { LongPolls } from '../scan/long-polls.ts'
 import { LiteLongPolls } from './lite-long-polls.ts'
 
 /** RocketMQ's `maxLiteSubscriptionCount`. */
@@ -50,7 +51,7 @@ interface Subscribed {
   readonly clients: Set<LiteClient>
 }
 
-type LiteClientsDependencies = Needs<'clock' | 'longPolls' | 'store'>
+type LiteClientsDependencies = Needs<'clock' | 'store'> & { readonly longPolls: LongPolls }
 
 export class LiteClients implements BrokerService {
   readonly runsOn = 'every node'

@@ -4,13 +4,13 @@
  */
 
 import { PENDING, type ReadWait } from '@ringledger/store'
-import type { Needs } from '../../common/context/context.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import { entryStoreTime } from '../../common/context/store-view.ts'
 import type { TermService } from '../../common/context/term.ts'
 import { storeTimeAt } from '../../common/messages/store-time.ts'
 import { isLiteParent, namesIn } from '../../common/topics/lite-names.ts'
 import { carryCounts } from '../backlog/message-accounting.ts'
+import type { Needs } from '../context.ts'
 
 /** RocketMQ's `liteTtlCheckInterval`. */
 const CHECK_MS = 120_000

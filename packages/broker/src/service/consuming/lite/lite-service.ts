@@ -8,14 +8,13 @@ import { RequestCode } from '@ringledger/protocol'
 import type { RequestOrigin } from '../../common/context/authorize.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import { requireServing } from '../../common/context/change-responses.ts'
-import type { BrokerContext } from '../../common/context/context.ts'
 import { changeError, failureResponse } from '../../common/context/failures.ts'
 import { Join } from '../../common/context/join.ts'
 import { type BrokerRequest, SUCCESS, type Ticket } from '../../common/context/request.ts'
-import type { AnyHandler } from '../../common/context/sliced-requests.ts'
 import { TermOwner } from '../../common/context/term.ts'
 import { DeferredRequests } from '../../common/messages/deferred-requests.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
+import type { AnyHandler, ConsumingContext } from '../context.ts'
 import { EVERYTHING } from '../groups/subscription.ts'
 import { PopDelivery } from '../pop/pop-delivery.ts'
 import type { OnPopped } from '../pop/pop-responses.ts'
@@ -40,7 +39,7 @@ interface LeaderState {
 
 export class LiteService extends TermOwner<LeaderState> implements BrokerService {
   readonly runsOn = 'leader'
-  readonly #context: BrokerContext
+  readonly #context: ConsumingContext
   readonly #pop: PopService
   readonly handlers: ReadonlyMap<number, AnyHandler> = new Map<number, AnyHandler>([
     ...LITE_ADMIN_HANDLERS,
@@ -49,7 +48,7 @@ export class LiteService extends TermOwner<LeaderState> implements BrokerService
   ])
 
   /** `pop` starts first. */
-  constructor(context: BrokerContext, pop: PopService) {
+  constructor(context: ConsumingContext, pop: PopService) {
     super()
     this.#context = context
     this.#pop = pop

@@ -7,10 +7,10 @@
 import { ResponseCode } from '@ringledger/protocol'
 import { defaultTopicConfig } from '@ringledger/store/state'
 import type { PopHead, Popped, QueueMessages } from '../../../shared/pop/popped.ts'
-import type { BrokerContext } from '../../common/context/context.ts'
 import type { Response, Ticket } from '../../common/context/request.ts'
 import { type Allowance, allowanceAfter } from '../../common/port/response-memory.ts'
 import { takesWholeParent } from '../../common/topics/lite-names.ts'
+import type { ConsumingContext } from '../context.ts'
 import type { Isolation } from '../pop/isolation.ts'
 import type { OrderedQueues } from '../pop/order/ordered-queues.ts'
 import { NOTHING, type PopSource, type PopTables } from '../pop/pop-delivery.ts'
@@ -31,12 +31,12 @@ interface Found extends PopScanResult {
 }
 
 export class LiteSource implements PopSource<LitePop> {
-  readonly #context: BrokerContext
+  readonly #context: ConsumingContext
   readonly #ordered: OrderedQueues
   readonly #isolation: Isolation
   readonly #scan: PopScan
 
-  constructor(context: BrokerContext, { ordered, isolation }: PopTables) {
+  constructor(context: ConsumingContext, { ordered, isolation }: PopTables) {
     this.#context = context
     this.#ordered = ordered
     this.#isolation = isolation

@@ -7,9 +7,9 @@
 
 import type { ErrorCode } from '@ringledger/base'
 import { asJsonObject, decodeMessage, PropertyName } from '@ringledger/protocol'
-import type { BrokerContext } from '../../common/context/context.ts'
 import { Join } from '../../common/context/join.ts'
 import { boundTopicOf, isLiteName, liteQueueOf, namesIn } from '../../common/topics/lite-names.ts'
+import type { ConsumingContext } from '../context.ts'
 import { encodeReviveRecord, ReviveQueue } from '../groups/revive-queue.ts'
 import type { LiteClient } from './lite-clients.ts'
 
@@ -50,13 +50,13 @@ interface KnownClient {
 }
 
 export class LiteSubscriptionLog {
-  readonly #context: BrokerContext
+  readonly #context: ConsumingContext
   readonly #queue: ReviveQueue
   readonly #known = new Map<string, KnownClient>()
   #released = 0
   #saveAtMs: number
 
-  constructor(context: BrokerContext) {
+  constructor(context: ConsumingContext) {
     this.#context = context
     this.#queue = new ReviveQueue(context, QUEUE_ID)
     this.#saveAtMs = context.clock.monotonicMs() + SAVE_MS

@@ -15,7 +15,6 @@ import {
   ResponseCode,
   textMember,
 } from '@ringledger/protocol'
-import type { Needs } from '../../common/context/context.ts'
 import { type BrokerRequest, bodyObject, RequestError } from '../../common/context/request.ts'
 import {
   isLiteName,
@@ -23,6 +22,7 @@ import {
   namesIn,
   takesWholeParent,
 } from '../../common/topics/lite-names.ts'
+import type { Needs } from '../context.ts'
 import { checkLiteConsumerGroup, invalid } from '../pop/ack-request.ts'
 import { checkId } from '../pop/pop-request.ts'
 import { type LiteClient, MAX_CLIENTS, MAX_SUBSCRIPTIONS } from './lite-clients.ts'

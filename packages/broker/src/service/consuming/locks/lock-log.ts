@@ -7,9 +7,9 @@
 
 import type { ErrorCode } from '@ringledger/base'
 import { asJsonObject, decodeMessage, PropertyName } from '@ringledger/protocol'
-import type { Needs } from '../../common/context/context.ts'
 import { Join } from '../../common/context/join.ts'
 import { TermOwner } from '../../common/context/term.ts'
+import type { Needs } from '../context.ts'
 import { LOCK_EXPIRY_MS, type LockedQueue } from '../groups/locks.ts'
 import { encodeReviveRecord, ReviveQueue, reviveTopicOf } from '../groups/revive-queue.ts'
 

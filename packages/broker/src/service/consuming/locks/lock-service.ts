@@ -15,7 +15,6 @@ import {
 } from '@ringledger/protocol'
 import type { StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../../common/context/broker-service.ts'
-import type { BrokerContext, Handler } from '../../common/context/context.ts'
 import { failureResponse } from '../../common/context/failures.ts'
 import {
   type BrokerRequest,
@@ -27,6 +26,7 @@ import { DeferredRequests } from '../../common/messages/deferred-requests.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { topicToRead } from '../../common/topics/light-topics.ts'
 import { isLiteQueue } from '../../common/topics/lite-names.ts'
+import type { ConsumingContext, Handler } from '../context.ts'
 import { type QueueName, RESTORED_LOCK_EXPIRY_MS } from '../groups/locks.ts'
 import { LockLog } from './lock-log.ts'
 
@@ -47,13 +47,13 @@ export class LockService implements BrokerService {
     [RequestCode.LOCK_BATCH_MQ, (request) => this.#take(request, (read) => this.#lock(read))],
     [RequestCode.UNLOCK_BATCH_MQ, (request) => this.#take(request, (read) => this.#unlock(read))],
   ])
-  readonly #context: BrokerContext
+  readonly #context: ConsumingContext
   readonly #log: LockLog
   readonly #later: DeferredRequests
   /** Deletions wait for the restore too, and precede the requests that waited for it. */
   readonly #deleted: { group?: string; topic?: string }[] = []
 
-  constructor(context: BrokerContext) {
+  constructor(context: ConsumingContext) {
     this.#context = context
     this.#log = new LockLog(context)
     this.#later = new DeferredRequests(context)

@@ -16,10 +16,10 @@ import {
   requireExt,
   textMember,
 } from '@ringledger/protocol'
-import type { Needs } from '../../common/context/context.ts'
 import { type BrokerRequest, bodyObject, RequestError } from '../../common/context/request.ts'
 import { isLightTopic } from '../../common/topics/light-topics.ts'
 import { boundTopicOf, isLiteName, liteQueueOf } from '../../common/topics/lite-names.ts'
+import type { Needs } from '../context.ts'
 import { topicMissing } from '../pull/pull-request.ts'
 import { checkInvisibleTime } from './pop-request.ts'
 import {

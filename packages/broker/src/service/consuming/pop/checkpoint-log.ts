@@ -8,10 +8,10 @@
 import { assert, type ErrorCode } from '@ringledger/base'
 import { decodeMessage, type StoredMessage } from '@ringledger/protocol'
 import type { AppendResult } from '../../../shared/core-port-api.ts'
-import type { Needs } from '../../common/context/context.ts'
 import { unitOf } from '../../common/context/store-view.ts'
 import type { TermScope } from '../../common/context/term.ts'
 import { isApacheRecord, REVIVE_GROUP } from '../../common/messages/migrated-pops.ts'
+import type { Needs } from '../context.ts'
 import { type OnWritten, ReviveQueue, reviveTopicOf } from '../groups/revive-queue.ts'
 import {
   Checkpoint,

@@ -6,7 +6,7 @@
  */
 
 import { msgTotalSize } from '@ringledger/protocol'
-import type { Needs } from '../../common/context/context.ts'
+import type { Needs } from '../context.ts'
 import type { Checkpoint } from './checkpoint.ts'
 import type { CheckpointLog } from './checkpoint-log.ts'
 import { HeldDeliveries } from './held-deliveries.ts'

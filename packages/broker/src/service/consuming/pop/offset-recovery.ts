@@ -4,8 +4,8 @@
  * does not apply to a topic that was recreated, or an offset that was reset, after it.
  */
 
-import type { Needs } from '../../common/context/context.ts'
 import { checkedUnit } from '../../common/messages/read-or-repair.ts'
+import type { Needs } from '../context.ts'
 import { type PoppedQueue, queueKeyOf } from './checkpoint.ts'
 import type { PoppedRange } from './pop-queue.ts'
 import { type CheckpointRecord, isResetBy, type OffsetReset } from './revive-records.ts'

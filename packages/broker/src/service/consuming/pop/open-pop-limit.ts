@@ -6,7 +6,7 @@
  */
 
 import { assert } from '@ringledger/base'
-import type { Needs } from '../../common/context/context.ts'
+import type { Needs } from '../context.ts'
 import type { Checkpoint } from './checkpoint.ts'
 
 /**

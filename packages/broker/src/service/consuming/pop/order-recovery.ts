@@ -4,7 +4,7 @@
  * describes counts as unfinished.
  */
 
-import type { Needs } from '../../common/context/context.ts'
+import type { Needs } from '../context.ts'
 import { type Checkpoint, type PoppedQueue, queueKeyOf } from './checkpoint.ts'
 import { hadMessage } from './offset-recovery.ts'
 import {

@@ -5,9 +5,9 @@
 
 import { extBool, extInt, ResponseCode, requireExt } from '@ringledger/protocol'
 import { afterReads } from '../../common/context/after-reads.ts'
-import type { BrokerContext } from '../../common/context/context.ts'
 import { respondLater } from '../../common/context/failures.ts'
 import type { BrokerRequest, Response, Ticket } from '../../common/context/request.ts'
+import type { ConsumingContext } from '../context.ts'
 import { EVERYTHING } from '../groups/subscription.ts'
 import { MAX_MESSAGES_PER_POP } from './checkpoint.ts'
 import type { OrderedQueues } from './order/ordered-queues.ts'
@@ -22,12 +22,12 @@ type Notification = Omit<PopRequest, 'maxMessages' | 'invisibleMs' | 'fromFirst'
 }
 
 export class PeekHandler {
-  readonly #context: BrokerContext
+  readonly #context: ConsumingContext
   readonly #positions: PopPositions
   readonly #ordered: OrderedQueues
   readonly #scan: PopScan
 
-  constructor(context: BrokerContext, positions: PopPositions, ordered: OrderedQueues) {
+  constructor(context: ConsumingContext, positions: PopPositions, ordered: OrderedQueues) {
     this.#context = context
     this.#ordered = ordered
     this.#positions = positions

@@ -15,13 +15,13 @@ import {
   sizeOfMessages,
 } from '../../../shared/pop/popped.ts'
 import { reauthorizeConsumer } from '../../common/context/authorize.ts'
-import type { BrokerContext } from '../../common/context/context.ts'
 import { failureResponse, respondLater } from '../../common/context/failures.ts'
 import { Join } from '../../common/context/join.ts'
 import type { Ticket } from '../../common/context/request.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import type { Allowance } from '../../common/port/response-memory.ts'
 import type { Receiver } from '../../common/quotas/quotas.ts'
+import type { ConsumingContext } from '../context.ts'
 import { afterFetch } from '../scan/after-fetch.ts'
 import type { CheckpointLog } from './checkpoint-log.ts'
 import type { Isolation } from './isolation.ts'
@@ -91,13 +91,13 @@ export interface PopTables {
 }
 
 export class PopDelivery<P extends Pop = Pop> {
-  readonly #context: BrokerContext
+  readonly #context: ConsumingContext
   readonly #log: CheckpointLog
   readonly #ordered: OrderedQueues
   readonly #isolation: Isolation
   readonly #source: PopSource<P>
 
-  constructor(context: BrokerContext, tables: PopTables, source: PopSource<P>) {
+  constructor(context: ConsumingContext, tables: PopTables, source: PopSource<P>) {
     this.#context = context
     this.#log = tables.log
     this.#ordered = tables.ordered

@@ -8,7 +8,6 @@
 import { PropertyName, type StoredMessage } from '@ringledger/protocol'
 import { messagesWithKey } from '@ringledger/store'
 import { isCount, isObject } from '@ringledger/store/state'
-import type { Needs } from '../../common/context/context.ts'
 import { Join } from '../../common/context/join.ts'
 import {
   isApacheRecord,
@@ -16,6 +15,7 @@ import {
   REVIVE_GROUP,
   type ReviveRange,
 } from '../../common/messages/migrated-pops.ts'
+import type { Needs } from '../context.ts'
 import { reviveTopicOf } from '../groups/revive-queue.ts'
 import { Checkpoint, MAX_MESSAGES_PER_POP, type PoppedQueue } from './checkpoint.ts'
 import type { CheckpointLog } from './checkpoint-log.ts'

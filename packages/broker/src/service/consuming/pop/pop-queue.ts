@@ -5,8 +5,8 @@
  * covers, because older releases skip that record.
  */
 
-import type { Needs } from '../../common/context/context.ts'
 import type { TermScope } from '../../common/context/term.ts'
+import type { Needs } from '../context.ts'
 import type { PopPosition } from '../groups/offsets.ts'
 import type { Checkpoint, PoppedQueue } from './checkpoint.ts'
 

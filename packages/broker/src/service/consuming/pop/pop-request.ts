@@ -11,9 +11,9 @@ import {
   requireExt,
 } from '@ringledger/protocol'
 import { isBatchTopic, type TopicConfig } from '@ringledger/store/state'
-import type { Needs } from '../../common/context/context.ts'
 import { type BrokerRequest, RequestError } from '../../common/context/request.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
+import type { Needs } from '../context.ts'
 import type { PopClient } from '../groups/pop-consumers.ts'
 import type { Subscription } from '../groups/subscription.ts'
 import { namedSubscription, topicMissing } from '../pull/pull-request.ts'

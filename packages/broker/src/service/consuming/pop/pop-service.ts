@@ -13,7 +13,6 @@ import { RENEWED_MS } from '../../../shared/grpc/call-header.ts'
 import { isCopied, type Popped } from '../../../shared/pop/popped.ts'
 import { Consumer, type PoppedFrame, type Recipient } from '../../../shared/pop/popped-frames.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
-import type { BrokerContext, Handler } from '../../common/context/context.ts'
 import { respondLater } from '../../common/context/failures.ts'
 import type { OpenCheckpoints } from '../../common/context/open-work.ts'
 import {
@@ -26,6 +25,7 @@ import {
 import { TermOwner, type TermScope } from '../../common/context/term.ts'
 import { DeferredRequests } from '../../common/messages/deferred-requests.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
+import type { ConsumingContext, Handler } from '../context.ts'
 import type { OnWritten } from '../groups/revive-queue.ts'
 import {
   checkPopped,
@@ -74,7 +74,7 @@ interface LeaderState {
 export class PopService extends TermOwner<LeaderState> implements BrokerService {
   readonly runsOn = 'leader'
   readonly popped: PoppedMessages
-  readonly #context: BrokerContext
+  readonly #context: ConsumingContext
   readonly #responses: PopResponses
   readonly #server: PopServer
   readonly handlers: ReadonlyMap<number, Handler> = new Map<number, Handler>([
@@ -87,7 +87,7 @@ export class PopService extends TermOwner<LeaderState> implements BrokerService 
     [RequestCode.POLLING_INFO, (request) => this.#onReadOnly('countWaiting', request)],
   ])
 
-  constructor(context: BrokerContext) {
+  constructor(context: ConsumingContext) {
     super()
     this.#context = context
     this.popped = new PoppedMessages(context, (message) => this.release(message))

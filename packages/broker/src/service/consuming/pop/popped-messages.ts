@@ -3,6 +3,7 @@
  * not copied and that thread cannot send. Invariant: a client gets only verified messages, and one
  * that it does not get is redelivered without counting an attempt.
  */
+
 import { msgPhysicalOffset, ResponseCode } from '@ringledger/protocol'
 import { orWhenPending } from '@ringledger/store'
 import { Pieces } from '@ringledger/store/shared'
@@ -14,10 +15,10 @@ import {
 } from '../../../shared/pop/popped.ts'
 import { PoppedWriter, type Recipient } from '../../../shared/pop/popped-frames.ts'
 import { afterReads } from '../../common/context/after-reads.ts'
-import type { BrokerContext } from '../../common/context/context.ts'
 import { respondLater } from '../../common/context/failures.ts'
 import type { Ticket } from '../../common/context/request.ts'
 import { readKept } from '../../common/messages/queue-reader.ts'
+import type { ConsumingContext } from '../context.ts'
 import { COPY_AFTER_DOUBT_MS } from '../pull/pull-response.ts'
 import type { PoppedMessage } from './ack-request.ts'
 import { MAX_MESSAGES_PER_POP } from './checkpoint.ts'
@@ -31,11 +32,11 @@ const found = {
 }
 
 export class PoppedMessages {
-  readonly #context: BrokerContext
+  readonly #context: ConsumingContext
   readonly #release: (message: PoppedMessage) => void
   readonly #writer = new PoppedWriter()
 
-  constructor(context: BrokerContext, release: (message: PoppedMessage) => void) {
+  constructor(context: ConsumingContext, release: (message: PoppedMessage) => void) {
     this.#context = context
     this.#release = release
   }

@@ -6,7 +6,7 @@
 
 import { Capability } from '@ringledger/network/internal'
 import { isPlain } from '../../../settings/node-settings.ts'
-import type { Needs } from '../../common/context/context.ts'
+import type { Needs } from '../context.ts'
 import type { Checkpoint } from './checkpoint.ts'
 import type { PopQueue } from './pop-queue.ts'
 import { RecordOrder } from './record-order.ts'

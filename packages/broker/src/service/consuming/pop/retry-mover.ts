@@ -15,7 +15,6 @@ import {
 } from '@ringledger/protocol'
 import { MessageView } from '@ringledger/protocol/internal'
 import { isBatchTopic } from '@ringledger/store/state'
-import type { BrokerContext } from '../../common/context/context.ts'
 import { Join } from '../../common/context/join.ts'
 import { RequestError } from '../../common/context/request.ts'
 import { encodeRetry, type RetryCause } from '../../common/retries/retry-copy.ts'
@@ -28,6 +27,7 @@ import {
   type RetryTarget,
 } from '../../common/retries/retry-writer.ts'
 import { StatName } from '../../common/stats/stats.ts'
+import type { ConsumingContext } from '../context.ts'
 import { hasOtherUser, isForeignRetryTopic, popRetryTarget } from '../groups/retry-owners.ts'
 import { queueKeyOf } from './checkpoint.ts'
 import type { PopPositions } from './pop-positions.ts'
@@ -56,7 +56,7 @@ type Convert = (retry: MessageView) => [RetryTarget, RetryCause]
 type MovedRetry = { readonly target: RetryTarget; readonly bytes: Buffer }
 
 export class RetryMover {
-  readonly #context: BrokerContext
+  readonly #context: ConsumingContext
   readonly #positions: PopPositions
   readonly #scan: PopScan
   readonly #moving = new Set<string>()
@@ -65,7 +65,7 @@ export class RetryMover {
   #sweep: Generator<Move | undefined> | undefined
   #sweepAtMs = 0
 
-  constructor(context: BrokerContext, positions: PopPositions) {
+  constructor(context: ConsumingContext, positions: PopPositions) {
     this.#context = context
     this.#positions = positions
     this.#scan = new PopScan(context, positions)
@@ -224,7 +224,7 @@ export class RetryMover {
 }
 
 /** A pop asks for one topic, so a retry of a topic that cannot be popped becomes a dead letter. */
-function forPop(retry: MessageView, group: string, context: BrokerContext): ReturnType<Convert> {
+function forPop(retry: MessageView, group: string, context: ConsumingContext): ReturnType<Convert> {
   const failedTopic = retry.properties.get(PropertyName.RETRY_TOPIC) ?? retry.topic
   const source = poppedTopicOf(failedTopic, group)
   const config = context.topics.get(source)

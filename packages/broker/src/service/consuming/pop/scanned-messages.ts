@@ -1,9 +1,9 @@
 /** The messages that a pop has read from one queue, and the checks that each of them gets. */
 
 import type { QueueMessages } from '../../../shared/pop/popped.ts'
-import type { Needs } from '../../common/context/context.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
-import { recover } from '../scan/found-messages.ts'
+import { recover } from '../../common/messages/read-or-repair.ts'
+import type { Needs } from '../context.ts'
 
 export interface ScannedQueue extends QueueMessages {
   /** The buffer behind `bytes`, valid until `release`. */

@@ -13,7 +13,7 @@ import {
   msgTotalSize,
   PropertyName,
 } from '@ringledger/protocol'
-import type { Needs } from '../../common/context/context.ts'
+import type { Needs } from '../context.ts'
 import type { Checkpoint } from './checkpoint.ts'
 import { countAfter, countsAsAttempt } from './order/order-state.ts'
 import type { OrderWindow } from './order/window.ts'

@@ -6,10 +6,10 @@ import {
   type QueueMessages,
   sizeOfMessages,
 } from '../../../shared/pop/popped.ts'
-import type { BrokerContext } from '../../common/context/context.ts'
 import type { Ticket } from '../../common/context/request.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import type { Allowance } from '../../common/port/response-memory.ts'
+import type { ConsumingContext } from '../context.ts'
 import { requireOffsetCapacity } from '../groups/consumer-offset.ts'
 import { updateMarks } from './cursors.ts'
 import type { Isolation } from './isolation.ts'
@@ -19,13 +19,13 @@ import type { PopPositions } from './pop-positions.ts'
 import { PopScan, type PopScanResult, type ScanOrder } from './pop-scan.ts'
 
 export class TopicSource implements PopSource<Pop> {
-  readonly #context: BrokerContext
+  readonly #context: ConsumingContext
   readonly #positions: PopPositions
   readonly #isolation: Isolation
   readonly #scan: PopScan
   readonly #orderedScan: PopScan
 
-  constructor(context: BrokerContext, { log, ordered, isolation }: PopTables) {
+  constructor(context: ConsumingContext, { log, ordered, isolation }: PopTables) {
     this.#context = context
     this.#positions = log.positions
     this.#isolation = isolation

@@ -1,13 +1,13 @@
 /** Takes pulls with an ordinary JSON header past the general decoder and the router. */
 import type { ScannedPull } from '../../../shared/pull-header.ts'
-import type { BrokerContext } from '../../common/context/context.ts'
 import { failureResponse } from '../../common/context/failures.ts'
 import type { Caller, Response } from '../../common/context/request.ts'
+import type { ConsumingContext } from '../context.ts'
 import { beginPull } from './pull.ts'
 
 /** With authentication, a grant has admitted the pull of `caller`. */
 export function takePull(
-  context: BrokerContext,
+  context: ConsumingContext,
   connectionId: number,
   { code, opaque, language, pull }: ScannedPull,
   caller?: Caller,

@@ -4,9 +4,9 @@
  * they reach. Invariant: this changes the accounting, but never an offset or a delivery.
  */
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
-import type { BrokerContext } from '../../common/context/context.ts'
 import type { Ticket } from '../../common/context/request.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
+import type { ConsumingContext } from '../context.ts'
 import { runFiltered } from '../scan/pull-filter.ts'
 import { PullScan } from '../scan/pull-scan.ts'
 import type { CheckedPull } from './pull-request.ts'
@@ -22,7 +22,7 @@ export function noteFilteredMessages(
   scan: PullScan,
   checked: CheckedPull,
   ticket: Ticket,
-  context: BrokerContext,
+  context: ConsumingContext,
 ): void {
   const { clock, offsets, role, store } = context
   const { topic, group, queueId } = checked.pull
@@ -48,7 +48,7 @@ export function noteFilteredMessages(
 function mayLeaveFiltered(
   { pull, subscription }: CheckedPull,
   { code }: Ticket,
-  { consumers }: BrokerContext,
+  { consumers }: ConsumingContext,
 ): boolean {
   if (!subscription.selector.hasTags && !subscription.selector.readsMessages) return false
   const isLitePull = code === RequestCode.LITE_PULL_MESSAGE
@@ -63,7 +63,7 @@ function skipRejected(
   queue: QueueView,
   fromOffset: number,
   checked: CheckedPull,
-  context: BrokerContext,
+  context: ConsumingContext,
 ): number {
   const { coldReads } = context.store
   const { group } = checked.pull

@@ -1,6 +1,6 @@
 /** Handlers for the requests that read messages, send them back, or look up queue offsets. */
 import { RequestCode } from '@ringledger/protocol'
-import type { Handler } from '../../common/context/context.ts'
+import type { Handler } from '../context.ts'
 import { handleQueryMessage, handleViewMessage } from './message-query.ts'
 import { handlePull } from './pull.ts'
 import { QUEUE_OFFSET_HANDLERS } from './queue-offset.ts'

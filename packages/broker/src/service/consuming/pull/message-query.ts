@@ -15,10 +15,10 @@ import {
 import { orWhenPending } from '@ringledger/store'
 import { retentionMs } from '@ringledger/store/state'
 import { afterReads } from '../../common/context/after-reads.ts'
-import type { Handler, Needs } from '../../common/context/context.ts'
 import { type BrokerRequest, RequestError, type Response } from '../../common/context/request.ts'
 import { requireKnownCommit } from '../../common/context/store-view.ts'
 import { readKeptMessage, readStoredMessage } from '../../common/messages/read-message.ts'
+import type { Handler, Needs } from '../context.ts'
 import { findByTag } from './tag-query.ts'
 
 const MAX_UNIQUE_KEY_RESULTS = 32

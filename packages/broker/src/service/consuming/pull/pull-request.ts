@@ -11,10 +11,10 @@ import {
 import { isToolRead } from '@ringledger/protocol/internal'
 import type { ConsumerGroupConfig, TopicConfig } from '@ringledger/store/state'
 import { INT_MAX, type PullRequest } from '../../../shared/pull-header.ts'
-import type { BrokerContext, Needs } from '../../common/context/context.ts'
 import { filtersDisabled } from '../../common/context/failures.ts'
 import { type BrokerRequest, RequestError } from '../../common/context/request.ts'
 import { topicToRead } from '../../common/topics/light-topics.ts'
+import type { ConsumingContext, Needs } from '../context.ts'
 import { BROADCASTING } from '../groups/consumer-groups.ts'
 import {
   filterSubscription,
@@ -46,7 +46,7 @@ export function readPullRequest({ ext }: Pick<BrokerRequest, 'ext'>): PullReques
 }
 
 interface FilterSetting {
-  readonly settings: Pick<BrokerContext['settings'], 'enablePropertyFilter'>
+  readonly settings: Pick<ConsumingContext['settings'], 'enablePropertyFilter'>
 }
 
 export interface CheckedPull extends Pick<BrokerRequest, 'caller'> {

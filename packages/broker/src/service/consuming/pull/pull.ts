@@ -10,13 +10,13 @@ import { isAlone } from '../../../settings/node-settings.ts'
 import type { PullHeader } from '../../../shared/delivery.ts'
 import type { PullRequest } from '../../../shared/pull-header.ts'
 import { reauthorizeConsumer } from '../../common/context/authorize.ts'
-import type { BrokerContext, Handler, Needs } from '../../common/context/context.ts'
 import { failureResponse, respondLater } from '../../common/context/failures.ts'
 import { RequestError, type Response, type Ticket } from '../../common/context/request.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import type { Receiver } from '../../common/quotas/quotas.ts'
 import { StatName, WHOLE_BROKER } from '../../common/stats/stats.ts'
 import { topicToRead } from '../../common/topics/light-topics.ts'
+import type { ConsumingContext, Handler, Needs } from '../context.ts'
 import type { OnReport } from '../groups/consumer-groups.ts'
 import { askForReport } from '../groups/running-info.ts'
 import { afterFetch } from '../scan/after-fetch.ts'
@@ -67,7 +67,7 @@ export const handlePull: Handler = (request, context) => {
 
 export function beginPull(
   request: PullCall,
-  context: BrokerContext,
+  context: ConsumingContext,
   mayAskClient: boolean,
 ): Response | undefined {
   let checked: CheckedPull
@@ -107,7 +107,7 @@ export function beginPull(
  * Repeats a long poll once its client has reported its subscription. An error would stall a Java
  * 4.x consumer until its next heartbeat. Returns false if the client cannot be asked.
  */
-function askForSubscription(request: PullCall, context: BrokerContext): boolean {
+function askForSubscription(request: PullCall, context: ConsumingContext): boolean {
   const { ticket, language, pull } = request
   // The Go client responds only to a request with its client id, which a pull does not carry.
   if (language !== 'JAVA' || waitingOf(pull, request) !== 'allowed') return false
@@ -120,7 +120,11 @@ function askForSubscription(request: PullCall, context: BrokerContext): boolean 
 }
 
 /** Continues a suspended pull. Like a handler, `next` returns the response or undefined. */
-function proceed(context: BrokerContext, ticket: Ticket, next: () => Response | undefined): void {
+function proceed(
+  context: ConsumingContext,
+  ticket: Ticket,
+  next: () => Response | undefined,
+): void {
   respondLater(context, ticket, () => {
     const response = next()
     if (response !== undefined) context.respond(ticket, response)
@@ -129,7 +133,7 @@ function proceed(context: BrokerContext, ticket: Ticket, next: () => Response | 
 
 /** Continues with `next` after at most `delayMs`. False: the caller must respond now. */
 function delay(
-  context: BrokerContext,
+  context: ConsumingContext,
   ticket: Ticket,
   delayMs: number,
   next: () => Response | undefined,
@@ -144,7 +148,7 @@ function delay(
  * lost their subscriptions; an error would keep the consumer here until its next heartbeat. Returns
  * false if the pull cannot be suspended.
  */
-function redirectWhenLeaderless({ ticket, pull }: PullCall, context: BrokerContext): boolean {
+function redirectWhenLeaderless({ ticket, pull }: PullCall, context: ConsumingContext): boolean {
   const { topic, queueId, queueOffset, sysFlag } = pull
   const { queues } = context.store
   const redirect = (): Response => ({
@@ -171,7 +175,7 @@ function readerOf({ topic, pull }: CheckedPull): { topic: TopicConfig; group: st
 function serveByPriority(
   checked: CheckedPull,
   ticket: Ticket,
-  context: BrokerContext,
+  context: ConsumingContext,
   waiting: Waiting,
   deadlineMs: number,
 ): Response | undefined {
@@ -219,7 +223,7 @@ const NO_MEMORY = 'CLIENT_MEMORY_FLOW_CONTROL'
 function servePull(
   checked: CheckedPull,
   ticket: Ticket,
-  context: BrokerContext,
+  context: ConsumingContext,
   waiting: Waiting,
   resumedUntilMs = 0,
   delayedUntilMs?: number,
@@ -296,7 +300,7 @@ function rewind(
 function delayPull(
   checked: CheckedPull,
   ticket: Ticket,
-  context: BrokerContext,
+  context: ConsumingContext,
   waiting: Waiting,
   { delayMs, untilMs, remark }: { delayMs: number; untilMs: number; remark: string },
 ): Response | undefined {
@@ -315,7 +319,7 @@ function delayPull(
 function respondToScan(
   checked: CheckedPull,
   ticket: Ticket,
-  context: BrokerContext,
+  context: ConsumingContext,
   waiting: Waiting,
   startMs: number,
 ): Response | undefined {
@@ -393,7 +397,7 @@ function deadlineOf({ pull }: CheckedPull, context: Needs<'clock' | 'settings' |
 function suspendPull(
   checked: CheckedPull,
   ticket: Ticket,
-  context: BrokerContext,
+  context: ConsumingContext,
   deadlineMs: number = deadlineOf(checked, context),
 ): boolean {
   const queue = context.store.queues.obtain(checked.pull.topic, checked.pull.queueId)
@@ -404,7 +408,7 @@ function suspendPull(
 function resumePull(
   suspended: CheckedPull,
   ticket: Ticket,
-  context: BrokerContext,
+  context: ConsumingContext,
   deadlineMs: number,
 ): void {
   let response: Response | undefined
@@ -429,7 +433,7 @@ function keepsWaiting(
   checked: CheckedPull,
   response: Response,
   ticket: Ticket,
-  context: BrokerContext,
+  context: ConsumingContext,
   deadlineMs: number,
 ): boolean {
   if (!checked.subscription.selector.readsMessages || context.role.isDraining) return false

@@ -3,9 +3,9 @@
  * and GET_EARLIEST_MSG_STORETIME (32).
  */
 import { extInt, extLong, RequestCode, ResponseCode, requireExt } from '@ringledger/protocol'
-import type { Handler, Needs } from '../../common/context/context.ts'
 import type { BrokerRequest, Response } from '../../common/context/request.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
+import type { Handler, Needs } from '../context.ts'
 import type { Lookup } from '../groups/stale-offsets.ts'
 
 function queueOf({ ext }: BrokerRequest, context: Needs<'store'>): QueueView | undefined {

@@ -16,7 +16,6 @@ import {
 } from '@ringledger/protocol'
 import { type MessageCopy, MessageView } from '@ringledger/protocol/internal'
 import { afterReads } from '../../common/context/after-reads.ts'
-import type { BrokerContext, Handler, Needs } from '../../common/context/context.ts'
 import { failureResponse } from '../../common/context/failures.ts'
 import { RequestError, type Response, SUCCESS, type Ticket } from '../../common/context/request.ts'
 import { hasId } from '../../common/messages/message-id.ts'
@@ -34,6 +33,7 @@ import { StatName } from '../../common/stats/stats.ts'
 import { poppedTopicOf } from '../../common/topics/pop-retry-topics.ts'
 import { addOtherMissed } from '../backlog/message-accounting.ts'
 import { accountedTopicOf } from '../backlog/sources.ts'
+import type { ConsumingContext, Handler, Needs } from '../context.ts'
 
 /** Delay level of the first retry; each further one waits a level longer. */
 const FIRST_RETRY_LEVEL = 3
@@ -74,7 +74,7 @@ export const handleSendBack: Handler = ({ ext, ticket, version }, context) => {
 export function sendBack(
   back: SendBack,
   ticket: Ticket,
-  context: BrokerContext,
+  context: ConsumingContext,
 ): Response | undefined {
   const read = (): Buffer | undefined =>
     context.role.serving ? readKeptMessage(context, back.offset) : undefined
@@ -82,7 +82,7 @@ export function sendBack(
 }
 
 /** As in RocketMQ, a consumer group without retry queues loses the messages that it sends back. */
-function discard(group: string, bytes: Buffer | undefined, context: BrokerContext): Response {
+function discard(group: string, bytes: Buffer | undefined, context: ConsumingContext): Response {
   if (bytes === undefined) return SUCCESS
   const topic = accountedTopicOf(context, new MessageView(bytes).topic, group)
   addOtherMissed(context, topic, group, { expired: 0, skipped: 1 })
@@ -93,7 +93,7 @@ function sendBackRead(
   { offset, messageId, group, delayLevel: wantedLevel, maxRetries, isPopped }: SendBack,
   bytes: Buffer | undefined,
   ticket: Ticket,
-  context: BrokerContext,
+  context: ConsumingContext,
 ): Response | undefined {
   if (!context.role.serving) throw appendFailure('NOT_LEADER')
   // The message of an earlier test must not return in the next one.

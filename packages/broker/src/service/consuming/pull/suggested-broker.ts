@@ -7,8 +7,8 @@
 import { PullSysFlag } from '@ringledger/protocol'
 import { followerBrokerId, isAlone } from '../../../settings/node-settings.ts'
 import { dataReplicas } from '../../../settings/peers.ts'
-import type { Needs } from '../../common/context/context.ts'
 import { mayHaveOldRoute } from '../../common/context/role.ts'
+import type { Needs } from '../context.ts'
 import type { CheckedPull } from './pull-request.ts'
 
 export const LEADER = 0

@@ -4,8 +4,8 @@
  * search reads a bounded number of units. A topic's history has none, and is not searched.
  */
 import { tagsCode } from '@ringledger/protocol'
-import type { Needs } from '../../common/context/context.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
+import type { Needs } from '../context.ts'
 
 /** Some milliseconds of the broker thread; shared by the queues of the topic. */
 const MAX_UNITS = 200_000

@@ -4,8 +4,8 @@
  * Invariant: the count ends when the attempt runs again, or is rejected.
  */
 import { afterReads } from '../../common/context/after-reads.ts'
-import type { Needs } from '../../common/context/context.ts'
 import type { Response, Ticket } from '../../common/context/request.ts'
+import type { Needs } from '../context.ts'
 
 /** For smaller messages, the turns of the read cache are fair enough, and keep the disk busier. */
 const MIN_COUNTED_BYTES = 512 * 1024

@@ -6,10 +6,10 @@
 
 import { MAX_FRAME_BYTES, ResponseCode } from '@ringledger/protocol'
 import { QueueReaders } from '@ringledger/store'
-import type { Needs } from '../../common/context/context.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import type { KnownMessage } from '../../common/messages/queue-reader.ts'
 import { MAX_JITTER_MS } from '../../common/quotas/quotas.ts'
+import type { Needs } from '../context.ts'
 import type { Selector } from '../filters/selector.ts'
 import { isForeign, isForeignAt, mayBeShared } from '../groups/retry-owners.ts'
 import type { Subscription } from '../groups/subscription.ts'

@@ -3,11 +3,12 @@
  * one pull scans a bounded part of the queue. If nothing matches, the client continues after that
  * part, so other clients are served in between.
  */
+
 import { MAX_FILTER_MESSAGES } from '@ringledger/hot-path'
 import { ResponseCode } from '@ringledger/protocol'
-import type { Needs } from '../../common/context/context.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import { isBatchOf, isOfQueue, readInto } from '../../common/messages/read-message.ts'
+import type { Needs } from '../context.ts'
 import type { Selector } from '../filters/selector.ts'
 import type { Subscription } from '../groups/subscription.ts'
 import { type PullLimits, PullScan } from './pull-scan.ts'

@@ -4,9 +4,9 @@
  */
 import { javaHashCodeOfUtf8, SystemTopic } from '@ringledger/protocol'
 import { MessageScan } from '@ringledger/store'
-import type { Needs } from '../../common/context/context.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import { isOfQueue, readInto } from '../../common/messages/read-message.ts'
+import type { Needs } from '../context.ts'
 import type { PullScan, SkippedUnit } from './pull-scan.ts'
 
 /** Their units may have a due time instead of the tag's hash. */

@@ -3,12 +3,13 @@
  * nothing by itself: a pop, a send-back, a filter, a reset and retention move it too. Invariant: a
  * message is reported as consumed only if each of those is ruled out.
  */
+
 import { SystemTopic } from '@ringledger/protocol'
 import { isCarried } from '@ringledger/store/state'
-import type { Needs } from '../../common/context/context.ts'
 import type { Steps } from '../../common/context/sliced-requests.ts'
 import { isLiteQueue } from '../../common/topics/lite-names.ts'
 import { isRemovedAt } from '../../common/topics/removed-messages.ts'
+import type { Needs } from '../context.ts'
 import { BROADCASTING } from '../groups/consumer-groups.ts'
 import type { Subscription } from '../groups/subscription.ts'
 import { withNames } from '../pop/order/blocked-keys.ts'

@@ -15,11 +15,11 @@ import {
 } from '@ringledger/protocol'
 import { type IndexedMessage, orWhenCorrupt } from '@ringledger/store'
 import { isCarried } from '@ringledger/store/state'
-import type { Needs } from '../../common/context/context.ts'
 import { loaded, type Steps } from '../../common/context/sliced-requests.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import { unitOf } from '../../common/context/store-view.ts'
 import { readStoredMessage } from '../../common/messages/read-message.ts'
+import type { Needs } from '../context.ts'
 import type { UnknownReason } from './timeline-types.ts'
 
 /** Per topic. */

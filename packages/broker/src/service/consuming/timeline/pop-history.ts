@@ -4,9 +4,9 @@
  * scan is bounded, and each history says whether the scan reached the end for it.
  */
 
-import type { Needs } from '../../common/context/context.ts'
 import { QueueMap } from '../../common/context/queue-map.ts'
 import type { Steps } from '../../common/context/sliced-requests.ts'
+import type { Needs } from '../context.ts'
 import { reviveTopicOf } from '../groups/revive-queue.ts'
 import { type DoneMark, firstRecordOf, type PoppedQueue } from '../pop/checkpoint.ts'
 import { type CheckpointRecord, reviveRecordsOf } from '../pop/revive-records.ts'

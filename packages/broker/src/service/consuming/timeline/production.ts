@@ -5,7 +5,7 @@
  */
 import { MessageSysFlag, PropertyName, SystemTopic, transactionType } from '@ringledger/protocol'
 import { doneOffsetOfMark, isCarried, isDeduplicated, isWaitingMark } from '@ringledger/store/state'
-import type { Needs } from '../../common/context/context.ts'
+import type { Needs } from '../context.ts'
 import { type Copies, type Copy, isRecall } from './copies.ts'
 import type { MessageStatus, Outcome, TimelineEvent, UnknownReason } from './timeline-types.ts'
 

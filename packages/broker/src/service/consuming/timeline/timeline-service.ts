@@ -16,9 +16,9 @@ import {
 import type { IndexedMessage } from '@ringledger/store'
 import { consumerGroupNeed, metadataNeed } from '../../common/context/authorize.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
-import type { Needs } from '../../common/context/context.ts'
 import { type BrokerRequest, RequestError, type Response } from '../../common/context/request.ts'
-import { callback, type SlicedHandler, type Steps } from '../../common/context/sliced-requests.ts'
+import { callback, type Steps } from '../../common/context/sliced-requests.ts'
+import type { Needs, SlicedHandler } from '../context.ts'
 import {
   HOLDING_TOPICS,
   inLogOrder,

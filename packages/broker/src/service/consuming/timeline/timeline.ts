@@ -11,12 +11,12 @@ import {
   retryTopicOf,
   SystemTopic,
 } from '@ringledger/protocol'
-import type { Needs } from '../../common/context/context.ts'
 import type { Steps } from '../../common/context/sliced-requests.ts'
 import { isLightTopic } from '../../common/topics/light-topics.ts'
 import { boundTopicOf } from '../../common/topics/lite-names.ts'
 import { popRetryTopicsOf } from '../../common/topics/pop-retry-topics.ts'
 import { isRemovedAt } from '../../common/topics/removed-messages.ts'
+import type { Needs } from '../context.ts'
 import { isOwnRetryOf, mayBeShared } from '../groups/retry-owners.ts'
 import { poppedTopicOf } from '../pop/receipt.ts'
 import {

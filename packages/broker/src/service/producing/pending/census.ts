@@ -7,9 +7,9 @@ import { assert } from '@ringledger/base'
 import { PropertyName, SystemTopic } from '@ringledger/protocol'
 import { MessageView, type PendingKind, type PendingReport } from '@ringledger/protocol/internal'
 import { orWhenCorrupt, PENDING, type ReadWait } from '@ringledger/store'
-import type { Needs } from '../../common/context/context.ts'
 import { reusedBuffer } from '../../common/messages/read-message.ts'
 import { readQueued } from '../../common/messages/read-or-repair.ts'
+import type { Needs } from '../context.ts'
 import { type SystemQueue, systemQueues } from './system-queues.ts'
 
 /** At 16 bytes each. Later messages are counted when earlier ones have ended. */

@@ -9,16 +9,11 @@ import type { StateRecord } from '@ringledger/store/state'
 import type { MetricSamples } from '../../../metrics/samples.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import { requireServing } from '../../common/context/change-responses.ts'
-import type { Needs } from '../../common/context/context.ts'
 import { type BrokerRequest, type Response, SUCCESS } from '../../common/context/request.ts'
-import {
-  type AnyHandler,
-  callback,
-  SLICE_STEPS,
-  type Steps,
-} from '../../common/context/sliced-requests.ts'
+import { callback, SLICE_STEPS, type Steps } from '../../common/context/sliced-requests.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { STORAGE } from '../../common/stats/sample-labels.ts'
+import type { AnyHandler, Needs } from '../context.ts'
 import { Census, type CensusContext } from './census.ts'
 
 const SLICE_MS = 1

@@ -1,9 +1,12 @@
 /** The stored queues in which messages wait for their own topic, and which of their messages do. */
-import { SystemTopic } from '@ringledger/protocol'
+import { PropertyName, SystemTopic } from '@ringledger/protocol'
 import type { MessageView, PendingKind } from '@ringledger/protocol/internal'
+import { timerDueMs } from '@ringledger/store'
 import { carriedMarkOf, isWaitingMark } from '@ringledger/store/state'
-import type { Needs } from '../../common/context/context.ts'
+import { unitOf } from '../../common/context/store-view.ts'
+import { readWaiting } from '../../common/messages/read-or-repair.ts'
 import { isOfDeletedTopic } from '../../common/messages/real-queue.ts'
+import type { Needs } from '../context.ts'
 import { firstAbandonedOffset, isUnresolved } from '../transactions/abandoned.ts'
 import { savedOffset } from '../transactions/outcome-log.ts'
 
@@ -58,4 +61,39 @@ export function systemQueues(context: Needs<'openWork' | 'store'>): SystemQueue[
       },
     },
   ]
+}
+
+export interface PendingMessage {
+  readonly kind: PendingKind
+  /** The topic that it waits for. */
+  readonly topic: string
+  readonly message: MessageView
+  /** Wall time; Infinity for a transaction. */
+  readonly dueMs: number
+}
+
+/** Blocks on the disk, which only a development broker can afford. */
+export function* pendingMessages(
+  context: Needs<'log' | 'openWork' | 'settings' | 'skipped' | 'store'>,
+): Generator<PendingMessage> {
+  const { queues } = context.store
+  for (const { topic, queueId, firstOffset, hasEnded, kindOf } of systemQueues(context)) {
+    const from = Math.max(firstOffset, queues.minOffset(topic, queueId))
+    for (let offset = from; offset < queues.maxOffset(topic, queueId); offset++) {
+      const message = hasEnded?.(offset) ? 'gone' : readWaiting(context, topic, queueId, offset)
+      if (typeof message === 'string') continue
+      const kind = kindOf(message)
+      if (kind === undefined) continue
+      const skippedMs = context.skipped.sinceStoredMs(message.physicalOffset)
+      const dueMs = storedDueMs(context, message) - skippedMs
+      yield { kind, topic: message.properties.get(PropertyName.REAL_TOPIC) ?? '', message, dueMs }
+    }
+  }
+}
+
+function storedDueMs({ store }: Needs<'store'>, message: MessageView): number {
+  const { topic, queueId, queueOffset } = message
+  if (topic === SystemTopic.TIMER) return timerDueMs(message.properties, message.storeTimestampMs)
+  if (topic !== SystemTopic.SCHEDULE) return Number.POSITIVE_INFINITY
+  return unitOf(store.queues.find(topic, queueId), queueOffset)?.tagsCode ?? 0
 }

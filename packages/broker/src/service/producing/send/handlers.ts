@@ -1,6 +1,6 @@
 /** The handlers of requests that store messages: sends and replies. */
 import { RequestCode } from '@ringledger/protocol'
-import type { Handler } from '../../common/context/context.ts'
+import type { Handler } from '../context.ts'
 import { REPLY_HANDLERS } from './reply.ts'
 import { handleSend } from './send.ts'
 

@@ -1,9 +1,9 @@
 /** Routes a message that names a lite topic to its light queue. */
 import { PropertyName, ResponseCode } from '@ringledger/protocol'
 import type { TopicConfig } from '@ringledger/store/state'
-import type { Needs } from '../../common/context/context.ts'
 import { RequestError } from '../../common/context/request.ts'
 import { isLiteName, isLiteParent, liteQueueOf } from '../../common/topics/lite-names.ts'
+import type { Needs } from '../context.ts'
 
 /** @throws RequestError when nobody could consume the message. */
 export function nameLiteQueue(

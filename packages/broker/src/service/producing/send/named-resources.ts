@@ -5,9 +5,9 @@
  */
 import { isRetryTopic, PropertyName } from '@ringledger/protocol'
 import { authorize, type RequestOrigin, topicNeed } from '../../common/context/authorize.ts'
-import type { Needs } from '../../common/context/context.ts'
 import { isLightTopic } from '../../common/topics/light-topics.ts'
 import { namesIn } from '../../common/topics/lite-names.ts'
+import type { Needs } from '../context.ts'
 import { recallTargetOf } from '../timers/timer-recalls.ts'
 import type { PendingSend } from './send-request.ts'
 

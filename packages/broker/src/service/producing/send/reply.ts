@@ -13,11 +13,11 @@ import {
   ResponseCode,
 } from '@ringledger/protocol'
 import type { AppendResult } from '../../../shared/core-port-api.ts'
-import type { BrokerContext, Handler, Needs } from '../../common/context/context.ts'
 import { failureResponse } from '../../common/context/failures.ts'
 import { type BrokerRequest, RequestError, type Response } from '../../common/context/request.ts'
 import { appendFailure, appendMessage, encodeOutgoing } from '../../common/messages/put-message.ts'
 import { sendResponse, sentMessageId } from '../../common/messages/send-response.ts'
+import type { Handler, Needs, ProducingContext } from '../context.ts'
 import { checkTopic, queueIdOf } from './send.ts'
 import { readSendRequest, type SendRequest } from './send-request.ts'
 
@@ -44,7 +44,7 @@ export const handleReply: Handler = (request, context) => {
   }
 }
 
-function reply(request: BrokerRequest, context: BrokerContext): void {
+function reply(request: BrokerRequest, context: ProducingContext): void {
   const send = readSendRequest(request)
   checkTopic(send.topic, context)
   const properties = parseProperties(send.properties)
@@ -73,7 +73,7 @@ function deliver(
   reply: Reply,
   requester: string | undefined,
   connectionId: number | undefined,
-  context: BrokerContext,
+  context: ProducingContext,
 ): void {
   const { ticket } = reply.request
   const { queueId } = reply

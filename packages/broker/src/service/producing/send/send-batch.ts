@@ -17,12 +17,12 @@ import {
 } from '@ringledger/protocol'
 import type { TopicConfig } from '@ringledger/store/state'
 import { hasLightQueues } from '../../../settings/node-settings.ts'
-import type { Needs } from '../../common/context/context.ts'
 import { failureResponse } from '../../common/context/failures.ts'
 import { RequestError } from '../../common/context/request.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { sendResponse } from '../../common/messages/send-response.ts'
 import { isLightTopic } from '../../common/topics/light-topics.ts'
+import type { Needs } from '../context.ts'
 import type { PendingSend } from './send-request.ts'
 
 /** The most messages per batch; the response lists an id for each. */

@@ -10,7 +10,6 @@ import {
   type StoredMessage,
 } from '@ringledger/protocol'
 import type { TopicConfig } from '@ringledger/store/state'
-import type { BrokerContext, Needs } from '../../common/context/context.ts'
 import { failureResponse } from '../../common/context/failures.ts'
 import type { Response, Ticket } from '../../common/context/request.ts'
 import type { MessageKey } from '../../common/messages/deduplicator.ts'
@@ -19,18 +18,19 @@ import { readWaiting } from '../../common/messages/read-or-repair.ts'
 import { isSameMessage, type MessageContent } from '../../common/messages/same-message.ts'
 import { sendResponse } from '../../common/messages/send-response.ts'
 import { isLiteParent, liteQueueOf } from '../../common/topics/lite-names.ts'
+import type { Needs, ProducingContext } from '../context.ts'
 import { isTimerCancellation, isTimerMessage, recallHandleOf } from '../timers/timer-message.ts'
 import { queueOfPriority } from './priority.ts'
 import type { PendingSend } from './send-request.ts'
 import type { StoredSend } from './stored-send.ts'
 
-type Store = (config: TopicConfig, pending: PendingSend, context: BrokerContext) => undefined
+type Store = (config: TopicConfig, pending: PendingSend, context: ProducingContext) => undefined
 
 /** `store` writes the message and responds. */
 export function sendDeduplicated(
   config: TopicConfig,
   pending: PendingSend,
-  context: BrokerContext,
+  context: ProducingContext,
   store: Store,
 ): undefined {
   const key = keyOf(pending)

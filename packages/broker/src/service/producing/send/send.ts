@@ -28,7 +28,6 @@ import {
 } from '@ringledger/store/state'
 import type { AppendResult } from '../../../shared/core-port-api.ts'
 import type { RequestOrigin } from '../../common/context/authorize.ts'
-import type { BrokerContext, Handler, Needs } from '../../common/context/context.ts'
 import { failureResponse, topicText } from '../../common/context/failures.ts'
 import {
   type BrokerRequest,
@@ -50,6 +49,7 @@ import type { SendCharge } from '../../common/quotas/quotas.ts'
 import { deadLetterTarget, newTopicOf } from '../../common/retries/retry-writer.ts'
 import { isLightTopic } from '../../common/topics/light-topics.ts'
 import { isTopicReady } from '../../common/topics/retry-history.ts'
+import type { Handler, Needs, ProducingContext } from '../context.ts'
 import { cancelTimer } from '../timers/recall.ts'
 import {
   dropTimerProperties,
@@ -109,7 +109,7 @@ function noteRequester(
 export function sendMessage(
   unpaid: PendingSend,
   origin: RequestOrigin,
-  context: BrokerContext,
+  context: ProducingContext,
 ): undefined {
   const { send } = unpaid
   if (!context.role.serving) throw appendFailure('NOT_LEADER')
@@ -129,7 +129,7 @@ export function sendMessage(
   }
 }
 
-function sendToTopic(pending: PendingSend, context: BrokerContext): undefined {
+function sendToTopic(pending: PendingSend, context: ProducingContext): undefined {
   const { send } = pending
   const config = context.topics.get(send.topic)
   if (config !== undefined) {
@@ -267,7 +267,7 @@ function retrySourceOf({ send, properties }: PendingSend): string | undefined {
 function sendAfterCreation(
   config: TopicConfig,
   pending: PendingSend,
-  context: BrokerContext,
+  context: ProducingContext,
 ): undefined {
   let keptBytes = pending.body.length
   for (const [name, value] of pending.properties) keptBytes += name.length + value.length
@@ -280,13 +280,13 @@ function sendAfterCreation(
   })
 }
 
-function sendTo(config: TopicConfig, pending: PendingSend, context: BrokerContext): undefined {
+function sendTo(config: TopicConfig, pending: PendingSend, context: ProducingContext): undefined {
   // A transaction is deduplicated at its commit, when its message enters the topic.
   if (!isDeduplicated(config) || isHalf(pending)) return store(config, pending, context)
   return sendDeduplicated(config, pending, context, store)
 }
 
-function store(config: TopicConfig, pending: PendingSend, context: BrokerContext): undefined {
+function store(config: TopicConfig, pending: PendingSend, context: ProducingContext): undefined {
   const { send, ticket, onStored } = pending
   // A send that has waited brings the configuration from before.
   if (isPaused(context.topics.get(config.topicName))) throw pausedTopic(config.topicName, context)
@@ -398,7 +398,7 @@ function append(
   message: OutgoingMessage,
   queueId: number,
   receiver: Pick<PendingSend, 'ticket' | 'onStored'>,
-  context: BrokerContext,
+  context: ProducingContext,
 ): undefined {
   const newLightQueues = context.lightQueues.newNames(message)
   try {
@@ -414,7 +414,7 @@ function routeAndAppend(
   queueId: number,
   newLightQueues: readonly string[],
   { ticket, onStored }: Pick<PendingSend, 'ticket' | 'onStored'>,
-  context: BrokerContext,
+  context: ProducingContext,
 ): undefined {
   const uniqueKey = message.properties.get(PropertyName.UNIQ_KEY)
   // Orderly consumers, and those whose send-back has failed, send their retries themselves.

@@ -1,8 +1,8 @@
 /** The result of a send, and the response that remoting clients get for it. */
 import { ResponseCode } from '@ringledger/protocol'
-import type { Needs } from '../../common/context/context.ts'
 import type { Response } from '../../common/context/request.ts'
 import { addSendFields, sentMessageId } from '../../common/messages/send-response.ts'
+import type { Needs } from '../context.ts'
 
 /** Where a message is stored, or the messages of a batch. */
 export interface StoredSend {

@@ -11,7 +11,6 @@ import {
   SystemTopic,
 } from '@ringledger/protocol'
 import type { AppendResult } from '../../../shared/core-port-api.ts'
-import type { Handler, Needs } from '../../common/context/context.ts'
 import { failureResponse } from '../../common/context/failures.ts'
 import { RequestError, type Response } from '../../common/context/request.ts'
 import {
@@ -19,6 +18,8 @@ import {
   encodeOutgoing,
   type OutgoingMessage,
 } from '../../common/messages/put-message.ts'
+import type { Handler, Needs, ProducingContext } from '../context.ts'
+import { timerTombstoneMessage } from './timer-copy.ts'
 import { type RecallHandle, readRecallHandle, routeTimer } from './timer-message.ts'
 import { DELIVERED } from './timer-recalls.ts'
 
@@ -29,6 +30,8 @@ export interface Recall {
   readonly handle: string
   readonly producerGroup: string
 }
+
+export type OnRecalled = (failure: RequestError | undefined, messageId: string) => void
 
 const handleRecall: Handler = ({ ext, ticket }, context) => {
   const region = { MSG_REGION: context.settings.regionId }
@@ -54,7 +57,7 @@ export function recall(
   context: Needs<
     'clock' | 'connections' | 'port' | 'recalls' | 'role' | 'settings' | 'storeHost' | 'topics'
   >,
-  onDone: (failure: RequestError | undefined, messageId: string) => void,
+  onDone: OnRecalled,
 ): void {
   const handle = checkedHandle(wanted, context)
   const message = recallMessage(wanted, connectionId, handle, context)
@@ -88,6 +91,20 @@ export function cancelTimer(
     },
     onDone,
   })
+}
+
+/** Ends a timer message without delivering it. False: the log has no capacity now. */
+export function discardTimer(context: ProducingContext, queueOffset: number): boolean {
+  const { port, recalls, store, topics } = context
+  if (recalls.isInFlight(queueOffset)) return true
+  const onWritten = ({ ok }: AppendResult): void => {
+    if (ok) store.timers.add(queueOffset)
+    recalls.release(queueOffset)
+  }
+  const bytes = timerTombstoneMessage(context, queueOffset, '')
+  if (!port.append(topics.slotOf(SystemTopic.TIMER, 0), bytes, onWritten, 'record')) return false
+  recalls.hold(queueOffset)
+  return true
 }
 
 function checkedHandle(

@@ -15,7 +15,6 @@ import type { MessageView } from '@ringledger/protocol/internal'
 import { PENDING, type ReadWait } from '@ringledger/store'
 import { delayMark } from '@ringledger/store/state'
 import type { AppendResult } from '../../../shared/core-port-api.ts'
-import type { BrokerContext } from '../../common/context/context.ts'
 import type { SkippedTime } from '../../common/context/skipped-time.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import type { TermService } from '../../common/context/term.ts'
@@ -30,6 +29,7 @@ import {
   readWaiting,
 } from '../../common/messages/read-or-repair.ts'
 import { isOfDeletedTopic, realQueueOf } from '../../common/messages/real-queue.ts'
+import type { ProducingContext } from '../context.ts'
 import { carriedCopy } from './timer-copy.ts'
 
 /** A message that is due sooner is not carried forward, unless the disk is full. */
@@ -87,7 +87,7 @@ interface LevelState {
 type Unit = { physicalOffset: number; sizeBytes: number; tagsCode: number }
 
 export class DelaySchedule implements TermService {
-  readonly #context: BrokerContext
+  readonly #context: ProducingContext
   readonly #levels: LevelState[]
   #inFlight = 0
   #inFlightBytes = 0
@@ -99,7 +99,7 @@ export class DelaySchedule implements TermService {
   readonly #unit: Unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
 
   /** All earlier leaders' records have been applied, so the state's progress is exact. */
-  constructor(context: BrokerContext) {
+  constructor(context: ProducingContext) {
     const { clock, delayLevelsMs, port, store } = context
     this.#context = context
     const levelCount = Math.max(delayLevelsMs.length, store.storedDelayLevels)

@@ -10,12 +10,12 @@ import {
   isWaitingMark,
   timerMark,
 } from '@ringledger/store/state'
-import type { Needs } from '../../common/context/context.ts'
 import type { LightOffsets } from '../../common/messages/light-queues.ts'
 import { encodeStored, plainCopy, tryEncodeCopy } from '../../common/messages/put-message.ts'
 import { reusedBuffer } from '../../common/messages/read-message.ts'
 import { type Missing, readWaiting } from '../../common/messages/read-or-repair.ts'
 import { isOfDeletedTopic, realQueueOf } from '../../common/messages/real-queue.ts'
+import type { Needs } from '../context.ts'
 import { dropTimerProperties } from './timer-message.ts'
 
 /** Append it before the next one is made. */

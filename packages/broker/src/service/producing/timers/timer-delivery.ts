@@ -12,12 +12,12 @@ import { PENDING, type ReadWait, timerDueMs } from '@ringledger/store'
 import type { MetricSamples } from '../../../metrics/samples.ts'
 import { isAlone } from '../../../settings/node-settings.ts'
 import type { AppendResult } from '../../../shared/core-port-api.ts'
-import type { BrokerContext } from '../../common/context/context.ts'
 import type { TermScope, TermService } from '../../common/context/term.ts'
 import { BatchedWrites } from '../../common/messages/batched-writes.ts'
 import { type Missing, prefetchQueued } from '../../common/messages/read-or-repair.ts'
 import { STORAGE } from '../../common/stats/sample-labels.ts'
 import { StatName } from '../../common/stats/stats.ts'
+import type { ProducingContext } from '../context.ts'
 import {
   deliveredCopy,
   readTimer,
@@ -52,7 +52,7 @@ interface Delivered {
 }
 
 export class TimerDelivery implements TermService {
-  readonly #context: BrokerContext
+  readonly #context: ProducingContext
   #window: TimerWindow
   #ready = new TimerHeap(MAX_READY)
   readonly #writes: BatchedWrites<Delivered>
@@ -68,7 +68,7 @@ export class TimerDelivery implements TermService {
   readonly #windowWait: ReadWait
 
   /** All that earlier leaders delivered has been dispatched here. */
-  constructor(context: BrokerContext, scope: TermScope) {
+  constructor(context: ProducingContext, scope: TermScope) {
     this.#context = context
     this.#writes = new BatchedWrites(context.port, (timers, result) => {
       if (!scope.isOver) this.#written(timers, result)

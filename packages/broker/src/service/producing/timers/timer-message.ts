@@ -7,9 +7,9 @@ import { isRetryTopic, PropertyName, ResponseCode, SystemTopic } from '@ringledg
 import type { Properties } from '@ringledger/protocol/internal'
 import { TIMER_STEP_MS } from '@ringledger/store'
 import { timerMark } from '@ringledger/store/state'
-import type { Needs } from '../../common/context/context.ts'
 import { RequestError } from '../../common/context/request.ts'
 import type { OutgoingMessage } from '../../common/messages/put-message.ts'
+import type { Needs } from '../context.ts'
 
 const HANDLE_VERSION = 'v1'
 

@@ -18,7 +18,6 @@ import { MessageView } from '@ringledger/protocol/internal'
 import { messagesWithKey, orWhenCorrupt, PENDING, type ReadWait } from '@ringledger/store'
 import { isCount, timerMark } from '@ringledger/store/state'
 import { isAlone } from '../../../settings/node-settings.ts'
-import type { Needs } from '../../common/context/context.ts'
 import { RequestError } from '../../common/context/request.ts'
 import type { TermScope, TermService } from '../../common/context/term.ts'
 import {
@@ -27,6 +26,7 @@ import {
   type ReviveRange,
 } from '../../common/messages/migrated-pops.ts'
 import { encodeCopy } from '../../common/messages/put-message.ts'
+import type { Needs } from '../context.ts'
 import { type ApacheTimers, readApacheTimers } from './apache-timers.ts'
 import { timerTombstoneMessage } from './timer-copy.ts'
 

@@ -10,11 +10,11 @@ import { PropertyName, SystemTopic } from '@ringledger/protocol'
 import type { MessageView } from '@ringledger/protocol/internal'
 import { PENDING, type ReadWait } from '@ringledger/store'
 import { timerMark } from '@ringledger/store/state'
-import type { BrokerContext, Needs } from '../../common/context/context.ts'
 import type { PerTerm, TermScope, TermService } from '../../common/context/term.ts'
 import { encodeCopy } from '../../common/messages/put-message.ts'
 import { type Missing, prefetchQueued } from '../../common/messages/read-or-repair.ts'
 import { isOfDeletedTopic } from '../../common/messages/real-queue.ts'
+import type { Needs, ProducingContext } from '../context.ts'
 import type { DelaySchedule } from './schedule.ts'
 import { readTimer, timerTombstoneOf } from './timer-copy.ts'
 
@@ -29,7 +29,7 @@ const MOVED_PER_DUTY = 64
 /** After a fruitless search, the next one waits this many times the search's duration. */
 const PAUSE_FACTOR = 20
 
-type Blocked = NonNullable<ReturnType<BrokerContext['retention']['takeBlocked']>>
+type Blocked = NonNullable<ReturnType<ProducingContext['retention']['takeBlocked']>>
 
 /** Sums the pending messages in the segments that retention wants to delete. */
 interface Search {

@@ -25,7 +25,6 @@ import {
 import { messagesWithKey } from '@ringledger/store'
 import { defaultTopicConfig, type StateRecord } from '@ringledger/store/state'
 import { applied, requireServing } from '../../common/context/change-responses.ts'
-import type { Needs } from '../../common/context/context.ts'
 import { failureResponse } from '../../common/context/failures.ts'
 import {
   type BrokerRequest,
@@ -33,10 +32,11 @@ import {
   type Response,
   SUCCESS,
 } from '../../common/context/request.ts'
-import { loaded, type SlicedHandler } from '../../common/context/sliced-requests.ts'
+import { loaded } from '../../common/context/sliced-requests.ts'
 import { appendFailure, appendMessage, encodeCopy } from '../../common/messages/put-message.ts'
 import { readStoredMessage } from '../../common/messages/read-message.ts'
 import { readWaiting } from '../../common/messages/read-or-repair.ts'
+import type { Needs, SlicedHandler } from '../context.ts'
 import { movedHalf, wasCommitted } from './half-message.ts'
 import { GROUP, savedOffset } from './outcome-log.ts'
 

@@ -7,11 +7,11 @@
 import { decodeMessage, PropertyName, SystemTopic } from '@ringledger/protocol'
 import type { MessageView } from '@ringledger/protocol/internal'
 import { CorruptLogError, PENDING, type ReadWait } from '@ringledger/store'
-import type { BrokerContext } from '../../common/context/context.ts'
 import { RequestError } from '../../common/context/request.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import { MessageAges } from '../../common/messages/message-ages.ts'
 import { type Missing, readWaiting } from '../../common/messages/read-or-repair.ts'
+import type { ProducingContext } from '../context.ts'
 import { abandoned, hasAbandonedTopic } from './abandoned.ts'
 import {
   CHECK_BYTES_PER_MS,
@@ -36,7 +36,7 @@ interface Eviction {
 }
 
 export class CheckBack {
-  readonly #context: BrokerContext
+  readonly #context: ProducingContext
   readonly #outcomes: OutcomeLog
   readonly #completions: TransactionCompletions
   readonly #halves: QueueView
@@ -53,7 +53,11 @@ export class CheckBack {
   #turn = 0
   #eviction: Eviction | undefined
 
-  constructor(context: BrokerContext, outcomes: OutcomeLog, completions: TransactionCompletions) {
+  constructor(
+    context: ProducingContext,
+    outcomes: OutcomeLog,
+    completions: TransactionCompletions,
+  ) {
     this.#context = context
     this.#wait = context.store.reads.newWait()
     this.#outcomes = outcomes

@@ -3,9 +3,9 @@
 import { offsetMessageIdOfHost, PropertyName, RequestCode, SystemTopic } from '@ringledger/protocol'
 import type { MessageView } from '@ringledger/protocol/internal'
 import { topicNeed } from '../../common/context/authorize.ts'
-import type { Needs } from '../../common/context/context.ts'
 import { encodeCopy } from '../../common/messages/put-message.ts'
 import { readWaiting } from '../../common/messages/read-or-repair.ts'
+import type { Needs } from '../context.ts'
 import { movedHalf } from './half-message.ts'
 
 /** A producer that gets more than it can read loses its connection. */

@@ -10,8 +10,8 @@ import { CorruptLogError, PENDING, type ReadWait } from '@ringledger/store'
 import type { StateRecord } from '@ringledger/store/state'
 import { followerBrokerId } from '../../../settings/node-settings.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
-import type { BrokerContext } from '../../common/context/context.ts'
 import { MessageAges } from '../../common/messages/message-ages.ts'
+import type { ProducingContext } from '../context.ts'
 import {
   CHECK_BYTES_PER_MS,
   halfAt,
@@ -33,7 +33,7 @@ interface Round {
 
 export class FollowerCheckBack implements BrokerService {
   readonly runsOn = 'every node'
-  readonly #context: BrokerContext
+  readonly #context: ProducingContext
   /** Connections of producers that know no other replica. */
   readonly #producers: ReadonlySet<number>
   readonly #wait: ReadWait
@@ -48,7 +48,7 @@ export class FollowerCheckBack implements BrokerService {
   /** Round-robin counter over the producers. */
   #turn = 0
 
-  constructor(context: BrokerContext, producers: ReadonlySet<number>) {
+  constructor(context: ProducingContext, producers: ReadonlySet<number>) {
     this.#context = context
     this.#wait = context.store.reads.newWait()
     this.#producers = producers

@@ -6,10 +6,10 @@
 import { MessageSysFlag, PropertyName, SystemTopic, transactionType } from '@ringledger/protocol'
 import { type MessageCopy, MessageView } from '@ringledger/protocol/internal'
 import { messagesWithKey } from '@ringledger/store'
-import type { Needs } from '../../common/context/context.ts'
 import { unitOf } from '../../common/context/store-view.ts'
 import type { OutgoingMessage } from '../../common/messages/put-message.ts'
 import { readStoredMessage, reusedBuffer } from '../../common/messages/read-message.ts'
+import type { Needs } from '../context.ts'
 import { dropTimerProperties } from '../timers/timer-message.ts'
 
 const { TRANSACTION_MASK, TRANSACTION_COMMIT_TYPE } = MessageSysFlag

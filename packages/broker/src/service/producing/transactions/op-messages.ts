@@ -11,8 +11,8 @@ import {
   parseProperties,
   SystemTopic,
 } from '@ringledger/protocol'
-import type { Needs } from '../../common/context/context.ts'
 import { encodeStored } from '../../common/messages/put-message.ts'
+import type { Needs } from '../context.ts'
 
 const REMOVE_TAG = 'd'
 const OP_PROPERTIES = [

@@ -4,10 +4,10 @@
  * has committed.
  */
 import { decodeMessage, SystemTopic } from '@ringledger/protocol'
-import type { Needs } from '../../common/context/context.ts'
 import { type StoreView, unitOf } from '../../common/context/store-view.ts'
 import { waitUnlessAlone } from '../../common/messages/read-or-repair.ts'
 import { forward, Replay } from '../../common/messages/replay.ts'
+import type { Needs } from '../context.ts'
 import { encodeChecked, OpProgress, readOp } from './op-messages.ts'
 import { OutcomeTable } from './outcome-table.ts'
 

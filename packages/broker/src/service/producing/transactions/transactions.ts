@@ -22,7 +22,6 @@ import type { MetricSamples } from '../../../metrics/samples.ts'
 import { afterReads } from '../../common/context/after-reads.ts'
 import { authorize, type RequestOrigin, topicNeed } from '../../common/context/authorize.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
-import type { BrokerContext } from '../../common/context/context.ts'
 import { failureResponse } from '../../common/context/failures.ts'
 import {
   type BrokerRequest,
@@ -30,13 +29,13 @@ import {
   type Response,
   SUCCESS,
 } from '../../common/context/request.ts'
-import type { AnyHandler } from '../../common/context/sliced-requests.ts'
 import { unitOf } from '../../common/context/store-view.ts'
 import { TermOwner, type TermScope } from '../../common/context/term.ts'
 import { hasId } from '../../common/messages/message-id.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { realQueueOf } from '../../common/messages/real-queue.ts'
 import { StatName } from '../../common/stats/stats.ts'
+import type { AnyHandler, ProducingContext } from '../context.ts'
 import { discardAbandoned, listAbandoned, resumeCheck } from './abandoned.ts'
 import { CheckBack } from './check-back.ts'
 import { TransactionCompletions } from './completions.ts'
@@ -95,11 +94,11 @@ export class Transactions extends TermOwner<LeaderState> implements BrokerServic
   readonly runsOn = 'leader'
   readonly checksGrants = true
   readonly handlers: ReadonlyMap<number, AnyHandler>
-  readonly #context: BrokerContext
+  readonly #context: ProducingContext
   readonly #header = new HeaderScanner(RequestCode.END_TRANSACTION, END_FIELDS)
   #resumedPosition = 0
 
-  constructor(context: BrokerContext) {
+  constructor(context: ProducingContext) {
     super()
     this.#context = context
     const onResumed = (): void => {

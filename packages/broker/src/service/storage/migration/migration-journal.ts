@@ -21,7 +21,7 @@ import {
 } from '@ringledger/store'
 import { encodeStateMessage, type StateRecord } from '@ringledger/store/state'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
-import type { Needs } from '../../common/context/context.ts'
+import type { Needs } from '../context.ts'
 import { MigrationRecords } from './migration-records.ts'
 
 export interface MigrationJournalDependencies {

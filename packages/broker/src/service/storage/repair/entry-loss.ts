@@ -7,14 +7,11 @@ import { ENTRY_HEADER_BYTES, MAX_INNER_BATCH } from '@ringledger/protocol'
 import { findOldestReadable } from '@ringledger/store'
 import type { HistoryRecord } from '@ringledger/store/state'
 import { applied } from '../../common/context/change-responses.ts'
-import type { Needs } from '../../common/context/context.ts'
 import { loaded, type Steps } from '../../common/context/sliced-requests.ts'
-import { openPopsIn } from '../../consuming/backlog/consumer-lag.ts'
-import { addOtherMissed } from '../../consuming/backlog/message-accounting.ts'
-import { accountedTopicOf, readersOf } from '../../consuming/backlog/sources.ts'
-import { recover } from '../../consuming/scan/found-messages.ts'
+import { recover } from '../../common/messages/read-or-repair.ts'
+import type { Needs } from '../context.ts'
 
-export type LossContext = Needs<'changes' | 'clock' | 'offsets' | 'openWork' | 'role' | 'store'>
+export type LossContext = Needs<'changes' | 'clock' | 'consuming' | 'role' | 'store'>
 
 interface LostMessages {
   readonly topic: string
@@ -33,7 +30,7 @@ export interface EntryLoss {
 }
 
 export function* lossAt(context: LossContext, position: number): Steps<EntryLoss> {
-  const { store, offsets } = context
+  const { store, consuming } = context
   const physicalOffset = position + ENTRY_HEADER_BYTES
   const isDispatched = position < store.dispatchedPosition
   const all: [string, number][] = []
@@ -52,14 +49,7 @@ export function* lossAt(context: LossContext, position: number): Steps<EntryLoss
       return [from, to]
     })
     if (fromOffset === toOffset) continue
-    const waiting = [...readersOf(context, topic)]
-      .map((group) => {
-        const next = Math.max(fromOffset, offsets.firstUnconsumed(topic, group, queueId))
-        const isPopped = openPopsIn(context, { topic, group, queueId }, fromOffset, toOffset) > 0
-        const isFinished = offsets.missed.windowOf({ topic, group, queueId })?.isFinished(next)
-        return [group, isPopped ? fromOffset : isFinished ? toOffset : next] as const
-      })
-      .filter(([, offset]) => offset < toOffset)
+    const waiting = consuming.waitingFor(topic, queueId, [fromOffset, toOffset])
     queues.push({ topic, queueId, fromOffset, toOffset, waiting })
   }
   return { position, isDispatched, queues }
@@ -96,10 +86,7 @@ export function countEntryLoss(context: LossContext, { queues }: EntryLoss): voi
     )
     for (const [group, offset] of waiting) {
       const expired = Math.max(0, toOffset - Math.max(offset, minOffset))
-      addOtherMissed(context, accountedTopicOf(context, topic, group), group, {
-        expired,
-        skipped: 0,
-      })
+      context.consuming.countExpired(topic, group, expired)
     }
   }
 }

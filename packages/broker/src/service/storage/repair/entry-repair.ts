@@ -12,15 +12,10 @@ import type { MetricSamples } from '../../../metrics/samples.ts'
 import { hasBackup } from '../../../settings/object-store-keys.ts'
 import type { RepairReport, Replacement, UnrepairedEntry } from '../../../shared/entry-repairs.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
-import type { Needs } from '../../common/context/context.ts'
 import type { BrokerReport } from '../../common/context/report.ts'
 import { type BrokerRequest, RequestError, type Response } from '../../common/context/request.ts'
-import {
-  type AnyHandler,
-  callback,
-  type SlicedRequests,
-  type Steps,
-} from '../../common/context/sliced-requests.ts'
+import { callback, type SlicedRequests, type Steps } from '../../common/context/sliced-requests.ts'
+import type { AnyHandler, Needs } from '../context.ts'
 import {
   countEntryLoss,
   dropUnits,

@@ -14,18 +14,12 @@ import {
 } from '@ringledger/protocol'
 import { orWhenCorrupt } from '@ringledger/store'
 import { changedAttributes } from '../../common/configs/admin-topic-attributes.ts'
-import type { BrokerContext, Handler } from '../../common/context/context.ts'
 import { RequestError, SUCCESS } from '../../common/context/request.ts'
-import {
-  type AnyHandler,
-  loaded,
-  type SlicedHandler,
-  type Steps,
-  sorted,
-} from '../../common/context/sliced-requests.ts'
+import { loaded, type Steps, sorted } from '../../common/context/sliced-requests.ts'
 import { type QueueView, unitOf } from '../../common/context/store-view.ts'
-import { retentionPeriodMs } from '../../consuming/backlog/expiry.ts'
-import { type Backlog, forEachBacklog } from '../../consuming/backlog/unconsumed.ts'
+import type { Backlog } from '../../consuming/door.ts'
+import { retentionPeriodMs } from '../../consuming/door.ts'
+import type { AnyHandler, Handler, SlicedHandler, StorageContext } from '../context.ts'
 
 /** The largest counts that a response names. Its total covers all. */
 const MAX_ROWS = 20
@@ -45,8 +39,7 @@ const handleConsumedPosition: SlicedHandler = function* ({ ext }, context) {
     SystemTopic.TRANS_HALF,
     '',
   )
-  yield* forEachBacklog(
-    context,
+  yield* context.consuming.forEachBacklog(
     (topic) => !ignored.has(topic),
     ({ queue, topic, group, oldestOffset }) => {
       const offset = Math.max(oldestOffset, queue.loggedMinOffset)
@@ -66,7 +59,7 @@ const handleConsumedPosition: SlicedHandler = function* ({ ext }, context) {
 }
 
 /** A corrupt unit must not make a message look newer, so it holds back the whole log. */
-function positionOf({ store }: BrokerContext, queue: QueueView, offset: number): number {
+function positionOf({ store }: StorageContext, queue: QueueView, offset: number): number {
   const unit = unitOf(queue, offset)
   const isIntact =
     unit !== undefined &&
@@ -125,13 +118,13 @@ const handleExpiringMessages: SlicedHandler = function* ({ ext }, context) {
 
 /** A message counts once for each consumer group that has not consumed it. */
 function* count(
-  context: BrokerContext,
+  context: StorageContext,
   isWanted: (topic: string) => boolean,
   firstKeptOffset: (backlog: Backlog) => number,
 ): Steps<object> {
   const counts = new Map<string, { topic: string; group: string; messages: number }>()
   let total = 0
-  yield* forEachBacklog(context, isWanted, (backlog) => {
+  yield* context.consuming.forEachBacklog(isWanted, (backlog) => {
     const { topic, group } = backlog
     const messages = backlog.countBelow(firstKeptOffset(backlog))
     if (messages === 0) return

@@ -7,8 +7,8 @@
 import { orWhenCorrupt, PENDING, type ReadWait } from '@ringledger/store'
 import { retentionMs, type StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../../common/context/broker-service.ts'
-import type { Needs } from '../../common/context/context.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
+import type { Needs } from '../context.ts'
 
 const ROUND_MS = 5_000
 /** Topics or queues. */

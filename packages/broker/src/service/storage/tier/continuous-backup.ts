@@ -7,9 +7,9 @@ import type { BackupStatus } from '@ringledger/tier'
 import type { MetricSamples } from '../../../metrics/samples.ts'
 import { hasBackup } from '../../../settings/object-store-keys.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
-import type { Needs } from '../../common/context/context.ts'
 import type { BackupView } from '../../common/context/open-work.ts'
 import type { BrokerReport } from '../../common/context/report.ts'
+import type { Needs } from '../context.ts'
 
 /** The id of a new broker group is committed a moment after its first leader serves. */
 const AWAIT_ID_MS = 200

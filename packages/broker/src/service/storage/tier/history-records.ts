@@ -4,7 +4,7 @@
  */
 import { type HistoryRecord, historyRetentionMs, piecesOf } from '@ringledger/store/state'
 import type { TopicExpiry, UploaderChange } from '@ringledger/tier'
-import type { Needs } from '../../common/context/context.ts'
+import type { Needs } from '../context.ts'
 
 const RETRY_MS = 200
 

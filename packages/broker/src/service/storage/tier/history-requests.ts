@@ -7,12 +7,14 @@ import { jsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { HistoryRecord } from '@ringledger/store/state'
 import { applied, requireServing } from '../../common/context/change-responses.ts'
 import { RequestError } from '../../common/context/request.ts'
-import type { AnyHandler, SlicedHandler } from '../../common/context/sliced-requests.ts'
+import type { AnyHandler, SlicedHandler } from '../context.ts'
 import { countLoss, type Loss, unpackedBelow } from './losses.ts'
 
 const MAX_LISTED_TOPICS = 100
 
-type Handler = SlicedHandler<'changes' | 'clock' | 'offsets' | 'role' | 'settings' | 'store'>
+type Handler = SlicedHandler<
+  'changes' | 'clock' | 'consuming' | 'offsets' | 'role' | 'settings' | 'store'
+>
 
 /** Retention never deletes the active segment, so its messages may still get into a pack. */
 const handleSkip: Handler = function* ({ ext }, context) {

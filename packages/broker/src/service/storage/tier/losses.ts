@@ -6,12 +6,10 @@ import { findOldestReadable, orWhenCorrupt } from '@ringledger/store'
 import { type HistoryTopic, lengthOf, type OffsetRange, unionOf } from '@ringledger/store/state'
 import type { TopicExpiry } from '@ringledger/tier'
 import { type PackRange, spanRunsOf, withoutLost, withoutPacks } from '@ringledger/tier/history'
-import type { Needs } from '../../common/context/context.ts'
 import { loaded, type Steps } from '../../common/context/sliced-requests.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import { historyUnavailable } from '../../common/history/lookups.ts'
-import { addOtherMissed } from '../../consuming/backlog/message-accounting.ts'
-import { accountedTopicOf, readersOf } from '../../consuming/backlog/sources.ts'
+import type { Needs } from '../context.ts'
 import { lookedUp } from './single-lookup.ts'
 
 type Context = Needs<'store'>
@@ -104,19 +102,19 @@ export function* withAllFirstOffsets(context: Context, expiry: TopicExpiry): Ste
 
 /** The messages that a consumer group has still to reach count as expired. */
 export function* countLoss(
-  context: Needs<'clock' | 'offsets' | 'role' | 'store'>,
+  context: Needs<'consuming' | 'offsets' | 'store'>,
   topic: string,
   loss: Loss,
 ): Steps {
-  const { offsets, store } = context
-  for (const group of readersOf(context, topic)) {
+  const { consuming, offsets, store } = context
+  for (const group of consuming.readersOf(topic)) {
     let expired = 0
     for (const [queueId, ranges] of loss) {
       const minOffset = yield* loaded(context, () => store.queues.minOffset(topic, queueId))
       const next = Math.max(offsets.query(topic, group, queueId), minOffset)
       expired += lengthOf(ranges.map(([from, to]) => [Math.max(from, next), Math.max(to, next)]))
     }
-    addOtherMissed(context, accountedTopicOf(context, topic, group), group, { expired, skipped: 0 })
+    consuming.countExpired(topic, group, expired)
     yield
   }
 }

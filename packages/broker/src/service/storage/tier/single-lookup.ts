@@ -1,8 +1,8 @@
 /** Lookups whose results no cache keeps. */
 import type { LookupKind, LookupRequest } from '@ringledger/tier/history'
-import type { Needs } from '../../common/context/context.ts'
 import { loaded, type Steps } from '../../common/context/sliced-requests.ts'
 import type { Found } from '../../common/history/lookups.ts'
+import type { Needs } from '../context.ts'
 
 /** Above the tier thread's own deadline. */
 const WAIT_MS = 20_000

@@ -8,9 +8,9 @@ import { type HistoryRecord, type HistoryTopic, piecesOf } from '@ringledger/sto
 import { type LostPacks, packRunsOf, type Verified, withoutLost } from '@ringledger/tier/history'
 import { hasBackup } from '../../../settings/object-store-keys.ts'
 import { applied, requireServing } from '../../common/context/change-responses.ts'
-import type { Needs } from '../../common/context/context.ts'
 import { type BrokerRequest, RequestError } from '../../common/context/request.ts'
-import type { AnyHandler, SlicedHandler, Steps } from '../../common/context/sliced-requests.ts'
+import type { Steps } from '../../common/context/sliced-requests.ts'
+import type { AnyHandler, Needs, SlicedHandler } from '../context.ts'
 import { countLoss, type Loss, lossIn } from './losses.ts'
 import { lookedUp } from './single-lookup.ts'
 
@@ -18,7 +18,9 @@ const MAX_LISTED = 10_000
 /** Of one class, which the table keeps until they expire. */
 const MAX_LOST_RANGES = 1_000
 
-type Context = Needs<'changes' | 'clock' | 'offsets' | 'openWork' | 'role' | 'settings' | 'store'>
+type Context = Needs<
+  'changes' | 'clock' | 'consuming' | 'offsets' | 'openWork' | 'role' | 'settings' | 'store'
+>
 
 function* verified({ ext }: BrokerRequest, context: Context): Steps<Verified> {
   requireServing(context)

@@ -11,10 +11,10 @@ import {
   MessageView,
 } from '@ringledger/protocol/internal'
 import type { MetricSamples } from '../../../../metrics/samples.ts'
-import type { Needs } from '../../../common/context/context.ts'
 import type { Unnamed } from '../../../common/context/open-work.ts'
 import { loaded, type Steps } from '../../../common/context/sliced-requests.ts'
 import { peekKept } from '../../../common/messages/queue-reader.ts'
+import type { Needs } from '../../context.ts'
 import type { Checkpoint, PoppedQueue } from '../checkpoint.ts'
 import { KeyWindow } from './key-window.ts'
 import { keyOfName, messageGroupOf } from './message-key.ts'

@@ -3,10 +3,10 @@
  * Invariant: a message that cannot be read now postpones only its own key.
  */
 
-import type { Needs } from '../../../common/context/context.ts'
 import type { QueueView } from '../../../common/context/store-view.ts'
 import { copyKnown, isCold, isPending } from '../../../common/messages/queue-reader.ts'
 import type { ReadBuffers } from '../../../common/messages/read-buffers.ts'
+import type { Needs } from '../../context.ts'
 import { noteAdmitted } from '../../scan/after-fetch.ts'
 import { findKnown } from '../../scan/find-messages.ts'
 import { isCopiedAtOnce } from '../../scan/found-messages.ts'

@@ -4,7 +4,7 @@
  * message, so a lack of memory costs parallelism and stops no queue.
  */
 
-import type { Needs } from '../../../common/context/context.ts'
+import type { Needs } from '../../context.ts'
 
 /** The unfinished messages of one window. */
 export const MAX_WINDOW_MESSAGES = 16_384

@@ -4,9 +4,9 @@
  * next leader would restore the old window, and without the second it would discard the new one.
  */
 
-import type { Needs } from '../../../common/context/context.ts'
 import { QueueMap } from '../../../common/context/queue-map.ts'
 import { poppedTopicOf } from '../../../common/topics/pop-retry-topics.ts'
+import type { Needs } from '../../context.ts'
 import type { CheckpointLog } from '../checkpoint-log.ts'
 import { isResetBy, type OffsetReset } from '../revive-records.ts'
 

@@ -3,19 +3,16 @@
  * message waits for, and adds those that have not reached their queue, such as open transactions.
  */
 import { retryTopicOf } from '@ringledger/protocol'
-import type { BrokerContext } from '../../common/context/context.ts'
+import type { PendingKind } from '@ringledger/protocol/internal'
 import type { QueueView } from '../../common/context/store-view.ts'
-import { nextOffset, readQueueCount, storedLag } from '../../consuming/backlog/consumer-lag.ts'
-import { accountsOf } from '../../consuming/backlog/message-accounting.ts'
-import {
-  accountedTopicOf,
-  consumedTopics,
-  laggingSources,
-} from '../../consuming/backlog/sources.ts'
-import { FOR_REPORTS } from '../../consuming/groups/presence.ts'
-import { queueKeyOf } from '../../consuming/pop/checkpoint.ts'
-import type { PopService } from '../../consuming/pop/pop-service.ts'
-import { type OpenDelivery, openDeliveries, pendingMessages } from './waits.ts'
+import { nextOffset, readQueueCount, storedLag } from '../backlog/consumer-lag.ts'
+import { accountsOf } from '../backlog/message-accounting.ts'
+import { accountedTopicOf, consumedTopics, laggingSources } from '../backlog/sources.ts'
+import type { ConsumingContext } from '../context.ts'
+import { FOR_REPORTS } from '../groups/presence.ts'
+import { queueKeyOf } from '../pop/checkpoint.ts'
+import type { PopService } from '../pop/pop-service.ts'
+import { type OpenDelivery, openDeliveries } from './open-deliveries.ts'
 
 const REASONS = {
   ready: 'not received yet',
@@ -26,13 +23,14 @@ const REASONS = {
 } as const
 
 type Reason = keyof typeof REASONS
+export type Pending = Iterable<{ topic: string; kind: PendingKind; dueMs: number }>
 
 export class Unfinished {
   /** The time until the next retry that is not due yet. */
   nextRetryMs: number = Number.POSITIVE_INFINITY
   /** Whether anything is left that does not wait for such a retry. */
   hasWork: boolean
-  readonly #context: BrokerContext
+  readonly #context: ConsumingContext
   readonly #pop: PopService
   readonly #group: string
   readonly #isSubscribed: boolean
@@ -41,7 +39,7 @@ export class Unfinished {
   readonly #lagging: QueueView[] = []
 
   /** Blocks on the disk. */
-  constructor(context: BrokerContext, pop: PopService, group: string) {
+  constructor(context: ConsumingContext, pop: PopService, group: string, pending: Pending) {
     this.#context = context
     this.#pop = pop
     this.#group = group
@@ -58,7 +56,7 @@ export class Unfinished {
       }
     }
     const topics = new Set(consumed.map(({ topic }) => topic))
-    for (const { topic, kind, dueMs } of pendingMessages(context)) {
+    for (const { topic, kind, dueMs } of pending) {
       if (!topics.has(topic)) continue
       const leftMs = dueMs - context.clock.wallMs()
       if (kind === 'half') this.#add(topic, 'half', 1)

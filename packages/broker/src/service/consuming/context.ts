@@ -1,0 +1,32 @@
+/** The tables of this area. Invariant: other areas see only what `door.ts` offers of them. */
+
+import type { AccessDoor } from '../access/door.ts'
+import type { BrokerContext, HandlerOf } from '../common/context/context.ts'
+import type { AnyHandlerOf, SlicedHandlerOf } from '../common/context/sliced-requests.ts'
+import type { Consumers } from './groups/consumers.ts'
+import type { QueueLocks } from './groups/locks.ts'
+import type { ConsumerOffsets } from './groups/offsets.ts'
+import type { RebalanceNotifier } from './groups/rebalance-notifier.ts'
+import type { LiteClients } from './lite/lite-clients.ts'
+import type { PopLongPolls } from './pop/long-polling.ts'
+import type { PriorityOrder } from './pull/priority-order.ts'
+import type { PullLongPolls } from './pull/pull-long-polls.ts'
+import type { LongPolls } from './scan/long-polls.ts'
+
+export interface ConsumingContext extends BrokerContext, AccessDoor {
+  readonly consumers: Consumers
+  readonly offsets: ConsumerOffsets
+  readonly locks: QueueLocks
+  readonly longPolls: LongPolls
+  readonly held: PullLongPolls
+  readonly priorityOrder: PriorityOrder
+  readonly popLongPolls: PopLongPolls
+  readonly liteClients: LiteClients
+  readonly rebalanceNotifier: RebalanceNotifier
+}
+
+type Name = keyof ConsumingContext
+export type Needs<Part extends Name> = Pick<ConsumingContext, Part>
+export type Handler<Part extends Name = Name> = HandlerOf<Needs<Part>>
+export type SlicedHandler<Part extends Name = Name> = SlicedHandlerOf<Needs<Part>>
+export type AnyHandler = AnyHandlerOf<ConsumingContext>

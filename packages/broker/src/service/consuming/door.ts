@@ -1,0 +1,136 @@
+/** What the other areas may use of consumer groups, offsets, pulls and pops. */
+
+import type { LimitUsage } from '@ringledger/base/internal'
+import type { RejectedClient, StatusValues } from '@ringledger/protocol/internal'
+import type { OffsetRange } from '@ringledger/store/state'
+import type { MetricSamples } from '../../metrics/samples.ts'
+import type { RequestOrigin } from '../common/context/authorize.ts'
+import type { Response, Ticket } from '../common/context/request.ts'
+import type { Steps } from '../common/context/sliced-requests.ts'
+import { consumerLimitUsages, consumerStatus } from './admin/consumer-status.ts'
+import { lastingRejections } from './admin/rejection-report.ts'
+import { backlogSamples } from './backlog/backlog-samples.ts'
+import type { StoreTimes } from './backlog/lag-samples.ts'
+import { addOtherMissed } from './backlog/message-accounting.ts'
+import { accountedTopicOf, readersOf } from './backlog/sources.ts'
+import { type Backlog, forEachBacklog, waitingFor } from './backlog/unconsumed.ts'
+import type { ConsumingContext } from './context.ts'
+import type { Consumers } from './groups/consumers.ts'
+import { type ClientRegistration, joinConsumerGroups } from './groups/heartbeat.ts'
+import type { QueueLocks } from './groups/locks.ts'
+import type { ConsumerOffsets } from './groups/offsets.ts'
+import type { RebalanceNotifier } from './groups/rebalance-notifier.ts'
+import type { LiteClients } from './lite/lite-clients.ts'
+import type { LiteService } from './lite/lite-service.ts'
+import type { PopService } from './pop/pop-service.ts'
+import { type SendBack, sendBack } from './pull/send-back.ts'
+import type { LongPolls } from './scan/long-polls.ts'
+
+export { retentionPeriodMs } from './backlog/expiry.ts'
+export { StoreTimes } from './backlog/lag-samples.ts'
+export type { Backlog } from './backlog/unconsumed.ts'
+export type { ConsumerGroupHeartbeat } from './groups/consumer-groups.ts'
+export { subscriptionOf } from './groups/heartbeat.ts'
+export { provideTopic } from './groups/on-demand.ts'
+export { ACTIONS, liteQueuesOf, type OffsetOption } from './lite/lite-subscriptions.ts'
+export { checkPopped, inLiteTopic, type PoppedMessage } from './pop/ack-request.ts'
+export { VOID_RECEIPT } from './pop/acknowledgements.ts'
+export { MAX_MESSAGES_PER_POP } from './pop/checkpoint.ts'
+export type { OnDelivered } from './pop/pop-delivery.ts'
+export { checkId, MAX_INVISIBLE_MS } from './pop/pop-request.ts'
+export { markedTopic, type Receipt, receiptText } from './pop/receipt.ts'
+export type { RepeatedPop } from './pop/repeated-pop.ts'
+export type { ConsumerSteering } from './steering/consumer-steering.ts'
+export type { Unfinished } from './steering/unfinished.ts'
+
+export interface ConsumingDoor {
+  readonly consuming: Consuming
+  readonly consumers: Pick<Consumers, 'allRegistered' | 'of'>
+  readonly offsets: Pick<
+    ConsumerOffsets,
+    'duty' | 'flushSoon' | 'flushWithPositions' | 'pinnedGroup' | 'query' | 'update'
+  > & { readonly stale: { readonly isRecent: boolean } }
+  readonly locks: Pick<QueueLocks, 'anyHeld'>
+  readonly longPolls: Pick<LongPolls, 'cancel'>
+  readonly liteClients: Pick<LiteClients, 'onSend'>
+  readonly rebalanceNotifier: Pick<RebalanceNotifier, 'suspendRebalancing'>
+}
+
+/** Pops for a protocol other than remoting. */
+export interface PopOperations {
+  readonly pop: Pick<
+    PopService,
+    | 'prepare'
+    | 'acknowledge'
+    | 'changeInvisibleTime'
+    | 'grantAcks'
+    | 'popped'
+    | 'release'
+    | 'whenReplayed'
+  >
+  readonly lite: Pick<LiteService, 'pop' | 'changeSubscriptions'>
+}
+
+/** The operations that need the area's tables. */
+export class Consuming {
+  readonly #context: ConsumingContext
+
+  constructor(context: ConsumingContext) {
+    this.#context = context
+  }
+
+  get waitingPulls(): number {
+    return this.#context.held.size
+  }
+
+  get waitingPops(): number {
+    return this.#context.popLongPolls.size + this.#context.liteClients.polls.size
+  }
+
+  join(client: ClientRegistration, origin: RequestOrigin): Response | undefined {
+    return joinConsumerGroups(client, origin, this.#context)
+  }
+
+  leave(connectionId: number, group: string, clientId: string): void {
+    const hasLeft = this.#context.consumers.registration.unregister(connectionId, group, clientId)
+    if (hasLeft) this.#context.rebalanceNotifier.onMembersChanged(group)
+  }
+
+  sendBack(back: SendBack, ticket: Ticket): Response | undefined {
+    return sendBack(back, ticket, this.#context)
+  }
+
+  readersOf(topic: string): Iterable<string> {
+    return readersOf(this.#context, topic)
+  }
+
+  waitingFor(topic: string, queueId: number, range: OffsetRange): ReturnType<typeof waitingFor> {
+    return waitingFor(this.#context, topic, queueId, range)
+  }
+
+  forEachBacklog(isWanted: (topic: string) => boolean, visit: (backlog: Backlog) => void): Steps {
+    return forEachBacklog(this.#context, isWanted, visit)
+  }
+
+  /** For messages that were lost before the consumer group reached them. */
+  countExpired(topic: string, group: string, expired: number): void {
+    const accounted = accountedTopicOf(this.#context, topic, group)
+    addOtherMissed(this.#context, accounted, group, { expired, skipped: 0 })
+  }
+
+  status(withKeyedTopics: boolean): Steps<StatusValues> {
+    return consumerStatus(this.#context, withKeyedTopics)
+  }
+
+  lastingRejections(): RejectedClient[] {
+    return lastingRejections(this.#context)
+  }
+
+  limitUsages(): LimitUsage[] {
+    return consumerLimitUsages(this.#context)
+  }
+
+  backlogSamples(times: StoreTimes, samples: MetricSamples): Generator<void> {
+    return backlogSamples(this.#context, times, samples)
+  }
+}

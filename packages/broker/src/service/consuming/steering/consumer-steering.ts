@@ -1,0 +1,81 @@
+/** What the calls of a development broker do to consumers and their deliveries. */
+import type { OffsetRange } from '@ringledger/store/state'
+import type { AppendResult } from '../../../shared/core-port-api.ts'
+import { RENEWED_MS } from '../../../shared/grpc/call-header.ts'
+import { applied } from '../../common/context/change-responses.ts'
+import type { Steps } from '../../common/context/sliced-requests.ts'
+import type { QueueView } from '../../common/context/store-view.ts'
+import { remove } from '../admin/message-removal.ts'
+import type { ConsumingContext } from '../context.ts'
+import type { Checkpoint } from '../pop/checkpoint.ts'
+import type { PopService } from '../pop/pop-service.ts'
+import { openDeliveries, orderedCheckpoints } from './open-deliveries.ts'
+import { type Pending, Unfinished } from './unfinished.ts'
+
+/** Like a renewal, a shorter timeout says nothing about the outcome of the delivery. */
+const AS_RENEWAL = { invisibleMs: 0, isSuspended: false, renewedMs: RENEWED_MS }
+
+export class ConsumerSteering {
+  readonly #context: ConsumingContext
+  readonly #pop: PopService
+
+  constructor(context: ConsumingContext, pop: PopService) {
+    this.#context = context
+    this.#pop = pop
+  }
+
+  unfinished(group: string, pending: Pending): Unfinished {
+    return new Unfinished(this.#context, this.#pop, group, pending)
+  }
+
+  confirmLeadership(onDone: (result: AppendResult) => void): void {
+    this.#pop.checkpointLog.confirmLeadership(onDone)
+  }
+
+  /** Returns the unordered checkpoints that have timed out. */
+  shortenTimeouts(byMs: number): Checkpoint[] {
+    const pop = this.#pop
+    const nowMs = this.#context.clock.monotonicMs()
+    const expired: Checkpoint[] = []
+    for (const { checkpoint, offset, state, visibleAtMs } of openDeliveries(this.#context, pop)) {
+      if (state === 'processing' || checkpoint.id < 0 || checkpoint.openBit(offset) === 0) continue
+      const untilMs = Math.max(nowMs, visibleAtMs - byMs)
+      if (checkpoint.order !== undefined) {
+        if (visibleAtMs <= nowMs) continue
+        pop.orderedQueues.changeTime(checkpoint, offset, untilMs, AS_RENEWAL, () => {})
+      } else if (checkpoint.heapIndex >= 0) {
+        pop.checkpointLog.table.retryAt(checkpoint, untilMs)
+        if (untilMs === nowMs) expired.push(checkpoint)
+      }
+    }
+    return expired
+  }
+
+  dropDeliveries(): void {
+    const pop = this.#pop
+    pop.checkpointLog.abandon(() => true)
+    for (const one of orderedCheckpoints(pop)) {
+      if (one.id >= 0 && !one.isDone) pop.checkpointLog.done(one, one.openMask, () => {})
+    }
+  }
+
+  *purge(topic: string, queues: Iterable<QueueView>): Steps {
+    const removal = new Map<QueueView, OffsetRange[]>()
+    for (const queue of queues) {
+      if (queue.maxOffset > queue.removedOffset) removal.set(queue, [[0, queue.maxOffset]])
+    }
+    yield* remove(topic, removal, this.#context)
+  }
+
+  /** They have no configuration that could record a purge. A deletion ends their subscriptions. */
+  *deleteLightQueues(names: readonly string[]): Steps {
+    const { liteClients } = this.#context
+    const subscribers = new Map(names.map((name) => [name, [...liteClients.subscribersOf(name)]]))
+    yield* applied(names, (topic) => ({ kind: 'deleteTopic', topic }), this.#context)
+    for (const [name, clients] of subscribers) {
+      for (const one of clients) {
+        if (!one.isWholeGroup && liteClients.get(one.id) === one) liteClients.subscribe(one, name)
+      }
+    }
+  }
+}
