@@ -72,8 +72,7 @@ export const BANS: readonly Ban[] = [
     name: 'repair outside of the read interface',
     pattern: /\.repairUnit\(/g,
     where: (path) =>
-      /^packages\/broker\/src\/service\/(?!common\/messages|consuming\/scan)/.test(path) &&
-      !isTest(path),
+      /^packages\/broker\/src\/service\/(?!common\/messages)/.test(path) && !isTest(path),
     instead: 'readOrRepair, checkedUnit or recover, so that all readers treat corruption alike',
   },
   {

@@ -245,7 +245,7 @@ export const HISTORY: Bug[] = bugSet('history', { oracle: 'broker', from: 75_000
     suits: (seed) => OVERTAKEN(seed) && seed.broker.threads === 'separate' && seed.usesWebAssembly,
     edits: [
       [
-        'packages/broker/src/service/common/messages/read-or-repair.ts',
+        'packages/broker/src/service/common/messages/queue-reader.ts',
         'offsetAfterDeleted(context, queue, queueOffset, physicalOffset)',
         'physicalOffset < store.queues.logMinPosition ? queueOffset + 1 : -1',
       ],

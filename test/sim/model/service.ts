@@ -9,10 +9,10 @@ import {
   ResponseCode,
   type StoredMessage,
 } from '@ringledger/protocol'
-import { openDeliveries } from '../../../packages/broker/src/service/admin/steering/waits.ts'
 import * as lite from '../../../packages/broker/src/service/consuming/lite/lite-client-fake.ts'
 import { ACTIONS } from '../../../packages/broker/src/service/consuming/lite/lite-subscriptions.ts'
 import { poppedIn } from '../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
+import { openDeliveries } from '../../../packages/broker/src/service/consuming/steering/open-deliveries.ts'
 import { readHandle } from '../../../packages/broker/src/service/grpc/receipts.ts'
 import { FilterType, framed } from '../../../packages/broker/src/shared/grpc/schema.ts'
 import { GrpcCode } from '../../../packages/broker/src/shared/grpc/status.ts'

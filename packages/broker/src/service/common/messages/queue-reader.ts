@@ -12,6 +12,7 @@ import {
   ALWAYS_WAIT,
   checkedUnit,
   type Missing,
+  type QueuePosition,
   readOrRepair,
   readQueued,
 } from './read-or-repair.ts'
@@ -133,4 +134,17 @@ export function keptStoreTimeAt(
     if (!queue?.isInHistory(queueOffset)) return storeTimeAt(context, queue, queueOffset)
     return context.store.history.storeTimeIfKnown(queue, queueOffset, true) ?? -1
   })
+}
+
+/** For an unreadable message: the offset at which to continue if it was deleted meanwhile. */
+export function recover(
+  context: Needs<'store'>,
+  { topic, queueId, queueOffset }: QueuePosition,
+  physicalOffset: number = Number.POSITIVE_INFINITY,
+): number | 'repaired' | 'corrupt' {
+  const { store } = context
+  const queue = store.queues.find(topic, queueId)
+  const next = offsetAfterDeleted(context, queue, queueOffset, physicalOffset)
+  if (next >= 0) return next
+  return store.repairUnit(topic, queueId, queueOffset) ? 'repaired' : 'corrupt'
 }

@@ -9,9 +9,8 @@ import type { ConsumeQueueUnit } from '@ringledger/protocol'
 import { MessageView } from '@ringledger/protocol/internal'
 import { orWhenCorrupt, rethrowIfPending } from '@ringledger/store'
 import { isAlone } from '../../../settings/node-settings.ts'
-import type { Needs } from '../../consuming/context.ts'
+import type { Needs } from '../context/context.ts'
 import { type QueueView, unitOf } from '../context/store-view.ts'
-import { offsetAfterDeleted } from './queue-reader.ts'
 import { type Allocate, isOfQueue } from './read-message.ts'
 
 /** A corrupt unit may name any size. */
@@ -162,17 +161,4 @@ export function readWaiting(
     allocate,
   )
   return typeof bytes === 'string' ? bytes : new MessageView(bytes)
-}
-
-/** For an unreadable message: the offset at which to continue if it was deleted meanwhile. */
-export function recover(
-  context: Needs<'store'>,
-  { topic, queueId, queueOffset }: QueuePosition,
-  physicalOffset: number = Number.POSITIVE_INFINITY,
-): number | 'repaired' | 'corrupt' {
-  const { store } = context
-  const queue = store.queues.find(topic, queueId)
-  const next = offsetAfterDeleted(context, queue, queueOffset, physicalOffset)
-  if (next >= 0) return next
-  return store.repairUnit(topic, queueId, queueOffset) ? 'repaired' : 'corrupt'
 }

@@ -2,7 +2,7 @@
 
 import type { QueueMessages } from '../../../shared/pop/popped.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
-import { recover } from '../../common/messages/read-or-repair.ts'
+import { recover } from '../../common/messages/queue-reader.ts'
 import type { Needs } from '../context.ts'
 
 export interface ScannedQueue extends QueueMessages {

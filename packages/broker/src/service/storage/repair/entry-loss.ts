@@ -8,7 +8,7 @@ import { findOldestReadable } from '@ringledger/store'
 import type { HistoryRecord } from '@ringledger/store/state'
 import { applied } from '../../common/context/change-responses.ts'
 import { loaded, type Steps } from '../../common/context/sliced-requests.ts'
-import { recover } from '../../common/messages/read-or-repair.ts'
+import { recover } from '../../common/messages/queue-reader.ts'
 import type { Needs } from '../context.ts'
 
 export type LossContext = Needs<'changes' | 'clock' | 'consuming' | 'role' | 'store'>
