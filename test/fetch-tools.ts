@@ -1,7 +1,7 @@
 /**
  * Fetches and builds the real clients and brokers that the tests use, so that no test has to wait
- * for it. The runner calls this beside its first jobs, with `few` for `npm test`, `gate`, `fixed` or
- * `all`. What cannot be fetched here is fetched by the test that needs it, which then says what
+ * for it. The runner calls this beside its first jobs, with `few` for `npm test`, `gate`, `fixed`
+ * or `all`. What cannot be fetched here is fetched by the test that needs it, which then says what
  * went wrong.
  */
 import { goExample, JAVA_EXAMPLES, java4Example, javaExample } from './examples/client-examples.ts'

@@ -7,7 +7,7 @@ import { selectBugs } from './registry.ts'
 import { huntBugs } from './runner.ts'
 import { storedSeeds } from './seeds.ts'
 
-const HELP = `npm run bugs -- [WORD...] [options]: replays each bug's seed, and searches if it misses
+const HELP = `npm run bugs -- [WORD...] [options]: replays each bug's seed, and searches on a miss
 
   WORD         a bug, a set, an oracle, or a path whose bugs to run (all bugs)
   --record     stores the seeds that a search finds

@@ -1,8 +1,8 @@
 /**
  * Tells a new leader whether its log may lack committed entries, which happens if replicas
  * acknowledge entries before they sync them. One of its voters had each committed entry, so only a
- * voter's power loss can cause it. Invariant: a replica reports its power loss with every vote until
- * it has caught up with a leader, whose committed barrier has recorded the loss if there was one.
+ * voter's power loss can cause it. Invariant: a replica reports its power loss with every vote
+ * until it has caught up with a leader, whose committed barrier has recorded any loss.
  */
 import type { PeerMessage, Raft } from './core/index.ts'
 

@@ -346,8 +346,8 @@ function namesScenarioOf(seed: number): Scenario {
 }
 
 /**
- * All replicas are often killed at once, and the oracles are those of SYNC_FLUSH. Of four seeds, one
- * has several broker groups, and one a gray failure.
+ * All replicas are often killed at once, and the oracles are those of SYNC_FLUSH. Of four seeds,
+ * one has several broker groups, and one a gray failure.
  */
 function asyncScenariosOf(seed: number): Scenario[] {
   const random = seededRandom(Math.imul(seed, 0x2c1b3c6d) ^ 0xa5f1)

@@ -1,6 +1,6 @@
 /**
  * How a follower accepts entries (Raft §5.3). Invariants:
- * - Committed entries are never truncated, also if only the owner's saved state shows that they are.
+ * - Committed entries are never truncated, also if only the owner's saved state proves the commit.
  * - A position is acknowledged only when everything before it is durable here and matches the log
  *   of this term's leader.
  */
