@@ -9,26 +9,29 @@ export interface AppendShared {
   readonly words: SharedArrayBuffer
   /** The doorbell of the append thread. */
   readonly doorbell: SharedArrayBuffer
+  /** The doorbell of whichever of the two threads waits for the lock. */
+  readonly unlocked: SharedArrayBuffer
 }
 
 const Position = { REQUESTED: 0, WRITTEN: 1, LIMIT: 2 } as const
 const POSITIONS_BYTES = 24
 const Word = { LOCK: 0, GENERATION: 1 } as const
 const WORDS_BYTES = 8
-const Lock = { FREE: 0, HELD: 1, AWAITED: 2 } as const
 
 export class AppendPort {
   readonly doorbell: Doorbell
+  readonly #unlocked: Doorbell
   readonly #positions: BigInt64Array
   readonly #words: Int32Array
 
   static allocate(): AppendShared {
     const words = new SharedArrayBuffer(POSITIONS_BYTES + WORDS_BYTES)
-    return { words, doorbell: Doorbell.allocate() }
+    return { words, doorbell: Doorbell.allocate(), unlocked: Doorbell.allocate() }
   }
 
-  constructor({ words, doorbell }: AppendShared) {
+  constructor({ words, doorbell, unlocked }: AppendShared) {
     this.doorbell = new Doorbell(doorbell)
+    this.#unlocked = new Doorbell(unlocked)
     this.#positions = new BigInt64Array(words, 0, POSITIONS_BYTES / 8)
     this.#words = new Int32Array(words, POSITIONS_BYTES)
   }
@@ -75,17 +78,15 @@ export class AppendPort {
   }
 
   lock(): void {
-    const words = this.#words
-    if (Atomics.compareExchange(words, Word.LOCK, Lock.FREE, Lock.HELD) === Lock.FREE) return
-    while (Atomics.exchange(words, Word.LOCK, Lock.AWAITED) !== Lock.FREE) {
-      Atomics.wait(words, Word.LOCK, Lock.AWAITED)
+    while (Atomics.exchange(this.#words, Word.LOCK, 1) === 1) {
+      this.#unlocked.wait(Number.POSITIVE_INFINITY, this.#isUnlocked)
     }
   }
 
   unlock(): void {
-    const words = this.#words
-    if (Atomics.exchange(words, Word.LOCK, Lock.FREE) === Lock.AWAITED) {
-      Atomics.notify(words, Word.LOCK)
-    }
+    Atomics.store(this.#words, Word.LOCK, 0)
+    this.#unlocked.ring()
   }
+
+  readonly #isUnlocked = (): boolean => Atomics.load(this.#words, Word.LOCK) === 0
 }
