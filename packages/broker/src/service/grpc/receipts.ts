@@ -5,8 +5,7 @@
  */
 import { HandleFields } from '../../shared/grpc/ack-fields.ts'
 import { GrpcCode, GrpcError } from '../../shared/grpc/status.ts'
-import type { PoppedMessage } from '../consuming/door.ts'
-import { markedTopic, type Receipt, receiptText } from '../consuming/door.ts'
+import { markedTopic, type PoppedMessage, type Receipt, receiptText } from '../consuming/door.ts'
 
 /** The topic may be a retry topic. */
 export interface Handle extends PoppedMessage {

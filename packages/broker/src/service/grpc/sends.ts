@@ -20,8 +20,7 @@ import { sendNeeds } from '../access/door.ts'
 import { topicNeed } from '../common/context/authorize.ts'
 import { respondLater } from '../common/context/failures.ts'
 import { isLiteName, isLiteParent } from '../common/topics/lite-names.ts'
-import type { StoredSend } from '../producing/door.ts'
-import { readRecallHandle } from '../producing/door.ts'
+import { readRecallHandle, type StoredSend } from '../producing/door.ts'
 import {
   acceptsSends,
   type BrokerGroup,

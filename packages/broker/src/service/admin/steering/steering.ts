@@ -24,10 +24,8 @@ import {
 import { callback, type Steps } from '../../common/context/sliced-requests.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { isLightTopic } from '../../common/topics/light-topics.ts'
-import type { ConsumerSteering, Unfinished } from '../../consuming/door.ts'
-import { provideTopic } from '../../consuming/door.ts'
-import type { ProducingServices } from '../../producing/door.ts'
-import { pendingMessages } from '../../producing/door.ts'
+import { type ConsumerSteering, provideTopic, type Unfinished } from '../../consuming/door.ts'
+import { type ProducingServices, pendingMessages } from '../../producing/door.ts'
 import type { AdminContext, AnyHandler } from '../context.ts'
 import { messageList, queuesOf } from './message-list.ts'
 

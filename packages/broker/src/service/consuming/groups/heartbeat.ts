@@ -28,7 +28,7 @@ import { failureResponse, filtersDisabled } from '../../common/context/failures.
 import { Join } from '../../common/context/join.ts'
 import { bodyObject, RequestError, type Response, SUCCESS } from '../../common/context/request.ts'
 import type { Member } from '../../common/port/connections.ts'
-import type { Handler, Needs } from '../context.ts'
+import type { ConsumingContext, Handler, Needs } from '../context.ts'
 import { BROADCASTING, type ConsumerGroupHeartbeat } from './consumer-groups.ts'
 import { retryTopicConfig } from './retry-topics.ts'
 import {
@@ -79,19 +79,7 @@ export interface ClientRegistration {
 export function joinConsumerGroups(
   { member, fingerprint, producers, consumers }: ClientRegistration,
   request: RequestOrigin,
-  context: Needs<
-    | 'calls'
-    | 'clock'
-    | 'consumers'
-    | 'log'
-    | 'producers'
-    | 'rebalanceNotifier'
-    | 'respond'
-    | 'role'
-    | 'stats'
-    | 'subscriptionGroups'
-    | 'topics'
-  >,
+  context: ConsumingContext,
 ): Response | undefined {
   let failure: Response | undefined
   const attempt = (join: () => void): void => {

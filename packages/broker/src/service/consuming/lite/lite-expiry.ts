@@ -4,8 +4,7 @@
  */
 
 import { PENDING, type ReadWait } from '@ringledger/store'
-import type { QueueView } from '../../common/context/store-view.ts'
-import { entryStoreTime } from '../../common/context/store-view.ts'
+import { entryStoreTime, type QueueView } from '../../common/context/store-view.ts'
 import type { TermService } from '../../common/context/term.ts'
 import { storeTimeAt } from '../../common/messages/store-time.ts'
 import { isLiteParent, namesIn } from '../../common/topics/lite-names.ts'

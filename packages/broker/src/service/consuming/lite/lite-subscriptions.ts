@@ -22,7 +22,7 @@ import {
   namesIn,
   takesWholeParent,
 } from '../../common/topics/lite-names.ts'
-import type { Needs } from '../context.ts'
+import type { ConsumingContext, Needs } from '../context.ts'
 import { checkLiteConsumerGroup, invalid } from '../pop/ack-request.ts'
 import { checkId } from '../pop/pop-request.ts'
 import { type LiteClient, MAX_CLIENTS, MAX_SUBSCRIPTIONS } from './lite-clients.ts'
@@ -97,18 +97,7 @@ export function liteQueuesOf(parent: string, names: readonly string[]): string[]
 export function applyChange(
   change: SubscriptionChange,
   connectionId: number,
-  context: Needs<
-    | 'calls'
-    | 'clock'
-    | 'lightQueues'
-    | 'liteClients'
-    | 'offsets'
-    | 'settings'
-    | 'stats'
-    | 'store'
-    | 'subscriptionGroups'
-    | 'topics'
-  >,
+  context: ConsumingContext,
 ): Move[] {
   const { action, clientId, group, parent, queues } = change
   const { liteClients, subscriptionGroups } = context
@@ -164,17 +153,7 @@ function add(
   client: LiteClient,
   queueName: string,
   from: OffsetOption | undefined,
-  context: Needs<
-    | 'calls'
-    | 'clock'
-    | 'lightQueues'
-    | 'liteClients'
-    | 'offsets'
-    | 'settings'
-    | 'stats'
-    | 'store'
-    | 'subscriptionGroups'
-  >,
+  context: ConsumingContext,
 ): Move[] {
   const { group } = client
   const moves: Move[] = []
