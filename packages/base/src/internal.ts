@@ -58,6 +58,7 @@ export {
   writeFully,
 } from './file-io.ts'
 export * from './limits.ts'
+export { type LogPoint, type LogTerms, logContains } from './log-point.ts'
 export { LruCache, setNewest } from './lru-cache.ts'
 export * from './platform.ts'
 export { spend } from './rate-limit.ts'

@@ -1,6 +1,5 @@
 /** For RingLedger's own packages. This entry point is not published. */
 
-export { type LogPoint, type LogTerms, logContains } from './dledger/log-point.ts'
 export * from './dledger/tombstone.ts'
 export * from './light-names.ts'
 export { type MessageCopy, MessageView } from './message/copy.ts'

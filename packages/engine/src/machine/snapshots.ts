@@ -5,6 +5,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises'
 import { LedgerError, logEvent } from '@ringledger/base'
+import { logContains } from '@ringledger/base/internal'
 import {
   decodeSnapshot,
   type MachineSnapshot,
@@ -13,7 +14,6 @@ import {
   writeSnapshot,
 } from '@ringledger/io/internal'
 import type { LogTail } from '@ringledger/protocol'
-import { logContains } from '@ringledger/protocol/internal'
 import type { Ledger, LedgerLog } from '../shared/ledger.ts'
 import { type AppliedState, messageOf } from './applied-state.ts'
 import type { Progress } from './progress.ts'

@@ -5,9 +5,10 @@
  */
 import { join } from 'node:path'
 import { type EventLog, LedgerError } from '@ringledger/base'
+import type { LogPoint } from '@ringledger/base/internal'
 import { type Disk, NodeDisk, readText, replaceTextInSteps } from '@ringledger/io/readers'
 import { parseLenientJson } from '@ringledger/protocol'
-import { fromStoredName, type LogPoint, toStoredName } from '@ringledger/protocol/internal'
+import { fromStoredName, toStoredName } from '@ringledger/protocol/internal'
 import { TABLES_NOTE } from '../constants.ts'
 import { type AccessContent, readAccessFile } from './access-tables.ts'
 import { ChecksummedText, verifyChecksummed } from './checksummed-json.ts'

@@ -1,8 +1,8 @@
 /** The options of a BrokerStore, and the events that it reports. */
 import type { Clock, EventLog, Random } from '@ringledger/base'
+import type { LogTerms } from '@ringledger/base/internal'
 import type { WorkModule } from '@ringledger/hot-path'
 import type { Disk } from '@ringledger/io/readers'
-import type { LogTerms } from '@ringledger/protocol/internal'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import type { StateRecord } from '../state/records.ts'
 import type { StateLimits } from '../state/replicated-state.ts'

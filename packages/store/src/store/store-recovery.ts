@@ -4,7 +4,7 @@
  * rebuilt from it.
  */
 import { type EventLog, LedgerError } from '@ringledger/base'
-import { type LogTerms, logContains } from '@ringledger/protocol/internal'
+import { type LogTerms, logContains } from '@ringledger/base/internal'
 import type { KeyIndex } from './index/key-index.ts'
 import type { LegacyPart } from './legacy/legacy-store.ts'
 import type { ConsumeQueues } from './queues/consume-queues.ts'

@@ -8,7 +8,7 @@
 
 import { join } from 'node:path'
 import type { Clock, EventLog } from '@ringledger/base'
-import { firstNotBefore } from '@ringledger/base/internal'
+import { firstNotBefore, type LogTerms, logContains } from '@ringledger/base/internal'
 import { readText } from '@ringledger/io/readers'
 import {
   type ConsumeQueueUnit,
@@ -19,7 +19,6 @@ import {
   SystemTopic,
   transactionType,
 } from '@ringledger/protocol'
-import { type LogTerms, logContains } from '@ringledger/protocol/internal'
 import { TIMERS_NOTE } from '../../constants.ts'
 import { formatChecksummed, verifyChecksummed } from '../../state/checksummed-json.ts'
 import { doneOffsetOfMark, isWaitingMark } from '../../state/timer-marks.ts'

@@ -2,7 +2,6 @@
  * Tells whether saved state was derived from a log. Invariant: within a Raft group, logs that have
  * the same term at a position are equal up to there.
  */
-import type { TermSpan } from './log-tail.ts'
 
 /** The end of the newest entry that a state contains. */
 export interface LogPoint {
@@ -12,7 +11,7 @@ export interface LogPoint {
 }
 
 export interface LogTerms {
-  readonly spans: readonly TermSpan[]
+  readonly spans: readonly { readonly term: number; readonly firstPosition: number }[]
   readonly segmentBytes: number
 }
 
