@@ -9,6 +9,7 @@ export {
   isNoSpace,
   MAX_PENDING_REMOVALS,
   OpenMode,
+  removeLargeFile,
 } from './disk/disk.ts'
 export { NodeDisk } from './disk/disk-node.ts'
 export { diskUsage } from './disk/disk-usage.ts'

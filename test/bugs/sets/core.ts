@@ -620,7 +620,7 @@ export const CORE: Bug[] = bugSet('core', { oracle: 'broker', seeds: 40 }, [
     edits: [
       [
         'packages/io/src/files/segment-files.ts',
-        'this.#disk.removeInBackground(this.#path(base))',
+        'removeLargeFile(this.#disk, this.#path(base))',
         'this.#disk.remove(this.#path(base))',
       ],
     ],

@@ -103,7 +103,7 @@ export interface LedgerCoreHooks
   /** A write or sync failed for the first time; `onHalted` follows. */
   onStorageFailed?(file: string, error: string): void
   /** Segments were deleted: the log now begins here. */
-  onTrimmed?(firstPosition: number, firstIndex: number, isDone: boolean): void
+  onTrimmed?(firstPosition: number, firstIndex: number, isDone?: boolean): void
   /** The end of the log was truncated: readers must drop what they cached of the files. */
   onCut?(endPosition: number, lastIndex: number): void
   /**

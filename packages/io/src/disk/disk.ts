@@ -168,9 +168,9 @@ export interface Disk {
   /** The caller waits until the space is free, which may take a second for each GiB. */
   remove(path: string): void
   /** The name is gone on return, as with {@link remove}, but the space may be freed later. */
-  removeInBackground(path: string): void
+  removeInBackground?(path: string): void
   /** The number of files whose space is being freed in the background. */
-  pendingRemovals(): number
+  pendingRemovals?(): number
   /** Removes a file, or a directory with its content, if it exists. This is not atomic. */
   removeAll(path: string): void
   /** Makes it durable which files the directory contains. */
@@ -183,4 +183,10 @@ export interface Disk {
    * @throws LedgerError BAD_REQUEST, which names the holder, if another living process has the lock
    */
   lock(path: string): StoreLock
+}
+
+/** A program's own disk may be unable to free space in the background. */
+export function removeLargeFile(disk: Disk, path: string): void {
+  if (disk.removeInBackground === undefined) disk.remove(path)
+  else disk.removeInBackground(path)
 }

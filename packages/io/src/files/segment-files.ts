@@ -8,7 +8,7 @@
 import { join } from 'node:path'
 import { assert, LedgerError } from '@ringledger/base'
 import { fileNameOfOffset, offsetOfFileName } from '@ringledger/protocol'
-import { type Disk, DiskError, type DiskFile, OpenMode } from '../disk/disk.ts'
+import { type Disk, DiskError, type DiskFile, OpenMode, removeLargeFile } from '../disk/disk.ts'
 import { DirectSegments, ZEROS } from './direct-segments.ts'
 
 /** The maximum number of open files, in addition to those that must be synced. */
@@ -316,7 +316,7 @@ export class SegmentFiles {
   #removeFile(base: number): void {
     this.#open.get(base)?.close()
     this.#open.delete(base)
-    this.#disk.removeInBackground(this.#path(base))
+    removeLargeFile(this.#disk, this.#path(base))
     this.#unsynced = this.#unsynced.filter((other) => other !== base)
   }
 

@@ -366,7 +366,7 @@ export class LogStore {
   }
 
   pendingRemovals(): number {
-    return this.#disk.pendingRemovals()
+    return this.#disk.pendingRemovals?.() ?? 0
   }
 
   /** The end of the oldest `count` data segments. */

@@ -432,3 +432,15 @@ test('a scrub syncs every segment, but only one between two batches', () => {
   for (let before = 0; io.agent.duty(); before = synced.size) assert.ok(synced.size <= before + 1)
   assert.equal(synced.size, 13 + 1)
 })
+
+test('a disk without background removals deletes too', () => {
+  const { disk, io, segmentCount } = longLog()
+  Object.assign(disk, {
+    removeInBackground: undefined,
+    pendingRemovals: undefined,
+    chargeFreeing() {},
+  })
+  io.client.removeBelow(10 * CONFIG.segmentBytes)
+  io.settle()
+  assert.equal(segmentCount(), 3)
+})

@@ -102,7 +102,7 @@ export class IoAgent {
     this.#writeTimes = new Histogram(options.port.writeTimes)
     this.#writesWake = new Int32Array(options.port.writesWake)
     this.#removeBelow = new BigInt64Array(options.port.removeBelow)
-    this.#pendingRemovals = new Int32Array(options.port.pendingRemovals)
+    this.#pendingRemovals = new Int32Array(options.port.pendingRemovals ?? new SharedArrayBuffer(4))
     this.#space = new SpaceWatch(options.store, options.port)
     if (options.store.layout.asyncFlush) this.#asyncFlush = new AsyncFlush(options, this.#space)
     this.#writeTo = this.#store.end.position

@@ -74,7 +74,7 @@ export interface IoEventHandlers {
     firstPosition: number,
     firstIndex: number,
     soundPosition: number,
-    isDone: boolean,
+    isDone?: boolean,
   ): void
   onClosed?(): void
 }

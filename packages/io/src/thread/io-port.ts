@@ -92,7 +92,7 @@ export interface IoPort {
   /** Int64: the position of the latest REMOVE_BELOW, which may be queued behind a held command. */
   readonly removeBelow: SharedArrayBuffer
   /** Int32: `Disk.pendingRemovals` of the I/O thread. */
-  readonly pendingRemovals: SharedArrayBuffer
+  readonly pendingRemovals?: SharedArrayBuffer
   /** Milliseconds until a write of the log is durable. The I/O thread counts. */
   readonly writeTimes: HistogramShared
   /** Used only with `asyncFlush`. */

@@ -11,6 +11,7 @@ import {
   DiskError,
   isNoSpace,
   openOrCreate,
+  removeLargeFile,
   replaceFile,
   replaceTextInSteps,
 } from '@ringledger/io/readers'
@@ -75,7 +76,7 @@ export class StoreWriter implements WriterProgress {
   }
 
   get pendingRemovals(): number {
-    return this.#disk.pendingRemovals()
+    return this.#disk.pendingRemovals?.() ?? 0
   }
 
   /** For the writer that succeeds this one. */
@@ -233,7 +234,7 @@ export class StoreWriter implements WriterProgress {
 
   #remove(path: string, isSynced: boolean): void {
     this.#files.open.closeTree(path)
-    if (this.#disk.stat(path)?.isDirectory === false) this.#disk.removeInBackground(path)
+    if (this.#disk.stat(path)?.isDirectory === false) removeLargeFile(this.#disk, path)
     else this.#disk.removeAll(path)
     if (isSynced && this.#disk.exists(dirname(path))) this.#disk.syncDirectory(dirname(path))
   }
@@ -315,7 +316,7 @@ function* removeTree(disk: Disk, directory: string): Generator<undefined, void> 
   for (const name of disk.list(directory)) {
     const path = join(directory, name)
     if (directories.has(name)) yield* removeTree(disk, path)
-    else if (disk.exists(path)) disk.removeInBackground(path)
+    else if (disk.exists(path)) removeLargeFile(disk, path)
     yield
   }
   disk.removeAll(directory)

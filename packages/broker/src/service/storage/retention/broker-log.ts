@@ -91,7 +91,7 @@ function openPlainLog(
 
 /** Returns `SegmentRemover.pendingRemovals`, for the I/O thread and the writer thread together. */
 export function removalCounter({ shared }: BrokerWorkerData): () => number {
-  const ofIo = new Int32Array(shared.ioPort.pendingRemovals)
+  const ofIo = new Int32Array(shared.ioPort.pendingRemovals as SharedArrayBuffer)
   const ofWriter = new Int32Array(shared.writer.pendingRemovals)
   return () => Atomics.load(ofIo, 0) + Atomics.load(ofWriter, 0)
 }
