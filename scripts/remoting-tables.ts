@@ -3,8 +3,8 @@
  * list an unsupported request as supported. `npm run docs` writes them, and test/house checks them.
  */
 import { TestBroker } from '../packages/broker/src/service/broker-agent-fake.ts'
-import type { BrokerContext } from '../packages/broker/src/service/common/context/context.ts'
 import { RequestError } from '../packages/broker/src/service/common/context/request.ts'
+import type { WholeContext } from '../packages/broker/src/service/create-context.ts'
 import { isLikelySend } from '../packages/broker/src/sockets/likely-sends.ts'
 import { handlers as nameServerHandlers } from '../packages/name-server/src/handlers/index.ts'
 import {
@@ -187,7 +187,7 @@ function rejectionOf(code: number): number {
   const request = { ticket, code, version: 0, language: 'JAVA', ext: {}, body: Buffer.alloc(0) }
   const role = { role: 'follower', term: 1, leaderId: 'n0' }
   try {
-    brokerHandlers.get(code)?.(request, { role } as unknown as BrokerContext)
+    brokerHandlers.get(code)?.(request, { role } as unknown as WholeContext)
   } catch (error) {
     if (error instanceof RequestError) return error.code
     throw error

@@ -36,6 +36,7 @@ export const LOG: Bug[] = bugSet('log', { oracle: 'log' }, [
         '      state.durablePosition,\n      state.verifiedEnd,\n',
         '      state.durablePosition,\n',
       ],
+      ['packages/consensus/src/core/follower.ts', 'accepted ? endPosition', 'false ? endPosition'],
     ],
   },
   {
