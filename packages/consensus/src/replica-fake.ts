@@ -401,11 +401,6 @@ export class OtherLog {
     return this.#writer.endPosition
   }
 
-  /** End of the first entry. */
-  get firstEnd(): number {
-    return this.#ends[1]?.position ?? 0
-  }
-
   /** Starts with the entries that `node` has in its arena before `to`. */
   adopt(node: TestReplica, to: number): void {
     const { view, bytes } = node.arena

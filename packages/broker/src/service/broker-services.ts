@@ -16,7 +16,6 @@ import { BrokerContainerRequests } from './admin/requests/broker-container-reque
 import { Steering } from './admin/steering/steering.ts'
 import { ClientExpiry } from './client-expiry.ts'
 import type { BrokerService } from './common/context/broker-service.ts'
-import type { Needs } from './common/context/context.ts'
 import type { OpenWork } from './common/context/open-work.ts'
 import type { BrokerReport } from './common/context/report.ts'
 import { type AnyHandlerOf, SlicedRequests } from './common/context/sliced-requests.ts'
@@ -207,10 +206,7 @@ function timerMigration(context: WholeContext, pop: PopService, scope: TermScope
 }
 
 /** A plain log has no state records, so no snapshots of them either. */
-function snapshotWriter(
-  context: Needs<'changes' | 'clock' | 'role' | 'settings' | 'store'>,
-): BrokerService[] {
-  const { store, changes, role, clock, settings } = context
+function snapshotWriter({ store, changes, role, clock, settings }: WholeContext): BrokerService[] {
   if (isPlain(settings)) return []
   const segmentBytes = settings.mappedFileSizeCommitLog
   return [new SnapshotWriter({ store, changes, role, clock, segmentBytes })]

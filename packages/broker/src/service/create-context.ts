@@ -1,15 +1,7 @@
 /** Creates the broker thread's tables and assembles the context. */
 
-import {
-  type Clock,
-  DebugLog,
-  type EventLog,
-  eventLogOf,
-  LedgerError,
-  LogRateLimiter,
-  type Random,
-} from '@ringledger/base'
-import { LIMITS, type WriteKind } from '@ringledger/base/internal'
+import { DebugLog, type EventLog, eventLogOf, LedgerError, LogRateLimiter } from '@ringledger/base'
+import { LIMITS } from '@ringledger/base/internal'
 import type { SendMeters } from '@ringledger/hot-path/internal'
 import { Capability, type MemoryBudget } from '@ringledger/network/internal'
 import {
@@ -33,7 +25,7 @@ import type { Histogram } from 'sharedarraybuffer-ringbuffer'
 import { maxEntryBytesOf } from '../settings/ledger-settings.ts'
 import { LiveSettings } from '../settings/live-settings.ts'
 import { debugSwitch } from '../settings/log-level.ts'
-import { isPlain, type NodeSettings } from '../settings/node-settings.ts'
+import { isPlain } from '../settings/node-settings.ts'
 import { hasBackup } from '../settings/object-store-keys.ts'
 import type { CorePort } from '../shared/core-port-api.ts'
 import { RETURNED_FLAG } from '../shared/leader-requests.ts'
@@ -94,11 +86,10 @@ const SUCCESS = 0
 const SYSTEM_ERROR = 1
 const SYSTEM_BUSY = 2
 
-export interface AgentDependencies {
-  readonly settings: NodeSettings
-  readonly clock: Clock
-  readonly random: Random
-  readonly port: CorePort
+export interface AgentDependencies
+  extends Needs<
+    'clock' | 'damagedEntries' | 'diskFull' | 'everyReplicaHas' | 'port' | 'random' | 'settings'
+  > {
   readonly budget: MemoryBudget
   readonly store: StoreView
   readonly report: BrokerReport
@@ -109,17 +100,13 @@ export interface AgentDependencies {
   readonly segments: LogSegments
   /** How full their disk is, and that of the rest of the store; 0 to 1. */
   usedRatios(): { readonly log: number; readonly rest: number }
-  /** Whether every replica of the broker group has announced it. Always in plain mode. */
-  everyReplicaHas(capability: Capability): boolean
-  /** This replica's disk has no space for this kind of write; by default, for a new message. */
-  diskFull(kind?: WriteKind): boolean
-  /** Corrupt entries of this replica's log that are not repaired yet. */
-  damagedEntries(): number
   /** Latency in milliseconds of fast-path sends, which do not reach this thread. */
   readonly fastSendTimes: Histogram
   /** Absent without the fast path. */
   readonly sendMeters?: SendMeters | undefined
 }
+
+type Dependencies = AgentDependencies & Needs<'store'>
 
 /** One object serves all areas, and each sees its part. Only the files of this folder see it all. */
 export type WholeContext = { readonly access: Access | undefined } & ConsumingContext &
@@ -150,7 +137,8 @@ function createTables(
   const storeHost = storeHostOf(settings)
   const changes = createChanges(dependencies, storeHost)
   const { topics, deduplicator } = createTopics(dependencies, changes, meters, role)
-  const subscriptionGroups = createSubscriptionGroups(local, changes, role)
+  const table = store.state.groups
+  const subscriptionGroups = new SubscriptionGroups({ clock, table, changes, settings, role })
   const connections = new Connections()
   const calls = new ClientCalls({ port, clock, connections })
   const polls = createLongPolls({ clock, store, topics })
@@ -181,7 +169,7 @@ function createTables(
     lightQueues: new LightQueues({ settings, store, topics }),
     deduplicator,
     recalls: new TimerRecalls(store),
-    offsets: createOffsets(dependencies, changes, consumers, role, connections),
+    offsets: createOffsets({ ...dependencies, changes, consumers, role, connections }),
     openWork,
     locks: new QueueLocks(),
     ...polls,
@@ -215,14 +203,6 @@ function createLongPolls({ clock, store, topics }: Needs<'clock' | 'store' | 'to
   }
 }
 
-function createSubscriptionGroups(
-  { clock, settings, store }: AgentDependencies,
-  changes: StateChanges,
-  role: RoleView,
-): SubscriptionGroups {
-  return new SubscriptionGroups({ clock, table: store.state.groups, changes, settings, role })
-}
-
 function createClusterRoutes({ clock, report }: AgentDependencies, topics: Topics): ClusterRoutes {
   return new ClusterRoutes({
     clock,
@@ -232,19 +212,11 @@ function createClusterRoutes({ clock, report }: AgentDependencies, topics: Topic
 }
 
 function createOffsets(
-  { clock, settings, store }: Needs<'clock' | 'settings' | 'store'>,
-  changes: StateChanges,
-  consumers: Consumers,
-  role: RoleView,
-  connections: Connections,
+  context: Needs<'changes' | 'clock' | 'connections' | 'consumers' | 'role' | 'settings' | 'store'>,
 ): ConsumerOffsets {
-  return new ConsumerOffsets(store.state, changes, {
-    clock,
-    connections,
-    consumers,
-    role,
-    store,
-    beginsAtFirst: (topic, queueId) => beginsAtFirst(topic, queueId, { settings, store }),
+  return new ConsumerOffsets(context.store.state, context.changes, {
+    ...context,
+    beginsAtFirst: (topic, queueId) => beginsAtFirst(topic, queueId, context),
   })
 }
 
@@ -258,9 +230,7 @@ function withHistory(
   return Object.assign(store, { history })
 }
 
-function createRetention(
-  dependencies: AgentDependencies & { readonly store: StoreWithHistory },
-): Retention {
+function createRetention(dependencies: Dependencies): Retention {
   return new Retention({
     ...dependencies,
     openTransactionPosition: () => openTransactionPosition(dependencies.store),
@@ -289,13 +259,7 @@ function debugLogOf({ report, settings, clock }: AgentDependencies): DebugLog {
 
 /** Each of the two asks the other. */
 function createTopics(
-  {
-    clock,
-    store,
-    port,
-    settings,
-    report,
-  }: AgentDependencies & { readonly store: StoreWithHistory },
+  { clock, store, port, settings, report }: Dependencies,
   changes: StateChanges,
   meters: Meters,
   role: RoleView,
@@ -319,8 +283,7 @@ function createTopics(
 
 /** Creates the function that sends responses, except to one-way requests and closed connections. */
 function createResponder(
-  dependencies: Pick<
-    BrokerContext,
+  dependencies: Needs<
     'clock' | 'port' | 'memory' | 'connections' | 'stats' | 'requestTimes' | 'log'
   >,
 ): BrokerContext['respond'] {

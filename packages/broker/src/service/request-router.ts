@@ -15,10 +15,16 @@ import {
   ResponseCode,
 } from '@ringledger/protocol'
 import { CallRecordReader, type OnCall } from '../shared/grpc/call-records.ts'
-import { ignoresFailure, isGrpcCall, isSend, RETURNED_FLAG } from '../shared/leader-requests.ts'
+import {
+  ignoresFailure,
+  isGrpcCall,
+  isSend,
+  RETURNED_FLAG,
+  wasForwarded,
+} from '../shared/leader-requests.ts'
 import type { SlotCall } from '../shared/pop/slot-calls.ts'
 import type { ClientCommand } from './access/access-gate.ts'
-import { forwardedFrom, isForwarded } from './access/client-host.ts'
+import { forwardedFrom } from './access/client-host.ts'
 import type { Proof, SlotGrants } from './access/slot-grants.ts'
 import { afterReads } from './common/context/after-reads.ts'
 import { clientRoleOf, topicIn } from './common/context/client-subject.ts'
@@ -171,7 +177,7 @@ export class RequestRouter {
       language,
       ext,
       body,
-      isForwarded: isForwarded(command),
+      isForwarded: wasForwarded(command),
       forwardedFrom: forwardedFrom(command),
       callSigner: undefined,
       caller: undefined,

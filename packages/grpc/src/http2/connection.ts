@@ -6,7 +6,7 @@
 import { type Call, type CallHandler, GrpcStatus, MESSAGE_PREFIX_BYTES } from '../call.ts'
 import { areRequestHeaders, type Header, HeaderKind } from '../hpack/header.ts'
 import { HeaderError, HeaderReader } from '../hpack/header-reader.ts'
-import { FrameError, payloadOf } from './frame-check.ts'
+import { FrameError, payloadOf, protocolError } from './frame-check.ts'
 import {
   type ByteSink,
   FIRST_WINDOW_BYTES,
@@ -468,10 +468,6 @@ export class Http2Connection implements StreamOwner {
     writeFrame(this.sink, FrameType.SETTINGS, FrameFlag.ACK, 0, NO_PAYLOAD)
     this.#resumeWrites()
   }
-}
-
-function protocolError(what: string): FrameError {
-  return new FrameError(Http2Error.PROTOCOL_ERROR, what)
 }
 
 /** Whether the data is one whole message, as most are. */

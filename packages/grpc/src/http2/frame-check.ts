@@ -56,27 +56,28 @@ export function payloadOf(
     )
   }
   if (id === 0 ? OF_STREAMS.has(type) : OF_CONNECTIONS.has(type)) {
-    throw broken(`frame type ${type} is not allowed on stream ${id}`)
+    throw protocolError(`frame type ${type} is not allowed on stream ${id}`)
   }
-  if (type === FrameType.PUSH_PROMISE) throw broken('the client sent PUSH_PROMISE')
+  if (type === FrameType.PUSH_PROMISE) throw protocolError('the client sent PUSH_PROMISE')
   let start = from
   let end = to
   const isLong = type === FrameType.DATA || type === FrameType.HEADERS
   if (isLong && (flags & FrameFlag.PADDED) !== 0) {
-    if (start === end) throw broken('a padded frame has no pad length')
+    if (start === end) throw protocolError('a padded frame has no pad length')
     end -= bytes[start] as number
     start += 1
   }
   const hasPriority = type === FrameType.HEADERS && (flags & FrameFlag.PRIORITY) !== 0
   if (type === FrameType.PRIORITY || hasPriority) {
-    if (start + PRIORITY_BYTES > end) throw broken('the priority fields are truncated')
-    if ((bytes.readUInt32BE(start) & STREAM_ID) === id) throw broken('a stream depends on itself')
+    if (start + PRIORITY_BYTES > end) throw protocolError('the priority fields are truncated')
+    if ((bytes.readUInt32BE(start) & STREAM_ID) === id)
+      throw protocolError('a stream depends on itself')
     start += PRIORITY_BYTES
   }
-  if (start > end) throw broken('the padding exceeds the payload')
+  if (start > end) throw protocolError('the padding exceeds the payload')
   return { start, end }
 }
 
-function broken(what: string): FrameError {
+export function protocolError(what: string): FrameError {
   return new FrameError(Http2Error.PROTOCOL_ERROR, what)
 }

@@ -8,6 +8,7 @@ import { LedgerError } from '@ringledger/base'
 import type { LogPaths, TableTexts } from '@ringledger/plain-log'
 import { plainLogFiles } from '@ringledger/plain-log'
 import { readTableTexts } from '@ringledger/plain-log/state'
+import { isObject } from '@ringledger/store/state'
 import { parseReport } from '../check/read-report.ts'
 import type { FileReport, StoreReport } from '../check/report.ts'
 import { surveyFile, surveyStore } from '../check/survey.ts'
@@ -165,10 +166,6 @@ function parseResponse(bytes: Buffer, from: string): Readonly<Record<string, unk
   }
   if (!isObject(value)) throw invalidResponse(from, 'is not an object')
   return value
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
 function invalidResponse(from: string, why: string): LedgerError {

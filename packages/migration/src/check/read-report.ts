@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs'
 import { LedgerError } from '@ringledger/base'
 import { fileNameOfOffset } from '@ringledger/protocol'
+import { isCount, isObject } from '@ringledger/store/state'
 import { REPORT_VERSION, type StoreReport } from './report.ts'
 
 const MAX_REPORT_BYTES = 512 * 1024 * 1024
@@ -88,14 +89,6 @@ function isListOf(value: unknown, isOne: (element: unknown) => boolean): boolean
   return Array.isArray(value) && value.every(isOne)
 }
 
-function isCount(value: unknown): value is number {
-  return Number.isSafeInteger(value) && (value as number) >= 0
-}
-
 function isDigest(value: unknown): boolean {
   return typeof value === 'string' && /^[0-9a-f]{16}$/.test(value)
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

@@ -73,8 +73,7 @@ import { findAbandonedTransactions } from './transaction-findings.ts'
 import { findFailedChecks } from './unchecked.ts'
 import { findWitnessProblems } from './witness-findings.ts'
 
-/** The most urgent first. */
-export const CHECKS: readonly Check[] = [
+const AVAILABILITY_CHECKS: readonly Check[] = [
   findSplitBrains,
   findNoBroker,
   findMissingSuccessors,
@@ -86,6 +85,11 @@ export const CHECKS: readonly Check[] = [
   findDeadGroupAddresses,
   findMissingReplicas,
   findDegradedReplicas,
+]
+
+/** The most urgent first. */
+export const CHECKS: readonly Check[] = [
+  ...AVAILABILITY_CHECKS,
   findReservesInUse,
   findStalledReplication,
   findUnreachableReplicas,
@@ -137,17 +141,7 @@ export const CHECKS: readonly Check[] = [
  * because a rolling restart is how some settings are changed.
  */
 export const SERVER_CHECKS: readonly Check[] = [
-  findSplitBrains,
-  findNoBroker,
-  findMissingSuccessors,
-  findLostPrimarySites,
-  findDeadBrokerGroups,
-  findMissingLeaders,
-  findSupersededReplicas,
-  findUnroutedLeaders,
-  findDeadGroupAddresses,
-  findMissingReplicas,
-  findDegradedReplicas,
+  ...AVAILABILITY_CHECKS,
   findStalledReplication,
   findUnreachableReplicas,
   findLaggingReplicas,

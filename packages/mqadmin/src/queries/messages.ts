@@ -3,6 +3,7 @@
  * decoded.
  */
 import type { Cell } from '@ringledger/base'
+import { decodeUtf8 } from '@ringledger/base/internal'
 import {
   checkMessage,
   decodeMessage,
@@ -64,7 +65,7 @@ export function factsOf(message: StoredMessage): MessageFacts {
   const offsetMessageId = offsetMessageIdOfHost(message.storeHost, message.physicalOffset)
   const { properties } = message
   const body = readableBody(message)
-  const text = body === undefined ? undefined : asText(body)
+  const text = body === undefined ? undefined : decodeUtf8(body)
   return {
     messageId: properties.get(PropertyName.UNIQ_KEY) ?? offsetMessageId,
     offsetMessageId,
@@ -94,14 +95,6 @@ export function factsOf(message: StoredMessage): MessageFacts {
 function readableBody({ body, sysFlag }: StoredMessage): Buffer | undefined {
   if ((sysFlag & MessageSysFlag.COMPRESSED) === 0) return body
   return decompressBody(body, sysFlag, MAX_BODY_BYTES)
-}
-
-function asText(body: Buffer): string | undefined {
-  try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(body)
-  } catch {
-    return undefined
-  }
 }
 
 /** The body on one line. */

@@ -143,10 +143,7 @@ export function readAccessFile(fields: Record<string, unknown>): AccessContent {
   return { accessVersion: readDataVersion(fields.dataVersion), users, acls, quotas }
 }
 
-function readRows<Row extends object>(
-  rows: unknown,
-  read: (row: unknown) => Row | string,
-): Row[] | string {
+export function readRows<Row>(rows: unknown, read: (row: unknown) => Row | string): Row[] | string {
   if (!Array.isArray(rows)) return 'not a list'
   const known = rows.map(read)
   return known.find(isText) ?? (known as Row[])

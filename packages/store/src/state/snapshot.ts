@@ -7,6 +7,7 @@
  */
 
 import { type AclRow, readAcl, readUser, type UserRow } from './access-rows.ts'
+import { readRows } from './access-tables.ts'
 import type { ConsumerGroupConfig, DataVersion, TopicConfig } from './configs.ts'
 import {
   isCount,
@@ -174,13 +175,6 @@ const READERS: Readonly<Record<keyof SnapshotRows, (row: unknown) => unknown>> =
   quotas: readUserQuota,
   history: readHistoryRow,
   deletions: (row) => rowOf(row, ['name', 'count']),
-}
-
-function readRows(rows: unknown, read: (row: unknown) => unknown): unknown[] | string {
-  if (!Array.isArray(rows)) return 'not a list'
-  const known = rows.map(read)
-  const problem = known.find((row) => typeof row === 'string')
-  return problem === undefined ? known : String(problem)
 }
 
 function rowOf(row: unknown, kinds: readonly ('name' | 'count')[]): unknown {

@@ -7,12 +7,13 @@ import { type RemotingCommand, RequestCode, ResponseCode } from '@ringledger/pro
 import type { GrantProposal } from '@ringledger/protocol/internal'
 import { subjectOf, type UserRow } from '@ringledger/store/state'
 import type { AccessSettings } from '../../settings/access-keys.ts'
+import { wasForwarded } from '../../shared/leader-requests.ts'
 import type { Authorizer, Need, RequestOrigin } from '../common/context/authorize.ts'
 import { type BrokerRequest, type Caller, RequestError } from '../common/context/request.ts'
 import type { Connections } from '../common/port/connections.ts'
 import { proposeGrant } from './acl-effects.ts'
 import { entriesOf } from './acl-syntax.ts'
-import { clientHost, isForwarded } from './client-host.ts'
+import { clientHost } from './client-host.ts'
 import { DeniedClients } from './denied-clients.ts'
 import type { Grants } from './grants.ts'
 import { needsOf, type RuleEnvironment } from './needs.ts'
@@ -75,7 +76,7 @@ export class AccessGate implements RequestGate {
       const user = this.#authenticate(request)
       caller = user && this.#callerOf(user, request, command)
       if (this.#needsPermissions(request.code)) this.#authorize(caller, request)
-      if (user !== undefined && caller !== undefined && !isForwarded(command)) {
+      if (user !== undefined && caller !== undefined && !wasForwarded(command)) {
         this.#dependencies.grants.onAdmitted(user, caller, request)
       }
       return caller

@@ -2,7 +2,7 @@
 import type { RemotingCommand } from '@ringledger/protocol'
 import type { AccessSettings } from '../../settings/access-keys.ts'
 import { claimedAddress, hostIn, vouchedAddress } from '../../shared/forwarded-address.ts'
-import { FORWARDED_FLAG } from '../../shared/leader-requests.ts'
+import { wasForwarded } from '../../shared/leader-requests.ts'
 import type { Connections } from '../common/port/connections.ts'
 
 interface Dependencies {
@@ -17,7 +17,7 @@ export function clientHost(
   { settings, connections }: Dependencies,
 ): string | undefined {
   const { remark, ext } = command
-  if (!isForwarded(command)) return hostIn(connections.addressOf(connectionId))
+  if (!wasForwarded(command)) return hostIn(connections.addressOf(connectionId))
   return (
     vouchedAddress(remark, ext, settings.innerCredentials) ??
     vouchedAddress(remark, ext, settings.alternateCredentials)
@@ -28,10 +28,5 @@ export function clientHost(
 export function forwardedFrom(
   command: Pick<RemotingCommand, 'flag' | 'remark'>,
 ): string | undefined {
-  return isForwarded(command) ? claimedAddress(command.remark) : undefined
-}
-
-/** Whether another replica forwarded the request. */
-export function isForwarded({ flag }: Pick<RemotingCommand, 'flag'>): boolean {
-  return (flag & FORWARDED_FLAG) !== 0
+  return wasForwarded(command) ? claimedAddress(command.remark) : undefined
 }

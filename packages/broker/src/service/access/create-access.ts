@@ -1,15 +1,12 @@
 /** Creates the access gate and its dependencies; undefined if access control is not configured. */
 
-import { type Clock, eventLogOf } from '@ringledger/base'
+import { eventLogOf } from '@ringledger/base'
 import { isSystemTopic, PropertyName } from '@ringledger/protocol'
 import { type InvalidDenial, MessageView } from '@ringledger/protocol/internal'
-import type { NodeSettings } from '../../settings/node-settings.ts'
-import type { CorePort } from '../../shared/core-port-api.ts'
-import type { StoreWithHistory } from '../common/context/context.ts'
+import type { Needs } from '../common/context/context.ts'
 import type { BrokerReport } from '../common/context/report.ts'
 import { unitOf } from '../common/context/store-view.ts'
 import { readKeptMessage } from '../common/messages/read-message.ts'
-import type { Connections } from '../common/port/connections.ts'
 import type { Meters } from '../common/quotas/meters.ts'
 import { AccessGate, type RequestGate } from './access-gate.ts'
 import { invalidDenials } from './acl-effects.ts'
@@ -24,13 +21,8 @@ export interface Access {
   invalidDenials(): InvalidDenial[]
 }
 
-interface Dependencies {
-  readonly settings: NodeSettings
-  readonly store: StoreWithHistory
-  readonly clock: Clock
-  readonly connections: Connections
+interface Dependencies extends Needs<'clock' | 'connections' | 'port' | 'settings' | 'store'> {
   readonly meters: Meters
-  readonly port: CorePort
   readonly report: BrokerReport
 }
 

@@ -20,6 +20,7 @@ import { respondWhenApplied } from '../common/context/change-responses.ts'
 import type { Handler, Needs } from '../common/context/context.ts'
 import {
   type BrokerRequest,
+  invalid,
   RequestError,
   type Response,
   SUCCESS,
@@ -43,7 +44,7 @@ export function rejected(reason: string): RequestError {
 function usernameIn({ ext }: BrokerRequest): string {
   const username = ext.username ?? ''
   if (username.trim() !== '') return username
-  throw new RequestError(ResponseCode.INVALID_PARAMETER, 'The username is blank')
+  throw invalid('The username is blank')
 }
 
 /** The user fields in the request, with the secret decrypted. */

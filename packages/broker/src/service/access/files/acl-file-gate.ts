@@ -6,6 +6,7 @@
 import { ResponseCode } from '@ringledger/protocol'
 import type { GrantProposal } from '@ringledger/protocol/internal'
 import type { AclPaths } from '../../../settings/node-settings.ts'
+import { wasForwarded } from '../../../shared/leader-requests.ts'
 import type { Need, RequestOrigin } from '../../common/context/authorize.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import { type BrokerRequest, type Caller, RequestError } from '../../common/context/request.ts'
@@ -16,7 +17,7 @@ import {
   type ClientCommand,
   type RequestGate,
 } from '../access-gate.ts'
-import { clientHost, isForwarded } from '../client-host.ts'
+import { clientHost } from '../client-host.ts'
 import { DeniedClients } from '../denied-clients.ts'
 import type { Grants } from '../grants.ts'
 import { needsOf } from '../needs.ts'
@@ -130,7 +131,7 @@ export class AclFileGate implements RequestGate, BrokerService {
     if (account !== undefined && reason === undefined) {
       const user = { username: name, password: account.secretKey }
       const caller = { username: name, isSuper: account.isAdmin, host }
-      if (!isForwarded(command)) this.#dependencies.grants.onAdmitted(user, caller, request)
+      if (!wasForwarded(command)) this.#dependencies.grants.onAdmitted(user, caller, request)
       return caller
     }
     const isSigned = account !== undefined && hasSignatureOf(account.secretKey, request)

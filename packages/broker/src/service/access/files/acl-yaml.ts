@@ -5,6 +5,7 @@
 import { createRequire } from 'node:module'
 import { decodeUtf8, decodeUtf16 } from '@ringledger/base/internal'
 import { groupOfRetryOrDlqTopic, isRetryTopic, LIGHT_TOPIC_PREFIX } from '@ringledger/protocol'
+import { isObject } from '@ringledger/store/state'
 import type { Document, LineCounter } from 'yaml'
 import { addressProblem } from './white-addresses.ts'
 
@@ -98,7 +99,7 @@ class AclFileReader {
     if (this.#problems.length > 0) return this.#result([], [])
     const top = this.#plainValues()
     if (top === '') return this.#result([], [])
-    if (!isValues(top)) {
+    if (!isObject(top)) {
       this.#reject([], 'expected "accounts:" followed by a list')
       return this.#result([], [])
     }
@@ -129,7 +130,7 @@ class AclFileReader {
   }
 
   #account(written: unknown, path: Path): FileAccount | undefined {
-    if (!isValues(written)) {
+    if (!isObject(written)) {
       this.#reject(
         path,
         'an account must be a mapping of "name: value" pairs, such as "accessKey: shop"',
@@ -273,10 +274,6 @@ function adviceFor(line: string): string {
   if (/[\u00a0\u3000\u200b]/.test(line))
     return 'replace the Unicode whitespace character with an ASCII space'
   return 'quote values that contain special characters'
-}
-
-function isValues(value: unknown): value is Values {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
 /** RocketMQ takes `access_key` and `AccessKey`, too. */

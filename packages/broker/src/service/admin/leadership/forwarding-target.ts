@@ -5,16 +5,14 @@
  * name servers. For the same reason, the leader of a new broker group initially forwards to another
  * broker group.
  */
-import type { Clock } from '@ringledger/base'
 import type { RaftGroupView } from '@ringledger/engine/internal'
 import type { StateRecord } from '@ringledger/store/state'
-import type { NodeSettings } from '../../../settings/node-settings.ts'
 import type { ClusterResponses } from '../../../shared/cluster-questions.ts'
-import { type CorePort, MEMBERS_CHANGED, type RoleName } from '../../../shared/core-port-api.ts'
+import { MEMBERS_CHANGED, type RoleName } from '../../../shared/core-port-api.ts'
 import type { ForwardedKinds } from '../../../shared/leader-requests.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
+import type { Needs } from '../../common/context/context.ts'
 import type { BrokerReport } from '../../common/context/report.ts'
-import type { StateView } from '../../common/context/store-view.ts'
 
 const NOT_FOLLOWING = -1
 /** A removed replica polls for the leader at this interval, until cached routes have expired. */
@@ -28,12 +26,7 @@ interface Target {
 
 const NOBODY: Target = { address: '', forwarded: 'all' }
 
-export interface ForwardingTargetDependencies {
-  readonly port: Pick<CorePort, 'forwardTo'>
-  readonly clock: Clock
-  readonly settings: Pick<NodeSettings, 'brokerName' | 'dLegerSelfId' | 'followersTakeSends'>
-  readonly store: { readonly state: Pick<StateView, 'term' | 'leaderAddress'> }
-}
+export type ForwardingTargetDependencies = Needs<'clock' | 'port' | 'settings' | 'store'>
 
 export class ForwardingTarget implements BrokerService {
   readonly runsOn = 'every node'

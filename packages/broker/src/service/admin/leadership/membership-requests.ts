@@ -9,7 +9,12 @@ import type { RaftGroupView } from '@ringledger/engine/internal'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { checkNodeId } from '../../../settings/value-checks.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
-import { type BrokerRequest, RequestError, type Ticket } from '../../common/context/request.ts'
+import {
+  type BrokerRequest,
+  invalid,
+  RequestError,
+  type Ticket,
+} from '../../common/context/request.ts'
 import { siteReportOf } from '../../common/context/site.ts'
 import type { Handler, Needs } from '../context.ts'
 
@@ -72,7 +77,7 @@ export class MembershipRequests implements BrokerService {
 function changeIn({ ext }: BrokerRequest): MembershipChange {
   const { change: kind, id = '', address = '' } = ext
   const problem = checkNodeId(id)
-  if (problem !== undefined) throw new RequestError(ResponseCode.INVALID_PARAMETER, problem)
+  if (problem !== undefined) throw invalid(problem)
   const distance = ext.distant === 'true' && ({ distant: true } as const)
   if (kind === 'promote' || kind === 'demote') return { kind, id, ...distance }
   if (kind === 'remove')
@@ -81,5 +86,5 @@ function changeIn({ ext }: BrokerRequest): MembershipChange {
     return { kind, id, address, ...(ext.witness === 'true' && { witness: true }) }
   }
   const text = 'change must be add (with address=host:port), promote, demote or remove'
-  throw new RequestError(ResponseCode.INVALID_PARAMETER, text)
+  throw invalid(text)
 }

@@ -41,7 +41,7 @@ import {
   respondWhenApplied,
 } from '../../common/context/change-responses.ts'
 import { failureResponse } from '../../common/context/failures.ts'
-import { RequestError, type Response, SUCCESS } from '../../common/context/request.ts'
+import { invalid, RequestError, type Response, SUCCESS } from '../../common/context/request.ts'
 import { jsonResponse, Lazy } from '../../common/context/sliced-json.ts'
 import { callback, loaded } from '../../common/context/sliced-requests.ts'
 import { keptStoreTimeAt } from '../../common/messages/queue-reader.ts'
@@ -93,8 +93,7 @@ function checkSharedQueues(known: TopicConfig, config: Omit<TopicConfig, 'attrib
   const { readQueueNums, writeQueueNums } = known
   const isSame = config.readQueueNums === readQueueNums && config.writeQueueNums === writeQueueNums
   if (isSame || !isSharedStatic(known)) return
-  throw new RequestError(
-    ResponseCode.INVALID_PARAMETER,
+  throw invalid(
     `${known.topicName} is a static topic of several broker groups, so its ${writeQueueNums} ` +
       "queue ids here must stay. Add queues with updateStaticTopic of Apache's mqadmin",
   )
@@ -108,8 +107,7 @@ function checkRetention(
   const { fileReservedTime } = settings
   const hours = Math.ceil((retentionMs({ attributes }) ?? 0) / HOUR_MS)
   if (hours <= fileReservedTime) return
-  throw new RequestError(
-    ResponseCode.INVALID_PARAMETER,
+  throw invalid(
     `the attribute retention.time=${attributes['retention.time']} is rejected: the log's ` +
       `retention period is ${fileReservedTime} hours. To extend it for all topics, set ` +
       `fileReservedTime=${hours} on every replica of the broker group (mqadmin ` +
@@ -187,7 +185,7 @@ export const handleUpdateTopicList: SlicedHandler<TopicChangeNeeds | 'role'> = f
   const listed = yield* listInBody(request, 'topicConfigList', MAX_TOPICS_PER_REQUEST)
   const changeOf = (data: (typeof listed)[number]): StateRecord | undefined => {
     const config = requestedTopicConfig(data)
-    if (typeof config === 'string') throw new RequestError(ResponseCode.INVALID_PARAMETER, config)
+    if (typeof config === 'string') throw invalid(config)
     return topicChange(config, attributeChangeOf(config.attributes), context)
   }
   // An invalid entry rejects the whole list.

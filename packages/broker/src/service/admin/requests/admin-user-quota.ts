@@ -3,7 +3,7 @@ import { jsonBody, RequestCode, ResponseCode, requireExt } from '@ringledger/pro
 import { DEFAULT_USER } from '@ringledger/store/state'
 import { changedAttributes, USER_RULES } from '../../common/configs/admin-topic-attributes.ts'
 import { requireServing, respondWhenApplied } from '../../common/context/change-responses.ts'
-import { RequestError } from '../../common/context/request.ts'
+import { invalid } from '../../common/context/request.ts'
 import type { Handler } from '../context.ts'
 
 /** The response has the attributes after the change. */
@@ -26,10 +26,6 @@ const handleUpdate: Handler = ({ ext, ticket }, context) => {
   const record = { kind: 'users', users: [], quotas: [{ username, attributes }] } as const
   const response = { code: ResponseCode.SUCCESS, body: jsonBody(attributes) }
   return respondWhenApplied(ticket, context, [record], response)
-}
-
-function invalid(reason: string): RequestError {
-  return new RequestError(ResponseCode.INVALID_PARAMETER, reason)
 }
 
 export const ADMIN_USER_QUOTA_HANDLERS: ReadonlyMap<number, Handler> = new Map([

@@ -1,12 +1,12 @@
 /** Decides which topics can have a history (docs/design/history.md). */
-import { isRetryTopic, ResponseCode } from '@ringledger/protocol'
+import { isRetryTopic } from '@ringledger/protocol'
 import {
   HISTORY_RETENTION,
   isBatchTopic,
   type StateRecord,
   type TopicConfig,
 } from '@ringledger/store/state'
-import { RequestError } from '../../common/context/request.ts'
+import { invalid } from '../../common/context/request.ts'
 import { isLightTopic } from '../../common/topics/light-topics.ts'
 import { isLiteParent } from '../../common/topics/lite-names.ts'
 import type { Needs } from '../context.ts'
@@ -25,7 +25,7 @@ export function checkHistory(
   const problem = topicProblem(config) ?? (isNew ? bucketProblem(context) : undefined)
   if (problem === undefined) return
   const subject = isNew ? `the attribute ${HISTORY_RETENTION}=${value}` : 'the change'
-  throw new RequestError(ResponseCode.INVALID_PARAMETER, `${subject} is rejected: ${problem}`)
+  throw invalid(`${subject} is rejected: ${problem}`)
 }
 
 /** Such a record is proposed only after `requireProbed`. */
@@ -41,7 +41,7 @@ export function beginsHistory(
 export function requireProbed(problem: string): void {
   if (problem === '') return
   const remark = `the attribute ${HISTORY_RETENTION} is rejected: ${UNUSABLE}: ${problem}`
-  throw new RequestError(ResponseCode.INVALID_PARAMETER, remark)
+  throw invalid(remark)
 }
 
 /** A history that cannot be uploaded would hold back retention until the disks are full. */

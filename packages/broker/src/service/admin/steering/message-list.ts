@@ -16,7 +16,7 @@ import {
 import type { MessageView } from '@ringledger/protocol/internal'
 import type { TopicConfig } from '@ringledger/store/state'
 import { RequestError } from '../../common/context/request.ts'
-import type { QueueView } from '../../common/context/store-view.ts'
+import { queuesOf } from '../../common/context/store-view.ts'
 import { readWaiting } from '../../common/messages/read-or-repair.ts'
 import { poppedTopicOf } from '../../common/topics/pop-retry-topics.ts'
 import { remainingIn } from '../../common/topics/removed-messages.ts'
@@ -72,14 +72,8 @@ function* messagesOf(context: AdminContext, topic: string): Generator<Found> {
   }
 }
 
-export function queuesOf({ store }: AdminContext, topic: string): QueueView[] {
-  const queues: QueueView[] = []
-  store.queues.forEachQueueOf(topic, (queue) => queues.push(queue))
-  return queues
-}
-
 function* storedIn(context: AdminContext, config: TopicConfig): Generator<MessageView> {
-  for (const queue of queuesOf(context, config.topicName)) {
+  for (const queue of queuesOf(context.store.queues, config.topicName)) {
     let last = -1
     for (const [from, to] of remainingIn(queue, config)) {
       for (let offset = from; offset < to; offset++) {

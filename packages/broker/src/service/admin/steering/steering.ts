@@ -17,17 +17,19 @@ import type { BrokerService } from '../../common/context/broker-service.ts'
 import { applied, requireServing } from '../../common/context/change-responses.ts'
 import {
   type BrokerRequest,
+  invalid,
   RequestError,
   type Response,
   SUCCESS,
 } from '../../common/context/request.ts'
 import { callback, type Steps } from '../../common/context/sliced-requests.ts'
+import { queuesOf } from '../../common/context/store-view.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { isLightTopic } from '../../common/topics/light-topics.ts'
 import { type ConsumerSteering, provideTopic, type Unfinished } from '../../consuming/door.ts'
 import { type ProducingServices, pendingMessages } from '../../producing/door.ts'
 import type { AdminContext, AnyHandler } from '../context.ts'
-import { messageList, queuesOf } from './message-list.ts'
+import { messageList } from './message-list.ts'
 
 /** No event tells that a remoting consumer has finished a message, so the calls look again. */
 const PAUSE_MS = 5
@@ -90,7 +92,7 @@ export class Steering implements BrokerService {
         return { ...SUCCESS, body: jsonBody({ exists: context.topics.get(topic) !== undefined }) }
       }
       default:
-        throw new RequestError(ResponseCode.INVALID_PARAMETER, `unknown call ${ext.call}`)
+        throw invalid(`unknown call ${ext.call}`)
     }
   }
 
@@ -204,7 +206,7 @@ export class Steering implements BrokerService {
     })
     for (const topic of names) {
       if (context.topics.get(topic) === undefined) continue
-      yield* this.#services.consumers.purge(topic, queuesOf(context, topic))
+      yield* this.#services.consumers.purge(topic, queuesOf(context.store.queues, topic))
     }
     const light = names.values().filter((name) => isLightTopic(name) && !context.topics.get(name))
     yield* this.#services.consumers.deleteLightQueues([...light])

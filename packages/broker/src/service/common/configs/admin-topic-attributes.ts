@@ -2,7 +2,7 @@
  * Parses and validates changes to the attributes of topics, consumer groups and users:
  * `+name=value` sets one, `-name` removes one, and commas separate several.
  */
-import { ResponseCode, topicNameProblem } from '@ringledger/protocol'
+import { topicNameProblem } from '@ringledger/protocol'
 import { ORDER_LEVEL, SENDS_PAUSED } from '@ringledger/protocol/internal'
 import {
   COLD_READ_THRESHOLD,
@@ -12,7 +12,7 @@ import {
   parseRetention,
   quotaAttribute,
 } from '@ringledger/store/state'
-import { RequestError } from '../context/request.ts'
+import { invalid } from '../context/request.ts'
 import { BATCH_QUEUE } from './shown-attributes.ts'
 
 interface AttributeRule {
@@ -179,8 +179,4 @@ function applyPart(
   const problem = rule.problem(value)
   if (problem !== undefined) throw invalid(`the attribute ${name}=${value} is rejected: ${problem}`)
   attributes.set(name, value)
-}
-
-function invalid(reason: string): RequestError {
-  return new RequestError(ResponseCode.INVALID_PARAMETER, reason)
 }

@@ -3,7 +3,7 @@ import { LedgerError } from '@ringledger/base'
 import { ResponseCode } from '@ringledger/protocol'
 import type { TopicConfig } from '@ringledger/store/state'
 import type { Needs } from './context.ts'
-import { RequestError, type Response, type Ticket } from './request.ts'
+import { invalid, RequestError, type Response, type Ticket } from './request.ts'
 import type { ChangeFailure } from './state-changes.ts'
 
 /** The response for anything that a handler threw; unexpected errors are logged as well. */
@@ -49,7 +49,7 @@ export function filtersDisabled(expressionType: string | undefined): RequestErro
 export function changeError(failure: NonNullable<ChangeFailure>): RequestError {
   switch (failure.code) {
     case 'BAD_REQUEST':
-      return new RequestError(ResponseCode.INVALID_PARAMETER, failure.message)
+      return invalid(failure.message)
     case 'BUSY':
       return new RequestError(
         ResponseCode.SYSTEM_BUSY,

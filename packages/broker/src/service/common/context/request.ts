@@ -68,7 +68,7 @@ export function namesListedIn(body: JsonObject, member: string): string[] {
   const isName = (name: unknown): name is string => typeof name === 'string' && name.trim() !== ''
   if (names.length > 0 && names.every(isName)) return [...new Set(names)]
   const remark = `${member} must list one or more names, none of them blank`
-  throw new RequestError(ResponseCode.INVALID_PARAMETER, remark)
+  throw invalid(remark)
 }
 
 /** Thrown by a handler to respond with a RocketMQ error code; nothing is logged. */
@@ -83,4 +83,8 @@ export class RequestError extends Error {
     this.code = code
     this.reason = reason
   }
+}
+
+export function invalid(remark: string): RequestError {
+  return new RequestError(ResponseCode.INVALID_PARAMETER, remark)
 }

@@ -137,3 +137,9 @@ export function requireKnownCommit(store: StoreView, physicalOffset: number): vo
   const remark = 'this replica has just started, and cannot read its log until it has a leader'
   throw new RequestError(ResponseCode.SERVICE_NOT_AVAILABLE, remark)
 }
+
+export function queuesOf(queues: QueuesView, topic: string): QueueView[] {
+  const found: QueueView[] = []
+  queues.forEachQueueOf(topic, (queue) => found.push(queue))
+  return found
+}

@@ -219,6 +219,6 @@ export function appendFailure(code: ErrorCode): RequestError {
   }
 }
 
-function illegal(reason: string): RequestError {
+export function illegal(reason: string): RequestError {
   return new RequestError(ResponseCode.MESSAGE_ILLEGAL, `the message is illegal, ${reason}`)
 }

@@ -4,7 +4,6 @@
  */
 import {
   isSystemTopic,
-  ResponseCode,
   replyTopicOf,
   SystemTopic,
   TopicPerm,
@@ -13,7 +12,7 @@ import {
 import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/state'
 import type { NodeSettings } from '../../../settings/node-settings.ts'
 import type { Needs } from '../context/context.ts'
-import { RequestError } from '../context/request.ts'
+import { invalid } from '../context/request.ts'
 
 const BENCHMARK_QUEUES = 1_024
 const CLUSTER_TOPIC_QUEUES = 16
@@ -54,11 +53,8 @@ export function systemTopicNames(context: Needs<'delayLevelsMs' | 'settings'>): 
 /** @throws RequestError INVALID_PARAMETER for a name that an administrator may not use. */
 export function checkTopicName(topic: string, context: Needs<'delayLevelsMs' | 'settings'>): void {
   const problem = topicNameProblem(topic)
-  if (problem !== undefined) throw new RequestError(ResponseCode.INVALID_PARAMETER, problem)
+  if (problem !== undefined) throw invalid(problem)
   if (isSystemTopic(topic) || systemTopicNames(context).has(topic)) {
-    throw new RequestError(
-      ResponseCode.INVALID_PARAMETER,
-      `The topic[${topic}] is conflict with system topic.`,
-    )
+    throw invalid(`The topic[${topic}] is conflict with system topic.`)
   }
 }

@@ -12,7 +12,7 @@ import {
 } from '@ringledger/store/state'
 import { changedAttributes, GROUP_RULES } from '../../common/configs/admin-topic-attributes.ts'
 import { requireServing, respondWhenApplied } from '../../common/context/change-responses.ts'
-import { RequestError } from '../../common/context/request.ts'
+import { invalid, RequestError } from '../../common/context/request.ts'
 import type { Handler, Needs } from '../context.ts'
 
 const MAX_GROUPS_PER_REQUEST = 1_000
@@ -76,10 +76,6 @@ function groupChange(
   }
   const attributes = changedAttributes(config.attributes, change, GROUP_RULES)
   return { kind: 'group', config: { ...asPermanent(config), attributes } }
-}
-
-function invalid(remark: string): RequestError {
-  return new RequestError(ResponseCode.INVALID_PARAMETER, remark)
 }
 
 export const ADMIN_COLD_READ_HANDLERS: ReadonlyMap<number, Handler> = new Map<number, Handler>([

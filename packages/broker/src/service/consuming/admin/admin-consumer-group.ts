@@ -30,7 +30,13 @@ import {
   respondWhenApplied,
 } from '../../common/context/change-responses.ts'
 import { changeError } from '../../common/context/failures.ts'
-import { bodyObject, namesListedIn, RequestError, SUCCESS } from '../../common/context/request.ts'
+import {
+  bodyObject,
+  invalid,
+  namesListedIn,
+  RequestError,
+  SUCCESS,
+} from '../../common/context/request.ts'
 import { jsonResponse, Lazy } from '../../common/context/sliced-json.ts'
 import type { Steps } from '../../common/context/sliced-requests.ts'
 import { poppedTopicOf, popRetryTopicsOf } from '../../common/topics/pop-retry-topics.ts'
@@ -47,7 +53,7 @@ const MAX_GROUPS_PER_REQUEST = 10_000
 
 function groupChange(data: JsonObject, context: OrderLevelContext): StateRecord {
   const config = requestedConsumerGroupConfig(data)
-  if (typeof config === 'string') throw new RequestError(ResponseCode.INVALID_PARAMETER, config)
+  if (typeof config === 'string') throw invalid(config)
   const current = context.subscriptionGroups.get(config.groupName)?.attributes
   // Request modes are changed by their own request, but tools send them back with the
   // configuration, or copy it to another broker group, where a client may have created it first.

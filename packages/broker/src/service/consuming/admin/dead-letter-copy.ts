@@ -6,7 +6,7 @@
 import { isRetryTopic, PropertyName, ResponseCode, retryTopicOf } from '@ringledger/protocol'
 import type { MessageView } from '@ringledger/protocol/internal'
 import { messagesWithKey } from '@ringledger/store'
-import { RequestError } from '../../common/context/request.ts'
+import { invalid, RequestError } from '../../common/context/request.ts'
 import { encodeRetry } from '../../common/retries/retry-copy.ts'
 import { popTarget, pullTarget, type RetryTarget } from '../../common/retries/retry-writer.ts'
 import { boundTopicOf } from '../../common/topics/lite-names.ts'
@@ -121,8 +121,4 @@ function popRetryTopic(
     throw invalid(`the topic of a dead letter does not exist: ${topic ?? 'it names none'}`)
   }
   return popRetryTarget(context, topic, group)
-}
-
-function invalid(reason: string): RequestError {
-  return new RequestError(ResponseCode.INVALID_PARAMETER, reason)
 }

@@ -29,12 +29,13 @@ import { changeError } from '../../common/context/failures.ts'
 import {
   type BrokerRequest,
   bodyObject,
+  invalid,
   RequestError,
   type Response,
 } from '../../common/context/request.ts'
 import { callback, loaded, type Steps } from '../../common/context/sliced-requests.ts'
 import type { ChangeFailure } from '../../common/context/state-changes.ts'
-import type { QueueView } from '../../common/context/store-view.ts'
+import { type QueueView, queuesOf } from '../../common/context/store-view.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { readKept } from '../../common/messages/queue-reader.ts'
 import { appendRetries, prepareTarget } from '../../common/retries/retry-writer.ts'
@@ -71,8 +72,7 @@ const handleGetDeadLetters: SlicedHandler = function* ({ ext }, context) {
 
 function* pendingQueues(topic: string, context: Needs<'store' | 'topics'>): Steps<Response> {
   const config = context.topics.get(topic)
-  const all: QueueView[] = []
-  context.store.queues.forEachQueueOf(topic, (queue) => all.push(queue))
+  const all = queuesOf(context.store.queues, topic)
   const queues = []
   for (const queue of all) {
     const pending = config === undefined ? [] : remainingIn(queue, config)
@@ -149,7 +149,7 @@ function selectionOf(
     return { group, queue, ranges }
   }
   const reason = `ranges must be a list of at most ${BATCH_LETTERS} pairs of offsets`
-  throw new RequestError(ResponseCode.INVALID_PARAMETER, reason)
+  throw invalid(reason)
 }
 
 function countResponse(count: number, nextOffset?: number): Response {

@@ -15,9 +15,9 @@ import {
   withRemovedRanges,
 } from '@ringledger/store/state'
 import { applied, requireServing } from '../../common/context/change-responses.ts'
-import { RequestError } from '../../common/context/request.ts'
+import { invalid, RequestError } from '../../common/context/request.ts'
 import { callback, type Steps } from '../../common/context/sliced-requests.ts'
-import type { QueueView } from '../../common/context/store-view.ts'
+import { type QueueView, queuesOf } from '../../common/context/store-view.ts'
 import { isLiteParent } from '../../common/topics/lite-names.ts'
 import { checkTopicName } from '../../common/topics/system-topics.ts'
 import { readersOf } from '../backlog/sources.ts'
@@ -58,8 +58,7 @@ export function afterRemoval(
   }
   const attributes = withRemovedRanges(known.attributes, removed)
   if (attributes !== undefined) return { config: { ...known, attributes }, count }
-  throw new RequestError(
-    ResponseCode.INVALID_PARAMETER,
+  throw invalid(
     `the messages that remain in ${topic} would have more than ${MAX_RANGES} gaps: resend or discard the oldest ones first`,
   )
 }
@@ -78,10 +77,9 @@ const handlePurgeTopic: SlicedHandler<
   if (config === undefined) throw missingTopic(topic)
   if (isLiteParent(config)) {
     const reason = `${topic} cannot be purged: its consumers read its lite topics`
-    throw new RequestError(ResponseCode.INVALID_PARAMETER, reason)
+    throw invalid(reason)
   }
-  const queues: QueueView[] = []
-  context.store.queues.forEachQueueOf(topic, (queue) => queues.push(queue))
+  const queues = queuesOf(context.store.queues, topic)
   yield* storeExpiredCounts(topic, queues, context)
   const removal = new Map<QueueView, OffsetRange[]>()
   for (const queue of queues) {

@@ -10,14 +10,13 @@ import {
   groupNameProblem,
   isRetryTopic,
   RequestCode,
-  ResponseCode,
   requireExt,
   retryTopicOf,
 } from '@ringledger/protocol'
 import type { StateRecord } from '@ringledger/store/state'
 import type { AppendResult } from '../../../shared/core-port-api.ts'
 import { applied, batchesOf } from '../../common/context/change-responses.ts'
-import { RequestError, SUCCESS } from '../../common/context/request.ts'
+import { invalid, SUCCESS } from '../../common/context/request.ts'
 import { callback } from '../../common/context/sliced-requests.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { boundTopicOf } from '../../common/topics/lite-names.ts'
@@ -50,7 +49,7 @@ const handleDeleteOffsets: SlicedHandler = function* ({ ext }, context) {
   refreshLag(context)
   const hadOffsets = names.some((name) => context.offsets.hasAny(name, group))
   const mayDelete = context.everyReplicaHas(Capability.pops)
-  if (hadOffsets && !mayDelete) throw new RequestError(ResponseCode.INVALID_PARAMETER, TOO_OLD)
+  if (hadOffsets && !mayDelete) throw invalid(TOO_OLD)
   // Without any offset, the account has all messages of the topic.
   const lost = hadOffsets ? account : undefined
   const counts = {
@@ -74,7 +73,7 @@ const handleDeleteOffsets: SlicedHandler = function* ({ ext }, context) {
 function checkDeletion(group: string, topic: string, context: ConsumingContext): void {
   checkTopicName(topic, context)
   const problem = problemOf(group, topic, context)
-  if (problem !== undefined) throw new RequestError(ResponseCode.INVALID_PARAMETER, problem)
+  if (problem !== undefined) throw invalid(problem)
 }
 
 function problemOf(group: string, topic: string, context: ConsumingContext): string | undefined {

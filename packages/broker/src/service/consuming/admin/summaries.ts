@@ -23,7 +23,7 @@ import {
 import type { BrokerRequest } from '../../common/context/request.ts'
 import { jsonResponse, Lazy } from '../../common/context/sliced-json.ts'
 import type { Steps } from '../../common/context/sliced-requests.ts'
-import type { QueueView } from '../../common/context/store-view.ts'
+import { queuesOf } from '../../common/context/store-view.ts'
 import { StatName } from '../../common/stats/stats.ts'
 import { remainingIn } from '../../common/topics/removed-messages.ts'
 import { refreshLag, topicLag } from '../backlog/consumer-lag.ts'
@@ -121,8 +121,7 @@ function tpsOf(name: StatName, key: string, { clock, stats }: Needs<'clock' | 's
 }
 
 function* messagesIn(config: TopicConfig, { store }: Needs<'store'>): Steps<number> {
-  const queues: QueueView[] = []
-  store.queues.forEachQueueOf(config.topicName, (queue) => queues.push(queue))
+  const queues = queuesOf(store.queues, config.topicName)
   let count = 0
   for (const queue of queues) {
     const isScattered = isDlqTopic(config.topicName)

@@ -1,11 +1,11 @@
 /** Deletes topics (215, 5002), with the retries and request modes of their consumer groups. */
-import { ResponseCode, requireExt } from '@ringledger/protocol'
+import { requireExt } from '@ringledger/protocol'
 import type { StateRecord } from '@ringledger/store/state'
 import { applied, batchesOf, requireServing } from '../../common/context/change-responses.ts'
 import {
   bodyObject,
+  invalid,
   namesListedIn,
-  RequestError,
   type Response,
   SUCCESS,
 } from '../../common/context/request.ts'
@@ -30,7 +30,7 @@ import {
 export const handleDeleteTopic: SlicedHandler = function* ({ ext }, context) {
   const topic = requireExt(ext, 'topic')
   if (topic.trim() === '') {
-    throw new RequestError(ResponseCode.INVALID_PARAMETER, 'The specified topic is blank.')
+    throw invalid('The specified topic is blank.')
   }
   return yield* deleteTopics([topic], context)
 }
@@ -104,8 +104,7 @@ function checkNoForeignRetries(
   for (const { group, topic } of pairsNamed(name)) {
     const isOpen = users.includes(group) && hasOpenRetries(context, name, group)
     if (isOpen === false) continue
-    throw new RequestError(
-      ResponseCode.INVALID_PARAMETER,
+    throw invalid(
       `the topic ${name} is kept: it ${isOpen ? 'holds' : 'may hold'} POP retries of consumer ` +
         `group ${group} for topic ${topic}. Repeat the request when they are consumed, or delete ` +
         'that topic or consumer group first',

@@ -6,7 +6,7 @@
 import { isReadable, isRetryTopic, retryTopicOf } from '@ringledger/protocol'
 import type { StrandedReason, TopicAccounting } from '@ringledger/protocol/internal'
 import type { Count } from '@ringledger/store/state'
-import type { QueueView } from '../../common/context/store-view.ts'
+import { type QueueView, queuesOf } from '../../common/context/store-view.ts'
 import { boundTopicOf, namesIn } from '../../common/topics/lite-names.ts'
 import type { Needs } from '../context.ts'
 import { hasOtherUser } from '../groups/retry-owners.ts'
@@ -80,8 +80,7 @@ export function* accountOf(
     if (isForeign && !context.offsets.missed.isCounting(name, group)) continue
     // Until the consumer offset has passed a gap, its messages also count as waiting.
     totals.isUpperBound ||= isShared || store.state.history.topics.get(name)?.hasGap === true
-    const queues: QueueView[] = []
-    store.queues.forEachQueueOf(name, (queue) => queues.push(queue))
+    const queues = queuesOf(store.queues, name)
     for (const [at, queue] of queues.entries()) {
       if (!queue.deleted && !isForeign) addUnconsumed(context, group, queue, account)
       if (!queue.deleted) addMissed(context, group, queue, totals)

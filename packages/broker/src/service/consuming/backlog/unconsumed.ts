@@ -7,7 +7,7 @@ import type { OffsetRange } from '@ringledger/store/state'
 import { requireServing } from '../../common/context/change-responses.ts'
 import { RequestError } from '../../common/context/request.ts'
 import { loaded, type Steps } from '../../common/context/sliced-requests.ts'
-import type { QueueView } from '../../common/context/store-view.ts'
+import { type QueueView, queuesOf } from '../../common/context/store-view.ts'
 import type { TermScope } from '../../common/context/term.ts'
 import { isLiteParent, namesIn } from '../../common/topics/lite-names.ts'
 import type { ConsumingContext } from '../context.ts'
@@ -48,8 +48,7 @@ export function* forEachBacklog(
     // Retention itself keeps what is pending in the broker's own queues.
     if (isSystemTopic(name) && !READABLE_SYSTEM_TOPICS.has(name)) return
     if (!isWanted(namesIn(name)?.parent ?? name)) return
-    const ofTopic: QueueView[] = []
-    queues.forEachQueueOf(name, (queue) => ofTopic.push(queue))
+    const ofTopic = queuesOf(queues, name)
     for (const queue of ofTopic) {
       yield* loaded(context, () => {
         const backlog = queue.deleted ? undefined : backlogOf(context, queue, group)

@@ -4,13 +4,13 @@
  * message. Invariant: a commit of an offset that pulls have reached since the reset always counts.
  */
 import { offsetsDeletedBy, type StateRecord } from '@ringledger/store/state'
+import type { GroupQueue } from '../../common/context/open-work.ts'
 import { QueueMap } from '../../common/context/queue-map.ts'
-import type { ConsumerQueue } from './stale-offsets.ts'
 
 /** Afterwards a higher offset counts, because the consumer may be pulling from a follower. */
 export const STALE_COMMITS_MS = 30_000
 
-interface AnnouncedReset extends ConsumerQueue {
+interface AnnouncedReset extends GroupQueue {
   readonly offset: number
   readonly connectionId: number
   readonly announcedMs: number
@@ -22,14 +22,14 @@ export class AnnouncedResets {
   /** At most one for each stored consumer offset. */
   readonly #resets = new QueueMap<AnnouncedReset>()
 
-  add(queue: ConsumerQueue, offset: number, connectionId: number, announcedMs: number): void {
+  add(queue: GroupQueue, offset: number, connectionId: number, announcedMs: number): void {
     const { topic, group, queueId } = queue
     const reset = { topic, group, queueId, offset, connectionId, announcedMs, pulledTo: offset }
     this.#resets.set(topic, group, queueId, reset)
   }
 
   /** A consumer that pulls elsewhere has chosen its own position, and may commit it. */
-  notePull({ topic, group, queueId }: ConsumerQueue, fromOffset: number, toOffset: number): void {
+  notePull({ topic, group, queueId }: GroupQueue, fromOffset: number, toOffset: number): void {
     const reset = this.#resets.get(topic, group, queueId)
     if (reset === undefined) return
     if (isReached(reset, fromOffset)) reset.pulledTo = Math.max(reset.pulledTo, toOffset)
@@ -37,7 +37,7 @@ export class AnnouncedResets {
   }
 
   /** Whether the commit counts. The first one that moves the offset ends the queue's checks. */
-  admitCommit(queue: ConsumerQueue, offset: number, connectionId: number, nowMs: number): boolean {
+  admitCommit(queue: GroupQueue, offset: number, connectionId: number, nowMs: number): boolean {
     const { topic, group, queueId } = queue
     const reset = this.#resets.get(topic, group, queueId)
     if (reset === undefined || offset === reset.offset) return true

@@ -9,7 +9,7 @@ import {
   requireExt,
 } from '@ringledger/protocol'
 import { changeError, failureResponse } from '../../common/context/failures.ts'
-import { RequestError, SUCCESS } from '../../common/context/request.ts'
+import { invalid, RequestError, SUCCESS } from '../../common/context/request.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { topicToRead } from '../../common/topics/light-topics.ts'
 import type { Handler, Needs } from '../context.ts'
@@ -85,12 +85,12 @@ export const handleUpdateOffset: Handler = ({ ext, ticket, version }, context) =
     throw new RequestError(ResponseCode.TOPIC_NOT_EXIST, `Topic ${topic} not exist!`)
   }
   if (queueId < 0 || queueId >= Math.max(config.readQueueNums, config.writeQueueNums)) {
-    throw new RequestError(ResponseCode.INVALID_PARAMETER, `queueId ${queueId} does not exist`)
+    throw invalid(`queueId ${queueId} does not exist`)
   }
   // RocketMQ's tools also reset offsets with this request, and only while no consumer is online.
   if (context.consumers.registered(group) === undefined) requireOffsetsOnBroker(context, group)
   requireOffsetCapacity(context, topic, group)
-  if (offset < 0) throw new RequestError(ResponseCode.INVALID_PARAMETER, 'the offset is negative')
+  if (offset < 0) throw invalid('the offset is negative')
   const nowMs = context.clock.monotonicMs()
   context.consumers.readModes.notePull(topic, group, queueId, nowMs)
   const queue = { topic, group, queueId }
@@ -107,8 +107,7 @@ export const handleUpdateOffset: Handler = ({ ext, ticket, version }, context) =
     correction >= 0 &&
     !(mayUseVip && stale.admitsVipCommit(queue, offset, ticket.connectionId))
   ) {
-    throw new RequestError(
-      ResponseCode.INVALID_PARAMETER,
+    throw invalid(
       `offset ${offset} may be from before this broker group was restored or lost power: pull ` +
         `from offset ${correction}, or move the offset with "mqadmin resetOffsetByTime"`,
     )

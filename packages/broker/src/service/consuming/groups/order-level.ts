@@ -4,10 +4,9 @@
  * order.
  */
 
-import { ResponseCode } from '@ringledger/protocol'
 import { ORDER_LEVEL, orderLevelOf } from '@ringledger/protocol/internal'
 import type { ConsumerGroupConfig } from '@ringledger/store/state'
-import { RequestError } from '../../common/context/request.ts'
+import { invalid } from '../../common/context/request.ts'
 import { boundTopicOf } from '../../common/topics/lite-names.ts'
 import type { Needs } from '../context.ts'
 import { FOR_KEY_ORDER } from './presence.ts'
@@ -35,13 +34,13 @@ export function checkOrderLevel(config: ConsumerGroupConfig, context: OrderLevel
     config.attributes[ORDER_LEVEL] === 'key'
       ? keyOrderProblem(config)
       : leavingProblem(config.groupName, context, LEVEL_CHANGE)
-  if (problem !== undefined) throw new RequestError(ResponseCode.INVALID_PARAMETER, problem)
+  if (problem !== undefined) throw invalid(problem)
 }
 
 /** Consumers create a deleted consumer group again. @throws RequestError INVALID_PARAMETER */
 export function checkGroupDeletion(group: string, context: OrderLevelContext): void {
   const problem = leavingProblem(group, context, DELETION)
-  if (problem !== undefined) throw new RequestError(ResponseCode.INVALID_PARAMETER, problem)
+  if (problem !== undefined) throw invalid(problem)
 }
 
 function keyOrderProblem(config: ConsumerGroupConfig): string | undefined {

@@ -5,14 +5,15 @@
  * offset is accepted only as far as this leader has delivered that queue to that client.
  */
 
-import { assert, type Clock } from '@ringledger/base'
+import { assert } from '@ringledger/base'
 import { isRetryTopic, isSystemGroup } from '@ringledger/protocol'
 import { findOldestReadable } from '@ringledger/store'
 import { CHECK_ALL_MS, type Count, countRowId, type StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../../common/context/broker-service.ts'
+import type { Needs } from '../../common/context/context.ts'
+import type { GroupQueue } from '../../common/context/open-work.ts'
 import type { Ticket } from '../../common/context/request.ts'
-import type { RoleView } from '../../common/context/role.ts'
-import type { QueueView, StoreView } from '../../common/context/store-view.ts'
+import type { QueueView } from '../../common/context/store-view.ts'
 import { BROADCASTING } from './consumer-groups.ts'
 import type { Consumers } from './consumers.ts'
 
@@ -21,18 +22,8 @@ export const CHECK_IDLE_MS: number = 72 * 3_600_000
 /** Forgetting a position only rewinds its consumer. */
 const MAX_POSITIONS = 500_000
 
-export interface ConsumerQueue {
-  readonly topic: string
-  readonly group: string
-  readonly queueId: number
-}
-
-export interface StaleOffsetsEnvironment {
-  readonly clock: Clock
-  readonly connections: { has(id: number): boolean; addressOf(id: number): string }
+export interface StaleOffsetsEnvironment extends Needs<'clock' | 'connections' | 'role' | 'store'> {
   readonly consumers: Consumers
-  readonly role: RoleView
-  readonly store: StoreView
   /** Whether every consumer group without an offset starts at this queue's first message. */
   beginsAtFirst(topic: string, queueId: number): boolean
 }
@@ -132,12 +123,12 @@ export class StaleOffsets implements BrokerService {
   }
 
   /** The offset at which the consumer must continue; -1 if its own is valid. */
-  correctionOf(consumer: ConsumerQueue, offset: number, ticket: Ticket, use: Use): number {
+  correctionOf(consumer: GroupQueue, offset: number, ticket: Ticket, use: Use): number {
     const correction = this.#check(consumer, offset, ticket.connectionId, use)
     return correction < 0 || this.#continuesSinglePull(consumer, offset, ticket) ? -1 : correction
   }
 
-  #check(consumer: ConsumerQueue, offset: number, connectionId: number, use: Use): number {
+  #check(consumer: GroupQueue, offset: number, connectionId: number, use: Use): number {
     if (!this.#isChecked(consumer, offset)) return -1
     const { topic, group, queueId } = consumer
     const { store } = this.#context
@@ -162,7 +153,7 @@ export class StaleOffsets implements BrokerService {
    * start. So the log must have a stale offset before the consumer is rewound, and stops naming it.
    * Leader only. False: it is being written.
    */
-  saveStale({ topic, group, queueId }: ConsumerQueue, offset: number): boolean {
+  saveStale({ topic, group, queueId }: GroupQueue, offset: number): boolean {
     const { clock, consumers, store } = this.#context
     const offsets = this.#offsets
     if (!consumers.of(group).isBroadcasting || !offsets.mayStore(topic, group)) return true
@@ -183,7 +174,7 @@ export class StaleOffsets implements BrokerService {
   }
 
   /** Only the leader notes pulls, because only it can accept the commits that follow. */
-  notePull(consumer: ConsumerQueue, offset: number, nextOffset: number, ticket: Ticket): void {
+  notePull(consumer: GroupQueue, offset: number, nextOffset: number, ticket: Ticket): void {
     if (!this.#isChecked(consumer, offset) || !this.#context.role.serving) return
     const { connectionId } = ticket
     const pulls = this.#pulls
@@ -205,7 +196,7 @@ export class StaleOffsets implements BrokerService {
    * Java clients up to 4.4.0 commit on a second connection, the VIP channel. A push consumer also
    * commits with its pulls, but a pull consumer can be recognized only by its host.
    */
-  admitsVipCommit(consumer: ConsumerQueue, offset: number, connectionId: number): boolean {
+  admitsVipCommit(consumer: GroupQueue, offset: number, connectionId: number): boolean {
     const known = this.#context.consumers.registered(consumer.group)
     if (known?.consumeType !== 'CONSUME_ACTIVELY' || known.members.has(connectionId)) return false
     const host = this.#hostOf(connectionId)
@@ -220,24 +211,24 @@ export class StaleOffsets implements BrokerService {
   }
 
   /** Pulls can precede the first heartbeat. Only a stored offset then shows a clustering group. */
-  mayBroadcast({ topic, group, queueId }: ConsumerQueue): boolean {
+  mayBroadcast({ topic, group, queueId }: GroupQueue): boolean {
     const known = this.#context.consumers.registered(group)
     if (known !== undefined) return known.messageModel === BROADCASTING
     return this.#offsets.query(topic, group, queueId) < 0
   }
 
-  #isChecked(consumer: ConsumerQueue, offset: number): boolean {
+  #isChecked(consumer: GroupQueue, offset: number): boolean {
     if (this.#position < 0 || isSystemGroup(consumer.group)) return false
     return this.#isRecent || this.#mayBeInFile(consumer, offset)
   }
 
-  #mayBeInFile({ topic, group, queueId }: ConsumerQueue, offset: number): boolean {
+  #mayBeInFile({ topic, group, queueId }: GroupQueue, offset: number): boolean {
     const isLow = offset <= this.#offsets.count(topic, group, 'staleTo', queueId)
     return isLow && this.#context.consumers.of(group).isBroadcasting
   }
 
   /** What another consumer has received proves nothing: it drops its prefetch at a rebalance. */
-  #hasReceived(consumer: ConsumerQueue, offset: number, connectionId: number, use: Use): boolean {
+  #hasReceived(consumer: GroupQueue, offset: number, connectionId: number, use: Use): boolean {
     const { connections, consumers } = this.#context
     const { group } = consumer
     // Without PULL_OFFSET_MOVED, which awaits its heartbeat, it still commits its stale offset.
@@ -263,7 +254,7 @@ export class StaleOffsets implements BrokerService {
    * A reader that connects for every request has no identity, and would never pass the restore
    * point. A consumer that is mistaken for it keeps its connection, and its next pull is rewound.
    */
-  #continuesSinglePull(consumer: ConsumerQueue, offset: number, ticket: Ticket): boolean {
+  #continuesSinglePull(consumer: GroupQueue, offset: number, ticket: Ticket): boolean {
     const { connections, consumers } = this.#context
     const { connectionId } = ticket
     const { group } = consumer
@@ -279,7 +270,7 @@ export class StaleOffsets implements BrokerService {
     return former?.nextOffset === offset && !connections.has(former.ticket.connectionId)
   }
 
-  #hasLookedUp(consumer: ConsumerQueue, offset: number, connectionId: number): boolean {
+  #hasLookedUp(consumer: GroupQueue, offset: number, connectionId: number): boolean {
     const { topic, group, queueId } = consumer
     const queue = `${connectionId} ${topic} ${queueId}`
     if (offset === this.#lookedUp.get(`${queue} time`)) return true
@@ -290,7 +281,7 @@ export class StaleOffsets implements BrokerService {
   }
 
   /** Whether it is a push consumer that, without an offset, would start at the first message. */
-  #startsOver({ topic, group, queueId }: ConsumerQueue, use: Use): boolean {
+  #startsOver({ topic, group, queueId }: GroupQueue, use: Use): boolean {
     const known = this.#context.consumers.registered(group)
     // A commit can precede the first heartbeat, and would settle the question.
     if (known === undefined) return use === 'commit'
@@ -308,16 +299,16 @@ export class StaleOffsets implements BrokerService {
   }
 
   /** A heartbeat that shows a consumer to be clustering voids its pulls, so it is rewound as one. */
-  #connectionKey(consumer: ConsumerQueue, connectionId: number): string {
+  #connectionKey(consumer: GroupQueue, connectionId: number): string {
     return keyOf(consumer, `${connectionId} ${this.mayBroadcast(consumer)}`)
   }
 
-  #clientKey(consumer: ConsumerQueue, connectionId: number): string | undefined {
+  #clientKey(consumer: GroupQueue, connectionId: number): string | undefined {
     const member = this.#context.consumers.registered(consumer.group)?.members.get(connectionId)
     return member && keyOf(consumer, `client ${member.clientId}`)
   }
 
-  #hostKey(consumer: ConsumerQueue, connectionId: number): string {
+  #hostKey(consumer: GroupQueue, connectionId: number): string {
     return keyOf(consumer, `host ${this.#hostOf(connectionId)}`)
   }
 
@@ -339,7 +330,7 @@ export class StaleOffsets implements BrokerService {
   }
 }
 
-function keyOf({ topic, group, queueId }: ConsumerQueue, reader: string): string {
+function keyOf({ topic, group, queueId }: GroupQueue, reader: string): string {
   return `${topic} ${queueId} ${group} ${reader}`
 }
 

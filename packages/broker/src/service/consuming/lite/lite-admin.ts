@@ -11,7 +11,7 @@ import {
   metadataNeed,
   topicNeed,
 } from '../../common/context/authorize.ts'
-import { RequestError, SUCCESS } from '../../common/context/request.ts'
+import { invalid, RequestError, SUCCESS } from '../../common/context/request.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import { storeTimeAt } from '../../common/messages/store-time.ts'
 import {
@@ -23,7 +23,7 @@ import {
 } from '../../common/topics/lite-names.ts'
 import type { AnyHandler, Handler, Needs, SlicedHandler } from '../context.ts'
 import { isSubscribedTo, queuesBelow } from '../groups/lite-queues.ts'
-import { checkLiteConsumerGroup, invalid } from '../pop/ack-request.ts'
+import { checkLiteConsumerGroup } from '../pop/ack-request.ts'
 import { topicMissing } from '../pull/pull-request.ts'
 
 const MAX_RETURNED = 10_000

@@ -1,11 +1,11 @@
 /** Parses and validates the header of POP_LITE_MESSAGE (200070). */
 import { extInt, extLong, isReadable, ResponseCode, requireExt } from '@ringledger/protocol'
 import { authorize, consumerGroupNeed, type RequestOrigin } from '../../common/context/authorize.ts'
-import { type BrokerRequest, RequestError } from '../../common/context/request.ts'
+import { type BrokerRequest, invalid, RequestError } from '../../common/context/request.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { isLiteParent } from '../../common/topics/lite-names.ts'
 import type { Needs } from '../context.ts'
-import { checkLiteConsumerGroup, invalid } from '../pop/ack-request.ts'
+import { checkLiteConsumerGroup } from '../pop/ack-request.ts'
 import type { Pop } from '../pop/pop-delivery.ts'
 import {
   checkId,

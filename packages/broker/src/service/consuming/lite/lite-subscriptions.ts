@@ -15,7 +15,12 @@ import {
   ResponseCode,
   textMember,
 } from '@ringledger/protocol'
-import { type BrokerRequest, bodyObject, RequestError } from '../../common/context/request.ts'
+import {
+  type BrokerRequest,
+  bodyObject,
+  invalid,
+  RequestError,
+} from '../../common/context/request.ts'
 import {
   isLiteName,
   liteQueueOf,
@@ -23,7 +28,7 @@ import {
   takesWholeParent,
 } from '../../common/topics/lite-names.ts'
 import type { ConsumingContext, Needs } from '../context.ts'
-import { checkLiteConsumerGroup, invalid } from '../pop/ack-request.ts'
+import { checkLiteConsumerGroup } from '../pop/ack-request.ts'
 import { checkId } from '../pop/pop-request.ts'
 import { type LiteClient, MAX_CLIENTS, MAX_SUBSCRIPTIONS } from './lite-clients.ts'
 import { checkLiteParent } from './lite-requests.ts'

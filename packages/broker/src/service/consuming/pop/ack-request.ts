@@ -16,7 +16,12 @@ import {
   requireExt,
   textMember,
 } from '@ringledger/protocol'
-import { type BrokerRequest, bodyObject, RequestError } from '../../common/context/request.ts'
+import {
+  type BrokerRequest,
+  bodyObject,
+  invalid,
+  RequestError,
+} from '../../common/context/request.ts'
 import { isLightTopic } from '../../common/topics/light-topics.ts'
 import { boundTopicOf, isLiteName, liteQueueOf } from '../../common/topics/lite-names.ts'
 import type { Needs } from '../context.ts'
@@ -106,8 +111,7 @@ export function readBatch(request: BrokerRequest): PoppedMessage[] {
   for (const ack of acks) {
     messages.push(...readBatchElement(ack))
     if (messages.length <= MAX_MESSAGES_PER_BATCH) continue
-    throw new RequestError(
-      ResponseCode.INVALID_PARAMETER,
+    throw invalid(
       `the batch has more than ${MAX_MESSAGES_PER_BATCH} messages: split it into several requests`,
     )
   }
@@ -208,8 +212,4 @@ export function checkLiteConsumerGroup(
   throw invalid(
     `consumer group [${name}] is bound to ${boundTo}, not to ${parent}: see lite.bind.topic`,
   )
-}
-
-export function invalid(reason: string): RequestError {
-  return new RequestError(ResponseCode.INVALID_PARAMETER, reason)
 }

@@ -5,6 +5,7 @@
 
 import type { ErrorCode } from '@ringledger/base'
 import type { Deadlined } from '../../../shared/deadline-heap.ts'
+import type { GroupQueue } from '../../common/context/open-work.ts'
 import type { OnWritten } from '../groups/revive-queue.ts'
 
 /** A bit for each message. RocketMQ allows no more in one pop. */
@@ -29,11 +30,7 @@ export function firstRecordOf(id: number, recordOffset: number): number {
 }
 
 /** A queue from which a consumer group pops. */
-export interface PoppedQueue {
-  readonly topic: string
-  readonly group: string
-  readonly queueId: number
-}
+export type PoppedQueue = GroupQueue
 
 /** Identifies the queue in a `Map` or a `Set`. Code that runs for every pop uses a `QueueMap`. */
 export function queueKeyOf({ topic, group, queueId }: PoppedQueue): string {

@@ -11,7 +11,7 @@ import {
   requireExt,
 } from '@ringledger/protocol'
 import { isBatchTopic, type TopicConfig } from '@ringledger/store/state'
-import { type BrokerRequest, RequestError } from '../../common/context/request.ts'
+import { type BrokerRequest, invalid, RequestError } from '../../common/context/request.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import type { Needs } from '../context.ts'
 import type { PopClient } from '../groups/pop-consumers.ts'
@@ -101,27 +101,18 @@ export function readPop(
 /** Validates a client id or an attempt id. */
 export function checkId<Id extends string | undefined>(field: string, id: Id): Id {
   if (id === undefined || id.length <= MAX_ID_LENGTH) return id
-  throw new RequestError(
-    ResponseCode.INVALID_PARAMETER,
-    `${field} has ${id.length} characters, the limit is ${MAX_ID_LENGTH}`,
-  )
+  throw invalid(`${field} has ${id.length} characters, the limit is ${MAX_ID_LENGTH}`)
 }
 
 export function checkMaxMessages(wanted: number, { settings }: Needs<'settings'>): number {
   if (wanted <= MAX_MESSAGES_PER_POP) return Math.max(1, wanted)
-  throw new RequestError(
-    ResponseCode.INVALID_PARAMETER,
-    `the broker[${settings.brokerIP1}] pop message's num is greater than 32`,
-  )
+  throw invalid(`the broker[${settings.brokerIP1}] pop message's num is greater than 32`)
 }
 
 /** A `leastMs` of 0 allows immediate redelivery. */
 export function checkInvisibleTime(invisibleMs: number, leastMs: 0 | 1 = 1): number {
   if (invisibleMs >= leastMs && invisibleMs <= MAX_INVISIBLE_MS) return invisibleMs
-  throw new RequestError(
-    ResponseCode.INVALID_PARAMETER,
-    `invisibleTime is ${invisibleMs} ms, but must be between ${leastMs} ms and 3 days`,
-  )
+  throw invalid(`invisibleTime is ${invisibleMs} ms, but must be between ${leastMs} ms and 3 days`)
 }
 
 /** The fields of requests that wait for messages: pops and notifications. */
@@ -190,8 +181,7 @@ export function checkTopic(
     )
   }
   if (queueId >= topic.readQueueNums) {
-    throw new RequestError(
-      ResponseCode.INVALID_PARAMETER,
+    throw invalid(
       `queueId[${queueId}] is illegal, topic:[${name}] topicConfig.readQueueNums:[${topic.readQueueNums}]`,
     )
   }
@@ -215,7 +205,7 @@ export function checkGroup(name: string, context: Needs<'subscriptionGroups'>): 
   // Only these names are not validated at a creation, and redelivery needs a topic named after it.
   const problem = name.startsWith(LIGHT_TOPIC_PREFIX) ? groupNameProblem(name) : undefined
   if (problem !== undefined) {
-    throw new RequestError(ResponseCode.INVALID_PARAMETER, `${name} cannot pop: ${problem}`)
+    throw invalid(`${name} cannot pop: ${problem}`)
   }
   if (!group.consumeEnable) {
     throw new RequestError(ResponseCode.NO_PERMISSION, `subscription group no permission, ${name}`)

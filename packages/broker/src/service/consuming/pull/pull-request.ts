@@ -12,7 +12,7 @@ import { isToolRead } from '@ringledger/protocol/internal'
 import type { ConsumerGroupConfig, TopicConfig } from '@ringledger/store/state'
 import { INT_MAX, type PullRequest } from '../../../shared/pull-header.ts'
 import { filtersDisabled } from '../../common/context/failures.ts'
-import { type BrokerRequest, RequestError } from '../../common/context/request.ts'
+import { type BrokerRequest, invalid, RequestError } from '../../common/context/request.ts'
 import { topicToRead } from '../../common/topics/light-topics.ts'
 import type { ConsumingContext, Needs } from '../context.ts'
 import { BROADCASTING } from '../groups/consumer-groups.ts'
@@ -165,8 +165,7 @@ function checkQueue(
   }
   if (pull.queueId < 0 || pull.queueId >= topic.readQueueNums) {
     const consumer = context.connections.addressOf(connectionId)
-    throw new RequestError(
-      ResponseCode.INVALID_PARAMETER,
+    throw invalid(
       `queueId[${pull.queueId}] is illegal, topic:[${pull.topic}] ` +
         `topicConfig.readQueueNums:[${topic.readQueueNums}] consumer:[/${consumer}]`,
     )

@@ -16,7 +16,7 @@ import {
 import { type IndexedMessage, orWhenCorrupt } from '@ringledger/store'
 import { isCarried } from '@ringledger/store/state'
 import { loaded, type Steps } from '../../common/context/sliced-requests.ts'
-import { type QueueView, unitOf } from '../../common/context/store-view.ts'
+import { type QueueView, queuesOf, unitOf } from '../../common/context/store-view.ts'
 import { readStoredMessage } from '../../common/messages/read-message.ts'
 import type { Needs } from '../context.ts'
 import type { UnknownReason } from './timeline-types.ts'
@@ -179,8 +179,7 @@ export class CopySearch {
 
   /** The key index does not know a message of a batch that was sent without unique keys. */
   *#laterMessages(topic: string): Steps<Candidates> {
-    const queues: QueueView[] = []
-    this.#context.store.queues.forEachQueueOf(topic, (queue) => queues.push(queue))
+    const queues = queuesOf(this.#context.store.queues, topic)
     const candidates: Candidates['candidates'] = []
     for (const queue of queues) {
       const from = yield* firstAfter(this.#context, queue, this.#scanFrom)

@@ -2,6 +2,7 @@
 import { PropertyName, ResponseCode } from '@ringledger/protocol'
 import type { TopicConfig } from '@ringledger/store/state'
 import { RequestError } from '../../common/context/request.ts'
+import { illegal } from '../../common/messages/put-message.ts'
 import { isLiteName, isLiteParent, liteQueueOf } from '../../common/topics/lite-names.ts'
 import type { Needs } from '../context.ts'
 
@@ -33,8 +34,4 @@ export function nameLiteQueue(
   }
   properties.set(PropertyName.INNER_MULTI_DISPATCH, queueName)
   liteClients.onSend(config.topicName, queueName)
-}
-
-function illegal(reason: string): RequestError {
-  return new RequestError(ResponseCode.MESSAGE_ILLEGAL, `the message is illegal, ${reason}`)
 }

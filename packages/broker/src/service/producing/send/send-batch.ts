@@ -13,13 +13,11 @@ import {
   messageSize,
   PropertyName,
   parseProperties,
-  ResponseCode,
 } from '@ringledger/protocol'
 import type { TopicConfig } from '@ringledger/store/state'
 import { hasLightQueues } from '../../../settings/node-settings.ts'
 import { failureResponse } from '../../common/context/failures.ts'
-import { RequestError } from '../../common/context/request.ts'
-import { appendFailure } from '../../common/messages/put-message.ts'
+import { appendFailure, illegal } from '../../common/messages/put-message.ts'
 import { sendResponse } from '../../common/messages/send-response.ts'
 import { isLightTopic } from '../../common/topics/light-topics.ts'
 import type { Needs } from '../context.ts'
@@ -144,8 +142,4 @@ function withoutBrokerProperties(bytes: Buffer): Buffer | undefined {
   const properties = parseProperties(bytes.toString())
   const deleted = BROKER_PROPERTIES.filter((name) => properties.delete(name))
   return deleted.length === 0 ? undefined : Buffer.from(formatProperties(properties))
-}
-
-function illegal(reason: string): RequestError {
-  return new RequestError(ResponseCode.MESSAGE_ILLEGAL, `the message is illegal, ${reason}`)
 }

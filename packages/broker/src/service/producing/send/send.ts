@@ -31,6 +31,7 @@ import type { RequestOrigin } from '../../common/context/authorize.ts'
 import { failureResponse, topicText } from '../../common/context/failures.ts'
 import {
   type BrokerRequest,
+  invalid,
   RequestError,
   type Response,
   type Ticket,
@@ -186,7 +187,7 @@ export function checkTopic(
     )
   }
   const problem = topicNameProblem(topic)
-  if (problem !== undefined) throw new RequestError(ResponseCode.INVALID_PARAMETER, problem)
+  if (problem !== undefined) throw invalid(problem)
   if (config === undefined && isLightTopic(topic) && context.lightQueues.isOn) {
     throw new RequestError(
       ResponseCode.NO_PERMISSION,
@@ -354,8 +355,7 @@ export function queueIdOf(
   const queues = Math.max(config.readQueueNums, config.writeQueueNums)
   if (send.queueId >= queues) {
     const producer = context.connections.addressOf(ticket.connectionId)
-    throw new RequestError(
-      ResponseCode.INVALID_PARAMETER,
+    throw invalid(
       `request queueId[${send.queueId}] is illegal, ${topicText(config)} Producer: ${producer}`,
     )
   }

@@ -13,7 +13,12 @@ import { hasBackup } from '../../../settings/object-store-keys.ts'
 import type { RepairReport, Replacement, UnrepairedEntry } from '../../../shared/entry-repairs.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import type { BrokerReport } from '../../common/context/report.ts'
-import { type BrokerRequest, RequestError, type Response } from '../../common/context/request.ts'
+import {
+  type BrokerRequest,
+  invalid,
+  RequestError,
+  type Response,
+} from '../../common/context/request.ts'
 import { callback, type SlicedRequests, type Steps } from '../../common/context/sliced-requests.ts'
 import type { AnyHandler, Needs } from '../context.ts'
 import {
@@ -214,7 +219,7 @@ export class EntryRepair implements BrokerService {
     const reason = entry
       ? `give up the entry on the leader, ${leaderId}, from which this replica then copies the result`
       : `no unrepaired entry begins at position ${position}; this replica has ${known}`
-    throw new RequestError(ResponseCode.INVALID_PARAMETER, reason)
+    throw invalid(reason)
   }
 
   *#giveUp(loss: EntryLoss, endPosition: number): Steps {

@@ -5,7 +5,6 @@
  * before a topic deletion that precedes the part in the log; replicas would resurrect that queue
  * with its former end offset.
  */
-import type { Clock } from '@ringledger/base'
 import {
   type QueueRow,
   type SnapshotPart,
@@ -13,28 +12,14 @@ import {
   snapshotParts,
 } from '@ringledger/store/state'
 import type { BrokerService } from '../../common/context/broker-service.ts'
-import type { RoleView } from '../../common/context/role.ts'
-import type { StateChanges } from '../../common/context/state-changes.ts'
-import type { StoreView } from '../../common/context/store-view.ts'
+import type { Needs } from '../../common/context/context.ts'
 
 const MAX_PARTS_IN_FLIGHT = 2
 /** Between two snapshots the log grows by at least this many times the size of one. */
 const SHARE = 16
 const RETRY_MS = 1_000
 
-export interface SnapshotWriterDependencies {
-  readonly store: Pick<
-    StoreView,
-    | 'state'
-    | 'queues'
-    | 'dispatchedPosition'
-    | 'lacksState'
-    | 'logFirstPosition'
-    | 'snapshotWantedFrom'
-  >
-  readonly changes: Pick<StateChanges, 'propose' | 'topicsBeingDeleted'>
-  readonly role: RoleView
-  readonly clock: Clock
+export interface SnapshotWriterDependencies extends Needs<'changes' | 'clock' | 'role' | 'store'> {
   /** mappedFileSizeCommitLog */
   readonly segmentBytes: number
 }

@@ -3,10 +3,9 @@
  * one probe is in flight at most, and every request gets its result before its client gives up.
  */
 
-import type { Clock } from '@ringledger/base'
-import type { NodeSettings } from '../../../settings/node-settings.ts'
 import { hasBackup } from '../../../settings/object-store-keys.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
+import type { Needs } from '../../common/context/context.ts'
 import type { BrokerReport } from '../../common/context/report.ts'
 
 /** Admin tools wait for 5 s. */
@@ -16,10 +15,7 @@ const VALID_MS = 60_000
 const MAX_WAITING = 10_000
 const LATE = `a write, a read and a deletion have not ended within ${WAIT_MS / 1_000} s; try again`
 
-interface Dependencies {
-  readonly clock: Clock
-  readonly settings: NodeSettings
-}
+type Dependencies = Needs<'clock' | 'settings'>
 
 type Done = (problem: string) => void
 

@@ -6,7 +6,7 @@
 import { jsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { HistoryRecord } from '@ringledger/store/state'
 import { applied, requireServing } from '../../common/context/change-responses.ts'
-import { RequestError } from '../../common/context/request.ts'
+import { invalid, RequestError } from '../../common/context/request.ts'
 import type { AnyHandler, SlicedHandler } from '../context.ts'
 import { countLoss, type Loss, unpackedBelow } from './losses.ts'
 
@@ -52,7 +52,7 @@ const handleAdopt: Handler = function* ({ ext }, context) {
   if (unknownId !== undefined) {
     const known = predecessorIds.join(', ') || 'none'
     const reason = `${unknownId} is no predecessor with packs; this broker group has ${known}`
-    throw new RequestError(ResponseCode.INVALID_PARAMETER, reason)
+    throw invalid(reason)
   }
   const before = root.adopterId === groupId ? root.adoptedIds : []
   const changed = ext.confirm === 'true' && wantedIds.some((id) => !before.includes(id))

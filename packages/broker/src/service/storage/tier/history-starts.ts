@@ -6,7 +6,7 @@
 
 import { findOldestReadable, orWhenCorrupt, PENDING, type ReadWait } from '@ringledger/store'
 import type { HistoryTopic } from '@ringledger/store/state'
-import type { QueueView, StoreView } from '../../common/context/store-view.ts'
+import { type QueueView, queuesOf, type StoreView } from '../../common/context/store-view.ts'
 import { type HistoryRecords, topicRecords } from './history-records.ts'
 
 const QUEUES_PER_DUTY = 100
@@ -69,8 +69,7 @@ export class HistoryStarts {
     // A second search might come after retention, and would then cut off a part of the history.
     while (topic !== undefined && !this.#isOpen(topic)) topic = this.#topics.pop()
     if (topic === undefined) return undefined
-    const queues: QueueView[] = []
-    this.#store.queues.forEachQueueOf(topic.name, (queue) => queues.push(queue))
+    const queues = queuesOf(this.#store.queues, topic.name)
     return { topic, queues, firstOffsets: [] }
   }
 

@@ -7,7 +7,7 @@ import { type HistoryTopic, lengthOf, type OffsetRange, unionOf } from '@ringled
 import type { TopicExpiry } from '@ringledger/tier'
 import { type PackRange, spanRunsOf, withoutLost, withoutPacks } from '@ringledger/tier/history'
 import { loaded, type Steps } from '../../common/context/sliced-requests.ts'
-import type { QueueView } from '../../common/context/store-view.ts'
+import { type QueueView, queuesOf } from '../../common/context/store-view.ts'
 import { historyUnavailable } from '../../common/history/lookups.ts'
 import type { Needs } from '../context.ts'
 import { lookedUp } from './single-lookup.ts'
@@ -42,7 +42,7 @@ export function* lossIn(
     ),
   )
   const loss: Loss = new Map()
-  for (const queue of breaks.size === 0 ? [] : queuesOf(context, row)) {
+  for (const queue of breaks.size === 0 ? [] : queuesOf(context.store.queues, row.name)) {
     const { queueId } = queue
     const packedOffset = yield* offsetAt(context, queue, packedTo)
     const ranges: OffsetRange[] = []
@@ -66,7 +66,7 @@ export function* lossIn(
 export function* unpackedBelow(context: Context, row: HistoryTopic, position: number): Steps<Loss> {
   const packedTo = context.store.state.history.packedToOf(row)
   const loss: Loss = new Map()
-  for (const queue of queuesOf(context, row)) {
+  for (const queue of queuesOf(context.store.queues, row.name)) {
     const from = yield* offsetAt(context, queue, packedTo)
     loss.set(queue.queueId, [[from, yield* offsetAt(context, queue, position)]])
   }
@@ -85,7 +85,7 @@ export function* withAllFirstOffsets(context: Context, expiry: TopicExpiry): Ste
   const after = withoutLost(spans, history.classes)
   const packedTo = history.packedToOf(row)
   const firstOffsets = new Map(expiry.firstOffsets)
-  for (const queue of queuesOf(context, row)) {
+  for (const queue of queuesOf(context.store.queues, row.name)) {
     const { queueId } = queue
     const packedOffset = yield* offsetAt(context, queue, packedTo)
     const { firstOffset } = yield* lookedUp<'edges'>(context, {
@@ -117,12 +117,6 @@ export function* countLoss(
     consuming.countExpired(topic, group, expired)
     yield
   }
-}
-
-function queuesOf({ store }: Context, { name }: HistoryTopic): QueueView[] {
-  const queues: QueueView[] = []
-  store.queues.forEachQueueOf(name, (queue) => queues.push(queue))
-  return queues
 }
 
 /** Of the first message from this log position on. @throws RequestError */

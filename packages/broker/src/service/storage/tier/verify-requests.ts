@@ -8,7 +8,7 @@ import { type HistoryRecord, type HistoryTopic, piecesOf } from '@ringledger/sto
 import { type LostPacks, packRunsOf, type Verified, withoutLost } from '@ringledger/tier/history'
 import { hasBackup } from '../../../settings/object-store-keys.ts'
 import { applied, requireServing } from '../../common/context/change-responses.ts'
-import { type BrokerRequest, RequestError } from '../../common/context/request.ts'
+import { type BrokerRequest, invalid, RequestError } from '../../common/context/request.ts'
 import type { Steps } from '../../common/context/sliced-requests.ts'
 import type { AnyHandler, Needs, SlicedHandler } from '../context.ts'
 import { countLoss, type Loss, lossIn } from './losses.ts'
@@ -27,7 +27,7 @@ function* verified({ ext }: BrokerRequest, context: Context): Steps<Verified> {
   const { history } = context.store.state
   const groupId = context.role.standing?.groupId ?? ''
   if (!hasBackup(context.settings)) {
-    throw new RequestError(ResponseCode.INVALID_PARAMETER, 'the leader has no objectStoreBucket')
+    throw invalid('the leader has no objectStoreBucket')
   }
   const position = context.openWork().backup.view?.restorablePosition ?? 0
   const needed = () =>
@@ -68,7 +68,7 @@ const handleAccept: SlicedHandler<keyof Context> = function* (request, context) 
     .reduce((most, one) => Math.max(most, one.lost?.length ?? 0), 0)
   if (accepted + lost.length > MAX_LOST_RANGES) {
     const reason = `the history has more than ${MAX_LOST_RANGES} gaps. Remove tiered.retention.time from its topics, and set it again`
-    throw new RequestError(ResponseCode.INVALID_PARAMETER, reason)
+    throw invalid(reason)
   }
   const changed = request.ext.confirm === 'true' && lost.length > 0
   const queues: object[] = []
