@@ -41,6 +41,7 @@ class Played {
     const rings = allocateRings(settings.maxEntryBytes)
     const committedLog = {
       close: () => {},
+      closeFiles: () => {},
       indexBefore: (position: number) => position / 100,
       hasFileBefore: async (index: number) => index > this.fileEndsBefore,
     } as unknown as CommittedLog
