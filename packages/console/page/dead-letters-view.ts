@@ -8,22 +8,14 @@ import { change, type Options } from './cluster-client.ts'
 import { type Field, type Progress, showDialog } from './dialogs.ts'
 import { html } from './html.ts'
 import { type Text, t } from './language.ts'
+import type { MessageExcerpt } from './messages-view.ts'
 import { type Column, downNote, renderResponse, table } from './parts.ts'
 import { time, whole } from './texts.ts'
 import { useResponse } from './use-response.ts'
 
-interface Letter {
+interface Letter extends MessageExcerpt {
   readonly broker: string
-  readonly queueId: number
-  readonly queueOffset: number
-  readonly offsetMessageId: string
-  readonly topic: string
   readonly originTopic?: string
-  readonly tags?: string
-  readonly keys?: string
-  readonly storeTimestamp: number
-  readonly bodyBytes: number
-  readonly body?: string
 }
 
 /** The response of `deadLetterList`. */

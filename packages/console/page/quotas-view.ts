@@ -1,4 +1,5 @@
 /** The quotas page: limits, usage and throttling, with the heaviest subjects first. */
+import type { QuotaUsage } from '@ringledger/protocol/internal'
 import type { ComponentChild } from 'preact'
 import { html } from './html.ts'
 import { type Text, t } from './language.ts'
@@ -6,18 +7,8 @@ import { type Column, renderResponse, table } from './parts.ts'
 import { size, whole } from './texts.ts'
 import { useResponse } from './use-response.ts'
 
-interface Usage {
-  readonly kind: keyof typeof TITLES
-  readonly name: string
+interface Usage extends QuotaUsage {
   readonly broker: string
-  readonly direction: 'send' | 'receive'
-  readonly messageLimit?: number
-  readonly byteLimit?: number
-  readonly messageRate: number
-  readonly byteRate: number
-  readonly peakMessageRate: number
-  readonly peakByteRate: number
-  readonly throttling?: keyof typeof STATES
 }
 
 interface Quotas {

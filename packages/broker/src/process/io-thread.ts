@@ -64,25 +64,14 @@ export interface OpenedLog {
   readonly recovered: Recovered | PlainRecovered
 }
 
-export function startIoThread(
+export async function startIoThread(
   settings: NodeSettings,
   shared: BrokerShared,
   legacyLog: LegacyLog,
   threads: BrokerThreads,
   log: LogSink,
 ): Promise<OpenedLog> {
-  return isPlain(settings)
-    ? startPlainIo(settings, shared, threads, log)
-    : startRaftIo(settings, shared, legacyLog, threads, log)
-}
-
-async function startRaftIo(
-  settings: NodeSettings,
-  shared: BrokerShared,
-  legacyLog: LegacyLog,
-  threads: BrokerThreads,
-  log: LogSink,
-): Promise<OpenedLog> {
+  if (isPlain(settings)) return await startPlainIo(settings, shared, threads, log)
   const { store } = ledgerSettingsOf(settings)
   const data = {
     config: { ...store, beginsAt: legacyLog.raftFirstPosition },

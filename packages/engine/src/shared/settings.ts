@@ -2,15 +2,9 @@
 import type { Role } from '@ringledger/consensus'
 import type { MemberAddress, Recovered, StoreConfig } from '@ringledger/io'
 import type { PeerTlsSettings } from '@ringledger/network'
+import type { LedgerMember } from './ledger.ts'
 
-export interface GroupMember {
-  /** A letter and a number, such as `n0`. */
-  readonly id: string
-  readonly host: string
-  /** The peer port of this replica, which Apache calls the DLedger port. */
-  readonly port: number
-  readonly witness?: boolean | undefined
-}
+export type GroupMember = LedgerMember
 
 /**
  * A replica with a log already belongs to its Raft group, even if membership never changed.

@@ -1,5 +1,6 @@
 /** A fake builder that records its input, and aborts a run at a call that the test chooses. */
-import type { BuilderRequest, BuiltFiles, StoreBuilder } from './rollback-types.ts'
+import type { BuiltStore } from '@ringledger/store/offline'
+import type { BuilderRequest, StoreBuilder } from './rollback-types.ts'
 
 export interface BuiltMessage {
   readonly offset: number
@@ -65,7 +66,7 @@ export class FakeBuilder implements StoreBuilder {
     return [messages.length, records.length, marks.length]
   }
 
-  finish(): BuiltFiles {
+  finish(): BuiltStore {
     this.#count()
     const units = this.#memory.messages.length
     return { queues: 1, units, expiredQueues: 0, delayedPending: 0, shortQueues: [] }

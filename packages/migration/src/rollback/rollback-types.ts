@@ -1,46 +1,11 @@
-/**
- * The options, dependencies and report of a rollback. The broker supplies the builder of consume
- * queues, key index and tables, because this package must not import the broker.
- */
+/** The options, dependencies and report of a rollback. */
+import type { BuiltStore, PlainStoreBuilder } from '@ringledger/store/offline'
 import type { MessageNote } from '../check/report.ts'
 
 /** Builds everything except the commit log. Every method may throw LedgerError. */
-export interface StoreBuilder {
-  /**
-   * Adds the message `bytes[offset, offset + sizeBytes)`, located at `physicalOffset` of the new
-   * log. `wasPlain`: it comes from a plain log.
-   */
-  addMessage(
-    bytes: Buffer,
-    view: DataView,
-    offset: number,
-    sizeBytes: number,
-    physicalOffset: number,
-    wasPlain: boolean,
-  ): void
-  /** Applies a state record. The positions are those of its entry in the replica's log. */
-  applyRecord(text: string, position: number, endPosition: number): void
-  /** Applies the progress of a delay level that a delivered message carries. */
-  applyDelayMark(mark: number, position: number, endPosition: number): void
+export interface StoreBuilder extends Omit<PlainStoreBuilder, 'save'> {
   /** Saves everything durably. Returns a mark of plain JSON, from which `resume` continues. */
   save(): unknown
-  /** Completes the files, durably. `sourceEnd`: where the replica's log ends. */
-  finish(sourceEnd: number): BuiltFiles
-  close(): void
-  /** To be called instead of `close` after an error: writes nothing more. */
-  abandon(): void
-}
-
-/** What was built in addition to the new log. */
-export interface BuiltFiles {
-  readonly queues: number
-  readonly units: number
-  /** Queues without any message left. They continue at their next offset. */
-  readonly expiredQueues: number
-  /** Delayed messages that are still to be delivered. */
-  readonly delayedPending: number
-  /** Queues that had more units in the source than the log has messages; one line each. */
-  readonly shortQueues: readonly string[]
 }
 
 /** What a builder is opened with. `resume` continues the builder that returned `mark`. */
@@ -95,5 +60,5 @@ export interface RollbackReport {
    * new store, too.
    */
   readonly uncommittedEntries: number
-  readonly built: BuiltFiles
+  readonly built: BuiltStore
 }

@@ -10,23 +10,16 @@ import { join } from 'node:path'
 import { JoinedLog, migrateLegacyLog, PlainLogReader } from '@ringledger/plain-log'
 import { decodeMessage, parseOffsetMessageId } from '@ringledger/protocol'
 import { BrokerStore } from '../broker-store.ts'
+import type { SampleMessage } from '../sample-store.ts'
 import { emptyArena, SAMPLE_SIZES } from '../sample-store.ts'
 import type { BrokerStoreOptions } from '../store-options.ts'
 
 const TESTDATA = join(import.meta.dirname, '../../../testdata')
 const NO_LISTENER = { onMessage() {}, onRecord() {}, onReplaced() {} }
 
-export interface PlainMessage {
-  topic: string
-  queueId: number
-  queueOffset: number
-  physicalOffset: number
-  storeSize: number
-  uniqKey: string | null
-  keys: string | null
+export interface PlainMessage extends Omit<SampleMessage, 'tags'> {
   sysFlag: number
   storedBodySha256: string
-  storeTimestamp: number
   offsetMsgId: string
 }
 
