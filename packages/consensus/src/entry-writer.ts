@@ -86,7 +86,7 @@ export class EntryWriter {
    */
   claim(bodyBytes: number): number {
     const entryBytes = ENTRY_HEADER_BYTES + bodyBytes
-    if (entryBytes > this.#arena.maxEntryBytes || entryBytes + 8 > this.#segmentBytes) {
+    if (entryBytes > this.#arena.entryCapacityBytes || entryBytes + 8 > this.#segmentBytes) {
       return ClaimRefusal.TOO_LARGE
     }
     const end = this.#end.endPosition

@@ -47,9 +47,9 @@ export interface PayloadPlace {
   entryCheck?: EntryCheck | undefined
 }
 
-/** The replicas are configured differently, or the setting was lowered. */
+/** The limit for entries was lowered, and the arena is small too. */
 const TOO_LONG =
-  'an entry larger than this replica accepts (maxMessageSize must be equal on all replicas, and cover the largest message in the log)'
+  'an entry larger than this replica accepts (raise logArenaSizeBytes to more than twice the largest entry in the log)'
 const PROBLEMS: Readonly<Record<string, string>> = {
   size: 'an entry or padding of the wrong size (mappedFileSizeCommitLog must be equal on all replicas)',
   term: 'the term decreases',

@@ -58,6 +58,8 @@ export interface PeerTransport<Message> {
   unflushedPosition(id: string): number
   /** Closes the connection, which releases the pieces that it still had to send. */
   drop(id: string, reason: string): void
+  /** The longest entry that every peer accepts. Absent: the same as this replica. */
+  entryCapacityBytes?(): number
 }
 
 /** The end of a range of whole entries. */

@@ -289,7 +289,7 @@ export class Repairer {
     const sizeBytes = endPosition - position
     const isPossible =
       sizeBytes >= ENTRY_HEADER_BYTES &&
-      sizeBytes <= arena.maxEntryBytes &&
+      sizeBytes <= arena.entryCapacityBytes &&
       endPosition <= arena.durable
     if (isPossible && this.#served >= MAX_SERVED) return
     if (!isPossible) {

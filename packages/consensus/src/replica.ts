@@ -14,6 +14,7 @@ import {
   logEvent,
   type ReplicaIdentity,
 } from '@ringledger/base'
+import { ENTRY_HEADER_BYTES } from '@ringledger/protocol'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { BoundaryLog, type CommittedBoundary } from './boundary-log.ts'
 import {
@@ -150,6 +151,7 @@ export class Replica {
    */
   claim(bodyBytes: number): number {
     if (!this.raft.acceptsAppends) return ClaimRefusal.HANDING_OVER
+    if (!this.#peersAccept(ENTRY_HEADER_BYTES + bodyBytes)) return ClaimRefusal.TOO_LARGE
     return this.#mayGrowBy(bodyBytes) ? this.#claimSpace(bodyBytes) : ClaimRefusal.BUSY
   }
 
@@ -444,7 +446,7 @@ export class Replica {
           : undefined,
       segmentBytes,
       lapBytes: this.arena.sizeBytes,
-      maxPieceBytes: this.arena.maxEntryBytes,
+      maxPieceBytes: this.arena.entryCapacityBytes,
       entryCheck: this.#options.entryCheck,
     }
     const run = checkPayload(payload, view, start, end, place)
@@ -467,7 +469,10 @@ export class Replica {
       this.#options.peers.drop(message.from, problem)
       return
     }
-    if (run.endPosition - this.arena.durable > this.arena.sizeBytes / 2) {
+    if (
+      run.endPosition - this.arena.durable > this.arena.sizeBytes / 2 &&
+      !this.#fitsAlone(message)
+    ) {
       // This node's disk is behind. The leader will send the entries again.
       return
     }
@@ -581,6 +586,18 @@ export class Replica {
       ? ''
       : (change.leaderId ?? '')
     this.#options.hooks.onRole(change.role, change.term, leaderId, 0, change.reason)
+  }
+
+  /** The copy of an entry that was stored under a higher limit may exceed today's. */
+  #peersAccept(entryBytes: number): boolean {
+    if (entryBytes <= this.arena.maxEntryBytes) return true
+    return entryBytes <= (this.#options.peers.entryCapacityBytes?.() ?? entryBytes)
+  }
+
+  /** With its padding, one entry may take nearly the whole arena. */
+  #fitsAlone({ lastIndex }: Append): boolean {
+    const writer = this.#writer
+    return lastIndex === writer.lastIndex + 1 && this.arena.durable >= writer.endPosition
   }
 
   #mayGrowBy(sizeBytes: number): boolean {

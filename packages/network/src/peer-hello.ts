@@ -14,8 +14,10 @@ export interface Hello extends CapabilityFields {
   readonly selfId: string
   readonly targetId: string
   readonly segmentBytes: number
-  /** The largest entry that the replica accepts. It would reject larger ones from its leader. */
+  /** The largest new entry that the replica accepts from a client. */
   readonly maxEntryBytes: number
+  /** The largest that it accepts from its leader. Releases up to 0.5.0 omit this field. */
+  readonly entryCapacityBytes?: number | undefined
   /**
    * Sent only if the replica uses the membership configuration in the log, or is waiting to be
    * added to it, instead of its settings.
@@ -55,7 +57,7 @@ export function asHello(value: unknown): Hello | undefined {
   if (typeof value !== 'object' || value === null) return undefined
   const { version, group, selfId, targetId, segmentBytes, maxEntryBytes, refusal } =
     value as Partial<Hello>
-  const { listed, joinsAt, run } = value as Partial<Hello>
+  const { listed, joinsAt, run, entryCapacityBytes } = value as Partial<Hello>
   if (
     typeof version !== 'number' ||
     !isName(group) ||
@@ -74,6 +76,7 @@ export function asHello(value: unknown): Hello | undefined {
   const hello = {
     ...known,
     ...capabilityFields(capabilityMask(value)),
+    ...(typeof entryCapacityBytes === 'number' ? { entryCapacityBytes } : {}),
     ...(listed === true ? { listed } : {}),
     ...(isName(joinsAt) ? { joinsAt } : {}),
     ...(witnesses === undefined ? {} : { witnesses }),
@@ -85,6 +88,12 @@ export function asHello(value: unknown): Hello | undefined {
   }
   if (typeof refusal !== 'string') return hello
   return { ...hello, refusal: refusal.slice(0, MAX_REJECTION_CHARACTERS).replace(/\p{Cc}/gu, ' ') }
+}
+
+function takesEntriesOf(follower: Hello, { maxEntryBytes }: Hello): boolean {
+  return (
+    maxEntryBytes === follower.maxEntryBytes || maxEntryBytes <= (follower.entryCapacityBytes ?? 0)
+  )
 }
 
 /** Why the nodes do not belong together, as text for an operator; undefined if they do. */
@@ -104,7 +113,7 @@ export function helloMismatch(ours: Hello, theirs: Hello): string | undefined {
   if (theirs.segmentBytes !== ours.segmentBytes) {
     return `its segments have ${theirs.segmentBytes} bytes, ours ${ours.segmentBytes}: set the same mappedFileSizeCommitLog on all replicas`
   }
-  if (theirs.maxEntryBytes !== ours.maxEntryBytes) {
+  if (!takesEntriesOf(ours, theirs) || !takesEntriesOf(theirs, ours)) {
     return `its entries may have ${theirs.maxEntryBytes} bytes, ours ${ours.maxEntryBytes}: set the same maxMessageSize on all replicas`
   }
   if (ours.program && theirs.program && theirs.program !== ours.program) {

@@ -569,3 +569,18 @@ test('a member that left is connected until it was told, and not connected to ag
   await lost
   assert.equal(n1.hub.isConnected('n0'), false)
 })
+
+test('limits for new entries may differ within the capacities of both peers', async (t) => {
+  const address = (id, port) => ({ peers: [{ id, host: '127.0.0.1', port }] })
+  for (const [options, capacityBytes] of [
+    [{ maxEntryBytes: 256, entryCapacityBytes: 700 }, 700],
+    [{}, 512],
+    [{ maxEntryBytes: 256, entryCapacityBytes: 511 }, Infinity],
+    [{ maxEntryBytes: 600 }, Infinity],
+  ]) {
+    const n0 = await startNode(t, 'n0', { ...address('n1', 1), entryCapacityBytes: 900 })
+    await startNode(t, 'n1', { ...address('n0', n0.hub.port), ...options })
+    await lineLike(n0, capacityBytes === Infinity ? /set the same maxMessageSize/ : /n1 connected/)
+    assert.equal(n0.hub.entryCapacityBytes(), capacityBytes)
+  }
+})

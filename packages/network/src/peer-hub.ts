@@ -67,6 +67,8 @@ export interface PeerHubOptions {
   readonly segmentBytes: number
   /** Must be the same on all nodes, like `segmentBytes`. */
   readonly maxEntryBytes: number
+  /** See `Hello`. Without it, `maxEntryBytes` must be equal on all replicas. */
+  readonly entryCapacityBytes?: number
   /** The address at which this node listens for its peers. */
   readonly host: string
   readonly port: number
@@ -125,6 +127,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
   readonly #loggedReasons = new Set<string>()
   readonly #rejected = new WeakSet<PeerLink>()
   readonly #capabilities = new Map<string, number>()
+  readonly #entryCapacities = new Map<string, number>()
   /** Peers whose last handshake showed a release without witnesses. */
   readonly #unawareOfWitnesses = new Set<string>()
   #witnessIds: readonly string[]
@@ -271,6 +274,11 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     return this.#isListed ? mask | Capability.users : mask
   }
 
+  /** The longest entry that the peers accept, as of their last handshakes. */
+  entryCapacityBytes(): number {
+    return Math.min(...this.#peers.keys().map((id) => this.#entryCapacities.get(id) ?? Infinity))
+  }
+
   /** This method and the next three are released names. A new capability needs none. */
   everyPeerReadsUsers(): boolean {
     return (this.commonCapabilities() & Capability.users) !== 0
@@ -347,6 +355,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
     link.run = hello.run
     link.release = hello.release
     this.#capabilities.set(hello.selfId, capabilityMask(hello))
+    this.#entryCapacities.set(hello.selfId, hello.entryCapacityBytes ?? hello.maxEntryBytes)
     if (hello.witnesses === undefined) this.#unawareOfWitnesses.add(hello.selfId)
     else this.#unawareOfWitnesses.delete(hello.selfId)
     this.#greeting.delete(link)
@@ -455,6 +464,7 @@ export class PeerHub<Message extends PeerMessage = PeerMessage> implements PeerL
       targetId,
       segmentBytes,
       maxEntryBytes,
+      entryCapacityBytes: this.#options.entryCapacityBytes,
       ...capabilityFields(ALL_CAPABILITIES),
       witnesses: this.#witnessIds,
       ...(program && { program }),

@@ -32,6 +32,8 @@ export interface LogArenaShared {
   readonly control: SharedArrayBuffer
   readonly sizeBytes: number
   readonly maxEntryBytes: number
+  /** Absent: `maxEntryBytes`. */
+  readonly entryCapacityBytes?: number
 }
 
 /**
@@ -47,6 +49,8 @@ export class LogArena {
   readonly view: DataView
   readonly sizeBytes: number
   readonly maxEntryBytes: number
+  /** The longest entry that fits at all. It may have to wait until the rest is durable. */
+  readonly entryCapacityBytes: number
   /**
    * Writer: the lowest position whose bytes a socket still reads, Infinity if there is none. They
    * are not overwritten.
@@ -69,16 +73,23 @@ export class LogArena {
   static allocate(options: {
     sizeBytes: number
     maxEntryBytes: number
+    /** For rare entries above `maxEntryBytes`: less than half of `sizeBytes`. */
+    entryCapacityBytes?: number
     /** Memory that holds other things, too; `offset` is a multiple of the page size. */
     within?: { readonly buffer: SharedArrayBuffer; readonly offset: number } | undefined
   }): LogArenaShared {
-    const { sizeBytes, maxEntryBytes, within } = options
+    const { sizeBytes, maxEntryBytes, entryCapacityBytes = maxEntryBytes, within } = options
     assert(sizeBytes > 0 && sizeBytes % PAGE_BYTES === 0, 'an arena is a whole number of pages')
     assert(
       maxEntryBytes > 0 && sizeBytes >= 4 * (maxEntryBytes + ARENA_PADDING_EXTRA_BYTES),
       'an arena holds at least four of the longest entries',
     )
-    const dataBytes = LogArena.dataBytes(sizeBytes, maxEntryBytes)
+    assert(
+      entryCapacityBytes >= maxEntryBytes &&
+        sizeBytes >= 2 * entryCapacityBytes + ARENA_PADDING_EXTRA_BYTES,
+      'an arena holds any entry together with its padding',
+    )
+    const dataBytes = LogArena.dataBytes(sizeBytes, entryCapacityBytes)
     assert(
       within === undefined || within.buffer.byteLength >= within.offset + dataBytes,
       'the arena fits into the memory it is given',
@@ -89,6 +100,7 @@ export class LogArena {
       control: allocateRegion(PAGE_BYTES),
       sizeBytes,
       maxEntryBytes,
+      entryCapacityBytes,
     }
   }
 
@@ -101,6 +113,7 @@ export class LogArena {
     this.shared = shared
     this.sizeBytes = shared.sizeBytes
     this.maxEntryBytes = shared.maxEntryBytes
+    this.entryCapacityBytes = shared.entryCapacityBytes ?? shared.maxEntryBytes
     const { data, dataOffset = 0 } = shared
     const dataBytes = data.byteLength - dataOffset
     this.bytes = regionBuffer(data).subarray(dataOffset)
@@ -197,7 +210,7 @@ export class LogArena {
    */
   claim(position: number, sizeBytes: number): number {
     assert(
-      sizeBytes > 0 && sizeBytes <= this.maxEntryBytes + ARENA_PADDING_EXTRA_BYTES,
+      sizeBytes > 0 && sizeBytes <= this.entryCapacityBytes + ARENA_PADDING_EXTRA_BYTES,
       'a claim is at most one entry long',
     )
     return this.#claim(position, position + sizeBytes)
@@ -313,7 +326,7 @@ export class LogArena {
     const lapStart = lap * this.sizeBytes
     const end = loadPosition(this.#words, this.#lapEndIndex(lap))
     if (end < lapStart) return lapStart
-    return Math.min(end, lapStart + this.maxEntryBytes + ARENA_PADDING_EXTRA_BYTES)
+    return Math.min(end, lapStart + this.entryCapacityBytes + ARENA_PADDING_EXTRA_BYTES)
   }
 
   #lapEndIndex(lap: number): number {

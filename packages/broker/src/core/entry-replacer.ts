@@ -77,7 +77,7 @@ export class EntryReplacer {
   hasTombstoneAt(position: number): boolean {
     try {
       const sizeBytes = entrySize(viewOf(this.#read(position, ENTRY_HEADER_BYTES)), 0)
-      if (sizeBytes < HEAD_BYTES || sizeBytes > this.#log.arena.maxEntryBytes) return false
+      if (sizeBytes < HEAD_BYTES || sizeBytes > this.#log.arena.entryCapacityBytes) return false
       return isTombstone(
         this.#read(position, sizeBytes),
         ENTRY_HEADER_BYTES,

@@ -333,7 +333,7 @@ class StoreSchema {
 
 class MessageSchema {
   readonly maxMessageSize: Setting<number> = integerSetting({
-    doc: 'Maximum size of a message body; equal on all replicas. The upper limit is what fits into a 16 MiB frame, the largest that clients accept. Above 5 MiB, a replica needs several hundred MiB more memory while many large messages arrive.',
+    doc: 'Maximum size of a new message body; set it on all replicas. Stored messages may be larger. The upper limit is what fits into a 16 MiB frame, the largest that clients accept. Above 5 MiB, a replica needs several hundred MiB more memory while many large messages arrive.',
     unit: 'bytes',
     defaultValue: 4 * MIB,
     min: 1024,

@@ -17,6 +17,7 @@ export type LedgerHub = Pick<
   confirmsReads?(id: string): boolean
   /** Absent: every peer runs this release. */
   commonCapabilities?(): number
+  entryCapacityBytes?(): number
   everyPeerReadsUsers?(): boolean
   everyPeerKeepsHistory?(): boolean
   everyPeerOrdersByKey?(): boolean

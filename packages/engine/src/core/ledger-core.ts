@@ -667,6 +667,7 @@ export class LedgerCore {
         group: settings.group,
         segmentBytes: settings.segmentBytes,
         maxEntryBytes: settings.maxEntryBytes,
+        entryCapacityBytes: this.arena.entryCapacityBytes,
         host: settings.bindAddress,
         port: settings.members.find((member) => member.id === settings.selfId)?.port ?? 0,
         peers: settings.members,

@@ -9,7 +9,9 @@ const OPTIONS: Readonly<Record<string, string>> = {
   dLegerPeers: 'members',
   dLegerSelfId: 'selfId',
   dLegerWitnesses: '`witness` in members',
+  logArenaSizeBytes: 'arenaBytes',
   mappedFileSizeCommitLog: 'segmentBytes',
+  maxMessageSize: 'maxEntryBytes',
   storePathDLedgerCommitLog: 'directory',
   storePathRootDir: 'directory',
 }

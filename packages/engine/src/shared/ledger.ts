@@ -125,8 +125,8 @@ export interface LedgerOptions {
   /** The size of the log's tail that is kept in shared memory. Default 32 MiB. */
   readonly arenaBytes?: number
   /**
-   * The maximum size of an entry, including its 48-byte header. Default 1 MiB; must be equal on all
-   * replicas.
+   * The maximum size of a new entry, including its 48-byte header. Default 1 MiB. Stored entries
+   * may be larger.
    */
   readonly maxEntryBytes?: number
   /** Free space to leave on the disk; with less, appends fail with `DISK_FULL`. Default 256 MiB. */

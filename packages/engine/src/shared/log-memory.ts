@@ -21,17 +21,37 @@ export interface LedgerShared {
 /** The arena holds at least this many entries of the greatest length. */
 const MIN_ENTRIES = 4
 
+/** An entry and its padding leave the rest of the arena to barriers. */
+const ENTRY_SHARE = 127 / 256
+/** An entry and its padding must fit into a frame between peers. Every message of a broker does. */
+const MAX_CAPACITY_BYTES = 32 * 1024 * 1024 * ENTRY_SHARE
+
+function arenaBytesOf({ arenaBytes, maxEntryBytes }: LedgerSettings): number {
+  let sizeBytes = arenaBytes
+  while (sizeBytes < MIN_ENTRIES * (maxEntryBytes + 4096)) sizeBytes *= 2
+  return sizeBytes
+}
+
+/**
+ * The longest entry that a replica replicates, repairs and copies. `maxEntryBytes` limits only new
+ * ones, and may have been higher. The memory for the difference is untouched until it is needed.
+ */
+export function entryCapacityOf(settings: LedgerSettings): number {
+  const shareBytes = Math.floor(arenaBytesOf(settings) * ENTRY_SHARE)
+  return Math.max(settings.maxEntryBytes, Math.min(shareBytes, MAX_CAPACITY_BYTES))
+}
+
 export function allocateLedgerShared(settings: LedgerSettings): LedgerShared {
   const { maxEntryBytes } = settings
-  let sizeBytes = settings.arenaBytes
-  while (sizeBytes < MIN_ENTRIES * (maxEntryBytes + 4096)) sizeBytes *= 2
-  const dataBytes = LogArena.dataBytes(sizeBytes, maxEntryBytes)
+  const sizeBytes = arenaBytesOf(settings)
+  const entryCapacityBytes = entryCapacityOf(settings)
+  const dataBytes = LogArena.dataBytes(sizeBytes, entryCapacityBytes)
   const workMemory = usesWebAssembly() ? allocateWorkMemory(dataBytes) : undefined
   const within = workMemory && { buffer: workMemory.buffer, offset: ARENA_AT }
   return {
-    arena: LogArena.allocate({ sizeBytes, maxEntryBytes, within }),
+    arena: LogArena.allocate({ sizeBytes, maxEntryBytes, entryCapacityBytes, within }),
     workMemory,
-    ioPort: allocateIoPort(maxEntryBytes),
+    ioPort: allocateIoPort(entryCapacityBytes),
     coreBell: Doorbell.allocate(),
   }
 }

@@ -9,6 +9,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { LedgerError, logEvent } from '@ringledger/base'
 import type { ForeignMessage } from '@ringledger/engine/internal'
+import { entryCapacityOf } from '@ringledger/engine/memory'
 import { PeerHub, type PeerMessage } from '@ringledger/network'
 import type { TableTexts } from '@ringledger/plain-log'
 import {
@@ -113,6 +114,7 @@ export class LegacyLogAgreement {
         group,
         segmentBytes,
         maxEntryBytes,
+        entryCapacityBytes: entryCapacityOf(ledger),
         host: bindAddress,
         port,
         peers: members,

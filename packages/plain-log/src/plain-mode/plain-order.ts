@@ -55,7 +55,7 @@ export class PlainOrder {
   claim(messageBytes: number): number {
     const arena = this.#arena
     const neededBytes = messageBytes + PLAIN_LOG_BLANK_BYTES
-    if (messageBytes > arena.maxEntryBytes || neededBytes > this.#fileBytes) {
+    if (messageBytes > arena.entryCapacityBytes || neededBytes > this.#fileBytes) {
       return ClaimRefusal.TOO_LARGE
     }
     if (!this.#mayGrowBy(messageBytes)) return ClaimRefusal.BUSY
