@@ -22,7 +22,7 @@ test('a node that may open few files continues while more clients connect than f
   t.after(() => rmSync(directory, { recursive: true, force: true }))
   const port = await freeBasePort([0, 1])
   const settings = {
-    ...{ brokerIP1: '127.0.0.1', bindAddress: '127.0.0.1', listenPort: port },
+    ...{ brokerIP1: '127.0.0.1', bindAddress: '127.0.0.1', listenPort: port, threads: 'folded' },
     ...{ storePathRootDir: join(directory, 'store'), mappedFileSizeCommitLog: 67_108_864 },
     ...{ enableDLegerCommitLog: true, dLegerPeers: `n0-127.0.0.1:${port + 1}`, dLegerSelfId: 'n0' },
   }

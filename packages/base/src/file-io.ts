@@ -23,6 +23,7 @@ import {
   writeSync,
 } from 'node:fs'
 import { dirname, isAbsolute, relative, sep } from 'node:path'
+import { withDescriptor } from './descriptors.ts'
 import { LedgerError } from './errors.ts'
 import { retryWhileInUse, SYNC_ONLY_FLAGS } from './platform.ts'
 
@@ -41,7 +42,7 @@ function diskError(what: string, error: unknown): LedgerError {
 /** Runs a file call; its failure becomes a LedgerError `DISK_FULL` or `DISK_FAILED`. */
 export function onDisk<Result>(what: string, call: () => Result): Result {
   try {
-    return call()
+    return withDescriptor(call)
   } catch (error) {
     throw diskError(what, error)
   }

@@ -40,6 +40,16 @@ export {
   lagLimitMs,
 } from './degradation.ts'
 export {
+  awaitDescriptor,
+  blockForDescriptors,
+  DESCRIPTOR_PAUSE_MS,
+  hasFreeDescriptors,
+  lacksDescriptor,
+  residentBytes,
+  withDescriptor,
+  withoutBlocking,
+} from './descriptors.ts'
+export {
   DISK_LEVEL_EFFECTS,
   hasSpaceFor,
   isDiskLevel,

@@ -52,8 +52,13 @@ export function retryWhileInUse(change: () => void): void {
       const { code = '' } = error as NodeJS.ErrnoException
       if (!PINS_OPEN_FILES || !IN_USE_CODES.has(code) || waitedMs >= IN_USE_LIMIT_MS) throw error
     }
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, IN_USE_PAUSE_MS)
+    blockThread(IN_USE_PAUSE_MS)
   }
+}
+
+/** Only between attempts of a call for which the system has no event. */
+export function blockThread(pauseMs: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, pauseMs)
 }
 
 /** Whether it is certain that no process has this file open. Only Windows can tell. */

@@ -38,6 +38,13 @@ export interface RemotingListenerOptions extends ListenAddress {
   readonly maxConnections?: number
   /** The number of file descriptors reserved for the process's own files and connections. */
   readonly ownFiles?: number
+  /** A budget that the listener shares with others. It replaces `ownFiles` and `maxConnections`. */
+  readonly files?: {
+    /** Of the listeners that share `connectionIds`. */
+    readonly capacity: number
+    readonly freeFiles: number
+    addConnections(count: number): void
+  }
   /** For tests: how many files the process may open. */
   readonly openFileLimit?: number
   /** The numbering of connections, so that several listeners in one process use distinct ids. */
@@ -82,7 +89,7 @@ export class RemotingListener {
   readonly #handlers: ConnectionHandlers
   readonly #context: ConnectionContext & { readonly memory: ThreadMemory }
   readonly #log: NetworkLog
-  readonly #maxConnections: number
+  readonly #ownCapacity: number
   /** One for each port, the first of them for `port`. */
   readonly #servers: Server[] = []
   #takeover = false
@@ -97,7 +104,7 @@ export class RemotingListener {
     this.#handlers = handlers
     this.#options = options
     this.#log = options.log ?? silentLog
-    this.#maxConnections = connectionsWithin(options)
+    this.#ownCapacity = connectionsWithin(options)
     const lines = connectionLogLimiter(this.#log)
     this.#nextId = options.connectionIds?.first ?? 1
     this.connections = this.#connections
@@ -134,6 +141,11 @@ export class RemotingListener {
         onClose: (connection, reason) => this.#onClose(connection, reason),
       },
     }
+  }
+
+  get #maxConnections(): number {
+    const { files, connectionIds } = this.#options
+    return files ? Math.floor(files.capacity / (connectionIds?.step ?? 1)) : this.#ownCapacity
   }
 
   /** The bound port; 0 until `listen` has resolved. */
@@ -185,11 +197,13 @@ export class RemotingListener {
   reserveFiles(count: number): boolean {
     if (!this.#ensureCapacity(count)) return false
     this.#reservedFiles += count
+    this.#options.files?.addConnections(count)
     return true
   }
 
   releaseFiles(count: number): void {
     this.#reservedFiles -= count
+    this.#options.files?.addConnections(-count)
   }
 
   /** Once for all listeners that share the clients. */
@@ -245,7 +259,10 @@ export class RemotingListener {
   }
 
   #ensureCapacity(files: number): boolean {
-    while (this.#connections.size + this.#reservedFiles + files > this.#maxConnections) {
+    while (
+      this.#connections.size + this.#reservedFiles + files > this.#maxConnections ||
+      files > (this.#options.files?.freeFiles ?? files)
+    ) {
       if (this.#endSilent()) continue
       if (!this.#rejecting) {
         logEvent(
@@ -270,6 +287,7 @@ export class RemotingListener {
     const connection = new Connection(this.#takeId(), this.#context)
     connection.isForGroup = isForGroup
     this.#connections.add(connection)
+    this.#options.files?.addConnections(1)
     connection.attach(readAccepted(accepted, connection, this.#takeover))
   }
 
@@ -289,15 +307,19 @@ export class RemotingListener {
     for (const connection of this.#connections) {
       if (connection.hasSpoken) continue
       // Its socket closes later, maybe after others were accepted.
-      this.#connections.delete(connection)
+      this.#forget(connection)
       connection.close('it sent nothing and was evicted for a new connection')
       return true
     }
     return false
   }
 
+  #forget(connection: Connection): void {
+    if (this.#connections.delete(connection)) this.#options.files?.addConnections(-1)
+  }
+
   #onClose(connection: Connection, reason: string): void {
-    this.#connections.delete(connection)
+    this.#forget(connection)
     this.#context.memory.budget.countConnection(connection.id, -1)
     if (connection.opened) this.#handlers.onClose?.(connection, reason)
     if (this.#connections.size === 0) this.#onEmpty?.()

@@ -2,6 +2,7 @@
 import { flushCompileCache } from 'node:module'
 import { parentPort, workerData } from 'node:worker_threads'
 import { assert } from '@ringledger/base'
+import { blockForDescriptors } from '@ringledger/base/internal'
 import { loadPacker } from '@ringledger/hot-path/internal'
 import { startPulse } from '../shared/pulses.ts'
 import type { CoreCommand, CoreNote, CoreWorkerData } from '../shared/wiring.ts'
@@ -27,6 +28,7 @@ port.on('message', (command: CoreCommand) => {
   else core.onClientCommand(command)
 })
 await core.start()
+blockForDescriptors()
 startPulse(data.shared.pulses, 'core')
 // Now, because a process that is killed saves nothing, and the next start is faster with it.
 flushCompileCache()

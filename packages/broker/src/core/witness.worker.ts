@@ -2,6 +2,7 @@
 import { flushCompileCache } from 'node:module'
 import { parentPort, workerData } from 'node:worker_threads'
 import { assert } from '@ringledger/base'
+import { blockForDescriptors } from '@ringledger/base/internal'
 import { startPulse } from '../shared/pulses.ts'
 import type { CoreNote, WitnessWorkerData } from '../shared/wiring.ts'
 import { WitnessThread } from './witness-thread.ts'
@@ -13,5 +14,6 @@ const witness = new WitnessThread(workerData as WitnessWorkerData, (note: CoreNo
 })
 port.once('message', () => void witness.close().then(() => port.close()))
 await witness.start()
+blockForDescriptors()
 startPulse((workerData as WitnessWorkerData).pulses, 'core')
 flushCompileCache()

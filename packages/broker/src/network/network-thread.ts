@@ -86,7 +86,7 @@ export class NetworkThread {
       turn: this.#turn,
       tls: settings.tls?.server,
       connectionIds: { first: workers + number, step: workers },
-      ...clientLimits(this.#memory),
+      ...clientLimits(settings, this.#memory),
       log: (level, line, event) => this.#log(level, line, event),
     })
   }

@@ -18,7 +18,7 @@ import {
   workerUrl,
   writeNote,
 } from '@ringledger/base'
-import { isSlow, type Succession } from '@ringledger/base/internal'
+import { hasFreeDescriptors, isSlow, type Succession } from '@ringledger/base/internal'
 import type { HealthView, ReplicaView } from '@ringledger/engine/internal'
 import type { MigratingReplica } from '@ringledger/migration/start'
 import { ResponseCode } from '@ringledger/protocol'
@@ -29,6 +29,7 @@ import { withListenAddresses } from '../settings/listen-addresses.ts'
 import { currentLevel, withSharedLevel } from '../settings/log-level.ts'
 import { isAlone, type NodeSettings } from '../settings/node-settings.ts'
 import type { ChangeBrokerGroups } from '../shared/broker-group-changes.ts'
+import { FileBudget } from '../shared/file-budget.ts'
 import { updateOwnHost, withSharedHost } from '../shared/own-host.ts'
 import type { TellProgress } from '../shared/start-progress.ts'
 import { withSharedStoreHost } from '../shared/store-host.ts'
@@ -90,6 +91,7 @@ export class BrokerProcess implements RunningBroker {
   readonly #clusterView: ClusterView
   readonly #metrics: BrokerMetrics | undefined
   readonly #place: number
+  readonly #files: FileBudget
   readonly #threads: BrokerThreads
   readonly #networkWorkers: NetworkWorkers
   readonly #clientRouting: ClientRouting
@@ -139,6 +141,7 @@ export class BrokerProcess implements RunningBroker {
 
   constructor(settings: NodeSettings, log: LogSink, program: Program) {
     this.#place = program.place
+    this.#files = FileBudget.reserve(settings)
     this.#threads = new BrokerThreads(
       (reason, code) => this.#onThreadFailed(reason, code),
       this.#place,
@@ -148,6 +151,7 @@ export class BrokerProcess implements RunningBroker {
     this.#settings = {
       ...withSharedLevel(withSharedStoreHost(withSharedHost(withListenAddresses(settings)))),
       memberCount: new SharedArrayBuffer(4),
+      fileBudget: this.#files.shared,
       ...(isForwardedTo && { forwardingKey: randomBytes(32).toString('hex') }),
     }
     this.#log = (level, line, event) => {
@@ -318,6 +322,7 @@ export class BrokerProcess implements RunningBroker {
     await this.#metrics?.close()
     await Promise.all([this.#registration.close('follower'), this.#clusterView.close()])
     await this.#threads.terminate()
+    this.#files.release()
   }
 
   /** Stops like a crash: an orderly shutdown would still write, upload and delete. */
@@ -485,7 +490,7 @@ export class BrokerProcess implements RunningBroker {
         this.#diskFull = note.full
         break
       case 'health':
-        this.#health = note.health
+        this.#onHealth(note.health)
         break
       case 'damaged':
         this.#corruptEntries = note.entries
@@ -506,6 +511,15 @@ export class BrokerProcess implements RunningBroker {
       case 'closed':
         break
     }
+  }
+
+  /** A thread that waits for a descriptor looks like a slow disk, which has another remedy. */
+  #onHealth(health: HealthView): void {
+    if (health.cause !== this.#health?.cause && isSlow(health.cause) && !hasFreeDescriptors(1)) {
+      const line = 'too many open files: the store waits until some are closed; raise the limit'
+      logEvent(this.#log, line, 'network.file_limit_low')
+    }
+    this.#health = health
   }
 
   #onBrokerNote(note: BrokerNote, shared: BrokerShared): void {
@@ -579,11 +593,12 @@ export class BrokerProcess implements RunningBroker {
   #startWriter({ writer, pulses }: BrokerShared): void {
     const entry = workerUrl('../writer/writer.worker.ts', import.meta.url)
     const rootDirectory = this.#settings.storePathRootDir
-    this.#startDiskThread('writer', entry, { writer, pulses, rootDirectory })
+    const maxOpenFiles = this.#files.writerFiles
+    this.#startDiskThread('writer', entry, { writer, pulses, rootDirectory, maxOpenFiles })
   }
 
   #startDiskThread(name: string, entry: URL, data: unknown): void {
-    const started = this.#threads.start({ name, entry, data, until: 'ready', onNote: () => {} })
+    const started = this.#threads.startLate({ name, entry, data, until: 'ready', onNote: () => {} })
     const onError = (error: Error): undefined =>
       void this.#threads.fail(`the ${name} thread did not start: ${error.message}`)
     this.#diskThreads.push(started.catch(onError))
@@ -716,6 +731,7 @@ export class BrokerProcess implements RunningBroker {
     const hasLed = this.#role === 'leader' || this.#deposedMs >= startMs
     if (hasLed && this.#tier !== undefined) await finishBackup(this.#tier, this.#log)
     await this.#tier?.terminate()
+    this.#files.release()
   }
 
   /**

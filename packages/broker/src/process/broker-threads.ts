@@ -2,8 +2,11 @@
  * Starts, supervises and stops the threads of a broker. Invariants: an unexpected thread exit fails
  * the whole broker, and only the first failure is reported.
  */
+
+import { setTimeout as pause } from 'node:timers/promises'
 import type { Worker } from 'node:worker_threads'
 import { asLedgerError, LedgerError, startWorker } from '@ringledger/base'
+import { DESCRIPTOR_PAUSE_MS, hasFreeDescriptors } from '@ringledger/base/internal'
 import { threadName } from '../metrics/thread-times.ts'
 
 export interface ThreadStart<Note> {
@@ -16,6 +19,9 @@ export interface ThreadStart<Note> {
   readonly youngGenerationMib?: number | undefined
   onNote(note: Note): void
 }
+
+/** For an event loop, and the modules that it loads. */
+const START_FILES = 8
 
 type FailureCode = 'CLOSED' | 'DISK_FAILED'
 type OnFailed = (reason: string, code: FailureCode) => void
@@ -55,6 +61,22 @@ export class BrokerThreads {
       worker.once('error', (error) => reject(asLedgerError(error)))
       worker.once('exit', () => reject(new LedgerError('CLOSED', `the ${name} thread exited`)))
     })
+  }
+
+  /** For a thread that a running broker adds: waits while the process has no descriptors for it. */
+  async startLate<Note extends { readonly kind: string }>(
+    start: ThreadStart<Note>,
+  ): Promise<Worker> {
+    for (; ; await pause(DESCRIPTOR_PAUSE_MS)) {
+      if (!this.#isTerminated && !hasFreeDescriptors(START_FILES)) continue
+      try {
+        return await this.start(start)
+      } catch (error) {
+        // The module loader reports some files that it cannot open as missing.
+        const isShort = /E[MN]FILE/.test(String(error)) || !hasFreeDescriptors(START_FILES)
+        if (this.#isTerminated || !isShort) throw error
+      }
+    }
   }
 
   /** The operating system's name for a thread that is started elsewhere. */

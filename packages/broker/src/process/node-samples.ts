@@ -1,7 +1,7 @@
 /** The metrics that the main thread can read without a request to another thread. */
 
 import { release } from '@ringledger/base'
-import { DEGRADATIONS } from '@ringledger/base/internal'
+import { DEGRADATIONS, residentBytes } from '@ringledger/base/internal'
 import { copiesOf } from '@ringledger/engine/membership-steps'
 import type { LedgerShared } from '@ringledger/engine/memory'
 import type { IoPort } from '@ringledger/io'
@@ -68,7 +68,7 @@ function addProcess(samples: MetricSamples, place: number): void {
   }
   const { version, commit = '' } = release()
   samples.add('ringledger_build_info', 1, version, commit)
-  samples.add('process_resident_memory_bytes', process.memoryUsage.rss())
+  samples.add('process_resident_memory_bytes', residentBytes())
   samples.add('process_start_time_seconds', performance.timeOrigin / 1000)
 }
 

@@ -2,6 +2,7 @@
  * Runs a witness from the main thread: an I/O thread, a core thread, and the metrics port. It has
  * no client port, registers with no name server and uses no bucket.
  */
+
 import type { Worker } from 'node:worker_threads'
 import {
   type DebugSink,
@@ -21,6 +22,7 @@ import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
 import { withListenAddresses } from '../settings/listen-addresses.ts'
 import { currentLevel } from '../settings/log-level.ts'
 import { type NodeSettings, waitingToJoin } from '../settings/node-settings.ts'
+import { FileBudget } from '../shared/file-budget.ts'
 import { allocatePulses } from '../shared/pulses.ts'
 import type { TellProgress } from '../shared/start-progress.ts'
 import type { CoreNote, WitnessWorkerData } from '../shared/wiring.ts'
@@ -39,6 +41,7 @@ export class WitnessProcess implements RunningBroker {
   readonly #log: LogSink
   readonly #debugLog: DebugSink | undefined
   readonly #place: number
+  readonly #files: FileBudget
   readonly #threads: BrokerThreads
   readonly #coreWatch: CoreWatch
   readonly #metrics: BrokerMetrics | undefined
@@ -69,6 +72,7 @@ export class WitnessProcess implements RunningBroker {
     }
     this.#debugLog = debugLog
     this.#place = place
+    this.#files = FileBudget.reserve(settings)
     this.#coreWatch = new CoreWatch(settings, this.#log)
     this.#threads = new BrokerThreads((reason, code) => this.#onThreadFailed(reason, code), place)
     this.whenFailed.catch(() => {})
@@ -213,5 +217,6 @@ export class WitnessProcess implements RunningBroker {
       await ended
     }
     await this.#threads.terminate()
+    this.#files.release()
   }
 }

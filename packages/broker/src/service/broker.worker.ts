@@ -6,7 +6,7 @@ import { flushCompileCache } from 'node:module'
 import { setImmediate } from 'node:timers/promises'
 import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads'
 import { assert, LedgerError, release, systemClock } from '@ringledger/base'
-import { StartMemory } from '@ringledger/base/internal'
+import { blockForDescriptors, StartMemory } from '@ringledger/base/internal'
 import { loadPacker } from '@ringledger/hot-path/internal'
 import { NodeDisk } from '@ringledger/io/readers'
 import { Doorbell } from 'sharedarraybuffer-ringbuffer'
@@ -34,6 +34,7 @@ flushCompileCache()
 // The loop never returns to Node.js. Inside the module loader's call, each garbage collection would
 // visit all handles that the loader has made.
 await setImmediate()
+blockForDescriptors()
 const startMemory = new StartMemory()
 try {
   while (!thread.takeCommand()) {

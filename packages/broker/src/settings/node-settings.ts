@@ -16,6 +16,12 @@ export interface AclPaths {
   readonly file: string
 }
 
+export interface FileBudgetShared {
+  readonly limit: number
+  readonly ofProcess: Int32Array
+  readonly ofReplica: Int32Array
+}
+
 /** Settings whose parsed form differs from that in the file. */
 interface OtherForms {
   /** The thread layout: docs/design/threads.md. */
@@ -52,6 +58,8 @@ export interface NodeSettings
   readonly storeHost?: SharedArrayBuffer
   /** The current number of replicas, shared by all threads; 0: the length of `peers`. */
   readonly memberCount?: SharedArrayBuffer
+  /** The descriptors of the process, shared by all its threads (file-budget.ts). */
+  readonly fileBudget?: FileBudgetShared
   /** The index of the current log level, shared by all threads (log-level.ts). */
   readonly sharedLevel?: Int32Array
   /** With a group address or `migrationPort`: it signs the addresses of forwarded clients. */

@@ -88,6 +88,7 @@ export interface CoreWorkerData {
 export interface WriterWorkerData extends Pick<BrokerShared, 'writer' | 'pulses'> {
   /** storePathRootDir */
   readonly rootDirectory: string
+  readonly maxOpenFiles?: number
 }
 
 export interface BrokerWorkerData {

@@ -4,18 +4,19 @@
  */
 import type { RemotingListenerOptions } from '@ringledger/network'
 import { Share, type ThreadMemory } from '@ringledger/network/internal'
-import { OWN_FILES } from '../shared/connection-capacity.ts'
+import type { NodeSettings } from '../settings/node-settings.ts'
+import { FileBudget } from '../shared/file-budget.ts'
 
 type ClientLimits = Pick<
   RemotingListenerOptions,
-  'ownFiles' | 'outboxMaxBytes' | 'backlogMaxBytes' | 'memory'
+  'files' | 'outboxMaxBytes' | 'backlogMaxBytes' | 'memory'
 >
 
-export function clientLimits(memory: ThreadMemory): ClientLimits {
+export function clientLimits(settings: NodeSettings, memory: ThreadMemory): ClientLimits {
   const shareBytes = memory.budget.capacityBytes(Share.RESPONSES)
   // Fetching stops well below both, so only responses that cannot be held back reach them.
   return {
-    ownFiles: OWN_FILES,
+    files: FileBudget.of(settings),
     memory,
     outboxMaxBytes: shareBytes,
     backlogMaxBytes: 2 * shareBytes,

@@ -1,6 +1,7 @@
 /** Entry of the tier thread. The main thread terminates it, on a leader after a last upload. */
 
 import { parentPort, workerData } from 'node:worker_threads'
+import { blockForDescriptors } from '@ringledger/base/internal'
 import { NodeDisk } from '@ringledger/io/readers'
 import { openObjectStore, poolWorkers } from '@ringledger/tier'
 import { objectStoreOf } from '../settings/object-store-keys.ts'
@@ -23,5 +24,6 @@ parentPort?.on('message', async (message: TierRequest | { kind: 'close' }) => {
   if (message.kind !== 'close') return thread.onRequest(message)
   parentPort?.postMessage({ kind: 'closed', problem: await thread.finishBackup() })
 })
+blockForDescriptors()
 startPulse(data.shared.pulses, 'tier')
 parentPort?.postMessage({ kind: 'ready' })

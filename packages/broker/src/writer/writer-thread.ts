@@ -16,12 +16,12 @@ export class WriterThread {
   readonly #pulse: () => void
 
   constructor(
-    { writer, pulses, rootDirectory }: WriterWorkerData,
+    { writer, pulses, rootDirectory, maxOpenFiles }: WriterWorkerData,
     disk: Disk,
     bell: Pick<Doorbell, 'wait'>,
   ) {
     const checkpointPath = join(rootDirectory, DISPATCH_NOTE)
-    this.#server = new WriterServer(writer, new StoreWriter({ disk, checkpointPath }))
+    this.#server = new WriterServer(writer, new StoreWriter({ disk, maxOpenFiles, checkpointPath }))
     this.#bell = bell
     this.#pulse = pulseOf(pulses, 'writer')
   }

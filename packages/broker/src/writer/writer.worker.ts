@@ -2,6 +2,7 @@
 import { flushCompileCache } from 'node:module'
 import { setImmediate } from 'node:timers/promises'
 import { parentPort, workerData } from 'node:worker_threads'
+import { blockForDescriptors } from '@ringledger/base/internal'
 import { NodeDisk, Reclaimer } from '@ringledger/io/readers'
 import { Doorbell } from 'sharedarraybuffer-ringbuffer'
 import type { WriterWorkerData } from '../shared/wiring.ts'
@@ -9,6 +10,7 @@ import { WriterThread } from './writer-thread.ts'
 
 const data = workerData as WriterWorkerData
 const reclaimer = new Reclaimer(new Doorbell(data.writer.bell))
+blockForDescriptors()
 const thread = new WriterThread(data, new NodeDisk(reclaimer), reclaimer)
 parentPort?.postMessage({ kind: 'ready' })
 flushCompileCache()

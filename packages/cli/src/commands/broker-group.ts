@@ -1,7 +1,7 @@
 /** The lifecycle of one broker group's replica in this process: start, status and shutdown. */
 
 import { sinkOf } from '@ringledger/base'
-import { formatHostPort } from '@ringledger/base/internal'
+import { formatHostPort, residentBytes } from '@ringledger/base/internal'
 import type { ChangeBrokerGroups, NodeSettings, RunningBroker } from '@ringledger/broker'
 import type { BrokerConfig } from '@ringledger/config'
 import { withPreferredLeader } from '@ringledger/config'
@@ -110,8 +110,10 @@ export class BrokerGroup {
       )
       .join(', ')
     const group = ids === '' ? {} : { members: ids }
-    const residentBytes = process.memoryUsage.rss()
     const utilization = mainUtilization.toFixed(4)
-    this.#log.info({ ...status, ...group, residentBytes, mainUtilization: utilization }, 'status')
+    this.#log.info(
+      { ...status, ...group, residentBytes: residentBytes(), mainUtilization: utilization },
+      'status',
+    )
   }
 }

@@ -5,6 +5,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises'
 import { LedgerError, logEvent } from '@ringledger/base'
+import { awaitDescriptor } from '@ringledger/base/internal'
 import { checkOptions, kindOf, wrongSignal } from '../importer/arguments.ts'
 import { AppendError } from '../importer/ledger-errors.ts'
 import type { Appended, Ledger } from '../shared/ledger.ts'
@@ -211,7 +212,7 @@ export class MachineHandle<Command, Result>
         this.#isFetching = false
       } else if (isCorrupt && this.#snapshots.sources().length > 0) {
         await pause(REPAIR_WAIT_MS, undefined, { signal })
-      } else throw error
+      } else await awaitDescriptor(error)
     }
   }
 

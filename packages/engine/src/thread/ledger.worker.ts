@@ -4,6 +4,7 @@
  */
 import { parentPort, workerData } from 'node:worker_threads'
 import { assert } from '@ringledger/base'
+import { blockForDescriptors } from '@ringledger/base/internal'
 import type { LedgerCommand, LedgerNote, LedgerWorkerData } from '../shared/ledger-notes.ts'
 import { closeStore, LedgerThread } from './ledger-thread.ts'
 
@@ -19,6 +20,7 @@ try {
   const started = thread
   port.on('message', (command: LedgerCommand) => started.onCommand(command))
   await thread.start()
+  blockForDescriptors()
 } catch (error) {
   if (thread === undefined) closeStore(data.shared)
   else await thread.abandonStart()

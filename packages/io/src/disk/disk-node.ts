@@ -33,6 +33,7 @@ import {
   SYNC_ONLY_FLAGS,
   SYNCED_WRITE_FLAG,
   UNCACHED_FLAG,
+  withDescriptor,
 } from '@ringledger/base/internal'
 import {
   BLOCK_BYTES,
@@ -63,7 +64,7 @@ const REJECTED_CODES: ReadonlySet<string> = new Set(['EINVAL', 'EOPNOTSUPP', 'EN
 
 function attempt<Result>(operation: string, path: string, call: () => Result): Result {
   try {
-    return call()
+    return withDescriptor(call)
   } catch (error) {
     throw toDiskError(operation, path, error)
   }
@@ -267,7 +268,10 @@ export class NodeDisk implements Disk {
     if (SYNCED_WRITE_FLAG === undefined) return undefined
     const flags = constants.O_RDWR | UNCACHED_FLAG | SYNCED_WRITE_FLAG
     try {
-      return new NodeDirectFile(path, openSync(path, flags))
+      return new NodeDirectFile(
+        path,
+        withDescriptor(() => openSync(path, flags)),
+      )
     } catch (error) {
       if (REJECTED_CODES.has((error as NodeJS.ErrnoException).code ?? '')) return undefined
       throw toDiskError('open', path, error)

@@ -26,7 +26,7 @@ import {
 } from 'node:fs'
 import { setTimeout as pauseFor } from 'node:timers/promises'
 import { LedgerError } from '@ringledger/base'
-import { isKnownClosed, retryWhileInUse } from '@ringledger/base/internal'
+import { isKnownClosed, retryWhileInUse, withDescriptor } from '@ringledger/base/internal'
 import { hasNoSpaceCode, type StoreLock } from './disk.ts'
 
 /** How often the holder must call `refresh`. */
@@ -187,7 +187,7 @@ class HeldLock implements StoreLock {
   refresh(): void {
     const found = readIfThere(this.#path)
     if (found !== undefined && hasFlippedBit(found, this.#text)) {
-      writeFileSync(this.#path, this.#text, { flag: 'r+' })
+      withDescriptor(() => writeFileSync(this.#path, this.#text, { flag: 'r+' }))
     } else if (found !== this.#text) {
       throw new LedgerError(
         'DISK_FAILED',
@@ -353,7 +353,7 @@ function tryLink(from: string, to: string): boolean {
 /** An unreadable path does not cause a wait: `lockStore` reports the error. */
 function readIfPossible(path: string): string {
   try {
-    return readFileSync(path, 'utf8')
+    return withDescriptor(() => readFileSync(path, 'utf8'))
   } catch {
     return ''
   }
@@ -361,7 +361,7 @@ function readIfPossible(path: string): string {
 
 function readIfThere(path: string): string | undefined {
   try {
-    return readFileSync(path, 'utf8')
+    return withDescriptor(() => readFileSync(path, 'utf8'))
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code
     if (code === 'ENOENT' || code === 'ESRCH') return undefined

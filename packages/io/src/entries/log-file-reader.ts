@@ -6,7 +6,7 @@
 
 import { join } from 'node:path'
 import { assert, LedgerError } from '@ringledger/base'
-import { setNewest } from '@ringledger/base/internal'
+import { awaitDescriptor, setNewest, withoutBlocking } from '@ringledger/base/internal'
 import {
   anchoredChainCrc,
   type ChainAnchor,
@@ -95,7 +95,13 @@ class SegmentView implements UnitSource {
     while (done < sizeBytes) {
       const at = position + done
       const inSegment = at % this.segmentBytes
-      const segment = this.#segment(at - inSegment)
+      let segment: OpenSegment | undefined
+      try {
+        segment = withoutBlocking(() => this.#segment(at - inSegment))
+      } catch (error) {
+        await awaitDescriptor(error)
+        continue
+      }
       if (segment === undefined) break
       const part = Math.min(sizeBytes - done, this.segmentBytes - inSegment)
       segment.users++

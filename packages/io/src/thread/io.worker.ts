@@ -6,7 +6,7 @@
 import { flushCompileCache } from 'node:module'
 import { parentPort, workerData } from 'node:worker_threads'
 import { assert } from '@ringledger/base'
-import { StartMemory } from '@ringledger/base/internal'
+import { blockForDescriptors, StartMemory } from '@ringledger/base/internal'
 import { Doorbell, LogArena } from 'sharedarraybuffer-ringbuffer'
 import { NodeDisk } from '../disk/disk-node.ts'
 import { Reclaimer } from '../disk/reclaimer.ts'
@@ -23,6 +23,7 @@ parentPort.postMessage({ type: 'recovered', recovered } satisfies IoWorkerMessag
 // A process that is killed would lose its compile cache, which makes the next start faster.
 flushCompileCache()
 
+blockForDescriptors()
 const startMemory = new StartMemory()
 while (!agent.closed) {
   const wasBusy = agent.duty()

@@ -6,6 +6,7 @@
 import { unwatchFile, watchFile } from 'node:fs'
 import type { SecureContextOptions } from 'node:tls'
 import { logEvent } from '@ringledger/base'
+import { lacksDescriptor } from '@ringledger/base/internal'
 import type { NetworkLog } from '../log.ts'
 import { readPemFiles } from './pem-files.ts'
 import { makeSelfSigned } from './self-signed.ts'
@@ -37,11 +38,14 @@ export function followFiles(
   { log, checkMs = CHECK_MS }: CertificateOptions,
 ): () => void {
   const paths = [files.certPath, files.keyPath, files.trustCertPath].filter((path) => path !== '')
+  let retry: NodeJS.Timeout | undefined
   const read = (): void => {
     try {
       onChange(readPemFiles(files))
       log('info', `TLS certificate reloaded from ${files.certPath}`)
     } catch (error) {
+      clearTimeout(retry)
+      if (lacksDescriptor(error)) retry = setTimeout(read, checkMs).unref()
       const reason = (error as Error).message
       logEvent(
         log,
@@ -55,6 +59,7 @@ export function followFiles(
     watchFile(path, { interval: checkMs, persistent: false }, read)
   }
   return () => {
+    clearTimeout(retry)
     for (const path of new Set(paths)) unwatchFile(path, read)
   }
 }

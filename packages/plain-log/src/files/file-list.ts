@@ -1,6 +1,7 @@
 /** Finds the files of a plain commit log: each is named by the position of its first byte. */
 import { existsSync, lstatSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { withDescriptor } from '@ringledger/base/internal'
 import { offsetOfFileName } from '@ringledger/protocol'
 import type { PlainLogFile } from '../plain-log.ts'
 
@@ -12,7 +13,7 @@ export function plainLogFiles(directories: string): PlainLogFile[] {
   const files: PlainLogFile[] = []
   for (const directory of directories.split(',')) {
     if (!existsSync(directory)) continue
-    for (const name of readdirSync(directory)) {
+    for (const name of withDescriptor(() => readdirSync(directory))) {
       const position = offsetOfFileName(name)
       if (position === undefined) continue
       const path = join(directory, name)

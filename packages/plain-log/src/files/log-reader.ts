@@ -3,7 +3,7 @@
  * writes. Invariant: nothing at or after the end of the log is read.
  */
 import { closeSync, openSync, readSync } from 'node:fs'
-import { onDisk } from '@ringledger/base/internal'
+import { onDisk, withDescriptor } from '@ringledger/base/internal'
 import type { PlainLog, PlainLogFile, PlainWalk } from '../plain-log.ts'
 import { fileEnd, plainLogFiles } from './file-list.ts'
 import { MessageWalk } from './message-walk.ts'
@@ -149,7 +149,7 @@ export class PlainLogReader implements PlainLog {
   #descriptorOf(path: string): number {
     const known = this.#open.get(path)
     this.#open.delete(path)
-    const descriptor = known ?? openSync(path, 'r')
+    const descriptor = known ?? withDescriptor(() => openSync(path, 'r'))
     this.#open.set(path, descriptor)
     for (const old of this.#open.keys()) {
       if (this.#open.size <= MAX_OPEN_FILES) break

@@ -5,6 +5,7 @@
 import { join } from 'node:path'
 import { parentPort, workerData } from 'node:worker_threads'
 import { assert, makeDirectory } from '@ringledger/base'
+import { blockForDescriptors } from '@ringledger/base/internal'
 import { NodeDisk } from '@ringledger/io'
 import { Doorbell } from 'sharedarraybuffer-ringbuffer'
 import { isForeign, keepExpiredQueues, takeOverTables } from '../state/foreign-state.ts'
@@ -37,6 +38,7 @@ try {
   const { endPosition } = recovered
   const agent = new PlainIoAgent({ config, disk, arena, io, coreBell, endPosition, nowMs })
   note({ kind: 'recovered', recovered })
+  blockForDescriptors()
   run(agent)
   agent.close()
 } finally {

@@ -3,6 +3,8 @@
  * from there, and RocketMQ 4's error responses. All other users follow RocketMQ 5's rules. The
  * files are reloaded when they change; if they are invalid, the previous rules stay in effect.
  */
+
+import { lacksDescriptor } from '@ringledger/base/internal'
 import { ResponseCode } from '@ringledger/protocol'
 import type { GrantProposal } from '@ringledger/protocol/internal'
 import type { AclPaths } from '../../../settings/node-settings.ts'
@@ -89,6 +91,7 @@ export class AclFileGate implements RequestGate, BrokerService {
       for (const warning of rules.warnings)
         log(warning, 'access.files_warning', { path: places.directory })
     } catch (error) {
+      if (lacksDescriptor(error)) this.#stamp = ''
       const reason = (error as Error).message
       log(`ACL file reload failed, keeping the previous rules: ${reason}`, 'access.reload_failed', {
         path: places.directory,

@@ -1,7 +1,7 @@
 /** How much of each capacity limit this replica uses, for the metrics and `mqadmin doctor`. */
 
 import { type LimitUsage, usageOf } from '@ringledger/base/internal'
-import { connectionCapacity } from '../../../shared/connection-capacity.ts'
+import { FileBudget } from '../../../shared/file-budget.ts'
 import type { AdminContext } from '../context.ts'
 import { clientMemoryUsage } from './client-memory.ts'
 
@@ -18,7 +18,11 @@ export function limitUsages(context: AdminContext): LimitUsage[] {
     { name: 'lightQueues', used: lightQueueCount, capacity: settings.maxLmqConsumeQueueNum },
     usageOf('users', state.access.users.size),
     usageOf('userQuotas', state.access.quotas.size),
-    { name: 'connections', used: context.connections.size, capacity: connectionCapacity() },
+    {
+      name: 'connections',
+      used: context.connections.size,
+      capacity: FileBudget.of(settings).capacity,
+    },
     usageOf('producers', context.producers.size),
     ...context.consuming.limitUsages(),
     usageOf('routedTopics', context.clusterRoutes.size),

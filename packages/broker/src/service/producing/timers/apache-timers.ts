@@ -5,6 +5,7 @@
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { withDescriptor } from '@ringledger/base/internal'
 
 const READ_TIME_AT = 0
 const QUEUE_OFFSET_AT = 16
@@ -19,7 +20,7 @@ export interface ApacheTimers {
 export function readApacheTimers(rootDirectory: string): ApacheTimers {
   let bytes: Buffer
   try {
-    bytes = readFileSync(join(rootDirectory, 'config', 'timercheck'))
+    bytes = withDescriptor(() => readFileSync(join(rootDirectory, 'config', 'timercheck')))
   } catch {
     return { readTo: 0, hasDelivered: () => false }
   }
