@@ -31,6 +31,11 @@ export function isDegradation(value: unknown): value is Degradation {
   return DEGRADATIONS.includes(value as Degradation)
 }
 
+/** Replicas and tools up to 0.5.0 know no `blocked_dispatch`, so that travels in a further field. */
+export function releasedCause(cause: Degradation): Degradation {
+  return cause === 'blocked_dispatch' ? 'slow_dispatch' : cause
+}
+
 /** Whether the replica responds late or never. With the other causes it still serves reads. */
 export function isSlow(cause: Degradation | undefined): boolean {
   return cause !== undefined && cause !== 'disk_full' && cause !== 'no_name_server'

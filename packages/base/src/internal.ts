@@ -38,6 +38,7 @@ export {
   isDegradation,
   isSlow,
   lagLimitMs,
+  releasedCause,
 } from './degradation.ts'
 export {
   awaitDescriptor,

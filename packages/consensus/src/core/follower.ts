@@ -290,7 +290,8 @@ function truncate(state: RaftState, position: number, lastIndex: number): void {
 function haltContradicted(state: RaftState, position: number): void {
   state.halt(
     `the log of leader ${state.leaderId} contradicts what is committed here, at ${position}: ` +
-      'a majority lost acknowledged entries that this replica has. To give them up, move ' +
+      'a majority lost acknowledged entries that this replica has. Its store may be their only copy, ' +
+      'so keep it. If the others have the right stores, continue without those entries: move ' +
       "this replica's store away and start it empty",
   )
 }

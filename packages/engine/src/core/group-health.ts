@@ -3,7 +3,12 @@
  * unlike Raft's replies; replicas without noticeable lag send none.
  */
 import { type Degradation, type DiskLevel, logEvent } from '@ringledger/base'
-import { describeDegradation, isDegradation, isDiskLevel } from '@ringledger/base/internal'
+import {
+  describeDegradation,
+  isDegradation,
+  isDiskLevel,
+  releasedCause,
+} from '@ringledger/base/internal'
 import { Role } from '@ringledger/consensus'
 import type { ForeignMessage } from '../shared/foreign-message.ts'
 import type { ReplicaView } from '../shared/membership-steps.ts'
@@ -14,6 +19,8 @@ export const HEALTH_REPORT = 'memberHealth'
 interface HealthReport extends ForeignMessage {
   /** Empty while the sender is healthy. */
   readonly cause: string
+  /** Only if it differs from `cause`; see `releasedCause`. */
+  readonly exactCause?: string
   readonly lagMs: number
   /** Only while the disk is full. */
   readonly diskLevel?: DiskLevel
@@ -92,9 +99,9 @@ export class GroupHealth {
   /** A cause from a later release is ignored, and the lag still counts. */
   onReport(from: string, message: object): void {
     const { raft } = this.#dependencies
-    const { cause: named, lagMs, diskLevel: level } = message as Partial<HealthReport>
+    const { cause: named, exactCause, lagMs, diskLevel: level } = message as Partial<HealthReport>
     if (typeof lagMs !== 'number' || !(lagMs >= 0)) return
-    const cause = isDegradation(named) ? named : undefined
+    const cause = [exactCause, named].find(isDegradation)
     // The peer's own log may be on the disk that hangs.
     if (raft.role === Role.leader && cause !== raft.degradationOf(from)) {
       this.#logChange(from, cause, cause ? describeDegradation(from, cause) : '')
@@ -103,18 +110,20 @@ export class GroupHealth {
     raft.step({ type: 'health', id: from, health: { cause, lagMs, diskLevel } })
   }
 
-  #report(to: string, cause: string, lagMs: number): void {
+  #report(to: string, cause: Degradation | '', lagMs: number): void {
     const { selfId: from, own, usesReserve, send } = this.#dependencies
     const last = this.#sent.get(to)
     const diskLevel = usesReserve && own.isDiskFull ? own.diskLevel : undefined
-    const isSame = cause === (last?.cause ?? '') && lagMs === (last?.lagMs ?? 0)
+    const isSame = cause === (last?.exactCause ?? last?.cause ?? '') && lagMs === (last?.lagMs ?? 0)
     if (isSame && diskLevel === last?.diskLevel) return
+    const released = cause && releasedCause(cause)
     const report: HealthReport = {
       type: HEALTH_REPORT,
       from,
       to,
       term: 0,
-      cause,
+      cause: released,
+      ...(released !== cause && { exactCause: cause }),
       lagMs,
       ...(diskLevel && { diskLevel }),
     }

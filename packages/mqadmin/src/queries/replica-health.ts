@@ -11,9 +11,12 @@ import type { Admin } from '../client/admin.ts'
 export function degradationsIn(
   runtimes: readonly (BrokerStatus | undefined)[],
 ): Map<string, Degradation> {
-  return new Map(
+  const causes = new Map(
     runtimes.flatMap((runtime) => Object.entries(runtime?.optional('raftDegraded') ?? {})),
   )
+  for (const id of runtimes.flatMap((runtime) => runtime?.optional('raftDispatchBlocked') ?? []))
+    causes.set(id, 'blocked_dispatch')
+  return causes
 }
 
 /** A leader's view of the replicas; undefined if it no longer leads. @throws AdminError */

@@ -107,6 +107,8 @@ export const CONDITIONAL_FIELDS = {
 
   /** If this replica or a connected peer is degraded. */
   raftDegraded: 'degradations',
+  /** Those of them whose dispatch is blocked, and not just slow. */
+  raftDispatchBlocked: 'replicaIds',
   /** If the setting has a value. */
   siteName: 'text',
 
