@@ -87,6 +87,8 @@ export class FakeDisk implements Disk {
   /** Decides when the space of `removeInBackground` becomes free. The process' end frees it too. */
   planFreeing: (free: () => void) => void = (free) => free()
   readonly #unfreed: Set<Inode> = new Set()
+  /** False: no unsynced sector survives a `crash`. */
+  keepsUnsyncedSectors = true
   readonly #random: Random
   readonly #names: FakeNames<Inode>
   #faults: { fault: FakeFault; left: number }[] = []
@@ -381,7 +383,7 @@ export class FakeDisk implements Disk {
     // In reality, mostly all or nothing of the last writes survives. A mixture finds more bugs.
     const chance = [0, 0.5, 0.9, 1][randomBetween(this.#random, 0, 4)]!
     for (const sector of inode.unsynced) {
-      if (this.#random() >= chance) continue
+      if (this.#random() >= chance || !this.keepsUnsyncedSectors) continue
       const start = sector * SECTOR_BYTES
       if (start < Math.min(length, inode.now.length))
         inode.now.copy(left, start, start, start + SECTOR_BYTES)

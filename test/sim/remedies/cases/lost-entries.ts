@@ -28,6 +28,7 @@ async function loseCommits(drill: Drill, knowsCommit: boolean, newCount: number)
   await drill.pass(2_000)
   log.probe()
   assert.equal(log.committedPosition > markedPosition, knowsCommit)
+  for (const { disk } of followers) disk.keepsUnsyncedSectors = false
   for (const node of broker.nodes) node.stop(Ending.power, node === leader ? FOREVER_MS : 100)
   while (broker.leader === undefined) await drill.pass(100)
   assert.ok(!drill.leader.store!.state.topics.has('Lost'), 'the power loss has lost nothing')
