@@ -188,10 +188,7 @@ export const RARE: Bug[] = bugSet('rare', { oracle: 'test' }, [
   {
     name: 'lost-commit-acknowledged',
     breaks: 'a follower acknowledges committed entries in whose place the leader has others',
-    test: [
-      REMEDIES,
-      'memberDown: after a power loss of all hosts, the former leader has lost commits in its resume mark, and the others 12',
-    ],
+    test: ['packages/consensus/src/core/raft.test.ts', "an earlier term's commit"],
     edits: [
       ['packages/consensus/src/core/follower.ts', 'endsBeforeOlderCommit(state, message)', 'false'],
     ],
