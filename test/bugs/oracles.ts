@@ -65,7 +65,12 @@ export class Oracles {
 
   async hunt(bug: Bug, storedSeed: number | undefined): Promise<Verdict> {
     const { oracle, id } = bug
-    if (oracle === 'test') return hunt(bug, storedSeed, { withBug: (seed) => runTest(bug, seed) })
+    if (oracle === 'test') {
+      return hunt(bug, storedSeed, {
+        withBug: (seed) => runTest(bug, seed, id),
+        withoutBug: (seed) => runTest(bug, seed, ''),
+      })
+    }
     if (oracle === 'linear') {
       const missing = missingTools('go') || noNamespaces()
       if (missing) return { outcome: 'skipped', detail: missing }
@@ -97,10 +102,10 @@ export class Oracles {
 }
 
 /** Rejects if the process fails outside the named test, for example while it loads. */
-function runTest({ id, test }: Bug, seed: number): Promise<string> {
+function runTest({ test }: Bug, seed: number, plantedId: string): Promise<string> {
   const [file, name] = test!
   const args = [`--import=${PRELOAD}`, '--test-reporter=spec', `--test-name-pattern=^${name}`, file]
-  const env = { ...ENV, NODE_TEST_CONTEXT: undefined, BUG: id, SEED: String(seed) }
+  const env = { ...ENV, NODE_TEST_CONTEXT: undefined, BUG: plantedId, SEED: String(seed) }
   return new Promise((resolve, reject) => {
     execFile(process.execPath, args, { cwd: ROOT, env }, (error, stdout) => {
       const [, report = ''] = stdout.split('✖ failing tests:')

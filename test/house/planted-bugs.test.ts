@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { hasSwitch } from '../bugs/plant.ts'
 import { BUGS } from '../bugs/registry.ts'
+import { storedSeeds } from '../bugs/seeds.ts'
 import { staleness } from '../bugs/stale.ts'
 
 test('the edits of every planted bug fit the code', async () => {
@@ -9,6 +10,11 @@ test('the edits of every planted bug fit the code', async () => {
   const stale = BUGS.flatMap(({ id }, at) => (problems[at] ? [`${id}: ${problems[at]}`] : []))
   assert.ok(stale.length === 0, `port these bugs in test/bugs/sets:\n${stale.join('\n')}`)
   assert.equal(await staleness(...BUGS.filter(hasSwitch)), undefined, 'two switches overlap')
+})
+
+test('every planted bug has its own id and a stored seed', () => {
+  const ids = BUGS.map(({ id }) => id)
+  assert.deepEqual(Object.keys(storedSeeds()).sort(), ids.sort(), 'npm run bugs -- NAME --record')
 })
 
 test('a missing or repeated text, wrong syntax and an undefined name are stale', async () => {

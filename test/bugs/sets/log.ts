@@ -425,6 +425,11 @@ export const LOG: Bug[] = bugSet('log', { oracle: 'log' }, [
         "  if (kind !== 'promote' && id === selfId) return `${id} is the leader: transfer leadership first`\n  if (progress === undefined) return",
         "  if (kind !== 'promote' && id === selfId) return ''\n  if (progress === undefined) return",
       ],
+      [
+        'packages/consensus/src/core/membership-change.ts',
+        'state.peer(change.id) as Progress',
+        'state.peer(change.id) ?? state.config',
+      ],
     ],
   },
   {
