@@ -2,11 +2,13 @@
  * Segment files that another process may be writing, opened read-only. An open file stays readable
  * after retention deletes it, so the range that was opened does not shrink.
  */
-import { fstatSync, openSync, readdirSync } from 'node:fs'
+import { close, closeSync, fstatSync, openSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { offsetOfFileName } from '@ringledger/protocol'
-import { closeAfterReading } from '../disk/disk-node.ts'
+import { STAT_BLOCK_BYTES } from '../disk/disk-usage.ts'
 import { readFully } from './copy-file.ts'
+
+const QUICKLY_FREED_BYTES = 8 * 1024 ** 2
 
 export interface OpenSegment {
   readonly name: string
@@ -93,5 +95,21 @@ export function ifPresent<Result>(call: () => Result): Result | undefined {
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
     throw error
+  }
+}
+
+/** The last close of a removed file frees its space, for which no reader should wait. */
+function closeAfterReading(descriptor: number): void {
+  if (isLargeAndRemoved(descriptor)) close(descriptor, () => {})
+  else closeSync(descriptor)
+}
+
+function isLargeAndRemoved(descriptor: number): boolean {
+  try {
+    const { nlink, blocks } = fstatSync(descriptor)
+    return nlink === 0 && blocks * STAT_BLOCK_BYTES > QUICKLY_FREED_BYTES
+  } catch {
+    // NFS reports a removed file as stale.
+    return false
   }
 }

@@ -4,7 +4,6 @@
  */
 import { randomBytes } from 'node:crypto'
 import {
-  close,
   closeSync,
   constants,
   existsSync,
@@ -58,7 +57,6 @@ const OPEN_FLAGS: Record<OpenMode, string | number> = {
   [OpenMode.CREATE]: 'wx+',
 }
 
-const QUICKLY_FREED_BYTES = 8 * 1024 ** 2
 /** The errors with which a file system rejects direct I/O, or one particular direct write. */
 const REJECTED_CODES: ReadonlySet<string> = new Set(['EINVAL', 'EOPNOTSUPP', 'ENOTSUP'])
 
@@ -79,29 +77,11 @@ function toDiskError(operation: string, path: string, error: unknown): DiskError
   return new DiskError(operation, path, errno, (error as Error).message)
 }
 
-/** The last close of a removed file frees its space, for which no reader should wait. */
-export function closeAfterReading(descriptor: number): void {
-  if (isLargeAndRemoved(descriptor)) close(descriptor, () => {})
-  else closeSync(descriptor)
-}
-
-function isLargeAndRemoved(descriptor: number): boolean {
-  try {
-    const { nlink, blocks } = fstatSync(descriptor)
-    return nlink === 0 && blocks * STAT_BLOCK_BYTES > QUICKLY_FREED_BYTES
-  } catch {
-    // NFS reports a removed file as stale.
-    return false
-  }
-}
-
 class NodeDiskFile implements DiskFile {
   readonly path: string
   readonly #descriptor: number
-  readonly #close: (descriptor: number) => void
 
-  constructor(path: string, descriptor: number, closeDescriptor = closeSync) {
-    this.#close = closeDescriptor
+  constructor(path: string, descriptor: number) {
     this.path = path
     this.#descriptor = descriptor
   }
@@ -169,7 +149,7 @@ class NodeDiskFile implements DiskFile {
   }
 
   close(): void {
-    attempt('close', this.path, () => this.#close(this.#descriptor))
+    attempt('close', this.path, () => closeSync(this.#descriptor))
   }
 
   #readOnce(
@@ -256,9 +236,6 @@ export class NodeDisk implements Disk {
 
   open(path: string, mode: OpenMode, permissions = 0o644): DiskFile {
     const descriptor = attempt('open', path, () => openSync(path, OPEN_FLAGS[mode], permissions))
-    if (mode === OpenMode.READ || mode === OpenMode.READ_BLOCKS) {
-      return new NodeDiskFile(path, descriptor, closeAfterReading)
-    }
     return mode === OpenMode.WRITE_SYNCED && SYNCED_WRITE_FLAG === undefined
       ? new SyncAfterWriteFile(path, descriptor)
       : new NodeDiskFile(path, descriptor)
