@@ -163,7 +163,7 @@ describe('a store of RocketMQ 5.4.0', () => {
     store.close()
   })
 
-  test('a checkpoint that is ahead of the log is truncated to the log', () => {
+  test('a checkpoint that is ahead of the log is discarded, and the queues are rebuilt', () => {
     writeCheckpoint(sample.rootDirectory, {
       position: sample.logEndPosition + 5000,
       unitTotal: 999,
@@ -172,6 +172,8 @@ describe('a store of RocketMQ 5.4.0', () => {
       stateEnd: 0,
     })
     const store = openSample(sample)
+    assert.equal(store.dispatchedPosition, 0)
+    while (store.duty()) {}
     assert.equal(store.dispatchedPosition, sample.logEndPosition)
     assertUnits(store.queues, sample.messages)
     store.close()
