@@ -8,7 +8,22 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: [gate, upgrade, clients, faults, gray, mutants, apache, tools, install, deploy, standby, minio, seeds, windows, bench]
+        suite:
+          - gate
+          - upgrade
+          - clients
+          - faults
+          - gray
+          - mutants
+          - apache
+          - tools
+          - install
+          - deploy
+          - standby
+          - minio
+          - seeds
+          - windows
+          - bench
     uses: ./.github/workflows/suite.yml
     with:
       suite: ${{ matrix.suite }}

@@ -68,7 +68,7 @@ test('CONTRIBUTING.md has the paths of each suite', () => {
 
 test('the workflows run every suite, nightly and for a release', () => {
   const workflow = readFileSync(join(ROOT, '.github/workflows/suites.yml'), 'utf8')
-  assert.ok(workflow.includes(`suite: [${namesOf(SUITES).join(', ')}]`))
+  assert.deepEqual(workflow.match(/(?<=^ {10}- ).*/gm), namesOf(SUITES))
   for (const name of ['nightly', 'release']) {
     assert.match(readFileSync(join(ROOT, `.github/workflows/${name}.yml`), 'utf8'), /suites\.yml/)
   }
