@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { ClientDriver } from '../harness/client-driver.ts'
 import { STEADY_LEADER, useCluster } from '../harness/cluster.ts'
-import { GRPC_CLIENTS, GRPC_DRIVERS, quickRetriesFor } from '../harness/grpc-clients.ts'
+import { GRPC_CLIENTS, GRPC_DRIVERS, QUICK_RETRIES } from '../harness/grpc-clients.ts'
 import { GrpcScene } from '../harness/grpc-scene.ts'
 import { missingTools } from '../support/external-tools.ts'
 
@@ -56,7 +56,7 @@ for (const [language, skip] of Object.entries(SKIPS)) {
       // All are stored before the consumer starts, so that they could arrive as one batch.
       const failing = await scene.newGroupWith('+message.type=FIFO', {
         consumeMessageOrderly: true,
-        groupRetryPolicy: quickRetriesFor(language),
+        groupRetryPolicy: QUICK_RETRIES,
       })
       await driver.call('send', { topic: failing.topic, prefix: 'fails1', count: 1, fifo: 'one' })
       await driver.call('send', { topic: failing.topic, prefix: 'next', count: 2, fifo: 'one' })

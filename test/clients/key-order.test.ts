@@ -8,7 +8,7 @@ import { sendTo } from '../../packages/mqadmin/src/queries/send.ts'
 import { ClientDriver } from '../harness/client-driver.ts'
 import { STEADY_LEADER, useCluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
-import { GRPC_CLIENTS, quickRetriesFor } from '../harness/grpc-clients.ts'
+import { GRPC_CLIENTS, QUICK_RETRIES } from '../harness/grpc-clients.ts'
 import { GrpcScene } from '../harness/grpc-scene.ts'
 import { mqadminAt } from '../harness/mqadmin.ts'
 import { missingTools } from '../support/external-tools.ts'
@@ -137,7 +137,7 @@ test('Java, Go, Python and Node.js keep the order through failures, restarts and
     GRPC_CLIENTS[language](cluster().directory)
     const names = await scene.newGroupWith('+message.type=FIFO', {
       ...SETTINGS,
-      groupRetryPolicy: quickRetriesFor(language),
+      groupRetryPolicy: QUICK_RETRIES,
     })
     applications.push(new Application(language, admin, names))
   }

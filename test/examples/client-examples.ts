@@ -1,5 +1,5 @@
 /** Builds the programs of the client guides, examples/clients, in the cache of the test tools. */
-import { readFileSync, writeFileSync } from 'node:fs'
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import type { Program } from '../harness/client-driver.ts'
 import { goProgram } from '../harness/tools.ts'
@@ -55,6 +55,19 @@ function javaProgram(name: string, pom: string, source: string, home: string): P
   const path = [classes, join(jars, '*')].join(delimiter)
   const args = [...SMALL_JVM, `-Duser.home=${home}`, '-cp', path, 'example.Example']
   return { command: 'java', args }
+}
+
+/** Runs a copy, because a module finds its packages only beside itself. */
+export function nodeExample(home: string): Program {
+  const [list, source] = ['package.json', 'main.js'].map((name) =>
+    join(exampleDirectory('nodejs'), name),
+  ) as [string, string]
+  const directory = CACHE.once('example-nodejs', [list, source], (made) => {
+    copyFileSync(list, join(made, 'package.json'))
+    copyFileSync(source, join(made, 'main.js'))
+    CACHE.run('npm', ['install', '--silent', '--ignore-scripts'], made)
+  })
+  return { command: process.execPath, args: [join(directory, 'main.js')], env: { HOME: home } }
 }
 
 export function goExample(): Program {

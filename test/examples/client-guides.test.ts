@@ -14,6 +14,7 @@ import {
   JAVA_EXAMPLES,
   java4Example,
   javaExample,
+  nodeExample,
 } from './client-examples.ts'
 
 const ORDERED = ['received created', 'received paid', 'received shipped']
@@ -46,7 +47,12 @@ async function checkGuide(context, name, program, adapt = (guide) => guide) {
 
   const lines = []
   const logPath = join(directory, 'logs', `${context.name}.log`)
-  const start = { ...program, env, cwd: exampleDirectory(name), logPath }
+  const start = {
+    ...program,
+    env: { ...env, ...program.env },
+    cwd: exampleDirectory(name),
+    logPath,
+  }
   const example = new OwnProcess(start, (line) => lines.push(line))
   context.after(() => example.end('SIGKILL'))
   await example.closed()
@@ -72,6 +78,7 @@ describe('ordered, delayed, committed and retried messages arrive', { concurrenc
   test('java guide with the client 4.5.2', { skip: missingTools('java', 'mvn') }, (context) =>
     checkGuide(context, 'java', java4Example(cluster().directory), forJava4),
   )
+  test('nodejs guide', (context) => checkGuide(context, 'nodejs', nodeExample(cluster().directory)))
   test('go guide', { skip: missingTools('go') }, (context) =>
     checkGuide(context, 'go', goExample()),
   )

@@ -43,14 +43,10 @@ export const GRPC_CLIENTS: Readonly<Record<string, (home: string) => Program>> =
   },
 }
 
-/**
- * A consumer group's retry policy of 1 s. The Node.js client ignores a customized policy, and takes
- * the seconds of an exponential one for milliseconds.
- */
-export function quickRetriesFor(language: string): object {
-  return language === 'nodejs'
-    ? { type: 'EXPONENTIAL', exponentialRetryPolicy: { initial: 1e6, max: 1e6, multiplier: 2 } }
-    : { type: 'CUSTOMIZED', customizedRetryPolicy: { next: [1_000] } }
+/** A consumer group's retry policy of 1 s. */
+export const QUICK_RETRIES: object = {
+  type: 'CUSTOMIZED',
+  customizedRetryPolicy: { next: [1_000] },
 }
 
 function builtDriver(command: string, home: string): Program {

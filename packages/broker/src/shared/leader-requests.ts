@@ -3,7 +3,9 @@
  * election and forward them to the leader. Invariant: a client that treats every response as a
  * success gets no response when its request fails.
  */
+
 import { type RemotingCommand, RequestCode } from '@ringledger/protocol'
+import { needsWorkaround } from './client-workarounds.ts'
 
 /** The flag bit of a forwarded request. RocketMQ uses bits 0 and 1. */
 export const FORWARDED_FLAG: number = 1 << 8
@@ -149,5 +151,6 @@ export function ignoresFailure({
   language,
   flag,
 }: Pick<RemotingCommand, 'code' | 'language' | 'flag'>): boolean {
-  return language === 'GO' && !wasForwarded({ flag }) && IGNORED_BY_GO.has(code)
+  if (!IGNORED_BY_GO.has(code) || wasForwarded({ flag })) return false
+  return needsWorkaround({ language }, 'withholdFailures')
 }

@@ -36,6 +36,7 @@ import {
 } from './broker-groups.ts'
 import type { GrpcCall } from './grpc-call.ts'
 import { type Handle, HandleReader, handleText, invalidHandle, readHandle } from './receipts.ts'
+import { intendedDelayMs } from './retry-policy.ts'
 
 const CHANGED = proto.numbers('ChangeInvisibleDurationResponse')
 const TO_DEAD_LETTERS = -1
@@ -165,10 +166,12 @@ export function changeInvisibleTime(call: GrpcCall): void {
   const { group, topic, liteTopic } = request
   const code = RequestCode.CHANGE_MESSAGE_INVISIBLETIME
   call.authorizeConsumer(code, group.name, topic.name)
+  const askedMs = checkInvisibleDuration(request.invisibleDuration, 0)
+  const isRenewal = call.request.ext.isRenewal !== undefined
   const change = {
-    invisibleMs: checkInvisibleDuration(request.invisibleDuration, 0),
+    invisibleMs: isRenewal ? askedMs : intendedDelayMs(askedMs, group.name, call),
     isSuspended: request.suspend,
-    renewedMs: call.request.ext.isRenewal === undefined ? undefined : RENEWED_MS,
+    renewedMs: isRenewal ? RENEWED_MS : undefined,
   }
   const handle = readHandle(request.receiptHandle, topic.name, group.name)
   if (forwardToOwner(call, topic.name, handle.brokerName, INVALID)) return

@@ -13,6 +13,7 @@ import {
   ResponseCode,
 } from '@ringledger/protocol'
 import { NO_MEMORY_REMARK } from '../../shared/client-memory.ts'
+import { needsWorkaround } from '../../shared/client-workarounds.ts'
 import type { ReceivedMessages } from '../../shared/grpc/call-header.ts'
 import {
   areOrdinary,
@@ -21,14 +22,7 @@ import {
   type MessageToEncode,
 } from '../../shared/grpc/receive-response.ts'
 import { FilterType, type Proto } from '../../shared/grpc/schema.ts'
-import {
-  GrpcCode,
-  missesNotFound,
-  namedStatus,
-  OK,
-  type Status,
-  statusOf,
-} from '../../shared/grpc/status.ts'
+import { GrpcCode, namedStatus, OK, type Status, statusOf } from '../../shared/grpc/status.ts'
 import { decompressed } from '../../shared/grpc/stored-messages.ts'
 import { type Link, type LinkedList, unlink } from '../../shared/linked-list.ts'
 import {
@@ -261,8 +255,8 @@ function pop(receive: Receive, shares: number): RepeatedPop | undefined {
   const { ticket, language, version, caller } = request
   // The consumer group may not exist yet: the pop creates it.
   const isOrdered = call.context.subscriptionGroups.get(group)?.consumeMessageOrderly ?? false
-  // Go's push consumer continues with its batch while it retries a failed message.
-  const needsDistinctKeys = isOrdered && autoRenew && request.ext.language === 'GO'
+  const needsDistinctKeys =
+    isOrdered && autoRenew && needsWorkaround(request.ext, 'distinctKeysPerBatch')
   const pushConsumer = autoRenew ? checkId('the client id', clientId) : undefined
   if (code === RequestCode.POP_LITE_MESSAGE) {
     const lite = {
@@ -418,7 +412,7 @@ function renewedText(group: string, topic: string, alive: readonly ReceivedMessa
 
 /** After OK a client polls again immediately, so OK is returned only after a wait or a pop. */
 function emptyStatus(call: GrpcCall, isPush: boolean, pollMs = SHORT_POLL_MS): Status {
-  if (!isPush || !missesNotFound(call.request.ext.language)) return NOTHING
+  if (!isPush || !needsWorkaround(call.request.ext, 'avoidNotFound')) return NOTHING
   const hasWaited = !call.context.role.isDraining && pollMs >= SHORT_POLL_MS
   return hasWaited ? OK : ENDED_EARLY
 }

@@ -2,14 +2,15 @@
  * QueryRoute and QueryAssignment. Each queue has the group address of its broker group, or else all
  * replicas, leader first, so that a client fails over automatically.
  */
+
 import { isReadable, isWriteable, RequestCode } from '@ringledger/protocol'
+import { needsWorkaround } from '../../shared/client-workarounds.ts'
 import { typesOf } from '../../shared/grpc/message-types.ts'
 import { framed, type Proto, type ProtoDraft } from '../../shared/grpc/schema.ts'
 import { GrpcCode, GrpcError, OK } from '../../shared/grpc/status.ts'
 import { metadataNeed, topicNeed } from '../common/context/authorize.ts'
 import { provideTopic } from '../consuming/door.ts'
 import { type BrokerGroup, withBrokerGroups } from './broker-groups.ts'
-import { NODE_JS } from './client-settings.ts'
 import {
   type Address,
   addressesFor,
@@ -87,7 +88,7 @@ function withBrokers(
 ): void {
   const asked = endpoints.addresses.slice(0, MAX_ADDRESSES).map(canonicalAddress)
   const isKept = call.context.settings.grpcKeepClientEndpoints && asked.length > 0
-  const isNodeJs = call.request.ext.language === NODE_JS
+  const isJoined = needsWorkaround(call.request.ext, 'joinAddresses')
   const onGroups = (groups: readonly BrokerGroup[]): void => {
     if (groups.length === 0) {
       throw new GrpcError(GrpcCode.TOPIC_NOT_FOUND, `the topic ${topic} does not exist`)
@@ -103,7 +104,7 @@ function withBrokers(
     proceed(
       groups.map((group, place) => {
         const addresses = isKept ? asked : addressesFor(named[place] as Address[], all, asked)
-        const endpoints = endpointsOf(isNodeJs ? forNodeJs(addresses) : addresses)
+        const endpoints = endpointsOf(isJoined ? forNodeJs(addresses) : addresses)
         const broker = { name: group.name, id: 0, endpoints }
         return { ...group, queue: { topic: { name: topic }, broker, acceptMessageTypes } }
       }),

@@ -123,11 +123,3 @@ export function commonStatus(results: readonly Status[]): Status {
   if (results.every(({ code }) => code === first.code)) return first
   return namedStatus(GrpcCode.MULTIPLE_RESULTS)
 }
-
-/**
- * Go's push consumer treats a poll that ends with MESSAGE_NOT_FOUND as unfinished, and waits 23 s
- * for it at shutdown. Any other code works.
- */
-export function missesNotFound(language: string | undefined): boolean {
-  return language === 'GO'
-}

@@ -2,16 +2,12 @@
  * Builds the gRPC response for a call that failed before its handler, or that several broker groups
  * served.
  */
+
 import { MESSAGE_PREFIX_BYTES, prefixed } from '@ringledger/grpc'
 import { ResponseCode } from '@ringledger/protocol'
+import { needsWorkaround } from '../../shared/client-workarounds.ts'
 import { framed, proto } from '../../shared/grpc/schema.ts'
-import {
-  commonStatus,
-  GrpcCode,
-  missesNotFound,
-  namedStatus,
-  type Status,
-} from '../../shared/grpc/status.ts'
+import { commonStatus, GrpcCode, namedStatus, type Status } from '../../shared/grpc/status.ts'
 import type { CallResponse } from './broker-group-forwarder.ts'
 
 /** Why a call got no response of its handler. */
@@ -25,7 +21,8 @@ const REJECTIONS: ReadonlyMap<number, GrpcCode> = new Map<number, GrpcCode>([
 /** The messages for the client, with their prefixes. */
 export function bodyOf({ code, remark, body }: CallResponse, language: string | undefined): Buffer {
   if (code === ResponseCode.SUCCESS) return body
-  const isMissed = code === ResponseCode.POLLING_TIMEOUT && missesNotFound(language)
+  const isMissed =
+    code === ResponseCode.POLLING_TIMEOUT && needsWorkaround({ language }, 'avoidNotFound')
   const known = isMissed ? undefined : REJECTIONS.get(code)
   const status = namedStatus(known ?? GrpcCode.INTERNAL_SERVER_ERROR, remark ?? '')
   return framed('Response', { status })

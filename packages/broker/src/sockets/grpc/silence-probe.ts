@@ -2,13 +2,13 @@
  * Detects a connection that has died without a reset, as when the host of its client, load balancer
  * or forwarding replica vanishes. Invariant: only time in which the broker reads counts as silence.
  */
+import { needsWorkaround, type ReportedClient } from '../../shared/client-workarounds.ts'
 
 /** Silence is counted in ticks, so that a stall of this thread counts only once. */
 const TICK_MS = 5_000
 /** The default of gRPC's own keepalive. */
 const SILENT_MS = 20_000
-/** Node.js cannot respond while a listener blocks its only thread. */
-const NODE_JS_SILENT_MS = 120_000
+const TOLERATED_SILENT_MS = 120_000
 
 export interface SilenceProbeDependencies {
   ping(): void
@@ -25,10 +25,10 @@ export class SilenceProbe {
   }
 
   /** Calls `onSilent` unless something arrives in time. Concurrent probes share one PING. */
-  start(language: string, onSilent: () => void): void {
+  start(client: ReportedClient, onSilent: () => void): void {
     this.#listeners.add(onSilent)
     if (this.#timer !== undefined) return
-    this.#wait(language === 'NODE_JS' ? NODE_JS_SILENT_MS : SILENT_MS)
+    this.#wait(needsWorkaround(client, 'tolerateSilence') ? TOLERATED_SILENT_MS : SILENT_MS)
     this.#dependencies.ping()
   }
 

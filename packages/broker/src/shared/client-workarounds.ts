@@ -1,0 +1,68 @@
+/**
+ * The defects and limits of clients that the broker makes up for. Invariant: code that works around
+ * one asks this table, and does not compare a client's language or version itself.
+ */
+
+interface Clients {
+  /** As the clients report them: in a remoting header, or in gRPC's `x-mq-language`. */
+  readonly languages: readonly string[]
+  /**
+   * The last release that is known to have the defect, for gRPC clients. Without it, all releases
+   * get the workaround, which must then be harmless to one that has been fixed.
+   */
+  readonly lastVersion?: string
+}
+
+/** `rocketmq-client-nodejs` calls itself HTTP, because Apache's brokers once had no other name. */
+const NODE_JS = ['HTTP']
+const GO = ['GO']
+
+export type Workaround =
+  | 'repeatSettings'
+  | 'translateRetryPolicy'
+  | 'joinAddresses'
+  | 'lowerBodyLimit'
+  | 'tolerateSilence'
+  | 'distinctKeysPerBatch'
+  | 'avoidNotFound'
+  | 'withholdFailures'
+
+const WORKAROUNDS: Readonly<Record<Workaround, Clients>> = {
+  /** gRPC: `startup()` waits forever if the settings arrive before its last route. */
+  repeatSettings: { languages: NODE_JS, lastVersion: '1.0.8' },
+  /** gRPC: it follows only exponential retry policies, and takes their seconds for milliseconds. */
+  translateRetryPolicy: { languages: NODE_JS, lastVersion: '1.0.8' },
+  /** gRPC: it joins the addresses of a route with commas, and resolves the result as one name. */
+  joinAddresses: { languages: NODE_JS },
+  /** gRPC: it cannot receive a body that is as large as its response size limit. */
+  lowerBodyLimit: { languages: NODE_JS },
+  /** gRPC: it cannot respond to a PING while a listener blocks its only thread. */
+  tolerateSilence: { languages: [...NODE_JS, 'NODE_JS'] },
+  /** gRPC: the push consumer continues with its ordered batch while it retries a failed message. */
+  distinctKeysPerBatch: { languages: GO },
+  /**
+   * gRPC: the push consumer treats a poll that ends with MESSAGE_NOT_FOUND as unfinished, and waits
+   * 23 s for it at shutdown. Any other code works.
+   */
+  avoidNotFound: { languages: GO },
+  /** Remoting: it ignores the response code of some requests, and takes a failure for a success. */
+  withholdFailures: { languages: GO },
+}
+
+/** A remoting command, or the header fields of a gRPC call. */
+export interface ReportedClient {
+  readonly language?: string | undefined
+  readonly clientVersion?: string | undefined
+}
+
+export function needsWorkaround(client: ReportedClient, workaround: Workaround): boolean {
+  const { languages, lastVersion } = WORKAROUNDS[workaround]
+  if (!languages.includes(client.language ?? '')) return false
+  return lastVersion === undefined || rankOf(client.clientVersion) <= rankOf(lastVersion)
+}
+
+/** NaN for a text that is no version, so such a client counts as correct. */
+function rankOf(version = ''): number {
+  const [, major, minor, patch] = /^v?(\d{1,4})\.(\d{1,4})\.(\d{1,4})(?!\d)/.exec(version) ?? []
+  return (Number(major) * 1e4 + Number(minor)) * 1e4 + Number(patch)
+}
