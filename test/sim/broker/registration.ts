@@ -91,6 +91,7 @@ export class Registration {
     this.#clientRouting = new ClientRouting({
       electionTimeoutMs: settings.electionTimeoutMs,
       publish: (routing, isLeaderless) => tellPorts({ kind: 'routing', routing, isLeaderless }),
+      drainForwardedBy: (followerId) => tellPorts({ kind: 'drainForwarded', followerId }),
       resetClients: () => tellPorts({ kind: 'resetClients' }),
       onLeaderless: (isLeaderless) => {
         tell({ kind: 'leaderless', isLeaderless })
@@ -155,6 +156,7 @@ export class Registration {
       }
     } else if (note.kind === 'members') {
       this.#members = note.members
+      this.#clientRouting?.onMembers(note.members.map(({ id }) => id))
       const wasMember = this.#isMember
       this.#isMember = note.members.some(({ id }) => id === this.#selfId)
       if (wasMember && !this.#isMember) this.#registrar.withdraw(followerBrokerId(this.#selfId))

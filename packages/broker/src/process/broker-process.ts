@@ -199,6 +199,9 @@ export class BrokerProcess implements RunningBroker {
         this.#liveMigration?.onRouting(routing)
       },
       onLeaderless: (isLeaderless) => this.#onLeaderless(isLeaderless),
+      drainForwardedBy: (followerId) => {
+        this.#postToClientPorts({ kind: 'drainForwarded', followerId })
+      },
       resetClients: () => {
         this.#log('info', 'this replica is too slow to serve: resetting all client connections')
         this.#postToClientPorts({ kind: 'resetClients' })
@@ -618,6 +621,7 @@ export class BrokerProcess implements RunningBroker {
     const isMember = members.some(({ id }) => id === selfId)
     const wasMember = this.#isMember
     this.#isMember = isMember
+    this.#clientRouting.onMembers(members.map(({ id }) => id))
     this.#routeClients()
     this.#registration.onMembers(members)
     if (isMember === wasMember) return

@@ -61,3 +61,16 @@ test('a slow follower sheds its clients once, and still forwards the group addre
   }
   assert.deepEqual([resetClients.mock.callCount(), seen.leaderless], [1, [true, false]])
 })
+
+test('the connections of a removed replica are drained, by itself and by the leader', (t) => {
+  const [publish, drainForwardedBy] = [t.mock.fn(), t.mock.fn()]
+  const dependencies = { electionTimeoutMs: 100, publish, drainForwardedBy, onLeaderless: () => {} }
+  const routing = new ClientRouting(dependencies)
+  for (const ids of ['n0 n1', 'n0 n1 n2', 'n0 n2', 'n0 n2']) routing.onMembers(ids.split(' '))
+  assert.deepEqual(
+    drainForwardedBy.mock.calls.map((call) => call.arguments),
+    [['n1']],
+  )
+  routing.update({ ...ELECTING, isMember: false })
+  assert.equal(publish.mock.calls[0].arguments[0].isRemoved, true)
+})

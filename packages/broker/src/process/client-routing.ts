@@ -26,12 +26,15 @@ export interface ClientRoutingDependencies {
   onLeaderless(isLeaderless: boolean): void
   /** The requests on this replica's connections may never get a response. */
   resetClients?(): void
+  /** Only the leader can drain the connections that a removed replica has forwarded. */
+  drainForwardedBy?(id: string): void
 }
 
 export class ClientRouting {
   readonly #dependencies: ClientRoutingDependencies
   /** By replica id: `host:port key`, from the replicas that accept forwarded connections. */
   readonly #greetings = new Map<string, string>()
+  #memberIds: readonly string[] = []
   #leadership: Leadership | undefined
   #timer: NodeJS.Timeout | undefined
   #isLeaderless = false
@@ -49,6 +52,12 @@ export class ClientRouting {
     if (greeting === undefined) this.#greetings.delete(id)
     else this.#greetings.set(id, greeting)
     this.#publish()
+  }
+
+  onMembers(ids: readonly string[]): void {
+    const removed = this.#memberIds.filter((id) => !ids.includes(id))
+    this.#memberIds = ids
+    for (const id of removed) this.#dependencies.drainForwardedBy?.(id)
   }
 
   update(leadership: Leadership): void {
@@ -81,8 +90,10 @@ export class ClientRouting {
 
   #publish(): void {
     if (this.#leadership === undefined) return
-    const { leaderId, leads } = this.#leadership
-    const routing = { leaderId, leads, action: this.#actionOf(this.#leadership) }
+    const { leaderId, leads, isMember } = this.#leadership
+    const action = this.#actionOf(this.#leadership)
+    const isRemoved = action === 'reject' && !isMember
+    const routing = { leaderId, leads, action, ...(isRemoved && { isRemoved }) }
     const text = JSON.stringify([routing, this.#isLeaderless])
     if (text === this.#published) return
     this.#published = text

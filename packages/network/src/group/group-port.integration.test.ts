@@ -190,6 +190,17 @@ test('a stopping follower has the leader end its connections, and no others', as
   await Promise.all(kept.map(who))
 })
 
+test('a removed replica rejects new connections, and leaves the others to the drain', async (t) => {
+  const { leader, follower } = await pair(t)
+  const client = await dial(t, follower.port)
+  await who(client)
+  follower.group.route({ ...ELECTING, action: 'reject', isRemoved: true })
+  await dial(t, follower.port).then(isReset, (error) => assert.equal(error.code, 'ECONNRESET'))
+  assert.match(await who(client), /^n0 /)
+  leader.group.drainForwardedBy('n1')
+  await isReset(client)
+})
+
 test('silent connections at a follower give way to a new one', async (t) => {
   const { leader, follower } = await pair(t)
   const silent = []

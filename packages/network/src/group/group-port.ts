@@ -25,6 +25,8 @@ export interface GroupRouting {
   /** This replica is the leader, though it may not serve yet. */
   readonly leads: boolean
   readonly action: 'serve' | 'hold' | 'reject' | ForwardTarget
+  /** It rejects new connections because it was removed, which is no failure: it drains the others. */
+  readonly isRemoved?: true
 }
 
 export interface GroupPortOptions extends GroupSocketOptions, DrainedServer {
@@ -79,7 +81,8 @@ export class GroupPort {
     const { leaderId, leads, action } = routing
     this.#routing = routing
     if (!this.#isLeaving) this.#sockets.update(leads, leaderId === '' && action === 'hold')
-    if (action === 'reject') this.#resetAll('this replica has no leader')
+    if (routing.isRemoved) this.#drainAfterRemoval()
+    else if (action === 'reject') this.#resetAll('this replica has no leader')
     if (leaderId !== '' && leaderId !== this.#leaderId) {
       this.#leaderId = leaderId
       this.#drain()
@@ -165,6 +168,15 @@ export class GroupPort {
     for (const detour of this.#forwardedConnections) {
       this.#forget(detour)
       detour.reset()
+    }
+  }
+
+  /** The leader drains the spliced connections, unless it runs 0.5.0. */
+  #drainAfterRemoval(): void {
+    this.#drainServed(this.#served(), STOPPING)
+    for (const detour of this.#forwardedConnections) {
+      if (detour.isSpliced) setTimeout(detour.reset, this.#forwardLimitMs).unref()
+      else detour.reset()
     }
   }
 
