@@ -41,6 +41,7 @@ const ENTRIES = [
   'cli/src/commands/mqnamesrv.ts',
   'cli/src/commands/mqshutdown.ts',
   'cli/src/dev/main.ts',
+  'cli/src/relay/main.ts',
   'cli/src/quick-start/quick-start.ts',
   'ledger-cli/src/main.ts',
 ]
@@ -49,6 +50,7 @@ const MAIN_THREADS = [
   'cli/src/commands/mqbroker.ts',
   'cli/src/commands/mqnamesrv.ts',
   'cli/src/dev/main.ts',
+  'cli/src/relay/main.ts',
   'mqadmin/src/main.ts',
 ]
 /** What programs import, see `exports` in package.json. Only these have declarations. */

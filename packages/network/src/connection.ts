@@ -176,6 +176,8 @@ export class Connection implements ByteTaker {
   isForGroup = false
   /** The id of the follower that forwards the connection; empty if there is none or it is older. */
   forwarderId = ''
+  /** A relay takes the client to the next leader, without a new connection. */
+  isMovedByRelay = false
 
   readonly #context: ConnectionContext & { readonly memory: ThreadMemory }
   readonly #reader: FrameReader
@@ -230,9 +232,10 @@ export class Connection implements ByteTaker {
     }
     this.#sniffer = new ConnectionSniffer({ acceptor: tls, balancers, forwarded }, socket, {
       onClient: (address, port) => this.#setClient(address, port),
-      onForwarded: (isAccepted, forwarderId) => {
+      onForwarded: (isAccepted, forwarderId, isMovedByRelay) => {
         this.isForGroup = true
         this.forwarderId = forwarderId
+        this.isMovedByRelay = isMovedByRelay === true
         if (!isAccepted) this.close('forwarded to a replica that is not the serving leader')
       },
       onSecure: (secure) => this.#onSecure(secure),

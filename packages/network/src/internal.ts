@@ -1,5 +1,11 @@
 /** For RingLedger's own packages. This entry point is not published. */
 export { ALL_CAPABILITIES, Capability } from './capabilities.ts'
+export { LeaderWatch } from './group/leader-watch.ts'
+export type { RelayTls } from './group/relay-entrance.ts'
+export { MAX_CONNECTION_BYTES, MemoryPool } from './group/relay-memory.ts'
+export { RELAY_RULES } from './group/relay-rules.ts'
+export { RelayWatchers } from './group/relay-watchers.ts'
 export { limitHttpConnections } from './http-limit.ts'
 export { GUARANTEED_BYTES, MemoryBudget, Share } from './memory/memory-budget.ts'
 export { type Claim, type Reservations, ThreadMemory } from './memory/reservations.ts'
+export { isLoopback } from './remote-host.ts'

@@ -305,6 +305,20 @@ export const LOG_EVENTS = {
     meaning:
       'After a live migration, an old broker became a master or stored messages, which the new broker group does not have. Stop the old brokers.',
   },
+  'relay.no_leader': {
+    level: 'warn',
+    meaning:
+      'A relay has reached no leader for 3 s, and fails requests. Check the replicas and name servers that the line names.',
+  },
+  'relay.untrusted': {
+    level: 'warn',
+    meaning:
+      "Brokers see a relay's address instead of those of its clients, also for ACLs. Add it to `proxyProtocolFrom`.",
+  },
+  'relay.client_closed': {
+    level: 'warn',
+    meaning: 'A relay closed a connection for the reason in the line. Check that client.',
+  },
   'network.listen_failed': {
     level: 'warn',
     meaning: 'An additional or temporary port cannot be opened. Stop the process that uses it.',

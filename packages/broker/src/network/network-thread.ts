@@ -79,16 +79,21 @@ export class NetworkThread {
   #makeClientPort(gate: ClientGate): ClientPort {
     const { settings, shared, number, port } = this.#data
     const workers = shared.networkWorkers.length
-    return new ClientPort(gate, settings, {
-      host: settings.bindAddress,
-      port,
-      reusePort: workers > 1,
-      turn: this.#turn,
-      tls: settings.tls?.server,
-      connectionIds: { first: workers + number, step: workers },
-      ...clientLimits(settings, this.#memory),
-      log: (level, line, event) => this.#log(level, line, event),
-    })
+    return new ClientPort(
+      gate,
+      settings,
+      {
+        host: settings.bindAddress,
+        port,
+        reusePort: workers > 1,
+        turn: this.#turn,
+        tls: settings.tls?.server,
+        connectionIds: { first: workers + number, step: workers },
+        ...clientLimits(settings, this.#memory),
+        log: (level, line, event) => this.#log(level, line, event),
+      },
+      (id) => this.#note({ kind: 'followerStops', id }),
+    )
   }
 
   #makeAgent(own: NetworkWorkerShared): { agent: NetworkAgent; gate: ClientGate } {

@@ -229,7 +229,7 @@ export class BrokerProcess implements RunningBroker {
 
   #routeClients(): void {
     if (!this.#hasClientPorts) return
-    const { role, leaderId, serving } = this.#state()
+    const { role, leaderId, serving, term } = this.#state()
     const leads = role === 'leader'
     this.#portClaim?.update(leads)
     const leader = this.#members.find(({ id }) => id === leaderId)
@@ -238,6 +238,7 @@ export class BrokerProcess implements RunningBroker {
       leaderId,
       leads,
       serving,
+      term,
       isMember: this.#isMember,
       isSlow: hasBetterLeader && this.#health?.isOutpaced === true,
     })

@@ -15,6 +15,7 @@ export interface Leadership {
   readonly leaderId: string
   readonly leads: boolean
   readonly serving: boolean
+  readonly term?: number
   readonly isMember: boolean
   /** This follower is far slower than a peer, and its leader is not slow. */
   readonly isSlow?: boolean
@@ -90,10 +91,16 @@ export class ClientRouting {
 
   #publish(): void {
     if (this.#leadership === undefined) return
-    const { leaderId, leads, isMember } = this.#leadership
+    const { leaderId, leads, isMember, serving, term } = this.#leadership
     const action = this.#actionOf(this.#leadership)
     const isRemoved = action === 'reject' && !isMember
-    const routing = { leaderId, leads, action, ...(isRemoved && { isRemoved }) }
+    const routing = {
+      leaderId,
+      leads,
+      action,
+      ...(isRemoved && { isRemoved }),
+      ...(leads && serving && term !== undefined && { term }),
+    }
     const text = JSON.stringify([routing, this.#isLeaderless])
     if (text === this.#published) return
     this.#published = text

@@ -108,6 +108,8 @@ export class NetworkWorkers {
       until: 'listening',
       onNote: (note) => {
         if (note.kind === 'log') writeNote(note, this.#log)
+        if (note.kind === 'followerStops')
+          this.tell({ kind: 'drainForwarded', followerId: note.id })
         if (note.kind === 'drained') drained.resolve()
         if (note.kind === 'leftGroupAddress') left.resolve()
       },

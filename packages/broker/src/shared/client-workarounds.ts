@@ -1,6 +1,7 @@
 /**
  * The defects and limits of clients that the broker makes up for. Invariant: code that works around
- * one asks this table, and does not compare a client's language or version itself.
+ * one asks this table, and does not compare a client's language or version itself. The one that the
+ * relay needs too is `takesFailureForSuccess` of the protocol package.
  */
 
 interface Clients {
@@ -25,7 +26,6 @@ export type Workaround =
   | 'tolerateSilence'
   | 'distinctKeysPerBatch'
   | 'avoidNotFound'
-  | 'withholdFailures'
 
 const WORKAROUNDS: Readonly<Record<Workaround, Clients>> = {
   /** gRPC: `startup()` waits forever if the settings arrive before its last route. */
@@ -45,8 +45,6 @@ const WORKAROUNDS: Readonly<Record<Workaround, Clients>> = {
    * 23 s for it at shutdown. Any other code works.
    */
   avoidNotFound: { languages: GO },
-  /** Remoting: it ignores the response code of some requests, and takes a failure for a success. */
-  withholdFailures: { languages: GO },
 }
 
 /** A remoting command, or the header fields of a gRPC call. */

@@ -4,8 +4,7 @@
  * success gets no response when its request fails.
  */
 
-import { type RemotingCommand, RequestCode } from '@ringledger/protocol'
-import { needsWorkaround } from './client-workarounds.ts'
+import { type RemotingCommand, RequestCode, takesFailureForSuccess } from '@ringledger/protocol'
 
 /** The flag bit of a forwarded request. RocketMQ uses bits 0 and 1. */
 export const FORWARDED_FLAG: number = 1 << 8
@@ -69,16 +68,6 @@ const LEADER_ONLY: ReadonlySet<number> = new Set<number>([
   RequestCode.AUTH_UPDATE_ACL,
   RequestCode.AUTH_DELETE_ACL,
   RequestCode.UPDATE_USER_QUOTA,
-])
-
-/** rocketmq-client-go 2.1.2 ignores the response code of these. */
-const IGNORED_BY_GO: ReadonlySet<number> = new Set<number>([
-  // Its message would be neither retried nor kept.
-  RequestCode.CONSUMER_SEND_MSG_BACK,
-  // It would give up all of its queues.
-  RequestCode.GET_CONSUMER_LIST_BY_GROUP,
-  RequestCode.UPDATE_AND_CREATE_TOPIC,
-  RequestCode.DELETE_TOPIC_IN_BROKER,
 ])
 
 /** A gRPC call, as wrapped by the thread that owns the client's socket. */
@@ -151,6 +140,5 @@ export function ignoresFailure({
   language,
   flag,
 }: Pick<RemotingCommand, 'code' | 'language' | 'flag'>): boolean {
-  if (!IGNORED_BY_GO.has(code) || wasForwarded({ flag })) return false
-  return needsWorkaround({ language }, 'withholdFailures')
+  return !wasForwarded({ flag }) && takesFailureForSuccess({ code, language })
 }

@@ -210,7 +210,7 @@ export type CoreNote =
   | { kind: 'standbySite'; progress: StandbyProgress | undefined }
   /** Why this follower does not count towards a majority; empty if it does. */
   | { kind: 'readiness'; problem: string }
-  | { kind: 'followerStops'; id: string }
+  | ForwarderStops
   | { kind: 'leftGroupAddress' }
   /** `diskFailed`: because a write or sync failed; the reason names the file and the error. */
   | { kind: 'halted'; reason: string; diskFailed: boolean }
@@ -224,12 +224,18 @@ export type CoreNote =
   | { kind: 'closed' }
   | LogNote
 
+/** A follower or a relay asks for a drain of the connections that it forwards. */
+interface ForwarderStops {
+  kind: 'followerStops'
+  id: string
+}
+
 /** Main thread to the threads with clients' sockets. */
 export type ClientPortCommand =
   | { kind: 'routing'; routing: GroupRouting; isLeaderless: boolean }
   /** Another replica leads, and this one is partitioned from it or too slow to serve. */
   | { kind: 'resetClients' }
-  /** A follower is stopping: the connections that it forwards must move. */
+  /** A follower or a relay is stopping: the connections that it forwards must move. */
   | { kind: 'drainForwarded'; followerId: string }
 
 /** Main thread to core thread. */
@@ -302,6 +308,7 @@ export type BrokerCommand =
 /** Network worker to main thread. */
 export type NetworkNote =
   | { kind: 'listening'; port: number }
+  | ForwarderStops
   | { kind: 'leftGroupAddress' }
   /** No client is left; the rings are still drained until the thread is stopped. */
   | { kind: 'drained' }

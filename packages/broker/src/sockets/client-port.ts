@@ -4,6 +4,7 @@
  */
 import { MAX_QUOTA_DELAY_MS } from '@ringledger/hot-path/internal'
 import { GroupPort, RemotingListener, type RemotingListenerOptions } from '@ringledger/network'
+import { RelayWatchers } from '@ringledger/network/internal'
 import { groupListenPortOf } from '../settings/group-address.ts'
 import type { NodeSettings } from '../settings/node-settings.ts'
 import { openVipPort, vipPortOf } from '../shared/vip-port.ts'
@@ -17,9 +18,17 @@ export class ClientPort {
   readonly #options: Options
   readonly #listener: RemotingListener
   readonly #group: GroupPort | undefined
+  readonly #relays: RelayWatchers
   #isServing = false
 
-  constructor(gate: ClientGate, settings: NodeSettings, options: Options) {
+  /** `onRelayStops`: every thread must drain the connections of this forwarder. */
+  constructor(
+    gate: ClientGate,
+    settings: NodeSettings,
+    options: Options,
+    onRelayStops: (forwarderId: string) => void,
+  ) {
+    this.#relays = new RelayWatchers(onRelayStops)
     this.#gate = gate
     this.#options = options
     this.#listener = new RemotingListener(gate, options)
@@ -37,6 +46,7 @@ export class ClientPort {
       vipPort: vipPortOf({ listenPort: group.port }),
       reusePort: options.reusePort === true,
       key,
+      relays: this.#relays,
       selfId: settings.dLegerSelfId,
       maxResponseDelayMs: MAX_QUOTA_DELAY_MS,
       isIdle: () => gate.isIdle,
@@ -69,6 +79,7 @@ export class ClientPort {
     }
     this.#isServing = command.routing.leads && command.routing.action === 'serve'
     this.#group?.route(command.routing)
+    this.#relays.update(this.#isServing, command.routing.term ?? 0)
     // A gRPC client tries the next address only when its connection fails.
     this.#listener.rejectHttp2(command.isLeaderless)
   }

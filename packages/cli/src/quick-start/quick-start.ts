@@ -9,6 +9,7 @@ import {
 import { type ConsoleOptions, consoleCommand, runConsole } from '../commands/console.ts'
 import { sayFailure } from '../commands/lifecycle.ts'
 import { DEV_SUMMARY } from '../dev/options.ts'
+import { RELAY_SUMMARY } from '../relay/options.ts'
 import { clean, kill, logs, restart, start, status, stop } from './commands.ts'
 import {
   type ClusterLayout,
@@ -74,8 +75,9 @@ export async function quickStartMain(argv: readonly string[]): Promise<number> {
         exitCode = await runAction(action, id, options)
       })
   addClusterCommands(add)
-  // Only for the help text: the launcher runs this command itself.
+  // Only for the help text: the launcher runs these commands itself.
   program.command('dev').description(DEV_SUMMARY)
+  program.command('relay').description(RELAY_SUMMARY)
   consoleCommand(program.command('console')).action(async (options: ConsoleOptions) => {
     exitCode = await runConsole(options)
   })

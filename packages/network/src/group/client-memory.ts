@@ -10,6 +10,8 @@ import type { RequestInit } from '../client.ts'
 const LOCK_LIFE_MS = 60_000
 const MAX_LOCKS = 1_000_000
 const MAX_UNREGISTRATIONS = 1_000
+/** Beyond this, the next broker learns of a client from its next heartbeat. */
+const MAX_HEARTBEAT_BYTES = 32 * 1024 * 1024
 
 type Fields = Readonly<Record<string, unknown>>
 
@@ -18,6 +20,7 @@ export interface Heartbeat {
   readonly consumerGroups: readonly string[]
   /** The heartbeat, and the unregistrations since. */
   readonly requests: RemotingCommand[]
+  sizeBytes: number
 }
 
 interface Lock<Holder> {
@@ -31,22 +34,22 @@ interface Lock<Holder> {
 export class ClientMemory<Holder> {
   readonly #heartbeats = new Map<Holder, Heartbeat>()
   readonly #locks = new Map<string, Lock<Holder>>()
+  #heartbeatBytes = 0
 
   heartbeatOf(holder: Holder): Heartbeat | undefined {
     return this.#heartbeats.get(holder)
   }
 
-  onRequest(holder: Holder, request: RemotingCommand): void {
-    if (request.code === RequestCode.UNREGISTER_CLIENT) {
-      const requests = this.#heartbeats.get(holder)?.requests
-      if (requests !== undefined && requests.length <= MAX_UNREGISTRATIONS) requests.push(request)
-    }
+  onRequest(holder: Holder, request: RemotingCommand, sizeBytes: number): void {
+    if (request.code === RequestCode.UNREGISTER_CLIENT) this.#keep(holder, request, sizeBytes)
     if (request.code !== RequestCode.HEART_BEAT) return
     const { clientID, consumerDataSet, withoutSub } = fieldsOf(request.body)
     // Such a heartbeat refers to the subscriptions of the last full one.
     if (withoutSub === true || typeof clientID !== 'string') return
     const consumerGroups = listOf(consumerDataSet).map(({ groupName }) => String(groupName))
-    this.#heartbeats.set(holder, { clientId: clientID, consumerGroups, requests: [request] })
+    this.#forgetHeartbeat(holder)
+    this.#heartbeats.set(holder, { clientId: clientID, consumerGroups, requests: [], sizeBytes: 0 })
+    this.#keep(holder, request, sizeBytes)
   }
 
   /** For a successful request. */
@@ -82,8 +85,30 @@ export class ClientMemory<Holder> {
   }
 
   forget(holder: Holder): void {
-    this.#heartbeats.delete(holder)
+    this.#forgetHeartbeat(holder)
     for (const [key, lock] of this.#locks) if (lock.holder === holder) this.#locks.delete(key)
+  }
+
+  /** A heartbeat without all of its unregistrations would bring a consumer back that has left. */
+  #keep(holder: Holder, request: RemotingCommand, sizeBytes: number): void {
+    const heartbeat = this.#heartbeats.get(holder)
+    if (heartbeat === undefined) return
+    const isFull = this.#heartbeatBytes + sizeBytes > MAX_HEARTBEAT_BYTES
+    if (isFull || heartbeat.requests.length > MAX_UNREGISTRATIONS) {
+      this.#forgetHeartbeat(holder)
+      return
+    }
+    // A copy of its own, which keeps no larger buffer alive.
+    const body = Buffer.allocUnsafeSlow(request.body.length)
+    request.body.copy(body)
+    heartbeat.requests.push({ ...request, body })
+    heartbeat.sizeBytes += sizeBytes
+    this.#heartbeatBytes += sizeBytes
+  }
+
+  #forgetHeartbeat(holder: Holder): void {
+    this.#heartbeatBytes -= this.#heartbeats.get(holder)?.sizeBytes ?? 0
+    this.#heartbeats.delete(holder)
   }
 }
 

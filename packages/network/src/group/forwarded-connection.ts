@@ -4,47 +4,33 @@
  * Invariants: nothing is read from the client until a leader has accepted the connection, so a
  * failed attempt loses no request; a reset on one side is a reset on the other.
  */
-import { connect, type Socket } from 'node:net'
+import type { Socket } from 'node:net'
 import { closeInOrder, reset, resetWhenKilled } from '../reset-on-kill.ts'
-import { ACCEPTED, encodePreamble } from './preamble.ts'
+import { dialLeader, type ForwardedClient, type ForwardTarget } from './leader-dial.ts'
 
-/** The address at which a leader accepts forwarded connections. */
-export interface ForwardTarget {
-  readonly host: string
-  readonly port: number
-  /** Undefined for Apache's broker, which knows no preamble. */
-  readonly key: string | undefined
-  /** This replica's id, by which it can ask the leader to drain its connections. */
-  readonly forwarderId?: string
-}
-
-/** A new leader rejects connections for the few milliseconds until it serves. */
-const FIRST_RETRY_MS = 2
-const MAX_RETRY_MS = 20
+/** A former leader that has sent nothing for this long after a failover is taken for vanished. */
+const SILENT_LEADER_MS = 500
 /** Longer than the leader's idle limit, which closes the connection first if all is well. */
 const IDLE_MS = 180_000
 
 export class ForwardedConnection {
   readonly #client: Socket
   readonly #onEnd: (detour: ForwardedConnection) => void
-  readonly #couple: ((leader: Socket) => void) | undefined
+  readonly #origin: ForwardedClient | undefined
   readonly #holdLimit: NodeJS.Timeout
   #leader: Socket | undefined
-  #retry: NodeJS.Timeout | undefined
+  #cancelDial: (() => void) | undefined
   #isSpliced = false
 
-  /**
-   * `onEnd` is called once, unless the connection is released. With `couple`, the caller moves the
-   * bytes (`relayed-connection.ts`); without it, `client` must not have been read from.
-   */
+  /** `onEnd` is called once, unless the connection is released. Default `origin`: the socket's. */
   constructor(
     client: Socket,
     holdMs: number,
     onEnd: (detour: ForwardedConnection) => void,
-    couple?: (leader: Socket) => void,
+    origin?: ForwardedClient,
   ) {
     this.#client = client
-    this.#couple = couple
+    this.#origin = origin
     this.#onEnd = onEnd
     this.#holdLimit = setTimeout(() => this.reset(), holdMs)
     client.on('error', this.reset).once('close', this.#onClientClosed)
@@ -66,36 +52,19 @@ export class ForwardedConnection {
   }
 
   /** Abandons the current attempt, and tries `target` if there is one. Only before splicing. */
-  forwardTo(target: ForwardTarget | undefined, retryMs: number = FIRST_RETRY_MS): void {
-    clearTimeout(this.#retry)
-    this.#leader?.destroy()
-    this.#leader = undefined
+  forwardTo(target: ForwardTarget | undefined): void {
+    this.#cancelDial?.()
     if (target === undefined) return
     const { remoteAddress: address, remotePort: port } = this.#client
     if (address === undefined || port === undefined) {
       this.reset()
       return
     }
-    const leader = connect({ host: target.host, port: target.port, noDelay: true })
-    this.#leader = leader
-    // 'close' follows.
-    leader.on('error', () => {})
-    if (target.key === undefined) leader.once('connect', () => this.#splice(leader))
-    else {
-      leader.write(encodePreamble({ address, port }, target.key, target.forwarderId))
-      leader.once('data', (bytes: Buffer) => {
-        if (bytes.equals(ACCEPTED)) this.#splice(leader)
-        else leader.destroy()
-      })
-    }
-    leader.once('close', () => {
-      if (this.#isSpliced || leader !== this.#leader) return
-      const nextMs = Math.min(2 * retryMs, MAX_RETRY_MS)
-      this.#retry = setTimeout(() => this.forwardTo(target, nextMs), retryMs)
-    })
+    const origin = this.#origin ?? { address, port }
+    this.#cancelDial = dialLeader(target, origin, 'splice', (leader) => this.#splice(leader))
   }
 
-  /** Returns the client's socket. After splicing, only a caller with `couple` may do so. */
+  /** Returns the client's socket. Only before splicing. */
   release(): Socket {
     this.forwardTo(undefined)
     clearTimeout(this.#holdLimit)
@@ -110,9 +79,9 @@ export class ForwardedConnection {
 
   #splice(leader: Socket): void {
     const client = this.#client
+    this.#leader = leader
     this.#isSpliced = true
     clearTimeout(this.#holdLimit)
-    resetWhenKilled(leader)
     for (const socket of [client, leader]) {
       socket.setTimeout(IDLE_MS, this.reset)
       socket.once('end', () => {
@@ -121,10 +90,6 @@ export class ForwardedConnection {
       })
     }
     leader.on('error', this.reset)
-    if (this.#couple !== undefined) {
-      this.#couple(leader)
-      return
-    }
     client.pipe(leader).pipe(client, { end: false })
     leader.once('end', () => {
       // Node.js may report a reset that arrives with a response as an orderly end.
@@ -145,4 +110,19 @@ export class ForwardedConnection {
         .resume()
         .end()
   }
+}
+
+/** After a failover. A former leader that is alive drains its connections within `limitMs`. */
+export function leaveFormerLeader(all: Iterable<ForwardedConnection>, limitMs: number): void {
+  const spliced = [...all].filter(({ isSpliced }) => isSpliced)
+  if (spliced.length === 0) return
+  const leaderBytes = (): number => spliced.reduce((sum, one) => sum + one.leaderBytes, 0)
+  const resetAll = (): void => {
+    for (const detour of spliced) detour.reset()
+  }
+  const before = leaderBytes()
+  setTimeout(() => {
+    if (leaderBytes() === before) resetAll()
+    else setTimeout(resetAll, limitMs - SILENT_LEADER_MS).unref()
+  }, SILENT_LEADER_MS).unref()
 }

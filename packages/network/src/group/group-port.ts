@@ -15,8 +15,10 @@ import {
   type DrainedServer,
   type DrainTimes,
 } from './connection-drain.ts'
-import { ForwardedConnection, type ForwardTarget } from './forwarded-connection.ts'
+import { ForwardedConnection, leaveFormerLeader } from './forwarded-connection.ts'
 import { type GroupSocketOptions, GroupSockets } from './group-sockets.ts'
+import type { ForwardTarget } from './leader-dial.ts'
+import type { RelayWatchers } from './relay-watchers.ts'
 
 /** How a replica routes connections to the group address. */
 export interface GroupRouting {
@@ -27,6 +29,8 @@ export interface GroupRouting {
   readonly action: 'serve' | 'hold' | 'reject' | ForwardTarget
   /** It rejects new connections because it was removed, which is no failure: it drains the others. */
   readonly isRemoved?: true
+  /** Only while this replica serves as the leader. */
+  readonly term?: number
 }
 
 export interface GroupPortOptions extends GroupSocketOptions, DrainedServer {
@@ -34,6 +38,8 @@ export interface GroupPortOptions extends GroupSocketOptions, DrainedServer {
   readonly key: string
   /** This replica's id. */
   readonly selfId: string
+  /** Absent: relays are rejected. */
+  readonly relays?: RelayWatchers
   readonly holdMs?: number
   /** The longest that a leader delays the response to a send. Default 0. */
   readonly maxResponseDelayMs?: number
@@ -42,10 +48,8 @@ export interface GroupPortOptions extends GroupSocketOptions, DrainedServer {
 
 /** The Java client's timeout for a send. A connection held for longer has no request left. */
 export const HOLD_MS = 3_000
-/** A former leader that has sent nothing for this long after a failover is taken for vanished. */
-const SILENT_LEADER_MS = 500
 /** Beyond the limit of a drain at the leader, which resets forwarded connections if all is well. */
-const FORWARD_MARGIN_MS = 500
+export const FORWARD_MARGIN_MS = 500
 const MOVED = 'the leader has changed'
 const STOPPING = 'the replica that took this connection is stopping'
 const LEAVE_CHECK_MS = 10
@@ -67,6 +71,7 @@ export class GroupPort {
     this.#sockets = new GroupSockets(options, (socket) => this.#accept(socket))
     listener.acceptForwarded({
       key: options.key,
+      relays: options.relays,
       isOpen: () => this.#routing.leads && this.#routing.action === 'serve',
     })
   }
@@ -111,9 +116,9 @@ export class GroupPort {
     }
   }
 
-  /** Only the leader can do this for a follower: it sees the requests, even with TLS. */
+  /** Only the leader can do this for a follower or a relay: it sees the requests, even with TLS. */
   drainForwardedBy(id: string): void {
-    const forwarded = this.#served().filter(({ forwarderId }) => forwarderId === id)
+    const forwarded = [...this.#listener.connections].filter((one) => one.forwarderId === id)
     this.#drainServed(forwarded, STOPPING, true)
   }
 
@@ -159,8 +164,9 @@ export class GroupPort {
     if (this.#forwardedConnections.delete(detour)) this.#listener.releaseFiles(2)
   }
 
+  /** A relay moves its remoting connections itself, and a drain would only disturb their clients. */
   #served(): Connection[] {
-    return [...this.#listener.connections].filter(({ isForGroup }) => isForGroup)
+    return [...this.#listener.connections].filter((one) => one.isForGroup && !one.isMovedByRelay)
   }
 
   #resetAll(reason: string): void {
@@ -198,16 +204,6 @@ export class GroupPort {
    */
   #drain(): void {
     this.#drainServed(this.#served(), MOVED)
-    const spliced = [...this.#forwardedConnections].filter(({ isSpliced }) => isSpliced)
-    if (spliced.length === 0) return
-    const leaderBytes = (): number => spliced.reduce((sum, one) => sum + one.leaderBytes, 0)
-    const resetAll = (): void => {
-      for (const detour of spliced) detour.reset()
-    }
-    const before = leaderBytes()
-    setTimeout(() => {
-      if (leaderBytes() === before) resetAll()
-      else setTimeout(resetAll, this.#forwardLimitMs - SILENT_LEADER_MS).unref()
-    }, SILENT_LEADER_MS).unref()
+    leaveFormerLeader(this.#forwardedConnections, this.#forwardLimitMs)
   }
 }

@@ -1,45 +1,50 @@
 /**
- * A forwarded connection whose remoting frames are read, so that it can be held between two
- * requests and moved to another broker without the client noticing. Invariants: requests reach a
- * broker in the client's order; only a long poll is ever sent twice.
+ * A client's connection whose remoting frames are read, so that it can be held between two requests
+ * and moved to another broker without the client noticing. Invariants: it has one broker at a time;
+ * a response reaches only the side that has asked, never a successor with the same opaque.
  */
-
 import type { Socket } from 'node:net'
 import {
   encodeCommand,
   isOneway,
   isResponse,
-  ONEWAY_FLAG,
   RESPONSE_FLAG,
   type RemotingCommand,
-  RequestCode,
 } from '@ringledger/protocol'
 import type { RequestInit } from '../client.ts'
-import { remotingFrameLength } from '../connection.ts'
-import { FrameReader, type ReadBudget } from '../frame-reader.ts'
-import { hostText } from '../remote-host.ts'
-import { reset } from '../reset-on-kill.ts'
-import { TLS_HANDSHAKE } from '../tls/acceptor.ts'
-import { ForwardedConnection, type ForwardTarget } from './forwarded-connection.ts'
-import { HOLD_MS } from './group-port.ts'
-import { decoded, LONG_POLLS } from './requests.ts'
+import { closeInOrder, reset, resetWhenKilled } from '../reset-on-kill.ts'
+import { type Frame, FrameIntake } from './frame-intake.ts'
+import { confirmsLeading, type ForwardedClient, type ForwardTarget } from './leader-dial.ts'
+import { type PendingOptions, PendingRequests } from './pending-requests.ts'
+import { MemoryAccount, type MemoryPool } from './relay-memory.ts'
+import { LONG_POLLS } from './requests.ts'
 
-const READ_BUFFER_BYTES = 16 * 1024
-/** Beyond this, a held client's requests stay in its socket. */
-const MAX_WAITING_BYTES = 64 * 1024
-const MAX_IN_FLIGHT = 65_536
-/** A client has long given up a request of this age, so a hold does not wait for it. */
-const ABANDONED_MS = 10_000
-/** Clients count upwards from 0. */
-const FIRST_OWN_OPAQUE = -(2 ** 30)
-const NO_BODY = Buffer.alloc(0)
+/** Longer than the broker's idle limit, which closes the connection first if all is well. */
+const IDLE_MS = 180_000
+/** Clients send a heartbeat every 30 s. One that is silent for this long is not announced again. */
+const ABSENT_MS = 60_000
+/** For a client that keeps memory from others, or whose last requests wait after its exit. */
+const STALL_MS = 10_000
+/** A leader that closes a connection twice in this time does so on purpose. */
+const REJECTION_MS = 10_000
+/** Of the broker's requests to the client, such as check-backs. */
+const MAX_CALLS = 4_096
+/** The relay's own responses have no account. A client that leaves this many unread is gone. */
+const MAX_UNCHARGED_BYTES = 4 * 1024 * 1024
 
-export interface RelayOwner {
-  readonly budget: ReadBudget
-  /** Undefined while requests are held. */
+export interface RelayOwner extends PendingOptions {
+  readonly requests: MemoryPool
+  readonly responses: MemoryPool
+  nowMs(): number
+  /** Undefined while no leader is known. */
   target(): ForwardTarget | undefined
+  isHolding(): boolean
+  /** Calls `onAccepted` once, unless the returned function is called before. */
+  dial(target: ForwardTarget, client: ForwardedClient, onAccepted: (to: Socket) => void): () => void
+  /** What a further broker must know of the client before its requests. */
+  introduction(connection: RelayedConnection): readonly RequestInit[]
   /** Takes a request. The owner passes it to `forward` or `respond`, now or later. */
-  onRequest(connection: RelayedConnection, request: RemotingCommand, frame: Buffer): void
+  onRequest(connection: RelayedConnection, frame: Frame): void
   /** Returns another body for the response, if it needs one. */
   onResponse(
     connection: RelayedConnection,
@@ -47,233 +52,346 @@ export interface RelayOwner {
     response: RemotingCommand,
   ): Buffer | undefined
   onProgress(): void
+  onProblem(connection: RelayedConnection, problem: string): void
   onClose(connection: RelayedConnection): void
 }
 
-interface Request {
-  readonly command: RemotingCommand
-  readonly frame: Buffer
-  sentMs: number
+interface Link {
+  readonly socket: Socket
+  readonly target: ForwardTarget
+  readonly intake: FrameIntake
+  /** The relay's own requests, by opaque. */
+  readonly asked: Map<number, () => void>
+  /** The opaques of the broker's requests, by those that the client sees. */
+  readonly calls: Map<number, number>
+  problem: string
 }
 
 export class RelayedConnection {
-  readonly address: string
-  /** The client uses TLS, so its bytes are spliced, and it can be neither held nor moved. */
-  isEncrypted = false
+  readonly client: ForwardedClient
   /** The client has pulled or popped. */
   hasPolled = false
-  readonly #client: Socket
-  readonly #owner: RelayOwner
-  readonly #inFlight = new Map<number, Request>()
-  readonly #own = new Map<number, () => void>()
-  #waiting: Request[] = []
-  #waitingBytes = 0
-  #forwarded: ForwardedConnection | undefined
-  #broker: Socket | undefined
-  #onCoupled: () => void = () => {}
-  #nextOpaque = FIRST_OWN_OPAQUE
-
-  constructor(client: Socket, owner: RelayOwner) {
-    this.#client = client
-    this.#owner = owner
-    this.address = hostText(client.remoteAddress ?? '?', client.remotePort ?? 0)
-    // 'close' follows.
-    client.on('error', () => {}).once('close', () => this.#onClosed())
-    client.on('drain', () => this.#broker?.resume())
-    client.once('data', (first: Buffer) => {
-      if (first[0] === TLS_HANDSHAKE) this.#splice(first)
-      else this.#read(client, (command, frame) => this.#onClientFrame(command, frame))(first)
-    })
-    client.resume()
-  }
-
   /** The client has sent something for a broker. */
-  get isForwarded(): boolean {
-    return this.#forwarded !== undefined || this.#waiting.length > 0
+  isForwarded = false
+  /** From now on the connection ends with that of its broker, which drains it. */
+  isDraining = false
+  readonly #socket: Socket
+  readonly #owner: RelayOwner
+  readonly #requests: MemoryAccount
+  readonly #responses: MemoryAccount
+  readonly #intake: FrameIntake
+  readonly #pending: PendingRequests
+  #link: Link | undefined
+  #dialing: { readonly target: ForwardTarget; cancel(): void } | undefined
+  /** The last broker that has closed the connection. */
+  #lost: { readonly target: ForwardTarget; readonly atMs: number } | undefined
+  #hasHadLink = false
+  #spokeMs = 0
+  /** Until when a former leader may respond. Meanwhile it gets no further request. */
+  #leavesAtMs: number | undefined
+  #onIntroduced: () => void = () => {}
+  #output: Buffer[] = []
+  #outputChargedBytes = 0
+  /** Since when the client has taken none of the responses that wait for it. */
+  #unreadSinceMs: number | undefined
+  #clientLeftMs: number | undefined
+  #isClosed = false
+
+  constructor(socket: Socket, client: ForwardedClient, owner: RelayOwner) {
+    this.client = client
+    this.#socket = socket
+    this.#owner = owner
+    this.#requests = new MemoryAccount(owner.requests, () => this.#intake.proceed())
+    this.#responses = new MemoryAccount(owner.responses, () => this.#link?.intake.proceed())
+    this.#pending = new PendingRequests(owner, {
+      respond: (request, response) => this.#queueOwn(request, response),
+      release: (chargedBytes) => this.#requests.release(chargedBytes),
+    })
+    const events = {
+      onFrame: (frame: Frame) => this.#onClientFrame(frame),
+      onBatch: () => this.flush(),
+      onBroken: () => this.#giveUp('it sent bytes that are no remoting frame'),
+      onEnd: () => this.#onClientLeft(),
+    }
+    this.#intake = new FrameIntake(socket, this.#requests, events, owner.nowMs)
+    resetWhenKilled(socket)
+    // 'close' follows an error.
+    socket.on('error', () => {}).once('end', () => closeInOrder(socket))
+    socket.setTimeout(IDLE_MS, () => this.reset())
   }
 
   /** The broker owes a response other than that of a long poll. */
   get isBusy(): boolean {
-    const oldestMs = performance.now() - ABANDONED_MS
-    for (const { command, sentMs } of this.#inFlight.values()) {
-      if (!LONG_POLLS.has(command.code) && sentMs > oldestMs) return true
-    }
-    return false
+    return this.#pending.isBusy(this.#owner.nowMs(), false)
   }
 
-  forward(command: RemotingCommand, frame: Buffer): void {
-    this.hasPolled ||= LONG_POLLS.has(command.code)
-    this.#waiting.push({ command, frame, sentMs: 0 })
-    this.#waitingBytes += frame.length
-    this.flush()
+  /** Takes the bytes that were read to recognize the protocol. */
+  start(first: Buffer): void {
+    this.#socket.resume()
+    this.#intake.feed(first)
   }
 
-  respond(request: RemotingCommand, response: RequestInit): void {
-    if (isOneway(request)) return
-    this.#toClient(encodeCommand({ ...response, flag: RESPONSE_FLAG, opaque: request.opaque }))
+  /** Call `flush` afterwards, unless this happens in `onRequest`. */
+  forward(frame: Frame): void {
+    this.isForwarded = true
+    this.#spokeMs = frame.arrivedMs
+    this.hasPolled ||= LONG_POLLS.has(frame.command.code)
+    this.#pending.add(frame)
   }
 
-  /** Sends the waiting requests, unless they are held. */
+  /** Call `flush` afterwards, unless this happens in `onRequest`. */
+  respond({ command, chargedBytes }: Frame, response: RequestInit): void {
+    this.#requests.release(chargedBytes)
+    if (!isOneway(command)) this.#queueOwn(command, response)
+  }
+
+  /** Does whatever is possible now: leaves a former leader, dials, and writes to both sides. */
   flush(): void {
-    if (this.isEncrypted || this.#client.destroyed) return
-    const target = this.#owner.target()
-    const broker = this.#broker
-    if (target !== undefined && this.#waiting.length > 0) {
-      if (this.#forwarded === undefined) this.#dial(target)
-      else if (broker?.writableNeedDrain === false) {
-        for (const request of this.#waiting.splice(0)) this.#send(broker, request)
-        this.#waitingBytes = 0
-      }
+    if (this.#isClosed) return
+    const nowMs = this.#owner.nowMs()
+    const leavesAtMs = this.#leavesAtMs
+    if (leavesAtMs !== undefined && (nowMs >= leavesAtMs || !this.#pending.isBusy(nowMs, true))) {
+      this.#unlink()
     }
-    if (this.#waitingBytes > MAX_WAITING_BYTES) this.#client.pause()
-    else this.#client.resume()
+    const link = this.#link
+    if (link === undefined) this.#dial()
+    else if (this.#isOpen) this.#send(link, nowMs)
+    this.#writeOutput(nowMs)
+    if (this.#clientLeftMs !== undefined && this.#pending.waitingCount === 0) this.#close(true)
   }
 
   /**
-   * Leaves the current broker, and resolves when `target` has accepted the connection or the client
-   * is gone. The long polls are repeated at the next `flush`.
+   * Leaves the current broker when that has responded, or after `settleMs`. Resolves when the
+   * owner's target knows the client, or the client is gone.
    */
-  moveTo(target: ForwardTarget): Promise<void> {
-    // The outcome of its request is unknown, which only a closed connection can tell the client.
-    if (this.isEncrypted || this.isBusy) this.reset()
-    if (this.#client.destroyed) return Promise.resolve()
-    const polls = [...this.#inFlight.values()].filter(({ command }) => LONG_POLLS.has(command.code))
-    this.#waiting = [...polls, ...this.#waiting]
-    this.#inFlight.clear()
-    this.#broker = undefined
-    this.#forwarded?.release()
-    this.#endWaits()
-    return new Promise((resolve) => {
-      this.#onCoupled = resolve
-      this.#dial(target)
-    })
+  move(settleMs: number): Promise<void> {
+    this.#onIntroduced()
+    // It may have connected again, and its old requests must not overtake the new ones.
+    if (this.#clientLeftMs !== undefined) this.reset()
+    if (this.#isClosed) return Promise.resolve()
+    const { promise, resolve } = Promise.withResolvers<void>()
+    this.#onIntroduced = resolve
+    if (this.#link !== undefined) this.#leavesAtMs ??= this.#owner.nowMs() + settleMs
+    this.flush()
+    return promise
   }
 
   /** Sends a request of the relay, also during a hold. Resolves when it has ended in any way. */
   ask(request: RequestInit): Promise<void> {
-    const broker = this.#broker
-    if (broker === undefined || broker.destroyed) return Promise.resolve()
-    const opaque = this.#nextOpaque++
-    broker.write(encodeCommand({ ...request, flag: 0, opaque }))
-    return new Promise((resolve) => this.#own.set(opaque, resolve))
+    const link = this.#link
+    if (link === undefined) return Promise.resolve()
+    const opaque = this.#pending.ownOpaque()
+    link.socket.write(encodeCommand({ ...request, flag: 0, opaque }))
+    return new Promise((resolve) => link.asked.set(opaque, resolve))
+  }
+
+  /** Call it regularly. */
+  tick(nowMs: number): void {
+    const isStalled = (sinceMs: number | undefined): boolean =>
+      nowMs - (sinceMs ?? nowMs) >= STALL_MS
+    if (isStalled(this.#clientLeftMs)) this.reset()
+    else if (this.#requests.isInTheWay && isStalled(this.#intake.partialSinceMs)) {
+      this.#giveUp('its request arrives too slowly, and other clients wait for its memory')
+    } else if (this.#responses.isInTheWay && isStalled(this.#unreadSinceMs)) {
+      this.#giveUp('it does not read its responses, and other clients wait for their memory')
+    }
+    if (this.#isClosed || (this.#pending.isEmpty && this.#leavesAtMs === undefined)) return
+    this.#pending.expire(nowMs, this.#isOpen)
+    this.flush()
   }
 
   reset(): void {
-    if (this.#forwarded === undefined) reset(this.#client)
-    else this.#forwarded.reset()
+    this.#close(false)
   }
 
-  #splice(first: Buffer): void {
-    this.isEncrypted = true
-    this.#client.pause().unshift(first)
-    const target = this.#owner.target()
-    this.#forwarded = new ForwardedConnection(this.#client, HOLD_MS, () => {})
-    if (target === undefined) this.reset()
-    else this.#forwarded.forwardTo(target)
+  get #isOpen(): boolean {
+    return this.#link !== undefined && this.#leavesAtMs === undefined && !this.#owner.isHolding()
   }
 
-  #dial(target: ForwardTarget): void {
-    const couple = (broker: Socket): void => {
-      this.#broker = broker
-      this.#read(broker, (command, frame) => {
-        if (this.#broker === broker) this.#onBrokerFrame(command, frame)
-      })
-      broker.on('drain', () => this.flush())
-      broker.once('close', () => {
-        if (this.#broker === broker) this.reset()
-      })
-      this.#onCoupled()
-      this.flush()
+  #dial(): void {
+    const target = this.isForwarded ? this.#owner.target() : undefined
+    if (target === this.#dialing?.target) return
+    this.#dialing?.cancel()
+    this.#dialing = target && {
+      target,
+      cancel: this.#owner.dial(target, this.client, (socket) => this.#onLinked(socket, target)),
     }
-    this.#forwarded = new ForwardedConnection(this.#client, HOLD_MS, () => {}, couple)
-    this.#forwarded.forwardTo(target)
   }
 
-  /** Returns the function that takes the socket's bytes. */
-  #read(
-    socket: Socket,
-    onCommand: (command: RemotingCommand, frame: Buffer) => void,
-  ): (bytes: Buffer) => void {
-    const reader = new FrameReader({
-      keptBytes: READ_BUFFER_BYTES,
-      budget: this.#owner.budget,
-      frameLength: remotingFrameLength,
-      onFrame: (buffer, start, end) => {
-        const frame = Buffer.from(buffer.subarray(start, end))
-        const command = decoded(frame)
-        if (command === undefined) this.reset()
-        else onCommand(command, frame)
-        return command !== undefined
+  #onLinked(socket: Socket, target: ForwardTarget): void {
+    const events = {
+      onFrame: (frame: Frame) => this.#onBrokerFrame(link, frame),
+      onBatch: () => {
+        this.flush()
+        this.#owner.onProgress()
       },
+      onBroken: () => this.#giveUp('its broker sent bytes that are no remoting frame'),
+      onEnd: () => this.#onBrokerLeft(link),
+    }
+    const intake = new FrameIntake(socket, this.#responses, events, this.#owner.nowMs)
+    const link: Link = { socket, target, intake, asked: new Map(), calls: new Map(), problem: '' }
+    socket.on('error', (error) => {
+      link.problem ||= ` (${error.message})`
     })
-    const feed = (bytes: Buffer): void => {
-      if (!reader.feed(bytes)) this.reset()
-    }
-    socket.on('data', feed).once('close', () => reader.close())
-    return feed
+    socket.on('drain', () => this.flush())
+    this.#dialing = undefined
+    this.#link = link
+    const requests = this.#hasHadLink ? this.#owner.introduction(this) : []
+    this.#hasHadLink = true
+    void Promise.all(requests.map((request) => this.ask(request))).then(this.#onIntroduced)
+    this.flush()
   }
 
-  #onClientFrame(command: RemotingCommand, frame: Buffer): void {
-    if (!isResponse(command)) this.#owner.onRequest(this, command, frame)
-    else if (this.#broker?.writableNeedDrain === false) this.#broker.write(frame)
+  #send({ socket, asked }: Link, nowMs: number): void {
+    if (this.#pending.waitingCount === 0 || socket.writableNeedDrain) return
+    socket.cork()
+    this.#pending.send(
+      nowMs,
+      (bytes) => socket.write(bytes),
+      (opaque) => asked.has(opaque),
+    )
+    socket.uncork()
   }
 
-  /** A one-way request is sent as an ordinary one, because only a response shows that it is done. */
-  #send(broker: Socket, { command, frame }: Request): void {
-    if (this.#inFlight.size >= MAX_IN_FLIGHT) {
-      this.reset()
-      return
-    }
-    const flag = command.flag & ~ONEWAY_FLAG
-    broker.write(flag === command.flag ? frame : encodeCommand({ ...command, flag }))
-    if (isOneway(command) && getsNoResponse(command)) return
-    const sentMs = getsNoResponse(command) ? Number.NEGATIVE_INFINITY : performance.now()
-    const isKept = LONG_POLLS.has(command.code) || isAboutLocks(command)
-    const kept = isKept ? { command, frame } : { command: withoutBody(command), frame: NO_BODY }
-    this.#inFlight.set(command.opaque, { ...kept, sentMs })
-  }
-
-  #onBrokerFrame(command: RemotingCommand, frame: Buffer): void {
-    const { opaque } = command
+  #onClientFrame(frame: Frame): void {
+    const { command, chargedBytes } = frame
     if (!isResponse(command)) {
-      this.#toClient(frame)
+      this.#owner.onRequest(this, frame)
       return
     }
-    this.#own.get(opaque)?.()
-    if (this.#own.delete(opaque)) return
-    const request = this.#inFlight.get(opaque)?.command
-    if (request === undefined) return
-    this.#inFlight.delete(opaque)
-    const body = this.#owner.onResponse(this, request, command)
-    if (!isOneway(request)) this.#toClient(body ? encodeCommand({ ...command, body }) : frame)
-    this.#owner.onProgress()
+    const link = this.#link
+    const opaque = link?.calls.get(command.opaque)
+    const release = (): void => this.#requests.release(chargedBytes)
+    link?.calls.delete(command.opaque)
+    if (opaque === undefined) release()
+    else link?.socket.write(encodeCommand({ ...command, opaque }), release)
   }
 
-  #toClient(frame: Buffer): void {
-    if (!this.#client.destroyed && !this.#client.write(frame)) this.#broker?.pause()
+  #onBrokerFrame(link: Link, { command, bytes, chargedBytes }: Frame): void {
+    const output = isResponse(command)
+      ? this.#responseFor(link, command, bytes)
+      : this.#callFor(link, command, bytes)
+    if (output === undefined) this.#responses.release(chargedBytes)
+    else {
+      this.#output.push(output)
+      this.#outputChargedBytes += chargedBytes
+    }
   }
 
-  #endWaits(): void {
-    this.#onCoupled()
-    for (const resolve of this.#own.values()) resolve()
-    this.#own.clear()
+  #responseFor({ asked }: Link, response: RemotingCommand, bytes: Buffer): Buffer | undefined {
+    asked.get(response.opaque)?.()
+    if (asked.delete(response.opaque)) return undefined
+    const request = this.#pending.complete(response.opaque)
+    if (request === undefined) return undefined
+    if (request === 'forgotten') return bytes
+    const body = this.#owner.onResponse(this, request, response)
+    if (isOneway(request)) return undefined
+    if (body === undefined && request.opaque === response.opaque) return bytes
+    return encodeCommand({ ...response, opaque: request.opaque, body: body ?? response.body })
   }
 
-  #onClosed(): void {
-    this.#endWaits()
+  /** Each broker numbers its requests from the start, so the client gets the relay's numbers. */
+  #callFor({ calls }: Link, request: RemotingCommand, bytes: Buffer): Buffer {
+    if (isOneway(request)) return bytes
+    if (calls.size >= MAX_CALLS) calls.delete(calls.keys().next().value as number)
+    const opaque = this.#pending.ownOpaque()
+    calls.set(opaque, request.opaque)
+    return encodeCommand({ ...request, opaque })
+  }
+
+  #queueOwn({ opaque }: RemotingCommand, response: RequestInit): void {
+    this.#output.push(encodeCommand({ ...response, flag: RESPONSE_FLAG, opaque }))
+  }
+
+  #writeOutput(nowMs: number): void {
+    if (this.#output.length === 0) return
+    const socket = this.#socket
+    const output = this.#output
+    const chargedBytes = this.#outputChargedBytes
+    this.#output = []
+    this.#outputChargedBytes = 0
+    if (!socket.writable) {
+      this.#responses.release(chargedBytes)
+      return
+    }
+    this.#unreadSinceMs ??= nowMs
+    socket.write(output.length === 1 ? (output[0] as Buffer) : Buffer.concat(output), () => {
+      this.#unreadSinceMs = socket.writableLength > 0 ? this.#owner.nowMs() : undefined
+      this.#responses.release(chargedBytes)
+    })
+    if (socket.writableLength > this.#responses.heldBytes + MAX_UNCHARGED_BYTES) {
+      this.#giveUp('it does not read its responses')
+    }
+  }
+
+  #onBrokerLeft({ target, problem }: Link): void {
+    const nowMs = this.#owner.nowMs()
+    const isRejected = this.#lost?.target === target && nowMs - this.#lost.atMs < REJECTION_MS
+    this.#lost = { target, atMs: nowMs }
+    if (isRejected) this.#giveUp(`the leader keeps closing it${problem}; see the leader's log`)
+    else if (this.isDraining || this.#clientLeftMs !== undefined || !confirmsLeading(target)) {
+      this.reset()
+    } else {
+      this.#unlink()
+      this.flush()
+      this.#owner.onProgress()
+    }
+  }
+
+  #unlink(isOrderly = false): void {
+    const link = this.#link
+    this.#link = undefined
+    this.#leavesAtMs = undefined
+    if (link === undefined) return
+    link.intake.close()
+    for (const resolve of link.asked.values()) resolve()
+    if (!this.#isClosed) this.#pending.onBrokerLost()
+    if (this.#pending.isEmpty && this.#owner.nowMs() - this.#spokeMs >= ABSENT_MS) {
+      this.isForwarded = false
+      this.#onIntroduced()
+    }
+    if (!isOrderly) {
+      reset(link.socket)
+      return
+    }
+    // The client's last requests may be one-way messages, which still have to reach the broker.
+    closeInOrder(link.socket)
+    link.socket.resume().end()
+    link.socket.setTimeout(STALL_MS, () => link.socket.destroy())
+  }
+
+  /** Its last requests are still sent, unless a failover has delayed them. */
+  #onClientLeft(): void {
+    const owner = this.#owner
+    this.#clientLeftMs = owner.nowMs()
+    const isMoving =
+      this.#leavesAtMs !== undefined || (this.#hasHadLink && this.#link === undefined)
+    if (
+      isMoving ||
+      owner.target() === undefined ||
+      (owner.isHolding() && !owner.holdsIndefinitely)
+    ) {
+      this.#close(true)
+    } else this.flush()
+  }
+
+  #giveUp(problem: string): void {
+    if (!this.#isClosed) this.#owner.onProblem(this, problem)
+    this.reset()
+  }
+
+  #close(isOrderly: boolean): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    this.#writeOutput(this.#owner.nowMs())
+    this.#dialing?.cancel()
+    this.#unlink(isOrderly)
+    this.#intake.close()
+    this.#requests.close()
+    this.#responses.close()
+    // A TLS socket passes its last responses to the kernel only at the end of the turn.
+    setImmediate(reset, this.#socket)
+    this.#onIntroduced()
     this.#owner.onClose(this)
   }
-}
-
-function withoutBody(command: RemotingCommand): RemotingCommand {
-  return { ...command, body: NO_BODY }
-}
-
-function isAboutLocks({ code }: RemotingCommand): boolean {
-  return code === RequestCode.LOCK_BATCH_MQ || code === RequestCode.UNLOCK_BATCH_MQ
-}
-
-/** Apache's broker does not respond to the end of a transaction whose outcome is unknown. */
-function getsNoResponse({ code, ext }: RemotingCommand): boolean {
-  return code === RequestCode.END_TRANSACTION && ext.commitOrRollback === '0'
 }

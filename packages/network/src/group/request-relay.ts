@@ -1,11 +1,12 @@
 /**
- * The address that stands for a broker group during a live migration. Like the group address, it
- * forwards each connection to the broker that accepts writes, which at first is Apache's master.
- * It can also hold all requests, and move the open connections to another broker. Invariant: that
- * broker knows every client and its queue locks before it gets a request of any.
+ * A group address that keeps its clients' remoting connections open while their broker changes. It
+ * serves `ringledger relay`, which `follow`s the leader, and the live migration, which `hold`s all
+ * requests and then does a `moveTo` from Apache's master. Invariant: a broker gets a client's
+ * heartbeat before its requests; after `moveTo`, every client's heartbeat and queue locks.
  */
 import type { Socket } from 'node:net'
-import { openFileLimit } from '@ringledger/base'
+import { setTimeout as delay } from 'node:timers/promises'
+import { eventLogOf, LogRateLimiter, openFileLimit, systemClock } from '@ringledger/base'
 import {
   type Credentials,
   jsonBody,
@@ -15,30 +16,51 @@ import {
   signed,
 } from '@ringledger/protocol'
 import type { RequestInit } from '../client.ts'
-import { ReadBudget } from '../frame-reader.ts'
+import { hostText } from '../remote-host.ts'
 import { reset } from '../reset-on-kill.ts'
 import { ClientMemory, fieldsOf } from './client-memory.ts'
-import type { ForwardTarget } from './forwarded-connection.ts'
-import { HOLD_MS } from './group-port.ts'
+import { DRAIN_TIMES } from './connection-drain.ts'
+import { ForwardedConnection, leaveFormerLeader } from './forwarded-connection.ts'
+import type { Frame } from './frame-intake.ts'
+import { FORWARD_MARGIN_MS, HOLD_MS } from './group-port.ts'
 import { type GroupSocketOptions, GroupSockets } from './group-sockets.ts'
+import { dialLeader, type ForwardedClient, type ForwardTarget } from './leader-dial.ts'
+import type { RelayCounts } from './pending-requests.ts'
+import { type Arrival, RelayEntrance, type RelayTls } from './relay-entrance.ts'
+import { MemoryPool } from './relay-memory.ts'
 import { RelayedConnection, type RelayOwner } from './relayed-connection.ts'
 
 export interface RequestRelayOptions extends Omit<GroupSocketOptions, 'isShared'> {
   /** For the relay's own requests. */
-  readonly credentials: Credentials | undefined
+  readonly credentials?: Credentials | undefined
   /** The response to a request that is not for a broker; undefined for all others. */
   intercept(request: RemotingCommand): Promise<RequestInit> | undefined
-  /** The client ids that Apache's master lists, each once per connection. */
-  consumersOf(group: string): Promise<readonly string[]>
-  onResponse(request: RemotingCommand, response: RemotingCommand): void
+  /**
+   * The client ids that Apache's master lists, each once per connection. Only for a live migration:
+   * with it, the relay also remembers queue locks, and holds requests without a limit.
+   */
+  consumersOf?(group: string): Promise<readonly string[]>
+  onResponse?(request: RemotingCommand, response: RemotingCommand): void
+  /** Absent: TLS is passed through, and such a client cannot be moved. */
+  readonly tls?: RelayTls
+  /** No request is repeated when its client may have given up. */
+  readonly clientTimeoutMs?: number
+  /** Relays of one process share them. */
+  readonly pools?: { readonly requests: MemoryPool; readonly responses: MemoryPool }
+  readonly maxConnections?: number
 }
 
-const LARGE_FRAME_BYTES = 256 * 1024 * 1024
+const POOL_BYTES = 128 * 1024 * 1024
 const MAX_CONNECTIONS = 20_000
 /** Each connection takes two files, and the broker needs as many after the move. */
 const FILES_PER_CONNECTION = 4
 const MAX_INTERCEPTED = 1_024
-const DRAIN_CHECK_MS = 50
+const TICK_MS = 50
+/** For the responses of a leader that has stepped down. A quota delays one by half of this. */
+const SETTLE_MS = 1_000
+/** A former leader that has not said so is probably gone, but its report may be on the way. */
+const SHORT_SETTLE_MS = 200
+const DRAIN_LIMIT_MS = DRAIN_TIMES.limitMs + FORWARD_MARGIN_MS
 
 export class RequestRelay {
   /**
@@ -46,30 +68,57 @@ export class RequestRelay {
    * twice, and half of its queues would go unread, so the relay keeps its heartbeats back.
    */
   isShared = false
+  readonly counts: RelayCounts = { requests: 0, repeated: 0, failed: 0 }
   readonly #options: RequestRelayOptions
   readonly #sockets: GroupSockets
+  readonly #entrance: RelayEntrance
+  readonly #lines: LogRateLimiter
   readonly #connections = new Set<RelayedConnection>()
+  /** Clients whose requests the relay cannot read. */
+  readonly #spliced = new Map<ForwardedConnection, Pick<Arrival, 'client' | 'protocol'>>()
   readonly #memory = new ClientMemory<RelayedConnection>()
   /** The broker has received a heartbeat on these. */
   readonly #registered = new Set<RelayedConnection>()
   readonly #owner: RelayOwner
-  readonly #maxConnections = Math.min(MAX_CONNECTIONS, openFileLimit() / FILES_PER_CONNECTION)
+  readonly #maxConnections: number
+  #timer: NodeJS.Timeout | undefined
   #target: ForwardTarget | undefined
+  /** The last leader that was followed, even while there is none. */
+  #followed: ForwardTarget | undefined
   #isHolding = false
+  #isDraining = false
   #moves = 0
   #intercepted = 0
   #checkDrained: (() => void) | undefined
 
+  /** @throws LedgerError BAD_CONFIG if the certificate cannot be used */
   constructor(options: RequestRelayOptions) {
+    const { tls, log, pools, maxConnections = openFileLimit() / FILES_PER_CONNECTION } = options
     this.#options = options
+    this.#maxConnections = Math.floor(Math.min(MAX_CONNECTIONS, maxConnections))
+    this.#lines = new LogRateLimiter(eventLogOf(log), { clock: systemClock, usesTimer: true })
     const sockets = { ...options, isShared: false }
     this.#sockets = new GroupSockets(sockets, (socket) => this.#accept(socket))
+    this.#entrance = new RelayEntrance({
+      tls,
+      log,
+      onArrival: (arrival) => this.#onArrival(arrival),
+      onRejected: (client, reason) => this.#logClosed(client, reason, 'network.handshake_failed'),
+    })
     this.#owner = {
-      budget: new ReadBudget(LARGE_FRAME_BYTES),
-      target: () => (this.#isHolding ? undefined : this.#target),
+      ...(pools ?? { requests: new MemoryPool(POOL_BYTES), responses: new MemoryPool(POOL_BYTES) }),
+      counts: this.counts,
+      clientTimeoutMs: options.clientTimeoutMs ?? HOLD_MS,
+      holdsIndefinitely: options.consumersOf !== undefined,
+      nowMs: () => performance.now(),
+      target: () => this.#target,
+      isHolding: () => this.#isHolding,
+      dial: (target, client, onAccepted) => dialLeader(target, client, 'move', onAccepted),
+      introduction: (connection) => this.#memory.heartbeatOf(connection)?.requests ?? [],
       onRequest: (...request) => this.#onRequest(...request),
       onResponse: (...response) => this.#onResponse(...response),
       onProgress: () => this.#checkDrained?.(),
+      onProblem: ({ client }, problem) => this.#logClosed(client, problem, 'relay.client_closed'),
       onClose: (connection) => {
         this.#connections.delete(connection)
         this.#registered.delete(connection)
@@ -80,17 +129,29 @@ export class RequestRelay {
   }
 
   /** @throws LedgerError PORT_BUSY, BAD_CONFIG */
-  listen(): Promise<void> {
-    return this.#sockets.open()
+  async listen(): Promise<void> {
+    await this.#sockets.open()
+    this.#timer = setInterval(() => {
+      const nowMs = performance.now()
+      for (const connection of this.#connections) connection.tick(nowMs)
+      // A request also stops counting by its age.
+      this.#checkDrained?.()
+    }, TICK_MS).unref()
   }
 
   get clientCount(): number {
-    return this.#clients().length
+    return this.#clients().length + this.#spliced.size
+  }
+
+  /** Those of the clients that use gRPC, or TLS that is passed through. */
+  get splicedCount(): number {
+    return this.#spliced.size
   }
 
   /** The address of a client that cannot be moved, because it uses TLS. */
   get encryptedClient(): string | undefined {
-    return this.#clients().find(({ isEncrypted }) => isEncrypted)?.address
+    const client = this.#spliced.values().find(({ protocol }) => protocol === 'tls')?.client
+    return client && hostText(client.address, client.port)
   }
 
   /** A consumer has not sent a heartbeat yet, so the next broker would not know it. */
@@ -111,13 +172,10 @@ export class RequestRelay {
     return new Promise((resolve) => {
       const check = (): void => {
         if (this.#isHolding && this.#clients().some(({ isBusy }) => isBusy)) return
-        clearInterval(timer)
         this.#checkDrained = undefined
         earlier?.()
         resolve()
       }
-      // A request also stops counting by its age.
-      const timer = setInterval(check, DRAIN_CHECK_MS).unref()
       this.#checkDrained = check
       check()
     })
@@ -130,6 +188,44 @@ export class RequestRelay {
     this.#flush()
   }
 
+  /**
+   * Moves each connection to the leader as soon as the former one has responded to it.
+   * `wasReleased`: that one has stepped down, so its responses are worth a longer wait.
+   */
+  follow(leader: ForwardTarget, wasReleased: boolean): void {
+    const isNew = leader !== this.#followed
+    this.#followed = leader
+    this.#target = leader
+    if (isNew) {
+      leaveFormerLeader(this.#spliced.keys(), DRAIN_LIMIT_MS)
+      const settleMs = wasReleased ? SETTLE_MS : SHORT_SETTLE_MS
+      for (const connection of this.#clients()) void connection.move(settleMs)
+    }
+    this.release()
+  }
+
+  /** Connects to nobody until `follow`. A leader that is only unreachable keeps its connections. */
+  loseLeader(hasSteppedDown: boolean): void {
+    this.#target = undefined
+    this.#isHolding = hasSteppedDown
+    this.#flush()
+  }
+
+  /**
+   * Before a stop: takes no more connections, and resolves when the clients have left or the time
+   * is up. Meanwhile the leader must be asked to drain them, again for those that reach it late.
+   */
+  async drain(askLeader: () => void): Promise<void> {
+    this.#isDraining = true
+    this.#sockets.close()
+    for (const connection of this.#connections) connection.isDraining = true
+    const endMs = performance.now() + DRAIN_LIMIT_MS
+    while (this.clientCount > 0 && performance.now() < endMs) {
+      askLeader()
+      await delay(DRAIN_TIMES.quietMs / 2)
+    }
+  }
+
   /** Moves all connections to `target`, and ends the hold. */
   async moveTo(target: ForwardTarget): Promise<void> {
     const move = ++this.#moves
@@ -138,7 +234,7 @@ export class RequestRelay {
     this.#target = target
     const limit = Promise.withResolvers<void>()
     const timer = setTimeout(limit.resolve, HOLD_MS)
-    await Promise.race([this.#introduce(target, move), limit.promise])
+    await Promise.race([this.#introduce(move), limit.promise])
     clearTimeout(timer)
     if (move === this.#moves) this.release()
   }
@@ -158,18 +254,16 @@ export class RequestRelay {
 
   close(): void {
     this.#sockets.close()
-    for (const connection of this.#connections) connection.reset()
+    this.#entrance.close()
+    clearInterval(this.#timer)
+    for (const connection of [...this.#connections, ...this.#spliced.keys()]) connection.reset()
+    this.#lines.close()
+    this.#checkDrained?.()
   }
 
-  async #introduce(target: ForwardTarget, move: number): Promise<void> {
-    await Promise.all(
-      this.#clients().map(async (connection) => {
-        await connection.moveTo(target)
-        for (const request of this.#memory.heartbeatOf(connection)?.requests ?? []) {
-          if (move === this.#moves) await connection.ask(request)
-        }
-      }),
-    )
+  async #introduce(move: number): Promise<void> {
+    for (const spliced of this.#spliced.keys()) spliced.reset()
+    await Promise.all(this.#clients().map((connection) => connection.move(0)))
     if (move !== this.#moves) return
     const { credentials } = this.#options
     const locks = this.#memory.lockRequests()
@@ -182,43 +276,84 @@ export class RequestRelay {
 
   #flush(): void {
     for (const connection of this.#clients()) connection.flush()
+    for (const spliced of this.#spliced.keys()) this.#forwardSpliced(spliced)
+  }
+
+  #forwardSpliced(spliced: ForwardedConnection): void {
+    if (!spliced.isSpliced) spliced.forwardTo(this.#isHolding ? undefined : this.#target)
   }
 
   #accept(socket: Socket): void {
-    if (this.#connections.size < this.#maxConnections || this.#evictSilent()) {
-      this.#connections.add(new RelayedConnection(socket, this.#owner))
-    } else reset(socket.on('error', () => {}))
+    const count = this.#entrance.size + this.#connections.size + this.#spliced.size
+    if (count < this.#maxConnections || this.#entrance.evict() || this.#evictSilent()) {
+      this.#entrance.accept(socket)
+      return
+    }
+    const maxConnections = this.#maxConnections
+    const line = `rejecting new connections: the limit of ${maxConnections} is reached`
+    const fields = { port: this.#options.port, maxConnections }
+    this.#lines.logOncePerMinute(line, line, 'network.connection_limit', fields)
+    reset(socket.on('error', () => {}))
   }
 
   /** Resets the oldest connection that has sent nothing for a broker; false if there is none. */
   #evictSilent(): boolean {
-    for (const connection of this.#connections) {
-      if (connection.isForwarded) continue
-      this.#connections.delete(connection)
-      connection.reset()
-      return true
-    }
-    return false
+    const silent = this.#connections.values().find(({ isForwarded }) => !isForwarded)
+    silent?.reset()
+    return silent !== undefined
   }
 
-  #onRequest(connection: RelayedConnection, request: RemotingCommand, frame: Buffer): void {
-    const forward = (): void => {
-      if (request.code === RequestCode.HEART_BEAT) this.#registered.add(connection)
-      connection.forward(request, frame)
+  #onArrival({ socket, client, first, protocol }: Arrival): void {
+    if (protocol === 'remoting') {
+      const connection = new RelayedConnection(socket, client, this.#owner)
+      connection.isDraining = this.#isDraining
+      this.#connections.add(connection)
+      connection.start(first)
+      return
     }
-    this.#memory.onRequest(connection, request)
+    socket.unshift(first)
+    const spliced = new ForwardedConnection(
+      socket,
+      HOLD_MS,
+      (one) => this.#spliced.delete(one),
+      client,
+    )
+    this.#spliced.set(spliced, { client, protocol })
+    this.#forwardSpliced(spliced)
+  }
+
+  #logClosed(
+    { address, port }: ForwardedClient,
+    reason: string,
+    code: 'network.handshake_failed' | 'relay.client_closed',
+  ): void {
+    const client = hostText(address, port)
+    const line = `closed the connection of ${client}: ${reason}`
+    this.#lines.logOncePerMinute(`${address} ${reason}`, line, code, { client })
+  }
+
+  #onRequest(connection: RelayedConnection, frame: Frame): void {
+    const request = frame.command
+    this.#memory.onRequest(connection, request, frame.chargedBytes)
     const mayBeDuplicate = request.code === RequestCode.HEART_BEAT && this.isShared
     const own = mayBeDuplicate ? this.#keepBack(connection) : this.#options.intercept(request)
     if (own === undefined) {
-      forward()
+      this.#forward(connection, frame)
       return
     }
     if (++this.#intercepted > MAX_INTERCEPTED + this.#connections.size) connection.reset()
     void own.then((response) => {
       this.#intercepted--
-      if (response !== undefined) connection.respond(request, response)
-      else if (this.#connections.has(connection)) forward()
+      if (!this.#connections.has(connection)) return
+      if (response === undefined) this.#forward(connection, frame)
+      else connection.respond(frame, response)
+      connection.flush()
     })
+  }
+
+  #forward(connection: RelayedConnection, frame: Frame): void {
+    if (frame.command.code === RequestCode.HEART_BEAT) this.#registered.add(connection)
+    connection.forward(frame)
   }
 
   async #keepBack(connection: RelayedConnection): Promise<RequestInit | undefined> {
@@ -230,7 +365,7 @@ export class RequestRelay {
     const { clientId, consumerGroups = [] } = this.#memory.heartbeatOf(connection) ?? {}
     const own = this.#registered.has(connection) ? 1 : 0
     for (const group of consumerGroups) {
-      const ids = await this.#options.consumersOf(group).catch(() => [])
+      const ids = (await this.#options.consumersOf?.(group).catch(() => [])) ?? []
       if (ids.filter((id) => id === clientId).length <= own) return false
     }
     return consumerGroups.length > 0
@@ -241,7 +376,9 @@ export class RequestRelay {
     request: RemotingCommand,
     response: RemotingCommand,
   ): Buffer | undefined {
-    this.#options.onResponse(request, response)
+    this.#options.onResponse?.(request, response)
+    // RingLedger's brokers replicate their locks, and list no consumer twice.
+    if (this.#options.consumersOf === undefined) return undefined
     if (response.code !== ResponseCode.SUCCESS) return undefined
     this.#memory.onResponse(connection, request, response)
     if (request.code !== RequestCode.GET_CONSUMER_LIST_BY_GROUP) return undefined

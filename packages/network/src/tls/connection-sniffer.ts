@@ -1,17 +1,22 @@
 /**
- * Inspects the first bytes of a connection for a TLS handshake, a PROXY protocol header or a
- * follower's preamble. Invariant: no frame is read before the connection satisfies the port's
- * settings.
+ * Inspects the first bytes of a connection for a TLS handshake, a PROXY protocol header, a
+ * follower's preamble or a relay's hello. Invariant: no frame is read before the connection
+ * satisfies the port's settings.
  */
 import type { BlockList, Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import { ACCEPTED, readPreamble } from '../group/preamble.ts'
+import { forwarderIdOf, readHello } from '../group/relay-hello.ts'
+import type { RelayWatchers } from '../group/relay-watchers.ts'
+import { isLoopback } from '../remote-host.ts'
 import { TLS_HANDSHAKE, type TlsAcceptor } from './acceptor.ts'
 import { isLoadBalancer, readProxyHeader } from './proxy-header.ts'
 
 /** Admits the connections that followers forward from the group address. */
 export interface ForwardedGate {
   readonly key: string
+  /** Absent: relays are rejected. */
+  readonly relays?: RelayWatchers | undefined
   /** False: this replica does not lead, or does not serve yet. */
   isOpen(): boolean
 }
@@ -32,7 +37,7 @@ export interface SnifferEvents {
   /** The connection comes from this client, through a load balancer or a follower. */
   onClient?(address: string, port: number): void
   /** A follower forwards the connection. If it is not accepted, the follower tries again. */
-  onForwarded?(isAccepted: boolean, forwarderId: string): void
+  onForwarded?(isAccepted: boolean, forwarderId: string, isMovedByRelay?: boolean): void
 }
 
 export class ConnectionSniffer {
@@ -43,6 +48,8 @@ export class ConnectionSniffer {
   /** Set until the first bytes show whether they are a follower's preamble. */
   #forwarded: ForwardedGate | undefined
   #mayHaveHeader: boolean
+  /** A relay watches this replica, and sends nothing but hellos. */
+  #isWatching = false
   /** The beginning of a header that has not arrived as a whole. */
   #held: Buffer | undefined
 
@@ -79,7 +86,8 @@ export class ConnectionSniffer {
   }
 
   #withoutPreamble(whole: Buffer, gate: ForwardedGate): Buffer | undefined {
-    const preamble = readPreamble(whole, gate.key)
+    const preamble = this.#isWatching ? 'none' : readPreamble(whole, gate.key)
+    if (preamble === 'none' && gate.relays) return this.#withoutHello(whole, gate, gate.relays)
     if (preamble === 'more') {
       this.#held = Buffer.from(whole)
       return undefined
@@ -99,6 +107,41 @@ export class ConnectionSniffer {
     this.#mayHaveHeader = isLoadBalancer(this.#balancers, address)
     this.#socket.write(ACCEPTED)
     return whole.subarray(preamble.sizeBytes)
+  }
+
+  #withoutHello(whole: Buffer, gate: ForwardedGate, relays: RelayWatchers): Buffer | undefined {
+    const { remoteAddress = '' } = this.#socket
+    const isTrusted = isLoadBalancer(this.#balancers, remoteAddress)
+    let rest = whole
+    let hello = readHello(rest)
+    while (typeof hello !== 'string' && (hello.purpose === 'watch' || hello.purpose === 'stop')) {
+      this.#isWatching = true
+      relays.onHello(this.#socket, hello, isTrusted)
+      rest = rest.subarray(hello.sizeBytes)
+      hello = readHello(rest)
+    }
+    if (hello === 'more') {
+      this.#held = Buffer.from(rest)
+      return undefined
+    }
+    if (hello === 'broken' || this.#isWatching) {
+      this.#events.onRejected('its relay hello is invalid')
+      return undefined
+    }
+    this.#forwarded = undefined
+    if (hello === 'none') return whole
+    const { client, relayId, purpose, sizeBytes } = hello
+    const isAccepted = gate.isOpen()
+    this.#events.onForwarded?.(isAccepted, forwarderIdOf(relayId), purpose === 'move')
+    if (!isAccepted) return undefined
+    // A client on the relay's host must not pass for one on this host.
+    if (client && isTrusted && (!isLoopback(client.address) || isLoopback(remoteAddress))) {
+      this.#events.onClient?.(client.address, client.port)
+    }
+    // What follows comes from the client, which must not name another address.
+    this.#mayHaveHeader = false
+    this.#socket.write(ACCEPTED)
+    return whole.subarray(sizeBytes)
   }
 
   #withoutHeader(whole: Buffer): Buffer | undefined {

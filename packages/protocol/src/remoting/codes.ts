@@ -224,6 +224,8 @@ export const RequestCode = {
   /** RingLedger only: the messages that block an ordered consumer group. */
   GET_BLOCKED_KEYS: 900_110,
   DEAD_LETTER_BLOCKING_MESSAGE: 900_111,
+  /** RingLedger only: `ringledger relay` responds to it itself. */
+  GET_RELAY_STATUS: 900_120,
   BATCH_ACK_MESSAGE: 200_151,
 } as const
 

@@ -70,6 +70,7 @@ export const UNANSWERED_REQUESTS: readonly (readonly [
     ['CHECK_ROCKSDB_CQ_WRITE_PROGRESS', 'EXPORT_ROCKSDB_CONFIG_TO_JSON', 'SWITCH_TIMER_ENGINE'],
   ],
   ['only the `migrationPort` of a replica serves it, for `mqadmin migrate`', ['LIVE_MIGRATION']],
+  ['only `ringledger relay` serves it, for `mqadmin doctor`', ['GET_RELAY_STATUS']],
   ['the broker reads ahead automatically', ['SET_COMMITLOG_READ_MODE']],
   ['there is only one store for POP state, so there is nothing to roll back', ['POP_ROLLBACK']],
   [

@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { test } from 'node:test'
+import { RELAY_RULES } from '@ringledger/network/internal'
+import { Command } from 'commander'
+import { brokerGroupsOf, relayCommand } from './options.ts'
+import { GROUP_METRICS } from './probes.ts'
+
+const page = readFileSync(new URL('../../../../docs/reference/relay.md', import.meta.url), 'utf8')
+
+function groupsOf(line: string) {
+  const command = relayCommand(new Command().exitOverride().configureOutput({ writeErr() {} }))
+  return brokerGroupsOf(command.parse(line.split(' '), { from: 'user' }).opts())
+}
+
+test('broker groups and their ports pair up in order', () => {
+  assert.deepEqual(groupsOf('-b a --listen 0.0.0.0:1901 -b b --listen [::1]:2901'), [
+    ['a', { host: '0.0.0.0', port: 1901 }],
+    ['b', { host: '::1', port: 2901 }],
+  ])
+  assert.throws(() => groupsOf('-b a -b b --listen h:1901'), /one -b and one --listen/)
+  assert.throws(() => groupsOf('-b a -b a --listen h:1901 --listen h:2901'), /names a twice/)
+  assert.throws(() => groupsOf('-b a --listen 1901'), /a host and a port/)
+  assert.throws(() => groupsOf('-b a --listen h:1901 --max-memory 8'), /from 40 to/)
+})
+
+test('the reference has every option, metric and rule', () => {
+  for (const { long } of relayCommand(new Command()).options)
+    assert.ok(page.includes(`\`${long}\``))
+  for (const name of Object.keys(GROUP_METRICS)) assert.ok(page.includes(`_relay_${name}\``), name)
+  for (const [, names] of RELAY_RULES) {
+    const cell = `| ${names.map((name) => `\`${name}\``).join(', ')} |`
+    assert.ok(page.includes(cell), cell)
+  }
+})

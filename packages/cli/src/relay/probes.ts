@@ -1,0 +1,91 @@
+/**
+ * The HTTP port of `ringledger relay`. Invariant: neither an election nor the outage of one broker
+ * group among several takes the relay out of a load balancer.
+ */
+import { once } from 'node:events'
+import { createServer, type Server } from 'node:http'
+import { LedgerError } from '@ringledger/base'
+import { limitHttpConnections } from '@ringledger/network/internal'
+import type { Endpoint } from './options.ts'
+import type { RelayedGroup } from './relayed-group.ts'
+
+export interface ProbedRelay {
+  readonly groups: readonly RelayedGroup[]
+  readonly memoryBytes: number
+  readonly isStopping: boolean
+}
+
+const MAX_CONNECTIONS = 32
+const REQUEST_LIMIT_MS = 10_000
+const PREFIX = 'ringledger_relay_'
+
+/** A value, or values by the label `kind`. */
+type Sample = number | boolean | Readonly<Record<string, number>>
+
+export const GROUP_METRICS: Readonly<
+  Record<string, readonly [help: string, (group: RelayedGroup) => Sample]>
+> = {
+  has_leader: ['1 while the relay reaches a leader.', (group) => group.hasLeader],
+  leader_changes_total: ['Changes of the leader.', (group) => group.leaderChanges],
+  connections: [
+    'Clients: remoting ones, which are moved, and spliced ones (gRPC, or TLS that is passed through).',
+    ({ relay }) => ({
+      remoting: relay.clientCount - relay.splicedCount,
+      spliced: relay.splicedCount,
+    }),
+  ],
+  requests_total: ['Remoting requests.', ({ relay }) => relay.counts.requests],
+  repeated_requests_total: ['Requests that were sent again.', ({ relay }) => relay.counts.repeated],
+  failed_requests_total: [
+    'Requests that the relay gave up, apart from pulls and pops.',
+    ({ relay }) => relay.counts.failed,
+  ],
+  client_addresses_trusted: [
+    '1 while the leader has the relay in proxyProtocolFrom.',
+    ({ status }) => status.isTrusted,
+  ],
+}
+
+/** @throws LedgerError PORT_BUSY, BAD_CONFIG */
+export async function serveProbes(relay: ProbedRelay, { host, port }: Endpoint): Promise<Server> {
+  const server = createServer({ requestTimeout: REQUEST_LIMIT_MS }, (request, response) => {
+    request.resume()
+    const [status, text] = responseTo(request.url?.split('?')[0] ?? '', relay)
+    response.writeHead(status, { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' })
+    response.end(`${text}\n`)
+  })
+  limitHttpConnections(server, MAX_CONNECTIONS)
+  await once(server.listen({ host, port }), 'listening').catch((error: NodeJS.ErrnoException) => {
+    const code = error.code === 'EADDRINUSE' ? 'PORT_BUSY' : 'BAD_CONFIG'
+    throw new LedgerError(code, `cannot serve metrics: ${error.message}; change --metrics`)
+  })
+  return server
+}
+
+function responseTo(path: string, relay: ProbedRelay): [status: number, text: string] {
+  if (path === '/metrics') return [200, metricsOf(relay)]
+  if (path === '/-/healthy') return [200, 'alive']
+  if (path !== '/-/ready')
+    return [404, 'not found; the endpoints are /metrics, /-/healthy and /-/ready']
+  if (relay.isStopping) return [503, 'this relay is stopping']
+  if (relay.groups.some(({ isDown }) => !isDown)) return [200, 'yes']
+  return [503, relay.groups.map(({ problem }) => problem).join('\n')]
+}
+
+function metricsOf({ groups, memoryBytes }: ProbedRelay): string {
+  const head = (name: string, help: string): string[] => [
+    `# HELP ${PREFIX}${name} ${help}`,
+    `# TYPE ${PREFIX}${name} ${name.endsWith('_total') ? 'counter' : 'gauge'}`,
+  ]
+  const lines = Object.entries(GROUP_METRICS).flatMap(([name, [help, sampleOf]]) => [
+    ...head(name, help),
+    ...groups.flatMap((group) => {
+      const series = `${PREFIX}${name}{broker_name=${JSON.stringify(group.brokerName)}`
+      const sample = sampleOf(group)
+      if (typeof sample !== 'object') return `${series}} ${Number(sample)}`
+      return Object.entries(sample).map(([kind, value]) => `${series},kind="${kind}"} ${value}`)
+    }),
+  ])
+  const memory = head('memory_bytes', 'The part of --max-memory that is in use.')
+  return [...lines, ...memory, `${PREFIX}memory_bytes ${memoryBytes}`].join('\n')
+}

@@ -1,0 +1,230 @@
+/**
+ * The requests of one relayed client that have no response yet, across all brokers that it is moved
+ * to. It has no socket and no timer. Invariants: every broker gets them in the client's order; none
+ * is repeated against its rule or after its client's timeout; each gets at most one response.
+ */
+import {
+  encodeCommand,
+  isOneway,
+  ONEWAY_FLAG,
+  type RemotingCommand,
+  RequestCode,
+} from '@ringledger/protocol'
+import type { RequestInit } from '../client.ts'
+import type { Frame } from './frame-intake.ts'
+import { failureOf, isSuspended, patienceMsOf, type RelayRule, ruleOf } from './relay-rules.ts'
+import { LONG_POLLS } from './requests.ts'
+
+/** A client has long given up a request of this age, so a move does not wait for it. */
+const ABANDONED_MS = 10_000
+/** Brokers leave some failed requests without a response. A later one is still passed on. */
+const FORGOTTEN_MS = 60_000
+/** Clients' timeouts have more slack than this for a long poll that begins late. */
+const LATE_MS = 3_000
+/** Clients count upwards from 0, and the broker's fast path takes no negative opaque. */
+const MAX_OPAQUE = 2 ** 31 - 1
+const OWN_OPAQUES = 2 ** 24
+
+export interface RelayCounts {
+  requests: number
+  repeated: number
+  failed: number
+}
+
+export interface PendingOptions {
+  readonly clientTimeoutMs: number
+  /** A request that no broker has got waits for one without a limit. */
+  readonly holdsIndefinitely: boolean
+  readonly counts: RelayCounts
+}
+
+export interface PendingEvents {
+  /** The relay's own response. */
+  respond(request: RemotingCommand, response: RequestInit): void
+  release(chargedBytes: number): void
+}
+
+interface Pending {
+  command: RemotingCommand
+  bytes: Buffer
+  readonly chargedBytes: number
+  readonly arrivedMs: number
+  readonly rule: RelayRule
+  readonly sequence: number
+  /** Undefined until a broker has got it. */
+  sentMs: number | undefined
+  /** The relay has responded, so the broker's response is dropped. */
+  isEnded: boolean
+  isCompact: boolean
+}
+
+export class PendingRequests {
+  readonly #options: PendingOptions
+  readonly #events: PendingEvents
+  /** By the opaque that the broker sees, in the client's order. */
+  readonly #inFlight = new Map<number, Pending>()
+  #waiting: Pending[] = []
+  /** For each state, the latest request about it that has its response. */
+  readonly #settled = { clients: 0, offsets: 0, locks: 0 }
+  #sequence = 0
+  #ownOpaques = 0
+
+  constructor(options: PendingOptions, events: PendingEvents) {
+    this.#options = options
+    this.#events = events
+  }
+
+  get waitingCount(): number {
+    return this.#waiting.length
+  }
+
+  get isEmpty(): boolean {
+    return this.#waiting.length + this.#inFlight.size === 0
+  }
+
+  /** Whether the broker owes a response other than that of a long poll. */
+  isBusy(nowMs: number, countsPops: boolean): boolean {
+    for (const { command, rule, sentMs = 0 } of this.#inFlight.values()) {
+      const isPoll = LONG_POLLS.has(command.code)
+      if (isPoll && countsPops && rule.action === 'end') return true
+      if (!isPoll && !getsNoResponse(command) && sentMs > nowMs - ABANDONED_MS) return true
+    }
+    return false
+  }
+
+  add({ command, bytes, chargedBytes, arrivedMs }: Frame): void {
+    this.#options.counts.requests++
+    this.#waiting.push({
+      command,
+      bytes,
+      chargedBytes,
+      arrivedMs,
+      rule: ruleOf(command.code),
+      sequence: ++this.#sequence,
+      sentMs: undefined,
+      isEnded: false,
+      isCompact: false,
+    })
+  }
+
+  /** An opaque that no request in flight has. */
+  ownOpaque(): number {
+    for (;;) {
+      const opaque = MAX_OPAQUE - (this.#ownOpaques++ % OWN_OPAQUES)
+      if (!this.#inFlight.has(opaque)) return opaque
+    }
+  }
+
+  /** Passes the frames of all waiting requests to `write`. `isTaken` names the caller's opaques. */
+  send(nowMs: number, write: (bytes: Buffer) => void, isTaken: (opaque: number) => boolean): void {
+    for (const pending of this.#waiting.splice(0)) {
+      const { command } = pending
+      if (pending.sentMs !== undefined) {
+        if (this.#isOverdue(pending, nowMs)) {
+          this.#fail(pending)
+          continue
+        }
+        this.#options.counts.repeated++
+      }
+      pending.sentMs = nowMs
+      // A one-way request goes as an ordinary one, because only a response shows that it is done.
+      const { opaque: own, flag } = command
+      const isChanged = isOneway(command) || this.#inFlight.has(own) || isTaken(own)
+      const opaque = isChanged ? this.ownOpaque() : own
+      if (isOneway(command) && getsNoResponse(command)) this.#events.release(pending.chargedBytes)
+      else this.#inFlight.set(opaque, pending)
+      write(
+        isChanged
+          ? encodeCommand({ ...command, opaque, flag: flag & ~ONEWAY_FLAG })
+          : pending.bytes,
+      )
+    }
+  }
+
+  /** The request that a broker's response completes. `forgotten`: the client may still await it. */
+  complete(opaque: number): RemotingCommand | 'forgotten' | undefined {
+    const pending = this.#inFlight.get(opaque)
+    if (pending === undefined) return opaque > MAX_OPAQUE - OWN_OPAQUES ? undefined : 'forgotten'
+    this.#inFlight.delete(opaque)
+    this.#events.release(pending.chargedBytes)
+    const { sets } = pending.rule
+    if (sets !== undefined) this.#settled[sets] = Math.max(this.#settled[sets], pending.sequence)
+    return pending.isEnded ? undefined : pending.command
+  }
+
+  /** No response will come from the current broker. */
+  onBrokerLost(): void {
+    const lost = [...this.#inFlight.values()]
+    this.#inFlight.clear()
+    const repeated = lost.filter((pending) => {
+      const { action, sets } = pending.rule
+      const isOvertaken = sets !== undefined && this.#settled[sets] > pending.sequence
+      const isKept = (action === 'repeat' || action === 'poll') && !isOvertaken && !pending.isEnded
+      if (!isKept) this.#fail(pending)
+      return isKept
+    })
+    this.#waiting = [...repeated, ...this.#waiting]
+  }
+
+  /** Call it regularly. `hasBroker`: new requests wait only because the broker reads slowly. */
+  expire(nowMs: number, hasBroker: boolean): void {
+    if (this.#waiting.length > 0) {
+      this.#waiting = this.#waiting.filter((pending) => {
+        const isHeld =
+          (hasBroker || this.#options.holdsIndefinitely) && pending.sentMs === undefined
+        const isOver = !isHeld && this.#isOverdue(pending, nowMs)
+        if (isOver) this.#fail(pending)
+        else compact(pending)
+        return !isOver
+      })
+    }
+    for (const [opaque, pending] of this.#inFlight) {
+      const { sentMs = 0, arrivedMs, command } = pending
+      if (nowMs - sentMs >= FORGOTTEN_MS) {
+        this.#inFlight.delete(opaque)
+        this.#events.release(pending.chargedBytes)
+        continue
+      }
+      compact(pending)
+      // The broker counts a long poll's time from its repetition, and the client from its start.
+      const isLate = sentMs - arrivedMs > LATE_MS && isSuspended(command)
+      if (isLate && this.#isOverdue(pending, nowMs)) this.#end(pending)
+    }
+  }
+
+  #isOverdue({ command, arrivedMs }: Pending, nowMs: number): boolean {
+    return nowMs - arrivedMs >= patienceMsOf(command, this.#options.clientTimeoutMs)
+  }
+
+  #fail(pending: Pending): void {
+    if (!LONG_POLLS.has(pending.command.code)) this.#options.counts.failed++
+    this.#end(pending)
+    this.#events.release(pending.chargedBytes)
+  }
+
+  #end(pending: Pending): void {
+    if (pending.isEnded) return
+    pending.isEnded = true
+    const response = failureOf(pending.command, pending.sentMs !== undefined)
+    if (response !== undefined) this.#events.respond(pending.command, response)
+  }
+}
+
+/** A request that stays would keep the whole buffer of its socket read alive. */
+function compact(pending: Pending): void {
+  if (pending.isCompact) return
+  pending.isCompact = true
+  if (pending.bytes.length === pending.bytes.buffer.byteLength) return
+  const bytes = Buffer.allocUnsafeSlow(pending.bytes.length)
+  pending.bytes.copy(bytes)
+  pending.bytes = bytes
+  pending.command = {
+    ...pending.command,
+    body: bytes.subarray(bytes.length - pending.command.body.length),
+  }
+}
+
+/** Apache's broker does not respond to the end of a transaction whose outcome is unknown. */
+function getsNoResponse({ code, ext }: RemotingCommand): boolean {
+  return code === RequestCode.END_TRANSACTION && ext.commitOrRollback === '0'
+}

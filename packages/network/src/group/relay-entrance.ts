@@ -1,0 +1,144 @@
+/**
+ * Finds out who has connected to a relay, and which protocol it speaks. Invariant: the hop to the
+ * broker proves no more than the client has proved here, so a relay with weaker TLS settings than
+ * its brokers admits nobody whom they would reject.
+ */
+import type { BlockList, Socket } from 'node:net'
+import { type ConnectionOptions, createSecureContext, type TLSSocket } from 'node:tls'
+import type { NetworkLog } from '../log.ts'
+import { reset } from '../reset-on-kill.ts'
+import { TLS_HANDSHAKE, TlsAcceptor } from '../tls/acceptor.ts'
+import { ConnectionSniffer } from '../tls/connection-sniffer.ts'
+import { clientOptions } from '../tls/dialing.ts'
+import { loadBalancers } from '../tls/proxy-header.ts'
+import type { TlsClientSettings, TlsServerSettings } from '../tls/settings.ts'
+import type { ForwardedClient } from './leader-dial.ts'
+
+/** No remoting frame is so long that it begins with these. */
+const HTTP2_BEGIN = 'P'.charCodeAt(0)
+/** As long as a broker waits. */
+const SILENT_MS = 120_000
+/** A failover connects all clients again, and reading the files for each would delay them. */
+const KEPT_FILES_MS = 2_000
+
+export interface RelayTls {
+  readonly server: TlsServerSettings
+  /** For the brokers. */
+  readonly client: TlsClientSettings
+}
+
+export interface Arrival {
+  readonly socket: Socket
+  readonly client: ForwardedClient
+  readonly first: Buffer
+  /** `tls`: the relay does not terminate TLS, so the protocol is unknown. */
+  readonly protocol: 'remoting' | 'grpc' | 'tls'
+}
+
+export interface EntranceOptions {
+  readonly tls: RelayTls | undefined
+  readonly log: NetworkLog
+  onArrival(arrival: Arrival): void
+  onRejected(client: ForwardedClient, reason: string): void
+}
+
+export class RelayEntrance {
+  readonly #options: EntranceOptions
+  readonly #acceptor: TlsAcceptor | undefined
+  readonly #balancers: BlockList | undefined
+  /** Those that have sent nothing of their protocol yet, the oldest first. */
+  readonly #silent = new Set<Socket>()
+  /** By whether it has the relay's certificate. */
+  readonly #hops = new Map<boolean, { options: ConnectionOptions; atMs: number }>()
+
+  /** @throws LedgerError BAD_CONFIG if the certificate cannot be used */
+  constructor(options: EntranceOptions) {
+    const { tls, log } = options
+    this.#options = options
+    this.#balancers = tls?.server.loadBalancers && loadBalancers(tls.server.loadBalancers)
+    if (tls === undefined || tls.server.mode === 'disabled') return
+    this.#acceptor = new TlsAcceptor(tls.server, { log, takesHttp2: true })
+  }
+
+  get size(): number {
+    return this.#silent.size
+  }
+
+  accept(raw: Socket): void {
+    let client: ForwardedClient = { address: raw.remoteAddress ?? '::', port: raw.remotePort ?? 0 }
+    const timer = setTimeout(reset, SILENT_MS, raw).unref()
+    const leave = (): void => {
+      clearTimeout(timer)
+      this.#silent.delete(raw)
+    }
+    const arrive = (socket: Socket, first: Buffer): void => {
+      leave()
+      const isTls = socket === raw && first[0] === TLS_HANDSHAKE
+      const protocol = isTls ? 'tls' : first[0] === HTTP2_BEGIN ? 'grpc' : 'remoting'
+      this.#options.onArrival({ socket: socket.pause(), client, first, protocol })
+    }
+    const sniffer = new ConnectionSniffer(
+      { acceptor: this.#acceptor, balancers: this.#balancers },
+      raw,
+      {
+        onClient: (address, port) => {
+          client = { address, port }
+        },
+        onSecure: (secure) => {
+          client = { ...client, tls: this.#hopFor(secure) }
+          secure.on('error', () => {}).once('data', (first: Buffer) => arrive(secure, first))
+        },
+        onRejected: (reason) => {
+          this.#options.onRejected(client, reason)
+          raw.destroy()
+        },
+      },
+    )
+    const onData = (bytes: Buffer): void => {
+      const first = sniffer.take(bytes)
+      if (first !== undefined) arrive(raw.off('data', onData), first)
+    }
+    this.#silent.add(raw)
+    // 'close' follows an error.
+    raw.on('error', () => {}).once('close', leave)
+    raw.on('data', onData).resume()
+  }
+
+  /** Resets the oldest connection that has sent nothing; false if there is none. */
+  evict(): boolean {
+    const [oldest] = this.#silent
+    if (oldest === undefined) return false
+    this.#silent.delete(oldest)
+    oldest.destroy()
+    return true
+  }
+
+  close(): void {
+    this.#acceptor?.close()
+    while (this.evict());
+  }
+
+  #hopFor(secure: TLSSocket): () => ConnectionOptions {
+    const { server, client } = this.#options.tls as RelayTls
+    const isVerified = server.verifiesClients && secure.authorized
+    const settings = isVerified ? client : { ...client, certPath: '', keyPath: '' }
+    const protocols = secure.alpnProtocol === 'h2' ? { ALPNProtocols: ['h2'] } : {}
+    return () => ({ ...this.#hop(isVerified, settings), ...protocols })
+  }
+
+  #hop(isVerified: boolean, settings: TlsClientSettings): ConnectionOptions {
+    const atMs = performance.now()
+    const known = this.#hops.get(isVerified)
+    if (known !== undefined && atMs - known.atMs < KEPT_FILES_MS) return known.options
+    let options: ConnectionOptions
+    try {
+      const read = clientOptions(settings)
+      options = { ...read, secureContext: createSecureContext(read) }
+    } catch {
+      // The files are being replaced. Without earlier ones, no broker is trusted.
+      options = known?.options ?? { ca: [], rejectUnauthorized: true }
+    }
+    this.#hops.set(isVerified, { options, atMs })
+    return options
+  }
+}

@@ -1,0 +1,18 @@
+/** The body with which `ringledger relay` itself responds to GET_RELAY_STATUS. */
+
+export interface RelayedReplica {
+  readonly address: string
+  /** `unsupported`: it closes the relay's connections, as before 0.6.0 or without `groupAddress`. */
+  readonly state: 'leader' | 'follower' | 'unreachable' | 'unsupported'
+}
+
+export interface RelayStatus {
+  readonly release: string
+  readonly brokerName: string
+  /** Its address; empty if the relay knows none. */
+  readonly leader: string
+  readonly replicas: readonly RelayedReplica[]
+  /** The leader has the relay in `proxyProtocolFrom`, and so sees the clients' addresses. */
+  readonly isTrusted: boolean
+  readonly connections: number
+}
