@@ -106,8 +106,8 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
     edits: [
       [
         'packages/broker/src/service/consuming/pop/suspects.ts',
-        'if (!isRetry && window === undefined) return -1',
-        'return -1',
+        'if (!isRetry && window === undefined) return undefined',
+        'return undefined',
       ],
     ],
   },
@@ -117,8 +117,8 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
     edits: [
       [
         'packages/broker/src/service/consuming/pop/isolation.ts',
-        'if (pushConsumer === undefined) return alone',
-        'return alone',
+        'if (pushConsumer === undefined) return true',
+        'return true',
       ],
     ],
   },

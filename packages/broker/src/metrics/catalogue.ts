@@ -372,6 +372,11 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
     'On the leader: 1 while the consumer group has reached its limit of open pops and its POP requests are rejected.',
     'consumer_group',
   ),
+  ringledger_suspect_deliveries_total: counter(
+    'On the leader: deliveries of messages that keep timing out, alone or beside others. The series ends 5 min after the last one.',
+    'consumer_group',
+    'is_alone',
+  ),
   ringledger_blocked_keys: gauge(
     'On the leader, in key order: keys whose first message has failed, timed out or taken over 30 s.',
     'consumer_group',

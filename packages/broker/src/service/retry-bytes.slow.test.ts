@@ -1,6 +1,7 @@
 /**
- * The stored bytes of retries and dead letters, as release 0.5.0 writes them. Clients, older
- * replicas and Apache's broker read them. UPDATE_TRACES=1 records them again.
+ * The stored bytes of retries and dead letters, as release 0.5.0 writes them, plus the count of
+ * timeouts. Clients, older replicas and Apache's broker read them.
+ * UPDATE_TRACES=1 records them again.
  */
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'

@@ -110,7 +110,7 @@ async function oneGroup(admin: Admin, group: string, options: ProgressOptions): 
     ...(owners === undefined ? {} : { client: owners.get(queueKey(queue)) }),
   }))
   const waiting = totalDiff(progress)
-  const { isLowerBound, isBroadcasting } = progress
+  const { isLowerBound, isBroadcasting, suspects } = progress
   const ordered = brokers.flatMap(({ name, addresses }) => {
     const address = addresses.values().find((one) => progress.orderedAt?.includes(one))
     return address === undefined ? [] : { broker: name, address }
@@ -126,6 +126,7 @@ async function oneGroup(admin: Admin, group: string, options: ProgressOptions): 
       queues,
       accounting: accounts,
       ...(isBroadcasting && { isBroadcasting }),
+      ...(suspects && { suspects }),
       ...(unsubscribed.length > 0 && { unsubscribed }),
       ...(ordered.length > 0 && { blocked }),
     },
@@ -136,6 +137,7 @@ async function oneGroup(admin: Admin, group: string, options: ProgressOptions): 
         fields: [
           ['Consumed per second', progress.consumeTps.toFixed(2)],
           ...expiryFields(accounts ?? []),
+          ...suspectFields(progress),
           ['Total lag', waiting],
         ],
       },
@@ -186,6 +188,17 @@ function expiryFields(accounts: readonly Account[]): [string, string][] {
   if (times.length === 0) return []
   return [
     ['Oldest message expires', timeLeftText(times.reduce((left, right) => Math.min(left, right)))],
+  ]
+}
+
+function suspectFields({ suspects }: ConsumerGroupProgress): [string, string][] {
+  if (suspects === undefined) return []
+  const { sinceMs, alone, together } = suspects
+  return [
+    [
+      'Suspects',
+      `${alone + together} deliveries since ${formatTime(sinceMs)}, ${alone} of them alone`,
+    ],
   ]
 }
 

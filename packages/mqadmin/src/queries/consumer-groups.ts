@@ -53,6 +53,14 @@ export interface ConsumerGroupProgress {
   isBroadcasting?: boolean
   /** The addresses of the brokers at which it is ordered, and which report blocked keys. */
   orderedAt?: string[]
+  /** Only if a broker has met a suspect in the last 5 min. */
+  suspects?: SuspectDeliveries
+}
+
+export interface SuspectDeliveries {
+  readonly sinceMs: number
+  readonly alone: number
+  readonly together: number
 }
 
 /** A consumer group's offsets on these brokers. Brokers without the topic are skipped. */
@@ -84,12 +92,22 @@ export async function progressAt(
     progress.consumeTps += Number(stats.consumeTps ?? 0)
     if (stats.isBroadcasting === true) progress.isBroadcasting = true
     if (stats.orderLevel) progress.orderedAt = [...(progress.orderedAt ?? []), address]
+    if (stats.suspects) progress.suspects = addSuspects(progress.suspects, stats.suspects)
     if (stats.isLagComplete === false) progress.isLowerBound = true
     for (const [queue, value] of queueEntries(response.body, 'offsetTable')) {
       progress.queues.push(readProgress(queue, asJsonObject(value, 'a queue')))
     }
   }
   return progress
+}
+
+function addSuspects(sum: SuspectDeliveries | undefined, value: unknown): SuspectDeliveries {
+  const { sinceMs, alone, together } = asJsonObject(value, 'the suspects')
+  return {
+    sinceMs: Math.min(sum?.sinceMs ?? Number.POSITIVE_INFINITY, Number(sinceMs)),
+    alone: (sum?.alone ?? 0) + Number(alone),
+    together: (sum?.together ?? 0) + Number(together),
+  }
 }
 
 function readProgress(

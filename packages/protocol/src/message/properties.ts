@@ -46,6 +46,8 @@ export const PropertyName = {
   FIRST_POP_TIME: '1ST_POP_TIME',
   /** RingLedger's own: in a POP retry, the attempt that its consumer has let time out. */
   TIMED_OUT_ATTEMPT: '__TIMED_OUT_ATTEMPT',
+  /** How many of its attempts have timed out, from the second such attempt on. */
+  TIMEOUT_COUNT: '__TIMEOUT_COUNT',
   SHARDING_KEY: '__SHARDINGKEY',
   LITE_TOPIC: '__LITE_TOPIC',
   INNER_MULTI_DISPATCH: 'INNER_MULTI_DISPATCH',

@@ -241,3 +241,10 @@ export function coldReadThresholdOf(config: ConsumerGroupConfig | undefined): nu
   const thresholdBytes = Number(config?.attributes[COLD_READ_THRESHOLD])
   return thresholdBytes > 0 ? thresholdBytes : undefined
 }
+
+/** With `false`, the consumer group's suspects are delivered like any other message. */
+export const ISOLATE_SUSPECTS = 'isolate.suspects'
+
+export function isolatesSuspects(config: ConsumerGroupConfig | undefined): boolean {
+  return config?.attributes[ISOLATE_SUSPECTS] !== 'false'
+}

@@ -17,12 +17,14 @@ const GROUPS = {
 }
 const BY_BROKER = { isRenewal: 'true' }
 const TIMEOUT_MS = 10_000
+const KEYS = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ'
 
 /** A body's first letter is its message group or lite topic. */
-function setUp(t, mode, retryMaxTimes, bodies) {
+function setUp(t, mode, retryMaxTimes, bodies, more = {}) {
   const isLite = mode === 'lite topics'
   const broker = isLite ? lite.leader(t) : popLeader(t, {}, 1)
-  const body = JSON.stringify({ groupName: 'G', retryMaxTimes, ...GROUPS[mode] })
+  const attributes = { ...GROUPS[mode].attributes, ...more }
+  const body = JSON.stringify({ groupName: 'G', retryMaxTimes, ...GROUPS[mode], attributes })
   const code = RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP
   assert.equal(broker.request({ code, body }).code, 0)
   const names = { group: { name: 'G' }, topic: { name: isLite ? 'P' : 'T' } }
@@ -216,3 +218,98 @@ test('the next suspect shares one record with the acknowledgement of the last', 
     held = waiting()[0]
   }
 })
+
+/** `count` messages of as many keys. */
+const bodiesUpTo = (count) => Array.from({ length: count }, (_, at) => `${KEYS[at]}0`).join(' ')
+
+/** Everything times out `cycles` times. */
+function outage({ broker, receive }, cycles, clientId) {
+  for (let cycle = 0; cycle < cycles; cycle++) {
+    while (receive(clientId).length > 0);
+    broker.advance(TIMEOUT_MS)
+  }
+}
+
+/** Acknowledges every batch that has no bad message, until none is left. Returns the batches. */
+function drain({ receive, ack }, clientId, bad) {
+  const batches = []
+  for (let batch = receive(clientId); batch.length > 0; batch = receive(clientId)) {
+    batches.push(batch.map(({ text }) => text))
+    if (!batches.at(-1).includes(bad)) for (const message of batch) ack(message)
+  }
+  return batches
+}
+const sizesOf = (batches) => batches.map(({ length }) => length).join(' ')
+
+for (const mode of Object.keys(GROUPS)) {
+  for (const clientId of [undefined, 'push']) {
+    test(`${mode}, ${clientId ?? 'simple'}: batches double again after an outage`, (t) => {
+      const scene = setUp(t, mode, 16, bodiesUpTo(47))
+      outage(scene, 3, clientId)
+      assert.equal(sizesOf(drain(scene, clientId)), '1 2 4 8 16 16')
+      const { body } = scene.broker.request({
+        code: RequestCode.GET_CONSUME_STATS,
+        ext: { consumerGroup: 'G', withLag: 'true' },
+      })
+      // In queue order, the outage has not reached the messages behind the first batch.
+      const together = mode === 'queue order' ? 15 : 46
+      assert.ok(`${body}`.includes(`,"alone":1,"together":${together}}`), `${body}`)
+    })
+  }
+
+  test(`${mode}: a bad message among suspects is soon alone, and the only dead letter`, (t) => {
+    const scene = setUp(t, mode, 16, bodiesUpTo(47))
+    outage(scene, 3)
+    const sizes = []
+    const handled = []
+    for (let attempt = 4; attempt <= 19; attempt++) {
+      for (const batch of drain(scene, undefined, 'k0')) {
+        if (batch.includes('k0')) sizes.push(batch.length)
+        else handled.push(...batch)
+      }
+      scene.broker.advance(TIMEOUT_MS)
+    }
+    assert.equal(sizes.length, 14)
+    assert.deepEqual(sizes.slice(5), Array(9).fill(1), `${sizes}`)
+    assert.deepEqual([handled.length, scene.deadLetters()], [46, 'k0'])
+  })
+
+  test(`${mode}: successes do not bring last attempts together`, (t) => {
+    const scene = setUp(t, mode, 3, 'a0 b0 c0 d0')
+    outage(scene, 3)
+    assert.equal(sizesOf(drain(scene)), '1 1 1 1')
+  })
+
+  test(`${mode}: only timeouts count, also across failovers`, (t) => {
+    const { broker, receive, change } = setUp(t, mode, 16, 'a0')
+    const areSuspects = [true, true, true, false, false, false, false].map((isReported) => {
+      const [message] = receive('push')
+      if (isReported) change(message, 1_000)
+      const suspects = broker.agent.context.openWork().pop.checkpoints.suspectsOf('G')
+      failOver(broker)
+      broker.advance(TIMEOUT_MS)
+      return suspects !== undefined
+    })
+    assert.equal(areSuspects.indexOf(true), 6)
+  })
+
+  test(`${mode}: a consumer group can turn isolation off`, (t) => {
+    const scene = setUp(t, mode, 3, 'a0 b0 c0', { '+isolate.suspects': 'false' })
+    outage(scene, 3)
+    assert.equal(sizesOf(drain(scene)), '3')
+  })
+}
+
+for (const clientId of [undefined, 'push']) {
+  test(`${clientId ?? 'simple'}: new messages alternate with last attempts`, (t) => {
+    const { broker, send, receive, ack } = setUp(t, 'unordered', 1, 'a0 b0 c0 d0')
+    receive('crashed')
+    broker.advance(TIMEOUT_MS)
+    const batches = [bodiesOf(receive(clientId).filter(ack))]
+    for (const body of ['x0', 'y0']) {
+      send(body)
+      batches.push(...[1, 2].map(() => bodiesOf(receive(clientId).filter(ack))))
+    }
+    assert.deepEqual(batches, ['a0', 'x0', 'b0', 'y0', 'c0'])
+  })
+}

@@ -8,6 +8,7 @@ import {
   COLD_READ_THRESHOLD,
   type Direction,
   HISTORY_RETENTION,
+  ISOLATE_SUSPECTS,
   parseRate,
   parseRetention,
   quotaAttribute,
@@ -52,6 +53,7 @@ export const GROUP_RULES: ReadonlyMap<string, AttributeRule> = new Map([
   // RocketMQ keeps this one in the memory of each broker.
   [COLD_READ_THRESHOLD, { changeable: true, problem: thresholdProblem }],
   [ORDER_LEVEL, { changeable: true, problem: oneOf('queue', 'key') }],
+  [ISOLATE_SUSPECTS, { changeable: true, problem: oneOf('true', 'false') }],
   ...quotaRules('receive'),
 ])
 

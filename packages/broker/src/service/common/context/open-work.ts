@@ -49,7 +49,17 @@ export interface OpenWindow {
 /** Without the fields that need a read of the message. */
 export type Unnamed<Found> = Omit<Found, 'key' | 'messageId'>
 
+/** The deliveries of a consumer group's suspects. */
+export interface SuspectCounts {
+  /** Wall time of the first suspect. The count ends 5 min after the last one, or with the term. */
+  readonly sinceMs: number
+  readonly alone: number
+  /** Beside other messages, because earlier suspects have succeeded. */
+  readonly together: number
+}
+
 export interface OpenCheckpoints {
+  suspectsOf(group: string): SuspectCounts | undefined
   /** The failing or slow message for which an ordered one waits. */
   blockerOf(
     queue: GroupQueue,

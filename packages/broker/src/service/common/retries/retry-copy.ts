@@ -93,7 +93,11 @@ const RULES: Record<RetryReason, Rule> = {
   sentBack: { ...SENT_BACK, dropped: [...SENT_BACK.dropped, Name.FIRST_POP_TIME] },
   sentBackDead: withStamps(SENT_BACK, DEAD_TOPIC, [Name.DLQ_ORIGIN_MESSAGE_ID, firstIdOf]),
   failed: POPPED,
-  timedOut: withStamps(POPPED, [Name.TIMED_OUT_ATTEMPT, (copy) => `${copy.reconsumeTimes}`]),
+  timedOut: withStamps(
+    POPPED,
+    [Name.TIMEOUT_COUNT, timeoutCountOf],
+    [Name.TIMED_OUT_ATTEMPT, (copy) => `${copy.reconsumeTimes}`],
+  ),
   suspended: { ...POPPED, attempts: ownAttempts },
   moved: MOVED,
   movedDead: withStamps(MOVED, DEAD_TOPIC),
@@ -102,7 +106,12 @@ const RULES: Record<RetryReason, Rule> = {
     clearedFlags: MessageSysFlag.TRANSACTION_MASK,
     dropped: [
       ...[...ROUTE, Name.DLQ_ORIGIN_TOPIC, Name.DLQ_ORIGIN_MESSAGE_ID],
-      ...[Name.RECONSUME_TIME, Name.MAX_RECONSUME_TIMES, Name.TIMED_OUT_ATTEMPT],
+      ...[
+        Name.RECONSUME_TIME,
+        Name.MAX_RECONSUME_TIMES,
+        Name.TIMED_OUT_ATTEMPT,
+        Name.TIMEOUT_COUNT,
+      ],
     ],
     stamps: [FAILED_TOPIC, OWNER],
     whenFull: 'reject',
@@ -150,6 +159,14 @@ function unstampedCopy(original: MessageView, target: RetryTarget, rule: Rule): 
 /** The attempts of the consumer group that gave up do not count against a dead letter's reader. */
 function ownAttempts(original: MessageView): number {
   return isDlqTopic(original.topic) ? 0 : original.reconsumeTimes
+}
+
+/** The first timeout needs no count. A dead letter brings that of the consumer group that gave up. */
+function timeoutCountOf({ original, reconsumeTimes }: MessageCopy): string | undefined {
+  const { properties } = original
+  if (!properties.has(Name.TIMED_OUT_ATTEMPT)) return undefined
+  const earlier = Number(properties.get(Name.TIMEOUT_COUNT)) || 1
+  return `${Math.min(earlier + 1, reconsumeTimes)}`
 }
 
 /** A popped message without a unique key is identified by its first offset id. */

@@ -144,7 +144,9 @@ export const handleConsumeStats: SlicedHandler = function* ({ ext }, context) {
   // Tools ask for blocked keys only where there can be some.
   const orderLevel = withLag && orderLevelOf(context.subscriptionGroups.get(group))
   const order = orderLevel && { orderLevel }
-  return yield* jsonResponse({ consumeTps: tps, offsetTable, ...completeness, ...model, ...order })
+  const suspects = withLag && context.openWork().pop.checkpoints?.suspectsOf(group)
+  const extensions = { ...completeness, ...model, ...order, ...(suspects && { suspects }) }
+  return yield* jsonResponse({ consumeTps: tps, offsetTable, ...extensions })
 }
 
 export const handleBrokerConsumeStats: SlicedHandler = function* ({ ext }, context) {

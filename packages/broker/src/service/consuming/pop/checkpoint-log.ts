@@ -71,6 +71,12 @@ export interface OrderedRecords {
   onChanged(checkpoint: Checkpoint, mask: number): void
 }
 
+/** Learns what becomes of the checkpoints that have a `suspectMask`. */
+export interface SuspectOutcomes {
+  onAcknowledged(checkpoint: Checkpoint, mask: number): void
+  onTimedOut(checkpoint: Checkpoint): void
+}
+
 type CheckpointLogContext = Needs<
   | 'clock'
   | 'everyReplicaHas'
@@ -105,6 +111,7 @@ export class CheckpointLog {
   /** The records whose result has arrived. */
   resultCount = 0
   ordered: OrderedRecords | undefined
+  suspects: SuspectOutcomes | undefined
   /** The offset of the first record that this leader has replayed. */
   replayedFrom: number
   readonly #context: CheckpointLogContext
@@ -395,6 +402,8 @@ export class CheckpointLog {
 
   /** Like `done`, for messages that were redelivered or deleted without an acknowledgement. */
   timedOut(checkpoint: Checkpoint, mask: number): void {
+    if ((checkpoint.suspectMask & mask) !== 0) this.suspects?.onTimedOut(checkpoint)
+    checkpoint.suspectMask &= ~mask
     const open = this.done(checkpoint, mask)
     open.timedOutMask = (open.timedOutMask | mask) >>> 0
   }
@@ -409,6 +418,7 @@ export class CheckpointLog {
 
   /** Like `done`, for further messages that an already registered callback covers. */
   doneToo(checkpoint: Checkpoint, mask: number, open: OpenMarks): void {
+    if (checkpoint.suspectMask !== 0) this.suspects?.onAcknowledged(checkpoint, mask)
     checkpoint.markPending(mask)
     if (checkpoint.isDone && checkpoint.order === undefined) this.table.settle(checkpoint)
     open.mask = (open.mask | mask) >>> 0
@@ -447,6 +457,7 @@ export class CheckpointLog {
       for (const callBack of waiting) callBack(result)
     })
     if (!isAccepted) return false
+    checkpoint.suspectMask = Number((old.suspectMask & mask) !== 0)
     this.#replacing.set(checkpoint, waiting)
     this.table.addFormer(checkpoint)
     old.markPending(mask)

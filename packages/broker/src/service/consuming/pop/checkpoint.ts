@@ -66,6 +66,8 @@ export interface OrderState {
   readonly isSuspended?: boolean | undefined
   /** Wall time of each message's first pop. Absent: this is the first for all of them. */
   readonly firstPopMs?: readonly number[] | undefined
+  /** How many of each message's earlier attempts have timed out. Absent: none. */
+  readonly timeoutCounts?: readonly number[] | undefined
   /** The messages whose invisible time the consumer has changed itself. */
   readonly changedMask?: number | undefined
   /** The message is a suspect, and was delivered alone. */
@@ -130,6 +132,8 @@ export class Checkpoint implements Deadlined {
   isSuspended = false
   /** It was the broker that changed the invisible time, and not the consumer. */
   isRenewed = false
+  /** The messages that this leader has delivered as suspects. */
+  suspectMask = 0
   /** `rewriting`: only a `pops` record has it, but its `ck` is in flight. */
   storage: 'own record' | 'pops' | 'rewriting' = 'own record'
   /** The newest marks whose record has no result yet. */

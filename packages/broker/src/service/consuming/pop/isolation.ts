@@ -1,26 +1,33 @@
 /**
- * Delivers suspects (`suspects.ts`) alone, by shortening what a scan has found. It serves unordered
- * pops, both order levels and lite topics, and has state only for consumer groups with suspects.
- * Invariants: a response with a suspect has no other message; a push consumer, which prefetches,
- * holds no other message beside one; a pop that was turned away is woken.
+ * Delivers suspects (`suspects.ts`) alone, by shortening what a scan has found, unless their
+ * consumer group has *credit*, which acknowledged suspects earn. It serves unordered pops, both
+ * order levels and lite topics, and has state only for consumer groups with suspects. Invariants: a
+ * last attempt is always alone; a push consumer, which prefetches, holds no other message beside
+ * one that is alone; a pop that was turned away is woken.
  */
 
 import { msgTotalSize } from '@ringledger/protocol'
+import type { MetricSamples } from '../../../metrics/samples.ts'
+import type { SuspectCounts } from '../../common/context/open-work.ts'
+import { bitCount } from '../backlog/consumer-lag.ts'
 import type { Needs } from '../context.ts'
 import type { Checkpoint } from './checkpoint.ts'
 import type { CheckpointLog } from './checkpoint-log.ts'
 import { HeldDeliveries } from './held-deliveries.ts'
+import { lowestIndex } from './order/order-state.ts'
 import type { OrderWindow } from './order/window.ts'
 import type { Windows } from './order/windows.ts'
 import type { PopRequest } from './pop-request.ts'
 import type { ScannedQueue } from './scanned-messages.ts'
-import { firstSuspectIn } from './suspects.ts'
+import { type Suspects, suspectsIn } from './suspects.ts'
 
 const SWEEP_MS = 1_000
 /** A consumer that has finished its messages asks for the suspect again within this time. */
 const RESERVED_MS = 2_000
 /** A watch ends this long after its last suspect. */
 const WATCH_MS = 300_000
+/** The suspects in flight double with each round trip while they succeed. */
+const CREDIT_PER_SUCCESS = 2
 
 export interface IsolatedPop
   extends Pick<PopRequest, 'group' | 'queueId' | 'isOrdered' | 'attemptId' | 'pushConsumer'> {
@@ -33,6 +40,8 @@ export interface IsolatedPop
 interface Reservation {
   readonly topic: string
   readonly queueId: number
+  /** A waiting suspect needs no reservation once there is credit, unless it is at its last attempt. */
+  readonly state: 'waiting' | 'last attempt waiting' | 'delivered'
   /** Undefined while the consumer holds messages. */
   endMs: number | undefined
 }
@@ -44,13 +53,18 @@ type Polls = Map<string, { readonly isLite: boolean }>
 interface Watch {
   readonly group: string
   endMs: number
+  /** So many further suspects may be delivered beside other messages. */
+  credit: number
+  /** Wall time of the last loss of the credit. Timeouts of earlier deliveries are no news. */
+  creditLostMs: number
+  readonly counts: { -readonly [Name in keyof SuspectCounts]: number }
   /** By push consumer, like the next. */
   readonly held: Map<string, HeldDeliveries>
   readonly reservations: Map<string, Reservation>
   /** From before the watch, or from an earlier leader. Any consumer may hold them. */
   earlier: HeldDeliveries | 'unknown' | 'requested' | 'ended'
-  /** The topics whose last pop has left a suspect behind other messages. */
-  readonly passedTopics: Set<string>
+  /** By topic: whose turn it is, while suspects that must be alone alternate with new messages. */
+  readonly turns: Map<string, 'suspects' | 'others'>
   readonly waiting: Polls
   /** The message that woke such a pop is still there for other consumers. */
   readonly turnedAway: Polls
@@ -72,6 +86,7 @@ export class Isolation {
     this.#context = context
     this.#log = log
     this.#windows = windows
+    log.suspects = this
   }
 
   /** True: the pop gets nothing now, and its long poll is woken when that changes. */
@@ -88,45 +103,85 @@ export class Isolation {
     return true
   }
 
-  /** Only the first message of a scan can be delivered alone, so a backlog would starve it. */
-  readsRetriesFirst(pop: IsolatedPop): boolean {
+  /** Only the first message of a scan can be delivered alone. Undefined: it does not matter. */
+  readsRetriesFirst(pop: IsolatedPop): boolean | undefined {
     const watch = this.#watchOf(pop)
-    if (watch === undefined) return false
-    if (pop.pushConsumer !== undefined && watch.reservations.has(pop.pushConsumer)) return true
-    return watch.passedTopics.has(pop.topic.topicName)
+    if (watch === undefined) return undefined
+    const reserved = pop.pushConsumer && watch.reservations.get(pop.pushConsumer)
+    if (reserved && reserved.state !== 'delivered') return true
+    const turn = watch.turns.get(pop.topic.topicName)
+    return turn && turn === 'suspects'
   }
 
   /** What a pop that is not paused may deliver: `found` itself, or parts that share its buffers. */
   select(pop: IsolatedPop, found: ScannedQueue[]): ScannedQueue[] {
     let selected = found
+    let spent = 0
+    let isCut = false
     for (let at = 0; at < found.length; at++) {
       const queue = found[at] as ScannedQueue
-      const index = firstSuspectIn(this.#context, pop, queue, this.#windowOf(pop, queue))
-      if (index === 0 && at === 0) return this.#selectAlone(pop, queue)
-      if (index >= 0 && selected === found) selected = found.slice(0, at)
-      if (index !== 0 && selected !== found) selected.push(index < 0 ? queue : cut(queue, index))
+      const window = this.#windowOf(pop, queue)
+      const suspects = suspectsIn(this.#context, pop, queue, window)
+      if (suspects === undefined) {
+        if (selected !== found) selected.push(queue)
+        continue
+      }
+      const watch = this.#watch(pop)
+      if (window !== undefined) this.#noteTimeouts(window, queue, suspects)
+      const suspectMask = affordable(suspects, watch.credit - spent)
+      const index = lowestIndex(suspects.mask & ~suspectMask)
+      if (index === 0 && at === 0) {
+        return this.#selectAlone(watch, pop, queue, (suspects.lastMask & 1) !== 0)
+      }
+      spent += bitCount(suspectMask)
+      isCut ||= index >= 0
+      if (selected === found) selected = found.slice(0, at)
+      if (index !== 0) selected.push({ ...(index < 0 ? queue : cut(queue, index)), suspectMask })
     }
-    const watch = selected === found ? this.#watchOf(pop) : this.#watch(pop)
-    if (watch === undefined) return found
-    if (selected === found) watch.passedTopics.delete(pop.topic.topicName)
-    else watch.passedTopics.add(pop.topic.topicName)
-    const { pushConsumer } = pop
-    if (pushConsumer === undefined || !watch.reservations.has(pushConsumer)) return selected
-    if (this.#isIdle(watch, pushConsumer)) {
-      this.#endReservation(watch, pushConsumer)
-      return selected
-    }
-    this.#turnAway(watch, pop)
-    return []
+    const watch = this.#watchOf(pop)
+    return watch === undefined ? found : this.#selectTogether(watch, pop, selected, isCut)
   }
 
   /** Call it for each checkpoint of a pop, before the next pop scans. */
-  onDelivered(pop: Pick<IsolatedPop, 'group' | 'pushConsumer'>, delivery: Checkpoint): void {
+  onDelivered(
+    pop: Pick<IsolatedPop, 'group' | 'pushConsumer'>,
+    delivery: Checkpoint,
+    { suspectMask = 0, isAlone }: ScannedQueue,
+  ): void {
     const watch = this.#watchOf(pop)
-    if (watch === undefined || pop.pushConsumer === undefined) return
+    if (watch === undefined) return
+    const count = bitCount(suspectMask)
+    delivery.suspectMask = suspectMask
+    watch.counts[isAlone ? 'alone' : 'together'] += count
+    if (!isAlone) watch.credit = Math.max(0, watch.credit - count)
+    if (pop.pushConsumer === undefined) return
     const held = watch.held.get(pop.pushConsumer) ?? new HeldDeliveries(this.#log.table)
     watch.held.set(pop.pushConsumer, held)
     held.add(delivery, this.#context.clock.monotonicMs())
+  }
+
+  onAcknowledged({ queue, suspectMask }: Checkpoint, mask: number): void {
+    const watch = this.#watchOf(queue)
+    if (watch !== undefined) watch.credit += CREDIT_PER_SUCCESS * bitCount(suspectMask & mask)
+  }
+
+  /** Its suspects may include a bad message, which doubling from one separates from the others. */
+  onTimedOut(delivery: Checkpoint): void {
+    const watch = this.#watchOf(delivery.queue)
+    if (watch === undefined || (delivery.former ?? delivery).popTimeMs < watch.creditLostMs) return
+    watch.credit = 0
+    watch.creditLostMs = this.#context.clock.wallMs()
+  }
+
+  countsOf(group: string): SuspectCounts | undefined {
+    return this.#watchOf({ group })?.counts
+  }
+
+  measure(samples: MetricSamples): void {
+    for (const { group, counts } of this.#watches.values()) {
+      samples.add('ringledger_suspect_deliveries_total', counts.alone, group, 'true')
+      samples.add('ringledger_suspect_deliveries_total', counts.together, group, 'false')
+    }
   }
 
   /** The consumer group has had a suspect recently, so even a scan without messages matters. */
@@ -157,24 +212,69 @@ export class Isolation {
     }
   }
 
-  #selectAlone(pop: IsolatedPop, queue: ScannedQueue): ScannedQueue[] {
-    const { pushConsumer, topic, queueId, attemptId } = pop
-    const watch = this.#watch(pop)
-    const alone = [{ ...cut(queue, 1), isAlone: true }]
-    watch.passedTopics.delete(topic.topicName)
-    // Other consumers ask for messages when they are done with the last ones.
-    if (pushConsumer === undefined) return alone
-    this.#active.add(watch)
-    const wasMissed = this.#windowOf(pop, queue)?.deliveryOfAttempt(attemptId)?.order?.isAlone
-    if (!wasMissed && watch.earlier !== 'ended') {
-      if (watch.earlier === 'unknown') this.#findEarlier(watch)
-      addPoll(watch.waiting, pop)
-      return []
+  /** Only the next pop learns that an ordered delivery has timed out. */
+  #noteTimeouts(window: OrderWindow, { offsets }: ScannedQueue, { mask }: Suspects): void {
+    for (let left = mask; left !== 0; left &= left - 1) {
+      const offset = offsets[lowestIndex(left)] as number
+      const last = window.headAt(offset)?.delivery
+      if (last !== undefined && (last.suspectMask & last.bitOf(offset)) !== 0) this.onTimedOut(last)
     }
-    watch.reservations.set(pushConsumer, { topic: topic.topicName, queueId, endMs: undefined })
-    if (wasMissed || this.#isIdle(watch, pushConsumer)) return alone
+  }
+
+  /** `isCut`: the scan has left a suspect behind other messages. */
+  #selectTogether(
+    watch: Watch,
+    pop: IsolatedPop,
+    selected: ScannedQueue[],
+    isCut: boolean,
+  ): ScannedQueue[] {
+    const { pushConsumer, topic } = pop
+    const hadTurn = selected.length > 0 && watch.turns.get(topic.topicName) === 'others'
+    if (isCut || hadTurn) watch.turns.set(topic.topicName, 'suspects')
+    else watch.turns.delete(topic.topicName)
+    if (pushConsumer === undefined || !watch.reservations.has(pushConsumer)) return selected
+    if (this.#isIdle(watch, pushConsumer)) {
+      this.#endReservation(watch, pushConsumer)
+      return selected
+    }
     this.#turnAway(watch, pop)
     return []
+  }
+
+  #selectAlone(
+    watch: Watch,
+    pop: IsolatedPop,
+    queue: ScannedQueue,
+    isLast: boolean,
+  ): ScannedQueue[] {
+    if (!this.#reserve(watch, pop, queue, isLast)) return []
+    watch.turns.set(pop.topic.topicName, 'others')
+    return [{ ...cut(queue, 1), suspectMask: 1, isAlone: true }]
+  }
+
+  /** True: the consumer holds no other message. */
+  #reserve(watch: Watch, pop: IsolatedPop, queue: ScannedQueue, isLast: boolean): boolean {
+    const { pushConsumer, topic, queueId, attemptId } = pop
+    // Other consumers ask for messages when they are done with the last ones.
+    if (pushConsumer === undefined) return true
+    this.#active.add(watch)
+    const wasMissed = this.#windowOf(pop, queue)?.deliveryOfAttempt(attemptId)?.order?.isAlone
+    if (watch.earlier === 'unknown') this.#findEarlier(watch)
+    // A suspect with attempts left risks little beside a delivery that the leader has not tracked.
+    if (isLast && !wasMissed && watch.earlier !== 'ended') {
+      addPoll(watch.waiting, pop)
+      return false
+    }
+    const isFree = wasMissed || this.#isIdle(watch, pushConsumer)
+    const state = isFree ? 'delivered' : isLast ? 'last attempt waiting' : 'waiting'
+    watch.reservations.set(pushConsumer, {
+      topic: topic.topicName,
+      queueId,
+      state,
+      endMs: undefined,
+    })
+    if (!isFree) this.#turnAway(watch, pop)
+    return isFree
   }
 
   /** It waits for a round, because the table lacks the checkpoints that are in flight. */
@@ -205,7 +305,15 @@ export class Isolation {
       this.#wake(watch, waiting)
     }
     for (const [consumer, reserved] of reservations) {
-      if (reserved.endMs === undefined && this.#isIdle(watch, consumer)) {
+      const { state } = reserved
+      const isOver =
+        state === 'delivered'
+          ? this.#isIdle(watch, consumer)
+          : state === 'waiting' && watch.credit > 0
+      if (isOver) {
+        this.#endReservation(watch, consumer)
+        hasFreed = true
+      } else if (reserved.endMs === undefined && this.#isIdle(watch, consumer)) {
         reserved.endMs = nowMs + RESERVED_MS
         this.#wake(watch, waiting)
         hasFreed = true
@@ -255,10 +363,13 @@ export class Isolation {
     const watch: Watch = this.#watches.get(group) ?? {
       group,
       endMs: 0,
+      credit: 0,
+      creditLostMs: 0,
+      counts: { sinceMs: this.#context.clock.wallMs(), alone: 0, together: 0 },
       held: new Map(),
       reservations: new Map(),
       earlier: 'unknown',
-      passedTopics: new Set(),
+      turns: new Map(),
       waiting: new Map(),
       turnedAway: new Map(),
     }
@@ -266,6 +377,16 @@ export class Isolation {
     this.#watches.set(group, watch)
     return watch
   }
+}
+
+/** The suspects before the first one that must be alone. */
+function affordable({ mask, lastMask }: Suspects, credit: number): number {
+  let paid = 0
+  for (let left = mask, count = 0; left !== 0 && count < credit; left &= left - 1, count++) {
+    if ((lastMask & left & -left) !== 0) break
+    paid |= left & -left
+  }
+  return paid
 }
 
 function addPoll(polls: Polls, { liteClientId, topic }: IsolatedPop): void {

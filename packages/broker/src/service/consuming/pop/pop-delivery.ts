@@ -228,10 +228,12 @@ export class PopDelivery<P extends Pop = Pop> {
   #takeUnordered(taken: TakenPop<P>): void {
     const { pop, found, popTimeMs } = taken
     const nowMs = this.#context.clock.monotonicMs()
-    const checkpoints = found.queues.map((queue) =>
-      this.#log.open(this.#positionIn(pop, queue), queue, popTimeMs, pop.invisibleMs, nowMs),
-    )
-    for (const checkpoint of checkpoints) this.#isolation.onDelivered(pop, checkpoint)
+    const checkpoints = found.queues.map((queue) => {
+      const position = this.#positionIn(pop, queue)
+      const checkpoint = this.#log.open(position, queue, popTimeMs, pop.invisibleMs, nowMs)
+      this.#isolation.onDelivered(pop, checkpoint, queue)
+      return checkpoint
+    })
     this.#log.afterRound((failure) => {
       const { queues } = found
       const committed = failure ? queues.filter((_, at) => checkpoints[at]?.id !== -1) : queues
@@ -254,7 +256,7 @@ export class PopDelivery<P extends Pop = Pop> {
         if (result.ok) committed.push({ ...queue, counts })
         join.done(result.ok ? undefined : result.code)
       }
-      this.#isolation.onDelivered(pop, this.#ordered.take(pop, queue, popTimeMs, onWritten))
+      this.#isolation.onDelivered(pop, this.#ordered.take(pop, queue, popTimeMs, onWritten), queue)
     }
   }
 

@@ -156,7 +156,7 @@ export class PopScan {
       : settings.popFromRetryProbability
     // The retries of an ordered pop are from before its consumer group was ordered: the oldest.
     const isRetryFirst =
-      pop.isOrdered || retryDice * 100 < retryFirst || this.#isolation?.readsRetriesFirst(pop)
+      pop.isOrdered || (this.#isolation?.readsRetriesFirst(pop) ?? retryDice * 100 < retryFirst)
     const retryTopics = this.#retryTopicsOf(pop)
     // The broker thread must see retries, and then builds the whole response.
     this.#mustCopy ||= retryTopics.length > 0

@@ -189,6 +189,7 @@ export class PopService extends TermOwner<LeaderState> implements BrokerService 
         const window = leading.ordered.windows.get(topic, group, queueId)
         return window && blockerOf(this.#context, window, offset, messageGroup)
       },
+      suspectsOf: (group) => leading.isolation.countsOf(group),
       isPushing: (group) => leading.ordered.isPushing(group),
       windowOf: (queue) => leading.ordered.windows.keyedOf(queue),
     }
@@ -213,6 +214,7 @@ export class PopService extends TermOwner<LeaderState> implements BrokerService 
     samples.add('rocketmq_pop_revive_lag_milliseconds', leading.revive.inFlight, '0')
     samples.add('rocketmq_pop_revive_latency_milliseconds', lateMs, '0')
     measureWindows(this.#context, leading.ordered.keyWindows, samples)
+    leading.isolation.measure(samples)
     for (const group of limit.groups()) {
       samples.add('ringledger_open_pops', limit.countOf(group), group)
       samples.add('ringledger_pop_limit_reached', Number(limit.isFull(group)), group)

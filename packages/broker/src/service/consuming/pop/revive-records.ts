@@ -122,6 +122,7 @@ export function encodeCheckpoint(context: Encoding, record: CheckpointRecord): B
     counts: order?.counts,
     visible: order?.visibleAtMs,
     first: order?.firstPopMs,
+    timeouts: order?.timeoutCounts,
     changed: order?.changedMask || undefined,
     alone: order?.isAlone || undefined,
     carried: order?.carriedMask || undefined,
@@ -230,7 +231,7 @@ function readFormer(value: unknown): FormerReceipt | undefined {
 }
 
 function readOrder(json: Record<string, unknown>, length: number): OrderState | undefined {
-  const { attempt, counts, visible, sp, first, changed, alone, carried, push, w } = json
+  const { attempt, counts, visible, sp, first, timeouts, changed, alone, carried, push, w } = json
   const isList = (list: unknown): list is number[] =>
     Array.isArray(list) && list.length === length && list.every(isCount)
   if (!isList(counts) || !isList(visible)) return undefined
@@ -241,6 +242,7 @@ function readOrder(json: Record<string, unknown>, length: number): OrderState | 
     visibleAtMs: visible,
     isSuspended: sp === true,
     ...(isList(first) && { firstPopMs: first }),
+    ...(isList(timeouts) && { timeoutCounts: timeouts }),
     ...(isCount(changed) && { changedMask: changed }),
     ...(alone === true && { isAlone: true }),
     ...(isCount(carried) && { carriedMask: carried }),

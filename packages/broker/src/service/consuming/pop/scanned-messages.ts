@@ -12,7 +12,9 @@ export interface ScannedQueue extends QueueMessages {
   readonly fromOffset: number
   /** The consumer group's offset after this pop. */
   readonly nextOffset: number
-  /** Its only message is a suspect. */
+  /** Bit i: the message `offsets[i]` is a suspect. */
+  readonly suspectMask?: number
+  /** Its only message is a suspect, and the response has no other. */
   readonly isAlone?: boolean
 }
 

@@ -50,6 +50,21 @@ export function countAfter(last: Checkpoint, bit: number, attemptId: string | un
   return (last.order?.counts[lowestIndex(bit)] ?? 0) + Number(countsAsAttempt(last, bit, attemptId))
 }
 
+/** Whether the message's last delivery, if it was an attempt, has ended in silence. */
+export function hasTimedOut({ order }: Checkpoint, bit: number): boolean {
+  return ((order?.changedMask ?? 0) & bit) === 0
+}
+
+/** Like `countAfter`, for the attempts that have timed out. */
+export function timeoutsAfter(
+  last: Checkpoint,
+  bit: number,
+  attemptId: string | undefined,
+): number {
+  const isTimeout = countsAsAttempt(last, bit, attemptId) && hasTimedOut(last, bit)
+  return (last.order?.timeoutCounts?.[lowestIndex(bit)] ?? 0) + Number(isTimeout)
+}
+
 /**
  * The messages of a single key's last delivery that follow the new one's. It is all of them or
  * none, because the consumer offset passes the gaps of a delivery.
@@ -72,7 +87,7 @@ export function withCarried(
   carried: readonly number[],
   nowMs: number,
 ): OrderState {
-  const { counts, firstPopMs, changedMask = 0 } = last.order as OrderState
+  const { counts, firstPopMs, timeoutCounts, changedMask = 0 } = last.order as OrderState
   const from = lowestIndex(last.bitOf(carried[0] as number))
   const mask = 2 ** carried.length - 1
   return {
@@ -81,6 +96,9 @@ export function withCarried(
     visibleAtMs: order.visibleAtMs.concat(carried.map(() => nowMs)),
     firstPopMs: order.firstPopMs?.concat(
       carried.map((_, at) => firstPopMs?.[from + at] ?? last.popTimeMs),
+    ),
+    timeoutCounts: (order.timeoutCounts ?? order.counts.map(() => 0)).concat(
+      carried.map((_, at) => timeoutCounts?.[from + at] ?? 0),
     ),
     changedMask: (((changedMask >>> from) & mask) << order.counts.length) >>> 0,
     carriedMask: (mask << order.counts.length) >>> 0,
@@ -95,14 +113,17 @@ export function nextOrderState(
   lastOf: (offset: number) => Checkpoint | undefined,
 ): OrderState {
   let firstPopMs: number[] | undefined
+  let timeoutCounts: number[] | undefined
   const counts = offsets.map((offset, at) => {
     const last = lastOf(offset)
     const index = lowestIndex(last?.bitOf(offset) ?? 0)
     if (last?.order === undefined || index < 0) return 0
     firstPopMs ??= offsets.map(() => popTimeMs)
     firstPopMs[at] = last.order.firstPopMs?.[index] ?? last.popTimeMs
+    timeoutCounts ??= offsets.map(() => 0)
+    timeoutCounts[at] = timeoutsAfter(last, last.bitOf(offset), attemptId)
     return countAfter(last, last.bitOf(offset), attemptId)
   })
   const order = { attemptId, counts, visibleAtMs: offsets.map(() => deadlineMs) }
-  return firstPopMs === undefined ? order : { ...order, firstPopMs }
+  return firstPopMs === undefined ? order : { ...order, firstPopMs, timeoutCounts }
 }
