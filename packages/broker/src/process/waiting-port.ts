@@ -6,6 +6,7 @@
 
 import { type LogSink, logEvent } from '@ringledger/base'
 import { type Connection, RemotingListener } from '@ringledger/network'
+import { RelayWatchers } from '@ringledger/network/internal'
 import {
   decodeCommand,
   encodeCommand,
@@ -24,7 +25,7 @@ export class WaitingPort {
   #opened: Promise<void> | undefined
   #awaitedIds: readonly string[] = []
 
-  constructor({ bindAddress, listenPort, tls }: NodeSettings, log: LogSink) {
+  constructor({ bindAddress, listenPort, tls, forwardingKey: key }: NodeSettings, log: LogSink) {
     this.#log = log
     this.#port = listenPort
     this.#listener = new RemotingListener(
@@ -33,6 +34,13 @@ export class WaitingPort {
       },
       { host: bindAddress, port: listenPort, tls: tls?.server, log },
     )
+    if (key === undefined) return
+    // A relay would otherwise take this replica for one of an older release.
+    this.#listener.acceptForwarded({
+      key,
+      isOpen: () => false,
+      relays: new RelayWatchers(() => {}),
+    })
   }
 
   /** Opens the port, and names the missing replicas in its responses. */

@@ -7,7 +7,7 @@ function pendingWith(request) {
   const seen = { responses: [], written: 0, released: 0 }
   const counts = { requests: 0, repeated: 0, failed: 0 }
   const pending = new PendingRequests(
-    { clientTimeoutMs: 3_000, holdsIndefinitely: false, counts },
+    { clientTimeoutMs: 3_000, counts },
     {
       respond: (_, response) => seen.responses.push(response),
       release: (bytes) => (seen.released += bytes),
@@ -30,7 +30,7 @@ test('a repeated long poll ends at its original deadline, at the same offset', (
   send(0)
   pending.onBrokerLost()
   send(19_000)
-  pending.expire(19_999, true)
+  pending.expire(19_500, true)
   assert.deepEqual([seen.written, seen.responses], [2, []])
   pending.expire(20_000, true)
   const [{ code, ext: fields }] = seen.responses

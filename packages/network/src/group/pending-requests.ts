@@ -21,6 +21,8 @@ const ABANDONED_MS = 10_000
 const FORGOTTEN_MS = 60_000
 /** Clients' timeouts have more slack than this for a long poll that begins late. */
 const LATE_MS = 3_000
+/** Walking the long polls of all clients more often would keep an idle relay busy. */
+const SWEEP_MS = 500
 /** Clients count upwards from 0, and the broker's fast path takes no negative opaque. */
 const MAX_OPAQUE = 2 ** 31 - 1
 const OWN_OPAQUES = 2 ** 24
@@ -33,8 +35,6 @@ export interface RelayCounts {
 
 export interface PendingOptions {
   readonly clientTimeoutMs: number
-  /** A request that no broker has got waits for one without a limit. */
-  readonly holdsIndefinitely: boolean
   readonly counts: RelayCounts
 }
 
@@ -68,6 +68,7 @@ export class PendingRequests {
   readonly #settled = { clients: 0, offsets: 0, locks: 0 }
   #sequence = 0
   #ownOpaques = 0
+  #sweptMs = 0
 
   constructor(options: PendingOptions, events: PendingEvents) {
     this.#options = options
@@ -166,18 +167,19 @@ export class PendingRequests {
     this.#waiting = [...repeated, ...this.#waiting]
   }
 
-  /** Call it regularly. `hasBroker`: new requests wait only because the broker reads slowly. */
-  expire(nowMs: number, hasBroker: boolean): void {
+  /** Call it regularly. `keepsNew`: a request that no broker has got may wait without a limit. */
+  expire(nowMs: number, keepsNew: boolean): void {
     if (this.#waiting.length > 0) {
       this.#waiting = this.#waiting.filter((pending) => {
-        const isHeld =
-          (hasBroker || this.#options.holdsIndefinitely) && pending.sentMs === undefined
+        const isHeld = keepsNew && pending.sentMs === undefined
         const isOver = !isHeld && this.#isOverdue(pending, nowMs)
         if (isOver) this.#fail(pending)
         else compact(pending)
         return !isOver
       })
     }
+    if (nowMs - this.#sweptMs < SWEEP_MS) return
+    this.#sweptMs = nowMs
     for (const [opaque, pending] of this.#inFlight) {
       const { sentMs = 0, arrivedMs, command } = pending
       if (nowMs - sentMs >= FORGOTTEN_MS) {

@@ -35,6 +35,8 @@ const MAX_UNCHARGED_BYTES = 4 * 1024 * 1024
 export interface RelayOwner extends PendingOptions {
   readonly requests: MemoryPool
   readonly responses: MemoryPool
+  /** During a hold, new requests wait without a limit. */
+  readonly holdsIndefinitely: boolean
   nowMs(): number
   /** Undefined while no leader is known. */
   target(): ForwardTarget | undefined
@@ -86,6 +88,8 @@ export class RelayedConnection {
   /** The last broker that has closed the connection. */
   #lost: { readonly target: ForwardTarget; readonly atMs: number } | undefined
   #hasHadLink = false
+  /** From `move` until the next broker has accepted. */
+  #isMoving = false
   #spokeMs = 0
   /** Until when a former leader may respond. Meanwhile it gets no further request. */
   #leavesAtMs: number | undefined
@@ -171,6 +175,7 @@ export class RelayedConnection {
     if (this.#isClosed) return Promise.resolve()
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#onIntroduced = resolve
+    this.#isMoving = true
     if (this.#link !== undefined) this.#leavesAtMs ??= this.#owner.nowMs() + settleMs
     this.flush()
     return promise
@@ -196,7 +201,9 @@ export class RelayedConnection {
       this.#giveUp('it does not read its responses, and other clients wait for their memory')
     }
     if (this.#isClosed || (this.#pending.isEmpty && this.#leavesAtMs === undefined)) return
-    this.#pending.expire(nowMs, this.#isOpen)
+    // A broker that reads slowly is backpressure, and no reason to fail a request.
+    const isHeld = this.#owner.holdsIndefinitely && this.#owner.isHolding()
+    this.#pending.expire(nowMs, this.#isOpen || isHeld)
     this.flush()
   }
 
@@ -209,7 +216,8 @@ export class RelayedConnection {
   }
 
   #dial(): void {
-    const target = this.isForwarded ? this.#owner.target() : undefined
+    const mayDial = this.isForwarded && (this.#isMoving || !this.#owner.isHolding())
+    const target = mayDial ? this.#owner.target() : undefined
     if (target === this.#dialing?.target) return
     this.#dialing?.cancel()
     this.#dialing = target && {
@@ -238,6 +246,7 @@ export class RelayedConnection {
     this.#link = link
     const requests = this.#hasHadLink ? this.#owner.introduction(this) : []
     this.#hasHadLink = true
+    this.#isMoving = false
     void Promise.all(requests.map((request) => this.ask(request))).then(this.#onIntroduced)
     this.flush()
   }
@@ -364,15 +373,10 @@ export class RelayedConnection {
   #onClientLeft(): void {
     const owner = this.#owner
     this.#clientLeftMs = owner.nowMs()
-    const isMoving =
-      this.#leavesAtMs !== undefined || (this.#hasHadLink && this.#link === undefined)
-    if (
-      isMoving ||
-      owner.target() === undefined ||
-      (owner.isHolding() && !owner.holdsIndefinitely)
-    ) {
-      this.#close(true)
-    } else this.flush()
+    const isBetweenBrokers = this.#isMoving || (this.#hasHadLink && this.#link === undefined)
+    const isLeaderless = owner.target() === undefined
+    if (isBetweenBrokers || isLeaderless) this.#close(true)
+    else this.flush()
   }
 
   #giveUp(problem: string): void {
