@@ -21,6 +21,7 @@ import { skippedIn, skippedView } from '../queries/accounting.ts'
 import { isRequestMode, settingsSection } from '../queries/consumer-groups.ts'
 import { clusterBrokers, leaderOf, leadersOf, routeOf } from '../queries/queries.ts'
 import { queueEntries } from '../queries/queue-keys.ts'
+import { DROP_RETRIES, retriesAfterReset } from './reset-retries.ts'
 
 interface GroupOptions {
   readonly groupName: string
@@ -195,6 +196,7 @@ interface ResetOptions {
   readonly cluster?: string
   readonly queue?: number
   readonly offset?: number
+  readonly dropRetries?: boolean
 }
 
 /** As an offset or queue id it means that none is given, as a timestamp the end of the queue. */
@@ -216,12 +218,19 @@ export const resetOffsetByTime: AdminCommand<ResetOptions> = {
     { flags: '-c, --cluster <cluster>', description: 'on the brokers of this cluster' },
     number('-q, --queue <id>', 'only this queue'),
     number('-o, --offset <offset>', 'to this offset of the queue, instead of the time'),
+    DROP_RETRIES,
     { flags: '-f, --force <flag>', description: 'has no effect', parse: trueOrFalse },
   ],
   example: 'resetOffsetByTime -g my_group -t TopicTest -s now',
-  async run(admin, { group, topic, timestamp, broker, cluster, queue, offset }) {
+  async run(
+    admin,
+    { group, topic, timestamp, broker, cluster, queue, offset, dropRetries = false },
+  ) {
     if (offset !== undefined && queue === undefined) {
       throw new UsageError('-o needs -q: an offset belongs to one queue')
+    }
+    if (dropRetries && queue !== undefined) {
+      throw new UsageError('--dropRetries excludes -q: retries belong to no queue')
     }
     const brokers =
       cluster === undefined
@@ -234,6 +243,7 @@ export const resetOffsetByTime: AdminCommand<ResetOptions> = {
       isForce: true,
       queueId: queue ?? NONE,
       offset: offset ?? NONE,
+      ...(dropRetries && { dropRetries }),
     }
     const queues = []
     const remarks = new Set<string>()
@@ -246,12 +256,14 @@ export const resetOffsetByTime: AdminCommand<ResetOptions> = {
         queues.push({ broker: brokerName, queueId, offset: Number(to) })
       }
     }
-    const skipped = skippedView([skippedIn(group, responses)], topic)
+    const retries = retriesAfterReset({ group, topic, dropRetries }, targets, responses)
+    const skipped = skippedView([skippedIn(group, responses)], topic, retries.warnings)
     return {
       json: {
         group,
         topic,
         queues,
+        ...retries.json,
         ...skipped.json,
         ...(remarks.size > 0 && { notes: [...remarks] }),
       },
@@ -265,6 +277,7 @@ export const resetOffsetByTime: AdminCommand<ResetOptions> = {
         ...skipped.sections,
         ...Array.from(remarks, (remark) => ({ kind: 'text', text: `note: ${remark}` }) as const),
       ],
+      exitCode: retries.exitCode,
     }
   },
 }

@@ -24,6 +24,7 @@ import { leadersOf, routesAtEach } from '../queries/queries.ts'
 import { type Patience, retryCheck } from '../scaling/patience.ts'
 import { SAMPLE_INTERVAL_MS } from '../scaling/progress.ts'
 import { resetOffsetByTime } from './consumer-group-change.ts'
+import { DROP_RETRIES } from './reset-retries.ts'
 import { deleteRoutes } from './topic-change.ts'
 
 interface DeleteOptions extends LossOptions {
@@ -161,6 +162,7 @@ interface SkipOptions {
   readonly group: string
   readonly topic: string
   readonly cluster?: string
+  readonly dropRetries?: boolean
 }
 
 export const skipAccumulatedMessage: AdminCommand<SkipOptions> = {
@@ -170,6 +172,7 @@ export const skipAccumulatedMessage: AdminCommand<SkipOptions> = {
     { flags: '-g, --group <group>', description: 'consumer group name', required: true },
     OPTION.topic,
     { flags: '-c, --cluster <cluster>', description: 'on the brokers of this cluster' },
+    DROP_RETRIES,
     { flags: '-f, --force <flag>', description: 'has no effect', parse: trueOrFalse },
   ],
   example: 'skipAccumulatedMessage -g my_group -t TopicTest',

@@ -223,6 +223,20 @@ test('resetOffsetByTime moves every queue and prints the new offsets', async (t)
   assert.equal(broker.asked(222)[2]?.timestamp, '-1')
 })
 
+test('a skip names the retries that stay, and fails if a broker cannot drop them', async (t) => {
+  let ext = { popRetries: '50', pullRetries: '3' }
+  const { cluster, broker } = await started(t, [222, () => ({ ...captured('resetOffset'), ext })])
+  const skip = ['skipAccumulatedMessage', '-g', 'G', '-t', 'Cap54Order']
+  const { out } = await cluster.run(...skip)
+  assert.match(out, /G keeps 50 messages of Cap54Order in flight or in retry.* with --dropRetries/)
+  assert.match(out, /%RETRY%G keeps 3 retries.* -t '?%RETRY%G'? --dropRetries/)
+  const old = await cluster.run(...skip, '--dropRetries')
+  assert.deepEqual([old.code, broker.asked(222)[1]?.dropRetries], [1, 'true'])
+  assert.match(old.out, /dropped no retries: that needs RingLedger 0.6.0/)
+  ext = { dropped: '53' }
+  assert.equal((await cluster.json(...skip, '--dropRetries')).dropped, 53)
+})
+
 test('deleteSubGroup deletes the group, its retry topic and its dead letters', async (t) => {
   const done: BrokerHandler = () => ({ code: 0 })
   const cluster = await FakeCluster.start()

@@ -17,6 +17,8 @@ type Attributes = TopicConfig['attributes']
 export const MAX_RANGES = 20_000
 /** The text is split over `removed.0`, `removed.1`, … because attributes are short. */
 const PREFIX = 'removed.'
+/** The log position below which the topic's delayed messages are removed too. */
+const WAITING = `${PREFIX}waiting`
 const PART_CHARACTERS = 4_000
 /** A topic has at most 64 attributes. */
 const MAX_PARTS = 54
@@ -77,6 +79,7 @@ export function withRemovedRanges(
   const text = texts.join(';')
   if (count > MAX_RANGES || text.length > MAX_PARTS * PART_CHARACTERS) return undefined
   const changed = { ...withoutRemovedRanges(attributes) }
+  if (attributes[WAITING] !== undefined) changed[WAITING] = attributes[WAITING]
   for (let part = 0; part * PART_CHARACTERS < text.length; part++) {
     changed[`${PREFIX}${part}`] = text.slice(part * PART_CHARACTERS, (part + 1) * PART_CHARACTERS)
   }
@@ -96,8 +99,18 @@ export function withQueuesHidden(
   return attributes === undefined ? config : { ...config, attributes }
 }
 
+/** 0 if none is removed, also for a malformed text. */
+export function waitingRemovedBelow(attributes: Attributes): number {
+  const position = Number(attributes[WAITING] ?? 0)
+  return Number.isSafeInteger(position) ? position : 0
+}
+
+export function withWaitingRemoved(attributes: Attributes, belowPosition: number): Attributes {
+  return { ...attributes, [WAITING]: String(belowPosition) }
+}
+
 export function withoutRemovedRanges(attributes: Attributes): Attributes {
-  if (!hasRemovedRanges(attributes)) return attributes
+  if (!hasRemovedRanges(attributes) && attributes[WAITING] === undefined) return attributes
   return Object.fromEntries(Object.entries(attributes).filter(([name]) => !name.startsWith(PREFIX)))
 }
 

@@ -56,6 +56,38 @@ export const CASES: readonly CommandCase[] = [
     losesMessages: true,
   },
   {
+    line: 'skipAccumulatedMessage -g Audit -t Orders --dropRetries',
+    given: ['updateSubGroup -c C -g Audit'],
+    async prepare({ admin, cluster, producer }) {
+      for (const broker of cluster.brokers) {
+        await producer.send(broker, 4)
+        // One message becomes a retry, and two stay in flight.
+        for (const [maxMsgNums, invisibleTime] of [
+          ['2', `${HOUR_MS}`],
+          ['1', '100'],
+        ]) {
+          const fields = { consumerGroup: 'Audit', topic: TOPIC, maxMsgNums, invisibleTime }
+          await admin.ask(broker.address, popRequest(fields))
+        }
+      }
+      await cluster.loop.pass(2_000)
+    },
+    effects: [
+      ...offsetsAre('Audit', (offset) => offset > 3),
+      // Only the messages that were sent after the command wait.
+      onBrokerGroups(async ({ queues, state }, { address }, { admin }) => {
+        const ext = { consumerGroup: 'Audit' }
+        const { topics } = await admin.read(address, {
+          code: RequestCode.GET_MESSAGE_ACCOUNTING,
+          ext,
+        })
+        const backlogOf = (id: number) =>
+          queues.maxOffset(TOPIC, id) - state.offset(TOPIC, 'Audit', id)
+        return topics.find(({ topic }) => topic === TOPIC).waiting === backlogOf(0) + backlogOf(1)
+      }),
+    ],
+  },
+  {
     line: 'cloneGroupOffset -s Billing -d Audit -t Orders',
     given: ['updateSubGroup -c C -g Audit'],
     effects: offsetsAre('Audit', (offset) => offset === 1),

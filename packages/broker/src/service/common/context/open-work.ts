@@ -124,6 +124,8 @@ export interface OpenWork {
     readonly checkpoints: OpenCheckpoints | undefined
     /** Calls back when a leader of any release could continue the open pops, or at a failover. */
     prepareStop(onDone: () => void): void
+    /** Leader only. Ends the unordered pops of these queues without a redelivery. */
+    abandon(isMeant: (queue: GroupQueue) => boolean): void
     /** Leader only. Calls back with the result of a POP record that follows all earlier ones. */
     sync(onWritten: (result: AppendResult) => void): void
   }

@@ -3,8 +3,9 @@
  * queue in its properties.
  */
 
-import { PropertyName } from '@ringledger/protocol'
+import { isRetryTopic, PropertyName } from '@ringledger/protocol'
 import type { MessageView } from '@ringledger/protocol/internal'
+import { waitingRemovedBelow } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
 
 export interface RealQueue {
@@ -13,12 +14,18 @@ export interface RealQueue {
   readonly slot: number
 }
 
-/** Whether its topic was deleted while it waited. A new topic of that name must not get it. */
-export function isOfDeletedTopic(
+/**
+ * Whether its topic was deleted while it waited, so that a new one of that name must not get it,
+ * or it is a retry that an operator has dropped.
+ */
+export function isDiscarded(
   { properties, physicalOffset }: Pick<MessageView, 'physicalOffset' | 'properties'>,
   { store }: Needs<'store'>,
 ): boolean {
-  return store.state.deletions.covers(properties.get(PropertyName.REAL_TOPIC) ?? '', physicalOffset)
+  const topic = properties.get(PropertyName.REAL_TOPIC) ?? ''
+  if (store.state.deletions.covers(topic, physicalOffset)) return true
+  const config = isRetryTopic(topic) ? store.state.topics.get(topic) : undefined
+  return config !== undefined && physicalOffset < waitingRemovedBelow(config.attributes)
 }
 
 /**

@@ -3,7 +3,7 @@ import { PropertyName, type StoredMessage, SystemTopic } from '@ringledger/proto
 import { messagesWithKey } from '@ringledger/store'
 import type { DeduplicatorDependencies, MessageKey } from './deduplicator.ts'
 import { appendFailure } from './put-message.ts'
-import { isOfDeletedTopic } from './real-queue.ts'
+import { isDiscarded } from './real-queue.ts'
 import type { ReplayContext } from './replay.ts'
 import { StoredKeys } from './stored-keys.ts'
 
@@ -25,7 +25,7 @@ export function sentMessages(
         let oldest: StoredMessage | undefined
         for (const message of messagesWithKey(context, storedTopic, key)) {
           const realTopic = message.properties.get(PropertyName.REAL_TOPIC)
-          const isWaiting = realTopic === topic && !isOfDeletedTopic(message, context)
+          const isWaiting = realTopic === topic && !isDiscarded(message, context)
           if ((storedTopic === topic || isWaiting) && repeats(message)) oldest = message
         }
         if (oldest !== undefined) return oldest

@@ -4,6 +4,7 @@
  */
 
 import {
+  extBool,
   extInt,
   extLong,
   jsonBody,
@@ -11,29 +12,34 @@ import {
   RequestCode,
   ResponseCode,
   requireExt,
-  retryTopicOf,
 } from '@ringledger/protocol'
 import { orWhenPending } from '@ringledger/store'
-import { afterReads } from '../../common/context/after-reads.ts'
 import { messageQueue, requireServing } from '../../common/context/change-responses.ts'
-import { changeError, failureResponse } from '../../common/context/failures.ts'
-import { RequestError, SUCCESS, type Ticket } from '../../common/context/request.ts'
+import { changeError } from '../../common/context/failures.ts'
+import { invalid, RequestError, SUCCESS } from '../../common/context/request.ts'
 import { whoLeads } from '../../common/context/role.ts'
 import { jsonResponse, Lazy } from '../../common/context/sliced-json.ts'
-import { callback, type Steps } from '../../common/context/sliced-requests.ts'
+import { callback, loaded } from '../../common/context/sliced-requests.ts'
 import type { ChangeFailure } from '../../common/context/state-changes.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { topicToRead } from '../../common/topics/light-topics.ts'
-import { nextOffset, openPopsIn, refreshLag, topicLag } from '../backlog/consumer-lag.ts'
 import { mayFilter } from '../backlog/message-accounting.ts'
-import { consumedTopics, type Source } from '../backlog/sources.ts'
-import type { AnyHandler, ConsumingContext, Handler, Needs, SlicedHandler } from '../context.ts'
+import { consumedTopics } from '../backlog/sources.ts'
+import { requireKnownPops } from '../backlog/unconsumed.ts'
+import type { AnyHandler, Handler, Needs, SlicedHandler } from '../context.ts'
 import { broadcastingDoubt, requireOffsetsOnBroker } from '../groups/broadcasting.ts'
+import {
+  dropPassed,
+  leftBehind,
+  leftByReset,
+  type ResetEntries,
+  resetOffsets,
+} from './passed-messages.ts'
 
 /** Queue id or offset of a request that names none. */
 const NOT_GIVEN = -1
 
-export const handleResetOffset: Handler = ({ ext, ticket }, context) => {
+export const handleResetOffset: SlicedHandler = function* ({ ext }, context) {
   const topic = requireExt(ext, 'topic')
   const group = requireExt(ext, 'group')
   if (context.role.role !== 'leader') {
@@ -54,40 +60,30 @@ export const handleResetOffset: Handler = ({ ext, ticket }, context) => {
     )
   }
   requireOffsetsOnBroker(context, group)
-  const read = (): Entries => resetEntries(ext, topic, config.readQueueNums, context)
-  return afterReads(context, ticket, read, (entries) =>
-    reset(topic, group, entries, ticket, context),
-  )
-}
-
-type Entries = [queueId: number, offset: number][]
-
-function reset(
-  topic: string,
-  group: string,
-  entries: Entries,
-  ticket: Ticket,
-  context: ConsumingContext,
-): undefined {
-  requireServing(context)
+  const drops = extBool(ext, 'dropRetries', false)
+  if (drops && extInt(ext, 'queueId', NOT_GIVEN) >= 0) {
+    throw invalid('retries belong to no queue, so they can be dropped only for the whole topic')
+  }
+  if (drops) requireKnownPops(context, context.role.scope)
+  const read = (): ResetEntries => resetEntries(ext, topic, config.readQueueNums, context)
+  const entries = yield* loaded(context, read)
+  // A drop after a rewind would end the pops of the replayed messages too.
+  const isSkip = extLong(ext, 'timestamp') < 0
+  let dropped = drops && !isSkip ? yield* dropPassed(topic, group, context) : 0
+  const remark = broadcastingDoubt(context, group, topic)
+  const skipped = yield* resetOffsets(topic, group, entries, context)
+  if (drops && isSkip) dropped = yield* dropPassed(topic, group, context)
   const table = objectKeyMap(
     entries.map(([queueId, offset]) => [messageQueue(context, topic, queueId), offset] as const),
   )
-  const remark = broadcastingDoubt(context, group, topic)
-  const body = jsonBody({ offsetTable: table })
-  let skipped = 0
-  for (const entry of entries) skipped += context.offsets.missed.skippedBy(topic, group, ...entry)
-  const ext = { skipped: String(skipped), isUpperBound: String(mayFilter(context, group, topic)) }
-  const response = { ...SUCCESS, ext, body, ...(remark !== undefined && { remark }) }
-  const onDone = (failure: ChangeFailure): void => {
-    context.respond(
-      ticket,
-      failure === undefined ? response : failureResponse(context, changeError(failure)),
-    )
+  const counts = {
+    skipped: String(skipped),
+    isUpperBound: String(mayFilter(context, group, topic)),
+    ...(drops && { dropped: String(dropped) }),
+    ...(yield* leftByReset(topic, group, context)),
   }
-  const rejection = context.offsets.reset(topic, group, entries, onDone, true)
-  if (rejection !== undefined) throw changeError(rejection)
-  return undefined
+  const body = jsonBody({ offsetTable: table })
+  return { ...SUCCESS, ext: counts, body, ...(remark !== undefined && { remark }) }
 }
 
 function resetEntries(
@@ -95,7 +91,7 @@ function resetEntries(
   topic: string,
   queueCount: number,
   context: Needs<'store'>,
-): Entries {
+): ResetEntries {
   const queueId = extInt(ext, 'queueId', NOT_GIVEN)
   const offset = extLong(ext, 'offset', NOT_GIVEN)
   const timestampMs = extLong(ext, 'timestamp')
@@ -182,37 +178,6 @@ export const handleCloneOffsets: SlicedHandler = function* ({ ext }, context) {
   const left = yield* leftBehind(source, sources, context)
   const counts = { copied: String(copied), skipped: String(total), ...left }
   return { ...SUCCESS, ext: { ...counts, isUpperBound: String(isUpperBound) } }
-}
-
-/** Counts the unfinished messages that the consumer group's offsets have passed. */
-function* leftBehind(
-  group: string,
-  sources: readonly Source[],
-  context: ConsumingContext,
-): Steps<Record<string, string>> {
-  const isCounted = refreshLag(context)
-  const pullRetryTopic = retryTopicOf(group)
-  let popped = 0
-  // A redelivery between two steps moves a message to a retry topic, so those come last.
-  for (const { name, kind } of sources) {
-    if (kind !== 'topic') continue
-    context.store.queues.forEachQueueOf(name, (queue) => {
-      const place = { topic: name, group, queueId: queue.queueId }
-      popped += openPopsIn(context, place, queue.keptMinOffset, nextOffset(context, queue, group))
-    })
-    yield
-  }
-  for (const { name, kind } of sources) {
-    if (kind !== 'retry' || name === pullRetryTopic) continue
-    popped += topicLag(context, name, group).messages
-    yield
-  }
-  const pullRetries = topicLag(context, pullRetryTopic, group).messages
-  return {
-    popRetries: String(popped),
-    pullRetries: String(pullRetries),
-    isCounted: String(isCounted),
-  }
 }
 
 export const handleAllOffsets: SlicedHandler<'store'> = function* (_request, { store: { state } }) {

@@ -8,10 +8,10 @@
 import { assert } from '@ringledger/base'
 import { decodeMessage, isRetryTopic, PropertyName, SystemTopic } from '@ringledger/protocol'
 import type { ReadWait } from '@ringledger/store'
-import { carriedMarkOf, type StateRecord } from '@ringledger/store/state'
+import { carriedMarkOf, type StateRecord, waitingRemovedBelow } from '@ringledger/store/state'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import { readQueued } from '../../common/messages/read-or-repair.ts'
-import { isOfDeletedTopic } from '../../common/messages/real-queue.ts'
+import { isDiscarded } from '../../common/messages/real-queue.ts'
 import type { Needs } from '../context.ts'
 
 const STEP_MS = 1
@@ -83,6 +83,8 @@ export class DelayedRetries implements BrokerService {
 
   onRecord(record: StateRecord): void {
     if (record.kind === 'deleteTopic' && isRetryTopic(record.topic)) this.onReplaced()
+    if (record.kind === 'topic' && waitingRemovedBelow(record.config.attributes) > 0)
+      this.onReplaced()
   }
 
   onReplaced(): void {
@@ -193,7 +195,7 @@ export class DelayedRetries implements BrokerService {
     const { properties } = message
     if (waitsIn === SystemTopic.TIMER && carriedMarkOf(properties) === 0) return undefined
     const topic = properties.get(PropertyName.REAL_TOPIC) ?? ''
-    if (!isRetryTopic(topic) || isOfDeletedTopic(message, this.#context)) return undefined
+    if (!isRetryTopic(topic) || isDiscarded(message, this.#context)) return undefined
     return `${topic}@${properties.get(PropertyName.REAL_QUEUE_ID)}`
   }
 

@@ -14,7 +14,7 @@ import { isCopied, type Popped } from '../../../shared/pop/popped.ts'
 import { Consumer, type PoppedFrame, type Recipient } from '../../../shared/pop/popped-frames.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import { respondLater } from '../../common/context/failures.ts'
-import type { OpenCheckpoints } from '../../common/context/open-work.ts'
+import type { GroupQueue, OpenCheckpoints } from '../../common/context/open-work.ts'
 import {
   type BrokerRequest,
   type Caller,
@@ -239,6 +239,10 @@ export class PopService extends TermOwner<LeaderState> implements BrokerService 
       for (const topic of record.topics) log.noteReset({ group: record.group, topic })
       log.abandon(isDeleted)
     }
+  }
+
+  abandon(isMeant: (queue: GroupQueue) => boolean): void {
+    this.checkpointLog.abandon(isMeant)
   }
 
   sync(onWritten: OnWritten): void {

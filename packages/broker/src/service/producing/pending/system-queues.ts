@@ -5,7 +5,7 @@ import { timerDueMs } from '@ringledger/store'
 import { carriedMarkOf, isWaitingMark } from '@ringledger/store/state'
 import { unitOf } from '../../common/context/store-view.ts'
 import { readWaiting } from '../../common/messages/read-or-repair.ts'
-import { isOfDeletedTopic } from '../../common/messages/real-queue.ts'
+import { isDiscarded } from '../../common/messages/real-queue.ts'
 import type { Needs } from '../context.ts'
 import { firstAbandonedOffset, isUnresolved } from '../transactions/abandoned.ts'
 import { savedOffset } from '../transactions/outcome-log.ts'
@@ -31,7 +31,7 @@ export function systemQueues(context: Needs<'openWork' | 'store'>): SystemQueue[
       topic: SystemTopic.SCHEDULE,
       queueId,
       firstOffset: store.state.delayOffset(queueId + 1),
-      kindOf: (message) => (isOfDeletedTopic(message, context) ? undefined : 'delayed'),
+      kindOf: (message) => (isDiscarded(message, context) ? undefined : 'delayed'),
     }),
   )
   return [
@@ -56,7 +56,7 @@ export function systemQueues(context: Needs<'openWork' | 'store'>): SystemQueue[
       hasEnded: (offset) => store.timers.isDone(offset),
       kindOf: (message) => {
         if (!isWaitingMark(message.preparedTransactionOffset)) return undefined
-        if (isOfDeletedTopic(message, context)) return undefined
+        if (isDiscarded(message, context)) return undefined
         return carriedMarkOf(message.properties) > 0 ? 'delayed' : 'timer'
       },
     },

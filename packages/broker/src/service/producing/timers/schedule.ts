@@ -28,7 +28,7 @@ import {
   readOrRepair,
   readWaiting,
 } from '../../common/messages/read-or-repair.ts'
-import { isOfDeletedTopic, realQueueOf } from '../../common/messages/real-queue.ts'
+import { isDiscarded, realQueueOf } from '../../common/messages/real-queue.ts'
 import type { ProducingContext } from '../context.ts'
 import { carriedCopy } from './timer-copy.ts'
 
@@ -316,8 +316,8 @@ export class DelaySchedule implements TermService {
     }
     const target =
       delayed === 'gone' ? undefined : realQueueOf(delayed, SystemTopic.SCHEDULE, this.#context)
-    if (delayed === 'gone' || target === undefined || isOfDeletedTopic(delayed, this.#context)) {
-      this.#skip(level, 'its topic was deleted, or it cannot be read')
+    if (delayed === 'gone' || target === undefined || isDiscarded(delayed, this.#context)) {
+      this.#skip(level, 'its topic was deleted, it is a dropped retry, or it cannot be read')
       return false
     }
     if (isCarried) return this.#carry(level, delayed, nowMs)

@@ -14,7 +14,7 @@ import type { LightOffsets } from '../../common/messages/light-queues.ts'
 import { encodeStored, plainCopy, tryEncodeCopy } from '../../common/messages/put-message.ts'
 import { reusedBuffer } from '../../common/messages/read-message.ts'
 import { type Missing, readWaiting } from '../../common/messages/read-or-repair.ts'
-import { isOfDeletedTopic, realQueueOf } from '../../common/messages/real-queue.ts'
+import { isDiscarded, realQueueOf } from '../../common/messages/real-queue.ts'
 import type { Needs } from '../context.ts'
 import { dropTimerProperties } from './timer-message.ts'
 
@@ -44,7 +44,7 @@ export function deliveredCopy(
   deliveredMs: number,
 ): TimerCopy | undefined {
   const target = realQueueOf(waiting, SystemTopic.TIMER, context)
-  if (target === undefined || isOfDeletedTopic(waiting, context)) return undefined
+  if (target === undefined || isDiscarded(waiting, context)) return undefined
   const { topic, queueId } = target
   const copy = plainCopy(waiting, topic, queueId)
   const { properties } = copy

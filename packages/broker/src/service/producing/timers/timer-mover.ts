@@ -13,7 +13,7 @@ import { timerMark } from '@ringledger/store/state'
 import type { PerTerm, TermScope, TermService } from '../../common/context/term.ts'
 import { encodeCopy } from '../../common/messages/put-message.ts'
 import { type Missing, prefetchQueued } from '../../common/messages/read-or-repair.ts'
-import { isOfDeletedTopic } from '../../common/messages/real-queue.ts'
+import { isDiscarded } from '../../common/messages/real-queue.ts'
 import type { Needs, ProducingContext } from '../context.ts'
 import type { DelaySchedule } from './schedule.ts'
 import { readTimer, timerTombstoneOf } from './timer-copy.ts'
@@ -216,7 +216,7 @@ export class TimerMover implements TermService {
     properties.set(PropertyName.TIMER_ROLL_TIMES, String(times + 1))
     copy.preparedTransactionOffset = timerMark(true, queueOffset)
     // A copy would follow the deletion in the log, and so belong to a new topic of that name.
-    const bytes = isOfDeletedTopic(waiting, this.#context)
+    const bytes = isDiscarded(waiting, this.#context)
       ? timerTombstoneOf(this.#context, waiting).bytes
       : encodeCopy(this.#context, copy)
     const slot = topics.slotOf(SystemTopic.TIMER, 0)
