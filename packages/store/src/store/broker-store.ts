@@ -62,6 +62,8 @@ export class BrokerStore {
   readonly rebuilding: boolean
   /** Because of an entry that is given up, a leader must write a snapshot at or after this. */
   snapshotWantedFrom = 0
+  /** `findByKey` omits the messages below it. */
+  keysFromPosition = 0
   readonly #options: ResolvedStoreOptions
   readonly #listener: StoreListener
   readonly #keeper: StateKeeper
@@ -354,7 +356,9 @@ export class BrokerStore {
     endMs: number = Number.MAX_SAFE_INTEGER,
   ): IndexedMessage[] {
     const offsets = this.index.query(topic, key, maxCount, beginMs, endMs)
-    const current = offsets.filter((offset) => !this.state.deletions.covers(topic, offset))
+    const current = offsets.filter(
+      (offset) => offset >= this.keysFromPosition && !this.state.deletions.covers(topic, offset),
+    )
     return current.map((offset) => this.reader.indexed(offset))
   }
 

@@ -19,7 +19,9 @@ import type { Consumers } from './groups/consumers.ts'
 import { type ClientRegistration, joinConsumerGroups } from './groups/heartbeat.ts'
 import type { QueueLocks } from './groups/locks.ts'
 import type { ConsumerOffsets } from './groups/offsets.ts'
+import type { PopClient } from './groups/pop-consumers.ts'
 import type { RebalanceNotifier } from './groups/rebalance-notifier.ts'
+import { tagSubscription } from './groups/subscription.ts'
 import type { LiteClients } from './lite/lite-clients.ts'
 import type { LiteService } from './lite/lite-service.ts'
 import type { PopService } from './pop/pop-service.ts'
@@ -92,8 +94,17 @@ export class Consuming {
   }
 
   leave(connectionId: number, group: string, clientId: string): void {
+    this.#context.consumers.dropPopClient(connectionId, group, clientId)
     const hasLeft = this.#context.consumers.registration.unregister(connectionId, group, clientId)
     if (hasLeft) this.#context.rebalanceNotifier.onMembersChanged(group)
+  }
+
+  /** A gRPC consumer has asked for the topic's route. Its filter is known after its first pop. */
+  noteRouted(client: PopClient, group: string, topic: string): void {
+    const { clock, consumers } = this.#context
+    const all = tagSubscription(topic, '*', 0)
+    if (all === undefined || consumers.of(group).subscriptions.has(topic)) return
+    consumers.notePopClient(client, group, all, clock.monotonicMs())
   }
 
   sendBack(back: SendBack, ticket: Ticket): Response | undefined {

@@ -33,7 +33,7 @@ export class GrpcService implements BrokerService {
   readonly #operations: Operations
   /** By method name. */
   static readonly calls: ReadonlyMap<string, CallHandler> = new Map<string, CallHandler>([
-    ['QueryRoute', queryRoute],
+    ['QueryRoute', (call, service) => queryRoute(call, service.#clients)],
     ['QueryAssignment', queryAssignment],
     ['SendMessage', sendMessage],
     ['ReceiveMessage', (call, service) => service.#receive(call)],

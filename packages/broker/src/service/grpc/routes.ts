@@ -5,12 +5,14 @@
 
 import { isReadable, isWriteable, RequestCode } from '@ringledger/protocol'
 import { needsWorkaround } from '../../shared/client-workarounds.ts'
+import { clientKeyOf } from '../../shared/grpc/call-header.ts'
 import { typesOf } from '../../shared/grpc/message-types.ts'
 import { framed, type Proto, type ProtoDraft } from '../../shared/grpc/schema.ts'
 import { GrpcCode, GrpcError, OK } from '../../shared/grpc/status.ts'
 import { metadataNeed, topicNeed } from '../common/context/authorize.ts'
 import { provideTopic } from '../consuming/door.ts'
 import { type BrokerGroup, withBrokerGroups } from './broker-groups.ts'
+import type { GrpcClients } from './clients.ts'
 import {
   type Address,
   addressesFor,
@@ -32,7 +34,7 @@ interface Broker extends BrokerGroup {
   readonly queue: ProtoDraft<'MessageQueue'>
 }
 
-export function queryRoute(call: GrpcCall): void {
+export function queryRoute(call: GrpcCall, clients: GrpcClients): void {
   const request = call.decode('QueryRouteRequest')
   checkTopicName(request.topic.name)
   call.authorize(
@@ -40,6 +42,7 @@ export function queryRoute(call: GrpcCall): void {
     metadataNeed(topicNeed(request.topic.name, ['Pub', 'Sub', 'Get'])),
   )
   withBrokers(call, request, (brokers) => {
+    if (call.context.settings.development) noteSubscription(call, clients, request.topic.name)
     const messageQueues = interleavedQueues(brokers).map(({ group, id }) => {
       const mayRead = isReadable(group.perm) && id < group.readQueueNums
       const mayWrite = isWriteable(group.perm) && id < group.writeQueueNums
@@ -47,6 +50,25 @@ export function queryRoute(call: GrpcCall): void {
     })
     call.respond(framed('QueryRouteResponse', { status: OK, messageQueues }))
   })
+}
+
+/**
+ * A consumer that adds a topic asks only for its route, and may poll it seconds later. A test must
+ * wait for it at once. In production this would show false lag, because clients keep asking for the
+ * routes of topics that they have dropped.
+ */
+function noteSubscription(
+  { context, request }: GrpcCall,
+  clients: GrpcClients,
+  topic: string,
+): void {
+  const { ticket, ext, language, version } = request
+  const key = clientKeyOf(ext)
+  const client = clients.find(ticket.connectionId, (one) => one.key === key)
+  const group = client?.membership.consumer?.name
+  if (client === undefined || group === undefined) return
+  const { connectionId, id: clientId } = client
+  context.consuming.noteRouted({ connectionId, clientId, language, version }, group, topic)
 }
 
 /** Assigns "any queue" of each broker group; only orderly consumer groups get individual queues. */

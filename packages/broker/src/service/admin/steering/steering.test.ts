@@ -2,7 +2,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { STEER_BROKER } from '@ringledger/protocol/internal'
+import { defaultTopicConfig } from '@ringledger/store/state'
+import { proto } from '../../../shared/grpc/schema.ts'
 import { GrpcCode } from '../../../shared/grpc/status.ts'
+import { consumerGroupLag } from '../../consuming/backlog/consumer-lag-fake.ts'
 import {
   bodiesOf,
   failOver,
@@ -18,7 +21,7 @@ import {
   send,
   texts,
 } from '../../consuming/pop/pop-client-fake.ts'
-import { must, produce, subscribe } from '../../consuming/timeline/timeline-client-fake.ts'
+import { commit, must, produce, subscribe } from '../../consuming/timeline/timeline-client-fake.ts'
 import { acknowledging, at, call, resource } from '../../grpc/grpc-client-fake.ts'
 import { questions, sendHalf } from '../../producing/transactions/transactions-fake.ts'
 import { DEVELOPMENT, steer } from './steering-fake.ts'
@@ -157,4 +160,87 @@ test('a reset outlives a crash, and a new consumer group starts right behind it'
   assert.deepEqual([listed(broker), pop(broker)], [[], []])
   for (const body of ['a', 'b']) send(broker, body)
   assert.deepEqual(texts(pop(broker, { consumerGroup: 'new' })), ['a', 'b'])
+})
+
+function grpc(broker, method, name, message) {
+  const ext = { method, clientId: 'client' }
+  const body = Buffer.from(proto.encode(name, message))
+  assert.equal(broker.request({ code: RequestCode.GRPC_CALL, ext, body })?.code, 0)
+}
+
+for (const [how, settings] of [
+  ['its route', DEVELOPMENT],
+  ['a poll', {}],
+]) {
+  test(`a topic that a gRPC consumer adds counts after ${how}`, (t) => {
+    const broker = popLeader(t, { ...settings, nameServers: [] })
+    const { context } = broker.agent
+    context.topics.create(defaultTopicConfig('First', 1), () => {})
+    const [group, topic] = [{ name: 'G' }, { name: 'T' }]
+    const subscription = { group, subscriptions: [{ topic: { name: 'First' } }] }
+    grpc(broker, 'Telemetry', 'TelemetryCommand', { settings: { clientType: 3, subscription } })
+    grpc(broker, 'QueryRoute', 'QueryRouteRequest', { topic })
+    if (settings !== DEVELOPMENT) {
+      assert.equal(context.consumers.of('G').pops('T'), false)
+      const poll = { batchSize: 1, invisibleDuration: 30_000, longPollingTimeout: 0 }
+      const messageQueue = { topic, id: -1 }
+      grpc(broker, 'ReceiveMessage', 'ReceiveMessageRequest', { group, messageQueue, ...poll })
+    }
+    send(broker, 'm')
+    assert.equal(consumerGroupLag(context, 'G').messages, 1)
+    assert.equal(context.consumers.of('G').members.length, 1)
+    if (settings === DEVELOPMENT) assert.match(wait(broker).remark, /1 of T not received yet$/)
+    grpc(broker, 'NotifyClientTermination', 'Response', {})
+    assert.deepEqual(context.consumers.of('G').members, [])
+  })
+}
+
+test('the next test can repeat a message id, and finds no message by an old key', (t) => {
+  const broker = popLeader(t, { ...DEVELOPMENT, recallMessageEnable: true })
+  const config = { ...defaultTopicConfig('T', 2), attributes: { 'store.once': 'true' } }
+  broker.agent.context.changes.propose({ kind: 'topic', config }, assert.ifError)
+  const times = { beginTimestamp: '0', endTimestamp: String(2 ** 50) }
+  const query = { topic: 'T', key: 'plain', maxNum: '8', ...times }
+  for (let round = 0; round < 2; round++) {
+    for (let repetition = 0; repetition < 2; repetition++) {
+      produce(broker, 'plain')
+      produce(broker, 'level', { DELAY: '9' })
+      produce(broker, 'timer', { TIMER_DELAY_SEC: '1000' })
+    }
+    assert.deepEqual(
+      listed(broker).map(({ body }) => body),
+      ['plain', 'level', 'timer'],
+    )
+    must(broker, RequestCode.QUERY_MESSAGE, query)
+    steer(broker, 'reset')
+    const { code } = broker.request({ code: RequestCode.QUERY_MESSAGE, ext: query })
+    assert.equal(code, ResponseCode.QUERY_NOT_FOUND)
+  }
+})
+
+test('a reset forgets the locks and the subscriptions of consumers that are gone', (t) => {
+  const broker = popLeader(t, DEVELOPMENT)
+  const lock = (clientId, queueId) => {
+    const mqSet = [{ topic: 'T', brokerName: 'broker-a', queueId }]
+    const body = JSON.stringify({ consumerGroup: 'G', clientId, mqSet })
+    return JSON.parse(must(broker, RequestCode.LOCK_BATCH_MQ, {}, body).body).lockOKMQSet.length
+  }
+  subscribe(broker, 'G', '*')
+  subscribe(broker, 'all', '*', { messageModel: 'BROADCASTING' })
+  commit(broker, 'G', 0)
+  broker.disconnect(1)
+  broker.run()
+  broker.agent.context.locks.lock(
+    'G',
+    'killed',
+    [{ topic: 'T', queueId: 0 }],
+    broker.clock.monotonicMs(),
+    7,
+  )
+  broker.connect(1)
+  lock('running', 1)
+  assert.equal(wait(broker).code, 0)
+  steer(broker, 'reset')
+  assert.deepEqual([lock('next', 0), lock('next', 1)], [1, 0])
+  for (const group of ['G', 'all']) assert.match(wait(broker, { group }).remark, /none of its/)
 })

@@ -163,6 +163,9 @@ export class Steering implements BrokerService {
       yield* this.#purgeTopics()
       this.#services.consumers.dropDeliveries()
     }
+    this.#services.consumers.forgetStopped()
+    // Deduplication and recalls find messages by their id, which a fixture may repeat.
+    store.keysFromPosition = store.dispatchedPosition
     yield* this.#flush()
   }
 
@@ -202,7 +205,7 @@ export class Steering implements BrokerService {
     const context = this.#context
     const names = new Set<string>()
     context.store.queues.forEachEnd((topic, _queueId, maxOffset) => {
-      if (maxOffset > 0 && !isSystemTopic(topic)) names.add(topic)
+      if (maxOffset > 0 && (!isSystemTopic(topic) || topic === SystemTopic.TRACE)) names.add(topic)
     })
     for (const topic of names) {
       if (context.topics.get(topic) === undefined) continue

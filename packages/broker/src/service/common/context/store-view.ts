@@ -81,6 +81,8 @@ export interface StoreView {
   readonly unsyncedBytes: number
   /** The memory of the jobs that the writer has not finished. */
   readonly unwrittenBytes: number
+  /** `findByKey` omits the messages below it. Only a development broker's reset raises it. */
+  keysFromPosition: number
   /** Where the log begins for readers. */
   logFirstPosition: number
   /** The log may be deleted below this position. */

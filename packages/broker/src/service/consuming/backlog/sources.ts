@@ -100,9 +100,10 @@ function* namesByTopic(
   const hasParent = byTopic.keys().some((topic) => isLiteParent(state.topics.get(topic)))
   if (selected !== undefined && !hasParent) return byTopic
   // A list with repetitions, because 10,000 additions to a set would be too long for one step.
-  const names = context.consumers
-    .of(group)
-    .declarations.flatMap((one) => [...one.subscriptions.keys()])
+  const consumers = context.consumers.of(group)
+  const names = [...consumers.declarations, ...consumers.popping()].flatMap((one) => [
+    ...one.subscriptions.keys(),
+  ])
   state.forEachTopicOfGroup(group, (topic) => names.push(topic))
   for (const pair of context.offsets.unstoredPairs()) {
     if (pair.group === group) names.push(pair.topic)

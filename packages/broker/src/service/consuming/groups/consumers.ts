@@ -85,9 +85,15 @@ export class Consumers {
 
   notePopClient(client: PopClient, group: string, subscription: Subscription, nowMs: number): void {
     const member = this.registered(group)?.members.get(client.connectionId)
-    // Most consumers are already registered by their heartbeats.
-    if (member?.clientId === client.clientId) return
+    // Most consumers are registered, but gRPC clients report an added topic only minutes later.
+    const isDeclared = member?.declaration?.subscriptions.has(subscription.topic) !== false
+    if (member?.clientId === client.clientId && isDeclared) return
     this.#tables.pops.note(client, group, subscription, nowMs)
+  }
+
+  /** For a gRPC client, whose connection may stay open. */
+  dropPopClient(connectionId: number, group: string, clientId: string): void {
+    this.#tables.pops.drop(connectionId, group, clientId)
   }
 
   /** Forgets silent consumers, and returns the connections to close. */

@@ -141,9 +141,12 @@ export class QueueLocks implements BrokerService {
 
   /** Frees the locks of a deleted consumer group, or those on the queues of a deleted topic. */
   releaseDeleted({ group, topic }: { group?: string; topic?: string }): void {
+    this.releaseWhere(({ queue }) => topic === undefined || queue.topic === topic, group)
+  }
+
+  releaseWhere(isMeant: (lock: Readonly<Lock>) => boolean, group?: string): void {
     for (const name of group === undefined ? this.#groups.keys() : [group]) {
-      const all = this.#groups.get(name)?.values() ?? []
-      const locks = [...all].filter(({ queue }) => topic === undefined || queue.topic === topic)
+      const locks = [...(this.#groups.get(name)?.values() ?? [])].filter(isMeant)
       for (const [clientId, own] of Map.groupBy(locks, (lock) => lock.clientId)) {
         const queues = own.map(({ queue }) => queue)
         this.onReleased(name, clientId, this.unlock(name, clientId, queues))

@@ -1,7 +1,8 @@
 /**
  * POP consumers that send no heartbeats to this replica, for admin queries: RocketMQ's proxies pop
- * for their gRPC clients, and followers for the clients connected to them. Invariant: an entry
- * expires when its connection closes, or after a period without pops.
+ * for their gRPC clients, and followers for the clients connected to them. Registered ones are
+ * here with the topics that they have not declared yet. Invariant: an entry expires when its
+ * connection closes, or after a period without pops.
  */
 
 import { assert } from '@ringledger/base'
@@ -31,7 +32,7 @@ export class PopConsumers {
   }
 
   note(client: PopClient, group: string, subscription: Subscription, nowMs: number): void {
-    const key = `${group} ${client.clientId}`
+    const key = keyOf(group, client.clientId)
     const known = this.#connections.get(client.connectionId)?.get(key)
     const one = known ?? this.#add(client, group, key)
     if (one === undefined) return
@@ -58,13 +59,19 @@ export class PopConsumers {
   dropConnection(connectionId: number, beforeMs: number = Number.POSITIVE_INFINITY): void {
     const members = this.#connections.get(connectionId)
     if (members === undefined) return
-    for (const [key, one] of members) {
-      if (one.lastUpdateMs >= beforeMs) continue
-      members.delete(key)
-      const ofGroup = this.#byGroup.get(one.group)
-      if (ofGroup?.delete(one) && ofGroup.size === 0) this.#byGroup.delete(one.group)
-      this.#count -= 1
+    for (const { group, clientId, lastUpdateMs } of members.values()) {
+      if (lastUpdateMs < beforeMs) this.drop(connectionId, group, clientId)
     }
+  }
+
+  drop(connectionId: number, group: string, clientId: string): void {
+    const members = this.#connections.get(connectionId)
+    const one = members?.get(keyOf(group, clientId))
+    if (members === undefined || one === undefined) return
+    members.delete(keyOf(group, clientId))
+    const ofGroup = this.#byGroup.get(group)
+    if (ofGroup?.delete(one) && ofGroup.size === 0) this.#byGroup.delete(group)
+    this.#count -= 1
     if (members.size === 0) this.#connections.delete(connectionId)
   }
 
@@ -92,4 +99,8 @@ export class PopConsumers {
     this.#count += 1
     return added
   }
+}
+
+function keyOf(group: string, clientId: string): string {
+  return `${group} ${clientId}`
 }

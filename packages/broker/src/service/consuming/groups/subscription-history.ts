@@ -58,6 +58,10 @@ export class SubscriptionHistory {
     this.#change(group, (past) => Object.assign(past, { isBroadcasting }))
   }
 
+  has(group: string): boolean {
+    return this.#groups.has(group)
+  }
+
   wasBroadcasting(group: string): boolean {
     return this.#groups.get(group)?.isBroadcasting === true
   }

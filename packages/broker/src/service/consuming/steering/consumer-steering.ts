@@ -18,6 +18,8 @@ const AS_RENEWAL = { invisibleMs: 0, isSuspended: false, renewedMs: RENEWED_MS }
 export class ConsumerSteering {
   readonly #context: ConsumingContext
   readonly #pop: PopService
+  /** The consumer groups whose registered consumers had all stopped at a reset. */
+  readonly #stopped = new Set<string>()
 
   constructor(context: ConsumingContext, pop: PopService) {
     this.#context = context
@@ -25,7 +27,10 @@ export class ConsumerSteering {
   }
 
   unfinished(group: string, pending: Pending): Unfinished {
-    return new Unfinished(this.#context, this.#pop, group, pending)
+    const { consumers } = this.#context
+    const isBack = consumers.history.has(group) || consumers.of(group).popping().length > 0
+    if (isBack) this.#stopped.delete(group)
+    return new Unfinished(this.#context, this.#pop, group, pending, this.#stopped.has(group))
   }
 
   confirmLeadership(onDone: (result: AppendResult) => void): void {
@@ -56,6 +61,17 @@ export class ConsumerSteering {
     pop.checkpointLog.abandon(() => true)
     for (const one of orderedCheckpoints(pop)) {
       if (one.id >= 0 && !one.isDone) pop.checkpointLog.done(one, one.openMask, () => {})
+    }
+  }
+
+  /** The consumers of an earlier test must not keep their locks, or speak for the next ones. */
+  forgetStopped(): void {
+    const { connections, consumers, locks, store } = this.#context
+    locks.releaseWhere(({ connectionId }) => !connections.has(connectionId))
+    for (const group of store.state.groups.keys()) {
+      if (consumers.registered(group) !== undefined || !consumers.history.has(group)) continue
+      consumers.history.forgetGroup(group)
+      this.#stopped.add(group)
     }
   }
 

@@ -4,10 +4,15 @@
  */
 import { retryTopicOf } from '@ringledger/protocol'
 import type { PendingKind } from '@ringledger/protocol/internal'
-import type { QueueView } from '../../common/context/store-view.ts'
+import { type QueueView, queuesOf } from '../../common/context/store-view.ts'
 import { nextOffset, readQueueCount, storedLag } from '../backlog/consumer-lag.ts'
 import { accountsOf } from '../backlog/message-accounting.ts'
-import { accountedTopicOf, consumedTopics, laggingSources } from '../backlog/sources.ts'
+import {
+  accountedTopicOf,
+  type ConsumedTopic,
+  consumedTopics,
+  laggingSources,
+} from '../backlog/sources.ts'
 import type { ConsumingContext } from '../context.ts'
 import { FOR_REPORTS } from '../groups/presence.ts'
 import { queueKeyOf } from '../pop/checkpoint.ts'
@@ -38,13 +43,21 @@ export class Unfinished {
   readonly #counts = new Map<string, number>()
   readonly #lagging: QueueView[] = []
 
-  /** Blocks on the disk. */
-  constructor(context: ConsumingContext, pop: PopService, group: string, pending: Pending) {
+  /** Blocks on the disk. `isStale`: its offsets are those of a test before the last reset. */
+  constructor(
+    context: ConsumingContext,
+    pop: PopService,
+    group: string,
+    pending: Pending,
+    isStale: boolean,
+  ) {
     this.#context = context
     this.#pop = pop
     this.#group = group
     const consumed = resultOf(consumedTopics(context, group)).filter((one) => one.isSubscribed)
-    this.#isSubscribed = consumed.some(({ topic }) => topic !== retryTopicOf(group))
+    this.#isSubscribed = consumed.some(
+      (one) => one.topic !== retryTopicOf(group) && (!isStale || hasMessages(context, one)),
+    )
     this.hasWork = !this.#isSubscribed
     const open = Map.groupBy(openDeliveries(context, pop), (one) =>
       queueKeyOf(one.checkpoint.queue),
@@ -140,6 +153,11 @@ export class Unfinished {
     this.#counts.set(text, (this.#counts.get(text) ?? 0) + count)
     this.hasWork ||= reason !== 'retrying' && reason !== 'blocked'
   }
+}
+
+function hasMessages({ store }: ConsumingContext, { sources }: ConsumedTopic): boolean {
+  const queues = sources.flatMap(({ name }) => queuesOf(store.queues, name))
+  return queues.some(({ maxOffset, removedOffset }) => maxOffset > removedOffset)
 }
 
 /** Runs all steps at once, so that no message moves between two tables meanwhile. */
