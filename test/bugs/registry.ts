@@ -11,6 +11,7 @@ import { CLUSTER } from './sets/cluster.ts'
 import { CORE } from './sets/core.ts'
 import { GRAY } from './sets/gray.ts'
 import { HISTORY } from './sets/history.ts'
+import { HOLDS } from './sets/holds.ts'
 import { KEYS } from './sets/keys.ts'
 import { LINEAR } from './sets/linear.ts'
 import { LOG } from './sets/log.ts'
@@ -32,6 +33,7 @@ export const BUGS: readonly Bug[] = [
   MEMORY,
   SLOTS,
   POPS,
+  HOLDS,
   KEYS,
   NAMES,
   GRAY,

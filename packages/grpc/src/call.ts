@@ -39,6 +39,8 @@ export interface CallHandler {
   onCancel(call: Call): void
   /** The call had ended here, but the client gave up before it had read the whole response. */
   onDiscarded?(callId: number): void
+  /** The client has read all that preceded a PING. */
+  onPingAcknowledged?(): void
   /** All calls of one socket read have been delivered. */
   onReadEnd(): void
 }

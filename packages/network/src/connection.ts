@@ -75,6 +75,8 @@ export interface Http2Taker {
   closed(): void
   /** Asks the client to use a new connection for its next calls. */
   goAway?(): void
+  /** False: a drain should wait. */
+  readonly mayClose?: boolean
   /** Grows whenever the client lets responses pass that flow control had blocked. */
   readonly unblockedBytes?: number
 }
@@ -178,6 +180,8 @@ export class Connection implements ByteTaker {
   forwarderId = ''
   /** A relay takes the client to the next leader, without a new connection. */
   isMovedByRelay = false
+  /** This server has reset it, to move its client to another connection. */
+  wasReset = false
 
   readonly #context: ConnectionContext & { readonly memory: ThreadMemory }
   readonly #reader: FrameReader
@@ -286,6 +290,7 @@ export class Connection implements ByteTaker {
   /** No request is partly read or postponed, and the kernel has all responses. */
   get isBetweenRequests(): boolean {
     const isInFrame = this.#reader.firstByte >= 0 || this.#large !== undefined
+    if (this.#http2?.mayClose === false) return false
     return this.#paused === 0 && !isInFrame && this.outbox.queuedBytes === 0
   }
 
@@ -373,6 +378,7 @@ export class Connection implements ByteTaker {
     this.#outbox?.flushAll()
     this.#noteReason(reason)
     this.#reader.close()
+    this.wasReset = true
     reset(this.#socket)
   }
 

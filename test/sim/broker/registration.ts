@@ -13,11 +13,12 @@ import {
   followerBrokerId,
   type NodeSettings,
 } from '../../../packages/broker/src/settings/node-settings.ts'
-import type {
-  BrokerCommand,
-  BrokerNote,
-  ClientPortCommand,
-  CoreNote,
+import {
+  type BrokerCommand,
+  type BrokerNote,
+  type ClientPortCommand,
+  type CoreNote,
+  portCommandOf,
 } from '../../../packages/broker/src/shared/wiring.ts'
 
 interface RegistrationDependencies {
@@ -112,8 +113,8 @@ export class Registration {
     } else if (note.kind === 'superseded') this.#onSuperseded?.(note.succession)
     else if (note.kind === 'health') this.#isOutpaced = note.health.isOutpaced === true
     else if (note.kind === 'greeting') this.#clientRouting?.onGreeting(note.id, note.greeting)
-    else if (note.kind === 'followerStops') {
-      this.#tellPorts({ kind: 'drainForwarded', followerId: note.id })
+    else if (note.kind === 'followerStops' || note.kind === 'forwarderLost') {
+      this.#tellPorts(portCommandOf(note))
     } else if (note.kind === 'askCluster') {
       void this.#clusterView.ask(note.request).then((responses) => {
         this.#tell({ kind: 'response', id: note.id, result: responses })

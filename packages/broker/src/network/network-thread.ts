@@ -92,7 +92,7 @@ export class NetworkThread {
         ...clientLimits(settings, this.#memory),
         log: (level, line, event) => this.#log(level, line, event),
       },
-      (id) => this.#note({ kind: 'followerStops', id }),
+      (note) => this.#note(note),
     )
   }
 

@@ -42,6 +42,7 @@ import {
   type CoreCommand,
   type CoreNote,
   type CoreWorkerData,
+  portCommandOf,
   responseTo,
   type ThreadRequest,
   transferListOf,
@@ -479,7 +480,8 @@ export class BrokerProcess implements RunningBroker {
         this.#followerProblem = note.problem
         break
       case 'followerStops':
-        this.#postToClientPorts({ kind: 'drainForwarded', followerId: note.id })
+      case 'forwarderLost':
+        this.#postToClientPorts(portCommandOf(note))
         break
       case 'leftGroupAddress':
         this.#leftGroupAddress.resolve()

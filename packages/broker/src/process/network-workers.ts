@@ -9,12 +9,13 @@ import { probePort } from '@ringledger/network'
 import { groupListenPortOf } from '../settings/group-address.ts'
 import type { NodeSettings } from '../settings/node-settings.ts'
 import { logVipPortFailure, vipPortOf } from '../shared/vip-port.ts'
-import type {
-  BrokerShared,
-  ClientPortCommand,
-  NetworkCommand,
-  NetworkNote,
-  NetworkWorkerData,
+import {
+  type BrokerShared,
+  type ClientPortCommand,
+  type NetworkCommand,
+  type NetworkNote,
+  type NetworkWorkerData,
+  portCommandOf,
 } from '../shared/wiring.ts'
 import type { BrokerThreads } from './broker-threads.ts'
 import { youngGenerationMibOf } from './heap-sizes.ts'
@@ -108,8 +109,8 @@ export class NetworkWorkers {
       until: 'listening',
       onNote: (note) => {
         if (note.kind === 'log') writeNote(note, this.#log)
-        if (note.kind === 'followerStops')
-          this.tell({ kind: 'drainForwarded', followerId: note.id })
+        if (note.kind === 'followerStops' || note.kind === 'forwarderLost')
+          this.tell(portCommandOf(note))
         if (note.kind === 'drained') drained.resolve()
         if (note.kind === 'leftGroupAddress') left.resolve()
       },

@@ -210,7 +210,7 @@ export type CoreNote =
   | { kind: 'standbySite'; progress: StandbyProgress | undefined }
   /** Why this follower does not count towards a majority; empty if it does. */
   | { kind: 'readiness'; problem: string }
-  | ForwarderStops
+  | ForwarderNote
   | { kind: 'leftGroupAddress' }
   /** `diskFailed`: because a write or sync failed; the reason names the file and the error. */
   | { kind: 'halted'; reason: string; diskFailed: boolean }
@@ -224,10 +224,23 @@ export type CoreNote =
   | { kind: 'closed' }
   | LogNote
 
+/** If a follower or a relay has crashed, its connections end while their clients live on. */
+interface ForwarderLost {
+  kind: 'forwarderLost'
+  id: string
+}
+
 /** A follower or a relay asks for a drain of the connections that it forwards. */
 interface ForwarderStops {
   kind: 'followerStops'
   id: string
+}
+
+export type ForwarderNote = ForwarderStops | ForwarderLost
+
+/** A forwarder has connections on every thread. */
+export function portCommandOf(note: ForwarderNote): ClientPortCommand {
+  return note.kind === 'forwarderLost' ? note : { kind: 'drainForwarded', followerId: note.id }
 }
 
 /** Main thread to the threads with clients' sockets. */
@@ -237,6 +250,7 @@ export type ClientPortCommand =
   | { kind: 'resetClients' }
   /** A follower or a relay is stopping: the connections that it forwards must move. */
   | { kind: 'drainForwarded'; followerId: string }
+  | ForwarderLost
 
 /** Main thread to core thread. */
 export type CoreCommand =
@@ -308,7 +322,7 @@ export type BrokerCommand =
 /** Network worker to main thread. */
 export type NetworkNote =
   | { kind: 'listening'; port: number }
-  | ForwarderStops
+  | ForwarderNote
   | { kind: 'leftGroupAddress' }
   /** No client is left; the rings are still drained until the thread is stopped. */
   | { kind: 'drained' }

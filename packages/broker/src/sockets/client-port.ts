@@ -8,7 +8,7 @@ import { RelayWatchers } from '@ringledger/network/internal'
 import { groupListenPortOf } from '../settings/group-address.ts'
 import type { NodeSettings } from '../settings/node-settings.ts'
 import { openVipPort, vipPortOf } from '../shared/vip-port.ts'
-import type { ClientPortCommand } from '../shared/wiring.ts'
+import type { ClientPortCommand, ForwarderNote } from '../shared/wiring.ts'
 import type { ClientGate } from './client-gate.ts'
 
 type Options = RemotingListenerOptions & Required<Pick<RemotingListenerOptions, 'log'>>
@@ -21,14 +21,17 @@ export class ClientPort {
   readonly #relays: RelayWatchers
   #isServing = false
 
-  /** `onRelayStops`: every thread must drain the connections of this forwarder. */
+  /** `onRelay` must reach every thread, because all have connections of that forwarder. */
   constructor(
     gate: ClientGate,
     settings: NodeSettings,
     options: Options,
-    onRelayStops: (forwarderId: string) => void,
+    onRelay: (note: ForwarderNote) => void,
   ) {
-    this.#relays = new RelayWatchers(onRelayStops)
+    this.#relays = new RelayWatchers(
+      (id) => onRelay({ kind: 'followerStops', id }),
+      (id) => onRelay({ kind: 'forwarderLost', id }),
+    )
     this.#gate = gate
     this.#options = options
     this.#listener = new RemotingListener(gate, options)
@@ -77,6 +80,10 @@ export class ClientPort {
       this.#group?.drainForwardedBy(command.followerId)
       return
     }
+    if (command.kind === 'forwarderLost') {
+      this.#gate.onForwarderLost(command.id)
+      return
+    }
     this.#isServing = command.routing.leads && command.routing.action === 'serve'
     this.#group?.route(command.routing)
     this.#relays.update(this.#isServing, command.routing.term ?? 0)
@@ -91,6 +98,7 @@ export class ClientPort {
 
   /** Resolves when the forwarded requests have their responses and all connections are closed. */
   async close(): Promise<void> {
+    await this.#gate.recordHolds()
     await this.#gate.endForwarding()
     this.#group?.close()
     await this.#listener.close()

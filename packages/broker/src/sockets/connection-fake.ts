@@ -40,6 +40,8 @@ export class FakeConnection implements ClientConnection {
   readonly remoteHost: Buffer = encodeHost('10.1.2.3', 4711)
   readonly remoteAddress: string = '10.1.2.3:4711'
   closeReason = ''
+  forwarderId = ''
+  wasReset = false
   resumed = 0
   unreadBytes = 0
 

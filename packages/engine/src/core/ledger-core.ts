@@ -124,6 +124,8 @@ export interface LedgerCoreHooks
   greeting?(): string | undefined
   onGreeting?(id: string, greeting: string | undefined): void
   needsHistory?(): boolean
+  /** The link to a peer has ended. */
+  onPeerLost?(id: string): void
   /** A peer claims that its Raft group replaces this one. The owner verifies the proof. */
   onSuperseded?(succession: Succession): void
   /** The result of `scrub`. */
@@ -732,6 +734,7 @@ export class LedgerCore {
         this.#happens()
         this.replica.onPeerDisconnected(id)
         this.#repairer.onPeerDisconnected(id)
+        this.#hooks.onPeerLost?.(id)
       },
     }
   }

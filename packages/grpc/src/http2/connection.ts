@@ -239,8 +239,9 @@ export class Http2Connection implements StreamOwner {
     if (end === start || type === FrameType.PING || type === FrameType.SETTINGS) this.#countEmpty()
     if (type === FrameType.WINDOW_UPDATE) this.#onWindow(id, bytes.readUInt32BE(start))
     else if (type === FrameType.RST_STREAM) this.#onReset(id, bytes.readUInt32BE(start))
-    else if ((flags & FrameFlag.ACK) !== 0) return
-    else if (type === FrameType.SETTINGS) this.#onSettings(bytes, start, end)
+    else if ((flags & FrameFlag.ACK) !== 0) {
+      if (type === FrameType.PING) this.#dependencies.handler.onPingAcknowledged?.()
+    } else if (type === FrameType.SETTINGS) this.#onSettings(bytes, start, end)
     else if (type === FrameType.PING) {
       writeFrame(this.sink, FrameType.PING, FrameFlag.ACK, 0, bytes.subarray(start, end))
     }

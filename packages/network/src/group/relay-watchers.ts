@@ -11,14 +11,19 @@ const MAX_STOPS_PER_SECOND = 50
 
 export class RelayWatchers {
   readonly #onStop: (forwarderId: string) => void
+  readonly #onLost: (forwarderId: string) => void
   /** Whether the relay's address is in `proxyProtocolFrom`. */
   readonly #watchers = new Map<Socket, boolean>()
   #leads = false
   #term = 0
   #stops = { second: 0, count: 0 }
 
-  /** `onStop`: the connections of this forwarder must be drained, on all threads. */
-  constructor(onStop: (forwarderId: string) => void) {
+  /**
+   * `onStop`: the connections of this forwarder must be drained, on all threads. `onLost`: it may
+   * have crashed.
+   */
+  constructor(onStop: (forwarderId: string) => void, onLost: (forwarderId: string) => void) {
+    this.#onLost = onLost
     this.#onStop = onStop
   }
 
@@ -31,13 +36,21 @@ export class RelayWatchers {
 
   onHello(socket: Socket, { purpose, relayId }: RelayHello, isTrusted: boolean): void {
     if (socket.destroyed) return
-    if (!this.#watchers.has(socket)) socket.once('close', () => this.#watchers.delete(socket))
+    if (!this.#watchers.has(socket)) {
+      socket.once('close', () => {
+        this.#watchers.delete(socket)
+        if (this.#mayAnnounce()) this.#onLost(forwarderIdOf(relayId))
+      })
+    }
     this.#watchers.set(socket, isTrusted)
     this.#report(socket)
-    if (purpose !== 'stop') return
+    if (purpose === 'stop' && this.#mayAnnounce()) this.#onStop(forwarderIdOf(relayId))
+  }
+
+  #mayAnnounce(): boolean {
     const second = Math.floor(performance.now() / 1_000)
     if (second !== this.#stops.second) this.#stops = { second, count: 0 }
-    if (++this.#stops.count <= MAX_STOPS_PER_SECOND) this.#onStop(forwarderIdOf(relayId))
+    return ++this.#stops.count <= MAX_STOPS_PER_SECOND
   }
 
   #report(socket: Socket): void {

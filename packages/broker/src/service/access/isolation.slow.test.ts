@@ -222,6 +222,7 @@ test('no request returns message data without a permission, under either ACL sys
 const CALLS = {
   QueryRoute: (writer, { topic }) => resource(writer, 1, topic),
   QueryAssignment: (writer, { topic, group }) => resource(resource(writer, 2, group), 1, topic),
+  AdoptHolds: (writer, { topic, group }) => resource(resource(writer, 2, group), 1, topic),
   SendMessage: (writer, { topic }) => grpcMessage(writer, topic, [[21, 'a']]),
   ReceiveMessage: (writer, { topic, group }) => {
     const from = writer.time(5, 30_000).int(4, 8).sizeBytes

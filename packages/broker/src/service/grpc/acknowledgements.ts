@@ -167,11 +167,13 @@ export function changeInvisibleTime(call: GrpcCall): void {
   const code = RequestCode.CHANGE_MESSAGE_INVISIBLETIME
   call.authorizeConsumer(code, group.name, topic.name)
   const askedMs = checkInvisibleDuration(request.invisibleDuration, 0)
-  const isRenewal = call.request.ext.isRenewal !== undefined
+  const { isRenewal, isHeld, renewer } = call.request.ext
   const change = {
     invisibleMs: isRenewal ? askedMs : intendedDelayMs(askedMs, group.name, call),
     isSuspended: request.suspend,
     renewedMs: isRenewal ? RENEWED_MS : undefined,
+    renewer,
+    holder: isRenewal && isHeld ? call.holder : undefined,
   }
   const handle = readHandle(request.receiptHandle, topic.name, group.name)
   if (forwardToOwner(call, topic.name, handle.brokerName, INVALID)) return

@@ -6,6 +6,7 @@
  */
 import { LIMITS } from '@ringledger/base/internal'
 import { RequestCode } from '@ringledger/protocol'
+import { isPushConsumer } from '../../shared/grpc/call-header.ts'
 import { FilterType, framed, type Proto, proto } from '../../shared/grpc/schema.ts'
 import { GrpcCode, GrpcError, OK, type Status, statusOf } from '../../shared/grpc/status.ts'
 import { consumerGroupNeed, topicNeed } from '../common/context/authorize.ts'
@@ -28,8 +29,6 @@ const MAX_CLIENTS = LIMITS.grpcClients.capacity
 const MAX_ON_CONNECTION = 1_000
 const MAX_TOPICS = 5_000
 const MAX_KNOWN = 10_000
-/** PUSH_CONSUMER and LITE_PUSH_CONSUMER. */
-const PUSHES: ReadonlySet<number> = new Set([2, 5])
 const NO_BODY = Buffer.alloc(0)
 
 /** A client's topics or subscriptions. Thousands of clients may share one object. */
@@ -198,7 +197,7 @@ function consumerOf(
 ): ConsumerGroupHeartbeat {
   return {
     name: subscription.group.name,
-    consumeType: PUSHES.has(clientType) ? 'CONSUME_PASSIVELY' : 'CONSUME_ACTIVELY',
+    consumeType: isPushConsumer(clientType) ? 'CONSUME_PASSIVELY' : 'CONSUME_ACTIVELY',
     messageModel: 'CLUSTERING',
     consumeFromWhere: 'CONSUME_FROM_LAST_OFFSET',
     subscriptions: subscription.subscriptions.map(({ topic, expression }) => {

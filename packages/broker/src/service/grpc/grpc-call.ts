@@ -4,6 +4,7 @@
  * remoting handlers. Invariant: a call gets at most one response.
  */
 
+import { isIP } from 'node:net'
 import { groupNameProblem, ResponseCode, topicNameProblem } from '@ringledger/protocol'
 import { clientKeyOf, type Forwarding, Hop } from '../../shared/grpc/call-header.ts'
 import { framed, type MessageName, type Proto, proto } from '../../shared/grpc/schema.ts'
@@ -35,6 +36,8 @@ export interface Operations extends PopOperations {
 
 type Ext = Readonly<Record<string, string>>
 
+/** Every renewal has it in its record. */
+const MAX_HOLDER_LENGTH = 512
 const NO_BODY = Buffer.alloc(0)
 const OK_BODY = framed('Response', { status: OK })
 
@@ -67,6 +70,18 @@ export class GrpcCall {
 
   get clientKey(): string {
     return clientKeyOf({ ...this.request.ext, clientId: this.clientId })
+  }
+
+  /**
+   * The client as the holder of messages. It acknowledges one only at the endpoint that it came
+   * from, so a hold lasts only while that leads here. Undefined: the endpoint is one replica's host
+   * name, and ends with that replica.
+   */
+  get holder(): string | undefined {
+    const { groupAddress, brokerIP1 } = this.context.settings
+    if (groupAddress === '' && isIP(brokerIP1) === 0) return undefined
+    const holder = `${this.clientKey} ${groupAddress}`
+    return holder.length > MAX_HOLDER_LENGTH ? undefined : holder
   }
 
   get mayForward(): boolean {

@@ -63,7 +63,7 @@ const RESERVE_MS = 1_500
  * the leader crashes before its response arrives, nothing renews it, and the message is redelivered
  * after this time. Consumers of a crashed leader have this long to process their last messages.
  */
-const UNRENEWED_MS = 10_000
+export const UNRENEWED_MS = 10_000
 /** Once this many bytes are decompressed, further messages are left for the next receive. */
 const MAX_DECOMPRESSED_BYTES = 4 * 1_024 * 1_024
 /** Of the header that names the client's language. No known name is longer. */

@@ -68,6 +68,23 @@ export interface ReceivedMessages {
   readonly liteTopics?: readonly string[] | undefined
 }
 
+/** The body of the response to `AdoptHolds` lists these, as JSON. */
+export interface AdoptedMessage {
+  readonly group: string
+  readonly topic: string
+  readonly liteTopic: string | undefined
+  readonly handle: string
+  /** Since its delivery. */
+  readonly ageMs: number
+  /** Until its redelivery. */
+  readonly leftMs: number
+}
+
+/** PUSH_CONSUMER or LITE_PUSH_CONSUMER. */
+export function isPushConsumer(clientType: number | undefined): boolean {
+  return clientType === 2 || clientType === 5
+}
+
 /**
  * The invisible time of a renewal. No retry policy uses this value, so a checkpoint with another
  * one was set by the consumer, and renewals leave it alone.

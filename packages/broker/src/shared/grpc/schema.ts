@@ -56,6 +56,7 @@ const SCHEMA = {
 
   QueryRouteRequest: { topic: [1, 'Resource'], endpoints: [2, 'Endpoints'] },
   QueryRouteResponse: { status: [1, 'Status'], messageQueues: [2, 'MessageQueue', 'repeated'] },
+  HeartbeatRequest: { clientType: [2, 'int'] },
   QueryAssignmentRequest: {
     topic: [1, 'Resource'],
     group: [2, 'Resource'],

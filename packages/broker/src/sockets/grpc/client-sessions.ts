@@ -4,23 +4,36 @@
  * client's messages stay invisible while it is known or likely to be alive, and no longer.
  */
 
+import { randomUUID } from 'node:crypto'
 import { LIMITS } from '@ringledger/base/internal'
 import type { Call } from '@ringledger/grpc'
 import { type RemotingCommand, RequestCode } from '@ringledger/protocol'
-import type { ReceivedMessages } from '../../shared/grpc/call-header.ts'
+import type { AdoptedMessage, ReceivedMessages } from '../../shared/grpc/call-header.ts'
 import { framed } from '../../shared/grpc/schema.ts'
 import type { ClientHeaders } from './client-headers.ts'
-import { type Delivery, type OnRenewed, Renewals } from './renewals.ts'
+import {
+  type Delivery,
+  type DeliveryPath,
+  type OnRenewed,
+  RETURN_MS,
+  Renewals,
+} from './renewals.ts'
 
 /** A connection. It stays usable for `changeTime` while a session is attached to it. */
 export interface SessionConnection {
   readonly sessions: Set<ClientSession>
   readonly deliveries: Map<number, Delivery>
   readonly isClosed: boolean
+  /** This replica has ended it or asked the client to leave, so its end says nothing of the client. */
+  readonly isCutOff: boolean
+  /** The follower or relay through which it comes; empty if there is none. */
+  readonly forwarderId: string
   /** No load balancer spreads its calls, and a client that lives on has no reason to close it. */
   readonly endsAtClient: boolean
   /** Sends the request on behalf of the client whose call had these headers. */
-  changeTime(client: ClientHeaders, request: Buffer, onDone: OnRenewed): void
+  changeTime(client: ClientHeaders, request: Buffer, onDone: OnRenewed, isHeld?: boolean): void
+  /** See `DeliveryPath`. */
+  afterRead(callId: number, onRead: () => void): boolean
   /** Calls back if the connection is open, but does not respond. */
   probe(client: ClientHeaders, onSilent: () => void): void
   onDetached(): void
@@ -33,13 +46,33 @@ export interface SessionConnection {
 const SILENT_MS = 500
 /** Behind a load balancer, which gives this thread only some of the client's calls. */
 const BALANCED_SILENT_MS = 120_000
+/**
+ * The crash of a follower or a relay closes its connections, as the exit of their clients would.
+ * The end of its own link, which tells the two apart, is reported within this time.
+ */
+const FORWARDER_MS = 900
+const LOSS_KEPT_MS = 10_000
 const MAX_SESSIONS = LIMITS.grpcClients.capacity
 
 export class ClientSessions {
+  /** Unique among all threads with clients, also across brokers. */
+  readonly threadName: string = randomUUID()
   readonly #sessions = new Map<string, ClientSession>()
+  /** By forwarder id: when its own link last ended. */
+  readonly #lostAtMs = new Map<string, number>()
+  /** The replica is stopping, and could not renew further messages. */
+  isStopping = false
 
   get size(): number {
     return this.#sessions.size
+  }
+
+  onForwarderLost(id: string): void {
+    const nowMs = performance.now()
+    for (const [other, atMs] of this.#lostAtMs) {
+      if (nowMs - atMs > LOSS_KEPT_MS) this.#lostAtMs.delete(other)
+    }
+    this.#lostAtMs.set(id, nowMs)
   }
 
   find({ key }: ClientHeaders): ClientSession | undefined {
@@ -50,7 +83,9 @@ export class ClientSessions {
   obtain({ key, fields }: ClientHeaders): ClientSession | undefined {
     const known = this.#sessions.get(key)
     if (known !== undefined || this.#sessions.size >= MAX_SESSIONS) return known
-    const session = new ClientSession(fields.clientId ?? '', () => this.#sessions.delete(key))
+    const session = new ClientSession(fields.clientId ?? '', this.#lostAtMs, () =>
+      this.#sessions.delete(key),
+    )
     this.#sessions.set(key, session)
     return session
   }
@@ -72,12 +107,14 @@ export class ClientSessions {
 
 export class ClientSession {
   readonly id: string
+  readonly #lostAtMs: ReadonlyMap<string, number>
   readonly #onEnded: () => void
   readonly #telemetry = new Map<SessionConnection, Call>()
   /** Only of clients that have received messages. */
   #renewals: Renewals | undefined
-  /** Of its last receive. Renewals have its signature, and its address. */
+  /** Of its last receive or adoption. Renewals have its address. */
   #carrier: SessionConnection | undefined
+  /** Of its last call there. Renewals have its signature. */
   #client: ClientHeaders | undefined
   /** The carrier has had its telemetry too, so the end of that connection is the client's. */
   #isDirect = false
@@ -85,8 +122,9 @@ export class ClientSession {
   #silence: NodeJS.Timeout | undefined
   #silentMs = 0
 
-  constructor(id: string, onEnded: () => void) {
+  constructor(id: string, lostAtMs: ReadonlyMap<string, number>, onEnded: () => void) {
     this.id = id
+    this.#lostAtMs = lostAtMs
     this.#onEnded = onEnded
   }
 
@@ -106,7 +144,7 @@ export class ClientSession {
     if (this.#telemetry.get(connection) !== call) return false
     this.#telemetry.delete(connection)
     if (connection !== this.#carrier) connection.sessions.delete(this)
-    this.#watch(this.#isDirect ? SILENT_MS : BALANCED_SILENT_MS)
+    this.#watch(this.#isDirect && !connection.isCutOff ? SILENT_MS : BALANCED_SILENT_MS)
     return true
   }
 
@@ -116,9 +154,16 @@ export class ClientSession {
   }
 
   /** Another call has got its response. After a failover, the telemetry may follow the receive. */
-  onServed(connection: SessionConnection): void {
-    this.#isDirect ||= connection === this.#carrier && this.#telemetry.has(connection)
+  onServed(connection: SessionConnection, client: ClientHeaders): void {
+    if (connection === this.#carrier) {
+      this.#isDirect ||= this.#telemetry.has(connection)
+      this.#client = client
+    }
     this.onCall(false)
+  }
+
+  hasTelemetryOn(connection: SessionConnection): boolean {
+    return this.#telemetry.has(connection)
   }
 
   onReceived(
@@ -127,6 +172,22 @@ export class ClientSession {
     received: ReceivedMessages,
     callId: number,
   ): void {
+    const renewals = this.#carry(connection, client)
+    const probe = this.#probeOf(connection, client)
+    const afterRead = (onRead: () => void): boolean => connection.afterRead(callId, onRead)
+    renewals.add(received, { callId, deliveries: connection.deliveries, probe, afterRead })
+  }
+
+  /** The client has these messages from another connection, whose replica may be gone. */
+  onAdopted(
+    connection: SessionConnection,
+    client: ClientHeaders,
+    messages: readonly AdoptedMessage[],
+  ): void {
+    this.#carry(connection, client).adopt(messages, this.#probeOf(connection, client))
+  }
+
+  #carry(connection: SessionConnection, client: ClientHeaders): Renewals {
     const last = this.#carrier
     this.#isDirect = this.#telemetry.has(connection) || (this.#isDirect && connection === last)
     this.#carrier = connection
@@ -135,17 +196,20 @@ export class ClientSession {
     if (last !== undefined && last !== connection) this.#detach(last)
     this.#renewals ??= new Renewals({
       nowMs: () => performance.now(),
-      changeTime: (request, onDone) =>
-        this.#carrier?.changeTime(this.#client as ClientHeaders, request, onDone),
+      changeTime: (request, onDone, isHeld) =>
+        this.#carrier?.changeTime(this.#client as ClientHeaders, request, onDone, isHeld),
     })
+    if (this.#silence === undefined || last !== connection) this.#watch(BALANCED_SILENT_MS)
+    return this.#renewals
+  }
+
+  #probeOf(connection: SessionConnection, client: ClientHeaders): DeliveryPath['probe'] {
     const wasDirect = this.#isDirect
-    const probe = (onSilent: () => void): void => {
+    return (onSilent, isRead) => {
+      if (!connection.isClosed) connection.probe(client, onSilent)
       // The client has moved to another connection, and the response may have died with this one.
-      if (connection.isClosed && (wasDirect || connection.endsAtClient)) onSilent()
-      else connection.probe(client, onSilent)
+      else if (!isRead && (wasDirect || connection.endsAtClient)) onSilent()
     }
-    this.#renewals.add(received, { callId, deliveries: connection.deliveries, probe })
-    if (this.#silence === undefined) this.#watch(BALANCED_SILENT_MS)
   }
 
   get hasMessages(): boolean {
@@ -158,14 +222,39 @@ export class ClientSession {
   }
 
   onClosed(connection: SessionConnection): void {
+    if (connection !== this.#carrier) return
     // Python reopens its telemetry stream only minutes after a failover.
-    if (connection === this.#carrier && (this.#isDirect || connection.endsAtClient)) this.release()
+    const isExit = this.#isDirect || connection.endsAtClient
+    if (connection.isCutOff) this.#abandon()
+    else if (isExit && connection.forwarderId === '') this.release()
+    else if (isExit) this.#awaitForwarder(connection)
+  }
+
+  #awaitForwarder(connection: SessionConnection): void {
+    const sinceMs = performance.now() - FORWARDER_MS
+    this.#watch(BALANCED_SILENT_MS)
+    setTimeout(() => {
+      if (connection !== this.#carrier) return
+      const isLost = (this.#lostAtMs.get(connection.forwarderId) ?? -Infinity) >= sinceMs
+      if (isLost) this.#abandon()
+      else this.release(RETURN_MS - FORWARDER_MS)
+    }, FORWARDER_MS).unref()
   }
 
   /** Releases its messages for redelivery. Late acknowledgements still count. */
-  release(): void {
+  release(returnMs?: number): void {
+    this.#renewals?.close(returnMs)
+    this.#endRenewals()
+  }
+
+  /** Leaves its messages to the thread at which the client arrives next. */
+  #abandon(): void {
+    this.#renewals?.abandon()
+    this.#endRenewals()
+  }
+
+  #endRenewals(): void {
     const carrier = this.#carrier
-    this.#renewals?.close()
     this.#renewals = undefined
     this.#carrier = undefined
     this.#isDirect = false

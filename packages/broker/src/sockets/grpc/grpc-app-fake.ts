@@ -52,6 +52,11 @@ export class App {
     return this.call('Telemetry', 'TelemetryCommand', { settings })
   }
 
+  /** As every push consumer does every 5 s. */
+  queryAssignment(): Promise<FakeCall> {
+    return this.call('QueryAssignment', 'QueryAssignmentRequest', { topic, group })
+  }
+
   trySend(body: string, more: ProtoDraft<'SystemProperties'> = {}): Promise<FakeCall> {
     const systemProperties = { messageId: body.slice(0, 20), ...more }
     const messages = [{ topic, systemProperties, body: Buffer.from(body) }]

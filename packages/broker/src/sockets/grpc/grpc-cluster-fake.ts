@@ -79,6 +79,7 @@ export class FakeCall implements Call {
 /** A connection of clients. */
 export class Channel {
   readonly client: GrpcClient
+  readonly socket: FakeConnection
   /** Its path has died without a reset. */
   isSilent = false
   readonly #calls: FakeCall[] = []
@@ -106,10 +107,13 @@ export class Channel {
     const gate = { onFrames, onFrame, takesCalls: true, onCalls, onClose }
     const socket = Object.assign(new FakeConnection(id), { remoteAddress: `${host}:40000` })
     this.client = new GrpcClient(socket as unknown as Connection, gate, limits)
-    // Calls bypass HTTP/2, so every further frame is a PING, and any read counts as its response.
+    // Calls bypass HTTP/2, so every further frame is a PING, or a GOAWAY before one.
     socket.outbox.commit = () => {
-      if (!this.isSilent) this.client.take(Buffer.alloc(0), 0, 0)
+      if (this.isSilent) return
+      this.client.take(Buffer.alloc(0), 0, 0)
+      this.client.onPingAcknowledged()
     }
+    this.socket = socket
     this.#onClose = onClose
     connections.set(id, this.client)
     broker.connect(id, host)

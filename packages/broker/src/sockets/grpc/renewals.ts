@@ -1,24 +1,29 @@
 /**
  * Renews the invisible time of a push consumer's messages until the client acknowledges them or
  * disconnects, discards their response, or the connection that delivered them falls silent. Runs on
- * the replica that has the client's connection, so it also works on a follower. Invariant: a
- * renewal uses the client's receipt handle, which stays valid, also after a failover.
+ * the replica that has the client's connection, so it also works on a follower. Invariants: a
+ * renewal uses the client's receipt handle, which stays valid, also after a failover; it names the
+ * client as the holder, for the next replica to adopt, only once that has read the response.
  */
-import { RENEWED_MS, type ReceivedMessages } from '../../shared/grpc/call-header.ts'
+import {
+  type AdoptedMessage,
+  RENEWED_MS,
+  type ReceivedMessages,
+} from '../../shared/grpc/call-header.ts'
 import { proto } from '../../shared/grpc/schema.ts'
 import { type Link, LinkedList, unlink } from '../../shared/linked-list.ts'
 import { HandleMap, type InHandleMap } from './handle-map.ts'
 
 /** A message that is not renewed is redelivered 10 s after it was received. */
 const FIRST_AFTER_MS = 4_000
-const RENEW_AFTER_MS = 40_000
+export const RENEW_AFTER_MS = 40_000
 /** As in Apache's proxy. A listener may hang, or a load balancer may have lost the response. */
 const RENEWAL_LIMIT_MS = 3 * 3_600_000
-/** After a renewal that has failed, as while there is no leader. */
+/** After a renewal that has failed, as while there is no leader. Also the wait for a PING. */
 const RETRY_AFTER_MS = 500
 const MAX_FAILURES = 20
 /** Redelivery delay of a message whose client has disconnected. */
-const RETURN_MS = 1_000
+export const RETURN_MS = 1_000
 const MAX_MESSAGES = 100_000
 
 export interface DeliveredMessage {
@@ -34,24 +39,33 @@ export interface DeliveryPath {
   /** Of the connection, by call id. A response is listed while one of its messages is renewed. */
   readonly deliveries: Map<number, Delivery>
   /** Calls back, perhaps at once, if the connection no longer responds. */
-  probe(onSilent: () => void): void
+  probe(onSilent: () => void, isRead: boolean): void
+  /** Calls back when the client has read the response. False: not all of it is written yet. */
+  afterRead(onRead: () => void): boolean
 }
 
 export interface Delivery {
   /** The client has not read the response, so no listener has its messages. */
   onDiscarded(): void
+  /** Renews its messages as soon as the client has read it, so that the log has their holder. */
+  confirm(): void
+  /** Its messages whose holder is not in the log. */
+  readonly unrecordedCount: number
 }
 
 interface HeldResponse extends Delivery {
   readonly path: DeliveryPath | undefined
   readonly sentMs: number
   heldCount: number
+  unrecordedCount: number
+  state: 'sent' | 'confirming' | 'read'
 }
 
 interface Held extends DeliveredMessage, InHandleMap<Held> {
   readonly response: HeldResponse
   dueMs: number
   failures: number
+  state: 'new' | 'probed' | 'recorded'
   /** Its place in a queue. */
   link: Link<Held> | undefined
 }
@@ -61,17 +75,15 @@ export type OnRenewed = (outcome: 'renewed' | 'closed' | 'failed') => void
 
 export interface RenewalsDependencies {
   nowMs(): number
-  /** Requests a new invisible time for a message. */
-  changeTime(request: Buffer, onDone: OnRenewed): void
+  /** Requests a new invisible time for a message. `isHeld`: the client has it, and keeps it. */
+  changeTime(request: Buffer, onDone: OnRenewed, isHeld?: boolean): void
 }
 
 export class Renewals {
   readonly #dependencies: RenewalsDependencies
   readonly #held = new HandleMap<Held>()
   /** By how long they wait, so that in each the one that is due first is in front. */
-  readonly #queues: ReadonlyMap<number, LinkedList<Held>> = new Map(
-    [RETRY_AFTER_MS, FIRST_AFTER_MS, RENEW_AFTER_MS].map((delayMs) => [delayMs, new LinkedList()]),
-  )
+  readonly #queues = new Map<number, LinkedList<Held>>()
   #timer: NodeJS.Timeout | undefined
   #timerMs: number = Number.POSITIVE_INFINITY
 
@@ -88,28 +100,58 @@ export class Renewals {
       path,
       sentMs: this.#dependencies.nowMs(),
       heldCount: 0,
+      unrecordedCount: 0,
+      state: 'sent',
       onDiscarded: () => this.#onDiscarded(response, handles),
+      confirm: () => this.#confirm(response, handles),
     }
     for (let at = 0; at < handles.length && this.#held.size < MAX_MESSAGES; at++) {
-      const held: Held = {
-        group,
-        topic,
-        handle: handles[at] as string,
-        liteTopic: liteTopics?.[at],
-        response,
-        dueMs: 0,
-        failures: 0,
-        link: undefined,
-        hash: -1,
-        sameHash: undefined,
-      }
-      // A repeated ordered receive can return the same receipt.
-      const replaced = this.#held.add(held)
-      response.heldCount += 1
-      if (replaced !== undefined) this.#forget(replaced)
+      const handle = handles[at] as string
+      const held = this.#hold({ group, topic, handle, liteTopic: liteTopics?.[at] }, response)
       this.#schedule(held, FIRST_AFTER_MS, response.sentMs)
     }
     if (response.heldCount > 0) path?.deliveries.set(path.callId, response)
+  }
+
+  /** Continues the renewals of another connection or replica, each when it would have been due. */
+  adopt(messages: readonly AdoptedMessage[], probe: DeliveryPath['probe']): void {
+    const nowMs = this.#dependencies.nowMs()
+    const path = { callId: 0, deliveries: new Map(), probe, afterRead: () => true }
+    const ignore = (): void => {}
+    for (const message of messages) {
+      if (this.#held.size >= MAX_MESSAGES) return
+      if (message.ageMs >= RENEWAL_LIMIT_MS || this.#held.get(message.handle)) continue
+      const held = this.#hold(message, {
+        ...{ path, sentMs: nowMs - message.ageMs, heldCount: 0, unrecordedCount: 0 },
+        ...{ state: 'read', onDiscarded: ignore, confirm: ignore },
+      })
+      markRecorded(held)
+      const delayMs = Math.min(RENEW_AFTER_MS, message.leftMs - (RENEWED_MS - RENEW_AFTER_MS))
+      // Each delay needs its own queue.
+      this.#schedule(held, Math.max(0, delayMs - (delayMs % FIRST_AFTER_MS)), nowMs)
+    }
+  }
+
+  #hold({ group, topic, handle, liteTopic }: DeliveredMessage, response: HeldResponse): Held {
+    const held: Held = {
+      group,
+      topic,
+      handle,
+      liteTopic,
+      response,
+      dueMs: 0,
+      failures: 0,
+      state: 'new',
+      link: undefined,
+      hash: -1,
+      sameHash: undefined,
+    }
+    // A repeated ordered receive can return the same receipt.
+    const replaced = this.#held.add(held)
+    response.heldCount += 1
+    response.unrecordedCount += 1
+    if (replaced !== undefined) this.#forget(replaced)
+    return held
   }
 
   /** The client is done with the message. */
@@ -119,9 +161,28 @@ export class Renewals {
   }
 
   /** The client has disconnected: all of its messages are redelivered. */
-  close(): void {
+  close(returnMs: number = RETURN_MS): void {
     clearTimeout(this.#timer)
-    for (const held of this.#held.values()) this.#redeliver(held)
+    for (const held of this.#held.values()) this.#release(held, changeRequest(held, returnMs))
+  }
+
+  /** The client has gone elsewhere. Its messages time out unless they are adopted there. */
+  abandon(): void {
+    clearTimeout(this.#timer)
+    for (const held of this.#held.values()) this.#forget(held)
+  }
+
+  #confirm(response: HeldResponse, handles: readonly string[]): void {
+    if (response.state !== 'sent') return
+    response.state = 'confirming'
+    const onRead = (): void => {
+      response.state = 'read'
+      for (const handle of handles) {
+        const held = this.#held.get(handle)
+        if (held?.response === response) this.#schedule(held, 0)
+      }
+    }
+    if (!response.path?.afterRead(onRead)) response.state = 'sent'
   }
 
   /**
@@ -144,6 +205,8 @@ export class Renewals {
 
   #schedule(held: Held, delayMs: number, nowMs = this.#dependencies.nowMs()): void {
     held.dueMs = nowMs + delayMs
+    unlink(held.link)
+    if (!this.#queues.has(delayMs)) this.#queues.set(delayMs, new LinkedList())
     held.link = this.#queues.get(delayMs)?.push(held)
     if (held.dueMs >= this.#timerMs) return
     clearTimeout(this.#timer)
@@ -177,18 +240,34 @@ export class Renewals {
   }
 
   #renew(held: Held): void {
-    const { path, sentMs } = held.response
+    const { response } = held
+    const { path, sentMs } = response
     // The client may be alive on another connection. But it has missed the message, or, like
     // Java's, keeps sending the acknowledgement to the endpoint that it came from.
-    path?.probe(() => this.#redeliver(held))
+    const probe = (): void => path?.probe(() => this.#redeliver(held), response.state === 'read')
+    if (held.state === 'new' && response.state !== 'read' && path !== undefined) {
+      // It waits briefly for the confirmation, so that one record has the renewal and the holder.
+      held.state = 'probed'
+      this.#schedule(held, RETRY_AFTER_MS)
+      response.confirm()
+      probe()
+      return
+    }
+    response.confirm()
+    if (held.state === 'recorded' || response.state !== 'read') probe()
     if (this.#held.get(held.handle) !== held) return
-    this.#dependencies.changeTime(changeRequest(held, RENEWED_MS), (outcome) => {
+    const isHeld = response.state === 'read'
+    const onDone: OnRenewed = (outcome) => {
       if (this.#held.get(held.handle) !== held) return
+      if (outcome === 'renewed' && isHeld) markRecorded(held)
+      const isOutdated = response.state === 'read' && held.state !== 'recorded'
       held.failures = outcome === 'renewed' ? 0 : held.failures + 1
       const isOver = held.failures >= MAX_FAILURES || held.dueMs >= sentMs + RENEWAL_LIMIT_MS
       if (outcome === 'closed' || isOver) this.#forget(held)
-      else this.#schedule(held, outcome === 'renewed' ? RENEW_AFTER_MS : RETRY_AFTER_MS)
-    })
+      else if (outcome === 'failed') this.#schedule(held, RETRY_AFTER_MS)
+      else this.#schedule(held, isOutdated ? 0 : RENEW_AFTER_MS)
+    }
+    this.#dependencies.changeTime(changeRequest(held, RENEWED_MS), onDone, isHeld)
   }
 
   #forget(held: Held): void {
@@ -196,8 +275,14 @@ export class Renewals {
     unlink(held.link)
     const { response } = held
     response.heldCount -= 1
+    markRecorded(held)
     if (response.heldCount === 0) response.path?.deliveries.delete(response.path.callId)
   }
+}
+
+function markRecorded(held: Held): void {
+  if (held.state !== 'recorded') held.response.unrecordedCount -= 1
+  held.state = 'recorded'
 }
 
 /** Makes a message that no listener has seen visible again, without counting an attempt. */

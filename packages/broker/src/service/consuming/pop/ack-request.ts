@@ -59,6 +59,10 @@ export interface TimeChange {
    * set. A message whose time the consumer has changed since is not renewed.
    */
   readonly renewedMs?: number | undefined
+  /** The thread that makes such a renewal. */
+  readonly renewer?: string | undefined
+  /** Its consumer, if that is known to have the message and keeps it. */
+  readonly holder?: string | undefined
 }
 
 export function readPopped({ ext }: BrokerRequest): PoppedMessage {

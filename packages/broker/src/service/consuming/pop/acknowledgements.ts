@@ -188,8 +188,7 @@ export class AckRequests {
       return
     }
     const old = this.#find(message)
-    const bit =
-      old === undefined || wasChangedByConsumer(old, offset, change) ? 0 : old.openBit(offset)
+    const bit = old === undefined || this.#isOutdated(old, offset, change) ? 0 : old.openBit(offset)
     if (receipt.reviveQueueId === ORDERED_QUEUE_ID) {
       this.#keepBlocked(message, bit === 0 ? undefined : old, change, onChanged, fail)
       return
@@ -219,7 +218,7 @@ export class AckRequests {
       return
     }
     const { startOffset } = receipt
-    const former = { startOffset, popTimeMs: receipt.popTimeMs }
+    const former = { startOffset, popTimeMs: receipt.popTimeMs, holder: change.holder }
     const messages = { topic, group, queueId, offsets: [offset], popTimeMs, invisibleMs, former }
     const checkpoint = new Checkpoint(messages, this.#context.clock.monotonicMs())
     checkpoint.isSuspended = isSuspended
@@ -229,6 +228,12 @@ export class AckRequests {
       else fail(this.#failure(result.code))
     })
     if (!isAccepted) fail(this.#failure('BUSY'))
+  }
+
+  #isOutdated(checkpoint: Checkpoint, offset: number, change: TimeChange): boolean {
+    if (change.renewedMs === undefined) return false
+    if (this.#log.holds.isAdoptedElsewhere(checkpoint, change.renewer)) return true
+    return wasChangedByConsumer(checkpoint, offset, change)
   }
 
   /** Changes the invisible time in an ordered queue. The rest of the receipt stays the same. */
@@ -291,7 +296,6 @@ function wasChangedByConsumer(
   offset: number,
   { renewedMs }: TimeChange,
 ): boolean {
-  if (renewedMs === undefined) return false
   const { former, invisibleMs, writtenOrder } = checkpoint
   if (((writtenOrder?.changedMask ?? 0) & checkpoint.bitOf(offset)) !== 0) return true
   return writtenOrder?.isSuspended === true || (former !== undefined && invisibleMs !== renewedMs)

@@ -23,6 +23,7 @@ import {
 } from './checkpoint.ts'
 import { CheckpointTable } from './checkpoint-table.ts'
 import { GroupCommit } from './group-commit.ts'
+import { Holds } from './holds.ts'
 import { PopOffsetRecovery } from './offset-recovery.ts'
 import { OpenPopLimit } from './open-pop-limit.ts'
 import { OrderRecovery } from './order-recovery.ts'
@@ -107,6 +108,7 @@ export class CheckpointLog {
   readonly table: CheckpointTable
   readonly positions: PopPositions
   readonly popsOnly: PopsOnly
+  readonly holds: Holds = new Holds()
   readonly scope: TermScope
   /** The records whose result has arrived. */
   resultCount = 0
@@ -209,6 +211,7 @@ export class CheckpointLog {
       if (this.#saving.next().done) this.#saving = undefined
     }
     this.positions.dropIdle(nowMs)
+    this.holds.duty(nowMs)
     return false
   }
 
@@ -381,6 +384,7 @@ export class CheckpointLog {
         else if (checkpoint.writtenOrder === order) checkpoint.writtenOrder = before
         // A rejection overtakes the commits of earlier records.
         if (result.ok && checkpoint.writtenOrder === before) checkpoint.writtenOrder = order
+        this.holds.add(checkpoint)
         this.ordered?.onChanged(checkpoint, checkpoint.outstandingMask)
         for (const onWritten of waiting) onWritten(result)
       }
@@ -448,8 +452,10 @@ export class CheckpointLog {
     const waiting = [onWritten]
     const isAccepted = this.write(checkpoint, record, (result) => {
       this.#replacing.delete(checkpoint)
-      if (result.ok) this.table.add(checkpoint)
-      else {
+      if (result.ok) {
+        this.table.add(checkpoint)
+        this.holds.add(checkpoint, old)
+      } else {
         this.table.remove(checkpoint)
         this.table.addFormer(old)
       }
@@ -661,7 +667,9 @@ export class CheckpointLog {
     for (const reset of this.#resets) this.#forget(reset)
     this.#resets = []
     for (const checkpoint of this.#byId.values()) {
-      if (checkpoint.isDone || checkpoint.order !== undefined) continue
+      if (checkpoint.isDone) continue
+      this.holds.add(checkpoint)
+      if (checkpoint.order !== undefined) continue
       this.table.add(checkpoint)
       if (checkpoint.storage === 'pops') this.popsOnly.add(checkpoint)
     }

@@ -49,6 +49,8 @@ export interface PoppedMessages extends PoppedQueue {
 export interface FormerReceipt {
   readonly startOffset: number
   readonly popTimeMs: number
+  /** The push consumer that is known to have it; see `Holds`. */
+  readonly holder?: string | undefined
 }
 
 /** Only for ordered consumption. The lists are parallel to the offsets. */
@@ -77,6 +79,8 @@ export interface OrderState {
    * again, and are listed only to keep their counts.
    */
   readonly carriedMask?: number | undefined
+  /** The push consumer that is known to have the receipts; see `Holds`. */
+  readonly holder?: string | undefined
   /** Only in key order, like the next. */
   readonly windowId?: number | undefined
   readonly pushConsumer?: string | undefined

@@ -118,6 +118,7 @@ export function encodeCheckpoint(context: Encoding, record: CheckpointRecord): B
     done: replaces === undefined ? undefined : marksText([replaces]),
     former: former === undefined ? undefined : [former.startOffset, former.popTimeMs],
     renewed: record.isRenewed || undefined,
+    holder: (order ?? former)?.holder,
     attempt: order?.attemptId,
     counts: order?.counts,
     visible: order?.visibleAtMs,
@@ -210,7 +211,7 @@ function readCheckpoint(json: Record<string, unknown>): CheckpointRecord | undef
   return {
     messages: {
       ...{ topic, group, queueId, offsets, popTimeMs, invisibleMs },
-      former: readFormer(json.former),
+      former: readFormer(json),
     },
     id: isCount(json.id) ? json.id : undefined,
     doneMask: typeof json.bm === 'number' ? json.bm >>> 0 : 0,
@@ -224,14 +225,28 @@ function readCheckpoint(json: Record<string, unknown>): CheckpointRecord | undef
   }
 }
 
-function readFormer(value: unknown): FormerReceipt | undefined {
-  if (!Array.isArray(value)) return undefined
-  const [startOffset, popTimeMs] = value
-  return isCount(startOffset) && isCount(popTimeMs) ? { startOffset, popTimeMs } : undefined
+function readFormer({ former, holder }: Record<string, unknown>): FormerReceipt | undefined {
+  if (!Array.isArray(former)) return undefined
+  const [startOffset, popTimeMs] = former
+  if (!isCount(startOffset) || !isCount(popTimeMs)) return undefined
+  return { startOffset, popTimeMs, ...(typeof holder === 'string' && { holder }) }
 }
 
 function readOrder(json: Record<string, unknown>, length: number): OrderState | undefined {
-  const { attempt, counts, visible, sp, first, timeouts, changed, alone, carried, push, w } = json
+  const {
+    attempt,
+    counts,
+    visible,
+    sp,
+    first,
+    timeouts,
+    changed,
+    alone,
+    carried,
+    holder,
+    push,
+    w,
+  } = json
   const isList = (list: unknown): list is number[] =>
     Array.isArray(list) && list.length === length && list.every(isCount)
   if (!isList(counts) || !isList(visible)) return undefined
@@ -246,6 +261,7 @@ function readOrder(json: Record<string, unknown>, length: number): OrderState | 
     ...(isCount(changed) && { changedMask: changed }),
     ...(alone === true && { isAlone: true }),
     ...(isCount(carried) && { carriedMask: carried }),
+    ...(typeof holder === 'string' && { holder }),
     ...(typeof push === 'string' && { pushConsumer: push }),
     ...(isCount(w) && { windowId: w }),
   }

@@ -206,7 +206,7 @@ export class OrderedQueues implements OrderedRecords {
     delivery: Checkpoint,
     offset: number,
     untilMs: number,
-    { isSuspended, renewedMs }: TimeChange,
+    { isSuspended, renewedMs, holder }: TimeChange,
     onWritten: OnWritten,
   ): void {
     // Several changes may be in flight.
@@ -223,7 +223,9 @@ export class OrderedQueues implements OrderedRecords {
       const dueMs = isFinal ? this.#context.clock.monotonicMs() : untilMs
       const visibleAtMs = last.visibleAtMs.with(lowestIndex(bit), dueMs)
       const changedMask = ((last.changedMask ?? 0) | (renewedMs === undefined ? bit : 0)) >>> 0
-      delivery.writtenOrder = { ...last, visibleAtMs, changedMask }
+      // A consumer that postpones one message keeps the others.
+      const next = renewedMs === undefined ? last : { ...last, holder }
+      delivery.writtenOrder = { ...next, visibleAtMs, changedMask }
     }
     this.#log.rewrite(delivery, onWritten)
   }
