@@ -1,12 +1,13 @@
 /**
  * Every command of RocketMQ's mqadmin, run by Apache's tool and by ours on the same broker. Tables
- * look different; what they tell must not.
+ * look different; what they tell must not. With MQADMIN_OUTPUT=apache, they look the same.
  */
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { APACHE_COMMANDS } from '../../packages/mqadmin/src/apache-output/index.ts'
 import { replaced } from '../../packages/mqadmin/src/commands/replaced.ts'
 import { mqadminMain } from '../../packages/mqadmin/src/main.ts'
 import type { Program } from '../harness/client-driver.ts'
@@ -151,6 +152,50 @@ const DONE = [
   'triggerLiteDispatch -p Lite -g LG',
 ] as const
 
+/** With MQADMIN_OUTPUT=apache, both tools print the same characters. */
+const SAME_TEXT = [
+  'clusterList',
+  'clusterList -m',
+  'brokerStatus -b ADDRESS',
+  'brokerStatus -c TestCluster',
+  'topicList',
+  'topicList -c',
+  'topicStatus -t T',
+  'topicStatus -t Lite',
+  'topicRoute -t T',
+  'topicRoute -t T -l',
+  'consumerProgress',
+  'consumerProgress -g G',
+  'consumerProgress -g G -t T -s true',
+  'consumerConnection -g G',
+  'brokerConsumeStats -b ADDRESS',
+  'updateTopic -c TestCluster -t Same -r 2 -w 3 -a +message.type=FIFO',
+  'updateTopic -c TestCluster -t Same -o true -r 8 -w 8',
+  'updateTopic -b ADDRESS -t Same -o true -r 4 -w 4 -p 4',
+  'deleteTopic -c TestCluster -t Same',
+  'updateSubGroup -c TestCluster -g Same -m true -d true',
+  'updateSubGroup -b ADDRESS -g Same -m false -d false -r 3 --attributes +order.level=queue -p ' +
+    '{"type":"CUSTOMIZED","customizedRetryPolicy":{"next":[1000,2000]}}',
+  'deleteSubGroup -b ADDRESS -g Same',
+  'deleteSubGroup -c TestCluster -g Same',
+] as const
+
+/** Apache's tool lists these in the order of a hash table. */
+const UNSORTED = /^(topicList|consumerProgress$)/
+
+/** Without rates, ages and the values of statistics, which change between two commands. */
+function steady(command: string, text: string): string[] {
+  const lines = text.split('\n').map((line) => {
+    if (command.startsWith('brokerStatus')) return line.replace(/: .*/, ':')
+    // The rate in whole messages per second.
+    if (command === 'consumerProgress') return line.replace(/(?<=^.{122})\d[\d ]{6}/, 'rate')
+    return line.replace(/TPS: \d+\.\d+(E-\d)?$| *\d+\.\d{2,4}(?=[( ])/g, 'rate')
+  })
+  // Consumer groups without a retry topic are unknown to Apache's tool.
+  const known = lines.filter((line) => !/^(G2|LG) +0 +OFFLINE/.test(line))
+  return UNSORTED.test(command) ? known.sort() : known
+}
+
 /** Compared elsewhere, for they need more than one broker, a trace, or never end. */
 const ELSEWHERE: Readonly<Record<string, string>> = {
   addBroker: 'test/clients/second-group.test.ts',
@@ -165,11 +210,15 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
 }
 
 /** Runs a command of our mqadmin in this process. */
-async function own(...words: string[]): Promise<string> {
+function own(...words: string[]): Promise<string> {
+  return ownWith({}, words)
+}
+
+async function ownWith(variables: Record<string, string>, words: string[]): Promise<string> {
   let printed = ''
   const sink = { write: (text: string) => (printed += text) }
   const argv = [...words, '-n', cluster().nameServer]
-  const environment = { ROCKETMQ_ACCESS_KEY: USER, ROCKETMQ_SECRET_KEY: SECRET }
+  const environment = { ...variables, ROCKETMQ_ACCESS_KEY: USER, ROCKETMQ_SECRET_KEY: SECRET }
   const code = await mqadminMain(argv, { stdout: sink, stderr: sink }, environment)
   return code === 0 ? printed : `${printed}exit ${code}\n`
 }
@@ -249,6 +298,14 @@ test("Apache's mqadmin and ours say the same", { skip }, async (context) => {
       assertTold(await own(...wordsOf(command)), await theirs(...wordsOf(command)), facts)
     })
   }
+
+  for (const command of SAME_TEXT) {
+    await context.test(`MQADMIN_OUTPUT=apache ${command}`, async () => {
+      const ours = await ownWith({ MQADMIN_OUTPUT: 'apache' }, wordsOf(command))
+      assert.deepEqual(steady(command, ours), steady(command, await theirs(...wordsOf(command))))
+    })
+  }
+  assert.deepEqual(new Set(SAME_TEXT.map((line) => line.split(' ')[0])), new Set(APACHE_COMMANDS))
 
   for (const [command, look, expected] of CHANGES) {
     await context.test(command, async () => {

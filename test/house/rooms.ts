@@ -26,6 +26,7 @@ const CHAINS: Readonly<Record<string, readonly string[]>> = {
   'mqadmin/src': [
     'commands > site store > upgrade > doctor > scaling > queries > client',
     'commands > timeline > queries client',
+    'apache-output > queries > client',
   ],
   'broker/src': [
     'process > core network reader writer tier service > shared',

@@ -1,9 +1,10 @@
 /**
  * `mqadmin`, with the commands and option letters of Apache's. Prints tables for people, and with
- * `--json` JSON for programs.
+ * `--json` JSON for programs. `apache-output` has the texts of Apache's tool, for its scripts.
  */
 import { LedgerError, releaseText } from '@ringledger/base'
 import { Command, CommanderError } from 'commander'
+import { apacheText, wantsApacheOutput } from './apache-output/index.ts'
 import { Admin, DEFAULT_NAME_SERVER, nameServersFrom } from './client/admin.ts'
 import { type AdminCommand, type OptionSpec, trueOrFalse } from './client/command.ts'
 import { askToContinue } from './client/confirmation.ts'
@@ -117,6 +118,7 @@ function addCommand(
   command.addHelpText('after', `\nExample:\n  mqadmin ${exampleWords}`)
   command.allowExcessArguments(false)
   command.action(async (given: SharedOptions) => {
+    const isApache = wantsApacheOutput(environment) && given.json !== true
     const connection = connectionFor(given, environment)
     const credentials = credentialsFrom(connection.credentials, environment)
     const tls = tlsFrom(connection.tls === true, environment)
@@ -124,7 +126,9 @@ function addCommand(
     const admin = new Admin(nameServers, { credentials, tls })
     try {
       const view = await run(admin, given as never, io.stderr, () => askToContinue(io))
-      show(view, io.stdout, given.json === true)
+      const text = isApache ? apacheText(name, view.json, given, io.stderr) : undefined
+      if (text === undefined) show(view, io.stdout, given.json === true)
+      else io.stdout.write(text)
       io.exitWith(view.exitCode ?? ExitCode.OK)
     } finally {
       await admin.close()

@@ -1,5 +1,6 @@
 /** Generates docs/reference/mqadmin.md from the commands' own help, so that the two always agree. */
 import type { Command, Option } from 'commander'
+import { APACHE_COMMANDS } from './apache-output/index.ts'
 import { replaced } from './commands/replaced.ts'
 import { mqadminProgram } from './main.ts'
 
@@ -38,6 +39,25 @@ A server that has not responded may still apply the change. Repeating a command 
 that was interrupted. Procedures such as \`spread\`, \`drain\` and \`replaceMember\` also print
 how to go back. A broker group that is not registered gets a warning, which does not change the
 exit code. So does a stopped replica in \`updateBrokerConfig\`, which is for running brokers.
+
+## Scripts for Apache's \`mqadmin\`
+
+With \`MQADMIN_OUTPUT=apache\` in the environment, these commands print the lines and columns of
+RocketMQ 5.5's tool: ${APACHE_COMMANDS.map((name) => `\`${name}\``).join(', ')}.
+
+\`\`\`
+$ MQADMIN_OUTPUT=apache mqadmin consumerProgress -g billing | grep 'Diff Total'
+Consume Diff Total: 120
+\`\`\`
+
+Other commands keep the default output, and so do \`--json\`, \`--dryRun\`, \`--replication\`,
+\`--size\` and \`--key\`. Any value but \`apache\` and \`default\` is rejected. These differences remain:
+
+- A failure exits with 1, and prints a message instead of a Java exception.
+- The \`Diff\` of \`consumerProgress\` is the whole [lag](${OPERATE}/lag.md), with unacknowledged pops and
+  delayed retries. Without \`-g\`, it also lists consumer groups that have no retry topic.
+- \`updateTopic\` and \`updateSubGroup\` keep the settings that have no option, and print them.
+- Long names are not truncated, and rows are sorted.
 
 ## Common options
 

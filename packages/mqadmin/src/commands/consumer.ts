@@ -105,10 +105,7 @@ async function oneGroup(admin: Admin, group: string, options: ProgressOptions): 
     options.topicName,
   )
   const owners = options.showClientIP === true ? await queueOwners(admin, group) : undefined
-  const queues = progress.queues.map((queue) => ({
-    ...queue,
-    ...(owners === undefined ? {} : { client: owners.get(queueKey(queue)) }),
-  }))
+  const queues = progress.queues.map((queue) => ({ ...queue, ...owners?.get(queueKey(queue)) }))
   const waiting = totalDiff(progress)
   const { isLowerBound, isBroadcasting, suspects } = progress
   const ordered = brokers.flatMap(({ name, addresses }) => {
@@ -152,7 +149,7 @@ async function oneGroup(admin: Admin, group: string, options: ProgressOptions): 
 function queueTable(
   group: string,
   { queues, isBroadcasting }: ConsumerGroupProgress,
-  owners: ReadonlyMap<string, string> | undefined,
+  owners: ReadonlyMap<string, Owner> | undefined,
 ): Section {
   const heads = ['Topic', 'Broker', '>Queue', '>Broker offset', '>Consumer offset']
   return {
@@ -171,7 +168,7 @@ function queueTable(
       queue.queueId,
       queue.brokerOffset,
       queue.consumerOffset,
-      ...(owners === undefined ? [] : [owners.get(queueKey(queue))]),
+      ...(owners === undefined ? [] : [owners.get(queueKey(queue))?.client]),
       queue.diff,
       queue.inflight,
       queue.retrying,
@@ -206,9 +203,15 @@ function queueKey({ topic, broker, queueId }: QueueProgress): string {
   return `${topic}\n${broker}\n${queueId}`
 }
 
+interface Owner {
+  /** Its address. */
+  readonly client: string
+  readonly clientId: string
+}
+
 /** Which consumer reads which queue. The broker forwards the request to each consumer. */
-async function queueOwners(admin: Admin, consumerGroup: string): Promise<Map<string, string>> {
-  const owners = new Map<string, string>()
+async function queueOwners(admin: Admin, consumerGroup: string): Promise<Map<string, Owner>> {
+  const owners = new Map<string, Owner>()
   const addresses = respondingAddresses(await brokersOfGroup(admin, consumerGroup))
   const connections = await consumerGroupConnections(admin, addresses, consumerGroup)
   for (const { clientId, clientAddr } of connections?.members ?? []) {
@@ -220,7 +223,7 @@ async function queueOwners(admin: Admin, consumerGroup: string): Promise<Map<str
     if (response.code !== ResponseCode.SUCCESS) continue
     asJsonObject(parseJsonBody(response.body), 'the running information')
     for (const [{ topic, brokerName, queueId }] of queueEntries(response.body, 'mqTable')) {
-      owners.set(`${topic}\n${brokerName}\n${queueId}`, clientAddr)
+      owners.set(`${topic}\n${brokerName}\n${queueId}`, { client: clientAddr, clientId })
     }
   }
   return owners
@@ -244,6 +247,9 @@ async function manyGroups(admin: Admin, options: ProgressOptions): Promise<View>
         group,
         members: connections?.members.length ?? 0,
         version: connections?.members[0]?.version,
+        oldestVersion: connections?.members
+          .map(({ version }) => version)
+          .sort((left, right) => left.localeCompare(right, 'en', { numeric: true }))[0],
         consumeType: connections?.consumeType,
         messageModel: connections?.messageModel,
         consumeTps: progress.consumeTps,

@@ -99,13 +99,13 @@ export const updateTopic: AdminCommand<UpdateOptions> = {
       await putTopicSettings(admin, address, topic, settings, attributes)
       written.set(address, settings)
     })
-    await changeInSteps(async (done) => {
+    const orderConf = await changeInSteps((done) => {
       done(`updated ${topic} on ${targets.join(', ')}`)
-      await updateOrderList(admin, options, written)
+      return updateOrderList(admin, options, written)
     })
-    const [{ readQueueNums, writeQueueNums, perm } = changed(template, options)] = written.values()
+    const [settings = changed(template, options)] = written.values()
     return {
-      json: { topic, readQueueNums, writeQueueNums, perm, attributes, brokers: targets, warnings },
+      json: { topic, ...settings, attributes, brokers: targets, orderConf, warnings },
       sections: [
         {
           kind: 'table',
@@ -137,14 +137,17 @@ function changed(settings: TopicSettings, options: UpdateOptions): TopicSettings
   }
 }
 
-/** Producers of an ordered topic take their queues from this list of the name servers. */
+/**
+ * Producers of an ordered topic take their queues from this list of the name servers. Resolves with
+ * the list, if it was written.
+ */
 async function updateOrderList(
   admin: Admin,
   { topic, order, writeQueueNums, clusterName }: UpdateOptions,
   written: ReadonlyMap<string, TopicSettings>,
-): Promise<void> {
+): Promise<string | undefined> {
   const isOrdered = written.values().some((settings) => settings.order)
-  if (order !== true && !(isOrdered && writeQueueNums !== undefined)) return
+  if (order !== true && !(isOrdered && writeQueueNums !== undefined)) return undefined
   const ext = { namespace: ORDER_NAMESPACE, key: topic }
   const question = { code: RequestCode.GET_KV_CONFIG, ext, accept: [ResponseCode.QUERY_NOT_FOUND] }
   const isWhole = order === true && clusterName !== undefined
@@ -162,8 +165,9 @@ async function updateOrderList(
   }
   const value = [...entries.values()].join(';')
   // Also if it is unchanged, because another name server may have missed it.
-  if (value === '') return
+  if (value === '') return undefined
   await changeNameServers(admin, { code: RequestCode.PUT_KV_CONFIG, ext: { ...ext, value } })
+  return value
 }
 
 export const deleteTopic: AdminCommand<{ topic: string; clusterName: string } & LossOptions> = {

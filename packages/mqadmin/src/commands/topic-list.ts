@@ -87,7 +87,7 @@ export const topicRoute: AdminCommand<{ topic: string; list?: boolean }> = {
     {
       flags: '-l, --list',
       description:
-        "has no effect: the output is always a table (for scripts that use Apache's mqadmin)",
+        'with MQADMIN_OUTPUT=apache: a table instead of JSON',
     },
   ],
   example: 'topicRoute -t TopicTest',
@@ -133,6 +133,7 @@ export const topicStatus: AdminCommand<{ topic: string; cluster?: string; size?:
     const history: HistoryStatus[] = []
     const groups = new Set<string>()
     let sizeBytes = 0
+    let putTps = 0
     let attributes: JsonObject = {}
     for (const broker of brokers) {
       const address = respondingAddress(broker)
@@ -140,6 +141,7 @@ export const topicStatus: AdminCommand<{ topic: string; cluster?: string; size?:
       const stats = await topicStatsAt(admin, address, topic, size)
       const own = await attributesOf(admin, address, topic)
       queues.push(...stats.queues)
+      putTps += stats.putTps
       sizeBytes += stats.estimatedSizeBytes
       if (stats.history !== undefined) {
         // That of a retry topic is hidden.
@@ -158,6 +160,7 @@ export const topicStatus: AdminCommand<{ topic: string; cluster?: string; size?:
     const json = {
       topic,
       queues,
+      putTps,
       groups: [...groups].sort(compare),
       attributes,
       pending,

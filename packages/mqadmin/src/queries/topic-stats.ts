@@ -21,13 +21,21 @@ export interface HistorySize {
   readonly retentionMs: number
 }
 
-/** `estimatedSizeBytes` is NaN unless it is requested, and the broker reports it. */
+interface TopicStats {
+  readonly queues: QueueStatus[]
+  /** Messages per second during the last minute; 0 if the broker does not report it. */
+  readonly putTps: number
+  /** NaN unless it is requested, and the broker reports it. */
+  readonly estimatedSizeBytes: number
+  readonly history?: HistorySize
+}
+
 export async function topicStatsAt(
   admin: Admin,
   address: string,
   topic: string,
   withSize?: boolean,
-): Promise<{ queues: QueueStatus[]; estimatedSizeBytes: number; history?: HistorySize }> {
+): Promise<TopicStats> {
   const question = { code: RequestCode.GET_TOPIC_STATS_INFO, ext: { topic, withSize } }
   const { body } = await admin.invokeBroker(address, question)
   const queues = queueEntries(body, 'offsetTable').map(([{ brokerName, queueId }, value]) => {
@@ -42,8 +50,8 @@ export async function topicStatsAt(
       lastUpdateTimestamp: Number(lastUpdateTimestamp),
     }
   })
-  const { history, estimatedSizeBytes } = asJsonObject(parseJsonBody(body), 'the response')
-  const local = { queues, estimatedSizeBytes: Number(estimatedSizeBytes) }
+  const { history, estimatedSizeBytes, topicPutTps } = asJsonObject(parseJsonBody(body), 'the response')
+  const local = { queues, putTps: Number(topicPutTps ?? 0), estimatedSizeBytes: Number(estimatedSizeBytes) }
   if (history === undefined) return local
   const { messageCount, sizeBytes, hasGap, retentionMs } = asJsonObject(history, 'the history')
   const size = { messageCount: Number(messageCount), sizeBytes: Number(sizeBytes) }
