@@ -43,7 +43,7 @@ const see = (text) => page.getByText(text, { exact: true }).waitFor()
 describe('the console of a developer', { skip: missingTools('chromium') }, () => {
   before(async () => {
     cluster = await Cluster.start({ nodes: 1 })
-    for (const topic of ['orders', 'parcels', 'large']) await cluster.createTopic(topic, 2)
+    for (const topic of ['orders', 'parcels', 'large', 'mixed']) await cluster.createTopic(topic, 2)
     client = new Admin(
       { addresses: [cluster.nameServer], source: 'option' },
       { timeoutMs: 120_000 },
@@ -95,6 +95,34 @@ describe('the console of a developer', { skip: missingTools('chromium') }, () =>
     assert.equal(await admin('groupList --json'), groups)
   })
 
+  test('the search and the live tail filter, and say how much they scanned', async () => {
+    const bodies = () => page.locator('.excerpt').allTextContents()
+    const sendUsual = (count) =>
+      Promise.all(Array.from({ length: count }, () => send('mixed', 'usual', 0, { TAGS: 'new' })))
+    await send('mixed', 'Order 7 is paid', 1, { TAGS: 'paid', KEYS: 'a o-7', region: 'east' })
+    await sendUsual(120)
+    await open('messages?topic=mixed')
+    await page.getByLabel('Text in the body').fill('order 7')
+    await page.getByLabel('Property: name or name=value').fill('region=east')
+    await press('Find')
+    await see('Messages scanned: 121. The time range has no older message.')
+    assert.deepEqual(await bodies(), ['Order 7 is paid'])
+
+    await open('topics/mixed')
+    await page.getByRole('link', { name: 'Live tail' }).click()
+    await page.getByLabel('Tag', { exact: true }).fill('paid')
+    await press('Filter')
+    await see('Messages scanned: 121')
+    await press('Pause')
+    await page.getByRole('button', { name: 'Resume' }).waitFor()
+    await send('mixed', 'Order 8 is paid', 1, { TAGS: 'paid' })
+    for (let round = 0; round < 11; round++) await sendUsual(100)
+    await press('Resume')
+    await see('Messages scanned: 1,121')
+    await see('Not scanned, to keep up with the topic: 101. They may include matches.')
+    assert.deepEqual(await bodies(), ['Order 8 is paid', 'Order 7 is paid'])
+  })
+
   test('a step of the tail reads few large messages, and returns only excerpts', async () => {
     for (let at = 0; at < 6; at++) await send('large', 'x'.repeat(2 ** 20))
     const step = (data, headers = { 'x-ringledger-console': '1' }) =>
@@ -107,7 +135,11 @@ describe('the console of a developer', { skip: missingTools('chromium') }, () =>
     assert.deepEqual([messages.length, skippedCount], [4, 2])
     assert.deepEqual(cursor, { 'TestGroup/0': 6, 'TestGroup/1': 0 })
     assert.ok((await response.text()).length < 2_000)
-    for (const data of ['null', { topic: 'large', cursor: 'x' }])
+    for (const data of [
+      'null',
+      { topic: 'large', cursor: 'x' },
+      { topic: 'large', cursor, tag: 1 },
+    ])
       assert.equal((await step(data)).status(), 400)
     assert.equal((await step({ topic: 'large', cursor }, {})).status(), 403)
   })

@@ -47,9 +47,14 @@ export function change(command: string, options: Options): Promise<unknown> {
   return post(`/api/commands/${command}`, options)
 }
 
-/** The messages after `cursor`, and the cursor for the next call. */
-export function tail<Step>(topic: string, cursor: object, signal: AbortSignal): Promise<Step> {
-  return post('/api/tail', { topic, cursor }, signal) as Promise<Step>
+/** The messages after `cursor` that match `filter`, and the cursor for the next call. */
+export function tail<Step>(
+  topic: string,
+  cursor: object,
+  filter: Options,
+  signal: AbortSignal,
+): Promise<Step> {
+  return post('/api/tail', { topic, cursor, ...filter }, signal) as Promise<Step>
 }
 
 export async function isSignInOffered(): Promise<boolean> {

@@ -6,11 +6,12 @@ import type { ComponentChild } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { Options } from './cluster-client.ts'
 import { confirmChange } from './dialogs.ts'
+import { filterFields, filterIn } from './filter-fields.ts'
 import { html } from './html.ts'
 import { t } from './language.ts'
 import { readable } from './message-body.ts'
 import { type Column, renderResponse, table } from './parts.ts'
-import { time } from './texts.ts'
+import { exactTime, time, whole } from './texts.ts'
 import { TimelineView } from './timeline-view.ts'
 import { useResponse } from './use-response.ts'
 
@@ -51,7 +52,7 @@ const DEAD_LETTERS = '%DLQ%'
 const OFFSET_ID = /^([0-9A-F]{32}|[0-9A-F]{56})$/i
 
 interface Props {
-  /** The URL's parameters: topic, by, value, from and to; before and skip select a later page. */
+  /** The URL's parameters: topic, by, value, from, to and a filter; before and skip select a page. */
   readonly query: URLSearchParams
   readonly isReadOnly: boolean
 }
@@ -86,6 +87,7 @@ export function MessagesView({ query, isReadOnly }: Props): ComponentChild {
       </select>
       ${mode === 'time' ? span(query) : valueField(mode, query)}
       <button class="main">${t('Find')}</button>
+      ${mode === 'time' && html`<div class="row filter">${filterFields(filterIn(query))}</div>`}
     </form>
     ${topic !== '' && html`<${SearchResults} query=${query} isReadOnly=${isReadOnly} />`}`
 }
@@ -117,6 +119,8 @@ interface Page {
   readonly messages: readonly Message[]
   /** Where the next page begins. */
   readonly next?: { readonly endMs: number; readonly skip: number }
+  /** Only with a filter. */
+  readonly scannedCount?: number
 }
 
 /** The command and options that perform the search. */
@@ -132,7 +136,8 @@ function commandOf(query: URLSearchParams): [command: string, options: Options] 
     query.has(name) ? new Date(query.get(name) ?? '').getTime() : undefined
   const endTimestamp = timeOf('before') ?? timeOf('to')
   const skip = query.get('skip') ?? undefined
-  return ['queryMsgByTime', { topic, beginTimestamp: timeOf('from'), endTimestamp, skip }]
+  const range = { beginTimestamp: timeOf('from'), endTimestamp, skip }
+  return ['queryMsgByTime', { topic, ...range, ...filterIn(query) }]
 }
 
 function pageOf(response: Page | Message | readonly Message[]): Page {
@@ -154,7 +159,8 @@ function SearchResults({ query, isReadOnly }: Props): ComponentChild {
   const response = isOther ? other : first
   useSearchAgain(response.again)
   return renderResponse(response, (value) => {
-    const { messages, next } = pageOf(value)
+    const { messages, next, scannedCount } = pageOf(value)
+    const empty = t(scannedCount ? 'No scanned message matches.' : 'No message found.')
     // A search by id or key usually has one result, which needs no further click.
     const shown = chosen ?? (command !== 'queryMsgByTime' && messages.length === 1 && messages[0])
     const rows = messages.map((message) => [
@@ -167,9 +173,22 @@ function SearchResults({ query, isReadOnly }: Props): ComponentChild {
         html`<${OneMessage} message=${shown} isReadOnly=${isReadOnly}
         isChosen=${shown === chosen} close=${() => setShown(false)} />`
       }
-      <section class="card results">${table(MESSAGE_COLUMNS, rows, t('No message found.'))}
-        ${pages(query, next)}</section>`
+      <section class="card results">${scanNote(scannedCount, next)}
+        ${table(MESSAGE_COLUMNS, rows, empty)}${pages(query, next)}</section>`
   })
+}
+
+/** A filter scans a bounded number of messages for each page, so an empty page proves nothing. */
+function scanNote(scannedCount: number | undefined, next: Page['next']): ComponentChild {
+  if (scannedCount === undefined) return undefined
+  const count = whole(scannedCount)
+  const text = next
+    ? t('Messages scanned: {count}, back to {time}. Older messages were not scanned.', {
+        count,
+        time: exactTime(next.endMs),
+      })
+    : t('Messages scanned: {count}. The time range has no older message.', { count })
+  return html`<p class="quiet">${text}</p>`
 }
 
 /** The cells after the first column. */

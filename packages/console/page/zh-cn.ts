@@ -81,6 +81,8 @@ export const CHINESE = {
   'Consumer offset': '消费位点',
   'Consumer rejected': '消费者被拒绝',
   'Live tail': '实时消息',
+  'Not scanned, to keep up with the topic: {count}. They may include matches.':
+    '为跟上主题的写入而未扫描：{count}。其中可能有匹配的消息。',
   'Not shown, to keep up with the topic: {count}': '为跟上主题的写入而未显示：{count}',
   'Order and retries': '顺序与重试',
   Pause: '暂停',
@@ -214,6 +216,11 @@ export const CHINESE = {
   Message: '消息',
   'Message accounting': '消息对账',
   Messages: '消息',
+  'Messages scanned: {count}': '已扫描消息数：{count}',
+  'Messages scanned: {count}, back to {time}. Older messages were not scanned.':
+    '已扫描消息数：{count}，扫描至 {time}。更早的消息尚未扫描。',
+  'Messages scanned: {count}. The time range has no older message.':
+    '已扫描消息数：{count}。该时间范围内没有更早的消息。',
   'Messages expire soon': '消息即将过期',
   'Messages expired': '消息已过期',
   'Messages/s': '消息数/秒',
@@ -245,6 +252,7 @@ export const CHINESE = {
   'No leader: this broker group rejects sends.': '没有 Leader：该 Broker 组拒绝发送请求。',
   'No match so far. Continue on the next page.': '目前没有匹配项，请继续查看下一页。',
   'No message found.': '未找到消息。',
+  'No scanned message matches.': '已扫描的消息中没有匹配项。',
   'not registered': '未注册',
   'no permission to read its metrics': '无权读取其指标',
   'No producer is connected.': '没有已连接的生产者。',
@@ -290,6 +298,7 @@ export const CHINESE = {
   'Producer group': '生产者组',
   'producer group {name}': '生产者组 {name}',
   Producers: '生产者',
+  'Property: name or name=value': '属性：名称或名称=值',
   Purge: '清空消息',
   'Purge {name}?': '清空 {name}？',
   'purged before its delivery': '投递前已被清空',
@@ -392,6 +401,7 @@ export const CHINESE = {
   success: '成功',
   'super user': '超级用户',
   Tag: 'Tag',
+  'Text in the body': '消息体中的文本',
   'term {term}': '任期 {term}',
   'The backoff applies to gRPC push consumers. Remoting consumers set their order and retry limit in the client.':
     '重试间隔适用于 gRPC PushConsumer。Remoting 消费者在客户端设置顺序和最大重试次数。',

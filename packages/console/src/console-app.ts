@@ -12,6 +12,7 @@ import {
   type Admin,
   AdminError,
   clusterBrokers,
+  messageFilter,
   type NameServers,
   RejectedError,
   statusAt,
@@ -117,11 +118,12 @@ function addTail(app: Hono, settings: ConsoleSettings, { signIns, anonymous }: V
   app.post('/api/tail', async (context) => {
     const signedIn = signIns.find(getCookie(context, COOKIE))
     if (signedIn === undefined) await anonymous.check('tail')
-    const { topic, cursor } = (await context.req.json<Values | null>()) ?? {}
+    const { topic, cursor, ...parts } = (await context.req.json<Values | null>()) ?? {}
     if (typeof topic !== 'string' || typeof cursor !== 'object' || cursor === null) {
       throw new UsageError('a tail needs a topic and a cursor')
     }
-    const step = (admin: Admin): Promise<object> => tailStep(admin, topic, cursor as Values)
+    const filter = messageFilter(parts)
+    const step = (admin: Admin): Promise<object> => tailStep(admin, topic, cursor as Values, filter)
     const credentials = signedIn ?? settings.credentials
     return context.json(await withAdmin(settings, credentials, step, context.req.raw.signal))
   })

@@ -11,6 +11,7 @@ export type { AdminCommand, OptionSpec } from './client/command.ts'
 export { credentialsFrom, tlsFrom } from './client/credentials.ts'
 export { AdminError, RejectedError, UsageError } from './client/errors.ts'
 export { knownBrokers, promptlyKnownBrokers } from './queries/known-brokers.ts'
+export { messageFilter } from './queries/message-filter.ts'
 export {
   type Broker,
   clusterBrokers,

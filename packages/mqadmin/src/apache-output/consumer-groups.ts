@@ -93,7 +93,9 @@ export const consumerConnection: Format<
     ),
     '\nBelow is subscription:\n',
     line('%-20s %s', '#Topic', '#SubExpression'),
-    ...connections.subscriptions.map(({ topic, expression }) => line('%-20s %s', topic, expression)),
+    ...connections.subscriptions.map(({ topic, expression }) =>
+      line('%-20s %s', topic, expression),
+    ),
     line('\nConsumeType: %s', connections.consumeType ?? 'null'),
     line('MessageModel: %s', connections.messageModel ?? 'null'),
     line('ConsumeFromWhere: %s', connections.consumeFromWhere ?? 'null'),

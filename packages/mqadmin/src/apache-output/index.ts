@@ -6,12 +6,31 @@
 import { UsageError } from '../client/errors.ts'
 import type { TextSink } from '../client/view.ts'
 import { brokerStatus, clusterList } from './brokers.ts'
-import { brokerConsumeStats, consumerConnection, consumerProgress, deleteSubGroup, updateSubGroup } from './consumer-groups.ts'
+import {
+  brokerConsumeStats,
+  consumerConnection,
+  consumerProgress,
+  deleteSubGroup,
+  updateSubGroup,
+} from './consumer-groups.ts'
 import type { Format } from './format.ts'
 import { deleteTopic, topicList, topicRoute, topicStatus, updateTopic } from './topics.ts'
 
 const FORMATS: ReadonlyMap<string, Format> = new Map(
-  Object.entries<Format>({ clusterList, brokerStatus, topicList, topicStatus, topicRoute, updateTopic, deleteTopic, consumerProgress, consumerConnection, brokerConsumeStats, updateSubGroup, deleteSubGroup }),
+  Object.entries<Format>({
+    clusterList,
+    brokerStatus,
+    topicList,
+    topicStatus,
+    topicRoute,
+    updateTopic,
+    deleteTopic,
+    consumerProgress,
+    consumerConnection,
+    brokerConsumeStats,
+    updateSubGroup,
+    deleteSubGroup,
+  }),
 )
 
 /** The commands that have Apache's output. */

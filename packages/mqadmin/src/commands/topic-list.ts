@@ -86,8 +86,7 @@ export const topicRoute: AdminCommand<{ topic: string; list?: boolean }> = {
     OPTION.topic,
     {
       flags: '-l, --list',
-      description:
-        'with MQADMIN_OUTPUT=apache: a table instead of JSON',
+      description: 'with MQADMIN_OUTPUT=apache: a table instead of JSON',
     },
   ],
   example: 'topicRoute -t TopicTest',

@@ -5,6 +5,7 @@ import { type BrokerHandler, FakeCluster } from '../cluster-fake.ts'
 
 interface Page {
   readonly messages: readonly { readonly body: string }[]
+  readonly scannedCount?: number
   readonly next?: { readonly endMs: number; readonly skip: number }
 }
 
@@ -96,4 +97,25 @@ test('a span of time has a beginning and an end', async (t) => {
   assert.deepEqual(await all(2, '-s', '41'), [])
   const { out } = await cluster.run('queryMsgByTime', '-t', 'T', '-m', '1')
   assert.match(out, /\nnext page: mqadmin queryMsgByTime -t T -e 40 --skip 1\n$/)
+})
+
+test('a filter finds each match once, on pages of any size', async (t) => {
+  const busy = Array.from({ length: 40 }, (_, at) => 1_000 + Math.floor(at / 7))
+  const { all, cluster } = await readerOf(t, [busy, busy.slice(5)])
+  const expected = (await all(200)).filter((body) => body.includes('-1'))
+  assert.equal(expected.length, 22)
+  for (const size of [1, 5, 200]) assert.deepEqual(await all(size, '--text', '-1'), expected)
+  const { out } = await cluster.run('queryMsgByTime', '-t', 'T', '-m', '1', '--text', '0-37')
+  assert.match(
+    out,
+    /\nscanned 3 messages, back to .*\n\nnext page: .* -e 1005 --skip 3 --text 0-37\n$/,
+  )
+})
+
+test('a page with a filter ends after a bounded scan, and the next one continues', async (t) => {
+  const { page } = await readerOf(t, [Array.from({ length: 10_100 }, (_, at) => 1 + (at >> 3))])
+  const first = await page('--text', '0-99', '--tag', 'none')
+  assert.deepEqual(first, { messages: [], scannedCount: 10_000, next: { endMs: 13, skip: 4 } })
+  const { messages, ...rest } = await page('--text', '0-99', '-e', '13', '--skip', '4')
+  assert.deepEqual([messages.map(({ body }) => body), rest], [['0-99'], { scannedCount: 100 }])
 })

@@ -1,10 +1,12 @@
 /**
  * Merges the queues of a topic into pages of messages, newest first. Invariant: no message is
- * skipped or repeated between two pages, however many were stored in the same millisecond.
+ * skipped or repeated between two pages, however many were stored in the same millisecond. A page
+ * with a filter ends after a bounded scan, even if it is empty.
  */
 import { asJsonObject, RequestCode } from '@ringledger/protocol'
 import type { Admin } from '../client/admin.ts'
 import { inParallel } from '../client/parallel.ts'
+import type { MessageFilter } from './message-filter.ts'
 import type { MessageFacts } from './messages.ts'
 import { MESSAGES_PER_PULL, pull, type ReadableQueue } from './pulls.ts'
 import { respondingAddress, routeOf } from './queries.ts'
@@ -13,11 +15,13 @@ import { queueEntries } from './queue-keys.ts'
 const MAX_CONCURRENT_REQUESTS = 16
 /** Messages per read of a queue: with many queues, a page needs only a few from each. */
 const CHUNK = 16
+const MAX_SCANNED = 10_000
+const MAX_SCANNED_BYTES = 64 * 1024 * 1024
 
 export interface Span {
   readonly beginMs: number
   readonly endMs: number
-  /** The number of messages stored at `endMs` that earlier pages have shown. */
+  /** The number of messages stored at `endMs` that earlier pages have scanned. */
   readonly skip: number
 }
 
@@ -25,6 +29,8 @@ export interface MessagePage {
   readonly messages: readonly MessageFacts[]
   /** Where the next page begins; undefined: there is none. */
   readonly next: Pick<Span, 'endMs' | 'skip'> | undefined
+  /** The messages that the page covers, whether or not they match. */
+  readonly scannedCount: number
 }
 
 export async function newestMessages(
@@ -32,6 +38,7 @@ export async function newestMessages(
   topic: string,
   span: Span,
   count: number,
+  filter?: MessageFilter,
 ): Promise<MessagePage> {
   const queues = await queueTails(admin, topic, span)
   // These queues usually fill the whole page.
@@ -40,20 +47,25 @@ export async function newestMessages(
     queue.load(),
   )
   const messages: MessageFacts[] = []
+  const next = { endMs: span.endMs, skip: span.skip }
   let left = span.skip
+  let [scannedCount, scannedBytes] = [0, 0]
   for (;;) {
     const message = await takeNewest(queues)
-    if (message === undefined) return { messages, next: undefined }
-    if (message.storeTimestamp === span.endMs && left > 0) left -= 1
-    else if (messages.length < count) messages.push(message)
-    else return { messages, next: behind(messages, span) }
+    if (message === undefined) return { messages, next: undefined, scannedCount }
+    const { storeTimestamp, bodyBytes, storedBytes } = message
+    if (storeTimestamp === span.endMs && left > 0) {
+      left -= 1
+      continue
+    }
+    const isSpent = scannedCount >= MAX_SCANNED || scannedBytes >= MAX_SCANNED_BYTES
+    if (messages.length >= count || (filter && isSpent)) return { messages, next, scannedCount }
+    if (filter?.(message) ?? true) messages.push(message)
+    scannedCount += 1
+    scannedBytes += Math.max(bodyBytes, storedBytes)
+    next.skip = storeTimestamp === next.endMs ? next.skip + 1 : 1
+    next.endMs = storeTimestamp
   }
-}
-
-function behind(messages: readonly MessageFacts[], span: Span): Pick<Span, 'endMs' | 'skip'> {
-  const endMs = messages.at(-1)?.storeTimestamp ?? span.endMs
-  const same = messages.filter(({ storeTimestamp }) => storeTimestamp === endMs).length
-  return { endMs, skip: same + (endMs === span.endMs ? span.skip : 0) }
 }
 
 /**

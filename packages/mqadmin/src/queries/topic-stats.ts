@@ -50,8 +50,15 @@ export async function topicStatsAt(
       lastUpdateTimestamp: Number(lastUpdateTimestamp),
     }
   })
-  const { history, estimatedSizeBytes, topicPutTps } = asJsonObject(parseJsonBody(body), 'the response')
-  const local = { queues, putTps: Number(topicPutTps ?? 0), estimatedSizeBytes: Number(estimatedSizeBytes) }
+  const { history, estimatedSizeBytes, topicPutTps } = asJsonObject(
+    parseJsonBody(body),
+    'the response',
+  )
+  const local = {
+    queues,
+    putTps: Number(topicPutTps ?? 0),
+    estimatedSizeBytes: Number(estimatedSizeBytes),
+  }
   if (history === undefined) return local
   const { messageCount, sizeBytes, hasGap, retentionMs } = asJsonObject(history, 'the history')
   const size = { messageCount: Number(messageCount), sizeBytes: Number(sizeBytes) }

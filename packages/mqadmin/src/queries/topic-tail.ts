@@ -6,12 +6,15 @@
 import { shorten } from '@ringledger/base'
 import type { Admin } from '../client/admin.ts'
 import { AdminError, RejectedError } from '../client/errors.ts'
+import type { MessageFilter } from './message-filter.ts'
 import type { MessageFacts } from './messages.ts'
 import { MESSAGES_PER_PULL, pull, type ReadableQueue } from './pulls.ts'
 import { listedBrokers, missingBrokers, routeOf } from './queries.ts'
 import { topicStatsAt } from './topic-stats.ts'
 
 const MAX_MESSAGES = 50
+/** With a filter, which shows few of them. */
+const MAX_SCANNED = 1_000
 /** No further pull starts after so many bytes. */
 const MAX_BYTES: number = 4 * 1024 * 1024
 const EXCERPT_CHARACTERS = 120
@@ -27,6 +30,8 @@ type Excerpt = Pick<
 export interface TailStep {
   /** The newest first. */
   readonly messages: Excerpt[]
+  /** The messages that were read, whether or not they match. */
+  scannedCount: number
   skippedCount: number
   readonly cursor: Cursor
   /** The errors of broker groups, by name. Their cursors stay, so a later step continues there. */
@@ -44,10 +49,16 @@ interface Unread extends ReadableQueue {
   readonly isFollowed: boolean
 }
 
-export async function tailStep(admin: Admin, topic: string, cursor: Cursor): Promise<TailStep> {
+export async function tailStep(
+  admin: Admin,
+  topic: string,
+  cursor: Cursor,
+  filter?: MessageFilter,
+): Promise<TailStep> {
   const route = await routeOf(admin, topic)
   const step: TailStep = {
     messages: [],
+    scannedCount: 0,
     skippedCount: 0,
     cursor: { ...cursor },
     errors: {},
@@ -74,48 +85,56 @@ export async function tailStep(admin: Admin, topic: string, cursor: Cursor): Pro
     ),
   )
   unread.sort((left, right) => right.lastMs - left.lastMs)
-  const budget = { leftBytes: MAX_BYTES }
-  for (const [queue, share] of sharesOf(unread)) {
+  const scan = { leftBytes: MAX_BYTES, filter }
+  for (const [queue, share] of sharesOf(unread, filter ? MAX_SCANNED : MAX_MESSAGES)) {
     if (Object.hasOwn(step.errors, queue.broker)) continue
-    await readEnd(admin, queue, share, budget, step).catch(noting(step, queue.broker))
+    await readEnd(admin, queue, share, scan, step).catch(noting(step, queue.broker))
   }
   step.messages.sort((left, right) => right.storeTimestamp - left.storeTimestamp)
   return step
 }
 
-/** Divides a step's messages evenly, so that a busy queue does not hide a quiet one. */
-function sharesOf(queues: readonly Unread[]): Map<Unread, number> {
+/**
+ * Divides a step's messages evenly, so that a busy queue does not hide a quiet one. The smallest
+ * share comes first, because the bytes may run out.
+ */
+function sharesOf(queues: readonly Unread[], total: number): [Unread, number][] {
   const shares = new Map(queues.map((queue) => [queue, 0]))
-  for (let share = 1, left = MAX_MESSAGES; share <= MAX_MESSAGES && left > 0; share++) {
+  for (let share = 1, left = total; left > 0; share++) {
     const longer = queues.filter(({ count }) => count >= share).slice(0, left)
+    if (longer.length === 0) break
     for (const queue of longer) shares.set(queue, share)
     left -= longer.length
   }
-  return shares
+  return [...shares].sort(([, left], [, right]) => left - right)
 }
 
 async function readEnd(
   admin: Admin,
   queue: Unread,
   share: number,
-  budget: { leftBytes: number },
+  scan: { leftBytes: number; readonly filter: MessageFilter | undefined },
   step: TailStep,
 ): Promise<void> {
   const { maxOffset } = queue
   const found: Excerpt[] = []
-  for (let offset = maxOffset - share; offset < maxOffset && budget.leftBytes > 0; ) {
+  let readCount = 0
+  for (let offset = maxOffset - share; offset < maxOffset && scan.leftBytes > 0; ) {
     const count = Math.min(maxOffset - offset, MESSAGES_PER_PULL)
     const { messages, next } = await pull(admin, queue, offset, count)
     for (const message of messages) {
-      budget.leftBytes -= Math.max(message.bodyBytes, message.storedBytes)
-      if (message.queueOffset < maxOffset) found.unshift(excerptOf(message))
+      scan.leftBytes -= Math.max(message.bodyBytes, message.storedBytes)
+      if (message.queueOffset >= maxOffset) continue
+      readCount += 1
+      if (scan.filter?.(message) ?? true) found.unshift(excerptOf(message))
     }
     if (next <= offset) break
     offset = next
   }
   step.messages.push(...found)
   step.cursor[queue.name] = maxOffset
-  if (queue.isFollowed) step.skippedCount += queue.count - found.length
+  step.scannedCount += readCount
+  if (queue.isFollowed) step.skippedCount += queue.count - readCount
 }
 
 function excerptOf(message: MessageFacts): Excerpt {
