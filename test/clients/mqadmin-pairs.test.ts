@@ -273,6 +273,16 @@ function assertTold(ours: string, theirs: string, facts: RegExp): void {
   }
 }
 
+async function compareTexts(context, wordsOf, theirs): Promise<void> {
+  for (const command of SAME_TEXT) {
+    await context.test(`MQADMIN_OUTPUT=apache ${command}`, async () => {
+      const ours = await ownWith({ MQADMIN_OUTPUT: 'apache' }, wordsOf(command))
+      assert.deepEqual(steady(command, ours), steady(command, await theirs(...wordsOf(command))))
+    })
+  }
+  assert.deepEqual(new Set(SAME_TEXT.map((line) => line.split(' ')[0])), new Set(APACHE_COMMANDS))
+}
+
 test("Apache's mqadmin and ours say the same", { skip }, async (context) => {
   const values = await prepare(context)
   const admin = newDriver(context, cluster(), signingAdmin)
@@ -299,13 +309,7 @@ test("Apache's mqadmin and ours say the same", { skip }, async (context) => {
     })
   }
 
-  for (const command of SAME_TEXT) {
-    await context.test(`MQADMIN_OUTPUT=apache ${command}`, async () => {
-      const ours = await ownWith({ MQADMIN_OUTPUT: 'apache' }, wordsOf(command))
-      assert.deepEqual(steady(command, ours), steady(command, await theirs(...wordsOf(command))))
-    })
-  }
-  assert.deepEqual(new Set(SAME_TEXT.map((line) => line.split(' ')[0])), new Set(APACHE_COMMANDS))
+  await compareTexts(context, wordsOf, theirs)
 
   for (const [command, look, expected] of CHANGES) {
     await context.test(command, async () => {

@@ -203,7 +203,7 @@ groups:
         annotations:
           summary: "{{ $labels.node_id }} rejects sends because it is overloaded"
       - alert: ConsumerLag
-        # Followers may not know that a consumer group has dropped a topic, so the leader decides.
+        # A follower that is cut off, or of 0.5.0, also reports lag, which may be stale. The leader decides.
         expr: >-
           max by (cluster, consumer_group, topic)
           (rocketmq_consumer_lag_latency_milliseconds{is_system="false"}

@@ -50,6 +50,8 @@ const WAITING_TOPIC_AT: usize = 16
 /** Values of a plan. */
 const MARK_AT: usize = 64
 const WAIT_AT: usize = 72
+/** In place of the mark: a committed message, or a retry in the schedule topic. */
+const UNMARKED_COPY: f64 = -1
 
 /** Where the values of the last message's properties are; 0 for those it lacks. */
 let tags: usize = 0
@@ -123,7 +125,8 @@ function planMessage(message: usize, messageBytes: u32, physicalOffset: u64, pla
     findNamed(properties, end, PLAN_VALUES)
     if (!planWait(plan, waitingTopic, mark)) return false
     // A committed message has the offset of its half message there.
-    if ((sysFlag & COMMIT_FLAG) === 0) setCell(plan + MARK_AT, mark)
+    const isCopy = mark === 0 ? readInt32(moved + 72) !== 0 : (sysFlag & COMMIT_FLAG) !== 0
+    store<f64>(plan, isCopy ? UNMARKED_COPY : <f64>mark, MARK_AT)
   }
   findProperties(properties, end)
   beginHashes()

@@ -69,7 +69,10 @@ export class EntryPlans {
     return this.#doubles[plan * DOUBLES + 2] as number
   }
 
-  /** The mark of a delay level or a timer; 0 for none. */
+  /**
+   * The mark of a delay level or a timer. Without one it is 0, or -1 for a committed message and
+   * for a retry in the schedule topic.
+   */
   mark(plan: number): number {
     return this.#doubles[plan * DOUBLES + 8] as number
   }

@@ -51,11 +51,13 @@ Consume Diff Total: 120
 \`\`\`
 
 Other commands keep the default output, and so do \`--json\`, \`--dryRun\`, \`--replication\`,
-\`--size\` and \`--key\`. Any value but \`apache\` and \`default\` is rejected. These differences remain:
+\`--size\` and \`--key\`. Any value but \`apache\` and \`default\` is rejected.
+These differences remain:
 
 - A failure exits with 1, and prints a message instead of a Java exception.
-- The \`Diff\` of \`consumerProgress\` is the whole [lag](${OPERATE}/lag.md), with unacknowledged pops and
-  delayed retries. Without \`-g\`, it also lists consumer groups that have no retry topic.
+- The \`Diff\` of \`consumerProgress\` is the whole [lag](${OPERATE}/lag.md), with
+  unacknowledged pops and delayed retries. Without \`-g\`, it also lists consumer groups that have
+  no retry topic.
 - \`updateTopic\` and \`updateSubGroup\` keep the settings that have no option, and print them.
 - Long names are not truncated, and rows are sorted.
 

@@ -51,38 +51,40 @@ const LAG = ['consumer_group', 'topic', 'is_retry', 'is_system']
 
 export const METRICS: Readonly<Record<string, MetricDefinition>> = {
   rocketmq_messages_in_total: counter(
-    'Messages stored for a topic, counted on the leader.',
+    'Messages that were sent, counted on the leader. As in RocketMQ, one that waits counts under its system topic, and after a delay level again.',
     'topic',
     'message_type',
     'is_system',
   ),
   rocketmq_throughput_in_total: counter(
-    'Bytes of the messages stored for a topic, as they are in the log.',
+    'Bytes of these messages, as they are in the log.',
     'topic',
     'message_type',
     'is_system',
   ),
   rocketmq_message_size: histogram(
-    'Size of stored messages, in bytes.',
+    'Size of these messages, in bytes.',
     MESSAGE_SIZE_BOUNDS,
     'topic',
     'message_type',
     'is_system',
   ),
   rocketmq_messages_out_total: counter(
-    'Messages that a consumer group has pulled.',
+    'Messages that a consumer group has pulled or popped. Of the retries, only those of pops count.',
     'topic',
     'consumer_group',
     'is_system',
+    'is_retry',
   ),
   rocketmq_throughput_out_total: counter(
-    'Bytes of the messages that a consumer group has pulled.',
+    'Bytes of these messages.',
     'topic',
     'consumer_group',
     'is_system',
+    'is_retry',
   ),
   rocketmq_consumer_lag_messages: gauge(
-    'Consumer lag (backlog): messages that the consumer group has not consumed, also without a running consumer. Includes delayed retries and, on the leader, unacknowledged pops. Lite topics count towards their parent.',
+    'Consumer lag (backlog): messages that the consumer group has not consumed, also without a running consumer. Includes delayed retries and unacknowledged pops. Lite topics count towards their parent. Followers report lag only while they know no leader.',
     ...LAG,
   ),
   rocketmq_consumer_lag_latency_milliseconds: gauge(
@@ -132,11 +134,11 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
     'invocation_status',
   ),
   rocketmq_half_messages: gauge(
-    'Open transactions by topic. The deprecated series of `RMQ_SYS_TRANS_HALF_TOPIC` is their total: exclude it from sums.',
+    'Open transactions by topic. `RMQ_SYS_TRANS_HALF_TOPIC` has those whose topic the leader has not read yet.',
     'topic',
   ),
   rocketmq_timing_messages: gauge(
-    'Pending timer messages by topic. The deprecated series of `rmq_sys_wheel_timer` is their total: exclude it from sums.',
+    'Pending timer messages by topic. `rmq_sys_wheel_timer` has those whose topic the leader has not read yet.',
     ...STORAGE,
     'topic',
   ),

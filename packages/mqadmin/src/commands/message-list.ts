@@ -90,9 +90,10 @@ function scanText({ scannedCount, next }: MessagePage): string {
 
 function nextCommand(options: Options, next: Pick<Span, 'endMs' | 'skip'>): string {
   const { topic, beginTimestamp, tag, key, property, text } = options
-  const words = Object.entries({
+  const pairs = Object.entries({
     ...{ '-t': topic, '-s': beginTimestamp, '-e': next.endMs, '--skip': next.skip },
     ...{ '--tag': tag, '--key': key, '--property': property, '--text': text },
   }).flatMap(([flag, value]) => (value === undefined ? [] : `${flag} ${shellWord(value)}`))
-  return `mqadmin queryMsgByTime ${words.join(' ')}`
+  const optionWords = pairs.join(' ')
+  return `mqadmin queryMsgByTime ${optionWords}`
 }

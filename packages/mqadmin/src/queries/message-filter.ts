@@ -11,8 +11,8 @@ const PARTS = ['tag', 'key', 'property', 'text'] as const
 export type MessageFilter = (message: MessageFacts) => boolean
 
 /**
- * `tag` and `key` match exactly, `property` is `name` or `name=value`, and `text` occurs in the body
- * in any case. Undefined if no part is given.
+ * `tag` and `key` match exactly, `property` is `name` or `name=value`, and `text` occurs in the
+ * body in any case. Undefined if no part is given.
  * @throws UsageError
  */
 export function messageFilter(

@@ -7,6 +7,7 @@
 import type { EntryPlans } from '@ringledger/hot-path'
 import { ENTRY_HEADER_BYTES } from '@ringledger/protocol'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
+import { doneOffsetOfMark } from '../../state/timer-marks.ts'
 import { deliverTimeMs, SCHEDULE_TOPIC } from '../entries/entry-plan.ts'
 import type { KeyIndex } from '../index/key-index.ts'
 import type { SeenKeys } from '../index/seen-keys.ts'
@@ -94,7 +95,9 @@ export class BulkDispatch {
     this.position = physicalOffset + messageBytes
     if (queue.waiters > 0) listener.onMessage(queue, queueOffset, tagsCode)
     const mark = plans.mark(plan)
-    if (mark !== 0)
+    if (mark === 0) return
+    if (mark < 0 || doneOffsetOfMark(mark) >= 0) queue.added.markCopy(messageBytes, 1)
+    if (mark > 0)
       this.#dependencies.onMark(mark, physicalOffset - ENTRY_HEADER_BYTES, this.position)
   }
 

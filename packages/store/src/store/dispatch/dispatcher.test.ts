@@ -182,6 +182,7 @@ test('messages that wait, and their copies, are dispatched alike with and withou
   const message = fc.record({
     topic: fc.constantFrom(...topics),
     sysFlag: fc.constantFrom(0, 0, 0, 4, 8),
+    reconsumeTimes: fc.constantFrom(0, 2),
     preparedTransactionOffset: fc.constantFrom(
       0,
       -1,
@@ -207,6 +208,10 @@ test('messages that wait, and their copies, are dispatched alike with and withou
       }
       for (const topic of topics) queues.read(topic, 0, 0, 1e9, (...unit) => found.push(unit) > 0)
       found.push(...marks, [dispatcher.stateEnd])
+      queues.takeAdded(topics.length, ({ topic, messages, copies }) => {
+        assert.ok(copies.messages > 0 && copies.messages < messages)
+        found.push([topic, messages, copies.messages, copies.bytes])
+      })
     })
     return found
   }

@@ -16,7 +16,7 @@ import {
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { levelOfMark } from '../../state/delay-levels.ts'
 import { doneOffsetOfMark } from '../../state/timer-marks.ts'
-import { EntryPlan, PlanKind } from '../entries/entry-plan.ts'
+import { EntryPlan, PlanKind, SCHEDULE_TOPIC } from '../entries/entry-plan.ts'
 import { LogWalk } from '../entries/log-walk.ts'
 import type { KeyIndex } from '../index/key-index.ts'
 import type { SeenKeys } from '../index/seen-keys.ts'
@@ -253,6 +253,7 @@ export class Dispatcher {
     if (this.#jumps(queue, queueOffset)) return
     queue.append(queueOffset, message.physicalOffset, message.sizeBytes, tagsCode)
     queue.added.add(message.sizeBytes, plan.queueOffsets)
+    if (this.#isCopy(queue.topic)) queue.added.markCopy(message.sizeBytes, plan.queueOffsets)
     if (this.#position >= Math.max(this.#raftFirstPosition, this.#oldestSeen)) {
       this.#recentLog?.offer(queue, message.physicalOffset, message.sizeBytes)
     }
@@ -267,6 +268,15 @@ export class Dispatcher {
       if (isStoredOnce) this.#seenKeys.meet(plan.keyHashes[0] as number)
     }
     if (queue.waiters > 0) this.#listener.onMessage(queue, queueOffset, tagsCode)
+  }
+
+  /** See `AddedMessages.copies`. */
+  #isCopy(topic: string): boolean {
+    const { message, carriedMark } = this.#plan
+    const mark = message.preparedTransactionOffset
+    if (mark === 0) return message.reconsumeTimes !== 0 && topic === SCHEDULE_TOPIC
+    const isCommitted = transactionType(message.sysFlag) !== 0
+    return isCommitted || doneOffsetOfMark(mark) >= 0 || carriedMark !== 0
   }
 
   #addToLightQueues(): void {

@@ -13,6 +13,7 @@ import {
   preparedTransactionOffsetAt,
   QUEUE_ID_AT,
   QUEUE_OFFSET_AT,
+  reconsumeTimesAt,
   SYS_FLAG_AT,
   storeTimestampAt,
 } from '@ringledger/protocol'
@@ -41,6 +42,7 @@ export class MessageScan {
   physicalOffset = 0
   sysFlag = 0
   storeTimestampMs = 0
+  reconsumeTimes = 0
   preparedTransactionOffset = 0
   bodyStart = 0
   bodyEnd = 0
@@ -94,6 +96,7 @@ export class MessageScan {
     this.queueId = view.getInt32(offset + QUEUE_ID_AT)
     this.queueOffset = getInt64(view, offset + QUEUE_OFFSET_AT)
     this.storeTimestampMs = getInt64(view, offset + storeTimestampAt(sysFlag))
+    this.reconsumeTimes = view.getInt32(offset + reconsumeTimesAt(sysFlag))
     this.preparedTransactionOffset = getInt64(view, offset + preparedTransactionOffsetAt(sysFlag))
     this.bodyStart = bodyAt
     this.bodyEnd = bodyEnd

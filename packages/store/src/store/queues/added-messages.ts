@@ -7,23 +7,11 @@ import { bucketOf, MESSAGE_SIZE_BOUNDS } from '../../constants.ts'
 
 const SMALL_BYTES = MESSAGE_SIZE_BOUNDS[0] as number
 
-export class AddedMessages {
-  readonly topic: string
-  /** For `RecentLog`. */
-  readonly logShare = { lastPosition: 0, sparseBytes: 0 }
-  /** Its last messages count only for the broker, and not for a new topic of the same name. */
-  isTopicDeleted = false
-  readonly #changed: AddedMessages[]
+class MessageCounts {
   #messages = 0
   #bytes = 0
   /** Messages by size, without the small ones; absent until there is another one. */
   #larger: number[] | undefined
-
-  /** It adds itself to `changed` with the first new message. */
-  constructor(topic: string, changed: AddedMessages[]) {
-    this.topic = topic
-    this.#changed = changed
-  }
 
   get messages(): number {
     return this.#messages
@@ -42,7 +30,6 @@ export class AddedMessages {
 
   /** `messages`: as many as an inner batch has. */
   add(sizeBytes: number, messages: number): void {
-    if (this.#messages === 0) this.#changed.push(this)
     this.#messages += messages
     this.#bytes += sizeBytes
     if (sizeBytes > SMALL_BYTES * messages) this.#addLarger(sizeBytes / messages, messages)
@@ -58,5 +45,42 @@ export class AddedMessages {
     const larger = (this.#larger ??= MESSAGE_SIZE_BOUNDS.map(() => 0).concat(0))
     const bucket = bucketOf(sizeBytes, MESSAGE_SIZE_BOUNDS)
     larger[bucket] = (larger[bucket] as number) + messages
+  }
+}
+
+export class AddedMessages extends MessageCounts {
+  readonly topic: string
+  /** For `RecentLog`. */
+  readonly logShare = { lastPosition: 0, sparseBytes: 0 }
+  /** Its last messages count only for the broker, and not for a new topic of the same name. */
+  isTopicDeleted = false
+  /**
+   * Those of the messages that the broker made from a stored one: committed transactions, timer
+   * messages that were delivered, moved or recalled, and retries that begin their delay.
+   */
+  copies: MessageCounts | undefined
+  readonly #changed: AddedMessages[]
+
+  /** It adds itself to `changed` with the first new message. */
+  constructor(topic: string, changed: AddedMessages[]) {
+    super()
+    this.topic = topic
+    this.#changed = changed
+  }
+
+  override add(sizeBytes: number, messages: number): void {
+    if (this.messages === 0) this.#changed.push(this)
+    super.add(sizeBytes, messages)
+  }
+
+  /** After `add`. */
+  markCopy(sizeBytes: number, messages: number): void {
+    this.copies ??= new MessageCounts()
+    this.copies.add(sizeBytes, messages)
+  }
+
+  override clear(): void {
+    super.clear()
+    this.copies?.clear()
   }
 }

@@ -3,7 +3,13 @@
  * about 1 ms, so that a scrape never blocks clients.
  */
 
-import { isDlqTopic, isRetryTopic, isSystemGroup, isSystemTopic } from '@ringledger/protocol'
+import {
+  isDlqTopic,
+  isRetryTopic,
+  isSystemGroup,
+  isSystemTopic,
+  SystemTopic,
+} from '@ringledger/protocol'
 import { splitTopicGroup } from '@ringledger/protocol/internal'
 import type { StateRecord } from '@ringledger/store/state'
 import { MetricSamples, type SamplePiece } from '../../../metrics/samples.ts'
@@ -13,9 +19,11 @@ import { entryStoreTime } from '../../common/context/store-view.ts'
 import { STEP_ITEMS, STORAGE, versionText } from '../../common/stats/sample-labels.ts'
 import { StatName, WHOLE_BROKER } from '../../common/stats/stats.ts'
 import { isLightTopic } from '../../common/topics/light-topics.ts'
+import { poppedTopicOf, popRetryTopicsOf } from '../../common/topics/pop-retry-topics.ts'
 import { StoreTimes } from '../../consuming/door.ts'
 import type { AdminContext } from '../context.ts'
 import { addClientMemorySamples } from './client-memory.ts'
+import { addInbound } from './inbound-samples.ts'
 import { limitUsages } from './limit-usage.ts'
 import { addReadSamples } from './read-samples.ts'
 import { addTimes } from './time-samples.ts'
@@ -135,25 +143,25 @@ export class MetricsCollector implements BrokerService {
   }
 
   #addTotal(samples: MetricSamples, name: StatName, key: string, value: number): void {
-    const [topic, group] = splitTopicGroup(key)
+    const [stored, group] = splitTopicGroup(key)
     const isDead = name === StatName.DLQ_PUT_NUMS
+    const isOut = name === StatName.GROUP_GET_NUMS || name === StatName.GROUP_GET_SIZE
+    // As in RocketMQ, POP retries are outbound under their own topic, and pulled retries are not.
+    const topic = isOut ? poppedTopicOf(stored, group) : stored
     if (!isDead && (isRetryTopic(topic) || isDlqTopic(topic))) return
     // A transaction can end after its topic's deletion, and a snapshot deletes without a record.
     if (!isLightTopic(topic) && this.#context.topics.get(topic) === undefined) return
     const isSystem = String(isSystemTopic(topic) || isSystemGroup(group))
     switch (name) {
-      case StatName.TOPIC_PUT_NUMS:
-        samples.add('rocketmq_messages_in_total', value, topic, this.#typeOf(topic), isSystem)
-        break
-      case StatName.TOPIC_PUT_SIZE:
-        samples.add('rocketmq_throughput_in_total', value, topic, this.#typeOf(topic), isSystem)
-        break
       case StatName.GROUP_GET_NUMS:
-        samples.add('rocketmq_messages_out_total', value, topic, group, isSystem)
+      case StatName.GROUP_GET_SIZE: {
+        const isRetry = topic !== stored
+        const total = isRetry ? this.#retryTotal(name, stored, topic, group) : value
+        if (isRetry && total === 0) break
+        const unit = name === StatName.GROUP_GET_NUMS ? 'messages' : 'throughput'
+        samples.add(`rocketmq_${unit}_out_total`, total, topic, group, isSystem, String(isRetry))
         break
-      case StatName.GROUP_GET_SIZE:
-        samples.add('rocketmq_throughput_out_total', value, topic, group, isSystem)
-        break
+      }
       case StatName.COMMITTED_NUMS:
         samples.add('rocketmq_commit_messages_total', value, topic)
         break
@@ -161,6 +169,8 @@ export class MetricsCollector implements BrokerService {
         samples.add('rocketmq_rollback_messages_total', value, topic)
         break
       case StatName.TIMED_NUMS:
+        // The timer topic only gets the records of dropped timers.
+        if (topic === SystemTopic.TIMER) break
         samples.add('rocketmq_timer_dequeue_total', value, ...STORAGE, topic)
         break
       case StatName.POP_RETURNED_NUMS:
@@ -173,18 +183,23 @@ export class MetricsCollector implements BrokerService {
     }
   }
 
+  /** A POP retry topic has two names, which share a series. It belongs to the first one in use. */
+  #retryTotal(name: StatName, stored: string, topic: string, group: string): number {
+    const names = popRetryTopicsOf(topic, group)
+    const totals = names.map((one) => this.#context.stats.total(name, `${one}@${group}`))
+    const isFirst = names[totals.findIndex((total) => total > 0)] === stored
+    return isFirst ? totals.reduce((sum, total) => sum + total) : 0
+  }
+
   *#topicHistograms(samples: MetricSamples): Generator<void> {
     const { stats, store } = this.#context
     const { messageSizes, transactionTimes } = stats
     let items = 0
-    for (const [topic, { counts, sum }] of messageSizes.all()) {
+    for (const [topic, sizes] of messageSizes.all()) {
       items += 1
       if (items % STEP_ITEMS === 0) yield
       if (!store.state.topics.has(topic)) messageSizes.forget(topic)
-      else if (!isRetryTopic(topic) && !isDlqTopic(topic)) {
-        const labels = [topic, this.#typeOf(topic), String(isSystemTopic(topic))]
-        samples.addHistogram('rocketmq_message_size', counts, sum, ...labels)
-      }
+      else addInbound(this.#context, samples, topic, sizes)
     }
     for (const [topic, { counts, sum }] of transactionTimes.all()) {
       if (!store.state.topics.has(topic)) transactionTimes.forget(topic)
@@ -193,12 +208,6 @@ export class MetricsCollector implements BrokerService {
       }
     }
     yield
-  }
-
-  /** The fast path does not distinguish message types, but most topics have only one. */
-  #typeOf(topic: string): string {
-    const config = this.#context.store.state.topics.get(topic)
-    return (config?.attributes['message.type'] ?? 'normal').toLowerCase()
   }
 
   *#clients(samples: MetricSamples): Generator<void> {

@@ -13,6 +13,7 @@ import type { TopicHistograms } from './topic-histograms.ts'
 export interface PutCountsDependencies {
   readonly queues: Pick<QueuesView, 'takeAdded'>
   readonly stats: BrokerStats
+  /** Without the broker's copies. */
   readonly sizes: TopicHistograms
   readonly role: RoleView
 }
@@ -25,7 +26,7 @@ const MAX_STEPS = 25_000
  * Whether the topic holds what clients sent, and not the broker's records or copies. A delayed or
  * transactional message thus counts once, when it reaches its topic.
  */
-function isInbound(topic: string): boolean {
+export function isInbound(topic: string): boolean {
   if (isSystemTopic(topic)) return topic === SystemTopic.BENCHMARK || topic === SystemTopic.TRACE
   return !isRetryTopic(topic) && !isDlqTopic(topic)
 }
@@ -66,9 +67,10 @@ export class PutCounts {
 
   #count(added: AddedMessages): void {
     const { stats, sizes } = this.#dependencies
-    const { topic, messages, bytes } = added
+    const { topic, messages, bytes, copies } = added
     stats.add(StatName.TOPIC_PUT_NUMS, topic, messages, messages)
     stats.add(StatName.TOPIC_PUT_SIZE, topic, bytes, messages)
-    sizes.addAll(topic, added.sizes, bytes)
+    const sent = added.sizes.map((count, bucket) => count - (copies?.sizes[bucket] ?? 0))
+    sizes.addAll(topic, sent, bytes - (copies?.bytes ?? 0))
   }
 }

@@ -124,7 +124,7 @@ type PullCounters = readonly [messages: Counter | undefined, bytes: Counter | un
 export class BrokerStats {
   readonly rejectedClients: RejectedClients = new RejectedClients()
   readonly dayTotals: DayTotals = new DayTotals()
-  /** Of stored messages; `PutCounts` counts them. */
+  /** Of stored messages that are no copies; `PutCounts` counts them. */
   readonly messageSizes: TopicHistograms = new TopicHistograms(MESSAGE_SIZE_BOUNDS)
   /** Seconds from a half message's store time to its commit. */
   readonly transactionTimes: TopicHistograms = new TopicHistograms(TRANSACTION_TIME_BOUNDS)

@@ -20,7 +20,9 @@ export function* backlogSamples(
   times: StoreTimes,
   samples: MetricSamples,
 ): Generator<void> {
-  const { clock } = context
+  const { clock, role } = context
+  // Only the leader reports, so that a sum is the lag. Without one, alerts still need a value.
+  if (role.role !== 'leader' && role.leaderId !== '') return
   times.begin()
   for (let step = 0; step < MAX_COUNT_STEPS; step++) {
     if (context.openWork().delayedRetries.refresh()) break

@@ -3,7 +3,7 @@
  * read until somebody asks; a request gets a count that began after it arrived.
  */
 
-import { isSystemTopic, jsonBody, RequestCode } from '@ringledger/protocol'
+import { isSystemTopic, jsonBody, RequestCode, SystemTopic } from '@ringledger/protocol'
 import type { PendingReport } from '@ringledger/protocol/internal'
 import type { StateRecord } from '@ringledger/store/state'
 import type { MetricSamples } from '../../../metrics/samples.ts'
@@ -75,17 +75,28 @@ export class PendingMessages implements BrokerService {
   }
 
   *measureInSteps(samples: MetricSamples): Generator<void> {
-    const { role, topics } = this.#context
+    const { openWork, role, store, topics } = this.#context
     if (!role.serving) return
     this.#next ??= []
     for (let duty = 0; duty < SCRAPE_DUTIES && this.nextMs === 0; duty++) yield
-    for (const [at, { topic, kind, messages }] of this.#last?.counts.entries() ?? []) {
+    const last = this.#last
+    const counted = { timer: 0, half: 0 }
+    for (const [at, { topic, kind, messages }] of last?.counts.entries() ?? []) {
       if ((at + 1) % SLICE_STEPS === 0) yield
       if (topics.get(topic) === undefined) continue
       samples.add('ringledger_pending_messages', messages, topic, kind)
       if (kind === 'timer') samples.add('rocketmq_timing_messages', messages, ...STORAGE, topic)
       if (kind === 'half') samples.add('rocketmq_half_messages', messages, topic)
+      if (kind === 'timer' || kind === 'half') counted[kind] += messages
     }
+    // The messages whose topic is not known yet keep the sums right.
+    const rest = (total: number, known: number): number =>
+      last?.isComplete ? 0 : Math.max(0, total - known)
+    const timers = rest(store.timers.size, counted.timer)
+    samples.add('rocketmq_timing_messages', timers, ...STORAGE, SystemTopic.TIMER)
+    const { openCount } = openWork().transactions
+    if (openCount === undefined) return
+    samples.add('rocketmq_half_messages', rest(openCount, counted.half), SystemTopic.TRANS_HALF)
   }
 
   checkInvariants(): void {

@@ -48,6 +48,7 @@ import { sendResponse } from '../../common/messages/send-response.ts'
 import { withTopic } from '../../common/messages/with-topic.ts'
 import type { SendCharge } from '../../common/quotas/quotas.ts'
 import { deadLetterTarget, newTopicOf } from '../../common/retries/retry-writer.ts'
+import { StatName } from '../../common/stats/stats.ts'
 import { isLightTopic } from '../../common/topics/light-topics.ts'
 import { isTopicReady } from '../../common/topics/retry-history.ts'
 import type { Handler, Needs, ProducingContext } from '../context.ts'
@@ -325,15 +326,29 @@ function store(config: TopicConfig, pending: PendingSend, context: ProducingCont
   message.properties.delete(PropertyName.DLQ_ORIGIN_MESSAGE_ID)
   // The light queues have the original, and the consumer may have no permission to write to them.
   message.properties.delete(PropertyName.INNER_MULTI_DISPATCH)
+  const counting = { ticket, onStored: countingDeadLetter(config.topicName, pending, context) }
   message.topic = deadLetter.topicName
   message.queueId = 0
   withTopic(deadLetter, message.body.length, context, {
     ticket,
     onError: (error) => sendResponse(context, failureResponse(context, error)),
     body: message.body,
-    proceed: (_, body) => append({ ...message, body }, queueId, receiver, context),
+    proceed: (_, body) => append({ ...message, body }, queueId, counting, context),
   })
   return undefined
+}
+
+function countingDeadLetter(
+  retryTopic: string,
+  { properties, onStored }: PendingSend,
+  { stats, topics }: Needs<'stats' | 'topics'>,
+): PendingSend['onStored'] {
+  const source = properties.get(PropertyName.RETRY_TOPIC) ?? ''
+  const topic = topics.get(source) === undefined ? retryTopic : source
+  return (stored) => {
+    stats.add(StatName.DLQ_PUT_NUMS, `${topic}@${groupOfRetryOrDlqTopic(retryTopic)}`, 1)
+    onStored(stored)
+  }
 }
 
 function pausedTopic(topic: string, { settings }: Needs<'settings'>): RequestError {

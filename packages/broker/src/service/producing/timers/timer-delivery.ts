@@ -86,8 +86,6 @@ export class TimerDelivery implements TermService {
   }
 
   measure(samples: MetricSamples): void {
-    const { timers } = this.#context.store
-    samples.add('rocketmq_timing_messages', timers.size, ...STORAGE, SystemTopic.TIMER)
     const nextMs = Math.min(this.#ready.nextMs, this.#window.nextMs)
     const lateMs = Math.max(0, this.#context.clock.wallMs() - nextMs)
     const lag = this.#writes.count + this.#again.length + this.#unread.length

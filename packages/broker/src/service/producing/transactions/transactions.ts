@@ -18,7 +18,6 @@ import {
 } from '@ringledger/protocol'
 import { HeaderScanner, type MessageCopy, type MessageView } from '@ringledger/protocol/internal'
 import type { StateRecord } from '@ringledger/store/state'
-import type { MetricSamples } from '../../../metrics/samples.ts'
 import { afterReads } from '../../common/context/after-reads.ts'
 import { authorize, type RequestOrigin, topicNeed } from '../../common/context/authorize.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
@@ -155,13 +154,6 @@ export class Transactions extends TermOwner<LeaderState> implements BrokerServic
     const end = store.queues.maxOffset(SystemTopic.TRANS_HALF, 0)
     assert(outcomes.table.floor <= end, 'only stored transactions have ended')
     assert(waiting.length <= MAX_WAITING, 'waiting outcomes are bounded')
-  }
-
-  measure(samples: MetricSamples): void {
-    const openCount = this.openCount
-    if (openCount !== undefined) {
-      samples.add('rocketmq_half_messages', openCount, SystemTopic.TRANS_HALF)
-    }
   }
 
   get openCount(): number | undefined {
