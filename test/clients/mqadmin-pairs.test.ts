@@ -169,7 +169,7 @@ const SAME_TEXT = [
   'consumerProgress -g G -t T -s true',
   'consumerConnection -g G',
   'brokerConsumeStats -b ADDRESS',
-  'updateTopic -c TestCluster -t Same -r 2 -w 3 -a +message.type=FIFO',
+  'updateTopic -c TestCluster -t Same -r 3 -w 2 -a +message.type=FIFO',
   'updateTopic -c TestCluster -t Same -o true -r 8 -w 8',
   'updateTopic -b ADDRESS -t Same -o true -r 4 -w 4 -p 4',
   'deleteTopic -c TestCluster -t Same',
@@ -181,7 +181,7 @@ const SAME_TEXT = [
 ] as const
 
 /** Apache's tool lists these in the order of a hash table. */
-const UNSORTED = /^(topicList|consumerProgress$)/
+const UNSORTED = /^(topicList|consumerConnection|consumerProgress$)/
 
 /** Without rates, ages and the values of statistics, which change between two commands. */
 function steady(command: string, text: string): string[] {
@@ -291,10 +291,8 @@ test("Apache's mqadmin and ours say the same", { skip }, async (context) => {
       .replace(/\b(?:OFFSET_ID|MESSAGE_ID|KEY|ADDRESS|DIRECTORY|CLIENT)\b/g, (word) => values[word])
       .replaceAll('$', name)
       .split(' ')
-  /**
-   * The tool gives a command five seconds, which a busy machine may need to load it: then again.
-   */
-  const theirs = (...words: string[]): Promise<string> =>
+  // The tool gives a command five seconds, which a busy machine may need to load it: then again.
+  const run = (words: string[]): Promise<string> =>
     eventually(
       async () => {
         const { output } = await admin.say('admin', [...words, '-n', cluster().nameServer])
@@ -302,6 +300,10 @@ test("Apache's mqadmin and ours say the same", { skip }, async (context) => {
       },
       { what: `an answer to ${words[0]}` },
     )
+  // This command works only once in a process, because it keeps its closed client.
+  const consumeStats = await run(wordsOf('brokerConsumeStats -b ADDRESS'))
+  const theirs = async (...words: string[]): Promise<string> =>
+    words[0] === 'brokerConsumeStats' ? consumeStats : await run(words)
 
   for (const [command, facts] of SHOWN) {
     await context.test(command, async () => {

@@ -59,7 +59,7 @@ These differences remain:
   unacknowledged pops and delayed retries. Without \`-g\`, it also lists consumer groups that have
   no retry topic.
 - \`updateTopic\` and \`updateSubGroup\` keep the settings that have no option, and print them.
-- Long names are not truncated, and rows are sorted.
+- Long names are not truncated, and rows may come in another order.
 
 ## Common options
 
