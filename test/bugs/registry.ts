@@ -9,6 +9,7 @@ import { BACKUP } from './sets/backup.ts'
 import { CAPACITY } from './sets/capacity.ts'
 import { CLUSTER } from './sets/cluster.ts'
 import { CORE } from './sets/core.ts'
+import { DRAIN } from './sets/drain.ts'
 import { GRAY } from './sets/gray.ts'
 import { HISTORY } from './sets/history.ts'
 import { HOLDS } from './sets/holds.ts'
@@ -47,6 +48,7 @@ export const BUGS: readonly Bug[] = [
   ACCESS,
   CAPACITY,
   RARE,
+  DRAIN,
   SEARCH,
   LINEAR,
 ].flat()

@@ -134,6 +134,7 @@ export const FIXED_SUITES: readonly Suite[] = [
       'test/load/',
       'test/power/',
       'test/sim/capacity/',
+      'test/sim/drain/',
       'test/tier/',
     ],
     programs: [

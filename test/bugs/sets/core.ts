@@ -608,7 +608,7 @@ export const CORE: Bug[] = bugSet('core', { oracle: 'broker', seeds: 40 }, [
       [
         'packages/broker/src/sockets/client-gate.ts',
         'this.#dependencies.brokerPort.endLongPolls(connection.id)',
-        'undefined',
+        'onEnded()',
       ],
     ],
   },

@@ -113,6 +113,7 @@ export class Registration {
     } else if (note.kind === 'superseded') this.#onSuperseded?.(note.succession)
     else if (note.kind === 'health') this.#isOutpaced = note.health.isOutpaced === true
     else if (note.kind === 'greeting') this.#clientRouting?.onGreeting(note.id, note.greeting)
+    else if (note.kind === 'formerLeaderDrains') this.#tellPorts(note)
     else if (note.kind === 'followerStops' || note.kind === 'forwarderLost') {
       this.#tellPorts(portCommandOf(note))
     } else if (note.kind === 'askCluster') {

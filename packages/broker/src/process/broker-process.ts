@@ -483,6 +483,9 @@ export class BrokerProcess implements RunningBroker {
       case 'forwarderLost':
         this.#postToClientPorts(portCommandOf(note))
         break
+      case 'formerLeaderDrains':
+        this.#postToClientPorts(note)
+        break
       case 'leftGroupAddress':
         this.#leftGroupAddress.resolve()
         break

@@ -33,11 +33,13 @@ import { FailoverAlias } from './consuming/failover-alias/failover-alias.ts'
 import { GroupExpiry } from './consuming/groups/group-expiry.ts'
 import { InitialOffsets } from './consuming/groups/initial-offsets.ts'
 import { RetryTopics } from './consuming/groups/retry-topics.ts'
+import { RosterLog } from './consuming/groups/roster-log.ts'
 import { LiteExpiry } from './consuming/lite/lite-expiry.ts'
 import { LiteService } from './consuming/lite/lite-service.ts'
 import { LockService } from './consuming/locks/lock-service.ts'
 import { PopMigration } from './consuming/pop/pop-migration.ts'
 import { PopService } from './consuming/pop/pop-service.ts'
+import { DrainedPolls } from './consuming/scan/drained-polls.ts'
 import { ConsumerSteering } from './consuming/steering/consumer-steering.ts'
 import { TimelineService } from './consuming/timeline/timeline-service.ts'
 import type { WholeContext } from './create-context.ts'
@@ -97,6 +99,7 @@ export function brokerServices(context: WholeContext, report: BrokerReport): Bro
     new FirstUsers(context),
     ...(context.access?.gate instanceof AclFileGate ? [context.access.gate] : []),
     new PerTerm(() => new SystemTopicWriter(context, report)),
+    new DrainedPolls(context),
     context.held,
     context.quotas,
     context.popLongPolls,
@@ -131,6 +134,7 @@ export function brokerServices(context: WholeContext, report: BrokerReport): Bro
     ...statistics(context, delayedRetries),
     new ClientExpiry(context),
     new DeletedNames(context),
+    new RosterLog(context),
     context.rebalanceNotifier,
     orderTopics,
     context.clusterRoutes,

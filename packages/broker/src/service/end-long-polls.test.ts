@@ -27,6 +27,7 @@ test('before a reset, only the long polls of that connection get an error', (t) 
     [...ended, ...kept].map((opaque) => broker.responseFor(opaque)?.code),
     [ResponseCode.SYSTEM_BUSY, ResponseCode.SYSTEM_BUSY, undefined, undefined],
   )
+  assert.deepEqual(broker.port.drained, [7])
   send(broker, 'one')
   assert.equal(broker.responseFor(kept[0])?.code, ResponseCode.SUCCESS)
   assert.deepEqual(texts(poppedIn(broker.responseFor(kept[1]))), ['one'])
@@ -34,6 +35,21 @@ test('before a reset, only the long polls of that connection get an error', (t) 
     ended.map((opaque) => broker.responseFor(opaque)),
     [undefined, undefined],
   )
+})
+
+test('the end of long polls is reported only after the one that waits for the disk', (t) => {
+  const broker = popLeader(t)
+  send(broker, 'one')
+  broker.makeCold()
+  broker.disk.isPaused = true
+  broker.connect(7)
+  const opaque = broker.post({ ...PULL, connectionId: 7 })
+  broker.port.deliver((events) => events.onEndLongPolls(7))
+  broker.run()
+  assert.deepEqual([broker.responseFor(opaque), broker.port.drained], [undefined, []])
+  broker.disk.isPaused = false
+  broker.run()
+  assert.deepEqual([broker.responseFor(opaque)?.code, broker.port.drained], [0, [7]])
 })
 
 test('a suspended lite pop gets the error too, and takes no message afterwards', (t) => {

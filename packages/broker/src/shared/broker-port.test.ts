@@ -51,6 +51,7 @@ function setUp({ isOverwritten = false } = {}) {
       onPopped: (_id, { recipient }) => sent.push(recipient.opaque) > 0 && !isOverwritten,
       onResponse: (_id, bytes, start, end) => sent.push(bytes.toString('latin1', start, end)),
       onCloseRequest: () => sent.push('close'),
+      onLongPollsEnded: () => sent.push('ended'),
     }
     ring.publish()
     port.drain({ clients })
@@ -97,6 +98,48 @@ test('a connection is closed only after its deliveries', () => {
   assert.equal(port.hasBacklog, false)
 })
 
+function typesIn(ring) {
+  const types = []
+  ring.drain((type) => types.push(type))
+  return types
+}
+
+test('the end of long polls is reported only after their deliveries', () => {
+  const { port, ring, pull, turn, allTurns } = setUp()
+  port.endLongPolls(1)
+  turn()
+  for (const opaque of [1, 2, 3]) pull(opaque, Source.CACHE)
+  writeFrame(ring, FromBroker.LONG_POLLS_ENDED, { connectionId: 1 })
+  assert.deepEqual(allTurns(), [
+    [1, 2],
+    [3, 'ended'],
+  ])
+})
+
+test('the end of long polls is requested again behind a delivery that has gone back', () => {
+  const { port, ring, toBroker, pull, turn } = setUp({ isOverwritten: true })
+  const confirm = () => writeFrame(ring, FromBroker.LONG_POLLS_ENDED, { connectionId: 1 })
+  const { END_LONG_POLLS, RETURNED } = ToBroker
+  port.endLongPolls(1)
+  turn()
+  pull(1, Source.ARENA)
+  confirm()
+  assert.deepEqual(turn(), [1])
+  assert.deepEqual(typesIn(toBroker), [END_LONG_POLLS.type, RETURNED, END_LONG_POLLS.type])
+  confirm()
+  assert.deepEqual(turn(), ['ended'])
+})
+
+test('the end of long polls is requested when a full ring has capacity again', () => {
+  const { port, toBroker, turn } = setUp()
+  for (let id = 2; port.connected(id, '', Buffer.alloc(60_000)); id++);
+  port.endLongPolls(1)
+  turn()
+  assert.equal(typesIn(toBroker).includes(ToBroker.END_LONG_POLLS.type), false)
+  turn()
+  assert.deepEqual(typesIn(toBroker), [ToBroker.END_LONG_POLLS.type])
+})
+
 test('deliveries for which there is no capacity stay in their ring, and none is lost', () => {
   const { ring, pull, turn, allTurns } = setUp()
   const opaques = Array.from({ length: 10_000 }, (_, opaque) => opaque)
@@ -111,7 +154,5 @@ test('a delivery that has yielded goes back if its memory was reused', () => {
   pull(1, Source.CACHE)
   pop(2, Source.CACHE)
   allTurns()
-  const types = []
-  toBroker.drain((type) => types.push(type))
-  assert.deepEqual(types, [ToBroker.RETURNED, ToBroker.RETURNED_POPPED])
+  assert.deepEqual(typesIn(toBroker), [ToBroker.RETURNED, ToBroker.RETURNED_POPPED])
 })

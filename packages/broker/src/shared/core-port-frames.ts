@@ -90,6 +90,8 @@ export const FromBroker = {
   POPPED: 18,
   /** A `ConnectionSigner`. */
   SIGNER: { type: 19, connectionId: 'i32', id: 'i32', username: 'text', secretKey: 'text' },
+  /** The response to `END_LONG_POLLS`, behind those to the connection's long polls. */
+  LONG_POLLS_ENDED: { type: 20, connectionId: 'i32' },
 } as const
 
 export const APPEND_FRAMES: Readonly<Record<WriteKind, number>> = {

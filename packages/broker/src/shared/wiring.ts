@@ -211,6 +211,7 @@ export type CoreNote =
   /** Why this follower does not count towards a majority; empty if it does. */
   | { kind: 'readiness'; problem: string }
   | ForwarderNote
+  | { kind: 'formerLeaderDrains' }
   | { kind: 'leftGroupAddress' }
   /** `diskFailed`: because a write or sync failed; the reason names the file and the error. */
   | { kind: 'halted'; reason: string; diskFailed: boolean }
@@ -251,6 +252,8 @@ export type ClientPortCommand =
   /** A follower or a relay is stopping: the connections that it forwards must move. */
   | { kind: 'drainForwarded'; followerId: string }
   | ForwarderLost
+  /** The former leader has transferred leadership, and ends the connections that it serves. */
+  | { kind: 'formerLeaderDrains' }
 
 /** Main thread to core thread. */
 export type CoreCommand =

@@ -53,7 +53,7 @@ export class ClientPort {
       selfId: settings.dLegerSelfId,
       maxResponseDelayMs: MAX_QUOTA_DELAY_MS,
       isIdle: () => gate.isIdle,
-      endLongPolls: (connection) => gate.endLongPolls(connection),
+      endLongPolls: (connection, onEnded) => gate.endLongPolls(connection, onEnded),
       log: options.log,
     })
   }
@@ -82,6 +82,10 @@ export class ClientPort {
     }
     if (command.kind === 'forwarderLost') {
       this.#gate.onForwarderLost(command.id)
+      return
+    }
+    if (command.kind === 'formerLeaderDrains') {
+      this.#group?.awaitFormerLeader()
       return
     }
     this.#isServing = command.routing.leads && command.routing.action === 'serve'

@@ -123,6 +123,8 @@ export interface LedgerCoreHooks
   /** See `PeerHubHandlers`. */
   greeting?(): string | undefined
   onGreeting?(id: string, greeting: string | undefined): void
+  /** A link to a peer is up. */
+  onPeerLinked?(): void
   needsHistory?(): boolean
   /** The link to a peer has ended. */
   onPeerLost?(id: string): void
@@ -729,6 +731,7 @@ export class LedgerCore {
         this.replica.onPeerConnected(id, readsLists, identity)
         this.#repairer.onPeerConnected(id)
         this.#groupHealth.onConnected(id)
+        this.#hooks.onPeerLinked?.()
       },
       onDisconnected: (id) => {
         this.#happens()

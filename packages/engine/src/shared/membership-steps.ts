@@ -68,6 +68,8 @@ export interface RaftGroupView {
   readonly standing?: ReplicaStanding
   /** Likewise, on a replica of a standby site. */
   readonly standbySite?: StandbyProgress | undefined
+  /** Likewise: how often a peer has connected to this process. */
+  readonly peerConnects?: number
 }
 
 export interface StandbyProgress {

@@ -20,7 +20,7 @@ const NEVER_MS = 600_000
 const SEND = { code: RequestCode.SEND_MESSAGE_V2, version: RocketMqVersion.V5_3_1 }
 
 /** A draining connection whose requests the test responds to. */
-async function draining(t: TestContext, times = {}, isEncrypted = false) {
+async function draining(t: TestContext, times = {}, isEncrypted = false, isServerSlow = false) {
   const handled: number[] = []
   let onEvent = () => {}
   const listener = await listening(
@@ -46,7 +46,15 @@ async function draining(t: TestContext, times = {}, isEncrypted = false) {
   const [connection] = listener.connections
   const all = { settleMs: 0, quietMs: NEVER_MS, limitMs: NEVER_MS, ...times }
   const pollsEnded = Promise.withResolvers()
-  const server = { isIdle: () => true, endLongPolls: pollsEnded.resolve }
+  const server = {
+    isIdle: () => true,
+    confirm: () => {},
+    endLongPolls: (ended, onEnded) => {
+      pollsEnded.resolve(ended)
+      if (isServerSlow) server.confirm = onEnded
+      else onEnded()
+    },
+  }
   new ConnectionDrain(connection, 'moved', all, server)
   const received = receiving(client)
   const read = async () => {
@@ -63,12 +71,12 @@ async function draining(t: TestContext, times = {}, isEncrypted = false) {
     assert.equal((await read()).opaque, opaque)
   }
   const closed = new Promise((resolve) => client.once('close', resolve))
-  return { client, handled, read, ask, respond, closed, connection, pollsEnded: pollsEnded.promise }
+  const parts = { client, handled, read, ask, respond, closed, connection, server }
+  return { ...parts, pollsEnded: pollsEnded.promise }
 }
 
-test('the reset follows the last response, and does not wait for long polls', async (t) => {
+test('the reset follows the last response', async (t) => {
   const { ask, respond, closed } = await draining(t)
-  await ask({ code: RequestCode.PULL_MESSAGE, opaque: 1 })
   await ask({ ...SEND, opaque: 2 })
   await ask({ ...SEND, opaque: 3, language: 'GO', version: RocketMqVersion.V5_4_0 })
   await respond(3)
@@ -131,21 +139,23 @@ test('a new Java client is told to reconnect, and its send is not handled', asyn
   assert.deepEqual(handled, [1, 3])
 })
 
-for (const [when, times, send] of [
-  ['after GO_AWAY', {}, { ...SEND, version: RocketMqVersion.V5_4_0, opaque: 1 }],
-  ['on a silent connection', { quietMs: 0, settleMs: NEVER_MS, limitMs: 2 * NEVER_MS }],
-  ['before the limit', { settleMs: NEVER_MS }],
-]) {
-  test(`long polls get an error before the reset: ${when}`, async (t) => {
-    const { client, handled, read, connection, pollsEnded } = await draining(t, times)
-    if (send) {
-      client.write(encodeCommand(send))
-      assert.equal((await read()).code, ResponseCode.GO_AWAY)
-    }
-    assert.equal(await pollsEnded, connection)
-    client.write(encodeCommand({ code: RequestCode.POP_MESSAGE, opaque: 2 }))
+test('long polls end at once, and new ones get an error', async (t) => {
+  const { client, handled, read, connection, pollsEnded } = await draining(t)
+  assert.equal(await pollsEnded, connection)
+  client.write(encodeCommand({ code: RequestCode.POP_MESSAGE, opaque: 2 }))
+  const { code, opaque } = await read()
+  assert.deepEqual([code, opaque, handled], [ResponseCode.SYSTEM_BUSY, 2, []])
+})
+
+for (const isEncrypted of [false, true]) {
+  test(`a long poll of C++ fails only with the reset, TLS: ${isEncrypted}`, async (t) => {
+    const { client, ask, read, respond, handled, closed } = await draining(t, {}, isEncrypted)
+    client.write(encodeCommand({ code: RequestCode.PULL_MESSAGE, opaque: 1, language: 'CPP' }))
+    await ask({ ...SEND, opaque: 2, language: 'CPP' })
+    await respond(2)
     const { code, opaque } = await read()
-    assert.deepEqual([code, opaque, handled], [ResponseCode.SYSTEM_BUSY, 2, []])
+    assert.deepEqual([code, opaque, handled], [ResponseCode.SYSTEM_BUSY, 1, [2]])
+    await closed
   })
 }
 
@@ -161,12 +171,32 @@ test('a request that awaits a reply is not handled, and the reset follows the ot
   assert.deepEqual(handled, [1, 3])
 })
 
-test('the long polls of an older Java client end before the reset that follows its send', async (t) => {
-  const { ask, respond, closed, connection, pollsEnded } = await draining(t)
-  await ask({ ...SEND, opaque: 1, language: 'JAVA' })
-  assert.equal(await pollsEnded, connection)
-  await respond(1)
-  await closed
+for (const language of ['JAVA', 'GO', 'CPP']) {
+  test(`the reset after a send waits until the long polls have ended: ${language}`, async (t) => {
+    const drain = await draining(t, {}, false, true)
+    const { ask, respond, closed, connection, pollsEnded, server } = drain
+    await ask({ ...SEND, opaque: 1, language })
+    assert.equal(await pollsEnded, connection)
+    await respond(1)
+    await ask({ ...SEND, opaque: 2, language })
+    server.confirm()
+    await respond(2)
+    await closed
+  })
+}
+
+test('the reset of a silent connection waits until the long polls have ended', async (t) => {
+  const drain = await draining(t, { quietMs: 0 }, false, true)
+  await drain.pollsEnded
+  // By its own reset, a later drain shows that the first one has made further checks.
+  await (await draining(t, { quietMs: 0 })).closed
+  assert.equal(drain.connection.closed, false)
+  drain.server.confirm()
+  await drain.closed
+})
+
+test('a server that never ends the long polls delays the reset only until the limit', async (t) => {
+  await (await draining(t, { quietMs: 0, limitMs: 30 }, false, true)).closed
 })
 
 test('a one-way send is handled before the reset', async (t) => {

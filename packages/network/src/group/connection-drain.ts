@@ -2,11 +2,11 @@
  * Moves the client of a served connection to a new connection without failing its sends. Java
  * clients after 5.3.1 and gRPC clients are asked to reconnect. Other clients only notice a reset,
  * which fails a request in flight, so it comes when the next send is least likely: directly behind
- * the response to the last one, or after a silence. Long polls get an error first, because Java
- * waits 30 s for those on a connection that it has already replaced. A caller does not reconnect
- * while it waits for a reply, so its request gets the reset in place of a response. Invariants:
- * such a request, and a send that it rejects, are not stored; the connection is reset within
- * `limitMs`.
+ * the response to the last one, or after a silence. Long polls get an error first, because Go and
+ * C++ wait 30 s for those of a lost connection, as does Java once it has replaced it. A caller does
+ * not reconnect while it waits for a reply, so its request gets the reset in place of a response.
+ * Invariants: such a request, and a send that it rejects, are not stored; the connection is reset
+ * within `limitMs`, and earlier only if the server has responded to its long polls.
  */
 import {
   encodeCommand,
@@ -38,8 +38,11 @@ export interface DrainTimes {
 export interface DrainedServer {
   /** Whether no request waits for the leader or for its response. */
   isIdle(): boolean
-  /** Responds to the connection's suspended long polls with an error. */
-  endLongPolls(connection: Connection): void
+  /**
+   * Responds to the long polls that the connection has passed on, with an error if they are
+   * suspended. Calls back when those responses are in its outbox, unless it closes first.
+   */
+  endLongPolls(connection: Connection, onEnded: () => void): void
 }
 
 export const DRAIN_TIMES: DrainTimes = { settleMs: 100, quietMs: 500, limitMs: 2_000 }
@@ -62,14 +65,15 @@ export class ConnectionDrain implements FrameObserver {
   readonly #startMs = performance.now()
   /** By opaque: whether the request is a send. */
   readonly #pending = new Map<number, boolean>()
-  /** Pops without a response. The server cannot end one that is waiting for a read. */
-  readonly #pops = new Set<number>()
+  /** The opaques of C++'s long polls. It repeats a failed one at once, so they fail with the reset. */
+  readonly #parkedPolls: number[] = []
   readonly #timer: NodeJS.Timeout
   #lastSendMs = this.#startMs
   /** When the client was asked to reconnect. Once is enough, and some clients ignore it. */
   #askedMs: number | undefined
-  /** Since when long polls get an error. */
-  #pollsEndedMs: number | undefined
+  /** When the server had responded to all earlier long polls. */
+  #pollsEndedMs = Number.POSITIVE_INFINITY
+  #lastParkedMs = Number.NEGATIVE_INFINITY
   #hasDroppedRequest = false
 
   constructor(connection: Connection, reason: string, times: DrainTimes, server: DrainedServer) {
@@ -79,6 +83,7 @@ export class ConnectionDrain implements FrameObserver {
     this.#server = server
     connection.observe(this)
     if (connection.goAway()) this.#askedMs = this.#startMs
+    else server.endLongPolls(connection, () => (this.#pollsEndedMs = performance.now()))
     this.#timer = setInterval(() => setImmediate(() => this.#check()), CHECK_MS).unref()
   }
 
@@ -88,12 +93,7 @@ export class ConnectionDrain implements FrameObserver {
     const { opaque } = request
     if (LONG_POLLS.has(request.code)) {
       if (isOneway(request)) return true
-      if (this.#pollsEndedMs === undefined) {
-        const isPop = request.code === RequestCode.POP_MESSAGE
-        if (isPop && this.#pops.size < MAX_TRACKED) this.#pops.add(opaque)
-        return true
-      }
-      this.#reject(opaque, ResponseCode.SYSTEM_BUSY)
+      this.#failPoll(request)
       return false
     }
     const isSend = SENDS.has(request.code)
@@ -105,12 +105,8 @@ export class ConnectionDrain implements FrameObserver {
     if (isSend && this.#askedMs === undefined && reconnectsOnRequest(request)) {
       this.#askedMs = this.#lastSendMs
       this.#reject(opaque, ResponseCode.GO_AWAY)
-      this.#endLongPolls()
       return false
     }
-    // The reset follows this send. Java 4.x overlooks one that meets a write, like a FIN, and then
-    // waits 30 s for its long polls.
-    if (isSend && request.language === 'JAVA') this.#endLongPolls()
     if (isSend && awaitsReply(request)) {
       this.#hasDroppedRequest = true
       return false
@@ -125,7 +121,7 @@ export class ConnectionDrain implements FrameObserver {
 
   onWritten(frames: Buffer): void {
     let hasSend = false
-    for (let at = 0; this.#pending.size + this.#pops.size > 0; ) {
+    for (let at = 0; this.#pending.size > 0; ) {
       const sizeBytes = remotingFrameLength(frames, at, frames.length)
       if (sizeBytes <= 0) break
       const response = decoded(frames.subarray(at, at + sizeBytes))
@@ -133,7 +129,6 @@ export class ConnectionDrain implements FrameObserver {
       if (response === undefined || !isResponse(response)) continue
       hasSend ||= this.#pending.get(response.opaque) === true
       this.#pending.delete(response.opaque)
-      this.#pops.delete(response.opaque)
     }
     if (!hasSend) return
     queueMicrotask(() => this.#afterSend())
@@ -146,11 +141,17 @@ export class ConnectionDrain implements FrameObserver {
     this.#connection.outbox.write(encodeCommand({ code, flag: RESPONSE_FLAG, opaque, remark }))
   }
 
-  /** Returns when that first happened. */
-  #endLongPolls(): number {
-    if (this.#pollsEndedMs === undefined) this.#server.endLongPolls(this.#connection)
-    this.#pollsEndedMs ??= performance.now()
-    return this.#pollsEndedMs
+  #failPoll({ opaque, language }: RemotingCommand): void {
+    if (language === 'CPP' && this.#parkedPolls.length < MAX_TRACKED) {
+      this.#parkedPolls.push(opaque)
+      this.#lastParkedMs = performance.now()
+    } else this.#reject(opaque, ResponseCode.SYSTEM_BUSY)
+  }
+
+  /** The poll that follows a response with messages must arrive first, or the reset would lose it. */
+  get #hasNoPolls(): boolean {
+    const sinceMs = Math.max(this.#pollsEndedMs, this.#lastParkedMs)
+    return performance.now() >= sinceMs + this.#times.settleMs
   }
 
   /** A client whose sends always overlap, as under a quota, would lose a response at the limit. */
@@ -170,35 +171,33 @@ export class ConnectionDrain implements FrameObserver {
     const { settleMs, quietMs } = this.#times
     // A client must find this connection open when it handles GO_AWAY, or it does not retry.
     const fromMs = this.#askedMs === undefined ? this.#startMs + settleMs : this.#askedMs + quietMs
-    if (performance.now() >= fromMs && this.#owesNothing) this.#end()
+    if (performance.now() >= fromMs && this.#hasNoPolls && this.#owesNothing) this.#end()
   }
 
   /** Runs after the sockets were read, so that a stall of this thread is not taken for silence. */
   #check(): void {
-    const { settleMs, quietMs, limitMs } = this.#times
+    const { quietMs, limitMs } = this.#times
     const { closed, isHttp2 } = this.#connection
     const nowMs = performance.now()
-    const leftMs = this.#startMs + limitMs - nowMs
     const isQuiet =
       nowMs - this.#lastSendMs >= quietMs && this.#owesNothing && this.#server.isIdle()
-    if (closed || leftMs <= 0 || (isQuiet && isHttp2)) this.#end()
-    else if (!isHttp2 && (isQuiet || leftMs <= settleMs)) {
-      const endedMs = this.#endLongPolls()
-      if (!isQuiet || nowMs - endedMs < settleMs) return
-      if (this.#pops.size === 0) this.#end()
-      else this.#rejectPops(nowMs)
-    } else if (this.#hasDroppedRequest) this.#afterSend()
-  }
-
-  #rejectPops(nowMs: number): void {
-    for (const opaque of this.#pops) this.#reject(opaque, ResponseCode.SYSTEM_BUSY)
-    this.#pops.clear()
-    this.#pollsEndedMs = nowMs
+    if (closed || nowMs >= this.#startMs + limitMs) this.#end()
+    else if (isQuiet && (isHttp2 || this.#hasNoPolls)) this.#end()
+    else if (this.#hasDroppedRequest) this.#afterSend()
   }
 
   #end(): void {
     clearInterval(this.#timer)
-    this.#connection.reset(this.#reason)
+    const { closed, outbox } = this.#connection
+    const reset = (): void => this.#connection.reset(this.#reason)
+    if (!closed && this.#parkedPolls.length > 0) {
+      for (const opaque of this.#parkedPolls.splice(0))
+        this.#reject(opaque, ResponseCode.SYSTEM_BUSY)
+      outbox.flush()
+      // As with TLS, whose write completes at the end of the turn.
+      if (outbox.queuedBytes > 0) return void setImmediate(reset)
+    }
+    reset()
   }
 }
 

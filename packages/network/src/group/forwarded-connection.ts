@@ -113,7 +113,11 @@ export class ForwardedConnection {
 }
 
 /** After a failover. A former leader that is alive drains its connections within `limitMs`. */
-export function leaveFormerLeader(all: Iterable<ForwardedConnection>, limitMs: number): void {
+export function leaveFormerLeader(
+  all: Iterable<ForwardedConnection>,
+  limitMs: number,
+  isAnnounced: () => boolean = () => false,
+): void {
   const spliced = [...all].filter(({ isSpliced }) => isSpliced)
   if (spliced.length === 0) return
   const leaderBytes = (): number => spliced.reduce((sum, one) => sum + one.leaderBytes, 0)
@@ -122,7 +126,7 @@ export function leaveFormerLeader(all: Iterable<ForwardedConnection>, limitMs: n
   }
   const before = leaderBytes()
   setTimeout(() => {
-    if (leaderBytes() === before) resetAll()
+    if (leaderBytes() === before && !isAnnounced()) resetAll()
     else setTimeout(resetAll, limitMs - SILENT_LEADER_MS).unref()
   }, SILENT_LEADER_MS).unref()
 }

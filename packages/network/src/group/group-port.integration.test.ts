@@ -35,7 +35,7 @@ async function replica(t: TestContext, id: string, { tls, ...options } = {}) {
     drainTimes: { settleMs: 0, quietMs: 0, limitMs: 600_000 },
     holdMs: 600_000,
     isIdle: () => true,
-    endLongPolls: () => {},
+    endLongPolls: (_, onEnded) => onEnded(),
     log: () => {},
     ...options,
   })
@@ -172,6 +172,17 @@ test('a follower resets its clients when their leader has silently been replaced
   await who(client)
   follower.lead()
   await isReset(client)
+})
+
+test('a follower leaves silent clients to a former leader that has announced its drain', async (t) => {
+  const [planned, unplanned] = [await pair(t), await pair(t)].map(({ follower }) => follower)
+  const [kept, lost] = await Promise.all([planned, unplanned].map(({ port }) => dial(t, port)))
+  await Promise.all([kept, lost].map(who))
+  planned.lead()
+  planned.group.awaitFormerLeader()
+  unplanned.lead()
+  await isReset(lost)
+  assert.match(await who(kept), /^n0 /)
 })
 
 test('a stopping follower has the leader end its connections, and no others', async (t) => {

@@ -62,6 +62,8 @@ export class GroupPort {
   #routing: GroupRouting = { leaderId: '', leads: false, action: 'hold' }
   /** The last leader that was known. An election may confirm it. */
   #leaderId = ''
+  /** When a former leader last announced its drain. */
+  #announcedMs = Number.NEGATIVE_INFINITY
   #isLeaving = false
   #isClosed = false
 
@@ -120,6 +122,11 @@ export class GroupPort {
   drainForwardedBy(id: string): void {
     const forwarded = [...this.#listener.connections].filter((one) => one.forwarderId === id)
     this.#drainServed(forwarded, STOPPING, true)
+  }
+
+  /** The former leader is alive, and ends the spliced connections, however silent they are. */
+  awaitFormerLeader(): void {
+    this.#announcedMs = performance.now()
   }
 
   close(): void {
@@ -204,6 +211,8 @@ export class GroupPort {
    */
   #drain(): void {
     this.#drainServed(this.#served(), MOVED)
-    leaveFormerLeader(this.#forwardedConnections, this.#forwardLimitMs)
+    const limitMs = this.#forwardLimitMs
+    const isAnnounced = (): boolean => performance.now() - this.#announcedMs < limitMs
+    leaveFormerLeader(this.#forwardedConnections, limitMs, isAnnounced)
   }
 }

@@ -26,6 +26,7 @@ import {
 import { MAX_LEVELS } from './delay-levels.ts'
 import { checkHistoryRecord, type HistoryRecord, isHistoryRecord } from './history-rows.ts'
 import type { LogLoss } from './restore-point.ts'
+import { type RosterRows, readRosterRows } from './roster-rows.ts'
 import { type OffsetRow, readSnapshotPart, type SnapshotPart } from './snapshot.ts'
 
 export const STATE_TOPIC: string = SystemTopic.STATE
@@ -40,8 +41,12 @@ export type StateRecord =
   | { kind: 'deleteGroup'; group: string; cleanOffset: boolean }
   /** It is stored as an `offsets` record without entries, at which 0.4.0 does not halt. */
   | { kind: 'deleteOffsets'; group: string; topics: string[] }
-  /** Committed offsets; at most MAX_OFFSETS_PER_RECORD entries. */
-  | { kind: 'offsets'; entries: [topic: string, group: string, queueId: number, offset: number][] }
+  /** Committed offsets; at most MAX_OFFSETS_PER_RECORD entries. Or none, and a `roster`. */
+  | {
+      kind: 'offsets'
+      entries: [topic: string, group: string, queueId: number, offset: number][]
+      roster?: RosterRows
+    }
   /** Next queue offset of SCHEDULE_TOPIC_XXXX per delay level, 1 and up. */
   | { kind: 'delay'; entries: [level: number, offset: number][] }
   /** An administrator's offset reset. The next pull gets the response OFFSET_RESET. */
@@ -243,10 +248,12 @@ function readOffsets(
     return `${kind} requires a list of at most ${MAX_OFFSETS_PER_RECORD} entries`
   }
   switch (kind) {
-    case 'offsets':
+    case 'offsets': {
+      const roster = readRosterRows(value.roster)
       return entries.every(isOffsetEntry)
-        ? { kind, entries }
+        ? { kind, entries, ...(roster && { roster }) }
         : 'an entry must be [topic, group, queueId, offset]'
+    }
     case 'delay':
       return entries.every((entry) => isPair(entry, MAX_LEVELS))
         ? { kind, entries }

@@ -36,6 +36,8 @@ export interface BrokerService {
   onRecord?(record: StateRecord): void
   /** The tables and queues were replaced as a whole. */
   onReplaced?(): void
+  /** This replica is about to reset the connection, and its client will open another one. */
+  onEndLongPolls?(connectionId: number): void
   /** The connection of a client was closed: nothing may be kept for it. */
   onClosed?(connectionId: number): void
   /** The result of `BrokerReport.askCluster`. */

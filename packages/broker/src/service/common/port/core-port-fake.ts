@@ -71,6 +71,8 @@ export class FakeCorePort implements CorePort {
   /** Sends that other threads may take now. */
   grants: SendGrant[] = []
   readonly closed: number[] = []
+  /** The connections whose long polls were reported as ended. */
+  readonly drained: number[] = []
   caughtUpTerm = -1
   servingTerm = -1
   /** The forwarding targets that were set, with the kinds of requests to forward. */
@@ -213,6 +215,10 @@ export class FakeCorePort implements CorePort {
   returnSend(connectionId: number, frame: Buffer): void {
     this.returnedSends += 1
     this.#events.push((events) => events.onRequest(connectionId, frame, 0, frame.length))
+  }
+
+  longPollsEnded(connectionId: number): void {
+    this.drained.push(connectionId)
   }
 
   close(connectionId: number): void {

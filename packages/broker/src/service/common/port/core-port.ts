@@ -172,6 +172,10 @@ export class RingCorePort implements CorePort {
     this.#clientWriterOf(connectionId).write(FromBroker.CLOSE, { connectionId })
   }
 
+  longPollsEnded(connectionId: number): void {
+    this.#clientWriterOf(connectionId).write(FromBroker.LONG_POLLS_ENDED, { connectionId })
+  }
+
   append(
     queueSlot: number,
     message: Buffer,

@@ -97,8 +97,16 @@ const MAX_WAITING_PULLS = 100_000
 /** `changed`: the consumers must rebalance. `full`: a limit is reached. */
 export type HeartbeatOutcome = 'unchanged' | 'changed' | 'full'
 
+/** Hears of remoting consumers only. */
+export interface MemberListener {
+  /** A consumer has joined, or its heartbeat has changed the subscriptions or the message model. */
+  onChange(group: string): void
+  onLeave(consumer: Consumer, group: ConsumerGroup): void
+}
+
 export class ConsumerGroups {
   readonly history: SubscriptionHistory = new SubscriptionHistory()
+  listener: MemberListener | undefined
   readonly #clock: Clock
   readonly #limits: ConsumerGroupLimits
   /** By connection, then by `keyOf`. */
@@ -141,19 +149,21 @@ export class ConsumerGroups {
     consumer.joinedMs ??= lastUpdateMs
     const group = this.#groups.get(name) ?? newGroup(heartbeat)
     this.#groups.set(name, group)
+    const isNew = !group.members.has(connectionId)
+    const listener = isGrpc ? undefined : this.listener
+    if (isNew || group.messageModel !== heartbeat.messageModel) listener?.onChange(name)
     group.consumeType = heartbeat.consumeType
     group.messageModel = heartbeat.messageModel
     group.consumeFromWhere = heartbeat.consumeFromWhere
-    const isNew = !group.members.has(connectionId)
     group.members.set(connectionId, consumer)
     this.history.noteModel(name, group.messageModel === BROADCASTING)
     if (subscriptions === undefined) return isNew ? 'changed' : 'unchanged'
     for (const subscription of subscriptions) this.history.note(name, subscription, lastUpdateMs)
     this.#setReport(consumer, undefined)
     this.#declare(consumer, group, subscriptions)
-    return updateSubscriptions(group, subscriptions, connectionId) || isNew
-      ? 'changed'
-      : 'unchanged'
+    const update = updateSubscriptions(group, subscriptions, connectionId)
+    if (update !== 'none') listener?.onChange(name)
+    return update === 'topics' || isNew ? 'changed' : 'unchanged'
   }
 
   /** Removes one consumer. True if its connection has left the consumer group. */
@@ -294,8 +304,10 @@ export class ConsumerGroups {
     this.#consumerCount -= 1
     this.#setReport(consumer, undefined)
     this.#undeclare(consumer)
-    const members = this.get(name)?.members
-    if (members?.get(connectionId) !== consumer) return false
+    const group = this.get(name)
+    if (group?.members.get(connectionId) !== consumer) return false
+    const { members } = group
+    if (grpcId === '') this.listener?.onLeave(consumer, group)
     const others = grpcId === '' ? undefined : this.#consumers.get(connectionId)?.values()
     const heir = others?.find((one) => one.group === name && one.joinedMs !== undefined)
     if (heir === undefined) members.delete(connectionId)
@@ -370,13 +382,14 @@ function newGroup(heartbeat: ConsumerGroupHeartbeat): ConsumerGroup {
 /** The connection whose heartbeat brought a consumer group's subscription. */
 const sources = new WeakMap<Subscription, number>()
 
-/** True when a topic was added or removed; a newer subscription of a known one changes no queue. */
+/** `topics`: one was added or removed. A newer subscription of a known one changes no queue. */
 function updateSubscriptions(
   group: ConsumerGroup,
   subscriptions: readonly Subscription[],
   connectionId: number,
-): boolean {
+): 'none' | 'versions' | 'topics' {
   let changed = false
+  let isNewer = false
   const topics = new Set<string>()
   for (const subscription of subscriptions) {
     topics.add(subscription.topic)
@@ -392,6 +405,7 @@ function updateSubscriptions(
       const taken = { ...subscription, subVersion }
       sources.set(taken, connectionId)
       group.subscriptions.set(taken.topic, taken)
+      isNewer = true
     }
   }
   for (const topic of group.subscriptions.keys()) {
@@ -399,5 +413,6 @@ function updateSubscriptions(
     group.subscriptions.delete(topic)
     changed = true
   }
-  return changed
+  if (changed) return 'topics'
+  return isNewer ? 'versions' : 'none'
 }

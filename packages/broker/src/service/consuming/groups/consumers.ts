@@ -7,14 +7,17 @@ import { oncePerClient } from '../../common/context/once-per-client.ts'
 import { sinceFailoverMs } from '../../common/context/role.ts'
 import type { Member } from '../../common/port/connections.ts'
 import {
+  BROADCASTING,
   type ConsumeMode,
   type ConsumerGroup,
   ConsumerGroups,
   type Declaration,
+  type SubscriptionReport,
 } from './consumer-groups.ts'
 import { type PopClient, PopConsumers, type PopMember } from './pop-consumers.ts'
 import { FORGOTTEN_MS, type Presence, type PresencePolicy } from './presence.ts'
 import { type ReadModes, RecentReaders } from './recent-readers.ts'
+import { Roster } from './roster.ts'
 import type { Subscription } from './subscription.ts'
 import type { SubscriptionHistory } from './subscription-history.ts'
 
@@ -30,18 +33,23 @@ interface ConsumerTables extends Dependencies {
   readonly heartbeats: ConsumerGroups
   readonly pops: PopConsumers
   readonly readers: RecentReaders
+  readonly roster: Roster
 }
 
 export class Consumers {
   readonly registration: Registration
   readonly readModes: ReadModes
   readonly history: SubscriptionHistory
+  readonly roster: Roster
   readonly #tables: ConsumerTables
 
   constructor(context: Dependencies) {
     const heartbeats = new ConsumerGroups(context.clock)
     const readers = new RecentReaders(context.role)
-    this.#tables = { ...context, heartbeats, readers, pops: new PopConsumers() }
+    const roster = new Roster(context.clock, context.role)
+    heartbeats.listener = roster
+    this.roster = roster
+    this.#tables = { ...context, heartbeats, readers, roster, pops: new PopConsumers() }
     this.registration = heartbeats
     this.readModes = readers
     this.history = heartbeats.history
@@ -62,6 +70,14 @@ export class Consumers {
    */
   registered(group: string): ConsumerGroup | undefined {
     return this.#tables.heartbeats.get(group)
+  }
+
+  /** For the pulls of a consumer group from which this leader has no heartbeat yet. */
+  inherited(group: string): SubscriptionReport | undefined {
+    const report = this.roster.reportOf(group)
+    const isNews = report?.messageModel === BROADCASTING && !this.history.wasBroadcasting(group)
+    if (isNews) this.history.noteModel(group, true)
+    return report
   }
 
   allRegistered(): Iterable<ConsumerGroup> {
@@ -105,12 +121,16 @@ export class Consumers {
   /** Returns the consumer groups that must rebalance. */
   dropConnection(connectionId: number): string[] {
     this.#tables.pops.dropConnection(connectionId)
-    return this.#tables.heartbeats.dropConnection(connectionId)
+    const groups = this.#tables.heartbeats.dropConnection(connectionId)
+    this.roster.onClosed(connectionId)
+    return groups
   }
 
   forgetGroup(group: string): void {
     this.#tables.heartbeats.forgetGroup(group)
     this.#tables.readers.forgetGroup(group)
+    this.roster.forgetGroup(group)
+    if (this.registered(group) !== undefined) this.roster.onChange(group)
   }
 
   forgetTopic(topic: string): void {
@@ -122,6 +142,7 @@ export class Consumers {
     const { connections, heartbeats, pops } = this.#tables
     heartbeats.checkInvariants((connectionId) => connections.has(connectionId))
     pops.checkInvariants()
+    this.roster.checkInvariants((connectionId) => connections.has(connectionId))
   }
 }
 
@@ -176,9 +197,13 @@ export class GroupConsumers {
     return members
   }
 
-  /** The distinct ids of those that rebalance, sorted so that all compute the same allocation. */
+  /**
+   * The distinct ids of those that rebalance, sorted so that all compute the same allocation. Not
+   * for reports: those from the roster may have stopped.
+   */
   get clientIds(): string[] {
-    return [...new Set(this.#registered?.members.values().map((one) => one.clientId))].sort()
+    const registered = Array.from(this.#registered?.members.values() ?? [], (one) => one.clientId)
+    return [...new Set([...registered, ...this.#tables.roster.clientIdsOf(this.#name)])].sort()
   }
 
   /** Undefined without members. */

@@ -233,7 +233,9 @@ export const handleUnregisterClient: Handler<
   const { producerGroup, consumerGroup } = ext
   if (consumerGroup !== undefined) {
     context.locks.releaseAll(consumerGroup, clientId, ticket.connectionId)
-    if (context.consumers.registration.unregister(ticket.connectionId, consumerGroup)) {
+    const { registration, roster } = context.consumers
+    const hasLeft = registration.unregister(ticket.connectionId, consumerGroup)
+    if (roster.remove(consumerGroup, clientId) || hasLeft) {
       context.rebalanceNotifier.onMembersChanged(consumerGroup)
     }
   }

@@ -71,7 +71,7 @@ export class PullForbidden extends RequestError {
 }
 
 export function checkPull(
-  { pull, ticket, caller }: PullCall,
+  { pull, ticket, caller, language }: PullCall,
   context: Needs<
     | 'connections'
     | 'consumers'
@@ -98,7 +98,8 @@ export function checkPull(
   }
   const group = checkGroup(pull, context)
   const topic = checkQueue(pull, connectionId, context)
-  const subscription = subscriptionOf(connectionId, pull, group, context)
+  // A Java client is asked for its subscription, which is more current than the roster.
+  const subscription = subscriptionOf(connectionId, pull, group, context, language !== 'JAVA')
   return { connectionId, pull, topic, group, subscription, caller }
 }
 
@@ -107,7 +108,7 @@ export function currentSubscription(
   { connectionId, pull, group, subscription }: CheckedPull,
   context: Needs<'consumers' | 'settings'>,
 ): Subscription {
-  return isNamed(pull) ? subscription : subscriptionOf(connectionId, pull, group, context)
+  return isNamed(pull) ? subscription : subscriptionOf(connectionId, pull, group, context, true)
 }
 
 /** Whether the request carries its own subscription. Otherwise the consumer group's applies. */
@@ -120,10 +121,11 @@ function subscriptionOf(
   pull: PullRequest,
   group: ConsumerGroupConfig,
   context: Needs<'consumers' | 'settings'>,
+  usesRoster: boolean,
 ): Subscription {
   return isNamed(pull)
     ? namedSubscription(pull, context)
-    : ifEnabled(registeredSubscription(connectionId, pull, group, context), context)
+    : ifEnabled(registeredSubscription(connectionId, pull, group, context, usesRoster), context)
 }
 
 function ifEnabled(subscription: Subscription, { settings }: FilterSetting): Subscription {
@@ -203,13 +205,15 @@ function registeredSubscription(
   connectionId: number,
   pull: PullRequest,
   config: ConsumerGroupConfig,
-  context: Needs<'consumers'>,
+  { consumers }: Needs<'consumers'>,
+  usesRoster: boolean,
 ): Subscription {
-  const registered = context.consumers.registered(pull.group)
+  const registered =
+    consumers.registered(pull.group) ?? (usesRoster ? consumers.inherited(pull.group) : undefined)
   const isCurrent = (registered?.subscriptions.get(pull.topic)?.subVersion ?? -1) >= pull.subVersion
   const group = isCurrent
     ? registered
-    : (context.consumers.registration.reportOf(connectionId, pull.group) ?? registered)
+    : (consumers.registration.reportOf(connectionId, pull.group) ?? registered)
   if (group === undefined) {
     throw new RequestError(
       ResponseCode.SUBSCRIPTION_NOT_EXIST,

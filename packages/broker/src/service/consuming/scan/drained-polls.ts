@@ -1,0 +1,48 @@
+/**
+ * Ends the long polls of connections that are about to be reset. The error delays the consumer's
+ * next poll, which then takes a new connection. Invariant: the socket's thread learns of the end
+ * only after every response, also to a poll that was waiting for the disk.
+ */
+import { ResponseCode } from '@ringledger/protocol'
+import type { BrokerService } from '../../common/context/broker-service.ts'
+import type { Response } from '../../common/context/request.ts'
+import type { Needs } from '../context.ts'
+
+const POLL_AGAIN: Response = {
+  code: ResponseCode.SYSTEM_BUSY,
+  remark: 'this connection is about to be closed: poll again',
+}
+
+type Context = Needs<'longPolls' | 'port' | 'respond' | 'store'>
+
+export class DrainedPolls implements BrokerService {
+  readonly runsOn = 'every node'
+  /** The end of a read makes all services run. */
+  readonly nextMs: number = Number.POSITIVE_INFINITY
+  readonly #context: Context
+  readonly #connectionIds = new Set<number>()
+
+  constructor(context: Context) {
+    this.#context = context
+  }
+
+  onEndLongPolls(connectionId: number): void {
+    this.#connectionIds.add(connectionId)
+  }
+
+  onClosed(connectionId: number): void {
+    this.#connectionIds.delete(connectionId)
+  }
+
+  duty(): boolean {
+    const { longPolls, port, respond, store } = this.#context
+    for (const connectionId of this.#connectionIds) {
+      for (const ticket of longPolls.takeOf(connectionId)) respond(ticket, POLL_AGAIN)
+      // After its read, a poll that has found nothing is suspended.
+      if (store.reads.waitingCountOf(connectionId) > 0) continue
+      this.#connectionIds.delete(connectionId)
+      port.longPollsEnded(connectionId)
+    }
+    return false
+  }
+}

@@ -1,0 +1,52 @@
+/** Bugs in the drain and the roster, which stall Go's consumers in a planned change. */
+import { type Bug, bugSet } from '../bug.ts'
+
+const TRIALS = ['test/sim/drain/drain.test.ts', 'no planned change'] as const
+const DRAIN_FILE = 'packages/network/src/group/connection-drain.ts'
+const GROUPS = 'packages/broker/src/service/consuming/groups'
+const ROSTER_TEST = `${GROUPS}/roster.test.ts`
+const STALL = /waits for more than/
+const FORGOTTEN = /is unknown|queues move/
+
+export const DRAIN: Bug[] = bugSet('drain', { oracle: 'test', test: TRIALS, seeds: 12 }, [
+  {
+    name: 'reset-before-confirmation',
+    breaks: 'a reset overtakes the errors of a slow broker thread',
+    failure: STALL,
+    edits: [
+      [DRAIN_FILE, '#pollsEndedMs = Number.POSITIVE_INFINITY', '#pollsEndedMs = performance.now()'],
+    ],
+  },
+  {
+    name: 'drain-not-announced',
+    breaks: 'a follower resets idle consumers before the former leader has ended their long polls',
+    failure: STALL,
+    edits: [['packages/network/src/group/forwarded-connection.ts', ' && !isAnnounced()', '']],
+  },
+  {
+    name: 'roster-not-repeated',
+    breaks: 'a replica that has restarted gets no roster',
+    failure: FORGOTTEN,
+    edits: [['packages/broker/src/core/core-thread.ts', 'this.#peerConnects += 1', '']],
+  },
+  {
+    name: 'roster-not-listed',
+    breaks: 'a new leader gives the queues of silent consumers to the others',
+    failure: /queues move/,
+    edits: [[`${GROUPS}/roster.ts`, 'ms < LISTED_MS ? id : []', '[]']],
+  },
+  {
+    name: 'reset-is-exit',
+    breaks: 'a leader forgets the consumer whose connection it has drained',
+    test: [ROSTER_TEST, 'the reset of a drain'],
+    seeds: 1,
+    edits: [[`${GROUPS}/roster.ts`, 'this.#drained.add(connectionId)', '']],
+  },
+  {
+    name: 'roster-rejuvenated',
+    breaks: 'a dead consumer keeps its queues for as long as leaders change',
+    test: [ROSTER_TEST, 'passing an entry on'],
+    seeds: 1,
+    edits: [[`${GROUPS}/roster.ts`, 'Math.ceil(silentMs)', 'silentMs < LISTED_MS ? 0 : silentMs']],
+  },
+])

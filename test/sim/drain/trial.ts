@@ -1,0 +1,131 @@
+/**
+ * Go consumers during planned changes that are hard on a drain or a roster: idle connections
+ * through a follower, a slow broker thread, a leader that has just started. Owns the promise that
+ * no message waits for more than 5 s.
+ */
+import { RequestCode, ResponseCode } from '@ringledger/protocol'
+import type { BrokerGroup } from '../broker/broker-group.ts'
+import { SimClient } from '../broker/client.ts'
+import { awaitNoProblem } from '../broker/environment.ts'
+import { ROUTED } from '../broker/history.ts'
+import type { SimNode } from '../broker/node.ts'
+import { createGroup, createTopic, plainSend } from '../broker/operator.ts'
+import { pick, scenarioOf } from '../broker/settings.ts'
+import { World } from '../broker/world.ts'
+import { ensure } from '../failure.ts'
+import { sendRequest } from '../requests.ts'
+import { CLIENT_IDS, FEED, GoConsumer, GROUP } from './go-consumer.ts'
+
+const FIRST_SEED = 500_000
+const LIMIT_MS = 5_000
+const CHANGES = 8
+const MAX_STALL_MS = 600
+/** A drain that waited for no confirmation would have reset the connection by then. */
+const SILENCE_MS = 1_000
+
+/** The nth seed with a group address and three replicas. */
+function seedOf(number: number): number {
+  for (let seed = FIRST_SEED, count = 0; ; seed++) {
+    const { nodes, members, hasUsers, broker } = scenarioOf(seed)
+    const suits = nodes === 3 && members === 3 && !hasUsers && broker.followersTakeSends
+    if (suits && ++count === number) return seed
+  }
+}
+
+export async function runTrial(number: number, print?: (line: string) => void): Promise<void> {
+  const world = new World(seedOf(number), print)
+  const group = world.groups[0] as BrokerGroup
+  await world.loop.run(async () => {
+    const { loop, random } = world
+    world.nameServers.start()
+    await group.start()
+    const feeder = new SimClient(group, 'feeder')
+    for (const topic of [FEED, 'Sink']) await feeder.insist(createTopic(topic))
+    await feeder.insist(createGroup(GROUP))
+    await loop.pass(1_000)
+    const consumers = CLIENT_IDS.map((_, queueId) => new GoConsumer(group, queueId))
+    await loop.pass(1_000)
+    group.phase = 'calm'
+    for (const consumer of consumers) consumer.start()
+    const [sender] = consumers as [GoConsumer]
+    if (number % 2 === 0) sender.client.run(() => keepSending(group, sender))
+    for (let change = 0; change < CHANGES; change++) {
+      await loop.pass(500 + random() * 3_000)
+      await pick(random, OPERATIONS)(group, feeder)
+      await loop.pass(SILENCE_MS)
+      await probe(group, feeder, consumers, `${ROUTED}${change}`)
+    }
+  })
+}
+
+async function keepSending({ loop, random }: BrokerGroup, sender: GoConsumer): Promise<void> {
+  for (; ; await loop.pass(random() * 400)) await sender.ask(sendRequest('Sink', `${ROUTED}own`))
+}
+
+/** Each queue gets a message, which must arrive within the limit after the change. */
+async function probe(
+  { loop }: BrokerGroup,
+  feeder: SimClient,
+  consumers: readonly GoConsumer[],
+  name: string,
+): Promise<void> {
+  const endMs = loop.nowMs - SILENCE_MS + LIMIT_MS
+  for (const e of consumers.keys()) {
+    for (const tag of ['B', 'A']) await feeder.insist(plainSend(FEED, name, { e }, tag))
+  }
+  await awaitNoProblem(loop, () => {
+    const waiting = consumers.find(({ receivedMs }) => !receivedMs.has(name))?.client.name
+    ensure(!waiting || loop.nowMs < endMs, `${waiting} waits for more than ${LIMIT_MS} ms`)
+    return waiting
+  })
+}
+
+type Operation = (group: BrokerGroup, admin: SimClient) => Promise<void>
+
+const OPERATIONS: readonly Operation[] = [
+  (group, admin) => elect(group, admin, followerOf(group)),
+  async (group, admin) => {
+    const { broker } = group.leader.process.threads
+    await elect(group, admin, followerOf(group))
+    broker.stalledUntilMs = group.loop.nowMs + group.random() * MAX_STALL_MS
+  },
+  (group) => restart(group, pick(group.random, group.nodes)),
+  async (group, admin) => {
+    const node = followerOf(group)
+    await restart(group, node)
+    await elect(group, admin, node)
+  },
+]
+
+function followerOf({ random, nodes, leader }: BrokerGroup): SimNode {
+  return pick(
+    random,
+    nodes.filter((node) => node !== leader),
+  )
+}
+
+/** Resolves as soon as the former leader has stepped down. */
+async function elect(group: BrokerGroup, admin: SimClient, next: SimNode): Promise<void> {
+  const { loop } = group
+  const former = group.leader as SimNode
+  group.say('operator', `elects ${next.name}`)
+  admin.run(async () => {
+    const ext = { brokerId: next.number + 1 }
+    const request = { code: RequestCode.CONTROLLER_ELECT_MASTER, ext, timeoutMs: LIMIT_MS }
+    const response = await admin.ask(request, '', `${former.host.address}:10911`)
+    ensure(response?.code === ResponseCode.SUCCESS, `electMaster fails: ${response?.remark}`)
+  })
+  while (former.isServing) await loop.pass(1)
+}
+
+async function restart(group: BrokerGroup, node: SimNode): Promise<void> {
+  const { process } = node
+  group.say('operator', `restarts ${node.name}`)
+  node.stopInOrder()
+  await awaitNoProblem(group.loop, () => {
+    const isBack = node.process !== process && node.process?.registration?.isAdmitted
+    return isBack && node.process.isStarted && node.process.registration.leaderId && group.leader
+      ? undefined
+      : `${node.name} does not return`
+  })
+}
