@@ -1,0 +1,89 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { connect } from 'node:http2'
+import { test } from 'node:test'
+import { NO_TLS_FILES, probePort, RequestRelay, silentLog } from '@ringledger/network'
+import { LeaderWatch } from '@ringledger/network/internal'
+import { RequestCode, ResponseCode, signed } from '@ringledger/protocol'
+import { REQUEST_TIMEOUT_MS, TestNodes } from './node-fake.ts'
+
+const HOST = '127.0.0.1'
+const ROOT = { accessKey: 'root', secretKey: 'root-secret' }
+const SHOP = { accessKey: 'shop', secretKey: 'shop-secret' }
+/** So that the test's group can make its first topic. */
+const FREE = [RequestCode.UPDATE_AND_CREATE_TOPIC]
+const ACCESS = {
+  ...{ authenticationEnabled: true, authorizationEnabled: true },
+  ...{ authenticationWhitelist: FREE, authorizationWhitelist: FREE },
+  ...{ firstUsers: [ROOT], innerCredentials: ROOT },
+}
+const ENTRY = {
+  resource: 'Topic:started',
+  actions: ['Pub'],
+  sourceIps: ['10.1.2.3'],
+  decision: 'Allow',
+}
+const TLS = {
+  server: {
+    ...NO_TLS_FILES,
+    mode: 'permissive',
+    selfSigned: true,
+    clientCertificate: 'none',
+    loadBalancers: [HOST],
+  },
+}
+const freePort = () => probePort({ host: HOST, port: 0 })
+
+async function relayFor(t, { settings }) {
+  const port = await freePort()
+  const relay = new RequestRelay({
+    ...{ host: HOST, port, vipPort: 0, log: silentLog, intercept: () => undefined },
+    tls: { ...TLS, client: { ...NO_TLS_FILES, verifiesServer: false } },
+    clientTimeoutMs: REQUEST_TIMEOUT_MS,
+  })
+  const found = Promise.withResolvers()
+  const watch = new LeaderWatch({
+    onLeader: (...leader) => found.resolve(relay.follow(...leader)),
+    onLeaderless: (hasSteppedDown) => relay.loseLeader(hasSteppedDown),
+  })
+  t.after(() => [watch.close(), relay.close()])
+  await relay.listen()
+  watch.setReplicas([`${HOST}:${settings.listenPort}`])
+  await found.promise
+  return { port, watch }
+}
+
+for (const threads of ['folded', 'separate']) {
+  test(`ACLs see a relay's clients, and all threads drain them when it stops (${threads})`, async (t) => {
+    const group = new TestNodes()
+    t.after(() => group.close())
+    const address = { groupAddress: `${HOST}:1`, groupListenPort: await freePort() }
+    await group.start(1, { threads, networkThreads: 2, access: ACCESS, tls: TLS, ...address })
+    const node = await group.leader()
+    const { port, watch } = await relayFor(t, node)
+    const ask = async (from, request, user) => {
+      const { remoting } = await group.client(node, port)
+      remoting.sendRaw(Buffer.from(`PROXY TCP4 ${from} ${HOST} 4000 1\r\n`))
+      return (await remoting.request(signed(request, user), REQUEST_TIMEOUT_MS)).code
+    }
+    for (const [code, ext, body] of [
+      [RequestCode.AUTH_CREATE_USER, { username: 'shop' }, { password: SHOP.secretKey }],
+      [RequestCode.AUTH_CREATE_ACL, { subject: 'User:shop' }, { policies: [{ entries: [ENTRY] }] }],
+    ]) {
+      assert.equal(await ask(HOST, { code, ext, body: Buffer.from(JSON.stringify(body)) }, ROOT), 0)
+    }
+    const ext = { a: 'P', b: 'started', c: 'TBW102', d: '4', e: '0', f: '0', g: '1', h: '0', i: '' }
+    const send = { code: RequestCode.SEND_MESSAGE_V2, ext, body: Buffer.from('order') }
+    assert.equal(await ask('10.1.2.3', send, SHOP), ResponseCode.SUCCESS)
+    assert.equal(await ask('10.1.2.4', send, SHOP), ResponseCode.NO_PERMISSION)
+
+    // With two network threads they may belong to different ones.
+    const sessions = ['http', 'https', 'http', 'https'].map((scheme) =>
+      connect(`${scheme}://${HOST}:${port}`, { rejectUnauthorized: false }).on('error', () => {}),
+    )
+    await Promise.all(sessions.map((session) => once(session, 'remoteSettings')))
+    const asked = Promise.all(sessions.map((session) => once(session, 'goaway')))
+    watch.announceStop()
+    for (const [code] of await asked) assert.equal(code, 0)
+  })
+}
