@@ -1,7 +1,6 @@
 /** Random clients and brokers on fake sockets, in virtual time. Brokers die at any byte. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { setImmediate as turn } from 'node:timers/promises'
 import { randomBetween, seededRandom } from '@ringledger/base'
 import {
   RequestCode as Code,
@@ -20,6 +19,7 @@ import { FakeSocket } from './socket-fake.ts'
 const SEEDS = 120
 const STEPS = 700
 const FREE_BYTES = 300_000
+const turn = () => new Promise((resolve) => setImmediate(resolve))
 /** Written down again, so that a wrong row of the relay's table fails. */
 const KINDS = [
   { code: Code.SEND_MESSAGE_V2, timeoutMs: 3_000 },
