@@ -33,7 +33,7 @@ export function addNodeSamples(samples: MetricSamples, metrics: NodeMetrics): vo
   addLog(samples, metrics, (isPlain(settings) ? shared.plainIo : shared.ioPort).writeTimes)
   addDisk(samples, metrics)
   const log = diskUsageOf(settings.storePathDLedgerCommitLog)
-  samples.add('rocketmq_storage_size_bytes', log.totalBytes - log.freeBytes, 'local', 'disk')
+  samples.add('rocketmq_storage_size_bytes', log.usedBytes, 'local', 'disk')
   const rest = diskUsageOf(settings.storePathRootDir)
   samples.add('ringledger_disk_used_ratio', Math.max(0, rest.usedRatio), 'queues')
   const counters = new CoreCounters(shared.coreCounters)

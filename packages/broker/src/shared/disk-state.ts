@@ -6,7 +6,7 @@ export function diskUsageOf(directory: string): DiskUsage {
   try {
     return diskUsage(directory)
   } catch {
-    return { totalBytes: 0, freeBytes: 0, usedRatio: -1 }
+    return { totalBytes: 0, freeBytes: 0, usedBytes: 0, usedRatio: -1 }
   }
 }
 

@@ -101,6 +101,19 @@ test('inbound and outbound messages count as in RocketMQ 5.5.0', (t) => {
   assert.deepEqual([/rocketmq_timing_messages/, /rocketmq_half_messages/].map(sum), [1, 1])
 })
 
+test('POP records and open transactions are no consumer lag', (t) => {
+  const broker = popLeader(t)
+  for (const body of ['a', 'b']) sendPlain(broker, body)
+  ack(broker, pop(broker, { maxMsgNums: '1' })[0])
+  end(broker, sendHalf(broker, 'ended'), ROLLBACK)
+  sendHalf(broker, 'open')
+  assert.equal(pop(broker, { invisibleTime: '600000' }).length, 1)
+  for (let round = 0; round < 4; round++) broker.advance(10_000)
+  assert.deepEqual(scrape(broker, /rocketmq_consumer_lag_messages/), {
+    'rocketmq_consumer_lag_messages G T false false': 1,
+  })
+})
+
 test('a follower reports consumer lag only while it knows no leader', (t) => {
   const broker = popLeader(t)
   for (const body of ['a', 'b']) sendPlain(broker, body)

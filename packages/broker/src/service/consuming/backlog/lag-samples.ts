@@ -130,8 +130,8 @@ export function* lagSamples(
   const { topic } = consumed
   const { state } = context.store
   if (isDlqTopic(topic) || topic === STATE_TOPIC || !state.topics.has(topic)) return
-  // The broker's own readers have no meaningful lag before they store their first position.
-  if (isSystemGroup(group) && !state.hasOffsets(topic, group)) return
+  // The broker's own readers have none, as in RocketMQ: POP records would add to a sum.
+  if (isSystemGroup(group) && (isSystemTopic(topic) || !state.hasOffsets(topic, group))) return
   // There may be thousands of lite topics, so those of one parent share a sample, as in RocketMQ.
   let ofLiteTopics: Lag | undefined
   for (const { name, kind } of laggingSources(consumed)) {
