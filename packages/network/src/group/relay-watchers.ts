@@ -22,7 +22,10 @@ export class RelayWatchers {
    * `onStop`: the connections of this forwarder must be drained, on all threads. `onLost`: it may
    * have crashed.
    */
-  constructor(onStop: (forwarderId: string) => void, onLost: (forwarderId: string) => void) {
+  constructor(
+    onStop: (forwarderId: string) => void,
+    onLost: (forwarderId: string) => void = () => {},
+  ) {
     this.#onLost = onLost
     this.#onStop = onStop
   }

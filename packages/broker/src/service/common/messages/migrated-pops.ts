@@ -3,6 +3,7 @@
  * This is what that scan needs of POP.
  */
 import { PropertyName, type StoredMessage } from '@ringledger/protocol'
+import type { MessageView } from '@ringledger/protocol/internal'
 
 /** Its offset in a revive queue is that of the last record that is finished. */
 export const REVIVE_GROUP = 'CID_RMQ_SYS_REVIVE_GROUP'
@@ -36,6 +37,9 @@ export interface MigratedPops {
  * Only the migration reads a revive record of Apache's, because it needs the acknowledgements too.
  * This broker's records have no key, and those that its timer delivered have a mark.
  */
-export function isApacheRecord({ properties, preparedTransactionOffset }: StoredMessage): boolean {
+export function isApacheRecord({
+  properties,
+  preparedTransactionOffset,
+}: Pick<MessageView, 'properties' | 'preparedTransactionOffset'>): boolean {
   return properties.has(PropertyName.UNIQ_KEY) && preparedTransactionOffset === 0
 }

@@ -4,10 +4,12 @@
  */
 import { PENDING, type ReadWait } from '@ringledger/store'
 import type { Needs } from '../context/context.ts'
+import { isOfQueue } from './read-message.ts'
 import { type QueuePosition, type RepairPolicy, readOrRepair } from './read-or-repair.ts'
 
 /** Retry interval for an unreadable message, while the broker group repairs it. */
 const RETRY_MS = 100
+const RUN_BYTES = 64 * 1024
 
 export type ReplayContext = Needs<'clock' | 'log' | 'store'>
 
@@ -58,6 +60,22 @@ export class Replay {
     return this.isWaiting ? Number.POSITIVE_INFINITY : this.#retryAtMs
   }
 
+  /**
+   * Like `readMore`, for a forward cursor and many small messages. One attempt takes all that are
+   * in memory and intact, and leaves every other case to `readMore`.
+   */
+  readRun(limit: number, visit: (queueOffset: number, bytes: Buffer) => void): boolean {
+    const isDue = !this.isRead && this.#context.clock.monotonicMs() >= this.nextReadMs
+    const at = isDue ? this.#cursor.current() : undefined
+    const run = at === undefined ? [] : messagesInMemory(this.#context, at, limit)
+    if (at === undefined || run.length === 0) return this.readMore(1, visit)
+    for (let index = 0; index < run.length && !this.isRead; index++) {
+      visit(at.queueOffset + index, run[index] as Buffer)
+      this.#cursor.advance()
+    }
+    return true
+  }
+
   /** Reads up to `limit` messages. False: the next one cannot be read now. */
   readMore(limit: number, visit: (queueOffset: number, bytes: Buffer) => void): boolean {
     const context = this.#context
@@ -80,4 +98,32 @@ export class Replay {
     }
     return count > 0
   }
+}
+
+/** Consecutive messages from `at` on, verified. */
+function messagesInMemory({ store }: ReplayContext, at: QueuePosition, limit: number): Buffer[] {
+  const { queues, reader, reads, logFirstPosition } = store
+  const queue = queues.find(at.topic, at.queueId)
+  const run: Buffer[] = []
+  if (queue === undefined) return run
+  const bytes = Buffer.allocUnsafe(RUN_BYTES)
+  let end = 0
+  let isCold = false
+  const take = (queueOffset: number, physicalOffset: number, sizeBytes: number): boolean => {
+    if (queueOffset !== at.queueOffset + run.length || physicalOffset < logFirstPosition)
+      return false
+    if (!reader.read(physicalOffset, sizeBytes, bytes, end)) return false
+    if (!isOfQueue(bytes, end, queue, queueOffset)) return false
+    isCold ||= reader.isCold(physicalOffset, sizeBytes)
+    run.push(bytes.subarray(end, end + sizeBytes))
+    end += sizeBytes
+    return true
+  }
+  try {
+    reads.prefetch(() => queue.read(at.queueOffset, limit, take))
+  } catch {
+    // `readMore` gets the same error at this message, and applies the policy.
+  }
+  if (isCold) store.readAhead.advance(queue, '', at.queueOffset, at.queueOffset + run.length)
+  return run
 }

@@ -6,7 +6,7 @@
  */
 
 import { assert, type ErrorCode } from '@ringledger/base'
-import { decodeMessage, type StoredMessage } from '@ringledger/protocol'
+import { MessageView } from '@ringledger/protocol/internal'
 import type { AppendResult } from '../../../shared/core-port-api.ts'
 import { unitOf } from '../../common/context/store-view.ts'
 import type { TermScope } from '../../common/context/term.ts'
@@ -599,8 +599,15 @@ export class CheckpointLog {
     const before = this.#replayedCount
     const visit = (recordOffset: number, bytes: Buffer): void =>
       this.#replayOne(recordOffset, bytes)
-    while (this.#replayedCount - before < READ_PER_DUTY && this.#queue.readMore(1, visit)) {
-      this.#replayedCount += 1
+    for (
+      let left = READ_PER_DUTY;
+      left > 0;
+      left = READ_PER_DUTY - (this.#replayedCount - before)
+    ) {
+      const count = this.#replayedCount
+      if (!this.#queue.readRun(left, visit)) break
+      // A skipped record counts too.
+      this.#replayedCount = Math.max(this.#replayedCount, count + 1)
     }
     if (this.isReplayed) this.#finishReplay()
     return this.#replayedCount > before
@@ -608,12 +615,13 @@ export class CheckpointLog {
 
   #replayOne(recordOffset: number, bytes: Buffer): void {
     this.replayedFrom = Math.min(this.replayedFrom, recordOffset)
-    const message = decodeMessage(bytes, 0)
+    this.#replayedCount += 1
+    const message = new MessageView(bytes)
     if (isApacheRecord(message)) return
     for (const read of reviveRecordsOf(message)) this.#replayRecord(read, recordOffset, message)
   }
 
-  #replayRecord(read: ReviveRecord, recordOffset: number, message: StoredMessage): void {
+  #replayRecord(read: ReviveRecord, recordOffset: number, message: MessageView): void {
     if (read.kind === 'done') for (const mark of read.marks) this.#apply(mark)
     if (read.kind === 'reset') this.#forget(read.reset)
     const recordedAt = message.physicalOffset

@@ -5,7 +5,8 @@
  * a rollback its brokers redeliver a message rather than lose it.
  */
 
-import { PropertyName, type StoredMessage } from '@ringledger/protocol'
+import { PropertyName } from '@ringledger/protocol'
+import type { MessageView } from '@ringledger/protocol/internal'
 import { CHECKPOINT_TAG, type Encoding, encodeReviveRecord } from '../groups/revive-queue.ts'
 import {
   type DoneMark,
@@ -163,7 +164,7 @@ export function reviveRecordsOf({
   properties,
   body,
   queueOffset,
-}: Pick<StoredMessage, 'properties' | 'body' | 'queueOffset'>): ReviveRecord[] {
+}: Pick<MessageView, 'properties' | 'body' | 'queueOffset'>): ReviveRecord[] {
   const tag = properties.get(PropertyName.TAGS)
   if (tag === POPS_TAG) return readPops(body, queueOffset)
   const record = readText(tag, body.toString('utf8'))
@@ -209,10 +210,7 @@ function readCheckpoint(json: Record<string, unknown>): CheckpointRecord | undef
   if (!isCount(invisibleMs) || !distances.every(isCount)) return
   const offsets = distances.map((distance: number) => startOffset + distance)
   return {
-    messages: {
-      ...{ topic, group, queueId, offsets, popTimeMs, invisibleMs },
-      former: readFormer(json),
-    },
+    messages: { topic, group, queueId, offsets, popTimeMs, invisibleMs, former: readFormer(json) },
     id: isCount(json.id) ? json.id : undefined,
     doneMask: typeof json.bm === 'number' ? json.bm >>> 0 : 0,
     fromOffset: isCount(json.from) ? json.from : undefined,
