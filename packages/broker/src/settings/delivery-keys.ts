@@ -89,6 +89,19 @@ export class DeliverySchema {
     max: 4_000_000,
     isLive: true,
   })
+  readonly enablePopMessageThreshold: Setting<boolean> = booleanSetting({
+    doc: 'Apply popInflightMessageThreshold.',
+    defaultValue: false,
+    isLive: true,
+  })
+  readonly popInflightMessageThreshold: Setting<number> = integerSetting({
+    doc: 'With enablePopMessageThreshold, unordered pops and gRPC receives skip a queue while their consumer group has more unacknowledged messages in it.',
+    defaultValue: 10_000,
+    min: 0,
+    max: 2_147_483_647,
+    takesNearest: true,
+    isLive: true,
+  })
   readonly popFromRetryProbability: Setting<number> = integerSetting({
     doc: 'Share of POP requests that read redelivered messages first.',
     unit: '%',

@@ -248,3 +248,13 @@ export const ISOLATE_SUSPECTS = 'isolate.suspects'
 export function isolatesSuspects(config: ConsumerGroupConfig | undefined): boolean {
   return config?.attributes[ISOLATE_SUSPECTS] !== 'false'
 }
+
+/** The unacknowledged messages per gRPC push consumer: a number, `unlimited` or `auto`. */
+export const PREFETCH_LIMIT = 'prefetch.limit'
+
+/** Undefined: `auto`. */
+export function prefetchLimitOf(config: ConsumerGroupConfig | undefined): number | undefined {
+  const text = config?.attributes[PREFETCH_LIMIT]
+  if (text === 'unlimited') return Number.POSITIVE_INFINITY
+  return Number(text) >= 1 ? Math.floor(Number(text)) : undefined
+}

@@ -1,82 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RequestCode } from '@ringledger/protocol'
-import { proto } from '../../shared/grpc/schema.ts'
 import { queueLag } from '../consuming/backlog/consumer-lag.ts'
 import { reviveTopicOf } from '../consuming/groups/revive-queue.ts'
-import * as lite from '../consuming/lite/lite-client-fake.ts'
-import { bodiesOf, failOver, sendKeyed } from '../consuming/pop/order/key-client-fake.ts'
-import { pop, popLeader } from '../consuming/pop/pop-client-fake.ts'
-import { at, postCall, responseTo } from './grpc-client-fake.ts'
-
-const GROUPS = {
-  unordered: {},
-  'queue order': { consumeMessageOrderly: true },
-  'key order': { consumeMessageOrderly: true, attributes: { '+order.level': 'key' } },
-  'lite topics': { attributes: { '+lite.bind.topic': 'P', '+lite.sub.wildcard': 'true' } },
-}
-const BY_BROKER = { isRenewal: 'true' }
-const TIMEOUT_MS = 10_000
-const KEYS = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ'
-
-/** A body's first letter is its message group or lite topic. */
-function setUp(t, mode, retryMaxTimes, bodies, more = {}) {
-  const isLite = mode === 'lite topics'
-  const broker = isLite ? lite.leader(t) : popLeader(t, {}, 1)
-  const attributes = { ...GROUPS[mode].attributes, ...more }
-  const body = JSON.stringify({ groupName: 'G', retryMaxTimes, ...GROUPS[mode], attributes })
-  const code = RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP
-  assert.equal(broker.request({ code, body }).code, 0)
-  const names = { group: { name: 'G' }, topic: { name: isLite ? 'P' : 'T' } }
-  const post = (method, request, ext) => {
-    const bytes = Buffer.from(proto.encode(`${method}Request`, request))
-    const opaque = postCall(broker, method, (writer) => writer.raw(bytes), ext)
-    broker.run()
-    return opaque
-  }
-  const receiptOf = ({ text, receiptHandle }) => ({
-    receiptHandle,
-    liteTopic: isLite ? text[0] : '',
-  })
-  const send = (text) => (isLite ? lite.send(broker, text[0], text) : sendKeyed(broker, text))
-  /** Only push consumers have a name. The result returns the messages, once the poll has ended. */
-  const poll = (clientId, more = {}) => {
-    const request = {
-      group: names.group,
-      messageQueue: { topic: names.topic },
-      batchSize: 16,
-      autoRenew: clientId !== undefined,
-      invisibleDuration: TIMEOUT_MS,
-      longPollingTimeout: 2_000,
-      ...more,
-    }
-    const opaque = post('ReceiveMessage', request, clientId && { clientId })
-    let response = responseTo(broker, opaque)
-    return () => {
-      response ??= responseTo(broker, opaque)
-      return response
-        ?.filter((one) => one.has(2))
-        .map((one) => ({ text: at(one, 2, 4), receiptHandle: at(one, 2, 3, 12) }))
-    }
-  }
-  for (const text of bodies.split(' ')) send(text)
-  return {
-    broker,
-    send,
-    poll,
-    receive: (clientId, more) => {
-      const result = poll(clientId, { longPollingTimeout: 5, ...more })
-      broker.advance(5)
-      return result()
-    },
-    ack: (message) => post('AckMessage', { ...names, entries: [receiptOf(message)] }),
-    change: (message, invisibleDuration, ext, suspend = false) => {
-      const request = { ...names, ...receiptOf(message), invisibleDuration, suspend }
-      post('ChangeInvisibleDuration', request, ext)
-    },
-    deadLetters: () => bodiesOf(pop(broker, { topic: '%DLQ%G', consumerGroup: 'H' })),
-  }
-}
+import { bodiesOf, failOver } from '../consuming/pop/order/key-client-fake.ts'
+import { BY_BROKER, bodiesUpTo, GROUPS, setUp, TIMEOUT_MS } from './consumer-fake.ts'
 
 for (const mode of Object.keys(GROUPS)) {
   test(`${mode}: a batch that fails as a whole leaves one dead letter, across failovers`, (t) => {
@@ -218,9 +146,6 @@ test('the next suspect shares one record with the acknowledgement of the last', 
     held = waiting()[0]
   }
 })
-
-/** `count` messages of as many keys. */
-const bodiesUpTo = (count) => Array.from({ length: count }, (_, at) => `${KEYS[at]}0`).join(' ')
 
 /** Everything times out `cycles` times. */
 function outage({ broker, receive }, cycles, clientId) {

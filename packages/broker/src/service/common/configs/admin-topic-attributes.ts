@@ -9,6 +9,7 @@ import {
   type Direction,
   HISTORY_RETENTION,
   ISOLATE_SUSPECTS,
+  PREFETCH_LIMIT,
   parseRate,
   parseRetention,
   quotaAttribute,
@@ -54,6 +55,7 @@ export const GROUP_RULES: ReadonlyMap<string, AttributeRule> = new Map([
   [COLD_READ_THRESHOLD, { changeable: true, problem: thresholdProblem }],
   [ORDER_LEVEL, { changeable: true, problem: oneOf('queue', 'key') }],
   [ISOLATE_SUSPECTS, { changeable: true, problem: oneOf('true', 'false') }],
+  [PREFETCH_LIMIT, { changeable: true, problem: prefetchProblem }],
   ...quotaRules('receive'),
 ])
 
@@ -86,6 +88,12 @@ function percentProblem(value: string): string | undefined {
 
 function thresholdProblem(value: string): string | undefined {
   return /^[1-9]\d{0,14}$/.test(value) ? undefined : 'expected a positive number of bytes per 5 s'
+}
+
+function prefetchProblem(value: string): string | undefined {
+  return /^(auto|unlimited|[1-9]\d{0,8})$/.test(value)
+    ? undefined
+    : 'expected a positive number of messages, unlimited or auto'
 }
 
 function quotaProblem(value: string): string | undefined {

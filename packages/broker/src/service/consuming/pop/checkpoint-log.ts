@@ -83,6 +83,7 @@ type CheckpointLogContext = Needs<
   | 'everyReplicaHas'
   | 'log'
   | 'offsets'
+  | 'popLongPolls'
   | 'port'
   | 'settings'
   | 'store'
@@ -300,6 +301,7 @@ export class CheckpointLog {
     const queue = checkpoint.queue as PopQueue
     this.limit.inFlightCount -= 1
     if (isCommitted) this.table.add(checkpoint)
+    else checkpoint.release()
     queue.endRange(reservations, fromOffset, isCommitted)
   }
 
@@ -456,6 +458,7 @@ export class CheckpointLog {
         this.table.add(checkpoint)
         this.holds.add(checkpoint, old)
       } else {
+        checkpoint.release()
         this.table.remove(checkpoint)
         this.table.addFormer(old)
       }
@@ -466,6 +469,7 @@ export class CheckpointLog {
     checkpoint.suspectMask = Number((old.suspectMask & mask) !== 0)
     this.#replacing.set(checkpoint, waiting)
     this.table.addFormer(checkpoint)
+    if (isRenewed && !isSuspended) old.prefetcher?.onRenewed(old, mask, checkpoint)
     old.markPending(mask)
     if (old.isDone) this.table.settle(old)
     return true
@@ -516,7 +520,11 @@ export class CheckpointLog {
 
   /** Handles the result of writing a record that marks these messages as done. */
   #onMarked(checkpoint: Checkpoint, mask: number, { ok }: AppendResult): void {
+    const { outstandingMask } = checkpoint
     checkpoint.endPending(mask, ok)
+    if (checkpoint.order === undefined) {
+      this.positions.onFinished(checkpoint.queue, outstandingMask & ~checkpoint.outstandingMask)
+    }
     if (checkpoint.order !== undefined) this.ordered?.onChanged(checkpoint, mask)
     else if (!ok) this.table.add(checkpoint)
     else if (checkpoint.outstandingMask === 0) {

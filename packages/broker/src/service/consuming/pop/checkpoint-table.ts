@@ -7,6 +7,7 @@
 import { assert } from '@ringledger/base'
 import { DeadlineHeap } from '../../../shared/deadline-heap.ts'
 import { QueueMap } from '../../common/context/queue-map.ts'
+import { bitCount } from '../backlog/consumer-lag.ts'
 import type { Checkpoint, FormerReceipt, PoppedQueue } from './checkpoint.ts'
 import type { OpenPopLimit } from './open-pop-limit.ts'
 import type { PopPositions } from './pop-positions.ts'
@@ -42,6 +43,7 @@ export class CheckpointTable {
       checkpoint.queue = queue
       checkpoint.next = first
       queue.setChain(checkpoint.startOffset, checkpoint)
+      queue.inflightCount += bitCount(checkpoint.outstandingMask)
       this.#size += 1
       this.#limit.add(queue.group)
     }
@@ -138,6 +140,7 @@ export class CheckpointTable {
     if (before !== checkpoint) before.next = next
     else queue.setChain(startOffset, next)
     checkpoint.next = undefined
+    queue.inflightCount -= bitCount(checkpoint.outstandingMask)
     this.#size -= 1
     this.#limit.remove(queue.group)
   }

@@ -109,6 +109,13 @@ export interface OpenMarks {
   earlier: OpenMarks | undefined
 }
 
+/** A push consumer, whose unacknowledged messages are limited. */
+export interface Prefetcher {
+  /** The message has moved to its own checkpoint, and stays with the consumer. */
+  onRenewed(old: Checkpoint, mask: number, renewed: Checkpoint): void
+  onReleased(delivery: Checkpoint, mask: number): void
+}
+
 /** Checkpoints can be very numerous, so each allocates few objects. */
 export class Checkpoint implements Deadlined {
   /** Shared by all checkpoints of this queue in the table. */
@@ -138,6 +145,9 @@ export class Checkpoint implements Deadlined {
   isRenewed = false
   /** The messages that this leader has delivered as suspects. */
   suspectMask = 0
+  prefetcher: Prefetcher | undefined
+  /** The messages that count against that consumer's limit. */
+  heldMask = 0
   /** `rewriting`: only a `pops` record has it, but its `ck` is in flight. */
   storage: 'own record' | 'pops' | 'rewriting' = 'own record'
   /** The newest marks whose record has no result yet. */
@@ -215,6 +225,7 @@ export class Checkpoint implements Deadlined {
 
   /** Marks messages as done ahead of their record, whose outcome goes to `endPending`. */
   markPending(mask: number): void {
+    this.release(mask)
     this.#pendingMask |= mask & ~this.#doneMask
     this.#doneMask |= mask
   }
@@ -239,8 +250,14 @@ export class Checkpoint implements Deadlined {
 
   /** Marks messages as done without a record, as when another checkpoint has replaced this one. */
   finish(mask = -1): void {
+    this.release(mask)
     this.#pendingMask &= ~mask
     this.#doneMask |= mask & fullMask(this.count)
+  }
+
+  /** The consumer no longer works on these messages, if it ever got them. */
+  release(mask = -1): void {
+    if ((this.heldMask & mask) !== 0) this.prefetcher?.onReleased(this, mask)
   }
 
   openOffsets(): number[] {

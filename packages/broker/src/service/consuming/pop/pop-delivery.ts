@@ -23,6 +23,7 @@ import type { Allowance } from '../../common/port/response-memory.ts'
 import type { Receiver } from '../../common/quotas/quotas.ts'
 import type { ConsumingContext } from '../context.ts'
 import { afterFetch } from '../scan/after-fetch.ts'
+import type { Checkpoint } from './checkpoint.ts'
 import type { CheckpointLog } from './checkpoint-log.ts'
 import type { Isolation } from './isolation.ts'
 import type { PopCursor } from './long-polling.ts'
@@ -31,7 +32,9 @@ import type { PopQueue } from './pop-queue.ts'
 import type { PopRequest } from './pop-request.ts'
 import { flowControlRemark } from './pop-responses.ts'
 import { messageCountOf, type PopScanResult, type ScanOrder } from './pop-scan.ts'
+import type { PrefetchLimit } from './prefetch-limit.ts'
 import { ORDERED_QUEUE_ID } from './receipt.ts'
+import type { ScannedQueue } from './scanned-messages.ts'
 
 /** All checkpoints are in queue 0 of the revive topic. */
 const REVIVE_QUEUE_ID = 0
@@ -40,6 +43,7 @@ const CREDIT_MS = 20
 /** For work that must outlive the client's connection. */
 export const NO_CLIENT: Ticket = { connectionId: -1, opaque: 0, oneWay: true, code: 0 }
 export const NOTHING: PopScanResult = { queues: [], restCount: 0, hasUnread: false, delayMs: 0 }
+const AT_LIMIT: PopScanResult = { ...NOTHING, isAtLimit: true }
 
 export type OnDelivered = (popped: Popped, ticket: Ticket, pop: PopRequest) => void
 
@@ -88,6 +92,7 @@ export interface PopTables {
   readonly log: CheckpointLog
   readonly ordered: OrderedQueues
   readonly isolation: Isolation
+  readonly prefetch: PrefetchLimit
 }
 
 export class PopDelivery<P extends Pop = Pop> {
@@ -95,6 +100,7 @@ export class PopDelivery<P extends Pop = Pop> {
   readonly #log: CheckpointLog
   readonly #ordered: OrderedQueues
   readonly #isolation: Isolation
+  readonly #prefetch: PrefetchLimit
   readonly #source: PopSource<P>
 
   constructor(context: ConsumingContext, tables: PopTables, source: PopSource<P>) {
@@ -102,6 +108,7 @@ export class PopDelivery<P extends Pop = Pop> {
     this.#log = tables.log
     this.#ordered = tables.ordered
     this.#isolation = tables.isolation
+    this.#prefetch = tables.prefetch
     this.#source = source
   }
 
@@ -125,14 +132,16 @@ export class PopDelivery<P extends Pop = Pop> {
       this.#source.admit(pop, ticket)
       // Ordered messages that are popped again need no further checkpoint.
       if (limit.isFull(pop.group) && !pop.isOrdered) return NOTHING
+      const room = this.#prefetch.roomFor(pop, nowMs)
+      if (room === 0) return AT_LIMIT
       const delayMs = quotas.receiveDelayMs(pop, isFirst)
       if (delayMs > 0) return { ...NOTHING, delayMs, isOverQuota: true }
       const most = {
-        maxMessages: pop.maxMessages,
+        maxMessages: Math.min(pop.maxMessages, room),
         maxBytes: settings.maxTransferBytesOnMessageInMemory,
       }
       const limits = quotas.capped(pop, most)
-      const limited = limits === most ? pop : { ...pop, ...limits }
+      const limited = limits === most && room >= pop.maxMessages ? pop : { ...pop, ...limits }
       return this.#source.find(limited, order, memory.allowanceOf(ticket), nowMs)
     }
     afterFetch(this.#context, ticket, read, (found) => {
@@ -186,9 +195,11 @@ export class PopDelivery<P extends Pop = Pop> {
   }
 
   #wait(pop: P, ticket: Ticket, found: PopScanResult, nowMs: number): void {
-    const { restCount, hasUnread, delayMs, isOverQuota } = found
+    const { restCount, hasUnread, delayMs, isOverQuota, isAtLimit } = found
     const isOver = nowMs >= pop.deadlineMs || this.#context.role.isDraining
-    if (!isOver && this.#hold(pop, ticket, delayMs, nowMs)) {
+    // The message that has woken this pop is still there.
+    if (isAtLimit) this.#source.wakeAnother(pop)
+    if (!isOver && this.#hold(pop, ticket, found, nowMs)) {
       // The rest is read in the next round, after other requests.
       if (hasUnread) this.#source.wakeAnother(pop)
     } else if (delayMs > 0 && !isOverQuota) {
@@ -200,9 +211,10 @@ export class PopDelivery<P extends Pop = Pop> {
     }
   }
 
-  #hold(pop: P, ticket: Ticket, delayMs: number, nowMs: number): boolean {
+  #hold(pop: P, ticket: Ticket, { delayMs, isAtLimit }: PopScanResult, nowMs: number): boolean {
     const untilMs = delayMs > 0 ? Math.min(nowMs + delayMs, pop.deadlineMs) : pop.deadlineMs
-    return this.#source.hold(pop, ticket, untilMs, () => this.#resume(pop, ticket, delayMs === 0))
+    const polls = isAtLimit ? this.#prefetch : this.#source
+    return polls.hold(pop, ticket, untilMs, () => this.#resume(pop, ticket, delayMs === 0))
   }
 
   #resume(pop: P, ticket: Ticket, isFirst: boolean): void {
@@ -231,7 +243,7 @@ export class PopDelivery<P extends Pop = Pop> {
     const checkpoints = found.queues.map((queue) => {
       const position = this.#positionIn(pop, queue)
       const checkpoint = this.#log.open(position, queue, popTimeMs, pop.invisibleMs, nowMs)
-      this.#isolation.onDelivered(pop, checkpoint, queue)
+      this.#onTaken(pop, checkpoint, queue)
       return checkpoint
     })
     this.#log.afterRound((failure) => {
@@ -239,6 +251,11 @@ export class PopDelivery<P extends Pop = Pop> {
       const committed = failure ? queues.filter((_, at) => checkpoints[at]?.id !== -1) : queues
       this.#finish(taken, committed, failure)
     })
+  }
+
+  #onTaken(pop: P, checkpoint: Checkpoint, queue: ScannedQueue): void {
+    this.#isolation.onDelivered(pop, checkpoint, queue)
+    this.#prefetch.onDelivered(pop, checkpoint, queue.offsets.length)
   }
 
   #positionIn({ cursor, group }: Pop, { topic, queueId }: QueueMessages): PopQueue {
@@ -256,7 +273,7 @@ export class PopDelivery<P extends Pop = Pop> {
         if (result.ok) committed.push({ ...queue, counts })
         join.done(result.ok ? undefined : result.code)
       }
-      this.#isolation.onDelivered(pop, this.#ordered.take(pop, queue, popTimeMs, onWritten), queue)
+      this.#onTaken(pop, this.#ordered.take(pop, queue, popTimeMs, onWritten), queue)
     }
   }
 

@@ -6,9 +6,11 @@
 import { assert } from '@ringledger/base'
 import { QueueMap } from '../../common/context/queue-map.ts'
 import type { TermScope } from '../../common/context/term.ts'
+import { bitCount } from '../backlog/consumer-lag.ts'
 import type { PoppedQueue } from './checkpoint.ts'
 import type { PopOffsetRecovery } from './offset-recovery.ts'
 import { PopQueue, type PopQueueOwner } from './pop-queue.ts'
+import { poppedTopicOf } from './receipt.ts'
 
 const SAVED_PER_DUTY = 1_000
 const SWEPT_PER_DUTY = 4_000
@@ -58,6 +60,22 @@ export class PopPositions implements PopQueueOwner {
   next(topic: string, group: string, queueId: number): number {
     const queue = this.#queues.get(topic, group, queueId)
     return queue?.peek() ?? this.context.offsets.query(topic, group, queueId)
+  }
+
+  isBlocked({ group }: { readonly group: string }, topic: string, queueId: number): boolean {
+    if (!this.context.settings.enablePopMessageThreshold) return false
+    return this.#queues.get(topic, group, queueId)?.exceedsThreshold === true
+  }
+
+  /** A record has finished these messages of one of the table's checkpoints. */
+  onFinished(name: PoppedQueue, mask: number): void {
+    const queue = this.find(name)
+    if (queue === undefined) return
+    const wasBlocked = queue.exceedsThreshold
+    queue.inflightCount -= bitCount(mask)
+    if (!wasBlocked || queue.exceedsThreshold) return
+    const { topic, group } = queue
+    this.context.popLongPolls.wakeOne(poppedTopicOf(topic, group), group, -1)
   }
 
   /** Skips the messages before `nextOffset`. */
@@ -134,10 +152,13 @@ export class PopPositions implements PopQueueOwner {
       const isAhead = queue.offset > this.context.offsets.saved(queue)
       assert(!isAhead || queue.isUnsaved, 'a position that has moved will be saved')
       let count = 0
-      queue.forEach(({ storage }) => {
+      let inflightCount = 0
+      queue.forEach(({ storage, outstandingMask }) => {
+        inflightCount += bitCount(outstandingMask)
         if (storage !== 'own record') count += 1
       })
       assert(count <= queue.popsOnlyCount, 'a queue counts the checkpoints that hold its offset')
+      assert(inflightCount === queue.inflightCount, 'a queue counts its messages in flight')
       sum += queue.popsOnlyCount
     }
     return sum

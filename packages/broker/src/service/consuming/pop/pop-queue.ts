@@ -19,7 +19,7 @@ export interface PoppedRange {
 }
 
 export interface PopQueueOwner {
-  readonly context: Needs<'clock' | 'offsets' | 'store'>
+  readonly context: Needs<'clock' | 'offsets' | 'popLongPolls' | 'settings' | 'store'>
   /** Once it is over, no offset may change. */
   readonly scope: TermScope
   /** Grows whenever the result of a `next` may have become smaller. */
@@ -36,6 +36,8 @@ export class PopQueue implements PopPosition {
   offset = -1
   /** The open checkpoints that have no committed `ck`, and those on their way into `pops`. */
   popsOnlyCount = 0
+  /** The unfinished messages of the table's checkpoints. */
+  inflightCount = 0
   /** The offset was reset, and no checkpoint has recorded that yet. */
   hasUnrecordedReset = false
   /** It waits in the owner's list of positions to save. */
@@ -69,6 +71,13 @@ export class PopQueue implements PopPosition {
   get position(): number {
     if (this.offset >= 0) return this.offset
     return this.#owner.context.offsets.query(this.topic, this.group, this.queueId)
+  }
+
+  /** RocketMQ's limit of messages in flight. Those whose checkpoints are on their way count too. */
+  get exceedsThreshold(): boolean {
+    const { enablePopMessageThreshold, popInflightMessageThreshold } = this.#owner.context.settings
+    if (!enablePopMessageThreshold) return false
+    return this.inflightCount + this.peek() - this.position > popInflightMessageThreshold
   }
 
   get hasCheckpoints(): boolean {

@@ -56,6 +56,8 @@ export interface PopScanResult {
   readonly delayMs: number
   /** It is a quota that does so, and for all messages. */
   readonly isOverQuota?: boolean
+  /** There was no scan, because the push consumer holds as many messages as it may. */
+  readonly isAtLimit?: boolean
   /** Above 0: the scan has stopped at a message of this size, because of its allowance. */
   readonly neededBytes?: number
   /** The light queue of that message, if it is in a lite topic. */

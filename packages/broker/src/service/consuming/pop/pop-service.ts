@@ -50,6 +50,7 @@ import type { PopPositions } from './pop-positions.ts'
 import { clientAheadMsOf, type PopParameters, readPop } from './pop-request.ts'
 import { PopResponses } from './pop-responses.ts'
 import { PoppedMessages } from './popped-messages.ts'
+import { LimitedPolls, PrefetchLimit } from './prefetch-limit.ts'
 import { Redelivery } from './redelivery.ts'
 import { type PopServer, RepeatedPop } from './repeated-pop.ts'
 import { RetryMover } from './retry-mover.ts'
@@ -61,6 +62,7 @@ interface LeaderState {
   readonly positions: PopPositions
   readonly ordered: OrderedQueues
   readonly isolation: Isolation
+  readonly prefetch: PrefetchLimit
   readonly delivery: PopDelivery
   readonly early: EarlyReceipts
   readonly acks: AckRequests
@@ -77,6 +79,7 @@ export class PopService extends TermOwner<LeaderState> implements BrokerService 
   readonly #context: ConsumingContext
   readonly #responses: PopResponses
   readonly #server: PopServer
+  readonly #limitedPolls: LimitedPolls
   readonly handlers: ReadonlyMap<number, Handler> = new Map<number, Handler>([
     [RequestCode.POP_MESSAGE, (request) => this.#onPop(request)],
     [RequestCode.ACK_MESSAGE, (request) => this.#onAck(request)],
@@ -92,6 +95,7 @@ export class PopService extends TermOwner<LeaderState> implements BrokerService 
     this.#context = context
     this.popped = new PoppedMessages(context, (message) => this.release(message))
     this.#server = { context, serve: (pop, ticket, nowMs) => this.#serve(pop, ticket, nowMs) }
+    this.#limitedPolls = new LimitedPolls(context.longPolls)
     this.#responses = new PopResponses(context.settings.brokerName)
     context.offsets.missed.windowOf = (queue) => this.leading?.ordered.windows.keyedOf(queue)
   }
@@ -102,7 +106,8 @@ export class PopService extends TermOwner<LeaderState> implements BrokerService 
     const { positions } = log
     const ordered = new OrderedQueues(context, log)
     const isolation = new Isolation(context, log, ordered.windows)
-    const tables = { log, ordered, isolation }
+    const prefetch = new PrefetchLimit(context, this.#limitedPolls)
+    const tables = { log, ordered, isolation, prefetch }
     const early = new EarlyReceipts()
     return {
       log,
@@ -110,6 +115,7 @@ export class PopService extends TermOwner<LeaderState> implements BrokerService 
       positions,
       ordered,
       isolation,
+      prefetch,
       delivery: new PopDelivery(context, tables, new TopicSource(context, tables)),
       acks: new AckRequests(context, log, ordered, positions, early),
       slotAcks: new SlotAcks(context, log, ordered),
@@ -120,8 +126,9 @@ export class PopService extends TermOwner<LeaderState> implements BrokerService 
     }
   }
 
-  protected override end({ log, early, waiting }: LeaderState): void {
+  protected override end({ log, early, prefetch, waiting }: LeaderState): void {
     log.close()
+    prefetch.close(this.#context.clock.monotonicMs())
     early.end('LEADERSHIP_LOST')
     waiting.proceed()
   }
@@ -132,6 +139,7 @@ export class PopService extends TermOwner<LeaderState> implements BrokerService 
     const { log, positions, ordered, revive, mover, waiting } = leading
     const wasReplayed = log.isReplayed
     leading.isolation.duty(nowMs)
+    leading.prefetch.duty(nowMs)
     const hasRead = log.duty(nowMs)
     if (!log.isReplayed) return hasRead
     if (!wasReplayed) {
@@ -149,16 +157,24 @@ export class PopService extends TermOwner<LeaderState> implements BrokerService 
   get nextMs(): number {
     const leading = this.leading
     if (leading === undefined) return Number.POSITIVE_INFINITY
-    const { log, ordered, isolation, revive, mover, waiting } = leading
+    const { log, ordered, isolation, prefetch, revive, mover, waiting } = leading
     if (!log.isReplayed) return log.nextMs
     return waiting.size > 0
       ? 0
-      : Math.min(log.nextMs, ordered.windows.nextMs, isolation.nextMs, revive.nextMs, mover.nextMs)
+      : Math.min(
+          log.nextMs,
+          ordered.windows.nextMs,
+          isolation.nextMs,
+          prefetch.nextMs,
+          revive.nextMs,
+          mover.nextMs,
+        )
   }
 
   checkInvariants(): void {
     if (this.leading === undefined) return
-    const { log, ordered } = this.leading
+    const { log, ordered, prefetch } = this.leading
+    prefetch.checkInvariants()
     log.checkInvariants(ordered.checkInvariants())
     for (const cursor of this.#context.popLongPolls.cursors.all()) checkMarks(cursor, log.positions)
   }

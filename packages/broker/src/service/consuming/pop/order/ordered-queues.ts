@@ -212,11 +212,13 @@ export class OrderedQueues implements OrderedRecords {
     // Several changes may be in flight.
     const last = delivery.writtenOrder as OrderState
     const bit = delivery.bitOf(offset)
+    if (renewedMs === undefined) delivery.release(bit)
     // In other queues RocketMQ ignores a client's suspend flag. The broker's own means that the
     // client has missed the response.
     if (isSuspended && (renewedMs !== undefined || isLiteQueue(delivery.queue.topic))) {
       const visibleAtMs = last.visibleAtMs.map(() => untilMs)
       delivery.writtenOrder = { ...last, visibleAtMs, isSuspended }
+      delivery.release()
     } else {
       // No retry follows, so the key need not wait: the next receive writes the dead letter.
       const isFinal = renewedMs === undefined && this.#isLastPush(delivery, bit)

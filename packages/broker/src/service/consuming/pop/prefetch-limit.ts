@@ -1,0 +1,236 @@
+/**
+ * Limits the unacknowledged messages of each gRPC push consumer. Clients prefetch thousands, which
+ * no other consumer can then take. Invariants: a message counts only until its consumer has
+ * finished, failed or lost it; a pop at the limit is woken when there is room.
+ */
+
+import { assert } from '@ringledger/base'
+import { orderLevelOf } from '@ringledger/protocol/internal'
+import { prefetchLimitOf } from '@ringledger/store/state'
+import { LinkedList } from '../../../shared/linked-list.ts'
+import type { Ticket } from '../../common/context/request.ts'
+import { bitCount } from '../backlog/consumer-lag.ts'
+import type { Needs } from '../context.ts'
+import { type LongPoll, LongPollKind } from '../scan/long-polls.ts'
+import { type Checkpoint, MAX_MESSAGES_PER_POP, type Prefetcher } from './checkpoint.ts'
+import { repeatsAttempt, visibleAtMsOf } from './order/order-state.ts'
+import type { PopRequest } from './pop-request.ts'
+import { PrefetchEstimate } from './prefetch-estimate.ts'
+
+const SWEEP_MS = 1_000
+/** An estimate outlives the pauses between backlogs, because learning it leaves threads idle. */
+const KEPT_MS = 600_000
+/** Clients choose their ids. Further consumers have no limit. */
+const MAX_CONSUMERS = 50_000
+const UNLIMITED = Number.POSITIVE_INFINITY
+
+type LimitedPop = Pick<PopRequest, 'group' | 'pushConsumer' | 'isOrdered' | 'attemptId'>
+type PrefetchContext = Needs<'subscriptionGroups'>
+
+/** What one push consumer holds, of all its topics. */
+class Prefetch implements Prefetcher {
+  readonly estimate: PrefetchEstimate
+  readonly deliveries: Set<Checkpoint> = new Set()
+  readonly polls: LinkedList<LongPoll<Prefetch, undefined>> = new LinkedList()
+  heldCount = 0
+  /** As of its last pop. Undefined: the estimate applies. */
+  fixedLimit: number | undefined
+  poppedMs = 0
+  readonly #changed: Set<Prefetch>
+
+  constructor(estimate: PrefetchEstimate, changed: Set<Prefetch>) {
+    this.estimate = estimate
+    this.#changed = changed
+  }
+
+  /** How many further messages it may take now. */
+  get room(): number {
+    if (this.fixedLimit !== undefined) return Math.max(0, this.fixedLimit - this.heldCount)
+    const room = this.estimate.limit - this.heldCount
+    return room >= Math.min(this.estimate.step, MAX_MESSAGES_PER_POP) ? room : 0
+  }
+
+  add(delivery: Checkpoint, mask: number): void {
+    delivery.prefetcher = this
+    delivery.heldMask |= mask
+    this.deliveries.add(delivery)
+    this.heldCount += bitCount(mask)
+  }
+
+  onRenewed(old: Checkpoint, mask: number, renewed: Checkpoint): void {
+    if ((old.heldMask & mask) === 0) return
+    this.#remove(old, mask)
+    this.add(renewed, 1)
+  }
+
+  onReleased(delivery: Checkpoint, mask: number): void {
+    this.estimate.addFinished(this.#remove(delivery, mask))
+    if (this.polls.first !== undefined) this.#changed.add(this)
+  }
+
+  /** Only the next pop of its key ends an ordered delivery that has timed out. */
+  dropTimedOut(nowMs: number): void {
+    for (const delivery of this.deliveries) {
+      const { order, heldMask } = delivery
+      for (let left = order === undefined ? 0 : heldMask; left !== 0; left &= left - 1) {
+        const bit = left & -left
+        if (visibleAtMsOf(order, bit) <= nowMs) this.#remove(delivery, bit)
+      }
+    }
+  }
+
+  #remove(delivery: Checkpoint, mask: number): number {
+    const count = bitCount(delivery.heldMask & mask)
+    delivery.heldMask &= ~mask
+    if (delivery.heldMask === 0) this.deliveries.delete(delivery)
+    this.heldCount -= count
+    return count
+  }
+}
+
+/** The pops of consumers at their limit. A new message wakes none of them. */
+export class LimitedPolls extends LongPollKind<Prefetch, undefined> {
+  /** Those with such a pop. */
+  readonly consumers: Set<Prefetch> = new Set()
+
+  wakeConsumer({ polls }: Prefetch): void {
+    for (const poll of polls.items()) this.wake(poll)
+  }
+
+  checkInvariants(): void {
+    this.checkLists(this.consumers.values().map(({ polls }) => polls))
+  }
+
+  protected enter(prefetch: Prefetch): Prefetch['polls'] {
+    this.consumers.add(prefetch)
+    return prefetch.polls
+  }
+
+  protected leave(prefetch: Prefetch): void {
+    if (prefetch.polls.first === undefined) this.consumers.delete(prefetch)
+  }
+}
+
+export class PrefetchLimit {
+  readonly #context: PrefetchContext
+  readonly #polls: LimitedPolls
+  /** By consumer group and client id. */
+  readonly #byGroup = new Map<string, Map<string, Prefetch>>()
+  /** Waiting consumers that have finished messages since the last duty. */
+  readonly #changed = new Set<Prefetch>()
+  #size = 0
+  #sweepAtMs = 0
+  #forgetAtMs = 0
+
+  constructor(context: PrefetchContext, polls: LimitedPolls) {
+    this.#context = context
+    this.#polls = polls
+  }
+
+  /** How many messages the pop may take. If none, it must `hold`. */
+  roomFor(pop: LimitedPop, nowMs: number): number {
+    const prefetch = this.#obtain(pop, nowMs)
+    if (prefetch === undefined) return UNLIMITED
+    prefetch.poppedMs = nowMs
+    prefetch.estimate.update(nowMs)
+    if (pop.isOrdered && prefetch.room < MAX_MESSAGES_PER_POP) {
+      // The messages of a response that the client has missed count already.
+      for (const one of prefetch.deliveries)
+        if (repeatsAttempt(one, pop.attemptId)) return UNLIMITED
+      prefetch.dropTimedOut(nowMs)
+    }
+    if (prefetch.room === 0) prefetch.estimate.noteLimited(nowMs)
+    return prefetch.room
+  }
+
+  /** False at the limit of long polls. */
+  hold(pop: LimitedPop, ticket: Ticket, deadlineMs: number, resume: () => void): boolean {
+    return this.#polls.hold(this.#find(pop) as Prefetch, undefined, ticket, deadlineMs, resume)
+  }
+
+  /** The first `count` messages of the checkpoint go to the pop's consumer. */
+  onDelivered(pop: LimitedPop, delivery: Checkpoint, count: number): void {
+    // A checkpoint that could not be written has ended already.
+    if (!delivery.isDone) this.#find(pop)?.add(delivery, -1 >>> (MAX_MESSAGES_PER_POP - count))
+  }
+
+  get nextMs(): number {
+    if (this.#changed.size > 0) return 0
+    return Math.min(this.#polls.nextMs, this.#polls.size > 0 ? this.#sweepAtMs : UNLIMITED)
+  }
+
+  /** Call it before a round is written: the pops that its acknowledgements release then join it. */
+  duty(nowMs: number): void {
+    if (this.#size === 0) return
+    if (nowMs >= this.#sweepAtMs) this.#sweep(nowMs)
+    if (this.#changed.size > 0) {
+      for (const prefetch of this.#changed) {
+        if (prefetch.polls.first !== undefined) prefetch.estimate.noteLimited(nowMs)
+        prefetch.estimate.update(nowMs)
+        if (prefetch.room > 0) this.#polls.wakeConsumer(prefetch)
+      }
+      this.#changed.clear()
+    }
+    this.#polls.duty(nowMs)
+  }
+
+  /** The waiting pops learn that the term is over. */
+  close(nowMs: number): void {
+    this.#polls.wakeAll()
+    this.#polls.duty(nowMs)
+  }
+
+  checkInvariants(): void {
+    this.#polls.checkInvariants()
+    for (const consumers of this.#byGroup.values()) {
+      for (const { deliveries, heldCount } of consumers.values()) {
+        let count = 0
+        for (const { heldMask, openMask } of deliveries) {
+          assert((heldMask & ~openMask) === 0, 'only an open message counts against a consumer')
+          count += bitCount(heldMask)
+        }
+        assert(count === heldCount, 'a push consumer counts its messages')
+      }
+    }
+  }
+
+  #sweep(nowMs: number): void {
+    this.#sweepAtMs = nowMs + SWEEP_MS
+    for (const prefetch of this.#polls.consumers) {
+      prefetch.dropTimedOut(nowMs)
+      this.#changed.add(prefetch)
+    }
+    if (nowMs < this.#forgetAtMs) return
+    this.#forgetAtMs = nowMs + KEPT_MS / 10
+    for (const [group, consumers] of this.#byGroup) {
+      for (const [id, { poppedMs }] of consumers) {
+        if (nowMs - poppedMs >= KEPT_MS && consumers.delete(id)) this.#size -= 1
+      }
+      if (consumers.size === 0) this.#byGroup.delete(group)
+    }
+  }
+
+  #find({ group, pushConsumer }: LimitedPop): Prefetch | undefined {
+    return pushConsumer === undefined ? undefined : this.#byGroup.get(group)?.get(pushConsumer)
+  }
+
+  /** Undefined: the consumer has no limit. */
+  #obtain(pop: LimitedPop, nowMs: number): Prefetch | undefined {
+    const { group, pushConsumer } = pop
+    if (pushConsumer === undefined) return undefined
+    const config = this.#context.subscriptionGroups.get(group)
+    const fixedLimit = prefetchLimitOf(config)
+    // One thread works through the batch of a queue or lite topic, so a count would idle the others.
+    const isSequential = pop.isOrdered && orderLevelOf(config) !== 'key'
+    if ((fixedLimit ?? (isSequential ? UNLIMITED : 0)) === UNLIMITED) return undefined
+    let prefetch = this.#find(pop)
+    if (prefetch === undefined) {
+      if (this.#size >= MAX_CONSUMERS) return undefined
+      prefetch = new Prefetch(new PrefetchEstimate(nowMs), this.#changed)
+      this.#byGroup.set(group, (this.#byGroup.get(group) ?? new Map()).set(pushConsumer, prefetch))
+      this.#size += 1
+    }
+    prefetch.fixedLimit = fixedLimit
+    return prefetch
+  }
+}
