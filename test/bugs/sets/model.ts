@@ -123,6 +123,28 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
     ],
   },
   {
+    name: 'outage-ends-batches',
+    breaks: 'after an outage, every message is delivered alone',
+    edits: [
+      [
+        'packages/broker/src/service/consuming/pop/isolation.ts',
+        'const CREDIT_PER_SUCCESS = 2',
+        'const CREDIT_PER_SUCCESS = 0',
+      ],
+    ],
+  },
+  {
+    name: 'first-consumer-takes-all',
+    breaks: 'a push consumer prefetches the backlog, and one that joins gets nothing',
+    edits: [
+      [
+        'packages/broker/src/service/consuming/pop/pop-delivery.ts',
+        'this.#prefetch.roomFor(pop, nowMs)',
+        'Infinity',
+      ],
+    ],
+  },
+  {
     name: 'poison-takes-lite-batch',
     breaks: 'a poison message of a lite topic takes its batch to the dead-letter queue',
     edits: [
@@ -139,8 +161,8 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
     edits: [
       [
         'packages/broker/src/service/consuming/pop/pop-delivery.ts',
-        'this.#isolation.onDelivered(pop, this.#ordered',
-        "this.#isolation.onDelivered('parent' in pop ? { group: pop.group } : pop, this.#ordered",
+        'this.#isolation.onDelivered(pop, checkpoint',
+        "this.#isolation.onDelivered('parent' in pop ? { group: pop.group } : pop, checkpoint",
       ],
     ],
   },

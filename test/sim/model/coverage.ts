@@ -3,6 +3,7 @@
  * named like one that only reads, or be excluded here with a reason.
  */
 import { readFileSync } from 'node:fs'
+import { RECOVERIES } from './outages.ts'
 import { SITUATIONS } from './suspects.ts'
 
 export const READ_ONLY_REQUEST: RegExp =
@@ -46,6 +47,7 @@ export function uncovered(seen: ReadonlySet<string>): string[] {
     ...requests.filter((name) => !READ_ONLY_REQUEST.test(name)),
     ...commands.filter((name) => !READ_ONLY_COMMAND.test(name)),
     ...SITUATIONS,
+    ...RECOVERIES,
   ].filter((name) => !seen.has(name) && !excluded.has(name))
 }
 

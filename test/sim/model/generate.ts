@@ -6,6 +6,7 @@ import { type Random, randomBetween, seededRandom } from '@ringledger/base'
 import { FIRST_KEY_ORDER_SEED } from '../broker/keys/scenario.ts'
 import { withDeletions, withRunningDeletion } from './deletions.ts'
 import { withEmptyNameServer } from './message-groups.ts'
+import { withOutages } from './outages.ts'
 import { CLUSTER, LITE_GROUP, LITE_PARENT } from './script.ts'
 import { withLiteSuspects, withSuspects } from './suspects.ts'
 
@@ -125,7 +126,7 @@ const KEY_STEPS: readonly string[] = [
 ]
 
 export function scriptOf(seed: number): string[] {
-  const script = withSuspects(ordinaryScriptOf(seed), seed)
+  const script = withOutages(withSuspects(ordinaryScriptOf(seed), seed), seed)
   const keyed =
     seed < FIRST_KEY_ORDER_SEED ? script : withKeyOrder(script, seededRandom(seed ^ 0x6e75))
   return withLiteSuspects(withDeletions(keyed, seededRandom(Math.imul(seed, 0x1d0b5e27))), seed)

@@ -11,6 +11,7 @@ import { deleteRunning, dropTopic } from './deletions.ts'
 import { whileDisksAreFull } from './full-disks.ts'
 import { replaceNameServer } from './message-groups.ts'
 import { Operator } from './operator.ts'
+import { join, outage } from './outages.ts'
 import { Producer } from './producer.ts'
 import { type Phase, Reports } from './reports.ts'
 import { LITE_GROUP, Step } from './script.ts'
@@ -112,6 +113,8 @@ class Sequence {
       send: () => this.#producer.send(site, step),
       commit: () => this.#producer.commitAll(),
       consume: () => this.#consume(step),
+      outage: () => outage(step, this.#services, (line) => this.#step(new Step(line))),
+      join: () => this.#join(site, step),
       stop: async () => await this.#services.get(step.word(0))?.stop(this.#sites, true),
       mqadmin: () => this.#operator.run(step),
       batch: () => this.#operator.run(step),
@@ -162,6 +165,12 @@ class Sequence {
       if (!isRouted && (await site.readGroup(group)) === undefined) continue
       await service.consume(site, step.option('does', 'ack') as Conduct, step.has('briefly'))
     }
+  }
+
+  /** The consumer group's usual consumer then takes the rest. */
+  async #join(site: Site, step: Step): Promise<void> {
+    await join(this.#cluster, site, step)
+    await this.#step(new Step(`consume ${step.words.join(' ')} as=grpc`))
   }
 
   /** `age HOURS [busy]`: with other traffic, which lets retention delete whole segments. */

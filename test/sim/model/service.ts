@@ -49,7 +49,8 @@ export type Kind = 'pull' | 'litePull' | 'orderly' | 'broadcast' | 'pop' | 'grpc
  * delay; `resend`: sends it to the retry topic itself; `reject`: makes it a dead letter; `crash`:
  * neither acknowledges it nor reports a failure. Only for gRPC and lite topics: `stop` ends its
  * batch there; `miss` reads no response at all. Only for gRPC: `die` is a push consumer that loses
- * all that it has prefetched.
+ * all that it has prefetched; `push` is one that acknowledges. In an outage, one batch fails as a
+ * whole: `down` lets it time out, and `exit` is a push consumer that ends.
  */
 export type Conduct =
   | 'ack'
@@ -61,6 +62,17 @@ export type Conduct =
   | 'stop'
   | 'die'
   | 'miss'
+  | 'push'
+  | 'down'
+  | 'exit'
+
+/** The receives of a turn that had messages from attempt 4 on, and the number of those messages. */
+interface Repeats {
+  readonly order: Order
+  receives: number
+  messages: number
+  lastAttempts: number
+}
 
 interface Turn {
   readonly site: Site
@@ -78,6 +90,8 @@ export class Service {
   readonly topics: Set<string> = new Set()
   /** The broker groups that have served a gRPC receive in its last turn there. */
   readonly servedAt: Set<Site> = new Set()
+  /** Of its last turn at each broker group. */
+  readonly repeats: Map<Site, Repeats> = new Map()
   kind: Kind = 'pull'
   /** The protocol of the kind `lite`. */
   liteAs: 'pop' | 'grpc' = 'pop'
@@ -90,9 +104,9 @@ export class Service {
   readonly #pulledAtMs = new Map<string, number>()
   readonly #bystanders: Bystanders
 
-  constructor(cluster: Cluster, group: string) {
+  constructor(cluster: Cluster, group: string, instance = 'client') {
     this.#cluster = cluster
-    this.#client = new Client(cluster, `${group}-client`, APPLICATION)
+    this.#client = new Client(cluster, `${group}-${instance}`, APPLICATION)
     this.#bystanders = new Bystanders(cluster)
     this.group = group
   }
@@ -117,6 +131,12 @@ export class Service {
   async consume(site: Site, conduct: Conduct, isBrief: boolean): Promise<void> {
     const known = new Set(this.#speaksGrpc ? this.#invisibleAt(site) : [])
     this.servedAt.delete(site)
+    this.repeats.set(site, {
+      order: this.#orderAt(site),
+      receives: 0,
+      messages: 0,
+      lastAttempts: 0,
+    })
     const turn = { site, conduct, isBrief, commits: [], known }
     const retryTopic = `%RETRY%${this.group}`
     const pulls = this.kind !== 'grpc' && this.kind !== 'lite'
@@ -131,6 +151,31 @@ export class Service {
     if (pulls && this.#readsRetries) await this.#pullAll(turn, retryTopic)
     await Promise.all(turn.commits)
     await this.#awaitDeadLetters(turn)
+  }
+
+  /** Takes all that a gRPC push consumer gets. Returns a function for each message's success. */
+  async prefetch(site: Site, topic: string): Promise<(() => Promise<void>)[]> {
+    const turn: Turn = { site, conduct: 'push', isBrief: false, commits: [], known: new Set() }
+    const names = { group: { name: this.group }, topic: { name: topic } }
+    const jobs: (() => Promise<void>)[] = []
+    for (let before = -1; jobs.length > before; ) {
+      before = jobs.length
+      for (const { body, topic: own, systemProperties } of await this.#receiveBatch(turn, topic)) {
+        const debt = this.#deliver(site, `${body}`, own.name)
+        const entry = { messageId: `${body}`, receiptHandle: systemProperties.receiptHandle }
+        jobs.push(async () => {
+          if (await this.#acknowledge(site, names, entry)) consumed(debt)
+          else this.#unacknowledged(debt)
+        })
+      }
+    }
+    return jobs
+  }
+
+  async #acknowledge({ broker }: Site, names: object, entry: object): Promise<boolean> {
+    const ack = framed('AckMessageRequest', { ...names, entries: [entry] })
+    const [response] = await this.#client.call(broker.address, 'AckMessage', ack, 'Response')
+    return response?.status.code === GrpcCode.OK
   }
 
   /** A receive pops exhausted messages too, and makes them dead letters after its response. */
@@ -371,14 +416,14 @@ export class Service {
   }
 
   async #receiveBatch({ site, conduct, isBrief, known }: Turn, topic: string) {
-    const autoRenew = conduct === 'die'
+    const autoRenew = conduct === 'die' || conduct === 'push' || conduct === 'exit'
     const { address, name } = site.broker
     const names = { group: { name: this.group }, topic: { name: topic } }
     const { expression, type } = filterOf(this.group)
     const request = framed('ReceiveMessageRequest', {
       ...{ group: names.group, messageQueue: { topic: names.topic, id: -1, broker: { name } } },
       filterExpression: { expression, type: type === 'TAG' ? FilterType.TAG : FilterType.SQL },
-      batchSize: isBrief || autoRenew ? 2 : 32,
+      batchSize: isBrief || conduct === 'die' ? 2 : 32,
       invisibleDuration: INVISIBLE_MS,
       longPollingTimeout: autoRenew ? PUSH_POLL_MS : 1,
       autoRenew,
@@ -403,7 +448,20 @@ export class Service {
       )
       known.add(`${receipt.popTimeMs} ${queueId} ${offset}`)
     }
+    const attempts = messages.map(({ systemProperties }) => systemProperties.deliveryAttempt)
+    this.#noteRepeats(
+      site,
+      attempts.filter((attempt) => attempt >= 4),
+    )
     return messages
+  }
+
+  #noteRepeats(site: Site, attempts: readonly number[]): void {
+    const repeats = this.repeats.get(site)
+    if (repeats === undefined || attempts.length === 0) return
+    repeats.receives++
+    repeats.messages += attempts.length
+    repeats.lastAttempts += attempts.filter((attempt) => this.#isLast(site, attempt)).length
   }
 
   async #receive(turn: Turn, topic: string): Promise<number> {
@@ -415,7 +473,9 @@ export class Service {
     for (let count = 1; conduct === 'die' && count < PREFETCHED_BATCHES; count++) {
       messages.push(...(await this.#receiveBatch(turn, topic)))
     }
-    const dies = conduct === 'die' && messages.some(({ body }) => isBad(`${body}`))
+    const kills = (body: unknown): boolean =>
+      conduct === 'exit' || (conduct === 'die' && isBad(`${body}`))
+    const dies = messages.some(({ body }) => kills(body))
     let hasStopped = dies || conduct === 'miss'
     const order = this.#orderAt(site)
     const blocked = new Set<number | string>()
@@ -424,16 +484,14 @@ export class Service {
       const debt = this.#deliver(site, `${body}`, own.name)
       if (order === 'key order') await this.#checkKeyOrder(turn, debt)
       if (hasStopped || blocked.has(liteTopic || queueId)) {
-        if (dies && isBad(`${body}`)) this.#unacknowledged(debt)
+        if (kills(body)) this.#unacknowledged(debt)
         else this.#abandon(turn, debt, deliveryAttempt)
         continue
       }
       if (order === 'lite topics') await this.#checkKeyOrder(turn, debt)
       const entry = { messageId: `${body}`, receiptHandle, liteTopic }
       if (!misbehaves(conduct, debt)) {
-        const ack = framed('AckMessageRequest', { ...names, entries: [entry] })
-        const [response] = await client.call(address, 'AckMessage', ack, 'Response')
-        if (response?.status.code === GrpcCode.OK && consumed(debt)) {
+        if ((await this.#acknowledge(site, names, entry)) && consumed(debt)) {
           if (this.#isLast(site, deliveryAttempt)) this.#bystanders.onSaved(debt, site, order)
           continue
         }
@@ -441,9 +499,10 @@ export class Service {
       this.#unacknowledged(debt)
       if (order === 'queue order' || order === 'lite topics') blocked.add(liteTopic || queueId)
       if (conduct === 'stop') hasStopped = true
-      else if (conduct !== 'crash') await this.#reportFailure(turn, { ...names, ...entry })
+      else if (conduct !== 'crash' && conduct !== 'down')
+        await this.#reportFailure(turn, { ...names, ...entry })
     }
-    if (!dies) return messages.length
+    if (!dies) return conduct === 'down' ? 0 : messages.length
     // The broker treats this as it treats the closed connection of a real client.
     // Both requests begin with the consumer group.
     const notice = framed('AckMessageRequest', { group: names.group })
@@ -507,7 +566,7 @@ export class Service {
 }
 
 function misbehaves(conduct: Conduct, { message }: Debt): boolean {
-  return conduct !== 'ack' && isBad(message.name)
+  return conduct === 'down' || (conduct !== 'ack' && conduct !== 'push' && isBad(message.name))
 }
 
 function isBad(name: string): boolean {

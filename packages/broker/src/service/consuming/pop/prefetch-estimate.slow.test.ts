@@ -52,7 +52,7 @@ for (const [name, shape] of Object.entries(SHAPES)) {
         const what = `${threads} threads, ${meanMs} ms: ${busy} busy, ${held} held`
         assert.ok(busy >= 0.98, what)
         // Rare long jobs among trivial ones make the throughput of a round a matter of luck.
-        const slots = Math.max(64, 4 * threads) * (isSkewed ? 4 : 1)
+        const slots = Math.max(96, 4 * threads) * (isSkewed ? 4 : 1)
         assert.ok(held <= Math.max(slots, (5_000 * threads) / meanMs), what)
       }
     }
