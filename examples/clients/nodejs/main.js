@@ -71,6 +71,8 @@ while (!received.has('shipped')) {
 
 await allReceived.promise
 await Promise.all([events.shutdown(), orders.shutdown(), producer.shutdown()])
+// The client leaves timers running.
+process.exit()
 
 async function pay(text, key, succeeds) {
   const transaction = producer.beginTransaction()
