@@ -105,7 +105,7 @@ test('a limit is a positive number, unlimited or auto', (t) => {
   }
 })
 
-test('popInflightMessageThreshold stops a queue for all consumers, until it is reached again', (t) => {
+test('popInflightMessageThreshold stops a queue for all consumers while it is exceeded', (t) => {
   const { broker, receive, poll, ack, change } = setUp(t, 'unordered', 16, bodiesUpTo(12))
   const settings = { enablePopMessageThreshold: true, popInflightMessageThreshold: 4 }
   Object.assign(broker.agent.context.settings, settings)

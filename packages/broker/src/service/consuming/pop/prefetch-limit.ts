@@ -220,7 +220,7 @@ export class PrefetchLimit {
     if (pushConsumer === undefined) return undefined
     const config = this.#context.subscriptionGroups.get(group)
     const fixedLimit = prefetchLimitOf(config)
-    // One thread works through the batch of a queue or lite topic, so a count would idle the others.
+    // One thread works through the batch of a queue or lite topic, so a limit would idle others.
     const isSequential = pop.isOrdered && orderLevelOf(config) !== 'key'
     if ((fixedLimit ?? (isSequential ? UNLIMITED : 0)) === UNLIMITED) return undefined
     let prefetch = this.#find(pop)
