@@ -8,7 +8,7 @@ const ROSTER_TEST = `${GROUPS}/roster.test.ts`
 const STALL = /waits for more than/
 const FORGOTTEN = /is unknown|queues move/
 
-export const DRAIN: Bug[] = bugSet('drain', { oracle: 'test', test: TRIALS, seeds: 12 }, [
+export const DRAIN: Bug[] = bugSet('drain', { oracle: 'test', test: TRIALS, seeds: 4 }, [
   {
     name: 'reset-before-confirmation',
     breaks: 'a reset overtakes the errors of a slow broker thread',
@@ -20,7 +20,8 @@ export const DRAIN: Bug[] = bugSet('drain', { oracle: 'test', test: TRIALS, seed
   {
     name: 'drain-not-announced',
     breaks: 'a follower resets idle consumers before the former leader has ended their long polls',
-    failure: STALL,
+    test: ['packages/network/src/group/group-port.integration.test.ts', 'a follower leaves silent'],
+    seeds: 1,
     edits: [['packages/network/src/group/forwarded-connection.ts', ' && !isAnnounced()', '']],
   },
   {

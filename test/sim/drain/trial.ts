@@ -18,9 +18,9 @@ import { CLIENT_IDS, FEED, GoConsumer, GROUP } from './go-consumer.ts'
 
 const FIRST_SEED = 500_000
 const LIMIT_MS = 5_000
-const CHANGES = 8
-const MAX_STALL_MS = 600
-/** A drain that waited for no confirmation would have reset the connection by then. */
+/** A quiet connection is reset after 500 ms. */
+const STALL_MS = 650
+/** Until then nothing is sent to the consumers, whose connections may thus be silent. */
 const SILENCE_MS = 1_000
 
 /** The nth seed with a group address and three replicas. */
@@ -49,9 +49,9 @@ export async function runTrial(number: number, print?: (line: string) => void): 
     for (const consumer of consumers) consumer.start()
     const [sender] = consumers as [GoConsumer]
     if (number % 2 === 0) sender.client.run(() => keepSending(group, sender))
-    for (let change = 0; change < CHANGES; change++) {
+    for (const change of OPERATIONS.keys()) {
       await loop.pass(500 + random() * 3_000)
-      await pick(random, OPERATIONS)(group, feeder)
+      await OPERATIONS[(number + change) % OPERATIONS.length](group, feeder)
       await loop.pass(SILENCE_MS)
       await probe(group, feeder, consumers, `${ROUTED}${change}`)
     }
@@ -87,7 +87,7 @@ const OPERATIONS: readonly Operation[] = [
   async (group, admin) => {
     const { broker } = group.leader.process.threads
     await elect(group, admin, followerOf(group))
-    broker.stalledUntilMs = group.loop.nowMs + group.random() * MAX_STALL_MS
+    broker.stalledUntilMs = group.loop.nowMs + STALL_MS
   },
   (group) => restart(group, pick(group.random, group.nodes)),
   async (group, admin) => {

@@ -178,11 +178,12 @@ test('a follower leaves silent clients to a former leader that has announced its
   const [planned, unplanned] = [await pair(t), await pair(t)].map(({ follower }) => follower)
   const [kept, lost] = await Promise.all([planned, unplanned].map(({ port }) => dial(t, port)))
   await Promise.all([kept, lost].map(who))
+  const closed = new Promise((resolve) => kept.once('close', () => resolve('reset')))
   planned.lead()
   planned.group.awaitFormerLeader()
   unplanned.lead()
   await isReset(lost)
-  assert.match(await who(kept), /^n0 /)
+  assert.match(await Promise.race([closed, who(kept)]), /^n0 /)
 })
 
 test('a stopping follower has the leader end its connections, and no others', async (t) => {

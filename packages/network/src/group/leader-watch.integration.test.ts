@@ -64,7 +64,7 @@ async function replica(t: TestContext, id: string, tls?) {
     ...{ host: HOST, port: 0, vipPort: 0, isShared: false, key: id, selfId: id, relays },
     drainTimes: { settleMs: 0, quietMs: 0, limitMs: LONG_MS },
     isIdle: () => true,
-    endLongPolls: () => {},
+    endLongPolls: (_, onEnded) => onEnded(),
     log: silentLog,
   })
   const report = (leaderId: string, term: number) => {
