@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Acknowledgements } from '../test/load/acknowledgements.ts'
-import { pausesOf } from './operations/steady.ts'
+import { delaysOf, pausesOf, type Trip } from './operations/steady.ts'
 import { missedGoals, quantiles } from './resilience/gaps.ts'
 
 test('one of a hundred values can be above the 99th percentile', () => {
@@ -32,12 +32,28 @@ test('the report names missed goals and errors after which a send must not be re
 })
 
 test('a lane of a client that never resumes pauses until the last send of another', () => {
-  const response = { sync: '90 400 110 500', keyed: '95', push: '', syncFailures: '' }
-  const pauses = { syncMs: 290, keyedMs: 400, pushMs: 400, syncFailed: 0 }
+  const response = { sync: '90 400 110 500', keyed: '95', syncFailures: '' }
+  const pauses = { syncMs: 290, keyedMs: 400, syncFailed: 0 }
   assert.deepEqual(pausesOf(response, 100), pauses)
-  assert.deepEqual(pausesOf(response, 100, 300), { ...pauses, keyedMs: 200, pushMs: 200 })
+  assert.deepEqual(pausesOf(response, 100, 300), { ...pauses, keyedMs: 200 })
 })
 
 test('a pause counts in full if it begins in the watched time, and not if it begins later', () => {
   assert.deepEqual(pausesOf({ keyed: '110 120 3120 9000' }, 100, 1_100), { keyedMs: 3_000 })
+})
+
+test('a thread that waits for its send counts, although the others continue', () => {
+  const response = { sync: '110 120 130 3110', sync0: '110 3110', sync1: '120 130' }
+  assert.deepEqual(pausesOf(response, 100, 125), { syncMs: 3_000 })
+})
+
+test('a stalled queue counts, although messages of the others keep arriving', () => {
+  const flowing = [100, 200, 300].map((sentMs) => ({ sentMs, deliveredMs: sentMs + 5 }))
+  const delaysWith = (trip: Trip) => delaysOf([...flowing, trip], 100, 300, 60_000)
+  const delays = (deliveryMs: number, undelivered = 0) => ({ deliveryMs, undelivered })
+  assert.deepEqual(delaysWith({ sentMs: 150, deliveredMs: 30_150 }), delays(30_000))
+  assert.deepEqual(delaysWith({ sentMs: 90, deliveredMs: 3_090 }), delays(3_000))
+  assert.deepEqual(delaysWith({ sentMs: 150, deliveredMs: undefined }), delays(59_850, 1))
+  assert.deepEqual(delaysWith({ sentMs: 10, deliveredMs: 90 }), delays(5))
+  assert.deepEqual(delaysWith({ sentMs: 301, deliveredMs: undefined }), delays(5))
 })

@@ -1,26 +1,31 @@
 /**
- * What applications with default clients see when a leader goes: the longest time without a
- * success, and how many sends failed. Each round starts new clients, so that they are not about to
- * fetch their routes. Fails when a bar is missed.
+ * What applications with default clients see when a leader goes: the longest delay of any
+ * acknowledged message, from the call of its send to its first delivery; the longest time without a
+ * successful send; and how many sends failed. Each round starts new clients, so that they are not
+ * about to fetch their routes, and they see all listed events in turn. Fails when a bar is missed.
  *
- * The replicas share a group address as in the quick start. Clients are versions of the Java
- * client, `go`, or `grpc-` and a language of `GRPC_CLIENTS`. With two groups, each has the topic,
+ * The replicas share a group address as in the quick start, or `ringledger relay` provides it.
+ * Clients are versions of the Java client, `go`, `cpp`, or `grpc-` and a language of `GRPC_CLIENTS`.
+ * `:orderly` follows any but gRPC's, and `:broadcast` Go. With two groups, each has the topic,
  * and the event is in one of them. With `together` three groups share three processes, each leads
  * one, and each group has a topic and clients of its own; the event hits the process that leads the
  * first. `return`: that process was lost, and comes back. `follower`: one is killed soon after a
  * leader change.
  */
 import { mkdtempSync } from 'node:fs'
+import { loadavg } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { RequestCode } from '@ringledger/protocol'
-import { ClientDriver, type Response } from '../../test/harness/client-driver.ts'
+import { ClientDriver, type Program } from '../../test/harness/client-driver.ts'
 import { newDriver, newName, type Owner, produce } from '../../test/harness/client-test.ts'
-import { Cluster } from '../../test/harness/cluster.ts'
+import { Cluster, type ClusterOptions } from '../../test/harness/cluster.ts'
 import { eventually } from '../../test/harness/eventually.ts'
 import { GRPC_CLIENTS } from '../../test/harness/grpc-clients.ts'
 import { ask, brokerIds, createTopic } from '../../test/harness/name-server.ts'
+import { startRelay } from '../../test/harness/relay.ts'
 import {
+  cppClient,
   defaultJavaClient,
   goClient,
   JAVA_VERSIONS,
@@ -32,13 +37,21 @@ import {
   numberParameter,
   type Scenario,
 } from '../suite/scenario.ts'
-import { PauseTable, pausesOf, startJavaSteady, startSteady } from './steady.ts'
+import {
+  finalDelaysOf,
+  PauseTable,
+  pausesOf,
+  type Steady,
+  startJavaSteady,
+  startSteady,
+} from './steady.ts'
 
 /**
  * The clients ask for routes every 30 s, so the next time is still far away when the leader goes.
  */
 const LEAST_AGE_MS = 2_000
 const MOST_AGE_MS = 6_000
+const START_LIMIT_MS = 50_000
 const WARM_TOPIC = 'Warm'
 
 export const scenario: Scenario = {
@@ -48,6 +61,8 @@ export const scenario: Scenario = {
     event: 'kill',
     clients: JAVA_VERSIONS.join(','),
     'watch-seconds': '12',
+    'pause-ms': '20',
+    relay: 'false',
     alias: 'false',
     'two-groups': 'false',
     'group-address': 'true',
@@ -58,9 +73,10 @@ export const scenario: Scenario = {
   run,
 }
 
-/** The longest times without a success; no synchronous send may fail. */
-function bars(sendMs: number, pushMs: number): MetricsSnapshot {
-  return { syncMs: sendMs, asyncMs: sendMs, keyedMs: sendMs, pushMs, syncFailed: 0 }
+/** No synchronous send may fail, and every acknowledged message must arrive. */
+function bars(sendMs: number, deliveryMs: number): MetricsSnapshot {
+  const sends = { syncMs: sendMs, asyncMs: sendMs, keyedMs: sendMs }
+  return { ...sends, deliveryMs, syncFailed: 0, undelivered: 0 }
 }
 
 interface Event {
@@ -153,13 +169,15 @@ const EVENTS: Readonly<Record<string, Event>> = {
 interface Round {
   readonly cluster: Cluster
   readonly other: Cluster | undefined
-  readonly event: Event
+  /** The names of the events. */
+  readonly events: readonly string[]
   /** Of the group whose clients these are; the first for that of the cluster. */
   readonly groups: readonly string[]
   /** Of each group. */
   readonly clients: readonly string[]
   readonly parameters: Context['parameters']
   readonly watchMs: number
+  readonly pauseMs: number
 }
 
 /** In one group alone, or also in the other cluster. */
@@ -171,26 +189,43 @@ async function newTopic({ cluster, other }: Round, group: string): Promise<strin
   return topic
 }
 
-/** Resolves once messages flow, with the function that stops the client and reports. */
+/** The default timeout of a send, which the driver would shorten. */
+function defaultGoClient(home: string): Program {
+  const program = goClient(home)
+  return { ...program, env: { ...program.env, SEND_TIMEOUT_MS: '3000' } }
+}
+
+/** Resolves once messages flow. */
 async function startClient(
   owner: Owner,
   round: Round,
-  client: string,
+  name: string,
   topic: string,
-): Promise<() => Promise<Response>> {
-  const { cluster, parameters } = round
-  const { 'client-settings': settings } = parameters
-  const isOrderly = parameters.orderly === 'true'
-  const place = { topic, group: newName('steady') }
-  const isGrpc = client.startsWith('grpc-')
-  if (isGrpc || client === 'go') {
-    const driver = isGrpc ? grpcDriver(owner, round, client) : newDriver(owner, cluster, goClient)
-    return await startSteady(driver, isGrpc, place)
+): Promise<Steady> {
+  const { cluster, parameters, pauseMs } = round
+  const [client = '', kind] = name.split(':')
+  const orderly = parameters.orderly === 'true' || kind === 'orderly'
+  const options = { topic, group: newName('steady'), pauseMs }
+  const member = 'steady'
+  if (client.startsWith('grpc-')) {
+    const commands = { consume: ['push', { member }], send: ['send', {}] } as const
+    return await startSteady(grpcDriver(owner, round, client), commands, options)
+  }
+  if (client === 'go' || client === 'cpp') {
+    const isGo = client === 'go'
+    const commands = {
+      consume: ['join', { member, orderly, ...(kind === 'broadcast' && { broadcast: true }) }],
+      // By default, a process sends and consumes on one connection.
+      send: ['produce', isGo ? { instance: member } : {}],
+    } as const
+    const driver = newDriver(owner, cluster, isGo ? defaultGoClient : cppClient)
+    return await startSteady(driver, commands, options)
   }
   const driver = newDriver(owner, cluster, (home) => defaultJavaClient(client as JavaVersion, home))
   // Its first steps may take longer than it gives a request.
   await produce(driver, { topic: WARM_TOPIC, mode: 'sync', count: 500 })
-  return await startJavaSteady(driver, { ...place, isOrderly, settings })
+  const settings = parameters['client-settings']
+  return await startJavaSteady(driver, { ...options, isOrderly: orderly, settings })
 }
 
 function grpcDriver(owner: Owner, { cluster, parameters }: Round, client: string): ClientDriver {
@@ -206,31 +241,77 @@ function grpcDriver(owner: Owner, { cluster, parameters }: Round, client: string
   return driver
 }
 
-/**
- * All clients see the same event.
- * @throws Error when one does not start, as happens on a busy machine
- */
-async function play(round: Round): Promise<MetricsSnapshot[]> {
-  const { cluster, event, groups, clients, watchMs } = round
+/** Leaves out a client that does not start, as happens on a busy machine. */
+async function startApplications(
+  owner: Owner,
+  round: Round,
+): Promise<{ name: string; steady: Steady }[]> {
+  const starts = round.groups.flatMap((group) =>
+    round.clients.map(async (client) => {
+      const name = `${client} at ${group}`
+      try {
+        const starting = startClient(owner, round, client, await newTopic(round, group))
+        const steady = await Promise.race([
+          starting,
+          setTimeout(START_LIMIT_MS, undefined, { ref: false }),
+        ])
+        if (steady !== undefined) return [{ name, steady }]
+        throw new Error(`no messages after ${START_LIMIT_MS} ms`)
+      } catch (error) {
+        process.stderr.write(`  ${name} does not count in this round: ${error}\n`)
+        return []
+      }
+    }),
+  )
+  return (await Promise.all(starts)).flat()
+}
+
+/** All clients see the same events. */
+async function play(round: Round, table: PauseTable): Promise<void> {
+  const { cluster, events, groups, watchMs } = round
   const ends: (() => Promise<void>)[] = []
   const owner: Owner = { after: (end) => ends.push(end) }
   try {
-    await event.prepare?.(cluster, groups)
-    const stops = await Promise.all(
-      groups.flatMap((group) =>
-        clients.map(async (client) =>
-          startClient(owner, round, client, await newTopic(round, group)),
-        ),
-      ),
-    )
-    await setTimeout(LEAST_AGE_MS + Math.random() * (MOST_AGE_MS - LEAST_AGE_MS))
-    const fromMs = Date.now()
-    await Promise.all([event.happen(cluster), setTimeout(watchMs)])
-    const responses = await Promise.all(stops.map((stop) => stop()))
-    return responses.map((response) => pausesOf(response, fromMs))
+    await eventNamed(events[0]).prepare?.(cluster, groups)
+    const applications = await startApplications(owner, round)
+    for (const [at, eventName] of events.entries()) {
+      const event = eventNamed(eventName)
+      if (at > 0) await repair(cluster).then(() => event.prepare?.(cluster, groups))
+      await setTimeout(LEAST_AGE_MS + Math.random() * (MOST_AGE_MS - LEAST_AGE_MS))
+      const fromMs = Date.now()
+      await Promise.all([event.happen(cluster), setTimeout(watchMs)])
+      const toMs = Date.now()
+      const [load = 0] = loadavg()
+      for (const { name, steady } of applications) {
+        const delays = await finalDelaysOf(steady, fromMs, toMs)
+        // One-way messages in flight would count as lost.
+        const { oneWayLost: _, ...pauses } = pausesOf(steady.lanes(), fromMs, toMs)
+        table.add(`${eventName}: ${name}`, { ...delays, ...pauses, load }, event.bars)
+      }
+    }
+    const stops = applications.map(async ({ name, steady }) => {
+      const { oneWayLost } = await steady.stop()
+      if (oneWayLost !== undefined)
+        table.add(`all: ${name}`, { oneWayLost: Number(oneWayLost) }, {})
+    })
+    await Promise.all(stops)
   } finally {
     await Promise.all(ends.map((end) => end()))
   }
+}
+
+function eventNamed(name = ''): Event {
+  const event = EVENTS[name]
+  if (event === undefined) throw new Error(`the events are ${Object.keys(EVENTS).join(', ')}`)
+  return event
+}
+
+/** @throws Error for parameters that contradict each other */
+function groupAddressOf(parameters: Context['parameters']): Pick<ClusterOptions, 'groupAddress'> {
+  const hasAddress = parameters['group-address'] === 'true'
+  if (parameters.relay !== 'true') return hasAddress ? { groupAddress: 'shared' } : {}
+  if (hasAddress && parameters.together !== 'true') return { groupAddress: 'balanced' }
+  throw new Error('relay=true goes with neither group-address=false nor together=true')
 }
 
 /** Brings back what the event took away. */
@@ -244,31 +325,34 @@ async function repair(cluster: Cluster): Promise<void> {
 
 async function run(context: Context): Promise<void> {
   const { parameters, settings } = context
-  const event = EVENTS[parameters.event ?? '']
-  if (event === undefined) throw new Error(`the events are ${Object.keys(EVENTS).join(', ')}`)
+  const events = String(parameters.event).split(',')
+  for (const name of events) eventNamed(name)
+  const pauseMs = numberParameter(context, 'pause-ms')
   const watchMs = numberParameter(context, 'watch-seconds') * 1_000
   const clients = String(parameters.clients).split(',')
+  const unknown = clients.find(
+    (name) => !/^([\w.-]+|(?!grpc)[\w.]+:orderly|go:broadcast)$/.test(name),
+  )
+  if (unknown !== undefined) throw new Error(`there is no client ${unknown}`)
   const together = parameters.together === 'true' ? TOGETHER : []
-  const shared = parameters['group-address'] === 'true' && { groupAddress: 'shared' as const }
-  const options = { nodes: 3, settings, ...shared } as const
+  const options = { nodes: 3, settings, ...groupAddressOf(parameters) } as const
   const nameServerSettings = { standInEnable: String(parameters.alias) }
   const cluster = await Cluster.start({ ...options, together, nameServerSettings })
   const groups = [cluster.name, ...together]
-  const names = groups.flatMap((group) => clients.map((client) => `${client} at ${group}`))
   const table = new PauseTable(context)
   let other: Cluster | undefined
   try {
     const beside = { cluster, name: 'OtherGroup' }
     if (parameters['two-groups'] === 'true') other = await Cluster.start({ ...options, beside })
+    if (parameters.relay === 'true')
+      await Promise.all([cluster, other ?? []].flat().map((one) => startRelay(one)))
     await cluster.createTopic(WARM_TOPIC)
-    const round = { cluster, other, event, groups, clients, parameters, watchMs }
+    const round = { cluster, other, events, groups, clients, parameters, watchMs, pauseMs }
     for (let time = 1; time <= context.rounds; time++) {
       try {
-        for (const [at, pauses] of (await play(round)).entries()) {
-          table.add(names[at] as string, pauses, event.bars)
-        }
+        await play(round, table)
       } catch (error) {
-        process.stderr.write(`  round ${time} does not count: ${error}\n`)
+        process.stderr.write(`  round ${time} ended early: ${error}\n`)
       }
       await repair(cluster)
     }

@@ -243,7 +243,7 @@ async function play(scene: Scene, nodes: 1 | 3, clients: readonly string[], java
   ])
   scene.ends.push(() => second.stop())
   const { driver } = scene.applications[0]!
-  const [stopSteady] = await Promise.all([
+  const [steady] = await Promise.all([
     startJavaSteady(driver, { topic: TOPIC, group: 'steady' }),
     leaveForAWhile(driver),
   ])
@@ -271,7 +271,7 @@ async function play(scene: Scene, nodes: 1 | 3, clients: readonly string[], java
   await Promise.all(cluster.ids.map((id) => cluster.ended(id)))
   await quietTime(scene, 'after')
 
-  const end = await stopSteady()
+  const end = await steady.stop()
   for (const lane of ['sync', 'async', 'oneWay']) {
     const failures = String(end[`${lane}Failures`]).split(' | ').filter(Boolean)
     say(`${lane} sends that failed: ${failures.length} ${failures[0] ?? ''}`)

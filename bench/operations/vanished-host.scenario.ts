@@ -12,7 +12,7 @@ import { ClientDriver } from '../../test/harness/client-driver.ts'
 import { newName, produce } from '../../test/harness/client-test.ts'
 import { defaultJavaClient, type JavaVersion } from '../../test/harness/tools.ts'
 import type { Context, MetricsSnapshot, Scenario } from '../suite/scenario.ts'
-import { PauseTable, pausesOf, startJavaSteady } from './steady.ts'
+import { finalDelaysOf, PauseTable, pausesOf, startJavaSteady } from './steady.ts'
 
 const BARS = { syncMs: 5_000, asyncMs: 5_000, keyedMs: 5_000, oneWayMs: 5_000 }
 /**
@@ -44,13 +44,13 @@ async function play(
   watchMs: number,
 ): Promise<MetricsSnapshot[]> {
   try {
-    const stops = []
+    const applications = []
     for (const driver of drivers) {
       const topic = newName('Steady')
       await deployment.createTopic(topic)
       // The first requests of a new JVM may time out, and only these are repeated.
       await produce(driver, { topic, mode: 'sync', count: 200 })
-      stops.push(await startJavaSteady(driver, { topic, group: newName('steady') }))
+      applications.push(await startJavaSteady(driver, { topic, group: newName('steady') }))
     }
     const { name } = await deployment.settled()
     // The event must not always have the same distance from the probes.
@@ -60,14 +60,15 @@ async function play(
     else await deployment.killBroker(name)
     await setTimeout(watchMs)
     const toMs = Date.now()
-    const responses = await Promise.all(stops.map((stop) => stop()))
+    const delays = await Promise.all(applications.map((one) => finalDelaysOf(one, fromMs, toMs)))
+    const responses = await Promise.all(applications.map((one) => one.stop()))
     if (event === 'vanish') deployment.network.heal(name)
     else await deployment.startBroker(name)
-    return responses.map((response) => {
+    return responses.map((response, at) => {
       const pauses = pausesOf(response, fromMs, toMs)
       // A one-way send also succeeds on a dead connection.
       const lostMs = Number(response.oneWayLost) * ONE_WAY_PACE_MS
-      return { ...pauses, oneWayMs: Math.max(pauses.oneWayMs ?? 0, lostMs) }
+      return { ...delays[at], ...pauses, oneWayMs: Math.max(pauses.oneWayMs ?? 0, lostMs) }
     })
   } finally {
     await Promise.all(drivers.map((driver) => driver.kill()))

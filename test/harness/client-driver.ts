@@ -81,6 +81,14 @@ export class ClientDriver {
     })
   }
 
+  /** Calls `look` after every line from the client. */
+  watch(look: () => void): void {
+    this.#looks.push(() => {
+      look()
+      this.watch(look)
+    })
+  }
+
   /** Resolves when `count` messages were acknowledged to producers of this process. */
   acknowledged(count: number): Promise<void> {
     return this.until(`${count} acknowledgements`, () => this.sent.length >= count)

@@ -102,6 +102,16 @@ export function goClient(home?: string): Program {
   }
 }
 
+/** The driver of the C++ remoting client, which Python's package `rocketmq` contains. */
+export function cppClient(home: string): Program {
+  const list = join(CLIENTS, 'cpp', 'requirements.txt')
+  const modules = CACHE.once('cpp', [list], (made) => {
+    CACHE.run('python3', ['-m', 'pip', 'install', '--quiet', '--target', made, '-r', list], made)
+  })
+  const env = { ...process.env, HOME: home, PYTHONPATH: modules }
+  return { command: 'python3', args: [join(CLIENTS, 'cpp', 'driver.py')], env }
+}
+
 /** Builds a Go program from these files of a directory, and returns its path. */
 export function goProgram(source: string, files: readonly string[]): string {
   const name = basename(source)

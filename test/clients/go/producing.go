@@ -58,7 +58,7 @@ func (j *job) message(index int) *primitive.Message {
 
 func (p *producing) produce(args arguments) error {
 	mode := args.text("mode", "sync")
-	started, err := p.producer(mode == "ordered")
+	started, err := p.producer(mode == "ordered", args["instance"])
 	if err != nil {
 		return err
 	}
@@ -198,18 +198,22 @@ func (j *job) acknowledged(messages []*primitive.Message, result *primitive.Send
 	}
 }
 
-// One producer chooses the queue itself, the other one sends to the given queue.
-func (p *producing) producer(manual bool) (rocketmq.Producer, error) {
+// One producer chooses the queue itself, the other one sends to the given queue. With a
+// consumer's name as its instance, it shares that consumer's connections.
+func (p *producing) producer(manual bool, instance string) (rocketmq.Producer, error) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	name := fmt.Sprintf("producers-%t", manual)
 	if started, ok := p.started[name]; ok {
 		return started, nil
 	}
+	if instance == "" {
+		instance = name
+	}
 	options := []producer.Option{
 		producer.WithNameServer(primitive.NamesrvAddr{p.nameServer}),
 		producer.WithGroupName(name),
-		producer.WithInstanceName(name),
+		producer.WithInstanceName(instance),
 		producer.WithSendMsgTimeout(sendTimeout()),
 	}
 	if manual {
