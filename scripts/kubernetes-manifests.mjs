@@ -28,6 +28,12 @@ export function manifests() {
       '# Two name servers, a broker group of three replicas, and the console. In your copy, change image, storage and resources.',
       '# docs/operate/containers.md says how to make the Secret that this needs.',
     ]),
+    'relay.yaml': render(
+      [
+        '# Two relays as the group address (docs/operate/relay.md). Apply it after ringledger.yaml, whose Service ringledger-group it changes.',
+      ],
+      ...['--set', 'relay.enabled=true', '--show-only', 'templates/relay.yaml'],
+    ),
     'maintenance.yaml': render(
       [
         '# A pod with the store of ringledger-0, for `mqadmin store` while the brokers are stopped.',

@@ -86,6 +86,20 @@ console:
   nodeSelector: {}
   tolerations: []
 
+# `ringledger relay` behind each broker group's group address (docs/operate/relay.md), in the
+# Deployment NAME-relay.
+relay:
+  enabled: false
+  # false: the relays run, but the group address still leads to the brokers.
+  serves: true
+  replicas: 2
+  resources:
+    requests: { cpu: 250m, memory: 256Mi }
+    limits: { memory: 768Mi }
+  podAnnotations: {}
+  nodeSelector: {}
+  tolerations: []
+
 auth:
   # false: everybody who reaches the ports has all permissions.
   enabled: true

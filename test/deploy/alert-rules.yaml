@@ -48,7 +48,7 @@ tests:
           - exp_labels: { severity: critical, cluster: C, node_id: a }
             exp_annotations:
               summary: The group address of a does not reach its leader
-              description: Applications cannot send. Check its load balancer, keepalived or Kubernetes Service.
+              description: Applications cannot send. Check its load balancer, relay, keepalived or Kubernetes Service.
 
   - name: a standby site is behind, a replica is fenced, and another broker group has a split brain
     interval: 30s

@@ -26,9 +26,26 @@ const WITH_HOSTS = 'mount --bind "$0" /etc/hosts && exec "$@"'
 /** Runs a command on a host of this name, from which a replica knows its id. */
 const NAMED = ['unshare', '--uts', 'sh', '-c', 'hostname "$0" && exec "$@"']
 
+/** The hosts of `balanced-relays`. */
+export const RELAYS: readonly Server[] = [
+  { name: 'relay0', address: '10.0.0.31' },
+  { name: 'relay1', address: '10.0.0.32' },
+]
+const RELAY_UNIT = join(ROOT, 'deploy/systemd/relay/ringledger-relay.service')
+
 /** What provides the group address. */
-export type Front = 'keepalived' | 'haproxy'
-const FRONT_OPTIONS = { keepalived: '--floating-ip', haproxy: '--load-balancer' } as const
+export type Front = 'keepalived' | 'haproxy' | 'local-relays' | 'balanced-relays'
+const FRONT_OPTIONS: Readonly<Record<Front, readonly string[]>> = {
+  keepalived: ['--floating-ip', GROUP_HOST],
+  haproxy: ['--load-balancer', GROUP_HOST],
+  'local-relays': ['--relay', '127.0.0.1'],
+  'balanced-relays': [
+    '--load-balancer',
+    GROUP_HOST,
+    '--relay',
+    RELAYS.map(({ address }) => address).join(),
+  ],
+}
 
 export class Deployment {
   readonly servers: readonly Server[]
@@ -65,12 +82,33 @@ export class Deployment {
     )
     await Promise.all(names.map((name) => deployment.startBroker(name)))
     if (front === 'keepalived') for (const name of names) deployment.#startKeepalived(name)
-    if (front === 'haproxy') deployment.#startHaproxy()
+    if (front === 'local-relays') {
+      // One broker host shows that a relay and a replica can share it.
+      await Promise.all([CLIENT.name, 'n0'].map((name) => deployment.startRelay(name)))
+    }
+    if (front === 'balanced-relays') {
+      for (const { name, address } of RELAYS) deployment.network.join(name, address)
+      await Promise.all(RELAYS.map(({ name }) => deployment.startRelay(name)))
+    }
+    if (front === 'haproxy' || front === 'balanced-relays') deployment.#startHaproxy()
     return deployment
   }
 
   async startBroker(name: string): Promise<void> {
     await this.#run(name, 'mqbroker', 'broker.conf').reached('serving')
+  }
+
+  /** Runs the command line of the systemd unit. Resolves when the relay has found the leader. */
+  async startRelay(name: string): Promise<void> {
+    const [, command] =
+      /^ExecStart=\/opt\/ringledger(.*)/m.exec(readFileSync(RELAY_UNIT, 'utf8')) ?? []
+    const script = `set -af; . "$0"; exec "$1"${command}`
+    const line = ['sh', '-c', script, join(this.directory, 'n0/relay.env'), ROOT]
+    await this.#spawn(name, 'relay', line).reached('serving')
+  }
+
+  async killRelay(name: string): Promise<void> {
+    await this.#processes.get(`${name} relay`)?.stop('SIGKILL')
   }
 
   /** With `usesNames`: a running server gets another address, and its name follows. */
@@ -183,7 +221,7 @@ export class Deployment {
   /** The files of a server, with another data directory. */
   async #configure(name: string): Promise<void> {
     const own = join(this.directory, name)
-    const front = this.#front === undefined ? [] : [FRONT_OPTIONS[this.#front], GROUP_HOST]
+    const front = this.#front === undefined ? [] : FRONT_OPTIONS[this.#front]
     const hosts = this.servers.map((one) =>
       this.#names.size === 0 ? one.address : `${one.name}.test`,
     )
@@ -234,6 +272,8 @@ export class Deployment {
   }
 
   async #isFronted(leader: Server): Promise<boolean> {
+    // A relay holds requests until it has found the leader.
+    if (this.#front?.endsWith('-relays')) return true
     for (const [at, server] of this.servers.entries()) {
       if (server.name === WITNESS) continue
       const isLeader = server === leader

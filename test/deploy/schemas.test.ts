@@ -56,6 +56,15 @@ test('the manifest is valid', async () => {
   assert.match(await problemsOf(documents), /livenessprobe\S* does not exist/)
 })
 
+test('the manifest of the relays is valid, and takes over the group address', async () => {
+  const documents = parseAllDocuments(deployed('kubernetes/relay.yaml')).map((one) => one.toJS())
+  assert.equal(await problemsOf(documents), '')
+  const { template } = documents.find(({ kind }) => kind === 'Deployment').spec
+  const { spec } = documents.find(({ metadata }) => metadata.name === 'ringledger-group')
+  assert.deepEqual(spec.selector, template.metadata.labels)
+  assert.ok(template.spec.containers[0].ports.some(({ name }) => name === spec.ports[0].targetPort))
+})
+
 test('the group address of the manifest is a Service that reaches the ready brokers', () => {
   const documents = parseAllDocuments(deployed('kubernetes/ringledger.yaml')).map((one) =>
     one.toJS(),

@@ -178,6 +178,43 @@ describe('the chart', { skip: missingTools('helm') }, () => {
     assert.deepEqual(portsOf(clients), [10899, 10901, 10909, 10911, 5557])
   })
 
+  test('leads the group addresses to relays, and restarts no broker for that', () => {
+    const values = {
+      external: { enabled: true },
+      brokerGroups: { 'broker-a': { externalHost: 'a.example' }, b: { externalHost: 'b.example' } },
+      monitoring: { serviceMonitor: true },
+      tls: { existingSecret: 'tls' },
+    }
+    const find = render({ ...values, relay: { enabled: true } })
+    const before = render(values)
+    const prepared = render({ ...values, relay: { enabled: true, serves: false } })
+    for (const [set, brokerName] of [
+      ['mq', 'broker-a'],
+      ['mq-b', 'b'],
+    ]) {
+      const { metadata, spec } = find('Deployment', `${set}-relay`).spec.template
+      const [{ command, env }] = spec.containers
+      assert.ok(command.join(' ').includes(`-b ${brokerName} --listen=0.0.0.0:10901`))
+      assert.match(env.at(-1).value, /tls.server.mode=enforcing/)
+      assert.deepEqual(
+        spec.volumes.map(({ name }) => name),
+        ['tmp', 'tls'],
+        'no credentials',
+      )
+      assert.ok(prepared('Deployment', `${set}-relay`))
+      assert.equal(before('Deployment', `${set}-relay`), undefined)
+      for (const name of [`${set}-group`, `${set}-external`]) {
+        assert.deepEqual(find('Service', name).spec.selector, metadata.labels)
+        assert.deepEqual(prepared('Service', name), before('Service', name))
+      }
+      assert.deepEqual(find('StatefulSet', set), before('StatefulSet', set))
+      const [{ values: scraped }] = find('ServiceMonitor', 'mq').spec.selector.matchExpressions
+      assert.ok(scraped.includes(find('Service', `${set}-relay`).metadata.labels.app))
+    }
+    const stopped = render({ relay: { enabled: true }, maintenance: 'mq-0' })
+    assert.equal(stopped('Deployment', 'mq-relay').spec.replicas, 0)
+  })
+
   test('gives the bucket to brokers and to the maintenance pod', () => {
     const objectStore = {
       bucket: 'b',
@@ -201,6 +238,7 @@ describe('the chart', { skip: missingTools('helm') }, () => {
       [{ brokerGroups: { 'broker-a': { replicas: 1, witness: true } } }, /one copy/],
       [{ brokerGroups: { 'broker-a': null } }, /at least one/],
       [{ brokerGroups: { namesrv: { replicas: 3 } } }, /collides/],
+      [{ brokerGroups: { relay: {} }, relay: { enabled: true } }, /collides/],
       [{ broker: { settings: { storePathRootDir: '/x' } } }, /storePathRootDir/],
       [{ users: { admin: {} } }, /admin/],
       [{ users: { shop: {} }, auth: { enabled: false } }, /need auth.enabled/],

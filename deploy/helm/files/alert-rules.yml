@@ -35,7 +35,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The group address of {{ $labels.node_id }} does not reach its leader"
-          description: "Applications cannot send. Check its load balancer, keepalived or Kubernetes Service."
+          description: "Applications cannot send. Check its load balancer, relay, keepalived or Kubernetes Service."
       - alert: BrokerSplitBrain
         expr: max by (cluster, node_id) (ringledger_split_brain) == 1
         for: 1m

@@ -27,6 +27,7 @@
 {{- $groups = append $groups (dict
   "name" $name
   "set" $set
+  "front" (and ($.Values.relay).enabled ($.Values.relay).serves | empty | ternary $set (printf "%s-relay" $set))
   "file" (ternary "broker.conf" (printf "%s.conf" $name) $isFirst)
   "replicas" $replicas
   "witnessSet" ($own.witness | default false | ternary (printf "%s-witness" $set) "")
@@ -46,6 +47,20 @@ matchExpressions: [{ key: app, operator: In, values: [{{ .set }}, {{ .witnessSet
 {{- else -}}
 matchLabels: { app: {{ .set }} }
 {{- end }}
+{{- end }}
+
+{{/* The Service of a group address. Takes the broker group, whose front is its brokers or its relays. */}}
+{{- define "ringledger.groupService" -}}
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .set }}-group
+spec:
+  selector: { app: {{ .front }} }
+  ports:
+    - { name: group, port: 10901, targetPort: group }
+    # The VIP channel, which Java clients up to 4.4.0 use.
+    - { name: vip, port: 10899 }
 {{- end }}
 
 {{- define "ringledger.nameServers" -}}

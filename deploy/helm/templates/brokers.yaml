@@ -142,18 +142,11 @@ spec:
     - { name: clients, port: 10911 }
     - { name: members, port: 40911 }
     - { name: metrics, port: 5557 }
+{{- if eq .front .set }}
 ---
 # The group address, which routes name as the master. Every ready replica forwards its connections to the leader.
-apiVersion: v1
-kind: Service
-metadata:
-  name: {{ .set }}-group
-spec:
-  selector: { app: {{ .set }} }
-  ports:
-    - { name: group, port: 10901, targetPort: group }
-    # The VIP channel, which Java clients up to 4.4.0 use.
-    - { name: vip, port: 10899 }
+{{ include "ringledger.groupService" . }}
+{{- end }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet

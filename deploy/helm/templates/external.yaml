@@ -1,7 +1,7 @@
 {{- if .Values.external.enabled }}
 {{- $services := list (dict "app" (printf "%s-namesrv" .Release.Name) "host" .Values.external.nameServerHost "port" 9876) }}
 {{- range include "ringledger.groups" . | fromJsonArray }}
-{{- $services = append $services (dict "app" .set "host" .externalHost "port" 10901) }}
+{{- $services = append $services (dict "app" .set "front" .front "host" .externalHost "port" 10901) }}
 {{- end }}
 {{- range $services }}
 {{- $isAddress := regexMatch "^[0-9.]+$|:" .host }}
@@ -23,7 +23,7 @@ spec:
   {{- with $.Values.external.sourceRanges }}
   loadBalancerSourceRanges: {{ toJson . }}
   {{- end }}
-  selector: { app: {{ .app }} }
+  selector: { app: {{ .front | default .app }} }
   ports:
     - { name: clients, port: {{ .port }} }
     {{- if eq .port 10901 }}

@@ -13,6 +13,9 @@ spec:
         values:
           {{- range include "ringledger.groups" . | fromJsonArray }}
           - {{ .set }}
+          {{- if ($.Values.relay).enabled }}
+          - {{ .set }}-relay
+          {{- end }}
           {{- end }}
   endpoints:
     - port: metrics

@@ -77,6 +77,7 @@ const HEADINGS: Readonly<Record<string, Text>> = {
   consumerLimit: 'Limit reached',
   consumerRejected: 'Consumer rejected',
   producerRejected: 'Producer rejected',
+  relayCutOff: 'Relay cut off',
   repeatedElections: 'Repeated elections',
   splitBrain: 'Split brain',
   nameServerKey: 'Old key at a name server',

@@ -88,6 +88,7 @@ export const CHINESE = {
   Pause: '暂停',
   'popped, and the delivery failed': '已 POP，投递失败',
   'Producer rejected': '生产者被拒绝',
+  'Relay cut off': '中继无法连接副本',
   'Repeated elections': '频繁选举',
   'Consumer type': '消费者类型',
   Consumers: '消费者',

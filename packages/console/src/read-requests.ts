@@ -32,6 +32,7 @@ export const READ_CODES: ReadonlySet<number> = new Set([
   RequestCode.GET_NAMESRV_CONFIG,
   RequestCode.GET_PENDING_MESSAGES,
   RequestCode.GET_QUOTAS,
+  RequestCode.GET_RELAY_STATUS,
   RequestCode.GET_ROUTEINFO_BY_TOPIC,
   RequestCode.GET_SUBSCRIPTIONGROUP_CONFIG,
   RequestCode.GET_SYSTEM_TOPIC_LIST_FROM_BROKER,

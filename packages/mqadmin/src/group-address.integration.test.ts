@@ -16,9 +16,9 @@ function handlers(brokerName: string) {
 }
 
 /** The broker group `a`, with a group address at which `frontName` responds. */
-async function start(t: TestContext, frontName: string) {
+async function start(t: TestContext, frontName: string, more = []) {
   const cluster = await FakeCluster.start()
-  const front = new FakeBroker(handlers(frontName))
+  const front = new FakeBroker([...handlers(frontName), ...more])
   t.after(() => Promise.all([cluster.close(), front.close()]))
   await front.listen()
   const leader = await cluster.addBroker('a', 0, ['T'], handlers('a'))
@@ -45,6 +45,7 @@ test("sendMessage and doctor take the clients' path, and clusterList shows it", 
   const waited = await cluster.run('doctor', '--wait', '0')
   assert.equal(waited.code, 1)
   assert.match(waited.out, /group address .* does not reach a .*nothing is listening there/)
+  assert.match(waited.out, /start ringledger relay on this one/)
 })
 
 test('queryMsgById asks the replicas behind the group address in an id', async (t) => {
@@ -57,4 +58,26 @@ test('queryMsgById asks the replicas behind the group address in an id', async (
 test('doctor reports a group address that leads to another broker group', async (t) => {
   const { cluster } = await start(t, 'b')
   assert.match((await cluster.run('doctor', '--wait', '0')).out, /does not reach a .*leads to b/)
+})
+
+test('doctor reports a running replica that the relay cannot use, until it can', async (t) => {
+  let status = {}
+  const respond = () => ({ code: 0, body: Buffer.from(JSON.stringify(status)) })
+  const { cluster, leader } = await start(t, 'a', [[RequestCode.GET_RELAY_STATUS, respond]])
+  const findings = async () => {
+    const problems = JSON.parse((await cluster.run('doctor', '--json')).out)
+    return problems.filter(({ kind }) => kind === 'relayCutOff')
+  }
+  assert.deepEqual(await findings(), [], 'an invalid status')
+  const stopped = { address: '127.0.0.1:1', state: 'unreachable' }
+  for (const [state, advice] of [
+    ['unreachable', /^allow connections/],
+    ['unsupported', /^upgrade/],
+    ['leader', undefined],
+  ]) {
+    status = { replicas: [{ address: leader.address, state }, stopped] }
+    const found = await findings()
+    assert.equal(found.length, advice ? 1 : 0)
+    if (advice) assert.match(found[0].advice, advice)
+  }
 })

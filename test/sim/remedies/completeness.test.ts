@@ -9,8 +9,11 @@ import { loadCases } from './loader.ts'
 const NOT_SIMULATED = {
   // TLS is not simulated.
   certificateEnds: 'test/sim/remedies/certificate.test.ts',
-  // Their remedies work on the files of a store.
+  // Its remedy works on the files of a store.
   fenced: 'test/chaos/fencing.test.ts',
+  // The simulated clusters of these cases have no relay.
+  relayCutOff: 'packages/mqadmin/src/group-address.integration.test.ts',
+  // Its remedy works on the files of a store.
   splitBrain: 'test/chaos/fencing.test.ts',
 }
 

@@ -121,9 +121,11 @@ export async function kill(layout: ClusterLayout, id: string, output: Output): P
     )
     return EXIT_NOT_RUNNING
   }
-  output.line(
-    `${member.id} killed (kill -9). To see the new leader, run: ${output.command('status')}`,
-  )
+  const next =
+    member === layout.relayProcess
+      ? `Clients cannot send until you run: ${output.command('restart relay')}`
+      : `To see the new leader, run: ${output.command('status')}`
+  output.line(`${member.id} killed (kill -9). ${next}`)
   return 0
 }
 

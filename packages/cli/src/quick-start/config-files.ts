@@ -35,10 +35,11 @@ export function writeConfigFiles(layout: ClusterLayout, command: Output['command
     mkdirSync(dirname(member.logPath), { recursive: true })
     mkdirSync(dirname(member.pidPath), { recursive: true })
   }
-  const { basePort, together, nodes, groups, witness } = layout
-  const choices = { basePort, together, nodes, ...(groups > 1 && { groups }), witness }
+  const { basePort, together, nodes, groups, witness, relay, relayProcess } = layout
+  const choices = { basePort, together, nodes, ...(groups > 1 && { groups }), witness, relay }
   writeMissing(markerPath(layout.directory), `${JSON.stringify(choices)}\n`)
   writeMissing(layout.nameServer.configPath, nameServerConfig(layout))
+  if (relayProcess !== undefined) writeMissing(relayProcess.configPath, relayConfig(layout))
   for (const broker of layout.brokers) {
     const restart = command(`restart ${shellWord(broker.id)}`)
     for (const node of broker.nodes) {
@@ -49,9 +50,17 @@ export function writeConfigFiles(layout: ClusterLayout, command: Output['command
 
 /** Records the current brokers after one was added or removed. */
 export function writeMarker(layout: ClusterLayout): void {
-  const { basePort, together, nodes, groups, brokers, witness } = layout
+  const { basePort, together, nodes, groups, brokers, witness, relay } = layout
   const numbers = brokers.map(({ id }) => Number(id.slice(1)))
-  const choices = { basePort, together, nodes, ...(groups > 1 && { groups }), numbers, witness }
+  const choices = {
+    basePort,
+    together,
+    nodes,
+    ...(groups > 1 && { groups }),
+    numbers,
+    witness,
+    relay,
+  }
   const text = JSON.stringify(choices)
   writeFileSync(markerPath(layout.directory), `${text}\n`)
 }
@@ -91,6 +100,12 @@ function nameServerConfig(layout: ClusterLayout): string {
   ])
 }
 
+function relayConfig(layout: ClusterLayout): string {
+  const own = securitySettings(layout).filter(([key]) => !key.startsWith('tls.peer.'))
+  const settings = formatProperties(own.length === 0 ? [] : [...own, ['tls.enable', 'true']])
+  return `# The relay's TLS settings (docs/operate/relay.md).\n${settings}`
+}
+
 /** The store directory of a process's replica in one broker group. */
 export function storeOf(
   layout: ClusterLayout,
@@ -104,7 +119,7 @@ export function storeOf(
 function brokerConfig(
   layout: ClusterLayout,
   broker: ClusterProcess,
-  { groupName, port, groupPort }: BrokerGroupReplica,
+  { groupName, port, groupPort, groupListenPort }: BrokerGroupReplica,
   restart: string,
 ): string {
   const peers = layout.brokers.map(({ id, nodes }) => {
@@ -119,6 +134,9 @@ function brokerConfig(
     ['bindAddress', HOST],
     ['listenPort', String(port)],
     ['groupAddress', `${HOST}:${groupPort}`],
+    ...(groupListenPort === undefined
+      ? []
+      : [['groupListenPort', String(groupListenPort)] as const]),
     ['namesrvAddr', nameServerAddress(layout)],
     ['storePathRootDir', storeOf(layout, broker, groupName)],
     ['enableDLegerCommitLog', 'true'],

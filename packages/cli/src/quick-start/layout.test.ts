@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -44,6 +44,32 @@ test('the servers accept the written files without a warning', (context) => {
         [id, port, nodes],
       )
     }
+  }
+})
+
+test('the relay gets the ports of the group addresses, and no replica needs them', (context) => {
+  for (const together of [true, false]) {
+    const choices = { basePort: 12_000, together, nodes: 3, groups: 3, relay: true } as const
+    const layout = layoutOf(scratch(context), choices)
+    writeConfigFiles(layout, command)
+    assert.deepEqual(readClusterOptions(layout.directory), choices)
+    const replicas = layout.brokers.flatMap(({ nodes }) =>
+      loadBrokerGroupConfigs(nodes.map(({ configPath }) => configPath)),
+    )
+    const ports = layout.brokers[0]?.nodes.map(({ groupPort }) => groupPort) ?? []
+    for (const { settings, warnings } of replicas) {
+      const { brokerName, groupAddress, groupListenPort, listenPort } = settings
+      assert.deepEqual(warnings, [])
+      assert.ok(
+        layout.relayProcess?.args.join(' ').includes(`-b ${brokerName} --listen ${groupAddress}`),
+      )
+      ports.push(groupListenPort, listenPort)
+    }
+    const peerPorts = layout.brokers.flatMap(({ nodes }) => nodes.map(({ peerPort }) => peerPort))
+    const all = [...ports.flatMap((port) => [port, port - 2]), ...peerPorts]
+    assert.equal(new Set(all).size, all.length)
+    removeData(layout)
+    assert.equal(existsSync(layout.directory), false)
   }
 })
 

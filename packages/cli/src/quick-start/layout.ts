@@ -43,6 +43,8 @@ const PORTS_TOGETHER: PortPlan = {
 }
 /** Offset of the proxy's gRPC port. The next port serves remoting. */
 const PROXY_DISTANCE = 2
+/** From a replica's port to its `groupListenPort`, when the relay has the group address's port. */
+const GROUP_LISTEN_DISTANCE = 3
 export const MAX_NODES = 3
 export const MAX_GROUPS = 3
 export const MAX_BASE_PORT: number = 65_535 - 100
@@ -53,6 +55,7 @@ const GROUP_NAMES = [GROUP_NAME, 'RaftNode01', 'RaftNode02'] as const
 export const NAME_SERVER_ID = 'namesrv'
 export const CONSOLE_ID = 'console'
 export const PROXY_ID = 'proxy'
+export const RELAY_ID = 'relay'
 const MARKER = 'cluster.json'
 
 /** A replica of one broker group. A broker process hosts one replica of each broker group. */
@@ -63,12 +66,14 @@ export interface BrokerGroupReplica {
   readonly peerPort: number
   /** Port of the group address, which all replicas of the broker group share. */
   readonly groupPort: number
+  /** Where this replica listens instead, if the relay has that port. */
+  readonly groupListenPort?: number
   readonly configPath: string
 }
 
 /** One process of the cluster. */
 export interface ClusterProcess {
-  /** `namesrv`, `n0`, `n1`, `n2`, `console` or `proxy`. */
+  /** `namesrv`, `n0`, `n1`, `n2`, `relay`, `console` or `proxy`. */
   readonly id: string
   /** A file in `bin`, and its arguments; `java` for the proxy, whose arguments are found later. */
   readonly command: 'mqnamesrv' | 'mqbroker' | 'quick-start' | 'java'
@@ -92,8 +97,11 @@ export interface ClusterLayout {
   readonly groups: number
   /** The id of the broker that is a witness, if there is one. */
   readonly witness?: string
+  readonly relay?: true
   readonly nameServer: ClusterProcess
   readonly brokers: readonly ClusterProcess[]
+  /** `ringledger relay`, if it provides the group addresses. */
+  readonly relayProcess?: ClusterProcess
   /** The web console. The cluster also runs without it. */
   readonly console: ClusterProcess
   /** Apache RocketMQ's proxy for gRPC clients. Runs only with `--proxy`. */
@@ -112,42 +120,27 @@ export interface ClusterOptions {
   /** The numbers of the current brokers, such as 3 for n3. Default: the initial brokers. */
   readonly numbers?: readonly number[]
   readonly witness?: string
+  readonly relay?: true
 }
 
 export function layoutOf(directory: string, choices: ClusterOptions): ClusterLayout {
-  const { basePort, together, nodes, groups = 1 } = choices
+  const { basePort, together, nodes, groups = 1, relay } = choices
   const numbers = choices.numbers ?? Array.from({ length: nodes }, (_, number) => number)
   const plan = together ? PORTS_TOGETHER : SAMPLE_PORTS
   const root = resolve(directory)
-  const member = (
-    id: string,
-    port: number,
-    own: readonly BrokerGroupReplica[] = [],
-  ): ClusterProcess => {
-    const [first] = own
-    const configPath = first?.configPath ?? join(root, 'namesrv.conf')
-    const files = first === undefined ? [configPath] : own.map((node) => node.configPath)
-    return {
-      id,
-      command: first === undefined ? 'mqnamesrv' : 'mqbroker',
-      args: files.flatMap((file) => ['-c', file]),
-      port,
-      peerPort: first?.peerPort,
-      nodes: own,
-      configPath,
-      logPath: join(root, 'logs', `${id}.log`),
-      pidPath: join(root, 'run', `${id}.json`),
-    }
-  }
+  const member = (id: string, port: number, own: readonly BrokerGroupReplica[] = []) =>
+    processOf(root, id, port, own)
   const brokers = numbers.map((index) => {
     const id = `n${index}`
     const own = GROUP_NAMES.slice(0, groups).map((groupName, at): BrokerGroupReplica => {
       const firstPort = basePort + at * plan.groupStep
+      const port = firstPort + plan.broker + index * plan.brokerStep
       return {
         groupName,
-        port: firstPort + plan.broker + index * plan.brokerStep,
+        port,
         peerPort: firstPort + plan.peer + index * plan.peerStep,
         groupPort: firstPort + plan.groupAddress,
+        ...(relay && { groupListenPort: port + GROUP_LISTEN_DISTANCE }),
         configPath: join(root, `broker-${id}${at === 0 ? '' : `-${groupName}`}.conf`),
       }
     })
@@ -171,10 +164,51 @@ export function layoutOf(directory: string, choices: ClusterOptions): ClusterLay
     nodes,
     groups,
     ...(witness && { witness }),
+    ...(relay && { relay, relayProcess: relayOf(root, basePort, brokers[0]?.nodes ?? []) }),
     nameServer,
     brokers,
     console,
     proxy,
+  }
+}
+
+function processOf(
+  root: string,
+  id: string,
+  port: number,
+  own: readonly BrokerGroupReplica[],
+): ClusterProcess {
+  const [first] = own
+  const configPath = first?.configPath ?? join(root, 'namesrv.conf')
+  const files = first === undefined ? [configPath] : own.map((node) => node.configPath)
+  return {
+    id,
+    command: first === undefined ? 'mqnamesrv' : 'mqbroker',
+    args: files.flatMap((file) => ['-c', file]),
+    port,
+    peerPort: first?.peerPort,
+    nodes: own,
+    configPath,
+    logPath: join(root, 'logs', `${id}.log`),
+    pidPath: join(root, 'run', `${id}.json`),
+  }
+}
+
+/** One process serves the broker groups of all these replicas. */
+function relayOf(
+  root: string,
+  basePort: number,
+  replicas: readonly BrokerGroupReplica[],
+): ClusterProcess {
+  const configPath = join(root, 'relay.conf')
+  const groups = replicas.flatMap(({ groupName, groupPort }) => {
+    return ['-b', groupName, '--listen', `${HOST}:${groupPort}`]
+  })
+  return {
+    ...processOf(root, RELAY_ID, replicas[0]?.groupPort ?? 0, []),
+    command: 'quick-start',
+    args: ['relay', '-n', `${HOST}:${basePort}`, ...groups, '-c', configPath],
+    configPath,
   }
 }
 
@@ -197,7 +231,8 @@ export function nameServerAddress(layout: ClusterLayout): string {
 
 /** Every process of the cluster itself, the name server first. */
 export function clusterProcesses(layout: ClusterLayout): ClusterProcess[] {
-  return [layout.nameServer, ...layout.brokers]
+  const { nameServer, brokers, relayProcess } = layout
+  return [nameServer, ...brokers, ...(relayProcess === undefined ? [] : [relayProcess])]
 }
 
 export function markerPath(directory: string): string {
@@ -218,7 +253,15 @@ export function readClusterOptions(directory: string): ClusterOptions | undefine
     if (code === 'ENOENT' || code === 'ENOTDIR') return undefined
     throw new LedgerError('BAD_CONFIG', `cannot read ${path}: ${(error as Error).message}`)
   }
-  const { basePort, together = false, nodes, groups = 1, numbers, witness } = parseMarker(text)
+  const {
+    basePort,
+    together = false,
+    nodes,
+    groups = 1,
+    numbers,
+    witness,
+    relay,
+  } = parseMarker(text)
   const areGroups = Number.isInteger(groups) && groups >= 1 && groups <= MAX_GROUPS
   const areNumbers = numbers === undefined || numbers.every(Number.isInteger)
   const isRight = (nodes === 1 || nodes === 3) && areGroups && areNumbers
@@ -232,6 +275,7 @@ export function readClusterOptions(directory: string): ClusterOptions | undefine
     ...(groups > 1 && { groups }),
     ...(numbers === undefined ? {} : { numbers }),
     ...(typeof witness === 'string' && { witness }),
+    ...(relay === true && { relay }),
   }
 }
 

@@ -11,6 +11,7 @@ import {
   HOST,
   layoutOf,
   MAX_BASE_PORT,
+  RELAY_ID,
   readClusterOptions,
 } from './layout.ts'
 import { isPortFree, portHolder } from './ports.ts'
@@ -95,10 +96,15 @@ interface BusyPort {
 
 async function busyPorts(wanted: readonly ClusterProcess[]): Promise<BusyPort[]> {
   const uses = wanted.flatMap(({ id, port, nodes }) => {
+    // The relay's ports are those of the group addresses.
+    if (id === RELAY_ID) return []
     if (nodes.length === 0) return [{ port, use: 'name server' }]
     return nodes.flatMap((node) => [
       { port: node.port, use: `broker ${id}` },
       { port: node.peerPort, use: `DLedger ${id}` },
+      ...(node.groupListenPort === undefined
+        ? []
+        : [{ port: node.groupListenPort, use: `groupListenPort of ${id}` }]),
     ])
   })
   for (const { groupName, groupPort } of wanted.find(({ nodes }) => nodes.length > 0)?.nodes ??
@@ -118,6 +124,7 @@ async function freeBasePort(layout: ClusterLayout): Promise<number | undefined> 
       together: true,
       nodes: layout.nodes,
       groups: layout.groups,
+      ...(layout.relay && { relay: true }),
     })
     if ((await busyPorts(clusterProcesses(other))).length === 0) return basePort
   }

@@ -33,9 +33,10 @@ Ports on 127.0.0.1     by default              with --base-port P
   brokers n0, n1, n2   30911, 30921, 30931     P+10, P+20, P+30
   their VIP ports      30909, 30919, 30929     P+8, P+18, P+28
   group address, VIP   30901, 30899            P+6, P+4
+  with --relay, also   30914, 30924, 30934     P+13, P+23, P+33
   DLedger n0, n1, n2   40911, 40912, 40913     P+15, P+25, P+35
 With --groups, the ports of each further broker group are 100 higher (30 with --base-port).
-<id> is n0, n1, n2 or namesrv; kill also accepts "leader", and logs accepts console and proxy.`
+<id> is n0, n1, n2, namesrv or relay; kill also accepts "leader", and logs console and proxy.`
 
 interface Options {
   readonly dir?: string
@@ -46,6 +47,7 @@ interface Options {
   readonly secure?: boolean
   readonly tiered?: boolean
   readonly witness?: boolean
+  readonly relay?: boolean
   readonly proxy?: boolean | string
 }
 
@@ -119,6 +121,7 @@ function addClusterCommands(add: (usage: string, doc: string, action: Action) =>
       parsePort,
     )
     .option('--witness', 'two data replicas and a witness, n2 (docs/operate/witness.md)')
+    .option('--relay', 'ringledger relay provides the group address (docs/operate/relay.md)')
     .option('--secure', 'create certificates, and require them on every port')
     .option('--tiered', 'use a local directory as the bucket (docs/operate/history.md)')
     .option(
@@ -167,6 +170,7 @@ async function runAction(action: Action, id: string, options: Options): Promise<
       groups: options.groups ?? there?.groups ?? 1,
       ...(there?.numbers === undefined ? {} : { numbers: there.numbers }),
       ...witnessOf(options, there),
+      ...relayOf(options, there),
     })
     return await action(layout, terminalOutput(options.dir, caller), id, options)
   } catch (error) {
@@ -199,6 +203,17 @@ function witnessOf(
     there === undefined
       ? '--witness needs three replicas: omit --nodes'
       : 'this cluster has no witness: remove it with clean, or specify another --dir'
+  throw new LedgerError('BAD_CONFIG', reason)
+}
+
+/** A cluster keeps its relay, or its lack of one. @throws LedgerError BAD_CONFIG */
+function relayOf(
+  { relay }: Options,
+  there: ClusterOptions | undefined,
+): Pick<ClusterOptions, 'relay'> {
+  if (there?.relay || (relay && there === undefined)) return { relay: true }
+  if (relay !== true) return {}
+  const reason = 'this cluster has no relay: remove it with clean, or specify another --dir'
   throw new LedgerError('BAD_CONFIG', reason)
 }
 

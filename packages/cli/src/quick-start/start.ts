@@ -78,6 +78,9 @@ async function startServers(layout: ClusterLayout, output: Output): Promise<void
   output.step(`${count === 1 ? 'one broker' : `${count} brokers`}${witness} in ${groups}`)
   const known = await startBrokers(layout, layout.brokers, (now) => isComplete(layout, now))
   await ensureSampleTopic(layout, leaderOf(known), output)
+  if (layout.relayProcess === undefined) return
+  output.step(`relay on ${HOST}:${layout.relayProcess.port}`)
+  await startListening(layout.relayProcess)
 }
 
 /** Creates the sample topic. A failure is not fatal, because the first send also creates it. */

@@ -17,11 +17,12 @@ import { signalProcess, waitForExit } from './processes.ts'
 const CLOSE_LIMIT_MS = 20_000
 const KILL_LIMIT_MS = 5_000
 
-/** Stops the brokers, then the name server. Returns how many of them were running. */
+/** Stops the relay, the brokers, and then the name server. Returns how many of them were running. */
 export async function stopCluster(layout: ClusterLayout): Promise<number> {
   // The proxy is stateless, and a clean shutdown takes many seconds.
   await Promise.all([stopProcess(layout.console), killProcess(layout.proxy)])
-  const stopped = await Promise.all(layout.brokers.map(stopProcess))
+  const stopped = layout.relayProcess ? [await stopProcess(layout.relayProcess)] : []
+  stopped.push(...(await Promise.all(layout.brokers.map(stopProcess))))
   stopped.push(await stopProcess(layout.nameServer))
   return stopped.filter(Boolean).length
 }

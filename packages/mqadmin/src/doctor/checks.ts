@@ -48,6 +48,7 @@ import { findOldKeys } from './name-server-keys.ts'
 import { findBlockedKeys, findHotKeys } from './order-findings.ts'
 import { findRejectedSends } from './quota-findings.ts'
 import { findRejectedClients } from './rejected-clients.ts'
+import { findRelayGaps } from './relays.ts'
 import {
   findDegradedReplicas,
   findReservesInUse,
@@ -93,6 +94,7 @@ export const CHECKS: readonly Check[] = [
   findReservesInUse,
   findStalledReplication,
   findUnreachableReplicas,
+  findRelayGaps,
   findRepeatedElections,
   findWitnessProblems,
   findFillingDisks,

@@ -36,6 +36,7 @@ import { Inquiry } from './inquiry.ts'
 import { metadataOf, withUnreportedBacklogs } from './metadata.ts'
 import { nameServersWithout } from './name-server-findings.ts'
 import { oldKeysOf } from './name-server-keys.ts'
+import { relayGapsOf } from './relays.ts'
 import {
   firstSample,
   nodeOf,
@@ -92,7 +93,12 @@ export async function examine(admin: Admin, scope: Scope, depth: Depth): Promise
     groups: [],
     deadLetters: [],
   }
-  return depth === 'everything' ? await withConsumers(inquiry, facts, backlogs) : facts
+  if (depth !== 'everything') return facts
+  // A silent address would cost one more timeout.
+  const failed = new Set(facts.groupAddresses.map(({ address }) => address))
+  const working = addresses.filter(({ address }) => !failed.has(address))
+  const relayGaps = await relayGapsOf(admin, working, nodes)
+  return await withConsumers(inquiry, { ...facts, relayGaps }, backlogs)
 }
 
 /**

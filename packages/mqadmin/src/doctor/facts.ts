@@ -86,6 +86,14 @@ export interface GroupAddressFailure {
   readonly isRouted: boolean
 }
 
+/** A running replica that the relay at a group address cannot use. */
+export interface RelayGap {
+  readonly broker: string
+  readonly relay: string
+  readonly address: string
+  readonly state: 'unreachable' | 'unsupported'
+}
+
 /** Something that could not be checked on one server. */
 export interface Unchecked {
   readonly subject: string
@@ -133,6 +141,7 @@ export interface ClusterFacts {
   readonly split?: readonly NodeFacts[]
   /** The group addresses that failed in both samples. */
   readonly groupAddresses?: readonly GroupAddressFailure[]
+  readonly relayGaps?: readonly RelayGap[]
   readonly unchecked?: readonly Unchecked[]
   /** The time between the two samples. */
   readonly lookMs: number

@@ -13,6 +13,7 @@ import { type Inquiry, reasonOf } from './inquiry.ts'
 
 /** Long enough for a load balancer to notice a failover. */
 const RETRY_MS = 2_000
+const LOOPBACK = /^(127\.[\d.]+|\[::1\]):/
 
 type GroupAddress = Omit<GroupAddressFailure, 'cause'>
 
@@ -81,8 +82,9 @@ export function groupAddressFinding({
   return {
     kind: 'groupAddressDown',
     problem: `the group address ${address} does not reach ${broker} from this host (${cause}). Applications send only to that address${isRouted ? '' : ' once its site is the primary'}`,
-    advice:
-      'check that its load balancer, keepalived or Kubernetes Service runs and forwards to the replicas, and that no firewall blocks the port',
+    advice: LOOPBACK.test(address)
+      ? 'each host needs its own relay at this loopback address: start ringledger relay on this one, and check that it reaches the name servers and the replicas'
+      : 'check that its load balancer, relay, keepalived or Kubernetes Service runs and forwards to the replicas, and that no firewall blocks the port',
     broker,
   }
 }

@@ -49,6 +49,7 @@ export const FINDING_KINDS = [
   'producerRejected',
   'quota',
   'quotasDiffer',
+  'relayCutOff',
   'repeatedElections',
   'sameClientId',
   'settingsDiffer',

@@ -5,11 +5,13 @@
  */
 import { isIP } from 'node:net'
 import { LedgerError } from '@ringledger/base'
+import { isLoopback } from '@ringledger/broker/settings'
 
 export const MAX_GROUPS = 9
 const GROUP_PORT = 10901
 /** Keeps the group ports clear of the replicas' own, which are `PORT_STEP` apart. */
 const GROUP_PORT_STEP = 100
+const GROUP_LISTEN_DISTANCE = 4
 const LISTEN_PORT = 10911
 const PEER_PORT = 40911
 const PORT_STEP = 10
@@ -24,6 +26,8 @@ export interface PlanOptions {
   /** One for each broker group. */
   readonly floatingIp?: readonly string[] | undefined
   readonly loadBalancer?: string | undefined
+  /** The hosts of the relays, or one loopback address. */
+  readonly relay?: readonly string[] | undefined
 }
 
 export interface BrokerGroupPlan {
@@ -32,8 +36,10 @@ export interface BrokerGroupPlan {
   readonly peerPort: number
   readonly probePort: number
   readonly groupPort: number
-  /** The floating IP or the load balancer; undefined: the broker group has no group address. */
+  /** The floating IP, load balancer or relay; undefined: the broker group has no group address. */
   readonly groupHost: string | undefined
+  /** Where the replicas listen instead of `groupPort`, if a relay on their hosts needs that. */
+  readonly groupListenPort?: number
 }
 
 /** @throws LedgerError BAD_CONFIG */
@@ -42,6 +48,7 @@ export function planBrokerGroups(
   options: PlanOptions,
 ): BrokerGroupPlan[] {
   const { group, cores = 1, groups = brokerGroupsFor(cores), floatingIp, loadBalancer } = options
+  const { relay } = options
   if (!Number.isInteger(cores) || cores < 1) reject('--cores takes the number of cores of one host')
   if (!Number.isInteger(groups) || groups < 1 || groups > MAX_GROUPS) {
     reject(`--groups takes a number from 1 to ${MAX_GROUPS}`)
@@ -51,14 +58,18 @@ export function planBrokerGroups(
     reject('a broker group has one group address: use --floating-ip or --load-balancer, not both')
   }
   if (floatingIp !== undefined) checkFloatingIps(floatingIp, servers, groups)
-  if (loadBalancer !== undefined) checkLoadBalancer(loadBalancer, servers)
+  if (relay !== undefined) checkRelays(relay, servers, options)
+  if (loadBalancer !== undefined) checkHost('--load-balancer', loadBalancer, servers, relay)
   return Array.from({ length: groups }, (_, at) => ({
     name: groups === 1 ? group : nameAfter(group, at),
     listenPort: LISTEN_PORT + at * PORT_STEP,
     peerPort: PEER_PORT + at * PORT_STEP,
     probePort: PROBE_PORT + at,
     groupPort: GROUP_PORT + at * GROUP_PORT_STEP,
-    groupHost: floatingIp?.[at] ?? loadBalancer,
+    groupHost: floatingIp?.[at] ?? loadBalancer ?? relay?.[0],
+    ...(isOnEveryHost(relay) && {
+      groupListenPort: GROUP_PORT + at * GROUP_PORT_STEP + GROUP_LISTEN_DISTANCE,
+    }),
   }))
 }
 
@@ -101,17 +112,53 @@ function checkFloatingIps(
   }
 }
 
-function checkLoadBalancer(host: string, servers: readonly string[]): void {
-  if (isIP(host) === 0 && !HOST_NAME.test(host)) {
-    reject(`--load-balancer "${host}" is neither an IP address nor a host name; omit the port`)
+/** Whether each host reaches a relay of its own, at a loopback address. */
+export function isOnEveryHost(relays: readonly string[] = []): boolean {
+  return relays.some(isLoopback)
+}
+
+function checkRelays(
+  relays: readonly string[],
+  servers: readonly string[],
+  { floatingIp, loadBalancer }: PlanOptions,
+): void {
+  if (floatingIp !== undefined) {
+    reject('a broker group has one group address: use --floating-ip or --relay, not both')
   }
-  const other = servers.find((server) => isIP(server) !== 0 && isIP(server) !== isIP(host))
+  if (isOnEveryHost(relays)) {
+    if (relays.length > 1 || loadBalancer !== undefined) {
+      reject('--relay with a loopback address takes no other host, and no --load-balancer')
+    }
+    if (relays.includes('localhost')) reject('--relay localhost is ambiguous: use 127.0.0.1 or ::1')
+    return
+  }
+  if (new Set(relays).size < relays.length) reject('--relay names a host twice')
+  if (relays.length > 1 && loadBalancer === undefined) {
+    reject('several relays need --load-balancer as their common address')
+  }
+  if (loadBalancer !== undefined && relays.includes(loadBalancer)) {
+    reject(`--load-balancer ${loadBalancer} is a host of --relay, and both need the same ports`)
+  }
+  for (const host of relays) checkHost('--relay', host, servers)
+}
+
+/** `targets`: the hosts to which it connects. */
+function checkHost(
+  option: string,
+  host: string,
+  servers: readonly string[],
+  targets: readonly string[] = servers,
+): void {
+  if (isIP(host) === 0 && !HOST_NAME.test(host)) {
+    reject(`${option} "${host}" is neither an IP address nor a host name; omit the port`)
+  }
+  const other = targets.find((target) => isIP(target) !== 0 && isIP(target) !== isIP(host))
   if (isIP(host) !== 0 && other !== undefined) {
-    reject(`--load-balancer ${host} cannot connect to ${other}: use one IP version for both`)
+    reject(`${option} ${host} cannot connect to ${other}: use one IP version for both`)
   }
   if (servers.includes(host)) {
     reject(
-      `--load-balancer ${host} is one of the broker hosts, and would fail with it; use ` +
+      `${option} ${host} is one of the broker hosts, and would fail with it; use ` +
         'another host, or --floating-ip',
     )
   }

@@ -18,6 +18,7 @@ import { loadNameServerConfig } from '../../../../config/src/name-server-config.
 import { runConfigure, serverFiles } from './configure.ts'
 
 const SERVERS = ['10.0.0.11', '10.0.0.12', '10.0.0.13']
+const RELAYS = ['10.0.0.20', '10.0.0.21']
 const PODS = ['ringledger-0', 'ringledger-1', 'ringledger-2']
 const MANIFEST = new URL('../../../../../deploy/kubernetes/ringledger.yaml', import.meta.url)
 
@@ -166,6 +167,56 @@ test('a load balancer sends the PROXY header only if brokers accept it', (contex
   }
 })
 
+function relayOptionsIn(dir: string): string {
+  const text = readFileSync(join(dir, 'relay.env'), 'utf8')
+  assert.match(text, /^NAMESRV_ADDR='10.0.0.11:9876;10.0.0.12:9876;10.0.0.13:9876'$/m)
+  assert.doesNotMatch(text, /secret|password/i)
+  return /^RELAY_OPTIONS='(.*)'$/m.exec(text)[1]
+}
+
+test('a relay listens at each group address, and brokers trust its client addresses', (context) => {
+  const { dir } = configure(context, SERVERS, { groups: 2, relay: [RELAYS[0]] })
+  assert.deepEqual(
+    groupsIn(dir).map(({ groupAddress, tls }) => [groupAddress, tls.server.loadBalancers]),
+    ['10.0.0.20:10901', '10.0.0.20:11001'].map((address) => [address, [RELAYS[0]]]),
+  )
+  assert.equal(
+    relayOptionsIn(dir),
+    '-b broker-a --listen 0.0.0.0:10901 -b broker-b --listen 0.0.0.0:11001 --metrics 127.0.0.1:5556',
+  )
+  assert.equal(existsSync(join(dir, 'haproxy.cfg')), false)
+})
+
+test('a relay on every host finds its ports free beside the replicas, and is not trusted', (context) => {
+  const { dir } = configure(context, SERVERS, { groups: 9, relay: ['127.0.0.1'] })
+  const options = relayOptionsIn(dir)
+  assert.doesNotMatch(options, /0\.0\.0\.0/)
+  const ofRelay = options.match(/(?<=:)\d+/g).map(Number)
+  for (const { groupAddress, groupListenPort, listenPort, metrics } of groupsIn(dir)) {
+    assert.ok(options.includes(`--listen ${groupAddress} `))
+    assert.ok(groupListenPort > 0)
+    for (const port of [groupListenPort, groupListenPort - 2, listenPort, listenPort - 2]) {
+      assert.ok(!ofRelay.includes(port) && !ofRelay.includes(port + 2), `port ${port}`)
+    }
+    assert.ok(!ofRelay.includes(metrics.port))
+  }
+  assert.doesNotMatch(readFileSync(join(dir, 'broker-a.conf'), 'utf8'), /proxyProtocolFrom/)
+})
+
+test('behind a load balancer, each hop trusts only the one before it', (context) => {
+  const { dir } = configure(context, SERVERS, { relay: RELAYS, loadBalancer: '10.0.0.10' })
+  const [{ groupAddress, tls }] = groupsIn(dir)
+  assert.deepEqual([groupAddress, tls.server.loadBalancers], ['10.0.0.10:10901', RELAYS])
+  assert.match(
+    relayOptionsIn(dir),
+    /--metrics 0.0.0.0:5556 --stop-delay \d+ proxyProtocolFrom=10.0.0.10$/,
+  )
+  assert.deepEqual(readFileSync(join(dir, 'haproxy.cfg'), 'utf8').match(/(?<=^ +server ).*/gm), [
+    'relay0 10.0.0.20:10901 port 5556 send-proxy-v2',
+    'relay1 10.0.0.21:10901 port 5556 send-proxy-v2',
+  ])
+})
+
 function outputOf(context, servers, options = {}) {
   const write = context.mock.method(process.stdout, 'write', () => true)
   configure(context, servers, options)
@@ -183,6 +234,7 @@ test('gRPC clients are given the group address, or the only replica', (context) 
   for (const [servers, options, endpoint] of [
     [SERVERS, { loadBalancer: 'mq.example', groups: 3 }, 'mq.example:10901'],
     [SERVERS, { floatingIp: ['fd00::10'], interface: 'eth0' }, '[fd00::10]:10901'],
+    [SERVERS, { relay: ['127.0.0.1'] }, '127.0.0.1:10901'],
     [[SERVERS[0]], {}, '10.0.0.11:10911'],
   ]) {
     assert.equal(/gRPC clients is (.*)\.\n$/.exec(outputOf(context, servers, options))[1], endpoint)
@@ -205,6 +257,16 @@ test('options that cannot work are rejected before anything is written', (contex
     [{ interface: 'eth0' }, /needs --floating-ip/],
     [{ loadBalancer: '10.0.0.10:80' }, /omit the port/],
     [{ loadBalancer: SERVERS[0] }, /would fail with it/],
+    [{ relay: [SERVERS[0]] }, /--relay .* would fail with it/],
+    [{ relay: ['10.0.0.20:10901'] }, /omit the port/],
+    [{ relay: ['fd00::20'] }, /one IP version/],
+    [{ relay: ['localhost'] }, /use 127.0.0.1/],
+    [{ relay: RELAYS }, /need --load-balancer/],
+    [{ relay: RELAYS, loadBalancer: RELAYS[0] }, /same ports/],
+    [{ relay: [RELAYS[0], RELAYS[0]], loadBalancer: '10.0.0.10' }, /twice/],
+    [{ relay: ['127.0.0.1'], loadBalancer: '10.0.0.10' }, /no --load-balancer/],
+    [{ relay: ['127.0.0.1'], floatingIp: ['10.0.0.10'] }, /not both/],
+    [{ relay: ['127.0.0.1'], standby: ['10.1.0.11'] }, /standby site/],
   ]) {
     assert.equal(runConfigure(SERVERS, { ...options, dir, ...more }), 1)
     assert.match(write.mock.calls.at(-1).arguments[0], reason)

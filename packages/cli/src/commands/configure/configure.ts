@@ -27,15 +27,18 @@ import {
   storePathOf,
   threadSettings,
 } from './host-resources.ts'
+import { relayAdvice } from './relay.ts'
 import {
   DEFAULT_DIRECTORY,
   groupAddressFiles,
   headOf,
   loadBalancerSettings,
   NAME_SERVER_PORT,
+  nameServersOf,
   peersOf,
   portSettings,
   proxiesOf,
+  relaySettings,
   type SiteOptions,
   witnessIdsOf,
 } from './site-settings.ts'
@@ -92,6 +95,11 @@ export function configureCommand(command: Command): Command {
     )
     .option('--load-balancer <host>', 'a load balancer as the group address; writes haproxy.cfg')
     .option(
+      '--relay <host,...>',
+      'ringledger relay as the group address: on one host, on several behind --load-balancer, or with 127.0.0.1 on every host; writes relay.env',
+      (text) => text.split(','),
+    )
+    .option(
       '--witness <id,...>',
       'make these witnesses, such as n2 for the third host (docs/operate/witness.md)',
       (text) => text.split(','),
@@ -144,6 +152,9 @@ function checkSiteOptions(options: ConfigureOptions): void {
   if (standbyOf !== undefined && resolve(standbyOf) === resolve(options.dir)) {
     reject(`${standbyOf} has the files of the primary site; choose another directory with --dir`)
   }
+  if (options.relay && (standby ?? standbyOf) !== undefined) {
+    reject('--relay does not configure a standby site: use --floating-ip or --load-balancer')
+  }
   if (standby && !(site && standbySite)) reject('--standby needs --site and --standby-site')
   if (!standby && (standbySite ?? options.standbyFloatingIp ?? options.standbyLoadBalancer)) {
     reject('the options of the standby site need --standby with its hosts')
@@ -156,7 +167,8 @@ function writeOneSite(servers: readonly string[], options: ConfigureOptions): vo
     ...serverFiles(servers, groups, options),
     ...groupAddressFiles(servers, groups, options),
   ])
-  const target = groups.length > 1 ? `${DEFAULT_DIRECTORY} of every host` : 'every host'
+  const hosts = options.relay ? 'every broker host' : 'every host'
+  const target = groups.length > 1 ? `${DEFAULT_DIRECTORY} of ${hosts}` : hosts
   process.stdout.write(`${writeNew(options.dir, files)} Copy the folder to ${target}.\n`)
   process.stdout.write(resourceAdvice(servers, groups.length, options))
   process.stdout.write(failoverAdvice(servers, groups, options))
@@ -239,7 +251,7 @@ function writeStandbySite(
 }
 
 function withCanonicalHosts(options: ConfigureOptions): ConfigureOptions {
-  const { nameServers, floatingIp, loadBalancer } = options
+  const { nameServers, floatingIp, loadBalancer, relay } = options
   const { standby, standbyFloatingIp, standbyLoadBalancer } = options
   return {
     ...options,
@@ -248,6 +260,7 @@ function withCanonicalHosts(options: ConfigureOptions): ConfigureOptions {
     ...(standbyLoadBalancer && { standbyLoadBalancer: canonicalHost(standbyLoadBalancer) }),
     ...(nameServers && { nameServers: nameServers.map(canonicalHost) }),
     ...(floatingIp && { floatingIp: floatingIp.map(canonicalHost) }),
+    ...(relay && { relay: relay.map(canonicalHost) }),
     ...(loadBalancer && { loadBalancer: canonicalHost(loadBalancer) }),
   }
 }
@@ -259,9 +272,7 @@ export function serverFiles(
   options: ConfigureOptions,
 ): Map<string, string> {
   const { cluster, nameServers: hosts = servers, open = false } = options
-  const nameServers = hosts
-    .map((host) => formatHostPort({ host, port: NAME_SERVER_PORT }))
-    .join(';')
+  const nameServers = nameServersOf(servers, options)
   const admin = { name: 'admin', secret: newSecret() }
   const users = open ? [] : userSettings(admin)
   const isOnly = groups.length === 1
@@ -284,10 +295,9 @@ export function serverFiles(
       ...(open ? [] : [['authorizationEnabled', 'true'] as const]),
     ])
     const head = headOf(options)
-    const balancers = loadBalancerSettings(
-      options.loadBalancer,
-      proxiesOf(options.standbyLoadBalancer),
-    )
+    const balancers = options.relay
+      ? relaySettings(options.relay)
+      : loadBalancerSettings(options.loadBalancer, proxiesOf(options.standbyLoadBalancer))
     const text = `${head}${settings}${balancers}`
     files.set(isOnly ? 'broker.conf' : `${group.name}.conf`, text)
   }
@@ -314,8 +324,9 @@ export function serverFiles(
 /** What is left to do for the group address; undefined if there is none. */
 function groupAddressAdvice(
   servers: readonly string[],
-  { floatingIp, loadBalancer, witness = [], site }: SiteOptions,
+  { floatingIp, loadBalancer, relay, witness = [], site }: SiteOptions,
 ): string | undefined {
+  if (relay !== undefined) return relayAdvice(relay, loadBalancer)
   if (floatingIp !== undefined) {
     return (
       'Clients need the floating IP: run keepalived with keepalived.conf on every host ' +

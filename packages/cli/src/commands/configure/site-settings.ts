@@ -3,9 +3,10 @@ import { isIP } from 'node:net'
 import { LedgerError, witnessProblem } from '@ringledger/base'
 import { canonicalHost, formatHostPort } from '@ringledger/base/internal'
 import { parsePeers } from '@ringledger/broker/settings'
-import type { BrokerGroupPlan } from './broker-group-plan.ts'
-import { haproxyConfig } from './haproxy.ts'
+import { type BrokerGroupPlan, isOnEveryHost } from './broker-group-plan.ts'
+import { haproxyConfig, relayHaproxyConfig } from './haproxy.ts'
 import { keepalivedConfig } from './keepalived.ts'
+import { relayEnvironment } from './relay.ts'
 
 export const DEFAULT_DIRECTORY = '/etc/ringledger'
 export const NAME_SERVER_PORT = 9876
@@ -20,6 +21,7 @@ export interface SiteOptions {
   readonly floatingIp?: readonly string[] | undefined
   readonly interface?: string | undefined
   readonly loadBalancer?: string | undefined
+  readonly relay?: readonly string[] | undefined
   /** The number in the id of the first host's replicas. Default: 0. */
   readonly firstId?: number
 }
@@ -67,6 +69,9 @@ export function portSettings(group: BrokerGroupPlan, isOnly: boolean): Settings 
   return [
     ...settings,
     ['groupAddress', formatHostPort({ host: group.groupHost, port: group.groupPort })],
+    ...(group.groupListenPort === undefined
+      ? []
+      : [['groupListenPort', String(group.groupListenPort)] as const]),
     // Left at its default, the port would move away from the probes when it is taken.
     ['metricsPromExporterPort', String(group.probePort)],
   ]
@@ -87,6 +92,20 @@ export function loadBalancerSettings(
   return `${probes}${warning}proxyProtocolFrom=${trusted.join(';')}\n`
 }
 
+/** A relay on the client's own host already connects from the client's address. */
+export function relaySettings(relays: readonly string[]): string {
+  const trusted = isOnEveryHost(relays) ? [] : relays.flatMap((host) => proxiesOf(host))
+  if (trusted.length === 0) return ''
+  const warning =
+    "# The relays pass on their clients' addresses. So can any program on their hosts.\n"
+  return `${warning}proxyProtocolFrom=${trusted.join(';')}\n`
+}
+
+export function nameServersOf(servers: readonly string[], options: SiteOptions): string {
+  const { nameServers: hosts = servers } = options
+  return hosts.map((host) => formatHostPort({ host, port: NAME_SERVER_PORT })).join(';')
+}
+
 /** Only a load balancer with an IP address sends the PROXY header. */
 export function proxiesOf(loadBalancer = ''): string[] {
   return isIP(loadBalancer) === 0 ? [] : [loadBalancer]
@@ -97,11 +116,19 @@ export function groupAddressFiles(
   groups: readonly BrokerGroupPlan[],
   options: SiteOptions,
 ): [string, string][] {
-  const { floatingIp, loadBalancer, interface: device } = options
+  const { floatingIp, loadBalancer, relay, interface: device } = options
   if (floatingIp !== undefined) return [['keepalived.conf', keepalivedConfig(groups, device)]]
   if (device !== undefined) throw new LedgerError('BAD_CONFIG', '--interface needs --floating-ip')
-  if (loadBalancer === undefined) return []
   const [proxyFrom] = proxiesOf(loadBalancer)
+  if (relay !== undefined) {
+    const nameServers = nameServersOf(servers, options)
+    const files: [string, string][] = [
+      ['relay.env', relayEnvironment(groups, nameServers, relay, loadBalancer)],
+    ]
+    if (loadBalancer === undefined) return files
+    return [...files, ['haproxy.cfg', relayHaproxyConfig(groups, relay, proxyFrom)]]
+  }
+  if (loadBalancer === undefined) return []
   return [
     [
       'haproxy.cfg',

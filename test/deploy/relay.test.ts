@@ -1,0 +1,40 @@
+/**
+ * The relay.env of `ringledger configure`, run as its systemd unit runs it. The client fetches its
+ * route once, so only the group address can bring it to the next leader.
+ */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { NOTHING_WRONG } from '../load/checker.ts'
+import { missingTools } from '../support/external-tools.ts'
+import { CLIENT, Deployment, GROUP_HOST, NAME_SERVERS, RELAYS } from './deployment.ts'
+import { noNamespaces } from './namespaces.ts'
+
+const TOPIC = 'Relayed'
+const SOME = 'more 200'
+
+for (const [front, host, relays] of [
+  ['local-relays', '127.0.0.1', [CLIENT]],
+  ['balanced-relays', GROUP_HOST, RELAYS],
+] as const) {
+  test(`with ${front}, sends resume after a relay or the leader dies, from the client's address`, {
+    skip: noNamespaces() || missingTools('haproxy', 'curl'),
+  }, async (context) => {
+    const deployment = await Deployment.start(context, front)
+    await deployment.createTopic(TOPIC)
+    const load = deployment.client(context, CLIENT.name, 'patient', NAME_SERVERS, TOPIC)
+    assert.deepEqual(await load.request(), { master: `${host}:10901` })
+    await load.request(SOME)
+
+    for (const { name } of relays) {
+      await deployment.killRelay(name)
+      await deployment.startRelay(name)
+      await load.request(SOME)
+    }
+    await deployment.killBroker((await deployment.settled()).name)
+    await load.request(SOME)
+    const { summary, audit, bornHosts } = await load.request('end')
+    context.diagnostic(String(summary))
+    assert.deepEqual(audit, NOTHING_WRONG)
+    assert.deepEqual(bornHosts, [CLIENT.address])
+  })
+}
