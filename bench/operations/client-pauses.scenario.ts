@@ -5,7 +5,7 @@
  * about to fetch their routes, and they see all listed events in turn. Fails when a bar is missed.
  *
  * The replicas share a group address as in the quick start, or `ringledger relay` provides it.
- * Clients are versions of the Java client, `go`, `cpp`, or `grpc-` and a language of `GRPC_CLIENTS`.
+ * Clients are versions of Java's client, `go`, `cpp`, or `grpc-` and a language of `GRPC_CLIENTS`.
  * `:orderly` follows any but gRPC's, and `:broadcast` Go. With two groups, each has the topic,
  * and the event is in one of them. With `together` three groups share three processes, each leads
  * one, and each group has a topic and clients of its own; the event hits the process that leads the

@@ -17,7 +17,7 @@ import { signalProcess, waitForExit } from './processes.ts'
 const CLOSE_LIMIT_MS = 20_000
 const KILL_LIMIT_MS = 5_000
 
-/** Stops the relay, the brokers, and then the name server. Returns how many of them were running. */
+/** Stops the relay, the brokers, and then the name server. Returns how many were running. */
 export async function stopCluster(layout: ClusterLayout): Promise<number> {
   // The proxy is stateless, and a clean shutdown takes many seconds.
   await Promise.all([stopProcess(layout.console), killProcess(layout.proxy)])

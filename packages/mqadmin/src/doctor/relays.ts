@@ -16,7 +16,7 @@ const RETRY_MS = 2_000
 
 type Replicas = RelayStatus['replicas']
 
-/** The running replicas that a relay twice cannot use. A replica that is down has its own finding. */
+/** The running replicas that a relay twice cannot use. One that is down has its own finding. */
 export async function relayGapsOf(
   admin: Admin,
   addresses: readonly { readonly broker: string; readonly address: string }[],

@@ -187,7 +187,7 @@ test('a relay listens at each group address, and brokers trust its client addres
   assert.equal(existsSync(join(dir, 'haproxy.cfg')), false)
 })
 
-test('a relay on every host finds its ports free beside the replicas, and is not trusted', (context) => {
+test('a relay on every host has ports of its own, and is not trusted', (context) => {
   const { dir } = configure(context, SERVERS, { groups: 9, relay: ['127.0.0.1'] })
   const options = relayOptionsIn(dir)
   assert.doesNotMatch(options, /0\.0\.0\.0/)
