@@ -14,6 +14,8 @@ import type { GrpcCall } from './grpc-call.ts'
 import { consumerPolicy, producerPolicy } from './retry-policy.ts'
 
 const LONG_POLL_MS = 20_000
+/** The default of gRPC's clients. A `maxMessageSize` well below it needs no headroom. */
+const RESPONSE_LIMIT_BYTES = 4 * 1_024 * 1_024
 /** For what a response has beside the body. */
 const HEADROOM_BYTES = 64 * 1_024
 /** RocketMQ's limits for the lite topics of a client, and for their names. */
@@ -30,7 +32,9 @@ export function agreedSettings(
   const common = { ...settings, metric: { on: false } }
   if (subscription === undefined) {
     const headroomBytes = needsWorkaround(request.ext, 'lowerBodyLimit') ? HEADROOM_BYTES : 0
-    const maxBodySize = context.settings.maxMessageSize - headroomBytes
+    const { maxMessageSize } = context.settings
+    const receivableBytes = Math.max(maxMessageSize, RESPONSE_LIMIT_BYTES) - headroomBytes
+    const maxBodySize = Math.min(maxMessageSize, receivableBytes)
     const publishing = { ...settings.publishing, maxBodySize, validateMessageType: true }
     return { ...common, publishing, backoffPolicy: producerPolicy(call) }
   }

@@ -105,3 +105,16 @@ test('a simple consumer gets the time that it asks for, and a producer backs off
   const durationMs = Math.floor(askedMs(policy, 3))
   assert.equal(await grantedMs(app, (await app.receive())[0], durationMs), durationMs)
 })
+
+for (const [maxMessageSize, maxBodySize] of [
+  [65_536, 65_536],
+  [4_194_304, 4_128_768],
+]) {
+  test(`with maxMessageSize=${maxMessageSize}, Node.js may send ${maxBodySize} bytes`, async (t) => {
+    const cluster = new GrpcCluster(t, { maxMessageSize })
+    const app = new App(cluster, cluster.a, { 'x-mq-language': 'HTTP' })
+    const settings = { clientType: 1, publishing: { topics: [] } }
+    const call = await app.call('Telemetry', 'TelemetryCommand', { settings })
+    assert.equal(commandsOf(call)[0].settings.publishing.maxBodySize, maxBodySize)
+  })
+}
