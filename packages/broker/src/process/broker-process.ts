@@ -481,10 +481,8 @@ export class BrokerProcess implements RunningBroker {
         break
       case 'followerStops':
       case 'forwarderLost':
-        this.#postToClientPorts(portCommandOf(note))
-        break
       case 'formerLeaderDrains':
-        this.#postToClientPorts(note)
+        this.#postToClientPorts(note.kind === 'formerLeaderDrains' ? note : portCommandOf(note))
         break
       case 'leftGroupAddress':
         this.#leftGroupAddress.resolve()
