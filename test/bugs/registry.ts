@@ -6,6 +6,7 @@ import type { Bug, Oracle } from './bug.ts'
 import { ACCESS } from './sets/access.ts'
 import { AGED } from './sets/aged.ts'
 import { BACKUP } from './sets/backup.ts'
+import { CALM } from './sets/calm.ts'
 import { CAPACITY } from './sets/capacity.ts'
 import { CLUSTER } from './sets/cluster.ts'
 import { CORE } from './sets/core.ts'
@@ -41,6 +42,7 @@ export const BUGS: readonly Bug[] = [
   AGED,
   STANDBY,
   UNSYNCED,
+  CALM,
   BACKUP,
   HISTORY,
   CLUSTER,

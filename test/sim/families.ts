@@ -3,6 +3,7 @@
  * family has a seed that another one of its simulation has, or that a suite runs.
  */
 import { FIRST_AGED_SEED } from './broker/aged/age.ts'
+import { FIRST_CALM_SEED } from './broker/calm/scenario.ts'
 import { FIRST_GRAY_CLUSTER_SEED, FIRST_GRAY_SEED } from './broker/gray/scenario.ts'
 import { FIRST_KEY_ORDER_SEED } from './broker/keys/scenario.ts'
 import { FIRST_NAMES_SEED } from './broker/names/scenario.ts'
@@ -75,6 +76,7 @@ export const FAMILIES: readonly Family[] = [
   familyFrom(FIRST_GRAY_CLUSTER_SEED, 'cluster-gray'),
   familyFrom(FIRST_AGED_SEED, 'aged'),
   familyFrom(FIRST_STANDBY_SEED, 'standby'),
+  familyFrom(FIRST_CALM_SEED, 'calm'),
   familyFrom(FIRST_NAMES_SEED, 'names'),
   familyFrom(FIRST_UNSYNCED_SEED, 'unsynced'),
   familyFrom(FIRST_ASYNC_SEED, 'async'),

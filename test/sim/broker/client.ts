@@ -6,6 +6,7 @@ import { LedgerError, randomBetween } from '@ringledger/base'
 import { RemotingClient, type RequestInit } from '@ringledger/network'
 import {
   type Credentials,
+  type Language,
   parseLenientJson,
   type QueueData,
   type RemotingCommand,
@@ -52,28 +53,32 @@ export function timeoutOf({ timeoutMs, ext }: Request): number {
 
 export class SimClient {
   readonly name: string
+  readonly thread: Thread
+  language: Language = 'JAVA'
+  version: number
   credentials: Credentials | undefined
   /** Gets the requests of brokers. */
   onRequest: (command: RemotingCommand) => void = () => {}
-  /** Sent first on each connection to a broker. */
   heartbeat: Request | undefined
+  /** Whether it sends its heartbeat first on each connection to a broker. */
+  greets = true
   readonly #world: ClientEnvironment
-  readonly #thread: Thread
   readonly #links = new Map<string, Promise<RemotingClient | undefined>>()
   #address: string | undefined
   #routeUntilMs = 0
   #nameServer: number
 
   constructor(world: ClientEnvironment, name: string, hostAddress = '10.0.2.1') {
-    this.#thread = new Thread(new Host(hostAddress))
+    this.thread = new Thread(new Host(hostAddress))
     this.#world = world
     this.name = name
+    this.version = world.scenario.clientsReconnect ? VERSION : RocketMqVersion.V5_3_1
     this.#nameServer = name.charCodeAt(name.length - 1) % world.nameServers.addresses.length
     this.credentials = world.scenario.hasUsers ? APPLICATION : undefined
   }
 
   run(work: () => Promise<unknown>): void {
-    this.#world.loop.spawn(this.#thread, work)
+    this.#world.loop.spawn(this.thread, work)
   }
 
   /** Sleeps for `meanMs` on average. */
@@ -129,6 +134,12 @@ export class SimClient {
     await Promise.all(this.#links.values().map(async (link) => (await link)?.close()))
   }
 
+  /** To a request of a broker. */
+  responseTo({ code }: RemotingCommand): RequestInit {
+    const isReply = code === RequestCode.PUSH_REPLY_MESSAGE_TO_CLIENT
+    return { code: isReply ? ResponseCode.SUCCESS : ResponseCode.REQUEST_CODE_NOT_SUPPORTED }
+  }
+
   anyReplica(): string {
     const { random, scenario } = this.#world
     return `${addressOf(scenario, randomBetween(random, 0, scenario.nodes))}:10911`
@@ -168,8 +179,7 @@ export class SimClient {
     const link = new RemotingClient({ connectTimeoutMs: 500 })
     link.onClose = () => this.#links.delete(address)
     link.onRequest = (command, reply) => {
-      const isReply = command.code === RequestCode.PUSH_REPLY_MESSAGE_TO_CLIENT
-      reply({ code: isReply ? ResponseCode.SUCCESS : ResponseCode.REQUEST_CODE_NOT_SUPPORTED })
+      reply(this.responseTo(command))
       this.onRequest(command)
     }
     try {
@@ -178,7 +188,8 @@ export class SimClient {
       this.#links.delete(address)
       return undefined
     }
-    if (this.heartbeat !== undefined && !this.#world.nameServers.addresses.includes(address)) {
+    const isBroker = !this.#world.nameServers.addresses.includes(address)
+    if (this.heartbeat !== undefined && this.greets && isBroker) {
       link.oneway(this.#encode(this.heartbeat))
     }
     return link
@@ -188,7 +199,7 @@ export class SimClient {
     const fields = Object.fromEntries(Object.entries(ext).map(([name, text]) => [name, `${text}`]))
     const isRaw = typeof body === 'string' || Buffer.isBuffer(body)
     const bytes = Buffer.from(isRaw ? body : JSON.stringify(body))
-    const version = this.#world.scenario.clientsReconnect ? VERSION : RocketMqVersion.V5_3_1
-    return signed({ code, ext: fields, body: bytes, version }, this.credentials)
+    const { language, version } = this
+    return signed({ code, ext: fields, body: bytes, language, version }, this.credentials)
   }
 }

@@ -235,10 +235,17 @@ export const FULL_THROUGHPUT: LimitValues = Object.fromEntries(
   ),
 )
 
+/** For seeds whose clients keep the times of real ones. */
+export const SHIPPED_GRPC_PERIODS: LimitValues = Object.fromEntries(
+  PERIODS.filter(({ file }) => /grpc|cluster-routes/.test(file)).map(({ file, name }) => {
+    return [`${file} ${name}`, undefined]
+  }),
+)
+
 export function setLimits(values: LimitValues): void {
   const periods = PERIODS.map(({ file, name, values }) => [`${file} ${name}`, values[0]!] as const)
   const shipped = OPTIONAL_LIMITS.map(({ file, name }) => [`${file} ${name}`, undefined] as const)
-  for (const [limit, value] of [...shipped, ...Object.entries(values), ...periods]) {
+  for (const [limit, value] of [...shipped, ...periods, ...Object.entries(values)]) {
     const set = setters.get(limit)
     if (set === undefined) throw new Error(`${limit} was loaded before the simulation's loader`)
     set(value)

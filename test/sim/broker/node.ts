@@ -50,7 +50,8 @@ export class SimNode implements ProcessHost {
     this.name = `n${number}`
     this.host = new Host(addressOf(world.scenario, number))
     this.settings = nodeSettingsOf(world.scenario, number)
-    if (world.scenario.standby ?? world.scenario.gray) showSettings(this.settings)
+    if (world.scenario.standby ?? world.scenario.gray ?? world.scenario.calm)
+      showSettings(this.settings)
     this.maxReadMs = world.scenario.maxReadMs
     this.disk = this.newDisk()
   }
@@ -108,12 +109,12 @@ export class SimNode implements ProcessHost {
     loop.plan(loop.director, downMs, () => this.start())
   }
 
-  stopInOrder(): void {
+  stopInOrder(downMs?: number): void {
     const { process } = this
     if (process === undefined || !process.isStarted || process.isClosing) return
     this.world.loop.spawn(process.threads.main, async () => {
       await process.close()
-      this.stop(this.world.random() < 0.5 ? Ending.kill : Ending.power)
+      this.stop(this.world.random() < 0.5 ? Ending.kill : Ending.power, downMs)
     })
   }
 

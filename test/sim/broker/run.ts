@@ -22,6 +22,7 @@ const HELP = `npm run sim:broker -- [options]: whole brokers and their clients, 
                  and mostly quotas, as the fifth before it has; from 100000000 on they have
                  one broker group with a lasting slow disk, thread or link, from 300000000 on
                  a standby site, from 400000000 on a consumer group in key order, from
+                 600000000 on planned operations and no faults, from
                  700000000 on file systems that confuse or reject names, and from 800000000 on
                  a leader whose disk stalls, the odd ones with ASYNC_FLUSH. From 900000000 on,
                  ASYNC_FLUSH with kills of all replicas

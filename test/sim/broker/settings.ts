@@ -6,6 +6,7 @@ import { testSettings } from '../../../packages/broker/src/settings/settings-fak
 import type { FakeFileSystem } from '../../../packages/io/src/disk/names-fake.ts'
 import type { PackLimits } from '../../../packages/tier/src/index.ts'
 import { type Age, drawAge, FIRST_AGED_SEED, NEW } from './aged/age.ts'
+import { type CalmScenario, drawCalm, FIRST_CALM_SEED } from './calm/scenario.ts'
 import {
   drawGray,
   FIRST_GRAY_CLUSTER_SEED,
@@ -27,6 +28,7 @@ import {
   POPS_LIMITS,
   RING_RESERVE,
   SCRUB_REST,
+  SHIPPED_GRPC_PERIODS,
   WRITER_LIMITS,
 } from './limits.ts'
 import { FIRST_NAMES_SEED, fileSystemsOf } from './names/scenario.ts'
@@ -206,6 +208,8 @@ export interface Scenario {
   readonly gray?: GrayScenario
   /** Also in place of `faults`. */
   readonly unsynced?: UnsyncedScenario
+  /** No faults, but planned operations. */
+  readonly calm?: CalmScenario
   /** A process is killed where its host would lose power. */
   readonly keepsPower?: true
   /** The replicas after `members` are a standby site. */
@@ -252,6 +256,7 @@ export function groupScenariosOf(seed: number): Scenario[] {
   if (seed >= FIRST_ASYNC_SEED) return asyncScenariosOf(seed)
   if (seed >= FIRST_UNSYNCED_SEED) return [unsyncedScenarioOf(seed)]
   if (seed >= FIRST_NAMES_SEED) return [namesScenarioOf(seed)]
+  if (seed >= FIRST_CALM_SEED) return calmScenariosOf(seed)
   if (seed >= FIRST_KEY_ORDER_SEED) return keyScenariosOf(seed)
   if (seed >= FIRST_STANDBY_SEED) return standbyScenariosOf(seed)
   if (seed >= FIRST_AGED_SEED) return agedScenariosOf(seed)
@@ -301,6 +306,23 @@ function standbyScenariosOf(seed: number): Scenario[] {
       }
     })
     .map((one) => (one.group === 0 ? withFeatures(one, random) : one))
+}
+
+/** Two broker groups with group addresses. Every third has a continuous backup. */
+function calmScenariosOf(seed: number): Scenario[] {
+  const random = seededRandom(Math.imul(seed, 0x2c1b3c6d) ^ 0xca1a)
+  const first = FIRST_CLUSTER_SEED + FIRST_GROUP_ADDRESS_SEED + (seed % 3 ? 0 : FIRST_BACKUP_SEED)
+  const hasUsers = random() < 0.6
+  return groupScenariosOf(first + 8 * randomBetween(random, 0, 3_000)).map((base) => {
+    const calm = drawCalm(random, hasUsers)
+    return {
+      ...{ ...base, seed, calm, hasUsers, sendMs: 400, hasOwnClients: false },
+      ...{ members: 3, nodes: calm.operations.includes('replacement') ? 4 : 3 },
+      ...{ rawNetwork: false, lossRate: 0, duplicateRate: 0, clientsReconnect: true },
+      broker: { ...base.broker, followersTakeSends: true, maxOpenPops: 400_000 },
+      limits: { ...base.limits, ...FULL_THROUGHPUT, ...SHIPPED_GRPC_PERIODS },
+    }
+  })
 }
 
 /** Every fourth has several broker groups. */

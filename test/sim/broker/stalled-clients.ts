@@ -43,7 +43,7 @@ function hasTinyBudget(seed: number): boolean {
 
 export function withTinyBudget(scenario: Scenario): Scenario {
   const { seed, gray, broker, limits } = scenario
-  if (!hasTinyBudget(seed) || gray !== undefined) return scenario
+  if (!hasTinyBudget(seed) || (gray ?? scenario.calm) !== undefined) return scenario
   const tiny = {
     clientMemorySizeBytes: BUDGET_BYTES,
     maxTransferBytesOnMessageInMemory: BATCH_BYTES,

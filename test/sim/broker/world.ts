@@ -7,6 +7,8 @@ import { Scheduler } from '../scheduler.ts'
 import { Trace } from '../trace.ts'
 import { ageStores } from './aged/store.ts'
 import { BrokerGroup } from './broker-group.ts'
+import { runCalmDay } from './calm/day.ts'
+import { giveBrokersKeys } from './calm/operations.ts'
 import { runScaling, runSideBySide } from './cluster/scenarios.ts'
 import type { Shared } from './environment.ts'
 import { EventLoop, type Host } from './event-loop.ts'
@@ -102,7 +104,9 @@ export class World implements Shared {
   async #runPhases(): Promise<void> {
     this.nameServers.start()
     for (const group of this.groups) ageStores(group)
+    if (this.scenario.calm) giveBrokersKeys(this.groups)
     await Promise.all(this.groups.map((group) => group.start()))
+    if (this.scenario.calm) return await runCalmDay(this, this.groups)
     if (this.groups.some(({ tiering }) => tiering) && !this.scenario.scales) {
       await Promise.all(this.groups.map(({ tiering }) => tiering?.setUp()))
     }

@@ -5,7 +5,15 @@
 import { MESSAGE_PREFIX_BYTES, PREFACE } from '../../../../packages/grpc/src/index.ts'
 import { dialSocket, type Socket } from '../sockets.ts'
 
-const Frame = { DATA: 0, HEADERS: 1, RESET: 3, SETTINGS: 4, PING: 6, WINDOW_UPDATE: 8 } as const
+const Frame = {
+  DATA: 0,
+  HEADERS: 1,
+  RESET: 3,
+  SETTINGS: 4,
+  PING: 6,
+  GOAWAY: 7,
+  WINDOW_UPDATE: 8,
+} as const
 const Flag = { END_STREAM: 1, ACK: 1, END_HEADERS: 4 } as const
 const FRAME_HEADER_BYTES = 9
 const INITIAL_WINDOW_SETTING = 4
@@ -25,12 +33,15 @@ interface Stream {
 
 export class GrpcChannel {
   isClosed = false
+  /** The last stream that the server will serve, once it has sent GOAWAY. */
+  lastStreamId: number | undefined
   readonly socket: Socket
   readonly #streams = new Map<number, Stream>()
   /** What was written before the connection was open. */
   #early: Buffer[] | undefined = [Buffer.from(PREFACE)]
   #rest: Buffer = Buffer.alloc(0)
   #nextId = 1
+  #obeysGoAway = false
 
   constructor(address: string, streamWindowBytes: number = WINDOW_BYTES) {
     const [host = '', port] = address.split(':')
@@ -70,6 +81,17 @@ export class GrpcChannel {
     }
   }
 
+  /** Of the next call. */
+  get nextStreamId(): number {
+    return this.#nextId
+  }
+
+  /** Like a real client, it ends the calls that GOAWAY rejects, and closes after the others. */
+  obeyGoAway(): this {
+    this.#obeysGoAway = true
+    return this
+  }
+
   close(): void {
     this.isClosed = true
     this.socket.destroy()
@@ -91,12 +113,18 @@ export class GrpcChannel {
       const payload = bytes.subarray(FRAME_HEADER_BYTES, end)
       if (type === Frame.DATA) this.#onData(id, payload)
       if (type === Frame.PING) this.#write(Frame.PING, Flag.ACK, 0, payload)
+      if (type === Frame.GOAWAY && this.#obeysGoAway) this.#onGoAway(payload.readUInt32BE(0))
       const isLast = (type === Frame.DATA || type === Frame.HEADERS) && flags & Flag.END_STREAM
       if (isLast || type === Frame.RESET) this.#end(id)
       bytes = bytes.subarray(end)
     }
     this.#rest = bytes
     return true
+  }
+
+  #onGoAway(lastStreamId: number): void {
+    this.lastStreamId = lastStreamId
+    for (const id of [...this.#streams.keys()]) if (id > lastStreamId) this.#end(id)
   }
 
   #onData(id: number, data: Buffer): void {
@@ -115,6 +143,7 @@ export class GrpcChannel {
     const stream = this.#streams.get(id)
     this.#streams.delete(id)
     stream?.listener.onEnd()
+    if (this.lastStreamId !== undefined && this.#streams.size === 0) this.close()
   }
 }
 

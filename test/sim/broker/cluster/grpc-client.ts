@@ -1,6 +1,7 @@
 /**
  * A gRPC client process. It calls any replica that its route names, as behind a load balancer, and
- * keeps a telemetry stream to one of them. It never retries automatically.
+ * keeps a telemetry stream to one of them. It never retries automatically. On a calm day it is like
+ * Java's client with a group address instead: it keeps its connections, and obeys GOAWAY.
  */
 import { createHmac } from 'node:crypto'
 import {
@@ -24,6 +25,8 @@ const TIMEOUT_MS = 1_500
 const BUG = /is not (defined|a function|iterable)|Cannot (read|set|destructure)/
 const ROUTE_MS = 1_400
 const HEARTBEAT_MS = 1_500
+/** Of Java's client. */
+const CALM = { timeoutMs: 3_000, routeMs: 5_000, heartbeatMs: 10_000, reopenMs: 1_000 }
 
 export const ClientType = { PRODUCER: 1, PUSH: 2, SIMPLE: 3, LITE_PUSH: 5 } as const
 
@@ -59,7 +62,8 @@ export class SimGrpcClient {
     this.#endpoints = world.groups.flatMap(endpointsOf)
     this.process = new SimClient(world, name)
     this.process.run(() => this.#refresh(topic, group))
-    this.process.run(() => this.#keepTelemetry(settings))
+    if (!world.scenario.calm) this.process.run(() => this.#keepTelemetry(settings))
+    else for (const address of this.#endpoints) this.#keepSession(address, settings)
   }
 
   /** Mostly the first address of the queue, which is its leader. */
@@ -77,10 +81,12 @@ export class SimGrpcClient {
     response: Name,
     about = '',
   ): Promise<Proto<Name>[]> {
-    const { loop, random } = this.#world
+    const { loop, random, scenario } = this.#world
     const channel = this.channelTo(address)
+    const streamId = channel.nextStreamId
     const messages: Buffer[] = []
-    const waitMs = TIMEOUT_MS + (method === 'ReceiveMessage' ? POLL_MS : 0)
+    const waitMs =
+      (scenario.calm ? CALM.timeoutMs : TIMEOUT_MS) + (method === 'ReceiveMessage' ? POLL_MS : 0)
     const timeoutMs = this.process.misbehaves(0.02) ? random() * 100 : waitMs
     let timeout: Task | undefined
     await new Promise<void>((onEnd) => {
@@ -89,7 +95,10 @@ export class SimGrpcClient {
       timeout = loop.plan(loop.current, timeoutMs, cancel)
     })
     timeout?.cancel()
-    if (messages.length === 0 && random() < 0.3) channel.close()
+    // gRPC itself repeats a call that the server has not accepted.
+    if (streamId > (channel.lastStreamId ?? streamId))
+      return this.call(address, method, request, response, about)
+    if (messages.length === 0 && !scenario.calm && random() < 0.3) channel.close()
     const statuses = messages.flatMap((bytes) => proto.decode('Response', bytes).status.text || [])
     const result = statuses[0] ?? 'no response'
     this.#world.say(this.process.name, `${address} ${method} ${about}: ${result}`)
@@ -105,7 +114,8 @@ export class SimGrpcClient {
         ? this.#route(address, topic)
         : this.#assignment(address, topic, { name }))
       if (queues.length > 0) this.queues = queues
-      await this.process.pause(queues.length > 0 ? ROUTE_MS : 100)
+      if (this.#world.scenario.calm && queues.length > 0) await this.#world.loop.pass(CALM.routeMs)
+      else await this.process.pause(queues.length > 0 ? ROUTE_MS : 100)
     }
   }
 
@@ -154,14 +164,40 @@ export class SimGrpcClient {
     for (const channel of this.#channels.values()) channel.close()
   }
 
+  #keepSession(address: string, settings: ProtoDraft<'Settings'>): void {
+    const world = this.#world
+    const heartbeat = framed('HeartbeatRequest', { clientType: settings.clientType })
+    const [headers, request] = [
+      headersOf('Telemetry', this.process),
+      framed('TelemetryCommand', { settings }),
+    ]
+    this.process.run(async () => {
+      for (; world.phase !== 'idle'; await world.loop.pass(CALM.reopenMs)) {
+        await new Promise<void>((onEnd) => {
+          this.channelTo(address).open(headers, request, true, { onMessage: () => {}, onEnd })
+        })
+      }
+    })
+    this.process.run(async () => {
+      for (; world.phase !== 'idle'; await world.loop.pass(CALM.heartbeatMs)) {
+        await this.call(address, 'Heartbeat', heartbeat, 'Response')
+      }
+    })
+  }
+
   channelTo(address: string): GrpcChannel {
-    if (this.#channels.get(address)?.isClosed) this.#channels.delete(address)
-    return this.#channels.getOrInsertComputed(address, () => new GrpcChannel(address))
+    const known = this.#channels.get(address)
+    if (known?.isClosed || known?.lastStreamId !== undefined) this.#channels.delete(address)
+    return this.#channels.getOrInsertComputed(address, () => {
+      const channel = new GrpcChannel(address)
+      return this.#world.scenario.calm ? channel.obeyGoAway() : channel
+    })
   }
 }
 
 function endpointsOf({ scenario }: GrpcWorld['groups'][number]): string[] {
   const { groupAddress, members, nodes, standby } = scenario
+  if (scenario.calm) return [groupAddress]
   if (standby && groupAddress) return SITES.map((site) => groupAddressOf(scenario, site))
   return Array.from(
     { length: standby ? nodes : members },

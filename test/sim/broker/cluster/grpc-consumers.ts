@@ -10,6 +10,8 @@ import type { Outside } from './outside.ts'
 import { CHATS } from './remoting-clients.ts'
 
 const INVISIBLE_MS = 2_500
+/** The pause of Java's push consumer after a failed call. */
+const RETRY_MS = 1_000
 const COMPLETE_ADD = 2
 /** The offset policy that continues where the consumer group is. */
 const FROM_LAST = 0
@@ -20,9 +22,20 @@ export function labelsOf(name: string) {
   return { tag: 'grpc', keys: ['routed', name], userProperties }
 }
 
-/** Receives from each queue that has been assigned to it, one call at a time. */
-export function startReceiving(world: Outside, topic: string, reader: string): void {
-  const consumer = new GrpcConsumer(world, topic, reader)
+/** Resolves when it has worked on the message. */
+type Listener = (name: string) => Promise<void>
+
+/**
+ * Receives from each queue that has been assigned to it, one call at a time. With `listener` it is
+ * a push consumer that never fails, and that keeps receiving while its listener works.
+ */
+export function startReceiving(
+  world: Outside,
+  topic: string,
+  reader: string,
+  listener?: Listener,
+): void {
+  const consumer = new GrpcConsumer(world, topic, reader, listener)
   const { client } = consumer
   const { process } = client
   const queues = new Map<string, Proto<'MessageQueue'>>()
@@ -52,13 +65,15 @@ class GrpcConsumer {
   readonly #names: { group: { name: string }; topic: { name: string } }
   /** The broker renews the invisible time of its messages. */
   readonly #isPush: boolean
+  readonly #listener: Listener | undefined
 
-  constructor(world: Outside, topic: string, reader: string) {
+  constructor(world: Outside, topic: string, reader: string, listener?: Listener) {
     const isLite = reader === Readers.LITE
     this.#world = world
     this.#reader = reader
     this.#names = { group: { name: reader }, topic: { name: topic } }
-    this.#isPush = isLite || world.random() < 0.5
+    this.#listener = listener
+    this.#isPush = isLite || listener !== undefined || world.random() < 0.5
     const pushType = isLite ? ClientType.LITE_PUSH : ClientType.PUSH
     const consumer = { group: reader, clientType: this.#isPush ? pushType : ClientType.SIMPLE }
     this.client = new SimGrpcClient(world, `grpc${reader}${topic}`, topic, consumer)
@@ -93,8 +108,17 @@ class GrpcConsumer {
       'ReceiveMessageResponse',
       attemptId,
     )
+    const messages = responses.flatMap(({ message }) => message ?? [])
+    if (this.#listener !== undefined) {
+      const batches = this.#reader === Readers.FIFO ? [messages] : messages.map((one) => [one])
+      for (const batch of batches) client.process.run(() => this.#work(messageQueue, batch))
+      const code = responses.find(({ status }) => status?.code)?.status.code
+      const hasFailed = code !== GrpcCode.OK && code !== GrpcCode.MESSAGE_NOT_FOUND
+      if (hasFailed) await this.#world.loop.pass(RETRY_MS)
+      return !hasFailed
+    }
     let hasSettledAll = responses.length > 0
-    for (const message of responses.flatMap(({ message }) => message ?? [])) {
+    for (const message of messages) {
       if (await this.#consume(messageQueue, message)) continue
       hasSettledAll = false
       if (this.#reader !== Readers.GRPC) break
@@ -102,6 +126,22 @@ class GrpcConsumer {
     // While the connection is open, the broker keeps a push consumer's messages invisible.
     if (this.#isPush && !hasSettledAll) channel.close()
     return responses.length > 0
+  }
+
+  /** Like Java's client, it repeats an acknowledgement unless the handle is invalid. */
+  async #work(queue: Proto<'MessageQueue'>, batch: readonly Proto<'Message'>[]): Promise<void> {
+    for (const { body, systemProperties } of batch) {
+      const { messageId, receiptHandle } = systemProperties
+      await this.#listener?.(`${body}`)
+      const ack = framed('AckMessageRequest', {
+        ...this.#names,
+        entries: [{ messageId, receiptHandle }],
+      })
+      for (; this.#world.phase !== 'idle'; await this.#world.loop.pass(RETRY_MS)) {
+        const code = await this.#call(queue, 'AckMessage', ack, messageId)
+        if (code === GrpcCode.OK || code === GrpcCode.INVALID_RECEIPT_HANDLE) break
+      }
+    }
   }
 
   /** False: the message may be delivered again. */

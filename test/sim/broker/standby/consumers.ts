@@ -23,6 +23,7 @@ export const POPPING = 'G'
 /** After a promotion, a consumer waits up to so long for its routes, or for its database. */
 const RECOVERY_MS = 5_000
 
+type Sites = Pick<Orders, 'promotedMs' | 'isSplit'>
 type Consume = (name: string) => void
 
 interface Queue {
@@ -40,12 +41,13 @@ export function startConsumers(world: Environment, orders: Orders): void {
   if (scenario.group === 0) {
     const consume = orders.addRecipient(Reader.PUSH)
     for (const name of ['billing0', 'billing1']) {
-      new PushConsumer(world, orders, Reader.PUSH, name, consume).start()
+      new PushConsumer(world, orders, Reader.PUSH, new SimClient(world, name), consume).start()
     }
   }
   if (random() < 0.5) {
     for (const name of BROADCASTERS) {
-      new PushConsumer(world, orders, Reader.BROADCAST, name, orders.addRecipient(name)).start()
+      const client = new SimClient(world, name)
+      new PushConsumer(world, orders, Reader.BROADCAST, client, orders.addRecipient(name)).start()
     }
     return
   }
@@ -56,13 +58,14 @@ export function startConsumers(world: Environment, orders: Orders): void {
   }
 }
 
-async function keepPopping(
+export async function keepPopping(
   world: Environment,
   client: SimClient,
   isOrdered: boolean,
   consume: Consume,
+  times: Readonly<Record<string, string>> = { invisibleTime: '1500' },
 ): Promise<void> {
-  const fields = { topic: ORDERS, order: `${isOrdered}`, invisibleTime: '1500' }
+  const fields = { topic: ORDERS, order: `${isOrdered}`, ...times }
   for (; world.phase !== 'idle'; await client.pause(400)) {
     const response = await client.ask(pop.popRequest(fields))
     if (response?.code !== ResponseCode.SUCCESS || client.misbehaves(0.1)) continue
@@ -77,9 +80,9 @@ async function keepPopping(
   }
 }
 
-class PushConsumer {
+export class PushConsumer {
   readonly #world: Environment
-  readonly #orders: Orders
+  readonly #orders: Sites
   readonly #client: SimClient
   readonly #consume: Consume
   readonly #queues: readonly Queue[]
@@ -87,12 +90,19 @@ class PushConsumer {
   readonly #routeDelayMs: number
   readonly #workDelayMs: number
 
-  constructor(world: Environment, orders: Orders, group: string, name: string, consume: Consume) {
+  constructor(
+    world: Environment,
+    orders: Sites,
+    group: string,
+    client: SimClient,
+    consume: Consume,
+  ) {
+    const { name } = client
     this.#world = world
     this.#orders = orders
     this.#consume = consume
     this.#broadcasts = group === Reader.BROADCAST
-    this.#client = new SimClient(world, name)
+    this.#client = client
     this.#client.heartbeat = heartbeatOf({ group, name })
     // The first one prefetches while its application still recovers, and the second finds it so.
     const isFirst = name.endsWith('0')
