@@ -169,7 +169,8 @@ const sizesOf = (batches) => batches.map(({ length }) => length).join(' ')
 for (const mode of Object.keys(GROUPS)) {
   for (const clientId of [undefined, 'push']) {
     test(`${mode}, ${clientId ?? 'simple'}: batches double again after an outage`, (t) => {
-      const scene = setUp(t, mode, 16, bodiesUpTo(47))
+      // A limit would spare some messages their timeouts, and all 47 must become suspects.
+      const scene = setUp(t, mode, 16, bodiesUpTo(47), { '+prefetch.limit': 'unlimited' })
       outage(scene, 3, clientId)
       assert.equal(sizesOf(drain(scene, clientId)), '1 2 4 8 16 16')
       const { body } = scene.broker.request({
@@ -181,6 +182,14 @@ for (const mode of Object.keys(GROUPS)) {
       assert.ok(`${body}`.includes(`,"alone":1,"together":${together}}`), `${body}`)
     })
   }
+
+  test(`${mode}: the prefetch limit does not slow the recovery from an outage`, (t) => {
+    const scene = setUp(t, mode, 16, bodiesUpTo(47))
+    outage(scene, 3, 'push')
+    const batches = drain(scene, 'push')
+    assert.equal(new Set(batches.flat()).size, 47)
+    assert.ok(batches.length <= 6, sizesOf(batches))
+  })
 
   test(`${mode}: a bad message among suspects is soon alone, and the only dead letter`, (t) => {
     const scene = setUp(t, mode, 16, bodiesUpTo(47))
