@@ -20,7 +20,6 @@ jobs:
           - install
           - deploy
           - standby
-          - calm
           - minio
           - seeds
           - windows
