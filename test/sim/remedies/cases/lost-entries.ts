@@ -34,6 +34,8 @@ async function loseCommits(drill: Drill, knowsCommit: boolean, newCount: number)
   assert.ok(!drill.leader.store!.state.topics.has('Lost'), 'the power loss has lost nothing')
   for (const name of producer.acknowledged.keys())
     if (!kept.has(name)) producer.acknowledged.delete(name)
+  // A silent host resets its old connections at its planned return, and the leader has none.
+  for (const client of [producer.client, drill.admin, drill.consumer.client]) await client.close()
   await producer.send(broker, newCount, { sizeBytes: 1_111 })
   return leader
 }
