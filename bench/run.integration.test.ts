@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { runCommand } from '../test/support/run-command.ts'
-import type { Measurement } from './measure.ts'
-import { KINDS } from './suite/catalogue.ts'
+import { FOLDERS, KINDS } from './catalogue.ts'
+import type { Measurement } from './microbenchmarks/measure.ts'
 
 const RUN = fileURLToPath(new URL('./run.ts', import.meta.url))
 const directory = mkdtempSync(join(tmpdir(), 'ringledger-bench-test-'))
@@ -17,7 +17,7 @@ const run = (...args: string[]) => runCommand(process.execPath, [RUN, ...args])
 test('--list shows every benchmark with what it measures', async () => {
   const { code, stdout } = await run('--list')
   const names = KINDS.flatMap((kind) => {
-    const files = readdirSync(new URL(`./${kind}/`, import.meta.url)).sort()
+    const files = readdirSync(new URL(`./${FOLDERS[kind]}/`, import.meta.url)).sort()
     const ending = /\.(bench|scenario)\.ts$/
     return files
       .filter((file) => ending.test(file))

@@ -5,10 +5,9 @@
  */
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Measurement } from './measure.ts'
-import { publish } from './publish/publish.ts'
-import { type Machine, machine, machineLine, tableHead } from './report.ts'
-import { type Arguments, HELP, readArguments, UsageError } from './suite/arguments.ts'
+import { type Arguments, HELP, readArguments, UsageError } from './arguments.ts'
+import { catalogue, titleOf } from './catalogue.ts'
+import type { Measurement } from './microbenchmarks/measure.ts'
 import {
   type Baseline,
   baselineOf,
@@ -18,12 +17,13 @@ import {
   MAX_FALL,
   readBaseline,
   writeBaseline,
-} from './suite/baseline.ts'
-import { catalogue, titleOf } from './suite/catalogue.ts'
-import { chartFiles, page, type Run } from './suite/page.ts'
-import { runMicro, runScenario, withLayout } from './suite/run-child.ts'
-import type { Outcome } from './suite/scenario.ts'
-import { tourHeadline, tourPicture } from './suite/tour-picture.ts'
+} from './reports/baseline.ts'
+import { chartFiles, page, type Run } from './reports/page.ts'
+import { publish } from './reports/publish/publish.ts'
+import { type Machine, machine, machineLine, tableHead } from './reports/report.ts'
+import { tourHeadline, tourPicture } from './reports/tour-picture.ts'
+import { runMicro, runScenario, withLayout } from './run-child.ts'
+import type { Outcome } from './scenarios/scenario.ts'
 
 async function list(): Promise<void> {
   for (const entry of catalogue()) {

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import fc from 'fast-check'
-import type { Machine } from './report.ts'
-import { readArguments, UsageError } from './suite/arguments.ts'
-import { axisOf } from './suite/axis.ts'
+import { readArguments, UsageError } from './arguments.ts'
+import { choose, type Entry } from './catalogue.ts'
+import { axisOf } from './reports/axis.ts'
 import {
   baselineOf,
   baselinePath,
@@ -14,12 +14,12 @@ import {
   machineKind,
   readBaseline,
   writeBaseline,
-} from './suite/baseline.ts'
-import { choose, type Entry } from './suite/catalogue.ts'
-import { metricText, metricTitle, pointHead, pointRow, sameTable } from './suite/figures-table.ts'
-import { page, type Run } from './suite/page.ts'
-import { plotSvg } from './suite/plot-svg.ts'
-import type { Outcome, Point } from './suite/scenario.ts'
+} from './reports/baseline.ts'
+import { metricText, metricTitle, pointHead, pointRow, sameTable } from './reports/figures-table.ts'
+import { page, type Run } from './reports/page.ts'
+import { plotSvg } from './reports/plot-svg.ts'
+import type { Machine } from './reports/report.ts'
+import type { Outcome, Point } from './scenarios/scenario.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'ringledger-bench-test-'))
 after(() => rmSync(directory, { recursive: true }))

@@ -4,8 +4,8 @@
  */
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
-import type { GroupOptions } from '../resilience/group.ts'
 import type { BucketCounts, BucketOptions } from './bucket.worker.ts'
+import type { GroupOptions } from './resilience/group.ts'
 
 export interface Bucket {
   /** What a broker group needs to use this bucket. */

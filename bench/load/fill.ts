@@ -1,5 +1,5 @@
 /** Fills a log with messages as fast as possible. */
-import type { SendTemplate } from '../resilience/send-connection.ts'
+import type { SendTemplate } from './resilience/send-connection.ts'
 import { sendLoad } from './send-load.ts'
 
 const LOAD = { connections: 4, window: 256, warmupSeconds: 0, seconds: 1 }

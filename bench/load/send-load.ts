@@ -4,13 +4,13 @@
  * without a response counts with the time that it has waited.
  */
 import type { Access } from '../../test/harness/queue-reads.ts'
+import { Lanes } from './lanes.ts'
+import { LatencyRecorder, type LatencySummary } from './latency.ts'
 import {
   SendConnection,
   type SendConnectionHandlers,
   type SendTemplate,
-} from '../resilience/send-connection.ts'
-import { Lanes } from './lanes.ts'
-import { LatencyRecorder, type LatencySummary } from './latency.ts'
+} from './resilience/send-connection.ts'
 import { Schedule } from './schedule.ts'
 
 export interface SendLoadOptions extends Pick<SendConnectionHandlers, 'followUp'> {

@@ -1,6 +1,6 @@
 /** CPU time per message of each kind of thread in a broker process, from Linux. */
 import { readdirSync, readFileSync } from 'node:fs'
-import type { MetricsSnapshot } from '../suite/scenario.ts'
+import type { MetricsSnapshot } from '../scenarios/scenario.ts'
 import { processorUs } from './processor-time.ts'
 
 /** By the beginning of a thread's name. The pool's threads do the reader's system calls. */

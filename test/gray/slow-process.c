@@ -8,7 +8,7 @@
  * A thread that is held in its doorbell's wait instead would also block those of other threads.
  * RINGLEDGER_READ_DELAY_US is added to each read of a log segment.
  * The file RINGLEDGER_DISK holds a `struct disk`, which emulates the disk of the directory
- * RINGLEDGER_STORE (bench/disk/emulated-disk.ts).
+ * RINGLEDGER_STORE (bench/load/disk/emulated-disk.ts).
  *
  * Only the calling thread waits, so concurrent calls overlap as on a network disk.
  */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { SIZING_FILE, SIZING_PAGE, sizingPage } from '../../bench/publish/sizing-page.ts'
+import { SIZING_FILE, SIZING_PAGE, sizingPage } from '../../bench/reports/publish/sizing-page.ts'
 import { ROOT } from './sources.ts'
 
 test('the sizing guide follows from its measurement (npm run docs)', () => {

@@ -129,7 +129,7 @@ export const FIXED_SUITES: readonly Suite[] = [
   {
     name: 'faults',
     files: [
-      'bench/budget.integration.test.ts',
+      'bench/load/kinds/budget.integration.test.ts',
       'test/chaos/',
       'test/linear/',
       'test/load/',

@@ -1,0 +1,92 @@
+/** Turns the rounds of a measurement into the text of a table, with three significant digits. */
+
+import type { MetricsSnapshot } from '../../scenarios/scenario.ts'
+import { metricText } from '../figures-table.ts'
+import { median } from '../median.ts'
+import type { Measurement, Results } from './results.ts'
+
+export interface Row {
+  readonly label: string
+  /** Of the measurement. */
+  readonly name: string
+  readonly metric: string
+}
+
+const NONE = '–'
+
+export class Figures {
+  readonly #measurements: readonly Measurement[]
+
+  constructor({ measurements }: Results) {
+    this.#measurements = measurements
+  }
+
+  /** NaN unless every round has a result. */
+  median(system: string, name: string, metric: string): number {
+    const values = this.#values(system, name, metric)
+    return values.some(Number.isNaN) ? Number.NaN : rounded(metric, median(values))
+  }
+
+  text(system: string, name: string, metric: string): string {
+    return metricText(metric, this.median(system, name, metric))
+  }
+
+  /** The median, the range, and a star if messages were rejected. */
+  cell(system: string, name: string, metric: string): string {
+    const rounds = this.#rounds(system, name)
+    if (rounds.length === 0) return ''
+    const failed = rounds.filter(({ error }) => error !== undefined).length
+    if (failed > 0) return failed === rounds.length ? 'failed' : 'failed in some rounds'
+    const values = this.#values(system, name, metric)
+    if (values.some(Number.isNaN)) return NONE
+    const range = [Math.min(...values), Math.max(...values)].map((value) =>
+      metricText(metric, rounded(metric, value)),
+    )
+    const star = this.#rejections(system, name) > 0 ? ' \\*' : ''
+    return `${this.text(system, name, metric)} (${range.join('–')})${star}`
+  }
+
+  /** A column for each system. The best median of a row is bold. */
+  comparison(corner: string, systems: readonly string[], rows: readonly Row[]): string {
+    const lines = rows.map(({ label, name, metric }) => {
+      const sign = /(PerSecond|Share)$/.test(metric) ? 1 : -1
+      const scores = systems.map((system) => sign * this.median(system, name, metric))
+      const best = Math.max(...scores.filter(Number.isFinite))
+      const cells = systems.map((system, at) => {
+        const cell = this.cell(system, name, metric)
+        return scores[at] === best ? cell.replace(/^\S+/, '**$&**') : cell
+      })
+      return [label, ...cells]
+    })
+    return table([corner, ...systems], lines)
+  }
+
+  /** For a chart. */
+  medians(system: string, name: string, metrics: readonly string[]): MetricsSnapshot {
+    const entries = metrics.map((metric) => [metric, this.median(system, name, metric)])
+    return { ...Object.fromEntries(entries), failed: this.#rejections(system, name) }
+  }
+
+  #rejections(system: string, name: string): number {
+    return this.#values(system, name, 'failed').reduce((sum, count) => sum + (count || 0), 0)
+  }
+
+  #rounds(system: string, name: string): Measurement[] {
+    return this.#measurements.filter((one) => one.system === system && one.name === name)
+  }
+
+  #values(system: string, name: string, metric: string): number[] {
+    return this.#rounds(system, name).map(({ figures }) => figures?.[metric] ?? Number.NaN)
+  }
+}
+
+export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  const line = (cells: readonly string[]): string =>
+    `|${cells.map((cell) => (cell === '' ? ' |' : ` ${cell} |`)).join('')}`
+  return [line(head), `|${'---|'.repeat(head.length)}`, ...rows.map(line)].join('\n')
+}
+
+/** Other units are printed with three digits anyway. */
+function rounded(metric: string, value: number): number {
+  return metric.endsWith('PerSecond') ? Number(value.toPrecision(3)) : value
+}

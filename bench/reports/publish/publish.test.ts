@@ -1,0 +1,170 @@
+import assert from 'node:assert/strict'
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, test } from 'node:test'
+import { ratesOf } from '../tour-picture.ts'
+import { withDistanceSection } from './distance-section.ts'
+import { Figures } from './figures.ts'
+import { WRITTEN_PATHS, writePages } from './pages.ts'
+import { plan } from './plan.ts'
+import {
+  type Conditions,
+  type Measurement,
+  readResults,
+  withoutFailedSystems,
+  writeResults,
+} from './results.ts'
+import { measureSlice, remainingSeconds, type Session } from './sessions.ts'
+
+const directory = mkdtempSync(join(tmpdir(), 'ringledger-publish-'))
+after(() => rmSync(directory, { recursive: true }))
+
+const CONDITIONS: Conditions = {
+  commit: 'abcdef12',
+  hostName: 'one',
+  processor: 'a processor',
+  cores: 2,
+  memoryGib: 8,
+  kernel: '6.1',
+  node: 'v26',
+  directory: '/tmp',
+  rounds: 3,
+  seconds: 10,
+  quick: false,
+}
+
+/** Every step takes 10 s. */
+function fakeRun(failing = '') {
+  const [events, measurements]: [string[], Measurement[]] = [[], []]
+  const step = async (event: string) => {
+    events.push(event)
+    if (event === failing) throw new Error('overloaded')
+    return { p50Ms: 1 }
+  }
+  const session = (system: string): Session => ({
+    system,
+    isPeer: system === 'peer',
+    startSeconds: 10,
+    start: () =>
+      step(`start ${system}`).then(() => ({ stop: async () => void events.push('stop') })),
+    cases: ['a', 'b'].map((name) => ({
+      name,
+      seconds: 10,
+      warmSeconds: 10,
+      warm: () => step(`warm ${name}`),
+      measure: () => step(name),
+    })),
+  })
+  const slice = async (limitSeconds: number, ...systems: string[]) => {
+    events.length = 0
+    const elapsedSeconds = () => 10 * events.filter((event) => event !== 'stop').length
+    const hooks = { elapsedSeconds, beforeStart: async () => {}, onMeasured: () => {} }
+    await measureSlice(systems.map(session), { rounds: 2, limitSeconds, measurements, ...hooks })
+    return events.join()
+  }
+  return { slice, measurements, events }
+}
+
+test('slices keep their limit, repeat the warm-ups, and make each measurement once', async () => {
+  const { slice } = fakeRun()
+  await assert.rejects(slice(20, 'ours', 'peer'), /ours needs --minutes 1 or more/)
+  assert.equal(await slice(55, 'ours', 'peer'), 'start ours,warm a,a,a,stop')
+  assert.equal(await slice(100, 'ours', 'peer'), 'start ours,warm a,warm b,b,b,stop')
+  assert.equal(await slice(100, 'ours', 'peer'), 'start peer,warm a,a,a,warm b,b,b,stop')
+  assert.equal(await slice(100, 'ours', 'peer'), '')
+})
+
+test("a peer's failure is a result, and RingLedger's stops the run", async () => {
+  const { slice, measurements, events } = fakeRun('b')
+  await slice(100, 'peer')
+  const figures = new Figures({ conditions: CONDITIONS, measurements })
+  assert.deepEqual(
+    ['a', 'b'].map((name) => figures.cell('peer', name, 'p50Ms')),
+    ['1.00 (1.00–1.00)', 'failed'],
+  )
+  await assert.rejects(slice(100, 'ours'), /overloaded/)
+  assert.equal(events.at(-1), 'stop')
+  assert.equal(measurements.length, 6)
+})
+
+test('a retry also repeats what a peer completed after its failure', async () => {
+  const { slice, measurements } = fakeRun('a')
+  await slice(100, 'peer')
+  const other = { system: 'ours', name: 'b', round: 1, figures: { p50Ms: 1 } }
+  assert.ok(measurements.some(({ name, figures }) => name === 'b' && figures))
+  assert.deepEqual(withoutFailedSystems([...measurements, other]), [other])
+})
+
+test('measurements of another commit, host or effort are not mixed in', () => {
+  const path = join(directory, 'published.json')
+  const results = { conditions: CONDITIONS, measurements: [{ system: 's', name: 'n', round: 1 }] }
+  writeResults(path, results)
+  assert.deepEqual(readResults(path, CONDITIONS), results)
+  for (const other of [
+    { commit: '12345678' },
+    { hostName: 'two' },
+    { cores: 4 },
+    { quick: true },
+  ]) {
+    assert.throws(() => readResults(path, { ...CONDITIONS, ...other }), /was measured with/)
+  }
+  writeFileSync(path, '{}')
+  assert.throws(() => readResults(path, CONDITIONS), /it has no measurements/)
+})
+
+test('the estimate for all measurements is under 50 minutes', () => {
+  const each = plan(CONDITIONS).map((one) => remainingSeconds(one, { rounds: 3, measurements: [] }))
+  assert.ok(each.reduce((sum, seconds) => sum + seconds) < 50 * 60)
+})
+
+test('pages and charts show the medians, and both READMEs the same numbers', () => {
+  for (const path of WRITTEN_PATHS) {
+    cpSync(new URL(`../../../${path}`, import.meta.url), join(directory, path), { recursive: true })
+  }
+  rmSync(join(directory, 'docs/images'), { recursive: true })
+  mkdirSync(join(directory, 'docs/images'))
+  for (const name of ['architecture', 'old'])
+    writeFileSync(join(directory, `docs/images/${name}.svg`), '')
+  const outdated = withDistanceSection('![Outdated](images/old.svg)\n', 'Replaced.\n')
+  writeFileSync(join(directory, 'docs/performance.md'), withDistanceSection(outdated, 'Kept.\n'))
+  const measurements = plan(CONDITIONS).flatMap(({ system, cases }, at) =>
+    cases.flatMap(({ name }, place) =>
+      [3, 1, 2].map((factor, round) => {
+        const value = factor * (10_000 * (at + 1) + 1001 * place)
+        const figures = new Proxy({}, { get: (_, metric) => (metric === 'failed' ? 0 : value) })
+        return { system, name, round, figures }
+      }),
+    ),
+  )
+  const read = (path: string): string => readFileSync(join(directory, path), 'utf8')
+  writePages(directory, { conditions: CONDITIONS, measurements })
+  const pages = WRITTEN_PATHS.slice(0, 3).map(read)
+  const [page = '', english = '', chinese = ''] = pages
+  assert.ok(
+    page.includes('| ordinary, msg/s | 20,000 (10,000–30,000) | **40,000** (20,000–60,000) |'),
+  )
+  assert.doesNotMatch(pages.join(), /NaN|undefined|Replaced/)
+  assert.ok(page.endsWith('|\n\n## Distance between replicas\n\nKept.\n'))
+  const rates = ratesOf(page).map(({ perSecond }) => perSecond)
+  assert.deepEqual(rates, [64_000, 82_000, 102_000, 122_000, 144_000])
+  const numbers = (text: string) => new Set(text.match(/\d+(?:[.,]\d+)*/g))
+  assert.deepEqual(numbers(chinese), numbers(english))
+  const chart = read('docs/images/throughput.svg')
+  for (const rate of rates) assert.ok(chart.includes(rate.toLocaleString('en-US')))
+  assert.match(english, /store 64,000 msg\/s, and NATS JetStream with syncs 102,000/)
+  const [, failoverMs] = /\| median, ms \| (\S+)/.exec(page)
+  assert.ok(english.includes(`takes ${failoverMs} ms`))
+  const shown = new Set(pages.join().match(/(?<=images\/)[\w-]+\.svg/g))
+  assert.deepEqual(new Set(readdirSync(join(directory, 'docs/images'))), shown)
+  writePages(directory, { conditions: CONDITIONS, measurements })
+  assert.deepEqual(WRITTEN_PATHS.slice(0, 3).map(read), pages)
+})

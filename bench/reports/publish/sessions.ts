@@ -1,0 +1,126 @@
+/**
+ * Makes the measurements that are missing, within a time limit. A session is one start of one
+ * system, alone on the machine. Invariant: a case is measured only after its own warm-up and those
+ * of the earlier cases, also when a session is resumed.
+ */
+import { UsageError } from '../../arguments.ts'
+import type { MetricsSnapshot } from '../../scenarios/scenario.ts'
+import type { Measurement } from './results.ts'
+
+export interface Running {
+  stop(): Promise<void>
+}
+
+export interface Case<System extends Running = Running> {
+  readonly name: string
+  /** All durations are estimates. This one is for one round. */
+  readonly seconds: number
+  readonly warmSeconds?: number
+  warm?(system: System): Promise<unknown>
+  measure(system: System): Promise<MetricsSnapshot>
+}
+
+export interface Session<System extends Running = Running> {
+  readonly system: string
+  /** An overloaded peer may fail a measurement, which is then published as failed. */
+  readonly isPeer?: boolean
+  readonly startSeconds: number
+  readonly cases: readonly Case<System>[]
+  start(): Promise<System>
+}
+
+export interface Slice {
+  readonly rounds: number
+  readonly limitSeconds: number
+  /** Grows with each measurement. */
+  readonly measurements: Measurement[]
+  elapsedSeconds(): number
+  beforeStart(session: Session): Promise<void>
+  onMeasured(measurement: Measurement): void
+}
+
+/** A warm-up has no round. */
+interface Step {
+  readonly of: Case
+  readonly round?: number
+  readonly seconds: number
+}
+
+type Progress = Pick<Slice, 'rounds' | 'measurements'>
+
+/** Zero when all its measurements are there. */
+export function remainingSeconds(session: Session, progress: Progress): number {
+  const steps = stepsOf(session, progress)
+  return steps.length === 0 ? 0 : session.startSeconds + secondsOf(steps)
+}
+
+/**
+ * A session that does not fit waits for the next slice, because a second start would repeat its
+ * warm-ups. Only the first session of a slice is begun regardless.
+ * @throws UsageError when the limit is too short for a single measurement
+ */
+export async function measureSlice(sessions: readonly Session[], slice: Slice): Promise<void> {
+  let isFirst = true
+  for (const session of sessions) {
+    const steps = stepsOf(session, slice)
+    if (steps.length === 0) continue
+    const leftSeconds = slice.limitSeconds - slice.elapsedSeconds()
+    if (!isFirst && remainingSeconds(session, slice) > leftSeconds) continue
+    const leastSeconds = session.startSeconds + secondsOf(upToFirstRound(steps))
+    if (leastSeconds > leftSeconds) {
+      throw new UsageError(
+        `${session.system} needs --minutes ${Math.floor(leastSeconds / 60) + 1} or more`,
+      )
+    }
+    isFirst = false
+    await slice.beforeStart(session)
+    const system = await session.start()
+    await measureSteps(session, system, steps, slice).finally(() => system.stop())
+  }
+}
+
+async function measureSteps(
+  { system: label, isPeer }: Session,
+  system: Running,
+  steps: readonly Step[],
+  slice: Slice,
+): Promise<void> {
+  const asResult = (error: unknown): { error: string } => {
+    if (!isPeer) throw error
+    return { error: String(error) }
+  }
+  let hasMeasured = false
+  for (const [at, { of, round }] of steps.entries()) {
+    const neededSeconds = secondsOf(upToFirstRound(steps.slice(at)))
+    if (hasMeasured && slice.elapsedSeconds() + neededSeconds > slice.limitSeconds) return
+    if (round === undefined) {
+      // A JVM that has just started may reject the load that warms it up.
+      await of.warm?.(system).catch(asResult)
+      continue
+    }
+    const result = await of.measure(system).then((figures) => ({ figures }), asResult)
+    const measurement = { system: label, name: of.name, round, ...result }
+    slice.measurements.push(measurement)
+    slice.onMeasured(measurement)
+    hasMeasured = true
+  }
+}
+
+function stepsOf({ system, cases }: Session, { rounds, measurements }: Progress): Step[] {
+  const steps = cases.flatMap((of): Step[] => {
+    const done = measurements.filter((one) => one.system === system && one.name === of.name)
+    const missing = Array.from({ length: rounds }, (_, at) => at + 1)
+      .filter((round) => !done.some((one) => one.round === round))
+      .map((round) => ({ of, round, seconds: of.seconds }))
+    return [{ of, seconds: of.warmSeconds ?? 0 }, ...missing]
+  })
+  return steps.slice(0, steps.findLastIndex(({ round }) => round !== undefined) + 1)
+}
+
+function upToFirstRound(steps: readonly Step[]): readonly Step[] {
+  return steps.slice(0, steps.findIndex(({ round }) => round !== undefined) + 1)
+}
+
+function secondsOf(steps: readonly Step[]): number {
+  return steps.reduce((sum, { seconds }) => sum + seconds, 0)
+}
