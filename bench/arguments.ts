@@ -53,7 +53,7 @@ For some benchmarks only:
 
   --set <key=value>       a setting for RingLedger's brokers; can be repeated
   --checkout <directory>  scenario: runs the brokers of another installed checkout
-                          peers checkout, failover: the one to compare with (the last release)
+                          peers checkout, failover: the one to compare with (the best release)
                           kinds due-timers, operations live-traffic: one to compare with (none)
                           kinds cost: the same; deprecated, use peers checkout
   --consumer <kind>       scenario: pull, pop or grpc (pull)

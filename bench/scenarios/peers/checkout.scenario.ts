@@ -1,7 +1,8 @@
 /**
  * Compares the CPU time of this checkout with that of another one. Both broker groups are loaded at
  * the same time, so that both meet the same noise of the host. Processes of the same code differ
- * by some percent, so each round starts new ones, in the other order.
+ * by some percent, so each round starts new ones, in the other order. Without `--checkout`, each
+ * load is compared with its best release.
  *
  * Each checkout runs three replicas with `threads=separate`, and `--set` applies only to this one.
  * The result is the geometric mean and the range of the rounds' ratios. A load warms up for
@@ -13,11 +14,12 @@
  * - `java-single`: the same clients, with the topics and bursts of the kind `single`.
  * - `end-to-end`: latency at 5,000 msg/s, without users or TLS.
  */
-import { releasedCheckout } from '../../../test/harness/released.ts'
+
 import { someOf } from '../../arguments.ts'
 import { ACCESS_MODES, type AccessMode, startBroker } from '../../load/kinds/broker.ts'
 import { geometricMean, median } from '../../reports/median.ts'
 import type { Context, MetricsSnapshot, Scenario } from '../scenario.ts'
+import { type Baseline, baselinesOf } from './best-release.ts'
 import { DEFAULT_LOADS, LOAD_SETTINGS, LOADS, measureLoad, stopAll } from './checkout-loads.ts'
 
 type Side = 'other' | 'this'
@@ -48,11 +50,14 @@ export const scenario: Scenario = {
       throw new Error('the load end-to-end runs only with access=plain')
     }
     const rows = new Map<string, Pair[]>()
+    const starts = baselinesOf(names, context.checkout).flatMap((baseline) =>
+      modes.map((mode) => ({ baseline, mode })),
+    )
     try {
       for (let round = 1; round <= context.rounds; round++) {
-        for (const mode of modes) {
-          for await (const [name, pair] of measureStart(names, mode, round, context)) {
-            const label = `${name}, ${mode}`
+        for (const { baseline, mode } of starts) {
+          for await (const [name, pair] of measureStart(baseline, mode, round, context)) {
+            const label = [name, mode, baseline.release].filter(Boolean).join(', ')
             rows.set(label, [...(rows.get(label) ?? []), pair])
             for (const side of SIDES) {
               const [group, figures] = [`start ${round}, ${mode}`, pair[side]]
@@ -68,7 +73,7 @@ export const scenario: Scenario = {
 }
 
 async function* measureStart(
-  names: readonly string[],
+  { measures: names, checkout }: Baseline,
   mode: AccessMode,
   round: number,
   context: Context,
@@ -78,7 +83,7 @@ async function* measureStart(
     ...names.map((name) => LOADS.get(name)?.settings),
   )
   const options = {
-    other: { settings: common, checkout: context.checkout ?? releasedCheckout() },
+    other: { settings: common, checkout: checkout() },
     this: { settings: { ...common, ...context.settings } },
   }
   const sides = round % 2 === 1 ? SIDES : SIDES.toReversed()

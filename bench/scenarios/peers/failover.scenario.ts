@@ -2,10 +2,11 @@
  * Compares the pause after `kill -9` of the leader with that of another checkout. They take turns,
  * and each round reverses the order. Election timeouts are random, so all pauses are pooled.
  */
-import { releasedCheckout } from '../../../test/harness/released.ts'
+
 import { FAILOVER, measureGaps, quantiles } from '../../load/resilience/gaps.ts'
 import { median } from '../../reports/median.ts'
 import { numberParameter, type Scenario } from '../scenario.ts'
+import { type Baseline, baselinesOf, FAILOVER_MEASURE } from './best-release.ts'
 
 function mean(values: readonly number[]): number {
   return values.reduce((sum, value) => sum + value, 0) / values.length
@@ -18,7 +19,8 @@ export const scenario: Scenario = {
   run: async (context) => {
     const kills = context.quick ? 1 : numberParameter(context, 'kills')
     const [otherMs, ownMs]: [number[], number[]] = [[], []]
-    const checkout = context.checkout ?? releasedCheckout()
+    const [baseline] = baselinesOf([FAILOVER_MEASURE], context.checkout) as [Baseline]
+    const checkout = baseline.checkout()
     const sides = [
       { label: 'other', gapsMs: otherMs, brokers: { settings: {}, checkout } },
       { label: 'this', gapsMs: ownMs, brokers: { settings: context.settings } },
