@@ -3,6 +3,7 @@
  * Systems run in turn, each alone. A ratio is the median of the rounds' ratios.
  */
 
+import { someOf } from '../../arguments.ts'
 import { median, medians } from '../../reports/median.ts'
 import {
   type FlowPeer,
@@ -40,6 +41,17 @@ const FAN_OUTS: readonly Shape[] = [1, 4, 16].map((consumerGroups) => ({
   messagesPerSecond: FAN_OUT_PER_SECOND,
   consumerGroups,
 }))
+
+/** `--with cases=`: messages per second, `x`, and consumer groups. */
+const END_TO_END_SHAPES: ReadonlyMap<string, Shape> = new Map(
+  [...THROUGHPUTS, ...FAN_OUTS].map((one) => [
+    `${one.messagesPerSecond}x${one.consumerGroups}`,
+    one,
+  ]),
+)
+export const END_TO_END_PARAMETERS: Readonly<Record<string, string>> = {
+  cases: [...END_TO_END_SHAPES.keys()].join(),
+}
 
 const backlogName = (backlog: BacklogKind): string => `${backlog} backlog`
 
@@ -81,7 +93,9 @@ export const HEADLINE_PLOTS: readonly Plot[] = [
 
 export async function measureEndToEnd(peers: readonly FlowPeer[], context: Context): Promise<void> {
   const times = { warmupSeconds: context.quick ? 0.2 : 1, seconds: context.seconds }
-  const cases = [...THROUGHPUTS, ...FAN_OUTS].map((shape) => ({
+  const names = someOf('with cases', context.parameters.cases, [...END_TO_END_SHAPES.keys()])
+  const shapes = names.map((name) => END_TO_END_SHAPES.get(name) as Shape)
+  const cases = shapes.map((shape) => ({
     name: shape.name,
     measure: (running: RunningFlowPeer) => running.flow({ ...shape, ...times }, context.consumer),
   }))
