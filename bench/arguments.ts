@@ -142,7 +142,7 @@ const TAKEN_BY = {
   consumer: [...OWN, 'scenario/history', 'peers/checkout'],
   systems: COMPARED,
   backlog: CATCH_UP,
-  'log-mib': CATCH_UP,
+  'log-mib': [...CATCH_UP, 'kinds/apache'],
   readers: ['scenario/catch-up'],
   'read-delay-us': ['scenario/catch-up'],
 }

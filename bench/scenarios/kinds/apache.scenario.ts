@@ -3,12 +3,14 @@
  * Both keep running, so that the JVM stays warm, and are measured in turn.
  *
  * Apache is warmed up for half of `--warm` with each kind. `visible %` is below 100 if a broker
- * drops one-way commits.
+ * drops one-way commits. `--with kinds=backlog` compares the first read of a dense backlog, beside
+ * a live topic.
  */
 
 import { someOf } from '../../arguments.ts'
+import { catchUpLoad, measureCatchUp } from '../../load/flow/catch-up.ts'
 import { type KindBroker, startBroker } from '../../load/kinds/broker.ts'
-import { type Cell, COMPARED_KINDS, measureCell } from '../../load/kinds/cells.ts'
+import { COMPARED_KINDS, measureCell } from '../../load/kinds/cells.ts'
 import { median, medians } from '../../reports/median.ts'
 import { startSingleApache } from '../peers/apache.ts'
 import type { Context, MetricsSnapshot, Scenario } from '../scenario.ts'
@@ -17,20 +19,21 @@ import type { Context, MetricsSnapshot, Scenario } from '../scenario.ts'
 const WARM_SHARES = { ours: 0.1, theirs: 0.5 }
 /** The times of single threads say nothing about a JVM. */
 const METRICS = ['messagesPerSecond', 'allUs', 'visibleShare', 'failed']
+const KINDS = [...COMPARED_KINDS, 'backlog'] as const
+type Kind = (typeof KINDS)[number]
 
 export const scenario: Scenario = {
   title: 'one replica against one Apache RocketMQ 5.5.0 broker: messages until they are visible',
   plots: [],
   parameters: { kinds: COMPARED_KINDS.join() },
   run: async (context) => {
-    const kinds = someOf('with kinds', context.parameters.kinds, COMPARED_KINDS)
+    const kinds = someOf('with kinds', context.parameters.kinds, KINDS)
     const ours = await startBroker({ settings: context.settings })
     let theirs: KindBroker | undefined
     try {
       context.show('starting Apache RocketMQ')
       theirs = await startSingleApache()
-      for (const kind of kinds)
-        await compare({ ours, theirs }, { kind, protocol: 'remoting' }, context)
+      for (const kind of kinds) await compare({ ours, theirs }, kind, context)
     } finally {
       await Promise.all([ours.stop(), theirs?.stop()])
     }
@@ -39,31 +42,42 @@ export const scenario: Scenario = {
 
 async function compare(
   brokers: Readonly<Record<'ours' | 'theirs', KindBroker>>,
-  cell: Cell,
+  kind: Kind,
   context: Context,
 ): Promise<void> {
   const sides = ['theirs', 'ours'] as const
   const rounds: Record<'ours' | 'theirs', MetricsSnapshot[]> = { ours: [], theirs: [] }
-  context.show(`${cell.kind}: warming up`)
+  context.show(`${kind}: warming up`)
   for (const side of context.warmSeconds > 0 ? sides : []) {
+    const cell = { kind: kind === 'backlog' ? 'pull' : kind, protocol: 'remoting' } as const
     await measureCell(brokers[side], cell, context.warmSeconds * WARM_SHARES[side])
   }
   for (let round = 1; round <= context.rounds; round++) {
-    context.show(`${cell.kind}: round ${round}`)
+    context.show(`${kind}: round ${round}`)
     for (const side of round % 2 === 1 ? sides : sides.toReversed()) {
-      const all = await measureCell(brokers[side], cell, context.seconds)
-      rounds[side].push(Object.fromEntries(METRICS.map((name) => [name, all[name] ?? Number.NaN])))
+      rounds[side].push(await measure(brokers[side], kind, context))
     }
   }
   const { ours, theirs } = rounds
-  context.point({ group: cell.kind, at: 0, label: 'RingLedger', figures: medians(ours) })
-  context.point({ group: cell.kind, at: 1, label: 'Apache RocketMQ', figures: medians(theirs) })
+  context.point({ group: kind, at: 0, label: 'RingLedger', figures: medians(ours) })
+  context.point({ group: kind, at: 1, label: 'Apache RocketMQ', figures: medians(theirs) })
   const ratios = ours.map(
     ({ messagesPerSecond = 0 }, at) =>
       messagesPerSecond / (theirs[at]?.messagesPerSecond ?? Number.NaN),
   )
-  context.ratio(`${cell.kind}: throughput, RingLedger / Apache`, median(ratios))
-  if (ours.some(({ visibleShare }) => visibleShare !== 1)) {
-    context.missed([`${cell.kind}: visible and acknowledged messages differ`])
+  context.ratio(`${kind}: throughput, RingLedger / Apache`, median(ratios))
+  if (ours.some(({ visibleShare = 1 }) => visibleShare !== 1)) {
+    context.missed([`${kind}: visible and acknowledged messages differ`])
   }
+}
+
+async function measure(broker: KindBroker, kind: Kind, context: Context): Promise<MetricsSnapshot> {
+  if (kind === 'backlog') {
+    const load = { ...catchUpLoad('dense', context), skipsSolo: true }
+    const all = await measureCatchUp(broker, broker.pid, load)
+    const { backlogPerSecond = Number.NaN, aloneP99Ms = Number.NaN, besideP99Ms = Number.NaN } = all
+    return { messagesPerSecond: backlogPerSecond, aloneP99Ms, besideP99Ms }
+  }
+  const all = await measureCell(broker, { kind, protocol: 'remoting' }, context.seconds)
+  return Object.fromEntries(METRICS.map((name) => [name, all[name] ?? Number.NaN]))
 }
