@@ -39,7 +39,7 @@ const CHAINS: Readonly<Record<string, readonly string[]>> = {
   [`${SERVICE}/producing`]: ['send pending > transactions > timers'],
   [`${SERVICE}/storage`]: ['migration repair retention tier'],
   [`${SERVICE}/consuming`]: [
-    'steering > admin timeline lite > pop > pull > scan backlog > groups > filters',
+    'steering > admin timeline lite > derived > pop > pull > scan backlog > groups > filters',
     'failover-alias > pull groups',
     'locks > groups',
   ],

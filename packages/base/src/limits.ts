@@ -118,6 +118,13 @@ export const LIMITS = {
     effect: 'new subscriptions are rejected',
     remedy: 'unsubscribe from unused lite topics',
   },
+  broadcastReaders: {
+    what: 'gRPC clients of broadcasting consumer groups',
+    capacity: 10_000,
+    effect: 'the receives of new ones are rejected',
+    remedy:
+      'stop unused consumers; the broker forgets those that have crashed after broadcastReaderExpiryMs',
+  },
   queueLocks: {
     what: 'queue locks',
     capacity: 1_000_000,

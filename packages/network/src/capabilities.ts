@@ -20,6 +20,8 @@ export const Capability = {
   reads: 0x40,
   /** It supports membership changes. */
   members: 0x80,
+  /** It supports canary lanes and broadcasting to gRPC consumers. */
+  derivedGroups: 0x100,
 } as const
 
 type Name = keyof typeof Capability

@@ -366,6 +366,16 @@ export const METRICS: Readonly<Record<string, MetricDefinition>> = {
   ringledger_busy_answers_total: counter(
     'Requests rejected with SYSTEM_BUSY (backpressure), including sends.',
   ),
+  ringledger_lane_open: gauge(
+    'On the leader: 1 while the canary lane gets its messages of the topic, 0 while its baseline does.',
+    'consumer_group',
+    'topic',
+  ),
+  ringledger_broadcast_consumers: gauge(
+    'On the leader: connected gRPC clients that read the topic in a consumer group with `message.model=broadcasting`.',
+    'consumer_group',
+    'topic',
+  ),
   ringledger_open_pops: gauge(
     'On the leader: POP requests of the consumer group with unacknowledged messages.',
     'consumer_group',

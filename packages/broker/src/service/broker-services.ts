@@ -29,6 +29,8 @@ import { SystemTopicWriter } from './common/topics/system-topic-writer.ts'
 import { BlockedKeyRequests } from './consuming/admin/blocked-key-requests.ts'
 import { DelayedRetries } from './consuming/backlog/delayed-retries.ts'
 import { ExpiredPops } from './consuming/backlog/expired-pops.ts'
+import { LaneKeeper } from './consuming/derived/lane-keeper.ts'
+import { BroadcastReaders } from './consuming/derived/readers.ts'
 import { FailoverAlias } from './consuming/failover-alias/failover-alias.ts'
 import { GroupExpiry } from './consuming/groups/group-expiry.ts'
 import { InitialOffsets } from './consuming/groups/initial-offsets.ts'
@@ -81,7 +83,9 @@ export function brokerServices(context: WholeContext, report: BrokerReport): Bro
   const lite = new LiteService(context, pop)
   const transactions = new Transactions(context)
   const forwardingTarget = new ForwardingTarget(context, report)
-  const grpc = new GrpcService(context, { pop, lite, transactions })
+  const initialOffsets = new InitialOffsets(context, report)
+  const readers = new PerTerm(() => new BroadcastReaders(context, initialOffsets))
+  const grpc = new GrpcService(context, { pop, lite, readers, transactions })
   const sliced = new SlicedRequests(context)
   const schedule = new PerTerm(() => new DelaySchedule(context))
   const delayedRetries = new DelayedRetries(context)
@@ -113,7 +117,8 @@ export function brokerServices(context: WholeContext, report: BrokerReport): Bro
     forwardingTarget,
     new RouteChange(context, forwardingTarget),
     failoverAlias,
-    new InitialOffsets(context, report),
+    initialOffsets,
+    readers,
     context.offsets,
     context.offsets.stale,
     new PerTerm(() => new RetryTopics(context)),
@@ -141,12 +146,13 @@ export function brokerServices(context: WholeContext, report: BrokerReport): Bro
     context.clusterRoutes,
     context.topics,
   ]
-  const openWork = { ...bucket, grpc, pop, transactions, delayedRetries }
+  const openWork = { ...bucket, grpc, pop, readers, transactions, delayedRetries }
   return { ...openWork, all, slots, sliced, orderTopics, failoverAlias }
 }
 
 function popServices(context: WholeContext, pop: PopService, lite: LiteService): ListedService[] {
   return [
+    new PerTerm(() => new LaneKeeper(context, pop)),
     pop,
     new BlockedKeyRequests(context, pop),
     lite,

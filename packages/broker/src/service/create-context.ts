@@ -11,7 +11,7 @@ import {
   requestName,
   UniqueIds,
 } from '@ringledger/protocol'
-import { ORDER_LEVEL, orderLevelOf } from '@ringledger/protocol/internal'
+import { LANE_PROPERTY, ORDER_LEVEL, orderLevelOf } from '@ringledger/protocol/internal'
 import {
   checkFitsSnapshot,
   HISTORY_RETENTION,
@@ -33,6 +33,7 @@ import { addressTail, ownHost } from '../shared/own-host.ts'
 import { type Response, type Ticket, writeResponse } from '../shared/response-frames.ts'
 import { storeHostOf } from '../shared/store-host.ts'
 import { type Access, createAccess } from './access/create-access.ts'
+import { derivationProblem, derivingAttributeOf } from './common/configs/derived-configs.ts'
 import { SubscriptionGroups } from './common/configs/subscription-groups.ts'
 import type { BrokerContext, StoreWithHistory } from './common/context/context.ts'
 import type { OpenWork } from './common/context/open-work.ts'
@@ -138,8 +139,8 @@ function createTables(
   const storeHost = storeHostOf(settings)
   const changes = createChanges(dependencies, storeHost)
   const { topics, deduplicator } = createTopics(dependencies, changes, meters, role)
-  const table = store.state.groups
-  const subscriptionGroups = new SubscriptionGroups({ clock, table, changes, settings, role })
+  const { groups: table, derived } = store.state
+  const subscriptionGroups = new SubscriptionGroups({ ...local, table, derived, changes, role })
   const connections = new Connections()
   const own = { ...dependencies, connections, role }
   const calls = new ClientCalls({ port, clock, connections })
@@ -317,7 +318,7 @@ function createResponder(
   }
 }
 
-/** An older replica would halt at the new records, or as the leader break key order. */
+/** An older replica would halt at the new records, or as the leader ignore an attribute. */
 function checkChange(
   record: StateRecord,
   latest: LatestTables,
@@ -342,6 +343,17 @@ function checkChange(
     orderLevelOf(record.config) === 'key' &&
     orderLevelOf(store.state.groups.get(record.config.groupName)) !== 'key'
   if (beginsKeyOrder) need(Capability.keyOrder, `${ORDER_LEVEL}=key can be set`)
+  if (record.kind === 'group') {
+    const attribute = derivingAttributeOf(record.config)
+    const begins =
+      attribute !== derivingAttributeOf(store.state.groups.get(record.config.groupName))
+    if (attribute && begins) need(Capability.derivedGroups, `${attribute} can be set`)
+    const problem =
+      begins && attribute === LANE_PROPERTY && isPlain(dependencies.settings)
+        ? `the attribute ${LANE_PROPERTY} is rejected: lanes require a Raft log (enableDLegerCommitLog=true)`
+        : derivationProblem(record.config, store.state, latest)
+    if (problem !== undefined) throw new LedgerError('BAD_REQUEST', problem)
+  }
   store.state.check(record, latest)
   checkFitsSnapshot(record, maxEntryBytesOf(dependencies.settings))
 }

@@ -75,6 +75,22 @@ export class DeliverySchema {
     defaultValue: false,
     isLive: true,
   })
+  readonly laneGraceMs: Setting<number> = integerSetting({
+    doc: 'A canary lane closes after this time without consumers, and its baseline takes over its messages.',
+    unit: 'ms',
+    defaultValue: 30_000,
+    min: 1_000,
+    max: 86_400_000,
+    isLive: true,
+  })
+  readonly broadcastReaderExpiryMs: Setting<number> = integerSetting({
+    doc: 'A gRPC client of a consumer group with `message.model=broadcasting` loses its offsets after this time without a call.',
+    unit: 'ms',
+    defaultValue: 600_000,
+    min: 30_000,
+    max: 86_400_000,
+    isLive: true,
+  })
   readonly maxKeyOrderMessages: Setting<number> = integerSetting({
     doc: 'Maximum number of unfinished messages that the leader tracks for consumer groups with `order.level=key`. One consumer group gets at most half of what the others leave.',
     defaultValue: 400_000,

@@ -1,16 +1,17 @@
 /** Order by message group (key): its attribute, and the JSON response to GET_BLOCKED_KEYS. */
+import { broadcastsToReaders } from './derived-groups.ts'
 
 /** The consumer group attribute that says what an unacknowledged message blocks. */
 export const ORDER_LEVEL = 'order.level'
 
 export type OrderLevel = 'queue' | 'key'
 
-/** Undefined for a consumer group that is not ordered. */
+/** Undefined for a consumer group that is not ordered. Broadcasting implies queue order. */
 export function orderLevelOf(group?: {
   readonly consumeMessageOrderly?: boolean | undefined
   readonly attributes?: Readonly<Record<string, string>> | undefined
 }): OrderLevel | undefined {
-  if (group?.consumeMessageOrderly !== true) return undefined
+  if (group?.consumeMessageOrderly !== true) return broadcastsToReaders(group) ? 'queue' : undefined
   return group.attributes?.[ORDER_LEVEL] === 'key' ? 'key' : 'queue'
 }
 

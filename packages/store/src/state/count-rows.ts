@@ -25,15 +25,19 @@ const FIRST_ROW_IDS = {
   filteredTo: 9_000_000,
   /** Up to here, a broadcasting consumer's file may have an offset from before a restore. */
   staleTo: 10_000_000,
+  /** The log positions at which a lane opened and closed, by span instead of by queue. */
+  spanFrom: 11_000_000,
+  spanTo: 12_000_000,
 } as const
 
-export type CountKind = Exclude<keyof typeof FIRST_ROW_IDS, 'resetTo'>
+type RowKind = keyof typeof FIRST_ROW_IDS
+export type CountKind = Exclude<RowKind, 'resetTo' | 'spanFrom' | 'spanTo'>
 
 /** A count of a whole topic has the queue id 0. */
 export type Count = readonly [kind: CountKind, queueId: number, value: number]
 
 /** The queue id under which records and files store the row. */
-export function countRowId(kind: CountKind | 'resetTo', queueId: number): number {
+export function countRowId(kind: RowKind, queueId: number): number {
   return FIRST_ROW_IDS[kind] + queueId
 }
 

@@ -44,6 +44,10 @@ export class LatestTable<Row> {
     return this.#inFlight.get(name)?.some(({ row }) => row === undefined) === true
   }
 
+  namesBeingAdded(): string[] {
+    return [...this.#inFlight.keys()].filter((name) => this.#isBeingAdded(name))
+  }
+
   namesBeingDeleted(): Set<string> {
     return new Set(this.#inFlight.keys().filter((name) => this.isBeingDeleted(name)))
   }

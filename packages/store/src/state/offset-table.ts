@@ -3,7 +3,9 @@
  * counts its entries, which are limited. Invariant: each pair is indexed by topic and by consumer
  * group, so neither lookup scans all pairs.
  */
+
 import { assert } from '@ringledger/base'
+import { isReaderName } from '@ringledger/protocol/internal'
 import { countRowId, isCountRow, isStaleRow } from './count-rows.ts'
 import { OffsetGaps } from './offset-gaps.ts'
 
@@ -34,6 +36,8 @@ export interface FrozenOffsets {
 type Index = Map<string, Map<string, PairOffsets>>
 
 export class OffsetTable {
+  /** The pairs of broadcasting consumers. `groupsOf` omits them. */
+  readonly readerPairs: Set<PairOffsets> = new Set()
   readonly #pairs = new Set<PairOffsets>()
   readonly #byTopic: Index = new Map()
   readonly #byGroup: Index = new Map()
@@ -105,7 +109,8 @@ export class OffsetTable {
   }
 
   groupsOf(topic: string): string[] {
-    return this.#namesIn(this.#byTopic.get(topic))
+    const groups = this.#namesIn(this.#byTopic.get(topic))
+    return this.readerPairs.size === 0 ? groups : groups.filter((group) => !isReaderName(group))
   }
 
   topicsOf(group: string): string[] {
@@ -152,11 +157,13 @@ export class OffsetTable {
 
   clear(): void {
     for (const map of [this.#pairs, this.#byTopic, this.#byGroup, this.#unlisted]) map.clear()
+    this.readerPairs.clear()
     this.#entryCount = 0
   }
 
   #add(pair: PairOffsets): PairOffsets {
     this.#pairs.add(pair)
+    if (isReaderName(pair.group)) this.readerPairs.add(pair)
     addTo(this.#byTopic, pair.topic, pair.group, pair)
     addTo(this.#byGroup, pair.group, pair.topic, pair)
     return pair
@@ -164,6 +171,7 @@ export class OffsetTable {
 
   #remove(pair: PairOffsets, index: Index, outer: string, inner: string): void {
     this.#pairs.delete(pair)
+    this.readerPairs.delete(pair)
     this.#unlisted.delete(pair)
     this.#entryCount -= pair.offsets.size
     removeFrom(index, outer, inner)

@@ -4,6 +4,7 @@
  * that keeps it out of all consume queues, including Apache's. Invariant: replaying the records
  * from any earlier point produces the same tables.
  */
+
 import { LedgerError } from '@ringledger/base'
 import {
   encodeMessage,
@@ -24,6 +25,7 @@ import {
   type TopicConfig,
 } from './configs.ts'
 import { MAX_LEVELS } from './delay-levels.ts'
+import { type LaneChange, MAX_SPANS } from './derived-groups.ts'
 import { checkHistoryRecord, type HistoryRecord, isHistoryRecord } from './history-rows.ts'
 import type { LogLoss } from './restore-point.ts'
 import { type RosterRows, readRosterRows } from './roster-rows.ts'
@@ -41,6 +43,8 @@ export type StateRecord =
   | { kind: 'deleteGroup'; group: string; cleanOffset: boolean }
   /** It is stored as an `offsets` record without entries, at which 0.4.0 does not halt. */
   | { kind: 'deleteOffsets'; group: string; topics: string[] }
+  /** Its own position bounds a span. It is stored likewise, and releases up to 0.5.0 ignore it. */
+  | ({ kind: 'lane' } & LaneChange)
   /** Committed offsets; at most MAX_OFFSETS_PER_RECORD entries. Or none, and a `roster`. */
   | {
       kind: 'offsets'
@@ -133,6 +137,10 @@ function storedText(record: StateRecord): string {
     const { kind: _, ...deleted } = withNames(record, toStoredName)
     return JSON.stringify({ kind: 'offsets', entries: [], deleted })
   }
+  if (record.kind === 'lane') {
+    const { kind: _, ...lane } = record
+    return JSON.stringify({ kind: 'offsets', entries: [], lane })
+  }
   const text = JSON.stringify(record)
   return text.includes('@') ? JSON.stringify(withNames(record, toStoredName)) : text
 }
@@ -202,7 +210,10 @@ export function readRecord(value: unknown): StateRecord | string {
         : 'the step of takeOver must be begin or end'
     case 'deleteOffsets':
       return readOffsetDeletion(value)
+    case 'lane':
+      return readLaneChange(value)
     case 'offsets':
+      if ('lane' in value) return readLaneChange(value.lane)
       return 'deleted' in value ? readOffsetDeletion(value.deleted) : readOffsets('offsets', value)
     case 'delay':
     case 'resetOffset':
@@ -237,6 +248,14 @@ function readOffsetDeletion(value: unknown): StateRecord | string {
   return isName(group) && Array.isArray(topics) && topics.every(isName)
     ? { kind: 'deleteOffsets', group, topics }
     : 'a deletion of offsets requires valid topic and consumer group names'
+}
+
+function readLaneChange(value: unknown): StateRecord | string {
+  const { group, topic, span, step } = isObject(value) ? value : ({} as Record<string, unknown>)
+  const isStep = step === 'open' || step === 'close' || step === 'forget'
+  return isName(group) && isName(topic) && isCount(span, MAX_SPANS - 1) && isStep
+    ? { kind: 'lane', group, topic, span, step }
+    : 'the change of a lane requires a consumer group, a topic, a span and a step'
 }
 
 function readOffsets(

@@ -19,6 +19,7 @@ import {
 import { usernameOf } from './access-rows.ts'
 import { type AccessRecord, AccessTables, isAccessRecord } from './access-tables.ts'
 import type { ConsumerGroupConfig, DataVersion, TopicConfig } from './configs.ts'
+import { DerivedGroups } from './derived-groups.ts'
 import { GroupTopics } from './group-topics.ts'
 import { historyRows, isHistoryRecord } from './history-rows.ts'
 import { HistoryTable } from './history-table.ts'
@@ -65,6 +66,7 @@ export class ReplicatedState {
   readonly #topics = new Map<string, TopicConfig>()
   readonly #groups = new Map<string, ConsumerGroupConfig>()
   readonly #offsets = new OffsetTable()
+  readonly derived: DerivedGroups = new DerivedGroups(this.#offsets)
   readonly #delayOffsets = new Map<number, number>()
   readonly #nowMs: () => number
   #topicsVersion = firstVersion()
@@ -230,7 +232,7 @@ export class ReplicatedState {
   /** Applies a committed record; false when the tables contain it already. */
   apply(record: StateRecord, position: number, endPosition: number): boolean {
     if (position < this.#appliedPosition) return false
-    this.#change(record)
+    this.#change(record, position)
     if (record.kind === 'topic' || record.kind === 'deleteTopic' || isHistoryRecord(record)) {
       this.history.apply(record, position, endPosition)
     }
@@ -252,7 +254,7 @@ export class ReplicatedState {
 
   /** Applies a record that is not in a log. In plain mode the table files are authoritative. */
   change(record: StateRecord): void {
-    this.#change(record)
+    this.#change(record, 0)
   }
 
   /** Clears the tables before loading the snapshot of `position` and the records after it. */
@@ -260,6 +262,7 @@ export class ReplicatedState {
     this.#topics.clear()
     this.groupTopics.clear()
     this.#groups.clear()
+    this.derived.clear()
     this.#offsets.clear()
     this.#delayOffsets.clear()
     this.access.clear()
@@ -330,10 +333,11 @@ export class ReplicatedState {
 
   #takeRows(content: { [K in TableName]?: StateContent[K] | undefined }): void {
     for (const config of content.topics ?? []) this.#setTopic(config)
-    for (const config of content.groups ?? []) this.#groups.set(config.groupName, config)
+    for (const config of content.groups ?? []) this.#setGroup(config)
     for (const [topic, group, queueId, offset] of content.offsets ?? []) {
       this.#offsets.set(topic, group, queueId, offset)
     }
+    this.derived.onOffsetsReplaced()
     for (const [level, offset] of content.delayOffsets ?? []) this.#delayOffsets.set(level, offset)
     for (const row of content.deletions ?? []) this.deletions.note(...row)
   }
@@ -343,7 +347,12 @@ export class ReplicatedState {
     this.#topics.set(config.topicName, config)
   }
 
-  #change(record: StateRecord): void {
+  #setGroup(config: ConsumerGroupConfig): void {
+    this.#groups.set(config.groupName, config)
+    this.derived.onGroup(config.groupName, config)
+  }
+
+  #change(record: StateRecord, position: number): void {
     if (isAccessRecord(record)) {
       this.access.change(record)
       return
@@ -361,14 +370,16 @@ export class ReplicatedState {
         if (this.#topics.delete(record.topic)) this.groupTopics.count(record.topic, -1)
         this.#topicsVersion = this.#next(this.#topicsVersion)
         this.#offsets.removeTopic(record.topic)
+        this.derived.onOffsetsReplaced()
         this.#offsetsVersion = this.#next(this.#offsetsVersion)
         return
       case 'group':
-        this.#groups.set(record.config.groupName, record.config)
+        this.#setGroup(record.config)
         this.#groupsVersion = this.#next(this.#groupsVersion)
         return
       case 'deleteGroup':
         this.#groups.delete(record.group)
+        this.derived.onGroup(record.group, undefined)
         this.#groupsVersion = this.#next(this.#groupsVersion)
         if (!record.cleanOffset) return
         this.#offsets.removeGroup(record.group)
@@ -376,6 +387,11 @@ export class ReplicatedState {
         return
       case 'deleteOffsets':
         for (const topic of record.topics) this.#offsets.removePair(topic, record.group)
+        if (this.derived.baselineOf(record.group)) this.derived.onOffsetsReplaced()
+        this.#offsetsVersion = this.#next(this.#offsetsVersion)
+        return
+      case 'lane':
+        this.derived.apply(record, position)
         this.#offsetsVersion = this.#next(this.#offsetsVersion)
         return
       case 'offsets':
@@ -413,6 +429,7 @@ export class ReplicatedState {
     this.#topics.clear()
     this.groupTopics.clear()
     this.#groups.clear()
+    this.derived.clear()
     this.#offsets.clear()
     this.#delayOffsets.clear()
     this.#topicsVersion = this.#next(this.#topicsVersion)

@@ -118,8 +118,10 @@ export class BrokerStore {
     this.recentLog = new RecentLog(arena, options.recentLog, clock)
     this.reader = makeReader(options, this.recentLog)
     this.readAhead = new ReadAhead(this.reads, this.reader, clock)
-    this.coldReads = new ColdReads(clock, (name) =>
-      coldReadThresholdOf(this.state.groups.get(name)),
+    this.coldReads = new ColdReads(
+      clock,
+      (name) => coldReadThresholdOf(this.state.groups.get(name)),
+      (name) => this.state.derived.parentOf(name) ?? name,
     )
     const { queues, index } = this
     const recovered = this.#recover(checkpointPath, bootId, log)

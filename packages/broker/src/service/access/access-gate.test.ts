@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { FakeClock } from '@ringledger/base'
 import { encodeHost, isSignedWith, type RemotingCommand, signed } from '@ringledger/protocol'
 import type { Action, PolicyEntry, UserRow } from '@ringledger/store/state'
+import { ReplicatedState } from '@ringledger/store/state'
 import { GrantedSends } from '../../core/granted-sends.ts'
 import type { AccessSettings } from '../../settings/access-keys.ts'
 import { grantKey, hostDigits } from '../../shared/core-port-api.ts'
@@ -57,7 +58,9 @@ class World {
       clear: () => this.#secretKeys.clear(),
     })
     const world = this
+    const { derived } = new ReplicatedState()
     const grants = new Grants({
+      derived,
       clock: new FakeClock(0),
       settings: { ...SETTINGS, ...settings },
       tables: {
@@ -75,6 +78,7 @@ class World {
     this.gate = new AccessGate({
       settings: { ...SETTINGS, ...settings },
       grants,
+      derived,
       users: { get: (name) => this.users.get(name), permissionsOf: () => this.#permissions },
       world: { clusterName: 'DefaultCluster', topicAt: () => 'T' },
       clock: this.clock,

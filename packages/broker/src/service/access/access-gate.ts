@@ -5,10 +5,15 @@
 import type { Clock, EventLog } from '@ringledger/base'
 import { type RemotingCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { GrantProposal } from '@ringledger/protocol/internal'
-import { subjectOf, type UserRow } from '@ringledger/store/state'
+import { type DerivedGroups, subjectOf, type UserRow } from '@ringledger/store/state'
 import type { AccessSettings } from '../../settings/access-keys.ts'
 import { wasForwarded } from '../../shared/leader-requests.ts'
-import type { Authorizer, Need, RequestOrigin } from '../common/context/authorize.ts'
+import {
+  type Authorizer,
+  inheritedNeed,
+  type Need,
+  type RequestOrigin,
+} from '../common/context/authorize.ts'
 import { type BrokerRequest, type Caller, RequestError } from '../common/context/request.ts'
 import type { Connections } from '../common/port/connections.ts'
 import { proposeGrant } from './acl-effects.ts'
@@ -25,6 +30,7 @@ export interface AccessGateDependencies {
   readonly settings: AccessSettings
   readonly users: Pick<Users, 'get' | 'permissionsOf'>
   readonly world: RuleEnvironment
+  readonly derived: Pick<DerivedGroups, 'parentOf'>
   readonly clock: Clock
   readonly connections: Pick<Connections, 'addressOf'>
   /** Notified of admitted requests that were not forwarded. */
@@ -109,7 +115,8 @@ export class AccessGate implements RequestGate {
   proposeGrant(caller: Caller, need: Need): GrantProposal {
     if (typeof this.#currentUser(caller) === 'string') return {}
     const permissions = this.#dependencies.users.permissionsOf(caller.username)
-    return proposeGrant(entriesOf(permissions?.policies), need, caller.host)
+    const inherited = inheritedNeed(need, this.#dependencies.derived)
+    return proposeGrant(entriesOf(permissions?.policies), inherited, caller.host)
   }
 
   #authenticate(request: BrokerRequest): UserRow | undefined {
@@ -173,13 +180,14 @@ export class AccessGate implements RequestGate {
     return user.userStatus === 'disable' ? `User:${caller.username} is disabled.` : user
   }
 
-  #denial(caller: Caller | undefined, code: number, need: Need): string | undefined {
+  #denial(caller: Caller | undefined, code: number, asked: Need): string | undefined {
     if (!this.#needsPermissions(code)) return undefined
     const user = this.#currentUser(caller)
     if (typeof user === 'string') return user
-    const { users } = this.#dependencies
+    const { derived, users } = this.#dependencies
     const host = caller?.host
     if (user.userType === 'Super') return undefined
+    const need = inheritedNeed(asked, derived)
     const verdict = users.permissionsOf(user.username)?.verdict(need, host) ?? 'no policy'
     return verdict === 'allowed' ? undefined : denialText(user, need, host, verdict)
   }

@@ -30,10 +30,11 @@ export function createAccess(dependencies: Dependencies): Access | undefined {
   const { settings, store, clock, connections, report, port, meters } = dependencies
   const { access, aclFiles } = settings
   if (access === undefined) return undefined
-  const tables = store.state.access
-  const grants = new Grants({ settings: access, clock, tables, port, connections, meters })
+  const { access: tables, derived } = store.state
+  const grants = new Grants({ settings: access, clock, tables, derived, port, connections, meters })
   const common = {
     grants,
+    derived,
     settings: access,
     users: new Users(access, tables),
     world: {

@@ -1,10 +1,10 @@
 /**
  * Remembers the access gate's decisions for the fast paths of sends and of scanned requests.
- * Invariant: any change to users or ACLs revokes all grants before its response is sent.
+ * Invariant: any change to users, ACLs or baselines revokes all grants before its response is sent.
  */
 import { assert, type Clock } from '@ringledger/base'
 import { RequestCode } from '@ringledger/protocol'
-import type { AccessTables, DataVersion } from '@ringledger/store/state'
+import type { AccessTables, DataVersion, DerivedGroups } from '@ringledger/store/state'
 import { isSend } from '../../shared/leader-requests.ts'
 import type { BrokerService } from '../common/context/broker-service.ts'
 import type { BrokerRequest, Caller } from '../common/context/request.ts'
@@ -15,6 +15,7 @@ import { SendGrants, type SendGrantsDependencies, type Signer } from './send-gra
 export interface GrantsDependencies extends SendGrantsDependencies {
   readonly clock: Clock
   readonly tables: Pick<AccessTables, 'version'>
+  readonly derived: Pick<DerivedGroups, 'baselinesVersion'>
   readonly meters?: Pick<Meters, 'ofUser'>
 }
 
@@ -30,13 +31,17 @@ export class Grants implements BrokerService {
   readonly #meters: GrantsDependencies['meters']
   readonly #sends: SendGrants
   readonly #requests = new RequestGrants()
+  readonly #derived: GrantsDependencies['derived']
   #version: DataVersion
+  #baselinesVersion: number
 
   constructor(dependencies: GrantsDependencies) {
     this.#clock = dependencies.clock
     this.#tables = dependencies.tables
     this.#meters = dependencies.meters
     this.#version = dependencies.tables.version
+    this.#derived = dependencies.derived
+    this.#baselinesVersion = dependencies.derived.baselinesVersion
     this.#sends = new SendGrants(dependencies)
   }
 
@@ -79,6 +84,9 @@ export class Grants implements BrokerService {
 
   onRecord(): void {
     this.#followTables()
+    const { baselinesVersion } = this.#derived
+    if (baselinesVersion !== this.#baselinesVersion) this.withdraw()
+    this.#baselinesVersion = baselinesVersion
   }
 
   onReplaced(): void {

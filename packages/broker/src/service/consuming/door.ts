@@ -15,6 +15,7 @@ import { addOtherMissed } from './backlog/message-accounting.ts'
 import { accountedTopicOf, readersOf } from './backlog/sources.ts'
 import { type Backlog, forEachBacklog, waitingFor } from './backlog/unconsumed.ts'
 import type { ConsumingContext } from './context.ts'
+import type { BroadcastReaders } from './derived/readers.ts'
 import type { Consumers } from './groups/consumers.ts'
 import { type ClientRegistration, joinConsumerGroups } from './groups/heartbeat.ts'
 import type { QueueLocks } from './groups/locks.ts'
@@ -31,6 +32,7 @@ import type { LongPolls } from './scan/long-polls.ts'
 export { retentionPeriodMs } from './backlog/expiry.ts'
 export { StoreTimes } from './backlog/lag-samples.ts'
 export type { Backlog } from './backlog/unconsumed.ts'
+export { readerOf } from './derived/readers.ts'
 export type { ConsumerGroupHeartbeat } from './groups/consumer-groups.ts'
 export { subscriptionOf } from './groups/heartbeat.ts'
 export { provideTopic } from './groups/on-demand.ts'
@@ -72,6 +74,10 @@ export interface PopOperations {
     | 'whenReplayed'
   >
   readonly lite: Pick<LiteService, 'pop' | 'changeSubscriptions'>
+  readonly readers: {
+    /** Undefined on a follower. */
+    readonly leading: Pick<BroadcastReaders, 'attend' | 'end' | 'touch'> | undefined
+  }
 }
 
 /** The operations that need the area's tables. */
@@ -128,6 +134,11 @@ export class Consuming {
   countExpired(topic: string, group: string, expired: number): void {
     const accounted = accountedTopicOf(this.#context, topic, group)
     addOtherMissed(this.#context, accounted, group, { expired, skipped: 0 })
+  }
+
+  /** For a message that a broadcasting consumer has given up. */
+  countSkipped(topic: string, group: string): void {
+    addOtherMissed(this.#context, topic, group, { expired: 0, skipped: 1 })
   }
 
   status(withKeyedTopics: boolean): Steps<StatusValues> {

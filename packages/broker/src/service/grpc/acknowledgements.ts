@@ -5,6 +5,7 @@
 
 import { MessageWriter } from '@ringledger/grpc'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
+import { isReaderName, publicNameOf } from '@ringledger/protocol/internal'
 import { type AckEntry, ackResponse, readAck, withElement } from '../../shared/grpc/ack-fields.ts'
 import { Hop, RENEWED_MS } from '../../shared/grpc/call-header.ts'
 import { proto } from '../../shared/grpc/schema.ts'
@@ -35,6 +36,7 @@ import {
   withBrokerGroups,
 } from './broker-groups.ts'
 import type { GrpcCall } from './grpc-call.ts'
+import { consumingNameOf } from './readers.ts'
 import { type Handle, HandleReader, handleText, invalidHandle, readHandle } from './receipts.ts'
 import { intendedDelayMs } from './retry-policy.ts'
 
@@ -68,7 +70,8 @@ export function acknowledge(call: GrpcCall): void {
   const { group, topic } = fields
   const entries: readonly Entry[] = fields.entries
   call.authorizeConsumer(RequestCode.ACK_MESSAGE, group, topic)
-  const reader = new HandleReader(bytes, topic, group)
+  const name = consumingNameOf(call, group)
+  const reader = new HandleReader(bytes, topic, name)
   const { brokerName } = call.context.settings
   let hasForeign = false
   for (const entry of entries) {
@@ -80,7 +83,8 @@ export function acknowledge(call: GrpcCall): void {
     else if (handle.brokerName !== brokerName) hasForeign = true
   }
   const first = entries[0]?.handle
-  if (first !== undefined) call.operations.pop.grantAcks(call.request, first)
+  // A slot ignores the client id, and several clients may share the connection.
+  if (first !== undefined && name === group) call.operations.pop.grantAcks(call.request, first)
   const request = { bytes, topic, entries }
   if (call.request.ext.hop === Hop.FORWARDED) {
     const own = entries.filter(({ handle }) => handle?.brokerName === brokerName)
@@ -175,7 +179,7 @@ export function changeInvisibleTime(call: GrpcCall): void {
     renewer,
     holder: isRenewal && isHeld ? call.holder : undefined,
   }
-  const handle = readHandle(request.receiptHandle, topic.name, group.name)
+  const handle = readHandle(request.receiptHandle, topic.name, consumingNameOf(call, group.name))
   if (forwardToOwner(call, topic.name, handle.brokerName, INVALID)) return
   const message = messageOf(call, handle, liteTopic)
   const { ticket } = call.origin(code)
@@ -193,7 +197,7 @@ export function forwardMessage(call: GrpcCall): void {
   const { group, topic, liteTopic } = request
   const code = RequestCode.CONSUMER_SEND_MSG_BACK
   call.authorizeConsumer(code, group.name, topic.name)
-  const handle = readHandle(request.receiptHandle, topic.name, group.name)
+  const handle = readHandle(request.receiptHandle, topic.name, consumingNameOf(call, group.name))
   if (forwardToOwner(call, topic.name, handle.brokerName, INVALID)) return
   const message = messageOf(call, handle, liteTopic)
   call.operations.pop.whenReplayed(call.origin(code).ticket, ({ acks }) => {
@@ -208,6 +212,22 @@ export function forwardMessage(call: GrpcCall): void {
   })
 }
 
+/** A dead letter for each broadcasting consumer would multiply it, so it is only counted. */
+function drop(call: GrpcCall, message: PoppedMessage, onDone: (status: Status) => void): void {
+  let wasOpen = true
+  const { ticket } = call.origin(RequestCode.ACK_MESSAGE, (response) => {
+    if (wasOpen && response.code === ResponseCode.SUCCESS) {
+      call.context.consuming.countSkipped(message.topic, publicNameOf(message.group))
+    }
+    onDone(statusOf(response))
+  })
+  respondLater(call.context, ticket, () => {
+    call.operations.pop.acknowledge([message], ticket, () => {
+      wasOpen = false
+    })
+  })
+}
+
 /** Acknowledges the message only after it is in the dead-letter queue. */
 export function forwardToDeadLetters(
   call: GrpcCall,
@@ -216,6 +236,10 @@ export function forwardToDeadLetters(
 ): void {
   const { context, operations } = call
   const { topic, group, queueId, offset } = message
+  if (isReaderName(group)) {
+    drop(call, message, onDone)
+    return
+  }
   const { ticket } = call.origin(RequestCode.CONSUMER_SEND_MSG_BACK, (response) => {
     if (response.code !== ResponseCode.SUCCESS) onDone(statusOf(response))
     // Reporting a failure now would make the client create a second dead letter.

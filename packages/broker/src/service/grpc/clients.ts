@@ -4,6 +4,7 @@
  * identified by user and client id, because behind a load balancer its calls arrive on any
  * connection, and several clients share one.
  */
+
 import { LIMITS } from '@ringledger/base/internal'
 import { RequestCode } from '@ringledger/protocol'
 import { isPushConsumer } from '../../shared/grpc/call-header.ts'
@@ -24,6 +25,7 @@ import { responseIn } from './broker-commands.ts'
 import { withBrokerGroups } from './broker-groups.ts'
 import { agreedSettings } from './client-settings.ts'
 import type { GrpcCall } from './grpc-call.ts'
+import { attendTopics, consumingNameOf } from './readers.ts'
 
 const MAX_CLIENTS = LIMITS.grpcClients.capacity
 const MAX_ON_CONNECTION = 1_000
@@ -97,6 +99,8 @@ export class GrpcClients {
 
   terminate(call: GrpcCall): void {
     const { consuming, producers } = call.context
+    // This replica may never have had the client's settings.
+    const groups = new Set([call.decode('NotifyClientTerminationRequest').group.name])
     for (const client of [...(this.#byKey.get(call.clientKey) ?? [])]) {
       this.#forget(client)
       const { connectionId, membership } = client
@@ -107,8 +111,12 @@ export class GrpcClients {
         }
       }
       const name = membership.consumer?.name
-      if (name !== undefined) consuming.leave(connectionId, name, client.id)
+      if (name === undefined) continue
+      consuming.leave(connectionId, name, client.id)
+      groups.add(name)
     }
+    // A reader is its caller's own, so this needs no permission.
+    for (const group of groups) call.operations.readers.leading?.end(consumingNameOf(call, group))
     call.reply(OK)
   }
 
@@ -171,6 +179,7 @@ export class GrpcClients {
     this.#keep(client)
     const { context, request } = call
     const { topics, consumer } = client.membership
+    if (consumer !== undefined) attendTopics(call, consumer)
     const member = {
       connectionId: client.connectionId,
       clientId: client.id,

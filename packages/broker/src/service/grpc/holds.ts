@@ -5,6 +5,7 @@
  */
 
 import { RequestCode } from '@ringledger/protocol'
+import { publicNameOf } from '@ringledger/protocol/internal'
 import type { AdoptedMessage } from '../../shared/grpc/call-header.ts'
 import { afterReads } from '../common/context/after-reads.ts'
 import { authorize, consumerGroupNeed, topicNeed } from '../common/context/authorize.ts'
@@ -96,7 +97,7 @@ function adoptedOf({ context }: GrpcCall, message: HeldMessage): AdoptedMessage 
   const physicalOffset = unitOf(store.queues.find(topic, queueId), offset)?.physicalOffset ?? 0
   const { brokerName } = settings
   return {
-    group,
+    group: publicNameOf(group),
     topic: subscribedTopicOf(message),
     liteTopic: namesIn(topic)?.liteTopic,
     handle: handleText({ ...message, receipt, brokerName, physicalOffset }, receipt),

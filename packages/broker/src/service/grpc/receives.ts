@@ -12,6 +12,7 @@ import {
   RequestCode,
   ResponseCode,
 } from '@ringledger/protocol'
+import { orderLevelOf, publicNameOf } from '@ringledger/protocol/internal'
 import { NO_MEMORY_REMARK } from '../../shared/client-memory.ts'
 import { needsWorkaround } from '../../shared/client-workarounds.ts'
 import type { ReceivedMessages } from '../../shared/grpc/call-header.ts'
@@ -45,6 +46,7 @@ import type { GrpcContext } from './context.ts'
 import { creditOf, remainingWaitMs } from './forwarded-credit.ts'
 import { GrpcCall, type Operations } from './grpc-call.ts'
 import { receivesBetweenVisits } from './queue-rotation.ts'
+import { consumingNameOf, withOffsets } from './readers.ts'
 
 const ANY_QUEUE = -1
 const MAX_POLL_MS = 20_000
@@ -88,7 +90,7 @@ export function admitReceive(call: GrpcCall, { group, messageQueue }: ReceiveReq
 /** Other receives have no slot, because each needs its own attempt id. */
 export function isUnordered({ context }: GrpcCall, wanted: ReceiveRequest, code: number): boolean {
   const group = context.subscriptionGroups.get(wanted.group.name)
-  return code === RequestCode.POP_MESSAGE && !group?.consumeMessageOrderly
+  return code === RequestCode.POP_MESSAGE && orderLevelOf(group) === undefined
 }
 
 /** What the receives of one slot share. A receive without a slot has its own. */
@@ -101,6 +103,7 @@ export class Receiver {
   readonly code: number
   /** These repeat parts of the above, so that a receive with a slot reads only this object. */
   readonly topic: string
+  /** For a broadcasting consumer group: the client's reader. */
   readonly group: string
   readonly language: string
   readonly isPush: boolean
@@ -108,7 +111,8 @@ export class Receiver {
   /** Set once a receive has shown that the next ones need no route. */
   pop: RepeatedPop | undefined
 
-  constructor({ context, operations, request }: GrpcCall, wanted: ReceiveRequest, code: number) {
+  constructor(call: GrpcCall, wanted: ReceiveRequest, code: number) {
+    const { context, operations, request } = call
     const { version, language, ext, caller } = request
     this.context = context
     this.operations = operations
@@ -116,7 +120,7 @@ export class Receiver {
     this.wanted = wanted
     this.code = code
     this.topic = wanted.messageQueue.topic.name
-    this.group = wanted.group.name
+    this.group = consumingNameOf(call, wanted.group.name)
     this.language = ext.language?.slice(0, MAX_LANGUAGE_LENGTH) ?? ''
     this.isPush = wanted.autoRenew
     this.longPollMs = wanted.longPollingTimeout
@@ -254,7 +258,8 @@ function pop(receive: Receive, shares: number): RepeatedPop | undefined {
   const waitMs = receive.credit?.isReserved ? 0 : pollMs
   const { ticket, language, version, caller } = request
   // The consumer group may not exist yet: the pop creates it.
-  const isOrdered = call.context.subscriptionGroups.get(group)?.consumeMessageOrderly ?? false
+  const isOrdered = orderLevelOf(call.context.subscriptionGroups.get(group)) !== undefined
+  const reader = receive.receiver.group === group ? undefined : receive.receiver.group
   const needsDistinctKeys =
     isOrdered && autoRenew && needsWorkaround(request.ext, 'distinctKeysPerBatch')
   const pushConsumer = autoRenew ? checkId('the client id', clientId) : undefined
@@ -276,6 +281,7 @@ function pop(receive: Receive, shares: number): RepeatedPop | undefined {
   }
   const parameters = {
     group,
+    reader,
     topic,
     // A push consumer polls each queue. A simple consumer rotates through the queues.
     queueId: isOrdered && autoRenew ? messageQueue.id : ANY_QUEUE,
@@ -293,7 +299,8 @@ function pop(receive: Receive, shares: number): RepeatedPop | undefined {
     needsDistinctKeys,
   }
   const repeated = operations.pop.prepare(parameters, caller, onDelivered)
-  repeated.run(receive, waitMs)
+  if (reader === undefined) repeated.run(receive, waitMs)
+  else withOffsets(call, reader, topic, () => repeated.run(receive, waitMs))
   return repeated
 }
 
@@ -395,7 +402,7 @@ function respondWith(call: GrpcCall, recipient: Recipient, popped: Popped): void
   if (alive.length === 0) call.reply(emptyStatus(call, isPush), false)
   else {
     const head = { topic, invisibleMs, deliveredAtMs: popped.popTimeMs }
-    const ext = isPush ? { renewed: renewedText(group, topic, alive) } : undefined
+    const ext = isPush ? { renewed: renewedText(publicNameOf(group), topic, alive) } : undefined
     call.respond(encodeReceive(head, alive, language), ext)
   }
   for (const one of found) if (one.attempt > maxAttempts) forwardToDeadLetters(call, one, () => {})

@@ -4,6 +4,7 @@
  */
 
 import { isReadable, isWriteable, RequestCode } from '@ringledger/protocol'
+import { orderLevelOf } from '@ringledger/protocol/internal'
 import { needsWorkaround } from '../../shared/client-workarounds.ts'
 import { clientKeyOf } from '../../shared/grpc/call-header.ts'
 import { typesOf } from '../../shared/grpc/message-types.ts'
@@ -82,7 +83,7 @@ export function queryAssignment(call: GrpcCall): void {
       throw new GrpcError(GrpcCode.FORBIDDEN, 'the topic has no readable queue')
     const assignments = readable.flatMap(({ queue, perm, readQueueNums }) => {
       const permission = permissionOf(true, isWriteable(perm))
-      const ids = group?.consumeMessageOrderly ? [...Array(readQueueNums).keys()] : [ANY_QUEUE]
+      const ids = orderLevelOf(group) ? [...Array(readQueueNums).keys()] : [ANY_QUEUE]
       return ids.map((id) => ({ messageQueue: { ...queue, id, permission } }))
     })
     call.respond(framed('QueryAssignmentResponse', { status: OK, assignments }))

@@ -187,6 +187,7 @@ const SCHEMA = {
   RecoverOrphanedTransactionCommand: { message: [1, 'bytes'], transactionId: [2, 'string'] },
   PrintThreadStackTraceCommand: { nonce: [1, 'string'] },
   VerifyMessageCommand: { nonce: [1, 'string'], message: [2, 'bytes'] },
+  NotifyClientTerminationRequest: { group: [1, 'Resource'] },
   NotifyUnsubscribeLiteCommand: { liteTopic: [1, 'string'] },
   TelemetryCommand: {
     status: [1, 'Status', 'optional'],

@@ -29,10 +29,17 @@ export interface ColdReader {
 export class ColdReads {
   readonly #clock: Clock
   readonly #thresholdOf: (group: string) => number | undefined
+  readonly #accountOf: (name: string) => string
   /** The one that has read last is last. */
   readonly #readers = new Map<string, ColdReader>()
 
-  constructor(clock: Clock, thresholdOf: (group: string) => number | undefined) {
+  /** `accountOf`: the consumer group under whose name and threshold a consumer's reads count. */
+  constructor(
+    clock: Clock,
+    thresholdOf: (group: string) => number | undefined,
+    accountOf = (name: string): string => name,
+  ) {
+    this.#accountOf = accountOf
     this.#clock = clock
     this.#thresholdOf = thresholdOf
   }
@@ -41,7 +48,8 @@ export class ColdReads {
     return this.#readers
   }
 
-  add(group: string, sizeBytes: number): void {
+  add(name: string, sizeBytes: number): void {
+    const group = this.#accountOf(name)
     const wallMs = this.#clock.wallMs()
     const reader = this.#readers.get(group) ?? newReader(wallMs)
     setNewest(this.#readers, group, reader, MAX_GROUPS)
@@ -56,7 +64,8 @@ export class ColdReads {
   }
 
   /** How long the group must wait before its next cold read. */
-  delayMs(group: string): number {
+  delayMs(name: string): number {
+    const group = this.#accountOf(name)
     const reader = this.#readers.get(group)
     if (reader?.thresholdBytes === undefined) return 0
     this.#followThreshold(group, reader)

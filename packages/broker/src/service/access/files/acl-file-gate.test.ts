@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { FakeClock } from '@ringledger/base'
 import { type Credentials, type RemotingCommand, RequestCode, signed } from '@ringledger/protocol'
+import { ReplicatedState } from '@ringledger/store/state'
 import type { BrokerRequest } from '../../common/context/request.ts'
 import { Permissions } from '../permissions.ts'
 import { superUser } from '../users.ts'
@@ -44,6 +45,7 @@ class World {
     write(places.file, text)
     const newUser = superUser('new', 'new-key')
     this.gate = new AclFileGate({
+      derived: new ReplicatedState().derived,
       settings: {
         authenticationEnabled: true,
         authorizationEnabled: true,

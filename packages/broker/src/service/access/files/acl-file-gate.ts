@@ -9,7 +9,7 @@ import { ResponseCode } from '@ringledger/protocol'
 import type { GrantProposal } from '@ringledger/protocol/internal'
 import type { AclPaths } from '../../../settings/node-settings.ts'
 import { wasForwarded } from '../../../shared/leader-requests.ts'
-import type { Need, RequestOrigin } from '../../common/context/authorize.ts'
+import { inheritedNeed, type Need, type RequestOrigin } from '../../common/context/authorize.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import { type BrokerRequest, type Caller, RequestError } from '../../common/context/request.ts'
 import {
@@ -152,14 +152,14 @@ export class AclFileGate implements RequestGate, BrokerService {
       throw this.#rejected(request, caller.username, unknownText(caller.username))
     }
     if (account === undefined) this.#others.demand(request, need)
-    const reason = account && rejectionOf(account, code, [need])
+    const reason = account && this.#denial(account, code, [need])
     if (reason !== undefined) throw this.#rejected(request, caller.username, reason)
   }
 
   allows(caller: Caller | undefined, code: number, need: Need): boolean {
     if (caller === undefined) return true
     const account = this.#accounts.get(caller.username)
-    if (account !== undefined) return rejectionOf(account, code, [need]) === undefined
+    if (account !== undefined) return this.#denial(account, code, [need]) === undefined
     const isUser = this.#dependencies.users.get(caller.username) !== undefined
     return isUser && this.#others.allows(caller, code, need)
   }
@@ -167,7 +167,7 @@ export class AclFileGate implements RequestGate, BrokerService {
   proposeGrant(caller: Caller, need: Need): GrantProposal {
     const account = this.#accounts.get(caller.username)
     if (account === undefined) return this.#others.proposeGrant(caller, need)
-    const { type, name } = need
+    const { type, name } = inheritedNeed(need, this.#dependencies.derived)
     if ((type === 'Group' ? account.groups : account.topics).get(name)?.length !== 0) return {}
     const resource = `${type}:${name}`
     return { obstacle: { policyType: 'Custom', resource, actions: ['All'], decision: 'Deny' } }
@@ -185,7 +185,12 @@ export class AclFileGate implements RequestGate, BrokerService {
     if (ABOUT_USERS.has(request.code) && !isAdmin) {
       return rejectionOf(account, request.code, undefined)
     }
-    return rejectionOf(account, request.code, needsOf(request, this.#dependencies.world))
+    return this.#denial(account, request.code, needsOf(request, this.#dependencies.world))
+  }
+
+  #denial(account: Account, code: number, needs: readonly Need[] | undefined): string | undefined {
+    const inherited = needs?.map((need) => inheritedNeed(need, this.#dependencies.derived))
+    return rejectionOf(account, code, inherited)
   }
 }
 

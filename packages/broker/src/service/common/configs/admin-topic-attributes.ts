@@ -3,7 +3,12 @@
  * `+name=value` sets one, `-name` removes one, and commas separate several.
  */
 import { topicNameProblem } from '@ringledger/protocol'
-import { ORDER_LEVEL, SENDS_PAUSED } from '@ringledger/protocol/internal'
+import {
+  LANE_PROPERTY,
+  MESSAGE_MODEL,
+  ORDER_LEVEL,
+  SENDS_PAUSED,
+} from '@ringledger/protocol/internal'
 import {
   COLD_READ_THRESHOLD,
   type Direction,
@@ -56,6 +61,8 @@ export const GROUP_RULES: ReadonlyMap<string, AttributeRule> = new Map([
   [ORDER_LEVEL, { changeable: true, problem: oneOf('queue', 'key') }],
   [ISOLATE_SUSPECTS, { changeable: true, problem: oneOf('true', 'false') }],
   [PREFETCH_LIMIT, { changeable: true, problem: prefetchProblem }],
+  [LANE_PROPERTY, { changeable: true, problem: propertyNameProblem }],
+  [MESSAGE_MODEL, { changeable: true, problem: oneOf('clustering', 'broadcasting') }],
   ...quotaRules('receive'),
 ])
 
@@ -78,6 +85,12 @@ function quotaRules(direction: Direction): [string, AttributeRule][] {
 
 function oneOf(...values: string[]): (value: string) => string | undefined {
   return (value) => (values.includes(value) ? undefined : `expected one of ${values.join(', ')}`)
+}
+
+function propertyNameProblem(value: string): string | undefined {
+  return /^[\w.-]{1,64}$/.test(value)
+    ? undefined
+    : 'expected the name of a message property: up to 64 letters, digits, _, . or -'
 }
 
 function percentProblem(value: string): string | undefined {

@@ -11,12 +11,17 @@ import {
   LIGHT_TOPIC_PREFIX,
   ResponseCode,
 } from '@ringledger/protocol'
-import { STORED_AT_SIGN } from '@ringledger/protocol/internal'
-import { type ConsumerGroupConfig, defaultConsumerGroupConfig } from '@ringledger/store/state'
+import { publicNameOf, STORED_AT_SIGN } from '@ringledger/protocol/internal'
+import {
+  type ConsumerGroupConfig,
+  type DerivedGroups,
+  defaultConsumerGroupConfig,
+} from '@ringledger/store/state'
 import type { NodeSettings } from '../../../settings/node-settings.ts'
 import { RequestError } from '../context/request.ts'
 import type { RoleView } from '../context/role.ts'
 import type { StateChanges } from '../context/state-changes.ts'
+import { laneConfigOf } from './derived-configs.ts'
 
 const MAX_CREATIONS = 1_000
 const MAX_REJECTED = 1_000
@@ -26,6 +31,7 @@ const REJECTED_MS = 120_000
 export interface SubscriptionGroupsDependencies {
   readonly clock: Clock
   readonly table: ReadonlyMap<string, ConsumerGroupConfig>
+  readonly derived: Pick<DerivedGroups, 'baselineOf'>
   readonly changes: Pick<StateChanges, 'propose'>
   readonly settings: Pick<NodeSettings, 'autoCreateSubscriptionGroup' | 'enableLmq'>
   readonly role: RoleView
@@ -44,8 +50,10 @@ export class SubscriptionGroups {
     this.#dependencies = dependencies
   }
 
+  /** A reader has the configuration of its consumer group. */
   get(group: string): ConsumerGroupConfig | undefined {
-    return this.#dependencies.table.get(group) ?? this.#lightGroup(group)
+    const { table } = this.#dependencies
+    return table.get(group) ?? this.#lightGroup(group) ?? table.get(publicNameOf(group))
   }
 
   all(): Iterable<ConsumerGroupConfig> {
@@ -62,11 +70,12 @@ export class SubscriptionGroups {
    * @throws RequestError at the limit of consumer groups, and during the moment of its expiry
    */
   findOrCreate(group: string, isTransient = false): ConsumerGroupConfig | undefined {
-    const known = this.get(group)
+    const known = this.#dependencies.table.get(group) ?? this.#lightGroup(group)
     if (known?.isTransient) this.#noteUse(group)
     if (known !== undefined) return known
     const config = this.wouldBe(group)
-    if (config !== undefined) this.#create(isTransient ? { ...config, isTransient } : config)
+    const mayExpire = isTransient && this.#dependencies.derived.baselineOf(group) === undefined
+    if (config !== undefined) this.#create(mayExpire ? { ...config, isTransient } : config)
     else if (groupNameProblem(group) === undefined) this.#noteRejection(group)
     return config
   }
@@ -107,14 +116,15 @@ export class SubscriptionGroups {
 
   /**
    * The configuration that first use would create. Undefined if the name is invalid or automatic
-   * creation is off; the consumer groups of RocketMQ's tools are always created.
+   * creation is off; lanes and the consumer groups of RocketMQ's tools are always created.
    */
   wouldBe(group: string): ConsumerGroupConfig | undefined {
-    const isCreated =
-      this.#dependencies.settings.autoCreateSubscriptionGroup || isSystemGroup(group)
-    return isCreated && groupNameProblem(group) === undefined
-      ? defaultConsumerGroupConfig(group)
-      : undefined
+    const { derived, settings, table } = this.#dependencies
+    if (groupNameProblem(group) !== undefined) return undefined
+    const baseline = table.get(derived.baselineOf(group) ?? '')
+    if (baseline !== undefined) return laneConfigOf(baseline, group, true)
+    const isCreated = settings.autoCreateSubscriptionGroup || isSystemGroup(group)
+    return isCreated ? defaultConsumerGroupConfig(group) : undefined
   }
 
   /**

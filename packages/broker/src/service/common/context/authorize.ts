@@ -4,7 +4,7 @@
  * such a resource checks it, before it changes or reveals anything.
  */
 import { groupOfRetryOrDlqTopic, isRetryTopic } from '@ringledger/protocol'
-import type { Action, ResourceType } from '@ringledger/store/state'
+import type { Action, DerivedGroups, ResourceType } from '@ringledger/store/state'
 import type { BrokerRequest, Caller, Ticket } from './request.ts'
 
 /** A permission that a request needs. Any one of the actions is sufficient. */
@@ -58,6 +58,15 @@ export function reauthorizeConsumer(
   const origin = { code: ticket.code, ticket, caller }
   access.gate.demand(origin, consumerGroupNeed(group, ['Sub']))
   access.gate.demand(origin, topicNeed(topic, ['Sub']))
+}
+
+/**
+ * A derived consumer group is authorized as its parent. A permission for the name of a lane would
+ * otherwise let its user divert the baseline's messages, and inject retries.
+ */
+export function inheritedNeed(need: Need, derived: Pick<DerivedGroups, 'parentOf'>): Need {
+  const name = need.type === 'Group' ? derived.parentOf(need.name) : undefined
+  return name === undefined ? need : { ...need, name }
 }
 
 /** Marks the need of a read that returns nothing of a message. */

@@ -2,7 +2,7 @@
  * Unfinished work, besides the backlog, that prevents removing a broker group. The leader's
  * services count it; followers report none.
  */
-import type { BlockedKey, StatusValues } from '@ringledger/protocol/internal'
+import type { BlockedKey, ReaderProgress, StatusValues } from '@ringledger/protocol/internal'
 import type { BackupStatus } from '@ringledger/tier'
 import type { AppendResult } from '../../../shared/core-port-api.ts'
 
@@ -128,6 +128,16 @@ export interface OpenWork {
     abandon(isMeant: (queue: GroupQueue) => boolean): void
     /** Leader only. Calls back with the result of a POP record that follows all earlier ones. */
     sync(onWritten: (result: AppendResult) => void): void
+  }
+  readonly readers: {
+    /** Undefined on a follower. */
+    readonly leading:
+      | {
+          readonly size: number
+          /** The connected gRPC clients of a broadcasting consumer group, by topic. */
+          progressOf(group: string): ReadonlyMap<string, ReaderProgress>
+        }
+      | undefined
   }
   readonly grpc: { readonly clientCount: number }
   readonly backup: { readonly view: BackupView | undefined }

@@ -16,7 +16,7 @@ import type { Caller } from '../context/request.ts'
 import type { StoreView } from '../context/store-view.ts'
 import { Meter } from './meter.ts'
 
-type State = Pick<StoreView['state'], 'access' | 'groups' | 'topics'>
+type State = Pick<StoreView['state'], 'access' | 'derived' | 'groups' | 'topics'>
 
 export class Meters {
   readonly #state: State
@@ -47,7 +47,9 @@ export class Meters {
     return meter
   }
 
-  ofGroup(name: string): Meter | undefined {
+  /** A derived consumer group has the meter of its parent. */
+  ofGroup(group: string): Meter | undefined {
+    const name = this.#state.derived.parentOf(group) ?? group
     const config = this.#state.groups.get(name)
     if (config === undefined) return undefined
     const meter =

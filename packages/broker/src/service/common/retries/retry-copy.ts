@@ -18,8 +18,10 @@ import type { RetryTarget } from './retry-writer.ts'
 
 /** How the invisible time of a popped message ended. */
 type PopOutcome = 'failed' | 'timedOut' | 'suspended'
-/** `moved`: the consumer group changed between pull and POP. `resent`: from its dead letters. */
-type RetryReason = 'sentBack' | 'sentBackDead' | PopOutcome | 'moved' | 'movedDead' | 'resent'
+/** `moved`: the consumer group changed between pull and POP. `handedBack`: by a closed lane. */
+type Move = 'moved' | 'movedDead' | 'handedBack'
+/** `resent`: from the consumer group's dead letters. */
+type RetryReason = 'sentBack' | 'sentBackDead' | PopOutcome | Move | 'resent'
 
 export interface RetryCause {
   readonly reason: RetryReason
@@ -56,6 +58,11 @@ const FIRST_POP: Stamp = [
 const ROUTE = [
   ...[Name.DELAY, Name.RETRY_TOPIC, Name.POP_CK, Name.FIRST_POP_TIME, Name.ORIGIN_GROUP],
   ...[Name.INNER_MULTI_DISPATCH, Name.INNER_MULTI_QUEUE_OFFSET],
+]
+
+const ATTEMPTS = [
+  ...[Name.RECONSUME_TIME, Name.MAX_RECONSUME_TIMES],
+  ...[Name.TIMED_OUT_ATTEMPT, Name.TIMEOUT_COUNT],
 ]
 
 const SENT_BACK: Rule = {
@@ -101,18 +108,12 @@ const RULES: Record<RetryReason, Rule> = {
   suspended: { ...POPPED, attempts: ownAttempts },
   moved: MOVED,
   movedDead: withStamps(MOVED, DEAD_TOPIC),
+  // The failures of a canary must not use up the attempts of its baseline.
+  handedBack: { ...MOVED, attempts: () => 0, dropped: [...MOVED.dropped, ...ATTEMPTS] },
   resent: {
     attempts: () => 0,
     clearedFlags: MessageSysFlag.TRANSACTION_MASK,
-    dropped: [
-      ...[...ROUTE, Name.DLQ_ORIGIN_TOPIC, Name.DLQ_ORIGIN_MESSAGE_ID],
-      ...[
-        Name.RECONSUME_TIME,
-        Name.MAX_RECONSUME_TIMES,
-        Name.TIMED_OUT_ATTEMPT,
-        Name.TIMEOUT_COUNT,
-      ],
-    ],
+    dropped: [...ROUTE, Name.DLQ_ORIGIN_TOPIC, Name.DLQ_ORIGIN_MESSAGE_ID, ...ATTEMPTS],
     stamps: [FAILED_TOPIC, OWNER],
     whenFull: 'reject',
   },

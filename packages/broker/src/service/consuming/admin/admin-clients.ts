@@ -12,6 +12,7 @@ import {
   requireExt,
   type SubscriptionData,
 } from '@ringledger/protocol'
+import { isReaderName } from '@ringledger/protocol/internal'
 import { ownAddress } from '../../../shared/own-host.ts'
 import { oncePerClient } from '../../common/context/once-per-client.ts'
 import { RequestError } from '../../common/context/request.ts'
@@ -43,7 +44,7 @@ function connectionsOf(members: Iterable<Member>, context: Needs<'connections'>)
   }))
 }
 
-export const handleConsumerConnections: Handler<'connections' | 'consumers'> = (
+export const handleConsumerConnections: Handler<'connections' | 'consumers' | 'store'> = (
   { ext },
   context,
 ) => {
@@ -109,7 +110,8 @@ export const handleAllProducers: SlicedHandler<'calls' | 'clock' | 'connections'
 /**
  * The consumer groups that subscribe to the topic or have committed offsets on it. Without a topic,
  * which RocketMQ rejects, it returns those of every topic in one response. A broker group that is
- * new to the topic asks with `withBroadcasting=false` for those that need initial offsets.
+ * new to the topic asks with `withBroadcasting=false` for those that need initial offsets, which
+ * include the readers of broadcasting consumer groups.
  */
 export const handleWhoConsumes: SlicedHandler<'consumers' | 'store'> = function* (
   { ext },
@@ -131,8 +133,12 @@ export const handleWhoConsumes: SlicedHandler<'consumers' | 'store'> = function*
   const groupsOf = (topic: string): Lazy => {
     const names = subscribers.get(topic) ?? []
     state.forEachGroupOfTopic(topic, (group) => names.push(group))
+    for (const pair of withBroadcasting ? [] : state.derived.readerPairs) {
+      if (pair.topic === topic) names.push(pair.group)
+    }
     const seen = new Set<string>()
     return Lazy.array(names, (name) => {
+      if (isReaderName(name)) return name
       if (isDeletedGroup(context, name) && !consumers.registered(name)) return undefined
       if (!withBroadcasting && consumers.of(name).keepsOwnOffsets) return undefined
       return seen.size < seen.add(name).size ? name : undefined

@@ -11,6 +11,7 @@ import {
   type StateRecord,
 } from '@ringledger/store/state'
 import { changedAttributes, GROUP_RULES } from '../../common/configs/admin-topic-attributes.ts'
+import { requireOwnConfig } from '../../common/configs/derived-configs.ts'
 import { requireServing, respondWhenApplied } from '../../common/context/change-responses.ts'
 import { invalid, RequestError } from '../../common/context/request.ts'
 import type { Handler, Needs } from '../context.ts'
@@ -67,8 +68,9 @@ const handleInfo: Handler<'store' | 'subscriptionGroups'> = (_request, context) 
 function groupChange(
   group: string,
   change: string,
-  { subscriptionGroups }: Needs<'subscriptionGroups'>,
+  { store, subscriptionGroups }: Needs<'store' | 'subscriptionGroups'>,
 ): StateRecord {
+  requireOwnConfig(store.state, group)
   const config = subscriptionGroups.get(group) ?? subscriptionGroups.wouldBe(group)
   if (config === undefined) {
     const remark = `consumer group ${group} does not exist`

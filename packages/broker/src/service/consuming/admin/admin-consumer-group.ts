@@ -12,6 +12,7 @@ import {
   RequestCode,
   ResponseCode,
   requireExt,
+  retryTopicOf,
   type SubscriptionGroupConfig,
 } from '@ringledger/protocol'
 import { asPermanent, type StateRecord } from '@ringledger/store/state'
@@ -42,6 +43,11 @@ import type { Steps } from '../../common/context/sliced-requests.ts'
 import { poppedTopicOf, popRetryTopicsOf } from '../../common/topics/pop-retry-topics.ts'
 import type { AnyHandler, Handler, Needs, SlicedHandler } from '../context.ts'
 import {
+  checkDerivation,
+  checkDerivedDeletion,
+  type GroupChangeContext,
+} from '../derived/group-changes.ts'
+import {
   checkGroupDeletion,
   checkOrderLevel,
   type OrderLevelContext,
@@ -51,10 +57,14 @@ import { hasOtherUser, noteGroupDeletion } from '../groups/retry-owners.ts'
 
 const MAX_GROUPS_PER_REQUEST = 10_000
 
-function groupChange(data: JsonObject, context: OrderLevelContext): StateRecord {
+type ChangeContext = OrderLevelContext & GroupChangeContext
+
+function groupChange(data: JsonObject, context: ChangeContext): StateRecord {
   const config = requestedConsumerGroupConfig(data)
   if (typeof config === 'string') throw invalid(config)
-  const current = context.subscriptionGroups.get(config.groupName)?.attributes
+  const { store, subscriptionGroups } = context
+  const isLane = store.state.derived.baselineOf(config.groupName) !== undefined
+  const current = subscriptionGroups[isLane ? 'wouldBe' : 'get'](config.groupName)?.attributes
   // Request modes are changed by their own request, but tools send them back with the
   // configuration, or copy it to another broker group, where a client may have created it first.
   const isBare = current === undefined || Object.keys(current).length === 0
@@ -62,20 +72,20 @@ function groupChange(data: JsonObject, context: OrderLevelContext): StateRecord 
   const given = Object.entries(config.attributes).filter(([name]) => !(name in modes))
   const change = attributeChangeOf(Object.fromEntries(given))
   const attributes = { ...changedAttributes(current, change, GROUP_RULES), ...modes }
-  const changed = { ...config, attributes }
+  const changed = checkDerivation({ ...config, attributes }, context)
   checkOrderLevel(changed, context)
   return { kind: 'group', config: changed }
 }
 
 export const handleUpdateConsumerGroup: Handler<
-  'respond' | 'changes' | 'log' | 'role' | keyof OrderLevelContext
+  'respond' | 'changes' | 'log' | 'role' | keyof ChangeContext
 > = (request, context) => {
   requireServing(context)
   return respondWhenApplied(request.ticket, context, [groupChange(bodyObject(request), context)])
 }
 
 export const handleUpdateConsumerGroupList: SlicedHandler<
-  'changes' | 'role' | keyof OrderLevelContext
+  'changes' | 'role' | keyof ChangeContext
 > = function* (request, context) {
   requireServing(context)
   const listed = yield* listInBody(request, 'groupConfigList', MAX_GROUPS_PER_REQUEST)
@@ -85,7 +95,7 @@ export const handleUpdateConsumerGroupList: SlicedHandler<
   return SUCCESS
 }
 
-type DeletionNeeds = 'changes' | 'store' | 'role' | keyof OrderLevelContext
+type DeletionNeeds = 'changes' | 'role' | keyof ChangeContext
 
 /** Deleting an unknown consumer group succeeds. Version 4 tools name the flag `removeOffset`. */
 export const handleDeleteConsumerGroup: SlicedHandler<DeletionNeeds> = function* (
@@ -96,6 +106,7 @@ export const handleDeleteConsumerGroup: SlicedHandler<DeletionNeeds> = function*
   const cleanOffset = extBool(ext, 'cleanOffset', extBool(ext, 'removeOffset', false))
   const group = requireExt(ext, 'groupName')
   checkGroupDeletion(group, context)
+  checkDerivedDeletion(group, context)
   yield* deleteBatch([group], cleanOffset, context)
   return SUCCESS
 }
@@ -110,6 +121,7 @@ const handleDeleteConsumerGroupList: SlicedHandler<DeletionNeeds> = function* (r
     const rejection = context.changes.rejectionOf({ kind: 'deleteGroup', group, cleanOffset })
     if (rejection !== undefined) throw changeError(rejection)
     checkGroupDeletion(group, context)
+    checkDerivedDeletion(group, context)
     yield
   }
   for (const batch of batchesOf(groups)) yield* deleteBatch(batch, cleanOffset, context)
@@ -117,6 +129,25 @@ const handleDeleteConsumerGroupList: SlicedHandler<DeletionNeeds> = function* (r
 }
 
 function* deleteBatch(
+  groups: readonly string[],
+  cleanOffset: boolean,
+  context: Needs<DeletionNeeds>,
+): Steps {
+  const { derived } = context.store.state
+  const isBaseline = (group: string): boolean => derived.lanePropertyOf(group) !== undefined
+  const isLane = (group: string): boolean => derived.baselineOf(group) !== undefined
+  const others = groups.filter((group) => !isLane(group))
+  const ofBaselines = others.filter(isBaseline).flatMap((group) => [...derived.namedAfter(group)])
+  // Lanes go with their baseline. Their offsets would leave spans for a later lane of that name.
+  const lanes = [...groups.filter(isLane), ...ofBaselines]
+  if (lanes.length > 0) yield* deleteGroups(lanes, true, context)
+  const retriesOf = (lane: string): StateRecord | undefined =>
+    ownRetryTopicDeletion(retryTopicOf(lane), lane, context)
+  if (ofBaselines.length > 0) yield* applied(ofBaselines, retriesOf, context)
+  yield* deleteGroups(others, cleanOffset, context)
+}
+
+function* deleteGroups(
   groups: readonly string[],
   cleanOffset: boolean,
   context: Needs<DeletionNeeds>,

@@ -13,6 +13,7 @@ import {
   ResponseCode,
   requireExt,
 } from '@ringledger/protocol'
+import { isReaderName } from '@ringledger/protocol/internal'
 import { orWhenPending } from '@ringledger/store'
 import { messageQueue, requireServing } from '../../common/context/change-responses.ts'
 import { changeError } from '../../common/context/failures.ts'
@@ -182,7 +183,7 @@ export const handleCloneOffsets: SlicedHandler = function* ({ ext }, context) {
 
 export const handleAllOffsets: SlicedHandler<'store'> = function* (_request, { store: { state } }) {
   const dataVersion = state.offsetsVersion
-  const pairs = [...state.offsetPairs()]
+  const pairs = [...state.offsetPairs()].filter(({ group }) => !isReaderName(group))
   const topicsOfGroups = new Map<string, string[]>()
   for (const { topic, group } of pairs) {
     const topics = topicsOfGroups.get(group)

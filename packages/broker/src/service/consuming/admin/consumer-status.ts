@@ -51,7 +51,7 @@ function* keyedTopics(
 export function consumerLimitUsages(context: ConsumingContext): LimitUsage[] {
   const { liteClients, longPolls, settings } = context
   const { usage } = context.consumers
-  const { grpc, pop } = context.openWork()
+  const { grpc, pop, readers } = context.openWork()
   return [
     usageOf('consumers', usage.registered),
     usageOf('subscriptionBytes', usage.subscriptionBytes),
@@ -59,6 +59,7 @@ export function consumerLimitUsages(context: ConsumingContext): LimitUsage[] {
     usageOf('proxiedConsumers', usage.proxied),
     usageOf('liteClients', liteClients.clientCount),
     usageOf('liteSubscriptions', liteClients.subscriptionCount),
+    usageOf('broadcastReaders', readers.leading?.size ?? 0),
     usageOf('queueLocks', context.locks.size),
     usageOf('longPolls', longPolls.usage),
     { name: 'openPops', used: pop.openPops, capacity: settings.maxOpenPops },

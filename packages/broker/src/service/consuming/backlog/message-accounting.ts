@@ -220,8 +220,14 @@ function obstacleOf(
 }
 
 /** The log records no filters, so a consumer group that this replica never saw may have one. */
-export function mayFilter(context: Needs<'consumers'>, group: string, topic: string): boolean {
+export function mayFilter(
+  context: Needs<'consumers' | 'store'>,
+  group: string,
+  topic: string,
+): boolean {
   if (topic === retryTopicOf(group)) return false
+  const { derived } = context.store.state
+  if (derived.baselineOf(group) !== undefined || derived.lanesIn(group, topic)) return true
   const seen = context.consumers.of(group).subscriptionsSince(topic, 0)
   return (
     seen.length === 0 || seen.some(({ filter, tags }) => filter !== undefined || tags.length > 0)

@@ -3,7 +3,9 @@
  * Invariant: progress, metrics, accounting and deletion all start from `consumedTopics`. A report
  * may omit some of its sources, but never adds one.
  */
+
 import { isRetryTopic, RETRY_TOPIC_PREFIX, retryTopicOf } from '@ringledger/protocol'
+import { isReaderName } from '@ringledger/protocol/internal'
 import { isLightTopic } from '../../common/topics/light-topics.ts'
 import { boundTopicOf, isLiteParent, namesIn } from '../../common/topics/lite-names.ts'
 import { existingPopRetryTopics, poppedTopicOf } from '../../common/topics/pop-retry-topics.ts'
@@ -41,14 +43,15 @@ const PAIRS_PER_STEP = 8
 
 /** The consumer groups that have a configuration or offsets, including deleted ones. */
 export function* knownGroups({ offsets, store }: Needs<'offsets' | 'store'>): Steps<Set<string>> {
-  const groups = new Set(Array.from(offsets.unstoredPairs(), ({ group }) => group))
+  const unstored = Array.from(offsets.unstoredPairs(), ({ group }) => group)
+  const groups = new Set(unstored.filter((group) => !isReaderName(group)))
   let count = 0
   for (const group of store.state.groups.keys()) {
     groups.add(group)
     if (++count % PAIRS_PER_STEP === 0) yield
   }
   for (const { group } of store.state.offsetPairs()) {
-    groups.add(group)
+    if (!isReaderName(group)) groups.add(group)
     if (++count % PAIRS_PER_STEP === 0) yield
   }
   return groups
@@ -153,7 +156,7 @@ export function* readersOf(context: Needs<'offsets' | 'store'>, topic: string): 
   if (v2 > 0) groups.push(topic.slice(RETRY_TOPIC_PREFIX.length, v2))
   state.forEachGroupOfTopic(topic, (group) => groups.push(group))
   for (const pair of context.offsets.unstoredPairs())
-    if (pair.topic === topic) groups.push(pair.group)
+    if (pair.topic === topic && !isReaderName(pair.group)) groups.push(pair.group)
   for (const config of isLiteParent(state.topics.get(topic)) ? state.groups.values() : []) {
     if (boundTopicOf(config) === topic) groups.push(config.groupName)
   }

@@ -48,6 +48,10 @@ export type Expression =
       readonly isNegated: boolean
     }
 
+export function propertyNamed(name: string): Property {
+  return { kind: 'property', name, nameBytes: Buffer.from(name) }
+}
+
 /** Whether the expression is true, false or NULL by its form. */
 export function isCondition(expression: Expression): boolean {
   const { kind } = expression

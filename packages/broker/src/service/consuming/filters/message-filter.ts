@@ -53,6 +53,11 @@ export function passesFilter(condition: Expression, message: Buffer, start: numb
   return passes(condition, (property) => propertyOf(message, property))
 }
 
+export function storedProperty(message: Buffer, start: number, of: Property): string | undefined {
+  msgPropertiesRange(message, start, properties)
+  return propertyOf(message, of)
+}
+
 /** If a name occurs more than once, its last value counts. */
 function propertyOf(message: Buffer, { nameBytes }: Property): string | undefined {
   let value: string | undefined

@@ -7,6 +7,7 @@ import {
   hasOrder,
   isCondition,
   type OrderSign,
+  propertyNamed,
   type TextTest,
 } from './expression.ts'
 import { compareNumbers, integerType, readNumber } from './numbers.ts'
@@ -199,7 +200,7 @@ class Parser {
     if (kind === 'text') return { kind: 'constant', value: this.#text() }
     if (kind === 'name') {
       this.#next()
-      return { kind: 'property', name: text, nameBytes: Buffer.from(text) }
+      return propertyNamed(text)
     }
     if (kind === 'integer' || kind === 'decimal') {
       this.#next()

@@ -2,12 +2,24 @@
  * Broadcasting consumers keep their offsets themselves. Invariant: a request to move the offsets of
  * such a consumer group is rejected, because it would reach only one consumer per queue.
  */
+
 import { ResponseCode } from '@ringledger/protocol'
+import { broadcastsToReaders } from '@ringledger/protocol/internal'
 import { RequestError } from '../../common/context/request.ts'
 import type { Needs } from '../context.ts'
 
 /** @throws RequestError */
-export function requireOffsetsOnBroker({ consumers }: Needs<'consumers'>, group: string): void {
+export function requireOffsetsOnBroker(
+  { consumers, subscriptionGroups }: Needs<'consumers' | 'subscriptionGroups'>,
+  group: string,
+): void {
+  if (broadcastsToReaders(subscriptionGroups.get(group))) {
+    throw new RequestError(
+      ResponseCode.SYSTEM_ERROR,
+      `the consumer group ${group} is broadcasting, so each consumer has its own offsets, which ` +
+        'cannot be moved. A gRPC consumer that restarts continues at the end of the queues',
+    )
+  }
   if (!consumers.of(group).isBroadcasting) return
   // With CONSUMER_NOT_ONLINE, RocketMQ's tools would write the offsets themselves.
   throw new RequestError(

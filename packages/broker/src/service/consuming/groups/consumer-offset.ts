@@ -1,4 +1,5 @@
 /** QUERY_CONSUMER_OFFSET (14) and UPDATE_CONSUMER_OFFSET (15). */
+
 import {
   extBool,
   extInt,
@@ -9,12 +10,13 @@ import {
   requireExt,
 } from '@ringledger/protocol'
 import { changeError, failureResponse } from '../../common/context/failures.ts'
+import type { GroupQueue } from '../../common/context/open-work.ts'
 import { invalid, RequestError, SUCCESS } from '../../common/context/request.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { topicToRead } from '../../common/topics/light-topics.ts'
 import type { Handler, Needs } from '../context.ts'
 import { requireOffsetsOnBroker } from './broadcasting.ts'
-import { beginsAtFirst } from './initial-offsets.ts'
+import { beginsAtFirst, derivedStartOf } from './initial-offsets.ts'
 
 const FROM_LAST = 'CONSUME_FROM_LAST_OFFSET'
 /** The version number of 4.4.0, the last client that uses the VIP channel by default. */
@@ -33,8 +35,11 @@ export const handleQueryOffset: Handler<
   const isZeroAllowed = isThere && extBool(ext, 'setZeroIfNotFound', true)
   const registered = context.consumers.registered(group)
   const startsAtEnd = registered?.consumeFromWhere === FROM_LAST && !isRetryTopic(topic)
+  // A client that chose for itself could start after the opening of its lane.
+  const ofLane = isThere ? derivedStartOf({ topic, group, queueId }, context) : undefined
   let first = -1
-  if (isZeroAllowed && beginsAtFirst(topic, queueId, context)) first = 0
+  if (ofLane !== undefined) first = ofLane
+  else if (isZeroAllowed && beginsAtFirst(topic, queueId, context)) first = 0
   else if (isZeroAllowed && startsAtEnd) {
     first = context.offsets.stale.startOffsetOf(topic, queueId)
   }
@@ -71,6 +76,16 @@ export function requireOffsetCapacity(
   if (problem !== undefined) throw new RequestError(ResponseCode.SYSTEM_ERROR, problem)
 }
 
+/** The consumers of a stopped lane keep committing the offset that its hand-back has passed. */
+function repeatsHandBack(
+  { topic, group, queueId }: GroupQueue,
+  offset: number,
+  { offsets, store: { state } }: Needs<'offsets' | 'store'>,
+): boolean {
+  if (state.derived.baselineOf(group) === undefined) return false
+  return !state.groups.get(group)?.consumeEnable && offset <= offsets.query(topic, group, queueId)
+}
+
 export const handleUpdateOffset: Handler = ({ ext, ticket, version }, context) => {
   const group = requireExt(ext, 'consumerGroup')
   const topic = requireExt(ext, 'topic')
@@ -91,6 +106,7 @@ export const handleUpdateOffset: Handler = ({ ext, ticket, version }, context) =
   if (context.consumers.registered(group) === undefined) requireOffsetsOnBroker(context, group)
   requireOffsetCapacity(context, topic, group)
   if (offset < 0) throw invalid('the offset is negative')
+  if (repeatsHandBack({ topic, group, queueId }, offset, context)) return SUCCESS
   const nowMs = context.clock.monotonicMs()
   context.consumers.readModes.notePull(topic, group, queueId, nowMs)
   const queue = { topic, group, queueId }

@@ -10,11 +10,14 @@
  *
  * An offset returned to a consumer is stored, so that it still applies after a pause.
  */
+
 import { totalmem } from 'node:os'
 import { isDlqTopic, isRetryTopic, isSystemTopic, topicsOfNames } from '@ringledger/protocol'
+import { isReaderName } from '@ringledger/protocol/internal'
 import type { StateRecord, TopicConfig } from '@ringledger/store/state'
 import type { ClusterResponses } from '../../../shared/cluster-questions.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
+import type { GroupQueue } from '../../common/context/open-work.ts'
 import type { BrokerReport } from '../../common/context/report.ts'
 import { unitOf } from '../../common/context/store-view.ts'
 import { boundTopicOf, isLiteQueue } from '../../common/topics/lite-names.ts'
@@ -25,6 +28,20 @@ const REMEMBERED_MS = 10 * 60_000
 const RETRY_MS = 10_000
 const MAX_ASKED_AT_ONCE = 200
 const OFFSETS_PER_DUTY = 500
+
+/**
+ * Instead of rules 2 and 3; undefined for other consumer groups. A reader gets offsets in all
+ * queues when it starts, and a lane before it opens, so a queue without one was added later.
+ */
+export function derivedStartOf(
+  { topic, group, queueId }: GroupQueue,
+  { store: { queues, state } }: Needs<'store'>,
+): number | undefined {
+  if (isReaderName(group)) return queues.minOffset(topic, queueId)
+  if (state.derived.baselineOf(group) === undefined || isRetryTopic(topic)) return undefined
+  const ownsNothing = state.derived.spansOf(group, topic).length === 0
+  return ownsNothing ? queues.maxOffset(topic, queueId) : queues.minOffset(topic, queueId)
+}
 
 /** Rule 2. */
 export function beginsAtFirst(
@@ -158,6 +175,14 @@ export class InitialOffsets implements BrokerService {
     const { brokerClusterName, brokerName } = this.#context.settings
     const isOfName = topicsOfNames(brokerClusterName, brokerName).includes(topic)
     return isOfName || isSystemTopic(topic) || isRetryTopic(topic) || isDlqTopic(topic)
+  }
+
+  /** The topic is new here, and those that consume it elsewhere may not have their offsets yet. */
+  isPending(topic: string): boolean {
+    const growth = this.#growths.get(topic)
+    if (growth?.firstQueueId !== 0) return false
+    if (this.#context.clock.monotonicMs() - growth.sinceMs >= REMEMBERED_MS) return false
+    return this.#unasked.has(topic) || this.#asked.has(topic) || this.#unfinished.has(topic)
   }
 
   start(): void {

@@ -33,9 +33,11 @@ interface Party extends Pick<Declaration, 'subscriptions' | 'isBroadcasting' | '
 }
 
 export function mixedSubscriptions(
-  context: Needs<'consumers'>,
+  context: Needs<'consumers' | 'store'>,
   group: string,
 ): MixedSubscription[] {
+  // Each of its consumers has offsets of its own, and so may have a filter of its own.
+  if (context.store.state.derived.broadcasting.has(group)) return []
   const parties = partiesOf(context.consumers.of(group))
   const found: MixedSubscription[] = []
   if (parties.length < 2) return found

@@ -2,6 +2,7 @@
  * Rebalancing requests: GET_CONSUMER_LIST_BY_GROUP (38) for client-side allocation, and
  * SET_MESSAGE_REQUEST_MODE (401), which chooses pull or POP for server-side allocation.
  */
+
 import { LedgerError } from '@ringledger/base'
 import {
   choiceMember,
@@ -13,6 +14,7 @@ import {
   requireExt,
   textMember,
 } from '@ringledger/protocol'
+import { requireOwnConfig } from '../../common/configs/derived-configs.ts'
 import { requireServing, respondWhenApplied } from '../../common/context/change-responses.ts'
 import { bodyObject, RequestError } from '../../common/context/request.ts'
 import type { Handler } from '../context.ts'
@@ -44,7 +46,7 @@ export const handleConsumerList: Handler<'clock' | 'consumers' | 'rebalanceNotif
 
 /** Sets whether a consumer group pulls or pops the messages of a topic. */
 export const handleSetRequestMode: Handler<
-  'respond' | 'changes' | 'log' | 'role' | 'subscriptionGroups' | 'topics'
+  'respond' | 'changes' | 'log' | 'role' | 'store' | 'subscriptionGroups' | 'topics'
 > = (request, context) => {
   requireServing(context)
   const body = bodyObject(request)
@@ -58,6 +60,7 @@ export const handleSetRequestMode: Handler<
   if (context.topics.get(topic) === undefined) {
     throw new RequestError(ResponseCode.TOPIC_NOT_EXIST, `topic[${topic}] not exist`)
   }
+  requireOwnConfig(context.store.state, name)
   const group = context.subscriptionGroups.findOrCreate(name)
   if (group === undefined) {
     throw new RequestError(

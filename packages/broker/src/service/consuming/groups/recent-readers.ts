@@ -88,6 +88,12 @@ export class RecentReaders {
     return this.#groups.get(group)?.topics.get(topic)?.poppedMs ?? Number.NEGATIVE_INFINITY
   }
 
+  /** The same for any read of the topic. */
+  lastReadMs(group: string, topic: string): number {
+    const reads = this.#groups.get(group)?.topics.get(topic)
+    return reads ? Math.max(reads.pulledMs, reads.poppedMs) : Number.NEGATIVE_INFINITY
+  }
+
   /** Whether the consumer group pops, and has stopped pulling this queue of its retry topic. */
   hasLeftRetryQueue(group: string, queueId: number): boolean {
     const reads = this.#groups.get(group)

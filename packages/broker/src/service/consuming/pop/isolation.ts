@@ -7,6 +7,7 @@
  */
 
 import { msgTotalSize } from '@ringledger/protocol'
+import { publicNameOf } from '@ringledger/protocol/internal'
 import type { MetricSamples } from '../../../metrics/samples.ts'
 import type { SuspectCounts } from '../../common/context/open-work.ts'
 import { bitCount } from '../backlog/consumer-lag.ts'
@@ -178,9 +179,12 @@ export class Isolation {
   }
 
   measure(samples: MetricSamples): void {
-    for (const { group, counts } of this.#watches.values()) {
-      samples.add('ringledger_suspect_deliveries_total', counts.alone, group, 'true')
-      samples.add('ringledger_suspect_deliveries_total', counts.together, group, 'false')
+    const byGroup = Map.groupBy(this.#watches.values(), ({ group }) => publicNameOf(group))
+    for (const [group, watches] of byGroup) {
+      const sumOf = (kind: 'alone' | 'together'): number =>
+        watches.reduce((sum, { counts }) => sum + counts[kind], 0)
+      samples.add('ringledger_suspect_deliveries_total', sumOf('alone'), group, 'true')
+      samples.add('ringledger_suspect_deliveries_total', sumOf('together'), group, 'false')
     }
   }
 

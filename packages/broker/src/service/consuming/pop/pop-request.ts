@@ -10,7 +10,8 @@ import {
   ResponseCode,
   requireExt,
 } from '@ringledger/protocol'
-import { isBatchTopic, type TopicConfig } from '@ringledger/store/state'
+import { broadcastsToReaders, MESSAGE_MODEL } from '@ringledger/protocol/internal'
+import { type ConsumerGroupConfig, isBatchTopic, type TopicConfig } from '@ringledger/store/state'
 import { type BrokerRequest, invalid, RequestError } from '../../common/context/request.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import type { Needs } from '../context.ts'
@@ -66,6 +67,8 @@ export interface PollParameters {
   readonly expression: string | undefined
   readonly expressionType: string | undefined
   readonly client: PopClient
+  /** In a broadcasting consumer group: the name under which this client has its offsets. */
+  readonly reader?: string | undefined
 }
 
 export interface PopParameters
@@ -137,7 +140,12 @@ export function checkPoll(
   const { group, topic: topicName, queueId, waitMs, expression, expressionType, client } = poll
   if (!context.role.serving) throw appendFailure('NOT_LEADER')
   const topic = checkTopic(topicName, queueId, context)
-  checkGroup(group, context)
+  if (broadcastsToReaders(checkGroup(group, context)) && poll.reader === undefined) {
+    throw new RequestError(
+      ResponseCode.NO_PERMISSION,
+      `the consumer group ${group} has ${MESSAGE_MODEL}=broadcasting, and a pop does not tell its client: connect gRPC clients to the brokers instead of a proxy, and let remoting clients pull`,
+    )
+  }
   const subscription = namedSubscription(
     {
       topic: topicName,
@@ -149,7 +157,7 @@ export function checkPoll(
   )
   const nowMs = context.clock.monotonicMs()
   context.consumers.notePopClient(client, group, subscription, nowMs)
-  return { group, topic, queueId, subscription, deadlineMs: nowMs + waitMs }
+  return { group: poll.reader ?? group, topic, queueId, subscription, deadlineMs: nowMs + waitMs }
 }
 
 /** How long the request may wait from now on. Its `bornTime`, from another clock, is ignored. */
@@ -194,7 +202,10 @@ export function checkTopic(
   return topic
 }
 
-export function checkGroup(name: string, context: Needs<'subscriptionGroups'>): void {
+export function checkGroup(
+  name: string,
+  context: Needs<'subscriptionGroups'>,
+): ConsumerGroupConfig {
   const group = context.subscriptionGroups.findOrCreate(name)
   if (group === undefined) {
     throw new RequestError(
@@ -210,4 +221,5 @@ export function checkGroup(name: string, context: Needs<'subscriptionGroups'>): 
   if (!group.consumeEnable) {
     throw new RequestError(ResponseCode.NO_PERMISSION, `subscription group no permission, ${name}`)
   }
+  return group
 }

@@ -16,7 +16,7 @@ import { isBatchOf } from '../../common/messages/read-message.ts'
 import { type Allowance, allowanceAfter } from '../../common/port/response-memory.ts'
 import { isLiteQueue } from '../../common/topics/lite-names.ts'
 import type { Needs } from '../context.ts'
-import { beginsAtFirst } from '../groups/initial-offsets.ts'
+import { beginsAtFirst, derivedStartOf } from '../groups/initial-offsets.ts'
 import { EVERYTHING, type Subscription } from '../groups/subscription.ts'
 import { readsByPriority } from '../pull/priority-order.ts'
 import { findMessages, HELD_BACK } from '../scan/find-messages.ts'
@@ -381,7 +381,11 @@ export class PopScan {
       beginsAtFirst(queue.topic, queue.queueId, this.#context)
     const restored = this.#context.offsets.stale.startOffsetOf(queue.topic, queue.queueId)
     const last = restored >= 0 ? restored : Math.max(0, queue.maxOffset - 1)
-    const offset = isFromFirst ? queue.minOffset : last
+    const derived = derivedStartOf(
+      { topic: queue.topic, group, queueId: queue.queueId },
+      this.#context,
+    )
+    const offset = derived ?? (isFromFirst ? queue.minOffset : last)
     this.#startAt(queue.topic, group, queue.queueId, offset)
     return offset
   }

@@ -7,6 +7,7 @@
  */
 
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
+import { publicNameOf } from '@ringledger/protocol/internal'
 import { offsetsDeletedBy, type StateRecord } from '@ringledger/store/state'
 import type { MetricSamples } from '../../../metrics/samples.ts'
 import { RENEWED_MS } from '../../../shared/grpc/call-header.ts'
@@ -217,7 +218,8 @@ export class PopService extends TermOwner<LeaderState> implements BrokerService 
 
   get limitedGroups(): string[] {
     const limit = this.leading?.log.limit
-    return limit === undefined ? [] : [...limit.groups()].filter((group) => limit.isFull(group))
+    const full = [...(limit?.groups() ?? [])].filter((group) => limit?.isFull(group))
+    return [...new Set(full.map(publicNameOf))]
   }
 
   /** RocketMQ reports several revive queues; queue 0 represents all of them here. */
@@ -231,9 +233,11 @@ export class PopService extends TermOwner<LeaderState> implements BrokerService 
     samples.add('rocketmq_pop_revive_latency_milliseconds', lateMs, '0')
     measureWindows(this.#context, leading.ordered.keyWindows, samples)
     leading.isolation.measure(samples)
-    for (const group of limit.groups()) {
-      samples.add('ringledger_open_pops', limit.countOf(group), group)
-      samples.add('ringledger_pop_limit_reached', Number(limit.isFull(group)), group)
+    for (const [group, names] of Map.groupBy(limit.groups(), publicNameOf)) {
+      const count = names.reduce((sum, name) => sum + limit.countOf(name), 0)
+      const isFull = names.some((name) => limit.isFull(name))
+      samples.add('ringledger_open_pops', count, group)
+      samples.add('ringledger_pop_limit_reached', Number(isFull), group)
     }
   }
 
@@ -271,6 +275,10 @@ export class PopService extends TermOwner<LeaderState> implements BrokerService 
 
   get checkpointLog(): CheckpointLog {
     return this.state.log
+  }
+
+  get mover(): RetryMover {
+    return this.state.mover
   }
 
   get earlyReceipts(): EarlyReceipts {

@@ -2,8 +2,9 @@
  * Moves retries when a consumer group changes between pull and POP. Pull consumers read only
  * `%RETRY%group`, and POP consumers only the POP retry topic of their topic. The mover consumes the
  * retry queue that was left, and writes each retry where the present consumers read. Delayed
- * retries and open pops follow when they are due. Invariant: a consumer offset passes a retry only
- * after its copy has committed, so a failover can duplicate it, but not lose it.
+ * retries and open pops follow when they are due. A closed lane's messages take the same path.
+ * Invariant: a consumer offset passes a message only after its copy has committed, so a failover
+ * can duplicate it, but not lose it.
  */
 
 import {
@@ -43,16 +44,19 @@ const PAUSE_MS = 50
 /** Retry queues that are moved at once, each with the messages of one pop in flight. */
 const MAX_MOVES = 8
 
-/** A retry queue that the consumer group may have left. */
-interface Move {
+/** A queue that the consumer group may have left. */
+export interface Move {
   readonly group: string
   readonly topic: string
   readonly queueId: number
   /** For a POP retry topic: the topic that was popped. */
   readonly source?: string
+  /** For a move that is offered. Asked before each batch; undefined ends the move. */
+  readonly converter?: () => Convert | undefined
 }
 
-type Convert = (retry: MessageView) => [RetryTarget, RetryCause]
+/** `skip`: it needs no copy. `wait`: the move ends before it. */
+export type Convert = (message: MessageView) => [RetryTarget, RetryCause] | 'skip' | 'wait'
 type MovedRetry = { readonly target: RetryTarget; readonly bytes: Buffer }
 
 export class RetryMover {
@@ -62,6 +66,8 @@ export class RetryMover {
   readonly #moving = new Set<string>()
   /** Moves that continue with their next messages. */
   readonly #ready: Move[] = []
+  /** By queue, oldest first. */
+  readonly #offered = new Map<string, Move>()
   #sweep: Generator<Move | undefined> | undefined
   #sweepAtMs = 0
 
@@ -71,19 +77,35 @@ export class RetryMover {
     this.#scan = new PopScan(context, positions)
   }
 
+  /** It starts when there is capacity, unless the queue is being moved. */
+  offer(move: Move): void {
+    if (!this.#moving.has(queueKeyOf(move))) this.#offered.set(queueKeyOf(move), move)
+  }
+
   get nextMs(): number {
     if (this.#ready.length > 0) return 0
     if (this.#moving.size >= MAX_MOVES) return Number.POSITIVE_INFINITY
+    if (this.#offered.size > 0) return 0
     const hasChecks = this.#sweep !== undefined || this.#context.consumers.readModes.hasActive
     return hasChecks ? this.#sweepAtMs : Number.POSITIVE_INFINITY
   }
 
   duty(nowMs: number): boolean {
     if (nowMs < this.nextMs) return false
+    const [offered] = this.#offered.values()
     const ready = this.#ready.shift()
-    if (ready === undefined) this.#continueSweep(nowMs)
-    else this.#step(ready)
+    if (ready !== undefined) this.#step(ready)
+    else if (offered === undefined) this.#continueSweep(nowMs)
+    else this.#begin(offered)
     return this.nextMs === 0
+  }
+
+  #begin(move: Move): void {
+    const key = queueKeyOf(move)
+    this.#offered.delete(key)
+    if (this.#moving.has(key)) return
+    this.#moving.add(key)
+    this.#ready.push(move)
   }
 
   #continueSweep(nowMs: number): void {
@@ -96,9 +118,7 @@ export class RetryMover {
         this.#sweepAtMs = nowMs + SWEEP_MS
         return
       }
-      if (move === undefined || this.#moving.has(queueKeyOf(move))) continue
-      this.#moving.add(queueKeyOf(move))
-      this.#ready.push(move)
+      if (move !== undefined) this.#begin(move)
     }
   }
 
@@ -135,7 +155,8 @@ export class RetryMover {
   }
 
   /** Undefined if the retries must stay where they are. */
-  #converterOf({ group, topic, queueId, source }: Move): Convert | undefined {
+  #converterOf({ group, topic, queueId, source, converter }: Move): Convert | undefined {
+    if (converter !== undefined) return converter()
     const context = this.#context
     const { readModes } = context.consumers
     const pulled = context.topics.get(retryTopicOf(group))
@@ -183,16 +204,29 @@ export class RetryMover {
   #copy(move: Move, queue: ScannedQueue, convert: Convert): void {
     const context = this.#context
     const copies: MovedRetry[] = []
-    for (let at = 0; at < queue.bytes.length; at += msgTotalSize(queue.bytes, at)) {
-      const retry = new MessageView(queue.bytes.subarray(at))
-      const [target, cause] = convert(retry)
-      copies.push({ target, bytes: Buffer.from(encodeRetry(context, retry, target, cause)) })
+    let { nextOffset } = queue
+    for (let at = 0, start = 0; start < queue.bytes.length; at++) {
+      const message = new MessageView(queue.bytes.subarray(start))
+      const outcome = convert(message)
+      start += msgTotalSize(queue.bytes, start)
+      if (outcome === 'skip') continue
+      if (outcome === 'wait') {
+        nextOffset = queue.offsets[at] as number
+        break
+      }
+      const [target, cause] = outcome
+      copies.push({ target, bytes: Buffer.from(encodeRetry(context, message, target, cause)) })
     }
     this.#scan.release([queue])
+    if (copies.length === 0) {
+      if (nextOffset > queue.fromOffset) this.#positions.obtain(move).skipTo(nextOffset)
+      this.#end(move, nextOffset === queue.nextOffset)
+      return
+    }
     // The messages are read again afterwards, because anything may have changed by then.
     const onPrepared = (failure: unknown): void => this.#end(move, failure === undefined)
     const isReady = copies.every(({ target }) => prepareTarget(context, target, onPrepared))
-    if (isReady) this.#append(move, queue, copies)
+    if (isReady) this.#append(move, { ...queue, nextOffset }, copies)
   }
 
   #append(move: Move, queue: ScannedQueue, copies: readonly MovedRetry[]): void {

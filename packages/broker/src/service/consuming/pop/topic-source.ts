@@ -1,5 +1,6 @@
 /** The source of pops from a topic and its retry topics, whose long polls wait in a cursor. */
 
+import { isReaderName, publicNameOf } from '@ringledger/protocol/internal'
 import {
   type PopHead,
   popHeader,
@@ -56,6 +57,10 @@ export class TopicSource implements PopSource<Pop> {
     requireOffsetCapacity(this.#context, topicName, pop.group)
     // Not in `find`, which may get a copy of the pop.
     if (!pop.isOrdered) this.#cursorOf(pop).isUsed = true
+    // A long poll that has outlived its reader would read the topic from its first message.
+    else if (isReaderName(pop.group) && !this.#context.offsets.hasAny(topicName, pop.group)) {
+      throw appendFailure('CLOSED')
+    }
   }
 
   drawOrder(): ScanOrder {
@@ -84,8 +89,9 @@ export class TopicSource implements PopSource<Pop> {
 
   finish(pop: Pop, found: PopScanResult, delivered: readonly QueueMessages[]): void {
     const { stats } = this.#context
+    const group = publicNameOf(pop.group)
     for (const queue of delivered) {
-      stats.pulled(queue.topic, pop.group, queue.offsets.length, sizeOfMessages(queue))
+      stats.pulled(queue.topic, group, queue.offsets.length, sizeOfMessages(queue))
     }
     const scan = pop.isOrdered ? this.#orderedScan : this.#scan
     scan.release(found.queues)

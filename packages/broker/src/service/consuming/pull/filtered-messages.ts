@@ -3,10 +3,12 @@
  * filter rejects from there on would count as lag, and later as expired. The leader notes how far
  * they reach. Invariant: this changes the accounting, but never an offset or a delivery.
  */
+
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { Ticket } from '../../common/context/request.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import type { ConsumingContext } from '../context.ts'
+import { ownedPart } from '../scan/find-messages.ts'
 import { runFiltered } from '../scan/pull-filter.ts'
 import { PullScan } from '../scan/pull-scan.ts'
 import type { CheckedPull } from './pull-request.ts'
@@ -35,9 +37,10 @@ export function noteFilteredMessages(
     if (offset >= offsets.count(topic, group, 'filteredTo', queueId)) return
   } else {
     if (scan.code === ResponseCode.PULL_OFFSET_MOVED) return
-    if (!mayLeaveFiltered(checked, ticket, context) || !offsets.hasAny(topic, group)) return
+    const owned = ownedPart(checked, context)
+    if (!mayLeaveFiltered(owned, ticket, context) || !offsets.hasAny(topic, group)) return
     const known = Math.max(0, offsets.firstUnconsumed(topic, group, queueId))
-    offset = skipRejected(queue, Math.max(known, scan.minOffset), checked, context)
+    offset = skipRejected(queue, Math.max(known, scan.minOffset), owned, context)
     if (offset >= checked.pull.queueOffset) offset = Math.max(offset, scan.nextBeginOffset)
     if (offset <= known) return
   }

@@ -8,7 +8,7 @@ import {
   ResponseCode,
   requireExt,
 } from '@ringledger/protocol'
-import { isToolRead } from '@ringledger/protocol/internal'
+import { broadcastsToReaders, isToolRead, MESSAGE_MODEL } from '@ringledger/protocol/internal'
 import type { ConsumerGroupConfig, TopicConfig } from '@ringledger/store/state'
 import { INT_MAX, type PullRequest } from '../../../shared/pull-header.ts'
 import { filtersDisabled } from '../../common/context/failures.ts'
@@ -93,6 +93,7 @@ export function checkPull(
     )
   }
   const group = checkGroup(pull, context)
+  if (broadcastsToReaders(group)) requireBroadcasting(pull.group, connectionId, context)
   const topic = checkQueue(pull, connectionId, context)
   // A Java client is asked for its subscription, which is more current than the roster.
   const subscription = subscriptionOf(connectionId, pull, group, context, language !== 'JAVA')
@@ -146,6 +147,15 @@ function checkGroup(pull: PullRequest, context: Needs<'subscriptionGroups'>): Co
     throw new PullForbidden(Forbidden.GROUP, `subscription group no permission, ${pull.group}`)
   }
   return group
+}
+
+/** Clustering consumers would divide the messages among them, without any sign of it. */
+function requireBroadcasting(group: string, id: number, { consumers }: Needs<'consumers'>): void {
+  if (consumers.registered(group)?.members.get(id)?.declaration?.isBroadcasting !== false) return
+  throw new PullForbidden(
+    Forbidden.GROUP,
+    `the consumer group ${group} has ${MESSAGE_MODEL}=broadcasting: set this consumer's message model to BROADCASTING`,
+  )
 }
 
 function checkQueue(

@@ -5,6 +5,7 @@
  */
 
 import { PullSysFlag, ResponseCode } from '@ringledger/protocol'
+import { baselineNameIn, lanePropertyOf } from '@ringledger/protocol/internal'
 import type { TopicConfig } from '@ringledger/store/state'
 import { isAlone } from '../../../settings/node-settings.ts'
 import type { PullHeader } from '../../../shared/delivery.ts'
@@ -20,7 +21,7 @@ import type { ConsumingContext, Handler, Needs, PullCall } from '../context.ts'
 import type { OnReport } from '../groups/consumer-groups.ts'
 import { askForReport } from '../groups/running-info.ts'
 import { afterFetch } from '../scan/after-fetch.ts'
-import { findMessages, HELD_BACK } from '../scan/find-messages.ts'
+import { findMessages, HELD_BACK, ownedPart } from '../scan/find-messages.ts'
 import { type PullLimits, PullScan } from '../scan/pull-scan.ts'
 import { noteFilteredMessages } from './filtered-messages.ts'
 import { readsByPriority } from './priority-order.ts'
@@ -221,6 +222,9 @@ function servePull(
   delayedUntilMs?: number,
 ): Response | undefined {
   const { pull } = checked
+  if (context.store.lacksState && mayLackSpans(checked, context)) {
+    return redirectResponse(pull, LEADER, 'this replica waits for a snapshot', context)
+  }
   const startMs = context.clock.monotonicMs()
   context.consumers.readModes.notePull(pull.topic, pull.group, pull.queueId, startMs)
   let remark = COLD_READS
@@ -267,6 +271,11 @@ function servePull(
     const isSuspended = response && keepsWaiting(checked, response, ticket, context, resumedUntilMs)
     return isSuspended ? undefined : response
   })
+}
+
+/** Outdated tables may not even show that the consumer group is a lane. */
+function mayLackSpans({ pull, group }: CheckedPull, { role }: Needs<'role'>): boolean {
+  return !role.serving && (lanePropertyOf(group) ?? baselineNameIn(pull.group)) !== undefined
 }
 
 /**
@@ -428,7 +437,8 @@ function keepsWaiting(
   context: ConsumingContext,
   deadlineMs: number,
 ): boolean {
-  if (!checked.subscription.selector.readsMessages || context.role.isDraining) return false
+  const { selector } = ownedPart(checked, context).subscription
+  if (!selector.readsMessages || context.role.isDraining) return false
   const { PULL_RETRY_IMMEDIATELY } = ResponseCode
   const noneHasPassed =
     response.code === PULL_RETRY_IMMEDIATELY && scan.code === PULL_RETRY_IMMEDIATELY

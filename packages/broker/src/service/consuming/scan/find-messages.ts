@@ -5,11 +5,13 @@
  */
 
 import { MAX_FRAME_BYTES, ResponseCode } from '@ringledger/protocol'
+import { publicNameOf } from '@ringledger/protocol/internal'
 import { QueueReaders } from '@ringledger/store'
 import type { QueueView } from '../../common/context/store-view.ts'
 import type { KnownMessage } from '../../common/messages/queue-reader.ts'
 import { MAX_JITTER_MS } from '../../common/quotas/quotas.ts'
 import type { Needs } from '../context.ts'
+import { ownedSelector } from '../filters/lane-selector.ts'
 import type { Selector } from '../filters/selector.ts'
 import { isForeign, isForeignAt, mayBeShared } from '../groups/retry-owners.ts'
 import type { Subscription } from '../groups/subscription.ts'
@@ -44,11 +46,12 @@ export interface WantedMessages {
 export function findMessages(
   scan: PullScan,
   queue: QueueView | undefined,
-  wanted: WantedMessages,
+  subscribed: WantedMessages,
   wantedLimits: PullLimits,
   context: Needs<'clock' | 'log' | 'random' | 'store'>,
   mayWait = true,
 ): number {
+  const wanted = ownedPart(subscribed, context)
   const { pull } = wanted
   const { selector } = wanted.subscription
   const limits = shortened(wantedLimits)
@@ -93,12 +96,23 @@ export function findMessages(
   const next = scan.nextBeginOffset
   if (queue === undefined || scan.code === ResponseCode.PULL_OFFSET_MOVED) return 0
   queue.readers ??= new QueueReaders()
-  queue.readers.note(pull.group, next, context.clock.monotonicMs())
+  queue.readers.note(publicNameOf(pull.group), next, context.clock.monotonicMs())
   if (isBacklog || scan.maxOffset - next > NEAR_UNITS) {
     const isWanted = (tagsCode: number): boolean => selector.mayMatch(tagsCode)
     readAhead.advance(queue, pull.group, pull.queueOffset, next, isWanted)
   }
   return 0
+}
+
+/** Call it anew for each scan, because lanes open and close while a request waits. */
+export function ownedPart<Wanted extends WantedMessages>(
+  wanted: Wanted,
+  { store }: Needs<'store'>,
+): Wanted {
+  const { pull, subscription } = wanted
+  const selector = ownedSelector(store.state.derived, pull, subscription.selector)
+  if (selector === subscription.selector) return wanted
+  return { ...wanted, subscription: { ...subscription, selector } }
 }
 
 /** Lets `scan` list those of the messages that can be read from the log together. */

@@ -1,7 +1,7 @@
 /**
- * Pulls with an SQL92 filter: scans the queue in steps and keeps the matching messages. Invariant:
- * one pull scans a bounded part of the queue. If nothing matches, the client continues after that
- * part, so other clients are served in between.
+ * Pulls with an SQL92 filter or with lanes: scans the queue in steps and keeps the matching
+ * messages. Invariant: one pull scans a bounded part of the queue. If nothing matches, the client
+ * continues after that part, so other clients are served in between.
  */
 
 import { MAX_FILTER_MESSAGES } from '@ringledger/hot-path'
@@ -124,7 +124,8 @@ function keepPassing(
   for (let at = 0; at < step.count; at++) {
     if (scan.unitCount >= limits.maxMessages) return at
     const units = step.units[at] as number
-    const isKnown = isFiltered && units === 1 ? reader.passes(at) : undefined
+    const applies = (step.physicalOffsets[at] as number) >= selector.programFromPosition
+    const isKnown = isFiltered && applies && units === 1 ? reader.passes(at) : undefined
     if (!(isKnown ?? isWanted(selector, at, pull, context))) continue
     const sizeBytes = step.sizesBytes[at] as number
     const isFull =
