@@ -60,6 +60,7 @@ function fetchFixed(): void {
   if (!hasJava) return
   quietly(() => fetchBroker('5.4.0'))
   for (const version of ['5.4.0', '5.5.0'] as const) quietly(() => javaAdmin(HOME, version))
+  quietly(() => javaClient('5.5.0', HOME))
   quietly(() => liteClient(HOME))
 }
 

@@ -16,7 +16,7 @@ import { ROOT } from '../support/run-command.ts'
 
 /** `home` is where the client may write its logs. Names that begin with `grpc` speak gRPC. */
 export const PROGRAMS: Readonly<Record<string, (home: string) => Program>> = {
-  java5: (home) => calmJavaClient('5.5.0', home, ['-Dtls.enable=true']),
+  java5: (home) => calmJavaClient('5.5.1', home, ['-Dtls.enable=true']),
   java4: (home) => calmJavaClient('4.9.4', home),
   go: (home) => goApplication('go', home),
   cpp: (home) => pythonProgram('cpp', 'calm.py', home),

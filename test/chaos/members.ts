@@ -20,7 +20,7 @@ import { defaultJavaClient, goClient } from '../harness/tools.ts'
 const isFaultFree = process.argv.includes('--calm')
 const messages = Number(process.argv.slice(2).find((word) => word !== '--calm') ?? 500)
 const CLIENTS: Readonly<Record<string, (home: string) => Program>> = {
-  'Java 5.5.0': (home) => defaultJavaClient('5.5.0', home),
+  'Java 5.5.1': (home) => defaultJavaClient('5.5.1', home),
   'Go 2.1.2': goClient,
 }
 

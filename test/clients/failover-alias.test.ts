@@ -41,7 +41,7 @@ test('with the failover alias, clients resume that never fetch another route', {
   assert.match(cluster().logOf('namesrv'), /standInEnable=true is deprecated/)
   await cluster().createTopic(TOPIC, QUEUES)
   const clients = []
-  for (const version of ['5.5.0', '4.9.4'] as const) {
+  for (const version of ['5.5.1', '4.9.4'] as const) {
     const driver = newDriver(context, cluster(), (home) => javaClient(version, home))
     const group = newName('aliased-group')
     const options = { topic: TOPIC, group, queues: QUEUES, join: { pollMs: NEVER_MS } }

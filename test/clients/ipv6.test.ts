@@ -20,7 +20,7 @@ test('on IPv6 alone, Java and gRPC clients outlive a failover, and message ids r
   const java = newDriver(
     context,
     cluster(),
-    patient((home) => javaClient('5.5.0', home)),
+    patient((home) => javaClient('5.5.1', home)),
   )
   const topic = newName('Six')
   await cluster().createTopic(topic, QUEUES)

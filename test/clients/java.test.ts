@@ -20,10 +20,10 @@ import { missingTools } from '../support/external-tools.ts'
 const COUNT = 1_000
 const skip = missingTools('java', 'mvn')
 const cluster = useCluster({ nodes: 3, settings: STEADY_LEADER })
-const drivers: Readonly<Record<JavaVersion, () => ClientDriver>> = {
-  '5.5.0': useDriver(
+const drivers: Readonly<Record<(typeof JAVA_VERSIONS)[number], () => ClientDriver>> = {
+  '5.5.1': useDriver(
     cluster,
-    patient((home) => javaClient('5.5.0', home)),
+    patient((home) => javaClient('5.5.1', home)),
   ),
   '5.4.0': useDriver(
     cluster,

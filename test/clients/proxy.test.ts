@@ -12,7 +12,7 @@ import { missingTools } from '../support/external-tools.ts'
 const skip = missingTools('java', 'mvn')
 const cluster = useCluster({ nodes: 3, settings: STEADY_LEADER })
 const proxy = useProxy(cluster)
-const remoting = useDriver(cluster, (home) => javaClient('5.5.0', home))
+const remoting = useDriver(cluster, (home) => javaClient('5.5.1', home))
 const scene = new GrpcScene(cluster, async () => (await proxy()).endpoint)
 
 test('a push consumer of the remoting protocol pops if an administrator wants it', {

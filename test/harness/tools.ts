@@ -12,8 +12,9 @@ const CLIENTS = join(ROOT, 'test', 'clients')
 const FETCH_LIMIT_MS = 8 * 60_000
 const CACHE = new ProgramCache('ringledger-test', FETCH_LIMIT_MS)
 
-export const JAVA_VERSIONS = ['5.5.0', '5.4.0', '4.9.4'] as const
-export type JavaVersion = (typeof JAVA_VERSIONS)[number]
+export const JAVA_VERSIONS = ['5.5.1', '5.4.0', '4.9.4'] as const
+/** 5.5.0 is the client and the mqadmin that go with Apache's brokers in the tests. */
+export type JavaVersion = (typeof JAVA_VERSIONS)[number] | '5.5.0'
 
 /**
  * Without this, a 4.9.4 client leaves new queues unlocked for up to 20 s. Later ones must not have
@@ -21,6 +22,7 @@ export type JavaVersion = (typeof JAVA_VERSIONS)[number]
  * for a minute.
  */
 const VERSION_OPTIONS: Readonly<Record<JavaVersion, readonly string[]>> = {
+  '5.5.1': [],
   '5.5.0': [],
   '5.4.0': [],
   '4.9.4': ['-Drocketmq.client.rebalance.lockInterval=1000'],
@@ -79,7 +81,7 @@ export function calmJavaClient(
 
 /** Users who read old messages (test/clients/java/HistoryDriver.java). */
 export function historyClient(home: string): Program {
-  return java('5.5.0', 'HistoryDriver', [...DRIVER_SOURCES, 'HistoryDriver'], home)
+  return java('5.5.1', 'HistoryDriver', [...DRIVER_SOURCES, 'HistoryDriver'], home)
 }
 
 /**

@@ -11,7 +11,7 @@ import { Checker } from '../procedures/checker.ts'
 import type { Cluster } from './cluster.ts'
 
 export const TOPIC = 'orders'
-const VERSIONS = { 'shop-java5': '5.5.0', 'shop-java4': '4.9.4' } as const
+const VERSIONS = { 'shop-java5': '5.5.1', 'shop-java4': '4.9.4' } as const
 /** Acknowledgements of each thread that show that the cluster works. */
 const SOME = 20
 

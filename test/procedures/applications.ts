@@ -45,7 +45,7 @@ export class Applications {
 
   constructor(environment: Environment) {
     this.#environment = environment
-    this.java = this.#driver('java', (home) => javaClient('5.5.0', home), environment.nameServer)
+    this.java = this.#driver('java', (home) => javaClient('5.5.1', home), environment.nameServer)
   }
 
   /** `master`: its address. Without `endpoints` there is no gRPC consumer. */

@@ -31,8 +31,8 @@ const LIMIT_MS = 300_000
 
 /** Needs the package registry once, so call it before entering a lab. */
 export function classPathsOf(program: string): Record<Protocol, string> {
-  const pom = join(ROOT, 'test/clients/java/rocketmq-5.5.0/pom.xml')
-  const [remoting, grpc] = [CACHE.jars('java-5.5.0', pom), jarsOf('grpc-lite')].map((jars) =>
+  const pom = join(ROOT, 'test/clients/java/rocketmq-5.5.1/pom.xml')
+  const [remoting, grpc] = [CACHE.jars('java-5.5.1', pom), jarsOf('grpc-lite')].map((jars) =>
     join(jars, '*'),
   )
   const source = join(import.meta.dirname, `${program}.java`)

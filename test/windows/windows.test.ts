@@ -35,7 +35,7 @@ class JavaApplications {
       senders: [{ kind: name, topic: 'TopicTest', pauseMs: 100 }],
     })
     const programs = {
-      remoting: javaLoad('5.5.0', home, nameServer, loadOf('remoting', 'concurrent')),
+      remoting: javaLoad('5.5.1', home, nameServer, loadOf('remoting', 'concurrent')),
       grpc: grpcLoad(home, endpoint, loadOf('grpc', 'simple')),
     }
     this.#processes = Object.entries(programs).map(([member, program]) => {

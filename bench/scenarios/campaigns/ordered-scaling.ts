@@ -68,7 +68,7 @@ test('ordered topics go from one broker group to three and back', async (context
   await mqadmin('updateSubGroup', '-c', CLUSTER_NAME, '-g', 'Grpc', '-o', 'true')
   const loads = [
     startLoad(context, 'Java4', javaLoad('4.9.4', home, nameServer, ordered('Java4'))),
-    startLoad(context, 'Java5', javaLoad('5.5.0', home, nameServer, ordered('Java5'))),
+    startLoad(context, 'Java5', javaLoad('5.5.1', home, nameServer, ordered('Java5'))),
     startLoad(context, 'GoKeyed', { ...goClient(), args: [nameServer, 'keyed', 'GoKeyed', '100'] }),
     startLoad(context, 'Grpc', grpcLoad(home, cluster().addressOf('n0'), ordered('Grpc'))),
   ]
@@ -102,7 +102,7 @@ test('a static topic spans three broker groups, grows, and is not remapped', asy
   const route = await mqadmin('topicRoute', '-t', 'Static', '--json')
   assert.match(await apache('remappingStaticTopic', '-b', BROKER_NAME), /cannot move/)
   assert.equal(await mqadmin('topicRoute', '-t', 'Static', '--json'), route)
-  const program = javaLoad('5.5.0', join(directory, 'clients'), nameServer, ordered('Static'))
+  const program = javaLoad('5.5.1', join(directory, 'clients'), nameServer, ordered('Static'))
   await startLoad(context, 'Static', program)()
   await assert.rejects(mqadmin('drain', '-b', BROKER_NAME), /static topic \(Static\)/)
 })

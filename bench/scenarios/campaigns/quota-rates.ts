@@ -37,7 +37,7 @@ function startLoads(context: TestContext): Map<string, LoadEvent[]> {
   const endpoints = ids.map((id) => cluster().addressOf(id)).join(';')
   const programs: Record<(typeof TOPICS)[number], Program> = {
     Java4: javaLoad('4.9.4', home, nameServer, unpaced('Java4')),
-    Java5: javaLoad('5.5.0', home, nameServer, unpaced('Java5')),
+    Java5: javaLoad('5.5.1', home, nameServer, unpaced('Java5')),
     Go: { ...goClient(), args: [nameServer, 'keyed', 'Go', '0'] },
     Grpc: grpcLoad(home, endpoints, unpaced('Grpc')),
   }

@@ -311,7 +311,7 @@ async function compare(scene: Scene): Promise<string[]> {
 export const scenario: Scenario = {
   title: 'scaling out and in under Java and Go applications; needs java, mvn and go',
   plots: [],
-  parameters: { go: 'true', java: '5.5.0', nodes: '3' },
+  parameters: { go: 'true', java: '5.5.1', nodes: '3' },
   run: async ({ parameters: { go, java, nodes }, missed }) => {
     const scene = new Scene()
     const clients = go === 'true' ? ['java', 'go'] : ['java']

@@ -26,7 +26,7 @@ const ONE_WAY_PACE_MS = 20
 export const scenario: Scenario = {
   title: "pauses of Java clients behind keepalived or HAProxy when the leader's host vanishes",
   plots: [],
-  parameters: { front: 'keepalived', events: 'vanish,kill', clients: '5.5.0,4.9.4' },
+  parameters: { front: 'keepalived', events: 'vanish,kill', clients: '5.5.1,4.9.4' },
   run,
 }
 
