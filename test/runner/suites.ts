@@ -64,6 +64,7 @@ export const GATE: Suite = {
     seeds(BROKER_SIM, 500_000, 2),
     seeds(BROKER_SIM, 1_000_000, 2),
     seeds(BROKER_SIM, 400_000_000, 4),
+    seeds(BROKER_SIM, 500_000_000, 2),
     seeds(BROKER_SIM, 600_000_000, 3),
     seeds(BROKER_SIM, 700_000_000, 2),
     seeds(BROKER_SIM, 100_000_000, 12),

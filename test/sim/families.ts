@@ -4,6 +4,7 @@
  */
 import { FIRST_AGED_SEED } from './broker/aged/age.ts'
 import { FIRST_CALM_SEED } from './broker/calm/scenario.ts'
+import { FIRST_SPLICE_SEED } from './broker/cluster/splice.ts'
 import { FIRST_GRAY_CLUSTER_SEED, FIRST_GRAY_SEED } from './broker/gray/scenario.ts'
 import { FIRST_KEY_ORDER_SEED } from './broker/keys/scenario.ts'
 import { FIRST_NAMES_SEED } from './broker/names/scenario.ts'
@@ -76,6 +77,7 @@ export const FAMILIES: readonly Family[] = [
   familyFrom(FIRST_GRAY_CLUSTER_SEED, 'cluster-gray'),
   familyFrom(FIRST_AGED_SEED, 'aged'),
   familyFrom(FIRST_STANDBY_SEED, 'standby'),
+  familyFrom(FIRST_SPLICE_SEED, 'splice'),
   familyFrom(FIRST_CALM_SEED, 'calm'),
   familyFrom(FIRST_NAMES_SEED, 'names'),
   familyFrom(FIRST_UNSYNCED_SEED, 'unsynced'),

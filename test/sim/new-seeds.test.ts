@@ -27,9 +27,10 @@ test('each family has seeds of its own, with the features that its name says', (
       const parts = hasWitness ? ['broker', 'witness'] : [kind, groupAddress && 'address', bucket]
       const features = gray ? `${kind}-gray` : parts.filter(Boolean).join('-')
       const special = (standby && 'standby') || (keys && 'keys') || (age.position > 0 && 'aged')
-      const { fileSystems, unsynced, keepsPower, calm } = scenarioOf(seed)
+      const { fileSystems, unsynced, keepsPower, calm, splicesGrpc } = scenarioOf(seed)
       assert.equal(
         (calm && 'calm') ||
+          (splicesGrpc && 'splice') ||
           (keepsPower && 'async') ||
           (fileSystems && 'names') ||
           (unsynced && 'unsynced') ||

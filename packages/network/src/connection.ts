@@ -19,6 +19,7 @@ import {
   ResponseCode,
 } from '@ringledger/protocol'
 import { FrameReader, NEED_MORE, NOT_A_FRAME, ReadBudget } from './frame-reader.ts'
+import type { ClientAddress } from './group/preamble.ts'
 import { LargeFrame } from './memory/large-frame.ts'
 import { GUARANTEED_BYTES, Share } from './memory/memory-budget.ts'
 import { ThreadMemory } from './memory/reservations.ts'
@@ -44,6 +45,8 @@ const HTTP2_BEGIN = 0x50524920
 /** With which HTTP/2 begins, before its first frame. */
 const HTTP2_GREETING_BYTES = 24
 const HTTP2_HEADER_BYTES = 9
+/** No remoting frame is so long that it begins with this. */
+export const HTTP2_FIRST_BYTE: number = HTTP2_BEGIN >>> 24
 
 export const NO_HTTP2 = 'gRPC clients are sent to another replica'
 
@@ -79,6 +82,19 @@ export interface Http2Taker {
   readonly mayClose?: boolean
   /** Grows whenever the client lets responses pass that flow control had blocked. */
   readonly unblockedBytes?: number
+}
+
+/**
+ * The socket of a new HTTP/2 connection, paused behind its PROXY header and TLS handshake. The
+ * connection still counts against the limit, and closes with the socket.
+ */
+export interface LentSocket {
+  readonly socket: Socket
+  readonly client: ClientAddress
+  /** What was read of HTTP/2. */
+  readonly first: Buffer
+  /** Serves the client here after all. Only while nothing more was read. */
+  takeBack(): void
 }
 
 /** Sees the remoting frames of a connection. The bytes are valid only during the calls. */
@@ -141,6 +157,8 @@ export interface ConnectionContext {
   forwarded?: ForwardedGate
   /** Clients that speak HTTP/2 are reset at their first bytes. */
   rejectsHttp2?: boolean
+  /** Is offered the HTTP/2 clients that connect directly. False: the connection serves this one. */
+  borrowHttp2?: (lent: LentSocket) => boolean
   /** For log lines that clients can cause. */
   readonly lines: LogRateLimiter
   /** The number of the current check for idle connections. */
@@ -191,10 +209,12 @@ export class Connection implements ByteTaker {
   #sniffer: ConnectionSniffer | undefined
   #http2: Http2Taker | undefined
   #observer: FrameObserver | undefined
+  #client: ClientAddress = { address: '', port: 0 }
   #remoteAddress = ''
   #remoteHost: Buffer = Buffer.alloc(8)
   #paused = 0
   #taken = false
+  #isLent = false
   #lastSweep: number
   /** The frame that is being read, if it is larger than the read buffer. */
   #large: LargeFrame | undefined
@@ -254,6 +274,7 @@ export class Connection implements ByteTaker {
   }
 
   #setClient(address: string, port: number): void {
+    this.#client = { address, port }
     this.#remoteAddress = hostText(address, port)
     this.#remoteHost = hostBytes(address, port)
   }
@@ -276,7 +297,7 @@ export class Connection implements ByteTaker {
 
   /** Whether a whole frame has come from the client. */
   get hasSpoken(): boolean {
-    return this.#taken
+    return this.#taken || this.#isLent
   }
 
   get isHttp2(): boolean {
@@ -419,12 +440,15 @@ export class Connection implements ByteTaker {
     if (this.#sniffer !== undefined) {
       return this.#enter(this.#reader.place().subarray(0, sizeBytes))
     }
+    // A socket that reads into a supplied buffer emits no data by itself.
+    if (this.#isLent) return this.#socket!.push(Buffer.copyBytesFrom(this.place(), 0, sizeBytes))
     return this.#reader.received(sizeBytes) ? this.#mayReadMore() : this.#afterStop()
   }
 
   feed(chunk: Buffer): boolean {
     this.#lastSweep = this.#context.sweep.count
     if (this.#sniffer !== undefined) return this.#enter(chunk)
+    if (this.#isLent) return true
     return this.#reader.feed(chunk) ? this.#mayReadMore() : this.#afterStop()
   }
 
@@ -433,6 +457,7 @@ export class Connection implements ByteTaker {
    * the last `maxSweeps` checks.
    */
   sweepIdle(maxSweeps: number): void {
+    if (this.#isLent) return
     // A client that waits for memory is not idle.
     if (this.#large !== undefined && this.isHeldUp) this.#lastSweep = this.#context.sweep.count
     const quietSweeps = this.#context.sweep.count - this.#lastSweep
@@ -448,17 +473,42 @@ export class Connection implements ByteTaker {
     const clear = this.#sniffer!.take(bytes)
     if (clear === undefined) return true
     this.#sniffer = undefined
+    if (clear[0] === HTTP2_FIRST_BYTE && this.#lend(Buffer.from(clear))) return false
+    return this.#serveClear(clear)
+  }
+
+  #serveClear(first: Buffer): boolean {
     this.#open()
-    return this.#reader.feed(clear) || this.#afterStop()
+    return this.#reader.feed(first) || this.#afterStop()
   }
 
   /** From here on the connection does not differ from one in clear text, fast path included. */
-  #onSecure(socket: Socket): void {
+  #onSecure(socket: TLSSocket): void {
     this.#sniffer = undefined
     this.#use(socket)
+    if (socket.alpnProtocol !== 'h2' || !this.#lend(Buffer.alloc(0))) this.#serveSecure(socket)
+  }
+
+  #serveSecure(socket: Socket): void {
     this.#open()
     readByEvents(socket, this)
     if (this.#paused !== 0) socket.pause()
+  }
+
+  #lend(first: Buffer): boolean {
+    const { borrowHttp2, rejectsHttp2 } = this.#context
+    if (borrowHttp2 === undefined || rejectsHttp2 === true || this.isForGroup) return false
+    const socket = this.#socket!
+    const takeBack = (): void => {
+      this.#isLent = false
+      if (socket.destroyed) return
+      if (socket instanceof TLSSocket) this.#serveSecure(socket)
+      else if (this.#serveClear(first)) socket.resume()
+    }
+    // Otherwise it would count as silent, and be evicted for the borrower's own socket.
+    this.#isLent = true
+    this.#isLent = borrowHttp2({ socket, client: this.#client, first, takeBack })
+    return this.#isLent
   }
 
   #open(): void {

@@ -17,6 +17,7 @@ import {
   Connection,
   type ConnectionContext,
   type ConnectionHandlers,
+  type LentSocket,
   NO_HTTP2,
 } from './connection.ts'
 import { type ListenAddress, listenOn } from './listen.ts'
@@ -184,6 +185,11 @@ export class RemotingListener {
   /** Followers may forward connections to this listener's ports. */
   acceptForwarded(gate: ForwardedGate): void {
     this.#context.forwarded = gate
+  }
+
+  /** Offers `borrow` the new HTTP/2 connections to this listener's ports, after `acceptForwarded`. */
+  lendHttp2(borrow: (lent: LentSocket) => boolean): void {
+    this.#context.borrowHttp2 = borrow
   }
 
   /** While true, every connection that speaks HTTP/2 is reset. */

@@ -199,7 +199,7 @@ export class SimProcess {
   async #leaveGroupAddress(): Promise<void> {
     const { loop } = this.#node.world
     const core = this.core as CoreThread
-    if (this.#settings.groupAddress === '' || this.registration?.role === 'leader') return
+    if (!this.#settings.forwardingKey || this.registration?.role === 'leader') return
     const announce = () => loop.plan(this.threads.core, 0, () => core.announceStop())
     const timer = setInterval(announce, ANNOUNCE_STOP_MS)
     announce()
@@ -250,7 +250,7 @@ export class SimProcess {
     let recovered!: Recovered
     this.registration = new Registration(data.settings, {
       routesClients:
-        scenario.groupAddress !== '' || (scenario.gray ?? scenario.standby) !== undefined,
+        (data.settings.forwardingKey ?? scenario.gray ?? scenario.standby) !== undefined,
       onSuperseded: (claim) => this.#node.onSuperseded?.(claim),
       tell: (command) => this.#tell(command),
       tellPorts: (command) => this.#tellPorts(command),
@@ -473,7 +473,7 @@ export class SimProcess {
     }
     node.world.loop.plan(this.threads.main, 0, () => {
       if (note.kind === 'halted') node.onHalted(note.reason)
-      else if (!this.isClosing || this.#settings.groupAddress !== '')
+      else if (!this.isClosing || this.#settings.forwardingKey !== undefined)
         this.registration?.onNote(note)
     })
   }

@@ -7,6 +7,7 @@ import type { FakeFileSystem } from '../../../packages/io/src/disk/names-fake.ts
 import type { PackLimits } from '../../../packages/tier/src/index.ts'
 import { type Age, drawAge, FIRST_AGED_SEED, NEW } from './aged/age.ts'
 import { type CalmScenario, drawCalm, FIRST_CALM_SEED } from './calm/scenario.ts'
+import { FIRST_SPLICE_SEED } from './cluster/splice.ts'
 import {
   drawGray,
   FIRST_GRAY_CLUSTER_SEED,
@@ -183,6 +184,8 @@ export interface Scenario {
   readonly hasUsers: boolean
   /** Empty: none. With one, a rolling restart follows the faults. */
   readonly groupAddress: string
+  /** Without a group address, followers splice gRPC connections, and those clients are Java's. */
+  readonly splicesGrpc?: boolean
   /** The clients open a new connection when a broker asks them to, as Java does after 5.3.1. */
   readonly clientsReconnect: boolean
   /** Afterwards an operator follows the manual, with a restore or a forced new group. */
@@ -257,6 +260,7 @@ export function groupScenariosOf(seed: number): Scenario[] {
   if (seed >= FIRST_UNSYNCED_SEED) return [unsyncedScenarioOf(seed)]
   if (seed >= FIRST_NAMES_SEED) return [namesScenarioOf(seed)]
   if (seed >= FIRST_CALM_SEED) return calmScenariosOf(seed)
+  if (seed >= FIRST_SPLICE_SEED) return spliceScenariosOf(seed)
   if (seed >= FIRST_KEY_ORDER_SEED) return keyScenariosOf(seed)
   if (seed >= FIRST_STANDBY_SEED) return standbyScenariosOf(seed)
   if (seed >= FIRST_AGED_SEED) return agedScenariosOf(seed)
@@ -323,6 +327,14 @@ function calmScenariosOf(seed: number): Scenario[] {
       limits: { ...base.limits, ...FULL_THROUGHPUT, ...SHIPPED_GRPC_PERIODS },
     }
   })
+}
+
+/** Several broker groups without a group address. Half of them have users. */
+function spliceScenariosOf(seed: number): Scenario[] {
+  const random = seededRandom(Math.imul(seed, 0x2c1b3c6d) ^ 0x5b11)
+  const common = { seed, splicesGrpc: true, hasUsers: random() < 0.5 }
+  const first = FIRST_CLUSTER_SEED + (drawOrdinarySeed(random) % FIRST_GROUP_ADDRESS_SEED)
+  return groupScenariosOf(first).map((base) => ({ ...base, ...common }))
 }
 
 /** Every fourth has several broker groups. */
@@ -665,7 +677,8 @@ export function nodeSettingsOf(scenario: Scenario, node: number): NodeSettings {
     enableLmq: true,
     enableMultiDispatch: true,
     ...(scenario.hasUsers ? { access } : {}),
-    ...(groupAddress && { groupAddress, groupListenPort: GROUP_PORT, forwardingKey: `key-${id}` }),
+    ...(groupAddress && { groupAddress, groupListenPort: GROUP_PORT }),
+    ...((groupAddress || scenario.splicesGrpc) && { forwardingKey: `key-${id}` }),
     ...(backup && {
       objectStoreBucket: 'fake',
       backupIntervalMs: backup.intervalMs,

@@ -180,6 +180,7 @@ export class Socket extends EventEmitter {
   }
 
   pipe(target: Socket): Socket {
+    this.#isPaused = false
     this.readInto(takerOf((chunk) => target.write(chunk)))
     return target
   }

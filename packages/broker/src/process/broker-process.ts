@@ -24,7 +24,7 @@ import type { MigratingReplica } from '@ringledger/migration/start'
 import { ResponseCode } from '@ringledger/protocol'
 import { Doorbell } from 'sharedarraybuffer-ringbuffer'
 import { mainUtilization } from '../metrics/thread-times.ts'
-import { groupListenPortOf } from '../settings/group-address.ts'
+import { groupListenPortOf, routesListReplicas } from '../settings/group-address.ts'
 import { withListenAddresses } from '../settings/listen-addresses.ts'
 import { currentLevel, withSharedLevel } from '../settings/log-level.ts'
 import { isAlone, type NodeSettings } from '../settings/node-settings.ts'
@@ -148,7 +148,8 @@ export class BrokerProcess implements RunningBroker {
       this.#place,
     )
     this.#isMember = !settings.joinsGroup
-    const isForwardedTo = settings.groupAddress !== '' || settings.migrationPort !== 0
+    const isForwardedTo =
+      settings.groupAddress !== '' || routesListReplicas(settings) || settings.migrationPort !== 0
     this.#settings = {
       ...withSharedLevel(withSharedStoreHost(withSharedHost(withListenAddresses(settings)))),
       memberCount: new SharedArrayBuffer(4),
@@ -783,11 +784,11 @@ export class BrokerProcess implements RunningBroker {
     await this.#transferLeadership()
   }
 
-  /** Moves the clients of the group address to other replicas, between two of their requests. */
+  /** Moves the clients of the group address, and spliced gRPC clients, to other replicas, between two of their requests. */
   async #leaveGroupAddress(): Promise<void> {
     const core = this.#core
     // A replica that still leads has found no successor for its clients.
-    if (core === undefined || this.#settings.groupAddress === '' || this.#role === 'leader') return
+    if (core === undefined || !this.#settings.forwardingKey || this.#role === 'leader') return
     this.#post(core, { kind: 'leaveGroupAddress' })
     const workersLeft = this.#networkWorkers.leaveGroupAddress()
     const announce = (): void => this.#post(core, { kind: 'announceStop' })

@@ -25,7 +25,8 @@ export class WaitingPort {
   #opened: Promise<void> | undefined
   #awaitedIds: readonly string[] = []
 
-  constructor({ bindAddress, listenPort, tls, forwardingKey: key }: NodeSettings, log: LogSink) {
+  constructor(settings: NodeSettings, log: LogSink) {
+    const { bindAddress, listenPort, tls, groupAddress, forwardingKey: key } = settings
     this.#log = log
     this.#port = listenPort
     this.#listener = new RemotingListener(
@@ -34,7 +35,7 @@ export class WaitingPort {
       },
       { host: bindAddress, port: listenPort, tls: tls?.server, log },
     )
-    if (key === undefined) return
+    if (key === undefined || groupAddress === '') return
     // A relay would otherwise take this replica for one of an older release.
     this.#listener.acceptForwarded({
       key,

@@ -2,6 +2,7 @@
  * Parses `groupAddress` and `groupListenPort` into the port on which a replica listens for its
  * broker group.
  */
+import { isIP } from 'node:net'
 import { checkAdvertised, parseHostPort } from '@ringledger/base/internal'
 
 export interface GroupAddressKeys {
@@ -27,4 +28,9 @@ export function groupListenPortOf(keys: GroupAddressKeys): GroupListenPort | und
   if (typeof address === 'string') return undefined
   if (keys.groupListenPort !== 0) return { port: keys.groupListenPort, isShared: false }
   return { port: address.port, isShared: address.host === keys.brokerIP1 }
+}
+
+/** Whether a gRPC route lists all replicas. Of host names, clients take only one. */
+export function routesListReplicas(keys: Omit<GroupAddressKeys, 'groupListenPort'>): boolean {
+  return keys.groupAddress === '' && isIP(keys.brokerIP1) !== 0
 }

@@ -62,7 +62,7 @@ export interface NodeSettings
   readonly fileBudget?: FileBudgetShared
   /** The index of the current log level, shared by all threads (log-level.ts). */
   readonly sharedLevel?: Int32Array
-  /** With a group address or `migrationPort`: it signs the addresses of forwarded clients. */
+  /** Where connections are spliced to the leader: it signs the addresses of their clients. */
   readonly forwardingKey?: string
   /** Tests may steer this broker. Only `ringledger dev` sets it: no configuration key does. */
   readonly development?: { readonly createsOnDemand: boolean }

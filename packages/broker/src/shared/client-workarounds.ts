@@ -26,6 +26,7 @@ export type Workaround =
   | 'tolerateSilence'
   | 'distinctKeysPerBatch'
   | 'avoidNotFound'
+  | 'batchAcks'
   | 'detourPulls'
 
 const WORKAROUNDS: Readonly<Record<Workaround, Clients>> = {
@@ -46,6 +47,8 @@ const WORKAROUNDS: Readonly<Record<Workaround, Clients>> = {
    * 23 s for it at shutdown. Any other code works.
    */
   avoidNotFound: { languages: GO },
+  /** gRPC: the push consumer acknowledges each message singly, and no thread awaits the response. */
+  batchAcks: { languages: ['JAVA'] },
   /** Remoting: 1.x repeats a failed pull without a pause, in which its connection could be reset. */
   detourPulls: { languages: ['CPP'] },
 }

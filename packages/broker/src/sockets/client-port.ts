@@ -5,7 +5,7 @@
 import { MAX_QUOTA_DELAY_MS } from '@ringledger/hot-path/internal'
 import { GroupPort, RemotingListener, type RemotingListenerOptions } from '@ringledger/network'
 import { RelayWatchers } from '@ringledger/network/internal'
-import { groupListenPortOf } from '../settings/group-address.ts'
+import { groupListenPortOf, routesListReplicas } from '../settings/group-address.ts'
 import type { NodeSettings } from '../settings/node-settings.ts'
 import { needsWorkaround } from '../shared/client-workarounds.ts'
 import { openVipPort, vipPortOf } from '../shared/vip-port.ts'
@@ -19,8 +19,8 @@ export class ClientPort {
   readonly #options: Options
   readonly #listener: RemotingListener
   readonly #group: GroupPort | undefined
+  readonly #hasGroupAddress: boolean
   readonly #relays: RelayWatchers
-  #isServing = false
 
   /** `onRelay` must reach every thread, because all have connections of that forwarder. */
   constructor(
@@ -38,19 +38,18 @@ export class ClientPort {
     this.#listener = new RemotingListener(gate, options)
     const group = groupListenPortOf(settings)
     const { forwardingKey: key } = settings
+    this.#hasGroupAddress = group !== undefined
     if (key === undefined) return
-    if (group === undefined) {
-      // The relay of a live migration forwards connections as a follower does.
-      this.#listener.acceptForwarded({ key, isOpen: () => this.#isServing })
-      return
-    }
+    const { port, isShared } = group ?? { port: 0, isShared: false }
     this.#group = new GroupPort(this.#listener, {
-      ...group,
+      port,
+      isShared,
       host: options.host,
-      vipPort: vipPortOf({ listenPort: group.port }),
+      vipPort: vipPortOf({ listenPort: port }),
       reusePort: options.reusePort === true,
       key,
-      relays: this.#relays,
+      ...(this.#hasGroupAddress && { relays: this.#relays }),
+      splicesGrpc: routesListReplicas(settings) ? { tls: settings.tls?.client } : undefined,
       selfId: settings.dLegerSelfId,
       maxResponseDelayMs: MAX_QUOTA_DELAY_MS,
       isIdle: () => gate.isIdle,
@@ -69,7 +68,7 @@ export class ClientPort {
   async listen(vipPort: number): Promise<void> {
     await this.#listener.listen()
     await openVipPort(this.#listener, vipPort, this.#options.log)
-    await this.#group?.listen()
+    if (this.#hasGroupAddress) await this.#group?.listen()
   }
 
   onCommand(command: ClientPortCommand): void {
@@ -90,9 +89,9 @@ export class ClientPort {
       this.#group?.awaitFormerLeader()
       return
     }
-    this.#isServing = command.routing.leads && command.routing.action === 'serve'
+    const { leads, action, term = 0 } = command.routing
     this.#group?.route(command.routing)
-    this.#relays.update(this.#isServing, command.routing.term ?? 0)
+    this.#relays.update(leads && action === 'serve', term)
     // A gRPC client tries the next address only when its connection fails.
     this.#listener.rejectHttp2(command.isLeaderless)
   }

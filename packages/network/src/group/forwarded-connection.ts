@@ -1,7 +1,7 @@
 /**
- * A connection to the group address that this replica does not serve: it is held, and then spliced
- * to the leader. The bytes are not interpreted, so TLS runs from the client to the leader.
- * Invariants: nothing is read from the client until a leader has accepted the connection, so a
+ * A client's connection that this process does not serve: it is held, and then spliced to the
+ * leader. The bytes are not interpreted, so TLS can run from the client to the leader.
+ * Invariants: nothing more is read from the client until a leader has accepted the connection, so a
  * failed attempt loses no request; a reset on one side is a reset on the other.
  */
 import type { Socket } from 'node:net'
@@ -13,26 +13,34 @@ const SILENT_LEADER_MS = 500
 /** Longer than the leader's idle limit, which closes the connection first if all is well. */
 const IDLE_MS = 180_000
 
+export interface Detour {
+  readonly holdMs: number
+  /** Default: the socket's address. */
+  readonly origin?: ForwardedClient
+  /** What has been read from the socket already. */
+  readonly first?: Buffer
+  /** Called once, unless the connection is released. */
+  onEnd(detour: ForwardedConnection): void
+  /** No leader has accepted it within `holdMs`. Default: it is reset. */
+  onOverdue?(detour: ForwardedConnection): void
+}
+
 export class ForwardedConnection {
   readonly #client: Socket
   readonly #onEnd: (detour: ForwardedConnection) => void
   readonly #origin: ForwardedClient | undefined
+  readonly #first: Buffer | undefined
   readonly #holdLimit: NodeJS.Timeout
   #leader: Socket | undefined
   #cancelDial: (() => void) | undefined
   #isSpliced = false
 
-  /** `onEnd` is called once, unless the connection is released. Default `origin`: the socket's. */
-  constructor(
-    client: Socket,
-    holdMs: number,
-    onEnd: (detour: ForwardedConnection) => void,
-    origin?: ForwardedClient,
-  ) {
+  constructor(client: Socket, { holdMs, origin, first, onEnd, onOverdue = this.reset }: Detour) {
     this.#client = client
     this.#origin = origin
     this.#onEnd = onEnd
-    this.#holdLimit = setTimeout(() => this.reset(), holdMs)
+    this.#first = first
+    this.#holdLimit = setTimeout(() => onOverdue(this), holdMs)
     client.on('error', this.reset).once('close', this.#onClientClosed)
     resetWhenKilled(client)
   }
@@ -90,6 +98,7 @@ export class ForwardedConnection {
       })
     }
     leader.on('error', this.reset)
+    if (this.#first?.length) leader.write(this.#first)
     client.pipe(leader).pipe(client, { end: false })
     leader.once('end', () => {
       // Node.js may report a reset that arrives with a response as an orderly end.

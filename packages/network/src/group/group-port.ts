@@ -1,14 +1,18 @@
 /**
  * The group address on one socket thread: each connection is served locally, forwarded to the
- * leader, held during an election, or rejected. Invariants: a connection is forwarded at most once;
- * no connection outlasts the leader that it reached by more than the limit of a drain;
- * connections are closed with a reset, because only then does Java 4.x fail its pending requests.
+ * leader, held during an election, or rejected. Without a group address, the gRPC connections to the
+ * replica's own port take its place. Invariants: a connection is forwarded at most once; no
+ * connection outlasts the leader that it reached by more than the limit of a drain; connections are
+ * closed with a reset, because only then does Java 4.x fail its pending requests.
  */
 import type { Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Connection } from '../connection.ts'
+import type { ConnectionOptions } from 'node:tls'
+import type { Connection, LentSocket } from '../connection.ts'
 import type { RemotingListener } from '../listener.ts'
 import { reset } from '../reset-on-kill.ts'
+import { keptClientOptions } from '../tls/dialing.ts'
+import type { TlsClientSettings } from '../tls/settings.ts'
 import {
   ConnectionDrain,
   DRAIN_TIMES,
@@ -40,6 +44,11 @@ export interface GroupPortOptions extends GroupSocketOptions, DrainedServer {
   readonly selfId: string
   /** Absent: relays are rejected. */
   readonly relays?: RelayWatchers
+  /**
+   * Treats gRPC connections to the listener's own ports like those to the group address. A client
+   * may verify this replica's name, so its TLS ends here. `tls` is for the hop to the leader.
+   */
+  readonly splicesGrpc?: { readonly tls: TlsClientSettings | undefined } | undefined
   readonly holdMs?: number
   /** The longest that a leader delays the response to a send. Default 0. */
   readonly maxResponseDelayMs?: number
@@ -48,9 +57,12 @@ export interface GroupPortOptions extends GroupSocketOptions, DrainedServer {
 
 /** The Java client's timeout for a send. A connection held for longer has no request left. */
 export const HOLD_MS = 3_000
+/** Then a gRPC client of the own port is served here, in time for its first call's timeout of 3 s. */
+const LENT_HOLD_MS = 1_000
 /** Beyond the limit of a drain at the leader, which resets forwarded connections if all is well. */
 export const FORWARD_MARGIN_MS = 500
 const MOVED = 'the leader has changed'
+const SPLICEABLE = 'a new connection would be spliced to the leader'
 const STOPPING = 'the replica that took this connection is stopping'
 const LEAVE_CHECK_MS = 10
 
@@ -59,6 +71,8 @@ export class GroupPort {
   readonly #options: GroupPortOptions
   readonly #sockets: GroupSockets
   readonly #forwardedConnections = new Set<ForwardedConnection>()
+  /** Those that came to the own port, where this replica can also serve them call by call. */
+  readonly #lent = new Map<ForwardedConnection, LentSocket>()
   #routing: GroupRouting = { leaderId: '', leads: false, action: 'hold' }
   /** The last leader that was known. An election may confirm it. */
   #leaderId = ''
@@ -76,9 +90,13 @@ export class GroupPort {
       relays: options.relays,
       isOpen: () => this.#routing.leads && this.#routing.action === 'serve',
     })
+    if (options.splicesGrpc === undefined) return
+    const { tls } = options.splicesGrpc
+    const hop = tls && keptClientOptions(tls)
+    listener.lendHttp2((lent) => this.#borrow(lent, hop))
   }
 
-  /** Call it after the listener's `listen`. @throws LedgerError PORT_BUSY, BAD_CONFIG */
+  /** Opens the group address, after the listener's `listen`. @throws LedgerError PORT_BUSY, BAD_CONFIG */
   listen(): Promise<void> {
     return this.#sockets.open()
   }
@@ -94,12 +112,11 @@ export class GroupPort {
       this.#leaderId = leaderId
       this.#drain()
     }
+    if (typeof action !== 'string' && !this.#isLeaving) this.#drainDirectGrpc()
     for (const detour of this.#forwardedConnections) {
       if (detour.isSpliced) continue
-      if (action === 'serve') {
-        this.#forget(detour)
-        this.#listener.adopt(detour.release())
-      } else this.#forward(detour)
+      if (action === 'serve') this.#serve(detour)
+      else this.#forward(detour)
     }
   }
 
@@ -143,10 +160,41 @@ export class GroupPort {
       reset(socket.on('error', () => {}))
     } else {
       const holdMs = this.#options.holdMs ?? HOLD_MS
-      const detour = new ForwardedConnection(socket, holdMs, (ended) => this.#forget(ended))
+      const detour = new ForwardedConnection(socket, { holdMs, onEnd: this.#forget })
       this.#forwardedConnections.add(detour)
       this.#forward(detour)
     }
+  }
+
+  /** Java shuffles the replicas of a route, and a forwarded call has neither slot nor fast path. */
+  #borrow(lent: LentSocket, tls: (() => ConnectionOptions) | undefined): boolean {
+    const { socket, client, first } = lent
+    const { action } = this.#routing
+    if (this.#isLeaving || this.#isClosed) {
+      // The client tries its next address only when the connection fails.
+      reset(socket)
+      return true
+    }
+    if (action === 'serve' || action === 'reject' || !this.#listener.reserveFiles(1)) return false
+    const detour = new ForwardedConnection(socket, {
+      holdMs: this.#options.holdMs ?? LENT_HOLD_MS,
+      origin: { ...client, tls },
+      first,
+      onEnd: this.#forget,
+      onOverdue: this.#serve,
+    })
+    this.#lent.set(detour, lent)
+    this.#forwardedConnections.add(detour)
+    this.#forward(detour)
+    return true
+  }
+
+  readonly #serve = (detour: ForwardedConnection): void => {
+    const lent = this.#lent.get(detour)
+    this.#forget(detour)
+    const socket = detour.release()
+    if (lent === undefined) this.#listener.adopt(socket)
+    else lent.takeBack()
   }
 
   /** At the limit, the oldest silent connection gives way, as on the listener's own port. */
@@ -167,8 +215,10 @@ export class GroupPort {
     detour.forwardTo(typeof action === 'string' ? undefined : { ...action, forwarderId })
   }
 
-  #forget(detour: ForwardedConnection): void {
-    if (this.#forwardedConnections.delete(detour)) this.#listener.releaseFiles(2)
+  /** The listener counts a lent socket itself. */
+  readonly #forget = (detour: ForwardedConnection): void => {
+    const files = this.#lent.delete(detour) ? 1 : 2
+    if (this.#forwardedConnections.delete(detour)) this.#listener.releaseFiles(files)
   }
 
   /** A relay moves its remoting connections itself, and a drain would only disturb their clients. */
@@ -182,6 +232,13 @@ export class GroupPort {
       this.#forget(detour)
       detour.reset()
     }
+  }
+
+  /** Such as those from the time when this replica led. */
+  #drainDirectGrpc(): void {
+    if (this.#options.splicesGrpc === undefined) return
+    const direct = [...this.#listener.connections].filter((one) => one.isHttp2 && !one.isForGroup)
+    this.#drainServed(direct, SPLICEABLE)
   }
 
   /** The leader drains the spliced connections, unless it runs 0.5.0. */

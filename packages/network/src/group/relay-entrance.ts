@@ -4,22 +4,19 @@
  * its brokers admits nobody whom they would reject.
  */
 import type { BlockList, Socket } from 'node:net'
-import { type ConnectionOptions, createSecureContext, type TLSSocket } from 'node:tls'
+import type { ConnectionOptions, TLSSocket } from 'node:tls'
+import { HTTP2_FIRST_BYTE } from '../connection.ts'
 import type { NetworkLog } from '../log.ts'
 import { reset } from '../reset-on-kill.ts'
 import { TLS_HANDSHAKE, TlsAcceptor } from '../tls/acceptor.ts'
 import { ConnectionSniffer } from '../tls/connection-sniffer.ts'
-import { clientOptions } from '../tls/dialing.ts'
+import { keptClientOptions } from '../tls/dialing.ts'
 import { loadBalancers } from '../tls/proxy-header.ts'
 import type { TlsClientSettings, TlsServerSettings } from '../tls/settings.ts'
 import type { ForwardedClient } from './leader-dial.ts'
 
-/** No remoting frame is so long that it begins with these. */
-const HTTP2_BEGIN = 'P'.charCodeAt(0)
 /** As long as a broker waits. */
 const SILENT_MS = 120_000
-/** A failover connects all clients again, and reading the files for each would delay them. */
-const KEPT_FILES_MS = 2_000
 
 export interface RelayTls {
   readonly server: TlsServerSettings
@@ -49,7 +46,7 @@ export class RelayEntrance {
   /** Those that have sent nothing of their protocol yet, the oldest first. */
   readonly #silent = new Set<Socket>()
   /** By whether it has the relay's certificate. */
-  readonly #hops = new Map<boolean, { options: ConnectionOptions; atMs: number }>()
+  readonly #hops = new Map<boolean, () => ConnectionOptions>()
 
   /** @throws LedgerError BAD_CONFIG if the certificate cannot be used */
   constructor(options: EntranceOptions) {
@@ -74,7 +71,7 @@ export class RelayEntrance {
     const arrive = (socket: Socket, first: Buffer): void => {
       leave()
       const isTls = socket === raw && first[0] === TLS_HANDSHAKE
-      const protocol = isTls ? 'tls' : first[0] === HTTP2_BEGIN ? 'grpc' : 'remoting'
+      const protocol = isTls ? 'tls' : first[0] === HTTP2_FIRST_BYTE ? 'grpc' : 'remoting'
       this.#options.onArrival({ socket: socket.pause(), client, first, protocol })
     }
     const sniffer = new ConnectionSniffer(
@@ -123,22 +120,8 @@ export class RelayEntrance {
     const isVerified = server.verifiesClients && secure.authorized
     const settings = isVerified ? client : { ...client, certPath: '', keyPath: '' }
     const protocols = secure.alpnProtocol === 'h2' ? { ALPNProtocols: ['h2'] } : {}
-    return () => ({ ...this.#hop(isVerified, settings), ...protocols })
-  }
-
-  #hop(isVerified: boolean, settings: TlsClientSettings): ConnectionOptions {
-    const atMs = performance.now()
-    const known = this.#hops.get(isVerified)
-    if (known !== undefined && atMs - known.atMs < KEPT_FILES_MS) return known.options
-    let options: ConnectionOptions
-    try {
-      const read = clientOptions(settings)
-      options = { ...read, secureContext: createSecureContext(read) }
-    } catch {
-      // The files are being replaced. Without earlier ones, no broker is trusted.
-      options = known?.options ?? { ca: [], rejectUnauthorized: true }
-    }
-    this.#hops.set(isVerified, { options, atMs })
-    return options
+    const hop = this.#hops.get(isVerified) ?? keptClientOptions(settings)
+    this.#hops.set(isVerified, hop)
+    return () => ({ ...hop(), ...protocols })
   }
 }

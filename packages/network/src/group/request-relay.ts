@@ -311,13 +311,12 @@ export class RequestRelay {
       connection.start(first)
       return
     }
-    socket.unshift(first)
-    const spliced = new ForwardedConnection(
-      socket,
-      HOLD_MS,
-      (one) => this.#spliced.delete(one),
-      client,
-    )
+    const spliced = new ForwardedConnection(socket, {
+      holdMs: HOLD_MS,
+      origin: client,
+      first,
+      onEnd: (one) => this.#spliced.delete(one),
+    })
     this.#spliced.set(spliced, { client, protocol })
     this.#forwardSpliced(spliced)
   }

@@ -91,7 +91,9 @@ export class SimGrpcClient {
     let timeout: Task | undefined
     await new Promise<void>((onEnd) => {
       const listener = { onMessage: (bytes: Buffer) => void messages.push(bytes), onEnd }
-      const cancel = channel.open(headersOf(method, this.process), request, false, listener)
+      const language = scenario.splicesGrpc && { 'x-mq-language': 'JAVA' }
+      const headers = { ...headersOf(method, this.process), ...language }
+      const cancel = channel.open(headers, request, false, listener)
       timeout = loop.plan(loop.current, timeoutMs, cancel)
     })
     timeout?.cancel()
@@ -190,7 +192,8 @@ export class SimGrpcClient {
     if (known?.isClosed || known?.lastStreamId !== undefined) this.#channels.delete(address)
     return this.#channels.getOrInsertComputed(address, () => {
       const channel = new GrpcChannel(address)
-      return this.#world.scenario.calm ? channel.obeyGoAway() : channel
+      const { calm, splicesGrpc } = this.#world.scenario
+      return calm || splicesGrpc ? channel.obeyGoAway() : channel
     })
   }
 }

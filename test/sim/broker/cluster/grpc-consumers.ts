@@ -98,7 +98,8 @@ class GrpcConsumer {
   async receive(messageQueue: Proto<'MessageQueue'>, attemptId: string): Promise<boolean> {
     const { client } = this
     const times = { invisibleDuration: INVISIBLE_MS, longPollingTimeout: POLL_MS }
-    const wanted = { ...times, messageQueue, batchSize: 8, attemptId, autoRenew: this.#isPush }
+    const batchSize = this.#world.scenario.splicesGrpc ? 32 : 8
+    const wanted = { ...times, messageQueue, batchSize, attemptId, autoRenew: this.#isPush }
     const address = client.addressOf(messageQueue)
     const channel = client.channelTo(address)
     const responses = await client.call(

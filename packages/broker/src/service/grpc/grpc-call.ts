@@ -4,8 +4,8 @@
  * remoting handlers. Invariant: a call gets at most one response.
  */
 
-import { isIP } from 'node:net'
 import { groupNameProblem, ResponseCode, topicNameProblem } from '@ringledger/protocol'
+import { routesListReplicas } from '../../settings/group-address.ts'
 import { clientKeyOf, type Forwarding, Hop } from '../../shared/grpc/call-header.ts'
 import { framed, type MessageName, type Proto, proto } from '../../shared/grpc/schema.ts'
 import {
@@ -78,8 +78,8 @@ export class GrpcCall {
    * name, and ends with that replica.
    */
   get holder(): string | undefined {
-    const { groupAddress, brokerIP1 } = this.context.settings
-    if (groupAddress === '' && isIP(brokerIP1) === 0) return undefined
+    const { groupAddress } = this.context.settings
+    if (groupAddress === '' && !routesListReplicas(this.context.settings)) return undefined
     const holder = `${this.clientKey} ${groupAddress}`
     return holder.length > MAX_HOLDER_LENGTH ? undefined : holder
   }

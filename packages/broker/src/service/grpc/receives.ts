@@ -297,6 +297,11 @@ function pop(receive: Receive, shares: number): RepeatedPop | undefined {
     attemptId,
     pushConsumer,
     needsDistinctKeys,
+    // A smaller batch means that the client's cache is nearly full, and only responses empty it.
+    acksMayWait:
+      autoRenew &&
+      maxMessages === MAX_MESSAGES_PER_POP &&
+      needsWorkaround(request.ext, 'batchAcks'),
   }
   const repeated = operations.pop.prepare(parameters, caller, onDelivered)
   if (reader === undefined) repeated.run(receive, waitMs)

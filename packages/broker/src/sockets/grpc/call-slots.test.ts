@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RequestCode } from '@ringledger/protocol'
+import { ACK_WAIT_MS } from '../../service/consuming/pop/rounds.ts'
 import { GrpcCode } from '../../shared/grpc/status.ts'
 import { App, bodiesOf, messagesOf } from './grpc-app-fake.ts'
 import { GrpcCluster } from './grpc-cluster-fake.ts'
@@ -128,3 +129,37 @@ test('a receive of a slot is validated again, and its rejection is recorded', as
   const subjects = note.mock.calls.map((call) => call.arguments[0])
   assert.deepEqual(subjects, [{ code: RequestCode.POP_MESSAGE, topic: 'T', group: 'G' }])
 })
+
+/** A consumer whose acknowledgement has arrived by its slot. */
+async function acknowledging(t, language, wanted) {
+  const { cluster, app, producer, headers, open } = await setUp(t)
+  await app.ack(open)
+  headers['x-mq-language'] = language
+  await producer.send('first')
+  const [message] = await app.receive({ ...WANTED, ...wanted })
+  return { cluster, app, producer, ack: await app.ack(message) }
+}
+
+const PUSH = { autoRenew: true, batchSize: 32 }
+
+test("an acknowledgement of Java's push consumer shares the next pop's round, or waits 20 ms", async (t) => {
+  const { cluster, app, producer, ack } = await acknowledging(t, 'JAVA', PUSH)
+  await producer.send('second')
+  assert.equal(ack.isOver, false)
+  const [second] = await app.receive({ ...WANTED, ...PUSH })
+  assert.equal(ack.code, OK)
+  const last = await app.ack(second)
+  assert.equal(last.isOver, false)
+  await cluster.pass(ACK_WAIT_MS)
+  assert.equal(last.code, OK)
+})
+
+for (const [consumer, language, wanted] of [
+  ['a simple consumer', 'JAVA', { ...PUSH, autoRenew: false }],
+  ['a push consumer with a nearly full cache', 'JAVA', { ...PUSH, batchSize: 31 }],
+  ["Go's push consumer", 'GO', PUSH],
+]) {
+  test(`an acknowledgement of ${consumer} does not wait`, async (t) => {
+    assert.equal((await acknowledging(t, language, wanted)).ack.code, OK)
+  })
+}

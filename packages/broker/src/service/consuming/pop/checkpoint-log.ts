@@ -177,11 +177,8 @@ export class CheckpointLog {
 
   get nextMs(): number {
     const otherMs = this.isReplayed ? this.#saveAtMs : this.#queue.nextReadMs
-    const hasBatch =
-      this.#batches.hasRecords ||
-      this.#rewrites.size > 0 ||
-      (this.isReplayed && this.#rounds.hasWork)
-    return hasBatch ? Math.min(this.#batches.dueMs, otherMs) : otherMs
+    if (this.#batches.hasRecords || this.#rewrites.size > 0) return Math.min(this.dueMs, otherMs)
+    return this.isReplayed ? Math.min(Math.max(this.dueMs, this.#rounds.dueMs), otherMs) : otherMs
   }
 
   /** The monotonic time from which `duty` writes the next round. */
@@ -203,7 +200,8 @@ export class CheckpointLog {
     }
     this.popsOnly.duty(nowMs)
     if (this.#rewrites.size > 0 && nowMs >= this.dueMs) this.#writeRewrites()
-    if (this.#rounds.hasWork && nowMs >= this.dueMs) this.#rounds.write()
+    const isWanted = nowMs >= this.#rounds.dueMs || this.#batches.hasRecords
+    if (isWanted && this.#rounds.hasWork && nowMs >= this.dueMs) this.#rounds.write()
     if (this.#writtenAgain === 0 && nowMs >= this.#writeAgainAtMs) this.#writeOldAgain()
     this.#batches.flush(nowMs)
     if (this.positions.unsavedCount > 0) this.#saveLater(nowMs)
@@ -248,9 +246,12 @@ export class CheckpointLog {
     return checkpoint
   }
 
-  /** Calls back when all checkpoints and acknowledgements of this round have their result. */
+  /**
+   * Calls back when all checkpoints and acknowledgements of this round have their result. They
+   * decide when it is written.
+   */
   afterRound(onDone: (failure: ErrorCode | undefined) => void): void {
-    this.#rounds.after((result) => onDone(result.ok ? undefined : result.code))
+    this.#rounds.after((result) => onDone(result.ok ? undefined : result.code), true)
   }
 
   #openWithOwnRecord(queue: PopQueue, opened: Opened): void {
@@ -400,7 +401,7 @@ export class CheckpointLog {
 
   /** Marks messages as done. Their record is written with the next batch. */
   done(checkpoint: Checkpoint, mask: number, onWritten?: OnWritten): OpenMarks {
-    const open = this.#rounds.marksOf(checkpoint)
+    const open = this.#rounds.marksOf(checkpoint, checkpoint.acksMayWait && !onWritten)
     if (onWritten !== undefined) waitFor(open, onWritten)
     this.doneToo(checkpoint, mask, open)
     return open
@@ -410,6 +411,7 @@ export class CheckpointLog {
   timedOut(checkpoint: Checkpoint, mask: number): void {
     if ((checkpoint.suspectMask & mask) !== 0) this.suspects?.onTimedOut(checkpoint)
     checkpoint.suspectMask &= ~mask
+    checkpoint.acksMayWait = false
     const open = this.done(checkpoint, mask)
     open.timedOutMask = (open.timedOutMask | mask) >>> 0
   }

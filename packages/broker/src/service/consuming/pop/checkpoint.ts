@@ -145,6 +145,8 @@ export class Checkpoint implements Deadlined {
   isRenewed = false
   /** The messages that this leader has delivered as suspects. */
   suspectMask = 0
+  /** See `PopRequest`. */
+  acksMayWait = false
   prefetcher: Prefetcher | undefined
   /** The messages that count against that consumer's limit. */
   heldMask = 0

@@ -243,6 +243,7 @@ export class PopDelivery<P extends Pop = Pop> {
     const checkpoints = found.queues.map((queue) => {
       const position = this.#positionIn(pop, queue)
       const checkpoint = this.#log.open(position, queue, popTimeMs, pop.invisibleMs, nowMs)
+      checkpoint.acksMayWait = pop.acksMayWait === true
       this.#onTaken(pop, checkpoint, queue)
       return checkpoint
     })

@@ -55,6 +55,8 @@ export interface PopRequest {
   readonly pushConsumer?: string | undefined
   /** The client continues with its batch after a failure, so a batch must not repeat a key. */
   readonly needsDistinctKeys?: boolean | undefined
+  /** The consumer continues without the responses to its acknowledgements of unordered messages. */
+  readonly acksMayWait?: boolean | undefined
 }
 
 /** The protocol-independent parameters of a long poll. */
@@ -83,6 +85,7 @@ export interface PopParameters
       | 'attemptId'
       | 'pushConsumer'
       | 'needsDistinctKeys'
+      | 'acksMayWait'
     > {}
 
 export function readPop(

@@ -67,6 +67,7 @@ export class RepeatedPop {
       attemptId: wanted.attemptId,
       pushConsumer: wanted.pushConsumer,
       needsDistinctKeys: wanted.needsDistinctKeys,
+      acksMayWait: wanted.acksMayWait,
       caller: this.#caller,
       onPopped: this.#onPopped,
       cursor: this.#last?.cursor,

@@ -12,6 +12,8 @@ import { type OpenedRange, PopsWriter } from './pops-record.ts'
 import { encodeDone, encodePops } from './revive-records.ts'
 
 const MAX_MARKS_PER_RECORD = 2_000
+/** An acknowledgement whose consumer does not wait for it waits this long for other work. */
+export const ACK_WAIT_MS = 20
 
 export interface Opened extends OpenedRange {
   readonly reservations: Reservations
@@ -51,6 +53,8 @@ class Round {
 export class Rounds {
   /** Of the round that is being collected. */
   number = 0
+  /** The monotonic time from which that round should be written. */
+  dueMs: number = Number.POSITIVE_INFINITY
   readonly #context: Encoding
   readonly #log: RoundLog
   readonly #writer = new PopsWriter()
@@ -66,8 +70,7 @@ export class Rounds {
   }
 
   get hasWork(): boolean {
-    const { waiting, recordCount } = this.#round
-    return this.#opened.length + this.#marks.length + waiting.length + recordCount > 0
+    return this.dueMs !== Number.POSITIVE_INFINITY
   }
 
   get unwrittenMarks(): readonly OpenMarks[] {
@@ -75,13 +78,16 @@ export class Rounds {
   }
 
   open(opened: Opened): void {
+    this.dueMs = 0
     this.#writer.addPop(opened)
     this.#opened.push(opened)
     if (this.#writer.isFull) this.writeOpened()
   }
 
   /** The marks that the next record has for the checkpoint. */
-  marksOf(checkpoint: Checkpoint): OpenMarks {
+  marksOf(checkpoint: Checkpoint, mayWait: boolean): OpenMarks {
+    if (!mayWait) this.dueMs = 0
+    else if (!this.hasWork) this.dueMs = this.#context.clock.monotonicMs() + ACK_WAIT_MS
     const earlier = checkpoint.marks
     if (earlier?.isWritten === false) return earlier
     checkpoint.marks = {
@@ -99,12 +105,14 @@ export class Rounds {
   }
 
   /** Calls back after all records of this round, of which there is at least one. */
-  after(onWritten: OnWritten): void {
+  after(onWritten: OnWritten, mayWait = false): void {
+    if (!mayWait || !this.hasWork) this.dueMs = 0
     this.#round.waiting.push(onWritten)
   }
 
   /** Adds a record of another kind to this round. */
   add(record: Buffer, onWritten: OnWritten): void {
+    this.dueMs = 0
     this.#append(this.#round, record, onWritten)
   }
 
@@ -139,6 +147,7 @@ export class Rounds {
     }
     this.#round = new Round()
     this.#marks = []
+    this.dueMs = Number.POSITIVE_INFINITY
     this.number += 1
     for (const [record, onWritten] of records) this.#append(round, record, onWritten)
     round.seal()
