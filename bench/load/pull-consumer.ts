@@ -5,8 +5,10 @@
  */
 import type { Socket } from 'node:net'
 import {
+  type CommandInit,
   encodeCommand,
   msgTotalSize,
+  ONEWAY_FLAG,
   RESPONSE_FLAG,
   RequestCode,
   ResponseCode,
@@ -19,7 +21,14 @@ export interface PullSource {
   readonly address: string
   readonly access?: Access | undefined
   readonly topic: string
+  /** All its topics, if it has several. They have the same `starts`. */
+  readonly topics?: readonly string[]
   readonly group: string
+  /**
+   * Like Java's push consumer: heartbeats carry the subscription instead of the pulls, and offsets
+   * are committed with each pull and every 5 s.
+   */
+  readonly isPush?: boolean
   /** The first offset of each queue; undefined for a queue of another consumer. */
   readonly starts: readonly (number | undefined)[]
   /** Otherwise it is an error if retention has deleted a message before its pull. */
@@ -28,6 +37,8 @@ export interface PullSource {
   readonly onEnd?: () => void
   /** The message begins at `at`. The bytes are valid only during the call. */
   readonly onMessage: (bytes: Buffer, at: number) => void
+  /** A response had messages. */
+  readonly onReceive?: () => void
   readonly onError: (error: unknown) => void
 }
 
@@ -44,8 +55,13 @@ const HEADER_AT = 8
 const MAX_FRAME_BYTES = 16 * 2 ** 20
 const OFFSET_MARK = '<offset>'
 /** Bits of sysFlag. */
+const COMMIT_OFFSET = 1
 const SUSPEND = 2
 const WITH_SUBSCRIPTION = 4
+const COMMIT_INTERVAL_MS = 5_000
+const HEARTBEAT_INTERVAL_MS = 30_000
+/** That of a pull is the number of its queue, counted through all topics. */
+const HEARTBEAT_OPAQUE = 2 ** 30
 const NOTHING = Buffer.alloc(0)
 /** Shared by all connections of the thread. */
 const READ_BUFFER = Buffer.allocUnsafeSlow(512 * 1024)
@@ -62,13 +78,14 @@ export class PullConsumer {
   readonly #headers: readonly string[][]
   /** Of the queues that it still reads: the offset of the pull in flight. */
   readonly #offsets = new Map<number, string>()
+  readonly #timers: NodeJS.Timeout[] = []
   #unread: Buffer = NOTHING
   #stopped = false
 
   constructor(source: PullSource) {
     this.#source = source
-    this.#headers = source.starts.map((_, queueId) =>
-      pullFrame(source, queueId, OFFSET_MARK).toString('latin1', HEADER_AT).split(OFFSET_MARK),
+    this.#headers = (source.isPush ? [] : source.starts).map((_, queue) =>
+      pullFrame(source, queue, OFFSET_MARK).toString('latin1', HEADER_AT).split(OFFSET_MARK),
     )
     const callback = (sizeBytes: number): boolean => {
       try {
@@ -81,15 +98,32 @@ export class PullConsumer {
     this.#socket = dial(source.address, source.access, { buffer: READ_BUFFER, callback })
     this.#socket.on('error', (error) => this.#fail(error))
     this.#socket.on('close', () => this.#fail(new Error(`${source.address} closed a connection`)))
-    const pulls = source.starts.flatMap((start, queueId) => {
-      return start === undefined ? [] : [this.#pull(queueId, `${start}`)]
-    })
-    this.#socket.write(Buffer.concat(pulls))
+    if (!source.isPush) {
+      this.#socket.write(this.#firstPulls())
+      return
+    }
+    const beat = (): boolean => this.#socket.write(heartbeatFrame(source))
+    const commit = (): boolean =>
+      this.#socket.write(
+        Buffer.concat([...this.#offsets].map((one) => commitFrame(source, ...one))),
+      )
+    this.#timers.push(setInterval(beat, HEARTBEAT_INTERVAL_MS))
+    this.#timers.push(setInterval(commit, COMMIT_INTERVAL_MS))
+    beat()
   }
 
   stop(): void {
     this.#stopped = true
+    for (const timer of this.#timers) clearInterval(timer)
     this.#socket.destroy()
+  }
+
+  #firstPulls(): Buffer {
+    const { topic, topics = [topic], starts } = this.#source
+    const pulls = topics
+      .flatMap(() => starts)
+      .flatMap((start, queue) => (start === undefined ? [] : [this.#pull(queue, `${start}`)]))
+    return Buffer.concat(pulls)
   }
 
   #fail(error: unknown): void {
@@ -123,12 +157,17 @@ export class PullConsumer {
     const header = JSON.parse(bytes.toString('utf8', start + HEADER_AT, bodyAt)) as ResponseHeader
     if ((header.flag & RESPONSE_FLAG) === 0) return undefined
     const { code, opaque: queueId, remark = '', extFields } = header
+    if (queueId === HEARTBEAT_OPAQUE) {
+      if (code !== 0) throw new Error(`a heartbeat was rejected: code ${code} ${remark}`)
+      return this.#offsets.size === 0 ? this.#firstPulls() : undefined
+    }
     const { skipsDeleted, onEnd } = this.#source
     const next = extFields?.nextBeginOffset
     const hasMoved = skipsDeleted === true && code === ResponseCode.PULL_OFFSET_MOVED
     if (!(hasMoved || EXPECTED_CODES.includes(code)) || next === undefined) {
       throw new Error(`a pull of queue ${queueId} was rejected: code ${code} ${remark}`)
     }
+    if (bodyAt < end) this.#source.onReceive?.()
     for (let at = bodyAt; at < end; at += msgTotalSize(bytes, at)) this.#source.onMessage(bytes, at)
     if (onEnd === undefined || next !== this.#offsets.get(queueId)) return this.#pull(queueId, next)
     this.#offsets.delete(queueId)
@@ -137,9 +176,12 @@ export class PullConsumer {
   }
 
   #pull(queueId: number, offset: string): Buffer {
+    // Java pulls again before its listener has run, so it commits the previous pull's offset.
+    const committed = this.#offsets.get(queueId) ?? offset
     this.#offsets.set(queueId, offset)
-    if (this.#source.access?.credentials) return pullFrame(this.#source, queueId, offset)
-    const header = (this.#headers[queueId] as string[]).join(offset)
+    const template = this.#source.access?.credentials ? undefined : this.#headers[queueId]
+    if (template === undefined) return pullFrame(this.#source, queueId, offset, committed)
+    const header = template.join(offset)
     const frame = Buffer.allocUnsafe(HEADER_AT + header.length)
     frame.writeInt32BE(LENGTH_BYTES + header.length, 0)
     frame.writeInt32BE(header.length, LENGTH_BYTES)
@@ -148,21 +190,60 @@ export class PullConsumer {
   }
 }
 
-function pullFrame(source: PullSource, queueId: number, offset: string): Buffer {
-  const { topic, group, onEnd, access } = source
+function pullFrame(source: PullSource, queue: number, offset: string, committed = '0'): Buffer {
+  const { onEnd, isPush } = source
+  const waits = onEnd === undefined ? SUSPEND : 0
   const ext = {
-    consumerGroup: group,
-    topic,
-    queueId: String(queueId),
+    ...placeOf(source, queue),
     queueOffset: offset,
     maxMsgNums: '32',
-    sysFlag: String(WITH_SUBSCRIPTION | (onEnd === undefined ? SUSPEND : 0)),
-    commitOffset: '0',
+    sysFlag: String((isPush ? COMMIT_OFFSET : WITH_SUBSCRIPTION) | waits),
+    commitOffset: isPush ? committed : '0',
     suspendTimeoutMillis: '15000',
-    subscription: '*',
+    ...(isPush ? { maxMsgBytes: '262144' } : { subscription: '*' }),
     subVersion: '0',
     expressionType: 'TAG',
   }
-  const request = { code: RequestCode.PULL_MESSAGE, opaque: queueId, ext }
+  return frameOf(source, { code: RequestCode.PULL_MESSAGE, opaque: queue, ext })
+}
+
+function commitFrame(source: PullSource, queue: number, commitOffset: string): Buffer {
+  const ext = { ...placeOf(source, queue), commitOffset }
+  const code = RequestCode.UPDATE_CONSUMER_OFFSET
+  return frameOf(source, { code, flag: ONEWAY_FLAG, opaque: queue, ext })
+}
+
+function heartbeatFrame(source: PullSource): Buffer {
+  const { topics = [source.topic], group } = source
+  const consumer = {
+    groupName: group,
+    consumeType: 'CONSUME_PASSIVELY',
+    messageModel: 'CLUSTERING',
+    consumeFromWhere: 'CONSUME_FROM_LAST_OFFSET',
+    subscriptionDataSet: topics.map((topic) => {
+      return {
+        topic,
+        subString: '*',
+        subVersion: 0,
+        expressionType: 'TAG',
+        tagsSet: [],
+        codeSet: [],
+      }
+    }),
+  }
+  const heartbeat = { clientID: `load@${group}`, producerDataSet: [], consumerDataSet: [consumer] }
+  const body = Buffer.from(JSON.stringify(heartbeat))
+  return frameOf(source, { code: RequestCode.HEART_BEAT, opaque: HEARTBEAT_OPAQUE, body })
+}
+
+function placeOf({ group, topic, topics, starts }: PullSource, queue: number) {
+  return {
+    consumerGroup: group,
+    topic: topics?.[Math.floor(queue / starts.length)] ?? topic,
+    queueId: String(queue % starts.length),
+  }
+}
+
+function frameOf({ access }: PullSource, request: CommandInit): Buffer {
   return encodeCommand(signed(request, access?.credentials))
 }

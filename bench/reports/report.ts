@@ -1,7 +1,6 @@
 /** Formats measurements as a table with suitable units, and describes the machine. */
 import { execFileSync } from 'node:child_process'
 import { cpus, loadavg, release, tmpdir, totalmem } from 'node:os'
-import { setTimeout } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import type { Measurement } from '../microbenchmarks/measure.ts'
 import { digits } from './figures-table.ts'
@@ -31,17 +30,6 @@ export function machine(): Machine {
     commit: commitOfCheckout(),
     directory: tmpdir(),
   }
-}
-
-/** Up to this share of its CPU time, a machine counts as idle. */
-export const MAX_BUSY_SHARE = 0.15
-
-/** Watches the machine, because the load average would still show the previous benchmark. */
-export async function busyShare(seconds: number): Promise<number> {
-  const idleMs = (): number => cpus().reduce((sum, { times }) => sum + times.idle, 0)
-  const [beforeMs, startMs] = [idleMs(), performance.now()]
-  await setTimeout(seconds * 1000)
-  return 1 - (idleMs() - beforeMs) / (performance.now() - startMs) / cpus().length
 }
 
 export function machineLine(host: Machine): string {

@@ -1,51 +1,41 @@
 /**
- * A small HTTP/2 client for load, which writes each call's frames by hand: the clients of RocketMQ
- * would take more CPU time than the broker that they measure. It heeds no window of the server, so
- * only small messages may be in progress.
+ * A small HTTP/2 client for load, which writes the frames of Java's gRPC client by hand: that one
+ * would take more CPU time than the broker that it measures. It heeds no window of the server, so
+ * only small messages may be in progress, and no response may exceed 1 MiB.
  */
-import { createHmac } from 'node:crypto'
 import type { Socket } from 'node:net'
 import type { Credentials } from '@ringledger/protocol'
 import {
+  FIRST_WINDOW_BYTES,
   FRAME_HEADER_BYTES,
   FrameFlag,
   FrameType,
+  Setting,
   writeFrameHeader,
 } from '../../packages/grpc/src/http2/frames.ts'
 import { Fields, MessageWriter, PREFACE, prefixed } from '../../packages/grpc/src/index.ts'
 import { dial } from './dial.ts'
+import { JavaHeaders } from './grpc-headers.ts'
 import type { Access } from './queue-reads.ts'
 
-const SERVICE = '/apache.rocketmq.v2.MessagingService/'
-const LARGEST_WINDOW = 2 ** 31 - 1
-const FIRST_WINDOW = 65_535
 const MAX_DATA_BYTES = 16_384
-const OK = 20_000
-const INITIAL_WINDOW_SIZE = 4
-/** When so much was read, the server gets as much room again. */
-const REFILL_BYTES = 2 ** 28
-/** POST and http, in HPACK's static table. */
-const METHOD_AND_SCHEME = Buffer.of(0x83, 0x86)
+const WINDOW_BYTES = 2 ** 20
+const SETTINGS: readonly (readonly [id: number, value: number])[] = [
+  [Setting.ENABLE_PUSH, 0],
+  [Setting.MAX_CONCURRENT_STREAMS, 0],
+  [Setting.INITIAL_WINDOW_SIZE, WINDOW_BYTES],
+  [Setting.MAX_HEADER_LIST_SIZE, 8_192],
+]
+/** No dependency, and the default weight. Netty sends it with every call. */
+const PRIORITY = '\0\0\0\0\x0f'
+const PING = Buffer.alloc(8, 1)
 const NO_BYTES = Buffer.alloc(0)
 /** For all connections: a new buffer for each read keeps the garbage collector busy. */
 const READ = Buffer.alloc(256 * 1_024)
 /** Where a frame has the number of its stream. */
 const ID_AT = 5
 
-/** Behind HPACK's static table. All that clients of this kind write finds room with one byte. */
-const FIRST_INDEX = 62
-
 type Write = (writer: MessageWriter) => void
-
-/** A call that is made again and again, with the same bytes but for its number. */
-interface Repeated {
-  readonly frames: Buffer
-  readonly dataAt: number
-  readonly shouldContinue: () => boolean
-  calls: number
-  readonly resolve: (calls: number) => void
-  readonly reject: (error: Error) => void
-}
 
 interface Waiting {
   readonly resolve: (response: Buffer) => void
@@ -61,13 +51,6 @@ function frame(type: number, flags: number, id: number, payload: Buffer): Buffer
   return bytes
 }
 
-/** A header that is in no table. */
-function header(name: string, value: string): Buffer {
-  const [nameBytes, valueBytes] = [Buffer.from(name), Buffer.from(value)]
-  const lengths = [Buffer.of(0, nameBytes.length), Buffer.of(valueBytes.length)] as const
-  return Buffer.concat([lengths[0], nameBytes, lengths[1], valueBytes])
-}
-
 function number32(value: number): Buffer {
   const bytes = Buffer.alloc(4)
   bytes.writeUInt32BE(value)
@@ -77,15 +60,8 @@ function number32(value: number): Buffer {
 export class GrpcLoadClient {
   readonly #socket: Socket
   readonly #waiting = new Map<number, Waiting>()
-  readonly #repeated = new Map<number, Repeated>()
-  readonly #headers = new Map<string, Buffer>()
-  /** What the server remembers, the newest last. */
-  readonly #table: string[] = []
-  #isTableNew = false
-  readonly #clientId: string
-  readonly #credentials: Credentials | undefined
-  /** A signature covers the time in whole seconds. */
-  #signedSecond = 0
+  readonly #headers: JavaHeaders
+  #isPinging = false
   #nextId = 1
   #rest = NO_BYTES
   #readBytes = 0
@@ -93,16 +69,13 @@ export class GrpcLoadClient {
 
   private constructor(socket: Socket, clientId: string, credentials: Credentials | undefined) {
     this.#socket = socket
-    this.#clientId = clientId
-    this.#credentials = credentials
+    this.#headers = new JavaHeaders(clientId, credentials)
     socket.on('close', () => this.#fail(new Error('the server has closed the connection')))
     socket.on('error', () => {})
-    const wide = Buffer.alloc(6)
-    wide.writeUInt16BE(INITIAL_WINDOW_SIZE)
-    wide.writeUInt32BE(LARGEST_WINDOW, 2)
+    const settings = SETTINGS.flatMap(([id, value]) => [Buffer.of(0, id), number32(value)])
     this.#write(Buffer.from(PREFACE))
-    this.#write(frame(FrameType.SETTINGS, 0, 0, wide))
-    const more = number32(LARGEST_WINDOW - FIRST_WINDOW)
+    this.#write(frame(FrameType.SETTINGS, 0, 0, Buffer.concat(settings)))
+    const more = number32(WINDOW_BYTES - FIRST_WINDOW_BYTES)
     this.#write(frame(FrameType.WINDOW_UPDATE, 0, 0, more))
   }
 
@@ -127,20 +100,10 @@ export class GrpcLoadClient {
     })
   }
 
-  /**
-   * Repeats the call, each response starting the next, while `shouldContinue` is true. Resolves
-   * with the number of calls. It uses little CPU time, so that it measures the server.
-   */
-  async repeat(method: string, message: Buffer, shouldContinue: () => boolean): Promise<number> {
-    // After this one the server knows all headers.
-    await this.call(method, message)
-    const headers = frame(FrameType.HEADERS, FrameFlag.END_HEADERS, 0, this.#headersOf(method))
-    const data = frame(FrameType.DATA, FrameFlag.END_STREAM, 0, prefixed(message))
-    const frames = Buffer.concat([headers, data])
-    return await new Promise((resolve, reject) => {
-      const dataAt = headers.length
-      this.#begin({ frames, dataAt, shouldContinue, calls: 1, resolve, reject })
-    })
+  /** Repeats a call until the connection closes, and ignores the responses. */
+  callEvery(intervalMs: number, method: string, message: Buffer): void {
+    const timer = setInterval(() => this.#open(method, message, FrameFlag.END_STREAM), intervalMs)
+    this.#socket.once('close', () => clearInterval(timer))
   }
 
   /** Begins a call that stays open, as a client's telemetry does. */
@@ -152,104 +115,17 @@ export class GrpcLoadClient {
     this.#socket.destroy()
   }
 
-  #begin(repeated: Repeated): void {
-    const { frames, dataAt } = repeated
-    const id = this.#nextId
-    this.#nextId += 2
-    frames.writeUInt32BE(id, ID_AT)
-    frames.writeUInt32BE(id, dataAt + ID_AT)
-    this.#repeated.set(id, repeated)
-    this.#write(frames)
-  }
-
-  #onRepeated(repeated: Repeated, id: number, bytes: Buffer, at: number, end: number): void {
-    const [type, flags] = [bytes[at + 3] as number, bytes[at + 4] as number]
-    if (type === FrameType.DATA) {
-      this.#refill(end - at)
-      const code = codeOf(bytes, at + FRAME_HEADER_BYTES, end)
-      if (code !== OK) repeated.reject(new Error(`a call got ${code}`))
-    } else if (type === FrameType.RST_STREAM) repeated.reject(new Error('a call was reset'))
-    if (type !== FrameType.HEADERS || (flags & FrameFlag.END_STREAM) === 0) return
-    this.#repeated.delete(id)
-    repeated.calls += 1
-    if (repeated.shouldContinue()) this.#begin(repeated)
-    else repeated.resolve(repeated.calls)
-  }
-
   #open(method: string, message: Buffer, flags: number): number {
     const id = this.#nextId
     this.#nextId += 2
-    this.#write(frame(FrameType.HEADERS, FrameFlag.END_HEADERS, id, this.#headersOf(method)))
+    const headers = Buffer.from(PRIORITY + this.#headers.next(method, Date.now()), 'latin1')
+    this.#write(frame(FrameType.HEADERS, FrameFlag.END_HEADERS | FrameFlag.PRIORITY, id, headers))
     const data = prefixed(message)
     for (let at = 0; at < data.length; at += MAX_DATA_BYTES) {
       const end = at + MAX_DATA_BYTES
       this.#write(frame(FrameType.DATA, end < data.length ? 0 : flags, id, data.subarray(at, end)))
     }
     return id
-  }
-
-  /**
-   * As RocketMQ's clients write them: the server remembers what is the same in all calls, and two
-   * values differ in each.
-   */
-  #headersOf(method: string): Buffer {
-    if (this.#credentials !== undefined) {
-      const second = Math.floor(Date.now() / 1000)
-      if (second !== this.#signedSecond) this.#headers.clear()
-      this.#signedSecond = second
-    }
-    const known = this.#headers.get(method)
-    if (known !== undefined) return known
-    const headers = Buffer.concat([
-      METHOD_AND_SCHEME,
-      this.#indexed(':path', `${SERVICE}${method}`),
-      this.#indexed(':authority', 'load'),
-      this.#indexed('content-type', 'application/grpc'),
-      this.#indexed('te', 'trailers'),
-      this.#indexed('x-mq-client-id', this.#clientId),
-      this.#indexed('x-mq-language', 'JAVA'),
-      this.#indexed('x-mq-client-version', '5.0.8'),
-      this.#indexed('x-mq-protocol', 'v2'),
-      this.#different('x-mq-request-id', '0a3b7c00-5a5e-4b47-9f0e-1c2d3e4f5a6b'),
-      this.#different('grpc-timeout', '30000000u'),
-      ...this.#signature(),
-    ])
-    // What comes into the table moves all that is there.
-    if (this.#isTableNew) this.#headers.clear()
-    else this.#headers.set(method, headers)
-    this.#isTableNew = false
-    return headers
-  }
-
-  #signature(): Buffer[] {
-    if (this.#credentials === undefined) return []
-    const { accessKey, secretKey } = this.#credentials
-    const dateTime = new Date(this.#signedSecond * 1000).toISOString().replace(/[-:]|\.000/g, '')
-    const signature = createHmac('sha1', secretKey).update(dateTime).digest('hex').toUpperCase()
-    const fields = `Credential=${accessKey}, SignedHeaders=x-mq-date-time, Signature=${signature}`
-    return [
-      this.#different('x-mq-date-time', dateTime),
-      this.#different('authorization', `MQv2-HMAC-SHA1 ${fields}`),
-    ]
-  }
-
-  #indexed(name: string, value: string): Buffer {
-    const text = `${name}: ${value}`
-    const place = this.#table.indexOf(text)
-    if (place >= 0) return Buffer.of(0x80 | (FIRST_INDEX + this.#table.length - 1 - place))
-    this.#table.push(text)
-    this.#isTableNew = true
-    const literal = header(name, value)
-    literal[0] = 0x40
-    return literal
-  }
-
-  /** The server knows the name alone. */
-  #different(name: string, value: string): Buffer {
-    const place = this.#table.findIndex((text) => text.startsWith(`${name}: `))
-    if (place < 0) return this.#indexed(name, value)
-    const index = FIRST_INDEX + this.#table.length - 1 - place
-    return Buffer.concat([Buffer.of(0x0f, index - 0x0f, value.length), Buffer.from(value)])
   }
 
   /** All that one turn of the event loop writes goes out together. */
@@ -278,18 +154,15 @@ export class GrpcLoadClient {
   #onFrame(bytes: Buffer, at: number, end: number): void {
     const [type, flags] = [bytes[at + 3] as number, bytes[at + 4] as number]
     const id = bytes.readUInt32BE(at + ID_AT)
-    const repeated = this.#repeated.get(id)
-    if (repeated !== undefined) {
-      this.#onRepeated(repeated, id, bytes, at, end)
-      return
-    }
     const payload = bytes.subarray(at + FRAME_HEADER_BYTES, end)
     const waiting = this.#waiting.get(id)
     if (type === FrameType.DATA) {
       if (waiting !== undefined) append(waiting, payload)
       this.#refill(payload.length)
+      this.#ping()
     } else if (type === FrameType.GOAWAY) this.#fail(new Error(`GOAWAY: ${payload.subarray(8)}`))
     else if (type === FrameType.RST_STREAM) waiting?.reject(new Error('the call was reset'))
+    else if (type === FrameType.PING && (flags & FrameFlag.ACK) !== 0) this.#isPinging = false
     else if (type === FrameType.SETTINGS || type === FrameType.PING) {
       if ((flags & FrameFlag.ACK) !== 0) return
       const response = type === FrameType.PING ? payload : NO_BYTES
@@ -301,17 +174,22 @@ export class GrpcLoadClient {
     waiting?.resolve(waiting.bytes.subarray(0, waiting.sizeBytes))
   }
 
+  /** grpc-java estimates the bandwidth: data starts a ping, unless one is in flight. */
+  #ping(): void {
+    if (!this.#isPinging) this.#write(frame(FrameType.PING, 0, 0, PING))
+    this.#isPinging = true
+  }
+
   #refill(sizeBytes: number): void {
     this.#readBytes += sizeBytes
-    if (this.#readBytes < REFILL_BYTES) return
+    if (this.#readBytes < WINDOW_BYTES / 2) return
     this.#write(frame(FrameType.WINDOW_UPDATE, 0, 0, number32(this.#readBytes)))
     this.#readBytes = 0
   }
 
   #fail(error: Error): void {
-    for (const { reject } of [...this.#waiting.values(), ...this.#repeated.values()]) reject(error)
+    for (const { reject } of this.#waiting.values()) reject(error)
     this.#waiting.clear()
-    this.#repeated.clear()
   }
 }
 
@@ -335,11 +213,11 @@ export function resource(writer: MessageWriter, field: number, name: string): Me
   return writer.text(2, name).wrap(field, from)
 }
 
-export function producerSettings(topic: string): Buffer {
+export function producerSettings(topics: readonly string[]): Buffer {
   return message((writer) => {
     const publishing = writer.sizeBytes
-    resource(writer, 1, topic).wrap(5, publishing)
-    writer.int(1, 1).wrap(2, 0)
+    for (const topic of topics) resource(writer, 1, topic)
+    writer.wrap(5, publishing).int(1, 1).wrap(2, 0)
   })
 }
 

@@ -17,7 +17,7 @@ const CACHE = new ProgramCache('ringledger-test', 8 * 60_000)
 const HOST = '127.0.0.1'
 const SHOWN_LOG_CHARACTERS = 4_000
 
-const OPENED_PACKAGES: readonly string[] = ['java.nio', 'sun.nio.ch'].map((name) => {
+export const OPENED_PACKAGES: readonly string[] = ['java.nio', 'sun.nio.ch'].map((name) => {
   return `--add-opens=java.base/${name}=ALL-UNNAMED`
 })
 const QUICK_START: readonly string[] = ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1']
@@ -121,14 +121,6 @@ export function grpcLoad(home: string, endpoint: string, load: Load): Program {
   return { command, args: [...args, endpoint, ...loadWords(load)] }
 }
 
-/** The clients of a benchmark (GrpcFlow.java). The optimizing compiler needs a long warm-up. */
-export function grpcFlow(home: string, words: readonly string[], optimizes: boolean): Program {
-  const compiler = optimizes ? ['-XX:+UseSerialGC'] : QUICK_START
-  const options = ['-Xms512m', '-Xmx512m', ...compiler, ...OPENED_PACKAGES]
-  const { command, args } = javaDriver('grpc-java', 'GrpcFlow', home, options)
-  return { command, args: [...args, ...words] }
-}
-
 /** The application of the calm day. */
 export function calmGrpcClient(home: string): Program {
   return javaDriver('grpc-java', 'GrpcCalmDriver', home)
@@ -139,12 +131,7 @@ export function liteClient(home: string): Program {
   return javaDriver('grpc-lite', 'LiteDriver', home)
 }
 
-function javaDriver(
-  name: string,
-  main: string,
-  home: string,
-  options: readonly string[] = ['-Xmx192m', ...JVM_OPTIONS],
-): Program {
+function javaDriver(name: string, main: string, home: string): Program {
   const directory = join(CLIENTS, name)
   const jars = jarsOf(name)
   const sources = [join(directory, 'pom.xml'), join(directory, `${main}.java`)]
@@ -157,7 +144,7 @@ function javaDriver(
     )
   })
   const path = [classes, join(jars, '*')].join(delimiter)
-  const args = [...options, `-Duser.home=${home}`, '-cp', path, main]
+  const args = ['-Xmx192m', ...JVM_OPTIONS, `-Duser.home=${home}`, '-cp', path, main]
   return { command: 'java', args }
 }
 

@@ -159,6 +159,15 @@ export function javaLoad(
   return { command, args: [...args, nameServers, ...loadWords(load)] }
 }
 
+function pomOf(version: JavaVersion): string {
+  return join(CLIENTS, 'java', `rocketmq-${version}`, 'pom.xml')
+}
+
+/** The directory with the jars of the Java client and mqadmin. */
+export function javaJars(version: JavaVersion): string {
+  return CACHE.jars(`java-${version}`, pomOf(version))
+}
+
 function java(
   version: JavaVersion,
   main: string,
@@ -166,8 +175,7 @@ function java(
   home: string,
   options: readonly string[] = [...JVM_OPTIONS, ...VERSION_OPTIONS[version]],
 ): Program {
-  const pom = join(CLIENTS, 'java', `rocketmq-${version}`, 'pom.xml')
-  const jars = CACHE.jars(`java-${version}`, pom)
+  const [pom, jars] = [pomOf(version), javaJars(version)]
   const sources = names.map((name) => join(CLIENTS, 'java', `${name}.java`))
   const classes = CACHE.once(`classes-${version}`, [pom, ...sources], (made) => {
     CACHE.run(

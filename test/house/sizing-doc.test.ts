@@ -8,17 +8,32 @@ test('the sizing guide follows from its measurement (npm run docs)', () => {
   assert.equal(readFileSync(`${ROOT}/${SIZING_PAGE}`, 'utf8'), sizingPage())
 })
 
-test('three servers are planned for half of their busiest threads, or of the cores of two', () => {
+test('three servers are planned for half of their scarcest resource', () => {
+  const sizing = JSON.parse(readFileSync(SIZING_FILE, 'utf8'))
+  const idle = { coreUs: 0, brokerUs: 0, networkUs: 0, allUs: 0, followersUs: 0 }
   const costs = {
-    'java-send': { coreUs: 20, brokerUs: 10, allUs: 40, followersUs: 20 },
-    'java-full': { coreUs: 5, brokerUs: 9, allUs: 20, followersUs: 0 },
-    'java-single': { coreUs: 5, brokerUs: 10, allUs: 400, followersUs: 100 },
+    ...sizing.costs,
+    'generator-grpc-send': { coreUs: 20, brokerUs: 10, networkUs: 0, allUs: 40, followersUs: 20 },
+    'generator-grpc-full': { ...idle, coreUs: 5, brokerUs: 9, networkUs: 1, allUs: 20 },
+    'generator-grpc-single': {
+      coreUs: 5,
+      brokerUs: 10,
+      networkUs: 1,
+      allUs: 400,
+      followersUs: 100,
+    },
+    'generator-remoting-send': { ...idle, coreUs: 1, allUs: 1 },
+    'generator-remoting-full': { ...idle, networkUs: 100 },
+    'generator-remoting-single': { ...idle, networkUs: 10 },
   }
-  const page = sizingPage({ ...JSON.parse(readFileSync(SIZING_FILE, 'utf8')), costs })
+  const page = sizingPage({ ...sizing, costs })
   for (const row of [
-    'batches, 1 consumer group | 20,000 | 60,000 | 60,000 | 120,000 | 180,000',
-    'batches, 10 consumer groups | 5,000 | 15,000 | 15,000 | 30,000 | 45,000',
-    'single messages, 1 consumer group | 8,000 | 16,000 | 32,000 | 64,000 | 130,000',
+    'gRPC: batches, 1 | 20,000 | 60,000 | 60,000 | 120,000 | 180,000\\*',
+    'gRPC: batches, 10 | 5,000 | 15,000 | 15,000 | 30,000 | 45,000',
+    'gRPC: single, 1 | 8,000 | 16,000 | 32,000 | 64,000 | 130,000',
+    // Network threads bound these. The stars are for the disk, and then for the link.
+    'remoting: batches, 1 | 10,000 | 30,000 | 60,000 | 150,000 | 270,000\\*',
+    'remoting: single, 10 | 10,000 | 30,000 | 60,000\\* | 150,000\\* | 270,000\\*',
   ]) {
     assert.ok(page.includes(`| ${row} |`), row)
   }

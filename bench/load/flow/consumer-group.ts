@@ -11,14 +11,14 @@ import {
 import {
   ackRequest,
   codeOf,
-  consumerSettings,
   type Got,
-  GrpcLoadClient,
+  type GrpcLoadClient,
   messagesIn,
   receiveRequest,
 } from '../../../test/harness/grpc-load.ts'
 import { type Access, type Requester, withClient } from '../../../test/harness/queue-reads.ts'
 import type { ConsumerKind } from '../../scenarios/scenario.ts'
+import { openGrpcClient } from '../grpc-client.ts'
 import { PopConsumer } from '../pop-consumer.ts'
 import { PullConsumer } from '../pull-consumer.ts'
 import { type Progress, PUSH_POLL_MS, ReceivePace } from '../receive-pace.ts'
@@ -33,7 +33,7 @@ export interface Broker {
 export interface Subscription extends Broker {
   readonly kind: ConsumerKind
   readonly topic: string
-  /** For POP and gRPC: all its topics, if it has several. */
+  /** All its topics, if it has several. */
   readonly topics?: readonly string[]
   readonly group: string
   /** Further fields of the consumer group's configuration. */
@@ -44,7 +44,7 @@ export interface Subscription extends Broker {
   readonly consumers: number
   /** For POP and gRPC: one acknowledgement per message, instead of one per response. */
   readonly acknowledgesEach?: boolean
-  /** For POP and gRPC: the next receive does not wait for the acknowledgements. */
+  /** The next receive does not wait for the acknowledgements. Pulls commit offsets. */
   readonly isPush?: boolean
 }
 
@@ -104,7 +104,8 @@ export function consume(subscription: Subscription, listener: Listener): Stop {
     listener.onMessage(msgQueueId(bytes, at), msgQueueOffset(bytes, at), number)
   }
   if (subscription.kind === 'pull') {
-    const consumer = new PullConsumer({ ...subscription, onMessage, onError })
+    const onReceive = (): void => listener.onReceive?.()
+    const consumer = new PullConsumer({ ...subscription, onMessage, onReceive, onError })
     return () => consumer.stop()
   }
   const stops = Array.from({ length: subscription.consumers }, (_, at): Stop => {
@@ -120,7 +121,7 @@ export function consume(subscription: Subscription, listener: Listener): Stop {
 }
 
 function receive(subscription: Subscription, consumer: number, listener: Listener): Stop {
-  const { address, brokerName, group, access, acknowledgesEach, isPush = false } = subscription
+  const { brokerName, group, acknowledgesEach, isPush = false } = subscription
   const { topics = [subscription.topic] } = subscription
   const bufferBytes = topics.length === 1 ? RESPONSE_BYTES : SMALL_RESPONSE_BYTES
   const buffers = topics.map(() => Buffer.allocUnsafeSlow(bufferBytes))
@@ -151,9 +152,8 @@ function receive(subscription: Subscription, consumer: number, listener: Listene
   const pace = new ReceivePace(isPush, listener, (topicAt) => {
     if (!stopped) receiveFrom(topicAt).catch(onError)
   })
-  const opened = GrpcLoadClient.open(address, `${group}-${consumer}`, access).then((one) => {
+  const opened = openGrpcClient(subscription, consumer).then((one) => {
     client = one
-    client.keep('Telemetry', consumerSettings(topics, group, isPush))
     pace.start(topics.length)
   })
   opened.catch(onError)

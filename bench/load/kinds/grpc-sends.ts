@@ -1,13 +1,9 @@
 /** Sends one kind of message through gRPC. A transaction keeps its lane until it is committed. */
 import { proto } from '../../../packages/broker/src/shared/grpc/schema.ts'
-import {
-  GrpcLoadClient,
-  message,
-  producerSettings,
-  resource,
-} from '../../../test/harness/grpc-load.ts'
+import { type GrpcLoadClient, message, resource } from '../../../test/harness/grpc-load.ts'
 import { BODY_BYTES } from '../../scenarios/cluster/measure-send.ts'
 import { checkStatus } from '../flow/consumer-group.ts'
+import { openGrpcClient } from '../grpc-client.ts'
 import type { KindBroker } from './broker.ts'
 import { CONNECTIONS, grpcTypeOf, type SendKind, VARIANTS, WINDOW } from './send-kinds.ts'
 import { type Limit, type Sent, within } from './visible.ts'
@@ -40,8 +36,7 @@ export async function sendGrpc(
     } while (continuesAfter(acknowledged))
   }
   const producer = async (_: unknown, at: number): Promise<void> => {
-    const client = await GrpcLoadClient.open(address, `${topic}-${at}`, access)
-    client.keep('Telemetry', producerSettings(topic))
+    const client = await openGrpcClient({ address, access, topic }, at)
     const lanes = Array.from({ length: WINDOW / batchMessages }, () => lane(client))
     await Promise.all(lanes).finally(() => client.close())
   }
@@ -49,7 +44,7 @@ export async function sendGrpc(
   return { acknowledged, failed: 0 }
 }
 
-function sendRequest(topic: string, kind: SendKind): Buffer {
+export function sendRequest(topic: string, kind: SendKind): Buffer {
   return message((writer) => {
     for (let left = kind.batchMessages ?? 1; left > 0; left--) {
       const [from, number] = [writer.sizeBytes, nextId++]

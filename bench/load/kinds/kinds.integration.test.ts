@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
+import { startCosts } from '../applications/applications.ts'
+import { startGenerator } from '../applications/generator.ts'
 import { type KindBroker, startBroker } from './broker.ts'
 import { CELLS, measureCell, PROTOCOLS, settingsFor } from './cells.ts'
 
@@ -16,6 +18,16 @@ describe('with users and TLS', { concurrency: true }, () => {
       const { visibleShare, failed, messagesPerSecond } = await measureCell(broker, cell, 0.02)
       assert.deepEqual({ visibleShare, failed }, { visibleShare: 1, failed: 0 })
       assert.ok(Number.isFinite(messagesPerSecond))
+    })
+  }
+
+  for (const protocol of PROTOCOLS) {
+    test(`the ${protocol} generator delivers each message to each consumer group`, async (t) => {
+      const shape = { topics: 2, groups: 2, burstMessages: 1 }
+      const { measure, stop } = await startCosts(startGenerator, broker, protocol, shape)
+      t.after(stop)
+      const { messagesPerReceive, failed } = await measure(0.02)
+      assert.deepEqual({ messagesPerReceive, failed }, { messagesPerReceive: 1, failed: 0 })
     })
   }
 

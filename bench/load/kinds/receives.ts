@@ -15,7 +15,7 @@ import { type Done, type Limit, newGroupName, untilVisible, within } from './vis
 type Kind = 'pop' | 'grpc'
 type Readers = Pick<Subscription, 'consumers' | 'isPush' | 'config'> & { readonly groups: number }
 
-interface Subscribed {
+export interface Subscribed {
   readonly topics: readonly string[]
   readonly readers: readonly Subscription[]
 }
@@ -124,7 +124,7 @@ export async function prepareSingleReceives(
   subscriptions.set(broker, subscribed)
   const { topics, readers } = subscribed
   const tally = new Tally()
-  const producer = await openProducer(broker, topics, tally.listener.onError)
+  const producer = await openProducer(broker, templatesOf(broker, topics), tally.listener.onError)
   let consumed = Promise.withResolvers<void>()
   const onAcknowledged = (messages: number): boolean => {
     tally.acknowledged += messages
@@ -197,18 +197,20 @@ function templatesOf({ access }: KindBroker, topics: readonly string[]): SendTem
 }
 
 /** It sends to random queues, in the same order in every run. */
-function openProducer(
+export function openProducer(
   broker: KindBroker,
-  topics: readonly string[],
+  templates: readonly SendTemplate[],
   onError: (error: Error) => void,
+  onSent?: () => void,
 ): Promise<SendConnection> {
-  const [templates, random] = [templatesOf(broker, topics), seededRandom(1)]
+  const random = seededRandom(1)
   const order = Array.from({ length: SEND_ORDER_LENGTH }, () => {
     return templates[randomBetween(random, 0, templates.length)] as SendTemplate
   })
   const handlers = {
     onResponse: (_lane: number, code: number, remark: string): void => {
-      if (code !== 0) onError(new Error(`a send was rejected: code ${code} ${remark}`))
+      if (code === 0) onSent?.()
+      else onError(new Error(`a send was rejected: code ${code} ${remark}`))
     },
     onClosed: () => onError(new Error(`${broker.address} closed a connection`)),
   }

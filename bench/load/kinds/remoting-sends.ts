@@ -55,7 +55,7 @@ export async function sendRemoting(
   return { acknowledged: acknowledged * batchMessages, failed: failed * batchMessages }
 }
 
-function kindTemplate(
+export function kindTemplate(
   topic: string,
   { properties: further, sysFlag = 0, batchMessages = 1 }: SendKind,
   variant: number,

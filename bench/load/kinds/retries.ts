@@ -1,9 +1,7 @@
 /** Consumers that fail: their messages must become visible in the retry topic after a second. */
 import { msgPhysicalOffset, RequestCode, ResponseCode } from '@ringledger/protocol'
 import {
-  consumerSettings,
   type Got,
-  GrpcLoadClient,
   message,
   messagesIn,
   receiveRequest,
@@ -11,6 +9,7 @@ import {
 } from '../../../test/harness/grpc-load.ts'
 import { type Requester, withClient } from '../../../test/harness/queue-reads.ts'
 import { checkStatus, type Subscription } from '../flow/consumer-group.ts'
+import { openGrpcClient } from '../grpc-client.ts'
 import { PullConsumer } from '../pull-consumer.ts'
 import { CONNECTIONS, WINDOW } from './send-kinds.ts'
 import { type Limit, type Sent, within } from './visible.ts'
@@ -68,12 +67,12 @@ export async function sendBack(
 
 /** Receives messages and shortens their invisibility, as gRPC consumers do. */
 export async function receiveAndReject(reader: Subscription, limit: Limit): Promise<Sent> {
-  const { address, access, brokerName, topic, group, consumers } = reader
+  const { brokerName, topic, group, consumers } = reader
   const continuesAfter = within(limit)
   const request = receiveRequest(topic, group, brokerName, POLL_MS)
   let acknowledged = 0
   const consumer = async (_: unknown, at: number): Promise<void> => {
-    const client = await GrpcLoadClient.open(address, `${group}-${at}`, access)
+    const client = await openGrpcClient(reader, at)
     const reject = async ({ id, handle }: Got): Promise<void> => {
       const change = message((writer) => {
         writer.text(5, id).time(4, RETRY_DELAY_MS).text(3, handle)
@@ -83,7 +82,6 @@ export async function receiveAndReject(reader: Subscription, limit: Limit): Prom
       acknowledged++
     }
     try {
-      client.keep('Telemetry', consumerSettings(topic, group))
       do {
         const response = await client.call('ReceiveMessage', request)
         const messages = messagesIn(response)

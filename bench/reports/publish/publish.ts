@@ -12,7 +12,8 @@ import { jarsOf } from '../../../test/harness/proxy.ts'
 import { ROOT } from '../../../test/support/run-command.ts'
 import { number, UsageError } from '../../arguments.ts'
 import { apacheClassPath, goProgram } from '../../scenarios/peers/programs.ts'
-import { busyShare, MAX_BUSY_SHARE, machine } from '../report.ts'
+import { untilIdle } from '../other-load.ts'
+import { machine } from '../report.ts'
 import { WRITTEN_PATHS, writePages } from './pages.ts'
 import { plan } from './plan.ts'
 import {
@@ -50,8 +51,6 @@ const OPTIONS = {
 const FULL = { rounds: 3, seconds: 10, quick: false }
 const SMOKE = { rounds: 1, seconds: 0.5, quick: true }
 const INCOMPLETE = 3
-/** The files of the previous system may still be written back or deleted. */
-const IDLE_ATTEMPTS = 30
 
 const say = (line: string): void => void process.stdout.write(`${line}\n`)
 
@@ -159,18 +158,6 @@ function checkUnchanged(conditions: Conditions): void {
   if (commit === conditions.commit) return
   throw new UsageError(
     `the checkout has moved from ${conditions.commit} to ${commit} during the run`,
-  )
-}
-
-async function untilIdle(): Promise<void> {
-  let share = 1
-  for (let attempt = 0; attempt < IDLE_ATTEMPTS; attempt++) {
-    share = await busyShare(1)
-    if (share <= MAX_BUSY_SHARE) return
-  }
-  const percent = Math.round(share * 100)
-  throw new UsageError(
-    `other programs use ${percent}% of the CPU time. Run the command again when the machine is idle.`,
   )
 }
 

@@ -1,44 +1,91 @@
-/** Measures the costs from which the sizing guide is calculated, and can rewrite that page. */
+/**
+ * Measures the costs from which the sizing guide is calculated, and can rewrite that page. The
+ * generator loads warm replicas as fast as they respond. To show that it may stand for Java's
+ * clients, both also take turns at a throughput that both reach.
+ */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ROOT } from '../../../test/support/run-command.ts'
-import { startBroker } from '../../load/kinds/broker.ts'
+import { type Protocol, SHAPES } from '../../load/applications/applications.ts'
+import { flowClassPath } from '../../load/applications/java-clients.ts'
+import { type KindBroker, startBroker } from '../../load/kinds/broker.ts'
+import { PROTOCOLS } from '../../load/kinds/cells.ts'
+import { undisturbed, untilIdle } from '../../reports/other-load.ts'
 import {
+  CHECKED_LOADS,
+  checkOf,
   SIZING_FILE,
   SIZING_LOADS,
   SIZING_PAGE,
+  type Sizing,
   sizingPage,
 } from '../../reports/publish/sizing-page.ts'
-import { busyShare, MAX_BUSY_SHARE, machine } from '../../reports/report.ts'
-import { LOAD_SETTINGS, measureLoad } from '../peers/checkout-loads.ts'
-import type { MetricsSnapshot, Scenario } from '../scenario.ts'
+import { machine } from '../../reports/report.ts'
+import { LOAD_SETTINGS, measureLoads } from '../peers/checkout-loads.ts'
+import type { Context, MetricsSnapshot, Scenario } from '../scenario.ts'
+
+/** By this factor the replicas' CPU time may differ between the generator and Java's clients. */
+const MAX_DEVIATION = 1.5
+const MIN_REACHED_SHARE = 0.9
 
 export const scenario: Scenario = {
-  title: "the costs of the sizing guide: sends, batches and single messages of Java's gRPC client",
+  title: "the costs of the sizing guide at full load, checked against Java's clients",
   plots: [],
-  parameters: { publish: 'false', warmSeconds: '6' },
+  parameters: { publish: 'false', warmSeconds: '8' },
   run: async (context) => {
     const publishes = context.parameters.publish === 'true'
     if (publishes && context.quick) throw new Error('the results of --quick cannot be published')
-    const [host, wasIdle] = [machine(), (await busyShare(3)) <= MAX_BUSY_SHARE]
-    if (!wasIdle) process.stdout.write('  WARNING: other programs are busy\n')
-    const costs: Record<string, MetricsSnapshot> = {}
+    for (const protocol of PROTOCOLS) flowClassPath(protocol)
+    if (publishes) await untilIdle()
+    const host = machine()
     const broker = await startBroker({ mode: 'users', nodes: 3, settings: LOAD_SETTINGS })
-    try {
-      for (const [at, label] of Object.keys(SIZING_LOADS).entries()) {
-        context.show(label)
-        const [figures = {}] = await measureLoad(label, [broker], context)
-        context.point({ group: 'three replicas with users', at, label, figures })
-        costs[label] = figures
-      }
-    } finally {
-      await broker.stop()
-    }
-    if (!publishes) return
-    const sizing = { host, wasIdle, seconds: context.seconds, costs }
+    const costs = await measureAll(broker, publishes, context).finally(() => broker.stop())
+    const deviations = PROTOCOLS.flatMap((protocol) => check(costs, protocol, context))
+    if (!context.quick) context.missed(deviations)
+    if (!publishes || deviations.length > 0) return
     const rounded = (_: string, value: unknown): unknown =>
       typeof value === 'number' ? Number(value.toFixed(2)) : value
+    const sizing = { host, seconds: context.seconds, costs }
     writeFileSync(SIZING_FILE, `${JSON.stringify(sizing, rounded, 2)}\n`)
     writeFileSync(join(ROOT, SIZING_PAGE), sizingPage())
   },
+}
+
+/** Returns why the generator cannot stand for Java's clients. */
+function check(costs: Sizing['costs'], protocol: Protocol, context: Context): string[] {
+  const { replicasUs: ratio = Number.NaN } = checkOf(costs, protocol)
+  const figures = { replicasRatio: ratio }
+  context.point({ group: 'generator / Java', at: 0, label: protocol, figures })
+  const { groups, perSecond = 0 } = SHAPES.slow
+  const late = CHECKED_LOADS[protocol].filter(
+    (name) => Number(costs[name]?.messagesPerSecond) < MIN_REACHED_SHARE * groups * perSecond,
+  )
+  if (late.length > 0) return [`${late.join(' and ')} did not reach ${perSecond} msg/s`]
+  if (Math.max(ratio, 1 / ratio) <= MAX_DEVIATION) return []
+  return [`the ${protocol} generator costs ${ratio.toFixed(2)} of Java's clients`]
+}
+
+/** Single messages come last, because their many queues leave background work. */
+async function measureAll(
+  broker: KindBroker,
+  publishes: boolean,
+  context: Context,
+): Promise<Record<string, MetricsSnapshot>> {
+  const costs: Record<string, MetricsSnapshot> = {}
+  const alone = (shapes: RegExp): string[][] =>
+    Object.keys(SIZING_LOADS).flatMap((name) => (shapes.test(name) ? [[name]] : []))
+  const checks = Object.values(CHECKED_LOADS)
+  for (const names of [...alone(/-(send|full)$/), ...checks, ...alone(/-single$/)]) {
+    context.show(names.join(' and '))
+    const runs = names.map((name) => [name, broker] as const)
+    const measure = () => measureLoads(runs, context)
+    const results = await (publishes ? undisturbed(measure) : measure())
+    for (const [at, label] of names.entries()) {
+      const figures = results[at] ?? {}
+      const place = Object.keys(costs).length
+      context.point({ group: 'three replicas with users', at: place, label, figures })
+      costs[label] = figures
+    }
+  }
+  return costs
 }

@@ -1,13 +1,21 @@
 /** The loads that compare checkouts and size a cluster, by name, and their measurement. */
 import { leaderOf } from '../../../test/harness/name-server.ts'
 import { LAYOUT_VARIABLE } from '../../../test/harness/thread-layout.ts'
+import {
+  type Protocol,
+  SHAPES,
+  type Shape,
+  type StartApplications,
+  startCosts,
+} from '../../load/applications/applications.ts'
+import { startGenerator } from '../../load/applications/generator.ts'
+import { javaApplications } from '../../load/applications/java-clients.ts'
 import { HEADLINE_PER_SECOND } from '../../load/flow/cases.ts'
 import { measureFlow } from '../../load/flow/flow.ts'
 import type { KindBroker } from '../../load/kinds/broker.ts'
 import { CELLS, type Cell, prepareCell, settingsFor } from '../../load/kinds/cells.ts'
 import { medians } from '../../reports/median.ts'
 import { type Context, type MetricsSnapshot, numberParameter } from '../scenario.ts'
-import { JAVA_SHAPES, type JavaShape, startJavaCosts } from './java-flow.ts'
 
 export interface Clients {
   /** Does what is not to be measured, and returns the measurement. */
@@ -53,7 +61,10 @@ const END_TO_END: Load = {
 
 export const LOADS: ReadonlyMap<string, Load> = new Map([
   ...CELLS.map((cell) => [`${cell.protocol}-${cell.kind}`, cellLoad(cell)] as const),
-  ...Object.entries(JAVA_SHAPES).map(([name, shape]) => [`java-${name}`, javaLoad(shape)] as const),
+  ...applicationLoads('java', 'grpc', javaApplications(false), 2),
+  ...applicationLoads('java-remoting', 'remoting', javaApplications(false), 2),
+  ...applicationLoads('generator-grpc', 'grpc', startGenerator, 1),
+  ...applicationLoads('generator-remoting', 'remoting', startGenerator, 1),
   ['end-to-end', END_TO_END],
 ])
 
@@ -64,25 +75,34 @@ function cellLoad(cell: Cell): Load {
   }
 }
 
-function javaLoad(shape: JavaShape): Load {
-  return {
+function applicationLoads(
+  prefix: string,
+  protocol: Protocol,
+  start: StartApplications,
+  warmFactor: number,
+): [string, Load][] {
+  const loadOf = (shape: Shape): Load => ({
     takesTurns: shape.perSecond !== undefined,
-    warmFactor: 2,
+    warmFactor,
     start: async (broker) => {
-      const { measure, stop } = await startJavaCosts(broker, shape)
+      const { measure, stop } = await startCosts(start, broker, protocol, shape)
       return { prepare: async (seconds) => () => measure(seconds), stop }
     },
-  }
+  })
+  return Object.entries(SHAPES).map(([name, shape]) => [`${prefix}-${name}`, loadOf(shape)])
 }
 
-/** Warms up and measures all the leaders together. @throws Error when a message fails */
-export async function measureLoad(
-  name: string,
-  brokers: readonly KindBroker[],
+/**
+ * Warms up and measures loads together, each on its leader. Either all of them take turns or none.
+ * @throws Error when a message fails
+ */
+export async function measureLoads(
+  runs: readonly (readonly [name: string, broker: KindBroker])[],
   context: Context,
 ): Promise<MetricsSnapshot[]> {
-  const { start, takesTurns, warmFactor = 1 } = LOADS.get(name) as Load
-  const starts = brokers.map(start)
+  const [names, brokers] = [runs.map(([name]) => name), runs.map(([, broker]) => broker)]
+  const { takesTurns, warmFactor = 1 } = LOADS.get(names[0] as string) as Load
+  const starts = runs.map(([name, broker]) => (LOADS.get(name) as Load).start(broker))
   try {
     const all = await Promise.all(starts)
     const { quick, seconds } = context
@@ -90,7 +110,7 @@ export async function measureLoad(
     const results = await (takesTurns ? inTurns : together)(all, quick ? QUICK_SECONDS : seconds)
     await Promise.all(brokers.map(checkLeads))
     if (results.some(({ visibleShare = 1, failed = 0 }) => visibleShare !== 1 || failed > 0)) {
-      throw new Error(`${name}: messages were rejected, or did not become visible`)
+      throw new Error(`${names[0]}: messages were rejected, or did not become visible`)
     }
     return results
   } finally {

@@ -12,6 +12,9 @@
  * - `java-full`, `java-steady`: that producer and 10 consumer groups of one Java push consumer
  *   each, at full speed or at 500 msg/s.
  * - `java-single`: the same clients, with the topics and bursts of the kind `single`.
+ * - `java-slow`: 3 consumer groups at 100 msg/s.
+ * - `java-remoting-`, `generator-grpc-` or `generator-remoting-` in place of `java-`: the same with
+ *   Java's remoting client, or with the generator's imitation of either client.
  * - `end-to-end`: latency at 5,000 msg/s, without users or TLS.
  */
 
@@ -20,7 +23,7 @@ import { ACCESS_MODES, type AccessMode, startBroker } from '../../load/kinds/bro
 import { geometricMean, median } from '../../reports/median.ts'
 import type { Context, MetricsSnapshot, Scenario } from '../scenario.ts'
 import { type Baseline, baselinesOf } from './best-release.ts'
-import { DEFAULT_LOADS, LOAD_SETTINGS, LOADS, measureLoad, stopAll } from './checkout-loads.ts'
+import { DEFAULT_LOADS, LOAD_SETTINGS, LOADS, measureLoads, stopAll } from './checkout-loads.ts'
 
 type Side = 'other' | 'this'
 type Pair = Readonly<Record<Side, MetricsSnapshot>>
@@ -93,7 +96,10 @@ async function* measureStart(
     const brokers = await Promise.all(starts)
     for (const name of names) {
       context.show(`start ${round}, ${mode}: ${name}`)
-      const results = await measureLoad(name, brokers, context)
+      const results = await measureLoads(
+        brokers.map((broker) => [name, broker]),
+        context,
+      )
       yield [name, Object.fromEntries(sides.map((side, at) => [side, results[at]])) as Pair]
     }
   } finally {
