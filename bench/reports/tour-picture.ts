@@ -35,7 +35,7 @@ export function ratesOf(page: string): Bar[] {
   return row('| 4 × 64 |')
     .map((cell, at) => ({
       name: names[at] ?? '',
-      perSecond: Number(/\d[\d,]*/.exec(cell)?.[0].replaceAll(',', '')),
+      perSecond: Number(/^\**(\d[\d,]*)/.exec(cell)?.[1]?.replaceAll(',', '')),
     }))
     .filter(({ name, perSecond }) => name !== '' && perSecond > 0)
 }

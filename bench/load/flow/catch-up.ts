@@ -87,8 +87,11 @@ export async function measureCatchUp(
     }
     const [backlog] = await Promise.all([beside(), flow.finished])
     const { fromMs, messages, seconds } = backlog
-    const alone = flow.latency(flow.measuredFromMs, fromMs)
-    const during = flow.latency(fromMs, fromMs + Math.max(1, seconds * 1000))
+    // Equally long, because a longer interval would catch more of the host's rare stalls, and
+    // those that follow the writing of the backlog.
+    const readMs = Math.max(1, seconds * 1000)
+    const alone = flow.latency(Math.max(flow.measuredFromMs, fromMs - readMs), fromMs)
+    const during = flow.latency(fromMs, fromMs + readMs)
     const checks = flow.checks()
     const peakBytes = NO_PROC ? Number.NaN : peakResidentBytes(pid)
     const solo = load.skipsSolo

@@ -1,5 +1,6 @@
 /** Turns the rounds of a measurement into the text of a table, with three significant digits. */
 
+import { UsageError } from '../../arguments.ts'
 import type { MetricsSnapshot } from '../../scenarios/scenario.ts'
 import { metricText } from '../figures-table.ts'
 import { median } from '../median.ts'
@@ -13,6 +14,7 @@ export interface Row {
 }
 
 const NONE = '–'
+const MAX_CAUSE_CHARACTERS = 160
 
 export class Figures {
   readonly #measurements: readonly Measurement[]
@@ -31,12 +33,16 @@ export class Figures {
     return metricText(metric, this.median(system, name, metric))
   }
 
-  /** The median, the range, and a star if messages were rejected. */
+  /** The median, the range, and a star if messages were rejected; or the cause of a failure. */
   cell(system: string, name: string, metric: string): string {
     const rounds = this.#rounds(system, name)
     if (rounds.length === 0) return ''
-    const failed = rounds.filter(({ error }) => error !== undefined).length
-    if (failed > 0) return failed === rounds.length ? 'failed' : 'failed in some rounds'
+    const errors = rounds.flatMap(({ error }) => error ?? [])
+    if (errors[0] !== undefined) {
+      const some =
+        errors.length < rounds.length ? ` in ${errors.length} of ${rounds.length} rounds` : ''
+      return `failed${some}: ${causeOf(errors[0])}`
+    }
     const values = this.#values(system, name, metric)
     if (values.some(Number.isNaN)) return NONE
     const range = [Math.min(...values), Math.max(...values)].map((value) =>
@@ -84,6 +90,16 @@ export function table(head: readonly string[], rows: readonly (readonly string[]
   const line = (cells: readonly string[]): string =>
     `|${cells.map((cell) => (cell === '' ? ' |' : ` ${cell} |`)).join('')}`
   return [line(head), `|${'---|'.repeat(head.length)}`, ...rows.map(line)].join('\n')
+}
+
+/** An error may end with a whole log, and contain characters that have a meaning in a table. */
+function causeOf(error: string): string {
+  const text = error
+    .replace(/^\w*Error:?/, '')
+    .replace(/[\s|*`<>[\]]+/g, ' ')
+    .trim()
+  if (text === '') throw new UsageError('a measurement failed without a cause; use --retry-failed')
+  return text.length > MAX_CAUSE_CHARACTERS ? `${text.slice(0, MAX_CAUSE_CHARACTERS)}…` : text
 }
 
 /** Other units are printed with three digits anyway. */

@@ -1,13 +1,13 @@
 /** Writes what shows the published results: the performance page, both READMEs, and charts. */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { COMPARED_KINDS } from '../../load/kinds/cells.ts'
+import { COMPARED_KINDS, PROTOCOLS } from '../../load/kinds/cells.ts'
 import { barChart } from '../bar-chart.ts'
 import { comparisonChart } from '../tour-picture.ts'
 import { distanceSectionOf } from './distance-section.ts'
 import { Figures } from './figures.ts'
 import { GROUPS, KIND_LABELS, performancePage, SINGLES } from './performance-page.ts'
-import { Load, System } from './plan.ts'
+import { APPLICATION_PER_SECOND, APPLICATIONS, Load, System } from './plan.ts'
 import type { Results } from './results.ts'
 import { fillTemplate } from './template.ts'
 
@@ -58,8 +58,17 @@ function readmeNumbers(figures: Figures): Record<string, string> {
     [`${key}.sends`, figures.text(system, Load.SENDS, 'acknowledgedPerSecond')],
     [`${key}.backlog`, figures.text(system, Load.BACKLOG, 'backlogPerSecond')],
   ])
+  const ofApplications = PROTOCOLS.flatMap((protocol) => [
+    [
+      `${protocol}.full`,
+      figures.text(APPLICATIONS[protocol], Load.FULL_SPEED, 'messagesPerSecond'),
+    ],
+    [`${protocol}.p50Ms`, figures.text(APPLICATIONS[protocol], Load.END_TO_END, 'p50Ms')],
+    [`${protocol}.delayMs`, figures.text(System.PAUSES, Load.FAILOVER, `${protocol}DelayMs`)],
+  ])
   const failoverMs = figures.text(System.EVENTS, Load.FAILOVER, 'p50Ms')
-  return { ...Object.fromEntries(entries), failoverMs }
+  const steadyPerSecond = APPLICATION_PER_SECOND.toLocaleString('en-US')
+  return { ...Object.fromEntries([...entries, ...ofApplications]), failoverMs, steadyPerSecond }
 }
 
 function kindsChart(figures: Figures): string {

@@ -3,11 +3,20 @@
  * sentence of the template depends on how they turned out.
  */
 
+import { JAVA_VERSIONS } from '../../../test/harness/tools.ts'
 import { NEIGHBOUR_QUOTA, NEIGHBOURS } from '../../load/flow/neighbours.ts'
-import { COMPARED_KINDS } from '../../load/kinds/cells.ts'
+import { COMPARED_KINDS, PROTOCOLS } from '../../load/kinds/cells.ts'
 import { JAVA_LOADS } from '../../scenarios/peers/java-flow.ts'
 import { type Figures, type Row, table } from './figures.ts'
-import { amountsOf, COST_CELLS, Load, System, WARM } from './plan.ts'
+import {
+  APPLICATION_PER_SECOND,
+  APPLICATIONS,
+  amountsOf,
+  COST_CELLS,
+  Load,
+  System,
+  WARM,
+} from './plan.ts'
 import type { Conditions } from './results.ts'
 import { fillTemplate } from './template.ts'
 
@@ -26,10 +35,15 @@ export const KIND_LABELS: Readonly<Record<(typeof COMPARED_KINDS)[number], strin
   transaction: 'transaction',
 }
 
+const CLIENT_LABELS = {
+  remoting: `rocketmq-client ${JAVA_VERSIONS[0]}`,
+  grpc: 'rocketmq-client-java 5.0.8',
+}
+
 const BACKLOG_ROWS: readonly Row[] = [
   { label: 'backlog, msg/s', name: Load.BACKLOG, metric: 'backlogPerSecond' },
-  { label: 'live p99 without the backlog, ms', name: Load.BACKLOG, metric: 'aloneP99Ms' },
-  { label: 'live p99 beside it, ms', name: Load.BACKLOG, metric: 'besideP99Ms' },
+  { label: 'live p99 just before the read, ms', name: Load.BACKLOG, metric: 'aloneP99Ms' },
+  { label: 'live p99 during it, ms', name: Load.BACKLOG, metric: 'besideP99Ms' },
 ]
 
 const SMOKE_WARNING = '**A smoke test wrote this page. Its results mean nothing.**\n\n'
@@ -48,6 +62,10 @@ export function performancePage(figures: Figures, conditions: Conditions): strin
   const gapRows = [
     row('median, ms', Load.FAILOVER, 'p50Ms'),
     row('longest, ms', Load.FAILOVER, 'maxMs'),
+    ...PROTOCOLS.map((protocol) => [
+      `longest delay of a message of ${CLIENT_LABELS[protocol]}, ms`,
+      figures.cell(System.PAUSES, Load.FAILOVER, `${protocol}DelayMs`),
+    ]),
   ]
   return fillTemplate('performance', {
     ...conditions,
@@ -61,6 +79,9 @@ export function performancePage(figures: Figures, conditions: Conditions): strin
     oneReplica: oneReplica(figures),
     proxyWarmSeconds: WARM.apacheProxy,
     javaClients: javaClients(figures),
+    applications: applications(figures),
+    steadyPerSecond: APPLICATION_PER_SECOND,
+    clientWarmSeconds: WARM.applications,
     threeReplicas: threeReplicas(figures),
     threadTimes: threadTimes(figures),
     quota: NEIGHBOUR_QUOTA,
@@ -93,6 +114,15 @@ function javaClients(figures: Figures): string {
     { label: 'their throughput, msg/s', name, metric: 'messagesPerSecond' },
   ])
   return figures.comparison('load', [System.GRPC, System.GRPC_APACHE], rows)
+}
+
+function applications(figures: Figures): string {
+  const rows = PROTOCOLS.map((protocol) => [
+    CLIENT_LABELS[protocol],
+    figures.cell(APPLICATIONS[protocol], Load.FULL_SPEED, 'messagesPerSecond'),
+    ...['p50Ms', 'p99Ms'].map((one) => figures.cell(APPLICATIONS[protocol], Load.END_TO_END, one)),
+  ])
+  return table(['client', 'msg/s', 'p50, ms', 'p99, ms'], rows)
 }
 
 function threeReplicas(figures: Figures): string {

@@ -3,7 +3,14 @@
  * comes first in a session, because the disk stays busy for a while after sends at full speed.
  */
 
+import { JAVA_VERSIONS } from '../../../test/harness/tools.ts'
 import { NO_PROC, residentBytes } from '../../../test/load/process-memory.ts'
+import {
+  type ApplicationCosts,
+  type Protocol,
+  startCosts,
+} from '../../load/applications/applications.ts'
+import { javaApplications } from '../../load/applications/java-clients.ts'
 import { HEADLINE_PER_SECOND, warmFor } from '../../load/flow/cases.ts'
 import { type CatchUpLoad, catchUpLoad, measureCatchUp } from '../../load/flow/catch-up.ts'
 import {
@@ -13,11 +20,12 @@ import {
   prepareNeighbours,
 } from '../../load/flow/neighbours.ts'
 import { type AccessMode, type KindBroker, startBroker } from '../../load/kinds/broker.ts'
-import { type Cell, COMPARED_KINDS, measureCell } from '../../load/kinds/cells.ts'
+import { type Cell, COMPARED_KINDS, measureCell, PROTOCOLS } from '../../load/kinds/cells.ts'
 import { DUE_TIMERS, measureDueTimers, QUICK_TIMERS } from '../../load/kinds/due-timers.ts'
 import { FAILOVER, measureGaps, quantiles } from '../../load/resilience/gaps.ts'
 import { startGroup } from '../../load/resilience/group.ts'
 import { QUEUES } from '../../scenarios/cluster/measure-send.ts'
+import { delaysAtKillMs } from '../../scenarios/operations/client-pauses.scenario.ts'
 import { startSingleApache } from '../../scenarios/peers/apache.ts'
 import {
   JAVA_LOADS,
@@ -53,6 +61,9 @@ export const System = {
   SECURE: 'RingLedger, with users and TLS',
   TENANTS: 'RingLedger, two tenants',
   EVENTS: 'RingLedger, single events',
+  JAVA_REMOTING: "RingLedger, Java's remoting clients",
+  JAVA_GRPC: "RingLedger, Java's gRPC clients",
+  PAUSES: 'RingLedger, a failover under applications',
   GRPC: 'RingLedger, one replica with gRPC',
   GRPC_APACHE: 'Apache RocketMQ 5.5, one broker and its proxy',
 } as const
@@ -62,7 +73,14 @@ export const Load = {
   SENDS: 'sends',
   DUE_TIMERS: 'due timers',
   FAILOVER: 'failover',
+  FULL_SPEED: 'full speed',
 } as const
+
+export const APPLICATIONS: Readonly<Record<Protocol, string>> = {
+  remoting: System.JAVA_REMOTING,
+  grpc: System.JAVA_GRPC,
+}
+export const APPLICATION_PER_SECOND = 1000
 
 export const COST_CELLS: readonly (Cell & { readonly name: string })[] = [
   { name: 'remoting: pull', kind: 'pull', protocol: 'remoting' },
@@ -81,6 +99,7 @@ export const WARM = {
   apacheFirstKind: 60,
   apacheKind: 15,
   javaClients: 30,
+  applications: 20,
   apacheProxy: 90,
 } as const
 /** What a round takes beyond its load: the delay, and the wait for commits that Apache drops. */
@@ -152,6 +171,8 @@ export function plan(effort: Effort): Session[] {
     costSession(System.SECURE, 'users+tls', effort),
     tenantSession(effort),
     eventSession(effort),
+    ...PROTOCOLS.map((protocol) => applicationSession(protocol, effort)),
+    pauseSession(),
     javaSession(false, effort),
     javaSession(true, effort),
   ]
@@ -262,6 +283,52 @@ function javaSession(isApache: boolean, effort: Effort): Session<JavaFlow> {
       ...(at === 0 && { warmSeconds, warm: (flow) => flow.measure(warmSeconds, UNLIMITED) }),
       measure: (flow) => flow.measure(effort.seconds, perSecond),
     })),
+  }
+}
+
+function applicationSession(protocol: Protocol, effort: Effort): Session<ApplicationCosts> {
+  const { seconds } = effort
+  const warmSeconds = scaled(WARM.applications, effort)
+  return {
+    system: APPLICATIONS[protocol],
+    startSeconds: 12,
+    start: async () => {
+      const broker = await startBroker({ nodes: 3 })
+      const shape = { topics: 1, groups: 1 }
+      const clients = await startCosts(javaApplications(true), broker, protocol, shape).catch(
+        (error) => broker.stop().then(() => Promise.reject(error)),
+      )
+      return { ...clients, stop: () => clients.stop().finally(() => broker.stop()) }
+    },
+    cases: [
+      {
+        name: Load.FULL_SPEED,
+        seconds: seconds + 0.5,
+        warmSeconds,
+        warm: ({ measure }) => measure(warmSeconds),
+        measure: ({ measure }) => measure(seconds),
+      },
+      {
+        name: Load.END_TO_END,
+        seconds,
+        measure: ({ measure }) => measure(seconds, { perSecond: APPLICATION_PER_SECOND }),
+      },
+    ],
+  }
+}
+
+/** Each round starts its own brokers and clients. */
+function pauseSession(): Session {
+  const measure = async () => {
+    const clients = [JAVA_VERSIONS[0], 'grpc-java']
+    const [remotingDelayMs = Number.NaN, grpcDelayMs = Number.NaN] = await delaysAtKillMs(clients)
+    return { remotingDelayMs, grpcDelayMs }
+  }
+  return {
+    system: System.PAUSES,
+    startSeconds: 0,
+    start: async () => ({ stop: async () => {} }),
+    cases: [{ name: Load.FAILOVER, seconds: 28, measure }],
   }
 }
 

@@ -43,7 +43,7 @@ const CONDITIONS: Conditions = {
 }
 
 /** Every step takes 10 s. */
-function fakeRun(failing = '') {
+function fakeRun(failing = '', disturbed = '') {
   const [events, measurements]: [string[], Measurement[]] = [[], []]
   const step = async (event: string) => {
     events.push(event)
@@ -67,7 +67,11 @@ function fakeRun(failing = '') {
   const slice = async (limitSeconds: number, ...systems: string[]) => {
     events.length = 0
     const elapsedSeconds = () => 10 * events.filter((event) => event !== 'stop').length
-    const hooks = { elapsedSeconds, beforeStart: async () => {}, onMeasured: () => {} }
+    const guard = (measure) =>
+      measure().then((result) =>
+        events.at(-1) === disturbed ? Promise.reject(new Error('busy')) : result,
+      )
+    const hooks = { guard, elapsedSeconds, beforeStart: async () => {}, onMeasured: () => {} }
     await measureSlice(systems.map(session), { rounds: 2, limitSeconds, measurements, ...hooks })
     return events.join()
   }
@@ -89,11 +93,35 @@ test("a peer's failure is a result, and RingLedger's stops the run", async () =>
   const figures = new Figures({ conditions: CONDITIONS, measurements })
   assert.deepEqual(
     ['a', 'b'].map((name) => figures.cell('peer', name, 'p50Ms')),
-    ['1.00 (1.00–1.00)', 'failed'],
+    ['1.00 (1.00–1.00)', 'failed: overloaded'],
   )
   await assert.rejects(slice(100, 'ours'), /overloaded/)
   assert.equal(events.at(-1), 'stop')
   assert.equal(measurements.length, 6)
+})
+
+test('neither a result nor a failure on a busy machine is recorded', async () => {
+  for (const failing of ['', 'b']) {
+    const { slice, measurements, events } = fakeRun(failing, 'b')
+    await assert.rejects(slice(100, 'peer'), /busy/)
+    assert.deepEqual([measurements.map(({ name }) => name), events.at(-1)], [['a', 'a'], 'stop'])
+  }
+})
+
+test('a failed cell has its cause, which neither breaks the table nor passes for a result', () => {
+  const cellFor = (error: string): string => {
+    const measurements = [
+      { system: 's', name: 'n', round: 1, figures: { p50Ms: 1 } },
+      { system: 's', name: 'n', round: 2, error },
+    ]
+    return new Figures({ conditions: CONDITIONS, measurements }).cell('s', 'n', 'p50Ms')
+  }
+  const cell = cellFor('Error: 12 sends | were\nrejected')
+  assert.equal(cell, 'failed in 1 of 2 rounds: 12 sends were rejected')
+  assert.deepEqual(ratesOf(`| | RingLedger | peer |\n| 4 × 64 | **1,000** (9–9) | ${cell} |`), [
+    { name: 'RingLedger', perSecond: 1000 },
+  ])
+  assert.throws(() => cellFor('Error'), /without a cause/)
 })
 
 test('a retry also repeats what a peer completed after its failure', async () => {
@@ -163,6 +191,10 @@ test('pages and charts show the medians, and both READMEs the same numbers', () 
   assert.match(english, /store 64,000 msg\/s, and NATS JetStream with syncs 102,000/)
   const [, failoverMs] = /\| median, ms \| (\S+)/.exec(page)
   assert.ok(english.includes(`takes ${failoverMs} ms`))
+  const [, perSecond, p50Ms] = /\| rocketmq-client-java \S+ \| (\S+) \S+ \| (\S+)/.exec(page)
+  assert.ok(english.includes(`${perSecond} with gRPC`) && english.includes(`${p50Ms} ms from`))
+  const [, delayMs] = /message of rocketmq-client-java \S+ ms \| (\S+)/.exec(page)
+  assert.ok(english.includes(`${delayMs} ms with gRPC`))
   const shown = new Set(pages.join().match(/(?<=images\/)[\w-]+\.svg/g))
   assert.deepEqual(new Set(readdirSync(join(directory, 'docs/images'))), shown)
   writePages(directory, { conditions: CONDITIONS, measurements })

@@ -11,8 +11,10 @@ import { parseArgs } from 'node:util'
 import { jarsOf } from '../../../test/harness/proxy.ts'
 import { ROOT } from '../../../test/support/run-command.ts'
 import { number, UsageError } from '../../arguments.ts'
+import { flowClassPath } from '../../load/applications/java-clients.ts'
+import { PROTOCOLS } from '../../load/kinds/cells.ts'
 import { apacheClassPath, goProgram } from '../../scenarios/peers/programs.ts'
-import { untilIdle } from '../other-load.ts'
+import { undisturbed, untilIdle } from '../other-load.ts'
 import { machine } from '../report.ts'
 import { WRITTEN_PATHS, writePages } from './pages.ts'
 import { plan } from './plan.ts'
@@ -32,7 +34,8 @@ and no uncommitted changes.
 usage: npm run bench -- publish [options]
 
 Each finished measurement is recorded in tmp/published.json, and the next run continues there, at
-the same commit on the same host. The exit code is 3 while measurements are missing.
+the same commit on the same host. The exit code is 3 while measurements are missing. If other
+programs are busy before or during a measurement, it is not recorded, and the exit code is 2.
 
   --minutes <n>     begins no measurement that would end after this time, by its estimate
   --plan            only shows what is missing, and how long it takes
@@ -76,7 +79,8 @@ export async function publish(args: readonly string[]): Promise<number> {
   // Built first, so that a missing tool is noticed at once and no build disturbs a measurement.
   apacheClassPath('5.5.0')
   goProgram('nats')
-  for (const name of ['proxy', 'grpc-java']) jarsOf(name)
+  jarsOf('proxy')
+  for (const protocol of PROTOCOLS) flowClassPath(protocol)
   const startMs = performance.now()
   await measureSlice(sessions, {
     ...progress,
@@ -86,6 +90,7 @@ export async function publish(args: readonly string[]): Promise<number> {
       if (!conditions.quick) await untilIdle()
       say(`${system}: starting`)
     },
+    guard: conditions.quick ? (measure) => measure() : undisturbed,
     onMeasured: (measurement) => {
       checkUnchanged(conditions)
       writeResults(path, { conditions, measurements })

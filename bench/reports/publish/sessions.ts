@@ -36,6 +36,8 @@ export interface Slice {
   readonly measurements: Measurement[]
   elapsedSeconds(): number
   beforeStart(session: Session): Promise<void>
+  /** Makes a measurement. @throws Error when its result must not be recorded */
+  guard<Result>(measure: () => Promise<Result>): Promise<Result>
   onMeasured(measurement: Measurement): void
 }
 
@@ -98,7 +100,9 @@ async function measureSteps(
       await of.warm?.(system).catch(asResult)
       continue
     }
-    const result = await of.measure(system).then((figures) => ({ figures }), asResult)
+    const result = await slice.guard(() =>
+      of.measure(system).then((figures) => ({ figures }), asResult),
+    )
     const measurement = { system: label, name: of.name, round, ...result }
     slice.measurements.push(measurement)
     slice.onMeasured(measurement)

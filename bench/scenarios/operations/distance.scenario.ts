@@ -6,6 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { addressOf, Lab, noLab } from '../../../test/gray/lab.ts'
 import { measureLatencies } from '../../../test/gray/latencies.ts'
 import { median } from '../../reports/median.ts'
+import { undisturbed, untilIdle } from '../../reports/other-load.ts'
 import { withDistanceSection } from '../../reports/publish/distance-section.ts'
 import { table } from '../../reports/publish/figures.ts'
 import { fillTemplate } from '../../reports/publish/template.ts'
@@ -40,13 +41,17 @@ export const scenario: Scenario = {
     }
     const problem = noLab()
     if (problem !== false) throw new Error(problem)
+    if (publish === 'true') await untilIdle()
     const host = machine()
     const points: Point[] = []
     for (const roundTripMs of times) {
       const label = `${roundTripMs} ms`
       context.show(label)
       const lab = await Lab.start({ links: { roundTripMs }, settings: context.settings })
-      const figures = await measure(lab, roundTripMs, context).finally(() => lab.stop())
+      const run = () => measure(lab, roundTripMs, context)
+      const figures = await (publish === 'true' ? undisturbed(run) : run()).finally(() =>
+        lab.stop(),
+      )
       const point = { group: 'round trip', at: roundTripMs, label, figures }
       context.point(point)
       points.push(point)

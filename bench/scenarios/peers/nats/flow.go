@@ -86,8 +86,9 @@ func runFlow(options flowOptions) error {
 	if read.err != nil {
 		return read.err
 	}
-	alone := live.delays(from, read.from, live.arrivedAt...)
-	beside := live.delays(read.from, read.from.Add(max(read.took, time.Millisecond)), live.arrivedAt...)
+	took := max(read.took, time.Millisecond)
+	alone := live.delays(read.from.Add(-min(took, options.measured)), read.from, live.arrivedAt...)
+	beside := live.delays(read.from, read.from.Add(took), live.arrivedAt...)
 	results["aloneP50Ms"], results["aloneP99Ms"] = percentile(alone, 0.5), percentile(alone, 0.99)
 	results["besideP50Ms"], results["besideP99Ms"] = percentile(beside, 0.5), percentile(beside, 0.99)
 	results["phaseP99Ms"] = percentile(live.delays(read.from, end, live.arrivedAt...), 0.99)
