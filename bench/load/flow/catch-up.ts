@@ -87,8 +87,7 @@ export async function measureCatchUp(
     }
     const [backlog] = await Promise.all([beside(), flow.finished])
     const { fromMs, messages, seconds } = backlog
-    // Equally long, because a longer interval would catch more of the host's rare stalls, and
-    // those that follow the writing of the backlog.
+    // Equally long, because one rare stall decides a p99, and a longer interval catches more.
     const readMs = Math.max(1, seconds * 1000)
     const alone = flow.latency(Math.max(flow.measuredFromMs, fromMs - readMs), fromMs)
     const during = flow.latency(fromMs, fromMs + readMs)
