@@ -5,6 +5,7 @@ import type { ComponentChild } from 'preact'
 import { type Account, accounting } from './accounting-view.ts'
 import { type BlockedReport, blockedKeys } from './blocked-keys-view.ts'
 import { deadLettersLink } from './dead-letters-view.ts'
+import { type Derived, derived } from './derived-view.ts'
 import { changedValues, confirmChange, type Field } from './dialogs.ts'
 import { html } from './html.ts'
 import { t } from './language.ts'
@@ -38,7 +39,7 @@ function metricsFor(rows: readonly Row[]): readonly Metric[] {
   return rows.some((row) => BLOCKED.key in row) ? [...METRICS, BLOCKED] : METRICS
 }
 
-interface Progress {
+interface Progress extends Derived {
   readonly consumeTps: number
   readonly diffTotal: number
   readonly isLowerBound?: boolean
@@ -249,6 +250,7 @@ export function ConsumerGroupView({
     ${connections.value && differences(connections.value)}
     ${progress.value && metricsOf(progress.value)}
     ${progress.value?.blocked && blockedKeys(progress.value.blocked, isReadOnly, progress.again)}
+    ${progress.value && derived(progress.value)}
     ${settings.value && delivery(settings.value)}
     <section class="card"><h2>${t('Consumers')}</h2>
       ${renderResponse(connections, members)}</section>

@@ -111,6 +111,15 @@ export const LOADS: Readonly<Record<LimitName, Load>> = {
       })
     }),
   },
+  broadcastReaders: {
+    keptIn: 'tables',
+    setUp: [createGroup('B', { '+message.model': 'broadcasting' })],
+    use: calling('ReceiveMessage', () => {
+      const wanted = { batchSize: 1, invisibleDuration: 10_000, longPollingTimeout: 5 }
+      const names = { group: { name: 'B' }, messageQueue: { topic: { name: 'T' } } }
+      return framed('ReceiveMessageRequest', { ...names, ...wanted })
+    }),
+  },
   proxiedConsumers: { use: asking(() => popRequest(UNACKNOWLEDGED)) },
   liteClients: { keptIn: 'log', setUp: LITE, use: asking(subscribe) },
   liteSubscriptions: { keptIn: 'log', setUp: LITE, use: asking(subscribe) },

@@ -107,7 +107,7 @@ async function oneGroup(admin: Admin, group: string, options: ProgressOptions): 
   const owners = options.showClientIP === true ? await queueOwners(admin, group) : undefined
   const queues = progress.queues.map((queue) => ({ ...queue, ...owners?.get(queueKey(queue)) }))
   const waiting = totalDiff(progress)
-  const { isLowerBound, isBroadcasting, suspects } = progress
+  const { isLowerBound, isBroadcasting, suspects, lanes, readers } = progress
   const ordered = brokers.flatMap(({ name, addresses }) => {
     const address = addresses.values().find((one) => progress.orderedAt?.includes(one))
     return address === undefined ? [] : { broker: name, address }
@@ -124,6 +124,8 @@ async function oneGroup(admin: Admin, group: string, options: ProgressOptions): 
       accounting: accounts,
       ...(isBroadcasting && { isBroadcasting }),
       ...(suspects && { suspects }),
+      ...(lanes && { lanes }),
+      ...(readers && { readers }),
       ...(unsubscribed.length > 0 && { unsubscribed }),
       ...(ordered.length > 0 && { blocked }),
     },
@@ -138,6 +140,7 @@ async function oneGroup(admin: Admin, group: string, options: ProgressOptions): 
           ['Total lag', waiting],
         ],
       },
+      ...derivedSections(progress),
       ...blockedSections(blocked),
       ...accountSections(accounts ?? []),
       ...unsubscribedSections(unsubscribed),
@@ -178,6 +181,35 @@ function queueTable(
       ? `the consumer group ${group} is broadcasting: each consumer keeps its own offsets`
       : `the consumer group ${group} has no offsets on any broker: it has consumed nothing yet`,
   }
+}
+
+function derivedSections({ lanes, readers }: ConsumerGroupProgress): Section[] {
+  if (readers !== undefined) {
+    return [
+      {
+        kind: 'table',
+        columns: columns('Topic', 'Broker', '>Broadcasting consumers', 'Slowest', '>Its lag'),
+        rows: readers.map(({ topic, broker, count, slowest }) => {
+          return [topic, broker, count, visible(slowest.clientId), slowest.lag]
+        }),
+        empty: 'no broadcasting consumer is connected, so there is no lag',
+      },
+    ]
+  }
+  if (lanes === undefined) return []
+  const rows = lanes.map(({ lane, topic, broker, isOpen }) => [
+    lane,
+    topic,
+    broker,
+    isOpen ? 'open' : 'closed',
+  ])
+  return [
+    { kind: 'table', columns: columns('Lane', 'Topic', 'Broker', 'State'), rows, empty: '' },
+    {
+      kind: 'text',
+      text: 'the lag may be lower: a lane and its baseline also count the messages of each other',
+    },
+  ]
 }
 
 function expiryFields(accounts: readonly Account[]): [string, string][] {
@@ -251,7 +283,7 @@ async function manyGroups(admin: Admin, options: ProgressOptions): Promise<View>
           .map(({ version }) => version)
           .sort((left, right) => left.localeCompare(right, 'en', { numeric: true }))[0],
         consumeType: connections?.consumeType,
-        messageModel: connections?.messageModel,
+        messageModel: progress.readers ? 'BROADCASTING' : connections?.messageModel,
         consumeTps: progress.consumeTps,
         diffTotal: totalDiff(progress),
         isLowerBound: progress.isLowerBound,

@@ -26,7 +26,12 @@ const SEND_AGAIN =
 
 export function findIdleConsumerGroups(cluster: ClusterFacts): Finding[] {
   const rejected = groupsWithRejections(cluster)
+  // Their finding names the baseline.
+  const lanes = (cluster.accounts ?? [])
+    .filter(({ stranded }) => stranded.some(({ reason }) => reason === 'LANE_NOT_HANDED_BACK'))
+    .map(({ group }) => group)
   return cluster.groups
+    .filter(({ group }) => !lanes.includes(group))
     .filter(
       ({ group, members }) =>
         answerOf(members) === 0 && !isSystemGroup(group) && !rejected.has(group),

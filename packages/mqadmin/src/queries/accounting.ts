@@ -7,6 +7,7 @@
 import { shellWord } from '@ringledger/base/internal'
 import { asJsonObject, parseJsonBody, RequestCode } from '@ringledger/protocol'
 import {
+  baselineNameIn,
   MAX_LISTED_TOPICS,
   type StrandedMessages,
   unconsumedIn,
@@ -102,6 +103,11 @@ function explain(
       return {
         cause: 'their queues are not read queues',
         remedy: `${updateTopic} -r ${shellWord(readQueueNums)}`,
+      }
+    case 'LANE_NOT_HANDED_BACK':
+      return {
+        cause: `the lane is closed, and no consumer of ${baselineNameIn(group)} reads the topic and its retries`,
+        remedy: 'start a push or simple consumer of that consumer group, or of the lane',
       }
     default:
       return { cause: String(reason), remedy: "see the manual of the broker's release" }

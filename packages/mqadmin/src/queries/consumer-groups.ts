@@ -11,6 +11,7 @@ import {
 } from '@ringledger/protocol'
 import type {
   BlockedKey,
+  DerivedReport,
   FullWindow,
   StrandedMessages,
   TopicAccounting,
@@ -55,6 +56,10 @@ export interface ConsumerGroupProgress {
   orderedAt?: string[]
   /** Only if a broker has met a suspect in the last 5 min. */
   suspects?: SuspectDeliveries
+  /** Only for a baseline or a lane. */
+  lanes?: OnBroker<DerivedReport['lanes'][number]>[]
+  /** Only with `message.model=broadcasting`. */
+  readers?: OnBroker<NonNullable<DerivedReport['readers']>[number]>[]
 }
 
 export interface SuspectDeliveries {
@@ -93,12 +98,35 @@ export async function progressAt(
     if (stats.isBroadcasting === true) progress.isBroadcasting = true
     if (stats.orderLevel) progress.orderedAt = [...(progress.orderedAt ?? []), address]
     if (stats.suspects) progress.suspects = addSuspects(progress.suspects, stats.suspects)
+    if (stats.derived) addDerived(progress, stats.derived)
     if (stats.isLagComplete === false) progress.isLowerBound = true
     for (const [queue, value] of queueEntries(response.body, 'offsetTable')) {
       progress.queues.push(readProgress(queue, asJsonObject(value, 'a queue')))
     }
   }
   return progress
+}
+
+function addDerived(progress: ConsumerGroupProgress, value: unknown): void {
+  const report = asJsonObject(value, 'the derived consumer groups')
+  const broker = String(report.broker)
+  const listOf = (list: unknown) =>
+    (Array.isArray(list) ? list : []).map((one) => asJsonObject(one, 'an entry'))
+  for (const { lane, topic, isOpen } of listOf(report.lanes)) {
+    progress.lanes ??= []
+    progress.lanes.push({
+      lane: String(lane),
+      topic: String(topic),
+      broker,
+      isOpen: isOpen === true,
+    })
+  }
+  if (report.readers !== undefined) progress.readers ??= []
+  for (const { topic, count, ...entry } of listOf(report.readers)) {
+    const { clientId, lag } = asJsonObject(entry.slowest, 'the slowest consumer')
+    const slowest = { clientId: String(clientId), lag: Number(lag) }
+    progress.readers?.push({ topic: String(topic), broker, count: Number(count), slowest })
+  }
 }
 
 function addSuspects(sum: SuspectDeliveries | undefined, value: unknown): SuspectDeliveries {

@@ -52,3 +52,12 @@ export interface ReaderProgress {
   /** The client id is empty until its first call to this leader. */
   slowest: { readonly clientId: string; readonly lag: number }
 }
+
+/** One broker group's part of the response to GET_CONSUME_STATS. */
+export interface DerivedReport {
+  readonly broker: string
+  /** All lanes of a baseline, or the lane itself. */
+  readonly lanes: { readonly lane: string; readonly topic: string; readonly isOpen: boolean }[]
+  /** Only for a broadcasting consumer group. */
+  readonly readers?: ({ readonly topic: string } & ReaderProgress)[]
+}

@@ -10,6 +10,7 @@ export type StrandedReason =
   | 'CONSUMPTION_DISABLED'
   | 'TOPIC_NOT_READABLE'
   | 'QUEUE_NOT_READABLE'
+  | 'LANE_NOT_HANDED_BACK'
 
 export interface StrandedMessages {
   readonly reason: StrandedReason

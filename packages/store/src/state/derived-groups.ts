@@ -3,6 +3,7 @@
  * group (docs/design/derived-groups.md). Invariant: a lane owns a message if the property names it
  * and the message lies in one of its spans, which follows from the committed log alone.
  */
+import { isRetryTopic } from '@ringledger/protocol'
 import {
   baselineNameIn,
   broadcastsToReaders,
@@ -102,6 +103,12 @@ export class DerivedGroups {
     const baseline = this.baselineOf(lane)
     if (baseline === undefined) return NO_SPANS
     return this.lanesIn(baseline, topic)?.spans.get(laneValueOf(lane, baseline)) ?? NO_SPANS
+  }
+
+  /** True for a lane without a span in the topic, whatever its offsets are. */
+  ownsNothing(name: string, topic: string): boolean {
+    if (this.baselineOf(name) === undefined || isRetryTopic(topic)) return false
+    return this.spansOf(name, topic).length === 0
   }
 
   /** The offsets of all readers, which the table does not list among a topic's consumer groups. */

@@ -4,12 +4,39 @@ import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { APPLICATION } from '../../broker/settings.ts'
 import { Client } from '../../model/client.ts'
 import { CLUSTER } from '../../model/script.ts'
-import { GROUP, TOPIC } from '../applications.ts'
+import { Consumer, GROUP, TOPIC } from '../applications.ts'
 import type { Case } from '../drill.ts'
 
 const USER = APPLICATION.accessKey
 
 export const CASES: readonly Case[] = [
+  {
+    kind: 'messagesStranded',
+    name: 'the baseline of a closed lane is started',
+    async run(drill) {
+      const { broker, cluster, consumer, producer } = drill
+      await drill.mqadmin(
+        `updateSubGroup -c ${CLUSTER} -g ${GROUP} --attributes +lane.property=lane`,
+      )
+      await consumer.consume()
+      await consumer.stop()
+      const canary = new Consumer(cluster, `${GROUP}--gray`, TOPIC)
+      await canary.connect()
+      await drill.pass(1_000)
+      await producer.send(broker, 3, { properties: { lane: 'gray' } })
+      await canary.stop()
+      await drill.pass(90_000)
+      const progress = await drill.mqadmin(`consumerProgress -g ${GROUP}`)
+      assert.match(progress, /Billing--gray +Orders +broker-a +closed/)
+      const advice = await drill.advice(
+        /Billing--gray cannot receive up to 3 .*no consumer of Billing/,
+      )
+      advice.says(/start a push or simple consumer/)
+      await consumer.connect()
+      await drill.pass(2_000)
+      await consumer.consume()
+    },
+  },
   {
     kind: 'consumerRejected',
     name: 'a user that may only send gets the permission to consume too',

@@ -38,6 +38,7 @@ import {
   type SourceContext,
 } from '../backlog/sources.ts'
 import type { AnyHandler, Handler, Needs, SlicedHandler } from '../context.ts'
+import { derivedReportOf } from '../derived/reports.ts'
 
 interface LagFields {
   readonly lag?: ConsumerLag
@@ -146,7 +147,13 @@ export const handleConsumeStats: SlicedHandler = function* ({ ext }, context) {
   const order = orderLevel && { orderLevel }
   const suspects = withLag && context.openWork().pop.checkpoints?.suspectsOf(group)
   const extensions = { ...completeness, ...model, ...order, ...(suspects && { suspects }) }
-  return yield* jsonResponse({ consumeTps: tps, offsetTable, ...extensions })
+  const derived = withLag && derivedReportOf(context, group)
+  return yield* jsonResponse({
+    consumeTps: tps,
+    offsetTable,
+    ...extensions,
+    ...(derived && { derived }),
+  })
 }
 
 export const handleBrokerConsumeStats: SlicedHandler = function* ({ ext }, context) {

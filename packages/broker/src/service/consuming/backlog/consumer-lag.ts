@@ -34,7 +34,12 @@ export function refreshLag({ openWork }: Needs<'openWork'>): boolean {
  * Where the consumer group resumes, within the stored messages. Below that offset, only the
  * messages of open pops are unconsumed.
  */
-export function nextOffset({ offsets }: Needs<'offsets'>, queue: QueueView, group: string): number {
+export function nextOffset(
+  { offsets, store }: Needs<'offsets' | 'store'>,
+  queue: QueueView,
+  group: string,
+): number {
+  if (store.state.derived.ownsNothing(group, queue.topic)) return queue.maxOffset
   const committed = offsets.firstUnconsumed(queue.topic, group, queue.queueId)
   return committed >= queue.maxOffset ? queue.maxOffset : Math.max(committed, queue.minOffset)
 }

@@ -3,12 +3,14 @@
  * or skipped (docs/reference/accounting.md). Like the lag, this follows from offsets and tables.
  * Invariant: an unconsumed message that is stored is either waiting or stranded, for one reason.
  */
+
 import { isReadable, isRetryTopic, retryTopicOf } from '@ringledger/protocol'
 import type { StrandedReason, TopicAccounting } from '@ringledger/protocol/internal'
 import type { Count } from '@ringledger/store/state'
 import { type QueueView, queuesOf } from '../../common/context/store-view.ts'
 import { boundTopicOf, namesIn } from '../../common/topics/lite-names.ts'
 import type { Needs } from '../context.ts'
+import { isLeftInLane } from '../derived/reports.ts'
 import { hasOtherUser } from '../groups/retry-owners.ts'
 import { nextOffset, openPopsIn } from './consumer-lag.ts'
 import { expiredPopsOf } from './expired-pops.ts'
@@ -20,7 +22,8 @@ import {
   type SourceContext,
 } from './sources.ts'
 
-export type AccountingContext = SourceContext & Needs<'settings' | 'subscriptionGroups'>
+export type AccountingContext = SourceContext &
+  Needs<'calls' | 'settings' | 'subscriptionGroups' | 'topics'>
 
 type Missed = Pick<TopicAccounting, 'expired' | 'skipped'>
 
@@ -204,19 +207,25 @@ function add(
 
 /** Why the broker rejects the consumer group's pulls and pops of this queue. */
 function obstacleOf(
-  { settings, store, subscriptionGroups }: Needs<'settings' | 'store' | 'subscriptionGroups'>,
+  context: AccountingContext,
   group: string,
   topic: string,
   queueId: number,
 ): StrandedReason | undefined {
+  const { settings, store, subscriptionGroups } = context
+  const baseline = store.state.derived.baselineOf(group)
   if (!isReadable(settings.brokerPermission)) return 'BROKER_NOT_READABLE'
   if (subscriptionGroups.isMissing(group)) return 'CONSUMER_GROUP_MISSING'
-  if (store.state.groups.get(group)?.consumeEnable === false) return 'CONSUMPTION_DISABLED'
+  // A disabled lane hands its messages back.
+  const isDisabled = store.state.groups.get(group)?.consumeEnable === false
+  if (isDisabled && baseline === undefined) return 'CONSUMPTION_DISABLED'
   // A light queue has no configuration.
   const config = store.state.topics.get(topic)
   if (config === undefined) return undefined
   if (!isReadable(config.perm)) return 'TOPIC_NOT_READABLE'
-  return queueId < config.readQueueNums ? undefined : 'QUEUE_NOT_READABLE'
+  if (queueId >= config.readQueueNums) return 'QUEUE_NOT_READABLE'
+  const isLeft = baseline !== undefined && isLeftInLane(context, group, baseline, topic)
+  return isLeft ? 'LANE_NOT_HANDED_BACK' : undefined
 }
 
 /** The log records no filters, so a consumer group that this replica never saw may have one. */

@@ -1,3 +1,4 @@
+import { statusOf } from '../timeline/timeline-client-fake.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ALL_CAPABILITIES, Capability } from '@ringledger/network/internal'
@@ -276,4 +277,41 @@ test('spans are in snapshots, and their record is one of offsets for older relea
   assert.deepEqual([JSON.parse(text).kind, JSON.parse(text).entries], ['offsets', []])
   assert.deepEqual(decodeStateRecord(text), record)
   assert.throws(() => decodeStateRecord(text.replace('3', `${MAX_SPANS}`)), /change of a lane/)
+})
+
+test('a timeline says consumed only of the side that certainly owned the message', (t) => {
+  const broker = setUp(t)
+  const baseline = new Puller(broker, 'G', 2)
+  const gray = canary(broker)
+  sendMarked(broker, 'gray:0 1 gray:2')
+  const [consumed, plain, left] = new Puller(broker, 'Other', 5).read()
+  const statuses = (message) => ['G', LANE].map((group) => statusOf(broker, message, group)).join()
+  gray.ask(RequestCode.UPDATE_CONSUMER_OFFSET, { commitOffset: 1 })
+  baseline.read()
+  assert.equal(statuses(consumed), 'FILTERED,CONSUMED')
+  assert.equal(statuses(plain), 'CONSUMED,FILTERED')
+  assert.equal(statuses(left), 'FILTERED,WAITING')
+  close(broker, gray)
+  assert.deepEqual(spansOf(broker), [])
+  assert.equal(statuses(left), 'RETRY_PENDING,CANARY_LANE')
+  assert.equal(baseline.retries(), 'gray:2')
+  assert.equal(statuses(left), 'CONSUMED,CANARY_LANE')
+  assert.equal(statuses(consumed), 'CANARY_LANE,CANARY_LANE')
+})
+
+test('the backlog of a closed lane is stranded until its baseline can take it', (t) => {
+  const broker = setUp(t)
+  const gray = canary(broker)
+  sendMarked(broker, 'gray:0 gray:1')
+  const account = () => {
+    const request = { code: RequestCode.GET_MESSAGE_ACCOUNTING, ext: { consumerGroup: LANE } }
+    const { waiting, stranded } = JSON.parse(`${broker.request(request).body}`).topics.find(({ topic }) => topic === 'T')
+    return [waiting, stranded]
+  }
+  assert.deepEqual(account(), [2, []])
+  close(broker, gray)
+  assert.deepEqual(account(), [0, [{ reason: 'LANE_NOT_HANDED_BACK', messages: 2 }]])
+  new Puller(broker, 'G', 2).read()
+  pass(broker, 1_000)
+  assert.deepEqual(account(), [0, []])
 })

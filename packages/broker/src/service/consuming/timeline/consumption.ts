@@ -10,6 +10,7 @@ import type { Steps } from '../../common/context/sliced-requests.ts'
 import { isLiteQueue } from '../../common/topics/lite-names.ts'
 import { isRemovedAt } from '../../common/topics/removed-messages.ts'
 import type { Needs } from '../context.ts'
+import { type Ownership, ownershipOf } from '../derived/reports.ts'
 import { BROADCASTING } from '../groups/consumer-groups.ts'
 import type { Subscription } from '../groups/subscription.ts'
 import { withNames } from '../pop/order/blocked-keys.ts'
@@ -43,6 +44,7 @@ export interface Progress {
   readonly isPopping: boolean
   /** Whether it passes the consumer group's filter, or why that is not known. */
   readonly isWanted: boolean | UnknownReason
+  readonly ownership: Ownership
 }
 
 export interface Observed extends Delivery {
@@ -72,14 +74,20 @@ export function progressOf(
   const { topic, group, queueId, offset } = delivery
   const { consumers, store } = context
   const gap = store.state.offsetGapAt(topic, group, queueId, offset)
+  const stage = stageOf(context, delivery, firstRecord)
+  const ownership = delivery.isRetry ? 'own' : ownershipOf(store.state, group, delivery.copy)
+  const isLane = store.state.derived.baselineOf(group) !== undefined
+  const isForeign =
+    ownership === 'foreign' || (ownership === 'unknown' && isLane && stage.stage !== 'passed')
   return {
-    ...stageOf(context, delivery, firstRecord),
+    ...stage,
+    ownership,
     isRemoved: offset < store.queues.minOffset(topic, queueId),
     isBelowLog: delivery.physicalOffset < store.logFirstPosition,
     isPurged: isRemovedAt(context, topic, queueId, offset),
     gap: gap && (gap === 'reset' ? 'OFFSET_RESET' : 'BEFORE_KNOWN_OFFSETS'),
     isPopping: isLiteQueue(topic) || consumers.of(group).pops(topic),
-    isWanted: isWanted(context, delivery),
+    isWanted: !isForeign && isWanted(context, delivery),
   }
 }
 
@@ -151,13 +159,30 @@ const UNDELIVERED: readonly DeliveryStatus[] = [
 ]
 
 export function groupOutcome(
-  { consumers }: ConsumptionContext,
+  { consumers, store }: ConsumptionContext,
   facts: ConsumerGroupFacts,
 ): GroupOutcome {
   const { group } = facts
   const { consumeType, messageModel } = consumers.of(group).mode ?? {}
-  const verdict = messageModel === BROADCASTING ? unknown('BROADCASTING') : decide(facts)
-  return { group, ...verdict, consumeType }
+  const { derived } = store.state
+  if (messageModel === BROADCASTING || derived.broadcasting.has(group)) {
+    return { group, ...unknown('BROADCASTING'), consumeType }
+  }
+  const verdict = decide(facts)
+  const isInDoubt = mayHaveChangedSides(facts, verdict, derived.baselineOf(group) !== undefined)
+  return { group, ...(isInDoubt ? unknown('CANARY_LANE') : verdict), consumeType }
+}
+
+/** Offsets also pass what a lane hands back, and what the other side has owned. */
+function mayHaveChangedSides(
+  { deliveries }: ConsumerGroupFacts,
+  { status, reason }: Verdict,
+  isLane: boolean,
+): boolean {
+  if (status !== 'CONSUMED' && reason !== 'NOT_POPPED') return false
+  // A baseline consumes its retries itself.
+  if (!isLane && deliveries.some(({ isRetry }) => isRetry)) return false
+  return deliveries.some(({ progress }) => ['returned', 'unknown'].includes(progress.ownership))
 }
 
 /** Names the earlier message for which an ordered one waits. */

@@ -38,6 +38,7 @@ export type UnknownReason =
   | 'NO_SUBSCRIPTION'
   | 'FILTER_CHANGED'
   | 'BROADCASTING'
+  | 'CANARY_LANE'
   | 'NOT_POPPED'
   | 'REMOVED'
   | 'TOPIC_PURGED'
