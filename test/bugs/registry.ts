@@ -2,6 +2,7 @@
  * All planted bugs. Invariant: no set imports product code, because a file that is loaded already
  * cannot get a bug.
  */
+
 import type { Bug, Oracle } from './bug.ts'
 import { ACCESS } from './sets/access.ts'
 import { AGED } from './sets/aged.ts'
@@ -10,6 +11,7 @@ import { CALM } from './sets/calm.ts'
 import { CAPACITY } from './sets/capacity.ts'
 import { CLUSTER } from './sets/cluster.ts'
 import { CORE } from './sets/core.ts'
+import { DERIVED } from './sets/derived.ts'
 import { DRAIN } from './sets/drain.ts'
 import { GRAY } from './sets/gray.ts'
 import { HISTORY } from './sets/history.ts'
@@ -48,6 +50,7 @@ export const BUGS: readonly Bug[] = [
   HISTORY,
   CLUSTER,
   MODEL,
+  DERIVED,
   ACCESS,
   CAPACITY,
   RARE,

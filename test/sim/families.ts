@@ -2,14 +2,16 @@
  * The kinds of worlds that the simulations make, and the seeds that belong to each. Invariant: no
  * family has a seed that another one of its simulation has, or that a suite runs.
  */
+
 import { FIRST_AGED_SEED } from './broker/aged/age.ts'
-import { FIRST_CALM_SEED } from './broker/calm/scenario.ts'
+import { FIRST_CALM_SEED, FIRST_DERIVED_CALM_SEED } from './broker/calm/scenario.ts'
 import { FIRST_SPLICE_SEED } from './broker/cluster/splice.ts'
 import { FIRST_GRAY_CLUSTER_SEED, FIRST_GRAY_SEED } from './broker/gray/scenario.ts'
 import { FIRST_KEY_ORDER_SEED } from './broker/keys/scenario.ts'
 import { FIRST_NAMES_SEED } from './broker/names/scenario.ts'
 import { FIRST_STANDBY_SEED } from './broker/standby/scenario.ts'
 import { FIRST_ASYNC_SEED, FIRST_UNSYNCED_SEED } from './broker/unsynced/scenario.ts'
+import { FIRST_DERIVED_SEED } from './model/derived/generate.ts'
 
 export interface Family {
   readonly name: string
@@ -73,12 +75,14 @@ export const FAMILIES: readonly Family[] = [
   { name: 'broker-witness', script: 'sim:broker', seedAt: witnessSeedAt },
   familyFrom(FIRST_KEY_ORDER_SEED, 'keys'),
   { ...familyFrom(FIRST_KEY_ORDER_SEED, 'model-keys'), script: 'sim:model' },
+  { ...familyFrom(FIRST_DERIVED_SEED, 'model-derived'), script: 'sim:model' },
   familyFrom(FIRST_GRAY_SEED, 'broker-gray'),
   familyFrom(FIRST_GRAY_CLUSTER_SEED, 'cluster-gray'),
   familyFrom(FIRST_AGED_SEED, 'aged'),
   familyFrom(FIRST_STANDBY_SEED, 'standby'),
   familyFrom(FIRST_SPLICE_SEED, 'splice'),
   familyFrom(FIRST_CALM_SEED, 'calm'),
+  familyFrom(FIRST_DERIVED_CALM_SEED, 'calm-derived'),
   familyFrom(FIRST_NAMES_SEED, 'names'),
   familyFrom(FIRST_UNSYNCED_SEED, 'unsynced'),
   familyFrom(FIRST_ASYNC_SEED, 'async'),

@@ -91,8 +91,8 @@ export class Broker implements ReplicaEnvironment {
   }
 
   /** Ends the leader, or all replicas. A single replica just restarts. */
-  async failOver(how: string): Promise<void> {
-    await this.loop.pass(OFFSETS_MS)
+  async failOver(how: string, afterMs: number = OFFSETS_MS): Promise<void> {
+    await this.loop.pass(afterMs)
     const leader = this.leader as SimNode
     const { process } = leader
     if (how === 'stop') leader.stopInOrder()

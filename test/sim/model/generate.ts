@@ -2,13 +2,16 @@
  * Draws a script from a seed, without looking at any state. Few names make steps meet each other.
  * Each script favours some kinds of steps, so that these repeat.
  */
+
 import { type Random, randomBetween, seededRandom } from '@ringledger/base'
 import { FIRST_KEY_ORDER_SEED } from '../broker/keys/scenario.ts'
 import { withDeletions, withRunningDeletion } from './deletions.ts'
+import { derivedScriptOf, FIRST_DERIVED_SEED } from './derived/generate.ts'
 import { withEmptyNameServer } from './message-groups.ts'
 import { withOutages } from './outages.ts'
 import { CLUSTER, LITE_GROUP, LITE_PARENT } from './script.ts'
 import { withLiteSuspects, withSuspects } from './suspects.ts'
+import { expand, one } from './templates.ts'
 
 const C = `-c ${CLUSTER}`
 const SEND = 'send $T {plain|plain|v1|batch|grpc|mqadmin} count={1|3|4} queue={0|1|3} broker={0|1}'
@@ -126,6 +129,7 @@ const KEY_STEPS: readonly string[] = [
 ]
 
 export function scriptOf(seed: number): string[] {
+  if (seed >= FIRST_DERIVED_SEED) return derivedScriptOf(seed)
   const script = withOutages(withSuspects(ordinaryScriptOf(seed), seed), seed)
   const keyed =
     seed < FIRST_KEY_ORDER_SEED ? script : withKeyOrder(script, seededRandom(seed ^ 0x6e75))
@@ -224,16 +228,4 @@ function withQuotas(lines: string[], random: Random): string[] {
     lines.splice(randomBetween(random, 2, lines.length), 0, line)
   }
   return lines
-}
-
-function one<Value>(random: Random, values: readonly Value[]): Value {
-  return values[randomBetween(random, 0, values.length)] as Value
-}
-
-function expand(random: Random, template: string, names: Record<string, string>): string {
-  let text = template.replace(/\$([A-Z])/g, (_, name) => names[name] as string)
-  while (text.includes('{')) {
-    text = text.replace(/\{([^{}]*)\}/, (_, parts) => one(random, parts.split('|')))
-  }
-  return text.replace(/ +/g, ' ').trim()
 }

@@ -4,7 +4,6 @@ import { parseArgs } from 'node:util'
 import { bugsOf } from '../../bugs/registry.ts'
 import { enlargeHeaps, runRanges } from '../jobs.ts'
 import { wholeNumber } from '../options.ts'
-import { uncovered } from './coverage.ts'
 import { loadModel } from './loader.ts'
 import type { SeedResult } from './seeds.ts'
 
@@ -47,7 +46,8 @@ async function runSeeds(options: Options, bug: string, checksCoverage: boolean):
     return failed < MAX_FAILURES && performance.now() < endMs
   }
   await runRanges(WORKER, bug, { ...options, rangeSeeds: 1, onReport })
-  const missing = checksCoverage ? uncovered(seen) : []
+  // It loads product code, which `--seed` must leave to the simulation's loader.
+  const missing = checksCoverage ? (await import('./coverage.ts')).uncovered(seen) : []
   for (const name of missing)
     console.log(`${name} is neither generated nor excluded in coverage.ts`)
   console.log(`${passed + failed} of ${options.seeds} sequences, ${failed} failed`)

@@ -8,6 +8,7 @@ import { Audit } from './audit.ts'
 import { shareSubscriptions } from './backlogs.ts'
 import { Cluster } from './cluster.ts'
 import { deleteRunning, dropTopic } from './deletions.ts'
+import { DerivedSequence } from './derived/sequence.ts'
 import { whileDisksAreFull } from './full-disks.ts'
 import { replaceNameServer } from './message-groups.ts'
 import { Operator } from './operator.ts'
@@ -43,7 +44,8 @@ export async function runScript(
     failure ||= error instanceof SimFailure ? error.message : `${(error as Error).stack ?? error}`
   }
   process.on('unhandledRejection', onRejection)
-  await cluster.loop.run(() => new Sequence(cluster, setup as Step).run(steps)).catch(onRejection)
+  const Runner = setup?.verb === 'derived' ? DerivedSequence : Sequence
+  await cluster.loop.run(() => new Runner(cluster, setup as Step).run(steps)).catch(onRejection)
   // Node.js reports rejections that nobody handles only when its own event loop turns.
   await new Promise(setImmediate)
   process.off('unhandledRejection', onRejection)

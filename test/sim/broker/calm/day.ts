@@ -14,7 +14,7 @@ import { awaitNoProblem, type Shared } from '../environment.ts'
 import { createGroup, createTopic, Operator, plainSend } from '../operator.ts'
 import { ADMIN } from '../settings.ts'
 import { POPPING } from '../standby/consumers.ts'
-import { startGrpc } from './grpc.ts'
+import { EVERYONE, hasDerivedGroups, LANE, startGrpc } from './grpc.ts'
 import { changeKeys, OPERATE } from './operations.ts'
 import { startRemoting } from './remoting.ts'
 
@@ -47,7 +47,7 @@ export async function runCalmDay(shared: Shared, groups: readonly BrokerGroup[])
   })
   const check = (): void => {
     for (const { history } of groups) {
-      for (const name of [...REMOTING_GROUPS, ...GRPC_GROUPS]) {
+      for (const name of [...REMOTING_GROUPS, ...GRPC_GROUPS, LANE]) {
         oracle.onDeadLetters(name, history.unitsOf(dlqTopicOf(name), 0).length)
       }
     }
@@ -83,6 +83,10 @@ async function setUp(group: BrokerGroup): Promise<void> {
     ...[Reader.PUSH, POPPING, Readers.GRPC].map((name) => createGroup(name)),
     { code: RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, body: ordered },
   ]
+  if (hasDerivedGroups(group)) {
+    requests.push(createGroup(Readers.GRPC, { '+lane.property': 'lane' }))
+    requests.push(createGroup(EVERYONE, { '+message.model': 'broadcasting' }))
+  }
   for (const request of requests) await client.insist(request)
   const oldBytes = 3 * (scenario.broker.mappedFileSizeCommitLog as number)
   for (let bytes = 0; bytes < oldBytes; bytes += FILLER.length) {

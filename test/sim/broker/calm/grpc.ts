@@ -1,4 +1,5 @@
 /** A gRPC producer, and push consumers that hold long jobs, of topics on all broker groups. */
+
 import { CALM_DELAY_MS, type CalmOracle } from '../../../harness/calm-oracle.ts'
 import { type Message, Readers, Routed } from '../cluster/deliveries.ts'
 import { SimGrpcClient } from '../cluster/grpc-client.ts'
@@ -6,6 +7,7 @@ import { send, Type } from '../cluster/grpc-clients.ts'
 import { startReceiving } from '../cluster/grpc-consumers.ts'
 import type { Outside } from '../cluster/outside.ts'
 import { ROUTED } from '../history.ts'
+import { FIRST_DERIVED_CALM_SEED } from './scenario.ts'
 
 /** Each has a queue of its own, and the two are on different broker groups. */
 const KEYS = ['key0', 'key2']
@@ -19,9 +21,30 @@ const SEND_ATTEMPTS = 3
 
 const GRPC_READERS = { [Routed.PLAIN]: Readers.GRPC, [Routed.FIFO]: Readers.FIFO }
 
+export const LANE: string = `${Readers.GRPC}--gray`
+export const EVERYONE = 'Everyone'
+const MARK = { name: 'lane', value: 'gray' }
+
+export function hasDerivedGroups({ scenario }: Pick<Outside, 'scenario'>): boolean {
+  return scenario.seed >= FIRST_DERIVED_CALM_SEED
+}
+
+/** To the oracle, the marked messages are a topic of their own, so a lane must never close. */
+function startDerived(world: Outside, oracle: CalmOracle): void {
+  oracle.addReader({ name: LANE, topic: LANE, isOrdered: false, limitMs: CALM_DELAY_MS })
+  startReceiving(world, Routed.PLAIN, LANE, async (name) => oracle.onDelivered(LANE, name))
+  for (const instance of ['0', '1']) {
+    const reader = `${EVERYONE}${instance}`
+    const listener = async (name: string) => oracle.onDelivered(reader, name)
+    oracle.addReader({ name: reader, topic: Routed.FIFO, isOrdered: true, limitMs: CALM_DELAY_MS })
+    startReceiving(world, Routed.FIFO, EVERYONE, listener, instance)
+  }
+}
+
 /** Returns a function for each topic that sends its next message. */
 export function startGrpc(world: Outside, oracle: CalmOracle): (() => Promise<void>)[] {
   const jobsMs = new Map<string, number>()
+  if (hasDerivedGroups(world)) startDerived(world, oracle)
   return Object.entries(GRPC_READERS).map(([topic, reader]) => {
     const isOrdered = topic === Routed.FIFO
     oracle.addReader({ name: reader, topic, isOrdered, limitMs: CALM_DELAY_MS })
@@ -42,9 +65,10 @@ export function startGrpc(world: Outside, oracle: CalmOracle): (() => Promise<vo
           ? { messageType: Type.FIFO, messageGroup: key }
           : { messageType: Type.NORMAL }
         jobsMs.set(message.name, workMs)
-        oracle.onSend(message)
+        const isMarked = hasDerivedGroups(world) && !isOrdered && count % 3 === 0
+        oracle.onSend(isMarked ? { ...message, topic: LANE, workMs } : message)
         for (let left = SEND_ATTEMPTS; left > 0 && !message.isAcknowledged; left--) {
-          await send(world, client, message, properties)
+          await send(world, client, message, properties, isMarked ? [MARK] : [])
         }
         oracle.onSent(message.name, message.isAcknowledged ? undefined : 'all attempts fail')
       })

@@ -2,6 +2,8 @@
 import { type Random, randomBetween } from '@ringledger/base'
 
 export const FIRST_CALM_SEED = 600_000_000
+/** From here on, a canary lane and two broadcasting consumers take part. */
+export const FIRST_DERIVED_CALM_SEED = 650_000_000
 
 const OPERATIONS = ['restart', 'electMaster', 'replacement', 'retention', 'keys'] as const
 export type Operation = (typeof OPERATIONS)[number]

@@ -110,6 +110,7 @@ export async function send(
   client: SimGrpcClient,
   message: Message,
   properties: ProtoDraft<'SystemProperties'>,
+  marks: readonly { name: string; value: string }[] = [],
 ): Promise<Proto<'SendResultEntry'> | undefined> {
   const queue = pick(world.random, client.queues)
   if (queue === undefined) return undefined
@@ -117,6 +118,7 @@ export async function send(
   const batch = kind === 'batch' ? [message, world.deliveries.create(topic, 'plain')] : [message]
   const messages = batch.map(({ name }) => {
     const { userProperties, ...labels } = labelsOf(name)
+    userProperties.push(...marks)
     const systemProperties = { messageId: name, ...labels, ...properties }
     return { topic: { name: topic }, systemProperties, userProperties, body: Buffer.from(name) }
   })

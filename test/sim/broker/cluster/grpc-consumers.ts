@@ -4,7 +4,7 @@ import { framed, type Proto } from '../../../../packages/broker/src/shared/grpc/
 import { GrpcCode } from '../../../../packages/broker/src/shared/grpc/status.ts'
 import { ensure } from '../../failure.ts'
 import { POLL_MS } from '../client.ts'
-import { Readers } from './deliveries.ts'
+import { Readers, Routed } from './deliveries.ts'
 import { ClientType, SimGrpcClient } from './grpc-client.ts'
 import type { Outside } from './outside.ts'
 import { CHATS } from './remoting-clients.ts'
@@ -27,15 +27,17 @@ type Listener = (name: string) => Promise<void>
 
 /**
  * Receives from each queue that has been assigned to it, one call at a time. With `listener` it is
- * a push consumer that never fails, and that keeps receiving while its listener works.
+ * a push consumer that never fails, and that keeps receiving while its listener works. `instance`
+ * tells the clients of a broadcasting consumer group apart.
  */
 export function startReceiving(
   world: Outside,
   topic: string,
   reader: string,
   listener?: Listener,
+  instance = '',
 ): void {
-  const consumer = new GrpcConsumer(world, topic, reader, listener)
+  const consumer = new GrpcConsumer(world, topic, reader, listener, instance)
   const { client } = consumer
   const { process } = client
   const queues = new Map<string, Proto<'MessageQueue'>>()
@@ -67,7 +69,13 @@ class GrpcConsumer {
   readonly #isPush: boolean
   readonly #listener: Listener | undefined
 
-  constructor(world: Outside, topic: string, reader: string, listener?: Listener) {
+  constructor(
+    world: Outside,
+    topic: string,
+    reader: string,
+    listener: Listener | undefined,
+    instance: string,
+  ) {
     const isLite = reader === Readers.LITE
     this.#world = world
     this.#reader = reader
@@ -76,7 +84,7 @@ class GrpcConsumer {
     this.#isPush = isLite || listener !== undefined || world.random() < 0.5
     const pushType = isLite ? ClientType.LITE_PUSH : ClientType.PUSH
     const consumer = { group: reader, clientType: this.#isPush ? pushType : ClientType.SIMPLE }
-    this.client = new SimGrpcClient(world, `grpc${reader}${topic}`, topic, consumer)
+    this.client = new SimGrpcClient(world, `grpc${reader}${topic}${instance}`, topic, consumer)
   }
 
   /** One call subscribes on all broker groups. */
@@ -111,7 +119,8 @@ class GrpcConsumer {
     )
     const messages = responses.flatMap(({ message }) => message ?? [])
     if (this.#listener !== undefined) {
-      const batches = this.#reader === Readers.FIFO ? [messages] : messages.map((one) => [one])
+      const batches =
+        this.#names.topic.name === Routed.FIFO ? [messages] : messages.map((one) => [one])
       for (const batch of batches) client.process.run(() => this.#work(messageQueue, batch))
       const code = responses.find(({ status }) => status?.code)?.status.code
       const hasFailed = code !== GrpcCode.OK && code !== GrpcCode.MESSAGE_NOT_FOUND

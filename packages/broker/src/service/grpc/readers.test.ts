@@ -5,6 +5,7 @@ import { RequestCode } from '@ringledger/protocol'
 import { defaultTopicConfig } from '@ringledger/store/state'
 import { proto } from '../../shared/grpc/schema.ts'
 import { GrpcCode } from '../../shared/grpc/status.ts'
+import { DEVELOPMENT, steer } from '../admin/steering/steering-fake.ts'
 import { topicLag } from '../consuming/backlog/consumer-lag.ts'
 import { deleteGroup, Puller, pass, updateGroup } from '../consuming/derived/derived-client-fake.ts'
 import { popLeader, popRequest, send } from '../consuming/pop/pop-client-fake.ts'
@@ -235,4 +236,23 @@ test('the deletion of the consumer group ends its readers', (t) => {
   pass(broker, 61_000)
   assert.equal(deleteGroup(broker, 'G').code, 0)
   assert.equal(pairCount(broker), 0)
+})
+
+test('the test broker waits for the slowest client, and a reset leaves it nothing', (t) => {
+  const broker = popLeader(t, DEVELOPMENT, 2)
+  updateGroup(broker, 'G', BROADCASTING)
+  const wait = () =>
+    steer(broker, 'wait-until-consumed', { group: 'G', timeoutMs: 100, retries: 'wait' }).code
+  const [a, b] = started(broker, 'a', 'b')
+  send(broker, '1')
+  assert.equal(a.consume(), '1')
+  assert.notEqual(wait(), 0)
+  assert.equal(b.consume(), '1')
+  assert.equal(wait(), 0)
+  send(broker, '2')
+  b.receive()
+  assert.equal(steer(broker, 'reset').code, 0)
+  send(broker, '3')
+  assert.deepEqual([a.consume(), b.consume()], ['3', '3'])
+  assert.equal(wait(), 0)
 })

@@ -1,4 +1,3 @@
-import { statusOf } from '../timeline/timeline-client-fake.ts'
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ALL_CAPABILITIES, Capability } from '@ringledger/network/internal'
@@ -11,9 +10,11 @@ import {
   MAX_SPANS,
   ReplicatedState,
 } from '@ringledger/store/state'
+import { DEVELOPMENT, steer } from '../../admin/steering/steering-fake.ts'
 import { MAX_LANES } from '../../common/configs/derived-configs.ts'
 import { topicLag } from '../backlog/consumer-lag.ts'
 import { pop, popLeader, texts } from '../pop/pop-client-fake.ts'
+import { statusOf } from '../timeline/timeline-client-fake.ts'
 import { deleteGroup, Puller, pass, sendMarked, updateGroup } from './derived-client-fake.ts'
 
 const GRACE_MS = 5_000
@@ -305,7 +306,9 @@ test('the backlog of a closed lane is stranded until its baseline can take it', 
   sendMarked(broker, 'gray:0 gray:1')
   const account = () => {
     const request = { code: RequestCode.GET_MESSAGE_ACCOUNTING, ext: { consumerGroup: LANE } }
-    const { waiting, stranded } = JSON.parse(`${broker.request(request).body}`).topics.find(({ topic }) => topic === 'T')
+    const { waiting, stranded } = JSON.parse(`${broker.request(request).body}`).topics.find(
+      ({ topic }) => topic === 'T',
+    )
     return [waiting, stranded]
   }
   assert.deepEqual(account(), [2, []])
@@ -314,4 +317,17 @@ test('the backlog of a closed lane is stranded until its baseline can take it', 
   new Puller(broker, 'G', 2).read()
   pass(broker, 1_000)
   assert.deepEqual(account(), [0, []])
+})
+
+test('the test broker waits until a lane is open, and then for its messages only', (t) => {
+  const broker = setUp(t, DEVELOPMENT)
+  const wait = (timeoutMs) =>
+    steer(broker, 'wait-until-consumed', { group: LANE, timeoutMs, retries: 'wait' })
+  pass(broker, 10)
+  const gray = new Puller(broker, LANE, 3)
+  assert.equal(wait(1_000).code, 0)
+  sendMarked(broker, 'gray:0 1')
+  assert.match(wait(100).remark, /not received yet/)
+  assert.equal(gray.texts(), 'gray:0')
+  assert.equal(wait(100).code, 0)
 })

@@ -2,8 +2,10 @@
  * Why a consumer group has not finished. It splits the lag of `backlog` by what each
  * message waits for, and adds those that have not reached their queue, such as open transactions.
  */
-import { retryTopicOf } from '@ringledger/protocol'
-import type { PendingKind } from '@ringledger/protocol/internal'
+
+import { isRetryTopic, retryTopicOf } from '@ringledger/protocol'
+import { type PendingKind, publicNameOf } from '@ringledger/protocol/internal'
+import { isOpenSpan } from '@ringledger/store/state'
 import { type QueueView, queuesOf } from '../../common/context/store-view.ts'
 import { nextOffset, readQueueCount, storedLag } from '../backlog/consumer-lag.ts'
 import { accountsOf } from '../backlog/message-accounting.ts'
@@ -39,6 +41,8 @@ export class Unfinished {
   readonly #pop: PopService
   readonly #group: string
   readonly #isSubscribed: boolean
+  /** A test waits for its lane before it sends marked messages. */
+  readonly #closedTopic: string | undefined
   /** By topic and reason, as a text. */
   readonly #counts = new Map<string, number>()
   readonly #lagging: QueueView[] = []
@@ -59,6 +63,8 @@ export class Unfinished {
       (one) => one.topic !== retryTopicOf(group) && (!isStale || hasMessages(context, one)),
     )
     this.hasWork = !this.#isSubscribed
+    this.#closedTopic = consumed.find(({ topic }) => isAboutToOpen(context, group, topic))?.topic
+    this.hasWork ||= this.#closedTopic !== undefined
     const open = Map.groupBy(openDeliveries(context, pop), (one) =>
       queueKeyOf(one.checkpoint.queue),
     )
@@ -83,10 +89,12 @@ export class Unfinished {
    * but also with each pull, and a poll passes filtered messages only when it is resumed.
    */
   promptConsumers(): void {
-    const { held, popLongPolls } = this.#context
+    const { held, popLongPolls, store } = this.#context
+    const readers = Array.from(store.state.derived.readerPairs, ({ group }) => group)
+    const groups = [this.#group, ...readers.filter((name) => publicNameOf(name) === this.#group)]
     for (const queue of this.#lagging) {
       held.wakeQueue(queue)
-      popLongPolls.wakeGroup(queue.topic, this.#group)
+      for (const group of groups) popLongPolls.wakeGroup(queue.topic, group)
     }
   }
 
@@ -95,6 +103,7 @@ export class Unfinished {
     const group = this.#group
     if (!this.#isSubscribed) return 'none of its consumers has subscribed to an existing topic'
     const parts = Array.from(this.#counts, ([text, count]) => `${count} ${text}`)
+    if (this.#closedTopic !== undefined) parts.push(`the lane is closed for ${this.#closedTopic}`)
     if (Number.isFinite(this.nextRetryMs)) {
       const seconds = Math.ceil(this.nextRetryMs / 1000)
       parts.push(`the next retry is due in ${seconds} s (set retries to "advance" to skip that)`)
@@ -153,6 +162,18 @@ export class Unfinished {
     this.#counts.set(text, (this.#counts.get(text) ?? 0) + count)
     this.hasWork ||= reason !== 'retrying' && reason !== 'blocked'
   }
+}
+
+function isAboutToOpen(
+  { consumers, store }: ConsumingContext,
+  group: string,
+  topic: string,
+): boolean {
+  const { derived, groups } = store.state
+  if (derived.baselineOf(group) === undefined || isRetryTopic(topic)) return false
+  const isWanted =
+    groups.get(group)?.consumeEnable !== false && consumers.of(group).subscriptions.has(topic)
+  return isWanted && !derived.spansOf(group, topic).some(isOpenSpan)
 }
 
 function hasMessages({ store }: ConsumingContext, { sources }: ConsumedTopic): boolean {

@@ -1,0 +1,147 @@
+/** Many broadcasting consumers keep up, and those that have gone leave nothing behind. */
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { setInterval } from 'node:timers/promises'
+import { Cluster, STEADY_LEADER } from '../harness/cluster.ts'
+import { eventually } from '../harness/eventually.ts'
+import * as grpc from '../harness/grpc-load.ts'
+import { mqadminAt } from '../harness/mqadmin.ts'
+import { freePorts } from '../support/ports.ts'
+
+const READERS = 200
+const RATE = 50
+const MESSAGES = 20 * RATE
+const VISITORS = 5_000
+const VISITORS_AT_ONCE = 50
+
+async function start(context, options) {
+  const cluster = await Cluster.start(options)
+  context.after(() => cluster.stop())
+  await cluster.createTopic('T', 4)
+  const attribute = ['--attributes', '+message.model=broadcasting']
+  await mqadminAt(cluster, ['updateSubGroup', '-c', 'TestCluster', '-g', 'B', ...attribute])
+  const address = cluster.addressOf(await cluster.leader())
+  const open = (clientId) => grpc.GrpcLoadClient.open(address, clientId)
+  const producer = await open('producer')
+  context.after(() => producer.close())
+  return {
+    send: (id) => producer.call('SendMessage', grpc.sendRequest('T', `${id}`, Buffer.alloc(256))),
+    receive: async (client, pollMs) => {
+      const request = grpc.receiveRequest('T', 'B', cluster.name, pollMs)
+      return grpc.messagesIn(await client.call('ReceiveMessage', request))
+    },
+    async join(clientId) {
+      const client = await open(clientId)
+      client.keep('Telemetry', grpc.consumerSettings('T', 'B'))
+      await this.receive(client, 1)
+      return client
+    },
+  }
+}
+
+test('200 consumers each get 50 messages per second', async (context) => {
+  const broker = await start(context, { nodes: 3, settings: STEADY_LEADER })
+  const clients = await Promise.all(
+    Array.from({ length: READERS }, (_, at) => broker.join(`c${at}`)),
+  )
+  const sentMs = []
+  const delaysMs = []
+  // Like a push consumer, it acknowledges the messages of a queue one by one.
+  const acknowledge = async (client, messages) => {
+    for (const one of messages) await client.call('AckMessage', grpc.ackRequest('T', 'B', [one]))
+  }
+  const reading = clients.map(async (client) => {
+    context.after(() => client.close())
+    for (const seen = new Set(); seen.size < MESSAGES; ) {
+      const messages = await broker.receive(client, 5_000)
+      for (const { id } of messages) {
+        assert.ok(!seen.has(id), `message ${id} is repeated`)
+        seen.add(id)
+        delaysMs.push(performance.now() - sentMs[id])
+      }
+      const queues = Map.groupBy(messages, ({ queueId }) => queueId).values()
+      await Promise.all(queues.map((ofQueue) => acknowledge(client, ofQueue)))
+    }
+  })
+  const sends = []
+  const startMs = performance.now()
+  for await (const _ of setInterval(1_000 / RATE)) {
+    const due = Math.min(MESSAGES, ((performance.now() - startMs) * RATE) / 1_000)
+    while (sentMs.length < due) sends.push(broker.send(sentMs.push(performance.now()) - 1))
+    if (sentMs.length === MESSAGES) break
+  }
+  await Promise.all([...sends, ...reading])
+  const lastMs = Math.round(performance.now() - sentMs.at(-1))
+  delaysMs.sort((left, right) => left - right)
+  const [median, p99] = [0.5, 0.99].map((share) => Math.round(delaysMs[delaysMs.length * share]))
+  context.diagnostic(
+    `delay: median ${median} ms, p99 ${p99} ms; all done ${lastMs} ms after the last send`,
+  )
+})
+
+test('5,000 consumers that have exited or crashed leave no offsets and no metrics', async (context) => {
+  const [port] = await freePorts(1)
+  const settings = {
+    ...{ metricsExporterType: 'PROM', metricsPromExporterPort: `${port}` },
+    broadcastReaderExpiryMs: '30000',
+  }
+  const broker = await start(context, { nodes: 1, settings })
+  const termination = grpc.message((writer) => grpc.resource(writer, 1, 'B'))
+  const visit = async (at) => {
+    const client = await broker.join(`visitor${at}`)
+    await broker.send(at)
+    await broker.receive(client, 5_000)
+    if (at % 2 === 0) await client.call('NotifyClientTermination', termination)
+    client.close()
+  }
+  const measure = async () => {
+    const lines = (await (await fetch(`http://127.0.0.1:${port}/metrics`)).text()).split('\n')
+    const read = (pattern) =>
+      Number(
+        lines
+          .find((line) => pattern.test(line))
+          .split(' ')
+          .at(-1),
+      )
+    const limits = [
+      'broadcastReaders',
+      'consumerOffsets',
+      'consumerGroups',
+      'topics',
+      'openPops',
+      'consumers',
+    ]
+    const used = limits.map((name) => [
+      name,
+      read(new RegExp(`^ringledger_limit_used.*limit="${name}"`)),
+    ])
+    const series = lines.filter((line) => line.includes('consumer_group="B')).length
+    return {
+      sizes: { ...Object.fromEntries(used), series },
+      residentBytes: read(/^process_resident/),
+    }
+  }
+  const settle = (what, isSettled) => {
+    const look = async () => {
+      const last = await measure()
+      assert.ok(isSettled(last.sizes), JSON.stringify(last.sizes))
+      return last
+    }
+    return eventually(look, { what, pauseMs: 1_000 })
+  }
+  await visit(0)
+  const before = await settle(
+    'the first exit',
+    ({ broadcastReaders, consumerOffsets }) => broadcastReaders === 0 && consumerOffsets > 0,
+  )
+  let count = 0
+  await Promise.all(
+    Array.from({ length: VISITORS_AT_ONCE }, async () => {
+      while (count < VISITORS) await visit(++count)
+    }),
+  )
+  const after = await settle(`a return to ${JSON.stringify(before.sizes)}`, (sizes) => {
+    return Object.entries(sizes).every(([name, size]) => size <= before.sizes[name])
+  })
+  context.diagnostic(`before: ${JSON.stringify(before)}, after: ${JSON.stringify(after)}`)
+})
