@@ -117,23 +117,33 @@ test('5,000 consumers that have exited or crashed leave no offsets and no metric
     ])
     const series = lines.filter((line) => line.includes('consumer_group="B')).length
     return {
+      lines,
       sizes: { ...Object.fromEntries(used), series },
       residentBytes: read(/^process_resident/),
     }
   }
   const settle = (what, isSettled) => {
     const look = async () => {
-      const last = await measure()
-      assert.ok(isSettled(last.sizes), JSON.stringify(last.sizes))
+      const { lines, ...last } = await measure()
+      assert.ok(isSettled(last.sizes, lines), JSON.stringify(last.sizes))
       return last
     }
     return eventually(look, { what, pauseMs: 1_000 })
   }
+  // The consumer group itself gets offsets and series with its first consumer.
+  const first = await broker.join('first')
   await visit(0)
-  const before = await settle(
-    'the first exit',
-    ({ broadcastReaders, consumerOffsets }) => broadcastReaders === 0 && consumerOffsets > 0,
+  await settle('the first consumer', (_, lines) =>
+    lines.some((line) => line.startsWith('ringledger_broadcast_consumers')),
   )
+  await first.call('NotifyClientTermination', termination)
+  first.close()
+  const before = await settle('its exit', (sizes, lines) => {
+    return (
+      sizes.broadcastReaders === 0 &&
+      !lines.some((line) => line.startsWith('ringledger_broadcast_consumers'))
+    )
+  })
   let count = 0
   await Promise.all(
     Array.from({ length: VISITORS_AT_ONCE }, async () => {

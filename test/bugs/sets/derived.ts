@@ -93,6 +93,7 @@ export const DERIVED: Bug[] = bugSet(
     {
       name: 'new-leader-closes',
       breaks: 'a new leader closes a lane before its consumers have reconnected',
+      failure: /G gets m\d+ of G--|does not get its messages/,
       edits: [[KEEPER, '!lane.consumeEnable || !this.#mayReturn(group, nowMs)', 'true']],
     },
     {
@@ -145,10 +146,16 @@ export const DERIVED: Bug[] = bugSet(
     {
       name: 'reader-skips-new-broker-group',
       breaks: 'a reader starts at the end on a broker group that was added while it ran',
-edits: [[`${CONSUMING}/admin/admin-clients.ts`, 'withBroadcasting ? [] : state.derived.readerPairs', '[]']],
-},
-{
-name: 'new-leader-ends-readers',
+      edits: [
+        [
+          `${CONSUMING}/admin/admin-clients.ts`,
+          'withBroadcasting ? [] : state.derived.readerPairs',
+          '[]',
+        ],
+      ],
+    },
+    {
+      name: 'new-leader-ends-readers',
       breaks: 'a new leader takes the readers that have not called it yet for expired',
       edits: [
         [READERS, 'const calledMs = this.#context.clock.monotonicMs()', 'const calledMs = -1e9'],
@@ -165,12 +172,12 @@ name: 'new-leader-ends-readers',
       name: 'readers-share-a-slot',
       breaks: 'an acknowledgement counts for another client on the same connection',
       oracle: 'test',
-      test: [READER_TESTS, 'each client gets every message'],
+      test: ['packages/broker/src/sockets/grpc/call-slots.test.ts', 'clients on one connection'],
       edits: [
         [
-          `${SERVICE}/grpc/acknowledgements.ts`,
-          'first !== undefined && name === group',
-          'first !== undefined',
+          'packages/broker/src/sockets/grpc/call-slots.ts',
+          "isOrdered ? client.identity : ''",
+          "''",
         ],
       ],
     },

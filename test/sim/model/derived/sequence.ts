@@ -197,8 +197,14 @@ export class DerivedSequence {
     }
     await this.#run('check', ...readers.names.map((name) => `leave ${name}`), 'wait 1000')
     for (const lane of LANES) {
-      const rejection = await lanes.remove(lane)
-      ensure(rejection === '', `the lane ${lane} cannot be removed: ${rejection}`)
+      // docs/limitations.md: "The stored offset of an unordered POP or gRPC consumer group is up to
+      // about 7 s behind"
+      for (let round = 0; ; round++) {
+        const rejection = await lanes.remove(lane)
+        if (rejection === '') break
+        ensure(round < 10, `the lane ${lane} cannot be removed: ${rejection}`)
+        await this.#run('wait 1000', `consume ${BASELINE}`)
+      }
     }
     await this.#run(`crash ${BASELINE}`)
     await awaitNoProblem(this.#cluster.loop, () => this.#remainder())

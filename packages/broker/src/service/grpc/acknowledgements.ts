@@ -70,8 +70,7 @@ export function acknowledge(call: GrpcCall): void {
   const { group, topic } = fields
   const entries: readonly Entry[] = fields.entries
   call.authorizeConsumer(RequestCode.ACK_MESSAGE, group, topic)
-  const name = consumingNameOf(call, group)
-  const reader = new HandleReader(bytes, topic, name)
+  const reader = new HandleReader(bytes, topic, consumingNameOf(call, group))
   const { brokerName } = call.context.settings
   let hasForeign = false
   for (const entry of entries) {
@@ -83,8 +82,7 @@ export function acknowledge(call: GrpcCall): void {
     else if (handle.brokerName !== brokerName) hasForeign = true
   }
   const first = entries[0]?.handle
-  // A slot ignores the client id, and several clients may share the connection.
-  if (first !== undefined && name === group) call.operations.pop.grantAcks(call.request, first)
+  if (first !== undefined) call.operations.pop.grantAcks(call.request, first)
   const request = { bytes, topic, entries }
   if (call.request.ext.hop === Hop.FORWARDED) {
     const own = entries.filter(({ handle }) => handle?.brokerName === brokerName)

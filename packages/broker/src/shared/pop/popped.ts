@@ -95,3 +95,6 @@ export function popHeader(
     return { code: ResponseCode.POLLING_TIMEOUT, remark: 'NO_MESSAGE_IN_QUEUE', ext }
   return { code: ResponseCode.SUCCESS, remark: 'FOUND', ext }
 }
+
+/** The revive queue id in receipts of ordered messages. */
+export const ORDERED_QUEUE_ID = 999

@@ -86,7 +86,7 @@ export class SlotNumbers {
   #closedCount = 0
   #sizeBytes = 0
   #lastNumber = 0
-  #lastAck = { group: '', topic: '', mark: '', slot: 0 }
+  #lastAck = { group: '', topic: '', mark: '', client: '', slot: 0 }
 
   /** The key of a receive does not begin with a digit. */
   of(key: string): number {
@@ -113,11 +113,12 @@ export class SlotNumbers {
   }
 
   /** `mark`: the digit by which a receipt names the topic or one of its retry topics. */
-  ofAck(group: string, topic: string, mark: string): number {
+  ofAck(group: string, topic: string, mark: string, client = ''): number {
     const last = this.#lastAck
-    if (topic === last.topic && group === last.group && mark === last.mark) return last.slot
-    const slot = this.of(`${mark}${group.length} ${group}${topic}`)
-    this.#lastAck = { group, topic, mark, slot }
+    const isSame = topic === last.topic && group === last.group && mark === last.mark
+    if (isSame && client === last.client) return last.slot
+    const slot = this.of(`${mark}${group.length} ${client.length} ${client}${group}${topic}`)
+    this.#lastAck = { group, topic, mark, client, slot }
     return slot
   }
 }

@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { RequestCode } from '@ringledger/protocol'
 import { ACK_WAIT_MS } from '../../service/consuming/pop/rounds.ts'
 import { GrpcCode } from '../../shared/grpc/status.ts'
+import { CallSlots } from './call-slots.ts'
 import { App, bodiesOf, messagesOf } from './grpc-app-fake.ts'
 import { GrpcCluster } from './grpc-cluster-fake.ts'
 
@@ -163,3 +164,16 @@ for (const [consumer, language, wanted] of [
     assert.equal((await acknowledging(t, language, wanted)).ack.code, OK)
   })
 }
+
+test('clients on one connection share the slot of their acknowledgements only without order', () => {
+  const slots = new CallSlots('broker-a')
+  const slotOf = (identity, reviveQueueId) => {
+    const request = Buffer.from(`0 1 1 ${reviveQueueId} 0 broker-a 0 0 0`)
+    const entries = [{ liteTopic: '', handleStart: 0, handleEnd: request.length }]
+    return slots.ofAck({ group: 'G', topic: 'T', entries }, request, { identity, areShort: true })
+      .slot
+  }
+  assert.equal(slotOf('a', 0), slotOf('b', 0))
+  assert.notEqual(slotOf('a', 999), slotOf('b', 999))
+  assert.equal(slotOf('a', 999), slotOf('a', 999))
+})

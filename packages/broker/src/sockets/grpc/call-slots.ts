@@ -3,9 +3,11 @@
  * only if their handler would find no difference between them beyond their `SlotCall`, their
  * signature and their attempt id.
  */
+
 import { Fields } from '@ringledger/grpc'
 import { type AckFields, HandleFields } from '../../shared/grpc/ack-fields.ts'
 import { proto } from '../../shared/grpc/schema.ts'
+import { ORDERED_QUEUE_ID } from '../../shared/pop/popped.ts'
 import {
   MAX_SLOT_REQUEST_BYTES,
   type SlotCall,
@@ -50,13 +52,22 @@ export class CallSlots {
   }
 
   /** Only for one message of this broker group, outside of lite topics. */
-  ofAck({ group, topic, entries }: AckFields, request: Buffer): SlotCall | undefined {
+  ofAck(
+    { group, topic, entries }: AckFields,
+    request: Buffer,
+    client: ClientHeaders,
+  ): SlotCall | undefined {
     const entry = entries.length === 1 ? entries[0] : undefined
     if (entry?.liteTopic !== '' || request.length > MAX_SLOT_REQUEST_BYTES) return undefined
     const handle = this.#handle
     if (!handle.read(request, entry.handleStart, entry.handleEnd)) return undefined
     if (handle.brokerName !== this.#brokerName) return undefined
-    const call = slotCall(this.#numbers.ofAck(group, topic, handle.mark))
+    // Broadcasting clients pop in order, and may have equal receipts on one connection.
+    const isOrdered = handle.reviveQueueId === ORDERED_QUEUE_ID
+    if (isOrdered && !client.areShort) return undefined
+    const call = slotCall(
+      this.#numbers.ofAck(group, topic, handle.mark, isOrdered ? client.identity : ''),
+    )
     call.queueId = handle.queueId
     call.offset = handle.offset
     call.startOffset = handle.startOffset

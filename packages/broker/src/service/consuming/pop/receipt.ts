@@ -6,17 +6,15 @@
 
 import { LedgerError } from '@ringledger/base'
 import { retryTopicOf } from '@ringledger/protocol'
-import { topicMark } from '../../../shared/pop/popped.ts'
+import { ORDERED_QUEUE_ID, topicMark } from '../../../shared/pop/popped.ts'
 import {
   poppedTopicOf,
   popRetryTopicOf,
   popRetryTopicsOf,
 } from '../../common/topics/pop-retry-topics.ts'
 
-export { poppedTopicOf, popRetryTopicOf, popRetryTopicsOf, topicMark }
+export { ORDERED_QUEUE_ID, poppedTopicOf, popRetryTopicOf, popRetryTopicsOf, topicMark }
 
-/** The revive queue id in receipts of ordered messages. */
-export const ORDERED_QUEUE_ID = 999
 const FIELDS = 5
 
 export interface Receipt {
