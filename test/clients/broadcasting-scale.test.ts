@@ -1,7 +1,6 @@
 /** Many broadcasting consumers keep up, and those that have gone leave nothing behind. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { setInterval } from 'node:timers/promises'
 import { Cluster, STEADY_LEADER } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
 import * as grpc from '../harness/grpc-load.ts'
@@ -65,12 +64,12 @@ test('200 consumers each get 50 messages per second', async (context) => {
   })
   const sends = []
   const startMs = performance.now()
-  for await (const _ of setInterval(1_000 / RATE)) {
+  const openLoop = setInterval(() => {
     const due = Math.min(MESSAGES, ((performance.now() - startMs) * RATE) / 1_000)
     while (sentMs.length < due) sends.push(broker.send(sentMs.push(performance.now()) - 1))
-    if (sentMs.length === MESSAGES) break
-  }
-  await Promise.all([...sends, ...reading])
+  }, 1_000 / RATE)
+  await Promise.all(reading).finally(() => clearInterval(openLoop))
+  await Promise.all(sends)
   const lastMs = Math.round(performance.now() - sentMs.at(-1))
   delaysMs.sort((left, right) => left - right)
   const [median, p99] = [0.5, 0.99].map((share) => Math.round(delaysMs[delaysMs.length * share]))
@@ -78,6 +77,18 @@ test('200 consumers each get 50 messages per second', async (context) => {
     `delay: median ${median} ms, p99 ${p99} ms; all done ${lastMs} ms after the last send`,
   )
 })
+
+async function measure(port) {
+  const lines = (await (await fetch(`http://127.0.0.1:${port}/metrics`)).text()).split('\n')
+  const read = (pattern) => Number(/\S+$/.exec(lines.find((line) => pattern.test(line)))[0])
+  const limits = 'broadcastReaders consumerOffsets consumerGroups topics openPops consumers'
+  const used = limits
+    .split(' ')
+    .map((name) => [name, read(new RegExp(`^ringledger_limit_used.*limit="${name}"`))])
+  const series = lines.filter((line) => line.includes('consumer_group="B')).length
+  const sizes = { ...Object.fromEntries(used), series }
+  return { lines, sizes, residentBytes: read(/^process_resident/) }
+}
 
 test('5,000 consumers that have exited or crashed leave no offsets and no metrics', async (context) => {
   const [port] = await freePorts(1)
@@ -94,37 +105,9 @@ test('5,000 consumers that have exited or crashed leave no offsets and no metric
     if (at % 2 === 0) await client.call('NotifyClientTermination', termination)
     client.close()
   }
-  const measure = async () => {
-    const lines = (await (await fetch(`http://127.0.0.1:${port}/metrics`)).text()).split('\n')
-    const read = (pattern) =>
-      Number(
-        lines
-          .find((line) => pattern.test(line))
-          .split(' ')
-          .at(-1),
-      )
-    const limits = [
-      'broadcastReaders',
-      'consumerOffsets',
-      'consumerGroups',
-      'topics',
-      'openPops',
-      'consumers',
-    ]
-    const used = limits.map((name) => [
-      name,
-      read(new RegExp(`^ringledger_limit_used.*limit="${name}"`)),
-    ])
-    const series = lines.filter((line) => line.includes('consumer_group="B')).length
-    return {
-      lines,
-      sizes: { ...Object.fromEntries(used), series },
-      residentBytes: read(/^process_resident/),
-    }
-  }
   const settle = (what, isSettled) => {
     const look = async () => {
-      const { lines, ...last } = await measure()
+      const { lines, ...last } = await measure(port)
       assert.ok(isSettled(last.sizes, lines), JSON.stringify(last.sizes))
       return last
     }

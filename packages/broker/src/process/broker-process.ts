@@ -784,7 +784,7 @@ export class BrokerProcess implements RunningBroker {
     await this.#transferLeadership()
   }
 
-  /** Moves the clients of the group address, and spliced gRPC clients, to other replicas, between two of their requests. */
+  /** Moves spliced clients to other replicas, between two of their requests. */
   async #leaveGroupAddress(): Promise<void> {
     const core = this.#core
     // A replica that still leads has found no successor for its clients.

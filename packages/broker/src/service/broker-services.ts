@@ -121,7 +121,6 @@ export function brokerServices(context: WholeContext, report: BrokerReport): Bro
     readers,
     context.offsets,
     context.offsets.stale,
-    new PerTerm(() => new RetryTopics(context)),
     ...popServices(context, pop, lite),
     context.lightQueues,
     context.deduplicator,
@@ -152,6 +151,7 @@ export function brokerServices(context: WholeContext, report: BrokerReport): Bro
 
 function popServices(context: WholeContext, pop: PopService, lite: LiteService): ListedService[] {
   return [
+    new PerTerm(() => new RetryTopics(context)),
     new PerTerm(() => new LaneKeeper(context, pop)),
     pop,
     new BlockedKeyRequests(context, pop),

@@ -1,7 +1,7 @@
 /**
  * The group address on one socket thread: each connection is served locally, forwarded to the
- * leader, held during an election, or rejected. Without a group address, the gRPC connections to the
- * replica's own port take its place. Invariants: a connection is forwarded at most once; no
+ * leader, held during an election, or rejected. Without a group address, the gRPC connections to
+ * the replica's own port take its place. Invariants: a connection is forwarded at most once; no
  * connection outlasts the leader that it reached by more than the limit of a drain; connections are
  * closed with a reset, because only then does Java 4.x fail its pending requests.
  */

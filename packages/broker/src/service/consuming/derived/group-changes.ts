@@ -3,6 +3,7 @@
  * backlogs. Invariant: no accepted change silently drops a message or sends it to other consumers.
  */
 import { isDeepStrictEqual } from 'node:util'
+import { shellWord } from '@ringledger/base/internal'
 import { isRetryTopic, retryTopicOf } from '@ringledger/protocol'
 import { broadcastsToReaders, LANE_PROPERTY, lanePropertyOf } from '@ringledger/protocol/internal'
 import {
@@ -94,9 +95,10 @@ function remainderOf(
   const { derived } = context.store.state
   const waiting = `is handing its messages back. Let ${baseline} consume them, or drop them with`
   const topic = topicsOf(lane, context).find((one) => derived.spansOf(lane, one).length > 0)
-  if (topic !== undefined) return `${waiting} mqadmin deleteGroupOffset -g ${lane} -t ${topic}`
+  if (topic !== undefined)
+    return `${waiting} mqadmin deleteGroupOffset -g ${shellWord(lane)} -t ${shellWord(topic)}`
   if (unconsumedOf(lane, context, false) === 0) return undefined
-  return `${waiting} mqadmin skipAccumulatedMessage -g ${lane} -t <topic or retry topic> --dropRetries`
+  return `${waiting} mqadmin skipAccumulatedMessage -g ${shellWord(lane)} -t <topic or retry topic> --dropRetries`
 }
 
 function topicsOf(group: string, { store }: GroupChangeContext): string[] {

@@ -2,12 +2,11 @@
  * What progress, accounting and timelines say about derived consumer groups. Invariant: an offset
  * that has passed a message which the other side may have owned proves no delivery.
  */
-import { isRetryTopic, retryTopicOf } from '@ringledger/protocol'
+import { isRetryTopic } from '@ringledger/protocol'
 import type { DerivedReport } from '@ringledger/protocol/internal'
 import { isOpenSpan, laneValueOf, spanAt } from '@ringledger/store/state'
 import type { StateView } from '../../common/context/store-view.ts'
 import type { Needs } from '../context.ts'
-import { type HandBackContext, recipientOf } from './hand-back.ts'
 
 /** Undefined for a consumer group without lanes or readers. */
 export function derivedReportOf(
@@ -29,25 +28,6 @@ export function derivedReportOf(
     })
   }
   return { broker: settings.brokerName, lanes }
-}
-
-/** The lane is closed, and its baseline has no consumer that would get the messages. */
-export function isLeftInLane(
-  context: HandBackContext & Needs<'role'>,
-  lane: string,
-  baseline: string,
-  topic: string,
-): boolean {
-  const { state } = context.store
-  if (!context.role.serving) return false
-  const topics = topic === retryTopicOf(lane) ? [] : [topic]
-  if (topics.length === 0) state.forEachTopicOfGroup(lane, (one) => topics.push(one))
-  if (topics.some((one) => state.derived.spansOf(lane, one).some(isOpenSpan))) return false
-  return topics.every((one) => isRetryTopic(one) || isObstructed(context, baseline, one))
-}
-
-function isObstructed(context: HandBackContext, baseline: string, topic: string): boolean {
-  return typeof recipientOf(context, baseline, topic) === 'string'
 }
 
 interface Marked {
