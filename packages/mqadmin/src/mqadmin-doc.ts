@@ -1,6 +1,7 @@
 /** Generates docs/reference/mqadmin.md from the commands' own help, so that the two always agree. */
 import type { Command, Option } from 'commander'
 import { APACHE_COMMANDS } from './apache-output/index.ts'
+import { ON_BROKERS } from './client/command.ts'
 import { replaced } from './commands/replaced.ts'
 import { mqadminProgram } from './main.ts'
 
@@ -117,6 +118,11 @@ export function mqadminDoc(): string {
     table(['Subject', 'Commands'], indexRows(all)),
     COMMON_HEAD,
     table(['Option', 'Meaning'], (remote[0]?.options ?? []).filter(isCommon).map(optionRow)),
+    '\nMany commands need one of these two:\n',
+    table(
+      ['Option', 'Meaning'],
+      ON_BROKERS.map(({ flags, description }) => [`\`${flags}\``, description]),
+    ),
     '\n## Commands\n',
     ...sections,
     '\n## Unsupported commands\n\nEach of these exits with 1 and prints the alternative.\n',
@@ -160,7 +166,7 @@ function section(command: Command, options: readonly Option[], notes: string): s
     const name = `${argument.name()}${argument.variadic ? '...' : ''}`
     return [argument.required ? `\`<${name}>\`` : `\`[${name}]\``, prose(argument.description)]
   })
-  const rows = [...argumentRows, ...options.filter(({ hidden }) => !hidden).map(optionRow)]
+  const rows = [...argumentRows, ...optionRows(options.filter(({ hidden }) => !hidden))]
   return [
     `\n### ${fullName(command)}\n\n${prose(command.description())}\n`,
     rows.length === 0 ? '' : table(['Option', 'Meaning'], rows),
@@ -172,6 +178,14 @@ function section(command: Command, options: readonly Option[], notes: string): s
 function withoutLabel(notes: string): string {
   const examples = /^Examples?:\n((?: {2}.*(?:\n|$))+)$/.exec(notes)?.[1]
   return examples?.replace(/^ {2}/gm, '') ?? notes
+}
+
+function optionRows(options: readonly Option[]): string[][] {
+  const others = options.filter(({ flags, description }) =>
+    ON_BROKERS.every((one) => one.flags !== flags || one.description !== description),
+  )
+  if (others.length + ON_BROKERS.length !== options.length) return options.map(optionRow)
+  return [['`-b`, `-c`', '[broker groups](#common-options)'], ...others.map(optionRow)]
 }
 
 function optionRow({ flags, description, mandatory, argChoices }: Option): string[] {
