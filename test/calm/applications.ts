@@ -47,7 +47,9 @@ interface Application {
   sending?: Promise<void>
 }
 
-export interface Users {
+export interface Access {
+  /** For gRPC clients. */
+  readonly endpoint: string
   /** Read at each request, because its key may change. */
   readonly admin: Credentials
   readonly application: Credentials
@@ -56,14 +58,19 @@ export interface Users {
 export class Applications {
   readonly #oracle = new CalmOracle(() => performance.now())
   readonly #brokerGroups: readonly Cluster[]
-  readonly #users: Users
+  readonly #access: Access
+  readonly #isGuaranteed: boolean
   readonly #all: Application[] = []
   #timer: NodeJS.Timeout | undefined
 
-  /** The ordered topics are only on the first of `brokerGroups`. */
-  constructor(brokerGroups: readonly Cluster[], users: Users) {
+  /**
+   * The ordered topics are only on the first of `brokerGroups`. `isGuaranteed`: no message should
+   * need a retry.
+   */
+  constructor(brokerGroups: readonly Cluster[], access: Access, isGuaranteed: boolean) {
     this.#brokerGroups = brokerGroups
-    this.#users = users
+    this.#access = access
+    this.#isGuaranteed = isGuaranteed
   }
 
   /** `names`: of `PROGRAMS`. Resolves when every consumer holds a job. */
@@ -127,7 +134,7 @@ export class Applications {
       const count = Number(response.ext.offset)
       this.#oracle.onDeadLetters(topic, count)
       if (count > 0)
-        console.error(await mqadminAt(cluster, ['printMsg', '-t', ext.topic], this.#users.admin))
+        console.error(await mqadminAt(cluster, ['printMsg', '-t', ext.topic], this.#access.admin))
     }
   }
 
@@ -153,14 +160,14 @@ export class Applications {
   }
 
   #ask(address: string, request: Parameters<typeof ask>[1]): ReturnType<typeof ask> {
-    return ask(address, signed(request, this.#users.admin))
+    return ask(address, signed(request, this.#access.admin))
   }
 
   /** Each topic has a consumer group of the same name. */
   async #createResources(name: string, cluster: Cluster): Promise<void> {
     const leader = cluster.addressOf(await cluster.leader())
     const create = (topic: string, queues: number, attributes = ''): Promise<void> => {
-      return createTopic(leader, cluster.nameServer, topic, queues, attributes, this.#users.admin)
+      return createTopic(leader, cluster.nameServer, topic, queues, attributes, this.#access.admin)
     }
     const limitMs = process.env.CALM_STRICT === undefined ? STALL_MS : CALM_DELAY_MS
     for (const kind of this.#kindsAt(cluster)) {
@@ -170,7 +177,7 @@ export class Applications {
       // As for a consumer group that has run before.
       if (!speaksGrpc(name)) await create(retryTopicOf(topic), 1)
       // Without retries, a message that its consumer loses becomes a dead letter at once.
-      const retryMaxTimes = isOrdered ? 16 : 0
+      const retryMaxTimes = isOrdered || !this.#isGuaranteed ? 16 : 0
       const group = { groupName: topic, consumeMessageOrderly: isFifo, retryMaxTimes }
       const body = Buffer.from(JSON.stringify(group))
       await this.#ask(leader, { code: RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, body })
@@ -183,12 +190,12 @@ export class Applications {
   }
 
   #launch(name: string): Application {
-    const { directory, groupAddress, nameServer } = this.#brokerGroups[0]
+    const { directory, nameServer } = this.#brokerGroups[0]
     const home = join(directory, name)
     mkdirSync(home)
     const program = PROGRAMS[name](home)
-    const env = { ...(program.env ?? process.env), ...signedBy(this.#users.application) }
-    const address = speaksGrpc(name) ? groupAddress : nameServer
+    const env = { ...(program.env ?? process.env), ...signedBy(this.#access.application) }
+    const address = speaksGrpc(name) ? this.#access.endpoint : nameServer
     const logPath = join(directory, 'logs', `${name}.log`)
     const driver = new ClientDriver({ ...program, env }, address, logPath)
     const application = { name, driver, reportedCount: 0, sentCount: 0 }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { loadavg } from 'node:os'
 import { type TestContext, test } from 'node:test'
 import { randomBetween, seededRandom } from '@ringledger/base'
-import { releasedCheckout } from '../harness/released.ts'
+import { lacksRelease, releasedCheckout } from '../harness/released.ts'
 import { missingTools } from '../support/external-tools.ts'
 import { ROOT } from '../support/run-command.ts'
 import { Applications } from './applications.ts'
@@ -23,13 +23,18 @@ const OPERATIONS: Record<string, (operator: Operator) => Promise<void>> = {
   replacement: (operator) => operator.replaceLeader(),
   restart: (operator) => operator.restartOneByOne(),
   kill: (operator) => operator.killLeader(),
+  upgrade: (operator) => operator.changeRelease(ROOT),
+  // The last release must also open a store that this one has not closed.
+  downgrade: (operator) => operator.changeRelease(releasedCheckout(), ['SIGTERM', 'SIGKILL']),
 }
 
 /** Returns the violations of the calm day. */
 async function rehearse(t: TestContext, front: Front, clients: string[], operations: string[]) {
-  const checkout = CALM_REPLICAS === undefined ? ROOT : releasedCheckout()
-  const operator = await Operator.start(checkout, front)
-  const applications = new Applications(operator.brokerGroups, operator)
+  const steps = CALM_OPERATIONS?.split(',') ?? operations
+  const isReleased = CALM_REPLICAS === 'released' || steps.includes('upgrade')
+  const operator = await Operator.start(isReleased ? releasedCheckout() : ROOT, front)
+  const isGuaranteed = !isReleased && front !== 'none'
+  const applications = new Applications(operator.brokerGroups, operator, isGuaranteed)
   operator.afterStep = () => applications.flow()
   t.after(async () => {
     applications.stopSending()
@@ -37,9 +42,8 @@ async function rehearse(t: TestContext, front: Front, clients: string[], operati
     console.log(applications.delayLines().join('\n'))
     await operator.stop()
   })
-  if (CALM_REPLICAS === 'upgraded') operator.checkout = ROOT
   await applications.start(CALM_CLIENTS?.split(',') ?? clients)
-  for (const name of CALM_OPERATIONS?.split(',') ?? operations) {
+  for (const name of steps) {
     console.log(`${name} begins at ${new Date().toISOString()}, load ${loadavg()[0].toFixed(1)}`)
     await applications.during(name, () => OPERATIONS[name](operator))
   }
@@ -74,4 +78,33 @@ test(`through a relay, a crash stalls no remoting client either (SEED=${SEED})`,
     violations.filter((one) => !isOfCrash(one)),
     [],
   )
+})
+
+/**
+ * The guarantee needs a group address, and 0.6.0 on all replicas. Otherwise "Delivery is at least
+ * once" (docs/concepts/delivery.md), and "A request in flight can fail" (docs/operate/failover.md).
+ */
+function unexcused(violations: string[]): string[] {
+  return violations.filter((one) => !/^a (duplicate|failed send|late message) of /.test(one))
+}
+
+test('a rolling upgrade from the last release and a downgrade lose and reorder nothing', {
+  skip: skip || lacksRelease(),
+}, async (t) => {
+  const clients = Object.keys(PROGRAMS)
+  const violations = await rehearse(t, 'shared port', clients, ['upgrade', 'downgrade'])
+  assert.deepEqual(unexcused(violations), [])
+})
+
+test('without a group address, gRPC clients lose and reorder nothing', {
+  skip: skip || lacksRelease(),
+}, async (t) => {
+  const clients = ['grpc-java', 'grpc-go', 'grpc-python']
+  const violations = await rehearse(t, 'none', clients, [
+    'upgrade',
+    'electMaster',
+    'restart',
+    'kill',
+  ])
+  assert.deepEqual(unexcused(violations), [])
 })

@@ -37,14 +37,19 @@ const OLD_BROKER_USER = JSON.stringify({ accessKey: 'node', secretKey: 'node-sec
 const NEW_BROKER_USER = JSON.stringify({ accessKey: 'node2', secretKey: 'node2-secret' })
 
 /** What provides the group address. */
-export type Front = 'shared port' | 'relay'
+export type Front = keyof typeof GROUP_ADDRESSES
+const GROUP_ADDRESSES = { 'shared port': 'shared', relay: 'balanced', none: undefined } as const
+
+type Signal = 'SIGTERM' | 'SIGKILL'
 
 export class Operator {
   /** The checkout that a replica runs from its next start on. */
-  checkout: string
+  #checkout: string
   admin: Credentials = { accessKey: 'admin', secretKey: 'admin-secret' }
   readonly application: Credentials = { accessKey: 'shop', secretKey: 'shop-secret' }
   cluster!: Cluster
+  /** For gRPC clients. */
+  endpoint = ''
   /** `cluster` is the first. */
   readonly brokerGroups: Cluster[] = []
   /** Runs between the steps of an operation, so that the pauses of clients do not add up. */
@@ -52,7 +57,7 @@ export class Operator {
   readonly #certificates = mkdtempSync(join(tmpdir(), 'certificates-'))
 
   private constructor(checkout: string) {
-    this.checkout = checkout
+    this.#checkout = checkout
   }
 
   static async start(checkout: string, front: Front): Promise<Operator> {
@@ -67,15 +72,24 @@ export class Operator {
     rmSync(this.#certificates, { recursive: true })
   }
 
-  /** The followers first, so that a replica that has just started becomes the leader. */
-  async restartOneByOne(): Promise<void> {
+  /**
+   * The followers first, so that a replica that has just started becomes the leader. The last of
+   * `signals` also ends the remaining replicas.
+   */
+  async restartOneByOne(signals: readonly Signal[] = ['SIGTERM']): Promise<void> {
     const { cluster } = this
     const leader = await cluster.leader()
-    for (const id of [...cluster.runningIds.filter((one) => one !== leader), leader]) {
-      await cluster.kill(id, 'SIGTERM')
+    const ids = [...cluster.runningIds.filter((one) => one !== leader), leader]
+    for (const [at, id] of ids.entries()) {
+      await cluster.kill(id, signals[Math.min(at, signals.length - 1)])
       await cluster.boot(id)
       await Promise.all([this.#run('doctor --wait 120'), this.afterStep()])
     }
+  }
+
+  changeRelease(checkout: string, signals?: readonly Signal[]): Promise<void> {
+    this.#checkout = checkout
+    return this.restartOneByOne(signals)
   }
 
   async electMaster(): Promise<void> {
@@ -162,8 +176,8 @@ export class Operator {
     const trust = `peer.trustCertPath=${join(this.#certificates, 'peer-trusted.pem')}`
     const options = [...tls, trust, 'peer.mode=enforcing', 'test.mode.enable=false']
     const common = {
-      groupAddress: front === 'relay' ? 'balanced' : 'shared',
-      checkout: () => this.checkout,
+      groupAddress: GROUP_ADDRESSES[front],
+      checkout: () => this.#checkout,
       environment: () => ({ JAVA_OPT: options.map((one) => `-Dtls.${one}`).join(' ') }),
       settings: {
         ...STEADY_LEADER,
@@ -178,6 +192,8 @@ export class Operator {
     } as const
     const cluster = await Cluster.start({ ...common, nodes: 3, joining: 1 })
     this.cluster = cluster
+    const replicas = cluster.runningIds.map((id) => cluster.addressOf(id))
+    this.endpoint = front === 'none' ? replicas.join(';') : cluster.groupAddress
     this.brokerGroups.push(cluster)
     if (front === 'relay') {
       const second = await Cluster.start({
