@@ -1,5 +1,6 @@
 /** Many broadcasting consumers keep up, and those that have gone leave nothing behind. */
 import assert from 'node:assert/strict'
+import { randomUUID } from 'node:crypto'
 import { test } from 'node:test'
 import { Cluster, STEADY_LEADER } from '../harness/cluster.ts'
 import { eventually } from '../harness/eventually.ts'
@@ -8,6 +9,7 @@ import { mqadminAt } from '../harness/mqadmin.ts'
 import { freePorts } from '../support/ports.ts'
 
 const READERS = 200
+const QUEUES = 4
 const RATE = 50
 const MESSAGES = 20 * RATE
 const VISITORS = 5_000
@@ -16,7 +18,7 @@ const VISITORS_AT_ONCE = 50
 async function start(context, options) {
   const cluster = await Cluster.start(options)
   context.after(() => cluster.stop())
-  await cluster.createTopic('T', 4)
+  await cluster.createTopic('T', QUEUES)
   const attribute = ['--attributes', '+message.model=broadcasting']
   await mqadminAt(cluster, ['updateSubGroup', '-c', 'TestCluster', '-g', 'B', ...attribute])
   const address = cluster.addressOf(await cluster.leader())
@@ -25,13 +27,14 @@ async function start(context, options) {
   context.after(() => producer.close())
   return {
     send: (id) => producer.call('SendMessage', grpc.sendRequest('T', `${id}`, Buffer.alloc(256))),
-    receive: async (client, pollMs) => {
-      const request = grpc.receiveRequest('T', 'B', cluster.name, pollMs)
+    receive: async (client, pollMs, queueId) => {
+      const attemptId = queueId === undefined ? undefined : randomUUID()
+      const request = grpc.receiveRequest('T', 'B', cluster.name, pollMs, attemptId, queueId)
       return grpc.messagesIn(await client.call('ReceiveMessage', request))
     },
-    async join(clientId) {
+    async join(clientId, isPush = false) {
       const client = await open(clientId)
-      client.keep('Telemetry', grpc.consumerSettings('T', 'B'))
+      client.keep('Telemetry', grpc.consumerSettings('T', 'B', isPush))
       await this.receive(client, 1)
       return client
     },
@@ -41,26 +44,25 @@ async function start(context, options) {
 test('200 consumers each get 50 messages per second', async (context) => {
   const broker = await start(context, { nodes: 3, settings: STEADY_LEADER })
   const clients = await Promise.all(
-    Array.from({ length: READERS }, (_, at) => broker.join(`c${at}`)),
+    Array.from({ length: READERS }, (_, at) => broker.join(`c${at}`, true)),
   )
   const sentMs = []
   const delaysMs = []
-  // Like a push consumer, it acknowledges the messages of a queue one by one.
-  const acknowledge = async (client, messages) => {
-    for (const one of messages) await client.call('AckMessage', grpc.ackRequest('T', 'B', [one]))
-  }
-  const reading = clients.map(async (client) => {
-    context.after(() => client.close())
-    for (const seen = new Set(); seen.size < MESSAGES; ) {
-      const messages = await broker.receive(client, 5_000)
-      for (const { id } of messages) {
-        assert.ok(!seen.has(id), `message ${id} is repeated`)
-        seen.add(id)
-        delaysMs.push(performance.now() - sentMs[id])
+  // Like a push consumer, it polls each queue, and acknowledges its messages one by one.
+  const read = async (client, queueId, seen) => {
+    for (let queueOffset = 0; seen.size < MESSAGES; ) {
+      for (const one of await broker.receive(client, 5_000, queueId)) {
+        assert.equal(one.queueOffset, queueOffset++)
+        seen.add(one.id)
+        delaysMs.push(performance.now() - sentMs[one.id])
+        await client.call('AckMessage', grpc.ackRequest('T', 'B', [one]))
       }
-      const queues = Map.groupBy(messages, ({ queueId }) => queueId).values()
-      await Promise.all(queues.map((ofQueue) => acknowledge(client, ofQueue)))
     }
+  }
+  const reading = clients.flatMap((client) => {
+    context.after(() => client.close())
+    const seen = new Set()
+    return Array.from({ length: QUEUES }, (_, queueId) => read(client, queueId, seen))
   })
   const sends = []
   const startMs = performance.now()
@@ -70,11 +72,14 @@ test('200 consumers each get 50 messages per second', async (context) => {
   }, 1_000 / RATE)
   await Promise.all(reading).finally(() => clearInterval(openLoop))
   await Promise.all(sends)
-  const lastMs = Math.round(performance.now() - sentMs.at(-1))
-  delaysMs.sort((left, right) => left - right)
-  const [median, p99] = [0.5, 0.99].map((share) => Math.round(delaysMs[delaysMs.length * share]))
+  const summaryOf = (some) => {
+    const sorted = some.toSorted((left, right) => left - right)
+    const [median, p99] = [0.5, 0.99].map((share) => sorted[Math.floor(some.length * share)])
+    return `median ${Math.round(median)} ms, p99 ${Math.round(p99)} ms`
+  }
+  const lastQuarter = delaysMs.slice(-delaysMs.length / 4)
   context.diagnostic(
-    `delay: median ${median} ms, p99 ${p99} ms; all done ${lastMs} ms after the last send`,
+    `delay: ${summaryOf(delaysMs)}; in the last quarter: ${summaryOf(lastQuarter)}`,
   )
 })
 

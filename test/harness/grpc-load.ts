@@ -256,6 +256,7 @@ export function receiveRequest(
   brokerName: string,
   pollMs: number,
   attemptId?: string,
+  queueId = -1,
 ): Buffer {
   return message((writer) => {
     if (attemptId === undefined) writer.time(7, pollMs).time(5, 60_000)
@@ -265,7 +266,7 @@ export function receiveRequest(
     writer.text(2, '*').int(1, 1).wrap(3, filter)
     const queue = writer.sizeBytes
     const broker = writer.sizeBytes
-    writer.text(1, brokerName).wrap(4, broker).int(3, 4).int(2, -1)
+    writer.text(1, brokerName).wrap(4, broker).int(3, 4).int(2, queueId)
     resource(writer, 1, topic).wrap(2, queue)
     resource(writer, 1, group)
   })

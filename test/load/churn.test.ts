@@ -30,12 +30,14 @@ import { GROUP_EXPIRY_MS } from '../../packages/broker/src/service/consuming/gro
 import * as lite from '../../packages/broker/src/service/consuming/lite/lite-client-fake.ts'
 import { popRequest } from '../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
 import { call, resource } from '../../packages/broker/src/service/grpc/grpc-client-fake.ts'
+import { Client } from '../../packages/broker/src/service/grpc/reader-client-fake.ts'
 import {
   COMMIT,
   end,
   ROLLBACK,
   sendHalf,
 } from '../../packages/broker/src/service/producing/transactions/transactions-fake.ts'
+import { GrpcCode } from '../../packages/broker/src/shared/grpc/status.ts'
 import { scannedPull } from '../../packages/broker/src/shared/pull-header-fake.ts'
 import { readName } from '../../packages/grpc/src/protobuf/names.ts'
 
@@ -143,6 +145,16 @@ const KINDS = {
     const outcome = half.offset % 2 === 0 ? COMMIT : ROLLBACK
     assert.equal(end(broker, half, outcome, { producerGroup: name }), 0)
   },
+}
+
+/** Half of them crash. Each leaves with a message that it has not acknowledged. */
+function* reader(broker, clientId) {
+  const consumer = new Client(broker, clientId)
+  consumer.receive()
+  yield sendTo('T')
+  assert.equal(consumer.ack(consumer.receive()[0]), GrpcCode.OK)
+  yield PAUSE
+  if (/[02468]$/.test(clientId)) consumer.terminate()
 }
 
 function as(credentials, { code, ext = {}, body = '' }) {
@@ -292,4 +304,12 @@ test('users with their ACLs and quotas leave nothing behind', (t) => {
   t.after(() => broker.close())
   succeed(broker, as(ADMIN, createTopic('T')))
   return checkChurn(t, broker, { user })
+})
+
+test('the gRPC clients of a broadcasting consumer group leave nothing behind', (t) => {
+  const broker = new TestBroker().lead()
+  t.after(() => broker.close())
+  succeed(broker, createTopic('T'))
+  succeed(broker, createGroup('G', { '+message.model': 'broadcasting' }))
+  return checkChurn(t, broker, { reader })
 })

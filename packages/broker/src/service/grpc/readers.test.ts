@@ -3,16 +3,15 @@ import { test } from 'node:test'
 import { ALL_CAPABILITIES, Capability } from '@ringledger/network/internal'
 import { RequestCode } from '@ringledger/protocol'
 import { defaultTopicConfig } from '@ringledger/store/state'
-import { proto } from '../../shared/grpc/schema.ts'
 import { GrpcCode } from '../../shared/grpc/status.ts'
 import { DEVELOPMENT, steer } from '../admin/steering/steering-fake.ts'
 import { topicLag } from '../consuming/backlog/consumer-lag.ts'
 import { deleteGroup, Puller, pass, updateGroup } from '../consuming/derived/derived-client-fake.ts'
 import { popLeader, popRequest, send } from '../consuming/pop/pop-client-fake.ts'
-import { at, postCall, responseTo } from './grpc-client-fake.ts'
+import { responseTo } from './grpc-client-fake.ts'
+import { Client, messagesIn, NAMES, textsOf } from './reader-client-fake.ts'
 
 const BROADCASTING = { attributes: { '+message.model': 'broadcasting' } }
-const NAMES = { group: { name: 'G' }, topic: { name: 'T' } }
 const EXPIRY_MS = 600_000
 
 function setUp(t, more = {}) {
@@ -21,61 +20,12 @@ function setUp(t, more = {}) {
   return broker
 }
 
-/** A simple consumer. All of them share one connection. */
-class Client {
-  constructor(broker, clientId) {
-    Object.assign(this, { broker, clientId })
-  }
-
-  post(method, request, type = `${method}Request`) {
-    const bytes = Buffer.from(proto.encode(type, request))
-    return postCall(this.broker, method, (writer) => writer.raw(bytes), { clientId: this.clientId })
-  }
-
-  call(method, request, type) {
-    const opaque = this.post(method, request, type)
-    this.broker.run()
-    this.broker.advance(5)
-    return responseTo(this.broker, opaque)
-  }
-
-  request(longPollingTimeout) {
-    const wanted = { batchSize: 16, invisibleDuration: 10_000, longPollingTimeout }
-    return { group: NAMES.group, messageQueue: { topic: NAMES.topic }, ...wanted }
-  }
-
-  receive() {
-    return messagesIn(this.call('ReceiveMessage', this.request(5)))
-  }
-
-  ack({ receiptHandle }) {
-    return at(this.call('AckMessage', { ...NAMES, entries: [{ receiptHandle }] })[0], 1, 1)
-  }
-
-  consume() {
-    const messages = this.receive()
-    for (const message of messages) assert.equal(this.ack(message), GrpcCode.OK)
-    return textsOf(messages)
-  }
-
-  terminate() {
-    this.call('NotifyClientTermination', { group: NAMES.group })
-  }
-}
-
-function messagesIn(response) {
-  return response
-    .filter((one) => one.has(2))
-    .map((one) => ({ text: at(one, 2, 4), receiptHandle: at(one, 2, 3, 12) }))
-}
-
 function started(broker, ...ids) {
   const clients = ids.map((id) => new Client(broker, id))
   for (const client of clients) assert.equal(client.consume(), '')
   return clients
 }
 
-const textsOf = (messages) => messages.map(({ text }) => text).join(' ')
 const lagOf = (broker) => topicLag(broker.agent.context, 'T', 'G').messages
 const pairCount = (broker) => broker.store.state.derived.readerPairs.size
 
