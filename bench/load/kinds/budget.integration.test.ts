@@ -1,5 +1,5 @@
 /**
- * Fails when a kind of message allocates more than budget.json allows (docs/benchmarks.md).
+ * Fails when a kind of message allocates more than budget.json allows (bench/README.md).
  * A cold or disturbed broker only allocates more, so one round within the limit is enough.
  *
  * To make the counts repeat, the broker shares one core with its load and runs without V8's
