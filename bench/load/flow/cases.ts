@@ -29,7 +29,7 @@ interface Shape extends Pick<FlowLoad, 'messagesPerSecond' | 'consumerGroups'> {
 
 /** The throughput at which the default run reports end-to-end latency. */
 export const HEADLINE_PER_SECOND = 5000
-const FAN_OUT_PER_SECOND = 2000
+export const FAN_OUT_PER_SECOND = 2000
 
 const THROUGHPUTS: readonly Shape[] = [1000, HEADLINE_PER_SECOND, 10_000].map((perSecond) => ({
   name: `${perSecond.toLocaleString('en-US')} msg/s`,

@@ -131,6 +131,7 @@ function threeReplicas(figures: Figures): string {
     { label: 'its p99, ms', name: Load.SENDS, metric: 'p99Ms' },
     { label: 'end-to-end p50, ms', name: Load.END_TO_END, metric: 'p50Ms' },
     { label: 'end-to-end p99, ms', name: Load.END_TO_END, metric: 'p99Ms' },
+    { label: 'p50 with 16 consumer groups, ms', name: Load.FAN_OUT, metric: 'p50Ms' },
     ...BACKLOG_ROWS,
   ]
   return figures.comparison('', GROUPS, rows)

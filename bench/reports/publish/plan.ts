@@ -11,7 +11,7 @@ import {
   startCosts,
 } from '../../load/applications/applications.ts'
 import { javaApplications } from '../../load/applications/java-clients.ts'
-import { HEADLINE_PER_SECOND, warmFor } from '../../load/flow/cases.ts'
+import { FAN_OUT_PER_SECOND, HEADLINE_PER_SECOND, warmFor } from '../../load/flow/cases.ts'
 import { type CatchUpLoad, catchUpLoad, measureCatchUp } from '../../load/flow/catch-up.ts'
 import {
   type MeasureBeside,
@@ -69,6 +69,7 @@ export const System = {
 } as const
 export const Load = {
   END_TO_END: 'end to end',
+  FAN_OUT: 'fan-out',
   BACKLOG: 'backlog',
   SENDS: 'sends',
   DUE_TIMERS: 'due timers',
@@ -216,7 +217,7 @@ function kindCases(isApache: boolean, effort: Effort): Case<KindBroker>[] {
   })
 }
 
-/** `writeSeconds`: for a backlog; undefined leaves that case out. */
+/** `writeSeconds`: for a backlog; undefined leaves out that case and the fan-out. */
 function groupCases(
   warm: number,
   writeSeconds: number | undefined,
@@ -228,6 +229,12 @@ function groupCases(
     consumerGroups: 1,
     warmupSeconds: 1,
     seconds,
+  }
+  const fanOut: Case<RunningFlowPeer> = {
+    name: Load.FAN_OUT,
+    seconds: seconds + 2,
+    measure: (running) =>
+      running.flow({ ...flow, messagesPerSecond: FAN_OUT_PER_SECOND, consumerGroups: 16 }, 'pull'),
   }
   const backlog: Case<RunningFlowPeer> = {
     name: Load.BACKLOG,
@@ -242,7 +249,7 @@ function groupCases(
       warm: (running) => warmFor(running, scaled(warm, effort)),
       measure: (running) => running.flow(flow, 'pull'),
     },
-    ...(writeSeconds === undefined ? [] : [backlog]),
+    ...(writeSeconds === undefined ? [] : [fanOut, backlog]),
     {
       name: Load.SENDS,
       seconds: seconds + 1.5,

@@ -149,9 +149,9 @@ test('measurements of another commit, host or effort are not mixed in', () => {
   assert.throws(() => readResults(path, CONDITIONS), /it has no measurements/)
 })
 
-test('the estimate for all measurements is under 50 minutes', () => {
+test('the estimate for all measurements is under 52 minutes', () => {
   const each = plan(CONDITIONS).map((one) => remainingSeconds(one, { rounds: 3, measurements: [] }))
-  assert.ok(each.reduce((sum, seconds) => sum + seconds) < 50 * 60)
+  assert.ok(each.reduce((sum, seconds) => sum + seconds) < 52 * 60)
 })
 
 test('pages and charts show the medians, and both READMEs the same numbers', () => {
@@ -183,12 +183,12 @@ test('pages and charts show the medians, and both READMEs the same numbers', () 
   assert.doesNotMatch(pages.join(), /NaN|undefined|Replaced/)
   assert.ok(page.endsWith('|\n\n## Distance between replicas\n\nKept.\n'))
   const rates = ratesOf(page).map(({ perSecond }) => perSecond)
-  assert.deepEqual(rates, [64_000, 82_000, 102_000, 122_000, 144_000])
+  assert.deepEqual(rates, [66_000, 82_000, 102_000, 122_000, 146_000])
   const numbers = (text: string) => new Set(text.match(/\d+(?:[.,]\d+)*/g))
   assert.deepEqual(numbers(chinese), numbers(english))
   const chart = read('docs/images/throughput.svg')
   for (const rate of rates) assert.ok(chart.includes(rate.toLocaleString('en-US')))
-  assert.match(english, /store 64,000 msg\/s, and NATS JetStream with syncs 102,000/)
+  assert.match(english, /store 66,000 msg\/s, and NATS JetStream with syncs 102,000/)
   const [, failoverMs] = /\| median, ms \| (\S+)/.exec(page)
   assert.ok(english.includes(`takes ${failoverMs} ms`))
   const [, perSecond, p50Ms] = /\| rocketmq-client-java \S+ \| (\S+) \S+ \| (\S+)/.exec(page)
