@@ -186,7 +186,8 @@ export class Operator {
         initAuthenticationUser: this.#initialUser,
         innerClientAuthenticationCredentials: OLD_BROKER_USER,
         mappedFileSizeCommitLog: `${SEGMENT_BYTES}`,
-        maxMessageSize: `${2 * FILLER.length}`,
+        // With 64 KiB or less, Node.js cannot send to 0.5.0.
+        maxMessageSize: `${4 * FILLER.length}`,
         cleanResourceInterval: '500',
       },
     } as const
