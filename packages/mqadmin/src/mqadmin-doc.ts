@@ -13,14 +13,12 @@ const HEAD = `# \`mqadmin\` reference
 \`mqadmin\` manages a RingLedger or Apache RocketMQ cluster from the command line. It has the
 command names and option letters of RocketMQ 5.5's \`mqadmin\`, and needs no Java.
 \`mqadmin <command> --help\` prints a section of this page, which \`npm run docs\` generates.
-\`mqadmin --help\` lists the purpose of every command.
 
 The exit code is 0 for success, 1 for a failure and 64 for an invalid command line; \`upgrade\` has
 further ones. Scripts should use \`--json\` and exit codes, because texts can change between
 releases. A switch also accepts \`true\` or \`false\`, as Apache's does.
 
-Commands of Apache's \`mqadmin\` that are missing here are listed under
-[Unsupported commands](#unsupported-commands).
+Some of Apache's commands are [not supported](#unsupported-commands).
 `
 
 const COMMON_HEAD = `
