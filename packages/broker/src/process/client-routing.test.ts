@@ -63,14 +63,15 @@ test('a slow follower sheds its clients once, and still forwards the group addre
 })
 
 test('the connections of a removed replica are drained, by itself and by the leader', (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] })
   const [publish, drainForwardedBy] = [t.mock.fn(), t.mock.fn()]
   const dependencies = { electionTimeoutMs: 100, publish, drainForwardedBy, onLeaderless: () => {} }
   const routing = new ClientRouting(dependencies)
   for (const ids of ['n0 n1', 'n0 n1 n2', 'n0 n2', 'n0 n2']) routing.onMembers(ids.split(' '))
-  assert.deepEqual(
-    drainForwardedBy.mock.calls.map((call) => call.arguments),
-    [['n1']],
-  )
+  const drained = () => drainForwardedBy.mock.calls.flatMap((call) => call.arguments)
+  assert.deepEqual(drained(), ['n1'])
+  t.mock.timers.tick(400)
+  assert.deepEqual(drained(), ['n1', 'n1'], 'it has spliced more until it learned of its removal')
   routing.update({ ...ELECTING, isMember: false })
   assert.equal(publish.mock.calls[0].arguments[0].isRemoved, true)
 })

@@ -9,6 +9,11 @@ import type { GroupRouting } from '@ringledger/network'
 
 /** Longer than an election takes, and as long as sends wait for one. */
 const LEADERLESS_MS = 1_500
+/**
+ * A replica splices new connections until it learns of its removal, and resets them 2.5 s later.
+ * A second drain after this time still ends before that.
+ */
+const SECOND_DRAIN_MS = 400
 
 export interface Leadership {
   /** Empty while no leader is known. */
@@ -58,7 +63,11 @@ export class ClientRouting {
   onMembers(ids: readonly string[]): void {
     const removed = this.#memberIds.filter((id) => !ids.includes(id))
     this.#memberIds = ids
-    for (const id of removed) this.#dependencies.drainForwardedBy?.(id)
+    for (const id of removed) {
+      const drain = (): void => this.#dependencies.drainForwardedBy?.(id)
+      drain()
+      setTimeout(drain, SECOND_DRAIN_MS).unref()
+    }
   }
 
   update(leadership: Leadership): void {
