@@ -141,7 +141,7 @@ export class TestBroker {
       {
         onMessage: (queue, offset, tagsCode) => agent?.onMessage(queue, offset, tagsCode),
         onRecord: (record) => agent?.onRecord(record),
-        onReplaced: () => agent?.onReplaced(),
+        onReplaced: (cause) => agent?.onReplaced(cause),
       },
     )
     agent = new BrokerAgent({

@@ -180,7 +180,7 @@ export class BrokerStore {
     try {
       if (this.#unreplayed !== undefined) {
         this.#replayTo(this.#unreplayed)
-        this.#listener.onReplaced()
+        this.#listener.onReplaced('replay')
       }
       this.#keeper.takeSnapshot(before)
       const hasDispatched = this.#dispatcher.duty(maxEntries)
@@ -605,7 +605,7 @@ export class BrokerStore {
         },
         onStateReplaced: () => {
           this.queues.followTopics()
-          this.#listener.onReplaced()
+          this.#listener.onReplaced('snapshot')
         },
       },
     )
@@ -641,7 +641,7 @@ export class BrokerStore {
       this.#writeBack.settle()
     }
     this.#stuck = false
-    this.#listener.onReplaced()
+    this.#listener.onReplaced('reset')
   }
 
   #dispatchListener(): DispatchListener {

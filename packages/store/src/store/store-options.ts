@@ -24,8 +24,11 @@ export interface StoreListener {
    * are gone.
    */
   onRecord(record: StateRecord, position: number, endPosition: number): void
-  /** Invalidate cached queues and tables: the log was reset, or a snapshot replaced the tables. */
-  onReplaced(): void
+  /**
+   * Invalidate cached queues and tables: the log was reset, or a snapshot or a replay replaced the
+   * tables. Only a reset leaves a gap in the records that `onRecord` has got.
+   */
+  onReplaced(cause: 'reset' | 'snapshot' | 'replay'): void
 }
 
 export interface BrokerStoreOptions {

@@ -34,8 +34,8 @@ export interface BrokerService {
   readonly checksGrants?: true
   /** A state record was applied. */
   onRecord?(record: StateRecord): void
-  /** The tables and queues were replaced as a whole. */
-  onReplaced?(): void
+  /** The tables and queues were replaced as a whole. `hasGap`: `onRecord` has missed records. */
+  onReplaced?(hasGap: boolean): void
   /** This replica is about to reset the connection, and its client will open another one. */
   onEndLongPolls?(connectionId: number): void
   /** The connection of a client was closed: nothing may be kept for it. */

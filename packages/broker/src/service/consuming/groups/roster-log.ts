@@ -82,8 +82,9 @@ export class RosterLog implements BrokerService {
     if (!this.#context.role.serving) this.#roster.take(record.roster)
   }
 
-  onReplaced(): void {
-    this.#roster.clear()
+  /** A snapshot has no roster, and the leader does not repeat the rows that it has written. */
+  onReplaced(hasGap: boolean): void {
+    if (hasGap) this.#roster.clear()
   }
 
   onEndLongPolls(connectionId: number): void {

@@ -226,6 +226,15 @@ test('the reset of a drain is no exit', (t) => {
   assert.deepEqual(listed(leader), [])
 })
 
+test('the roster outlives a snapshot, but not a gap in the log', (t) => {
+  const [restored, reset] = ['snapshot', 'reset'].map((cause) => {
+    const { follower } = pair(t)
+    follower.agent.onReplaced(cause)
+    return listed(elect(follower, 2))
+  })
+  assert.deepEqual([restored, reset], [['one', 'two'], []])
+})
+
 test('a deleted consumer group leaves no row', (t) => {
   const follower = elect(pair(t).follower, 2)
   follower.writeRecord({ kind: 'deleteGroup', group: 'G', cleanOffset: true })
