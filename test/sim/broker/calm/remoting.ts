@@ -96,12 +96,14 @@ export function startRemoting(world: BrokerGroup, oracle: CalmOracle): () => Pro
     return (name: string) => oracle.onDelivered(reader, name)
   }
   const consume = listenerOf(Reader.PUSH, true)
+  // Go waits 30 s for a pull that crosses a reset, and by default has no pause between pulls.
+  const pullsAtOnce = dialect === 'go'
   const [sender] = ['billing0', 'billing1'].map((name) => {
     const client = new RealisticClient(world, name, dialect)
     const consumer = new PushConsumer(world, UNDISTURBED, Reader.PUSH, client, consume)
     client.run(() => client.keepAlive())
     // By then the other one is listed too.
-    world.loop.plan(world.loop.director, 500, () => consumer.start())
+    world.loop.plan(world.loop.director, 500, () => consumer.start(pullsAtOnce))
     return client
   })
   const popper = new RealisticClient(world, 'popper', 'java5')

@@ -116,10 +116,13 @@ export class PushConsumer {
     })
   }
 
-  start(): void {
+  /** `pullsAtOnce`: it does not pause after a pull that was served. */
+  start(pullsAtOnce = false): void {
     this.#repeat(500, this.#routeDelayMs, () => this.#rebalance())
     for (const queue of this.#queues) {
-      this.#repeat(200, this.#routeDelayMs, () => this.#pull(queue))
+      this.#repeat(200, this.#routeDelayMs, async () => {
+        while ((await this.#pull(queue)) && pullsAtOnce && this.#world.phase !== 'idle');
+      })
       this.#repeat(200, this.#workDelayMs, () => this.#work(queue))
     }
   }
@@ -180,10 +183,11 @@ export class PushConsumer {
     await this.#client.ask({ code: RequestCode.UPDATE_CONSUMER_OFFSET, ext }, about)
   }
 
-  async #pull(queue: Queue): Promise<void> {
+  /** True if it was served. */
+  async #pull(queue: Queue): Promise<boolean> {
     const client = this.#client
     const { prefetched, pullOffset, consumedOffset } = queue
-    if (prefetched === undefined) return
+    if (prefetched === undefined) return false
     const commits = !this.#broadcasts && consumedOffset > 0
     const ext = {
       ...{ ...queue.ext, queueOffset: pullOffset, commitOffset: consumedOffset },
@@ -195,14 +199,14 @@ export class PushConsumer {
     if (response?.code === ResponseCode.SUBSCRIPTION_NOT_EXIST) {
       await client.ask(client.heartbeat as Request)
     }
-    if (response?.ext.nextBeginOffset === undefined || queue.prefetched !== prefetched) return
+    if (response?.ext.nextBeginOffset === undefined || queue.prefetched !== prefetched) return false
     const { code, body } = response
     queue.pullOffset = Number(response.ext.nextBeginOffset)
     if (code === ResponseCode.PULL_OFFSET_MOVED) {
       queue.consumedOffset = queue.pullOffset
-      return await this.#release(queue)
-    }
-    prefetched.push(...messagesIn(body))
+      await this.#release(queue)
+    } else prefetched.push(...messagesIn(body))
+    return true
   }
 
   async #work(queue: Queue): Promise<void> {
