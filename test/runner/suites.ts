@@ -144,8 +144,6 @@ export const FIXED_SUITES: readonly Suite[] = [
     programs: [
       // All kinds of gRPC sends and cold lite topics, with users, two broker groups and retention.
       seeds(BROKER_SIM, 400_006_424, 1),
-      // Retention on a follower that has restarted, and gets no further entry.
-      seeds(BROKER_SIM, 801_037_013, 1),
       // The leader's writer thread hangs.
       seeds(BROKER_SIM, 100_000_277, 1),
     ],

@@ -5,6 +5,7 @@
 import { type Bug, bugSet } from '../bug.ts'
 
 const REMEDIES = 'test/sim/remedies/remedies.test.ts'
+const TRIMS = 'packages/engine/src/core/damage.integration.test.ts'
 const WRITER = 'packages/store/src/store/writer-thread.slow.test.ts'
 
 export const RARE: Bug[] = bugSet('rare', { oracle: 'test' }, [
@@ -192,5 +193,19 @@ export const RARE: Bug[] = bugSet('rare', { oracle: 'test' }, [
     edits: [
       ['packages/consensus/src/core/follower.ts', 'endsBeforeOlderCommit(state, message)', 'false'],
     ],
+  },
+  {
+    name: 'trim-awaits-leader',
+    breaks: 'a restarted replica deletes no segment until a leader commits more',
+    test: [TRIMS, 'a restarted replica trims below'],
+    edits: [
+      ['packages/engine/src/core/ledger-core.ts', 'position <= this.#recoveredCommit', 'false'],
+    ],
+  },
+  {
+    name: 'trim-awaits-new-entry',
+    breaks: 'a restarted follower of an idle leader keeps its expired segments',
+    test: [TRIMS, 'a restarted follower trims beyond'],
+    edits: [['packages/consensus/src/replica.ts', 'end.endPosition > this.#committed', 'false']],
   },
 ])

@@ -210,6 +210,40 @@ test("a broker's trim waits for its own position to be synced, but not for the n
   assert.equal(core.replica.raft.status().firstPosition, SEGMENT_BYTES)
 })
 
+async function firstPositionAfterTrim(member: TestMember): Promise<number> {
+  const core = member.core!
+  core.trimApplied(SEGMENT_BYTES)
+  core.endTurn()
+  await member.scrub()
+  return core.replica.raft.status().firstPosition
+}
+
+test('a restarted replica trims below its recorded commit position without a leader', async (t) => {
+  const started = await startGroup(t)
+  const { group } = started
+  const leader = await group.leader()
+  await fill(started, leader, 500)
+  for (const member of group.members) await member.stop()
+  await leader.start()
+  assert.equal(await firstPositionAfterTrim(leader), SEGMENT_BYTES)
+})
+
+test('a restarted follower trims beyond its recorded commit position without a new entry', async (t) => {
+  const started = await startGroup(t)
+  const { group } = started
+  const leader = await group.leader()
+  const follower = group.members.find((member) => member !== leader)!
+  await follower.stop()
+  const end = await fill(started, leader, 500)
+  await follower.start()
+  await group.until(() => follower.visible >= end)
+  await follower.kill()
+  writeFileSync(markPath(started.root, follower), started.firstMarks.get(follower)!)
+  await follower.start()
+  await group.until(() => follower.visible >= end)
+  assert.equal(await firstPositionAfterTrim(follower), SEGMENT_BYTES)
+})
+
 test('a leader repairs its corrupt entries before it sends them to a lagging member', async (t) => {
   const started = await startGroup(t)
   const { group } = started
