@@ -73,7 +73,7 @@ const LOADERS: Record<OracleData['oracle'], () => Promise<Run>> = {
 async function nextSuitable(id: string, from: number): Promise<number> {
   const { suits } = bugNamed(id)
   if (suits === undefined) return from
-  const { scenarioOf } = await import('../sim/broker/settings.ts')
+  const { scenarioOf } = await import('../sim/broker/features/seeds.ts')
   for (let seed = from; seed < from + MAX_UNSUITABLE_SEEDS; seed++) {
     if (suits(scenarioOf(seed))) return seed
   }

@@ -3,14 +3,7 @@
  * family has a seed that another one of its simulation has, or that a suite runs.
  */
 
-import { FIRST_AGED_SEED } from './broker/aged/age.ts'
-import { FIRST_CALM_SEED, FIRST_DERIVED_CALM_SEED } from './broker/calm/scenario.ts'
-import { FIRST_SPLICE_SEED } from './broker/cluster/splice.ts'
-import { FIRST_GRAY_CLUSTER_SEED, FIRST_GRAY_SEED } from './broker/gray/scenario.ts'
-import { FIRST_KEY_ORDER_SEED } from './broker/keys/scenario.ts'
-import { FIRST_NAMES_SEED } from './broker/names/scenario.ts'
-import { FIRST_STANDBY_SEED } from './broker/standby/scenario.ts'
-import { FIRST_ASYNC_SEED, FIRST_UNSYNCED_SEED } from './broker/unsynced/scenario.ts'
+import { FIRST_GRAY_GROUPS_SEED, FIRST_MIXED_SEED, firstSeedOf } from './broker/features/table.ts'
 import { FIRST_DERIVED_SEED } from './model/derived/generate.ts'
 
 export interface Family {
@@ -24,7 +17,7 @@ const MILLION = 1_000_000
 const BLOCK_SEEDS = 100_000
 /** The last block of each half million has a witness. */
 const BLOCKS_IN_HALF = MILLION / 2 / BLOCK_SEEDS - 1
-/** The part of each block that has this kind of bucket (`broker/settings.ts`). */
+/** The part of each block that has this kind of bucket (`broker/features/seeds.ts`). */
 const BUCKETS = [
   { bucket: '', first: 0, count: 50_000 },
   { bucket: 'backup', first: 50_000, count: 25_000 },
@@ -43,7 +36,7 @@ function brokerFamily(
     const million = Math.floor(block / BLOCKS_IN_HALF) + (isCluster ? 1 : 0)
     if (!isCluster && million > 0) return undefined
     const half = million * MILLION + (hasGroupAddress ? MILLION / 2 : 0)
-    if (half >= FIRST_GRAY_SEED) return undefined
+    if (half >= firstSeedOf('gray')) return undefined
     return half + (block % BLOCKS_IN_HALF) * BLOCK_SEEDS + first + (position % count)
   }
   return { name: parts.filter(Boolean).join('-'), script: 'sim:broker', seedAt }
@@ -73,17 +66,13 @@ export const FAMILIES: readonly Family[] = [
     ),
   ),
   { name: 'broker-witness', script: 'sim:broker', seedAt: witnessSeedAt },
-  familyFrom(FIRST_KEY_ORDER_SEED, 'keys'),
-  { ...familyFrom(FIRST_KEY_ORDER_SEED, 'model-keys'), script: 'sim:model' },
+  { ...familyFrom(firstSeedOf('keys'), 'model-keys'), script: 'sim:model' },
   { ...familyFrom(FIRST_DERIVED_SEED, 'model-derived'), script: 'sim:model' },
-  familyFrom(FIRST_GRAY_SEED, 'broker-gray'),
-  familyFrom(FIRST_GRAY_CLUSTER_SEED, 'cluster-gray'),
-  familyFrom(FIRST_AGED_SEED, 'aged'),
-  familyFrom(FIRST_STANDBY_SEED, 'standby'),
-  familyFrom(FIRST_SPLICE_SEED, 'splice'),
-  familyFrom(FIRST_CALM_SEED, 'calm'),
-  familyFrom(FIRST_DERIVED_CALM_SEED, 'calm-derived'),
-  familyFrom(FIRST_NAMES_SEED, 'names'),
-  familyFrom(FIRST_UNSYNCED_SEED, 'unsynced'),
-  familyFrom(FIRST_ASYNC_SEED, 'async'),
+  familyFrom(firstSeedOf('gray'), 'broker-gray'),
+  familyFrom(FIRST_GRAY_GROUPS_SEED, 'cluster-gray'),
+  familyFrom(firstSeedOf('derived'), 'calm-derived'),
+  ...(['keys', 'aged', 'standby', 'splice', 'calm', 'names', 'unsynced', 'async'] as const).map(
+    (feature) => familyFrom(firstSeedOf(feature), feature),
+  ),
+  familyFrom(FIRST_MIXED_SEED, 'mixed'),
 ]

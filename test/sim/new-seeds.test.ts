@@ -7,7 +7,8 @@ import { loadWorld } from './broker/loader.ts'
 import { FAMILIES } from './families.ts'
 import { SeedPositions } from './seed-positions.ts'
 
-const { scenarioOf } = await loadWorld('')
+const { defaultFeaturesOf } = await loadWorld('')
+const FEATURE_OF = { cluster: 'groups', history: 'tiered' }
 const POSITIONS = [0, 1, 24_999, 25_000, 49_999, 50_000, 99_999, 100_000, 200_000, 1_000_000]
 
 function newPath(context) {
@@ -20,24 +21,9 @@ test('each family has seeds of its own, with the features that its name says', (
   const seen = new Set()
   for (const { name, seedAt } of FAMILIES.filter(({ script }) => script === 'sim:broker')) {
     for (const seed of POSITIONS.map(seedAt).filter((one) => one !== undefined)) {
-      const { backup, tiering, groupAddress, hasWitness, gray, groups, age, standby, keys } =
-        scenarioOf(seed)
-      const kind = groups === 1 ? 'broker' : 'cluster'
-      const bucket = tiering ? 'history' : backup && 'backup'
-      const parts = hasWitness ? ['broker', 'witness'] : [kind, groupAddress && 'address', bucket]
-      const features = gray ? `${kind}-gray` : parts.filter(Boolean).join('-')
-      const special = (standby && 'standby') || (keys && 'keys') || (age.position > 0 && 'aged')
-      const { fileSystems, unsynced, keepsPower, calm, splicesGrpc } = scenarioOf(seed)
-      assert.equal(
-        (calm && 'calm') ||
-          (splicesGrpc && 'splice') ||
-          (keepsPower && 'async') ||
-          (fileSystems && 'names') ||
-          (unsynced && 'unsynced') ||
-          special ||
-          features,
-        name,
-      )
+      const features = defaultFeaturesOf(seed)
+      const words = name.split('-').filter((word) => word !== 'broker' && word !== 'mixed')
+      for (const word of words) assert.ok(features.includes(FEATURE_OF[word] ?? word), name)
       assert.ok(!seen.has(seed), `${seed} comes twice`)
       seen.add(seed)
     }

@@ -29,7 +29,7 @@ const PROGRESS_MS = 30_000
 const LOG_DATA: SimWorkerData = { mutation: '', ticks: DEFAULT_TICKS, members: undefined }
 const WORKERS = {
   sim: { file: './sim.worker.ts', workerData: LOG_DATA },
-  'sim:broker': { file: './broker/broker-sim.worker.ts', workerData: '' },
+  'sim:broker': { file: './broker/broker-sim.worker.ts', workerData: { mutation: '' } },
   'sim:commands': { file: './commands/commands.worker.ts', workerData: '' },
   'sim:model': { file: './model/model.worker.ts', workerData: '' },
 }

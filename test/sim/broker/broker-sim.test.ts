@@ -22,15 +22,18 @@ test('a seed gives the same run in another process, and after other seeds', asyn
 test('a failure names its seed and the command that replays it', async () => {
   // Not every seed shows the bug, and which ones do changes with the code.
   const { name, seeds, suits } = bugNamed('timer-early')
+  const options = ['--with', 'quotas', '--mutate', name]
   for (let seed = 1, runs = 0; runs < seeds; seed++) {
-    if (!suits(scenarioOf(seed))) continue
+    if (!suits(scenarioOf(seed, ['quotas']))) continue
     runs++
-    const many = [RUN, '--from', `${seed}`, '--seeds', '1', '--jobs', '1', '--mutate', name]
+    const many = [RUN, '--from', `${seed}`, '--seeds', '1', '--jobs', '1', ...options]
     const { code, stdout } = await run(process.execPath, many).catch((error) => error)
     if (code === undefined) continue
     assert.equal(code, 1)
     assert.match(stdout, new RegExp(`FAILED seed ${seed} at [\\d.]+ s: \\S`))
-    assert.ok(stdout.includes(`replay: npm run sim:broker -- --seed ${seed} --mutate ${name}\n`))
+    assert.ok(
+      stdout.includes(`replay: npm run sim:broker -- --seed ${seed} ${options.join(' ')}\n`),
+    )
     return
   }
   assert.fail(`no seed shows ${name}`)

@@ -3,7 +3,8 @@
  * gRPC service for seeds with several broker groups.
  */
 import { type FileCoverage, measureCoverage } from '../coverage.ts'
-import { FIRST_CLUSTER_SEED, sourcePath } from './limits.ts'
+import type { Features } from './features/table.ts'
+import { sourcePath } from './limits.ts'
 import { loadWorld } from './loader.ts'
 
 const FOLDERS = [
@@ -20,17 +21,25 @@ const FIXTURES = ['store/sample-store.ts', 'store/legacy/plain-sample.ts'].map(s
 const MIN_PERCENT = 80
 
 /** Resolves with true if every seed passes, and they reach enough lines of each folder. */
-export async function checkCoverage(from: number, seeds: number): Promise<boolean> {
-  const folders = from < FIRST_CLUSTER_SEED ? FOLDERS : CLUSTER_FOLDERS
-  const paths = folders.map(sourcePath)
+export async function checkCoverage(
+  from: number,
+  seeds: number,
+  features: Features | undefined,
+): Promise<boolean> {
+  let folders = FOLDERS
+  const paths = [...FOLDERS, ...CLUSTER_FOLDERS].map(sourcePath)
   const measured = await measureCoverage(paths, async () => {
-    const { World } = await loadWorld('')
+    const { World, scenarioOf } = await loadWorld('')
+    if (scenarioOf(from, features).groups > 1) folders = CLUSTER_FOLDERS
     for (let seed = from; seed < from + seeds; seed++) {
-      const { failure } = await new World(seed).run()
+      const { failure } = await new World(seed, features).run()
       if (failure !== '') throw new Error(`seed ${seed} failed: ${failure}`)
     }
   })
-  const files = measured.filter(({ file }) => !FIXTURES.includes(file))
+  const isIn = (folder: string, file: string) => file.startsWith(`${sourcePath(folder)}/`)
+  const files = measured.filter(({ file }) => {
+    return !FIXTURES.includes(file) && folders.some((folder) => isIn(folder, file))
+  })
   for (const one of files.filter(({ gaps }) => gaps.length > 0)) {
     const places = new Set(one.gaps.map(({ within }) => within || '(whole file)'))
     console.log(`${lineOf(one.file, [one])}; gaps in ${[...places].join(' ')}`)
@@ -38,7 +47,7 @@ export async function checkCoverage(from: number, seeds: number): Promise<boolea
   console.log('')
   let lowestPercent = 100
   for (const folder of folders) {
-    const own = files.filter(({ file }) => file.startsWith(`${sourcePath(folder)}/`))
+    const own = files.filter(({ file }) => isIn(folder, file))
     console.log(lineOf(folder, own))
     lowestPercent = Math.min(lowestPercent, percentOf(own))
   }

@@ -12,10 +12,6 @@ export interface Limit {
   readonly values: readonly number[]
 }
 
-/** Seeds from here on have several broker groups; the odd ones add and remove them. */
-export const FIRST_CLUSTER_SEED = 1_000_000
-/** Within each 25,000, seeds from here on have a tiny memory budget for clients. */
-export const FIRST_MEMORY_SEED = 20_000
 /** After this time a consumer group has changed between pull and POP. */
 export const SWITCHED_AFTER_MS = 1_500
 const KIB = 1024

@@ -8,24 +8,20 @@ import type { Bug } from '../../bugs/bug.ts'
 import { bugsOf } from '../../bugs/registry.ts'
 import { enlargeHeaps, runRanges } from '../jobs.ts'
 import { wholeNumber } from '../options.ts'
+import type { BrokerWorkerData } from './broker-sim.worker.ts'
 import { checkCoverage } from './coverage.ts'
+import { FEATURES, type Features, FIRST_MIXED_SEED, parseFeatures } from './features/table.ts'
 import { loadWorld } from './loader.ts'
 import type { RunResult } from './world.ts'
 
+const FEATURE_LINES = Object.entries(FEATURES).map(([name, { firstSeed, adds }]) => {
+  return `  ${name.padEnd(9)}${String(firstSeed).padStart(10)}  ${adds}`
+})
 const HELP = `npm run sim:broker -- [options]: whole brokers and their clients, from a seed
 
   --seeds N      seeds to run (100)
-  --from S       the first of them (1); from 1000000 on they have several broker groups;
-                 the second half of each million has a group address, and the second half of
-                 each 100000 a continuous backup; its last quarter also has topics with a history;
-                 the last fifth of each half million has two data replicas and a witness,
-                 and mostly quotas, as the fifth before it has; from 100000000 on they have
-                 one broker group with a lasting slow disk, thread or link, from 300000000 on
-                 a standby site, from 400000000 on a consumer group in key order, from
-                 600000000 on planned operations and no faults, from
-                 700000000 on file systems that confuse or reject names, and from 800000000 on
-                 a leader whose disk stalls, the odd ones with ASYNC_FLUSH. From 900000000 on,
-                 ASYNC_FLUSH with kills of all replicas
+  --from S       the first of them (1)
+  --with A,B     exactly these features, and those that they need (those of each seed's number)
   --minutes M    begins no more of them after this time (60000)
   --seed S       one seed, with a trace of requests, faults and log lines
   --jobs J       threads (as many as there are cores)
@@ -37,6 +33,9 @@ const HELP = `npm run sim:broker -- [options]: whole brokers and their clients, 
   --coverage     the lines of store, state and delivery services that these seeds reach;
                  with several broker groups, those of the gRPC service
   --help
+
+The features, and the first seed of each. From ${FIRST_MIXED_SEED} on, seeds draw a combination.
+${FEATURE_LINES.join('\n')}
 
 A failure says how to replay it. docs/simulation.md says what is simulated.
 `
@@ -50,11 +49,12 @@ interface Options {
   readonly minutes: number
   readonly jobs: number
   readonly mutation: string
+  readonly features: Features | undefined
 }
 
-async function replay({ from, mutation }: Options, asJson: boolean): Promise<boolean> {
+async function replay({ from, mutation, features }: Options, asJson: boolean): Promise<boolean> {
   const { World } = await loadWorld(mutation)
-  const result = await new World(from, asJson ? undefined : console.log).run()
+  const result = await new World(from, features, asJson ? undefined : console.log).run()
   if (asJson) console.log(JSON.stringify(result))
   else {
     console.log(`${summaryOf(result.counts)}\ndigest ${result.digest}`)
@@ -64,7 +64,7 @@ async function replay({ from, mutation }: Options, asJson: boolean): Promise<boo
 }
 
 async function runSeeds(options: Options): Promise<boolean> {
-  const { mutation, minutes, seeds } = options
+  const { mutation, features, minutes, seeds } = options
   const startMs = performance.now()
   const counts: Record<string, number> = {}
   let failures = 0
@@ -73,15 +73,13 @@ async function runSeeds(options: Options): Promise<boolean> {
       counts[name] = (counts[name] ?? 0) + count
     }
     if (result.failure !== '') {
-      const bug = mutation === '' ? '' : ` --mutate ${mutation}`
       failures++
-      console.log(
-        `${failureOf(result)}\n  replay: npm run sim:broker -- --seed ${result.seed}${bug}`,
-      )
+      console.log(`${failureOf(result)}\n  replay: ${replayCommand(result, mutation)}`)
     }
     return failures < MAX_FAILURES && performance.now() - startMs < minutes * 60_000
   }
-  await runRanges(WORKER, mutation, { ...options, rangeSeeds: 1, onReport })
+  const workerData: BrokerWorkerData = { mutation, features }
+  await runRanges(WORKER, workerData, { ...options, rangeSeeds: 1, onReport })
   const { user, system } = process.cpuUsage()
   const cpu = `${((user + system) / 1e6).toFixed(1)} s of CPU time`
   console.log(
@@ -96,6 +94,13 @@ function bugsIn(name: string): Bug[] {
     if (name === 'local') return !['cluster', 'backup', 'history'].includes(set)
     return name === 'all' ? set !== 'cluster' : set === name
   })
+}
+
+function replayCommand({ seed, features }: RunResult, mutation: string): string {
+  const parts = [`npm run sim:broker -- --seed ${seed}`]
+  if (features.length > 0) parts.push(`--with ${features.join()}`)
+  if (mutation !== '') parts.push(`--mutate ${mutation}`)
+  return parts.join(' ')
 }
 
 function failureOf({ seed, atMs, failure }: RunResult): string {
@@ -114,6 +119,7 @@ async function main(): Promise<boolean> {
       from: { type: 'string', default: '1' },
       minutes: { type: 'string', default: '60000' },
       seed: { type: 'string' },
+      with: { type: 'string' },
       jobs: { type: 'string', default: String(availableParallelism()) },
       json: { type: 'boolean', default: false },
       mutate: { type: 'string', default: '' },
@@ -132,11 +138,13 @@ async function main(): Promise<boolean> {
     minutes: wholeNumber('minutes', values.minutes, 1, 60_000),
     jobs: wholeNumber('jobs', values.jobs, 1, 256),
     mutation: values.mutate,
+    features: values.with === undefined ? undefined : parseFeatures(values.with),
   }
   if (values.seed !== undefined) return replay(options, values.json)
-  if (values.coverage) return checkCoverage(options.from, options.seeds)
+  if (values.coverage) return checkCoverage(options.from, options.seeds, options.features)
   const bugs = bugsIn(values.mutate)
   if (bugs.length === 0) return runSeeds(options)
+  if (options.features) throw new Error('--with does not apply to a set of bugs: name one bug')
   const { huntBugs } = await import('../../bugs/runner.ts')
   return huntBugs(bugs, { jobs: options.jobs, part: values.part })
 }

@@ -5,60 +5,22 @@ import type { NodeSettings } from '../../../packages/broker/src/settings/node-se
 import { testSettings } from '../../../packages/broker/src/settings/settings-fake.ts'
 import type { FakeFileSystem } from '../../../packages/io/src/disk/names-fake.ts'
 import type { PackLimits } from '../../../packages/tier/src/index.ts'
-import { type Age, drawAge, FIRST_AGED_SEED, NEW } from './aged/age.ts'
-import { type CalmScenario, drawCalm, FIRST_CALM_SEED } from './calm/scenario.ts'
-import { FIRST_SPLICE_SEED } from './cluster/splice.ts'
-import {
-  drawGray,
-  FIRST_GRAY_CLUSTER_SEED,
-  FIRST_GRAY_SEED,
-  type GrayScenario,
-  LARGE_MESSAGE_BYTES,
-} from './gray/scenario.ts'
-import { FIRST_KEY_ORDER_SEED, type KeyScenario } from './keys/scenario.ts'
+import { type Age, NEW } from './aged/age.ts'
+import type { CalmScenario } from './calm/scenario.ts'
+import type { Features } from './features/table.ts'
+import type { GrayScenario } from './gray/scenario.ts'
+import type { KeyScenario } from './keys/scenario.ts'
 import {
   drawLimits,
-  ENTRY_EXTRA,
-  FIRST_CLUSTER_SEED,
-  FULL_THROUGHPUT,
   HISTORY_LIMITS,
-  KEY_LIMITS,
-  KEY_WINDOW,
   type LimitValues,
-  LOCK_RELEASE,
   POPS_LIMITS,
-  RING_RESERVE,
   SCRUB_REST,
-  SHIPPED_GRPC_PERIODS,
   WRITER_LIMITS,
 } from './limits.ts'
-import { FIRST_NAMES_SEED, fileSystemsOf } from './names/scenario.ts'
-import {
-  drawStandby,
-  FIRST_STANDBY_SEED,
-  groupAddressOf,
-  SITE_NAMES,
-  type StandbyScenario,
-  siteOf,
-  withFeatures,
-} from './standby/scenario.ts'
-import {
-  drawUnsynced,
-  FIRST_ASYNC_SEED,
-  FIRST_UNSYNCED_SEED,
-  type UnsyncedScenario,
-} from './unsynced/scenario.ts'
+import { groupAddressOf, SITE_NAMES, type StandbyScenario, siteOf } from './standby/scenario.ts'
+import type { UnsyncedScenario } from './unsynced/scenario.ts'
 
-/** Within each million, seeds from here on have a group address behind a load balancer. */
-export const FIRST_GROUP_ADDRESS_SEED = 500_000
-/** Within each 100,000, seeds from here on have a continuous backup. */
-export const FIRST_BACKUP_SEED = 50_000
-/** Within each 100,000, seeds from here on also have topics with a history. */
-export const FIRST_HISTORY_SEED = 75_000
-/** Within each 500,000, seeds from here on have two data replicas and a witness. */
-export const FIRST_WITNESS_SEED = 400_000
-/** Most of those have quotas, as do all of the 100,000 before them. */
-export const FIRST_QUOTA_SEED = 300_000
 const GROUP_PORT = 10_921
 const NAME_SERVERS: readonly string[] = ['10.0.1.1:9876', '10.0.1.2:9876']
 export const ADMIN: Credentials = { accessKey: 'admin', secretKey: 'admin-password' }
@@ -103,12 +65,6 @@ const FAVOURITE_KINDS = ['', '', '', 'once', 'once', 'lite', 'commit', 'delayed'
 /** The topics of the clients that follow routes, by what is special about each. */
 const WORKLOADS = ['plain', 'marked', 'listed', 'fifo', 'lite', 'static'] as const
 export type Workload = (typeof WORKLOADS)[number]
-
-const KEY_CONSUMERS: readonly KeyScenario['consumers'][] = [
-  ['remoting', 'remoting'],
-  ['push', 'push'],
-  ['remoting', 'simple', 'push'],
-]
 
 const DRILLS = [
   'none',
@@ -250,28 +206,15 @@ export function nameServersOf({ groups }: Scenario): readonly string[] {
   return groups > 1 ? NAME_SERVERS : NAME_SERVERS.slice(0, 1)
 }
 
-/** Of the first broker group. */
-export function scenarioOf(seed: number): Scenario {
-  return groupScenariosOf(seed)[0] as Scenario
-}
-
-export function groupScenariosOf(seed: number): Scenario[] {
-  if (seed >= FIRST_ASYNC_SEED) return asyncScenariosOf(seed)
-  if (seed >= FIRST_UNSYNCED_SEED) return [unsyncedScenarioOf(seed)]
-  if (seed >= FIRST_NAMES_SEED) return [namesScenarioOf(seed)]
-  if (seed >= FIRST_CALM_SEED) return calmScenariosOf(seed)
-  if (seed >= FIRST_SPLICE_SEED) return spliceScenariosOf(seed)
-  if (seed >= FIRST_KEY_ORDER_SEED) return keyScenariosOf(seed)
-  if (seed >= FIRST_STANDBY_SEED) return standbyScenariosOf(seed)
-  if (seed >= FIRST_AGED_SEED) return agedScenariosOf(seed)
-  if (seed >= FIRST_GRAY_CLUSTER_SEED) return grayClusterScenariosOf(seed)
-  if (seed >= FIRST_GRAY_SEED) return [grayScenarioOf(seed)]
-  const first = drawScenario(seed, 0)
-  const all = Array.from({ length: first.groups }, (_, group) => drawScenario(seed, group))
+/** One for each broker group. `features/variants.ts` adds the features that this leaves out. */
+export function ordinaryScenariosOf(seed: number, features: Features): Scenario[] {
+  const groups = !features.includes('groups') ? 1 : seed % 8 < 6 ? 2 : 3
+  const all = Array.from({ length: groups }, (_, at) => drawScenario(seed, features, at, groups))
+  const first = all[0] as (typeof all)[number]
   // One thread runs all broker groups, and they share their users.
   const { usesWebAssembly, flushMs, flushBytes, syncMs, hasUsers } = first
   const rots = all.some(({ faults }) => faults.unitRot > 0)
-  const hasHistory = seed % (2 * FIRST_BACKUP_SEED) >= FIRST_HISTORY_SEED
+  const hasHistory = features.includes('tiered')
   const random = seededRandom(Math.imul(seed, 0x165667b1) ^ 0x71e2ed)
   const popsRandom = seededRandom(Math.imul(seed, 0x27d4eb2f) ^ 0x909)
   const older = pick(popsRandom, ['always', 'at times', 'at times', 'at times'] as const)
@@ -283,7 +226,7 @@ export function groupScenariosOf(seed: number): Scenario[] {
     ...(rots && { [SCRUB_REST]: 3_000 }),
     ...(hasHistory && drawLimits(random, HISTORY_LIMITS)),
   }
-  const { workloads, busyGroups } = drawClients(seed, first.groups)
+  const { workloads, busyGroups } = drawClients(seed, groups)
   const intervals = { flushMs, flushBytes, syncMs }
   const common = { usesWebAssembly, ...intervals, hasUsers, limits, workloads, olderReplicas }
   return all.map((own) => {
@@ -291,195 +234,6 @@ export function groupScenariosOf(seed: number): Scenario[] {
     const scenario = { ...own, ...common, hasOwnClients, tiering: undefined }
     return hasHistory ? withHistory(scenario, random) : scenario
   })
-}
-
-/** Two broker groups. Replicas are what a run costs, so most sites of the second have one. */
-function standbyScenariosOf(seed: number): Scenario[] {
-  const random = seededRandom(Math.imul(seed, 0x2c1b3c6d) ^ 0x517e)
-  const common = { seed, standby: drawStandby(random), hasUsers: random() < 0.5, sendMs: 150 }
-  const first = FIRST_CLUSTER_SEED + pick(random, [0, FIRST_GROUP_ADDRESS_SEED])
-  return groupScenariosOf(first + (randomBetween(random, 0, FIRST_BACKUP_SEED) & ~7))
-    .map((base) => {
-      const sizes = base.group === 0 ? [1, 3, 3] : [1, 1, 1, 1, 2]
-      const members = pick(random, sizes)
-      return {
-        ...{ ...base, ...common, members, nodes: members + pick(random, sizes) },
-        ...{ rawNetwork: false, strayRate: 0.01, maxReadMs: 0 },
-        broker: { ...base.broker, transactionCheckMax: 1_000, maxOpenPops: 400_000 },
-        limits: { ...base.limits, ...FULL_THROUGHPUT },
-      }
-    })
-    .map((one) => (one.group === 0 ? withFeatures(one, random) : one))
-}
-
-/** Two broker groups with group addresses. Every third has a continuous backup. */
-function calmScenariosOf(seed: number): Scenario[] {
-  const random = seededRandom(Math.imul(seed, 0x2c1b3c6d) ^ 0xca1a)
-  const first = FIRST_CLUSTER_SEED + FIRST_GROUP_ADDRESS_SEED + (seed % 3 ? 0 : FIRST_BACKUP_SEED)
-  const hasUsers = random() < 0.6
-  return groupScenariosOf(first + 8 * randomBetween(random, 0, 3_000)).map((base) => {
-    const calm = drawCalm(random, hasUsers)
-    return {
-      ...{ ...base, seed, calm, hasUsers, sendMs: 400, hasOwnClients: false },
-      ...{ members: 3, nodes: calm.operations.includes('replacement') ? 4 : 3 },
-      ...{ rawNetwork: false, lossRate: 0, duplicateRate: 0, clientsReconnect: true },
-      broker: { ...base.broker, followersTakeSends: true, maxOpenPops: 400_000 },
-      limits: { ...base.limits, ...FULL_THROUGHPUT, ...SHIPPED_GRPC_PERIODS },
-    }
-  })
-}
-
-/** Several broker groups without a group address. Half of them have users. */
-function spliceScenariosOf(seed: number): Scenario[] {
-  const random = seededRandom(Math.imul(seed, 0x2c1b3c6d) ^ 0x5b11)
-  const common = { seed, splicesGrpc: true, hasUsers: random() < 0.5 }
-  const first = FIRST_CLUSTER_SEED + (drawOrdinarySeed(random) % FIRST_GROUP_ADDRESS_SEED)
-  return groupScenariosOf(first).map((base) => ({ ...base, ...common }))
-}
-
-/** Every fourth has several broker groups. */
-function agedScenariosOf(seed: number): Scenario[] {
-  const random = seededRandom(Math.imul(seed, 0x2c1b3c6d) ^ 0xa9ed)
-  const first = seed % 4 === 3 ? FIRST_CLUSTER_SEED : 0
-  return groupScenariosOf(first + randomBetween(random, 0, FIRST_CLUSTER_SEED)).map((base) => {
-    return { ...base, seed, age: drawAge(random, base.broker.mappedFileSizeCommitLog as number) }
-  })
-}
-
-/** Every fifth has two broker groups, and every fourth a history. Few have all other clients. */
-function keyScenariosOf(seed: number): Scenario[] {
-  const random = seededRandom(Math.imul(seed, 0x2c1b3c6d) ^ 0x6e75)
-  const block = randomBetween(random, 0, 10) * 2 * FIRST_BACKUP_SEED
-  const first =
-    (seed % 5 === 4 ? FIRST_CLUSTER_SEED : 0) + (seed % 4 === 3 ? FIRST_HISTORY_SEED : 0)
-  const limits = drawLimits(random, KEY_LIMITS)
-  // A multiple of 8 has its broker groups side by side.
-  return groupScenariosOf(first + block + 8 * randomBetween(random, 0, 3_000)).map((base) => {
-    const maxKeyOrderMessages = pick(random, [24, 400_000, 400_000, 400_000])
-    const keys = {
-      consumers: pick(random, KEY_CONSUMERS),
-      hasSmallWindows: Math.min(maxKeyOrderMessages, limits[KEY_WINDOW] as number) < 100,
-      resets: random() < 0.4,
-    }
-    return {
-      ...base,
-      seed,
-      keys,
-      hasOwnClients: base.hasOwnClients && random() < 0.1,
-      hasProcedures: false,
-      tiering: base.tiering && { ...base.tiering, drill: 'none', skips: false },
-      broker: { ...base.broker, maxKeyOrderMessages },
-      limits: { ...base.limits, ...limits },
-    }
-  })
-}
-
-function namesScenarioOf(seed: number): Scenario {
-  const base = scenarioOf(drawOrdinarySeed(seededRandom(Math.imul(seed, 0x2c1b3c6d) ^ 0xca5e)))
-  return { ...base, seed, fileSystems: fileSystemsOf(seed, base.nodes) }
-}
-
-/**
- * All replicas are often killed at once, and the oracles are those of SYNC_FLUSH. Of four seeds,
- * one has several broker groups, and one a gray failure.
- */
-function asyncScenariosOf(seed: number): Scenario[] {
-  const random = seededRandom(Math.imul(seed, 0x2c1b3c6d) ^ 0xa5f1)
-  const first = [0, 0, FIRST_CLUSTER_SEED, FIRST_GRAY_SEED][seed % 4] as number
-  return groupScenariosOf(first + drawOrdinarySeed(random)).map((base) => {
-    const powerOfAll = base.gray ? 0 : Math.max(1, ...Object.values(base.faults))
-    return {
-      ...{ ...base, seed, keepsPower: true },
-      // Only a start after a power loss checks the key index.
-      faults: { ...base.faults, powerOfAll, indexRot: 0 },
-      broker: { ...base.broker, flushDiskType: 'ASYNC_FLUSH' },
-    }
-  })
-}
-
-/** Only ASYNC_FLUSH commits without the disk of a single replica. Its power loss loses messages. */
-function unsyncedScenarioOf(seed: number): Scenario {
-  const random = seededRandom(Math.imul(seed, 0x2c1b3c6d) ^ 0xa51c)
-  const base = scenarioOf(drawOrdinarySeed(random))
-  const unsynced = drawUnsynced(seed, random)
-  const members = pick(random, unsynced.isAsync ? [1, 1, 2, 3, 3, 3] : [2, 3, 3, 3])
-  const tiering = members === 1 ? undefined : base.tiering
-  const noFaults = Object.fromEntries(Object.keys(FAULT_WEIGHTS).map((name) => [name, 0]))
-  return {
-    ...base,
-    ...{ seed, unsynced, members, nodes: members, hasWitness: members === 2, sendMs: 600 },
-    ...{ rawNetwork: false, lossRate: 0, duplicateRate: 0, hasProcedures: false },
-    hasOwnClients: members > 1 && tiering === undefined && random() < 0.3,
-    faults: { ...noFaults, retention: Number(tiering?.hasPressure === true) } as Scenario['faults'],
-    tiering: tiering && { ...tiering, drill: 'none' },
-    broker: { ...base.broker, flushDiskType: unsynced.isAsync ? 'ASYNC_FLUSH' : 'SYNC_FLUSH' },
-    // The arena stays small, and the scrub of the queues often meets the end of the log.
-    limits: { ...base.limits, ...FULL_THROUGHPUT, [ENTRY_EXTRA]: 8 * KIB, [SCRUB_REST]: 300 },
-  }
-}
-
-function grayScenarioOf(seed: number): Scenario {
-  const random = seededRandom(Math.imul(seed, 0x2c1b3c6d) ^ 0x62a7)
-  return withGrayFault(scenarioOf(drawOrdinarySeed(random)), seed, random)
-}
-
-/** Half of them have users. */
-function grayClusterScenariosOf(seed: number): Scenario[] {
-  const random = seededRandom(Math.imul(seed, 0x2c1b3c6d) ^ 0x62a7)
-  const hasUsers = random() < 0.5
-  // A multiple of 8 has two broker groups side by side.
-  const all = groupScenariosOf(FIRST_CLUSTER_SEED + (drawOrdinarySeed(random) & ~7)).map((base) => {
-    return withGrayFault(base, seed + base.group * randomBetween(random, 0, 1_000), random)
-  })
-  // One thread runs both, so they share their limits, which must suit large messages.
-  const { limits } = all.find(({ gray }) => gray?.kind === 'largeMessages') ?? (all[0] as Scenario)
-  // Records of locks expire within so long a run. At the shipped period, brokers rest in between.
-  return all.map((own) => ({
-    ...own,
-    seed,
-    hasUsers,
-    limits: { ...limits, [LOCK_RELEASE]: 10_000 },
-  }))
-}
-
-/** Of one broker group, mostly without a bucket. */
-function drawOrdinarySeed(random: Random): number {
-  const block = randomBetween(random, 0, FIRST_CLUSTER_SEED / (2 * FIRST_BACKUP_SEED))
-  const inBlock = randomBetween(random, 0, FIRST_BACKUP_SEED * (random() < 0.3 ? 2 : 1))
-  return block * 2 * FIRST_BACKUP_SEED + inBlock
-}
-
-/** Keeps the features of `base`. The fault lasts long, so few runs have all clients. */
-function withGrayFault(base: Scenario, seed: number, random: Random): Scenario {
-  const voters = pick(random, [3, 3, 5])
-  const hasWitness = random() < 0.35
-  const members = voters - Number(hasWitness)
-  const gray = drawGray(seed, random, voters, hasWitness)
-  const isLarge = gray.kind === 'largeMessages'
-  // Segments that hold large messages would never be deleted and read from the history.
-  const tiering = isLarge ? undefined : base.tiering
-  const broker: Partial<NodeSettings> = {
-    ...base.broker,
-    ...{ maxOpenPops: 400_000, maxTransferCountOnMessageInMemory: 32 },
-    preferredLeaderIds: pick(random, [[], [], ['n0'], ['n1', 'n0']]),
-    ...(gray.kind === 'networkThread' && { threads: 'separate' }),
-    ...(isLarge && {
-      maxMessageSize: LARGE_MESSAGE_BYTES,
-      mappedFileSizeCommitLog: 1_024 * KIB,
-      logArenaSizeBytes: 2_048 * KIB,
-    }),
-  }
-  const noFaults = Object.fromEntries(Object.keys(FAULT_WEIGHTS).map((name) => [name, 0]))
-  const retention = Number(gray.hasRetention || tiering?.hasPressure === true)
-  return {
-    ...base,
-    ...{ seed, gray, members, nodes: members, hasWitness, broker },
-    ...{ rawNetwork: false, lossRate: 0, duplicateRate: 0, hasProcedures: false, sendMs: 600 },
-    hasOwnClients: tiering === undefined && random() < 0.25,
-    faults: { ...noFaults, retention } as Scenario['faults'],
-    tiering: tiering && { ...tiering, drill: 'none' },
-    limits: { ...base.limits, ...FULL_THROUGHPUT, ...(isLarge && { [RING_RESERVE]: 512 * KIB }) },
-  }
 }
 
 /** The clients of the history are a workload of their own, so most such runs have no other. */
@@ -530,13 +284,14 @@ function drawClients(seed: number, groups: number) {
 
 function drawScenario(
   seed: number,
+  features: Features,
   group: number,
+  groups: number,
 ): Omit<Scenario, 'hasOwnClients' | 'workloads' | 'tiering'> {
   const random = seededRandom(Math.imul(seed, 0x85ebca6b) ^ 0x5ce7a ^ (group << 24))
-  const groups = seed < FIRST_CLUSTER_SEED ? 1 : seed % 8 < 6 ? 2 : 3
-  const hasGroupAddress = seed % FIRST_CLUSTER_SEED >= FIRST_GROUP_ADDRESS_SEED
-  const scales = groups > 1 && seed % 2 === 1
-  const hasWitness = seed % FIRST_GROUP_ADDRESS_SEED >= FIRST_WITNESS_SEED
+  const hasGroupAddress = features.includes('address')
+  const scales = features.includes('scaling')
+  const hasWitness = features.includes('witness')
   const members = hasWitness ? 2 : pick(random, scales ? [3, 3, 1] : [3, 3, 3, 3, 3, 3, 3, 1, 2, 5])
   const nodes = members + (members < 5 && random() < 0.25 && !scales && !hasWitness ? 1 : 0)
   const toleratesFailure = members >= 3 || hasWitness
@@ -556,7 +311,7 @@ function drawScenario(
     members,
     nodes,
     hasWitness,
-    hasQuotas: hasWitness ? seed % 7 > 0 : seed % FIRST_GROUP_ADDRESS_SEED >= FIRST_QUOTA_SEED,
+    hasQuotas: features.includes('quotas'),
     faultPhaseMs: hasStraggler ? 8_000 : pick(random, [4_000, 6_000, 8_000]),
     faultMs: pick(random, [300, 600, 1_200]),
     faults,
@@ -584,7 +339,7 @@ function drawScenario(
     strayRate: pick(random, [0.04, 0.04, 0.4]),
     maxReadMs: pick(random, [0, 20, 100]),
     coldThresholdBytes: pick(random, [0, 0, 0, 64 * KIB]),
-    backup: seed % (2 * FIRST_BACKUP_SEED) < FIRST_BACKUP_SEED ? undefined : backupOf(random),
+    backup: features.includes('backup') ? backupOf(random) : undefined,
   }
 }
 

@@ -14,7 +14,7 @@ import { GrpcChannel } from './cluster/grpc-channel.ts'
 import { headersOf } from './cluster/grpc-client.ts'
 import { awaitNoProblem, type Environment } from './environment.ts'
 import { PASSING } from './history.ts'
-import { FIRST_MEMORY_SEED, RING_RESERVE } from './limits.ts'
+import { RING_RESERVE } from './limits.ts'
 import type { SimNode } from './node.ts'
 import { createGroup, createTopic, plainSend } from './operator.ts'
 import { ADMIN, pick, type Scenario } from './settings.ts'
@@ -35,15 +35,8 @@ const RECEIVES = 3
 const CLIENTS = 9
 const CHECK_MS = 50
 
-function hasTinyBudget(seed: number): boolean {
-  // `sim:new` walks the second block of each half million from its start.
-  const isSampled = Math.floor(seed / 100_000) % 5 === 1 && seed % 7 === 3
-  return isSampled || seed % 25_000 >= FIRST_MEMORY_SEED
-}
-
 export function withTinyBudget(scenario: Scenario): Scenario {
-  const { seed, gray, broker, limits } = scenario
-  if (!hasTinyBudget(seed) || (gray ?? scenario.calm) !== undefined) return scenario
+  const { broker, limits } = scenario
   const tiny = {
     clientMemorySizeBytes: BUDGET_BYTES,
     maxTransferBytesOnMessageInMemory: BATCH_BYTES,

@@ -12,18 +12,20 @@ import { giveBrokersKeys } from './calm/operations.ts'
 import { runScaling, runSideBySide } from './cluster/scenarios.ts'
 import type { Shared } from './environment.ts'
 import { EventLoop, type Host } from './event-loop.ts'
-import { FIRST_CLUSTER_SEED, setLimits } from './limits.ts'
+import { defaultFeaturesOf, groupScenariosOf, scenarioOf } from './features/seeds.ts'
+import type { Features } from './features/table.ts'
+import { setLimits } from './limits.ts'
 import { NameServers } from './name-servers.ts'
 import { Peers } from './peers.ts'
-import { groupScenariosOf, nameServersOf, type Scenario, scenarioOf } from './settings.ts'
+import { nameServersOf, type Scenario } from './settings.ts'
 import { Wires } from './sockets.ts'
-import { withTinyBudget } from './stalled-clients.ts'
 import { SiteDrill } from './standby/drill.ts'
 
-export { FIRST_CLUSTER_SEED, scenarioOf }
+export { defaultFeaturesOf, groupScenariosOf, scenarioOf }
 
 export interface RunResult {
   readonly seed: number
+  readonly features: Features
   readonly digest: string
   /** Empty if every promise held. */
   readonly failure: string
@@ -40,13 +42,15 @@ export class World implements Shared {
   readonly wires: Wires
   readonly nameServers: NameServers
   readonly groups: readonly BrokerGroup[]
+  readonly #features: Features
   readonly #trace = new Trace(scheduler)
   readonly #print: ((line: string) => void) | undefined
   readonly #counts: Record<string, number> = { runs: 1 }
 
-  constructor(seed: number, print?: (line: string) => void) {
-    const scenarios = groupScenariosOf(seed).map(withTinyBudget)
+  constructor(seed: number, features = defaultFeaturesOf(seed), print?: (line: string) => void) {
+    const scenarios = groupScenariosOf(seed, features)
     scheduler.reset()
+    this.#features = features
     this.#print = print
     this.random = seededRandom(Math.imul(seed, 0x9e3779b1) ^ 0xb20ce2)
     this.scenario = scenarios[0] as Scenario
@@ -79,7 +83,8 @@ export class World implements Shared {
     process.off('unhandledRejection', onRejection)
     const atMs = Math.floor(this.loop.nowMs)
     const counts = { ...this.#counts, events: this.loop.events, simulatedMs: atMs }
-    return { seed: this.scenario.seed, digest: this.#trace.digest, failure, atMs, counts }
+    const { seed } = this.scenario
+    return { seed, features: this.#features, digest: this.#trace.digest, failure, atMs, counts }
   }
 
   say(who: string, text: string): void {

@@ -10,13 +10,14 @@ import { awaitNoProblem } from '../broker/environment.ts'
 import { ROUTED } from '../broker/history.ts'
 import type { SimNode } from '../broker/node.ts'
 import { createGroup, createTopic, plainSend } from '../broker/operator.ts'
-import { pick, scenarioOf } from '../broker/settings.ts'
-import { World } from '../broker/world.ts'
+import { pick } from '../broker/settings.ts'
+import { scenarioOf, World } from '../broker/world.ts'
 import { ensure } from '../failure.ts'
 import { sendRequest } from '../requests.ts'
 import { CLIENT_IDS, FEED, GoConsumer, GROUP } from './go-consumer.ts'
 
 const FIRST_SEED = 500_000
+const FEATURES = ['address'] as const
 const LIMIT_MS = 5_000
 /** A quiet connection is reset after 500 ms. */
 const STALL_MS = 650
@@ -26,14 +27,14 @@ const SILENCE_MS = 1_000
 /** The nth seed with a group address and three replicas. */
 function seedOf(number: number): number {
   for (let seed = FIRST_SEED, count = 0; ; seed++) {
-    const { nodes, members, hasUsers, broker } = scenarioOf(seed)
+    const { nodes, members, hasUsers, broker } = scenarioOf(seed, FEATURES)
     const suits = nodes === 3 && members === 3 && !hasUsers && broker.followersTakeSends
     if (suits && ++count === number) return seed
   }
 }
 
 export async function runTrial(number: number, print?: (line: string) => void): Promise<void> {
-  const world = new World(seedOf(number), print)
+  const world = new World(seedOf(number), FEATURES, print)
   const group = world.groups[0] as BrokerGroup
   await world.loop.run(async () => {
     const { loop, random } = world

@@ -4,7 +4,7 @@
  */
 
 import { type Random, randomBetween, seededRandom } from '@ringledger/base'
-import { FIRST_KEY_ORDER_SEED } from '../broker/keys/scenario.ts'
+import { firstSeedOf } from '../broker/features/table.ts'
 import { withDeletions, withRunningDeletion } from './deletions.ts'
 import { derivedScriptOf, FIRST_DERIVED_SEED } from './derived/generate.ts'
 import { withEmptyNameServer } from './message-groups.ts'
@@ -132,7 +132,7 @@ export function scriptOf(seed: number): string[] {
   if (seed >= FIRST_DERIVED_SEED) return derivedScriptOf(seed)
   const script = withOutages(withSuspects(ordinaryScriptOf(seed), seed), seed)
   const keyed =
-    seed < FIRST_KEY_ORDER_SEED ? script : withKeyOrder(script, seededRandom(seed ^ 0x6e75))
+    seed < firstSeedOf('keys') ? script : withKeyOrder(script, seededRandom(seed ^ 0x6e75))
   return withLiteSuspects(withDeletions(keyed, seededRandom(Math.imul(seed, 0x1d0b5e27))), seed)
 }
 

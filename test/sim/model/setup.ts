@@ -2,8 +2,10 @@
 import { seededRandom } from '@ringledger/base'
 import { planBrokerGroups } from '../../../packages/cli/src/commands/configure/broker-group-plan.ts'
 import { serverFiles } from '../../../packages/cli/src/commands/configure/configure.ts'
+import { scenarioOf } from '../broker/features/seeds.ts'
+import { firstSeedOf } from '../broker/features/table.ts'
 import { drawLimits, HISTORY_LIMITS, MODEL_LIMITS } from '../broker/limits.ts'
-import { FIRST_HISTORY_SEED, type Scenario, scenarioOf } from '../broker/settings.ts'
+import type { Scenario } from '../broker/settings.ts'
 import { CLUSTER, type Step } from './script.ts'
 
 export const HOUR_MS = 3_600_000
@@ -28,7 +30,7 @@ export function delayLevelsText(count: number): string {
 
 export function scenariosOf(step: Step): Scenario[] {
   const seed = step.number('seed', 1)
-  const drawn = scenarioOf(FIRST_HISTORY_SEED + (seed % 25_000))
+  const drawn = scenarioOf(firstSeedOf('tiered') + (seed % 25_000), ['backup', 'tiered'])
   const hasWitness = step.has('witness')
   const members = step.number('replicas', 1) - Number(hasWitness)
   const groups = step.number('brokers', 1)

@@ -4,9 +4,6 @@
  */
 import { type Random, randomBetween } from '@ringledger/base'
 
-/** Seeds from here on have the features and faults of an ordinary seed, and an age. */
-export const FIRST_AGED_SEED = 200_000_000
-
 export interface Age {
   /** Of the log's first entry. */
   readonly position: number

@@ -14,7 +14,7 @@ import { awaitNoProblem, type Shared } from '../environment.ts'
 import { createGroup, createTopic, Operator, plainSend } from '../operator.ts'
 import { ADMIN } from '../settings.ts'
 import { POPPING } from '../standby/consumers.ts'
-import { EVERYONE, hasDerivedGroups, LANE, startGrpc } from './grpc.ts'
+import { EVERYONE, LANE, startGrpc } from './grpc.ts'
 import { changeKeys, OPERATE } from './operations.ts'
 import { startRemoting } from './remoting.ts'
 
@@ -83,7 +83,7 @@ async function setUp(group: BrokerGroup): Promise<void> {
     ...[Reader.PUSH, POPPING, Readers.GRPC].map((name) => createGroup(name)),
     { code: RequestCode.UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, body: ordered },
   ]
-  if (hasDerivedGroups(group)) {
+  if (scenario.calm.hasDerivedGroups) {
     requests.push(createGroup(Readers.GRPC, { '+lane.property': 'lane' }))
     requests.push(createGroup(EVERYONE, { '+message.model': 'broadcasting' }))
   }

@@ -7,7 +7,6 @@ import { send, Type } from '../cluster/grpc-clients.ts'
 import { startReceiving } from '../cluster/grpc-consumers.ts'
 import type { Outside } from '../cluster/outside.ts'
 import { ROUTED } from '../history.ts'
-import { FIRST_DERIVED_CALM_SEED } from './scenario.ts'
 
 /** Each has a queue of its own, and the two are on different broker groups. */
 const KEYS = ['key0', 'key2']
@@ -25,10 +24,6 @@ export const LANE: string = `${Readers.GRPC}--gray`
 export const EVERYONE = 'Everyone'
 const MARK = { name: 'lane', value: 'gray' }
 
-export function hasDerivedGroups({ scenario }: Pick<Outside, 'scenario'>): boolean {
-  return scenario.seed >= FIRST_DERIVED_CALM_SEED
-}
-
 /** To the oracle, the marked messages are a topic of their own, so a lane must never close. */
 function startDerived(world: Outside, oracle: CalmOracle): void {
   oracle.addReader({ name: LANE, topic: LANE, isOrdered: false, limitMs: CALM_DELAY_MS })
@@ -43,8 +38,9 @@ function startDerived(world: Outside, oracle: CalmOracle): void {
 
 /** Returns a function for each topic that sends its next message. */
 export function startGrpc(world: Outside, oracle: CalmOracle): (() => Promise<void>)[] {
+  const { hasDerivedGroups, hasLongJobs } = world.scenario.calm
   const jobsMs = new Map<string, number>()
-  if (hasDerivedGroups(world)) startDerived(world, oracle)
+  if (hasDerivedGroups) startDerived(world, oracle)
   return Object.entries(GRPC_READERS).map(([topic, reader]) => {
     const isOrdered = topic === Routed.FIFO
     oracle.addReader({ name: reader, topic, isOrdered, limitMs: CALM_DELAY_MS })
@@ -58,14 +54,14 @@ export function startGrpc(world: Outside, oracle: CalmOracle): (() => Promise<vo
       world.loop.call(client.process.thread, async () => {
         const key = isOrdered ? KEYS[count % KEYS.length] : undefined
         const jobMs = world.random() < 0.1 ? (isOrdered ? ORDERED_JOB_MS : JOB_MS) : 0
-        const isLong = world.scenario.calm.hasLongJobs && count < 2 && !isOrdered
+        const isLong = hasLongJobs && count < 2 && !isOrdered
         const workMs = isLong ? FIRST_JOB_MS : jobMs
         const message = { name: `${ROUTED}${topic}-${count++}`, topic, key, workMs } as Message
         const properties = isOrdered
           ? { messageType: Type.FIFO, messageGroup: key }
           : { messageType: Type.NORMAL }
         jobsMs.set(message.name, workMs)
-        const isMarked = hasDerivedGroups(world) && !isOrdered && count % 3 === 0
+        const isMarked = hasDerivedGroups && !isOrdered && count % 3 === 0
         oracle.onSend(isMarked ? { ...message, topic: LANE, workMs } : message)
         for (let left = SEND_ATTEMPTS; left > 0 && !message.isAcknowledged; left--) {
           await send(world, client, message, properties, isMarked ? [MARK] : [])

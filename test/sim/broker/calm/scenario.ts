@@ -1,10 +1,6 @@
 /** What a seed of the calm day decides before its run. */
 import { type Random, randomBetween } from '@ringledger/base'
 
-export const FIRST_CALM_SEED = 600_000_000
-/** From here on, a canary lane and two broadcasting consumers take part. */
-export const FIRST_DERIVED_CALM_SEED = 650_000_000
-
 const OPERATIONS = ['restart', 'electMaster', 'replacement', 'retention', 'keys'] as const
 export type Operation = (typeof OPERATIONS)[number]
 
@@ -20,10 +16,15 @@ export interface CalmScenario {
   readonly popsInOrder: boolean
   /** Some jobs outlast a renewal. The run must wait for them, which doubles its cost. */
   readonly hasLongJobs: boolean
+  /** A canary lane and two broadcasting consumers take part. */
+  readonly hasDerivedGroups: boolean
 }
 
 /** A change of keys is three rolling restarts of all broker groups, so few seeds have one. */
-export function drawCalm(random: Random, hasUsers: boolean): CalmScenario {
+export function drawCalm(
+  random: Random,
+  hasUsers: boolean,
+): Omit<CalmScenario, 'hasDerivedGroups'> {
   const draw = <Value>(values: readonly Value[]) => values[randomBetween(random, 0, values.length)]
   const possible = OPERATIONS.filter((one) => one !== 'keys' || (hasUsers && random() < 0.3))
   const operations = [...new Set([draw(possible), draw(possible), draw(possible)])]

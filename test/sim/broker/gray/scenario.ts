@@ -1,10 +1,6 @@
 /** What a gray seed decides: one lasting fault, its severity, and the role that it meets. */
 import type { Random } from '@ringledger/base'
 
-/** Seeds from here on have one broker group with one lasting fault. */
-export const FIRST_GRAY_SEED = 100_000_000
-/** From here on two, each with a fault of its own, and clients that follow routes. */
-export const FIRST_GRAY_CLUSTER_SEED = 150_000_000
 export const LARGE_MESSAGE_BYTES: number = 384 * 1024
 /** Longer than any fault lasts. */
 const HUNG_MS = 60_000
@@ -53,12 +49,12 @@ export interface GrayScenario {
 }
 
 export function drawGray(
-  seed: number,
+  turn: number,
   random: Random,
   voters: number,
   hasWitness: boolean,
 ): GrayScenario {
-  const kind = KINDS[(seed - FIRST_GRAY_SEED) % KINDS.length] as GrayKind
+  const kind = KINDS.at(turn % KINDS.length) as GrayKind
   const [leastMs, greatestMs] = SEVERITIES_MS[kind]
   const suitsWitness = hasWitness && !ONLY_OF_BROKERS.includes(kind)
   const other = suitsWitness && random() < 0.6 ? 'witness' : 'follower'

@@ -1,9 +1,6 @@
 /** The seeds whose replicas have different kinds of file systems. */
 import type { FakeFileSystem } from '../../../../packages/io/src/disk/names-fake.ts'
 
-/** Seeds from here on have the features and faults of an ordinary seed, and awkward names. */
-export const FIRST_NAMES_SEED = 700_000_000
-
 const FILE_SYSTEMS: readonly FakeFileSystem[] = [
   'macos',
   'windows',

@@ -1,7 +1,6 @@
 /** What a seed with a standby site decides before its run. */
 import { type Random, randomBetween } from '@ringledger/base'
 
-export const FIRST_STANDBY_SEED = 300_000_000
 export const SITE_NAMES = ['east', 'west'] as const
 /** The first one begins as the primary site. */
 export type Site = 0 | 1
@@ -42,7 +41,7 @@ export function drawStandby(random: Random): StandbyScenario {
 }
 
 /** Adds clients, and turns the third replica of some sites into a witness. */
-export function withFeatures<Scenario extends Layout>(
+export function withClientsAndWitnesses<Scenario extends Layout>(
   scenario: Scenario,
   random: Random,
 ): Scenario {

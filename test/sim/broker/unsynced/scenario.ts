@@ -1,11 +1,6 @@
 /** The seeds whose leader delivers messages that its own disk does not have yet. */
 import type { Random } from '@ringledger/base'
 
-/** Seeds from here on have one broker group whose leader's disk stalls. Odd ones use ASYNC_FLUSH. */
-export const FIRST_UNSYNCED_SEED = 800_000_000
-/** Seeds from here on run the clients and faults of the others with ASYNC_FLUSH. */
-export const FIRST_ASYNC_SEED = 900_000_000
-
 /** What happens to the leader during a stall. `fill`: its sends reach the limit of the arena. */
 export const OUTCOMES = ['fill', 'wait', 'power', 'kill', 'stop', 'transfer', 'isolation'] as const
 export type Outcome = (typeof OUTCOMES)[number]
