@@ -1,7 +1,6 @@
 /** Sends and pulls for simulated remoting clients, which name only the fields that they vary. */
 import { decodeMessage, PullSysFlag, RequestCode, type StoredMessage } from '@ringledger/protocol'
-
-type Fields = Readonly<Record<string, string | number | boolean>>
+import type { Fields } from './broker/client.ts'
 
 /** With a default topic that creates nothing. */
 export function sendRequest(topic: string, body: string | Buffer, fields: Fields = {}) {

@@ -4,16 +4,17 @@
  */
 
 import {
-  formatProperties,
   parseOffsetMessageId,
   RequestCode,
   ResponseCode,
   retryTopicOf,
   type StoredMessage,
 } from '@ringledger/protocol'
-import * as pop from '../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
-import { messagesIn, pullRequest, sendRequest } from '../requests.ts'
-import { type Request, SimClient } from './client.ts'
+import { pop } from '../clients/pop-consumer.ts'
+import { sendOf } from '../clients/producer.ts'
+import { consumerHeartbeat, queuesOf, type Subscriber } from '../clients/push-consumer.ts'
+import type { PushQueue } from '../clients/push-queue.ts'
+import { SimClient } from './client.ts'
 import type { Environment, Model } from './environment.ts'
 import { nameOf, QUEUE_IDS } from './history.ts'
 import { pick } from './settings.ts'
@@ -27,7 +28,6 @@ export const Reader = {
   POP: 'Shipping',
   ORDERED: 'Accounts',
 } as const
-const PullFlag = { COMMIT: 1, SUSPEND: 2, SUBSCRIPTION: 4 } as const
 
 export interface Order {
   readonly name: string
@@ -90,13 +90,19 @@ export class Applications implements Model {
     // docs/concepts/delivery.md: "Otherwise the client's `consumeFromWhere` decides, by default for
     // the end of the queue"
     const recipient = this.#add(group, name, group === Reader.LATE ? Number.POSITIVE_INFINITY : 0)
-    const queues = QUEUE_IDS.map((queueId) => ({ topic: ORDERS, queueId }))
-    if (group === Reader.PUSH) queues.push({ topic: retryTopicOf(group), queueId: 0 })
-    client.heartbeat = heartbeatOf(recipient)
-    for (const queue of queues) {
-      const consumer = new PushConsumer(this.#world, this, client, recipient, queue)
-      client.run(() => consumer.run())
-    }
+    const subscriber = subscriberOf(group)
+    const heartbeat = consumerHeartbeat(name, subscriber)
+    client.heartbeat = heartbeat
+    const queues = queuesOf(subscriber.topics, {
+      ...{ ...subscriber, heartbeat, startsAt: group === Reader.LATE ? 'max' : 'min' },
+      ...{ batchSize: 8, pollMs: 800, pullsCommitFrom: 1, releasesWhenMoved: true },
+      ask: (request, about) => {
+        const strays = request.code === RequestCode.PULL_MESSAGE && this.#sometimes(0.1)
+        return client.ask(request, about, strays ? client.anyReplica() : undefined)
+      },
+      listener: (message, queue) => this.#consume(recipient, message, queue),
+    })
+    for (const queue of queues) client.run(() => this.#keepPulling(client, queue))
   }
 
   /** A consumer group that the restore has forgotten is owed only what follows. */
@@ -124,8 +130,8 @@ export class Applications implements Model {
     this.#sending++
     for (let number = 0; this.isProducing; number++) {
       const name = `order-${number}`
-      const i = formatProperties(new Map([['UNIQ_KEY', name]]))
-      const request = sendRequest(ORDERS, name, { e: pick(random, QUEUE_IDS), i })
+      const draft = { body: name, properties: { UNIQ_KEY: name } }
+      const request = sendOf(ORDERS, [draft], { e: pick(random, QUEUE_IDS) })
       const askedMs = loop.nowMs
       const response = await client.ask(request, name)
       if (response?.code === ResponseCode.SUCCESS) {
@@ -143,140 +149,40 @@ export class Applications implements Model {
     const fields = { consumerGroup: group, topic: ORDERS, order, invisibleTime: '1500' }
     for (let attempt = 0; this.isConsuming; attempt++) {
       await client.pause(this.isProducing ? 300 : 50)
-      const response = await client.ask(pop.popRequest({ ...fields, attemptId: `${attempt}` }))
-      if (response?.code !== ResponseCode.SUCCESS) continue
+      const { messages } = await pop(client.askAt(), { ...fields, attemptId: attempt })
+      if (messages.length === 0) continue
       // The acknowledgements may reach a restored broker group, with receipts of its original.
       if (this.isProducing) await client.pause(200)
-      const acks = pop.poppedIn(response, ORDERS).map((popped) => {
-        consumed.add(popped.text)
-        return client.ask(pop.ackRequest(popped, group), popped.text)
-      })
-      await Promise.all(acks)
+      for (const { name } of messages) consumed.add(name)
+      await Promise.all(messages.map((popped) => popped.ack()))
     }
   }
-}
 
-/** One queue of a push consumer, which keeps its offsets as the Java client does. */
-class PushConsumer {
-  readonly #world: Environment
-  readonly #applications: Applications
-  readonly #client: SimClient
-  readonly #recipient: Recipient
-  readonly #queue: { consumerGroup: string; topic: string; queueId: number }
-  readonly #broadcasts: boolean
-  /** -1: to be loaded. */
-  #pullOffset = -1
-  /** Only PULL_OFFSET_MOVED lowers it. A broadcasting consumer keeps it in a file. */
-  #consumedOffset = 0
-
-  constructor(
-    world: Environment,
-    applications: Applications,
-    client: SimClient,
-    recipient: Recipient,
-    queue: { topic: string; queueId: number },
-  ) {
-    this.#world = world
-    this.#applications = applications
-    this.#client = client
-    this.#recipient = recipient
-    this.#queue = { consumerGroup: recipient.group, ...queue }
-    this.#broadcasts = recipient.group === Reader.BROADCAST
-  }
-
-  async run(): Promise<void> {
-    const client = this.#client
-    while (this.#applications.isConsuming) {
+  async #keepPulling(client: SimClient, queue: PushQueue): Promise<void> {
+    while (this.isConsuming) {
       await client.pause(100)
       // Meanwhile the queue may grow past an offset from before a restore.
       if (this.#sometimes(0.06)) await client.pause(2_000)
-      if (this.#sometimes(0.03)) await this.#release()
-      if (this.#pullOffset < 0) await this.#load()
-      if (this.#pullOffset >= 0) await this.#pull()
-      if (this.#sometimes(0.1)) await this.#commit()
+      if (this.#sometimes(0.03)) await queue.release()
+      if (!queue.isAssigned) await queue.assign()
+      await queue.consumeBatch()
+      if (this.#sometimes(0.1) && queue.isAssigned) await queue.commit()
     }
-  }
-
-  #sometimes(probability: number): boolean {
-    return this.#applications.isProducing && this.#world.random() < probability
-  }
-
-  /** As at a shutdown or rebalance. */
-  async #release(): Promise<void> {
-    await this.#commit()
-    this.#pullOffset = -1
-  }
-
-  async #commit(): Promise<void> {
-    if (this.#broadcasts || this.#pullOffset < 0) return
-    const ext = { ...this.#queue, commitOffset: this.#consumedOffset }
-    await this.#client.ask({ code: RequestCode.UPDATE_CONSUMER_OFFSET, ext }, `${ext.commitOffset}`)
-  }
-
-  async #load(): Promise<void> {
-    const client = this.#client
-    const ext = this.#queue
-    if (!this.#broadcasts) {
-      let response = await client.ask({ code: RequestCode.QUERY_CONSUMER_OFFSET, ext })
-      if (response?.code === ResponseCode.QUERY_NOT_FOUND) {
-        const { GET_MAX_OFFSET, GET_MIN_OFFSET } = RequestCode
-        const isLate = ext.consumerGroup === Reader.LATE
-        response = await client.ask({ code: isLate ? GET_MAX_OFFSET : GET_MIN_OFFSET, ext })
-      }
-      if (response?.code !== ResponseCode.SUCCESS) return
-      this.#consumedOffset = Number(response.ext.offset)
-    }
-    this.#pullOffset = this.#consumedOffset
-  }
-
-  async #pull(): Promise<void> {
-    const client = this.#client
-    const commits = !this.#broadcasts && this.#consumedOffset > 0
-    const request = pullRequest({
-      ...{ ...this.#queue, queueOffset: this.#pullOffset, commitOffset: this.#consumedOffset },
-      ...{ maxMsgNums: 8, suspendTimeoutMillis: 800 },
-      sysFlag: PullFlag.SUSPEND | (commits ? PullFlag.COMMIT : 0),
-    })
-    const about = `${this.#queue.topic}/${this.#queue.queueId} at ${this.#pullOffset}`
-    const address = this.#sometimes(0.1) ? client.anyReplica() : undefined
-    const response = await client.ask(request, about, address)
-    if (response?.code === ResponseCode.SUBSCRIPTION_NOT_EXIST) {
-      await client.ask(client.heartbeat as Request)
-    }
-    if (response?.ext.nextBeginOffset === undefined) return
-    const next = Number(response.ext.nextBeginOffset)
-    if (response.code === ResponseCode.PULL_OFFSET_MOVED) {
-      this.#consumedOffset = next
-      return await this.#release()
-    }
-    for (const message of messagesIn(response.body)) {
-      await this.#consume(message)
-    }
-    this.#pullOffset = next
-    this.#consumedOffset = Math.max(this.#consumedOffset, next)
   }
 
   /** Some messages become dead letters, and count only when the operator has resent them. */
-  async #consume(message: StoredMessage): Promise<void> {
-    const name = nameOf(message)
-    const { consumerGroup: group, topic } = this.#queue
-    if (group === Reader.PUSH && topic === ORDERS && this.#sometimes(0.1)) {
-      const ext = { offset: message.physicalOffset, group, delayLevel: -1, originMsgId: name }
-      const request = { code: RequestCode.CONSUMER_SEND_MSG_BACK, ext }
-      if ((await this.#client.ask(request, name))?.code === ResponseCode.SUCCESS) return
-    }
-    this.#recipient.consumed.add(name)
+  async #consume({ group, consumed }: Recipient, message: StoredMessage, queue: PushQueue) {
+    const fails = group === Reader.PUSH && queue.ext.topic === ORDERS && this.#sometimes(0.1)
+    if (!fails || !(await queue.sendBack(message, -1))) consumed.add(nameOf(message))
+  }
+
+  #sometimes(probability: number): boolean {
+    return this.isProducing && this.#world.random() < probability
   }
 }
 
-export function heartbeatOf({ group, name }: Pick<Recipient, 'group' | 'name'>): Request {
+export function subscriberOf(group: string): Subscriber {
   const topics = group === Reader.PUSH ? [ORDERS, retryTopicOf(group)] : [ORDERS]
-  const consumer = {
-    groupName: group,
-    consumeType: 'CONSUME_PASSIVELY',
-    messageModel: group === Reader.BROADCAST ? 'BROADCASTING' : 'CLUSTERING',
-    consumeFromWhere: `CONSUME_FROM_${group === Reader.LATE ? 'LAST' : 'FIRST'}_OFFSET`,
-    subscriptionDataSet: topics.map((topic) => ({ topic, subString: '*', subVersion: 0 })),
-  }
-  return { code: RequestCode.HEART_BEAT, body: { clientID: name, consumerDataSet: [consumer] } }
+  const from = group === Reader.LATE ? 'LAST' : 'FIRST'
+  return { group, topics, from, broadcasts: group === Reader.BROADCAST }
 }

@@ -34,17 +34,28 @@ const USUAL: ReadonlySet<number> = new Set([
   ResponseCode.POLLING_TIMEOUT,
 ])
 
+export type Fields = Readonly<Record<string, string | number | boolean>>
+
 export interface Request {
   readonly code: number
-  readonly ext?: Readonly<Record<string, string | number | boolean>>
+  readonly ext?: Fields
   readonly body?: string | Buffer | object
   readonly timeoutMs?: number
 }
+
+/** Has the routes, timeouts and faults, so that one consumer runs under a nemesis and in a script. */
+export type Ask = (request: Request, about?: string) => Promise<RemotingCommand | undefined>
 
 export interface Route {
   readonly brokerDatas: { brokerName: string; brokerAddrs: Record<string, string> }[]
   readonly queueDatas: QueueData[]
   readonly orderTopicConf?: string
+}
+
+export function encoded({ code, ext = {}, body = '' }: Request): RequestInit {
+  const fields = Object.fromEntries(Object.entries(ext).map(([name, text]) => [name, `${text}`]))
+  const isRaw = typeof body === 'string' || Buffer.isBuffer(body)
+  return { code, ext: fields, body: Buffer.from(isRaw ? body : JSON.stringify(body)) }
 }
 
 export function timeoutOf({ timeoutMs, ext }: Request): number {
@@ -108,6 +119,11 @@ export class SimClient {
       await this.pause(PAUSE_MS)
     }
     return response
+  }
+
+  /** By default at the leader that its route names. */
+  askAt(address?: string): Ask {
+    return (request, about) => this.ask(request, about, address)
   }
 
   /** Repeats the request until it succeeds. */
@@ -195,11 +211,8 @@ export class SimClient {
     return link
   }
 
-  #encode({ code, ext = {}, body = '' }: Request): RequestInit {
-    const fields = Object.fromEntries(Object.entries(ext).map(([name, text]) => [name, `${text}`]))
-    const isRaw = typeof body === 'string' || Buffer.isBuffer(body)
-    const bytes = Buffer.from(isRaw ? body : JSON.stringify(body))
+  #encode(request: Request): RequestInit {
     const { language, version } = this
-    return signed({ code, ext: fields, body: bytes, language, version }, this.credentials)
+    return signed({ ...encoded(request), language, version }, this.credentials)
   }
 }

@@ -5,22 +5,22 @@
  */
 import { type RemotingCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { liteQueueOf } from '../../../packages/broker/src/service/common/topics/lite-names.ts'
-import * as lite from '../../../packages/broker/src/service/consuming/lite/lite-client-fake.ts'
-import * as pop from '../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
+import { type Held, liteSubscription, pop, popLite } from '../clients/pop-consumer.ts'
 import { ensure } from '../failure.ts'
-import { type Request, SimClient } from './client.ts'
+import { SimClient } from './client.ts'
 import type { Environment, Model } from './environment.ts'
 import { QUEUE_IDS, TOLERANCE_MS, Topic, type Unit } from './history.ts'
 import { LITE_TOPICS } from './producers.ts'
 import { brokerNameOf, pick } from './settings.ts'
 
 export const LITE_GROUP = 'LiteReaders'
+const LITE_NAMES = { consumerGroup: LITE_GROUP, topic: Topic.LITE }
 const RESUBSCRIBE_MS = 3_000
 
 interface Delivery {
   readonly units: Unit[]
   readonly unit: Unit
-  readonly ack: Request
+  readonly held: Held
 }
 
 /** What one pop has got of a queue. */
@@ -82,14 +82,11 @@ export class OrderedConsumers implements Model {
         this.#check(queue, { attemptId, askedMs, receivedMs, units: some.map(({ unit }) => unit) })
       }
       attemptId = `${++this.#attempts}`
-      for (const { unit, ack } of deliveries) {
+      for (const { unit, held } of deliveries) {
         if (client.misbehaves(0.2)) break
-        if (client.misbehaves(0.1)) {
-          const ext = { ...ack.ext, invisibleTime: world.scenario.invisibleMs }
-          await client.ask({ code: RequestCode.CHANGE_MESSAGE_INVISIBLETIME, ext }, unit.sent?.name)
-        }
+        if (client.misbehaves(0.1)) await held.changeInvisibleTime(world.scenario.invisibleMs)
         this.#consumed.add(unit)
-        await client.ask(ack, unit.sent?.name)
+        await held.ack()
       }
     }
   }
@@ -119,33 +116,32 @@ export class OrderedConsumers implements Model {
   }
 
   async #popOrdered(client: SimClient, attemptId: string): Promise<Delivery[] | undefined> {
-    const fields = { topic: Topic.ORDERED, order: 'true', maxMsgNums: '4' }
-    const response = await client.ask(pop.popRequest({ ...fields, ...this.#popFields(attemptId) }))
-    if (response?.code !== ResponseCode.SUCCESS) return response && []
-    return pop.poppedIn(response, Topic.ORDERED).map((popped) => {
-      const { queueId, queueOffset } = popped.message
-      const units = this.#world.history.unitsOf(Topic.ORDERED, queueId)
-      return { units, unit: unitOf(units, queueOffset, popped.text), ack: pop.ackRequest(popped) }
+    const fields = { consumerGroup: 'G', topic: Topic.ORDERED, order: true, maxMsgNums: 4 }
+    const { code, messages } = await pop(client.askAt(), {
+      ...fields,
+      ...this.#popFields(attemptId),
     })
+    if (code === undefined) return undefined
+    return messages.map((held) => this.#deliveryOf(held, Topic.ORDERED))
   }
 
   async #popLite(client: SimClient, attemptId: string): Promise<Delivery[] | undefined> {
-    const names = { consumerGroup: LITE_GROUP, topic: Topic.LITE }
-    const request = lite.popRequest(client.name, { ...names, ...this.#popFields(attemptId) })
-    const response = await client.ask(request)
-    if (response?.code !== ResponseCode.SUCCESS) return response && []
-    return lite.got(response).map(({ text, liteTopic, receipt }) => {
-      const units = this.#world.history.unitsOf(liteQueueOf(Topic.LITE, liteTopic), 0)
-      const ack = { code: RequestCode.ACK_MESSAGE, ext: { ...receipt, ...names } }
-      return { units, unit: unitOf(units, Number(receipt.offset), text), ack }
-    })
+    const fields = { ...LITE_NAMES, ...this.#popFields(attemptId) }
+    const { code, messages } = await popLite(client.askAt(), client.name, fields)
+    if (code === undefined) return undefined
+    return messages.map((held) => this.#deliveryOf(held, liteQueueOf(Topic.LITE, held.liteTopic)))
+  }
+
+  #deliveryOf(held: Held, topic: string): Delivery {
+    const units = this.#world.history.unitsOf(topic, held.queueId)
+    const unit = units.find((one) => one?.queueOffset === held.offset)
+    ensure(unit?.sent?.body === held.text, `${held.name} is popped as offset ${held.offset}`)
+    return { units, unit, held }
   }
 
   async #subscribe(client: SimClient, names: readonly string[]): Promise<void> {
-    const change = (action: string, liteTopicSet: readonly string[]): Request => {
-      const whose = { clientId: client.name, group: LITE_GROUP, topic: Topic.LITE }
-      const subscriptionSet = [{ ...whose, action, liteTopicSet }]
-      return { code: RequestCode.LITE_SUBSCRIPTION_CTL, body: { subscriptionSet } }
+    const change = (action: string, liteTopics: readonly string[]) => {
+      return liteSubscription(client.name, LITE_NAMES, action, liteTopics)
     }
     while (this.#world.phase !== 'idle') {
       await client.insist(change('COMPLETE_ADD', names))
@@ -156,12 +152,6 @@ export class OrderedConsumers implements Model {
       await this.#world.loop.pass(RESUBSCRIBE_MS)
     }
   }
-}
-
-function unitOf(units: readonly Unit[], queueOffset: number, body: string): Unit {
-  const unit = units.find((one) => one?.queueOffset === queueOffset)
-  ensure(unit?.sent?.body === body, `${body.split(' ')[0]} is popped as offset ${queueOffset}`)
-  return unit
 }
 
 /** Two consumers that compete for the lock of one queue. A run is shorter than a lock lasts. */

@@ -5,16 +5,11 @@
  */
 
 import { formatProperties, RequestCode, ResponseCode } from '@ringledger/protocol'
-import {
-  ackRequest,
-  changeTimeRequest,
-  type Popped,
-  poppedIn,
-  popRequest,
-} from '../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
+import { popRequest } from '../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
+import { type Held, type Popped, pop } from '../clients/pop-consumer.ts'
 import { ensure } from '../failure.ts'
 import { messagesIn, pullRequest, sendRequest } from '../requests.ts'
-import { type Request, SimClient } from './client.ts'
+import { SimClient } from './client.ts'
 import type { Environment, Model } from './environment.ts'
 import { nameOf, QUEUE_IDS, type Sent, TOLERANCE_MS, Topic } from './history.ts'
 import { brokerNameOf, pick } from './settings.ts'
@@ -103,16 +98,13 @@ export class PopConsumers implements Model {
       await client.pause(world.phase === 'calm' ? 20 : 120)
       if (client.misbehaves(0.1)) await this.#look(client)
       const askedMs = loop.nowMs
-      const response = await client.ask(
-        popRequest({
-          invisibleTime: `${scenario.invisibleMs}`,
-          maxMsgNums: pick(random, ['2', '8', '32']),
-          pollTime: pick(random, ['0', '1200']),
-          bornTime: `${random() < 0.3 ? loop.wallMs() : 0}`,
-        }),
-      )
-      if (response?.code !== ResponseCode.SUCCESS) continue
-      const messages = poppedIn(response)
+      const { code, messages } = await pop(client.askAt(), {
+        ...{ consumerGroup: 'G', topic: Topic.MIXED, invisibleTime: scenario.invisibleMs },
+        maxMsgNums: pick(random, [2, 8, 32]),
+        pollTime: pick(random, [0, 1_200]),
+        bornTime: random() < 0.3 ? loop.wallMs() : 0,
+      })
+      if (code !== ResponseCode.SUCCESS) continue
       ensure(messages.length > 0, 'a pop succeeds without messages')
       const leases = messages.map((popped) => this.#onPopped(client, popped, askedMs))
       await Promise.all(messages.map((popped, at) => this.#handle(client, popped, leases[at])))
@@ -127,7 +119,7 @@ export class PopConsumers implements Model {
     await client.ask({ ...popRequest(times), code })
   }
 
-  #onPopped(client: SimClient, { message, topic, receipt }: Popped, askedMs: number) {
+  #onPopped(client: SimClient, { message, isRetry, receipt }: Popped, askedMs: number) {
     const { history, loop, clocks, scenario } = this.#world
     ensure(nameOf(message) !== FOREIGN, `G gets a retry of ${NAMESAKE}`)
     const sent = history.sentAs(message)
@@ -146,7 +138,7 @@ export class PopConsumers implements Model {
       return undefined
     }
     const lease = { askedMs, hiddenUntilMs: askedMs + scenario.invisibleMs, isSettled: false }
-    this.#leases.set(sent, topic === Topic.MIXED ? lease : undefined)
+    this.#leases.set(sent, isRetry ? undefined : lease)
     return lease
   }
 
@@ -157,29 +149,25 @@ export class PopConsumers implements Model {
     if (client.misbehaves(0.2)) return
     if (client.misbehaves(0.1)) await client.pause(500)
     this.#consumed.add(sent)
-    const request =
-      random() < 0.2 ? batchAckRequest(popped, brokerNameOf(scenario)) : ackRequest(popped)
+    const isBatch = random() < 0.2
     for (let attempt = 0; attempt < 2; attempt++) {
-      const response = await client.ask(request, sent.name)
+      const response = await (isBatch ? popped.ackInBatch(brokerNameOf(scenario)) : popped.ack())
       if (response?.code !== ResponseCode.SUCCESS) continue
       if (lease !== undefined && this.#holds(lease)) lease.isSettled = true
       return
     }
   }
 
-  async #extend(client: SimClient, popped: Popped, lease: Lease | undefined): Promise<Popped> {
+  async #extend(client: SimClient, popped: Held, lease: Lease | undefined): Promise<Held> {
     const { loop, scenario } = this.#world
     await client.pause(100)
     const askedMs = loop.nowMs
-    const request = changeTimeRequest(popped, scenario.invisibleMs)
-    const response = await client.ask(request, popped.receipt)
-    if (response?.code !== ResponseCode.SUCCESS) return popped
+    const extended = await popped.changeInvisibleTime(scenario.invisibleMs)
+    if (extended === undefined) return popped
     if (lease !== undefined && this.#holds(lease)) {
       lease.hiddenUntilMs = askedMs + scenario.invisibleMs
     }
-    const { popTime, invisibleTime, reviveQid } = response.ext
-    const head = [popped.message.queueOffset, popTime, invisibleTime, reviveQid]
-    return { ...popped, receipt: [...head, ...popped.receipt.split(' ').slice(4)].join(' ') }
+    return extended
   }
 
   /** No broker can think that its time is over. */
@@ -189,14 +177,4 @@ export class PopConsumers implements Model {
     // docs/guarantees.md: "after a failover they may be redelivered early"
     return loop.nowMs + clocks.spreadMs(askedMs) + TOLERANCE_MS < hiddenUntilMs
   }
-}
-
-function batchAckRequest({ receipt, message }: Popped, brokerName: string): Request {
-  const [so, pt, it, rq, r] = receipt.split(' ')
-  const bit = message.queueOffset - Number(so)
-  const bits = Buffer.alloc((bit >> 3) + 1)
-  bits[bit >> 3] = 1 << (bit & 7)
-  const b = bits.toString('base64')
-  const acks = [{ c: 'G', t: Topic.MIXED, r, so, q: message.queueId, rq, pt, it, b }]
-  return { code: RequestCode.BATCH_ACK_MESSAGE, body: { brokerName, acks } }
 }

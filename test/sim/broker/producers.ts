@@ -6,7 +6,6 @@
 import { randomBetween } from '@ringledger/base'
 import {
   decodeMessage,
-  formatProperties,
   MessageSysFlag,
   parseOffsetMessageId,
   type RemotingCommand,
@@ -14,8 +13,9 @@ import {
   ResponseCode,
   SystemTopic,
 } from '@ringledger/protocol'
+import { checkedHalfOf, endOf, producerHeartbeat, sendOf } from '../clients/producer.ts'
 import { ensure } from '../failure.ts'
-import { type Request, SimClient } from './client.ts'
+import { type Fields, type Request, SimClient } from './client.ts'
 import type { Environment, Model } from './environment.ts'
 import { EPOCH_MS } from './event-loop.ts'
 import { nameOf, QUEUE_IDS, type Sent, Topic } from './history.ts'
@@ -27,9 +27,6 @@ export const FAR_MS: number = 29 * 24 * 3_600_000
 const JAVA_SEND_TIMEOUT_MS = 3_000
 const PRODUCERS = 3
 const MAX_IN_FLIGHT = 6
-const COMMIT = 8
-const ROLLBACK = 12
-const PREPARED_FLAG = 4
 const KINDS = [
   ...['plain', 'plain', 'batch', 'delayed', 'timer', 'recalled', 'commit', 'rollback'],
   ...['once', 'once', 'ordered', 'lite', 'reply', 'illegal'],
@@ -37,7 +34,7 @@ const KINDS = [
 /** Each makes a send one that must be rejected. */
 const ILLEGAL_FIELDS: readonly Request['ext'][] = [
   { e: QUEUE_IDS.length },
-  { f: COMMIT },
+  { f: MessageSysFlag.TRANSACTION_COMMIT_TYPE },
   { f: MessageSysFlag.INNER_BATCH },
   { b: SystemTopic.SCHEDULE },
   { b: '%LMQ%own' },
@@ -76,8 +73,7 @@ export class Producers implements Model {
     this.#world = world
     for (let number = 0; number < PRODUCERS; number++) {
       const client = new SimClient(world, `producer${number}`)
-      const body = { clientID: client.name, producerDataSet: [{ groupName: 'P' }] }
-      client.heartbeat = { code: RequestCode.HEART_BEAT, body }
+      client.heartbeat = producerHeartbeat(client.name)
       client.onRequest = (command) => {
         if (command.code === RequestCode.CHECK_TRANSACTION_STATE) this.#onCheck(client, command)
         if (command.code === RequestCode.PUSH_REPLY_MESSAGE_TO_CLIENT) {
@@ -256,18 +252,13 @@ export class Producers implements Model {
   async #send(client: SimClient, messages: readonly Sent[]): Promise<RemotingCommand | undefined> {
     const { history, random, loop } = this.#world
     const [first] = messages as [Sent]
-    const isBatch = messages.length > 1
-    const ext = {
-      ...{ a: 'P', b: first.topic, c: 'TBW102', d: 2, e: pick(random, QUEUE_IDS), h: 0 },
-      f: isTransaction(first) ? PREPARED_FLAG : 0,
-      g: loop.wallMs(),
-      i: isBatch ? '' : propertiesOf(first),
-      m: isBatch,
+    const request = sendOf(first.topic, messages, {
+      ...{ c: 'TBW102', e: pick(random, QUEUE_IDS), g: loop.wallMs() },
       ...(first.kind === 'illegal' && pick(random, ILLEGAL_FIELDS)),
-    }
-    const body = isBatch ? Buffer.concat(messages.map(batchEntryOf)) : first.body
+    })
+    const code = first.kind === 'reply' ? RequestCode.SEND_REPLY_MESSAGE_V2 : request.code
     for (const sent of messages) sent.attempts++
-    const response = await this.#ask(client, messages, { code: codeOf(first), ext, body })
+    const response = await this.#ask(client, messages, { ...request, code })
     if (response === undefined || mayBeStored(response)) return undefined
     if (response.remark?.includes('send quota')) {
       // docs/operate/quotas.md: "Nothing is limited by default."
@@ -325,22 +316,18 @@ export class Producers implements Model {
     sent.forbidden = 'was recalled'
   }
 
-  #onCheck(client: SimClient, { ext, body }: RemotingCommand): void {
+  #onCheck(client: SimClient, command: RemotingCommand): void {
     if (client.misbehaves(0.3)) return
-    const sent = this.#world.history.sentAs(decodeMessage(body, 0))
-    const { tranStateTableOffset = '', commitLogOffset = '' } = ext
+    const sent = this.#world.history.sentAs(decodeMessage(command.body, 0))
     this.#world.count('checkBacks')
     if (this.#undecided.has(sent) && this.#world.phase === 'trouble') return
-    const half = { tranStateTableOffset, commitLogOffset, fromTransactionCheck: true }
-    client.run(() => this.#end(client, sent, half))
+    client.run(() => this.#end(client, sent, checkedHalfOf(command)))
   }
 
-  async #end(client: SimClient, sent: Sent, half: Request['ext']): Promise<void> {
-    const commitOrRollback = sent.kind === 'commit' ? COMMIT : ROLLBACK
-    const ext = { producerGroup: 'P', msgId: sent.name, commitOrRollback, ...half }
+  async #end(client: SimClient, sent: Sent, half: Fields): Promise<void> {
     ensure(isTransaction(sent), `${sent.name} is taken for a transaction`)
     this.#ended.add(sent)
-    const response = await client.ask({ code: RequestCode.END_TRANSACTION, ext }, sent.name)
+    const response = await client.ask(endOf(sent.name, sent.kind === 'commit', half), sent.name)
     if (response?.code === ResponseCode.SUCCESS) this.#committed.add(sent)
   }
 }
@@ -352,26 +339,6 @@ export function mayBeStored({ code, remark = '' }: RemotingCommand): boolean {
   return code === ResponseCode.SYSTEM_ERROR
 }
 
-function codeOf({ kind, batch }: Sent): number {
-  if (kind === 'reply') return RequestCode.SEND_REPLY_MESSAGE_V2
-  return batch.length > 1 ? RequestCode.SEND_BATCH_MESSAGE : RequestCode.SEND_MESSAGE_V2
-}
-
 function isTransaction({ kind }: Sent): boolean {
   return kind === 'commit' || kind === 'rollback'
-}
-
-export function propertiesOf({ properties }: Pick<Sent, 'properties'>): string {
-  return formatProperties(new Map(Object.entries(properties)))
-}
-
-export function batchEntryOf(sent: Pick<Sent, 'body' | 'properties'>): Buffer {
-  const properties = propertiesOf(sent)
-  const entry = Buffer.alloc(22 + sent.body.length + properties.length)
-  entry.writeInt32BE(entry.length, 0)
-  entry.writeInt32BE(sent.body.length, 16)
-  entry.write(sent.body, 20)
-  entry.writeInt16BE(properties.length, 20 + sent.body.length)
-  entry.write(properties, 22 + sent.body.length)
-  return entry
 }

@@ -6,7 +6,7 @@
 import { RemotingClient } from '@ringledger/network'
 import { PullSysFlag, type RemotingCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { BrokerGroup } from '../broker/broker-group.ts'
-import { type Request, SimClient } from '../broker/client.ts'
+import { encoded, type Request, SimClient } from '../broker/client.ts'
 import { ensure } from '../failure.ts'
 import { messagesIn, pullRequest } from '../requests.ts'
 
@@ -43,22 +43,16 @@ export class GoConsumer {
 
   /** Undefined after the timeout, even if the connection was reset long before. */
   async ask(
-    { code, ext = {}, body = '', timeoutMs = TIMEOUT_MS }: Request,
+    request: Request,
     address: string = this.#world.scenario.groupAddress,
   ): Promise<RemotingCommand | undefined> {
     const { loop } = this.#world
+    const { timeoutMs = TIMEOUT_MS } = request
     if (!this.#links.has(address)) this.#links.set(address, this.#connect(address))
     const link = await this.#links.get(address)
     const endMs = loop.nowMs + timeoutMs
-    const fields = Object.fromEntries(Object.entries(ext).map(([name, text]) => [name, `${text}`]))
-    const request = {
-      code,
-      ext: fields,
-      body: Buffer.from(body as string),
-      language: 'GO' as const,
-    }
     try {
-      return await link?.request(request, timeoutMs)
+      return await link?.request({ ...encoded(request), language: 'GO' }, timeoutMs)
     } catch {
       await loop.pass(Math.max(0, endMs - loop.nowMs))
       return undefined

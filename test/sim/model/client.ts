@@ -16,9 +16,10 @@ import {
   proto,
 } from '../../../packages/broker/src/shared/grpc/schema.ts'
 import { GrpcCode } from '../../../packages/broker/src/shared/grpc/status.ts'
-import type { Request, Route } from '../broker/client.ts'
+import { type Ask, encoded, type Request, type Route } from '../broker/client.ts'
 import { GrpcChannel } from '../broker/cluster/grpc-channel.ts'
 import { headersOf } from '../broker/cluster/grpc-client.ts'
+import type { Call } from '../clients/grpc-consumer.ts'
 import type { Broker, Cluster } from './cluster.ts'
 
 const VERSION = 493
@@ -42,19 +43,25 @@ export class Client {
     this.credentials = cluster.hasUsers ? credentials : undefined
   }
 
-  async ask(address: string, { code, ext = {}, body = '' }: Request): Promise<RemotingCommand> {
+  async ask(address: string, request: Request): Promise<RemotingCommand> {
+    const { code, ext = {} } = request
     const link = await this.#links.getOrInsertComputed(address, () => this.#connect(address))
-    const fields = Object.fromEntries(Object.entries(ext).map(([name, text]) => [name, `${text}`]))
-    const isRaw = typeof body === 'string' || Buffer.isBuffer(body)
-    const bytes = Buffer.from(isRaw ? body : JSON.stringify(body))
-    const request = signed({ code, ext: fields, body: bytes, version: VERSION }, this.credentials)
-    const response = await link.request(request, TIMEOUT_MS)
+    const command = signed({ ...encoded(request), version: VERSION }, this.credentials)
+    const response = await link.request(command, TIMEOUT_MS)
     const isServed = [SUCCESS, POLLING_TIMEOUT, QUERY_NOT_FOUND].includes(response.code)
     if (!isServed && !response.ext.nextBeginOffset) this.noteRejection(Object.values(ext).join())
     const about = Object.values(ext).join(' ').slice(0, 70)
     const result = `${response.code} ${response.remark ?? ''}`
     this.#cluster.say(this.name, `${address} ${requestName(code)} ${about}: ${result}`)
     return response
+  }
+
+  askAt(address: string): Ask {
+    return (request) => this.ask(address, request)
+  }
+
+  callAt(address: string): Call {
+    return (method, request, response) => this.call(address, method, request, response)
   }
 
   /** The body of a successful response. */

@@ -2,9 +2,10 @@
 import { type RemotingCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { framed } from '../../../packages/broker/src/shared/grpc/schema.ts'
 import { GrpcCode } from '../../../packages/broker/src/shared/grpc/status.ts'
-import type { Request } from '../broker/client.ts'
-import { batchEntryOf, LITE_TOPICS, propertiesOf } from '../broker/producers.ts'
+import type { Fields } from '../broker/client.ts'
+import { LITE_TOPICS } from '../broker/producers.ts'
 import { APPLICATION } from '../broker/settings.ts'
+import { type Draft, endOf, halfOf, sendOf } from '../clients/producer.ts'
 import { ensure } from '../failure.ts'
 import { Client } from './client.ts'
 import type { Cluster } from './cluster.ts'
@@ -13,23 +14,18 @@ import type { Step } from './script.ts'
 import { DELAY_LEVELS_MS, HOUR_MS } from './setup.ts'
 import type { Site } from './site.ts'
 
-const COMMIT = 8
-const ROLLBACK = 12
-const PREPARED_FLAG = 4
 /** Of a topic that a send creates. */
 const DEFAULT_QUEUES = 4
 const TRANSACTIONS = ['commit', 'rollback', 'open']
 
-interface Draft {
-  readonly body: string
-  readonly properties: Record<string, string>
+interface Timed extends Draft {
   readonly dueMs: number
 }
 
 interface OpenTransaction {
   readonly site: Site
   readonly message: Message
-  readonly half: NonNullable<Request['ext']>
+  readonly half: Fields
 }
 
 export class Producer {
@@ -57,7 +53,7 @@ export class Producer {
       if (writable === 0) return
       const queueId = (step.number('queue', 0) + (step.has('keyed') ? 0 : at)) % writable
       const key = step.has('keyed') ? `${queueId}-${'abac'[at % 4]}` : undefined
-      const draft = (): Draft => this.#draft(site, kind, step.has('late'), key)
+      const draft = (): Timed => this.#draft(site, kind, step.has('late'), key)
       if (kind === 'grpc') await this.#sendGrpc(site, topic, draft())
       else if (kind === 'mqadmin') await this.#sendByCommand(site, topic, queueId, draft())
       else {
@@ -69,10 +65,10 @@ export class Producer {
 
   /** Commits the open transactions. */
   async commitAll(): Promise<void> {
-    for (const transaction of this.#open.splice(0)) await this.#end(transaction, COMMIT)
+    for (const transaction of this.#open.splice(0)) await this.#end(transaction, true)
   }
 
-  #draft(site: Site, kind: string, isLate: boolean, key: string | undefined): Draft {
+  #draft(site: Site, kind: string, isLate: boolean, key: string | undefined): Timed {
     const body = `m${++this.#count}`
     const properties: Record<string, string> = { UNIQ_KEY: body, TAGS: this.#count % 3 ? 'A' : 'B' }
     let dueMs = this.#cluster.loop.wallMs()
@@ -91,22 +87,12 @@ export class Producer {
     return { body, properties, dueMs }
   }
 
-  async #sendRemoting(site: Site, topic: string, queueId: number, kind: string, drafts: Draft[]) {
-    const [first] = drafts as [Draft]
-    const isBatch = drafts.length > 1
+  async #sendRemoting(site: Site, topic: string, queueId: number, kind: string, drafts: Timed[]) {
     const isHalf = TRANSACTIONS.includes(kind)
-    const ext = {
-      ...{ a: 'P', b: topic, c: 'TBW102', d: DEFAULT_QUEUES, e: queueId, h: 0, m: isBatch },
-      f: isHalf ? PREPARED_FLAG : 0,
-      g: this.#cluster.loop.wallMs(),
-      i: isBatch ? '' : propertiesOf(first),
-    }
-    const response = await this.#client.ask(site.broker.address, {
-      code: isBatch ? RequestCode.SEND_BATCH_MESSAGE : RequestCode.SEND_MESSAGE_V2,
-      ...(kind === 'v1' && { code: RequestCode.SEND_MESSAGE }),
-      ext: kind === 'v1' ? withLongNames(ext) : ext,
-      body: isBatch ? Buffer.concat(drafts.map(batchEntryOf)) : first.body,
-    })
+    const fields = { c: 'TBW102', d: DEFAULT_QUEUES, e: queueId, g: this.#cluster.loop.wallMs() }
+    const request = sendOf(topic, drafts, fields)
+    const v1 = kind === 'v1' && { code: RequestCode.SEND_MESSAGE, ext: withLongNames(request.ext) }
+    const response = await this.#client.ask(site.broker.address, { ...request, ...v1 })
     ensure(response.code !== ResponseCode.SYSTEM_ERROR, `a send fails: ${response.remark}`)
     if (response.code !== ResponseCode.SUCCESS) return
     const isDirect = ['plain', 'v1', 'batch', 'lite'].includes(kind)
@@ -115,15 +101,14 @@ export class Producer {
       const message = await this.#acknowledge(site, topic, draft, queuesBound)
       if (kind === 'recalled') await this.#recall(site, message, response)
       if (!isHalf) continue
-      const commitLogOffset = Number.parseInt(response.ext.msgId?.slice(-16) ?? '', 16)
-      const half = { tranStateTableOffset: response.ext.queueOffset as string, commitLogOffset }
+      const half = halfOf(response)
       if (kind === 'open') this.#open.push({ site, message, half })
-      else await this.#end({ site, message, half }, kind === 'commit' ? COMMIT : ROLLBACK)
+      else await this.#end({ site, message, half }, kind === 'commit')
     }
   }
 
   /** The broker chooses the queue, like a client from a route that may be some seconds old. */
-  async #sendGrpc(site: Site, topic: string, draft: Draft): Promise<void> {
+  async #sendGrpc(site: Site, topic: string, draft: Timed): Promise<void> {
     // Another broker group would substitute for one without the topic.
     if (!site.model.topics.has(topic)) return
     const other = this.#sites.find((one) => one !== site)
@@ -141,7 +126,7 @@ export class Producer {
     await this.#acknowledge(owner, topic, draft, Math.max(readQueueNums, writeQueueNums))
   }
 
-  async #sendByCommand(site: Site, topic: string, queueId: number, draft: Draft): Promise<void> {
+  async #sendByCommand(site: Site, topic: string, queueId: number, draft: Timed): Promise<void> {
     const message = ['-t', topic, '-p', draft.body, '-c', draft.properties.TAGS as string]
     const queue = ['-b', site.broker.name, '-i', `${queueId}`]
     const { exitCode } = await this.#cluster.mqadmin(['sendMessage', ...message, ...queue])
@@ -150,7 +135,7 @@ export class Producer {
   }
 
   /** `queuesBound`: 0 if it reaches its queue later. */
-  async #acknowledge(site: Site, topic: string, draft: Draft, queuesBound: number) {
+  async #acknowledge(site: Site, topic: string, draft: Timed, queuesBound: number) {
     if (!site.model.topics.has(topic)) await site.readTopic(topic)
     const message: Message = {
       ...{ name: draft.body, topic, tag: draft.properties.TAGS as string, dueMs: draft.dueMs },
@@ -168,21 +153,20 @@ export class Producer {
     if (code === ResponseCode.SUCCESS) site.model.cancel(message, 'was recalled')
   }
 
-  async #end({ site, message, half }: OpenTransaction, commitOrRollback: number): Promise<void> {
-    const ext = { producerGroup: 'P', msgId: message.name, commitOrRollback, ...half }
-    const request = { code: RequestCode.END_TRANSACTION, ext }
+  async #end({ site, message, half }: OpenTransaction, commits: boolean): Promise<void> {
+    const request = endOf(message.name, commits, half)
     const dueMs = this.#cluster.loop.wallMs()
     const { code } = await this.#client.ask(site.broker.address, request)
     message.isUnresolved = code !== ResponseCode.SUCCESS
-    const isCommitted = code === ResponseCode.SUCCESS && commitOrRollback === COMMIT
+    const isCommitted = code === ResponseCode.SUCCESS && commits
     if (isCommitted && site.model.topics.has(message.topic)) message.dueMs = dueMs
     else site.model.cancel(message, 'was not committed to a topic')
   }
 }
 
-function withLongNames({ a, b, c, d, e, f, g, h, i }: Record<string, string | number | boolean>) {
+function withLongNames({ a, b, c, d, e, f, g, h, i }: Fields): Fields {
   return {
     ...{ producerGroup: a, topic: b, defaultTopic: c, defaultTopicQueueNums: d, queueId: e },
     ...{ sysFlag: f, bornTimestamp: g, flag: h, properties: i },
-  } as NonNullable<Request['ext']>
+  }
 }

@@ -3,26 +3,20 @@
  * behaves as RocketMQ's clients of that kind do.
  */
 
-import {
-  formatProperties,
-  RequestCode,
-  ResponseCode,
-  type StoredMessage,
-} from '@ringledger/protocol'
-import * as lite from '../../../packages/broker/src/service/consuming/lite/lite-client-fake.ts'
-import { ACTIONS } from '../../../packages/broker/src/service/consuming/lite/lite-subscriptions.ts'
-import { poppedIn } from '../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
+import { RequestCode, ResponseCode, type StoredMessage } from '@ringledger/protocol'
 import { openDeliveries } from '../../../packages/broker/src/service/consuming/steering/open-deliveries.ts'
 import { readHandle } from '../../../packages/broker/src/service/grpc/receipts.ts'
-import { FilterType, framed } from '../../../packages/broker/src/shared/grpc/schema.ts'
 import { GrpcCode } from '../../../packages/broker/src/shared/grpc/status.ts'
-import type { Request } from '../broker/client.ts'
+import type { Ask, Request } from '../broker/client.ts'
 import { awaitNoProblem } from '../broker/environment.ts'
 import { SWITCHED_AFTER_MS } from '../broker/limits.ts'
 import { LITE_TOPICS } from '../broker/producers.ts'
 import { APPLICATION } from '../broker/settings.ts'
+import { GrpcConsumer } from '../clients/grpc-consumer.ts'
+import { liteSubscription, pop, popLite } from '../clients/pop-consumer.ts'
+import { consumerHeartbeat } from '../clients/push-consumer.ts'
+import { PushQueue } from '../clients/push-queue.ts'
 import { ensure } from '../failure.ts'
-import { messagesIn, pullFields, sendRequest } from '../requests.ts'
 import { Client } from './client.ts'
 import type { Cluster } from './cluster.ts'
 import { type Debt, namesOf } from './model.ts'
@@ -41,7 +35,7 @@ const DEFAULT_RETRIES = 16
 const PUSH_POLL_MS = 100
 const PREFETCHED_BATCHES = 3
 const MAX_REQUESTS = 200
-const { SUCCESS, PULL_OFFSET_MOVED, PULL_RETRY_IMMEDIATELY, POLLING_TIMEOUT } = ResponseCode
+const { SUCCESS } = ResponseCode
 
 export type Kind = 'pull' | 'litePull' | 'orderly' | 'broadcast' | 'pop' | 'grpc' | 'lite'
 /**
@@ -156,15 +150,13 @@ export class Service {
   /** Takes all that a gRPC push consumer gets. Returns a function for each message's success. */
   async prefetch(site: Site, topic: string): Promise<(() => Promise<void>)[]> {
     const turn: Turn = { site, conduct: 'push', isBrief: false, commits: [], known: new Set() }
-    const names = { group: { name: this.group }, topic: { name: topic } }
     const jobs: (() => Promise<void>)[] = []
     for (let before = -1; jobs.length > before; ) {
       before = jobs.length
-      for (const { body, topic: own, systemProperties } of await this.#receiveBatch(turn, topic)) {
-        const debt = this.#deliver(site, `${body}`, own.name)
-        const entry = { messageId: `${body}`, receiptHandle: systemProperties.receiptHandle }
+      for (const message of await this.#receiveBatch(turn, topic)) {
+        const debt = this.#deliver(site, `${message.body}`, message.topic.name)
         jobs.push(async () => {
-          if (await this.#acknowledge(site, names, entry)) consumed(debt)
+          if ((await this.#grpcAt(site, topic).ack(message)) === GrpcCode.OK) consumed(debt)
           else this.#unacknowledged(debt)
         })
       }
@@ -172,10 +164,8 @@ export class Service {
     return jobs
   }
 
-  async #acknowledge({ broker }: Site, names: object, entry: object): Promise<boolean> {
-    const ack = framed('AckMessageRequest', { ...names, entries: [entry] })
-    const [response] = await this.#client.call(broker.address, 'AckMessage', ack, 'Response')
-    return response?.status.code === GrpcCode.OK
+  #grpcAt({ broker }: Site, topic: string): GrpcConsumer {
+    return new GrpcConsumer(this.#client.callAt(broker.address), this.group, topic)
   }
 
   /** A receive pops exhausted messages too, and makes them dead letters after its response. */
@@ -206,20 +196,12 @@ export class Service {
   }
 
   #heartbeat(): Request {
-    const { expression: subString, type: expressionType } = filterOf(this.group)
-    const subscriptionDataSet = [...this.topics].map((topic) => {
-      return { topic, subString, expressionType, subVersion: 1 }
+    const { group } = this
+    return consumerHeartbeat(this.#client.name, {
+      ...{ group, broadcasts: this.kind === 'broadcast', from: 'FIRST' },
+      ...{ filter: filterOf(group), subVersion: 1 },
+      topics: [...this.topics, ...(this.#readsRetries ? [`%RETRY%${group}`] : [])],
     })
-    const isBroadcast = this.kind === 'broadcast'
-    const retries = { topic: `%RETRY%${this.group}`, subString: '*', subVersion: 1 }
-    if (this.#readsRetries) subscriptionDataSet.push({ ...retries, expressionType: 'TAG' })
-    const consumer = {
-      ...{ groupName: this.group, consumeType: 'CONSUME_PASSIVELY', subscriptionDataSet },
-      messageModel: isBroadcast ? 'BROADCASTING' : 'CLUSTERING',
-      consumeFromWhere: 'CONSUME_FROM_FIRST_OFFSET',
-    }
-    const body = { clientID: this.#client.name, consumerDataSet: [consumer], producerDataSet: [] }
-    return { code: RequestCode.HEART_BEAT, body }
   }
 
   async #pullAll(turn: Turn, topic: string): Promise<void> {
@@ -237,44 +219,29 @@ export class Service {
 
   async #pullQueue(turn: Turn, topic: string, queueId: number): Promise<void> {
     const { site, isBrief } = turn
+    const { group, kind } = this
     const key = `${site.broker.name} ${topic} ${queueId}`
-    const queue = { consumerGroup: this.group, topic, queueId }
     const isRetryTopic = topic.startsWith('%')
-    const { expression, type } = filterOf(isRetryTopic ? '' : this.group)
-    const commit = (commitOffset: number) =>
-      this.#ask(site, { code: RequestCode.UPDATE_CONSUMER_OFFSET, ext: { ...queue, commitOffset } })
-    let offset = this.#offsets.get(key) ?? (await this.#startOffset(site, queue))
-    for (let round = 0, continues = true; continues; round++) {
-      ensure(round < MAX_REQUESTS, `${this.group} never reaches the end of ${key}`)
-      if (isRetryTopic) this.#noteRetryPull(site, key)
-      const { code, ext, body, remark } = await this.#ask(site, {
-        code: this.kind === 'litePull' ? RequestCode.LITE_PULL_MESSAGE : RequestCode.PULL_MESSAGE,
-        ext: pullFields({
-          ...{ ...queue, queueOffset: offset, maxMsgNums: isBrief ? 1 : 32 },
-          ...{ subscription: expression, expressionType: type, subVersion: 1 },
-        }),
-      })
-      if (ext.nextBeginOffset === undefined) return
-      if (!isRetryTopic) site.model.subscribe(this.group, topic, false)
-      const before = offset
-      offset = Number(ext.nextBeginOffset)
-      if (remark === 'OFFSET_RESET' && this.kind === 'pull') {
-        // Java's 4.x consumer commits its old offset once more, and then takes the queue anew.
-        await commit(before)
-        offset = await this.#startOffset(site, queue)
-      }
-      continues = code === PULL_OFFSET_MOVED || code === PULL_RETRY_IMMEDIATELY
-      continues ||= code === SUCCESS && !isBrief
-      for (const message of messagesIn(body)) {
-        if (await this.#handlePulled(turn, message)) continue
-        offset = message.queueOffset
-        continues = false
-        break
-      }
-      this.#offsets.set(key, offset)
-      if (this.kind === 'broadcast' || (offset === before && round > 0)) continue
-      turn.commits.push(commit(offset))
+    const ask: Ask = async (request) => {
+      const isPull = request.ext?.queueOffset !== undefined
+      if (isPull && isRetryTopic) this.#noteRetryPull(site, key)
+      const response = await this.#ask(site, request)
+      if (response.ext.nextBeginOffset && !isRetryTopic) site.model.subscribe(group, topic, false)
+      return response
     }
+    const queue = new PushQueue(topic, queueId, {
+      ...{ ask, group, filter: filterOf(isRetryTopic ? '' : group), subVersion: 1 },
+      ...{ broadcasts: kind === 'broadcast', isLitePull: kind === 'litePull' },
+      ...{ batchSize: isBrief ? 1 : 32, commitsAfterReset: kind === 'pull' },
+      listener: (message) => this.#handlePulled(turn, message, queue),
+    })
+    const known = this.#offsets.get(key)
+    if (known !== undefined) queue.startAt(known)
+    const onProgress = (): void => {
+      this.#offsets.set(key, queue.consumedOffset)
+      turn.commits.push(queue.commit())
+    }
+    await queue.drain({ isBrief, maxPulls: MAX_REQUESTS, onProgress })
   }
 
   /** A POP consumer that pulls on from its own offset after a pause misses that retries moved. */
@@ -285,37 +252,23 @@ export class Service {
     this.#pulledAtMs.set(key, nowMs)
   }
 
-  async #startOffset(site: Site, ext: NonNullable<Request['ext']>): Promise<number> {
-    if (this.kind === 'broadcast') return 0
-    const response = await this.#ask(site, { code: RequestCode.QUERY_CONSUMER_OFFSET, ext })
-    return Number(response.ext.offset ?? 0)
-  }
-
   /** False: the consumer stays at this message. */
-  async #handlePulled({ site, conduct }: Turn, message: StoredMessage): Promise<boolean> {
+  async #handlePulled(
+    { site, conduct }: Turn,
+    message: StoredMessage,
+    queue: PushQueue,
+  ): Promise<boolean> {
     const isRetry = message.topic.startsWith('%')
     const topic = isRetry ? (message.properties.get('RETRY_TOPIC') ?? '') : message.topic
     const debt = this.#deliver(site, `${message.body}`, topic)
     if (!misbehaves(conduct, debt)) return consumed(debt)
     if (conduct === 'crash' || (this.kind !== 'pull' && this.kind !== 'pop')) return false
     const delayLevel = conduct === 'reject' ? -1 : conduct === 'postpone' ? site.lateLevel : 0
-    const sendBack = {
-      code: RequestCode.CONSUMER_SEND_MSG_BACK,
-      ext: {
-        ...{ offset: message.physicalOffset, group: this.group, delayLevel, originTopic: topic },
-        ...{ originMsgId: `${message.body}`, maxReconsumeTimes: RETRY_LIMIT },
-      },
-    }
-    const properties = new Map([...message.properties, ['RETRY_TOPIC', topic], ['DELAY', '3']])
-    const resend = sendRequest(`%RETRY%${this.group}`, message.body, {
-      ...{ a: 'CLIENT_INNER_PRODUCER', c: 'TBW102', d: 1, i: formatProperties(properties) },
-      ...{ j: message.reconsumeTimes + 1, l: RETRY_LIMIT },
-    })
-    if ((await this.#ask(site, conduct === 'resend' ? resend : sendBack)).code !== SUCCESS) {
-      return false
-    }
-    site.model.onSentBack(this.group, debt)
-    return true
+    const isSentBack = await (conduct === 'resend'
+      ? queue.resend(message, topic, RETRY_LIMIT)
+      : queue.sendBack(message, delayLevel, { originTopic: topic, maxReconsumeTimes: RETRY_LIMIT }))
+    if (isSentBack) site.model.onSentBack(this.group, debt)
+    return isSentBack
   }
 
   async #popAll(turn: Turn, topic: string): Promise<void> {
@@ -335,78 +288,58 @@ export class Service {
 
   async #pop({ site, conduct, isBrief }: Turn, topic: string): Promise<number> {
     const { expression: exp, type: expType } = filterOf(this.group)
-    const ext = {
-      ...{ consumerGroup: this.group, topic, queueId: -1, maxMsgNums: isBrief ? 2 : 32, exp },
-      ...{ invisibleTime: INVISIBLE_MS, pollTime: 0, bornTime: 0, initMode: 0, expType },
-    }
-    const response = await this.#ask(site, { code: RequestCode.POP_MESSAGE, ext })
-    if (response.code !== SUCCESS && response.code !== POLLING_TIMEOUT) return 0
-    site.model.subscribe(this.group, topic, false)
-    const popped = poppedIn(response, topic)
-    for (const { text, message, receipt, topic: stored } of popped) {
-      const debt = this.#deliver(site, text, topic)
-      const { queueId, queueOffset: offset } = message
-      const fields = {
-        ...{ consumerGroup: this.group, topic: stored.replace('%G', `%${this.group}`), queueId },
-        ...{ offset, extraInfo: receipt.replace('broker-a', site.broker.name) },
-      }
+    const { isServed, messages } = await pop(this.#client.askAt(site.broker.address), {
+      ...{ consumerGroup: this.group, topic, exp, expType },
+      ...{ maxMsgNums: isBrief ? 2 : 32, invisibleTime: INVISIBLE_MS },
+    })
+    if (isServed) site.model.subscribe(this.group, topic, false)
+    for (const popped of messages) {
+      const debt = this.#deliver(site, popped.text, topic)
       if (!misbehaves(conduct, debt)) {
-        const { code } = await this.#ask(site, ackOf(fields, offset % 2 === 0))
-        if (code === SUCCESS && consumed(debt)) continue
+        const ack = popped.offset % 2 === 0 ? popped.ackInBatch(site.broker.name) : popped.ack()
+        if ((await ack)?.code === SUCCESS && consumed(debt)) continue
       }
       this.#unacknowledged(debt)
-      if (conduct === 'crash') continue
-      const change = { ...fields, invisibleTime: INVISIBLE_MS / 2 }
-      await this.#ask(site, { code: RequestCode.CHANGE_MESSAGE_INVISIBLETIME, ext: change })
+      if (conduct !== 'crash') await popped.changeInvisibleTime(INVISIBLE_MS / 2)
     }
-    return popped.length
+    return messages.length
   }
 
   async #subscribeLite(site: Site, topic: string): Promise<boolean> {
-    const [client, group, liteTopicSet] = [this.#client, this.group, LITE_TOPICS]
+    const { group } = this
     // A wildcard consumer group rejects subscriptions to single lite topics.
     const isWildcard = site.model.groupConfigs.get(group)?.attributes['lite.sub.wildcard']
     const action = isWildcard ? 'COMPLETE_ADD' : 'PARTIAL_ADD'
-    let isSubscribed: boolean
-    if (this.#speaksGrpc) {
-      const names = { group: { name: group }, topic: { name: topic } }
-      const request = framed('SyncLiteSubscriptionRequest', {
-        ...names,
-        action: ACTIONS.indexOf(action),
-        liteTopicSet,
-      })
-      const { address } = site.broker
-      const [response] = await client.call(address, 'SyncLiteSubscription', request, 'Response')
-      isSubscribed = response?.status.code === GrpcCode.OK
-    } else {
-      const change = { clientId: client.name, group, topic, action, liteTopicSet }
-      const request = {
-        code: RequestCode.LITE_SUBSCRIPTION_CTL,
-        body: { subscriptionSet: [change] },
-      }
-      isSubscribed = (await this.#ask(site, request)).code === SUCCESS
-    }
+    const request = liteSubscription(
+      this.#client.name,
+      { consumerGroup: group, topic },
+      action,
+      LITE_TOPICS,
+    )
+    const isSubscribed = this.#speaksGrpc
+      ? (await this.#grpcAt(site, topic).subscribeLite(action, LITE_TOPICS)) === GrpcCode.OK
+      : (await this.#ask(site, request)).code === SUCCESS
     if (isSubscribed) site.model.subscribe(group, topic, true)
     return isSubscribed
   }
 
   async #popLite(turn: Turn, topic: string): Promise<number> {
     const { site, conduct } = turn
-    const names = { consumerGroup: this.group, topic }
-    const ext = { ...names, invisibleTime: `${INVISIBLE_MS}` }
-    const messages = lite.got(await this.#ask(site, lite.popRequest(this.#client.name, ext)))
+    const fields = { consumerGroup: this.group, topic, invisibleTime: INVISIBLE_MS }
+    const ask = this.#client.askAt(site.broker.address)
+    const { messages } = await popLite(ask, this.#client.name, fields)
     const blocked = new Set<string>()
     let hasStopped = conduct === 'miss'
-    for (const { text, liteTopic, receipt, count } of messages) {
+    for (const popped of messages) {
+      const { text, liteTopic, attempt } = popped
       const debt = this.#deliver(site, text, topic)
       if (hasStopped || blocked.has(liteTopic)) {
-        this.#abandon(turn, debt, Number(count) + 1)
+        this.#abandon(turn, debt, attempt)
         continue
       }
       await this.#checkKeyOrder(turn, debt)
       if (!misbehaves(conduct, debt)) {
-        const ack = { code: RequestCode.ACK_MESSAGE, ext: { ...receipt, ...names } }
-        if ((await this.#ask(site, ack)).code === SUCCESS && consumed(debt)) continue
+        if ((await popped.ack())?.code === SUCCESS && consumed(debt)) continue
       }
       this.#unacknowledged(debt)
       blocked.add(liteTopic)
@@ -416,30 +349,15 @@ export class Service {
   }
 
   async #receiveBatch({ site, conduct, isBrief, known }: Turn, topic: string) {
-    const autoRenew = conduct === 'die' || conduct === 'push' || conduct === 'exit'
-    const { address, name } = site.broker
-    const names = { group: { name: this.group }, topic: { name: topic } }
-    const { expression, type } = filterOf(this.group)
-    const request = framed('ReceiveMessageRequest', {
-      ...{ group: names.group, messageQueue: { topic: names.topic, id: -1, broker: { name } } },
-      filterExpression: { expression, type: type === 'TAG' ? FilterType.TAG : FilterType.SQL },
+    const isPush = conduct === 'die' || conduct === 'push' || conduct === 'exit'
+    const { isServed, messages } = await this.#grpcAt(site, topic).receive({
+      ...{ queue: site.broker.name, filter: filterOf(this.group), isPush },
+      ...{ invisibleMs: INVISIBLE_MS, pollMs: isPush ? PUSH_POLL_MS : 1 },
       batchSize: isBrief || conduct === 'die' ? 2 : 32,
-      invisibleDuration: INVISIBLE_MS,
-      longPollingTimeout: autoRenew ? PUSH_POLL_MS : 1,
-      autoRenew,
     })
-    const client = this.#client
-    const responses = await client.call(
-      address,
-      'ReceiveMessage',
-      request,
-      'ReceiveMessageResponse',
-    )
-    const code = responses.find(({ status }) => status?.code)?.status?.code
-    if (code !== GrpcCode.OK && code !== GrpcCode.MESSAGE_NOT_FOUND) return []
+    if (!isServed) return []
     this.servedAt.add(site)
     site.model.subscribe(this.group, topic, true)
-    const messages = responses.flatMap(({ message }) => message ?? [])
     for (const { systemProperties } of messages) {
       const { receipt, queueId, offset } = readHandle(
         systemProperties.receiptHandle,
@@ -466,9 +384,7 @@ export class Service {
 
   async #receive(turn: Turn, topic: string): Promise<number> {
     const { site, conduct } = turn
-    const { address } = site.broker
-    const names = { group: { name: this.group }, topic: { name: topic } }
-    const client = this.#client
+    const grpc = this.#grpcAt(site, topic)
     const messages = await this.#receiveBatch(turn, topic)
     for (let count = 1; conduct === 'die' && count < PREFETCHED_BATCHES; count++) {
       messages.push(...(await this.#receiveBatch(turn, topic)))
@@ -479,8 +395,9 @@ export class Service {
     let hasStopped = dies || conduct === 'miss'
     const order = this.#orderAt(site)
     const blocked = new Set<number | string>()
-    for (const { body, topic: own, systemProperties } of messages) {
-      const { receiptHandle, deliveryAttempt, liteTopic = '', queueId } = systemProperties
+    for (const message of messages) {
+      const { body, topic: own, systemProperties } = message
+      const { deliveryAttempt, liteTopic = '', queueId } = systemProperties
       const debt = this.#deliver(site, `${body}`, own.name)
       if (order === 'key order') await this.#checkKeyOrder(turn, debt)
       if (hasStopped || blocked.has(liteTopic || queueId)) {
@@ -489,9 +406,8 @@ export class Service {
         continue
       }
       if (order === 'lite topics') await this.#checkKeyOrder(turn, debt)
-      const entry = { messageId: `${body}`, receiptHandle, liteTopic }
       if (!misbehaves(conduct, debt)) {
-        if ((await this.#acknowledge(site, names, entry)) && consumed(debt)) {
+        if ((await grpc.ack(message)) === GrpcCode.OK && consumed(debt)) {
           if (this.#isLast(site, deliveryAttempt)) this.#bystanders.onSaved(debt, site, order)
           continue
         }
@@ -499,24 +415,16 @@ export class Service {
       this.#unacknowledged(debt)
       if (order === 'queue order' || order === 'lite topics') blocked.add(liteTopic || queueId)
       if (conduct === 'stop') hasStopped = true
-      else if (conduct !== 'crash' && conduct !== 'down')
-        await this.#reportFailure(turn, { ...names, ...entry })
+      else if (conduct === 'reject') await grpc.deadLetter(message)
+      else if (conduct !== 'crash' && conduct !== 'down') {
+        const suspends = this.kind === 'lite' && conduct === 'postpone'
+        await grpc.changeInvisibleTime(message, INVISIBLE_MS / 2, suspends)
+      }
     }
     if (!dies) return conduct === 'down' ? 0 : messages.length
     // The broker treats this as it treats the closed connection of a real client.
-    // Both requests begin with the consumer group.
-    const notice = framed('AckMessageRequest', { group: names.group })
-    await client.call(address, 'NotifyClientTermination', notice, 'Response')
+    await grpc.terminate()
     return 0
-  }
-
-  async #reportFailure({ site, conduct }: Turn, fields: object): Promise<void> {
-    const method =
-      conduct === 'reject' ? 'ForwardMessageToDeadLetterQueue' : 'ChangeInvisibleDuration'
-    const suspend = this.kind === 'lite' && conduct === 'postpone'
-    const change = { invisibleDuration: INVISIBLE_MS / 2, suspend }
-    const request = framed(`${method}Request`, { ...fields, ...change })
-    await this.#client.call(site.broker.address, method, request, 'Response')
   }
 
   #orderAt({ model }: Site): Order {
@@ -576,18 +484,4 @@ function isBad(name: string): boolean {
 function consumed(debt: Debt): true {
   debt.state = 'consumed'
   return true
-}
-
-function ackOf(
-  ext: { consumerGroup: string; topic: string; offset: number; extraInfo: string },
-  isBatch: boolean,
-): Request {
-  if (!isBatch) return { code: RequestCode.ACK_MESSAGE, ext }
-  const [so, pt, it, rq, r, brokerName, q] = ext.extraInfo.split(' ')
-  const bit = ext.offset - Number(so)
-  const bits = Buffer.alloc((bit >> 3) + 1)
-  bits[bit >> 3] = 1 << (bit & 7)
-  const t = ext.topic.replace(/^%.*[_+]/, '')
-  const acks = [{ c: ext.consumerGroup, t, r, so, q, rq, pt, it, b: bits.toString('base64') }]
-  return { code: RequestCode.BATCH_ACK_MESSAGE, body: { brokerName, acks } }
 }

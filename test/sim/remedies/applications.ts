@@ -1,12 +1,13 @@
 /** The producer and the consumers of a drill, which remember each message that they have handled. */
 
 import assert from 'node:assert/strict'
-import { RequestCode, ResponseCode, type StoredMessage } from '@ringledger/protocol'
-import { propertiesOf } from '../broker/producers.ts'
+import { ResponseCode } from '@ringledger/protocol'
 import { APPLICATION } from '../broker/settings.ts'
+import { sendOf } from '../clients/producer.ts'
+import { consumerHeartbeat } from '../clients/push-consumer.ts'
+import { PushQueue } from '../clients/push-queue.ts'
 import { Client } from '../model/client.ts'
 import type { Broker, Cluster } from '../model/cluster.ts'
-import { messagesIn, pullFields, sendRequest } from '../requests.ts'
 
 export const TOPIC = 'Orders'
 export const GROUP = 'Billing'
@@ -41,10 +42,8 @@ export class Producer {
     const { queueId = this.#count % QUEUES } = options
     const body = name.padEnd(sizeBytes)
     const properties = { UNIQ_KEY: name, TAGS: 'A', ...options.properties }
-    const request = sendRequest(topic, body, {
-      ...{ c: 'TBW102', d: QUEUES, e: queueId, f: sysFlag },
-      ...{ g: broker.loop.wallMs(), i: propertiesOf({ properties }) },
-    })
+    const fields = { c: 'TBW102', d: QUEUES, e: queueId, f: sysFlag, g: broker.loop.wallMs() }
+    const request = sendOf(topic, [{ body, properties }], fields)
     const { code, remark } = await this.client.ask(broker.address, request)
     if (code !== ResponseCode.SUCCESS) return `${code} ${remark}`
     this.acknowledged.set(name, topic)
@@ -76,26 +75,20 @@ export class Consumer {
 
   /** Sends a heartbeat to every leader. */
   async connect(): Promise<void> {
-    const subscriptionDataSet = this.#subscriptions.map(([topic, subString]) => {
-      return { topic, subString, expressionType: 'TAG', subVersion: this.#cluster.loop.wallMs() }
+    const heartbeat = consumerHeartbeat(this.clientId, {
+      ...{ group: this.group, topics: this.#topics, from: 'FIRST' },
+      ...{ filter: { expression: this.expression }, subVersion: this.#cluster.loop.wallMs() },
     })
-    const consumer = {
-      ...{ groupName: this.group, consumeType: 'CONSUME_PASSIVELY', subscriptionDataSet },
-      ...{ messageModel: 'CLUSTERING', consumeFromWhere: 'CONSUME_FROM_FIRST_OFFSET' },
-    }
-    const body = { clientID: this.clientId, consumerDataSet: [consumer], producerDataSet: [] }
-    for (const { address } of this.#brokers) {
-      await this.client.ask(address, { code: RequestCode.HEART_BEAT, body })
-    }
+    for (const { address } of this.#brokers) await this.client.ask(address, heartbeat)
   }
 
   /** Consumes all that the routes offer, and stays connected. */
   async consume(): Promise<void> {
     await this.connect()
     for (const broker of this.#brokers) {
-      for (const [topic, expression] of this.#subscriptions) {
+      for (const topic of this.#topics) {
         const { readable = 0 } = (await this.client.queuesOf(broker, topic)) ?? {}
-        for (let id = 0; id < readable; id++) await this.#pullQueue(broker, topic, id, expression)
+        for (let id = 0; id < readable; id++) await this.#drain(broker, topic, id)
       }
     }
   }
@@ -108,35 +101,19 @@ export class Consumer {
     return this.#cluster.brokers.filter(({ leader }) => leader !== undefined)
   }
 
-  get #subscriptions(): [topic: string, expression: string][] {
-    return [
-      [this.topic, this.expression],
-      [`%RETRY%${this.group}`, '*'],
-    ]
+  get #topics(): string[] {
+    return [this.topic, `%RETRY%${this.group}`]
   }
 
-  async #pullQueue({ address }: Broker, topic: string, queueId: number, subscription: string) {
-    const ask = (code: number, fields: object) => {
-      const ext = { consumerGroup: this.group, topic, queueId, ...fields }
-      return this.client.ask(address, { code, ext })
-    }
-    let queueOffset = Number((await ask(RequestCode.QUERY_CONSUMER_OFFSET, {})).ext.offset ?? 0)
-    for (;;) {
-      const fields = pullFields({ queueOffset, subscription, expressionType: 'TAG', subVersion: 1 })
-      const { ext, body } = await ask(RequestCode.PULL_MESSAGE, fields)
-      if (ext.nextBeginOffset === undefined) return
-      for (const message of messagesIn(body)) await this.#handle(address, message)
-      const commitOffset = Number(ext.nextBeginOffset)
-      await ask(RequestCode.UPDATE_CONSUMER_OFFSET, { commitOffset })
-      if (commitOffset === queueOffset) return
-      queueOffset = commitOffset
-    }
-  }
-
-  async #handle(address: string, { body, physicalOffset: offset }: StoredMessage): Promise<void> {
-    if (!this.isFailing) return void this.received.add(`${body}`.trimEnd())
-    const ext = { offset, group: this.group, delayLevel: -1, originTopic: this.topic }
-    const request = { code: RequestCode.CONSUMER_SEND_MSG_BACK, ext }
-    assert.equal((await this.client.ask(address, request)).code, ResponseCode.SUCCESS)
+  async #drain({ address }: Broker, topic: string, queueId: number): Promise<void> {
+    const queue = new PushQueue(topic, queueId, {
+      ...{ ask: this.client.askAt(address), group: this.group, subVersion: 1 },
+      filter: { expression: topic === this.topic ? this.expression : '*', type: 'TAG' },
+      listener: async (message) => {
+        if (!this.isFailing) this.received.add(`${message.body}`.trimEnd())
+        else assert.ok(await queue.sendBack(message, -1, { originTopic: this.topic }))
+      },
+    })
+    await queue.drain({ onProgress: () => queue.commit() })
   }
 }

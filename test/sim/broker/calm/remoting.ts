@@ -9,14 +9,17 @@ import {
   RequestCode,
   ResponseCode,
   RocketMqVersion,
+  type StoredMessage,
 } from '@ringledger/protocol'
 import { CALM_DELAY_MS, type CalmOracle } from '../../../harness/calm-oracle.ts'
+import { keepPopping } from '../../clients/pop-consumer.ts'
+import { PushConsumer } from '../../clients/push-consumer.ts'
 import { sendRequest } from '../../requests.ts'
-import { ORDERS, Reader } from '../applications.ts'
+import { ORDERS, Reader, subscriberOf } from '../applications.ts'
 import type { BrokerGroup } from '../broker-group.ts'
 import { POLL_MS, type Request, SimClient } from '../client.ts'
-import { QUEUE_IDS, ROUTED } from '../history.ts'
-import { keepPopping, POPPING, PushConsumer } from '../standby/consumers.ts'
+import { nameOf, QUEUE_IDS, ROUTED } from '../history.ts'
+import { POPPING } from '../standby/consumers.ts'
 import type { CalmScenario, Dialect } from './scenario.ts'
 
 const TIMEOUT_MS = 3_000
@@ -26,7 +29,6 @@ const INVISIBLE_MS = 60_000
 const PAUSE_AFTER_FAILED_PULL_MS = { java5: 1_000, java4: 1_000, go: 3_000 }
 const { SUCCESS, PULL_NOT_FOUND, PULL_RETRY_IMMEDIATELY } = ResponseCode
 const PULL_RESULTS: readonly number[] = [SUCCESS, PULL_NOT_FOUND, PULL_RETRY_IMMEDIATELY]
-const UNDISTURBED = { promotedMs: Number.NEGATIVE_INFINITY, isSplit: false }
 
 class RealisticClient extends SimClient {
   readonly #world: BrokerGroup
@@ -96,20 +98,23 @@ export function startRemoting(world: BrokerGroup, oracle: CalmOracle): () => Pro
     return (name: string) => oracle.onDelivered(reader, name)
   }
   const consume = listenerOf(Reader.PUSH, true)
+  const isRunning = () => world.phase !== 'idle'
+  const listener = (message: StoredMessage) => consume(nameOf(message))
   // Go waits 30 s for a pull that crosses a reset, and by default has no pause between pulls.
-  const pullsAtOnce = dialect === 'go'
+  const habits = { isRunning, listener, pullsAtOnce: dialect === 'go' }
   const [sender] = ['billing0', 'billing1'].map((name) => {
     const client = new RealisticClient(world, name, dialect)
-    const consumer = new PushConsumer(world, UNDISTURBED, Reader.PUSH, client, consume)
+    const consumer = new PushConsumer(client, subscriberOf(Reader.PUSH), habits)
     client.run(() => client.keepAlive())
     // By then the other one is listed too.
-    world.loop.plan(world.loop.director, 500, () => consumer.start(pullsAtOnce))
+    world.loop.plan(world.loop.director, 500, () => consumer.start())
     return client
   })
   const popper = new RealisticClient(world, 'popper', 'java5')
-  const times = { invisibleTime: `${INVISIBLE_MS}`, pollTime: `${POLL_MS}` }
+  const times = { invisibleTime: INVISIBLE_MS, pollTime: POLL_MS }
+  const fields = { consumerGroup: POPPING, topic: ORDERS, order: popsInOrder, ...times }
   const consumePopped = listenerOf(POPPING, popsInOrder)
-  popper.run(() => keepPopping(world, popper, popsInOrder, consumePopped, times))
+  popper.run(() => keepPopping(popper, fields, isRunning, consumePopped))
   let count = 0
   return () =>
     world.loop.call(sender.thread, async () => {

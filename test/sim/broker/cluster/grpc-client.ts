@@ -12,6 +12,7 @@ import {
   proto,
 } from '../../../../packages/broker/src/shared/grpc/schema.ts'
 import { GrpcCode } from '../../../../packages/broker/src/shared/grpc/status.ts'
+import type { Call } from '../../clients/grpc-consumer.ts'
 import { ensure } from '../../failure.ts'
 import { POLL_MS, SimClient } from '../client.ts'
 import type { ClientEnvironment } from '../environment.ts'
@@ -71,6 +72,11 @@ export class SimGrpcClient {
     const first = broker.endpoints?.addresses[0]
     if (first !== undefined && !this.process.misbehaves(0.3)) return `${first.host}:${first.port}`
     return pick(this.#world.random, this.#endpoints)
+  }
+
+  /** `addressOf` is asked for each call. */
+  callAt(addressOf: () => string): Call {
+    return (...call) => this.call(addressOf(), ...call)
   }
 
   /** The messages of the response. None: the call may or may not take effect. */

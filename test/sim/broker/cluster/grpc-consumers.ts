@@ -1,7 +1,8 @@
 /** Simple, push and lite consumers that speak gRPC. */
 import { isDeepStrictEqual } from 'node:util'
-import { framed, type Proto } from '../../../../packages/broker/src/shared/grpc/schema.ts'
+import type { Proto } from '../../../../packages/broker/src/shared/grpc/schema.ts'
 import { GrpcCode } from '../../../../packages/broker/src/shared/grpc/status.ts'
+import { GrpcConsumer } from '../../clients/grpc-consumer.ts'
 import { ensure } from '../../failure.ts'
 import { POLL_MS } from '../client.ts'
 import { Readers, Routed } from './deliveries.ts'
@@ -12,7 +13,6 @@ import { CHATS } from './remoting-clients.ts'
 const INVISIBLE_MS = 2_500
 /** The pause of Java's push consumer after a failed call. */
 const RETRY_MS = 1_000
-const COMPLETE_ADD = 2
 /** The offset policy that continues where the consumer group is. */
 const FROM_LAST = 0
 
@@ -37,7 +37,7 @@ export function startReceiving(
   listener?: Listener,
   instance = '',
 ): void {
-  const consumer = new GrpcConsumer(world, topic, reader, listener, instance)
+  const consumer = new Receiver(world, topic, reader, listener, instance)
   const { client } = consumer
   const { process } = client
   const queues = new Map<string, Proto<'MessageQueue'>>()
@@ -60,11 +60,11 @@ export function startReceiving(
   if (reader === Readers.LITE) process.run(() => consumer.keepSubscribed())
 }
 
-class GrpcConsumer {
+class Receiver {
   readonly client: SimGrpcClient
   readonly #world: Outside
   readonly #reader: string
-  readonly #names: { group: { name: string }; topic: { name: string } }
+  readonly #topic: string
   /** The broker renews the invisible time of its messages. */
   readonly #isPush: boolean
   readonly #listener: Listener | undefined
@@ -79,7 +79,7 @@ class GrpcConsumer {
     const isLite = reader === Readers.LITE
     this.#world = world
     this.#reader = reader
-    this.#names = { group: { name: reader }, topic: { name: topic } }
+    this.#topic = topic
     this.#listener = listener
     this.#isPush = isLite || listener !== undefined || world.random() < 0.5
     const pushType = isLite ? ClientType.LITE_PUSH : ClientType.PUSH
@@ -89,113 +89,84 @@ class GrpcConsumer {
 
   /** One call subscribes on all broker groups. */
   async keepSubscribed(): Promise<void> {
-    const change = {
-      action: COMPLETE_ADD,
-      liteTopicSet: CHATS,
-      offsetOption: { policy: FROM_LAST },
-    }
-    const request = framed('SyncLiteSubscriptionRequest', { ...this.#names, ...change })
+    const start = { offsetOption: { policy: FROM_LAST } }
     while (this.#world.phase !== 'idle') {
       const [queue] = this.client.queues
-      const code = queue && (await this.#call(queue, 'SyncLiteSubscription', request, ''))
+      const code =
+        queue && (await this.#consumerOf(queue).subscribeLite('COMPLETE_ADD', CHATS, start))
       await this.client.process.pause(code === GrpcCode.OK ? 1_000 : 200)
     }
   }
 
   /** False: there was no response, so the next call has the same attempt id. */
-  async receive(messageQueue: Proto<'MessageQueue'>, attemptId: string): Promise<boolean> {
+  async receive(queue: Proto<'MessageQueue'>, attemptId: string): Promise<boolean> {
     const { client } = this
-    const times = { invisibleDuration: INVISIBLE_MS, longPollingTimeout: POLL_MS }
-    const batchSize = this.#world.scenario.splicesGrpc ? 32 : 8
-    const wanted = { ...times, messageQueue, batchSize, attemptId, autoRenew: this.#isPush }
-    const address = client.addressOf(messageQueue)
+    const address = client.addressOf(queue)
     const channel = client.channelTo(address)
-    const responses = await client.call(
-      address,
-      'ReceiveMessage',
-      framed('ReceiveMessageRequest', { ...this.#names, ...wanted }),
-      'ReceiveMessageResponse',
-      attemptId,
-    )
-    const messages = responses.flatMap(({ message }) => message ?? [])
+    const { hasResponse, isServed, messages } = await this.#consumerOf(queue, address).receive({
+      ...{ queue, attemptId, invisibleMs: INVISIBLE_MS, pollMs: POLL_MS, isPush: this.#isPush },
+      batchSize: this.#world.scenario.splicesGrpc ? 32 : 8,
+    })
+    const consumer = this.#consumerOf(queue)
     if (this.#listener !== undefined) {
-      const batches =
-        this.#names.topic.name === Routed.FIFO ? [messages] : messages.map((one) => [one])
-      for (const batch of batches) client.process.run(() => this.#work(messageQueue, batch))
-      const code = responses.find(({ status }) => status?.code)?.status.code
-      const hasFailed = code !== GrpcCode.OK && code !== GrpcCode.MESSAGE_NOT_FOUND
-      if (hasFailed) await this.#world.loop.pass(RETRY_MS)
-      return !hasFailed
+      const batches = this.#topic === Routed.FIFO ? [messages] : messages.map((one) => [one])
+      for (const batch of batches) client.process.run(() => this.#work(consumer, batch))
+      if (!isServed) await this.#world.loop.pass(RETRY_MS)
+      return isServed
     }
-    let hasSettledAll = responses.length > 0
+    let hasSettledAll = hasResponse
     for (const message of messages) {
-      if (await this.#consume(messageQueue, message)) continue
+      if (await this.#consume(consumer, message)) continue
       hasSettledAll = false
       if (this.#reader !== Readers.GRPC) break
     }
     // While the connection is open, the broker keeps a push consumer's messages invisible.
     if (this.#isPush && !hasSettledAll) channel.close()
-    return responses.length > 0
+    return hasResponse
   }
 
   /** Like Java's client, it repeats an acknowledgement unless the handle is invalid. */
-  async #work(queue: Proto<'MessageQueue'>, batch: readonly Proto<'Message'>[]): Promise<void> {
-    for (const { body, systemProperties } of batch) {
-      const { messageId, receiptHandle } = systemProperties
-      await this.#listener?.(`${body}`)
-      const ack = framed('AckMessageRequest', {
-        ...this.#names,
-        entries: [{ messageId, receiptHandle }],
-      })
+  async #work(consumer: GrpcConsumer, batch: readonly Proto<'Message'>[]): Promise<void> {
+    for (const message of batch) {
+      await this.#listener?.(`${message.body}`)
       for (; this.#world.phase !== 'idle'; await this.#world.loop.pass(RETRY_MS)) {
-        const code = await this.#call(queue, 'AckMessage', ack, messageId)
+        const code = await consumer.ack(message)
         if (code === GrpcCode.OK || code === GrpcCode.INVALID_RECEIPT_HANDLE) break
       }
     }
   }
 
   /** False: the message may be delivered again. */
-  async #consume(queue: Proto<'MessageQueue'>, message: Proto<'Message'>): Promise<boolean> {
+  async #consume(consumer: GrpcConsumer, message: Proto<'Message'>): Promise<boolean> {
     const { deliveries, scenario } = this.#world
     const { process } = this.client
-    const { messageId, receiptHandle, liteTopic, queueId } = message.systemProperties
-    const name = `${message.body}`
-    const entry = { messageId, receiptHandle, liteTopic }
+    const { receiptHandle, queueId } = message.systemProperties
     checkLabels(message)
     if (process.misbehaves(0.05)) {
-      const change = { ...this.#names, ...entry, invisibleDuration: 500 }
-      const request = framed('ChangeInvisibleDurationRequest', change)
-      await this.#call(queue, 'ChangeInvisibleDuration', request, name)
+      await consumer.changeInvisibleTime(message, 500)
       return false
     }
     // Another broker group substitutes for one that is down, so the handle names the owner.
-    deliveries.onDelivered(this.#reader, name, receiptHandle.split(' ')[5] as string, queueId)
+    const owner = receiptHandle.split(' ')[5] as string
+    deliveries.onDelivered(this.#reader, `${message.body}`, owner, queueId)
     if (this.#isPush && process.misbehaves(0.05)) await process.pause(1_500)
     // `drain` would wait until somebody has dealt with the dead letters.
     if (this.#reader === Readers.GRPC && !scenario.scales && process.misbehaves(0.15)) {
-      const request = framed('ForwardMessageToDeadLetterQueueRequest', { ...this.#names, ...entry })
-      const code = await this.#call(queue, 'ForwardMessageToDeadLetterQueue', request, name)
+      const code = await consumer.deadLetter(message)
       if (code === GrpcCode.OK) deliveries.deadLetters++
       return code === GrpcCode.OK
     }
-    const ack = framed('AckMessageRequest', { ...this.#names, entries: [entry] })
     for (let attempt = 0; attempt < 3; attempt++) {
-      const code = await this.#call(queue, 'AckMessage', ack, name)
+      const code = await consumer.ack(message)
       if (code < GrpcCode.TOO_MANY_REQUESTS) return code === GrpcCode.OK
     }
     return false
   }
 
-  async #call(queue: Proto<'MessageQueue'>, method: string, request: Buffer, about: string) {
-    const { client } = this
-    const [response] = await client.call(
-      client.addressOf(queue),
-      method,
-      request,
-      'Response',
-      about,
-    )
-    return response?.status.code ?? GrpcCode.INTERNAL_SERVER_ERROR
+  /** Without `address`, each call chooses its own. */
+  #consumerOf(queue: Proto<'MessageQueue'>, address?: string): GrpcConsumer {
+    const call = this.client.callAt(() => address ?? this.client.addressOf(queue))
+    return new GrpcConsumer(call, this.#reader, this.#topic)
   }
 }
 

@@ -2,18 +2,17 @@
 
 import {
   decodeMessage,
-  formatProperties,
-  parseOffsetMessageId,
   type RemotingCommand,
   RequestCode,
   ResponseCode,
 } from '@ringledger/protocol'
-import * as lite from '../../../../packages/broker/src/service/consuming/lite/lite-client-fake.ts'
-import * as pop from '../../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
+import { liteSubscription, pop, popLite } from '../../clients/pop-consumer.ts'
+import { checkedHalfOf, endOf, halfOf, producerHeartbeat, sendOf } from '../../clients/producer.ts'
+import { consumerHeartbeat } from '../../clients/push-consumer.ts'
+import { PushQueue } from '../../clients/push-queue.ts'
 import { ensure } from '../../failure.ts'
-import { messagesIn, pullFields, sendRequest } from '../../requests.ts'
 import type { BrokerGroup } from '../broker-group.ts'
-import { POLL_MS, type Request, SimClient } from '../client.ts'
+import { type Ask, type Fields, POLL_MS, type Request, SimClient } from '../client.ts'
 import { nameOf } from '../history.ts'
 import { mayBeStored } from '../producers.ts'
 import { pick } from '../settings.ts'
@@ -23,8 +22,6 @@ import { CachedRoute, type Queue } from './routes.ts'
 
 export const CHATS: readonly string[] = ['chat0', 'chat1', 'chat2']
 export const PLAIN_KINDS: readonly string[] = ['plain', 'timer', 'plain', 'commit', 'rollback']
-const Flag = { PREPARED: 4, COMMIT: 8, ROLLBACK: 12 } as const
-const SUSPEND_WITH_SUBSCRIPTION = 6
 const HEARTBEAT_MS = 2_500
 const LONG_TIMER_MS = 25_000
 
@@ -67,17 +64,18 @@ function startKeyed(world: Outside, language: 'java' | 'go', topic: string): voi
 function startPlain(world: Outside): void {
   const client = new SimClient(world, 'plainProducer')
   const route = new CachedRoute(world, client, Routed.PLAIN)
-  const end = ({ name, kind }: Message, half: Request['ext'], brokerName: string) => {
-    const commitOrRollback = kind === 'commit' ? Flag.COMMIT : Flag.ROLLBACK
-    const ext = { producerGroup: 'Shop', msgId: name, commitOrRollback, ...half }
-    return client.ask({ code: RequestCode.END_TRANSACTION, ext }, name, route.leaderOf(brokerName))
+  const end = ({ name, kind }: Message, half: Fields, brokerName: string) => {
+    return client.ask(
+      endOf(name, kind === 'commit', half, 'Shop'),
+      name,
+      route.leaderOf(brokerName),
+    )
   }
-  keepAlive(world, client, [route], { producerDataSet: [{ groupName: 'Shop' }] })
-  client.onRequest = ({ code, ext, body }) => {
-    if (code !== RequestCode.CHECK_TRANSACTION_STATE) return
-    const { tranStateTableOffset = '', commitLogOffset = '', bname = '' } = ext
-    const half = { tranStateTableOffset, commitLogOffset, fromTransactionCheck: true }
-    client.run(() => end(world.deliveries.named(nameOf(decodeMessage(body, 0))), half, bname))
+  keepAlive(world, client, [route], producerHeartbeat(client.name, 'Shop'))
+  client.onRequest = (command) => {
+    if (command.code !== RequestCode.CHECK_TRANSACTION_STATE) return
+    const message = world.deliveries.named(nameOf(decodeMessage(command.body, 0)))
+    client.run(() => end(message, checkedHalfOf(command), command.ext.bname ?? ''))
   }
   const attempt = async (message: Message): Promise<void> => {
     const { queues, isSound } = route.writable('java')
@@ -91,9 +89,7 @@ function startPlain(world: Outside): void {
     const response = await send(client, message, route, queue, isSound, properties)
     if (response && message.kind === 'timer') world.deliveries.onDelayStored(message, sentMs)
     if (response === undefined || !isHalf || client.misbehaves(0.3)) return
-    const commitLogOffset = parseOffsetMessageId(response.ext.msgId as string).physicalOffset
-    const tranStateTableOffset = response.ext.queueOffset as string
-    await end(message, { tranStateTableOffset, commitLogOffset }, queue.brokerName)
+    await end(message, halfOf(response), queue.brokerName)
   }
   world.produce(client, Routed.PLAIN, attempt, PLAIN_KINDS)
 }
@@ -111,9 +107,8 @@ function requestOf(
   queueId: number,
   properties: Readonly<Record<string, string>>,
 ): Request {
-  const i = formatProperties(new Map(Object.entries({ UNIQ_KEY: name, ...properties })))
-  const f = properties.TRAN_MSG === undefined ? 0 : Flag.PREPARED
-  return sendRequest(topic, name, { a: 'Shop', e: queueId, f, i })
+  const draft = { body: name, properties: { UNIQ_KEY: name, ...properties } }
+  return sendOf(topic, [draft], { a: 'Shop', e: queueId })
 }
 
 /** Returns the response if it acknowledges the message. */
@@ -142,9 +137,8 @@ export function keepAlive(
   world: Outside,
   client: SimClient,
   routes: readonly CachedRoute[],
-  data: object,
+  heartbeat: Request,
 ): void {
-  const heartbeat = { code: RequestCode.HEART_BEAT, body: { clientID: client.name, ...data } }
   client.heartbeat = heartbeat
   client.run(async () => {
     while (world.phase !== 'idle') {
@@ -161,7 +155,7 @@ function follow(
   client: SimClient,
   route: CachedRoute,
   per: 'queue' | 'broker group',
-  roundOf: (queue: Queue) => (address: string) => Promise<void>,
+  roundOf: (queue: Queue) => (ask: Ask) => Promise<void>,
 ): void {
   const known = new Set<string>()
   const start = (queue: Queue): void => {
@@ -169,7 +163,7 @@ function follow(
     client.run(async () => {
       while (world.phase !== 'idle') {
         const address = route.leaderOf(queue.brokerName)
-        if (address !== undefined) await round(address)
+        if (address !== undefined) await round(client.askAt(address))
         await world.dawdle(client)
       }
     })
@@ -190,62 +184,40 @@ function startPulling(world: Outside, topics: readonly string[]): void {
   const client = new SimClient(world, 'puller')
   const routes = topics.map((topic) => {
     const route = new CachedRoute(world, client, topic)
-    follow(world, client, route, 'queue', (queue) => pullsOf(world, client, topic, queue))
+    follow(world, client, route, 'queue', (queue) => pullsOf(world, topic, queue))
     return route
   })
-  const consumer = {
-    groupName: Readers.PULL,
-    consumeType: 'CONSUME_PASSIVELY',
-    messageModel: 'CLUSTERING',
-    consumeFromWhere: 'CONSUME_FROM_LAST_OFFSET',
-    subscriptionDataSet: topics.map((topic) => ({ topic, subString: '*', subVersion: 0 })),
-  }
-  keepAlive(world, client, routes, { consumerDataSet: [consumer] })
+  const subscriber = { group: Readers.PULL, topics, from: 'LAST' } as const
+  keepAlive(world, client, routes, consumerHeartbeat(client.name, subscriber))
 }
 
-function pullsOf(world: Outside, client: SimClient, topic: string, { brokerName, queueId }: Queue) {
-  const queue = { consumerGroup: Readers.PULL, topic, queueId }
-  const about = `${topic}/${queueId}`
-  let offset = -1
-  return async (address: string): Promise<void> => {
-    const ask = (code: number, more = {}) => {
-      return client.ask({ code, ext: { ...queue, ...more } }, `${about} at ${offset}`, address)
-    }
-    if (offset < 0) {
-      let response = await ask(RequestCode.QUERY_CONSUMER_OFFSET)
-      const isNew = response?.code === ResponseCode.QUERY_NOT_FOUND
-      if (isNew) response = await ask(RequestCode.GET_MAX_OFFSET)
-      if (response?.code !== ResponseCode.SUCCESS) return
-      offset = Number(response.ext.offset)
-    }
-    const response = await ask(
-      RequestCode.PULL_MESSAGE,
-      pullFields({
-        ...{ queueOffset: offset, commitOffset: offset, maxMsgNums: 8 },
-        ...{ sysFlag: SUSPEND_WITH_SUBSCRIPTION | 1, suspendTimeoutMillis: POLL_MS },
-      }),
-    )
-    if (response?.ext.nextBeginOffset === undefined) return
-    for (const message of messagesIn(response.body)) {
-      world.deliveries.onDelivered(Readers.PULL, nameOf(message), brokerName, queueId)
-    }
-    offset = Number(response.ext.nextBeginOffset)
+function pullsOf({ deliveries }: Outside, topic: string, { brokerName, queueId }: Queue) {
+  let askLeader: Ask
+  const queue = new PushQueue(topic, queueId, {
+    ...{ group: Readers.PULL, startsAt: 'max', filter: { expression: '*' } },
+    ...{ batchSize: 8, pollMs: POLL_MS, pullsCommitFrom: 0 },
+    ask: (request, about) => askLeader(request, about),
+    listener(message) {
+      deliveries.onDelivered(Readers.PULL, nameOf(message), brokerName, queueId)
+    },
+  })
+  return async (ask: Ask): Promise<void> => {
+    askLeader = ask
+    if (!queue.isAssigned) await queue.assign()
+    await queue.consumeBatch()
   }
 }
 
 function startPopping(world: Outside): void {
   const client = new SimClient(world, 'popper')
   const route = new CachedRoute(world, client, Routed.PLAIN)
-  const fields = { consumerGroup: Readers.POP, topic: Routed.PLAIN, pollTime: `${POLL_MS}` }
-  follow(world, client, route, 'broker group', ({ brokerName }) => async (address) => {
-    const invisibleTime = pick(world.random, ['1000', '1000', '6000'])
-    const response = await client.ask(pop.popRequest({ ...fields, invisibleTime }), '', address)
-    if (response?.code !== ResponseCode.SUCCESS) return
-    for (const popped of pop.poppedIn(response, Routed.PLAIN)) {
+  const fields = { consumerGroup: Readers.POP, topic: Routed.PLAIN, pollTime: POLL_MS }
+  follow(world, client, route, 'broker group', ({ brokerName }) => async (ask) => {
+    const invisibleTime = pick(world.random, [1_000, 1_000, 6_000])
+    for (const popped of (await pop(ask, { ...fields, invisibleTime })).messages) {
       if (client.misbehaves(0.1)) continue
       world.deliveries.onDelivered(Readers.POP, popped.text, brokerName)
-      const topic = popped.topic.replace('%RETRY%G', `%RETRY%${Readers.POP}`)
-      await client.ask(pop.ackRequest({ ...popped, topic }, Readers.POP), popped.text, address)
+      await popped.ack()
     }
   })
 }
@@ -254,20 +226,14 @@ export function startLiteConsumer(world: Outside): void {
   const client = new SimClient(world, 'liteConsumer')
   const route = new CachedRoute(world, client, Routed.LITE)
   const names = { consumerGroup: Readers.LITE, topic: Routed.LITE }
-  const whose = { clientId: client.name, group: Readers.LITE, topic: Routed.LITE }
-  const subscriptionSet = [{ ...whose, action: 'COMPLETE_ADD', liteTopicSet: CHATS }]
-  const subscription = { code: RequestCode.LITE_SUBSCRIPTION_CTL, body: { subscriptionSet } }
+  const subscription = liteSubscription(client.name, names, 'COMPLETE_ADD', CHATS)
   let attempts = 0
-  follow(world, client, route, 'broker group', ({ brokerName }) => async (address) => {
-    if ((await client.ask(subscription, '', address))?.code !== ResponseCode.SUCCESS) return
-    const times = { attemptId: `${attempts++}`, invisibleTime: '1000', pollTime: `${POLL_MS}` }
-    const request = lite.popRequest(client.name, { ...names, ...times })
-    const response = await client.ask(request, '', address)
-    if (response?.code !== ResponseCode.SUCCESS) return
-    for (const { text, receipt } of lite.got(response)) {
-      world.deliveries.onDelivered(Readers.LITE, text, brokerName)
-      const ack = { code: RequestCode.ACK_MESSAGE, ext: { ...receipt, ...names } }
-      await client.ask(ack, text, address)
+  follow(world, client, route, 'broker group', ({ brokerName }) => async (ask) => {
+    if ((await ask(subscription))?.code !== ResponseCode.SUCCESS) return
+    const fields = { ...names, attemptId: attempts++, invisibleTime: 1_000, pollTime: POLL_MS }
+    for (const popped of (await popLite(ask, client.name, fields)).messages) {
+      world.deliveries.onDelivered(Readers.LITE, popped.text, brokerName)
+      await popped.ack()
     }
   })
 }

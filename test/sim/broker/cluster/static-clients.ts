@@ -4,11 +4,13 @@
  * never hold one queue, and that its consumer offset follows them.
  */
 
-import { RequestCode, ResponseCode } from '@ringledger/protocol'
+import { type RemotingCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
+import { consumerHeartbeat } from '../../clients/push-consumer.ts'
+import { PushQueue } from '../../clients/push-queue.ts'
 import { ensure } from '../../failure.ts'
 import { messagesIn } from '../../requests.ts'
 import type { BrokerGroup } from '../broker-group.ts'
-import { POLL_MS, SimClient } from '../client.ts'
+import { POLL_MS, type Request, SimClient } from '../client.ts'
 import type { Model } from '../environment.ts'
 import { nameOf } from '../history.ts'
 import { pick } from '../settings.ts'
@@ -19,7 +21,7 @@ import { CachedRoute } from './routes.ts'
 
 /** The broker group that Java shows for every logical queue. */
 const LOGICAL_BROKER = '__syslo__global__'
-const COMMIT_SUSPEND_AND_SUBSCRIPTION = 7
+const QUERY = RequestCode.QUERY_CONSUMER_OFFSET
 
 /** What is known about the consumption of one logical queue. */
 interface Progress {
@@ -89,14 +91,8 @@ export class StaticClients implements Model {
   #startConsumer(client: SimClient): void {
     const world = this.#world
     const route = new CachedRoute(world, client, STATIC_TOPIC)
-    const consumer = {
-      groupName: Readers.LOCKING,
-      consumeType: 'CONSUME_PASSIVELY',
-      messageModel: 'CLUSTERING',
-      consumeFromWhere: 'CONSUME_FROM_FIRST_OFFSET',
-      subscriptionDataSet: [{ topic: STATIC_TOPIC, subString: '*', subVersion: 0 }],
-    }
-    keepAlive(world, client, [route], { consumerDataSet: [consumer] })
+    const subscriber = { group: Readers.LOCKING, topics: [STATIC_TOPIC], from: 'FIRST' } as const
+    keepAlive(world, client, [route], consumerHeartbeat(client.name, subscriber))
     client.run(async () => {
       for (const known = new Set<number>(); world.phase !== 'idle'; await client.pause(200)) {
         for (const [id, name] of this.#ownersIn(route).entries()) {
@@ -118,10 +114,9 @@ class QueueConsumer {
   readonly #client: SimClient
   readonly #route: CachedRoute
   readonly #group: BrokerGroup
-  readonly #queueId: number
   readonly #progress: Progress
-  /** -1: it does not hold the queue. */
-  #offset = -1
+  readonly #queueId: number
+  readonly #queue: PushQueue
   /** An unlock without a response may still take effect, after any later lock. */
   #mayLoseLock = false
 
@@ -139,40 +134,58 @@ class QueueConsumer {
     this.#group = group
     this.#queueId = queueId
     this.#progress = progress
+    this.#queue = new PushQueue(STATIC_TOPIC, queueId, {
+      ...{ group: Readers.LOCKING, filter: { expression: '*' } },
+      ...{ batchSize: 8, pollMs: POLL_MS, pullsCommitFrom: 0 },
+      ask: (request, about) => this.#ask(request, about),
+      listener(message) {
+        world.deliveries.onDelivered(Readers.LOCKING, nameOf(message), group.name, queueId)
+      },
+    })
   }
 
   async run(): Promise<void> {
-    const world = this.#world
+    const [world, queue, progress] = [this.#world, this.#queue, this.#progress]
     while (world.phase !== 'idle') {
       if (!(await this.#lock())) {
-        this.#offset = -1
+        queue.drop()
         await this.#client.pause(1_000)
         continue
       }
       for (let pulls = 0; pulls < 3 && world.phase !== 'idle'; pulls++) {
-        if (this.#offset < 0 || world.phase === 'calm') await this.#queryOffset()
-        if (this.#offset >= 0) await this.#pull()
+        if (!queue.isAssigned) await queue.assign()
+        else if (world.phase === 'calm') await this.#ask({ code: QUERY, ext: queue.ext })
+        const { code } = await queue.consumeBatch()
+        const reached = code === undefined ? 0 : queue.consumedOffset
+        progress.consumedOffset = Math.max(progress.consumedOffset, reached)
         await world.dawdle(this.#client)
       }
       if (this.#client.misbehaves(0.3)) await this.#unlock()
     }
   }
 
-  #ask(code: number, more: object = {}, body: object | string = '') {
-    const queue = { consumerGroup: Readers.LOCKING, topic: STATIC_TOPIC, queueId: this.#queueId }
-    const request = { code, ext: { ...queue, bname: this.#group.name, ...more }, body }
-    const about = `${STATIC_TOPIC}/${this.#queueId} at ${this.#offset}`
+  /** Asks the queue's owner, and checks the response. */
+  async #ask({ code, ext: own, body }: Request, about = ''): Promise<RemotingCommand | undefined> {
     const address = this.#route.leaderOf(this.#group.name)
-    return address === undefined ? undefined : this.#client.ask(request, about, address)
+    if (address === undefined) return undefined
+    const ext = { ...own, bname: this.#group.name }
+    const isPull = code === RequestCode.PULL_MESSAGE
+    if (isPull && this.#world.phase !== 'trouble') ext.suspendTimeoutMillis = POLL_MS / 4
+    const response = await this.#client.ask({ code, ext, body }, about, address)
+    if (response === undefined || (isPull && this.#world.phase === 'idle')) return undefined
+    if (code === QUERY) this.#checkStored(response)
+    for (const [at, message] of isPull ? messagesIn(response.body).entries() : []) {
+      const next = ext.queueOffset + at
+      const found = message.queueOffset + Number(response.ext.offsetDelta ?? 0)
+      ensure(found === next, `${nameOf(message)} has the logical offset ${found}, not ${next}`)
+    }
+    return response
   }
 
   #askLock(code: number) {
     const mqSet = [{ topic: STATIC_TOPIC, brokerName: LOGICAL_BROKER, queueId: this.#queueId }]
-    return this.#ask(
-      code,
-      {},
-      { consumerGroup: Readers.LOCKING, clientId: this.#client.name, mqSet },
-    )
+    const body = { consumerGroup: Readers.LOCKING, clientId: this.#client.name, mqSet }
+    return this.#ask({ code, ext: this.#queue.ext, body })
   }
 
   async #lock(): Promise<boolean> {
@@ -199,49 +212,21 @@ class QueueConsumer {
 
   async #unlock(): Promise<void> {
     const progress = this.#progress
-    const commitOffset = this.#offset
-    if (commitOffset >= 0) await this.#ask(RequestCode.UPDATE_CONSUMER_OFFSET, { commitOffset })
-    this.#offset = -1
+    await this.#queue.release()
     if (progress.holder === this.#client) progress.holder = undefined
     const response = await this.#askLock(RequestCode.UNLOCK_BATCH_MQ)
     if (response?.code !== ResponseCode.SUCCESS) this.#mayLoseLock = true
   }
 
-  async #queryOffset(): Promise<void> {
+  #checkStored(response: RemotingCommand): void {
     const progress = this.#progress
-    const response = await this.#ask(RequestCode.QUERY_CONSUMER_OFFSET)
-    const isNew = response?.code === ResponseCode.QUERY_NOT_FOUND
-    if (!isNew && response?.code !== ResponseCode.SUCCESS) return
+    const isNew = response.code === ResponseCode.QUERY_NOT_FOUND
+    if (!isNew && response.code !== ResponseCode.SUCCESS) return
     const offset = isNew ? 0 : Number(response.ext.offset)
     // docs/concepts/delivery.md: "reaches every subscribed consumer group within the retention
     // period"
     const isConsumed = offset <= progress.consumedOffset || this.#group.history.deletedBelow > 0
     ensure(isConsumed, `nobody has consumed ${STATIC_TOPIC}/${this.#queueId} up to ${offset}`)
     progress.storedOffset = offset
-    if (this.#offset < 0) this.#offset = offset
-  }
-
-  async #pull(): Promise<void> {
-    const [queueId, queueOffset] = [this.#queueId, this.#offset]
-    const response = await this.#ask(RequestCode.PULL_MESSAGE, {
-      ...{ queueOffset, commitOffset: queueOffset, maxMsgNums: 8 },
-      ...{ subscription: '*', subVersion: 0, sysFlag: COMMIT_SUSPEND_AND_SUBSCRIPTION },
-      suspendTimeoutMillis: this.#world.phase === 'trouble' ? POLL_MS : POLL_MS / 4,
-    })
-    if (response?.ext.nextBeginOffset === undefined || this.#world.phase === 'idle') return
-    const { body, ext } = response
-    for (const [at, message] of messagesIn(body).entries()) {
-      const next = queueOffset + at
-      const found = message.queueOffset + Number(ext.offsetDelta ?? 0)
-      ensure(found === next, `${nameOf(message)} has the logical offset ${found}, not ${next}`)
-      this.#world.deliveries.onDelivered(
-        Readers.LOCKING,
-        nameOf(message),
-        this.#group.name,
-        queueId,
-      )
-    }
-    this.#offset = Number(ext.nextBeginOffset)
-    this.#progress.consumedOffset = Math.max(this.#progress.consumedOffset, this.#offset)
   }
 }

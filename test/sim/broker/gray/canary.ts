@@ -9,10 +9,10 @@ import {
   RequestCode,
   ResponseCode,
 } from '@ringledger/protocol'
-import * as pop from '../../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
 import type { ReplicaView } from '../../../../packages/engine/src/shared/membership-steps.ts'
+import { pop } from '../../clients/pop-consumer.ts'
 import { messagesIn, pullRequest } from '../../requests.ts'
-import { type Request, SimClient } from '../client.ts'
+import { type Ask, type Request, SimClient } from '../client.ts'
 import type { Environment, Model } from '../environment.ts'
 import { nameOf } from '../history.ts'
 import { createGroup, createTopic, plainSend } from '../operator.ts'
@@ -141,15 +141,15 @@ export class Canary implements Model {
   }
 
   async #pop(connection: Connection): Promise<void> {
-    const fields = { consumerGroup: Group.POP, topic: TOPIC, invisibleTime: `${INVISIBLE_MS}` }
-    const response = await connection.ask(pop.popRequest(fields))
-    if (response?.code !== ResponseCode.SUCCESS) return
-    const acks = pop.poppedIn(response, TOPIC).map((popped) => {
-      this.#received.pop.add(popped.text)
-      const ack = { ...pop.ackRequest(popped, Group.POP), timeoutMs: TIMEOUT_MS }
-      return connection.client.ask(ack, popped.text)
-    })
-    await Promise.all(acks)
+    const fields = { consumerGroup: Group.POP, topic: TOPIC, invisibleTime: INVISIBLE_MS }
+    // Only a pop shows that the connection makes progress.
+    const ask: Ask = (request, about) => {
+      if (request.code === RequestCode.POP_MESSAGE) return connection.ask(request)
+      return connection.client.ask({ ...request, timeoutMs: TIMEOUT_MS }, about)
+    }
+    const { messages } = await pop(ask, fields)
+    for (const { name } of messages) this.#received.pop.add(name)
+    await Promise.all(messages.map((popped) => popped.ack()))
   }
 }
 

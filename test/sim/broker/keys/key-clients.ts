@@ -5,9 +5,9 @@
  */
 import { formatProperties, RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { BlockedKeys } from '@ringledger/protocol/internal'
-import * as pop from '../../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
-import { FilterType, framed } from '../../../../packages/broker/src/shared/grpc/schema.ts'
 import { GrpcCode } from '../../../../packages/broker/src/shared/grpc/status.ts'
+import { GrpcConsumer } from '../../clients/grpc-consumer.ts'
+import { pop } from '../../clients/pop-consumer.ts'
 import { ensure } from '../../failure.ts'
 import { POLL_MS, type Request, SimClient } from '../client.ts'
 import { ClientType, SimGrpcClient } from '../cluster/grpc-client.ts'
@@ -132,7 +132,7 @@ export class KeyClients implements Model {
     const world = this.#world
     const { invisibleMs } = world.scenario
     const names = { consumerGroup: GROUP, topic: this.#topic }
-    const wanted = { ...names, order: 'true', exp: 'Wanted', invisibleTime: `${invisibleMs}` }
+    const wanted = { ...names, order: true, exp: 'Wanted', invisibleTime: invisibleMs }
     client.run(async () => {
       let attemptId = ''
       for (let isServed = false; world.phase !== 'idle'; ) {
@@ -141,20 +141,14 @@ export class KeyClients implements Model {
         const pollTime = `${isLong ? LONG_POLL_MS : pick(world.random, [0, 1_200])}`
         const maxMsgNums = pick(world.random, ['2', '8'])
         attemptId ||= `${++this.#attemptCount}`
-        const response = await client.ask(
-          pop.popRequest({ ...wanted, attemptId, pollTime, maxMsgNums }),
-        )
-        if (response !== undefined) attemptId = ''
-        isServed = response?.code === SUCCESS || response?.code === ResponseCode.POLLING_TIMEOUT
-        for (const one of response?.code === SUCCESS ? pop.poppedIn(response, this.#topic) : []) {
-          const about = one.text.split(' ')[0]
+        const result = await pop(client.askAt(), { ...wanted, attemptId, pollTime, maxMsgNums })
+        if (result.code !== undefined) attemptId = ''
+        isServed = result.isServed
+        for (const one of result.messages) {
           this.#handle(client, askedMs, invisibleMs, {
-            body: one.text,
-            queueId: one.message.queueId,
-            offset: one.message.queueOffset,
-            acknowledge: async () =>
-              (await client.ask(pop.ackRequest(one, GROUP), about))?.code === SUCCESS,
-            fail: () => client.ask(pop.changeTimeRequest(one, RETRY_MS, names), about),
+            ...{ body: one.text, queueId: one.queueId, offset: one.offset },
+            acknowledge: async () => (await one.ack())?.code === SUCCESS,
+            fail: () => one.changeInvisibleTime(RETRY_MS),
           })
         }
         if (!isLong) await client.pause(100)
@@ -162,52 +156,33 @@ export class KeyClients implements Model {
     })
   }
 
-  #startReceiving(name: string, autoRenew: boolean): void {
+  #startReceiving(name: string, isPush: boolean): void {
     const world = this.#world
     const { invisibleMs } = world.scenario
-    const consumer = { group: GROUP, clientType: autoRenew ? ClientType.PUSH : ClientType.SIMPLE }
+    const consumer = { group: GROUP, clientType: isPush ? ClientType.PUSH : ClientType.SIMPLE }
     const view = Object.create(world, {
       groups: { value: [world] },
       say: { value: world.say.bind(world) },
       count: { value: world.count.bind(world) },
     })
     const client = new SimGrpcClient(view, name, this.#topic, consumer)
-    const names = { group: { name: GROUP }, topic: { name: this.#topic } }
-    const filterExpression = { type: FilterType.TAG, expression: 'Wanted' }
-    const times = { invisibleDuration: invisibleMs, longPollingTimeout: POLL_MS }
+    const wanted = { batchSize: 8, invisibleMs, pollMs: POLL_MS, filter: { expression: 'Wanted' } }
     const receive = async (queueId: number): Promise<void> => {
-      const messageQueue = client.queues[queueId]
-      if (messageQueue === undefined) return
-      const wanted = { ...names, ...times, messageQueue, filterExpression, batchSize: 8, autoRenew }
+      const queue = client.queues[queueId]
+      if (queue === undefined) return
+      const call = client.callAt(() => client.addressOf(queue))
+      const grpc = new GrpcConsumer(call, GROUP, this.#topic)
       const askedMs = world.loop.nowMs
-      const request = framed('ReceiveMessageRequest', wanted)
-      const responses = await client.call(
-        client.addressOf(messageQueue),
-        'ReceiveMessage',
-        request,
-        'ReceiveMessageResponse',
-      )
-      for (const { body, systemProperties } of responses.flatMap(({ message }) => message ?? [])) {
-        const { messageId, receiptHandle } = systemProperties
-        const entry = { messageId, receiptHandle }
-        const call = async (method: string, bytes: Buffer): Promise<boolean> => {
-          const address = client.addressOf(messageQueue)
-          const [response] = await client.call(address, method, bytes, 'Response', messageId)
-          return response?.status.code === GrpcCode.OK
-        }
-        const change = { ...names, ...entry, invisibleDuration: RETRY_MS }
-        this.#handle(client.process, askedMs, autoRenew ? RETURN_MS : invisibleMs, {
-          body: `${body}`,
-          queueId: systemProperties.queueId,
-          offset: Number(systemProperties.queueOffset),
-          acknowledge: () =>
-            call('AckMessage', framed('AckMessageRequest', { ...names, entries: [entry] })),
-          fail: () =>
-            call('ChangeInvisibleDuration', framed('ChangeInvisibleDurationRequest', change)),
+      for (const message of (await grpc.receive({ ...wanted, queue, isPush })).messages) {
+        const { queueId, queueOffset } = message.systemProperties
+        this.#handle(client.process, askedMs, isPush ? RETURN_MS : invisibleMs, {
+          ...{ body: `${message.body}`, queueId, offset: Number(queueOffset) },
+          acknowledge: async () => (await grpc.ack(message)) === GrpcCode.OK,
+          fail: () => grpc.changeInvisibleTime(message, RETRY_MS),
         })
       }
     }
-    for (const queueId of autoRenew ? QUEUE_IDS : [0]) {
+    for (const queueId of isPush ? QUEUE_IDS : [0]) {
       client.process.run(async () => {
         for (; world.phase !== 'idle'; await client.process.pause(100)) await receive(queueId)
       })

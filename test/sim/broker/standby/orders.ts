@@ -3,27 +3,18 @@
  * acknowledged message reaches every recipient unless a promotion or retention has lost it, and
  * that none arrives early or after a rollback.
  */
-import {
-  MessageSysFlag,
-  parseOffsetMessageId,
-  RequestCode,
-  ResponseCode,
-  SystemTopic,
-} from '@ringledger/protocol'
+import { parseOffsetMessageId, RequestCode, ResponseCode, SystemTopic } from '@ringledger/protocol'
+import { checkedHalfOf, endOf, halfOf, producerHeartbeat, sendOf } from '../../clients/producer.ts'
 import { ensure } from '../../failure.ts'
 import { ORDERS } from '../applications.ts'
-import { type Request, SimClient } from '../client.ts'
+import { type Fields, SimClient } from '../client.ts'
 import type { Model } from '../environment.ts'
 import { QUEUE_IDS } from '../history.ts'
 import type { Cluster } from '../nemesis.ts'
 import type { SimNode } from '../node.ts'
-import { plainSend } from '../operator.ts'
-import { propertiesOf } from '../producers.ts'
 import { brokerNameOf, pick } from '../settings.ts'
 
 const KINDS = ['plain', 'plain', 'plain', 'plain', 'timer', 'commit', 'rollback'] as const
-const { TRANSACTION_PREPARED_TYPE, TRANSACTION_COMMIT_TYPE, TRANSACTION_ROLLBACK_TYPE } =
-  MessageSysFlag
 
 export const BROADCASTERS = ['cache0', 'cache1'] as const
 
@@ -116,14 +107,11 @@ export class Orders implements Model {
   startProducer(name: string, address?: string): void {
     const world = this.#world
     const client = new SimClient(world, name, address)
-    const body = { clientID: name, producerDataSet: [{ groupName: 'P' }] }
-    const heartbeat = { code: RequestCode.HEART_BEAT, body }
+    const heartbeat = producerHeartbeat(name)
     client.heartbeat = heartbeat
-    client.onRequest = ({ code, ext }) => {
-      if (code !== RequestCode.CHECK_TRANSACTION_STATE) return
-      const { msgId = '', tranStateTableOffset = '', commitLogOffset = '' } = ext
-      const half = { tranStateTableOffset, commitLogOffset, fromTransactionCheck: true }
-      client.run(() => end(client, msgId, half))
+    client.onRequest = (command) => {
+      if (command.code !== RequestCode.CHECK_TRANSACTION_STATE) return
+      client.run(() => end(client, command.ext.msgId ?? '', checkedHalfOf(command)))
     }
     this.#sendingCount++
     client.run(async () => {
@@ -146,14 +134,11 @@ export class Orders implements Model {
       ...(kind === 'timer' && { TIMER_DELIVER_MS: `${this.#dueMs.get(name)}` }),
       ...(isHalf && { TRAN_MSG: 'true', PGROUP: 'P' }),
     }
-    const fields = {
-      ...{ e: pick(random, QUEUE_IDS), f: isHalf ? TRANSACTION_PREPARED_TYPE : 0 },
-      ...{ g: loop.wallMs(), i: propertiesOf({ properties }) },
-    }
+    const fields = { e: pick(random, QUEUE_IDS), g: loop.wallMs() }
     const body = name.padEnd(scenario.standby?.hasRetention ? 1_500 : 0)
-    const response = await client.ask(plainSend(ORDERS, body, fields), name)
+    const response = await client.ask(sendOf(ORDERS, [{ body, properties }], fields), name)
     if (response?.code !== ResponseCode.SUCCESS) return
-    const { msgId = '', queueOffset = '' } = response.ext
+    const { msgId = '' } = response.ext
     const position = parseOffsetMessageId(msgId).physicalOffset
     const address = Buffer.from(msgId, 'hex').subarray(0, 4).join('.')
     const leader = nodes.find(({ host }) => host.address === address) as SimNode
@@ -162,14 +147,11 @@ export class Orders implements Model {
     if (!isHalf) return
     client.run(async () => {
       await client.pause(300)
-      await end(client, name, { tranStateTableOffset: queueOffset, commitLogOffset: position })
+      await end(client, name, halfOf(response))
     })
   }
 }
 
-async function end(client: SimClient, msgId: string, half: Request['ext']): Promise<void> {
-  const commits = msgId.startsWith('commit')
-  const commitOrRollback = commits ? TRANSACTION_COMMIT_TYPE : TRANSACTION_ROLLBACK_TYPE
-  const ext = { producerGroup: 'P', msgId, commitOrRollback, ...half }
-  await client.ask({ code: RequestCode.END_TRANSACTION, ext }, msgId)
+async function end(client: SimClient, msgId: string, half: Fields): Promise<void> {
+  await client.ask(endOf(msgId, msgId.startsWith('commit'), half), msgId)
 }

@@ -5,7 +5,7 @@
  */
 
 import { decodeMessage, RequestCode, ResponseCode, retryTopicOf } from '@ringledger/protocol'
-import * as pop from '../../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
+import { type Popped, pop } from '../../clients/pop-consumer.ts'
 import { ensure } from '../../failure.ts'
 import { pullRequest } from '../../requests.ts'
 import type { SimClient } from '../client.ts'
@@ -15,7 +15,6 @@ import type { SimNode } from '../node.ts'
 import { createGroup, createTopic } from '../operator.ts'
 import { ADMIN } from '../settings.ts'
 import type { Stored } from './committed-log.ts'
-import { ackOf } from './consumers.ts'
 import { type DrillParts, restartAll } from './drill-parts.ts'
 import { keptFor } from './history-operator.ts'
 import { Group } from './names.ts'
@@ -192,16 +191,15 @@ async function purgeAndDelete(world: TieredWorld, { client }: HistoryReader): Pr
 
 /** Includes the messages of the pop that has been open since before the restart. */
 async function popAll(world: TieredWorld, client: SimClient, owed: Stored[]): Promise<void> {
-  const { kept } = world.topics
   const stillOwed = owed.filter((stored) => world.log.isOwedTo(stored, Group.DRILL))
   const missing = new Set(stillOwed.map(({ name }) => name))
   const problem = () => `${[...missing][0]} is in the history, but never reaches ${Group.DRILL}`
   await insist(world, problem, async () => {
     const acks = (await popSome(world, client)).map(async (popped) => {
-      const name = nameOf(popped.message)
+      const { name } = popped
       missing.delete(name)
-      const response = await client.ask(ackOf(popped, Group.DRILL), name)
-      const isRejected = response?.code === ResponseCode.NO_MESSAGE && popped.topic === kept
+      const response = await popped.ack()
+      const isRejected = response?.code === ResponseCode.NO_MESSAGE && !popped.isRetry
       ensure(!isRejected, `${name} cannot be acknowledged`)
     })
     await Promise.all(acks)
@@ -213,11 +211,9 @@ async function popAll(world: TieredWorld, client: SimClient, owed: Stored[]): Pr
   await client.insist(createGroup(Group.DRILL))
 }
 
-async function popSome(world: TieredWorld, client: SimClient, more = {}): Promise<pop.Popped[]> {
-  const { kept: topic } = world.topics
-  const request = pop.popRequest({ consumerGroup: Group.DRILL, topic, ...more })
-  const response = await client.ask({ ...request, timeoutMs: TIMEOUT_MS })
-  return response?.code === ResponseCode.SUCCESS ? pop.poppedIn(response, topic) : []
+async function popSome(world: TieredWorld, client: SimClient, more = {}): Promise<Popped[]> {
+  const fields = { consumerGroup: Group.DRILL, topic: world.topics.kept, ...more }
+  return (await pop(client.askAt(), fields, TIMEOUT_MS)).messages
 }
 
 async function underPressure({ members }: TieredWorld, work: () => Promise<void>): Promise<void> {

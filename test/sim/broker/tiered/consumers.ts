@@ -2,15 +2,16 @@
  * Consumer groups that fall behind the local log: one pulls, one pops, one speaks gRPC. Owns the
  * promises that each gets every message of a topic with a history, and can acknowledge it.
  */
-import { RequestCode, ResponseCode } from '@ringledger/protocol'
+import { ResponseCode } from '@ringledger/protocol'
 import { popRetryTopicsOf } from '../../../../packages/broker/src/service/common/topics/pop-retry-topics.ts'
-import * as pop from '../../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
-import { framed } from '../../../../packages/broker/src/shared/grpc/schema.ts'
 import { GrpcCode } from '../../../../packages/broker/src/shared/grpc/status.ts'
+import { GrpcConsumer } from '../../clients/grpc-consumer.ts'
+import { pop } from '../../clients/pop-consumer.ts'
+import { consumerHeartbeat } from '../../clients/push-consumer.ts'
 import { ensure } from '../../failure.ts'
 import type { SimClient } from '../client.ts'
 import { ClientType, SimGrpcClient } from '../cluster/grpc-client.ts'
-import { nameOf, QUEUE_IDS } from '../history.ts'
+import { QUEUE_IDS } from '../history.ts'
 import { pick } from '../settings.ts'
 import { Group, HISTORY_USER } from './names.ts'
 import { HistoryReader, TIMEOUT_MS } from './reader.ts'
@@ -50,15 +51,8 @@ export class LaggingConsumers {
     const world = this.#world
     const { kept: topic } = world.topics
     const reader = new HistoryReader(world, world.newClient('slowPuller'))
-    const subscriptionDataSet = [{ topic, subString: '*', subVersion: 0 }]
-    const consumer = {
-      groupName: Group.PULL,
-      consumeType: 'CONSUME_PASSIVELY',
-      subscriptionDataSet,
-    }
-    const consumerDataSet = [{ ...consumer, messageModel: 'CLUSTERING' }]
-    const body = { clientID: reader.client.name, consumerDataSet }
-    reader.client.heartbeat = { code: RequestCode.HEART_BEAT, body }
+    const subscriber = { group: Group.PULL, topics: [topic] }
+    reader.client.heartbeat = consumerHeartbeat(reader.client.name, subscriber)
     for (const queueId of QUEUE_IDS) {
       let offset = 0
       this.#repeat(reader.client, async (maxMsgNums) => {
@@ -78,19 +72,17 @@ export class LaggingConsumers {
     const reader = new HistoryReader(world, world.newClient('slowPopper'))
     const { client } = reader
     const consumed = this.#expectAll(Group.POP)
-    const fields = { consumerGroup: Group.POP, topic, invisibleTime: `${INVISIBLE_MS}` }
+    const fields = { consumerGroup: Group.POP, topic, invisibleTime: INVISIBLE_MS }
     let attempts = 0
     this.#repeat(client, async (count) => {
-      const more = { maxMsgNums: `${count}`, order: `${isOrdered}`, attemptId: `${attempts++}` }
-      const request = { ...pop.popRequest({ ...fields, ...more }), timeoutMs: TIMEOUT_MS }
-      const response = await client.ask(request)
-      if (response?.code !== ResponseCode.SUCCESS) return
-      const acks = pop.poppedIn(response, topic).map(async (popped) => {
-        const stored = popped.topic === topic ? reader.identify(popped.message) : undefined
+      const more = { maxMsgNums: count, order: isOrdered, attemptId: attempts++ }
+      const { messages } = await pop(client.askAt(), { ...fields, ...more }, TIMEOUT_MS)
+      const acks = messages.map(async (popped) => {
+        const stored = popped.isRetry ? undefined : reader.identify(popped.message)
         if (stored && world.isBelowLog(stored)) world.count('poppedFromHistory')
         if (client.misbehaves(0.3)) return
-        consumed.add(nameOf(popped.message))
-        const ack = await client.ask(ackOf(popped, Group.POP), nameOf(popped.message))
+        consumed.add(popped.name)
+        const ack = await popped.ack()
         const isRejected = ack?.code === ResponseCode.NO_MESSAGE && stored !== undefined
         ensure(!isRejected || !world.log.isOwed(stored), `${stored?.name} cannot be acknowledged`)
       })
@@ -101,32 +93,20 @@ export class LaggingConsumers {
   #startReceiving(): void {
     const world = this.#world
     const { kept } = world.topics
-    const names = { group: { name: Group.GRPC }, topic: { name: kept } }
     const consumer = { group: Group.GRPC, clientType: ClientType.SIMPLE }
     const client = new SimGrpcClient(world, 'slowReceiver', kept, consumer)
     const consumed = this.#expectAll(Group.GRPC)
     if (world.scenario.hasUsers) client.process.credentials = HISTORY_USER
     this.#repeat(client.process, async (batchSize) => {
-      const messageQueue = pick(world.random, client.queues)
-      if (messageQueue === undefined) return
-      const address = client.addressOf(messageQueue)
-      const times = { invisibleDuration: INVISIBLE_MS, longPollingTimeout: 1_000 }
-      const request = framed('ReceiveMessageRequest', {
-        ...names,
-        ...times,
-        messageQueue,
-        batchSize,
-      })
-      const responses = await client.call(
-        address,
-        'ReceiveMessage',
-        request,
-        'ReceiveMessageResponse',
-      )
-      const entries = []
-      for (const message of responses.flatMap((response) => response.message ?? [])) {
-        const { messageId, receiptHandle, queueId, queueOffset, deliveryAttempt } =
-          message.systemProperties
+      const queue = pick(world.random, client.queues)
+      if (queue === undefined) return
+      const address = client.addressOf(queue)
+      const call = client.callAt(() => address)
+      const grpc = new GrpcConsumer(call, Group.GRPC, kept)
+      const wanted = { queue, batchSize, invisibleMs: INVISIBLE_MS, pollMs: 1_000 }
+      const finished = []
+      for (const message of (await grpc.receive(wanted)).messages) {
+        const { messageId, queueId, queueOffset, deliveryAttempt } = message.systemProperties
         // A retry counts no attempt if the broker knows that the first delivery has failed.
         const stored = [
           ...(deliveryAttempt > 1 ? [] : [kept]),
@@ -138,12 +118,10 @@ export class LaggingConsumers {
         if (world.isBelowLog(stored)) world.count('receivedFromHistory')
         if (client.process.misbehaves(0.3)) continue
         consumed.add(messageId)
-        entries.push({ messageId, receiptHandle })
+        finished.push(message)
       }
-      if (entries.length === 0) return
-      const ack = framed('AckMessageRequest', { ...names, entries })
-      const [response] = await client.call(address, 'AckMessage', ack, 'Response')
-      if (response?.status.code === GrpcCode.OK) world.count('grpcHistoryAcks')
+      if (finished.length === 0) return
+      if ((await grpc.ack(...finished)) === GrpcCode.OK) world.count('grpcHistoryAcks')
     })
   }
 
@@ -160,9 +138,4 @@ export class LaggingConsumers {
     })
     return consumed
   }
-}
-
-export function ackOf(popped: pop.Popped, group: string) {
-  const topic = popped.topic.replace('%RETRY%G', `%RETRY%${group}`)
-  return pop.ackRequest({ ...popped, topic }, group)
 }

@@ -4,19 +4,17 @@
  * afterwards, and that no pack goes to a wrong bucket.
  */
 
-import { RequestCode, ResponseCode } from '@ringledger/protocol'
+import { RequestCode } from '@ringledger/protocol'
 import { popRetryTopicsOf } from '../../../../packages/broker/src/service/common/topics/pop-retry-topics.ts'
 import { openPopPosition } from '../../../../packages/broker/src/service/consuming/pop/checkpoint-log.ts'
-import * as pop from '../../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
+import { pop } from '../../clients/pop-consumer.ts'
 import { ensure } from '../../failure.ts'
 import { awaitNoProblem } from '../environment.ts'
-import { nameOf } from '../history.ts'
 import { UsedRatio } from '../nemesis.ts'
 import type { SimNode } from '../node.ts'
 import { createGroup } from '../operator.ts'
 import { ADMIN } from '../settings.ts'
 import { archive, newestOf, overtake } from './archive-drill.ts'
-import { ackOf } from './consumers.ts'
 import { type DrillParts, restartAll } from './drill-parts.ts'
 import { lostExpired, lostPack, unwritable } from './loss-drills.ts'
 import { Group } from './names.ts'
@@ -46,15 +44,15 @@ async function outage(parts: DrillParts): Promise<void> {
   const { world, bucket, operator } = parts
   const { kept, local } = world.topics
   const reader = new HistoryReader(world, world.newClient('outageConsumer'))
-  const popOne = async (topic: string, invisibleMs: number) => {
-    const fields = { consumerGroup: Group.DRILL, topic, maxMsgNums: '1' }
-    const request = pop.popRequest({ ...fields, invisibleTime: `${invisibleMs}` })
-    const response = await reader.client.ask({ ...request, timeoutMs: TIMEOUT_MS })
-    return response?.code === ResponseCode.SUCCESS ? pop.poppedIn(response, topic) : []
+  const popSome = async (topic: string, more = {}) => {
+    const fields = { consumerGroup: Group.DRILL, topic, ...more }
+    return (await pop(reader.client.askAt(), fields, TIMEOUT_MS)).messages
   }
+  const popOne = (topic: string, invisibleTime: number) =>
+    popSome(topic, { maxMsgNums: 1, invisibleTime })
   await archive(parts)
   const pops = Array.from({ length: HANGING_POPS }, () => popOne(kept, OLD_INVISIBLE_MS))
-  const open = new Set((await Promise.all(pops)).flat().map(({ message }) => nameOf(message)))
+  const open = new Set((await Promise.all(pops)).flat().map(({ name }) => name))
   bucket.trouble = 'outage'
   // The caches must not have them.
   await restartAll(parts)
@@ -101,11 +99,9 @@ async function outage(parts: DrillParts): Promise<void> {
   bucket.trouble = undefined
   for (const endMs = world.loop.nowMs + 30_000; open.size > 0; await world.loop.pass(100)) {
     ensure(world.loop.nowMs < endMs, `${[...open]} was popped before an outage, and never returns`)
-    const request = pop.popRequest({ consumerGroup: Group.DRILL, topic: kept })
-    const response = await reader.client.ask({ ...request, timeoutMs: TIMEOUT_MS })
-    const all = response?.code === ResponseCode.SUCCESS ? pop.poppedIn(response, kept) : []
-    for (const { message } of all) open.delete(nameOf(message))
-    await Promise.all(all.map((popped) => reader.client.ask(ackOf(popped, Group.DRILL))))
+    const all = await popSome(kept)
+    for (const { name } of all) open.delete(name)
+    await Promise.all(all.map((popped) => popped.ack()))
   }
   await recreateDrillGroup(parts)
 }

@@ -76,6 +76,8 @@ export const CASES: readonly CommandCase[] = [
       ...offsetsAre('Audit', (offset) => offset > 3),
       // Only the messages that were sent after the command wait.
       onBrokerGroups(async ({ queues, state }, { address }, { admin }) => {
+        // Before the command, the stored offsets may not have passed the messages in flight.
+        if (state.offset(TOPIC, 'Audit', 0) <= 3) return false
         const ext = { consumerGroup: 'Audit' }
         const { topics } = await admin.read(address, {
           code: RequestCode.GET_MESSAGE_ACCOUNTING,

@@ -1,14 +1,17 @@
 /** A consumer process of one kind, which stays connected to every leader until it crashes. */
 import { LedgerError } from '@ringledger/base'
 import { type Credentials, RequestCode, ResponseCode } from '@ringledger/protocol'
-import { poppedIn } from '../../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
 import { FilterType, framed } from '../../../../packages/broker/src/shared/grpc/schema.ts'
 import { GrpcCode } from '../../../../packages/broker/src/shared/grpc/status.ts'
+import type { Ask } from '../../broker/client.ts'
 import { GrpcChannel } from '../../broker/cluster/grpc-channel.ts'
 import { ClientType, headersOf } from '../../broker/cluster/grpc-client.ts'
 import { APPLICATION } from '../../broker/settings.ts'
+import { GrpcConsumer } from '../../clients/grpc-consumer.ts'
+import { pop } from '../../clients/pop-consumer.ts'
+import { consumerHeartbeat } from '../../clients/push-consumer.ts'
+import { PushQueue } from '../../clients/push-queue.ts'
 import { ensure } from '../../failure.ts'
-import { messagesIn, pullFields } from '../../requests.ts'
 import { Client } from '../client.ts'
 import type { Broker, Cluster } from '../cluster.ts'
 
@@ -16,7 +19,6 @@ export const TOPIC = 'T'
 export const INVISIBLE_MS = 1_000
 const KEEP_ALIVE_MS = 300
 const MAX_REQUESTS = 100
-const { SUCCESS, PULL_NOT_FOUND } = ResponseCode
 
 export type Kind = 'pull' | 'pop' | 'grpc'
 /** `fail`: has it retried. `hold`: reports nothing, as in a crash. */
@@ -40,7 +42,6 @@ export class Consumer {
   readonly #cluster: Cluster
   readonly #options: ConsumerOptions
   readonly #client: Client
-  readonly #names: { group: { name: string }; topic: { name: string } }
   readonly #sessions = new Map<string, GrpcChannel>()
   #keeping: Promise<void> | undefined
   #isRunning = false
@@ -49,7 +50,6 @@ export class Consumer {
     this.#cluster = cluster
     this.#options = options
     this.#client = new Client(cluster, options.clientId, options.credentials ?? APPLICATION)
-    this.#names = { group: { name: options.group }, topic: { name: TOPIC } }
   }
 
   /** `brokers`: those in the route, at any time. */
@@ -69,27 +69,22 @@ export class Consumer {
     await this.#client.close().catch(ignoreNetworkError)
   }
 
-  async terminate({ address }: Broker): Promise<void> {
-    const notice = framed('NotifyClientTerminationRequest', { group: this.#names.group })
-    await this.#client.call(address, 'NotifyClientTermination', notice, 'Response')
+  async terminate(broker: Broker): Promise<void> {
+    await this.#grpcAt(broker).terminate()
   }
 
   async greet({ leader, address }: Broker): Promise<void> {
     const { group, kind, tags, clientId } = this.#options
     if (leader === undefined) return
     if (kind === 'grpc') return this.#openSession(address)
-    const subscriptionDataSet = [
-      { topic: TOPIC, subString: tags, subVersion: 1 },
-      { topic: `%RETRY%${group}`, subString: '*', subVersion: 1 },
-    ]
-    const consumer = { groupName: group, messageModel: 'CLUSTERING', subscriptionDataSet }
-    const body = { clientID: clientId, consumerDataSet: [consumer] }
-    await this.#client.ask(address, { code: RequestCode.HEART_BEAT, body })
+    const topics = [TOPIC, `%RETRY%${group}`]
+    const subscriber = { group, topics, filter: { expression: tags }, subVersion: 1 }
+    await this.#client.ask(address, consumerHeartbeat(clientId, subscriber))
   }
 
   #openSession(address: string): void {
     if (this.#sessions.get(address)?.isClosed === false) return
-    const { group, topic } = this.#names
+    const [group, topic] = [{ name: this.#options.group }, { name: TOPIC }]
     const expression = { expression: this.#options.tags, type: FilterType.TAG }
     const subscription = { group, subscriptions: [{ topic, expression }] }
     const settings = { clientType: ClientType.SIMPLE, subscription }
@@ -107,13 +102,13 @@ export class Consumer {
     await this.greet(broker)
     if (kind === 'pop' && !(await this.#repeat(() => this.#pop(broker, listener)))) return false
     const follower = broker.nodes.find((node) => fromFollower && node !== broker.leader)
-    const source = follower ? `${follower.host.address}:10911` : broker.address
+    const source = follower && `${follower.host.address}:10911`
     // Java's push consumers pull their retry topic also in POP mode.
     for (const topic of [...(kind === 'pull' ? [TOPIC] : []), `%RETRY%${group}`]) {
       const { readable = 0 } = (await this.#client.queuesOf(broker, topic)) ?? {}
       for (let queueId = 0; queueId < readable; queueId++) {
-        const queue = { consumerGroup: group, topic, queueId }
-        if (!(await this.#pullQueue(broker.address, source, queue, listener))) return false
+        const ask = this.#askFor(broker, source)
+        if (!(await this.#drain(ask, topic, queueId, listener))) return false
       }
     }
     return true
@@ -128,109 +123,76 @@ export class Consumer {
     }
   }
 
-  async #pullQueue(
-    leader: string,
-    source: string,
-    queue: { consumerGroup: string; topic: string; queueId: number },
-    listener: Listener,
-  ): Promise<boolean> {
-    const ask = (code: number, fields = {}, address = leader) =>
-      this.#client.ask(address, { code, ext: { ...queue, ...fields } })
-    const isRetry = queue.topic !== TOPIC
-    const stored = (await ask(RequestCode.QUERY_CONSUMER_OFFSET)).ext.offset
-    // By default, a consumer without an offset starts at the end.
-    let offset = Number(
-      stored ?? (isRetry ? 0 : (await ask(RequestCode.GET_MAX_OFFSET)).ext.offset),
-    )
-    const done: string[] = []
-    const isServed = await this.#repeat(async () => {
-      const subscription = isRetry ? '*' : this.#options.tags
-      const fields = pullFields({ queueOffset: offset, subscription, subVersion: 1 })
-      const { code, ext, body } = await ask(RequestCode.PULL_MESSAGE, fields, source)
-      if (ext.nextBeginOffset === undefined) return undefined
-      const before = offset
-      offset = Number(ext.nextBeginOffset)
-      for (const message of messagesIn(body)) {
-        const verdict = listener.onMessage(`${message.body}`, isRetry)
-        const back = { group: queue.consumerGroup, offset: message.physicalOffset, delayLevel: 0 }
-        if (verdict === 'ack') done.push(`${message.body}`)
-        else if (verdict === 'hold' || (await ask(RequestCode.CONSUMER_SEND_MSG_BACK, back)).code) {
-          offset = message.queueOffset
-          return 0
-        }
+  /** It pulls from `follower` until that has nothing more. */
+  #askFor({ address }: Broker, follower: string | undefined): Ask {
+    return async (request) => {
+      if (follower !== undefined && request.code === RequestCode.PULL_MESSAGE) {
+        const response = await this.#client.ask(follower, request)
+        if (Number(response.ext.nextBeginOffset) !== request.ext?.queueOffset) return response
+        follower = undefined
       }
-      if (source !== leader && offset === before) source = leader
-      else if (code === PULL_NOT_FOUND) return 0
-      return 1
+      return await this.#client.ask(address, request)
+    }
+  }
+
+  async #drain(ask: Ask, topic: string, queueId: number, listener: Listener): Promise<boolean> {
+    const { group, tags } = this.#options
+    const isRetry = topic !== TOPIC
+    const done: string[] = []
+    const queue = new PushQueue(topic, queueId, {
+      ...{ ask, group, filter: { expression: isRetry ? '*' : tags }, subVersion: 1 },
+      // By default, a consumer without an offset starts at the end.
+      startsAt: isRetry ? undefined : 'max',
+      async listener(message) {
+        const verdict = listener.onMessage(`${message.body}`, isRetry)
+        if (verdict === 'ack') done.push(`${message.body}`)
+        return verdict === 'ack' || (verdict === 'fail' && (await queue.sendBack(message, 0)))
+      },
     })
-    const { code } = await ask(RequestCode.UPDATE_CONSUMER_OFFSET, { commitOffset: offset })
-    for (const name of code === SUCCESS ? done : []) listener.onAcknowledged(name)
+    const isServed = await queue.drain({ maxPulls: MAX_REQUESTS })
+    for (const name of (await queue.commit()) ? done : []) listener.onAcknowledged(name)
     return isServed
   }
 
-  async #pop({ address, name }: Broker, listener: Listener): Promise<number | undefined> {
+  async #pop({ address }: Broker, listener: Listener): Promise<number | undefined> {
     const { group: consumerGroup, tags: exp } = this.#options
-    const ext = {
-      ...{ consumerGroup, topic: TOPIC, queueId: -1, maxMsgNums: 32, exp, expType: 'TAG' },
-      ...{ invisibleTime: INVISIBLE_MS, pollTime: 0, bornTime: 0, initMode: 1 },
-    }
-    const response = await this.#client.ask(address, { code: RequestCode.POP_MESSAGE, ext })
-    if (response.code !== SUCCESS)
-      return response.code === ResponseCode.POLLING_TIMEOUT ? 0 : undefined
-    const popped = poppedIn(response, TOPIC)
-    for (const { text, message, receipt, topic } of popped) {
-      const verdict = listener.onMessage(text, topic !== TOPIC)
-      if (verdict === 'hold') continue
-      const fields = {
-        ...{ consumerGroup, topic: topic.replace('%G', `%${consumerGroup}`) },
-        ...{ queueId: message.queueId, offset: message.queueOffset, invisibleTime: 500 },
-        extraInfo: receipt.replace('broker-a', name),
+    const fields = { consumerGroup, topic: TOPIC, exp, invisibleTime: INVISIBLE_MS, initMode: 1 }
+    const { isServed, messages } = await pop(this.#client.askAt(address), fields)
+    for (const popped of messages) {
+      const verdict = listener.onMessage(popped.text, popped.isRetry)
+      if (verdict === 'fail') await popped.changeInvisibleTime(500)
+      if (verdict === 'ack' && (await popped.ack())?.code === ResponseCode.SUCCESS) {
+        listener.onAcknowledged(popped.text)
       }
-      const code = RequestCode[verdict === 'ack' ? 'ACK_MESSAGE' : 'CHANGE_MESSAGE_INVISIBLETIME']
-      const result = await this.#client.ask(address, { code, ext: fields })
-      if (verdict === 'ack' && result.code === SUCCESS) listener.onAcknowledged(text)
     }
-    return popped.length
+    return isServed ? messages.length : undefined
   }
 
-  async #receive({ address, name }: Broker, listener: Listener): Promise<number | undefined> {
-    const { group, topic } = this.#names
-    const request = framed('ReceiveMessageRequest', {
-      ...{ group, messageQueue: { topic, id: -1, broker: { name } }, batchSize: 32 },
-      filterExpression: { expression: this.#options.tags, type: FilterType.TAG },
-      ...{ invisibleDuration: INVISIBLE_MS, longPollingTimeout: 1 },
-    })
-    const client = this.#client
-    const responses = await client.call(
-      address,
-      'ReceiveMessage',
-      request,
-      'ReceiveMessageResponse',
-    )
-    const code = responses.find(({ status }) => status?.code)?.status.code
-    if (code !== GrpcCode.OK) return code === GrpcCode.MESSAGE_NOT_FOUND ? 0 : undefined
-    const messages = responses.flatMap(({ message }) => message ?? [])
+  async #receive(broker: Broker, listener: Listener): Promise<number | undefined> {
+    const { group, tags: expression } = this.#options
+    const grpc = this.#grpcAt(broker)
+    const wanted = { queue: broker.name, batchSize: 32, invisibleMs: INVISIBLE_MS, pollMs: 1 }
+    const { isServed, messages } = await grpc.receive({ ...wanted, filter: { expression } })
+    if (!isServed) return undefined
     const blocked = new Set<number>()
-    for (const { body, systemProperties } of messages) {
-      const { receiptHandle, queueId } = systemProperties
+    for (const message of messages) {
+      const { receiptHandle, queueId } = message.systemProperties
       if (blocked.has(queueId)) continue
-      const verdict = listener.onMessage(`${body}`, receiptHandle.split(' ')[4] !== '0')
-      const entry = { messageId: `${body}`, receiptHandle }
+      const verdict = listener.onMessage(`${message.body}`, receiptHandle.split(' ')[4] !== '0')
       if (verdict === 'ack') {
-        const ack = framed('AckMessageRequest', { ...this.#names, entries: [entry] })
-        const [response] = await client.call(address, 'AckMessage', ack, 'Response')
-        if (response?.status.code === GrpcCode.OK) listener.onAcknowledged(`${body}`)
+        if ((await grpc.ack(message)) === GrpcCode.OK) listener.onAcknowledged(`${message.body}`)
         else blocked.add(queueId)
         continue
       }
       // A reader is ordered, so it leaves the rest of the queue's batch.
-      if (group.name === 'B') blocked.add(queueId)
-      if (verdict === 'hold') continue
-      const change = { ...this.#names, ...entry, invisibleDuration: 500 }
-      const request = framed('ChangeInvisibleDurationRequest', change)
-      await client.call(address, 'ChangeInvisibleDuration', request, 'Response')
+      if (group === 'B') blocked.add(queueId)
+      if (verdict === 'fail') await grpc.changeInvisibleTime(message, 500)
     }
     return messages.length
+  }
+
+  #grpcAt({ address }: Broker): GrpcConsumer {
+    return new GrpcConsumer(this.#client.callAt(address), this.#options.group, TOPIC)
   }
 }
 

@@ -3,8 +3,8 @@ import { ResponseCode } from '@ringledger/protocol'
 import { runMqadmin } from '../../broker/cluster/mqadmin.ts'
 import { awaitNoProblem } from '../../broker/environment.ts'
 import { ROUTE_INTERVAL_MS } from '../../broker/limits.ts'
-import { propertiesOf } from '../../broker/producers.ts'
 import { APPLICATION } from '../../broker/settings.ts'
+import { sendOf } from '../../clients/producer.ts'
 import { ensure } from '../../failure.ts'
 import { sendRequest } from '../../requests.ts'
 import { Client } from '../client.ts'
@@ -126,8 +126,8 @@ export class DerivedSequence {
       const [name, mark, tag] = [`m${number}`, MARKS[number % MARKS.length], 'AAAAAAB'[number % 7]]
       const [queueId, isDelayed] = [(number >> 1) % writable, step.has('delayed')]
       const extras = { ...(mark && { lane: mark }), ...(isDelayed && { DELAY: '2' }) }
-      const i = propertiesOf({ properties: { UNIQ_KEY: name, TAGS: tag, ...extras } })
-      const request = sendRequest(TOPIC, name, { e: queueId, i })
+      const draft = { body: name, properties: { UNIQ_KEY: name, TAGS: tag, ...extras } }
+      const request = sendOf(TOPIC, [draft], { e: queueId })
       const { code, ext, remark } = await this.#producer.ask(broker.address, request)
       ensure(code === ResponseCode.SUCCESS, `a send fails: ${remark}`)
       const isWanted = tag === 'A' || !this.#setup.has('tagged')

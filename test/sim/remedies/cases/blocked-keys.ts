@@ -1,10 +1,7 @@
 /** Ordered consumer groups in which one message or one key holds up others. */
 import assert from 'node:assert/strict'
-import { RequestCode, ResponseCode } from '@ringledger/protocol'
-import {
-  poppedIn,
-  popRequest,
-} from '../../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
+import { ResponseCode } from '@ringledger/protocol'
+import { pop } from '../../clients/pop-consumer.ts'
 import { CLUSTER } from '../../model/script.ts'
 import { Advice } from '../advice.ts'
 import { GROUP, QUEUES, TOPIC } from '../applications.ts'
@@ -33,30 +30,22 @@ async function consumeExcept(
   hanging?: string,
   invisibleMs = 3_600_000,
 ): Promise<string[]> {
-  const request = popRequest({
-    ...NAMES,
-    order: 'true',
-    maxMsgNums: '1',
-    invisibleTime: `${invisibleMs}`,
-  })
+  const fields = { ...NAMES, order: true, maxMsgNums: 1, invisibleTime: invisibleMs }
   const ids = []
   await consumer.connect()
   // A pop may come back empty while the broker still looks ahead.
   for (let emptyCount = 0; emptyCount < 3; ) {
-    const [popped] = poppedIn(await consumer.client.ask(broker.address, request), TOPIC)
+    const { isServed, messages } = await pop(consumer.client.askAt(broker.address), fields)
+    const [popped] = messages
+    assert.ok(isServed)
     if (popped === undefined) {
       emptyCount++
       continue
     }
-    const { text, message, receipt: extraInfo } = popped
+    const { text } = popped
     consumer.received.add(text)
     if (text === hanging) continue
-    const ext = { ...NAMES, queueId: message.queueId, offset: message.queueOffset, extraInfo }
-    const { code } = await consumer.client.ask(broker.address, {
-      code: RequestCode.ACK_MESSAGE,
-      ext,
-    })
-    assert.equal(code, ResponseCode.SUCCESS)
+    assert.equal((await popped.ack())?.code, ResponseCode.SUCCESS)
     ids.push(text)
   }
   return ids

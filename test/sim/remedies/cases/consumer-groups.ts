@@ -1,9 +1,9 @@
 /** Consumer groups that are idle, lag, disagree, hold too many pops or have dead letters. */
 
 import assert from 'node:assert/strict'
-import { RequestCode, ResponseCode } from '@ringledger/protocol'
+import { ResponseCode } from '@ringledger/protocol'
+import { liteSubscription, pop } from '../../clients/pop-consumer.ts'
 import { HOUR_MS } from '../../model/setup.ts'
-import { messagesIn } from '../../requests.ts'
 import { Consumer, GROUP, TOPIC } from '../applications.ts'
 import type { Case, Drill } from '../drill.ts'
 
@@ -16,18 +16,13 @@ async function makeDeadLetters({ consumer }: Drill): Promise<void> {
 
 /** Resolves with the number of messages that it gets, and acknowledges none. */
 async function popOne({ consumer, broker }: Drill): Promise<number> {
-  const ext = {
-    ...{ consumerGroup: 'Popping', topic: TOPIC, queueId: -1, maxMsgNums: 1 },
-    ...{ invisibleTime: HOUR_MS, pollTime: 0, bornTime: 0, initMode: 0 },
-  }
-  const { body } = await consumer.client.ask(broker.address, { code: RequestCode.POP_MESSAGE, ext })
-  return messagesIn(body).length
+  const fields = { consumerGroup: 'Popping', topic: TOPIC, maxMsgNums: 1, invisibleTime: HOUR_MS }
+  return (await pop(consumer.client.askAt(broker.address), fields)).messages.length
 }
 
 async function maySubscribe({ consumer, broker }: Drill, liteTopic: string): Promise<boolean> {
-  const whose = { clientId: 'lite', group: 'Lite', topic: 'Chats' }
-  const body = { subscriptionSet: [{ ...whose, action: 'PARTIAL_ADD', liteTopicSet: [liteTopic] }] }
-  const request = { code: RequestCode.LITE_SUBSCRIPTION_CTL, body }
+  const names = { consumerGroup: 'Lite', topic: 'Chats' }
+  const request = liteSubscription('lite', names, 'PARTIAL_ADD', [liteTopic])
   return (await consumer.client.ask(broker.address, request)).code === ResponseCode.SUCCESS
 }
 

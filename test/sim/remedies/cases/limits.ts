@@ -7,6 +7,7 @@ import { awaitNoProblem } from '../../broker/environment.ts'
 import { drawLimits, EXPIRY_LIMITS } from '../../broker/limits.ts'
 import type { SimNode } from '../../broker/node.ts'
 import { APPLICATION } from '../../broker/settings.ts'
+import { consumerHeartbeat } from '../../clients/push-consumer.ts'
 import { Client } from '../../model/client.ts'
 import { CLUSTER } from '../../model/script.ts'
 import { TOPIC } from '../applications.ts'
@@ -31,13 +32,9 @@ async function withCapacity(
 
 /** A broadcasting consumer starts and stops on every broker group. */
 async function visit({ cluster }: Drill, client: Client, groupName: string): Promise<void> {
-  const subscriptionDataSet = [{ topic: TOPIC, subString: '*' }]
-  const consumerDataSet = [{ groupName, messageModel: 'BROADCASTING', subscriptionDataSet }]
+  const subscriber = { group: groupName, topics: [TOPIC], broadcasts: true }
   for (const { address } of cluster.brokers) {
-    await client.ask(address, {
-      code: RequestCode.HEART_BEAT,
-      body: { clientID: 'pod', consumerDataSet },
-    })
+    await client.ask(address, consumerHeartbeat('pod', subscriber))
     const ext = { clientID: 'pod', consumerGroup: groupName }
     await client.ask(address, { code: RequestCode.UNREGISTER_CLIENT, ext })
   }

@@ -3,8 +3,9 @@
  * exactly the pending messages of docs/operate/lag.md.
  */
 import assert from 'node:assert/strict'
-import { MessageSysFlag, RequestCode } from '@ringledger/protocol'
+import { RequestCode } from '@ringledger/protocol'
 import { pick } from '../../broker/settings.ts'
+import { checkedHalfOf, endOf, producerHeartbeat } from '../../clients/producer.ts'
 import type { Broker } from '../../model/cluster.ts'
 import { CLUSTER } from '../../model/script.ts'
 import { HOUR_MS } from '../../model/setup.ts'
@@ -31,15 +32,12 @@ async function send(drill: Drill, broker: Broker, kind: Kind, topic = TOPIC): Pr
 
 /** The producer returns, and commits whatever is checked back. */
 async function startProducer({ producer: { client }, cluster }: Drill): Promise<void> {
-  client.onRequest = ({ code, ext }, address) => {
-    if (code !== RequestCode.CHECK_TRANSACTION_STATE) return
-    const commitOrRollback = MessageSysFlag.TRANSACTION_COMMIT_TYPE
-    const outcome = { ...ext, commitOrRollback, producerGroup: 'P', fromTransactionCheck: true }
-    void client.ask(address, { code: RequestCode.END_TRANSACTION, ext: outcome })
+  client.onRequest = (command, address) => {
+    if (command.code !== RequestCode.CHECK_TRANSACTION_STATE) return
+    void client.ask(address, endOf(command.ext.msgId ?? '', true, checkedHalfOf(command)))
   }
-  const body = { clientID: 'producer', producerDataSet: [{ groupName: 'P' }] }
   for (const { address } of cluster.brokers)
-    await client.ask(address, { code: RequestCode.HEART_BEAT, body })
+    await client.ask(address, producerHeartbeat('producer'))
 }
 
 /** On a topic without consumers. */

@@ -1,10 +1,12 @@
 /** Consumers and producers whose requests keep being rejected. */
 
 import assert from 'node:assert/strict'
-import { RequestCode, ResponseCode } from '@ringledger/protocol'
+import { ResponseCode } from '@ringledger/protocol'
 import { framed } from '../../../../packages/broker/src/shared/grpc/schema.ts'
 import { GrpcCode } from '../../../../packages/broker/src/shared/grpc/status.ts'
 import { APPLICATION } from '../../broker/settings.ts'
+import { GrpcConsumer } from '../../clients/grpc-consumer.ts'
+import { consumerHeartbeat } from '../../clients/push-consumer.ts'
 import { Client } from '../../model/client.ts'
 import { CLUSTER } from '../../model/script.ts'
 import { pullRequest } from '../../requests.ts'
@@ -30,30 +32,17 @@ function pull(consumerGroup: string, sysFlag = 4): Attempt {
 }
 
 const broadcast: Attempt = async (drill) => {
-  const subscriptionDataSet = [{ topic: TOPIC, subString: '*', subVersion: 1 }]
-  const consumerDataSet = [
-    { groupName: 'Caches', messageModel: 'BROADCASTING', subscriptionDataSet },
-  ]
-  const body = { clientID: drill.consumer.clientId, consumerDataSet }
-  await drill.consumer.client.ask(drill.broker.address, { code: RequestCode.HEART_BEAT, body })
+  const { client, clientId } = drill.consumer
+  const subscriber = { group: 'Caches', topics: [TOPIC], broadcasts: true, subVersion: 1 }
+  await client.ask(drill.broker.address, consumerHeartbeat(clientId, subscriber))
   return await pull('Caches', 0)(drill)
 }
 
 const receive: Attempt = async ({ consumer, broker }) => {
-  const request = framed('ReceiveMessageRequest', {
-    group: { name: 'Audit' },
-    messageQueue: { topic: { name: 'Idle' }, id: -1 },
-    batchSize: 1,
-    invisibleDuration: 30_000,
-    longPollingTimeout: 1,
-  })
-  const [response] = await consumer.client.call(
-    broker.address,
-    'ReceiveMessage',
-    request,
-    'Response',
-  )
-  return response?.status.code === GrpcCode.MESSAGE_NOT_FOUND
+  const grpc = new GrpcConsumer(consumer.client.callAt(broker.address), 'Audit', 'Idle')
+  const wanted = { queue: broker.name, batchSize: 1, invisibleMs: 30_000, pollMs: 1 }
+  const { isServed, messages } = await grpc.receive(wanted)
+  return isServed && messages.length === 0
 }
 
 function send(topic: string): Attempt {

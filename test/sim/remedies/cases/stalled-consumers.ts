@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { APPLICATION } from '../../broker/settings.ts'
+import { pop } from '../../clients/pop-consumer.ts'
 import { Client } from '../../model/client.ts'
 import { CLUSTER } from '../../model/script.ts'
 import { Consumer, GROUP, TOPIC } from '../applications.ts'
@@ -84,17 +85,8 @@ export const CASES: readonly Case[] = [
       const { broker, consumer, producer } = drill
       await consumer.consume()
       await producer.send(broker, 1)
-      const ext = {
-        consumerGroup: GROUP,
-        topic: TOPIC,
-        queueId: -1,
-        maxMsgNums: 32,
-        invisibleTime: 620_000,
-        pollTime: 0,
-        bornTime: 0,
-        initMode: 0,
-      }
-      await consumer.client.ask(broker.address, { code: RequestCode.POP_MESSAGE, ext })
+      const fields = { consumerGroup: GROUP, topic: TOPIC, invisibleTime: 620_000 }
+      await pop(consumer.client.askAt(broker.address), fields)
       await drill.pass(600_000)
       await consumer.connect()
       const advice = await drill.advice(/1 message on broker-a, the oldest 10 min/)
