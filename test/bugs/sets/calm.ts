@@ -1,4 +1,4 @@
-/** Bugs that lose no message, and only repeat some in a planned operation. */
+/** Bugs that lose no message, and only repeat or delay some in a planned operation. */
 import { type Bug, bugSet } from '../bug.ts'
 
 const GRPC = 'packages/broker/src/sockets/grpc'
@@ -17,5 +17,13 @@ export const CALM: Bug[] = bugSet('calm', { oracle: 'broker', from: 600_000_000,
     failure: REPEATED,
     suits: ({ calm }) => calm?.hasLongJobs === true,
     edits: [[`${GRPC}/adoption.ts`, '!isOfPushConsumer(method, request)', 'true']],
+  },
+  {
+    name: 'snapshot-clears-roster',
+    breaks: 'a new replica that has started from a snapshot leads without a roster',
+    failure: /of Billing .* after electMaster/,
+    suits: ({ calm }) => calm?.operations.join() === 'retention,replacement,electMaster',
+    seeds: 20,
+    edits: [['packages/store/src/store/broker-store.ts', "'snapshot'", "'reset'"]],
   },
 ])
