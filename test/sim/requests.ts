@@ -1,6 +1,6 @@
 /** Sends and pulls for simulated remoting clients, which name only the fields that they vary. */
 import { decodeMessage, PullSysFlag, RequestCode, type StoredMessage } from '@ringledger/protocol'
-import type { Fields } from './broker/client.ts'
+import type { Fields } from './clients/client.ts'
 
 /** With a default topic that creates nothing. */
 export function sendRequest(topic: string, body: string | Buffer, fields: Fields = {}) {

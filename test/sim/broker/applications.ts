@@ -10,11 +10,11 @@ import {
   retryTopicOf,
   type StoredMessage,
 } from '@ringledger/protocol'
+import { SimClient } from '../clients/client.ts'
 import { pop } from '../clients/pop-consumer.ts'
 import { sendOf } from '../clients/producer.ts'
 import { consumerHeartbeat, queuesOf, type Subscriber } from '../clients/push-consumer.ts'
 import type { PushQueue } from '../clients/push-queue.ts'
-import { SimClient } from './client.ts'
 import type { Environment, Model } from './environment.ts'
 import { nameOf, QUEUE_IDS } from './history.ts'
 import { pick } from './settings.ts'

@@ -12,9 +12,9 @@ import {
   popRequest,
 } from '../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
 import type { BrokerStore } from '../../../packages/store/src/store/broker-store.ts'
+import { type Request, SimClient } from '../clients/client.ts'
 import { ensure } from '../failure.ts'
 import { messagesIn, sendRequest } from '../requests.ts'
-import { type Request, SimClient } from './client.ts'
 import type { Environment, Model } from './environment.ts'
 import { PASSING, Topic } from './history.ts'
 import { LITE_GROUP } from './ordered-consumers.ts'

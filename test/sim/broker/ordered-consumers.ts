@@ -5,9 +5,9 @@
  */
 import { type RemotingCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { liteQueueOf } from '../../../packages/broker/src/service/common/topics/lite-names.ts'
+import { SimClient } from '../clients/client.ts'
 import { type Held, liteSubscription, pop, popLite } from '../clients/pop-consumer.ts'
 import { ensure } from '../failure.ts'
-import { SimClient } from './client.ts'
 import type { Environment, Model } from './environment.ts'
 import { QUEUE_IDS, TOLERANCE_MS, Topic, type Unit } from './history.ts'
 import { LITE_TOPICS } from './producers.ts'

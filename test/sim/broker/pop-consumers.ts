@@ -6,10 +6,10 @@
 
 import { formatProperties, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { popRequest } from '../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
+import { SimClient } from '../clients/client.ts'
 import { type Held, type Popped, pop } from '../clients/pop-consumer.ts'
 import { ensure } from '../failure.ts'
 import { messagesIn, pullRequest, sendRequest } from '../requests.ts'
-import { SimClient } from './client.ts'
 import type { Environment, Model } from './environment.ts'
 import { nameOf, QUEUE_IDS, type Sent, TOLERANCE_MS, Topic } from './history.ts'
 import { brokerNameOf, pick } from './settings.ts'

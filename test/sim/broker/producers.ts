@@ -13,9 +13,9 @@ import {
   ResponseCode,
   SystemTopic,
 } from '@ringledger/protocol'
+import { type Fields, type Request, SimClient } from '../clients/client.ts'
 import { checkedHalfOf, endOf, producerHeartbeat, sendOf } from '../clients/producer.ts'
 import { ensure } from '../failure.ts'
-import { type Fields, type Request, SimClient } from './client.ts'
 import type { Environment, Model } from './environment.ts'
 import { EPOCH_MS } from './event-loop.ts'
 import { nameOf, QUEUE_IDS, type Sent, Topic } from './history.ts'

@@ -11,9 +11,9 @@ import {
   RequestCode,
   ResponseCode,
 } from '@ringledger/protocol'
+import { type Request, SimClient } from '../clients/client.ts'
 import { ensure } from '../failure.ts'
 import { messagesIn, pullRequest, sendRequest } from '../requests.ts'
-import { type Request, SimClient } from './client.ts'
 import type { Environment, Model } from './environment.ts'
 import { QUEUE_IDS, type Sent, Topic, type Unit } from './history.ts'
 import { pick } from './settings.ts'

@@ -15,9 +15,9 @@ import type {
   BrokerTimeline,
   GroupOutcome,
 } from '../../../packages/broker/src/service/consuming/timeline/timeline-types.ts'
+import { SimClient } from '../clients/client.ts'
 import { ensure } from '../failure.ts'
 import { messagesIn } from '../requests.ts'
-import { SimClient } from './client.ts'
 import type { Environment } from './environment.ts'
 import { type Exchange, nameOf, type Sent, TOLERANCE_MS, Topic } from './history.ts'
 import type { SimNode } from './node.ts'

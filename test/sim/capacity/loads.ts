@@ -12,11 +12,11 @@ import {
 } from '../../../packages/broker/src/service/admin/metrics/limits-fake.ts'
 import { popRequest } from '../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
 import { framed } from '../../../packages/broker/src/shared/grpc/schema.ts'
-import type { Request } from '../broker/client.ts'
-import { GrpcChannel } from '../broker/cluster/grpc-channel.ts'
-import { ClientType, headersOf } from '../broker/cluster/grpc-client.ts'
 import { ADMIN } from '../broker/settings.ts'
 import { connect } from '../broker/sockets.ts'
+import type { Request } from '../clients/client.ts'
+import { GrpcChannel } from '../clients/grpc-channel.ts'
+import { ClientType, headersOf } from '../clients/grpc-client.ts'
 import { CAPACITY, type Load, NUMBERS } from './trial.ts'
 
 const KIB = 1024

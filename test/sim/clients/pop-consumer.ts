@@ -15,7 +15,7 @@ import {
   poppedIn,
   popRequest,
 } from '../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
-import type { Ask, Fields, Request, SimClient } from '../broker/client.ts'
+import type { Ask, Fields, Request, SimClient } from './client.ts'
 
 const { SUCCESS, POLLING_TIMEOUT } = ResponseCode
 

@@ -10,8 +10,8 @@ import {
   type RemotingCommand,
   RequestCode,
 } from '@ringledger/protocol'
-import type { Fields, Request } from '../broker/client.ts'
 import { sendRequest } from '../requests.ts'
+import type { Fields, Request } from './client.ts'
 
 const { TRANSACTION_PREPARED_TYPE, TRANSACTION_COMMIT_TYPE, TRANSACTION_ROLLBACK_TYPE } =
   MessageSysFlag

@@ -4,8 +4,8 @@
  */
 
 import { isRetryTopic, RequestCode } from '@ringledger/protocol'
-import { POLL_MS, type Request, type SimClient } from '../broker/client.ts'
 import { QUEUE_IDS } from '../broker/history.ts'
+import { POLL_MS, type Request, type SimClient } from './client.ts'
 import { type PushOptions, PushQueue } from './push-queue.ts'
 
 export interface Subscriber

@@ -11,10 +11,10 @@ import {
   retryTopicOf,
   type StoredMessage,
 } from '@ringledger/protocol'
-import type { Ask, Fields, Request } from '../broker/client.ts'
 import { nameOf } from '../broker/history.ts'
 import { ensure } from '../failure.ts'
 import { messagesIn, sendRequest } from '../requests.ts'
+import type { Ask, Fields, Request } from './client.ts'
 
 const { SUCCESS, PULL_OFFSET_MOVED, PULL_RETRY_IMMEDIATELY, QUERY_NOT_FOUND } = ResponseCode
 

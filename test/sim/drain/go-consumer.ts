@@ -6,7 +6,7 @@
 import { RemotingClient } from '@ringledger/network'
 import { PullSysFlag, type RemotingCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { BrokerGroup } from '../broker/broker-group.ts'
-import { encoded, type Request, SimClient } from '../broker/client.ts'
+import { encoded, type Request, SimClient } from '../clients/client.ts'
 import { ensure } from '../failure.ts'
 import { messagesIn, pullRequest } from '../requests.ts'
 

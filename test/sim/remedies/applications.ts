@@ -6,7 +6,7 @@ import { APPLICATION } from '../broker/settings.ts'
 import { sendOf } from '../clients/producer.ts'
 import { consumerHeartbeat } from '../clients/push-consumer.ts'
 import { PushQueue } from '../clients/push-queue.ts'
-import { Client } from '../model/client.ts'
+import { Client } from '../clients/script-client.ts'
 import type { Broker, Cluster } from '../model/cluster.ts'
 
 export const TOPIC = 'Orders'

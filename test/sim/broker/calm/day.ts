@@ -4,10 +4,10 @@
  */
 import { dlqTopicOf, RequestCode, retryTopicOf } from '@ringledger/protocol'
 import { CalmOracle } from '../../../harness/calm-oracle.ts'
+import { SimClient } from '../../clients/client.ts'
 import { ensure } from '../../failure.ts'
 import { ORDERS, Reader } from '../applications.ts'
 import type { BrokerGroup } from '../broker-group.ts'
-import { SimClient } from '../client.ts'
 import { Readers, Routed } from '../cluster/deliveries.ts'
 import { Outside } from '../cluster/outside.ts'
 import { awaitNoProblem, type Shared } from '../environment.ts'

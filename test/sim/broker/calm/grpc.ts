@@ -1,8 +1,8 @@
 /** A gRPC producer, and push consumers that hold long jobs, of topics on all broker groups. */
 
 import { CALM_DELAY_MS, type CalmOracle } from '../../../harness/calm-oracle.ts'
+import { SimGrpcClient } from '../../clients/grpc-client.ts'
 import { type Message, Readers, Routed } from '../cluster/deliveries.ts'
-import { SimGrpcClient } from '../cluster/grpc-client.ts'
 import { send, Type } from '../cluster/grpc-clients.ts'
 import { startReceiving } from '../cluster/grpc-consumers.ts'
 import type { Outside } from '../cluster/outside.ts'

@@ -12,12 +12,12 @@ import {
   type StoredMessage,
 } from '@ringledger/protocol'
 import { CALM_DELAY_MS, type CalmOracle } from '../../../harness/calm-oracle.ts'
+import { POLL_MS, type Request, SimClient } from '../../clients/client.ts'
 import { keepPopping } from '../../clients/pop-consumer.ts'
 import { PushConsumer } from '../../clients/push-consumer.ts'
 import { sendRequest } from '../../requests.ts'
 import { ORDERS, Reader, subscriberOf } from '../applications.ts'
 import type { BrokerGroup } from '../broker-group.ts'
-import { POLL_MS, type Request, SimClient } from '../client.ts'
 import { nameOf, QUEUE_IDS, ROUTED } from '../history.ts'
 import { POPPING } from '../standby/consumers.ts'
 import type { CalmScenario, Dialect } from './scenario.ts'

@@ -6,10 +6,10 @@ import {
   proto,
 } from '../../../../packages/broker/src/shared/grpc/schema.ts'
 import { GrpcCode } from '../../../../packages/broker/src/shared/grpc/status.ts'
+import { SimGrpcClient } from '../../clients/grpc-client.ts'
 import { ensure } from '../../failure.ts'
 import { pick } from '../settings.ts'
 import { type Message, Readers, Routed } from './deliveries.ts'
-import { SimGrpcClient } from './grpc-client.ts'
 import { labelsOf, startReceiving } from './grpc-consumers.ts'
 import { startIllegalCalls } from './grpc-illegal-calls.ts'
 import type { Outside } from './outside.ts'

@@ -2,11 +2,11 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Proto } from '../../../../packages/broker/src/shared/grpc/schema.ts'
 import { GrpcCode } from '../../../../packages/broker/src/shared/grpc/status.ts'
+import { POLL_MS } from '../../clients/client.ts'
+import { ClientType, SimGrpcClient } from '../../clients/grpc-client.ts'
 import { GrpcConsumer } from '../../clients/grpc-consumer.ts'
 import { ensure } from '../../failure.ts'
-import { POLL_MS } from '../client.ts'
 import { Readers, Routed } from './deliveries.ts'
-import { ClientType, SimGrpcClient } from './grpc-client.ts'
 import type { Outside } from './outside.ts'
 import { CHATS } from './remoting-clients.ts'
 

@@ -1,10 +1,10 @@
 /** A gRPC client whose calls are all wrong. Each must fail, for its own reason or for a fault. */
 import { framed, type ProtoDraft } from '../../../../packages/broker/src/shared/grpc/schema.ts'
 import { GrpcCode } from '../../../../packages/broker/src/shared/grpc/status.ts'
+import { SimGrpcClient } from '../../clients/grpc-client.ts'
 import { ensure } from '../../failure.ts'
 import { pick } from '../settings.ts'
 import { Readers, Routed } from './deliveries.ts'
-import { SimGrpcClient } from './grpc-client.ts'
 import type { Outside } from './outside.ts'
 
 type IllegalCall = readonly [method: string, request: Buffer, code: GrpcCode]

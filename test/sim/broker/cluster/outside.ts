@@ -1,7 +1,7 @@
 /** The world as the clients see it that follow routes, and so belong to no broker group. */
 import type { Random } from '@ringledger/base'
+import type { SimClient } from '../../clients/client.ts'
 import type { BrokerGroup } from '../broker-group.ts'
-import type { SimClient } from '../client.ts'
 import { Clocks } from '../clocks.ts'
 import {
   awaitNoProblem,

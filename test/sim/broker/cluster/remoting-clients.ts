@@ -6,13 +6,13 @@ import {
   RequestCode,
   ResponseCode,
 } from '@ringledger/protocol'
+import { type Ask, type Fields, POLL_MS, type Request, SimClient } from '../../clients/client.ts'
 import { liteSubscription, pop, popLite } from '../../clients/pop-consumer.ts'
 import { checkedHalfOf, endOf, halfOf, producerHeartbeat, sendOf } from '../../clients/producer.ts'
 import { consumerHeartbeat } from '../../clients/push-consumer.ts'
 import { PushQueue } from '../../clients/push-queue.ts'
 import { ensure } from '../../failure.ts'
 import type { BrokerGroup } from '../broker-group.ts'
-import { type Ask, type Fields, POLL_MS, type Request, SimClient } from '../client.ts'
 import { nameOf } from '../history.ts'
 import { mayBeStored } from '../producers.ts'
 import { pick } from '../settings.ts'

@@ -1,6 +1,6 @@
 /** A remoting client's copy of a route, and the lists of queues that Java and Go derive from it. */
 import { isReadable, isWriteable, type TopicRouteData } from '@ringledger/protocol'
-import type { Route, SimClient } from '../client.ts'
+import type { Route, SimClient } from '../../clients/client.ts'
 import { ROUTE_INTERVAL_MS } from '../limits.ts'
 import type { Outside } from './outside.ts'
 

@@ -5,12 +5,12 @@
  */
 
 import { type RemotingCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
+import { POLL_MS, type Request, SimClient } from '../../clients/client.ts'
 import { consumerHeartbeat } from '../../clients/push-consumer.ts'
 import { PushQueue } from '../../clients/push-queue.ts'
 import { ensure } from '../../failure.ts'
 import { messagesIn } from '../../requests.ts'
 import type { BrokerGroup } from '../broker-group.ts'
-import { POLL_MS, type Request, SimClient } from '../client.ts'
 import type { Model } from '../environment.ts'
 import { nameOf } from '../history.ts'
 import { pick } from '../settings.ts'

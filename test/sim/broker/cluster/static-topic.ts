@@ -4,9 +4,9 @@
  */
 import { randomBetween } from '@ringledger/base'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
+import { type Request, SimClient } from '../../clients/client.ts'
 import { ensure } from '../../failure.ts'
 import type { BrokerGroup } from '../broker-group.ts'
-import { type Request, SimClient } from '../client.ts'
 import { ADMIN, pick } from '../settings.ts'
 import { Readers, STATIC_TOPIC } from './deliveries.ts'
 import { startPlain } from './grpc-clients.ts'

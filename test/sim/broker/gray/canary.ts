@@ -10,9 +10,9 @@ import {
   ResponseCode,
 } from '@ringledger/protocol'
 import type { ReplicaView } from '../../../../packages/engine/src/shared/membership-steps.ts'
+import { type Ask, type Request, SimClient } from '../../clients/client.ts'
 import { pop } from '../../clients/pop-consumer.ts'
 import { messagesIn, pullRequest } from '../../requests.ts'
-import { type Ask, type Request, SimClient } from '../client.ts'
 import type { Environment, Model } from '../environment.ts'
 import { nameOf } from '../history.ts'
 import { createGroup, createTopic, plainSend } from '../operator.ts'

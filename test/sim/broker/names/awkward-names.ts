@@ -12,8 +12,8 @@ import {
   ResponseCode,
 } from '@ringledger/protocol'
 import type { BrokerStore } from '../../../../packages/store/src/store/broker-store.ts'
+import { SimClient } from '../../clients/client.ts'
 import { ensure } from '../../failure.ts'
-import { SimClient } from '../client.ts'
 import type { Environment, Model } from '../environment.ts'
 import { PASSING } from '../history.ts'
 import { plainSend } from '../operator.ts'

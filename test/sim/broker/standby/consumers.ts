@@ -1,9 +1,9 @@
 /** Consumers that outlive a promotion. Each push consumer finds the promoted site at another time. */
 
+import { SimClient } from '../../clients/client.ts'
 import { keepPopping } from '../../clients/pop-consumer.ts'
 import { PushConsumer } from '../../clients/push-consumer.ts'
 import { ORDERS, Reader, subscriberOf } from '../applications.ts'
-import { SimClient } from '../client.ts'
 import type { Environment } from '../environment.ts'
 import { nameOf } from '../history.ts'
 import { BROADCASTERS, type Orders } from './orders.ts'

@@ -3,11 +3,11 @@
  * promises that they continue while a site is down, and that every acknowledged message arrives,
  * after the earlier ones of its key, unless a promotion has lost it.
  */
+import type { Request, SimClient } from '../../clients/client.ts'
+import { SimGrpcClient } from '../../clients/grpc-client.ts'
 import { ensure } from '../../failure.ts'
 import type { BrokerGroup } from '../broker-group.ts'
-import type { Request, SimClient } from '../client.ts'
 import { Readers, Routed } from '../cluster/deliveries.ts'
-import { SimGrpcClient } from '../cluster/grpc-client.ts'
 import { send, Type } from '../cluster/grpc-clients.ts'
 import { startReceiving } from '../cluster/grpc-consumers.ts'
 import { awaitNoProblem, type Model } from '../environment.ts'

@@ -4,9 +4,9 @@
  * promoted site grants locks again (docs/design/restore.md).
  */
 import { RequestCode } from '@ringledger/protocol'
+import { SimClient } from '../../clients/client.ts'
 import { ensure } from '../../failure.ts'
 import { ORDERS } from '../applications.ts'
-import { SimClient } from '../client.ts'
 import type { Environment, Model } from '../environment.ts'
 import { isGranted } from '../ordered-consumers.ts'
 import { brokerNameOf, pick } from '../settings.ts'

@@ -4,10 +4,10 @@
  * that none arrives early or after a rollback.
  */
 import { parseOffsetMessageId, RequestCode, ResponseCode, SystemTopic } from '@ringledger/protocol'
+import { type Fields, SimClient } from '../../clients/client.ts'
 import { checkedHalfOf, endOf, halfOf, producerHeartbeat, sendOf } from '../../clients/producer.ts'
 import { ensure } from '../../failure.ts'
 import { ORDERS } from '../applications.ts'
-import { type Fields, SimClient } from '../client.ts'
 import type { Model } from '../environment.ts'
 import { QUEUE_IDS } from '../history.ts'
 import type { Cluster } from '../nemesis.ts'

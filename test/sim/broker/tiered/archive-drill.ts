@@ -5,10 +5,10 @@
  */
 
 import { decodeMessage, RequestCode, ResponseCode, retryTopicOf } from '@ringledger/protocol'
+import type { SimClient } from '../../clients/client.ts'
 import { type Popped, pop } from '../../clients/pop-consumer.ts'
 import { ensure } from '../../failure.ts'
 import { pullRequest } from '../../requests.ts'
-import type { SimClient } from '../client.ts'
 import { nameOf, QUEUE_IDS } from '../history.ts'
 import { UsedRatio } from '../nemesis.ts'
 import type { SimNode } from '../node.ts'

@@ -2,8 +2,8 @@
 
 import { formatProperties, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { HISTORY_RETENTION } from '../../../../packages/store/src/state/configs.ts'
+import type { Request, SimClient } from '../../clients/client.ts'
 import { sendRequest } from '../../requests.ts'
-import type { Request, SimClient } from '../client.ts'
 import { QUEUE_IDS } from '../history.ts'
 import { createGroup, createTopic, Operator } from '../operator.ts'
 import { ADMIN, pick } from '../settings.ts'

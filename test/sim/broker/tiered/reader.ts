@@ -12,9 +12,9 @@ import {
   type StoredMessage,
 } from '@ringledger/protocol'
 import type { BrokerTimeline } from '../../../../packages/broker/src/service/consuming/timeline/timeline-types.ts'
+import type { Request, SimClient } from '../../clients/client.ts'
 import { ensure } from '../../failure.ts'
 import { messagesIn, pullFields } from '../../requests.ts'
-import type { Request, SimClient } from '../client.ts'
 import type { SimNode } from '../node.ts'
 import type { CommittedLog, Stored } from './committed-log.ts'
 import { Group } from './names.ts'

@@ -1,6 +1,6 @@
 /** One broker group as the clients see it that work with its history. */
 import type { Credentials } from '@ringledger/protocol'
-import { SimClient } from '../client.ts'
+import { SimClient } from '../../clients/client.ts'
 import { Clocks } from '../clocks.ts'
 import type { ClientEnvironment, Phase } from '../environment.ts'
 import { History } from '../history.ts'

@@ -6,10 +6,10 @@
  */
 
 import { parseOffsetMessageId, type RemotingCommand, ResponseCode } from '@ringledger/protocol'
+import { SimClient } from '../../clients/client.ts'
 import { Ending } from '../../ending.ts'
 import { ensure } from '../../failure.ts'
 import { messagesIn, pullRequest } from '../../requests.ts'
-import { SimClient } from '../client.ts'
 import { nameOf } from '../history.ts'
 import type { Cluster, Nemesis } from '../nemesis.ts'
 import type { SimNode } from '../node.ts'

@@ -4,7 +4,7 @@ import { type Credentials, RequestCode, ResponseCode } from '@ringledger/protoco
 import { SUPERSEDED_NAMESPACE } from '@ringledger/protocol/internal'
 import { loadNameServerConfig } from '../../../../packages/config/src/name-server-config.ts'
 import { ADMIN, APPLICATION } from '../../broker/settings.ts'
-import { Client } from '../../model/client.ts'
+import { Client } from '../../clients/script-client.ts'
 import type { Broker } from '../../model/cluster.ts'
 import { CLUSTER } from '../../model/script.ts'
 import type { Case, Drill } from '../drill.ts'

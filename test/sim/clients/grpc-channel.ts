@@ -2,8 +2,8 @@
  * A gRPC connection on a simulated socket, with as much of HTTP/2 as a call needs: literal headers,
  * and windows that are never updated, and by default so large that they never close.
  */
-import { MESSAGE_PREFIX_BYTES, PREFACE } from '../../../../packages/grpc/src/index.ts'
-import { dialSocket, type Socket } from '../sockets.ts'
+import { MESSAGE_PREFIX_BYTES, PREFACE } from '../../../packages/grpc/src/index.ts'
+import { dialSocket, type Socket } from '../broker/sockets.ts'
 
 const Frame = {
   DATA: 0,

@@ -16,9 +16,9 @@ import {
   requestName,
   signed,
 } from '@ringledger/protocol'
-import type { ClientEnvironment } from './environment.ts'
-import { Host, Thread } from './event-loop.ts'
-import { APPLICATION, addressOf, brokerNameOf } from './settings.ts'
+import type { ClientEnvironment } from '../broker/environment.ts'
+import { Host, Thread } from '../broker/event-loop.ts'
+import { APPLICATION, addressOf, brokerNameOf } from '../broker/settings.ts'
 
 const VERSION = 493
 /** Besides the time for which a request asks to be held. */

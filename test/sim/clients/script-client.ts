@@ -16,11 +16,11 @@ import {
   proto,
 } from '../../../packages/broker/src/shared/grpc/schema.ts'
 import { GrpcCode } from '../../../packages/broker/src/shared/grpc/status.ts'
-import { type Ask, encoded, type Request, type Route } from '../broker/client.ts'
-import { GrpcChannel } from '../broker/cluster/grpc-channel.ts'
-import { headersOf } from '../broker/cluster/grpc-client.ts'
-import type { Call } from '../clients/grpc-consumer.ts'
-import type { Broker, Cluster } from './cluster.ts'
+import type { Broker, Cluster } from '../model/cluster.ts'
+import { type Ask, encoded, type Request, type Route } from './client.ts'
+import { GrpcChannel } from './grpc-channel.ts'
+import { headersOf } from './grpc-client.ts'
+import type { Call } from './grpc-consumer.ts'
 
 const VERSION = 493
 const TIMEOUT_MS = 20_000

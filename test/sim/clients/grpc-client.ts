@@ -10,16 +10,16 @@ import {
   type Proto,
   type ProtoDraft,
   proto,
-} from '../../../../packages/broker/src/shared/grpc/schema.ts'
-import { GrpcCode } from '../../../../packages/broker/src/shared/grpc/status.ts'
-import type { Call } from '../../clients/grpc-consumer.ts'
-import { ensure } from '../../failure.ts'
-import { POLL_MS, SimClient } from '../client.ts'
-import type { ClientEnvironment } from '../environment.ts'
-import type { Task } from '../event-loop.ts'
-import { addressOf, pick, type Scenario } from '../settings.ts'
-import { groupAddressOf, SITES } from '../standby/scenario.ts'
+} from '../../../packages/broker/src/shared/grpc/schema.ts'
+import { GrpcCode } from '../../../packages/broker/src/shared/grpc/status.ts'
+import type { ClientEnvironment } from '../broker/environment.ts'
+import type { Task } from '../broker/event-loop.ts'
+import { addressOf, pick, type Scenario } from '../broker/settings.ts'
+import { groupAddressOf, SITES } from '../broker/standby/scenario.ts'
+import { ensure } from '../failure.ts'
+import { POLL_MS, SimClient } from './client.ts'
 import { GrpcChannel } from './grpc-channel.ts'
+import type { Call } from './grpc-consumer.ts'
 
 const TIMEOUT_MS = 1_500
 /** The texts of JavaScript's own errors, which a broker returns like any other. */
