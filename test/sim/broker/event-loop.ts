@@ -263,6 +263,8 @@ export class EventLoop {
       [Date, 'now', () => this.wallMs(this.current.host)],
       [performance, 'now', () => this.#monotonicMs()],
       [Math, 'random', this.random],
+      // It is part of message ids, whose hashes decide what the key index writes.
+      [process, 'pid', 1],
       [globalThis, 'setImmediate', (run: () => void) => this.plan(this.current, 0, run)],
       [
         globalThis,
@@ -276,11 +278,16 @@ export class EventLoop {
       [Atomics, 'notify', ({ buffer }: Int32Array) => this.sleepers.get(buffer)?.()],
     ]
     const originals = replacements.map(([owner, name]) => Reflect.get(owner, name))
-    for (const [owner, name, value] of replacements) Reflect.set(owner, name, value)
+    for (const [owner, name, value] of replacements) replace(owner, name, value)
     return () => {
       for (const [at, [owner, name]] of replacements.entries()) {
-        Reflect.set(owner, name, originals[at])
+        replace(owner, name, originals[at])
       }
     }
   }
+}
+
+/** An assignment would not change a read-only property. */
+function replace(owner: object, name: string, value: unknown): void {
+  Object.defineProperty(owner, name, { value, writable: true, configurable: true })
 }
