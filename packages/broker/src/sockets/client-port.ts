@@ -53,6 +53,7 @@ export class ClientPort {
       selfId: settings.dLegerSelfId,
       maxResponseDelayMs: MAX_QUOTA_DELAY_MS,
       isIdle: () => gate.isIdle,
+      forwardsFor: ({ id }) => gate.forwardsFor(id),
       endLongPolls: (connection, onEnded) => gate.endLongPolls(connection, onEnded),
       detoursPoll: (request) => needsWorkaround(request, 'detourPulls'),
       log: options.log,

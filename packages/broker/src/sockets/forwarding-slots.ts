@@ -29,6 +29,10 @@ export class ForwardingSlots {
     return this.#all.count === 0
   }
 
+  has(connectionId: number): boolean {
+    return this.#byConnection.has(connectionId)
+  }
+
   /** False: the request has to wait until another one is released. */
   take(connectionId: number, sizeBytes: number): boolean {
     const fits = this.#fits(this.#byConnection.get(connectionId), sizeBytes)

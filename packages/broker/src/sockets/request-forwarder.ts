@@ -115,6 +115,11 @@ export class RequestForwarder {
     return this.#slots.isEmpty
   }
 
+  /** Long polls do not count. */
+  forwardsFor(connectionId: number): boolean {
+    return this.#slots.has(connectionId)
+  }
+
   /** This replica is a leader that forwards all sends to another broker group. */
   get forwardsAllSends(): boolean {
     return this.#address !== '' && this.#forwarded === 'sends and members'

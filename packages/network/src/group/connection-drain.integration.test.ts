@@ -97,6 +97,19 @@ test('no reset comes while a quota may still delay the response to an earlier se
   await respond(1)
 })
 
+test('no reset comes while a send from before the drain is being forwarded', async (t) => {
+  const { ask, respond, connection, server, closed } = await draining(t)
+  server.forwardsFor = (one) => one === connection
+  await ask({ ...SEND, opaque: 2 })
+  await respond(2)
+  assert.equal(connection.closed, false)
+  await respond(1)
+  server.forwardsFor = () => false
+  await ask({ ...SEND, opaque: 3 })
+  await respond(3)
+  await closed
+})
+
 test('shortly before the limit, a send that overlaps another is rejected unstored', async (t) => {
   const { client, ask, read, respond, handled, closed } = await draining(t, { delayMs: NEVER_MS })
   await ask({ ...SEND, opaque: 1 })

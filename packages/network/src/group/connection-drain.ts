@@ -38,6 +38,8 @@ export interface DrainTimes {
 export interface DrainedServer {
   /** Whether no request waits for the leader or for its response. */
   isIdle(): boolean
+  /** Whether it is forwarding a request of this connection, which may be older than the drain. */
+  forwardsFor?(connection: Connection): boolean
   /**
    * Responds to the long polls that the connection has passed on, with an error if they are
    * suspended. Calls back when those responses are in its outbox, unless it closes first.
@@ -166,6 +168,7 @@ export class ConnectionDrain implements FrameObserver {
   get #owesNothing(): boolean {
     const { settleMs, delayMs = 0, keepsDelaying } = this.#times
     if (keepsDelaying && performance.now() < this.#startMs + settleMs + delayMs) return false
+    if (this.#server.forwardsFor?.(this.#connection)) return false
     return this.#pending.size === 0 && this.#connection.isBetweenRequests
   }
 
