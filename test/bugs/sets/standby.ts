@@ -70,8 +70,8 @@ export const STANDBY: Bug[] = bugSet(
       edits: [
         [
           'packages/broker/src/service/consuming/locks/lock-service.ts',
-          'role.serving && knowsAllLocks',
-          'role.serving',
+          'queues = knowsAllLocks',
+          'queues = true',
         ],
       ],
     },

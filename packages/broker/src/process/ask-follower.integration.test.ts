@@ -11,7 +11,7 @@ async function knowsLeader(follower: RemotingClient): Promise<void> {
 }
 
 for (const threads of ['folded', 'separate'] as const) {
-  test(`with threads=${threads} a follower forwards send-backs and changes to its leader`, async (t) => {
+  test(`with threads=${threads} a follower forwards send-backs, locks and changes to its leader`, async (t) => {
     const group = new TestNodes()
     t.after(() => group.close())
     await group.start(3, { threads, networkThreads: 1 })
@@ -33,6 +33,18 @@ for (const threads of ['folded', 'separate'] as const) {
       assert.equal(response.code, ResponseCode.SUCCESS, response.remark)
     }
     assert.deepEqual(await atLeader.readQueue('%RETRY%readers', 0, 2), ['fails', 'fails'])
+
+    const mqSet = [{ topic: 'orders', brokerName: 'broker-a', queueId: 0 }]
+    const lock = async (remoting: RemotingClient, clientId: string) => {
+      const body = JSON.stringify({ consumerGroup: 'readers', clientId, mqSet })
+      const request = { code: RequestCode.LOCK_BATCH_MQ, body: Buffer.from(body) }
+      const response = await remoting.request(request, REQUEST_TIMEOUT_MS)
+      return JSON.parse(response.body.toString()).lockOKMQSet
+    }
+    for (const { remoting } of [atLeader, ...followers]) {
+      assert.deepEqual(await lock(remoting, 'holder'), mqSet)
+      assert.deepEqual(await lock(remoting, 'rival'), [])
+    }
 
     // As RocketMQ's tools delete a topic: at every broker of the cluster.
     for (const { remoting } of [...followers, atLeader]) {

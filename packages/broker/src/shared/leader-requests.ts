@@ -31,7 +31,8 @@ const LEADER_ONLY: ReadonlySet<number> = new Set<number>([
   RequestCode.END_TRANSACTION,
   RequestCode.RESUME_CHECK_HALF_MESSAGE,
   RequestCode.UPDATE_CONSUMER_OFFSET,
-  // A lock survives a failover, so its release must reach the new leader.
+  // A lock survives a failover, so its renewal and its release must reach the new leader.
+  RequestCode.LOCK_BATCH_MQ,
   RequestCode.UNLOCK_BATCH_MQ,
   RequestCode.ACK_MESSAGE,
   RequestCode.BATCH_ACK_MESSAGE,

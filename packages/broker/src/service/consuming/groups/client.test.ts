@@ -192,7 +192,7 @@ test('the retry topic exists before the first heartbeat gets a response', (t) =>
   assert.ok(broker.store.state.groups.has('G'))
 })
 
-test('a lock belongs to one client, expires, and is granted only by the leader', (t) => {
+test('a lock belongs to one client, expires, and is kept only by the leader', (t) => {
   const broker = leader(t)
   broker.agent.context.topics.create(defaultTopicConfig('T', 2), () => {})
   broker.run()
@@ -208,7 +208,6 @@ test('a lock belongs to one client, expires, and is granted only by the leader',
   broker.advance(60_001)
   assert.equal(lock('b'), 2)
   broker.follow(2)
-  assert.equal(lock('b'), 0)
   assert.equal(broker.agent.context.locks.size, 0)
 })
 

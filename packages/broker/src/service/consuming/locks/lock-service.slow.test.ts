@@ -4,6 +4,7 @@ import { randomBetween, seededRandom } from '@ringledger/base'
 import { defaultTopicConfig } from '@ringledger/store/state'
 import { TestBroker } from '../../broker-agent-fake.ts'
 import { LOCK_EXPIRY_MS, RESTORED_LOCK_EXPIRY_MS } from '../groups/locks.ts'
+import { OFFSETS_FLUSH_MS } from '../groups/offsets.ts'
 import { reviveTopicOf } from '../groups/revive-queue.ts'
 
 const LOCK = 41
@@ -127,11 +128,32 @@ test('an overloaded leader only renews locks; one with a full disk also grants t
   assert.deepEqual(lock(broker, 'a', [0, 1]), [0, 1])
 })
 
-test('a follower does not confirm a release', (t) => {
+test('a follower confirms no release, and does not tell a holder that its lock is lost', (t) => {
   const broker = leader(t)
   lock(broker, 'a', [0])
   broker.follow(2)
-  assert.equal(broker.request(requestOf(UNLOCK, 'a', [0]))?.code, 14)
+  for (const code of [LOCK, UNLOCK])
+    assert.equal(broker.request(requestOf(code, 'a', [0]))?.code, 14)
+})
+
+test('a forwarded lock is granted once the log has the offset of the last holder', (t) => {
+  const broker = leader(t)
+  assert.equal(broker.request({ code: 200, body: JSON.stringify({ groupName: 'G' }) })?.code, 0)
+  const ext = { consumerGroup: 'G', topic: 'T', queueId: '0', commitOffset: '7' }
+  broker.request({ code: 15, ext, oneWay: true })
+  const forwarded = { ...requestOf(LOCK, 'b', [0]), forwardedFrom: '10.0.0.9' }
+  const opaque = broker.post(forwarded)
+  broker.run()
+  assert.equal(broker.responseFor(opaque), undefined)
+  broker.advance(OFFSETS_FLUSH_MS)
+  assert.deepEqual(granted(broker.responseFor(opaque)), [0])
+  assert.deepEqual(granted(broker.request(forwarded)), [0], 'a renewal does not wait')
+
+  const overtaken = broker.post({ ...forwarded, ...requestOf(LOCK, 'b', [1]) })
+  broker.run()
+  broker.follow(2)
+  assert.equal(broker.responseFor(overtaken)?.code, 14)
+  assert.equal(broker.request({ code: 14, ext })?.ext.offset, '7')
 })
 
 test('a queue has one lock, under whichever broker name it is requested', (t) => {

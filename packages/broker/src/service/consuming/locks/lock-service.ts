@@ -15,7 +15,7 @@ import {
 } from '@ringledger/protocol'
 import type { StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../../common/context/broker-service.ts'
-import { failureResponse } from '../../common/context/failures.ts'
+import { failureResponse, respondLater } from '../../common/context/failures.ts'
 import {
   type BrokerRequest,
   bodyObject,
@@ -36,6 +36,7 @@ const MAX_NAME_CHARS = 1_024
 
 interface LockRequest {
   readonly ticket: Ticket
+  readonly isForwarded: boolean
   readonly group: string
   readonly clientId: string
   readonly queues: QueueName[]
@@ -103,25 +104,37 @@ export class LockService implements BrokerService {
     else run(read)
   }
 
-  #lock({ ticket, group, clientId, queues: wanted }: LockRequest): void {
+  #lock(request: LockRequest): void {
+    const context = this.#context
+    const { ticket, group, clientId, queues } = request
+    const isRenewal = context.locks.confirmed(group, clientId, queues).length === queues.length
+    if (request.isForwarded && !isRenewal && context.role.serving) {
+      // The client next asks that follower for its offsets, which must be the last holder's.
+      const grant = (): void => respondLater(context, ticket, () => this.#grant(request))
+      context.offsets.sync(grant, context.clock.monotonicMs())
+    } else this.#grant(request)
+  }
+
+  #grant({ ticket, group, clientId, queues: wanted }: LockRequest): void {
     const context = this.#context
     const { locks, role, clock } = context
-    const grant = (lockOKMQSet: readonly QueueName[]): void =>
+    // After a response without its locks, a consumer would pause until its next renewal.
+    if (!role.serving) throw appendFailure('NOT_LEADER')
+    const respond = (lockOKMQSet: readonly QueueName[]): void =>
       context.respond(ticket, { code: ResponseCode.SUCCESS, body: jsonBody({ lockOKMQSet }) })
     const known = wanted.filter(({ topic }) => topicToRead(context, topic) !== undefined)
     // After a failure the locks stay reserved for the client: their record may still commit.
     const nowMs = clock.monotonicMs()
     // A restore can lose a grant on which its client still relies.
     const knowsAllLocks = context.offsets.stale.sinceRestoreMs >= RESTORED_LOCK_EXPIRY_MS
-    const queues =
-      role.serving && knowsAllLocks
-        ? locks.lock(group, clientId, known, nowMs, ticket.connectionId)
-        : []
+    const queues = knowsAllLocks
+      ? locks.lock(group, clientId, known, nowMs, ticket.connectionId)
+      : []
     this.#log.write({ group, clientId, isLocked: true, queues }, (failure) => {
       // Consumption continues on a full disk, and under overload for those who have their locks.
       if (failure === undefined || failure === 'DISK_FULL') {
-        grant(locks.confirm(group, clientId, queues))
-      } else if (failure === 'BUSY') grant(locks.confirmed(group, clientId, queues))
+        respond(locks.confirm(group, clientId, queues))
+      } else if (failure === 'BUSY') respond(locks.confirmed(group, clientId, queues))
       else this.#reject(ticket, failure)
     })
   }
@@ -152,7 +165,13 @@ function readLockRequest(request: BrokerRequest): LockRequest {
     throw new LedgerError('BAD_REQUEST', reason)
   }
   const queues = objectsMember(body, 'mqSet', MAX_QUEUES_PER_REQUEST).map(readQueue)
-  return { ticket: request.ticket, group, clientId, queues }
+  return {
+    ticket: request.ticket,
+    isForwarded: request.isForwarded === true,
+    group,
+    clientId,
+    queues,
+  }
 }
 
 function readQueue(data: JsonObject): QueueName {
