@@ -199,6 +199,22 @@ test('a member that was away starts with the snapshot, and ends with the same st
   })
 })
 
+test('a rebuild says that it may lack queues until it knows those without a message in the log', () => {
+  inDirectory((directory) => {
+    const world = new World()
+    const { leader, first } = trimmedLeader(world, directory)
+    leader.close()
+    rmSync(join(directory, 'leader', 'consumequeue'), { recursive: true })
+    world.log = world.log.restarted()
+    const { store } = openStore(join(directory, 'leader'), world, { logStart: () => first })
+    assert.deepEqual([store.lacksState, store.queues.find('Idle', 3)], [false, undefined])
+    do assert.ok(store.mayLackQueues || store.queues.maxOffset('Idle', 3) === 37)
+    while (store.duty(1))
+    assert.equal(store.mayLackQueues, false)
+    store.close()
+  })
+})
+
 test('tables that lack records are never saved: the next start looks for the snapshot again', () => {
   inDirectory((directory) => {
     const world = new World()

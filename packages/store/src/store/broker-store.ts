@@ -459,6 +459,12 @@ export class BrokerStore {
     return this.#keeper.lacking
   }
 
+  /** A rebuilt queue whose messages have all left the log is unknown until a snapshot names it. */
+  get mayLackQueues(): boolean {
+    if (this.lacksState) return true
+    return this.logFirstPosition > 0 && this.dispatchedPosition < this.#options.logEndPosition
+  }
+
   /**
    * Writes and syncs everything. False: it waits for the writer or the log, so call it again.
    * Throws LedgerError `DISK_FULL` or `DISK_FAILED`; then call `abandon`.

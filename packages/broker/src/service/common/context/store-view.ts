@@ -97,6 +97,8 @@ export interface StoreView {
   syncSoon(): void
   /** The tables lack records that are no longer in the log, so a snapshot is needed. */
   readonly lacksState: boolean
+  /** An unknown queue may have had messages that are no longer in the log. */
+  readonly mayLackQueues: boolean
   /** Because of an entry that is given up, a leader must write a snapshot at or after this. */
   snapshotWantedFrom: number
   /** Queries the key index; the newest message comes first. */

@@ -191,6 +191,20 @@ test('a follower serves pulls, but does not say that an offset is wrong', (t) =>
   assert.deepEqual(outcome(ahead), [20, 'OFFSET_OVERFLOW_BADLY', 7])
 })
 
+test('a follower that may lack queues does not take an unknown one for empty', (t) => {
+  const broker = brokerWith(t)
+  send(broker, 'A')
+  Object.defineProperty(broker.store, 'mayLackQueues', { value: true })
+  const codesOf = (queueId: string) =>
+    [29, 30, 31, 32].map(
+      (code) => broker.request({ code, ext: { topic: TOPIC, queueId, timestamp: '1' } })?.code,
+    )
+  assert.deepEqual(codesOf('1'), [0, 0, 0, 0])
+  broker.follow(2)
+  assert.deepEqual(codesOf('0'), [0, 0, 0, 0])
+  assert.deepEqual(codesOf('1'), [14, 14, 14, 14])
+})
+
 test('the offset to commit in a pull is committed once', (t) => {
   const broker = brokerWith(t)
   send(broker, 'A')

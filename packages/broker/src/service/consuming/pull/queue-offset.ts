@@ -3,14 +3,23 @@
  * and GET_EARLIEST_MSG_STORETIME (32).
  */
 import { extInt, extLong, RequestCode, ResponseCode, requireExt } from '@ringledger/protocol'
-import type { BrokerRequest, Response } from '../../common/context/request.ts'
+import { type BrokerRequest, RequestError, type Response } from '../../common/context/request.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import type { Handler, Needs } from '../context.ts'
 import type { Lookup } from '../groups/stale-offsets.ts'
 
-function queueOf({ ext }: BrokerRequest, context: Needs<'store'>): QueueView | undefined {
+/** @throws RequestError instead of taking a queue for empty that this replica may just not know */
+function queueOf(
+  { ext }: BrokerRequest,
+  { role, store }: Needs<'role' | 'store'>,
+): QueueView | undefined {
   const topic = requireExt(ext, 'topic')
-  return context.store.queues.find(topic, extInt(ext, 'queueId'))
+  const queue = store.queues.find(topic, extInt(ext, 'queueId'))
+  if (queue !== undefined || role.serving || !store.mayLackQueues) return queue
+  throw new RequestError(
+    ResponseCode.SERVICE_NOT_AVAILABLE,
+    `this replica is catching up, and may not have the queues of ${topic} yet: ask the leader`,
+  )
 }
 
 function offsetResponse(offset: number): Response {
@@ -30,15 +39,15 @@ function lookupResponse(
 }
 
 /** Returns 0 for unknown topics and queues, as RocketMQ does. */
-export const handleMaxOffset: Handler<'offsets' | 'store'> = (request, context) =>
+export const handleMaxOffset: Handler<'offsets' | 'role' | 'store'> = (request, context) =>
   lookupResponse('end', queueOf(request, context)?.maxOffset ?? 0, request, context)
 
-export const handleMinOffset: Handler<'store'> = (request, context) => {
+export const handleMinOffset: Handler<'role' | 'store'> = (request, context) => {
   context.store.history.requireTables()
   return offsetResponse(queueOf(request, context)?.minOffset ?? 0)
 }
 
-export const handleSearchOffset: Handler<'offsets' | 'store'> = (request, context) => {
+export const handleSearchOffset: Handler<'offsets' | 'role' | 'store'> = (request, context) => {
   context.store.history.requireTables()
   const queue = queueOf(request, context)
   const timestampMs = extLong(request.ext, 'timestamp')
@@ -52,7 +61,7 @@ export const handleSearchOffset: Handler<'offsets' | 'store'> = (request, contex
   )
 }
 
-export const handleEarliestStoreTime: Handler<'store'> = (request, context) => {
+export const handleEarliestStoreTime: Handler<'role' | 'store'> = (request, context) => {
   context.store.history.requireTables()
   const queue = queueOf(request, context)
   const timestampMs = queue === undefined ? -1 : context.store.history.earliestStoreTime(queue)
