@@ -105,6 +105,10 @@ export class DerivedGroups {
     return this.lanesIn(baseline, topic)?.spans.get(laneValueOf(lane, baseline)) ?? NO_SPANS
   }
 
+  isOpen(lane: string, topic: string): boolean {
+    return this.spansOf(lane, topic).some(isOpenSpan)
+  }
+
   /** True for a lane without a span in the topic, whatever its offsets are. */
   ownsNothing(name: string, topic: string): boolean {
     if (this.baselineOf(name) === undefined || isRetryTopic(topic)) return false

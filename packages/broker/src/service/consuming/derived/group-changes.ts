@@ -6,11 +6,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { shellWord } from '@ringledger/base/internal'
 import { isRetryTopic, retryTopicOf } from '@ringledger/protocol'
 import { broadcastsToReaders, LANE_PROPERTY, lanePropertyOf } from '@ringledger/protocol/internal'
-import {
-  type ConsumerGroupConfig,
-  defaultConsumerGroupConfig,
-  isOpenSpan,
-} from '@ringledger/store/state'
+import { type ConsumerGroupConfig, defaultConsumerGroupConfig } from '@ringledger/store/state'
 import { requireOwnConfig } from '../../common/configs/derived-configs.ts'
 import { invalid } from '../../common/context/request.ts'
 import { existingPopRetryTopics } from '../../common/topics/pop-retry-topics.ts'
@@ -83,7 +79,7 @@ function requireStopped(group: string, rejection: string, { consumers }: GroupCh
 function useOf(lane: string, context: GroupChangeContext): string | undefined {
   const { derived } = context.store.state
   if (context.consumers.registered(lane)) return `${lane} has consumers. Stop them first`
-  const topic = topicsOf(lane, context).find((one) => derived.spansOf(lane, one).some(isOpenSpan))
+  const topic = topicsOf(lane, context).find((one) => derived.isOpen(lane, one))
   return topic && `${lane} is open for ${topic}. It closes after laneGraceMs without consumers`
 }
 

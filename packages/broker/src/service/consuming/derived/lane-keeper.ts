@@ -172,7 +172,7 @@ export class LaneKeeper implements TermService {
   }
 
   #isOpen({ group, topic }: Pick<Track, 'group' | 'topic'>): boolean {
-    return this.#context.store.state.derived.spansOf(group, topic).some(isOpenSpan)
+    return this.#context.store.state.derived.isOpen(group, topic)
   }
 
   /** False: it cannot open now, so the baseline continues to get its messages. */

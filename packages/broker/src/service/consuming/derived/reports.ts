@@ -24,7 +24,7 @@ export function derivedReportOf(
   for (const lane of derived.baselineOf(group) ? [group] : derived.namedAfter(group)) {
     store.state.forEachTopicOfGroup(lane, (topic) => {
       if (isRetryTopic(topic)) return
-      lanes.push({ lane, topic, isOpen: derived.spansOf(lane, topic).some(isOpenSpan) })
+      lanes.push({ lane, topic, isOpen: derived.isOpen(lane, topic) })
     })
   }
   return { broker: settings.brokerName, lanes }

@@ -3,7 +3,6 @@
  * topic that the baseline's running consumers read.
  */
 import { isReadable, isRetryTopic, retryTopicOf } from '@ringledger/protocol'
-import { isOpenSpan } from '@ringledger/store/state'
 import type { RetryCause } from '../../common/retries/retry-copy.ts'
 import { popTarget, pullTarget, type RetryTarget } from '../../common/retries/retry-writer.ts'
 import type { Needs } from '../context.ts'
@@ -61,7 +60,7 @@ export function isLeftInLane(
   if (!context.role.serving) return false
   const topics = topic === retryTopicOf(lane) ? [] : [topic]
   if (topics.length === 0) state.forEachTopicOfGroup(lane, (one) => topics.push(one))
-  if (topics.some((one) => state.derived.spansOf(lane, one).some(isOpenSpan))) return false
+  if (topics.some((one) => state.derived.isOpen(lane, one))) return false
   return topics.every((one) => isRetryTopic(one) || isObstructed(context, baseline, one))
 }
 

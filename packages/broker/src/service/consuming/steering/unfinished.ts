@@ -5,7 +5,6 @@
 
 import { isRetryTopic, retryTopicOf } from '@ringledger/protocol'
 import { type PendingKind, publicNameOf } from '@ringledger/protocol/internal'
-import { isOpenSpan } from '@ringledger/store/state'
 import { type QueueView, queuesOf } from '../../common/context/store-view.ts'
 import { nextOffset, readQueueCount, storedLag } from '../backlog/consumer-lag.ts'
 import { accountsOf } from '../backlog/message-accounting.ts'
@@ -173,7 +172,7 @@ function isAboutToOpen(
   if (derived.baselineOf(group) === undefined || isRetryTopic(topic)) return false
   const isWanted =
     groups.get(group)?.consumeEnable !== false && consumers.of(group).subscriptions.has(topic)
-  return isWanted && !derived.spansOf(group, topic).some(isOpenSpan)
+  return isWanted && !derived.isOpen(group, topic)
 }
 
 function hasMessages({ store }: ConsumingContext, { sources }: ConsumedTopic): boolean {
