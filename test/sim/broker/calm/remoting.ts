@@ -11,6 +11,7 @@ import {
   RocketMqVersion,
   type StoredMessage,
 } from '@ringledger/protocol'
+import { DRAIN_TIMES } from '../../../../packages/network/src/group/connection-drain.ts'
 import { CALM_DELAY_MS, type CalmOracle } from '../../../harness/calm-oracle.ts'
 import { POLL_MS, type Request, SimClient } from '../../clients/client.ts'
 import { keepPopping } from '../../clients/pop-consumer.ts'
@@ -116,12 +117,18 @@ export function startRemoting(world: BrokerGroup, oracle: CalmOracle): () => Pro
   const consumePopped = listenerOf(POPPING, popsInOrder)
   popper.run(() => keepPopping(popper, fields, isRunning, consumePopped))
   let count = 0
+  let sentMs = world.loop.nowMs
   return () =>
     world.loop.call(sender.thread, async () => {
       const queueId = QUEUE_IDS[count % QUEUE_IDS.length]
       const name = `${ROUTED}${world.name}-${count++}`
       oracle.onSend({ name, topic, key: `${queueId}`, workMs: 0 })
-      const response = await sender.ask(sendRequest(ORDERS, name, { e: queueId }), name)
+      const send = () => sender.ask(sendRequest(ORDERS, name, { e: queueId }), name)
+      // docs/guarantees.md: "A connection without a send for 500 ms is reset, and the next send can
+      // cross that". It has not arrived then, so its repetition may not be a duplicate.
+      const mayCross = world.loop.nowMs - sentMs >= DRAIN_TIMES.quietMs
+      sentMs = world.loop.nowMs
+      const response = (await send()) ?? (mayCross ? await send() : undefined)
       oracle.onSent(
         name,
         response?.code === SUCCESS ? undefined : (response?.remark ?? 'no response'),
