@@ -62,7 +62,7 @@ export const UNREACHED: readonly Unreached[] = [
       'consensus/src/core/message-text.ts',
       'consensus/src/raft-debug.ts',
       'consensus/src/core/raft.ts termStartPosition effects preferLeader planHolds',
-      'consensus/src/core/raft.ts leaderCommitPosition matchedPosition isVoter heirId',
+      'consensus/src/core/raft.ts leaderCommitPosition matchedPosition isVoter heirId isTransferring',
       'consensus/src/entry-writer.ts claimRun sealRun',
       'consensus/src/replica.ts term handingOver committedPosition claimedPosition',
       'consensus/src/replica.ts claimRun sealRun onDiskFull',

@@ -106,11 +106,11 @@ export class Replica {
   }
 
   /**
-   * Whether this replica is the leader but accepts no entries because it is transferring
+   * Whether this replica is the leader but should take no new requests, because it is transferring
    * leadership. A failed transfer times out after a few hundred milliseconds.
    */
   get handingOver(): boolean {
-    return this.#leading && !this.raft.acceptsAppends
+    return this.#leading && (this.raft.isTransferring || !this.raft.acceptsAppends)
   }
 
   /**

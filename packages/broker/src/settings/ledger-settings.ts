@@ -8,6 +8,11 @@ const ENTRY_EXTRA_BYTES = 128 * 1024
 
 /** Each heartbeat wakes every replica of an idle broker group. */
 const QUIET_HEARTBEAT_MS = 100
+/**
+ * New requests wait in their sockets during a transfer, but those that the broker thread already has
+ * would fail. Few clients repeat an acknowledgement, which may wait 20 ms for its round.
+ */
+const TRANSFER_GRACE_MS = 25
 
 /**
  * A single replica may be configured with a loopback address, which replicas that join later could
@@ -37,6 +42,7 @@ export function ledgerSettingsOf(settings: NodeSettings): LedgerSettings {
     electionTimeoutMs: settings.electionTimeoutMs,
     heartbeatIntervalMs: settings.heartbeatIntervalMs,
     quietHeartbeatIntervalMs: QUIET_HEARTBEAT_MS,
+    transferGraceMs: TRANSFER_GRACE_MS,
     store: {
       rootDirectory: settings.storePathRootDir,
       selfId: settings.dLegerSelfId,

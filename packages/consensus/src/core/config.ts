@@ -98,6 +98,11 @@ export interface RaftConfig {
    * that was scaled out from them can connect first. Default 0.
    */
   readonly foundingListenTicks?: number
+  /**
+   * A leadership transfer accepts entries for this long after its start, so that the driver can
+   * finish the requests that it has already taken. Default 0.
+   */
+  readonly transferGraceTicks?: number
 }
 
 /** The configuration with all defaults filled in. */
@@ -148,6 +153,7 @@ export function checkConfig(config: RaftConfig): CheckedConfig {
     maxPendingReads: config.maxPendingReads ?? 1024,
     foundingWaitTicks: config.foundingWaitTicks ?? 0,
     foundingListenTicks: config.foundingListenTicks ?? 0,
+    transferGraceTicks: config.transferGraceTicks ?? 0,
     ticksPerSecond,
     preferredCheckTicks: ticksPerSecond,
   }
@@ -174,6 +180,7 @@ function requireUsable(config: CheckedConfig): void {
   requireWhole('maxInflightBytes', config.maxInflightBytes, 1)
   requireWhole('maxPendingReads', config.maxPendingReads, 1)
   requireWhole('foundingListenTicks', config.foundingListenTicks, 0)
+  requireWhole('transferGraceTicks', config.transferGraceTicks, 0)
   if (!(config.foundingWaitTicks >= 0)) reject('foundingWaitTicks must not be negative')
   if (config.electionTicksMin < 2 * config.heartbeatTicks) {
     reject(

@@ -62,6 +62,7 @@ export interface FakeDriverOptions {
   /** The identity on its disk at the start. If absent, it runs without disk and Raft group ids. */
   readonly identity?: ReplicaIdentity
   readonly foundingWaitTicks?: number
+  readonly transferGraceTicks?: number
   /** Called after each batch of effects was carried out. */
   readonly onEffects?: (driver: FakeDriver, effects: Effects) => void
 }
@@ -110,6 +111,7 @@ export class FakeDriver {
       random,
       joins: joins === true,
       foundingWaitTicks: this.options.foundingWaitTicks ?? 0,
+      transferGraceTicks: this.options.transferGraceTicks ?? 0,
       ...(preferredLeaderIds && { preferredLeaderIds }),
       ...(maxInflightBytes === undefined ? {} : { maxInflightBytes }),
       ...(maxBatchBytes === undefined ? {} : { maxBatchBytes }),

@@ -4,7 +4,7 @@
  *
  * Commands, one per line. The commands of one block have a common trace.
  *   group 3 [leader=n1] [hold] [preferred=n2;n1] [batch=400] [inflight=1600] [joining=1] [old=n2]
- *           [empty] [wait=40] [unnamed] [legacy=n1]
+ *           [empty] [wait=40] [unnamed] [legacy=n1] [grace=2]
  *                             starts nodes n0 to n2, connected to each other. Disks sync
  *                             automatically without `hold`. Comes after `log` and `saved`.
  *                             `joining`: extra nodes, which are not in the Raft group yet. `old`:
@@ -12,7 +12,7 @@
  *                             are members of the group `g`,
  *                             unless they are `empty` (and found one, by majority after
  *                             `wait` ticks) or `unnamed` (upgraded, without a group id). `legacy`:
- *                             this one runs a release without identities
+ *                             this one runs a release without identities. `grace`: of a transfer
  *   log n1 1 1 3              the disk of n1 has entries of these terms (100 bytes each)
  *   saved n1 3 [n2]           the saved term and vote of n1
  *   tick n0 5 | tick all 5    ticks; after each one all messages are delivered
@@ -164,6 +164,7 @@ export class Interaction {
           preferredLeaderIds,
           ...identityOf(selfId, members.includes(selfId), options),
           foundingWaitTicks: Number(options.get('wait') ?? Number.POSITIVE_INFINITY),
+          transferGraceTicks: Number(options.get('grace') ?? 0),
           maxBatchBytes: batch,
           maxInflightBytes: Number(options.get('inflight') ?? 4 * batch),
           onEffects: (node, effects) => this.#trace(node, effects),

@@ -22,6 +22,17 @@ test('a leader whose disk hangs transfers to the healthy follower, without its o
   assert.equal(run('tick all 200'), 'n2@2')
 })
 
+test('a transfer accepts entries during its grace period, and hands them over', () => {
+  const interaction = new Interaction()
+  const run = (...commands) => interaction.run(commands).join('\n')
+  run('group 3 leader=n0 grace=2')
+  const inGrace = run('transfer n0 n1', 'append n0 1', 'tick all 1', 'append n0 1')
+  assert.doesNotMatch(inGrace, /refuses|timeoutNow/)
+  assert.match(run('silence n0 1', 'append n0 1'), /n0 refuses appends/)
+  assert.match(run('run'), /n0 commits 250.*n0>n1 timeoutNow/s)
+  assert.match(run('status'), /^n1 leader/m)
+})
+
 test('a slow leader stays until its lag is eight times the peak of a follower', () => {
   const run = group('3 leader=n0')
   run('health n1 - 500', 'health n2 slow_disk 3000')

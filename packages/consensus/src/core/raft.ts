@@ -136,11 +136,14 @@ export class Raft {
   }
   /**
    * Whether the driver may append entries of clients now: only on a leader that is no witness,
-   * and not during a transfer.
+   * and not during a transfer whose grace period is over.
    */
   get acceptsAppends(): boolean {
     const { role, transfer, config } = this.#state
-    return role === Role.leader && transfer === null && !config.isWitness
+    return role === Role.leader && transfer?.graceTicks !== 0 && !config.isWitness
+  }
+  get isTransferring(): boolean {
+    return this.#state.transfer !== null
   }
   /**
    * Whether this replica is the leader and has committed an entry of its term, so it may serve

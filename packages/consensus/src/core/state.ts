@@ -42,6 +42,8 @@ import { Role } from './status.ts'
 /** A transfer of leadership in progress. */
 export interface Transfer {
   readonly target: NodeId
+  /** Entries are still accepted, and `leftTicks` does not count yet. */
+  graceTicks: number
   leftTicks: number
   /** Whether TimeoutNow was sent to the target. */
   campaignRequested: boolean

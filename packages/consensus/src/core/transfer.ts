@@ -18,7 +18,8 @@ export function startTransfer(state: RaftState, target: NodeId, patience = 1): v
     return
   }
   const leftTicks = patience * state.config.electionTicksMin
-  state.transfer = { target, leftTicks, campaignRequested: false }
+  const graceTicks = state.config.isWitness ? 0 : state.config.transferGraceTicks
+  state.transfer = { target, graceTicks, leftTicks, campaignRequested: false }
   advanceTransfer(state)
 }
 
@@ -40,7 +41,7 @@ function judgeTransfer(state: RaftState, target: NodeId): string {
  */
 export function advanceTransfer(state: RaftState): void {
   const transfer = state.transfer
-  if (transfer === null || transfer.campaignRequested) return
+  if (transfer === null || transfer.graceTicks > 0 || transfer.campaignRequested) return
   const progress = state.peer(transfer.target)
   assert(progress !== undefined, 'the target of a transfer is in the configuration')
   const end = state.log.endPosition
@@ -58,8 +59,13 @@ function sendTimeoutNow(state: RaftState, progress: Progress): void {
 
 export function tickTransfer(state: RaftState): void {
   const transfer = state.transfer
-  if (transfer === null || --transfer.leftTicks > 0) return
-  state.endTransfer(false, `${transfer.target} did not become the leader in time`)
+  if (transfer === null) return
+  if (transfer.graceTicks > 0) {
+    transfer.graceTicks--
+    advanceTransfer(state)
+  } else if (--transfer.leftTicks <= 0) {
+    state.endTransfer(false, `${transfer.target} did not become the leader in time`)
+  }
 }
 
 /**

@@ -20,6 +20,7 @@ export function makeRaft(
   const { selfId, members, preferredLeaderId, electionTimeoutMs, heartbeatIntervalMs } = settings
   const { quietHeartbeatIntervalMs = heartbeatIntervalMs } = settings
   const { foundingWaitMs = DEFAULT_FOUNDING_WAIT_MS } = settings
+  const { transferGraceMs } = settings
   // Without a peer port, no existing Raft group can connect.
   const listenMs = members.length === 0 ? 0 : Math.min(foundingWaitMs, FOUNDING_LISTEN_MS)
   const addresses = members.map(({ id, host, port }) => [id, `${host}:${port}`] as const)
@@ -40,6 +41,8 @@ export function makeRaft(
       quietHeartbeatTicks: Math.max(1, Math.round(quietHeartbeatIntervalMs / TICK_MS)),
       foundingWaitTicks: Math.ceil(foundingWaitMs / TICK_MS),
       foundingListenTicks: Math.ceil(listenMs / TICK_MS),
+      // The first tick can come at once.
+      transferGraceTicks: transferGraceMs ? Math.ceil(transferGraceMs / TICK_MS) + 1 : 0,
       electionTicksMin,
       electionTicksMax: Math.ceil(electionTicksMin * 1.5),
       // A follower's arena must hold what is in flight to it plus what its disk has not written

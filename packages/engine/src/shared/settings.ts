@@ -84,6 +84,8 @@ export interface LedgerSettings {
   readonly heartbeatIntervalMs: number
   /** The same while nothing else happens, if that is longer. Absent: the same. */
   readonly quietHeartbeatIntervalMs?: number
+  /** A leadership transfer still accepts entries for at least this long. Absent: not at all. */
+  readonly transferGraceMs?: number
   readonly store: StoreConfig
   /** The size of a segment file; must be equal on all replicas. */
   readonly segmentBytes: number
