@@ -27,6 +27,8 @@ const TIMEOUT_MS = 3_000
 const POLL_TIMEOUT_MS = 30_000
 const HEARTBEAT_MS = 30_000
 const INVISIBLE_MS = 60_000
+/** By so much a reset can trail the response before it, through a follower. */
+const RESET_LAG_MS = 10
 const PAUSE_AFTER_FAILED_PULL_MS = { java5: 1_000, java4: 1_000, go: 3_000 }
 const { SUCCESS, PULL_NOT_FOUND, PULL_RETRY_IMMEDIATELY } = ResponseCode
 const PULL_RESULTS: readonly number[] = [SUCCESS, PULL_NOT_FOUND, PULL_RETRY_IMMEDIATELY]
@@ -117,18 +119,23 @@ export function startRemoting(world: BrokerGroup, oracle: CalmOracle): () => Pro
   const consumePopped = listenerOf(POPPING, popsInOrder)
   popper.run(() => keepPopping(popper, fields, isRunning, consumePopped))
   let count = 0
-  let sentMs = world.loop.nowMs
+  const { loop } = world
+  let sentMs = loop.nowMs
+  let respondedMs = loop.nowMs
   return () =>
-    world.loop.call(sender.thread, async () => {
+    loop.call(sender.thread, async () => {
       const queueId = QUEUE_IDS[count % QUEUE_IDS.length]
       const name = `${ROUTED}${world.name}-${count++}`
       oracle.onSend({ name, topic, key: `${queueId}`, workMs: 0 })
       const send = () => sender.ask(sendRequest(ORDERS, name, { e: queueId }), name)
-      // docs/guarantees.md: "A connection without a send for 500 ms is reset, and the next send can
-      // cross that". It has not arrived then, so its repetition may not be a duplicate.
-      const mayCross = world.loop.nowMs - sentMs >= DRAIN_TIMES.quietMs
-      sentMs = world.loop.nowMs
+      // docs/guarantees.md: "A send can cross the reset of its connection after a pause of 500 ms.
+      // Except with Java after 5.3.1, so can one that overlaps or directly follows another". It has
+      // not arrived then, so its repetition must not be a duplicate.
+      const followsAtOnce = dialect !== 'java5' && loop.nowMs - respondedMs <= RESET_LAG_MS
+      const mayCross = followsAtOnce || loop.nowMs - sentMs >= DRAIN_TIMES.quietMs
+      sentMs = loop.nowMs
       const response = (await send()) ?? (mayCross ? await send() : undefined)
+      respondedMs = loop.nowMs
       oracle.onSent(
         name,
         response?.code === SUCCESS ? undefined : (response?.remark ?? 'no response'),
