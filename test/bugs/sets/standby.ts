@@ -70,8 +70,8 @@ export const STANDBY: Bug[] = bugSet(
       edits: [
         [
           'packages/broker/src/service/consuming/locks/lock-service.ts',
-          'queues = knowsAllLocks',
-          'queues = true',
+          'context.offsets.stale.sinceRestoreMs >= RESTORED_LOCK_EXPIRY_MS',
+          'true',
         ],
       ],
     },

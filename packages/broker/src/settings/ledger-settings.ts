@@ -9,8 +9,8 @@ const ENTRY_EXTRA_BYTES = 128 * 1024
 /** Each heartbeat wakes every replica of an idle broker group. */
 const QUIET_HEARTBEAT_MS = 100
 /**
- * New requests wait in their sockets during a transfer, but those that the broker thread already has
- * would fail. Few clients repeat an acknowledgement, which may wait 20 ms for its round.
+ * New requests wait in their sockets during a transfer, but those that the broker thread already
+ * has would fail. Few clients repeat an acknowledgement, which may wait 20 ms for its round.
  */
 const TRANSFER_GRACE_MS = 25
 
