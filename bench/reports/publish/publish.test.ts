@@ -42,8 +42,8 @@ const CONDITIONS: Conditions = {
   quick: false,
 }
 
-/** Every step takes 10 s. */
-function fakeRun(failing = '', disturbed = '') {
+/** Every step takes 10 s, and one byte of the disk until its system stops. */
+function fakeRun(failing = '', disturbed = '', diskBytes = Infinity) {
   const [events, measurements]: [string[], Measurement[]] = [[], []]
   const step = async (event: string) => {
     events.push(event)
@@ -71,8 +71,10 @@ function fakeRun(failing = '', disturbed = '') {
       measure().then((result) =>
         events.at(-1) === disturbed ? Promise.reject(new Error('busy')) : result,
       )
+    const freeBytes = () => diskBytes - (events.length - 1 - events.lastIndexOf('stop'))
     const hooks = { guard, elapsedSeconds, beforeStart: async () => {}, onMeasured: () => {} }
-    await measureSlice(systems.map(session), { rounds: 2, limitSeconds, measurements, ...hooks })
+    const limits = { rounds: 2, limitSeconds, freeBytes }
+    await measureSlice(systems.map(session), { ...limits, measurements, ...hooks })
     return events.join()
   }
   return { slice, measurements, events }
@@ -85,6 +87,12 @@ test('slices keep their limit, repeat the warm-ups, and make each measurement on
   assert.equal(await slice(100, 'ours', 'peer'), 'start ours,warm a,warm b,b,b,stop')
   assert.equal(await slice(100, 'ours', 'peer'), 'start peer,warm a,a,a,warm b,b,b,stop')
   assert.equal(await slice(100, 'ours', 'peer'), '')
+})
+
+test('a system that has used half of the free disk space starts again, with its warm-ups', async () => {
+  const { slice } = fakeRun('', '', 9)
+  const starts = ['start ours,warm a,a,a,warm b,b,stop', 'start ours,warm a,warm b,b,stop']
+  assert.equal(await slice(Infinity, 'ours'), starts.join())
 })
 
 test("a peer's failure is a result, and RingLedger's stops the run", async () => {

@@ -4,7 +4,7 @@
  */
 
 import { execFileSync } from 'node:child_process'
-import { existsSync, realpathSync } from 'node:fs'
+import { existsSync, realpathSync, statfsSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -86,6 +86,7 @@ export async function publish(args: readonly string[]): Promise<number> {
     ...progress,
     limitSeconds,
     elapsedSeconds: () => (performance.now() - startMs) / 1000,
+    freeBytes: () => freeBytesOf(conditions.directory),
     beforeStart: async ({ system }) => {
       if (!conditions.quick) await untilIdle()
       say(`${system}: starting`)
@@ -125,6 +126,11 @@ function readOptions(args: readonly string[]) {
   } catch (error) {
     throw new UsageError(error instanceof Error ? error.message : String(error))
   }
+}
+
+function freeBytesOf(directory: string): number {
+  const { bavail, bsize } = statfsSync(directory)
+  return bavail * bsize
 }
 
 function git(...args: string[]): string {

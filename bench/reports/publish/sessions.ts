@@ -35,6 +35,8 @@ export interface Slice {
   /** Grows with each measurement. */
   readonly measurements: Measurement[]
   elapsedSeconds(): number
+  /** On the disk of the measured systems. */
+  freeBytes(): number
   beforeStart(session: Session): Promise<void>
   /** Makes a measurement. @throws Error when its result must not be recorded */
   guard<Result>(measure: () => Promise<Result>): Promise<Result>
@@ -58,12 +60,14 @@ export function remainingSeconds(session: Session, progress: Progress): number {
 
 /**
  * A session that does not fit waits for the next slice, because a second start would repeat its
- * warm-ups. Only the first session of a slice is begun regardless.
+ * warm-ups. Only the first session of a slice is begun regardless. One that has used half of the
+ * free disk space starts again with an empty store, because a fast host would fill its disk.
  * @throws UsageError when the limit is too short for a single measurement
  */
 export async function measureSlice(sessions: readonly Session[], slice: Slice): Promise<void> {
   let isFirst = true
-  for (const session of sessions) {
+  const pending = [...sessions]
+  for (let session = pending.shift(); session !== undefined; session = pending.shift()) {
     const steps = stepsOf(session, slice)
     if (steps.length === 0) continue
     const leftSeconds = slice.limitSeconds - slice.elapsedSeconds()
@@ -77,7 +81,8 @@ export async function measureSlice(sessions: readonly Session[], slice: Slice): 
     isFirst = false
     await slice.beforeStart(session)
     const system = await session.start()
-    await measureSteps(session, system, steps, slice).finally(() => system.stop())
+    const end = await measureSteps(session, system, steps, slice).finally(() => system.stop())
+    if (end === 'disk') pending.unshift(session)
   }
 }
 
@@ -86,7 +91,8 @@ async function measureSteps(
   system: Running,
   steps: readonly Step[],
   slice: Slice,
-): Promise<void> {
+): Promise<'done' | 'time' | 'disk'> {
+  const leastFreeBytes = slice.freeBytes() / 2
   const asResult = (error: unknown): { error: string } => {
     if (!isPeer) throw error
     return { error: String(error) }
@@ -94,7 +100,8 @@ async function measureSteps(
   let hasMeasured = false
   for (const [at, { of, round }] of steps.entries()) {
     const neededSeconds = secondsOf(upToFirstRound(steps.slice(at)))
-    if (hasMeasured && slice.elapsedSeconds() + neededSeconds > slice.limitSeconds) return
+    if (hasMeasured && slice.elapsedSeconds() + neededSeconds > slice.limitSeconds) return 'time'
+    if (hasMeasured && slice.freeBytes() < leastFreeBytes) return 'disk'
     if (round === undefined) {
       // A JVM that has just started may reject the load that warms it up.
       await of.warm?.(system).catch(asResult)
@@ -108,6 +115,7 @@ async function measureSteps(
     slice.onMeasured(measurement)
     hasMeasured = true
   }
+  return 'done'
 }
 
 function stepsOf({ system, cases }: Session, { rounds, measurements }: Progress): Step[] {
