@@ -4,10 +4,11 @@
  */
 
 import { execFileSync } from 'node:child_process'
-import { existsSync, realpathSync, statfsSync } from 'node:fs'
+import { existsSync, realpathSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
+import { diskUsage } from '@ringledger/io'
 import { jarsOf } from '../../../test/harness/proxy.ts'
 import { ROOT } from '../../../test/support/run-command.ts'
 import { number, UsageError } from '../../arguments.ts'
@@ -86,7 +87,7 @@ export async function publish(args: readonly string[]): Promise<number> {
     ...progress,
     limitSeconds,
     elapsedSeconds: () => (performance.now() - startMs) / 1000,
-    freeBytes: () => freeBytesOf(conditions.directory),
+    freeBytes: () => diskUsage(conditions.directory).freeBytes,
     beforeStart: async ({ system }) => {
       if (!conditions.quick) await untilIdle()
       say(`${system}: starting`)
@@ -126,11 +127,6 @@ function readOptions(args: readonly string[]) {
   } catch (error) {
     throw new UsageError(error instanceof Error ? error.message : String(error))
   }
-}
-
-function freeBytesOf(directory: string): number {
-  const { bavail, bsize } = statfsSync(directory)
-  return bavail * bsize
 }
 
 function git(...args: string[]): string {
