@@ -134,6 +134,7 @@ async function lostPack(site) {
   assert.match(listed.out, /^Orders +0 +1 +2 +2$/m)
   await assert.rejects(site.pull(1), /code 14 .*missing/)
   assert.equal((await site.admin(`${advice} --yes`)).code, 0)
+  assert.deepEqual(namesIn((await site.pull(1)).body), ['b'])
   await site.assertHealthy('a', 'b', 'c')
   const progress = await site.operator.mqadmin('consumerProgress', '-g', 'late', '--json')
   assert.match(progress, /"expired":2,/)

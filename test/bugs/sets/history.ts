@@ -213,6 +213,15 @@ export const HISTORY: Bug[] = bugSet('history', { oracle: 'broker', from: 75_000
     ],
   },
   {
+    name: 'failure-outlasts-accepted-loss',
+    breaks: 'advice works when followed: the next pull after mqadmin tier lost fails',
+    failure: /a pull fails after its loss was accepted/,
+    suits: LOSES,
+    edits: [
+      ['packages/broker/src/service/common/history/history-reader.ts', 'classes.values()', '[]'],
+    ],
+  },
+  {
     name: 'history-without-probe',
     breaks: 'a history is enabled although the bucket stores nothing',
     failure: /enabled without a working bucket/,

@@ -8,6 +8,7 @@ import { reporting } from '../../../../packages/mqadmin/src/doctor/facts-fake.ts
 import { findHistoryProblems } from '../../../../packages/mqadmin/src/doctor/history-findings.ts'
 import type { SimClient } from '../../clients/client.ts'
 import { ensure } from '../../failure.ts'
+import { pullFields } from '../../requests.ts'
 import type { SimNode } from '../node.ts'
 import { createTopic } from '../operator.ts'
 import { ADMIN, pick } from '../settings.ts'
@@ -15,6 +16,7 @@ import { archive, insist, messagesOf, newestOf } from './archive-drill.ts'
 import type { Stored } from './committed-log.ts'
 import { type DrillParts, restartAll } from './drill-parts.ts'
 import { keptFor } from './history-operator.ts'
+import { Group } from './names.ts'
 import { HistoryReader } from './reader.ts'
 import type { TieredWorld } from './world.ts'
 
@@ -158,7 +160,18 @@ async function acceptLoss(
   const unlisted = lost.find((one) => log.isOwed(one) && one.periodMs > 0 && !listed.includes(one))
   ensure(!unlisted, `${unlisted?.name} is lost, but is not listed`)
   log.acceptLoss(key)
+  // The leader remembers a failure for a moment.
+  await pullFirst(world, admin, lost)
   await ask(true)
+  const remark = await pullFirst(world, admin, lost)
+  ensure(!remark.includes('(missing)'), `a pull fails after its loss was accepted: ${remark}`)
+}
+
+/** Resolves to the leader's remark. */
+async function pullFirst(world: TieredWorld, client: SimClient, lost: readonly Stored[]) {
+  const { topic, queueId, queueOffset } = (lost[0] as Stored).message
+  const ext = pullFields({ consumerGroup: Group.PULL, topic, queueId, queueOffset })
+  return (await client.ask({ code: RequestCode.PULL_MESSAGE, ext }))?.remark ?? ''
 }
 
 async function verify(world: TieredWorld, admin: SimClient, ext: Record<string, string | boolean>) {

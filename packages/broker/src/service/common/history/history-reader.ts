@@ -281,6 +281,14 @@ export class HistoryReader implements BrokerService {
     return `${this.#rowOf(queue).id} ${queue.queueId} ${queue.topic}`
   }
 
+  /** Part of each lookup's key, so that no failure caused by a lost pack outlasts its acceptance. */
+  get #acceptedLosses(): string {
+    const { classes } = this.#store.state.history
+    let newest = ''
+    for (const { id, lost } of classes.values()) if (lost) newest += `${id}:${lost.at(-1)};`
+    return newest
+  }
+
   #use(key: string): CachedRun | FoundMessages | undefined {
     this.#usedAtMs = this.#dependencies.clock.monotonicMs()
     return this.#messages.get(key)
@@ -295,7 +303,7 @@ export class HistoryReader implements BrokerService {
     const row = this.#rowOf(queue)
     const { queueId, loggedMinOffset } = queue
     const queueKey = this.#keyOf(queue)
-    const key = `messages ${queueKey} ${offset}`
+    const key = `messages ${queueKey} ${offset} ${this.#acceptedLosses}`
     const shareBytes = MESSAGE_CACHE_BYTES / RUNS_PER_QUEUE / (this.#runsByQueue.size + 1)
     const limitBytes = Math.min(MAX_RUN_BYTES, Math.max(MIN_RUN_BYTES, Math.floor(shareBytes)))
     const maxBytes = Math.min(wantedBytes, limitBytes)
@@ -331,7 +339,8 @@ export class HistoryReader implements BrokerService {
     const { queueId } = queue
     // That no pack has a later message is true only until retention deletes more of the log.
     const moment = timeMs > 0 ? this.#store.logFirstPosition : 0
-    const key = `time ${this.#keyOf(queue)} ${minOffset} ${timeMs} ${moment} ${waitMs}`
+    const search = `${minOffset} ${timeMs} ${moment} ${waitMs}`
+    const key = `time ${this.#keyOf(queue)} ${search} ${this.#acceptedLosses}`
     return {
       key,
       waitMs,
@@ -341,10 +350,11 @@ export class HistoryReader implements BrokerService {
   }
 
   #found<Kind extends 'position' | 'key'>(
-    key: string,
+    subject: string,
     waitMs: number,
     request: Lookup<Kind>['request'],
   ): FoundMessages {
+    const key = `${subject} ${this.#acceptedLosses}`
     const { clock } = this.#dependencies
     const keep = (found: Found<Kind>): void => {
       const bytes = bufferOf((found as Found<'position' | 'key'>).bytes)

@@ -16,6 +16,7 @@ interface Packed {
 
 export const BUCKET = { objectStoreBucket: 'bucket', enablePropertyFilter: true }
 export const OUTAGE: LookupResult = { kind: 'failed', reason: 'timeout', message: 'GET failed' }
+export const MISSING: LookupResult = { kind: 'failed', reason: 'missing', message: 'GET failed' }
 
 export class FakeHistory {
   /** In log order. */
@@ -47,6 +48,14 @@ export class FakeHistory {
     const { id = 0, retentionMs = 0 } = this.#broker.store.state.history.topics.get(topic) ?? {}
     const trimmed = { firstOffsets, firstPacks: [], trimmedRetentionMs: retentionMs }
     return this.record({ kind: 'tierTopic', topic, id, ...trimmed })
+  }
+
+  /** Like `mqadmin tier lost --yes`, for a pack in the middle of a topic's history. */
+  acceptLoss(topic: string, pack: number): this {
+    const { id = 0, spans = [] } = this.#broker.store.state.history.topics.get(topic) ?? {}
+    const classId = spans[0]?.classId ?? 0
+    this.record({ kind: 'tierTopic', topic, id, firstOffsets: [], firstPacks: [], hasGap: true })
+    return this.record({ kind: 'tierClass', classId, cursor: 0, lost: [pack, pack + 1] })
   }
 
   record(record: StateRecord): this {

@@ -5,6 +5,7 @@ import { popLeader } from '../../consuming/pop/pop-client-fake.ts'
 import {
   BUCKET,
   FakeHistory,
+  MISSING,
   numbersIn,
   OUTAGE,
   pullRequest,
@@ -123,6 +124,21 @@ test('missing and foreign messages are errors, unless a gap was accepted', (t) =
   history.record({ kind: 'tierSkip', position: broker.store.dispatchedPosition })
   broker.advance(1_000)
   assert.deepEqual(pullAll(history), [...range(5, 15), ...range(20, 25)])
+})
+
+test('a pull after an accepted loss gets no failure of an earlier lookup', (t) => {
+  const { broker, history } = archived(t)
+  // The fake serves a span's messages while any of its packs is intact.
+  history.archive().packed.splice(5, 5)
+  assert.match(history.request(pullRequest(5), MISSING).remark, /\(missing\)/)
+  broker.request(pullRequest(6))
+  const [inFlight] = broker.lookups.splice(0)
+  history.acceptLoss('T', 0)
+  const opaques = [5, 6].map((offset) => broker.post(pullRequest(offset)))
+  broker.run()
+  inFlight.done(MISSING)
+  history.respond()
+  for (const opaque of opaques) assert.equal(numbersIn(broker.responseFor(opaque))[0], 10)
 })
 
 test('a hanging bucket delays only readers of history, and those until a deadline', (t) => {

@@ -19,6 +19,7 @@ import {
 import {
   BUCKET,
   FakeHistory,
+  MISSING,
   numbersIn,
   OUTAGE,
   pullRequest,
@@ -135,6 +136,26 @@ test('a query by key joins log and history, and a failure is not an empty result
   history.expire('T', [[0, 5]])
   assert.deepEqual(numbersIn(query({ key: 'key0' })), [12, 9, 6])
   assert.equal(query({ key: 'id4', _UNIQUE_KEY_QUERY: true }).code, QUERY_NOT_FOUND)
+})
+
+test('a query after an accepted loss gets no failure of an earlier lookup', (t) => {
+  const { history, ask, timeOf, positionOf } = archived(t)
+  history.archive()
+  const byKey = { topic: 'T', maxNum: 32, beginTimestamp: 0, endTimestamp: timeOf(99) }
+  const partial = { kind: 'key', count: 0, bytes: new Uint8Array(0), loss: 'GET failed' }
+  const queries = [
+    [Code.SEARCH_OFFSET_BY_TIMESTAMP, { ...QUEUE, timestamp: timeOf(3) }, MISSING],
+    [Code.GET_EARLIEST_MSG_STORETIME, QUEUE, MISSING],
+    [Code.VIEW_MESSAGE_BY_ID, { offset: positionOf(3) }, MISSING],
+    [Code.QUERY_MESSAGE, { ...byKey, key: 'id3' }, MISSING],
+    [Code.QUERY_MESSAGE, { ...byKey, key: 'unknown' }, partial],
+  ]
+  for (const query of queries) assert.equal(ask(...query).code, SERVICE_NOT_AVAILABLE)
+  history.acceptLoss('T', 1)
+  assert.deepEqual(
+    queries.map(([code, fields]) => ask(code, fields).code),
+    [0, 0, 0, 0, QUERY_NOT_FOUND],
+  )
 })
 
 test('a query by id finds no message that has expired, was purged, or lost its topic', (t) => {
