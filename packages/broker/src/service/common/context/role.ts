@@ -15,6 +15,8 @@ export interface RoleView {
   readonly scope: TermScope
   /** No long polls: this replica is about to close its connections, or was removed. */
   readonly isDraining: boolean
+  /** It drains because it stops. A removed replica drains too, but keeps its own address open. */
+  readonly isStopping: boolean
   /** Monotonic time of the last reported change of role or leader. */
   readonly changedMs: number
   /** Monotonic times of the last elections that this replica won after a leader was lost. */
@@ -42,6 +44,7 @@ export class RoleState implements RoleView {
   serving = false
   scope = { isOver: false }
   isDraining = false
+  isStopping = false
   changedMs: number = Number.NEGATIVE_INFINITY
   leaderlessSinceMs: number | undefined
   members: readonly ReplicaView[] = []

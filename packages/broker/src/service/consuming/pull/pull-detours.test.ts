@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { followerBrokerId } from '../../../settings/node-settings.ts'
+import { MEMBERS_CHANGED } from '../../../shared/core-port-api.ts'
 import { popLeader, send } from '../pop/pop-client-fake.ts'
 
 const [GROUP_ADDRESS, OWN_ADDRESS, OTHER_CLIENT] = [7, 8, 9]
@@ -70,6 +71,24 @@ test('a replica that stops sends the waiting pulls back first', (t) => {
   broker.agent.drain()
   broker.run()
   assert.deepEqual(waiting(), BACK)
+})
+
+test('a removed replica keeps the waiting pulls until the reset, or until it stops', (t) => {
+  for (const stops of [false, true]) {
+    const { broker, pull } = draining(t)
+    pull(GROUP_ADDRESS)
+    const waiting = pull(OWN_ADDRESS)
+    broker.port.deliver((events) =>
+      events.onMembers(MEMBERS_CHANGED, '', { leads: false, members: [] }),
+    )
+    broker.advance(500)
+    assert.equal(waiting(), undefined)
+    if (stops) broker.agent.drain()
+    else broker.disconnect(GROUP_ADDRESS)
+    broker.run()
+    if (!stops) for (let step = 0; step < 2; step++) broker.advance(100)
+    assert.deepEqual(waiting(), BACK)
+  }
 })
 
 test('a queue whose client does not follow the suggestion is held for the drain', (t) => {

@@ -108,6 +108,6 @@ export class PullDetours implements BrokerService {
     const { ticket, pull } = call
     const now = (): void => respond(ticket, redirectResponse(pull, LEADER, REMARK, this.#context))
     const resume = detour.openCount === 0 ? now : (): void => this.#sendBack(call, detour)
-    if (role.isDraining || !held.holdUntil(ticket, clock.monotonicMs() + NOTICE_MS, resume)) now()
+    if (role.isStopping || !held.holdUntil(ticket, clock.monotonicMs() + NOTICE_MS, resume)) now()
   }
 }
