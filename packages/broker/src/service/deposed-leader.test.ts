@@ -6,14 +6,11 @@ import { TestBroker } from './broker-agent-fake.ts'
 
 const TOPIC = { topic: 'T', readQueueNums: '1', writeQueueNums: '1', perm: '6' }
 const LISTED = { topicName: 'T', readQueueNums: 1, writeQueueNums: 1, perm: 6 }
-const DELETIONS = {
+const WITHOUT_EFFECT = {
   DELETE_TOPIC_IN_BROKER: { ext: { topic: 'Unknown' } },
   DELETE_TOPIC_IN_BROKER_LIST: { body: JSON.stringify({ topicList: ['Unknown'] }) },
   DELETE_SUBSCRIPTIONGROUP: { ext: { groupName: 'Unknown' } },
   DELETE_SUBSCRIPTION_GROUP_LIST: { body: JSON.stringify({ groupNameList: ['Unknown'] }) },
-}
-const WITHOUT_EFFECT = {
-  ...DELETIONS,
   UPDATE_AND_CREATE_TOPIC: { ext: TOPIC },
   UPDATE_AND_CREATE_TOPIC_LIST: { body: JSON.stringify({ topicConfigList: [LISTED] }) },
   REMOVE_COLD_DATA_FLOW_CTR_CONFIG: { body: 'G' },
@@ -49,10 +46,13 @@ for (const [name, fields] of Object.entries(WITHOUT_EFFECT)) {
   })
 }
 
-test('a deletion that finds nothing succeeds although the reserve of the disk is used up', (t) => {
+test('a request that changes nothing succeeds although the reserve of the disk is used up', (t) => {
   const broker = leader(t)
   broker.port.diskLevel = DiskLevel.EXHAUSTED
-  for (const [name, fields] of Object.entries(DELETIONS)) {
-    assert.equal(broker.request({ code: Code[name], ...fields })?.code, ResponseCode.SUCCESS, name)
+  for (const [name, fields] of Object.entries(WITHOUT_EFFECT)) {
+    const opaque = broker.post({ code: Code[name], ...fields })
+    broker.run()
+    broker.advance(1_000)
+    assert.equal(broker.responseFor(opaque)?.code, ResponseCode.SUCCESS, name)
   }
 })

@@ -14,9 +14,8 @@ import { whoLeads } from './role.ts'
 import { callback, type Steps } from './sliced-requests.ts'
 import type { ChangeFailure } from './state-changes.ts'
 
-const NO_CHANGE: StateRecord = { kind: 'offsets', entries: [] }
-/** Like a deletion, it is written even if the disk's reserve is used up. */
-export const NO_DELETION: StateRecord = { kind: 'delay', entries: [] }
+/** Of a kind that is written even if the disk's reserve is used up. */
+const NO_CHANGE: StateRecord = { kind: 'delay', entries: [] }
 
 /**
  * @throws RequestError unless this replica is the serving leader: NO_PERMISSION on a follower, as
@@ -74,12 +73,11 @@ export function* confirmed<Item>(
   items: Iterable<Item>,
   recordOf: (item: Item) => StateRecord | undefined,
   context: Needs<'changes' | 'role'>,
-  empty: StateRecord = NO_CHANGE,
 ): Steps {
   const { scope } = context.role
   if ((yield* applied(items, recordOf, context)) > 0) return
   if (scope.isOver) throw changeError({ code: 'NOT_LEADER', message: 'the change was not written' })
-  yield* applied([empty], (record) => record, context)
+  yield* applied([NO_CHANGE], (record) => record, context)
 }
 
 /** Waits for the commit of an empty record. @throws RequestError */

@@ -29,7 +29,6 @@ import {
   applied,
   batchesOf,
   confirmed,
-  NO_DELETION,
   requireServing,
   respondWhenApplied,
 } from '../../common/context/change-responses.ts'
@@ -169,7 +168,7 @@ function* deleteGroups(
     })
     return { kind: 'deleteGroup', group, cleanOffset }
   }
-  yield* confirmed(groups, deletionOf, context, NO_DELETION)
+  yield* confirmed(groups, deletionOf, context)
   if (!cleanOffset) return
   yield* applied(retryOwners, (owned) => ownRetryTopicDeletion(...owned, context), context)
 }

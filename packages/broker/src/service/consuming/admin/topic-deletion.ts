@@ -5,7 +5,6 @@ import {
   applied,
   batchesOf,
   confirmed,
-  NO_DELETION,
   requireServing,
 } from '../../common/context/change-responses.ts'
 import {
@@ -73,7 +72,7 @@ function* deleteBatch(topics: readonly string[], context: ConsumingContext): Ste
     countKeepers.push(carryCounts(context, topic, 'skipped'))
     return deletionOf(topic)
   }
-  yield* confirmed(topics, firstDeletionOf, context, NO_DELETION)
+  yield* confirmed(topics, firstDeletionOf, context)
   for (const keepCounts of countKeepers) keepCounts()
   const firstRetriesOf = ({ topic, group }: RetryPair): StateRecord | undefined => {
     const [name] = popRetryTopicsOf(topic, group)
