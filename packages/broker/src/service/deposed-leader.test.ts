@@ -18,11 +18,14 @@ const WITHOUT_EFFECT = {
   CLONE_GROUP_OFFSET: { ext: { srcGroup: 'G', destGroup: 'H', topic: 'T' } },
   DISCARD_DEAD_LETTERS: { ext: { group: 'G', queueId: '0' }, body: '{"ranges":[[0,1]]}' },
   DISCARD_ABANDONED_TRANSACTIONS: { ext: { endOffset: '1' } },
+  SKIP_HISTORY: { ext: { confirm: 'true' } },
+  ADOPT_HISTORY: { ext: { confirm: 'true' } },
 }
 
 function leader(t) {
   const broker = new TestBroker().lead()
   t.after(() => broker.close())
+  broker.agent.context.role.standing = { groupId: 'aa' }
   broker.request({ code: Code.UPDATE_AND_CREATE_TOPIC, ext: TOPIC })
   return broker
 }

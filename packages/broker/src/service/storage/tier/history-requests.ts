@@ -5,7 +5,7 @@
 
 import { jsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { HistoryRecord } from '@ringledger/store/state'
-import { applied, requireServing } from '../../common/context/change-responses.ts'
+import { confirmed, requireServing } from '../../common/context/change-responses.ts'
 import { invalid, RequestError } from '../../common/context/request.ts'
 import type { AnyHandler, SlicedHandler } from '../context.ts'
 import { countLoss, type Loss, unpackedBelow } from './losses.ts'
@@ -30,7 +30,7 @@ const handleSkip: Handler = function* ({ ext }, context) {
   const losses: [string, Loss][] = []
   for (const row of changed ? behind : [])
     losses.push([row.name, yield* unpackedBelow(context, row, position)])
-  yield* applied(records, (record) => record, context)
+  if (ext.confirm === 'true') yield* confirmed(records, (record) => record, context)
   for (const loss of losses) yield* countLoss(context, ...loss)
   const topics = behind.slice(0, MAX_LISTED_TOPICS).map(({ name }) => name)
   const body = jsonBody({ changed, position, logBytes, topicCount: behind.length, topics })
@@ -58,7 +58,7 @@ const handleAdopt: Handler = function* ({ ext }, context) {
   const changed = ext.confirm === 'true' && wantedIds.some((id) => !before.includes(id))
   const adoptedIds = changed ? [...new Set([...before, ...wantedIds])] : before
   const records: HistoryRecord[] = [{ kind: 'tierAdopt', adopterId: groupId, adoptedIds }]
-  yield* applied(changed ? records : [], (record) => record, context)
+  if (ext.confirm === 'true') yield* confirmed(changed ? records : [], (record) => record, context)
   const body = jsonBody({ changed, groupId, predecessorIds, adoptedIds })
   return { code: ResponseCode.SUCCESS, body }
 }
