@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ResponseCode } from '@ringledger/protocol'
 import {
+  ack,
   createParent,
   leader,
   pop,
@@ -28,5 +29,23 @@ test('subscriptions that change while the parent is unreadable apply once it is 
   for (const name of ['a', 'b']) send(broker, name, name)
   assert.equal(broker.request(popRequest())?.code, NO_PERMISSION)
   createParent(broker, 'P', '')
+  assert.deepEqual(texts(pop(broker)), ['b'])
+})
+
+test('a consumer group with consumeEnable=false subscribes and acknowledges, but pops nothing', (t) => {
+  const broker = leader(t)
+  const enable = (consumeEnable) => {
+    const body = JSON.stringify({ groupName: 'G', consumeEnable })
+    assert.equal(broker.request({ code: 200, body })?.code, SUCCESS)
+  }
+  subscribe(broker, 'c1', ['a'])
+  for (const name of ['a', 'b']) send(broker, name, name)
+  const [popped] = pop(broker)
+  enable(false)
+  assert.equal(subscribe(broker, 'c1', ['b'])?.code, SUCCESS)
+  assert.equal(ack(broker, popped), SUCCESS)
+  assert.equal(broker.request(popRequest())?.code, NO_PERMISSION)
+  enable(true)
+  broker.advance(11_000)
   assert.deepEqual(texts(pop(broker)), ['b'])
 })

@@ -69,7 +69,9 @@ export function checkLitePop(
       `the topic [${parent}] pop message is forbidden`,
     )
   }
-  checkLiteConsumerGroup(group, parent, context)
+  if (!checkLiteConsumerGroup(group, parent, context).consumeEnable) {
+    throw new RequestError(ResponseCode.NO_PERMISSION, `subscription group no permission, ${group}`)
+  }
   authorizeClientId(origin, checkId('clientId', clientId), context)
 }
 

@@ -17,6 +17,7 @@ import {
   requireExt,
   textMember,
 } from '@ringledger/protocol'
+import type { ConsumerGroupConfig } from '@ringledger/store/state'
 import {
   type BrokerRequest,
   bodyObject,
@@ -198,11 +199,12 @@ export function inLiteTopic(
   return { topic, group, queueId: 0, offset, receipt }
 }
 
+/** Only a pop needs `consumeEnable`: a subscription goes to all broker groups of the parent. */
 export function checkLiteConsumerGroup(
   name: string,
   parent: string,
   { subscriptionGroups }: Needs<'subscriptionGroups'>,
-): void {
+): ConsumerGroupConfig {
   const group = subscriptionGroups.get(name)
   if (group === undefined) {
     throw new RequestError(
@@ -210,11 +212,8 @@ export function checkLiteConsumerGroup(
       `subscription group [${name}] not exist`,
     )
   }
-  if (!group.consumeEnable) {
-    throw new RequestError(ResponseCode.NO_PERMISSION, `subscription group no permission, ${name}`)
-  }
   const bound = boundTopicOf(group)
-  if (bound === parent) return
+  if (bound === parent) return group
   const boundTo = bound ?? 'no parent topic'
   throw invalid(
     `consumer group [${name}] is bound to ${boundTo}, not to ${parent}: see lite.bind.topic`,
