@@ -30,12 +30,7 @@ import {
   type PoppedMessage,
   VOID_RECEIPT,
 } from '../consuming/api.ts'
-import {
-  type BrokerGroup,
-  forwardToOwner,
-  noSuchBrokerGroup,
-  withBrokerGroups,
-} from './broker-groups.ts'
+import { type BrokerGroup, forwardToOwner, noRoute, withBrokerGroups } from './broker-groups.ts'
 import type { GrpcCall } from './grpc-call.ts'
 import { consumingNameOf } from './readers.ts'
 import { type Handle, HandleReader, handleText, invalidHandle, readHandle } from './receipts.ts'
@@ -101,7 +96,7 @@ function divide(call: GrpcCall, request: AckRequest, groups: readonly BrokerGrou
     const name = entry.handle?.brokerName
     if (name === undefined || name === call.context.settings.brokerName) return true
     const owner = call.mayForward ? groups.find((group) => group.name === name) : undefined
-    if (owner === undefined) entry.status = noSuchBrokerGroup(INVALID, name, request.topic).status
+    if (owner === undefined) entry.status = noRoute(call, request.topic, name, INVALID).status
     else owners.add(owner)
     return owner === undefined
   })

@@ -116,8 +116,8 @@ function groupsIn(
 }
 
 /**
- * Forwards a call that names another broker group. `unknown`: the status if that broker group has
- * no route. Returns false if the call is for this broker group.
+ * Forwards a call that names another broker group. `unknown`: the status if that broker group does
+ * not have the topic. Returns false if the call is for this broker group.
  */
 export function forwardToOwner(
   call: GrpcCall,
@@ -128,13 +128,22 @@ export function forwardToOwner(
   if (brokerName === call.context.settings.brokerName) return false
   withBrokerGroups(call, topic, (groups) => {
     const owner = groups.find(({ name }) => name === brokerName)
-    if (owner === undefined || !call.mayForward) throw noSuchBrokerGroup(unknown, brokerName, topic)
+    if (owner === undefined || !call.mayForward) throw noRoute(call, topic, brokerName, unknown)
     call.forward({ groups: [owner.members] })
   })
   return true
 }
 
-export function noSuchBrokerGroup(code: GrpcCode, brokerName: string, topic: string): GrpcError {
+/** A broker group that restarts has no route for a while, so its clients must be able to retry. */
+export function noRoute(
+  { context }: GrpcCall,
+  topic: string,
+  brokerName: string,
+  unknown: GrpcCode,
+): GrpcError {
+  const { clusterRoutes, settings } = context
+  const mayReturn = settings.nameServers.length > 0 && clusterRoutes.mayLack(topic, brokerName)
+  const code = mayReturn ? GrpcCode.HA_NOT_AVAILABLE : unknown
   return new GrpcError(code, `found no route to the broker group ${brokerName} for ${topic}`)
 }
 

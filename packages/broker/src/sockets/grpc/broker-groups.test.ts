@@ -57,6 +57,32 @@ test('a receipt of an unknown broker group acknowledges nothing here', async (t)
   assert.deepEqual(bodiesOf(await atA.receive()), ['m'])
 })
 
+for (const [cause, routes] of [
+  ['its broker group is absent', new Map([['T', new Map()]])],
+  ['no name server responds', new Map()],
+]) {
+  test(`a receipt can be used again after calls that fail because ${cause}`, async (t) => {
+    const { cluster, a, atA, atB } = setUp(t)
+    await atB.send('m')
+    const [message] = await atB.receive()
+    const { agent } = a.broker
+    const respond = agent.onClusterResponses.bind(agent)
+    const absent = new Map([['T', new Map([['group-b', 2]])]])
+    const outage = t.mock.method(agent, 'onClusterResponses', (responses) =>
+      respond({ ...responses, routes, absent }),
+    )
+    const first = await atA.ack(message)
+    await cluster.pass(1_000)
+    const calls = [first, await atA.changeTime(message, 1_000), await atA.giveUp(message)]
+    for (const { code } of calls) assert.equal(code, GrpcCode.HA_NOT_AVAILABLE)
+    outage.mock.restore()
+    await cluster.pass(2_000)
+    assert.equal((await atA.ack(message)).code, OK)
+    await cluster.pass(32_000)
+    assert.deepEqual(await atB.receive(), [])
+  })
+}
+
 test('a later time and a dead letter reach the broker group of the receipt', async (t) => {
   const { cluster, b, atA, atB } = setUp(t)
   await atB.send('m')

@@ -124,6 +124,11 @@ export class ClusterRoutes implements BrokerService {
     return this.#routes.get(topic)?.absent ?? NOBODY
   }
 
+  /** The broker group may have the topic, although the cached route does not list it. */
+  mayLack(topic: string, brokerName: string): boolean {
+    return this.#routes.get(topic)?.route === undefined || this.absentFrom(topic).has(brokerName)
+  }
+
   onRecord(record: StateRecord): void {
     if (record.kind === 'topic') this.#doubt(this.#routes.get(record.config.topicName))
   }
