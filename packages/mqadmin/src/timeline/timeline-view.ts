@@ -118,7 +118,12 @@ export function timelineSections(
 function outcomeText({ status, reason, dueMs }: Outcome<MessageStatus | DeliveryStatus>): string {
   const text = reason === undefined ? (STATUSES[status] ?? '') : (REASONS[reason] ?? reason)
   if (dueMs === undefined) return text
-  return `${text}, ${status === 'IN_FLIGHT' ? 'invisible until' : 'due'} ${formatTime(dueMs)}`
+  return `${text}, ${dueText(dueMs, status === 'IN_FLIGHT')}`
+}
+
+/** The time of a migrated message may be outside the calendar. */
+function dueText(dueMs: number, isLease: boolean): string {
+  return `${isLease ? 'invisible until' : 'due'} ${formatTime(dueMs) ?? `at timestamp ${dueMs}`}`
 }
 
 function eventRow(event: MergedEvent): Cell[] {
@@ -140,7 +145,7 @@ function eventRow(event: MergedEvent): Cell[] {
     bornHost !== undefined && `from ${bornHost}`,
     producerGroup !== undefined && `producer group ${producerGroup}`,
     queueId !== undefined && `${event.broker}, queue ${queueId}, offset ${queueOffset}`,
-    dueMs !== undefined && `${isLease ? 'invisible until' : 'due'} ${formatTime(dueMs)}`,
+    dueMs !== undefined && dueText(dueMs, isLease),
   ]
   return [time, group, EVENTS[kind] ?? kind, attempt, joined(details)]
 }

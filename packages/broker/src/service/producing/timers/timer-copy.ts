@@ -89,11 +89,11 @@ export function timerTombstoneOf(
   { queueOffset, properties }: MessageView,
 ): TimerCopy {
   const topic = properties.get(PropertyName.REAL_TOPIC)
-  context.log(
-    `dropped timer message ${queueOffset}: it cannot be stored in topic ${topic}`,
-    'timer.message_dropped',
-    { topic, queueOffset },
-  )
+  const reason = topic ? `it cannot be stored in topic ${topic}` : 'it has no REAL_TOPIC property'
+  context.log(`dropped timer message ${queueOffset}: ${reason}`, 'timer.message_dropped', {
+    topic,
+    queueOffset,
+  })
   const bytes = timerTombstoneMessage(context, queueOffset, '')
   return { topic: SystemTopic.TIMER, queueId: 0, bytes }
 }

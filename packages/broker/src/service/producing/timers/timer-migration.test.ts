@@ -61,6 +61,17 @@ test('a pending message in a RocketMQ store is delivered once, at its time', (t)
   assert.deepEqual(delivered(broker).sort(), [...first, ...near, 'rolled'].sort())
 })
 
+test('a migrated timer message without a topic is dropped, and the log says why', (t) => {
+  const broker = adopted(t, (writing) => {
+    write(writing, TIMER_TOPIC, 'lost', { TIMER_OUT_MS: String(writing.clock.wallMs() + 5_000) })
+    wait(writing, 'kept', 10_000)
+  })
+  broker.lead(3)
+  broker.advance(15_000)
+  assert.deepEqual(delivered(broker), ['kept'])
+  assert.match(broker.logLines.join('\n'), /dropped timer message \d+: it has no REAL_TOPIC/)
+})
+
 test('the next leader continues where the last one died, and later ones have nothing to do', (t) => {
   const broker = adopted(t, (writing) => {
     for (let n = 0; n < 150; n++) wait(writing, `m${n}`, 20_000)

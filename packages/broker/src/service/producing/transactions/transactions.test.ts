@@ -104,6 +104,20 @@ test('while its topic is deleted, a transaction stays open', (t) => {
   assert.equal(message?.body.toString(), 'one', 'the topic has lost its queue')
 })
 
+test('the commit of a migrated half message without a topic is rejected', (t) => {
+  const broker = transactionLeader(t)
+  assert.ok(sendHalf(broker, 'first'))
+  const { context } = broker.agent
+  const init = { topic: HALF_TOPIC, queueId: 0, body: 'x', properties: new Map([['PGROUP', 'P']]) }
+  broker.port.write(context.topics.slotOf(HALF_TOPIC, 0), encodeStored(context, init))
+  broker.port.commit()
+  broker.run()
+  const commitLogOffset = String(messagesOf(broker, HALF_TOPIC)[1].physicalOffset)
+  const ext = { producerGroup: 'P', tranStateTableOffset: '1', commitLogOffset }
+  const response = broker.request({ code: 37, ext: { ...ext, commitOrRollback: String(COMMIT) } })
+  assert.deepEqual([response?.code, response?.remark], [17, 'topic[] not exist'])
+})
+
 test('transactions continue when an administrator deletes the half topic', (t) => {
   const broker = transactionLeader(t)
   const lost = sendHalf(broker, 'lost')

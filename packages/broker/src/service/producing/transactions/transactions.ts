@@ -394,7 +394,7 @@ export class Transactions extends TermOwner<LeaderState> implements BrokerServic
   #committed(half: MessageView): MessageCopy {
     const target = realQueueOf(half, SystemTopic.TRANS_HALF, this.#context)
     if (target !== undefined) return toCommitted(half, target.topic, target.queueId)
-    const topic = half.properties.get(PropertyName.REAL_TOPIC)
+    const topic = half.properties.get(PropertyName.REAL_TOPIC) ?? ''
     throw new RequestError(ResponseCode.TOPIC_NOT_EXIST, `topic[${topic}] not exist`)
   }
 }
