@@ -17,7 +17,7 @@ import { keptFor } from '../tiered/history-operator.ts'
 import { keepDisksTight } from '../tiered/tiering.ts'
 import { Readers, Routed, STATIC_TOPIC, WITH_HISTORY } from './deliveries.ts'
 import { startGrpcClients } from './grpc-clients.ts'
-import { type Invocation, runMqadmin } from './mqadmin.ts'
+import { type Exit, type Invocation, runMqadmin } from './mqadmin.ts'
 import { Outside } from './outside.ts'
 import { sendLongTimer, startRemotingClients } from './remoting-clients.ts'
 import { StaticTopic } from './static-topic.ts'
@@ -133,11 +133,32 @@ async function scale(world: Outside, command: Invocation['command'], brokerName:
     if ((await withFaults(world, () => run(true, killAfterMs))).outcome === 'done') return
   }
   for (let runs = 0; ; runs++) {
-    const { outcome } = await run(true, COMMAND_LIMIT_MS)
+    const { outcome } = await withinLimit(world, (limitMs) => run(true, limitMs))
     if (outcome === 'done') return
     ensure(outcome === 'failed' && runs < 20, `${command} never ends, although nothing fails`)
     await world.loop.pass(500)
   }
+}
+
+/**
+ * The command waits for consumers, whose backlog may be in a faulty bucket. If it takes long, those
+ * faults pause, and the limit counts from then.
+ * docs/guarantees.md: "the bucket is unavailable | only readers of tiered storage wait"
+ */
+async function withinLimit(world: Outside, run: (limitMs: number) => Promise<Exit>): Promise<Exit> {
+  const { loop, groups } = world
+  const buckets = groups.flatMap(({ bucket, tiering }) => (tiering && bucket ? [bucket] : []))
+  if (buckets.length === 0) return await run(COMMAND_LIMIT_MS)
+  let isPaused = false
+  const pause = loop.plan(loop.director, COMMAND_LIMIT_MS, () => {
+    isPaused = true
+    world.say('world', 'the faults of the buckets pause')
+    for (const bucket of buckets) bucket.endTrouble()
+  })
+  const exit = await run(2 * COMMAND_LIMIT_MS)
+  pause.cancel()
+  if (isPaused) for (const bucket of buckets) bucket.beginTrouble()
+  return exit
 }
 
 /** As `drain --stop` does. Until then, a restarted name server takes the group for failed. */
