@@ -103,6 +103,28 @@ test('doctor --wait sees a broker that returns at the address that it found clos
   assert.equal(await waiting, 0)
 })
 
+test('a follower that registers between the two samples is not reported', async (t) => {
+  const [first, second] = [await started(t), await started(t)]
+  const leader = await first.addBroker('b', 0, ['A'], APACHE)
+  await second.register('b', 0, leader.address, ['A'])
+  const follower = await first.addBroker('b', 2, [], APACHE)
+  const isReported = async () => {
+    const nameServers = `${first.nameServerAddress};${second.nameServerAddress}`
+    const { out } = await runAdmin(['doctor', '--json', '-n', nameServers])
+    return JSON.parse(out).some(({ kind }) => kind === 'notRegistered')
+  }
+  assert.equal(await isReported(), true)
+  const isSampled = Promise.withResolvers()
+  follower.handlers.set(26, () => {
+    isSampled.resolve()
+    return captured('brokerConfig')
+  })
+  const reported = isReported()
+  await isSampled.promise
+  await second.register('b', 2, follower.address, [])
+  assert.equal(await reported, false)
+})
+
 test('without a name server doctor says what that means', async () => {
   const { code, out } = await runAdmin(['doctor', '-n', '127.0.0.1:1', '--json'])
   const [finding] = JSON.parse(out) as { kind: string; problem: string }[]

@@ -34,7 +34,7 @@ import { certificatesAt, groupAddressesOf, tryGroupAddresses } from './group-add
 import { leads, responds, withReportedLeaders } from './group-state.ts'
 import { Inquiry } from './inquiry.ts'
 import { metadataOf, withUnreportedBacklogs } from './metadata.ts'
-import { nameServersWithout } from './name-server-findings.ts'
+import { findUnregisteredBrokers, nameServersWithout } from './name-server-findings.ts'
 import { oldKeysOf } from './name-server-keys.ts'
 import { relayGapsOf } from './relays.ts'
 import {
@@ -72,10 +72,11 @@ export async function examine(admin: Admin, scope: Scope, depth: Depth): Promise
       ? first
       : withReportedLeaders(await Promise.all(first.map((node) => sampleAgain(inquiry, node))))
   const nodes = await Promise.all(latest.map((node) => withLeadersView(inquiry, node, latest)))
-  const mayHaveFailedOver = nodes.some(
-    (node) => leads(node) && nameServersWithout(node, records.nameServers).length > 0,
-  )
-  const nameServers = mayHaveFailedOver ? await queryNameServers(admin, scope) : records.nameServers
+  // The name servers' lists are older than the samples, so a replica may have registered since.
+  const mayBeStale =
+    nodes.some((node) => leads(node) && nameServersWithout(node, records.nameServers).length > 0) ||
+    (depth === 'everything' && findUnregisteredBrokers({ ...records, nodes }).length > 0)
+  const nameServers = mayBeStale ? await queryNameServers(admin, scope) : records.nameServers
   const addresses = groupAddressesOf({ nameServers, nodes }).filter(
     ({ isRouted }) => isRouted || depth !== 'servers',
   )

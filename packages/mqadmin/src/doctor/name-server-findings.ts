@@ -55,11 +55,15 @@ export function findUnroutedLeaders({ nodes, nameServers }: ClusterFacts): Findi
     }))
 }
 
-export function findUnregisteredBrokers({ nodes, nameServers }: ClusterFacts): Finding[] {
-  // Replicas without a leader are not expected to be registered.
+export function findUnregisteredBrokers({
+  nodes,
+  nameServers,
+}: Pick<ClusterFacts, 'nodes' | 'nameServers'>): Finding[] {
+  // A replica registers when it knows a leader. If that is new, the registration may be in flight.
   const expected = [...byBroker(nodes).values()]
     .flatMap((members) => (leaderIn(members) === undefined ? [] : members))
     .filter((node) => responds(node) && leaderIdOf(node) !== '')
+    .filter(({ earlier }) => earlier?.or('raftLeaderId', undefined) !== '')
   return expected.flatMap((node) => {
     const without = nameServersWithout(node, nameServers)
     if (without.length === 0 || isUnroutedLeader(node, nameServers)) return []

@@ -131,6 +131,15 @@ test('a replica that is cut off is not expected to register', () => {
   assert.deepEqual(findUnregisteredBrokers(facts), [])
 })
 
+test('a replica is expected to be registered if it has a leader in both samples', () => {
+  const facts = cluster()
+  facts.nameServers[0].brokers[0].addresses.delete(2)
+  facts.nodes[1].earlier = reporting({ raftLeaderId: '' }).status.value
+  assert.deepEqual(findUnregisteredBrokers(facts), [])
+  facts.nodes[1].earlier = reporting({ raftLeaderId: 'n0' }).status.value
+  assert.equal(findUnregisteredBrokers(facts).length, 1)
+})
+
 test('a majority that elects nobody is told to check its disks', () => {
   const n1 = { raftLeaderId: '' }
   const advice = (n2) => findings({ runtimes: { n0: CLOSED, n1, n2 } })[0].advice
