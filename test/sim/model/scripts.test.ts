@@ -77,6 +77,8 @@ const SCRIPTS = {
     mqadmin deleteSubGroup -b @0 -g G`,
   'doctor may report leaders that keep crashing': `cluster replicas=3; send T plain;
     ${'failover kill; '.repeat(6)} wait 5000; doctor`,
+  'a leadership transfer does not repeat a purge': `queues seed=491000001 replicas=3;
+    send jobs count=2; purge jobs; send jobs count=1; receive jobs timeout=3000 amid=stop; check`,
 }
 
 for (const [name, script] of Object.entries(SCRIPTS)) {

@@ -140,6 +140,8 @@ export class CheckpointLog {
   readonly orderRecovery: OrderRecovery
   /** Offset resets that happened during replay. */
   #resets: OffsetReset[] = []
+  /** The queues whose first checkpoint after a reset waits in the next batch. */
+  readonly #poppedAfterReset: PopQueue[] = []
   /** Deletions that happened during replay. */
   readonly #deleted: ((queue: PoppedQueue) => boolean)[] = []
   #saveAtMs = Number.POSITIVE_INFINITY
@@ -204,6 +206,7 @@ export class CheckpointLog {
     if (isWanted && this.#rounds.hasWork && nowMs >= this.dueMs) this.#rounds.write()
     if (this.#writtenAgain === 0 && nowMs >= this.#writeAgainAtMs) this.#writeOldAgain()
     this.#batches.flush(nowMs)
+    if (this.#poppedAfterReset.length > 0 && !this.#batches.hasRecords) this.#confirmResets(nowMs)
     if (this.positions.unsavedCount > 0) this.#saveLater(nowMs)
     if (nowMs >= this.#saveAtMs) {
       this.#saving ??= this.#save()
@@ -258,6 +261,7 @@ export class CheckpointLog {
     const { checkpoint, recordedTo, fromOffset, nextOffset } = opened
     const followsReset = queue.hasUnrecordedReset || undefined
     queue.hasUnrecordedReset = false
+    if (followsReset) this.#poppedAfterReset.push(queue)
     // The reset has decided about the messages before it.
     const hidesNext = queue.popsOnlyCount > 0 && !followsReset
     const range = { recordedTo, fromOffset, nextOffset, followsReset, hidesNext }
@@ -267,11 +271,26 @@ export class CheckpointLog {
       this.#onOwnRecord(checkpoint, result)
       this.#onOpened(opened, result.ok)
       if (!followsReset) return
-      // Until an offset follows the reset in the log, the next leader would apply it again.
+      // The offset that `#confirmResets` writes is still that of the reset.
       const { clock, offsets } = this.#context
       if (!result.ok) queue.hasUnrecordedReset = true
       else offsets.savePosition(queue, Math.min(queue.offset, nextOffset), clock.monotonicMs())
     })
+  }
+
+  /**
+   * Until an offset follows a reset in the log, the next leader would apply it again, and repeat
+   * the pops since. Ahead of the checkpoint, that offset could revive the former position.
+   */
+  #confirmResets(nowMs: number): void {
+    const { offsets } = this.#context
+    for (const { topic, group, queueId, hasUnrecordedReset } of this.#poppedAfterReset.splice(0)) {
+      if (hasUnrecordedReset || !offsets.hasUnconfirmedReset(topic, group, queueId)) continue
+      offsets.confirm(topic, group, queueId, nowMs)
+    }
+    // In this duty, so that they commit with the checkpoints, on which the responses depend.
+    offsets.flushSoon(nowMs)
+    offsets.duty(nowMs)
   }
 
   #onPopsWritten(all: readonly Opened[], result: AppendResult): void {

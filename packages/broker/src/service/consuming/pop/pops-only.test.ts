@@ -165,6 +165,34 @@ test('a reset that fails leaves the position, and one that succeeds is applied o
   assertOnlyReturns(broker, ['b'])
 })
 
+test('a failover directly after the first pop does not repeat a reset', (t) => {
+  const { broker, b } = withOpenPop(t)
+  ack(broker, b)
+  broker.agent.context.offsets.reset('T', 'G', [[0, 1]], () => {})
+  broker.run()
+  const again = pop(broker, { invisibleTime: '60000' })
+  assert.deepEqual(texts(again), ['b', 'c'])
+  ack(broker, again[0])
+  failOver(broker)
+  assertOnlyReturns(broker, ['c'])
+})
+
+test('a reset outlasts a failover if its first pop was rejected', (t) => {
+  const { broker, b } = withOpenPop(t)
+  ack(broker, b)
+  broker.agent.context.offsets.reset('T', 'G', [[0, 1]], () => {})
+  broker.run()
+  let appends = 0
+  broker.port.failWith = () => (appends++ === 0 ? 'BUSY' : undefined)
+  const log = broker.agent.services.pop.checkpointLog
+  const queue = log.queueOf('T', 'G', 0)
+  const found = { offsets: [1], fromOffset: queue.next(), nextOffset: 2 }
+  log.open(queue, found, broker.clock.wallMs(), 60_000, broker.clock.monotonicMs())
+  pass(broker, 250)
+  failOver(broker)
+  assert.deepEqual(texts(pop(broker)), ['b', 'c'])
+})
+
 test('the next leader sees the gap that a rejected pops record leaves', (t) => {
   const { broker } = withOpenPop(t)
   for (const body of 'de') send(broker, body)
