@@ -167,7 +167,7 @@ export class Reports {
       )
     }
     if (kind === 'deadLetters') {
-      return backlogs.some(({ site, group }) => group.name === name && mayHaveLetters(site, group))
+      return backlogs.some(({ group }) => group.name === name && mayHaveLetters(group))
     }
     const backlog = backlogs.find((one) => isAbout(finding, one))
     if (backlog === undefined || kind === 'quota') return this.#provoked.has(kind)
@@ -200,10 +200,8 @@ function pendingLetters({ site: { model }, group }: Backlog): Debt[] {
   )
 }
 
-/** The model cannot read them from a broker that forbids reads. */
-function mayHaveLetters({ model }: Site, { debts, isExact }: Group): boolean {
-  const isKnown = isExact && model.settings.brokerPermission !== 2
-  return debts.values().some(({ state, failures }) => (isKnown ? state === 'dead' : failures > 0))
+function mayHaveLetters({ debts, isExact }: Group): boolean {
+  return debts.values().some(({ state, failures }) => (isExact ? state === 'dead' : failures > 0))
 }
 
 function sumOf(counts: readonly number[]): number {

@@ -69,6 +69,10 @@ const SCRIPTS = {
     send T plain keyed count=4 queue=1; consume G topic=T does=fail as=grpc; failover stop;
     mqadmin updateSubGroupList -c C -g G -s false; unblock G;
     mqadmin resendDeadLetters -m PULL -g G --yes`,
+  'a dead letter that expires while pulls are forbidden is not lost': `cluster;
+    mqadmin updateSubGroup -c C -g G -o true --attributes +order.level=key; send T plain keyed;
+    consume G topic=T does=crash briefly as=grpc; restart brokerPermission=2; wait 1200; unblock G;
+    age 80 busy`,
   'cloned offsets hold the log before their consumer group exists': `cluster configured;
     send U plain; consume G topic=U; mqadmin cloneGroupOffset -s G -d H -t U; send U plain count=4;
     drainDisks`,

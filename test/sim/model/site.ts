@@ -1,6 +1,6 @@
 /** One broker group together with its model, as the actors of a script use them. */
 
-import { RequestCode } from '@ringledger/protocol'
+import { decodeMessage, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { ADMIN } from '../broker/settings.ts'
 import { showSettings } from '../broker/shown-settings.ts'
 import { Client } from '../clients/script-client.ts'
@@ -113,10 +113,30 @@ export class Site {
       topic: `%DLQ%${group}`,
       queueOffset,
     })
-    const { ext: next, body } = await this.admin.ask(this.broker.address, request)
+    const { code, ext: next, body } = await this.admin.ask(this.broker.address, request)
+    if (code === ResponseCode.NO_PERMISSION) {
+      this.#readStoredDeadLetters(group)
+      return false
+    }
     for (const message of messagesIn(body)) this.model.onDeadLetter(group, `${message.body}`)
     const nextOffset = Number(next.nextBeginOffset ?? queueOffset)
     this.deadLetterOffsets.set(group, nextOffset)
     return nextOffset > queueOffset
+  }
+
+  /** While `brokerPermission` forbids pulls, a dead letter could otherwise expire unseen. */
+  #readStoredDeadLetters(group: string): void {
+    const store = this.broker.leader?.store
+    const queue = store?.queues.find(`%DLQ%${group}`, 0)
+    if (store === undefined || queue === undefined) return
+    const from = Math.max(this.deadLetterOffsets.get(group) ?? 0, queue.minOffset)
+    if (from >= queue.maxOffset) return
+    queue.read(from, queue.maxOffset - from, (offset, position, sizeBytes) => {
+      const bytes = Buffer.alloc(sizeBytes)
+      if (!store.reader.read(position, sizeBytes, bytes, 0)) return false
+      this.model.onDeadLetter(group, `${decodeMessage(bytes, 0).body}`)
+      this.deadLetterOffsets.set(group, offset + 1)
+      return true
+    })
   }
 }
