@@ -54,6 +54,21 @@ test('a new push consumer gets 256 messages at once, and leaves the rest to othe
   assert.deepEqual([prefetch(scene, 'first').length, prefetch(scene, 'second').length], [256, 44])
 })
 
+test('a renewal whose record fails leaves the message with its consumer, and the limit as it is', (t) => {
+  const scene = backlog(t, 500)
+  const { broker } = scene
+  const held = prefetch(scene, 'push')
+  broker.port.autoCommit = false
+  keep(scene, held.slice(-1))
+  broker.advance(50)
+  broker.port.abort('BUSY')
+  broker.port.autoCommit = true
+  broker.advance(50)
+  assert.equal(prefetch(scene, 'push').length, 0)
+  scene.ack(held[0])
+  assert.ok(prefetch(scene, 'push').length <= 2)
+})
+
 test('a Node.js consumer gets all that it asks for, unless a number limits it', (t) => {
   for (const language of ['HTTP', 'NODE_JS']) {
     assert.equal(prefetch(backlog(t, 300), 'push', { language }).length, 300)

@@ -479,6 +479,8 @@ export class CheckpointLog {
         this.table.add(checkpoint)
         this.leases.add(checkpoint, this.#context.clock.monotonicMs(), old)
       } else {
+        // The consumer still has the message, so it must not count as finished.
+        if (old.outstandingMask & mask) checkpoint.prefetcher?.onMoved(checkpoint, 1, old, mask)
         checkpoint.release()
         this.table.remove(checkpoint)
         this.table.addFormer(old)
@@ -490,7 +492,7 @@ export class CheckpointLog {
     checkpoint.suspectMask = Number((old.suspectMask & mask) !== 0)
     this.#replacing.set(checkpoint, waiting)
     this.table.addFormer(checkpoint)
-    if (isRenewed && !isSuspended) old.prefetcher?.onRenewed(old, mask, checkpoint)
+    if (isRenewed && !isSuspended) old.prefetcher?.onMoved(old, mask, checkpoint, 1)
     old.markPending(mask)
     if (old.isDone) this.table.settle(old)
     return true

@@ -111,8 +111,8 @@ export interface OpenMarks {
 
 /** A push consumer, whose unacknowledged messages are limited. */
 export interface Prefetcher {
-  /** The message has moved to its own checkpoint, and stays with the consumer. */
-  onRenewed(old: Checkpoint, mask: number, renewed: Checkpoint): void
+  /** The message has moved to its own checkpoint or back, and stays with the consumer. */
+  onMoved(from: Checkpoint, fromBit: number, to: Checkpoint, toBit: number): void
   onReleased(delivery: Checkpoint, mask: number): void
 }
 

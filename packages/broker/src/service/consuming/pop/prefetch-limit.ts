@@ -84,11 +84,11 @@ class Prefetch implements Prefetcher {
     this.mayTrickle = false
   }
 
-  onRenewed(old: Checkpoint, mask: number, renewed: Checkpoint): void {
-    if ((old.heldMask & mask) === 0) return
+  onMoved(from: Checkpoint, fromBit: number, to: Checkpoint, toBit: number): void {
+    if ((from.heldMask & fromBit) === 0) return
     this.heldCount += 1
-    this.#remove(old, mask)
-    this.#attach(renewed, 1, sequenceOf(old, mask))
+    this.#remove(from, fromBit)
+    this.#attach(to, toBit, sequenceOf(from, fromBit) - (31 - Math.clz32(toBit)))
   }
 
   onReleased(delivery: Checkpoint, mask: number): void {
