@@ -150,6 +150,22 @@ for (const kind of Object.keys(KINDS)) {
     })
   }
 
+  test(`${kind}: a pop that reaches no client is not the first receive`, (t) => {
+    const broker = queue(t, 'a0', kind)
+    const fields = receive(broker)[0].receiptHandle.split(' ').map(Number)
+    const [startOffset, popTimeMs, invisibleMs, reviveQueueId] = fields
+    const receipt = { startOffset, popTimeMs, invisibleMs, reviveQueueId }
+    broker.agent.services.pop.release({ topic: 'T', group: 'G', queueId: 0, offset: 0, receipt })
+    broker.run()
+    broker.advance(60_000)
+    const firstMs = broker.clock.wallMs()
+    for (let attempt = 1; attempt <= 3; attempt++) {
+      const [one] = receive(broker)
+      assert.deepEqual([one.deliveryAttempt, one.firstDeliveryTimestamp], [attempt, firstMs])
+      broker.advance(60_000)
+    }
+  })
+
   test(`${kind}: a timeout wakes a receive, and a notification takes nothing`, (t) => {
     const broker = queue(t, 'a0', kind)
     receive(broker)

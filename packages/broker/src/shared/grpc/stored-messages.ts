@@ -161,7 +161,8 @@ function writeSystemProperties(
 
 function writeForQueue(writer: MessageWriter, message: DeliveryView, firstPopMs: number): void {
   // In other topics the property is that of a message which a consumer has forwarded.
-  const earlierMs = isRetryTopic(message.topicName) ? Number(message.text(FIRST_POP)) : 0
+  const wasReceived = isRetryTopic(message.topicName) && message.reconsumeTimes > 0
+  const earlierMs = wasReceived ? Number(message.text(FIRST_POP)) : 0
   writer.time(SYSTEM.firstDeliveryTimestamp, validTimeMs(earlierMs || firstPopMs))
   writeProperty(writer, SYSTEM.deduplicationId, message, DEDUPLICATION_ID)
 }

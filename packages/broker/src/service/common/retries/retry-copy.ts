@@ -31,6 +31,8 @@ export interface RetryCause {
   readonly failedTopic?: string | undefined
   readonly delayLevel?: number
   readonly popTime?: string
+  /** In an SQS queue, pops before the first attempt do not count as the first receive. */
+  readonly isOfQueue?: boolean
 }
 
 /** A property and its value. Undefined leaves it as it is. */
@@ -54,7 +56,10 @@ const DEAD_TOPIC: Stamp = [Name.DLQ_ORIGIN_TOPIC, (_, cause) => cause.failedTopi
 const OWNER: Stamp = [Name.ORIGIN_GROUP, (_copy, _cause, target) => target.owner]
 const FIRST_POP: Stamp = [
   Name.FIRST_POP_TIME,
-  (copy, cause) => (copy.properties.has(Name.FIRST_POP_TIME) ? undefined : cause.popTime),
+  ({ original, properties }, { isOfQueue, popTime }) => {
+    const isFirst = isOfQueue && original.reconsumeTimes === 0
+    return isFirst || !properties.has(Name.FIRST_POP_TIME) ? popTime : undefined
+  },
 ]
 /** They describe the way into the topic that the message leaves. */
 const ROUTE = [

@@ -256,8 +256,8 @@ export class Redelivery {
 function causeOf(checkpoint: Checkpoint, isOfQueue: boolean): RetryCause {
   // SQS clients change the timeout with their first receipt, which has the time of the receive.
   const popTime = String(((isOfQueue && checkpoint.former) || checkpoint).popTimeMs)
-  if (checkpoint.isSuspended) return { reason: 'suspended', popTime }
-  return { reason: endsInSilence(checkpoint) ? 'timedOut' : 'failed', popTime }
+  if (checkpoint.isSuspended) return { reason: 'suspended', popTime, isOfQueue }
+  return { reason: endsInSilence(checkpoint) ? 'timedOut' : 'failed', popTime, isOfQueue }
 }
 
 function bitCount(mask: number): number {

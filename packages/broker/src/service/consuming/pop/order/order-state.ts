@@ -1,6 +1,7 @@
 /** Derives and reads the `OrderState` of a delivery: attempts, timeouts and failures. */
 
 import type { DeliveryState } from '../../../common/context/open-work.ts'
+import { isLiteQueue } from '../../../common/topics/lite-names.ts'
 import { type Checkpoint, MAX_MESSAGES_PER_POP, type OrderState } from '../checkpoint.ts'
 
 /** The index of the first of these messages in their checkpoint; -1 if there is none. */
@@ -119,10 +120,13 @@ export function nextOrderState(
     const index = lowestIndex(last?.bitOf(offset) ?? 0)
     if (last?.order === undefined || index < 0) return 0
     firstPopMs ??= offsets.map(() => popTimeMs)
-    firstPopMs[at] = last.order.firstPopMs?.[index] ?? last.popTimeMs
+    const count = countAfter(last, last.bitOf(offset), attemptId)
+    // No client has got the message yet. Only in a lite queue can a client itself suspend it.
+    const isUnseen = count === 0 && last.order.isSuspended && !isLiteQueue(last.queue.topic)
+    if (!isUnseen) firstPopMs[at] = last.order.firstPopMs?.[index] ?? last.popTimeMs
     timeoutCounts ??= offsets.map(() => 0)
     timeoutCounts[at] = timeoutsAfter(last, last.bitOf(offset), attemptId)
-    return countAfter(last, last.bitOf(offset), attemptId)
+    return count
   })
   const order = { attemptId, counts, visibleAtMs: offsets.map(() => deadlineMs) }
   return firstPopMs === undefined ? order : { ...order, firstPopMs, timeoutCounts }
