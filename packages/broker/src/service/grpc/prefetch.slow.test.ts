@@ -69,6 +69,26 @@ test('a renewal whose record fails leaves the message with its consumer, and the
   assert.ok(prefetch(scene, 'push').length <= 2)
 })
 
+test('a pop whose record fails leaves the limit as it is', (t) => {
+  const scene = backlog(t, 800)
+  const { broker, poll, receive } = scene
+  for (let count = 0; count < 7; count++) receive('push', { batchSize: 32 })
+  broker.port.autoCommit = false
+  poll('push')
+  broker.advance(50)
+  broker.port.abort('BUSY')
+  broker.port.autoCommit = true
+  broker.advance(50)
+  assert.equal(prefetch(scene, 'push').length, 32)
+})
+
+test('a message that the broker takes back leaves the limit as it is', (t) => {
+  const scene = backlog(t, 800)
+  const held = prefetch(scene, 'push')
+  scene.change(held.at(-1), 3_600_000, BY_BROKER, true)
+  assert.equal(prefetch(scene, 'push').length, 1)
+})
+
 test('a Node.js consumer gets all that it asks for, unless a number limits it', (t) => {
   for (const language of ['HTTP', 'NODE_JS']) {
     assert.equal(prefetch(backlog(t, 300), 'push', { language }).length, 300)

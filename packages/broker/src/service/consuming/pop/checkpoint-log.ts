@@ -321,7 +321,7 @@ export class CheckpointLog {
     const queue = checkpoint.queue as PopQueue
     this.limit.inFlightCount -= 1
     if (isCommitted) this.table.add(checkpoint)
-    else checkpoint.release()
+    else checkpoint.withdraw()
     queue.endRange(reservations, fromOffset, isCommitted)
   }
 
@@ -481,7 +481,7 @@ export class CheckpointLog {
       } else {
         // The consumer still has the message, so it must not count as finished.
         if (old.outstandingMask & mask) checkpoint.prefetcher?.onMoved(checkpoint, 1, old, mask)
-        checkpoint.release()
+        checkpoint.withdraw()
         this.table.remove(checkpoint)
         this.table.addFormer(old)
       }
@@ -492,7 +492,8 @@ export class CheckpointLog {
     checkpoint.suspectMask = Number((old.suspectMask & mask) !== 0)
     this.#replacing.set(checkpoint, waiting)
     this.table.addFormer(checkpoint)
-    if (isRenewed && !isSuspended) old.prefetcher?.onMoved(old, mask, checkpoint, 1)
+    if (isRenewed && isSuspended) old.withdraw(mask)
+    else if (isRenewed) old.prefetcher?.onMoved(old, mask, checkpoint, 1)
     old.markPending(mask)
     if (old.isDone) this.table.settle(old)
     return true

@@ -114,6 +114,7 @@ export interface Prefetcher {
   /** The message has moved to its own checkpoint or back, and stays with the consumer. */
   onMoved(from: Checkpoint, fromBit: number, to: Checkpoint, toBit: number): void
   onReleased(delivery: Checkpoint, mask: number): void
+  onWithdrawn(delivery: Checkpoint, mask: number): void
 }
 
 /** Checkpoints can be very numerous, so each allocates few objects. */
@@ -259,9 +260,14 @@ export class Checkpoint implements Deadlined {
     this.#doneMask |= mask & fullMask(this.count)
   }
 
-  /** The consumer no longer works on these messages, if it ever got them. */
+  /** The consumer no longer works on these messages. */
   release(mask = -1): void {
     if ((this.heldMask & mask) !== 0) this.prefetcher?.onReleased(this, mask)
+  }
+
+  /** The consumer has not worked on these messages, so they show nothing about its threads. */
+  withdraw(mask = -1): void {
+    if ((this.heldMask & mask) !== 0) this.prefetcher?.onWithdrawn(this, mask)
   }
 
   openOffsets(): number[] {

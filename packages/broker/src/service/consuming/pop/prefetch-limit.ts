@@ -100,6 +100,11 @@ class Prefetch implements Prefetcher {
     if (this.polls.first !== undefined) this.#changed.add(this)
   }
 
+  onWithdrawn(delivery: Checkpoint, mask: number): void {
+    this.#remove(delivery, mask)
+    if (this.polls.first !== undefined) this.#changed.add(this)
+  }
+
   /** Only the next pop of its key ends an ordered delivery that has timed out. */
   dropTimedOut(nowMs: number): void {
     for (const delivery of this.deliveries) {

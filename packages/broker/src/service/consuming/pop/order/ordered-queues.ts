@@ -218,7 +218,7 @@ export class OrderedQueues implements OrderedRecords {
     if (isSuspended && (renewedMs !== undefined || isLiteQueue(delivery.queue.topic))) {
       const visibleAtMs = last.visibleAtMs.map(() => untilMs)
       delivery.writtenOrder = { ...last, visibleAtMs, isSuspended }
-      delivery.release()
+      delivery.withdraw()
     } else {
       // No retry follows, so the key need not wait: the next receive writes the dead letter.
       const isFinal = renewedMs === undefined && this.#isLastPush(delivery, bit)
