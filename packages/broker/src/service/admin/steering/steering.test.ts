@@ -37,6 +37,12 @@ test('a production broker has no handler for the calls', (t) => {
   assert.equal(steer(popLeader(t), 'reset').code, ResponseCode.REQUEST_CODE_NOT_SUPPORTED)
 })
 
+test('a request without a call is told which field it lacks', (t) => {
+  const broker = popLeader(t, DEVELOPMENT)
+  assert.match(broker.request({ code: STEER_BROKER })?.remark, /header field 'call' is missing/)
+  assert.match(steer(broker, 'rewind').remark, /unknown call rewind/)
+})
+
 test("a gRPC client's route creates its topic only on a development broker that allows it", (t) => {
   const statusWith = (settings) => {
     const broker = popLeader(t, { ...settings, nameServers: [] })

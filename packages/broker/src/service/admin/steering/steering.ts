@@ -72,7 +72,7 @@ export class Steering implements BrokerService {
     const { pop, transactions } = context.openWork()
     const isReplayed = (): boolean => !!pop.checkpoints && transactions.isOpen(0) !== undefined
     yield* this.#until('the start of the broker', isReplayed)
-    switch (ext.call) {
+    switch (requireExt(ext, 'call')) {
       case 'advance-time':
         yield* this.#alone(this.#advance(Math.max(0, extLong(ext, 'ms'))))
         return SUCCESS
