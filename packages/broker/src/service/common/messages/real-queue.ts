@@ -41,8 +41,14 @@ export function realQueueOf(
   if (config === undefined || config.topicName === waitsIn) return undefined
   const { topicName: topic, readQueueNums, writeQueueNums } = config
   const queues = Math.min(readQueueNums, writeQueueNums) || readQueueNums || 1
-  const wanted = Number(properties.get(PropertyName.REAL_QUEUE_ID))
-  const queueId = Number.isSafeInteger(wanted) && wanted > 0 ? wanted % queues : 0
+  const wanted = wantedQueueIdOf(properties)
+  const queueId = wanted % queues
   const slot = topics.slotOf(topic, queueId)
   return slot < 0 ? undefined : { topic, queueId, slot }
+}
+
+/** 0 for a migrated message that names no valid queue. */
+export function wantedQueueIdOf(properties: MessageView['properties']): number {
+  const queueId = Number(properties.get(PropertyName.REAL_QUEUE_ID))
+  return Number.isSafeInteger(queueId) && queueId > 0 ? queueId : 0
 }

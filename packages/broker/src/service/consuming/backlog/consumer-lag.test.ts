@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { parseJsonBody, RequestCode } from '@ringledger/protocol'
+import { parseJsonBody, RequestCode, SystemTopic } from '@ringledger/protocol'
 import { exposition } from '../../../metrics/exposition.ts'
 import { joinPieces } from '../../../metrics/samples.ts'
 import type { TestBroker } from '../../broker-agent-fake.ts'
@@ -91,6 +91,28 @@ test('ordered messages that retention has deleted count only until their timeout
   assert.deepEqual(lagOf(broker), [0, 3, 0])
   broker.advance(1_000)
   assert.deepEqual(lagOf(broker), [0, 0, 0])
+})
+
+test('a migrated retry without a valid queue id counts in queue 0, which gets it', (t) => {
+  const broker = popLeader(t)
+  send(broker, 'm')
+  const [popped] = pop(broker)
+  ack(broker, popped)
+  const ext = { offset: String(popped.message.physicalOffset), group: 'G', delayLevel: '3' }
+  broker.request({ code: RequestCode.CONSUMER_SEND_MSG_BACK, ext })
+  for (const queueId of ['', 'REAL_QID\x01-1\x02', 'REAL_QID\x01x\x02']) {
+    broker.commitMessage({
+      topic: SystemTopic.SCHEDULE,
+      queueId: 2,
+      body: 'migrated',
+      storeTimestampMs: broker.clock.wallMs(),
+      properties: `DELAY\x013\x02REAL_TOPIC\x01%RETRY%G\x02${queueId}`,
+    })
+  }
+  assert.deepEqual(lagOf(broker), [0, 0, 4])
+  broker.advance(10_000)
+  assert.equal(broker.store.queues.maxOffset('%RETRY%G', 0), 4)
+  assert.deepEqual(lagOf(broker), [0, 0, 4])
 })
 
 test('messages that were sent back count while they wait for their delay', (t) => {

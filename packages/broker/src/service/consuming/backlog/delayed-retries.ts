@@ -12,7 +12,7 @@ import type { ReadWait } from '@ringledger/store'
 import { carriedMarkOf, type StateRecord, waitingRemovedBelow } from '@ringledger/store/state'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import { readQueued } from '../../common/messages/read-or-repair.ts'
-import { isDiscarded } from '../../common/messages/real-queue.ts'
+import { isDiscarded, wantedQueueIdOf } from '../../common/messages/real-queue.ts'
 import type { Needs } from '../context.ts'
 
 const STEP_MS = 1
@@ -208,7 +208,7 @@ export class DelayedRetries implements BrokerService {
     if (waitsIn === SystemTopic.TIMER && carriedMarkOf(properties) === 0) return undefined
     const topic = properties.get(PropertyName.REAL_TOPIC) ?? ''
     if (!isRetryTopic(topic) || isDiscarded(message, this.#context)) return undefined
-    return `${topic}@${properties.get(PropertyName.REAL_QUEUE_ID)}`
+    return `${topic}@${wantedQueueIdOf(properties)}`
   }
 
   #add(level: Level, key: string): void {
