@@ -146,6 +146,28 @@ test('a broker that joined the cluster asks the others who consumes the topic', 
   assert.deepEqual(asked(), [])
 })
 
+test('a leader that is elected again repeats the query, as its offsets may be lost', (t) => {
+  const broker = leader(t, { nameServers: ['127.0.0.1:1'] })
+  const respond = (): number => {
+    const topics = broker.clusterQuestions.splice(0).flatMap((ask) => ask.consumers)
+    const consumers = new Map(topics.map((topic) => [topic, ['G']]))
+    broker.agent.onClusterResponses({ routes: new Map(), consumers })
+    broker.run()
+    return topics.length
+  }
+  assert.equal(respond(), 1)
+  send(broker, 0)
+  broker.follow(2)
+  broker.lead(3)
+  assert.equal(beginning(broker, 0), undefined, 'the offset was not written yet')
+  respond()
+  assert.equal(beginning(broker, 0), '0')
+  broker.advance(600_000)
+  broker.follow(4)
+  broker.lead(5)
+  assert.equal(respond(), 0, 'the topic is no longer new')
+})
+
 test('a lite consumer group gets no offset and no lag in the queues of its parent topic', (t) => {
   const broker = leader(t, { enableLmq: true, enableMultiDispatch: true })
   const bind = (groupName: string): void => {

@@ -188,12 +188,20 @@ export class InitialOffsets implements BrokerService {
   }
 
   start(): void {
+    const { clock, settings } = this.#context
+    const nowMs = clock.monotonicMs()
     for (const [topic, growth] of this.#growths) {
       growth.isListed = false
       this.#unfinished.set(topic, growth)
+      // The offsets that followed a response in an earlier term may not have been committed.
+      const isNew = growth.firstQueueId === 0 && nowMs - growth.sinceMs < REMEMBERED_MS
+      if (isNew && settings.nameServers.length > 0) {
+        this.#asked.delete(topic)
+        this.#unasked.add(topic)
+      }
     }
     this.#writeAtMs = 0
-    this.nextMs = this.#context.clock.monotonicMs()
+    this.nextMs = nowMs
   }
 
   duty(nowMs: number): boolean {
