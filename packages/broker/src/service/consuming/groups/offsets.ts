@@ -425,6 +425,22 @@ export class ConsumerOffsets implements BrokerService {
     this.flushSoon(nowMs)
   }
 
+  /**
+   * Like `confirm` for the reset to `offset`, but appends a record of its own before it returns,
+   * and tries only once.
+   */
+  confirmNow({ topic, group, queueId }: GroupQueue, offset: number, onRejected: () => void): void {
+    if (this.hasPendingReset(topic, group, queueId)) return
+    // A newer offset is in the log or on its way there.
+    if (this.#state.offset(topic, group, queueId) !== offset) return
+    if (this.#overlay.get(topic, group, queueId)?.recordsInFlight) return
+    const record: StateRecord = { kind: 'offsets', entries: [[topic, group, queueId, offset]] }
+    const onDone: OnChange = (failure) => {
+      if (failure !== undefined) onRejected()
+    }
+    onDone(this.#changes.propose(record, onDone))
+  }
+
   /** The consumer has not got the reset offset yet, so its commits do not count. */
   hasPendingReset(topic: string, group: string, queueId: number): boolean {
     return this.#resets.has(topic, group, queueId) || this.#resetting.has(topic, group, queueId)

@@ -140,8 +140,6 @@ export class CheckpointLog {
   readonly orderRecovery: OrderRecovery
   /** Offset resets that happened during replay. */
   #resets: OffsetReset[] = []
-  /** The queues whose first checkpoint after a reset waits in the next batch. */
-  readonly #poppedAfterReset: PopQueue[] = []
   /** Deletions that happened during replay. */
   readonly #deleted: ((queue: PoppedQueue) => boolean)[] = []
   #saveAtMs = Number.POSITIVE_INFINITY
@@ -206,7 +204,6 @@ export class CheckpointLog {
     if (isWanted && this.#rounds.hasWork && nowMs >= this.dueMs) this.#rounds.write()
     if (this.#writtenAgain === 0 && nowMs >= this.#writeAgainAtMs) this.#writeOldAgain()
     this.#batches.flush(nowMs)
-    if (this.#poppedAfterReset.length > 0 && !this.#batches.hasRecords) this.#confirmResets(nowMs)
     if (this.positions.unsavedCount > 0) this.#saveLater(nowMs)
     if (nowMs >= this.#saveAtMs) {
       this.#saving ??= this.#save()
@@ -261,7 +258,7 @@ export class CheckpointLog {
     const { checkpoint, recordedTo, fromOffset, nextOffset } = opened
     const followsReset = queue.hasUnrecordedReset || undefined
     queue.hasUnrecordedReset = false
-    if (followsReset) this.#poppedAfterReset.push(queue)
+    if (followsReset) this.confirmReset(queue)
     // The reset has decided about the messages before it.
     const hidesNext = queue.popsOnlyCount > 0 && !followsReset
     const range = { recordedTo, fromOffset, nextOffset, followsReset, hidesNext }
@@ -270,27 +267,37 @@ export class CheckpointLog {
     this.#rounds.add(encodeCheckpoint(this.#context, record), (result) => {
       this.#onOwnRecord(checkpoint, result)
       this.#onOpened(opened, result.ok)
-      if (!followsReset) return
-      // The offset that `#confirmResets` writes is still that of the reset.
-      const { clock, offsets } = this.#context
-      if (!result.ok) queue.hasUnrecordedReset = true
-      else offsets.savePosition(queue, Math.min(queue.offset, nextOffset), clock.monotonicMs())
+      if (followsReset && !result.ok) queue.hasUnrecordedReset = true
     })
   }
 
   /**
-   * Until an offset follows a reset in the log, the next leader would apply it again, and repeat
-   * the pops since. Ahead of the checkpoint, that offset could revive the former position.
+   * Call it before the first checkpoint after a reset. Until an offset follows the reset in the
+   * log, the next leader would apply it again, so that offset precedes the checkpoint. A `moved`
+   * record precedes both: the reset's own may be missing, and the former position would return.
    */
-  #confirmResets(nowMs: number): void {
-    const { offsets } = this.#context
-    for (const { topic, group, queueId, hasUnrecordedReset } of this.#poppedAfterReset.splice(0)) {
-      if (hasUnrecordedReset || !offsets.hasUnconfirmedReset(topic, group, queueId)) continue
-      offsets.confirm(topic, group, queueId, nowMs)
+  confirmReset({ topic, group, queueId }: PoppedQueue): void {
+    const { clock, offsets } = this.#context
+    if (!offsets.hasUnconfirmedReset(topic, group, queueId)) return
+    const resetTo = this.#context.store.state.offset(topic, group, queueId)
+    let isMoved = false
+    let isRejected = false
+    const retry = (): void => {
+      if (!isMoved || !isRejected || this.scope.isOver) return
+      if (!offsets.hasUnconfirmedReset(topic, group, queueId)) return
+      offsets.confirm(topic, group, queueId, clock.monotonicMs())
     }
-    // In this duty, so that they commit with the checkpoints, on which the responses depend.
-    offsets.flushSoon(nowMs)
-    offsets.duty(nowMs)
+    const onMoved: OnWritten = ({ ok }) => {
+      isMoved = ok
+      retry()
+    }
+    const onRejected = (): void => {
+      isRejected = true
+      retry()
+    }
+    this.#append(encodeReset(this.#context, { topic, group, queueIds: [queueId] }), onMoved, () => {
+      if (!this.scope.isOver) offsets.confirmNow({ topic, group, queueId }, resetTo, onRejected)
+    })
   }
 
   #onPopsWritten(all: readonly Opened[], result: AppendResult): void {
@@ -533,13 +540,14 @@ export class CheckpointLog {
     this.popsOnly.callBack()
   }
 
-  #append(message: Buffer, onDone: OnWritten): boolean {
+  #append(message: Buffer, onDone: OnWritten, onAppended?: () => void): boolean {
     const { clock } = this.#context
-    return this.#batches.add(message, (result) => {
+    const onWritten: OnWritten = (result) => {
       this.resultCount += 1
       if (result.ok) this.#saveLater(clock.monotonicMs())
       onDone(result)
-    })
+    }
+    return this.#batches.add(message, onWritten, onAppended)
   }
 
   /** Handles the result of writing a record that marks these messages as done. */

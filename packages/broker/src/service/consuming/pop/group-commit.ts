@@ -13,9 +13,15 @@ const MAX_RECORDS = 8_192
  */
 export const BATCH_INTERVAL_MS = 2
 
+interface Waiting {
+  readonly record: Buffer
+  readonly onWritten: OnWritten
+  readonly onAppended: (() => void) | undefined
+}
+
 export class GroupCommit {
   readonly #queue: Pick<ReviveQueue, 'append'>
-  #next: { readonly record: Buffer; readonly onWritten: OnWritten }[] = []
+  #next: Waiting[] = []
   #inFlightCount = 0
   #writtenAtMs = 0
   #isClosed = false
@@ -35,11 +41,14 @@ export class GroupCommit {
     return this.#next.length > 0
   }
 
-  /** False: nothing will be written, and `onDone` will not be called. */
-  add(record: Buffer, onDone: OnWritten): boolean {
+  /**
+   * False: nothing will be written, and `onDone` will not be called. Until `close`, whatever
+   * `onAppended` appends lies between this record and the next.
+   */
+  add(record: Buffer, onDone: OnWritten, onAppended?: () => void): boolean {
     if (this.#isClosed) return this.#queue.append(record, onDone)
     if (this.#next.length >= MAX_RECORDS) return false
-    this.#next.push({ record, onWritten: onDone })
+    this.#next.push({ record, onWritten: onDone, onAppended })
     return true
   }
 
@@ -59,12 +68,13 @@ export class GroupCommit {
     const batch = this.#next
     this.#next = []
     this.#inFlightCount += batch.length
-    for (const { record, onWritten } of batch) {
+    for (const { record, onWritten, onAppended } of batch) {
       const onDone: OnWritten = (result) => {
         this.#inFlightCount -= 1
         onWritten(result)
       }
-      if (!this.#queue.append(record, onDone)) onDone({ ok: false, code: 'BUSY' })
+      if (this.#queue.append(record, onDone)) onAppended?.()
+      else onDone({ ok: false, code: 'BUSY' })
     }
   }
 }

@@ -183,7 +183,8 @@ test('a reset outlasts a failover if its first pop was rejected', (t) => {
   broker.agent.context.offsets.reset('T', 'G', [[0, 1]], () => {})
   broker.run()
   let appends = 0
-  broker.port.failWith = () => (appends++ === 0 ? 'BUSY' : undefined)
+  // The checkpoint follows `moved` and the offset.
+  broker.port.failWith = () => (appends++ === 2 ? 'BUSY' : undefined)
   const log = broker.agent.services.pop.checkpointLog
   const queue = log.queueOf('T', 'G', 0)
   const found = { offsets: [1], fromOffset: queue.next(), nextOffset: 2 }

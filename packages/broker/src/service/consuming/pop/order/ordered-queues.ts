@@ -146,8 +146,15 @@ export class OrderedQueues implements OrderedRecords {
     window.track?.(delivery)
     if (pushConsumer !== undefined) keyed?.shares.notePop(pushConsumer, nowMs)
     const section = keyed?.sectionFrom(keyed.recordedTo)
+    const { afterReset } = this.windows
+    const followsReset = afterReset.size > 0 && afterReset.has(topic, group, queueId)
+    if (followsReset) {
+      afterReset.delete(topic, group, queueId)
+      this.#log.confirmReset(window.queue)
+    }
     const onDone: OnWritten = (result) => {
       const wasRetried = this.#retried.delete(delivery)
+      if (followsReset && !result.ok) afterReset.set(topic, group, queueId, true)
       if (!result.ok) this.#undo(delivery, heads, replaced)
       else if (keyed && section) keyed.recordedTo = Math.min(section.cursor, keyed.cursor)
       for (const [at, head] of heads.entries()) this.#endReplaced(head, replaced[at])

@@ -39,6 +39,8 @@ export class Windows {
   readonly withheld: Set<Head> = new Set()
   /** The windows of key order. */
   readonly keyed: Set<KeyWindow> = new Set()
+  /** The queues whose reset a pop has taken, until their next checkpoint. */
+  readonly afterReset: QueueMap<true> = new QueueMap()
   readonly #context: WindowsContext
   readonly #log: CheckpointLog
   readonly #resets: WindowResets
@@ -186,6 +188,7 @@ export class Windows {
   applyReset(topic: string, group: string, queueId: number): void {
     if (this.#resets.blocks(topic, group, queueId)) return
     if (this.#context.offsets.takeReset(topic, group, queueId) === undefined) return
+    this.afterReset.set(topic, group, queueId, true)
     const window = this.get(topic, group, queueId)
     if (window !== undefined) this.#drop(window)
   }
