@@ -376,3 +376,23 @@ test('settings that would keep messages from SQS clients are rejected', (t) => {
   }
   assert.equal(broker.store.state.groups.has('G'), false)
 })
+
+test('a new queue maps no key with a route from before its creation', (t) => {
+  const broker = popLeader(t, { nameServers: ['ns:1'] }, 1)
+  const { clusterRoutes, settings } = broker.agent.context
+  const respond = (...names) => {
+    broker.run()
+    const queues = { readQueueNums: 1, writeQueueNums: 1, perm: 6, members: ['10.0.0.1:1'] }
+    const routes = new Map([['T', new Map(names.map((name) => [name, queues]))]])
+    broker.agent.onClusterResponses({ routes, consumers: new Map() })
+  }
+  const sizes = []
+  const find = () => clusterRoutes.findForKey('T', (route) => sizes.push(route?.size))
+  find()
+  respond(settings.brokerName)
+  create(broker, 'FIFO')
+  find()
+  assert.deepEqual(sizes, [1])
+  respond(settings.brokerName, 'zz')
+  assert.deepEqual(sizes, [1, 2])
+})

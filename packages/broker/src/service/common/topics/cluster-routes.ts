@@ -8,7 +8,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Clock } from '@ringledger/base'
 import { LIMITS } from '@ringledger/base/internal'
 import { isWriteable } from '@ringledger/protocol'
-import type { AbsentBrokers } from '@ringledger/protocol/internal'
+import { type AbsentBrokers, sqsTopicOf } from '@ringledger/protocol/internal'
 import type { StateRecord } from '@ringledger/store/state'
 import type { ClusterResponses, TopicRoute } from '../../../shared/cluster-questions.ts'
 import type { BrokerService } from '../context/broker-service.ts'
@@ -131,6 +131,10 @@ export class ClusterRoutes implements BrokerService {
 
   onRecord(record: StateRecord): void {
     if (record.kind === 'topic') this.#doubt(this.#routes.get(record.config.topicName))
+    // The route at a new topic's record may lack broker groups. The SQS gateway waits until the
+    // name servers list all of them, and only then creates the queue's consumer group.
+    const queueTopic = record.kind === 'group' ? sqsTopicOf(record.config) : undefined
+    if (queueTopic !== undefined) this.#doubt(this.#routes.get(queueTopic))
   }
 
   onReplaced(): void {
