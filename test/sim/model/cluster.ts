@@ -29,7 +29,7 @@ import { CLUSTER } from './script.ts'
 export const PROPAGATION_MS = 30
 const REGISTRATION_ATTEMPTS = 3
 /** "The leader fails before it replicates a consumer offset, which it does every 200 ms." */
-export const OFFSETS_MS = 300
+const OFFSETS_MS = 300
 
 const scheduler = new Scheduler()
 

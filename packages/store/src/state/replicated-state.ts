@@ -38,6 +38,7 @@ import {
 import { type SnapshotPart, SnapshotTracker } from './snapshot.ts'
 import type { StateContent } from './state-content.ts'
 import { TopicDeletions } from './topic-deletions.ts'
+import { TopicGrowths } from './topic-growths.ts'
 
 export interface StateLimits {
   topics: number
@@ -61,6 +62,7 @@ export class ReplicatedState {
   readonly access: AccessTables = new AccessTables()
   readonly history: HistoryTable = new HistoryTable()
   readonly deletions: TopicDeletions = new TopicDeletions()
+  readonly growths: TopicGrowths = new TopicGrowths()
   readonly groupTopics: GroupTopics = new GroupTopics()
   readonly limits: StateLimits
   readonly #topics = new Map<string, TopicConfig>()
@@ -232,6 +234,7 @@ export class ReplicatedState {
   /** Applies a committed record; false when the tables contain it already. */
   apply(record: StateRecord, position: number, endPosition: number): boolean {
     if (position < this.#appliedPosition) return false
+    this.#noteGrowth(record, position)
     this.#change(record, position)
     if (record.kind === 'topic' || record.kind === 'deleteTopic' || isHistoryRecord(record)) {
       this.history.apply(record, position, endPosition)
@@ -253,7 +256,8 @@ export class ReplicatedState {
   }
 
   /** Applies a record that is not in a log. In plain mode the table files are authoritative. */
-  change(record: StateRecord): void {
+  change(record: StateRecord, logEndPosition = 0): void {
+    this.#noteGrowth(record, logEndPosition)
     this.#change(record, 0)
   }
 
@@ -268,6 +272,7 @@ export class ReplicatedState {
     this.access.clear()
     this.history.clear()
     this.deletions.clear()
+    this.growths.clear()
     this.#appliedPosition = position
   }
 
@@ -304,6 +309,7 @@ export class ReplicatedState {
       offsets: this.#allOffsets(),
       delayOffsets: this.#delayOffsets.entries(),
       deletions: this.deletions.rows(),
+      growths: this.growths.rows(),
       accessVersion: this.access.version,
       users: this.access.users.values(),
       acls: this.access.acls.values(),
@@ -326,6 +332,7 @@ export class ReplicatedState {
     this.#offsetsVersion = content.offsetsVersion ?? this.#offsetsVersion
     this.#delayVersion = content.delayVersion ?? this.#delayVersion
     this.#takeRows(content)
+    for (const row of content.growths ?? []) this.growths.add(row)
     const { accessVersion = this.access.version, users = [], acls = [], quotas = [] } = content
     this.access.load({ accessVersion, users, acls, quotas })
     this.history.takeRows(content.history ?? [])
@@ -340,6 +347,13 @@ export class ReplicatedState {
     this.derived.onOffsetsReplaced()
     for (const [level, offset] of content.delayOffsets ?? []) this.#delayOffsets.set(level, offset)
     for (const row of content.deletions ?? []) this.deletions.note(...row)
+  }
+
+  #noteGrowth(record: StateRecord, position: number): void {
+    if (record.kind === 'deleteTopic') this.growths.delete(record.topic)
+    if (record.kind !== 'topic') return
+    const before = this.#topics.get(record.config.topicName)
+    this.growths.note(before, record.config, position, Math.floor(this.#nowMs()))
   }
 
   #setTopic(config: TopicConfig): void {
@@ -425,6 +439,7 @@ export class ReplicatedState {
   /** Drops the content of this replica's own files, because the merged tables follow. */
   #empty(): void {
     this.deletions.clear()
+    this.growths.clear()
     this.access.clear()
     this.#topics.clear()
     this.groupTopics.clear()

@@ -3,6 +3,7 @@ import type { AccessContent } from './access-tables.ts'
 import type { ConsumerGroupConfig, DataVersion, TopicConfig } from './configs.ts'
 import type { HistoryRow } from './history-rows.ts'
 import type { DeletionRow } from './topic-deletions.ts'
+import type { GrowthRow } from './topic-growths.ts'
 
 export type OpenSnapshot = readonly [position: number, term: number, nextPart: number]
 
@@ -28,6 +29,8 @@ export interface StateContent extends AccessContent {
   offsets: Iterable<[topic: string, group: string, queueId: number, offset: number]>
   delayOffsets: Iterable<[level: number, offset: number]>
   deletions?: readonly DeletionRow[]
+  /** Only in the files: their times differ between replicas. */
+  growths?: Iterable<GrowthRow>
   /** The migrated brokers' tables are in the log. */
   takenOver: boolean
 }

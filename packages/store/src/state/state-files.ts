@@ -27,6 +27,7 @@ import type { FrozenOffsets } from './offset-table.ts'
 import type { ReplicatedState } from './replicated-state.ts'
 import type { OpenSnapshot, StateContent } from './state-content.ts'
 import type { DeletionRow } from './topic-deletions.ts'
+import { type GrowthRow, isGrowthRow } from './topic-growths.ts'
 
 const TOPICS = 'topics.json'
 const GROUPS = 'subscriptionGroup.json'
@@ -222,7 +223,9 @@ export class StateFiles {
     const differs = (name: VersionName): boolean => this.#saved?.[name] !== content[name]
     // Rows are replaced and never modified, so a copy of their list does not change.
     const files: [name: string, texts: Texts, permissions?: number][] = []
-    if (differs('topicsVersion')) files.push([TOPICS, topicsFile(content, [...content.topics])])
+    if (differs('topicsVersion')) {
+      files.push([TOPICS, topicsFile(content, [...content.topics], [...(content.growths ?? [])])])
+    }
     if (differs('groupsVersion')) files.push([GROUPS, groupsFile(content, [...content.groups])])
     const offsets = differs('offsetsVersion') ? state.freezeOffsets() : undefined
     try {
@@ -320,6 +323,7 @@ export function appliedPositionOf(note: Fields | undefined): unknown {
 /** The content of the table files. */
 export interface TableContent extends Versions, Omit<AccessContent, 'accessVersion'> {
   readonly topics: TopicConfig[]
+  readonly growths?: GrowthRow[]
   readonly groups: ConsumerGroupConfig[]
   readonly offsets: [topic: string, group: string, queueId: number, offset: number][]
   readonly delayOffsets: [level: number, offset: number][]
@@ -339,6 +343,7 @@ export function readTables(read: (name: string) => Fields | undefined): TableCon
     offsetsVersion: readDataVersion(offsets?.dataVersion),
     delayVersion: readDataVersion(delay?.dataVersion),
     topics: readTable(TOPICS, topics?.topicConfigTable, readTopicConfig),
+    ...(Array.isArray(topics?.growths) && { growths: topics.growths.filter(isGrowthRow) }),
     groups: readTable(GROUPS, groups?.subscriptionGroupTable, readConsumerGroupConfig),
     offsets: readOffsets(offsets?.offsetTable),
     delayOffsets: readDelayOffsets(delay?.offsetTable),
@@ -372,9 +377,14 @@ function member(name: string, value: unknown): string {
   return `${JSON.stringify(name)}:${JSON.stringify(value)}`
 }
 
-function* topicsFile({ topicsVersion }: Versions, topics: readonly TopicConfig[]): Texts {
+function* topicsFile(
+  { topicsVersion }: Versions,
+  topics: readonly TopicConfig[],
+  growths: readonly GrowthRow[],
+): Texts {
   yield opened({ dataVersion: topicsVersion })
   yield* table('topicConfigTable', '{}', topics, (config) => member(config.topicName, config))
+  if (growths.length > 0) yield* table('growths', '[]', growths, JSON.stringify)
 }
 
 function* groupsFile({ groupsVersion }: Versions, groups: readonly ConsumerGroupConfig[]): Texts {

@@ -35,7 +35,6 @@ export class Readers {
   /** They may reach their queues after a reader's start. */
   readonly #delayed: Message[] = []
   #startCount = 0
-  #forgetful: Broker | undefined
 
   constructor(cluster: Cluster, setup: Step, routed: () => readonly Broker[]) {
     this.#cluster = cluster
@@ -51,15 +50,6 @@ export class Readers {
     if (!message.isWanted) return
     if (message.isDelayed) this.#delayed.push(message)
     for (const { debts } of this.#readers.values()) debts.set(message.name, debtOf(message, false))
-  }
-
-  /**
-   * All replicas of a new broker group restart before it has stored the offsets of the readers that
-   * have yet to reach it. docs/operate/grow.md, on the first messages after `spread --now`:
-   * "broadcasting consumers may miss them".
-   */
-  onForgotten(broker: Broker): void {
-    this.#forgetful = broker
   }
 
   async join(name: string): Promise<void> {
@@ -113,10 +103,8 @@ export class Readers {
   #excuseSilence({ debts, calledMs }: Reader): void {
     const { nowMs } = this.#cluster.loop
     for (const debt of debts.values()) {
-      const { broker } = debt.message
-      const sinceMs = calledMs.get(broker) ?? Math.min(...calledMs.values())
+      const sinceMs = calledMs.get(debt.message.broker) ?? Math.min(...calledMs.values())
       debt.isOptional ||= nowMs - sinceMs > SAFE_SILENCE_MS
-      debt.isOptional ||= broker === this.#forgetful && !calledMs.has(broker)
     }
   }
 

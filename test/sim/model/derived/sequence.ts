@@ -8,7 +8,7 @@ import { sendOf } from '../../clients/producer.ts'
 import { Client } from '../../clients/script-client.ts'
 import { ensure } from '../../failure.ts'
 import { sendRequest } from '../../requests.ts'
-import { type Broker, type Cluster, OFFSETS_MS } from '../cluster.ts'
+import type { Broker, Cluster } from '../cluster.ts'
 import { CLUSTER, Step } from '../script.ts'
 import { CLEAN_INTERVAL_MS, HOUR_MS, SEGMENT_BYTES } from '../setup.ts'
 import { Site } from '../site.ts'
@@ -32,8 +32,6 @@ export class DerivedSequence {
   readonly #messages: Message[] = []
   /** The broker groups that have the topic. */
   #routed: readonly Broker[]
-  /** Until then, the broker group that was added may have its first offsets only in memory. */
-  #unsettledUntilMs = 0
 
   constructor(cluster: Cluster, setup: Step) {
     this.#cluster = cluster
@@ -141,12 +139,7 @@ export class DerivedSequence {
 
   async #failOver(broker: Broker, step: Step): Promise<void> {
     for (const message of this.#messages) message.mayRepeat ||= message.broker === broker
-    const { loop } = this.#cluster
-    const [how, isNow] = [step.word(0), step.has('now')]
-    const isEarly = isNow && broker === this.#routed.at(-1) && loop.nowMs < this.#unsettledUntilMs
-    if (isEarly && (how === 'power' || broker.nodes.length === 1)) this.#readers.onForgotten(broker)
-    await broker.failOver(how, isNow ? 0 : undefined)
-    if (isEarly) this.#unsettledUntilMs = loop.nowMs + OFFSETS_MS
+    await broker.failOver(step.word(0), step.has('now') ? 0 : undefined)
   }
 
   async #spread(): Promise<void> {
@@ -154,7 +147,6 @@ export class DerivedSequence {
     if (added === undefined) return
     await this.#succeed(`spread -b ${added.name} --now`)
     this.#routed = this.#cluster.brokers
-    this.#unsettledUntilMs = this.#cluster.loop.nowMs + OFFSETS_MS
     this.#lanes.onSpread(added)
   }
 

@@ -168,6 +168,46 @@ test('a leader that is elected again repeats the query, as its offsets may be lo
   assert.equal(respond(), 0, 'the topic is no longer new')
 })
 
+for (const isClean of [false, true]) {
+  const restart = (broker: TestBroker, term: number): void => {
+    broker.store.syncSoon()
+    broker.run()
+    broker.follow(term - 1)
+    broker.restart(isClean)
+    broker.lead(term)
+  }
+  const how = isClean ? 'stop' : 'kill'
+
+  test(`a queue that is added just before a ${how} begins at its first message`, (t) => {
+    const broker = leader(t)
+    send(broker, 0)
+    subscribe(broker)
+    commit(broker, 0, 1)
+    setQueues(broker, 2)
+    send(broker, 1)
+    assert.equal(broker.store.state.offset('T', 'G', 1), -1)
+    restart(broker, 3)
+    assert.equal(beginning(broker, 1), '0')
+    assert.equal(beginning(broker, 1, 'Newcomer'), undefined)
+  })
+
+  test(`after a ${how}, the others are queried only for a topic of the last 10 min`, (t) => {
+    const broker = leader(t, { nameServers: ['127.0.0.1:1'] })
+    const askedAfterRestart = (term: number): string[] => {
+      broker.clusterQuestions.length = 0
+      restart(broker, term)
+      return broker.clusterQuestions.flatMap((ask) => ask.consumers)
+    }
+    send(broker, 0)
+    assert.deepEqual(askedAfterRestart(3), ['T'])
+    broker.agent.onClusterResponses({ routes: new Map(), consumers: new Map([['T', ['G']]]) })
+    broker.run()
+    assert.equal(beginning(broker, 0), '0')
+    broker.advance(600_000)
+    assert.deepEqual(askedAfterRestart(5), [])
+  })
+}
+
 test('a lite consumer group gets no offset and no lag in the queues of its parent topic', (t) => {
   const broker = leader(t, { enableLmq: true, enableMultiDispatch: true })
   const bind = (groupName: string): void => {

@@ -14,7 +14,13 @@
 import { totalmem } from 'node:os'
 import { isDlqTopic, isRetryTopic, isSystemTopic, topicsOfNames } from '@ringledger/protocol'
 import { isReaderName, sqsTopicOf } from '@ringledger/protocol/internal'
-import type { StateRecord, TopicConfig } from '@ringledger/store/state'
+import {
+  GROWTH_REMEMBERED_MS,
+  type GrowthRow,
+  growthAgeMs,
+  queueCountOf,
+  type StateRecord,
+} from '@ringledger/store/state'
 import type { ClusterResponses } from '../../../shared/cluster-questions.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import type { GroupQueue } from '../../common/context/open-work.ts'
@@ -23,8 +29,6 @@ import { unitOf } from '../../common/context/store-view.ts'
 import { boundTopicOf, isLiteQueue } from '../../common/topics/lite-names.ts'
 import type { Needs } from '../context.ts'
 
-/** After a failover, the new leader completes unfinished work up to this age. */
-const REMEMBERED_MS = 10 * 60_000
 const RETRY_MS = 10_000
 const MAX_ASKED_AT_ONCE = 200
 const OFFSETS_PER_DUTY = 500
@@ -80,11 +84,9 @@ function firstPositionOf(
 
 /** Queues that were added to a topic. */
 interface Growth {
-  readonly firstQueueId: number
-  /** The queues from this id on have become readable, whatever messages they had. */
-  readonly firstOpenedId: number
-  /** The log position that all their messages follow. */
-  readonly position: number
+  readonly row: GrowthRow
+  /** The topic is new to this broker group. */
+  readonly isNew: boolean
   readonly sinceMs: number
   /** The locally known consumer groups were added to `groups`. */
   isListed: boolean
@@ -92,14 +94,13 @@ interface Growth {
   readonly groups: Set<string>
 }
 
-type Context = Needs<'clock' | 'consumers' | 'offsets' | 'role' | 'settings' | 'store' | 'topics'>
+type Context = Needs<'clock' | 'consumers' | 'offsets' | 'role' | 'settings' | 'store'>
 
 /** Rule 1. */
 export class InitialOffsets implements BrokerService {
   readonly runsOn = 'leader'
   readonly #context: Context
   readonly #ask: BrokerReport['askCluster']
-  readonly #configs = new Map<string, TopicConfig>()
   /** By topic, oldest first. Every replica tracks them, because it may be the next leader. */
   readonly #growths = new Map<string, Growth>()
   /** Those of them with offsets to write. */
@@ -119,51 +120,40 @@ export class InitialOffsets implements BrokerService {
   }
 
   onReplaced(): void {
-    this.#configs.clear()
-    for (const config of this.#context.topics.all()) {
-      this.#configs.set(config.topicName, config)
-    }
+    for (const [topic] of this.#context.store.state.growths.rows()) this.#remember(topic)
   }
 
   onRecord(record: StateRecord): void {
-    if (record.kind === 'deleteTopic') {
-      this.#configs.delete(record.topic)
-      this.#forget(record.topic)
-    }
+    if (record.kind === 'deleteTopic') this.#forget(record.topic)
     if (record.kind === 'deleteGroup' && record.cleanOffset) {
       for (const { groups } of this.#unfinished.values()) groups.delete(record.group)
     }
     if (record.kind === 'deleteOffsets') {
       for (const topic of record.topics) this.#unfinished.get(topic)?.groups.delete(record.group)
     }
-    if (record.kind !== 'topic') return
-    const { topicName } = record.config
-    const before = this.#configs.get(topicName)
-    this.#configs.set(topicName, record.config)
-    const opens = before !== undefined && record.config.readQueueNums > before.readQueueNums
-    const grows = queueCountOf(record.config) > queueCountOf(before)
-    if (!(opens || grows) || this.#isInternal(topicName)) return
-    const firstOpenedId = opens ? before.readQueueNums : Number.POSITIVE_INFINITY
-    this.#remember(topicName, queueCountOf(before), firstOpenedId)
+    if (record.kind === 'topic') this.#remember(record.config.topicName)
   }
 
-  #remember(topic: string, firstQueueId: number, openedId: number): void {
+  #remember(topic: string): void {
     const { clock, settings, store } = this.#context
-    const sinceMs = clock.monotonicMs()
+    const row = store.state.growths.get(topic)
+    const known = this.#growths.get(topic)
+    if (row === undefined || row === known?.row || this.#isInternal(topic)) return
+    const ageMs = growthAgeMs(row, clock.wallMs())
+    if (ageMs >= GROWTH_REMEMBERED_MS) return
+    const sinceMs = clock.monotonicMs() - ageMs
     for (const [old, growth] of this.#growths) {
-      if (sinceMs - growth.sinceMs < REMEMBERED_MS) break
+      if (sinceMs - growth.sinceMs < GROWTH_REMEMBERED_MS) break
       this.#forget(old)
     }
-    if (firstQueueId === 0 && settings.nameServers.length > 0) this.#unasked.add(topic)
-    // If a topic grows twice within minutes, the first growth still applies.
-    const first = { firstQueueId, position: store.dispatchedPosition, groups: new Set<string>() }
-    const known = this.#growths.get(topic)
-    const firstOpenedId = Math.min(openedId, known?.firstOpenedId ?? openedId)
-    const growth = { ...(known ?? first), firstOpenedId, sinceMs, isListed: false }
+    const [, firstQueueId] = row
+    const isNew = firstQueueId === 0
+    if (isNew && settings.nameServers.length > 0) this.#unasked.add(topic)
+    const growth = { row, isNew, sinceMs, isListed: false, groups: known?.groups ?? new Set() }
     this.#growths.delete(topic)
     this.#growths.set(topic, growth)
     this.#unfinished.set(topic, growth)
-    this.nextMs = sinceMs
+    this.nextMs = 0
   }
 
   #forget(topic: string): void {
@@ -182,8 +172,8 @@ export class InitialOffsets implements BrokerService {
   /** The topic is new here, and those that consume it elsewhere may not have their offsets yet. */
   isPending(topic: string): boolean {
     const growth = this.#growths.get(topic)
-    if (growth?.firstQueueId !== 0) return false
-    if (this.#context.clock.monotonicMs() - growth.sinceMs >= REMEMBERED_MS) return false
+    if (!growth?.isNew) return false
+    if (this.#context.clock.monotonicMs() - growth.sinceMs >= GROWTH_REMEMBERED_MS) return false
     return this.#unasked.has(topic) || this.#asked.has(topic) || this.#unfinished.has(topic)
   }
 
@@ -194,7 +184,7 @@ export class InitialOffsets implements BrokerService {
       growth.isListed = false
       this.#unfinished.set(topic, growth)
       // The offsets that followed a response in an earlier term may not have been committed.
-      const isNew = growth.firstQueueId === 0 && nowMs - growth.sinceMs < REMEMBERED_MS
+      const isNew = growth.isNew && nowMs - growth.sinceMs < GROWTH_REMEMBERED_MS
       if (isNew && settings.nameServers.length > 0) {
         this.#asked.delete(topic)
         this.#unasked.add(topic)
@@ -277,10 +267,11 @@ export class InitialOffsets implements BrokerService {
   }
 
   /** Excludes added queues that already had messages, as in a migrated store. */
-  #newQueues(topic: string, { firstQueueId, firstOpenedId, position }: Growth): number[] {
+  #newQueues(topic: string, { row }: Growth): number[] {
+    const [, firstQueueId, firstOpenedId, position] = row
     const { store } = this.#context
     const queueIds: number[] = []
-    const queueCount = queueCountOf(this.#configs.get(topic))
+    const queueCount = queueCountOf(store.state.topics.get(topic))
     for (let id = Math.min(firstQueueId, firstOpenedId); id < queueCount; id++) {
       const isEmpty = store.queues.maxOffset(topic, id) === 0
       const firstPosition = firstPositionOf(topic, id, this.#context) ?? Number.NEGATIVE_INFINITY
@@ -288,8 +279,4 @@ export class InitialOffsets implements BrokerService {
     }
     return queueIds
   }
-}
-
-function queueCountOf(config: TopicConfig | undefined): number {
-  return Math.max(config?.readQueueNums ?? 0, config?.writeQueueNums ?? 0)
 }
