@@ -207,6 +207,16 @@ export class Cluster {
     return { exitCode, output }
   }
 
+  /** Repeats a command that says it has left out a replica: a restarted one registers late. */
+  async onEveryReplica(words: readonly string[]): Promise<CommandResult> {
+    for (let attempt = 1; ; attempt++) {
+      const result = await this.mqadmin(words)
+      if (!/ at \S+ is not registered/.test(result.output)) return result
+      ensure(attempt < REGISTRATION_ATTEMPTS, `a replica has not registered:\n${result.output}`)
+      await this.settle()
+    }
+  }
+
   /** Runs a command that must succeed on every broker group. */
   async administer(line: string): Promise<void> {
     const { exitCode, output } = await this.mqadmin(`${line} -c ${CLUSTER}`.split(' '))

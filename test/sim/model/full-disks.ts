@@ -4,6 +4,7 @@ import { UsedRatio } from '../broker/nemesis.ts'
 import type { SimNode } from '../broker/node.ts'
 import { ensure } from '../failure.ts'
 import type { Cluster } from './cluster.ts'
+import { CLUSTER } from './script.ts'
 import { CLEAN_INTERVAL_MS } from './setup.ts'
 
 export async function whileDisksAreFull(
@@ -43,6 +44,8 @@ async function setUsage({ loop }: Cluster, nodes: readonly SimNode[], ratio: num
 }
 
 async function deleteConsumed(cluster: Cluster): Promise<void> {
-  await cluster.administer('deleteConsumedCommitLog --ignoreTopics Filler --yes')
+  const line = `deleteConsumedCommitLog --ignoreTopics Filler --yes -c ${CLUSTER}`
+  const { exitCode, output } = await cluster.onEveryReplica(line.split(' '))
+  ensure(exitCode === 0, `${line} fails: ${output}`)
   await cluster.loop.pass(3 * CLEAN_INTERVAL_MS)
 }

@@ -171,9 +171,10 @@ export class Operator {
   }
 
   async #mqadmin(words: readonly string[]): Promise<CommandResult> {
-    const result = await this.#cluster.mqadmin(
-      words.map((word) => this.#siteAt(word)?.broker.address ?? word),
-    )
+    const line = words.map((word) => this.#siteAt(word)?.broker.address ?? word)
+    const result = await (line[0] === 'updateBrokerConfig'
+      ? this.#cluster.onEveryReplica(line)
+      : this.#cluster.mqadmin(line))
     ensure(result.exitCode !== USAGE_EXIT_CODE, `invalid command line: ${result.output}`)
     return result
   }

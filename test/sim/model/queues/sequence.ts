@@ -236,7 +236,7 @@ export class QueuesSequence {
 
   async #setPaused(broker: Broker, isPaused: boolean): Promise<void> {
     const line = `updateBrokerConfig --brokerName ${broker.name} -k pauseConsumption -v ${isPaused}`
-    const { exitCode, output } = await this.#cluster.mqadmin(line.split(' '))
+    const { exitCode, output } = await this.#cluster.onEveryReplica(line.split(' '))
     ensure(exitCode === 0, `${line} fails: ${output}`)
     new Site(this.#cluster, broker).configure({ pauseConsumption: isPaused })
     if (isPaused) this.#paused.add(broker)
