@@ -396,3 +396,21 @@ test('a new queue maps no key with a route from before its creation', (t) => {
   respond(settings.brokerName, 'zz')
   assert.deepEqual(sizes, [1, 2])
 })
+
+test('a short poll that waits for the replay of a new leader gets timed-out messages', (t) => {
+  const broker = queue(t, 'a0 b0')
+  const [, { receiptHandle }] = receive(broker)
+  broker.advance(TIMEOUT_MS + 1_000)
+  broker.follow(2)
+  broker.makeCold()
+  broker.writeBarrier(3)
+  broker.port.role('leader', 3)
+  broker.port.commit()
+  const { context } = broker.agent
+  while (!context.role.serving) broker.agent.duty()
+  const deleted = post(broker, 'AckMessage', { ...NAMES, entries: [{ receiptHandle }] })
+  const received = poll(broker)
+  assert.equal(context.openWork().pop.checkpoints, undefined, 'the replay is in progress')
+  assert.equal(deleted()[0].status.code, OK)
+  assert.equal(attempts(messagesIn(received())), 'a0:2')
+})

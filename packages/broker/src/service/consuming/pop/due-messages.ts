@@ -7,7 +7,7 @@
 import { sqsTopicOf } from '@ringledger/protocol/internal'
 import { unitOf } from '../../common/context/store-view.ts'
 import type { Needs } from '../context.ts'
-import type { Checkpoint } from './checkpoint.ts'
+import type { Checkpoint, PoppedQueue } from './checkpoint.ts'
 import type { CheckpointLog } from './checkpoint-log.ts'
 import type { PopRequest } from './pop-request.ts'
 import { poppedTopicOf, popRetryTopicsOf } from './receipt.ts'
@@ -51,7 +51,7 @@ export class DueMessages {
     return first !== undefined && first.position <= this.#context.store.dispatchedPosition
   }
 
-  isOfQueue({ queue: { topic, group } }: Checkpoint): boolean {
+  isOfQueue({ queue: { topic, group } }: { readonly queue: PoppedQueue }): boolean {
     const queueTopic = sqsTopicOf(this.#context.subscriptionGroups.get(group))
     return queueTopic !== undefined && queueTopic === poppedTopicOf(topic, group)
   }
@@ -63,6 +63,17 @@ export class DueMessages {
     this.#byGroup.set(group, (this.#byGroup.get(group) ?? new Set<Checkpoint>()).add(checkpoint))
     this.#context.popLongPolls.wakeOne(poppedTopicOf(topic, group), group, -1)
     return true
+  }
+
+  /** After the replay, and before the pops that have waited for it. */
+  restore(): void {
+    const { table } = this.#log
+    const nowMs = this.#context.clock.monotonicMs()
+    const due = table
+      .matching((queue) => this.isOfQueue({ queue }))
+      .filter(({ deadlineMs }) => deadlineMs <= nowMs)
+      .sort((left, right) => left.deadlineMs - right.deadlineMs)
+    for (const checkpoint of due) if (this.keep(checkpoint)) table.settle(checkpoint)
   }
 
   maskOf(checkpoint: Checkpoint): number {

@@ -149,6 +149,7 @@ export class PopService extends TermOwner<LeaderState> implements BrokerService 
         positions.restore(log.recovery)
         ordered.restore(log.orderRecovery)
       })
+      revive.due.restore()
     }
     ordered.windows.duty(nowMs)
     waiting.proceed()
