@@ -29,6 +29,7 @@ function setUp(t, access?) {
   const arrivals = new EventTarget()
   const requests = []
   const gate = {
+    onClose: () => {},
     onFrames: (_client, frames, start, end) => {
       for (let at = start; at < end; ) {
         const next = at + 4 + frames.readInt32BE(at)
@@ -101,6 +102,27 @@ test('messages for a cancelled call go to other consumers', async (t) => {
   const fields = new Fields(change.body, 0, change.body.length)
   while (fields.next()) if (fields.number === 3) assert.equal(fields.text(), 'the handle')
 })
+
+for (const isClosed of [false, true]) {
+  const what = isClosed ? 'a connection that its client closes' : 'a stop'
+  test(`${what} waits to release the messages of a receive that it has ended`, async (t) => {
+    const { client, call, requestAt } = setUp(t)
+    call('ReceiveMessage', named(new MessageWriter().begin(), 1, 'G').finish())
+    const receive = await requestAt(0)
+    client.prepareClose()
+    assert.equal((await requestAt(1)).ext.method, 'Cancel')
+    if (isClosed) client.closed()
+    assert.deepEqual([client.mayClose, client.lingers], [false, isClosed])
+
+    const writer = new MessageWriter().begin().text(12, 'the handle').wrap(3, 0)
+    const body = prefixed(named(writer, 1, 'T').wrap(2, 0).finish())
+    client.outbox.write(encodeCommand({ code: 0, opaque: receive.opaque, flag: 1, body }))
+    const { ext, opaque } = await requestAt(2)
+    assert.deepEqual([ext.method, client.mayClose], ['ChangeInvisibleDuration', false])
+    client.outbox.write(encodeCommand({ code: 1, opaque, flag: 1 }))
+    assert.deepEqual([client.mayClose, client.lingers], [true, false])
+  })
+}
 
 test('a client that has ended gets the responses for which it waits', async (t) => {
   const { admit, call, requestAt, flush } = setUp(t)

@@ -303,8 +303,8 @@ function markRecorded(lease: Lease): void {
 }
 
 /** Makes a message that no listener has seen visible again, without counting an attempt. */
-export function undeliveredRequest(message: DeliveredMessage): Buffer {
-  return changeRequest(message, RETURN_MS, true)
+export function undeliveredRequest(message: DeliveredMessage, afterMs: number = RETURN_MS): Buffer {
+  return changeRequest(message, afterMs, true)
 }
 
 function redeliveryRequest(message: DeliveredMessage): Buffer {
