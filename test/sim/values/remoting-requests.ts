@@ -126,7 +126,7 @@ const SENDS: Rows = {
   'SEND_MESSAGE_V2.lite': short(send('L', { __LITE_TOPIC: 'a' })),
   'SEND_MESSAGE_V2.retry': short(send('%RETRY%Pull', { RETRY_TOPIC: 'T', RECONSUME_TIME: 1 })),
   SEND_BATCH_MESSAGE: short(send('T', {}, { batch: true }), batchOf()),
-  SEND_REPLY_MESSAGE: ['', reply, BODY],
+  SEND_REPLY_MESSAGE: ['', { ...reply, k: optional(true) }, BODY],
   SEND_REPLY_MESSAGE_V2: ['', { ...short(reply)[1], unitMode: optional(true) }, BODY],
 }
 

@@ -47,8 +47,9 @@ async function main(): Promise<boolean> {
   }
   const from = wholeNumber('from', values.seed ?? values.from, 0, 2 ** 31)
   if ((values.seed ?? values.script) !== undefined) {
-    const { runScript, scriptOf } = await loadValues(values.mutate)
-    const failures = await runScript(values.script?.split(';') ?? scriptOf(from), console.log)
+    const { runScript, scriptOf, uncoveredFields } = await loadValues(values.mutate)
+    const broken = await runScript(values.script?.split(';') ?? scriptOf(from), console.log)
+    const failures = [...broken, ...uncoveredFields()]
     for (const failure of failures) console.log(`FAILED: ${failure}`)
     return failures.length === 0
   }

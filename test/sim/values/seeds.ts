@@ -34,7 +34,7 @@ export async function runSeed(seed: number, shrinks: boolean): Promise<SeedResul
   return { seed, ...(await shrink(script, first)) }
 }
 
-function uncoveredFields(): string[] {
+export function uncoveredFields(): string[] {
   return [...readFields].flatMap(([code, names]) => {
     const kinds = SUPPORTED_REQUESTS.filter((kind) => codeOf(kind) === code)
     const paths = new Set(
