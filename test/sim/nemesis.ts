@@ -147,13 +147,25 @@ export class Nemesis implements Supervisor {
     for (const machine of this.#world.machines) {
       const isBeyondRepair =
         machine.reports && (machine.flips >= 2 || isLastCopy(this.#world, machine))
-      if (!machine.wasStartRejected && !isBeyondRepair && !this.#hasLeftHalfway(machine)) continue
+      const isStranded = this.#hasLeftHalfway(machine) || this.#isRunningOrphan(machine)
+      if (!machine.wasStartRejected && !isBeyondRepair && !isStranded) continue
       this.#world.counts.reported++
       machine.stop(Ending.kill, false)
       if (machine.isLegacy) machine.upgrade()
       machine.replaceDisk()
       machine.start()
     }
+  }
+
+  /**
+   * An orphan that has too few foreign voters to halt. docs/design/identity.md: "those replicas can
+   * return only with an empty store"
+   */
+  #isRunningOrphan(machine: Machine): boolean {
+    const { leader, settings } = this.#world
+    const [own, leaders] = [machine, leader].map((one) => one?.process?.core.groupId)
+    if (!settings.upgrades || machine.isOutcast || !own || !leaders || own === leaders) return false
+    return this.#isOrphan(machine)
   }
 
   #hasLeftHalfway({ name, isCorrupt, process }: Machine): boolean {
@@ -208,9 +220,8 @@ export class Nemesis implements Supervisor {
     })
   }
 
-  /** It was removed before the others had been upgraded and could save its id. It is emptied. */
-  onOrphaned(node: number): boolean {
-    const machine = this.#machine(node)
+  /** It was removed before the others had been upgraded and could save its id. */
+  #isOrphan(machine: Machine): boolean {
     const groupId = machine.process?.core.groupId
     const others = this.#world.machines.filter(({ process }) => {
       return process !== undefined && ![groupId, ''].includes(process.core.groupId)
@@ -220,7 +231,13 @@ export class Nemesis implements Supervisor {
     // A learner that does not know itself as one was removed and added again.
     const isListed = (one: Machine): boolean =>
       entryAt(one) !== undefined && (entryAt(one)?.votes || entryAt(machine)?.votes === false)
-    if (others.every(isListed)) return false
+    return !others.every(isListed)
+  }
+
+  /** An orphan has halted, and is emptied. */
+  onOrphaned(node: number): boolean {
+    const machine = this.#machine(node)
+    if (!this.#isOrphan(machine)) return false
     this.#after(0, () => {
       machine.stop(Ending.kill, false)
       machine.replaceDisk()
