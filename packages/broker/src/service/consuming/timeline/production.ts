@@ -44,11 +44,13 @@ export function messageOutcome(
   { copies, doubt }: Copies,
   pending: ReadonlyMap<Copy, boolean | undefined>,
 ): Outcome<MessageStatus> | undefined {
-  if (copies.some((copy) => copy.topic === topic)) return { status: 'STORED' }
+  // One copy proves a status, but the events of another may be missing.
+  const gap = doubt === 'UNREADABLE' && { reason: doubt }
+  if (copies.some((copy) => copy.topic === topic)) return { status: 'STORED', ...gap }
   const waiting = copies.find((copy) => pending.get(copy) === true)
   if (waiting !== undefined) {
     const waitsIn = isCarried(waiting) ? SystemTopic.SCHEDULE : waiting.topic
-    return { status: PENDING[waitsIn] as MessageStatus, dueMs: dueMsOf(waiting) }
+    return { status: PENDING[waitsIn] as MessageStatus, dueMs: dueMsOf(waiting), ...gap }
   }
   if (doubt !== undefined) return unknown(doubt)
   const last = copies.findLast(({ properties }) => !isRecall(properties))

@@ -83,7 +83,7 @@ export interface TimelineEvent {
 
 export interface Outcome<Status> {
   readonly status: Status
-  /** Only with UNKNOWN. */
+  /** With UNKNOWN. A message's known status has UNREADABLE if a copy may be missing. */
   readonly reason?: UnknownReason | undefined
   readonly dueMs?: number | undefined
 }

@@ -152,6 +152,22 @@ test('a message whose only copy is corrupt is unreadable, not absent', (t) => {
   assert.deepEqual(timelineOf(broker, message).message, { status: 'UNKNOWN', reason: 'UNREADABLE' })
 })
 
+test('a timeline that lacks a corrupt copy of its message says so', (t) => {
+  const broker = popLeader(t)
+  produce(broker, 'a')
+  const message = produce(broker, 'a')
+  assert.deepEqual(timelineOf(broker, message).message, { status: 'STORED' })
+  const { reader, queues } = broker.store
+  const unit = { physicalOffset: 0, sizeBytes: 0, tagsCode: 0 }
+  queues.find('T', 0).unitAt(0, unit)
+  const indexed = reader.indexed.bind(reader)
+  reader.indexed = (physicalOffset) =>
+    physicalOffset === unit.physicalOffset
+      ? { physicalOffset, read: () => undefined }
+      : indexed(physicalOffset)
+  assert.deepEqual(timelineOf(broker, message).message, { status: 'STORED', reason: 'UNREADABLE' })
+})
+
 test('another message with the same unique key has its own timeline', (t) => {
   const broker = popLeader(t)
   const first = produce(broker, 'a')
