@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { randomBetween, seededRandom } from '@ringledger/base'
 import { decodeMessage, encodeBatch } from '@ringledger/protocol'
 import { BrokerStore } from '@ringledger/store'
+import { countReplicas } from '../../../settings/node-settings.ts'
 import { TestBroker } from '../../broker-agent-fake.ts'
 import { StoredKeys } from '../../common/messages/stored-keys.ts'
 
@@ -342,6 +343,20 @@ test('a resend fails while the header of its original is corrupt, and is not sto
   assert.match(broker.request(sendOf('k')).remark, /corrupt/)
   bytes[magicAt] ^= 0xff
   assert.equal(broker.request(sendOf('k')).ext.msgId, msgId)
+})
+
+test('a batch is not stored again while a later message of its original is corrupt', (t) => {
+  const broker = leader(t, { memberCount: new SharedArrayBuffer(4) })
+  countReplicas(broker.agent.context.settings, 3)
+  const batch = batchOf(['a', 'b', 'c'])
+  const { msgId } = broker.request(batch).ext
+  const magicAt = Number(`0x${msgId.split(',')[1].slice(16)}`) + 4
+  const { bytes } = broker.port.arena
+  bytes[magicAt] ^= 0xff
+  assert.match(`${broker.request(batch).remark}`, /the log is corrupt/)
+  bytes[magicAt] ^= 0xff
+  assert.equal(broker.request(batch).ext.msgId, msgId)
+  assert.deepEqual(stored(broker), [3, 0, 0, 0])
 })
 
 test('a start reads the newest keys first, up to the size of the window', (t) => {

@@ -2,6 +2,7 @@
  * Deduplication for topics with `store.once=true`, and by the ids of SQS clients: when a producer
  * resends a message after a lost response, it gets the offsets of the copy that is already stored.
  */
+import { LedgerError } from '@ringledger/base'
 import {
   countBatchElements,
   forEachBatchElement,
@@ -142,7 +143,10 @@ function contentOf(
   return { body, flag: send.flag, reconsumeTimes: send.reconsumeTimes, properties }
 }
 
-/** Whether the queue of `first` has every message of the batch, in order, from `first` on. */
+/**
+ * Whether the queue of `first` has every message of the batch, in order, from `first` on.
+ * @throws LedgerError while one of them awaits its repair
+ */
 function repeatsBatch(
   { send, body }: PendingSend,
   first: StoredMessage,
@@ -152,7 +156,11 @@ function repeatsBatch(
   let isSame = true
   forEachBatchElement(body, 0, body.length, (flag, bodyStart, bodyEnd, start, end) => {
     const stored = isSame ? readWaiting(context, first.topic, first.queueId, queueOffset++) : 'gone'
-    if (typeof stored === 'string') {
+    if (stored === 'unreadable') {
+      const where = `offset ${queueOffset - 1} of ${first.topic}, queue ${first.queueId}`
+      throw new LedgerError('CORRUPT', `the log is corrupt at ${where}`)
+    }
+    if (stored === 'gone') {
       isSame = false
       return
     }
