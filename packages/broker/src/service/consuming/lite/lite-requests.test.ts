@@ -12,7 +12,7 @@ import {
   texts,
 } from './lite-client-fake.ts'
 
-const { NO_PERMISSION, SUCCESS } = ResponseCode
+const { INVALID_PARAMETER, NO_PERMISSION, SUCCESS } = ResponseCode
 
 test('a broker group that forbids reads accepts subscriptions, and rejects pops', (t) => {
   const broker = leader(t, { settings: { brokerPermission: 2 } })
@@ -48,4 +48,14 @@ test('a consumer group with consumeEnable=false subscribes and acknowledges, but
   enable(true)
   broker.advance(11_000)
   assert.deepEqual(texts(pop(broker)), ['b'])
+})
+
+test('the rejection of a lite topic name shows it, even if it is a number of 64 bits', (t) => {
+  const broker = leader(t)
+  for (const name of ['-9223372036854775808', '[9223372036854775807]']) {
+    const change = `"action":"PARTIAL_ADD","clientId":"c1","group":"G","topic":"P"`
+    const body = `{"subscriptionSet":[{${change},"liteTopicSet":[${name}]}]}`
+    const { code, remark } = broker.request({ code: 200_071, body })
+    assert.deepEqual([code, remark], [INVALID_PARAMETER, `invalid lite topic name ${name}`])
+  }
 })

@@ -13,6 +13,7 @@ import {
   objectsMember,
   RequestCode,
   ResponseCode,
+  stringifyJson,
   textMember,
 } from '@ringledger/protocol'
 import {
@@ -94,7 +95,7 @@ export function liteQueuesOf(parent: string, names: readonly string[]): string[]
     throw invalid(`a request may name at most ${MAX_PER_REQUEST} lite topics`)
   }
   const wrong = names.find((name) => typeof name !== 'string' || !isLiteName(name))
-  if (wrong !== undefined) throw invalid(`invalid lite topic name ${JSON.stringify(wrong)}`)
+  if (wrong !== undefined) throw invalid(`invalid lite topic name ${stringifyJson(wrong)}`)
   return names.map((name) => liteQueueOf(parent, name))
 }
 
