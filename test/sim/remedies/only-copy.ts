@@ -71,10 +71,15 @@ async function run(drill: Drill, corruption: Corruption): Promise<void> {
   const givenUpCount = await followDoctor(drill, () =>
     entries.every((one) => !hit.has(one) || !read(survivor, one).equals(hit.get(one))),
   )
-  const lost =
-    corruption.bucket === 'hasCopy'
-      ? []
-      : entries.filter((one) => hit.has(one) && !bodyOf(hit.get(one)).equals(bodyOf(one.bytes)))
+  const hasBadHeader = (one: Entry | undefined): boolean =>
+    hit.has(one) &&
+    hit.get(one).compare(one.bytes, 0, ENTRY_HEADER_BYTES, 0, ENTRY_HEADER_BYTES) !== 0
+  const lost = entries.filter((one, at) => {
+    if (corruption.bucket === 'hasCopy' || !hit.has(one)) return false
+    // docs/design/damage.md: the body may be unverifiable if "the previous header is corrupt too".
+    const mayBeUnverifiable = hasBadHeader(one) && hasBadHeader(entries[at - 1])
+    return !bodyOf(mayBeUnverifiable ? read(survivor, one) : hit.get(one)).equals(bodyOf(one.bytes))
+  })
   assert.equal(givenUpCount, lost.length, 'exactly the entries without an intact body are given up')
   await drill.pass(1_000)
   checkSameState(new Map(broker.nodes.map(({ name, store }) => [name, store])))
