@@ -103,10 +103,12 @@ export class BlockedKeyRequests implements BrokerService {
     allows: Allows,
   ): Steps<Unnamed<BlockedKey>[]> {
     const context = this.#context
-    const { topic, queueId } = window.queue
+    const { topic, group, queueId } = window.queue
     const minOffset = yield* loaded(context, () => context.store.queues.minOffset(topic, queueId))
+    // In queue order, the next pop starts at the consumer offset, which a pull may have moved.
+    const passed = window instanceof KeyWindow ? 0 : context.offsets.query(topic, group, queueId)
     const blocked = blockedKeysOf(context, window).filter(
-      ({ offset, state }) => offset >= minOffset || state === 'inflight',
+      ({ offset, state }) => offset >= Math.max(minOffset, passed) || state === 'inflight',
     )
     if (key === undefined) return blocked
     const hash = keyOfName(key)

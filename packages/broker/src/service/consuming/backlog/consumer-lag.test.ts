@@ -4,7 +4,7 @@ import { parseJsonBody, RequestCode, SystemTopic } from '@ringledger/protocol'
 import { exposition } from '../../../metrics/exposition.ts'
 import { joinPieces } from '../../../metrics/samples.ts'
 import type { TestBroker } from '../../broker-agent-fake.ts'
-import { ack, pop, popLeader, send } from '../pop/pop-client-fake.ts'
+import { ack, pop, popLeader, send, texts } from '../pop/pop-client-fake.ts'
 import { refreshLag } from './consumer-lag.ts'
 import { consumerGroupLag } from './consumer-lag-fake.ts'
 
@@ -91,6 +91,20 @@ test('ordered messages that retention has deleted count only until their timeout
   assert.deepEqual(lagOf(broker), [0, 3, 0])
   broker.advance(1_000)
   assert.deepEqual(lagOf(broker), [0, 0, 0])
+})
+
+test('timed-out ordered messages that a pull consumer has passed neither lag nor block', (t) => {
+  const broker = popLeader(t)
+  const ext = { consumerGroup: 'G', group: 'G', topic: 'T', queueId: '0' }
+  const blockedCount = (): number =>
+    JSON.parse(`${broker.request({ code: RequestCode.GET_BLOCKED_KEYS, ext })?.body}`).blockedCount
+  for (let number = 0; number < 3; number++) send(broker, `m${number}`)
+  pop(broker, { order: 'true', maxMsgNums: '3', invisibleTime: '1000' })
+  broker.advance(1_000)
+  assert.equal(blockedCount(), 1)
+  broker.request({ code: RequestCode.UPDATE_CONSUMER_OFFSET, ext: { ...ext, commitOffset: '2' } })
+  assert.deepEqual([lagOf(broker), blockedCount()], [[0, 1, 0], 0])
+  assert.deepEqual(texts(pop(broker, { order: 'true' })), ['m2'])
 })
 
 test('a migrated retry without a valid queue id counts in queue 0, which gets it', (t) => {

@@ -93,8 +93,9 @@ export function storedLag(context: LagContext, queue: QueueView, group: string):
       due += bitCount(checkpoint.openMask & ~openMaskBelow(checkpoint, queue.keptMinOffset))
       return
     }
-    // An ordered pop stays open until the queue's next message, even if its own ones are deleted.
-    const gone = below === 0 ? 0 : openMaskBelow(checkpoint, queue.minOffset)
+    // An ordered pop stays open until the queue's next one, which starts at the consumer offset.
+    const isOrdered = checkpoint.order !== undefined
+    const gone = below === 0 || isOrdered ? below : openMaskBelow(checkpoint, queue.minOffset)
     const isOver = gone !== 0 && checkpoint.deadlineMs <= nowMs
     poppedBelow += bitCount(isOver ? below & ~gone : below)
     poppedAbove += bitCount(checkpoint.openMask & ~below & ~(checkpoint.order?.carriedMask ?? 0))
