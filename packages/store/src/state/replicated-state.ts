@@ -81,6 +81,8 @@ export class ReplicatedState {
   #snapshotPosition = 0
   readonly #snapshots = new SnapshotTracker()
   #takenOver = false
+  /** The records of migrated tables are arriving. Their topics are not new. */
+  #isTakingOver = false
 
   constructor(
     content?: Partial<StateContent>,
@@ -273,6 +275,7 @@ export class ReplicatedState {
     this.history.clear()
     this.deletions.clear()
     this.growths.clear()
+    this.#isTakingOver = false
     this.#appliedPosition = position
   }
 
@@ -351,7 +354,8 @@ export class ReplicatedState {
 
   #noteGrowth(record: StateRecord, position: number): void {
     if (record.kind === 'deleteTopic') this.growths.delete(record.topic)
-    if (record.kind !== 'topic') return
+    if (record.kind === 'takeOver') this.#isTakingOver = record.step === 'begin' && !this.#takenOver
+    if (record.kind !== 'topic' || this.#isTakingOver) return
     const before = this.#topics.get(record.config.topicName)
     this.growths.note(before, record.config, position, Math.floor(this.#nowMs()))
   }

@@ -113,6 +113,24 @@ test('queues that had messages before their topic came get no initial offsets', 
   assert.deepEqual([beginning(broker, 0), beginning(broker, 1)], [undefined, '0'])
 })
 
+test('a migrated topic is not new, and its consumer groups keep exactly their offsets', (t) => {
+  const broker = leader(t, { nameServers: ['127.0.0.1:1'] })
+  const config = { ...broker.store.state.topics.get('T')!, topicName: 'Old', readQueueNums: 2 }
+  broker.follow(2)
+  broker.writeRecord({ kind: 'takeOver', step: 'begin' })
+  broker.writeRecord({ kind: 'topic', config })
+  broker.writeRecord({ kind: 'offsets', entries: [['Old', 'G', 0, 0]] })
+  broker.writeRecord({ kind: 'takeOver', step: 'end' })
+  broker.lead(3)
+  const { offsets } = broker.agent.context
+  assert.equal(offsets.query('Old', 'G', 1), -1)
+  assert.ok(broker.clusterQuestions.every(({ consumers }) => !consumers.includes('Old')))
+  broker.follow(4)
+  broker.writeRecord({ kind: 'topic', config: { ...config, readQueueNums: 3 } })
+  broker.lead(5)
+  assert.deepEqual([offsets.query('Old', 'G', 1), offsets.query('Old', 'G', 2)], [-1, 0])
+})
+
 test('a removed queue that returns begins at its first message, which was stranded', (t) => {
   const broker = leader(t)
   setQueues(broker, 2)
