@@ -20,8 +20,11 @@ import { type Exit, invoke } from './invocation.ts'
 export const KILL = 'a kill'
 /** Until replicas have noticed a fault or its end, and have elected a leader. */
 const NOTICED_MS = 2_000
-/** A broker checks its disk every 5 s, and a short command would otherwise meet no fault. */
-const DISK_NOTICED_MS = 5_500
+/**
+ * A check of the disk is due after 2 s, and an idle I/O thread may then sleep for another 5 s. A
+ * short command would otherwise meet no fault.
+ */
+const DISK_NOTICED_MS = 7_500
 const LAST_RESPONSE_MS = 50
 const RECOVERY_MS = 45_000
 const NO_CAUSE = /closed by this client|no name server responds|undefined|\[object/
