@@ -273,3 +273,24 @@ test('a member whose log begins again below what it has applied keeps its queues
     leader.close()
   })
 })
+
+for (const [when, start, expected] of [
+  ['during a reset', LOG_RESETTING, 0],
+  ['after a reset that dispatch has not seen yet', 4 * SEGMENT_BYTES, 0],
+  ['without a reset', 0, 1],
+] as const) {
+  test(`the scrub of the queues ${expected ? 'reports' : 'ignores'} missing segments ${when}`, () => {
+    inDirectory((directory) => {
+      const world = new World()
+      let logStart = 0
+      const { store, seen } = openStore(directory, world, { logStart: () => logStart })
+      begin(world)
+      drain(store)
+      logStart = start
+      world.log.filesBegin = 4 * SEGMENT_BYTES
+      store.tick(60_000, true)
+      assert.equal(seen.lines.filter((line) => line.includes('is corrupt')).length, expected)
+      store.close()
+    })
+  })
+}

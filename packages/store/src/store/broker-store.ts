@@ -137,7 +137,7 @@ export class BrokerStore {
     this.#bindTopicAttributes()
     this.delayProgress = this.#keeper.delayProgress
     this.#dispatcher = this.#makeDispatcher(mark, log)
-    this.#repair = new QueueRepair({ files, queues, delayLevelsMs, log })
+    this.#repair = new QueueRepair({ files, queues, delayLevelsMs, log: this.#logCheck })
     this.timers = this.#makeTimers(log)
     if (recovered.rebuilt) this.timers.clear()
     // Only a running replica can have a corrupt entry repaired, so `duty` resumes the replay.
@@ -154,7 +154,7 @@ export class BrokerStore {
       synced: recovered.synced ?? mark,
       intervals: options.intervals ?? DEFAULT_INTERVALS,
     })
-    this.#scrub = new QueueScrub(this.#repair, logFirstPosition, log)
+    this.#scrub = new QueueScrub(this.#repair, logFirstPosition, this.#logCheck)
     if (recovered.unread) requestLegacyScan(disk, rootDirectory)
     this.#legacyScan = this.#makeLegacyScan(log)
     // Data that a killed process left unsynced is synced later, in the background.
@@ -615,6 +615,13 @@ export class BrokerStore {
         },
       },
     )
+  }
+
+  /** A reset deletes the log's files under a check, which must not report them as corrupt. */
+  readonly #logCheck: EventLog = (...event) => {
+    const start = this.#options.logStart?.() ?? this.#logStart
+    const isReset = start === LOG_RESETTING || start !== this.#logStart
+    if (!isReset || event[1] !== 'store.check_incomplete') this.#options.log?.(...event)
   }
 
   /** Returns false while the log is being reset and must not be read. */
