@@ -39,7 +39,12 @@ const SPREADS: Readonly<Record<string, (random: Random) => number>> = {
 
 /** Jobs take as long as real ones, so the broker keeps its real periods and throughput. */
 export function forShapes(scenario: Scenario): Scenario {
-  const sizes = { mappedFileSizeCommitLog: 256 * 1_024, mappedFileSizeConsumeQueue: 20_000 }
+  const sizes = {
+    mappedFileSizeCommitLog: 256 * 1_024,
+    mappedFileSizeConsumeQueue: 20_000,
+    // The least that a broker accepts. The 64 KiB of other seeds cannot take a wave of jobs.
+    logArenaSizeBytes: 1_024 * 1_024,
+  }
   const shipped = {
     'service/consuming/pop/checkpoint-log.ts MIN_RECORDS_BEHIND': 20_000,
     // The ring of other seeds has 8 KiB, which a full record of acknowledgements never fits into.
