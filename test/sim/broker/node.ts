@@ -28,6 +28,8 @@ export class SimNode implements ProcessHost {
   disk: FakeDisk
   process: SimProcess | undefined
   boots = 0
+  /** When its last process ended. */
+  endedMs = 0
   hasCrashed = false
   slowDiskMs = 0
   slowSyncs: SlowSyncs | undefined
@@ -101,6 +103,7 @@ export class SimNode implements ProcessHost {
     this.hasCrashed ||= ending === Ending.power || this.process?.isClosing !== true
     this.process?.end()
     this.process = undefined
+    this.endedMs = loop.nowMs
     this.stopFaults()
     this.hasDiskFault =
       this.disk.capacityBytes < Number.POSITIVE_INFINITY || this.readFailureRate > 0

@@ -118,8 +118,10 @@ export class Queue {
   }
 
   /** docs/design/pop.md: "A receive that a stop or drain ends empty can invalidate it too." */
-  onEndedReceive(broker: string, { toMs }: Span): void {
-    for (const one of this.open(broker)) one.mayBeReleased ||= toMs >= one.hiddenUntil[0] - SLACK_MS
+  onEndedReceive(broker: string, stoppedMs: number): void {
+    for (const one of this.open(broker)) {
+      one.mayBeReleased ||= stoppedMs >= one.hiddenUntil[0] - SLACK_MS
+    }
   }
 
   /** A handle counts until its message is received again or deleted. */

@@ -71,7 +71,7 @@ export class QueuesSequence {
     cluster.say('>>>', [step.verb, ...step.words].join(' '))
     const verbs: Record<string, () => Promise<unknown>> = {
       send: () => this.#amid(broker, step, () => this.#send(queue, broker, step)),
-      receive: () => this.#amid(broker, step, () => this.#receive(queue, broker, step)),
+      receive: () => this.#receiveAmid(queue, broker, step),
       delete: () => this.#usePicked(queue, step, undefined),
       extend: () => this.#usePicked(queue, step, step.number('by', 0)),
       notify: () => this.#notify(queue),
@@ -132,8 +132,19 @@ export class QueuesSequence {
     }
   }
 
-  /** `receive QUEUE count=N timeout=MS [wait=MS] [workers=N]` */
-  async #receive(queue: Queue, broker: Broker, step: Step): Promise<void> {
+  /** The pop of a receive that a stop has ended may run for as long as that leader does. */
+  async #receiveAmid(queue: Queue, broker: Broker, step: Step): Promise<void> {
+    const { leader } = broker
+    let hasEmpty = false
+    await this.#amid(broker, step, async () => {
+      hasEmpty = await this.#receive(queue, broker, step)
+    })
+    if (hasEmpty && step.option('amid') === 'stop')
+      queue.onEndedReceive(broker.name, leader.endedMs)
+  }
+
+  /** `receive QUEUE count=N timeout=MS [wait=MS] [workers=N]`. True if a response was empty. */
+  async #receive(queue: Queue, broker: Broker, step: Step): Promise<boolean> {
     const { loop } = this.#cluster
     const [fromMs, timeoutMs, waitMs] = [
       loop.nowMs,
@@ -148,13 +159,13 @@ export class QueuesSequence {
     const owed = this.#paused.has(broker)
       ? []
       : queue.receivable(broker.name, fromMs + waitMs - 200 * Math.sign(waitMs))
+    let hasEmpty = false
     const receive = async (): Promise<number> => {
       const deliveries = await this.#worker.receive(broker, queue, wanted)
       const span = this.#spanFrom(fromMs)
       ensure(!this.#paused.has(broker) || !deliveries?.length, 'a paused broker group delivers')
       for (const one of deliveries ?? []) queue.onReceived(one, span, timeoutMs)
-      const isEnded = deliveries?.length === 0 && step.option('amid') === 'stop'
-      if (isEnded) queue.onEndedReceive(broker.name, span)
+      hasEmpty ||= deliveries?.length === 0
       if (deliveries !== undefined || this.#paused.has(broker)) return deliveries?.length ?? 0
       ensure(step.option('amid') !== '', `a receive from ${queue.name} fails`)
       for (const one of queue.open(broker.name)) one.isUnsure = true
@@ -164,6 +175,7 @@ export class QueuesSequence {
     // A leader that stops ends its long polls at once.
     const isEnough = counts.some(Boolean) || owed.length === 0 || step.option('amid') !== ''
     ensure(isEnough, `a receive misses ${owed.map(({ name }) => name)}`)
+    return hasEmpty
   }
 
   /** `pick=N [old]`: with `old`, a handle whose message was deleted or received again. */
