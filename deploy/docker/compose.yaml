@@ -6,7 +6,7 @@
 name: ringledger
 
 x-broker: &broker
-  image: ringledger:0.7.0
+  image: ringledger:0.8.0-dev
   restart: on-failure
   # 15 s, and stopGraceMs.
   stop_grace_period: 60s
@@ -24,7 +24,7 @@ x-broker: &broker
 services:
   namesrv:
     build: { context: ../.., dockerfile: deploy/docker/Dockerfile }
-    image: ringledger:0.7.0
+    image: ringledger:0.8.0-dev
     command: [mqnamesrv, kvConfigPath=/data/kvConfig.json]
     restart: on-failure
     ports: ["9876:9876"]
