@@ -235,6 +235,24 @@ importers:
         specifier: workspace:*
         version: link:../packages/messaging
 
+  packages/acl:
+    dependencies:
+      '@ringledger/base':
+        specifier: workspace:*
+        version: link:../base
+      '@ringledger/protocol':
+        specifier: workspace:*
+        version: link:../protocol
+      '@ringledger/settings':
+        specifier: workspace:*
+        version: link:../settings
+      '@ringledger/store':
+        specifier: workspace:*
+        version: link:../store
+      yaml:
+        specifier: 'catalog:'
+        version: 2.9.1
+
   packages/base: {}
 
   packages/broker:
@@ -257,6 +275,9 @@ importers:
       '@opentelemetry/sdk-metrics':
         specifier: 'catalog:'
         version: 3.2.0(@opentelemetry/api@1.10.0)
+      '@ringledger/acl':
+        specifier: workspace:*
+        version: link:../acl
       '@ringledger/base':
         specifier: workspace:*
         version: link:../base
@@ -287,6 +308,12 @@ importers:
       '@ringledger/protocol':
         specifier: workspace:*
         version: link:../protocol
+      '@ringledger/relay':
+        specifier: workspace:*
+        version: link:../relay
+      '@ringledger/settings':
+        specifier: workspace:*
+        version: link:../settings
       '@ringledger/store':
         specifier: workspace:*
         version: link:../store
@@ -296,9 +323,6 @@ importers:
       sharedarraybuffer-ringbuffer:
         specifier: workspace:*
         version: link:../ring
-      yaml:
-        specifier: 'catalog:'
-        version: 2.9.1
 
   packages/cli:
     dependencies:
@@ -338,6 +362,12 @@ importers:
       '@ringledger/protocol':
         specifier: workspace:*
         version: link:../protocol
+      '@ringledger/relay':
+        specifier: workspace:*
+        version: link:../relay
+      '@ringledger/settings':
+        specifier: workspace:*
+        version: link:../settings
       '@ringledger/sqs':
         specifier: workspace:*
         version: link:../sqs
@@ -353,18 +383,24 @@ importers:
 
   packages/config:
     dependencies:
+      '@ringledger/acl':
+        specifier: workspace:*
+        version: link:../acl
       '@ringledger/base':
         specifier: workspace:*
         version: link:../base
-      '@ringledger/broker':
-        specifier: workspace:*
-        version: link:../broker
       '@ringledger/name-server':
         specifier: workspace:*
         version: link:../name-server
       '@ringledger/network':
         specifier: workspace:*
         version: link:../network
+      '@ringledger/relay':
+        specifier: workspace:*
+        version: link:../relay
+      '@ringledger/settings':
+        specifier: workspace:*
+        version: link:../settings
 
   packages/consensus:
     dependencies:
@@ -443,6 +479,9 @@ importers:
       '@ringledger/base':
         specifier: workspace:*
         version: link:../base
+      '@ringledger/protocol':
+        specifier: workspace:*
+        version: link:../protocol
       '@types/node':
         specifier: '>=24'
         version: 26.6.6
@@ -530,6 +569,9 @@ importers:
       '@ringledger/protocol':
         specifier: workspace:*
         version: link:../protocol
+      '@ringledger/relay':
+        specifier: workspace:*
+        version: link:../relay
       '@ringledger/store':
         specifier: workspace:*
         version: link:../store
@@ -545,6 +587,9 @@ importers:
 
   packages/mqadmin:
     dependencies:
+      '@ringledger/acl':
+        specifier: workspace:*
+        version: link:../acl
       '@ringledger/base':
         specifier: workspace:*
         version: link:../base
@@ -569,6 +614,12 @@ importers:
       '@ringledger/protocol':
         specifier: workspace:*
         version: link:../protocol
+      '@ringledger/settings':
+        specifier: workspace:*
+        version: link:../settings
+      '@ringledger/store':
+        specifier: workspace:*
+        version: link:../store
       commander:
         specifier: 'catalog:'
         version: 15.1.0
@@ -636,6 +687,18 @@ importers:
         specifier: '>=24'
         version: 26.6.6
 
+  packages/relay:
+    dependencies:
+      '@ringledger/base':
+        specifier: workspace:*
+        version: link:../base
+      '@ringledger/network':
+        specifier: workspace:*
+        version: link:../network
+      '@ringledger/protocol':
+        specifier: workspace:*
+        version: link:../protocol
+
   packages/ring:
     dependencies:
       '@ringledger/base':
@@ -645,14 +708,29 @@ importers:
         specifier: '>=24'
         version: 26.6.6
 
+  packages/settings:
+    dependencies:
+      '@ringledger/base':
+        specifier: workspace:*
+        version: link:../base
+      '@ringledger/network':
+        specifier: workspace:*
+        version: link:../network
+      '@ringledger/protocol':
+        specifier: workspace:*
+        version: link:../protocol
+      '@ringledger/tier':
+        specifier: workspace:*
+        version: link:../tier
+
   packages/sqs:
     dependencies:
       '@ringledger/base':
         specifier: workspace:*
         version: link:../base
-      '@ringledger/broker':
+      '@ringledger/grpc':
         specifier: workspace:*
-        version: link:../broker
+        version: link:../grpc
       '@ringledger/mqadmin':
         specifier: workspace:*
         version: link:../mqadmin

@@ -13,9 +13,9 @@ import {
   encodeCommand,
   RequestCode,
   ResponseCode,
+  SUPPORTED_REQUESTS,
   UNANSWERED_REQUESTS,
 } from '../packages/protocol/src/index.ts'
-import { SUPPORTED_REQUESTS } from '../packages/protocol/src/internal.ts'
 
 /** Handlers that always reject. The reason is obtained by calling them. */
 const REJECTING: readonly number[] = [RequestCode.GET_BROKER_HA_STATUS]

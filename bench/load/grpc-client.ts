@@ -3,8 +3,9 @@
  * route's addresses, keeps a telemetry stream open, and sends heartbeats. Java picks the address at
  * random. Here the clients take turns, so that each run has the same share at the followers.
  */
-import { proto } from '../../packages/broker/src/shared/grpc/schema.ts'
+
 import { MESSAGE_PREFIX_BYTES } from '../../packages/grpc/src/index.ts'
+import { proto } from '../../packages/grpc/src/rocketmq/schema.ts'
 import {
   codeOf,
   consumerSettings,

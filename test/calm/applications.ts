@@ -5,6 +5,7 @@
  */
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { MessageAccounting } from '@ringledger/protocol'
 import {
   type Credentials,
   dlqTopicOf,
@@ -12,7 +13,6 @@ import {
   retryTopicOf,
   signed,
 } from '@ringledger/protocol'
-import type { MessageAccounting } from '@ringledger/protocol/internal'
 import { CALM_DELAY_MS, CalmOracle } from '../harness/calm-oracle.ts'
 import { ClientDriver } from '../harness/client-driver.ts'
 import type { Cluster } from '../harness/cluster.ts'

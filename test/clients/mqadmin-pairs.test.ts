@@ -200,8 +200,8 @@ function steady(command: string, text: string): string[] {
 const ELSEWHERE: Readonly<Record<string, string>> = {
   addBroker: 'test/clients/second-group.test.ts',
   removeBroker: 'test/clients/second-group.test.ts',
-  electMaster: 'packages/mqadmin/src/commands/elect-master.integration.test.ts',
-  queryMsgTraceById: 'packages/mqadmin/src/commands/message-trace.integration.test.ts',
+  electMaster: 'packages/mqadmin/src/commands/cluster/elect-master.integration.test.ts',
+  queryMsgTraceById: 'packages/mqadmin/src/commands/messages/message-trace.integration.test.ts',
   clusterRT: 'packages/mqadmin/src/commands/runbook.integration.test.ts',
   copyUser: 'test/clients/users.test.ts',
   copyAcl: 'test/clients/users.test.ts',

@@ -105,7 +105,7 @@ export const BANS: readonly Ban[] = [
     pattern:
       /\.(push|unshift|splice|toSpliced|concat|of|max|min|assign|fromCharCode|fromCodePoint)\(([^()[\]{}]|\([^()]*\))*\.\.\.|\.apply\((null|undefined|this|Math)\b/g,
     where: (path) => packageOf(path) !== undefined && !isTest(path) && !path.endsWith('-fake.ts'),
-    instead: 'pushAll, maxOf or minOf of base/internal, or a loop: a long list overflows the stack',
+    instead: 'pushAll, maxOf or minOf of base, or a loop: a long list overflows the stack',
   },
   {
     name: 'Atomics.wait',

@@ -28,6 +28,9 @@ const CHAINS: Readonly<Record<string, readonly string[]>> = {
     'commands > timeline > queries client',
     'apache-output > queries > client',
   ],
+  'mqadmin/src/commands': ['storage > cluster > consumers > topics > messages > access'],
+  'mqadmin/src/doctor': ['servers applications > facts'],
+  'relay/src': ['local > groups > connections'],
   'sqs/src': ['actions > cluster > wire'],
   'broker/src': [
     'process > core network reader writer tier service > shared',
@@ -44,6 +47,8 @@ const CHAINS: Readonly<Record<string, readonly string[]>> = {
     'failover-alias > pull groups',
     'locks > groups',
   ],
+  [`${SERVICE}/consuming/pop`]: ['redelivery > delivery > order > records > model'],
+  [`${SERVICE}/consuming/groups`]: ['offsets > members'],
   [`${SERVICE}/common`]: [
     'retries > configs stats > messages > topics > quotas history port > context',
   ],

@@ -58,12 +58,12 @@ test('each broken rule is found and says what to do', () => {
     problemsOf(io, "import { x } from '@ringledger/base/src/a.ts'"),
     /the package's entry point/,
   )
-  const internal = "import { x } from '@ringledger/protocol/internal'"
-  assert.match(problemsOf(io, internal), /io is published, that entry point is not/)
-  const shipped = internal.replace('protocol', 'base')
-  assert.equal(problemsOf(io, shipped), '')
-  assert.match(problemsOf(core, shipped), /consensus\/core has no clock, disk or socket/)
-  assert.equal(problemsOf('packages/broker/src/a.ts', internal), '')
+  const impure = "import { x } from '@ringledger/base/source-resolver'"
+  assert.match(problemsOf(core, impure), /consensus\/core has no clock, disk or socket/)
+  assert.equal(
+    problemsOf('packages/broker/src/a.ts', "import { x } from '@ringledger/engine/internal'"),
+    '',
+  )
   const two = "import { a } from '@ringledger/io'\nimport { b } from '@ringledger/network'"
   assert.match(problemsOf('packages/broker/src/a.ts', two), /brings io and network together/)
   assert.equal(problemsOf('packages/broker/src/a.worker.ts', two), '')

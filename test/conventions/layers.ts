@@ -13,12 +13,15 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   io: ['base', 'ring', 'protocol'],
   network: ['base', 'ring', 'protocol'],
   'hot-path': ['base'],
-  grpc: ['base'],
+  grpc: ['base', 'protocol'],
+  relay: ['base', 'protocol', 'network'],
   engine: ['base', 'ring', 'protocol', 'consensus', 'io', 'network', 'hot-path'],
   'plain-log': ['base', 'ring', 'protocol', 'consensus', 'io', 'engine'],
   store: ['base', 'ring', 'protocol', 'io', 'hot-path', 'plain-log'],
   tier: ['base', 'protocol', 'io'],
-  migration: ['base', 'ring', 'protocol', 'io', 'network', 'engine', 'plain-log', 'store'],
+  migration: ['base', 'ring', 'protocol', 'io', 'network', 'relay', 'engine', 'plain-log', 'store'],
+  settings: ['base', 'protocol', 'network', 'tier'],
+  acl: ['base', 'protocol', 'store', 'settings'],
   broker: [
     'tier',
     'base',
@@ -32,28 +35,36 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'engine',
     'plain-log',
     'store',
+    'relay',
     'migration',
+    'settings',
+    'acl',
   ],
   messaging: ['base', 'protocol'],
   'name-server': ['base', 'protocol', 'network'],
   'ledger-cli': ['base', 'protocol', 'network', 'io', 'engine'],
-  config: ['base', 'network', 'broker', 'name-server'],
+  config: ['base', 'network', 'relay', 'settings', 'acl', 'name-server'],
   mqadmin: [
     'base',
     'protocol',
     'network',
     'engine',
+    'store',
+    'settings',
+    'acl',
     'broker',
     'name-server',
     'migration',
     'config',
   ],
   console: ['base', 'protocol', 'network', 'mqadmin'],
-  sqs: ['base', 'protocol', 'network', 'broker', 'mqadmin'],
+  sqs: ['base', 'protocol', 'network', 'grpc', 'mqadmin'],
   cli: [
     'base',
     'protocol',
     'network',
+    'relay',
+    'settings',
     'broker',
     'name-server',
     'config',
@@ -72,17 +83,14 @@ export const PURE = 'packages/consensus/src/core/'
 
 const directoryOfName = new Map<string, string>()
 const declared = new Map<string, ReadonlySet<string>>()
-/** What others may import of each package: `.`, `./internal`. */
+/** What others may import of each package: `.`, and parts that load faster alone. */
 const entryPoints = new Map<string, ReadonlySet<string>>()
-/** The published packages, with the entry points that their tarballs have. */
-export const published = new Map<string, object>()
 for (const directory of Object.keys(MAY_IMPORT)) {
   const manifest = JSON.parse(readFileSync(`${ROOT}/packages/${directory}/package.json`, 'utf8'))
   directoryOfName.set(manifest.name, directory)
   const names = { ...manifest.dependencies, ...manifest.peerDependencies }
   declared.set(directory, new Set(Object.keys(names)))
   entryPoints.set(directory, new Set(Object.keys(manifest.exports)))
-  if (manifest.publishConfig !== undefined) published.set(directory, manifest.publishConfig.exports)
 }
 
 /** Every import of `file` that breaks a rule, as `path:line: what, and what to do instead`. */
@@ -154,16 +162,12 @@ function checkPackage(path: string, home: string, one: Import): string | undefin
     return `"${specifier}": import the package's entry point, ${name}`
   if (subpath !== '' && path.startsWith(PURE) && !testing)
     return `${specifier}: consensus/core has no clock, disk or socket; import ${name}`
-  if (published.has(home) && !testing && !(`.${subpath}` in (published.get(target) ?? {})))
-    return `${specifier}: ${home} is published, that entry point is not`
   return undefined
 }
 
 function combinedAgents(file: SourceFile, imports: readonly Import[]): string[] {
   const running = imports.filter((one) => !one.typeOnly)
-  const targets = running.map((one) =>
-    directoryOfName.get(one.specifier.replace(/\/internal$/, '')),
-  )
+  const targets = running.map((one) => directoryOfName.get(one.specifier))
   const home = packageOf(file.path)
   return AGENT_PACKAGES.filter((agent) => targets.includes(agent) || agent === home)
 }

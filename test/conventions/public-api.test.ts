@@ -1,14 +1,12 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { published } from './layers.ts'
 import { exportedNames, nameProblems } from './public-api.ts'
 import { ROOT } from './sources.ts'
 
 test('the published packages export exactly the listed names', () => {
   const list = readFileSync(`${ROOT}/test/conventions/public-names.txt`, 'utf8')
   assert.deepEqual(nameProblems(list), [], 'list a new name in public-names.txt if users need it')
-  for (const name of published.keys()) assert.match(list, new RegExp(`^${name}:`, 'm'))
 })
 
 test('all forms of exports are found, and missing and unlisted names are reported', () => {
@@ -21,7 +19,7 @@ test('all forms of exports are found, and missing and unlisted names are reporte
   const names = exportedNames('a/index.ts', (path) => files[path]!)
   assert.deepEqual([...names].sort(), ['C', 'I', 'e', 'f', 'g', 'h'])
   const problems = nameProblems('ring: SpscRing\n  NoSuchName\n').join('\n')
-  assert.match(problems, /keep NoSuchName/)
-  assert.match(problems, /move Doorbell to internal/)
+  assert.match(problems, /NoSuchName is no longer exported/)
+  assert.match(problems, /Doorbell is not listed/)
   assert.doesNotMatch(problems, /SpscRing /)
 })

@@ -1,6 +1,6 @@
 /**
  * The public API: the names that the published entry points export. public-names.txt lists each of
- * them. A released name stays, marked as deprecated when it is superseded.
+ * them, so that no name is published or removed by accident.
  */
 import { readFileSync } from 'node:fs'
 import { posix } from 'node:path'
@@ -27,8 +27,8 @@ export function nameProblems(list: string): string[] {
     const path = `packages/${name}/src${folder ?? ''}/index.ts`
     const [listed, exported] = [new Set(names.trim().split(/\s+/)), new Set(exportedNames(path))]
     return [
-      ...[...listed.difference(exported)].map((one) => `${path}: keep ${one}, marked @deprecated`),
-      ...[...exported.difference(listed)].map((one) => `${path}: move ${one} to internal.ts`),
+      ...[...listed.difference(exported)].map((one) => `${path}: ${one} is no longer exported`),
+      ...[...exported.difference(listed)].map((one) => `${path}: ${one} is not listed`),
     ]
   })
 }

@@ -44,7 +44,7 @@ test('every value in a suggested command is quoted by shellWord', () => {
     .flatMap(({ path, text, uncommented }) =>
       text.includes('${') ? unquotedValues(uncommented).map((one) => `${path}: ${one}`) : [],
     )
-  assert.deepEqual(found, [], 'use shellWord of @ringledger/base/internal')
+  assert.deepEqual(found, [], 'use shellWord of @ringledger/base')
 })
 
 test('unquoted values are noticed, and values in the text around a command are not', () => {

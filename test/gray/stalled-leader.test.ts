@@ -1,7 +1,7 @@
 /** A leader whose core thread still sends heartbeats, but which cannot deliver messages. */
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { type Degradation, describeDegradation } from '@ringledger/base/internal'
+import { type Degradation, describeDegradation } from '@ringledger/base'
 import { layoutOfTurn } from '../harness/thread-layout.ts'
 import { HUNG_MS, httpGet, noLab, othersThan } from './lab.ts'
 import { acknowledges, delivers, doctorFinds, reports, type Trial, useLab } from './trial.ts'

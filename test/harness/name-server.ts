@@ -2,6 +2,7 @@
 
 import { RemotingClient, type RequestInit } from '@ringledger/network'
 import {
+  BrokerStatus,
   type ClusterInfo,
   type Credentials,
   parseJsonBody,
@@ -11,7 +12,6 @@ import {
   signed,
   type TopicRouteData,
 } from '@ringledger/protocol'
-import { BrokerStatus } from '@ringledger/protocol/internal'
 import { eventually } from './eventually.ts'
 
 const CONNECT_TIMEOUT_MS = 2_000

@@ -3,7 +3,7 @@
  * was invisible, and whether somebody changed that time. Tests explain with it why a message came
  * twice.
  */
-import type { ReviveRecord } from '../../packages/broker/src/service/consuming/pop/revive-records.ts'
+import type { ReviveRecord } from '../../packages/broker/src/service/consuming/pop/records/revive-records.ts'
 
 /** A receipt as the proxy gives it to clients. */
 export interface PopReceipt {

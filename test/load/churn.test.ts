@@ -37,9 +37,9 @@ import {
   ROLLBACK,
   sendHalf,
 } from '../../packages/broker/src/service/producing/transactions/transactions-fake.ts'
-import { GrpcCode } from '../../packages/broker/src/shared/grpc/status.ts'
 import { scannedPull } from '../../packages/broker/src/shared/pull-header-fake.ts'
 import { readName } from '../../packages/grpc/src/protobuf/names.ts'
+import { GrpcCode } from '../../packages/grpc/src/rocketmq/status.ts'
 
 /** More than the deletions that a broker remembers. */
 const PER_ROUND = 1_100

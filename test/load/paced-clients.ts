@@ -8,8 +8,8 @@ import { connect, type Socket } from 'node:net'
 import type { Readable } from 'node:stream'
 import { connect as connectTls } from 'node:tls'
 import { encodeCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
-import { framed, proto } from '../../packages/broker/src/shared/grpc/schema.ts'
-import { GrpcCode } from '../../packages/broker/src/shared/grpc/status.ts'
+import { framed, proto } from '../../packages/grpc/src/rocketmq/schema.ts'
+import { GrpcCode } from '../../packages/grpc/src/rocketmq/status.ts'
 import { pullRequest } from '../harness/pull-request.ts'
 
 const POLL_MS = 15_000

@@ -18,8 +18,7 @@ import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { type TestContext, test } from 'node:test'
-import { RequestCode } from '@ringledger/protocol'
-import { STEER_BROKER } from '@ringledger/protocol/internal'
+import { RequestCode, STEER_BROKER } from '@ringledger/protocol'
 import { Network, noNamespaces } from '../deploy/namespaces.ts'
 import { exampleDirectory } from '../examples/client-examples.ts'
 import { mqadminAt } from '../harness/mqadmin.ts'
@@ -267,6 +266,7 @@ async function mapPorts() {
 }
 
 async function sendOverGrpc() {
+  // biome-ignore lint/correctness/noUnresolvedImports: the test's project installs it
   const { Producer } = require('rocketmq-client-nodejs')
   const options = { namespace: '', topic: 'orders', logger: console, requestTimeout: 30_000 }
   const producer = new Producer({ ...options, endpoints: '127.0.0.1:30911' })

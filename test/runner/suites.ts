@@ -145,6 +145,9 @@ export const FIXED_SUITES: readonly Suite[] = [
       'packages/messaging',
       'packages/name-server',
       'packages/broker/src/service',
+      'packages/settings',
+      'packages/acl',
+      'packages/relay',
       'packages/config',
       'packages/mqadmin',
       'packages/console',
@@ -322,6 +325,7 @@ export const RELEASE_SUITES: readonly Suite[] = [
     programs: [],
     paths: [
       'packages/network/src/group',
+      'packages/relay',
       'packages/broker/src/sockets/grpc',
       'packages/broker/src/service/consuming/groups',
       'test/calm',

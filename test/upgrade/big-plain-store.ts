@@ -22,7 +22,7 @@ import {
   patchMessage,
   writePlainLogBlank,
 } from '@ringledger/protocol'
-import { PlainStoreBuilder } from '../../packages/broker/src/internal.ts'
+import { PlainStoreBuilder } from '../../packages/broker/src/offline.ts'
 
 export const BIG_SEGMENT_BYTES: number = 1024 * 1024 * 1024
 export const BIG_TOPICS = 8

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import {
   PlainStoreBuilder,
   type PlainStoreBuilderOptions,
-} from '../../packages/broker/src/internal.ts'
+} from '../../packages/broker/src/offline.ts'
 import { adoptLog, rollbackStore } from '../../packages/migration/src/index.ts'
 import { JoinedLog, migrateLegacyLog, PlainLogReader } from '../../packages/plain-log/src/index.ts'
 import { BrokerStore } from '../../packages/store/src/store/broker-store.ts'

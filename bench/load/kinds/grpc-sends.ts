@@ -1,5 +1,5 @@
 /** Sends one kind of message through gRPC. A transaction keeps its lane until it is committed. */
-import { proto } from '../../../packages/broker/src/shared/grpc/schema.ts'
+import { proto } from '../../../packages/grpc/src/rocketmq/schema.ts'
 import { type GrpcLoadClient, message, resource } from '../../../test/harness/grpc-load.ts'
 import { BODY_BYTES } from '../../scenarios/cluster/measure-send.ts'
 import { checkStatus } from '../flow/consumer-group.ts'

@@ -1,8 +1,24 @@
 import './node-version.ts'
 
 export { assert, InvariantError, unreachable } from './assert.ts'
+export { firstNotBefore } from './binary-search.ts'
 export { type Clock, systemClock } from './clock.ts'
 export { FakeClock } from './clock-fake.ts'
+export { saveCompileCache } from './compile-cache.ts'
+export {
+  canonicalHost,
+  checkAddressList,
+  checkAdvertised,
+  checkBindAddress,
+  checkSeparators,
+  formatHostPort,
+  type HostPort,
+  listenAddressFor,
+  parseHostPort,
+  parseReportedAddress,
+  splitList,
+} from './config/addresses.ts'
+export { type ConfigLine, configLines } from './config/config-lines.ts'
 export {
   Adjusted,
   BadValue,
@@ -22,9 +38,44 @@ export {
   secretSetting,
   textSetting,
 } from './config/config-schema.ts'
-export type { Degradation } from './degradation.ts'
-export { DiskLevel } from './disk-level.ts'
+export {
+  type Change,
+  type ConfigOrigin,
+  keepChange,
+  liveKeys,
+  readChange,
+  rejection,
+} from './config/live-change.ts'
+export { meantValue } from './config/meant-value.ts'
+export {
+  formatProperties,
+  type PropertiesFile,
+  parseProperties,
+} from './config/properties-file.ts'
+export {
+  ALL_DEGRADATIONS,
+  DEGRADATIONS,
+  type Degradation,
+  describeDegradation,
+  isDegradation,
+  isSlow,
+  lagLimitMs,
+  releasedCause,
+} from './degradation.ts'
+export {
+  DISK_LEVEL_EFFECTS,
+  DiskLevel,
+  hasSpaceFor,
+  isDiskLevel,
+  lastReserveBytes,
+  levelOfFullDisk,
+  type WriteKind,
+} from './disk-level.ts'
 export { type ErrorCode, knownAcrossCopies, LedgerError } from './errors.ts'
+export { describeThrown, Guard, indivisible, interrupted, rethrowIfBroken } from './guard.ts'
+export { failOnContained, InjectedDefect } from './guard-fake.ts'
+export * from './limits.ts'
+export { maxOf, minOf, pushAll } from './lists.ts'
 export { type EventCode, LOG_EVENTS } from './log/events.ts'
 export * from './log/log.ts'
 export {
@@ -33,14 +84,45 @@ export {
   LogRateLimiter,
   type LogRateOptions,
 } from './log/rate-limiter.ts'
-export { makeDirectory } from './make-directory.ts'
-export { openFileLimit } from './open-file-limit.ts'
+export { type LogPoint, type LogTerms, logContains } from './log-point.ts'
+export { LruCache, setNewest } from './lru-cache.ts'
+export * from './platform.ts'
 export { type Random, randomBetween, seededRandom } from './random.ts'
-export { type ReadByPosition, ReadWindow } from './read-window.ts'
-export { release, releaseText } from './release.ts'
+export { spend } from './rate-limit.ts'
+export { type ReadByPosition, ReadWindow, readAll } from './read-window.ts'
+export { release, releaseAt, releaseText } from './release.ts'
 export * from './replica-identity.ts'
+export { shellExport, shellWord } from './shell-word.ts'
+export * from './succession.ts'
 export { editDistance, nearest } from './suggest.ts'
-export { type Signature, systemFunction } from './system-function.ts'
+export {
+  awaitDescriptor,
+  blockForDescriptors,
+  DESCRIPTOR_PAUSE_MS,
+  hasFreeDescriptors,
+  lacksDescriptor,
+  residentBytes,
+  withDescriptor,
+  withoutBlocking,
+} from './system/descriptors.ts'
+export {
+  isNoSpace,
+  isWithin,
+  onDisk,
+  onSync,
+  readFully,
+  replaceFile,
+  syncDirectory,
+  writeFully,
+} from './system/file-io.ts'
+export { makeDirectory } from './system/make-directory.ts'
+export { openFileLimit } from './system/open-file-limit.ts'
+export {
+  errnoReader,
+  nodeWithoutSystemFunctions,
+  type Signature,
+  systemFunction,
+} from './system/system-function.ts'
 export {
   type Cell,
   type Column,
@@ -51,13 +133,18 @@ export {
   type TableStyle,
   visible,
 } from './table.ts'
+export { bytesOfText, decodeUtf8, decodeUtf16, textOfBytes } from './text-encoding.ts'
 export { witnessProblem } from './witness-rule.ts'
 export {
   allowRelease,
   asLedgerError,
+  growHeapWithBuffers,
+  keepMemorySmall,
   releaseStartMemory,
+  StartMemory,
   startWorker,
   steadyHeapGrowth,
   whenEnded,
+  YOUNG_GENERATION_MIB,
 } from './worker.ts'
 export { workerUrl } from './worker-url.ts'

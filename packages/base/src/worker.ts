@@ -4,7 +4,7 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { Worker } from 'node:worker_threads'
 import { LedgerError } from './errors.ts'
-import { systemFunction } from './system-function.ts'
+import { systemFunction } from './system/system-function.ts'
 
 /**
  * Most threads create few long-lived objects. A small young generation bounds a replica's memory

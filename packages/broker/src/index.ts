@@ -6,7 +6,6 @@ export {
   type RunningBroker,
   startBroker,
 } from './process/start-broker.ts'
-export type { NodeSettings } from './settings/node-settings.ts'
 export type {
   BrokerGroupChange,
   BrokerGroupChanged,

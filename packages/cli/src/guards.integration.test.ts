@@ -1,10 +1,10 @@
 /** An injected exception in the HTTP servers of the commands. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Guard, InjectedDefect } from '@ringledger/base/internal'
+import { Guard, InjectedDefect } from '@ringledger/base'
+import { serveProbes } from '../../relay/src/probes.ts'
 import { serveConsole } from './commands/console.ts'
 import { controlHandler } from './dev/control.ts'
-import { serveProbes } from './relay/probes.ts'
 
 const LOCAL = { host: '127.0.0.1', port: 0 }
 

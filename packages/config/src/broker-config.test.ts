@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { LedgerError } from '@ringledger/base'
-import { formatProperties, parseProperties } from '@ringledger/base/internal'
+import { formatProperties, LedgerError, parseProperties } from '@ringledger/base'
 import * as fc from 'fast-check'
 import { type BrokerConfig, loadBrokerConfig, readBrokerConfig } from './broker-config.ts'
 import type { ConfigEnvironment } from './environment.ts'

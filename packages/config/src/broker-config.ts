@@ -4,18 +4,20 @@
  */
 
 import { join } from 'node:path'
-import { type ConfigRemarks, formatSettings, readSettings } from '@ringledger/base'
 import {
   type ConfigOrigin,
+  type ConfigRemarks,
   canonicalHost,
   checkAddressList,
   formatHostPort,
+  formatSettings,
   meantValue,
   parseHostPort,
   pushAll,
+  readSettings,
   splitList,
-} from '@ringledger/base/internal'
-import type { NodeSettings } from '@ringledger/broker'
+} from '@ringledger/base'
+import type { NodeSettings } from '@ringledger/settings'
 import {
   accessOf,
   type BrokerKeys,
@@ -26,7 +28,7 @@ import {
   metricsOf,
   parsePeers,
   withWitnesses,
-} from '@ringledger/broker/settings'
+} from '@ringledger/settings'
 import { aclPathsOf } from './access/acl-paths.ts'
 import { type ConfigEnvironment, systemEnvironment } from './environment.ts'
 import { BROKER_KEYS } from './known-keys.ts'

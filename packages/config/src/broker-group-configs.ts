@@ -6,7 +6,7 @@
 
 import { resolve } from 'node:path'
 import { type ConfigRemarks, LedgerError } from '@ringledger/base'
-import { dataReplicas } from '@ringledger/broker/settings'
+import { dataReplicas } from '@ringledger/settings'
 import { type BrokerConfig, readBrokerConfig } from './broker-config.ts'
 import { type BrokerGroupResources, describeConflicts } from './broker-group-conflicts.ts'
 import { type ConfigEnvironment, systemEnvironment } from './environment.ts'

@@ -1,6 +1,6 @@
 /** Detects names, ports and directories that two broker groups of one process both claim. */
-import type { NodeSettings } from '@ringledger/broker'
-import { groupListenPortOf } from '@ringledger/broker/settings'
+import type { NodeSettings } from '@ringledger/settings'
+import { groupListenPortOf } from '@ringledger/settings'
 
 export interface BrokerGroupResources {
   readonly file: string

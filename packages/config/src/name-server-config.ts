@@ -3,13 +3,14 @@
 import {
   type ConfigRemarks,
   formatSettings,
+  listenAddressFor,
+  pushAll,
   readSettings,
   type SettingValues,
   textSetting,
 } from '@ringledger/base'
-import { listenAddressFor, pushAll } from '@ringledger/base/internal'
-import { alternateProblem, SignerSchema, usersIn } from '@ringledger/broker/settings'
 import { liveSchema, type NameServerOptions, startSchema } from '@ringledger/name-server'
+import { alternateProblem, SignerSchema, usersIn } from '@ringledger/settings'
 import { type ConfigEnvironment, systemEnvironment } from './environment.ts'
 import { NAME_SERVER_KEYS } from './known-keys.ts'
 import { resolveStorePath } from './paths.ts'

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, truncateSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { parseProperties } from '@ringledger/base/internal'
+import { parseProperties } from '@ringledger/base'
 import { type BrokerConfig, readBrokerConfig } from './broker-config.ts'
 
 const environment = {

@@ -5,7 +5,7 @@
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ConfigEntry, ConfigRemarks } from '@ringledger/base'
-import type { BrokerKeys } from '@ringledger/broker/settings'
+import type { BrokerKeys } from '@ringledger/settings'
 import { expandPath, type PathVariables } from './paths.ts'
 import { type ConfigSource, writtenEntry } from './source.ts'
 

@@ -4,8 +4,8 @@
  */
 
 import { isIP } from 'node:net'
-import { canonicalHost } from '@ringledger/base/internal'
-import { parsePeers } from '@ringledger/broker/settings'
+import { canonicalHost } from '@ringledger/base'
+import { parsePeers } from '@ringledger/settings'
 import type { ConfigEnvironment } from './environment.ts'
 
 interface MemberKeys {

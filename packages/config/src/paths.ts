@@ -4,8 +4,7 @@
  */
 import { existsSync } from 'node:fs'
 import { resolve, sep } from 'node:path'
-import { BadValue, type ConfigEntry, type ConfigRemarks } from '@ringledger/base'
-import { IS_WINDOWS } from '@ringledger/base/internal'
+import { BadValue, type ConfigEntry, type ConfigRemarks, IS_WINDOWS } from '@ringledger/base'
 import type { ConfigEnvironment } from './environment.ts'
 
 /** `$NAME` and `%NAME%` must be a whole part of the path, since names may contain both signs. */

@@ -4,7 +4,7 @@
  */
 import type { ConfigRemarks } from '@ringledger/base'
 import type { TlsClientSettings } from '@ringledger/network'
-import type { RelayTls } from '@ringledger/network/internal'
+import type { RelayTls } from '@ringledger/relay'
 import { formatRemarks, readConfigSource, reject } from './source.ts'
 import { isTlsKey, readTlsSettings } from './tls/tls-config.ts'
 

@@ -4,8 +4,8 @@
  */
 
 import type { Setting } from '@ringledger/base'
-import { brokerSchema } from '@ringledger/broker/settings'
 import { liveSchema } from '@ringledger/name-server'
+import { brokerSchema } from '@ringledger/settings'
 import { nameServerSchema } from './name-server-config.ts'
 import { tlsSchema } from './tls/tls-keys.ts'
 

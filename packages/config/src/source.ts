@@ -2,8 +2,13 @@
 
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { type ConfigEntry, type ConfigRemark, LedgerError } from '@ringledger/base'
-import { type ConfigOrigin, parseProperties } from '@ringledger/base/internal'
+import {
+  type ConfigEntry,
+  type ConfigOrigin,
+  type ConfigRemark,
+  LedgerError,
+  parseProperties,
+} from '@ringledger/base'
 
 export interface ConfigSource {
   /** As the operator wrote it; undefined without a file. */

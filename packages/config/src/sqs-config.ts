@@ -2,10 +2,9 @@
  * The settings of `ringledger sqs`: those of TLS, the name servers and the inner credentials.
  * Other keys of its file are ignored, so that it can share a broker's.
  */
-import { type ConfigRemarks, readSettings } from '@ringledger/base'
-import { pushAll } from '@ringledger/base/internal'
-import { SignerSchema, usersIn } from '@ringledger/broker/settings'
+import { type ConfigRemarks, pushAll, readSettings } from '@ringledger/base'
 import type { TlsSettings } from '@ringledger/network'
+import { SignerSchema, usersIn } from '@ringledger/settings'
 import { formatRemarks, readConfigSource, reject, writtenEntry } from './source.ts'
 import { isTlsKey, readTlsSettings } from './tls/tls-config.ts'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { ConfigRemarks } from '@ringledger/base'
-import { parseProperties } from '@ringledger/base/internal'
+import { parseProperties } from '@ringledger/base'
 import { checkJavaOptions, withoutUnsupportedFeatures } from './unsupported-features.ts'
 
 function read(text: string): ConfigRemarks & { keys: string[] } {

@@ -1,5 +1,5 @@
 /** The cluster page: broker groups with their replicas, throughput and send latency. */
-import type { StatusValues, WitnessStatus } from '@ringledger/protocol/internal'
+import type { StatusValues, WitnessStatus } from '@ringledger/protocol'
 import type { ComponentChild } from 'preact'
 import { confirmChange } from './dialogs.ts'
 import { Findings } from './findings.ts'

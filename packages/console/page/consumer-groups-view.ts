@@ -1,6 +1,6 @@
 /** The consumer group pages: lag, consumers, settings and dead letters. */
 
-import type { PrefetchState, RetryBackoff } from '@ringledger/protocol/internal'
+import type { PrefetchState, RetryBackoff } from '@ringledger/protocol'
 import type { ComponentChild } from 'preact'
 import { type Account, accounting } from './accounting-view.ts'
 import { type BlockedReport, blockedKeys } from './blocked-keys-view.ts'

@@ -1,5 +1,5 @@
 /** The group address of a broker group, and its relay, as the console's host finds them. */
-import type { RelayStatus } from '@ringledger/protocol/internal'
+import type { RelayStatus } from '@ringledger/protocol'
 import type { ComponentChild } from 'preact'
 import { html } from './html.ts'
 import { t } from './language.ts'

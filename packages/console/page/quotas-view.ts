@@ -1,5 +1,5 @@
 /** The quotas page: limits, usage and throttling, with the heaviest subjects first. */
-import type { QuotaUsage } from '@ringledger/protocol/internal'
+import type { QuotaUsage } from '@ringledger/protocol'
 import type { ComponentChild } from 'preact'
 import { html } from './html.ts'
 import { type Text, t } from './language.ts'

@@ -2,7 +2,7 @@
  * Polls the brokers, and derives the throughput from their counters, whichever view is shown. For
  * the hour before the page was opened, the brokers have samples of their own.
  */
-import type { StatusValues } from '@ringledger/protocol/internal'
+import type { StatusValues } from '@ringledger/protocol'
 import { useEffect, useState } from 'preact/hooks'
 import { type Rejection, read } from './cluster-client.ts'
 

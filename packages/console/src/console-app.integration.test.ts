@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { Guard } from '@ringledger/base/internal'
+import { Guard } from '@ringledger/base'
 import { ResponseCode } from '@ringledger/protocol'
 import { nameServersFrom } from '../../mqadmin/src/client/admin.ts'
 import { type BrokerHandler, captured, FakeCluster } from '../../mqadmin/src/cluster-fake.ts'

@@ -6,9 +6,8 @@
  */
 import { isIP } from 'node:net'
 import { hostname } from 'node:os'
-import { LedgerError } from '@ringledger/base'
-import type { Guard } from '@ringledger/base/internal'
-import { shellWord } from '@ringledger/base/internal'
+import type { Guard } from '@ringledger/base'
+import { LedgerError, shellWord } from '@ringledger/base'
 import {
   type Admin,
   AdminError,

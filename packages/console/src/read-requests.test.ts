@@ -40,7 +40,9 @@ test('no read command can reach a request that the console may not send', () => 
     for (const [word] of code.matchAll(/\w+/g)) visit(url, word, `${path} > ${word}`)
   }
   const table = import.meta.resolve('@ringledger/mqadmin/commands')
-  const folder = readdirSync(new URL('.', table)).filter((file) => /^[\w-]+\.ts$/.test(file))
+  const folder = readdirSync(new URL('.', table), { recursive: true }).filter((file) =>
+    /^[\w/-]+\.ts$/.test(file),
+  )
   const urls = folder.map((file) => new URL(file, table).href)
   for (const name of [...READING, 'namingMissingBrokerGroups']) {
     const declaring = urls.filter((url) => files.getOrInsertComputed(url, namesIn).get(name)?.code)

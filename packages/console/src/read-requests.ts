@@ -3,8 +3,7 @@
  * Invariant: none of them changes anything on a broker or a name server.
  */
 import type { AdminRequest } from '@ringledger/mqadmin'
-import { RequestCode } from '@ringledger/protocol'
-import { isToolRead } from '@ringledger/protocol/internal'
+import { isToolRead, RequestCode } from '@ringledger/protocol'
 
 export const READ_CODES: ReadonlySet<number> = new Set([
   RequestCode.AUTH_LIST_ACL,

@@ -71,7 +71,7 @@ test('every translation is used, and has the placeholders of its English text', 
 
 test('every kind of finding has a heading', () => {
   const doctor = new URL('../../mqadmin/src/doctor/', import.meta.url)
-  const code = readdirSync(doctor)
+  const code = readdirSync(doctor, { recursive: true })
     .filter((name) => name.endsWith('-findings.ts'))
     .map((name) => readFileSync(new URL(name, doctor), 'utf8'))
   const { code: page } = SOURCES.find(({ name }) => name === 'findings.ts')

@@ -8,7 +8,7 @@ export { LedgerCore, type LedgerCoreHooks, TICK_MS } from './core/ledger-core.ts
 export type { HealthView, OwnHealth, WatchedOwner } from './core/own-health.ts'
 export type { TickTimer } from './core/tick-timer.ts'
 export type { ForeignMessage } from './shared/foreign-message.ts'
-export { allocateLedgerShared, type LedgerShared } from './shared/log-memory.ts'
+export { allocateLedgerShared, entryCapacityOf, type LedgerShared } from './shared/log-memory.ts'
 export {
   copiesOf,
   type MembershipChange,

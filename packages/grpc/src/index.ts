@@ -17,3 +17,5 @@ export { Codec, type Decoded, type Draft, type Schema } from './protobuf/codec.t
 export { Fields } from './protobuf/fields.ts'
 export { MessageWriter } from './protobuf/message-writer.ts'
 export { readName } from './protobuf/names.ts'
+export * from './rocketmq/schema.ts'
+export * from './rocketmq/status.ts'

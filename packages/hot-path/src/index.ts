@@ -7,11 +7,25 @@ export { EntrySeal } from './entry-seal.ts'
 export * as FilterKind from './filter-kinds.ts'
 export { type FilterNode, FilterProgram } from './filter-program.ts'
 export { GrantCells } from './grant-cells.ts'
-export { ARENA as ARENA_AT, MAX_GRANTS, SEEN_KEYS_LIMIT } from './layout.ts'
+export { type KeyRoute, packKeyRoute } from './key-route.ts'
+export {
+  ARENA as ARENA_AT,
+  KEY_HASH_FLAG,
+  MAX_GRANTS,
+  MAX_PACK_ENTRIES_BYTES,
+  MAX_PACKED_MESSAGES,
+  MAX_QUOTA_DELAY_MS,
+  QUOTA_BURST_MS,
+  QUOTA_STEP_MS,
+  SEEN_KEYS_LIMIT,
+} from './layout.ts'
 export { allocateWorkMemory, usesWebAssembly } from './memory.ts'
 export { MAX_FILTER_MESSAGES, MessageFilterWork } from './message-filter.ts'
+export { loadPacker, MessagePacker } from './message-packer.ts'
 export { openWorkModule, type WorkExports, type WorkModule } from './module.ts'
 export { SharedSeenKeys } from './seen-keys.ts'
+export { type MeterCounts, SendMeters } from './send-meters.ts'
+export { SendVerifier } from './send-verifier.ts'
 /** @deprecated Use `SendCapacity`. */
 export type { SendCapacity as SendRoom } from './send-work.ts'
 export {

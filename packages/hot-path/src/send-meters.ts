@@ -3,7 +3,7 @@
  * `assembly/quota.ts`. Invariants: only the module writes the counters, and they never fall; both
  * threads change the time until which a quota is spent atomically.
  */
-import { spend } from '@ringledger/base/internal'
+import { spend } from '@ringledger/base'
 import {
   MAX_METERS,
   METER_BODY_BYTES,

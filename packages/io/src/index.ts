@@ -16,6 +16,7 @@ export {
   type TableSnapshot,
 } from './backup/backup.ts'
 export type { TransferOptions } from './backup/copy-file.ts'
+export * from './backup/fenced-store.ts'
 export {
   confirmStoreMoved,
   type ForceRequest,
@@ -23,9 +24,11 @@ export {
   forceStore,
   type SurvivorReport,
 } from './backup/force.ts'
+export * from './backup/machine-snapshot.ts'
 export type { BackupInfo } from './backup/manifest.ts'
 export { rejectPartialRestore } from './backup/offline.ts'
 export { type RestoreMode, type RestoreRequest, restoreStore } from './backup/restore.ts'
+export { restoreFromLog } from './backup/restore-log.ts'
 export {
   type Disk,
   DiskError,
@@ -38,6 +41,7 @@ export { FakeDisk, type FakeFault, type FakeOperation } from './disk/disk-fake.t
 export { NodeDisk } from './disk/disk-node.ts'
 export { type DiskUsage, diskUsage } from './disk/disk-usage.ts'
 export { removeLeftLock, waitForHolder } from './disk/lock.ts'
+export { entriesAfterFork } from './entries/after-fork.ts'
 export { BLOCKS_AROUND_BYTES, LogFileReader, type LogRange } from './entries/log-file-reader.ts'
 export {
   DEFAULT_INDEX_SEGMENT_BYTES,
@@ -47,6 +51,8 @@ export {
   type StoreLayout,
   storeLayout,
 } from './files/config.ts'
+export { readFence, saveFence } from './files/fence-file.ts'
+export { peekIdentity } from './files/identity-file.ts'
 export {
   type Damage,
   type Hole,
@@ -57,7 +63,13 @@ export {
 export { sequenceOfSlot } from './files/slot-file.ts'
 export type { Finding } from './repair/repair-dependencies.ts'
 export { LogStore } from './store/log-store.ts'
-export { confirmMovedStore, forceNewGroup, readIdentity } from './store/new-group.ts'
+export {
+  confirmMovedStore,
+  forceNewGroup,
+  nothingToSupersede,
+  readIdentity,
+  type Supersede,
+} from './store/new-group.ts'
 export { openStore } from './store/recovery.ts'
 export { IoAgent, type IoAgentOptions } from './thread/io-agent.ts'
 export {

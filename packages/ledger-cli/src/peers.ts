@@ -2,8 +2,7 @@
  * Parses replica lists in DLedger's command-line format: `n0-host:port;n1-host:port`. By default a
  * replica's client port is 1000 above its peer port, so one list covers both.
  */
-import { LedgerError } from '@ringledger/base'
-import { shellWord } from '@ringledger/base/internal'
+import { LedgerError, shellWord } from '@ringledger/base'
 
 /** How far the default client port is above the peer port. */
 export const CLIENT_PORT_DISTANCE = 1000

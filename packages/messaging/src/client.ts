@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto'
 import { tracingChannel } from 'node:diagnostics_channel'
 import { clearInterval, clearTimeout, setInterval, setTimeout } from 'node:timers'
 import { createSecureContext } from 'node:tls'
-import { parseReportedAddress } from '@ringledger/base/internal'
+import { parseReportedAddress } from '@ringledger/base'
 import {
   groupNameProblem,
   RequestCode,

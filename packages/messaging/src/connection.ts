@@ -6,7 +6,7 @@
 import { connect as connectTcp, isIP, type Socket } from 'node:net'
 import { clearInterval, setImmediate, setInterval } from 'node:timers'
 import { connect as connectTls, type TLSSocket } from 'node:tls'
-import { parseReportedAddress } from '@ringledger/base/internal'
+import { parseReportedAddress } from '@ringledger/base'
 import {
   type CommandInit,
   decodeCommand,

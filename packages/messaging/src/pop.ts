@@ -9,15 +9,16 @@ import { setImmediate } from 'node:timers'
 import {
   checkMessage,
   decodeMessage,
+  orderLevelOf,
   parseJsonBody,
   type RemotingCommand,
   RequestCode,
   ResponseCode,
+  retryBackoffOf,
   retryTopicOf,
   type StoredMessage,
   type SubscriptionGroupConfig,
 } from '@ringledger/protocol'
-import { orderLevelOf, retryBackoffOf } from '@ringledger/protocol/internal'
 import { MessagingError } from './api.ts'
 import type { Request } from './connection.ts'
 import { rejection } from './errors.ts'

@@ -7,8 +7,13 @@
  */
 import { performance } from 'node:perf_hooks'
 import { clearInterval, setImmediate, setInterval } from 'node:timers'
-import { encodeBatch, type RemotingCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
-import { consistentHash } from '@ringledger/protocol/internal'
+import {
+  consistentHash,
+  encodeBatch,
+  type RemotingCommand,
+  RequestCode,
+  ResponseCode,
+} from '@ringledger/protocol'
 import { MessagingError, type Receipt, type SendOptions } from './api.ts'
 import type { Request } from './connection.ts'
 import { asError, isTransient, rejection } from './errors.ts'

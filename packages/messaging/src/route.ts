@@ -6,12 +6,12 @@ import { performance } from 'node:perf_hooks'
 import {
   isReadable,
   isWriteable,
+  parseAbsentBrokers,
   parseJsonBody,
   type RemotingCommand,
   RequestCode,
   type TopicRouteData,
 } from '@ringledger/protocol'
-import { parseAbsentBrokers } from '@ringledger/protocol/internal'
 import { MessagingError } from './api.ts'
 import type { Connection, Request } from './connection.ts'
 import { asError, isTransient, rejection } from './errors.ts'

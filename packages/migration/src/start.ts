@@ -10,17 +10,15 @@ import { replaceText } from '@ringledger/io/readers'
 import {
   forgetForeignRun,
   hasRunPlain,
+  isForeign,
+  keepExpiredQueues,
   type LegacyLog,
   migrateLegacyLog,
   NO_LEGACY_LOG,
   plainLogFiles,
-} from '@ringledger/plain-log'
-import {
-  isForeign,
-  keepExpiredQueues,
   saveOwnListing,
   takeOverTables,
-} from '@ringledger/plain-log/state'
+} from '@ringledger/plain-log'
 import { rejectHalfAdopted } from './adopt/marker.ts'
 import type { LegacyLogAgreement } from './agreement/agreement.ts'
 import type { MigratingReplica } from './live/migrating-replica.ts'

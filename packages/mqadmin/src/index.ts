@@ -10,6 +10,8 @@ export {
 export type { AdminCommand, OptionSpec } from './client/command.ts'
 export { credentialsFrom, tlsFrom } from './client/credentials.ts'
 export { AdminError, RejectedError, UsageError } from './client/errors.ts'
+export { updateSubGroup } from './commands/consumers/consumer-group-change.ts'
+export { deleteRoutes, updateTopic } from './commands/topics/topic-change.ts'
 export { knownBrokers, promptlyKnownBrokers } from './queries/known-brokers.ts'
 export { messageFilter } from './queries/message-filter.ts'
 export {

@@ -5,6 +5,7 @@
  */
 import {
   booleanSetting,
+  checkBindAddress,
   choiceSetting,
   integerSetting,
   LOG_LEVELS,
@@ -13,7 +14,6 @@ import {
   type SettingValues,
   textSetting,
 } from '@ringledger/base'
-import { checkBindAddress } from '@ringledger/base/internal'
 
 const flag = (defaultValue: boolean, doc: string): Setting<boolean> =>
   booleanSetting({ doc, defaultValue })

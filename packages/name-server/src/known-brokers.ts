@@ -5,13 +5,13 @@
  * succeeds even if it cannot be recorded.
  */
 import { type Clock, type EventLog, LedgerError } from '@ringledger/base'
+import type { ReplicaOrigin } from '@ringledger/protocol'
 import {
   formatKnownBroker,
   KNOWN_BROKERS_NAMESPACE,
   type KnownBroker,
   parseKnownBroker,
 } from '@ringledger/protocol'
-import type { ReplicaOrigin } from '@ringledger/protocol/internal'
 import type { KvConfig } from './kv.ts'
 
 /** More than any cluster has; the limit keeps invented names from filling the table. */

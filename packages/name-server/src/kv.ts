@@ -6,8 +6,7 @@
 
 import { readFileSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { LedgerError, makeDirectory } from '@ringledger/base'
-import { LIMITS, onDisk, replaceFile } from '@ringledger/base/internal'
+import { LedgerError, LIMITS, makeDirectory, onDisk, replaceFile } from '@ringledger/base'
 import { parseLenientJson } from '@ringledger/protocol'
 
 /** The namespace of ordered topics: topic → number of queues per broker, `brokerA:4;brokerB:4`. */

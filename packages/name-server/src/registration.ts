@@ -4,6 +4,7 @@
  */
 import { crc32, inflateSync } from 'node:zlib'
 import { isIdentifier, LedgerError } from '@ringledger/base'
+import type { ReplicaOrigin } from '@ringledger/protocol'
 import {
   asJsonObject,
   type DataVersion,
@@ -18,7 +19,6 @@ import {
   type QueueMappingInfo,
   type RemotingCommand,
 } from '@ringledger/protocol'
-import type { ReplicaOrigin } from '@ringledger/protocol/internal'
 import { readDataVersion } from './data-version.ts'
 import { requireAddress, requireName } from './fields.ts'
 import { isPlainName, isTopicName } from './names.ts'

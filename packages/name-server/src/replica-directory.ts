@@ -3,7 +3,7 @@
  * its broker id to another one, so that it shows both sides of a split brain. Invariant: an entry
  * ends with its connection or its timeout, and their number is bounded.
  */
-import type { ReplicaOrigin } from '@ringledger/protocol/internal'
+import type { ReplicaOrigin } from '@ringledger/protocol'
 
 export interface ListedReplica {
   readonly brokerName: string

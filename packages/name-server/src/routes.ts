@@ -5,10 +5,9 @@
  * topics without queues or clusters without broker names.
  */
 
-import { type Clock, LedgerError } from '@ringledger/base'
-import { LIMITS, type LimitUsage, minOf } from '@ringledger/base/internal'
+import { type Clock, LedgerError, LIMITS, type LimitUsage, minOf } from '@ringledger/base'
+import type { ReplicaOrigin } from '@ringledger/protocol'
 import { type DataVersion, isRetryTopic, isWriteable, TopicPerm } from '@ringledger/protocol'
-import type { ReplicaOrigin } from '@ringledger/protocol/internal'
 import type { NameServerSettings } from './config.ts'
 import { sameDataVersion } from './data-version.ts'
 import { DepartedBrokers } from './departed-brokers.ts'

@@ -4,22 +4,25 @@
  * malformed, stops the process.
  */
 
+import type { ConfigOrigin } from '@ringledger/base'
 import {
   type Clock,
+  connectionsWithinFiles,
   DebugLog,
   defaultValues,
   type EventLog,
   eventLogOf,
+  Guard,
   isLogged,
   LedgerError,
   LogRateLimiter,
   type LogSink,
+  MAX_CONNECTIONS,
   openFileLimit,
   sinkOf,
   systemClock,
+  usageOf,
 } from '@ringledger/base'
-import type { ConfigOrigin } from '@ringledger/base/internal'
-import { connectionsWithinFiles, Guard, MAX_CONNECTIONS, usageOf } from '@ringledger/base/internal'
 import {
   type Connection,
   RemotingListener,

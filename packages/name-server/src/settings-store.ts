@@ -3,13 +3,7 @@
  * (318). An update is atomic.
  */
 import type { ConfigEntry } from '@ringledger/base'
-import {
-  type Change,
-  type ConfigOrigin,
-  keepChange,
-  readChange,
-  rejection,
-} from '@ringledger/base/internal'
+import { type Change, type ConfigOrigin, keepChange, readChange, rejection } from '@ringledger/base'
 import {
   liveSchema,
   NAME_SERVER_BLACK_LIST,

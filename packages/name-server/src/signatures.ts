@@ -9,8 +9,8 @@ import {
   type Credentials,
   isSignedWith,
   type RemotingCommand,
+  secretDigestOf,
 } from '@ringledger/protocol'
-import { secretDigestOf } from '@ringledger/protocol/internal'
 
 const OPEN_TO_ALL: ReadonlySet<number> = new Set<number>([
   Code.GET_KV_CONFIG,

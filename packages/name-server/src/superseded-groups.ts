@@ -2,9 +2,14 @@
  * The group ids whose replicas this name server rejects, saved in its KV configuration. Invariant:
  * a claim applies even if it cannot be saved; the successor repeats it in every registration.
  */
-import { type EventLog, LedgerError } from '@ringledger/base'
-import { parseSuccessions, type Succession, withEarlierFork } from '@ringledger/base/internal'
-import { SUPERSEDED_NAMESPACE } from '@ringledger/protocol/internal'
+import {
+  type EventLog,
+  LedgerError,
+  parseSuccessions,
+  type Succession,
+  withEarlierFork,
+} from '@ringledger/base'
+import { SUPERSEDED_NAMESPACE } from '@ringledger/protocol'
 import type { KvConfig } from './kv.ts'
 
 /** Beyond this the oldest is dropped, so that invented ids cannot fill the KV configuration. */

@@ -10,7 +10,7 @@
 import type { BlockList, Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
 import type { LogRateLimiter } from '@ringledger/base'
-import { Guard } from '@ringledger/base/internal'
+import { Guard } from '@ringledger/base'
 import {
   encodeCommand,
   isOneway,

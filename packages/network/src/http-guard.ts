@@ -1,6 +1,6 @@
 /** Puts the guard around an HTTP handler. Invariant: an exception fails only its request. */
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
-import type { Guard } from '@ringledger/base/internal'
+import type { Guard } from '@ringledger/base'
 
 type Handler = (request: IncomingMessage, response: ServerResponse) => unknown
 

@@ -1,7 +1,6 @@
 /** Binds a server to its port, with error messages for operators if that fails. */
 import { type AddressInfo, connect, createServer, type Server } from 'node:net'
-import { LedgerError } from '@ringledger/base'
-import { shellWord } from '@ringledger/base/internal'
+import { LedgerError, shellWord } from '@ringledger/base'
 
 export interface ListenAddress {
   readonly host: string

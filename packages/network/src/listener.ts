@@ -7,13 +7,15 @@
  */
 
 import { createServer, type Server, type Socket } from 'node:net'
-import { eventLogOf, logEvent, openFileLimit } from '@ringledger/base'
 import {
   CAN_SHARE_READ_BUFFER,
   connectionsWithinFiles,
+  eventLogOf,
   Guard,
+  logEvent,
   MAX_CONNECTIONS,
-} from '@ringledger/base/internal'
+  openFileLimit,
+} from '@ringledger/base'
 import {
   Connection,
   type ConnectionContext,

@@ -14,12 +14,13 @@ import { createServer, type Server, type Socket } from 'node:net'
 import {
   type LogRateLimiter,
   logEvent,
+  minOf,
   NO_IDENTITY,
   type Random,
   type ReplicaIdentity,
   releaseText,
+  shellWord,
 } from '@ringledger/base'
-import { minOf, shellWord } from '@ringledger/base/internal'
 import { ALL_CAPABILITIES, Capability, capabilityFields, capabilityMask } from './capabilities.ts'
 import { listenOn } from './listen.ts'
 import { connectionLogLimiter, type NetworkLog, silentLog } from './log.ts'

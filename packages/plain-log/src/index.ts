@@ -15,3 +15,27 @@ export type { PlainIoNote, PlainIoWorkerData } from './plain-mode/io-notes.ts'
 export { type PlainIoShared, PlainIoWords } from './plain-mode/io-words.ts'
 export type { PlainRecovered } from './plain-mode/recovery.ts'
 export type { LogPaths, TableTexts } from './settings.ts'
+export { isDirectory, names } from './state/config-file.ts'
+export { isForeign, keepExpiredQueues, takeOverTables } from './state/foreign-state.ts'
+export { type StateProblem, stateProblems } from './state/inventory.ts'
+export {
+  expiredQueueEnds,
+  isQueueEndRow,
+  parseQueueEnds,
+  QUEUE_ENDS_FILE,
+  readQueueEnds,
+  saveQueueEnds,
+} from './state/queue-ends.ts'
+export {
+  parseListings,
+  QUEUE_LISTINGS_FILE,
+  type QueueListing,
+  saveOwnListing,
+} from './state/queue-listing.ts'
+export { withRequestModes } from './state/table-conversion.ts'
+export {
+  readTableTexts,
+  saveFromPeers,
+  TAKEN_OVER_FILE,
+  writeTableText,
+} from './state/table-files.ts'

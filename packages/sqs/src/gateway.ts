@@ -4,10 +4,16 @@
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { setTimeout as delay } from 'node:timers/promises'
-import { eventLogOf, LogRateLimiter, type LogSink, systemClock } from '@ringledger/base'
-import { formatHostPort, Guard } from '@ringledger/base/internal'
+import {
+  eventLogOf,
+  formatHostPort,
+  Guard,
+  LogRateLimiter,
+  type LogSink,
+  systemClock,
+} from '@ringledger/base'
 import type { ListenAddress, TlsServerSettings } from '@ringledger/network'
-import { guardedHttp, limitHttpConnections, listenOn } from '@ringledger/network/internal'
+import { guardedHttp, limitHttpConnections, listenOn } from '@ringledger/network'
 import type { Services } from './actions/context.ts'
 import { Notices } from './actions/notices.ts'
 import { Access } from './cluster/access.ts'

@@ -1,5 +1,5 @@
 /** The gateway's metrics, in Prometheus' text format. Invariant: no client chooses a label. */
-import type { Guard } from '@ringledger/base/internal'
+import type { Guard } from '@ringledger/base'
 import type { Services } from './actions/context.ts'
 import type { Memory } from './memory.ts'
 import type { Port } from './port.ts'

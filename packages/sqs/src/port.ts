@@ -4,20 +4,18 @@
  */
 import { createServer as createHttpServer, type RequestListener, type Server } from 'node:http'
 import { type BlockList, createServer, type Socket } from 'node:net'
+import type { Guard } from '@ringledger/base'
 import { type EventLog, type LogSink, openFileLimit } from '@ringledger/base'
-import type { Guard } from '@ringledger/base/internal'
-import {
-  hostText,
-  type ListenAddress,
-  loadBalancers,
-  type TlsServerSettings,
-} from '@ringledger/network'
 import {
   ConnectionSniffer,
+  hostText,
+  type ListenAddress,
   limitHttpConnections,
   listenOn,
+  loadBalancers,
   TlsAcceptor,
-} from '@ringledger/network/internal'
+  type TlsServerSettings,
+} from '@ringledger/network'
 
 export interface PortOptions {
   readonly tls: TlsServerSettings | undefined

@@ -9,7 +9,7 @@ export const ACCESS: Bug[] = bugSet('access', { oracle: 'access', seeds: 40, fai
     breaks: 'an action after a comma and a space is dropped',
     edits: [
       [
-        'packages/mqadmin/src/commands/acl.ts',
+        'packages/mqadmin/src/commands/access/acl.ts',
         'splitWords(actions)',
         "splitWords(actions.replace(/, \\w+/g, ''))",
       ],
@@ -20,7 +20,7 @@ export const ACCESS: Bug[] = bugSet('access', { oracle: 'access', seeds: 40, fai
     breaks: 'an unknown action is dropped instead of rejected',
     edits: [
       [
-        'packages/broker/src/service/access/acl-syntax.ts',
+        'packages/acl/src/acl-syntax.ts',
         "itemsOf(fields.actions, 'actions')",
         "fields.actions.filter((one) => wordIn([...ACTIONS, 'All'], one))",
       ],
@@ -29,13 +29,7 @@ export const ACCESS: Bug[] = bugSet('access', { oracle: 'access', seeds: 40, fai
   {
     name: 'blankInNameStored',
     breaks: 'a resource name with a space is stored',
-    edits: [
-      [
-        'packages/broker/src/service/access/acl-syntax.ts',
-        'if (character !== undefined)',
-        'if (false)',
-      ],
-    ],
+    edits: [['packages/acl/src/acl-syntax.ts', 'if (character !== undefined)', 'if (false)']],
   },
   {
     name: 'repeatedOptionDropped',
@@ -45,44 +39,36 @@ export const ACCESS: Bug[] = bugSet('access', { oracle: 'access', seeds: 40, fai
   {
     name: 'remedyOverridesDeny',
     breaks: 'a remedy weakens a Deny',
-    edits: [
-      [
-        'packages/broker/src/service/access/acl-effects.ts',
-        'weakenedDenial(entries, added) ??',
-        '',
-      ],
-    ],
+    edits: [['packages/acl/src/acl-effects.ts', 'weakenedDenial(entries, added) ??', '']],
   },
   {
     name: 'remedyDropsActions',
     breaks: 'a remedy drops the actions of the entry that it replaces',
-    edits: [
-      ['packages/broker/src/service/access/acl-effects.ts', '...(replaced?.actions ?? []), ', ''],
-    ],
+    edits: [['packages/acl/src/acl-effects.ts', '...(replaced?.actions ?? []), ', '']],
   },
   {
     name: 'remedyDropsAddresses',
     breaks: 'a remedy drops the source addresses of an entry',
-    edits: [
-      ['packages/broker/src/service/access/acl-effects.ts', '...(isConfined && { sourceIps })', ''],
-    ],
+    edits: [['packages/acl/src/acl-effects.ts', '...(isConfined && { sourceIps })', '']],
   },
   {
     name: 'remedyTakesWildcard',
     breaks: 'a remedy grants a wildcard that a client has sent as a name',
-    edits: [['packages/broker/src/service/access/acl-effects.ts', '@+#-]', '@+#*-]']],
+    edits: [['packages/acl/src/acl-effects.ts', '@+#-]', '@+#*-]']],
   },
   {
     name: 'remedyChangesAllBrokerGroups',
     breaks: 'a remedy changes all broker groups although their ACLs differ',
-    edits: [['packages/mqadmin/src/doctor/acl-remedies.ts', 'isUnanimous ?', 'true ?']],
+    edits: [
+      ['packages/mqadmin/src/doctor/applications/acl-remedies.ts', 'isUnanimous ?', 'true ?'],
+    ],
   },
   {
     name: 'differenceLiftsDeny',
     breaks: 'the remedy for differing ACLs lifts a Deny',
     edits: [
       [
-        'packages/mqadmin/src/doctor/access-differences.ts',
+        'packages/mqadmin/src/doctor/applications/access-differences.ts',
         'if (denial !== undefined)',
         'if (false)',
       ],

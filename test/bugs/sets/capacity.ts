@@ -13,7 +13,7 @@ export const CAPACITY: Bug[] = bugSet('capacity', { oracle: 'test' }, [
       [
         'packages/store/src/state/access-tables.ts',
         '  return known.find(isText) ?? (known as Row[])\n}',
-        "  return known.length > LIMITS.users.capacity ? 'too many rows' : known\n}\nimport { LIMITS } from '@ringledger/base/internal'",
+        "  return known.length > LIMITS.users.capacity ? 'too many rows' : known\n}\nimport { LIMITS } from '@ringledger/base'",
       ],
     ],
   },
@@ -37,7 +37,7 @@ export const CAPACITY: Bug[] = bugSet('capacity', { oracle: 'test' }, [
     test: [TEST, 'consumerOffsets:'],
     edits: [
       [
-        'packages/broker/src/service/consuming/groups/offsets.ts',
+        'packages/broker/src/service/consuming/groups/offsets/offsets.ts',
         ' + this.#unstored.size + this.#addedByResets',
         '',
       ],

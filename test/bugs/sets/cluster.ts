@@ -138,6 +138,6 @@ export const CLUSTER: Bug[] = bugSet('cluster', { oracle: 'broker', from: 1_000_
     name: 'static-drained',
     breaks: 'a broker group with queues of a static topic is drained',
     suits: withScaling('static'),
-    edits: [['packages/mqadmin/src/commands/drain.ts', 'fixed.length > 0', 'false']],
+    edits: [['packages/mqadmin/src/commands/cluster/drain.ts', 'fixed.length > 0', 'false']],
   },
 ])

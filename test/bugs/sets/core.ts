@@ -51,7 +51,7 @@ export const CORE: Bug[] = bugSet('core', { oracle: 'broker', seeds: 40 }, [
     suits: (seed) => seed.hasProcedures,
     edits: [
       [
-        'packages/broker/src/service/consuming/groups/stale-offsets.ts',
+        'packages/broker/src/service/consuming/groups/offsets/stale-offsets.ts',
         'point === undefined',
         'true',
       ],
@@ -63,7 +63,7 @@ export const CORE: Bug[] = bugSet('core', { oracle: 'broker', seeds: 40 }, [
     suits: CLOCK_STEPS,
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/redelivery.ts',
+        'packages/broker/src/service/consuming/pop/redelivery/redelivery.ts',
         'msgPhysicalOffset(bytes, 0) < recordPosition',
         'new MessageView(bytes).storeTimestampMs <= checkpoint.popTimeMs + 60_000',
       ],
@@ -132,7 +132,7 @@ export const CORE: Bug[] = bugSet('core', { oracle: 'broker', seeds: 40 }, [
     suits: (seed) => ALONE(seed) && seed.hasStuckGroup && limitOf(seed, 'MIN_RECORDS_BEHIND') === 8,
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/checkpoint-log.ts',
+        'packages/broker/src/service/consuming/pop/records/checkpoint-log.ts',
         'RECORDS_BEHIND_PER_OPEN * this.#openCount',
         '0',
       ],
@@ -161,7 +161,7 @@ export const CORE: Bug[] = bugSet('core', { oracle: 'broker', seeds: 40 }, [
       seed.faultPhaseMs > 6_000,
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/open-pop-limit.ts',
+        'packages/broker/src/service/consuming/pop/records/open-pop-limit.ts',
         'this.countOf(group) >= Math.max(MIN_SHARE, maxOpenPops - this.#size)',
         'this.#size >= maxOpenPops',
       ],
@@ -233,7 +233,7 @@ export const CORE: Bug[] = bugSet('core', { oracle: 'broker', seeds: 40 }, [
     suits: (seed) => FAILOVERS(seed) && seed.invisibleMs === 3_000 && seed.faultPhaseMs > 6_000,
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/checkpoint-log.ts',
+        'packages/broker/src/service/consuming/pop/records/checkpoint-log.ts',
         'this.#queue.release(next, nowMs)',
         'this.#queue.release(Math.min(next + 1, end), nowMs)',
       ],
@@ -245,7 +245,7 @@ export const CORE: Bug[] = bugSet('core', { oracle: 'broker', seeds: 40 }, [
     suits: FAILOVERS,
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/checkpoint-log.ts',
+        'packages/broker/src/service/consuming/pop/records/checkpoint-log.ts',
         "read.kind === 'done'",
         'false',
       ],
@@ -257,7 +257,7 @@ export const CORE: Bug[] = bugSet('core', { oracle: 'broker', seeds: 40 }, [
     suits: FAILOVERS,
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/checkpoint-log.ts',
+        'packages/broker/src/service/consuming/pop/records/checkpoint-log.ts',
         'nowMs - Math.max(0, wallMs - record.messages.popTimeMs)',
         'nowMs - record.messages.invisibleMs',
       ],
@@ -269,7 +269,7 @@ export const CORE: Bug[] = bugSet('core', { oracle: 'broker', seeds: 40 }, [
     suits: FAILOVERS,
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/offset-recovery.ts',
+        'packages/broker/src/service/consuming/pop/records/offset-recovery.ts',
         'nextOffset > knownOffset',
         'false',
       ],
@@ -281,7 +281,7 @@ export const CORE: Bug[] = bugSet('core', { oracle: 'broker', seeds: 40 }, [
     suits: FAILOVERS,
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/order-recovery.ts',
+        'packages/broker/src/service/consuming/pop/records/order-recovery.ts',
         'hadMessage(this.#context, queue, lastOffset, notedAt)',
         'delivery.isDone',
       ],

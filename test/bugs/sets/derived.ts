@@ -5,7 +5,7 @@ const SERVICE = 'packages/broker/src/service'
 const CONSUMING = `${SERVICE}/consuming`
 const KEEPER = `${CONSUMING}/derived/lane-keeper.ts`
 const READERS = `${CONSUMING}/derived/readers.ts`
-const STARTS = `${CONSUMING}/groups/initial-offsets.ts`
+const STARTS = `${CONSUMING}/groups/offsets/initial-offsets.ts`
 const LANE_TESTS = `${CONSUMING}/derived/lanes.test.ts`
 const READER_TESTS = `${SERVICE}/grpc/readers.test.ts`
 
@@ -182,7 +182,9 @@ export const DERIVED: Bug[] = bugSet(
       breaks: 'the long poll of a reader that has ended gets the whole topic',
       oracle: 'test',
       test: [READER_TESTS, 'a long poll that outlives'],
-      edits: [[`${CONSUMING}/pop/topic-source.ts`, 'isReaderName(pop.group) && ', 'false && ']],
+      edits: [
+        [`${CONSUMING}/pop/delivery/topic-source.ts`, 'isReaderName(pop.group) && ', 'false && '],
+      ],
     },
   ],
 )

@@ -5,7 +5,7 @@ const TRIALS = ['test/sim/drain/drain.test.ts', 'no planned change'] as const
 const REMOVAL = ['test/sim/drain/drain.test.ts', 'a removed replica'] as const
 const DRAIN_FILE = 'packages/network/src/group/connection-drain.ts'
 const GROUPS = 'packages/broker/src/service/consuming/groups'
-const ROSTER_TEST = `${GROUPS}/roster.test.ts`
+const ROSTER_TEST = `${GROUPS}/members/roster.test.ts`
 const STALL = /waits for more than/
 const FORGOTTEN = /is unknown|queues move/
 
@@ -68,14 +68,14 @@ export const DRAIN: Bug[] = bugSet('drain', { oracle: 'test', test: TRIALS, seed
     name: 'roster-not-listed',
     breaks: 'a new leader gives the queues of silent consumers to the others',
     failure: /queues move/,
-    edits: [[`${GROUPS}/roster.ts`, 'ms < ROSTER_LISTED_MS ? id : []', '[]']],
+    edits: [[`${GROUPS}/members/roster.ts`, 'ms < ROSTER_LISTED_MS ? id : []', '[]']],
   },
   {
     name: 'reset-is-exit',
     breaks: 'a leader forgets the consumer whose connection it has drained',
     test: [ROSTER_TEST, 'the reset of a drain'],
     seeds: 1,
-    edits: [[`${GROUPS}/roster.ts`, 'this.#drained.add(connectionId)', '']],
+    edits: [[`${GROUPS}/members/roster.ts`, 'this.#drained.add(connectionId)', '']],
   },
   {
     name: 'roster-rejuvenated',
@@ -83,7 +83,11 @@ export const DRAIN: Bug[] = bugSet('drain', { oracle: 'test', test: TRIALS, seed
     test: [ROSTER_TEST, 'passing an entry on'],
     seeds: 1,
     edits: [
-      [`${GROUPS}/roster.ts`, 'Math.ceil(silentMs)', 'silentMs < ROSTER_LISTED_MS ? 0 : silentMs'],
+      [
+        `${GROUPS}/members/roster.ts`,
+        'Math.ceil(silentMs)',
+        'silentMs < ROSTER_LISTED_MS ? 0 : silentMs',
+      ],
     ],
   },
 ])

@@ -59,7 +59,11 @@ export const GRAY: Bug[] = bugSet('gray', { oracle: 'broker', from: 100_000_000,
     failure: /doctor calls the running/,
     suits: (scenario) => atLeast('allDisks', 5_000)(scenario) && scenario.gray?.sharesDisk === true,
     edits: [
-      ['packages/mqadmin/src/doctor/group-state.ts', 'PRESENCES[status.error.silence]', "'down'"],
+      [
+        'packages/mqadmin/src/doctor/facts/group-state.ts',
+        'PRESENCES[status.error.silence]',
+        "'down'",
+      ],
     ],
   },
   {

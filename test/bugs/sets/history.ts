@@ -269,7 +269,7 @@ export const HISTORY: Bug[] = bugSet('history', { oracle: 'broker', from: 75_000
     suits: OVERTAKEN,
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/pop-scan.ts',
+        'packages/broker/src/service/consuming/pop/delivery/pop-scan.ts',
         'this.#unfetched.push({ queue, offset })',
         'this.#positions.skipTo(queue.topic, group, queue.queueId, queue.localMinOffset)',
       ],
@@ -282,7 +282,7 @@ export const HISTORY: Bug[] = bugSet('history', { oracle: 'broker', from: 75_000
     suits: OVERTAKEN,
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/redelivery.ts',
+        'packages/broker/src/service/consuming/pop/redelivery/redelivery.ts',
         "bytes === 'gone'",
         "bytes === 'gone' || queue.isInHistory(offset)",
       ],
@@ -295,7 +295,7 @@ export const HISTORY: Bug[] = bugSet('history', { oracle: 'broker', from: 75_000
     suits: inDrill('outage'),
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/redelivery.ts',
+        'packages/broker/src/service/consuming/pop/redelivery/redelivery.ts',
         'this.#fetching += change',
         'this.#loading += change',
       ],
@@ -308,7 +308,7 @@ export const HISTORY: Bug[] = bugSet('history', { oracle: 'broker', from: 75_000
     suits: inDrill('outage'),
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/redelivery.ts',
+        'packages/broker/src/service/consuming/pop/redelivery/redelivery.ts',
         'error instanceof RequestError',
         'false',
       ],
@@ -321,12 +321,12 @@ export const HISTORY: Bug[] = bugSet('history', { oracle: 'broker', from: 75_000
     suits: OVERTAKEN,
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/checkpoint-log.ts',
+        'packages/broker/src/service/consuming/pop/records/checkpoint-log.ts',
         'state.history.topics.size > 0',
         'false',
       ],
       [
-        'packages/broker/src/service/consuming/pop/checkpoint-log.ts',
+        'packages/broker/src/service/consuming/pop/records/checkpoint-log.ts',
         'store.state.history.topics.size === 0',
         'true',
       ],
@@ -339,7 +339,7 @@ export const HISTORY: Bug[] = bugSet('history', { oracle: 'broker', from: 75_000
     suits: OVERTAKEN,
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/redelivery.ts',
+        'packages/broker/src/service/consuming/pop/redelivery/redelivery.ts',
         'popTarget(group, poppedTopicOf(topic, group), this.#retryTopicOf(topic, group))',
         'popTarget(group, undefined, this.#retryTopicOf(topic, group))',
       ],
@@ -365,7 +365,7 @@ export const HISTORY: Bug[] = bugSet('history', { oracle: 'broker', from: 75_000
     suits: OVERTAKEN,
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/ack-request.ts',
+        'packages/broker/src/service/consuming/pop/model/ack-request.ts',
         '[queues.keptMinOffset(topic, queueId), queues.maxOffset(topic, queueId)]',
         '[queues.find(topic, queueId)?.loggedMinOffset ?? 0, queues.maxOffset(topic, queueId)]',
       ],
@@ -427,7 +427,7 @@ export const HISTORY: Bug[] = bugSet('history', { oracle: 'broker', from: 75_000
     suits: OVERTAKEN,
     edits: [
       [
-        'packages/broker/src/service/consuming/groups/initial-offsets.ts',
+        'packages/broker/src/service/consuming/groups/offsets/initial-offsets.ts',
         'queue.localMinOffset > 0',
         'queue.minOffset > 0',
       ],

@@ -37,14 +37,18 @@ export const HOLDS: Bug[] = bugSet('holds', { oracle: 'test' }, [
     name: 'holder-not-replayed',
     breaks: 'a new leader does not know who holds a message',
     test: [TEST, "a lease outlasts the leader's death, and ends with its consumer: key order"],
-    edits: [[`${POP}/revive-records.ts`, '(order ?? former)?.holder', 'undefined']],
+    edits: [[`${POP}/records/revive-records.ts`, '(order ?? former)?.holder', 'undefined']],
   },
   {
     name: 'left-connection-releases',
     breaks: 'the end of a connection that its consumer has left releases adopted messages',
     test: [TEST, 'a connection that its consumer has left cannot release its messages: unordered'],
     edits: [
-      [`${POP}/leases.ts`, 'lease?.renewer !== undefined && lease.renewer !== renewer', 'false'],
+      [
+        `${POP}/records/leases.ts`,
+        'lease?.renewer !== undefined && lease.renewer !== renewer',
+        'false',
+      ],
     ],
   },
 ])

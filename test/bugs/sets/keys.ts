@@ -56,7 +56,7 @@ export const KEYS: Bug[] = bugSet('keys', { oracle: 'broker', from: 400_000_000,
     suits: (seed) => PLAIN(seed) && seed.members >= 3,
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/checkpoint-log.ts',
+        'packages/broker/src/service/consuming/pop/records/checkpoint-log.ts',
         'Math.min(next, firstRecord)',
         'next',
       ],

@@ -20,7 +20,7 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
     from: 400_000_001,
     edits: [
       [
-        'packages/broker/src/service/consuming/groups/order-level.ts',
+        'packages/broker/src/service/consuming/groups/members/order-level.ts',
         'presence(FOR_KEY_ORDER)',
         'presence({ ...FOR_KEY_ORDER, reachMs: 0 })',
       ],
@@ -32,7 +32,7 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
     from: 400_000_001,
     edits: [
       [
-        'packages/mqadmin/src/commands/consumer-group-removal.ts',
+        'packages/mqadmin/src/commands/consumers/consumer-group-removal.ts',
         'retryCheck(ask, progress, FOR_STOPPED_CONSUMERS)',
         'ask()',
       ],
@@ -43,7 +43,7 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
     breaks: 'an offset reset applies to a later topic of the same name',
     edits: [
       [
-        'packages/broker/src/service/consuming/groups/offsets.ts',
+        'packages/broker/src/service/consuming/groups/offsets/offsets.ts',
         'if (isDeleted(reset)) this.#resets.delete(reset.topic, reset.group, reset.queueId)',
         ';',
       ],
@@ -54,7 +54,7 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
     breaks: 'the consumer lag is computed from another offset than consumers get',
     edits: [
       [
-        'packages/broker/src/service/consuming/groups/offsets.ts',
+        'packages/broker/src/service/consuming/groups/offsets/offsets.ts',
         'Math.max(this.query(topic, group, queueId), filteredTo)',
         'Math.max(this.#newest(topic, group, queueId), filteredTo)',
       ],
@@ -65,7 +65,7 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
     breaks: 'updateTopic resets the settings that it was not given',
     edits: [
       [
-        'packages/mqadmin/src/commands/topic-change.ts',
+        'packages/mqadmin/src/commands/topics/topic-change.ts',
         'topicSettingsAt(admin, one, topic)',
         'undefined',
       ],
@@ -83,7 +83,7 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
     breaks: 'retries are stranded after a switch between pull and POP',
     edits: [
       [
-        'packages/broker/src/service/consuming/groups/recent-readers.ts',
+        'packages/broker/src/service/consuming/groups/members/recent-readers.ts',
         'sinceMs) >= SWITCHED_AFTER_MS',
         'sinceMs) >= Infinity',
       ],
@@ -94,7 +94,7 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
     breaks: 'the retry topic of a topic with a history has none',
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/redelivery.ts',
+        'packages/broker/src/service/consuming/pop/redelivery/redelivery.ts',
         'popTarget(group, poppedTopicOf(topic, group), this.#retryTopicOf(topic, group))',
         'popTarget(group, undefined, this.#retryTopicOf(topic, group))',
       ],
@@ -105,7 +105,7 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
     breaks: 'a poison message takes its batch to the dead-letter queue',
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/suspects.ts',
+        'packages/broker/src/service/consuming/pop/delivery/suspects.ts',
         'if (!isRetry && window === undefined) return undefined',
         'return undefined',
       ],
@@ -116,7 +116,7 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
     breaks: 'a poison message takes prefetched messages to the dead-letter queue',
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/isolation.ts',
+        'packages/broker/src/service/consuming/pop/delivery/isolation.ts',
         'if (pushConsumer === undefined) return true',
         'return true',
       ],
@@ -127,7 +127,7 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
     breaks: 'after an outage, batches grow only slowly',
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/isolation.ts',
+        'packages/broker/src/service/consuming/pop/delivery/isolation.ts',
         'watch.isWary ? CREDIT_PER_SUCCESS * count : Number.POSITIVE_INFINITY',
         'CREDIT_PER_SUCCESS * count',
       ],
@@ -138,7 +138,7 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
     breaks: 'a push consumer prefetches the backlog, and one that joins gets nothing',
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/pop-delivery.ts',
+        'packages/broker/src/service/consuming/pop/delivery/pop-delivery.ts',
         'this.#prefetch.roomFor(pop, nowMs)',
         'Infinity',
       ],
@@ -160,7 +160,7 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
     breaks: 'the same for prefetched messages of lite topics',
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/pop-delivery.ts',
+        'packages/broker/src/service/consuming/pop/delivery/pop-delivery.ts',
         'this.#isolation.onDelivered(pop, checkpoint',
         "this.#isolation.onDelivered('parent' in pop ? { group: pop.group } : pop, checkpoint",
       ],
@@ -214,7 +214,7 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
     name: 'missing-group-unseen',
     breaks: 'doctor misses a consumer group that one broker group lacks',
     edits: [
-      ['packages/mqadmin/src/doctor/metadata.ts', 'suspects.slice(0, MAX_GROUPS)', '[]'],
+      ['packages/mqadmin/src/doctor/facts/metadata.ts', 'suspects.slice(0, MAX_GROUPS)', '[]'],
       [
         'packages/broker/src/service/common/configs/subscription-groups.ts',
         'this.#noteRejection(group)',
@@ -245,7 +245,7 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
     breaks: 'a total silently omits a broker group that is down',
     edits: [
       [
-        'packages/mqadmin/src/commands/missing-broker-groups.ts',
+        'packages/mqadmin/src/commands/cluster/missing-broker-groups.ts',
         'EXEMPT.has(command.name)',
         'true',
       ],
@@ -283,7 +283,7 @@ export const MODEL: Bug[] = bugSet('model', { oracle: 'model', seeds: 200 }, [
         "withBroadcasting: 'true'",
       ],
       [
-        'packages/broker/src/service/consuming/groups/consumers.ts',
+        'packages/broker/src/service/consuming/groups/members/consumers.ts',
         'if (!this.isBroadcasting) return false',
         "if (this.#registered?.messageModel !== 'BROADCASTING') return false",
       ],

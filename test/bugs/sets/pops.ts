@@ -12,7 +12,7 @@ export const POPS: Bug[] = bugSet('pops', { oracle: 'broker', seeds: 40 }, [
     suits: ALONE,
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/pop-queue.ts',
+        'packages/broker/src/service/consuming/pop/records/pop-queue.ts',
         'this.#firstUncovered()',
         'this.offset',
       ],
@@ -25,7 +25,7 @@ export const POPS: Bug[] = bugSet('pops', { oracle: 'broker', seeds: 40 }, [
     suits: (seed) => seed.olderReplicas === 'at times',
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/checkpoint-log.ts',
+        'packages/broker/src/service/consuming/pop/records/checkpoint-log.ts',
         'queue.popsOnlyCount > 0 && !followsReset',
         'false',
       ],
@@ -37,7 +37,7 @@ export const POPS: Bug[] = bugSet('pops', { oracle: 'broker', seeds: 40 }, [
     suits: (seed) => seed.olderReplicas === 'at times',
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/checkpoint.ts',
+        'packages/broker/src/service/consuming/pop/model/checkpoint.ts',
         'FIRST_POPS_ID + (recordOffset % RECORDS_PER_CYCLE) * POPS_PER_RECORD + index',
         'recordOffset + index',
       ],
@@ -50,7 +50,7 @@ export const POPS: Bug[] = bugSet('pops', { oracle: 'broker', seeds: 40 }, [
     suits: (seed) => seed.olderReplicas === 'always',
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/pops-only.ts',
+        'packages/broker/src/service/consuming/pop/records/pops-only.ts',
         'this.#isAnnounced && !this.#isEnded',
         '!this.#isEnded',
       ],

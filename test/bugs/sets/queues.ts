@@ -3,7 +3,7 @@ import { type Bug, bugSet } from '../bug.ts'
 
 const SERVICE = 'packages/broker/src/service'
 const POP = `${SERVICE}/consuming/pop`
-const DUE = `${POP}/due-messages.ts`
+const DUE = `${POP}/delivery/due-messages.ts`
 const DEDUPLICATION = `${SERVICE}/producing/send/send-deduplicated.ts`
 const TESTS = `${SERVICE}/grpc/sqs-queues.test.ts`
 
@@ -11,7 +11,7 @@ export const QUEUES: Bug[] = bugSet('queues', { oracle: 'model', from: 490_000_0
   {
     name: 'redelivered-at-deadline',
     breaks: 'a late delete has no effect, so a long job repeats for ever',
-    edits: [[`${POP}/redelivery.ts`, 'if (!this.due.keep(checkpoint)) ', '']],
+    edits: [[`${POP}/redelivery/redelivery.ts`, 'if (!this.due.keep(checkpoint)) ', '']],
   },
   {
     name: 'claims-all',
@@ -22,7 +22,9 @@ export const QUEUES: Bug[] = bugSet('queues', { oracle: 'model', from: 490_000_0
   {
     name: 'unclaimed-are-gone',
     breaks: 'the messages that a receive leaves in their checkpoint count as deleted',
-    edits: [[`${POP}/redelivery.ts`, 'checkpoint.openMask & mask\n', 'checkpoint.openMask\n']],
+    edits: [
+      [`${POP}/redelivery/redelivery.ts`, 'checkpoint.openMask & mask\n', 'checkpoint.openMask\n'],
+    ],
   },
   {
     name: 'due-is-in-flight',
@@ -34,7 +36,7 @@ export const QUEUES: Bug[] = bugSet('queues', { oracle: 'model', from: 490_000_0
     name: 'notification-misses-due',
     breaks: 'a receive that waits at several broker groups never learns of a timeout',
     failure: /notification misses/,
-    edits: [[`${POP}/peek.ts`, 'this.#due.has(wanted) || ', '']],
+    edits: [[`${POP}/delivery/peek.ts`, 'this.#due.has(wanted) || ', '']],
   },
   {
     name: 'deduplicates-for-ever',

@@ -133,10 +133,12 @@ export const RARE: Bug[] = bugSet('rare', { oracle: 'test' }, [
     name: 'lost-tail-unsuspected',
     breaks: 'a consumer skips new messages after a volume has lost its tail without a reboot',
     test: [
-      'packages/broker/src/service/consuming/groups/stale-offsets.test.ts',
+      'packages/broker/src/service/consuming/groups/offsets/stale-offsets.test.ts',
       'after an unclean',
     ],
-    edits: [['packages/broker/src/service/consuming/groups/unclean-stop.ts', '!maySeek', 'false']],
+    edits: [
+      ['packages/broker/src/service/consuming/groups/offsets/unclean-stop.ts', '!maySeek', 'false'],
+    ],
   },
   {
     name: 'jobs-unbounded',

@@ -2,8 +2,8 @@
 import { type Bug, bugSet } from '../bug.ts'
 
 const POP = 'packages/broker/src/service/consuming/pop'
-const ESTIMATE = `${POP}/prefetch-estimate.ts`
-const LIMIT = `${POP}/prefetch-limit.ts`
+const ESTIMATE = `${POP}/delivery/prefetch-estimate.ts`
+const LIMIT = `${POP}/delivery/prefetch-limit.ts`
 
 export const SHAPES: Bug[] = bugSet(
   'shapes',

@@ -12,7 +12,7 @@ export const SLOTS: Bug[] = bugSet('slots', { oracle: 'broker', seeds: 10 }, [
     suits: ALONE,
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/popped-messages.ts',
+        'packages/broker/src/service/consuming/pop/delivery/popped-messages.ts',
         'popped.queues.every(isCopied)',
         'true',
       ],
@@ -38,7 +38,7 @@ export const SLOTS: Bug[] = bugSet('slots', { oracle: 'broker', seeds: 10 }, [
     suits: WITH_USERS,
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/pop-scan.ts',
+        'packages/broker/src/service/consuming/pop/delivery/pop-scan.ts',
         'this.#mustCopy || selector.hasTags',
         'this.#mustCopy',
       ],
@@ -67,7 +67,7 @@ export const SLOTS: Bug[] = bugSet('slots', { oracle: 'broker', seeds: 10 }, [
     suits: WITH_USERS,
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/pop-delivery.ts',
+        'packages/broker/src/service/consuming/pop/delivery/pop-delivery.ts',
         'this.#reauthorize(pop, ticket)',
         'undefined',
       ],
@@ -93,7 +93,7 @@ export const SLOTS: Bug[] = bugSet('slots', { oracle: 'broker', seeds: 10 }, [
     suits: ALONE,
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/long-polling.ts',
+        'packages/broker/src/service/consuming/pop/delivery/long-polling.ts',
         'cursor.marks |= markOf(cursor, queue)',
         'undefined',
       ],
@@ -106,7 +106,7 @@ export const SLOTS: Bug[] = bugSet('slots', { oracle: 'broker', seeds: 10 }, [
     suits: ALONE,
     edits: [
       [
-        'packages/broker/src/service/consuming/pop/long-polling.ts',
+        'packages/broker/src/service/consuming/pop/delivery/long-polling.ts',
         'cursor.retryTopics.includes(topic)',
         'false',
       ],

@@ -17,7 +17,7 @@ export const STANDBY: Bug[] = bugSet(
       suits: isSmall,
       edits: [
         [
-          'packages/broker/src/service/consuming/groups/stale-offsets.ts',
+          'packages/broker/src/service/consuming/groups/offsets/stale-offsets.ts',
           '`${connectionId} ${this.mayBroadcast(consumer)}`',
           "this.mayBroadcast(consumer) ? String(connectionId) : 'all'",
         ],

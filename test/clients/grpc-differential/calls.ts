@@ -1,5 +1,5 @@
 /** Single calls, valid and invalid, that change nothing which a consumer would see. */
-import type { ProtoDraft } from '../../../packages/broker/src/shared/grpc/schema.ts'
+import type { ProtoDraft } from '../../../packages/grpc/src/rocketmq/schema.ts'
 import type { Result, Side, Topic } from './side.ts'
 
 export type Case = (side: Side) => Promise<Result>

@@ -3,7 +3,7 @@
  * observations that is the same for all of them where they behave alike.
  */
 import { type Random, seededRandom } from '@ringledger/base'
-import { type Proto, proto } from '../../../packages/broker/src/shared/grpc/schema.ts'
+import { type Proto, proto } from '../../../packages/grpc/src/rocketmq/schema.ts'
 import { CASES, endTransaction, receive, send, Type, withReceipt } from './calls.ts'
 import { messagesIn, type Result, type Side, type Topic } from './side.ts'
 

@@ -1,14 +1,14 @@
 /** One of the servers that are compared, with a producer and a consumer of its own. */
 import { once } from 'node:events'
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2'
+import { MESSAGE_PREFIX_BYTES } from '../../../packages/grpc/src/index.ts'
 import {
   framed,
   type MessageName,
   type Proto,
   type ProtoDraft,
   proto,
-} from '../../../packages/broker/src/shared/grpc/schema.ts'
-import { MESSAGE_PREFIX_BYTES } from '../../../packages/grpc/src/index.ts'
+} from '../../../packages/grpc/src/rocketmq/schema.ts'
 
 /** By message type. Nobody consumes `Unread`, so servers may differ in what they store there. */
 export const TOPICS = {

@@ -2,7 +2,7 @@
 import type { Random } from '@ringledger/base'
 import type { FakeDisk } from '@ringledger/io'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
-import type { NodeSettings } from '../../../packages/broker/src/settings/node-settings.ts'
+import type { NodeSettings } from '../../../packages/settings/src/node-settings.ts'
 import { ensure } from '../failure.ts'
 import type { SimNetwork } from '../network.ts'
 import type { BucketAccess } from './backup/access.ts'

@@ -12,7 +12,7 @@ import {
   type StoredMessage,
   SystemTopic,
 } from '@ringledger/protocol'
-import { tagSubscription } from '../../../packages/broker/src/service/consuming/groups/subscription.ts'
+import { tagSubscription } from '../../../packages/broker/src/service/consuming/groups/members/subscription.ts'
 import { PullScan } from '../../../packages/broker/src/service/consuming/scan/pull-scan.ts'
 import { CARRIED_DELAY } from '../../../packages/store/src/state/carried-delays.ts'
 import type { BrokerStore } from '../../../packages/store/src/store/broker-store.ts'

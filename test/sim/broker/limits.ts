@@ -42,11 +42,11 @@ export const LIMITS: readonly Limit[] = [
   limit('settings/ledger-settings.ts', 'ENTRY_EXTRA_BYTES', 8 * KIB, 8 * KIB, 128 * KIB),
   limit('service/broker-agent.ts', 'DISPATCHED_PER_DUTY', 3, 32, 1_024),
   limit('service/common/port/core-port.ts', 'MAX_PENDING_APPENDS', 40, 16_384, 16_384),
-  limit('service/consuming/pop/checkpoint-log.ts', 'MIN_RECORDS_BEHIND', 8, 16, 20_000),
-  limit('service/consuming/pop/checkpoint-log.ts', 'READ_PER_DUTY', 2, 512),
-  limit('service/consuming/pop/rounds.ts', 'MAX_MARKS_PER_RECORD', 1, 2_000),
-  limit('service/consuming/pop/open-pop-limit.ts', 'MIN_SHARE', 4),
-  limit('service/consuming/pop/redelivery.ts', 'MAX_IN_FLIGHT', 2, 1_024),
+  limit('service/consuming/pop/records/checkpoint-log.ts', 'MIN_RECORDS_BEHIND', 8, 16, 20_000),
+  limit('service/consuming/pop/records/checkpoint-log.ts', 'READ_PER_DUTY', 2, 512),
+  limit('service/consuming/pop/records/rounds.ts', 'MAX_MARKS_PER_RECORD', 1, 2_000),
+  limit('service/consuming/pop/records/open-pop-limit.ts', 'MIN_SHARE', 4),
+  limit('service/consuming/pop/redelivery/redelivery.ts', 'MAX_IN_FLIGHT', 2, 1_024),
   limit('service/producing/timers/schedule.ts', 'MAX_IN_FLIGHT', 2, 4_096),
   limit('service/producing/timers/timer-delivery.ts', 'MAX_IN_FLIGHT', 2, 8_192),
   limit('service/producing/timers/timer-delivery.ts', 'MAX_READY', 2, 8_192),
@@ -56,8 +56,8 @@ export const LIMITS: readonly Limit[] = [
   limit('service/consuming/lite/lite-subscription-log.ts', 'SAVE_MS', 1_000),
   limit('service/consuming/lite/lite-expiry.ts', 'CHECK_MS', 2_000),
   limit('service/consuming/locks/lock-log.ts', 'RELEASE_MS', 1_000),
-  limit('service/consuming/groups/offsets.ts', 'MAX_RECORDS_IN_FLIGHT', 1, 4),
-  limit('service/consuming/groups/offsets.ts', 'ENTRIES_PER_RECORD', 2, 1_000),
+  limit('service/consuming/groups/offsets/offsets.ts', 'MAX_RECORDS_IN_FLIGHT', 1, 4),
+  limit('service/consuming/groups/offsets/offsets.ts', 'ENTRIES_PER_RECORD', 2, 1_000),
   // With the shipped share, the snapshots alone would keep most of so short a log.
   limit('service/storage/retention/snapshot-writer.ts', 'SHARE', 2),
   // A part must fit into the smallest entry.
@@ -96,8 +96,8 @@ export const LIMITS: readonly Limit[] = [
 
 /** Only seeds with a history draw these. The others have the shipped values. */
 export const HISTORY_LIMITS: readonly Limit[] = [
-  limit('service/consuming/pop/redelivery.ts', 'MAX_LOADING', 2),
-  limit('service/consuming/pop/redelivery.ts', 'MAX_FETCHING', 1, 16),
+  limit('service/consuming/pop/redelivery/redelivery.ts', 'MAX_LOADING', 2),
+  limit('service/consuming/pop/redelivery/redelivery.ts', 'MAX_FETCHING', 1, 16),
   limit('service/common/history/history-reader.ts', 'MESSAGE_CACHE_BYTES', 32 * KIB, 64 * MIB),
   limit('service/common/history/history-reader.ts', 'IDLE_MS', 300, 60_000),
   limit('service/common/history/history-reader.ts', 'MIN_RUN_BYTES', KIB),
@@ -113,12 +113,12 @@ export const HISTORY_LIMITS: readonly Limit[] = [
 
 /** Drawn apart from the others, by seeds and by sequences of the model. */
 export const POPS_LIMITS: readonly Limit[] = [
-  limit('service/consuming/pop/pops-only.ts', 'REWRITE_AFTER_MS', 200, 1_200, 5_000, 5_000),
-  limit('service/consuming/pop/pops-record.ts', 'FULL_BYTES', 12, 4_096, 4_096),
-  limit('service/consuming/pop/checkpoint-log.ts', 'POPS_REWRITTEN_AT_ONCE', 1, 256),
-  limit('service/consuming/pop/pop-positions.ts', 'SAVED_PER_DUTY', 1, 1_000),
-  limit('service/consuming/pop/pop-positions.ts', 'SWEEP_MS', 100, 30_000),
-  limit('service/consuming/pop/record-order.ts', 'MIN_DROPPED', 2, 512),
+  limit('service/consuming/pop/records/pops-only.ts', 'REWRITE_AFTER_MS', 200, 1_200, 5_000, 5_000),
+  limit('service/consuming/pop/records/pops-record.ts', 'FULL_BYTES', 12, 4_096, 4_096),
+  limit('service/consuming/pop/records/checkpoint-log.ts', 'POPS_REWRITTEN_AT_ONCE', 1, 256),
+  limit('service/consuming/pop/records/pop-positions.ts', 'SAVED_PER_DUTY', 1, 1_000),
+  limit('service/consuming/pop/records/pop-positions.ts', 'SWEEP_MS', 100, 30_000),
+  limit('service/consuming/pop/records/record-order.ts', 'MIN_DROPPED', 2, 512),
 ]
 /** Drawn after those of pops. */
 export const WRITER_LIMITS: readonly Limit[] = [
@@ -132,7 +132,11 @@ export const WRITER_LIMITS: readonly Limit[] = [
 ]
 /** Only the sequences of the model draw these. */
 export const MODEL_LIMITS: readonly Limit[] = [
-  limit('service/consuming/groups/recent-readers.ts', 'SWITCHED_AFTER_MS', SWITCHED_AFTER_MS),
+  limit(
+    'service/consuming/groups/members/recent-readers.ts',
+    'SWITCHED_AFTER_MS',
+    SWITCHED_AFTER_MS,
+  ),
 ]
 /** Only for the test of remedies. */
 export const EXPIRY_LIMITS: readonly Limit[] = [
@@ -152,7 +156,7 @@ export const KEY_LIMITS: readonly Limit[] = [
   limit('service/consuming/pop/order/window-budget.ts', 'MIN_WINDOW_MESSAGES', 2),
   limit('service/consuming/pop/order/windows.ts', 'IDLE_MS', 700, 300_000),
   limit('service/consuming/pop/order/consumer-shares.ts', 'EXTRA_MESSAGES', 1, 4),
-  limit('service/consuming/pop/pop-scan.ts', 'LOOK_AHEAD_BYTES', KIB, 64 * KIB),
+  limit('service/consuming/pop/delivery/pop-scan.ts', 'LOOK_AHEAD_BYTES', KIB, 64 * KIB),
 ]
 export const KEY_WINDOW = 'service/consuming/pop/order/window-budget.ts MAX_WINDOW_MESSAGES'
 const OPTIONAL_LIMITS = [
@@ -182,7 +186,7 @@ const PERIODS: readonly Limit[] = [
   limit('service/common/topics/cluster-routes.ts', 'FORGET_MS', 4_000),
   limit('service/access/prepared-requests.ts', 'MAX_PREPARED_PER_CONNECTION', 6),
   limit('service/access/prepared-requests.ts', 'SWEEP_MS', 3_000),
-  limit('service/consuming/pop/cursors.ts', 'SWEEP_MS', 1_000),
+  limit('service/consuming/pop/delivery/cursors.ts', 'SWEEP_MS', 1_000),
   limit('shared/pop/prepared-calls.ts', 'MAX_KEYS_BYTES', 8 * KIB),
   limit('service/grpc/receives.ts', 'UNRENEWED_MS', 2_500),
   limit('shared/grpc/call-header.ts', 'RENEWED_MS', 4_999),

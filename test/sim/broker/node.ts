@@ -4,7 +4,7 @@
  */
 import { LedgerError, randomBetween, seededRandom } from '@ringledger/base'
 import { FakeDisk } from '@ringledger/io'
-import type { NodeSettings } from '../../../packages/broker/src/settings/node-settings.ts'
+import type { NodeSettings } from '../../../packages/settings/src/node-settings.ts'
 import type { BrokerStore } from '../../../packages/store/src/store/broker-store.ts'
 import { Ending } from '../ending.ts'
 import { ensure } from '../failure.ts'

@@ -8,8 +8,8 @@ import type { BrokerThread } from '../../../packages/broker/src/service/broker-t
 import type {
   DoneMark,
   PoppedMessages,
-} from '../../../packages/broker/src/service/consuming/pop/checkpoint.ts'
-import { reviveRecordsOf } from '../../../packages/broker/src/service/consuming/pop/revive-records.ts'
+} from '../../../packages/broker/src/service/consuming/pop/model/checkpoint.ts'
+import { reviveRecordsOf } from '../../../packages/broker/src/service/consuming/pop/records/revive-records.ts'
 import { ensure } from '../failure.ts'
 import { Topic } from './history.ts'
 import type { Scenario } from './settings.ts'

@@ -3,9 +3,8 @@
  * rings, on a simulated disk and network. This file only starts, connects and stops them.
  */
 import { getCallSites } from 'node:util'
-import { type Clock, seededRandom } from '@ringledger/base'
-import type { Succession } from '@ringledger/base/internal'
-import { failOnContained } from '@ringledger/base/internal'
+import type { Succession } from '@ringledger/base'
+import { type Clock, failOnContained, seededRandom } from '@ringledger/base'
 import type { PeerMessage } from '@ringledger/consensus'
 import type { FakeDisk, IoAgent, LogStore, Recovered } from '@ringledger/io'
 import type { PeerHubHandlers } from '@ringledger/network'
@@ -17,7 +16,6 @@ import { allocateShared } from '../../../packages/broker/src/process/allocate-sh
 import { BrokerNameCheck } from '../../../packages/broker/src/process/broker-name-check.ts'
 import { ReaderThread } from '../../../packages/broker/src/reader/reader-thread.ts'
 import { BrokerThread } from '../../../packages/broker/src/service/broker-thread.ts'
-import type { NodeSettings } from '../../../packages/broker/src/settings/node-settings.ts'
 import type {
   ChangeBrokerGroups,
   Promotion,
@@ -34,6 +32,7 @@ import type {
 } from '../../../packages/broker/src/shared/wiring.ts'
 import { SEEN_COUNT } from '../../../packages/hot-path/src/layout.ts'
 import { NO_LEGACY_LOG } from '../../../packages/plain-log/src/index.ts'
+import type { NodeSettings } from '../../../packages/settings/src/node-settings.ts'
 import { ensure } from '../failure.ts'
 import { SLOT_MS } from '../scheduler.ts'
 import { startTier } from './backup/tier.ts'

@@ -2,7 +2,7 @@
  * Stands in for a broker's main thread, which starts real workers: passes the notes of the other
  * threads to the shipped registrar, cluster view and client routing, and their results back.
  */
-import { isSlow, type Succession } from '@ringledger/base/internal'
+import { isSlow, type Succession } from '@ringledger/base'
 import type { ReplicaView } from '@ringledger/engine/internal'
 import { ClientRouting } from '../../../packages/broker/src/process/client-routing.ts'
 import { ClusterView } from '../../../packages/broker/src/process/cluster-view.ts'
@@ -10,16 +10,16 @@ import { CoreWatch } from '../../../packages/broker/src/process/core-watch.ts'
 import type { NodeState } from '../../../packages/broker/src/process/node-state.ts'
 import { Registrar } from '../../../packages/broker/src/process/registrar.ts'
 import {
-  followerBrokerId,
-  type NodeSettings,
-} from '../../../packages/broker/src/settings/node-settings.ts'
-import {
   type BrokerCommand,
   type BrokerNote,
   type ClientPortCommand,
   type CoreNote,
   portCommandOf,
 } from '../../../packages/broker/src/shared/wiring.ts'
+import {
+  followerBrokerId,
+  type NodeSettings,
+} from '../../../packages/settings/src/node-settings.ts'
 
 interface RegistrationDependencies {
   /** Whether the replica forwards, redirects and resets its clients' connections. */

@@ -1,9 +1,9 @@
 /** What a seed decides before a run begins: the broker group, its settings, and the faults. */
 import { type Random, randomBetween, seededRandom } from '@ringledger/base'
 import type { Credentials } from '@ringledger/protocol'
-import type { NodeSettings } from '../../../packages/broker/src/settings/node-settings.ts'
 import { testSettings } from '../../../packages/broker/src/settings/settings-fake.ts'
 import type { FakeFileSystem } from '../../../packages/io/src/disk/names-fake.ts'
+import type { NodeSettings } from '../../../packages/settings/src/node-settings.ts'
 import type { PackLimits } from '../../../packages/tier/src/index.ts'
 import { type Age, NEW } from './aged/age.ts'
 import type { CalmScenario } from './calm/scenario.ts'

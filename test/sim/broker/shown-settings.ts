@@ -1,8 +1,8 @@
 /** Simulated replicas have no broker.conf, but tools such as `doctor` ask for its values. */
 import { formatSettings } from '@ringledger/base'
-import { brokerSchema } from '../../../packages/broker/src/settings/broker-keys.ts'
-import type { NodeSettings } from '../../../packages/broker/src/settings/node-settings.ts'
-import { formatPeers } from '../../../packages/broker/src/settings/peers.ts'
+import { brokerSchema } from '../../../packages/settings/src/broker-keys.ts'
+import type { NodeSettings } from '../../../packages/settings/src/node-settings.ts'
+import { formatPeers } from '../../../packages/settings/src/peers.ts'
 
 /** Makes `mqadmin getBrokerConfig` show these settings from the next start on. */
 export function showSettings(settings: NodeSettings): void {

@@ -5,8 +5,8 @@
  */
 
 import { encodeCommand, RequestCode, signed } from '@ringledger/protocol'
-import { framed } from '../../../packages/broker/src/shared/grpc/schema.ts'
-import { Share } from '../../../packages/network/src/internal.ts'
+import { framed } from '../../../packages/grpc/src/rocketmq/schema.ts'
+import { Share } from '../../../packages/network/src/index.ts'
 import { pullRequest } from '../../harness/pull-request.ts'
 import { SimClient } from '../clients/client.ts'
 import { GrpcChannel } from '../clients/grpc-channel.ts'

@@ -9,12 +9,9 @@ import { crc32, RequestCode, ResponseCode } from '@ringledger/protocol'
 import {
   filterSubscription,
   tagSubscription,
-} from '../../../packages/broker/src/service/consuming/groups/subscription.ts'
+} from '../../../packages/broker/src/service/consuming/groups/members/subscription.ts'
 import { TimelineBuilder } from '../../../packages/broker/src/service/consuming/timeline/timeline.ts'
-import type {
-  BrokerTimeline,
-  GroupOutcome,
-} from '../../../packages/broker/src/service/consuming/timeline/timeline-types.ts'
+import type { BrokerTimeline, GroupOutcome } from '../../../packages/protocol/src/admin/timeline.ts'
 import { SimClient } from '../clients/client.ts'
 import { ensure } from '../failure.ts'
 import { messagesIn } from '../requests.ts'

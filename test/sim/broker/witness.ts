@@ -1,12 +1,13 @@
 /** The witness of a simulated broker group: the shipped I/O and core threads on a simulated disk. */
+
+import type { Succession } from '@ringledger/base'
 import { randomBetween, seededRandom } from '@ringledger/base'
-import type { Succession } from '@ringledger/base/internal'
 import { allocateLedgerShared, type LedgerShared } from '@ringledger/engine/internal'
 import { FakeDisk } from '@ringledger/io'
 import { WitnessThread } from '../../../packages/broker/src/core/witness-thread.ts'
 import { ledgerSettingsOf } from '../../../packages/broker/src/settings/ledger-settings.ts'
-import type { NodeSettings } from '../../../packages/broker/src/settings/node-settings.ts'
 import type { CoreNote } from '../../../packages/broker/src/shared/wiring.ts'
+import type { NodeSettings } from '../../../packages/settings/src/node-settings.ts'
 import { Ending } from '../ending.ts'
 import { ensure } from '../failure.ts'
 import type { ReplicaEnvironment } from './environment.ts'

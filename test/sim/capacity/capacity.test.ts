@@ -9,7 +9,7 @@ import { makeCapacitiesVariable } from './capacities.ts'
 
 makeCapacitiesVariable()
 await (await import('../broker/loader.ts')).loadWorld('')
-const { LIMITS } = await import('@ringledger/base/internal')
+const { LIMITS } = await import('@ringledger/base')
 const { LOADS } = await import('./loads.ts')
 const { runTrial } = await import('./trial.ts')
 const print = process.env.TRACE ? (line: string) => process.stdout.write(`${line}\n`) : undefined

@@ -1,5 +1,5 @@
 /** For each row of the table of limits, the requests that use it up. */
-import type { LimitName } from '@ringledger/base/internal'
+import type { LimitName } from '@ringledger/base'
 import { RequestCode as Code, encodeCommand, ResponseCode, signed } from '@ringledger/protocol'
 import {
   commit,
@@ -11,7 +11,7 @@ import {
   sendTo,
 } from '../../../packages/broker/src/service/admin/metrics/limits-fake.ts'
 import { popRequest } from '../../../packages/broker/src/service/consuming/pop/pop-client-fake.ts'
-import { framed } from '../../../packages/broker/src/shared/grpc/schema.ts'
+import { framed } from '../../../packages/grpc/src/rocketmq/schema.ts'
 import { ADMIN } from '../broker/settings.ts'
 import { connect } from '../broker/sockets.ts'
 import type { Request } from '../clients/client.ts'

@@ -3,8 +3,7 @@
  * so that the store is above it, and every way of loading that store must bring back all of it.
  */
 import assert from 'node:assert/strict'
-import { LedgerError } from '@ringledger/base'
-import { LIMITS, type LimitName, parseLimitUsages } from '@ringledger/base/internal'
+import { LedgerError, LIMITS, type LimitName, parseLimitUsages } from '@ringledger/base'
 import { type RemotingCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { limitUsages } from '../../../packages/broker/src/service/admin/metrics/limit-usage.ts'
 import {

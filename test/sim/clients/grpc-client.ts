@@ -10,8 +10,8 @@ import {
   type Proto,
   type ProtoDraft,
   proto,
-} from '../../../packages/broker/src/shared/grpc/schema.ts'
-import { GrpcCode } from '../../../packages/broker/src/shared/grpc/status.ts'
+} from '../../../packages/grpc/src/rocketmq/schema.ts'
+import { GrpcCode } from '../../../packages/grpc/src/rocketmq/status.ts'
 import type { ClientEnvironment } from '../broker/environment.ts'
 import type { Task } from '../broker/event-loop.ts'
 import { addressOf, pick, type Scenario } from '../broker/settings.ts'

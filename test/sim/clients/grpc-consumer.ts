@@ -9,8 +9,8 @@ import {
   type MessageName,
   type Proto,
   type ProtoDraft,
-} from '../../../packages/broker/src/shared/grpc/schema.ts'
-import { GrpcCode } from '../../../packages/broker/src/shared/grpc/status.ts'
+} from '../../../packages/grpc/src/rocketmq/schema.ts'
+import { GrpcCode } from '../../../packages/grpc/src/rocketmq/status.ts'
 
 /** Resolves with the messages of the response. None: the call may or may not take effect. */
 export type Call = <Name extends MessageName>(

@@ -3,8 +3,8 @@
  * official clients, it polls each topic without a pause, and starts the messages in order.
  * It checks no promise of the brokers: its callers do.
  */
-import { framed, type Proto } from '../../../packages/broker/src/shared/grpc/schema.ts'
-import { GrpcCode } from '../../../packages/broker/src/shared/grpc/status.ts'
+import { framed, type Proto } from '../../../packages/grpc/src/rocketmq/schema.ts'
+import { GrpcCode } from '../../../packages/grpc/src/rocketmq/status.ts'
 import { APPLICATION } from '../broker/settings.ts'
 import type { Broker, Cluster } from '../model/cluster.ts'
 import { ClientType } from './grpc-client.ts'

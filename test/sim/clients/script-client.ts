@@ -10,12 +10,8 @@ import {
   requestName,
   signed,
 } from '@ringledger/protocol'
-import {
-  type MessageName,
-  type Proto,
-  proto,
-} from '../../../packages/broker/src/shared/grpc/schema.ts'
-import { GrpcCode } from '../../../packages/broker/src/shared/grpc/status.ts'
+import { type MessageName, type Proto, proto } from '../../../packages/grpc/src/rocketmq/schema.ts'
+import { GrpcCode } from '../../../packages/grpc/src/rocketmq/status.ts'
 import type { Broker, Cluster } from '../model/cluster.ts'
 import { type Ask, encoded, type Request, type Route } from './client.ts'
 import { GrpcChannel } from './grpc-channel.ts'

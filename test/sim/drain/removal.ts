@@ -3,7 +3,7 @@
  * replica. Owns the promise that Java's sends succeed there, and that no connection stays.
  */
 import { ResponseCode, RocketMqVersion } from '@ringledger/protocol'
-import { removeMember } from '../../../packages/mqadmin/src/commands/members.ts'
+import { removeMember } from '../../../packages/mqadmin/src/commands/cluster/members.ts'
 import type { BrokerGroup } from '../broker/broker-group.ts'
 import { run } from '../broker/calm/operations.ts'
 import { awaitNoProblem } from '../broker/environment.ts'

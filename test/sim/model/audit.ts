@@ -3,8 +3,9 @@
  * and the broker's accounting counts it. Stranded messages must arrive once the operator has undone
  * what stranded them, and in the number that the accounting gave.
  */
+
+import type { TopicAccounting } from '@ringledger/protocol'
 import { RequestCode } from '@ringledger/protocol'
-import type { TopicAccounting } from '@ringledger/protocol/internal'
 import { SWITCHED_AFTER_MS } from '../broker/limits.ts'
 import { ensure } from '../failure.ts'
 import { type Group, namesOf, owed } from './model.ts'

@@ -4,7 +4,7 @@
  */
 
 import { type Random, seededRandom } from '@ringledger/base'
-import type { Finding } from '../../../packages/mqadmin/src/doctor/facts.ts'
+import type { Finding } from '../../../packages/mqadmin/src/doctor/facts/facts.ts'
 import { mqadminMain } from '../../../packages/mqadmin/src/main.ts'
 import { FakeObjectStore } from '../../../packages/tier/src/objects/object-store-fake.ts'
 import type { BucketAccess } from '../broker/backup/access.ts'

@@ -3,8 +3,8 @@
  * keys of FIFO topics while another one responds."
  */
 import { type Random, randomBetween } from '@ringledger/base'
-import { framed } from '../../../packages/broker/src/shared/grpc/schema.ts'
-import { GrpcCode } from '../../../packages/broker/src/shared/grpc/status.ts'
+import { framed } from '../../../packages/grpc/src/rocketmq/schema.ts'
+import { GrpcCode } from '../../../packages/grpc/src/rocketmq/status.ts'
 import { Type } from '../broker/cluster/grpc-clients.ts'
 import { APPLICATION, pick } from '../broker/settings.ts'
 import { Client } from '../clients/script-client.ts'

@@ -1,7 +1,7 @@
 /** The step `send`: every kind of message, through remoting, gRPC and `mqadmin`. */
 import { type RemotingCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
-import { framed } from '../../../packages/broker/src/shared/grpc/schema.ts'
-import { GrpcCode } from '../../../packages/broker/src/shared/grpc/status.ts'
+import { framed } from '../../../packages/grpc/src/rocketmq/schema.ts'
+import { GrpcCode } from '../../../packages/grpc/src/rocketmq/status.ts'
 import { LITE_TOPICS } from '../broker/producers.ts'
 import { APPLICATION } from '../broker/settings.ts'
 import type { Fields } from '../clients/client.ts'

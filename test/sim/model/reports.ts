@@ -3,7 +3,7 @@
  * `doctor` show every undelivered message, and nothing for which the script has given no cause.
  */
 import { isDeepStrictEqual } from 'node:util'
-import type { Finding } from '../../../packages/mqadmin/src/doctor/facts.ts'
+import type { Finding } from '../../../packages/mqadmin/src/doctor/facts/facts.ts'
 import type { Account } from '../../../packages/mqadmin/src/queries/consumer-groups.ts'
 import { ensure } from '../failure.ts'
 import { certainDebts, possibleDebts } from './backlogs.ts'

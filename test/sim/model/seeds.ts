@@ -1,7 +1,7 @@
 /** Runs the script of a seed, and notes which requests, commands and situations it has had. */
 import { RemotingClient } from '@ringledger/network'
 import { requestName } from '@ringledger/protocol'
-import { drain } from '../../../packages/mqadmin/src/commands/drain.ts'
+import { drain } from '../../../packages/mqadmin/src/commands/cluster/drain.ts'
 import { Cluster } from './cluster.ts'
 import { scriptOf } from './generate.ts'
 import { runScript } from './sequence.ts'

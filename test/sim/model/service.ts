@@ -6,7 +6,7 @@
 import { RequestCode, ResponseCode, type StoredMessage } from '@ringledger/protocol'
 import { openDeliveries } from '../../../packages/broker/src/service/consuming/steering/open-deliveries.ts'
 import { readHandle } from '../../../packages/broker/src/service/grpc/receipts.ts'
-import { GrpcCode } from '../../../packages/broker/src/shared/grpc/status.ts'
+import { GrpcCode } from '../../../packages/grpc/src/rocketmq/status.ts'
 import { awaitNoProblem } from '../broker/environment.ts'
 import { SWITCHED_AFTER_MS } from '../broker/limits.ts'
 import { LITE_TOPICS } from '../broker/producers.ts'

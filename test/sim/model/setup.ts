@@ -54,7 +54,7 @@ export function scenariosOf(step: Step): Scenario[] {
     ...drawn.limits,
     ...drawLimits(seededRandom(seed), [...HISTORY_LIMITS, ...MODEL_LIMITS]),
     // With fewer, offsets take longer to replicate than the manual says.
-    'service/consuming/groups/offsets.ts ENTRIES_PER_RECORD': 1_000,
+    'service/consuming/groups/offsets/offsets.ts ENTRIES_PER_RECORD': 1_000,
   }
   return Array.from({ length: groups }, (_, group) => ({
     ...drawn,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { FINDING_KINDS } from '../../../packages/mqadmin/src/doctor/kinds.ts'
+import { FINDING_KINDS } from '../../../packages/mqadmin/src/doctor/facts/kinds.ts'
 import { loadCases } from './loader.ts'
 
 /** The kinds that the simulation cannot provoke, each with the test that has its case instead. */

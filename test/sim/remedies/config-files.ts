@@ -4,7 +4,7 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { parseProperties } from '@ringledger/base/internal'
+import { parseProperties } from '@ringledger/base'
 import { loadBrokerConfig } from '../../../packages/config/src/broker-config.ts'
 import type { SimNode } from '../broker/node.ts'
 import { showSettings } from '../broker/shown-settings.ts'

@@ -1,5 +1,5 @@
 /** The gRPC calls with their usual values. The other fields come from the schema. */
-import type { MessageName } from '../../../packages/broker/src/shared/grpc/schema.ts'
+import type { MessageName } from '../../../packages/grpc/src/rocketmq/schema.ts'
 import { BODY, RECALL_HANDLE, RECEIPT } from './messages.ts'
 import { protobuf } from './protobuf.ts'
 import type { RequestKind } from './request.ts'

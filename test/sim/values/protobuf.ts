@@ -1,7 +1,7 @@
 /** Templates from gRPC's schema, and an encoder that also writes values of the wrong type. */
 import { isUtf8 } from 'node:buffer'
-import { type MessageName, SCHEMA } from '../../../packages/broker/src/shared/grpc/schema.ts'
 import { Fields } from '../../../packages/grpc/src/index.ts'
+import { type MessageName, SCHEMA } from '../../../packages/grpc/src/rocketmq/schema.ts'
 import { ensure } from '../failure.ts'
 import {
   isValues,

@@ -9,8 +9,8 @@ import {
   TOPIC_RULES,
   USER_RULES,
 } from '../../../packages/broker/src/service/common/configs/admin-topic-attributes.ts'
-import { brokerSchema } from '../../../packages/broker/src/settings/broker-keys.ts'
 import { liveSchema } from '../../../packages/name-server/src/config.ts'
+import { brokerSchema } from '../../../packages/settings/src/broker-keys.ts'
 import {
   defaultConsumerGroupConfig,
   defaultTopicConfig,

@@ -9,8 +9,8 @@ import {
   ResponseCode,
   type StoredMessage,
 } from '@ringledger/protocol'
-import { proto } from '../../../packages/broker/src/shared/grpc/schema.ts'
-import { GrpcCode } from '../../../packages/broker/src/shared/grpc/status.ts'
+import { proto } from '../../../packages/grpc/src/rocketmq/schema.ts'
+import { GrpcCode } from '../../../packages/grpc/src/rocketmq/status.ts'
 import type { BrokerStore } from '../../../packages/store/src/store/broker-store.ts'
 import { awaitNoProblem } from '../broker/environment.ts'
 import { checkSameState } from '../broker/final-checks.ts'

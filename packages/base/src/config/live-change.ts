@@ -4,7 +4,7 @@
  * administrator is told that it lasts only until a restart.
  */
 import { readFileSync } from 'node:fs'
-import { onDisk, rewriteFile } from '../file-io.ts'
+import { onDisk, rewriteFile } from '../system/file-io.ts'
 import {
   type ConfigEntry,
   type ConfigRemark,

@@ -2,9 +2,9 @@
 import type { Clock, ReplicaIdentity } from '@ringledger/base'
 import type { LedgerCoreHooks } from '@ringledger/engine/internal'
 import { patchMessage } from '@ringledger/protocol'
+import { isWitness, type NodeSettings } from '@ringledger/settings'
 import { encodeStateMessage, restoredGroupOf } from '@ringledger/store/state'
-import { isWitness, type NodeSettings } from '../settings/node-settings.ts'
-import { ownAddress, ownHost } from '../shared/own-host.ts'
+import { ownAddress, ownHost } from '../shared/addresses/own-host.ts'
 
 export function barrierHooks(
   settings: NodeSettings,

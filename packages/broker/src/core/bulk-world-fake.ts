@@ -9,10 +9,10 @@ import {
   ARENA_AT,
   allocateWorkMemory,
   openWorkModule,
+  SendMeters,
   SendWork,
   waitingSendArrays,
 } from '@ringledger/hot-path'
-import { SendMeters } from '@ringledger/hot-path/internal'
 import { PlainIoWords } from '@ringledger/plain-log'
 import { PlainCore } from '@ringledger/plain-log/core'
 import { ENTRY_HEADER_BYTES, encodeHost, SystemTopic, sendExtConstants } from '@ringledger/protocol'

@@ -5,8 +5,7 @@
  * entries go to disk and peers before responses are written.
  */
 
-import { assert, DiskLevel } from '@ringledger/base'
-import { hasSpaceFor, type WriteKind } from '@ringledger/base/internal'
+import { assert, DiskLevel, hasSpaceFor, type WriteKind } from '@ringledger/base'
 import { ClaimRefusal, type MembershipChange, Role } from '@ringledger/consensus'
 import type { RaftGroupView } from '@ringledger/engine/internal'
 import type { Turn } from '@ringledger/network'

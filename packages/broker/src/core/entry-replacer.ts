@@ -9,19 +9,17 @@ import {
   anchorOfEntry,
   checkEntry,
   ENTRY_HEADER_BYTES,
+  type EntryChecksums,
   entryBodyCrc,
   entryChainCrc,
   entrySize,
+  isTombstone,
   MIN_MESSAGE_BYTES,
   msgStoreTimestamp,
-  SystemTopic,
-} from '@ringledger/protocol'
-import {
-  type EntryChecksums,
-  isTombstone,
   rebuildHeader,
+  SystemTopic,
   writeTombstone,
-} from '@ringledger/protocol/internal'
+} from '@ringledger/protocol'
 import type {
   RepairReport,
   ReplaceEntry,

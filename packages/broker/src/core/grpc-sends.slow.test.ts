@@ -10,11 +10,11 @@ import {
   RequestCode,
 } from '@ringledger/protocol'
 import * as fc from 'fast-check'
+import { proto } from '../../../grpc/src/rocketmq/schema.ts'
 import { queueOfKey } from '../service/grpc/broker-groups.ts'
 import { grpcLeader } from '../service/grpc/grpc-client-fake.ts'
 import { Hop } from '../shared/grpc/call-header.ts'
 import { MessageType } from '../shared/grpc/message-types.ts'
-import { proto } from '../shared/grpc/schema.ts'
 import { readMessage } from '../shared/grpc/sent-messages.ts'
 import { originalRequest, SendSignature } from '../sockets/grpc/carried-calls.ts'
 import { PlainSends } from '../sockets/grpc/plain-sends.ts'

@@ -1,14 +1,13 @@
 /** Configures the WebAssembly send module from the broker's settings. */
-import { SendWork, type WorkModule } from '@ringledger/hot-path'
-import { packKeyRoute } from '@ringledger/hot-path/internal'
+import { packKeyRoute, SendWork, type WorkModule } from '@ringledger/hot-path'
 import { formatProperties, sendExtConstants, TopicPerm, UniqueIds } from '@ringledger/protocol'
+import { hasLightQueues, isPlain, type NodeSettings } from '@ringledger/settings'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
-import { hasLightQueues, isPlain, type NodeSettings } from '../settings/node-settings.ts'
+import { addressTail, ownHost } from '../shared/addresses/own-host.ts'
+import { storeHostOf } from '../shared/addresses/store-host.ts'
 import { grantKey } from '../shared/core-port-api.ts'
 import { GrantedSends, type GrantMirror } from '../shared/granted-sends.ts'
-import { addressTail, ownHost } from '../shared/own-host.ts'
-import { storeHostOf } from '../shared/store-host.ts'
 import { ACCESS_CHANGES_WORD_AT } from '../shared/wiring.ts'
 import type { TopicMirror } from './topic-table.ts'
 

@@ -4,7 +4,7 @@
  * applies only to the term in which it was made.
  */
 import type { ForeignMessage } from '@ringledger/engine/internal'
-import { followerBrokerId } from '../settings/node-settings.ts'
+import { followerBrokerId } from '@ringledger/settings'
 import type { CoreLog, RaftLog } from './core-log.ts'
 
 /** Releases before 0.4.0 ignore both. */

@@ -1,7 +1,6 @@
 /** Entry point of a witness's core thread. Its only command is to close. */
 import { parentPort, workerData } from 'node:worker_threads'
-import { assert } from '@ringledger/base'
-import { blockForDescriptors, saveCompileCache } from '@ringledger/base/internal'
+import { assert, blockForDescriptors, saveCompileCache } from '@ringledger/base'
 import { startPulse } from '../shared/pulses.ts'
 import type { CoreNote, WitnessWorkerData } from '../shared/wiring.ts'
 import { WitnessThread } from './witness-thread.ts'

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect, createServer } from 'node:net'
 import { type TestContext, test } from 'node:test'
-import { Guard, InjectedDefect } from '@ringledger/base/internal'
+import { Guard, InjectedDefect } from '@ringledger/base'
 import { MetricsServer, type MetricsSource } from './metrics-server.ts'
 
 const guard = new Guard(() => {})

@@ -3,7 +3,7 @@
  * hash them. Invariant: a verdict admits nothing by itself. The core thread accepts it only while
  * its keys are current, and looks up each send's grant again.
  */
-import { SendVerifier } from '@ringledger/hot-path/internal'
+import { SendVerifier } from '@ringledger/hot-path'
 import { grantKey } from '../shared/core-port-api.ts'
 import { GrantedSends } from '../shared/granted-sends.ts'
 import type { ClientConnection } from '../sockets/client-connection.ts'

@@ -1,14 +1,14 @@
 /** Allocates the memory that the threads of one broker share. */
 
-import { SPREADS_CONNECTIONS } from '@ringledger/base/internal'
-import { allocateLedgerShared } from '@ringledger/engine/memory'
+import { SPREADS_CONNECTIONS } from '@ringledger/base'
+import { allocateLedgerShared } from '@ringledger/engine/internal'
 import { PlainIoWords } from '@ringledger/plain-log'
+import type { NodeSettings } from '@ringledger/settings'
 import { allocateWriter } from '@ringledger/store/shared'
 import { Doorbell, Histogram, SpscRing } from 'sharedarraybuffer-ringbuffer'
 import { SEND_TIME_BOUNDS_MS } from '../metrics/bounds.ts'
 import { allocateCoreCounters, allocateRejections } from '../metrics/core-counters.ts'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
-import type { NodeSettings } from '../settings/node-settings.ts'
 import { allocateClientMemory } from '../shared/client-memory.ts'
 import {
   PORT_RING_BYTES,

@@ -3,14 +3,12 @@
  * request to the broker thread, and a scrape waits for it only for a bounded time.
  */
 
-import { eventLogOf, type LogSink } from '@ringledger/base'
-import { formatHostPort, Guard } from '@ringledger/base/internal'
+import { eventLogOf, formatHostPort, Guard, type LogSink } from '@ringledger/base'
+import type { MetricsSettings, NodeSettings } from '@ringledger/settings'
 import { exposition } from '../metrics/exposition.ts'
 import { MetricsServer } from '../metrics/metrics-server.ts'
 import { joinPieces, MetricSamples, type SamplePiece } from '../metrics/samples.ts'
 import type { ScrapeText } from '../metrics/scrape-response.ts'
-import type { MetricsSettings } from '../settings/metrics-keys.ts'
-import type { NodeSettings } from '../settings/node-settings.ts'
 import { ElectionCounts } from '../shared/election-counts.ts'
 import { GroupAddressCheck } from './group-address-check.ts'
 import { commonLabels, MetricsPush, type MetricsSnapshot } from './metrics-push.ts'

@@ -3,9 +3,9 @@
  * (docs/design/identity.md). Invariant: it may not while the last response of any name server shows
  * a broker group of that name. A silent one is awaited for `foundingWaitMs`, like a missing peer.
  */
-import { shellWord } from '@ringledger/base/internal'
+import { shellWord } from '@ringledger/base'
 import type { RemotingClient } from '@ringledger/network'
-import { ConnectionPool } from '@ringledger/network/connection-pool'
+import { ConnectionPool } from '@ringledger/network'
 import {
   asJsonObject,
   KNOWN_BROKERS_NAMESPACE,
@@ -14,7 +14,7 @@ import {
   RequestCode,
   ResponseCode,
 } from '@ringledger/protocol'
-import { isPlain, type NodeSettings } from '../settings/node-settings.ts'
+import { isPlain, type NodeSettings } from '@ringledger/settings'
 
 const TIMEOUT_MS = 3_000
 const ASK_EVERY_MS = 500

@@ -4,11 +4,11 @@
  */
 
 import type { LogSink } from '@ringledger/base'
-import { formatHostPort, type Succession } from '@ringledger/base/internal'
+import { formatHostPort, type Succession } from '@ringledger/base'
 import type { ReplicaView } from '@ringledger/engine/internal'
-import { SUCCESSOR_FIRST_MS } from '@ringledger/network/timetable'
+import { SUCCESSOR_FIRST_MS } from '@ringledger/network'
+import { followerBrokerId, isAlone, isPlain, type NodeSettings } from '@ringledger/settings'
 import type { Registration } from '@ringledger/store/state'
-import { followerBrokerId, isAlone, isPlain, type NodeSettings } from '../settings/node-settings.ts'
 import type { BrokerCommand, BrokerNote } from '../shared/wiring.ts'
 import type { NodeState } from './node-state.ts'
 import { type RegisteredAddresses, Registrar } from './registrar.ts'

@@ -5,8 +5,13 @@
 
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Worker } from 'node:worker_threads'
-import { asLedgerError, LedgerError, startWorker } from '@ringledger/base'
-import { DESCRIPTOR_PAUSE_MS, hasFreeDescriptors } from '@ringledger/base/internal'
+import {
+  asLedgerError,
+  DESCRIPTOR_PAUSE_MS,
+  hasFreeDescriptors,
+  LedgerError,
+  startWorker,
+} from '@ringledger/base'
 import { threadName } from '../metrics/thread-times.ts'
 
 export interface ThreadStart<Note> {

@@ -7,7 +7,9 @@ import { basename, dirname, join, relative, resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { LedgerError } from '@ringledger/base'
 import type { BackupInfo, TransferOptions } from '@ringledger/io'
-import { nothingToSupersede, restoreFromLog } from '@ringledger/io/internal'
+import { nothingToSupersede, restoreFromLog } from '@ringledger/io'
+import type { NodeSettings } from '@ringledger/settings'
+import { objectStoreOf, parseBucketUrl } from '@ringledger/settings'
 import {
   findBackup,
   GROUP_DIRECTORY,
@@ -19,8 +21,6 @@ import {
   type RestoreLimit,
   readBackup,
 } from '@ringledger/tier'
-import type { NodeSettings } from '../settings/node-settings.ts'
-import { objectStoreOf, parseBucketUrl } from '../settings/object-store-keys.ts'
 import { restoreTargetOf, type SupersedeOption } from './disaster-recovery.ts'
 import { supersedeWith } from './succession.ts'
 

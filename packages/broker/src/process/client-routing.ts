@@ -5,9 +5,9 @@
  * Invariant: every change is published.
  */
 
-import { parseHostPort } from '@ringledger/base/internal'
+import { parseHostPort } from '@ringledger/base'
 import type { GroupRouting } from '@ringledger/network'
-import { LEADERLESS_MS } from '@ringledger/network/timetable'
+import { LEADERLESS_MS } from '@ringledger/network'
 
 export interface Leadership {
   /** Empty while no leader is known. */

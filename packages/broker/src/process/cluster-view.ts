@@ -5,8 +5,9 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { RemotingClient, RequestInit, TlsClientSettings } from '@ringledger/network'
-import { ConnectionPool } from '@ringledger/network/connection-pool'
+import { ConnectionPool } from '@ringledger/network'
 import {
+  type AbsentBrokers,
   asJsonObject,
   type Credentials,
   type JsonObject,
@@ -14,6 +15,7 @@ import {
   memberOf,
   numberMember,
   objectsMember,
+  parseAbsentBrokers,
   parseJsonBody,
   type RemotingCommand,
   RequestCode,
@@ -21,7 +23,6 @@ import {
   signed,
   textMember,
 } from '@ringledger/protocol'
-import { type AbsentBrokers, parseAbsentBrokers } from '@ringledger/protocol/internal'
 import type {
   BrokerRoute,
   ClusterQuestions,

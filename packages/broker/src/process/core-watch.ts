@@ -2,9 +2,8 @@
  * The main thread's watch on the core thread, which watches all others. A stuck core thread loses
  * its leadership without ever saying so. Invariant: its last report is not shown while it is stuck.
  */
-import { type LogSink, logEvent } from '@ringledger/base'
-import { describeDegradation, lagLimitMs } from '@ringledger/base/internal'
-import type { NodeSettings } from '../settings/node-settings.ts'
+import { describeDegradation, type LogSink, lagLimitMs, logEvent } from '@ringledger/base'
+import type { NodeSettings } from '@ringledger/settings'
 import { PULSE_MS, PulseWatch, pulseOf } from '../shared/pulses.ts'
 import type { NodeState } from './node-state.ts'
 

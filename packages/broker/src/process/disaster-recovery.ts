@@ -19,12 +19,17 @@ import {
   restoreStore,
   type StoreConfig,
 } from '@ringledger/io'
-import { rejectHalfAdopted } from '@ringledger/migration/start'
+import { rejectHalfAdopted } from '@ringledger/migration'
+import {
+  isPlain,
+  isWitness,
+  type NodeSettings,
+  type PeerAddress,
+  withWitnesses,
+} from '@ringledger/settings'
 import { DISPATCH_NOTE, QUEUE_LIST } from '@ringledger/store/shared'
 import { readTableSnapshot, topicsWithHistoryIn } from '@ringledger/store/state'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
-import { isPlain, isWitness, type NodeSettings } from '../settings/node-settings.ts'
-import { type PeerAddress, withWitnesses } from '../settings/peers.ts'
 import { supersedeWith } from './succession.ts'
 
 const PLAIN_LOCK = 'ringledger-lock'

@@ -3,13 +3,13 @@
  * and no port but that of the metrics, so it serves nothing and deletes nothing. Its process stays
  * up, because a supervisor would only restart it, and it may run other broker groups.
  */
+
+import type { Succession } from '@ringledger/base'
 import { type LogSink, logEvent } from '@ringledger/base'
-import type { Succession } from '@ringledger/base/internal'
-import { NodeDisk, storeLayout } from '@ringledger/io'
-import { emptyFencedStore, isRemovedReplica, mustJoin } from '@ringledger/io/internal'
+import { emptyFencedStore, isRemovedReplica, mustJoin, NodeDisk, storeLayout } from '@ringledger/io'
+import { isWitness, type NodeSettings } from '@ringledger/settings'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
 import { withListenAddresses } from '../settings/listen-addresses.ts'
-import { isWitness, type NodeSettings } from '../settings/node-settings.ts'
 import { BrokerMetrics } from './broker-metrics.ts'
 import { addFencedSamples } from './node-samples.ts'
 import { type BrokerStatus, idleState, type RunningBroker } from './node-state.ts'

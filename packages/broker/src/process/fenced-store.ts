@@ -1,17 +1,22 @@
 /** What an operator does with the store of a fenced replica: export its messages, and empty it. */
 
-import { type Disk, NodeDisk } from '@ringledger/io'
-import { emptyFencedStore, entriesAfterFork, mayEmptyStore } from '@ringledger/io/internal'
+import {
+  type Disk,
+  emptyFencedStore,
+  entriesAfterFork,
+  mayEmptyStore,
+  NodeDisk,
+} from '@ringledger/io'
 import {
   decodeMessage,
+  isTombstone,
   PropertyName,
   type StoredMessage,
   SYSTEM_TOPIC_PREFIX,
   SystemTopic,
 } from '@ringledger/protocol'
-import { isTombstone } from '@ringledger/protocol/internal'
+import { isPlain, isWitness, type NodeSettings } from '@ringledger/settings'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
-import { isPlain, isWitness, type NodeSettings } from '../settings/node-settings.ts'
 import { restoreTargetOf, storeOf } from './disaster-recovery.ts'
 
 /**

@@ -4,7 +4,7 @@
  * attempt per `KEPT_MS`.
  */
 import type { TlsClientSettings } from '@ringledger/network'
-import { ConnectionPool } from '@ringledger/network/connection-pool'
+import { ConnectionPool } from '@ringledger/network'
 import { type Credentials, RequestCode, signed } from '@ringledger/protocol'
 
 export interface GroupAddressCheckOptions {

@@ -4,7 +4,7 @@
  * meanwhile. Invariant: together they grow by less than half of the memory for clients, which
  * follows the memory limit. V8 uses the space only under load.
  */
-import { YOUNG_GENERATION_MIB } from '@ringledger/base/internal'
+import { YOUNG_GENERATION_MIB } from '@ringledger/base'
 
 const MIB = 1024 * 1024
 /** A broker with the smallest budget for clients has no memory to spare. */

@@ -6,7 +6,7 @@
 import type { Worker } from 'node:worker_threads'
 import { type LogSink, writeNote } from '@ringledger/base'
 import { type Recovered, startIoWorker } from '@ringledger/io'
-import { type Migrated, type MigrationBroker, migrateStore } from '@ringledger/migration/start'
+import { type Migrated, type MigrationBroker, migrateStore } from '@ringledger/migration'
 import {
   type LegacyLog,
   PLAIN_IO_ENTRY,
@@ -15,13 +15,12 @@ import {
   type PlainRecovered,
   rejectRaftLog,
 } from '@ringledger/plain-log'
+import type { NodeSettings } from '@ringledger/settings'
+import { dataReplicas, isPlain } from '@ringledger/settings'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
-import type { NodeSettings } from '../settings/node-settings.ts'
-import { isPlain } from '../settings/node-settings.ts'
-import { dataReplicas } from '../settings/peers.ts'
 import { logPathsOf, plainIoConfigOf } from '../settings/plain-log-settings.ts'
+import { vipPortOf } from '../shared/addresses/vip-port.ts'
 import { StartProgress, type TellProgress } from '../shared/start-progress.ts'
-import { vipPortOf } from '../shared/vip-port.ts'
 import type { BrokerShared } from '../shared/wiring.ts'
 import type { BrokerThreads } from './broker-threads.ts'
 import { WaitingPort } from './waiting-port.ts'

@@ -5,10 +5,10 @@
  */
 
 import { type LogSink, logEvent } from '@ringledger/base'
+import type { MetricsSettings, PushSettings } from '@ringledger/settings'
 import type { OtlpMessages } from '../metrics/otlp.ts'
 import type { Exporter } from '../metrics/otlp-export.ts'
 import type { SamplePiece } from '../metrics/samples.ts'
-import type { MetricsSettings, PushSettings } from '../settings/metrics-keys.ts'
 
 /** Timeout of the final export at shutdown. */
 const LAST_LIMIT_MS = 1_000

@@ -6,9 +6,9 @@
 import type { Worker } from 'node:worker_threads'
 import { type LogSink, whenEnded, workerUrl, writeNote } from '@ringledger/base'
 import { probePort } from '@ringledger/network'
-import { groupListenPortOf } from '../settings/group-address.ts'
-import type { NodeSettings } from '../settings/node-settings.ts'
-import { logVipPortFailure, vipPortOf } from '../shared/vip-port.ts'
+import type { NodeSettings } from '@ringledger/settings'
+import { groupListenPortOf } from '@ringledger/settings'
+import { logVipPortFailure, vipPortOf } from '../shared/addresses/vip-port.ts'
 import {
   type BrokerShared,
   type ClientPortCommand,

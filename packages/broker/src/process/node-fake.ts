@@ -14,10 +14,9 @@ import {
   ResponseCode,
   type StoredMessage,
 } from '@ringledger/protocol'
-import type { NodeSettings } from '../settings/node-settings.ts'
-import type { PeerAddress } from '../settings/peers.ts'
+import type { NodeSettings, PeerAddress } from '@ringledger/settings'
 import { testSettings } from '../settings/settings-fake.ts'
-import { vipPortOf } from '../shared/vip-port.ts'
+import { vipPortOf } from '../shared/addresses/vip-port.ts'
 import { type RunningBroker, startBroker } from './start-broker.ts'
 
 const HOST = '127.0.0.1'

@@ -3,8 +3,7 @@ import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { closeSync, openSync, readdirSync } from 'node:fs'
 import { test } from 'node:test'
-import { openFileLimit } from '@ringledger/base'
-import { IS_LINUX } from '@ringledger/base/internal'
+import { IS_LINUX, openFileLimit } from '@ringledger/base'
 import { TestNodes } from './node-fake.ts'
 
 const LIMIT = 2_000

@@ -4,8 +4,8 @@
  * the next replica on that signal.
  */
 
-import { isSlow } from '@ringledger/base/internal'
-import { SUCCESSOR_CHECKED_MS } from '@ringledger/network/timetable'
+import { isSlow } from '@ringledger/base'
+import { SUCCESSOR_CHECKED_MS } from '@ringledger/network'
 import type { Probes } from '../metrics/metrics-server.ts'
 import type { NodeState } from './node-state.ts'
 

@@ -5,8 +5,8 @@
 import { LedgerError } from '@ringledger/base'
 import { addressesOf } from '@ringledger/engine/settings'
 import { type Disk, forceNewGroup, NodeDisk, readIdentity } from '@ringledger/io'
+import type { NodeSettings } from '@ringledger/settings'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
-import type { NodeSettings } from '../settings/node-settings.ts'
 import type { Promotion } from '../shared/broker-group-changes.ts'
 import { supersedeWith } from './succession.ts'
 

@@ -4,8 +4,7 @@
  * term, so that a deposed leader never gets broker id 0 back; an unresponsive name server never
  * delays another one.
  */
-import { type LogSink, logEvent } from '@ringledger/base'
-import { parseSuccessions, type Succession } from '@ringledger/base/internal'
+import { type LogSink, logEvent, parseSuccessions, type Succession } from '@ringledger/base'
 import { RemotingClient, type RequestInit, type TlsClientSettings } from '@ringledger/network'
 import { type Credentials, parseLenientJson, RequestCode, signed } from '@ringledger/protocol'
 import { mappingIn, type Registration, RegistrationBodies } from '@ringledger/store/state'

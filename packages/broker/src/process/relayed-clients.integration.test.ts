@@ -2,16 +2,10 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect } from 'node:http2'
 import { test } from 'node:test'
-import { IS_LINUX } from '@ringledger/base/internal'
-import {
-  NO_TLS_FILES,
-  probePort,
-  RemotingClient,
-  RequestRelay,
-  silentLog,
-} from '@ringledger/network'
-import { LeaderWatch } from '@ringledger/network/internal'
+import { IS_LINUX } from '@ringledger/base'
+import { NO_TLS_FILES, probePort, RemotingClient, silentLog } from '@ringledger/network'
 import { RequestCode, ResponseCode, signed } from '@ringledger/protocol'
+import { LeaderWatch, RequestRelay } from '@ringledger/relay'
 import { REQUEST_TIMEOUT_MS, TestNodes } from './node-fake.ts'
 
 const HOST = '127.0.0.1'

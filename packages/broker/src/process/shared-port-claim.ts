@@ -7,7 +7,7 @@
 
 import { createSocket, type Socket } from 'node:dgram'
 import { isIPv6 } from 'node:net'
-import { SHARED_PORT_GRACE_MS } from '@ringledger/network/timetable'
+import { SHARED_PORT_GRACE_MS } from '@ringledger/network'
 
 const RETRY_MS = 100
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Credentials, RequestCode, signed } from '@ringledger/protocol'
-import type { AccessSettings } from '../settings/access-keys.ts'
+import type { AccessSettings } from '../../../settings/src/access-keys.ts'
 import { REQUEST_TIMEOUT_MS, TestNodes } from './node-fake.ts'
 
 const ROOT = { accessKey: 'root', secretKey: 'root-secret' }

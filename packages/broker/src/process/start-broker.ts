@@ -1,7 +1,7 @@
 /** Starts one replica of a broker group from the main thread: a data replica, or a witness. */
 import type { DebugSink, LogSink } from '@ringledger/base'
 import { ResponseCode } from '@ringledger/protocol'
-import { isPlain, isWitness, type NodeSettings } from '../settings/node-settings.ts'
+import { isPlain, isWitness, type NodeSettings } from '@ringledger/settings'
 import type { ChangeBrokerGroups } from '../shared/broker-group-changes.ts'
 import type { TellProgress } from '../shared/start-progress.ts'
 import { FenceableReplica, type StartReplica } from './fenceable-replica.ts'

@@ -1,7 +1,7 @@
 /** Starts the tier thread, if the broker has a bucket, and lets it finish the backup. */
 import type { Worker } from 'node:worker_threads'
 import { type LogSink, logEvent, whenEnded, workerUrl } from '@ringledger/base'
-import { hasBackup } from '../settings/object-store-keys.ts'
+import { hasBackup } from '@ringledger/settings'
 import type { BrokerWorkerData, TierReport, TierWorkerData } from '../shared/wiring.ts'
 import type { BrokerThreads } from './broker-threads.ts'
 

@@ -1,6 +1,6 @@
 import { test } from 'node:test'
 import { RequestCode } from '@ringledger/protocol'
-import { followerBrokerId } from '../settings/node-settings.ts'
+import { followerBrokerId } from '../../../settings/src/node-settings.ts'
 import { REQUEST_TIMEOUT_MS, TestNodes } from './node-fake.ts'
 
 test('a member that stops forwards for a while, and exits when it is elected again', async (t) => {

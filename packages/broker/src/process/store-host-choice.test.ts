@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { hostText } from '@ringledger/protocol'
 import { testSettings } from '../settings/settings-fake.ts'
-import { updateOwnHost, withSharedHost } from '../shared/own-host.ts'
-import { storeHostOf, withSharedStoreHost } from '../shared/store-host.ts'
+import { updateOwnHost, withSharedHost } from '../shared/addresses/own-host.ts'
+import { storeHostOf, withSharedStoreHost } from '../shared/addresses/store-host.ts'
 import { StoreHostChoice } from './store-host-choice.ts'
 
 const UNKNOWN = Object.assign(new Error('no such name'), { code: 'ENOTFOUND' })

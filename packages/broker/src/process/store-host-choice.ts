@@ -6,11 +6,11 @@
 import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
 import type { LogSink } from '@ringledger/base'
-import { parseHostPort } from '@ringledger/base/internal'
+import { parseHostPort } from '@ringledger/base'
 import { encodeHost, hostText } from '@ringledger/protocol'
-import type { NodeSettings } from '../settings/node-settings.ts'
-import { ownHost } from '../shared/own-host.ts'
-import { updateStoreHost } from '../shared/store-host.ts'
+import type { NodeSettings } from '@ringledger/settings'
+import { ownHost } from '../shared/addresses/own-host.ts'
+import { updateStoreHost } from '../shared/addresses/store-host.ts'
 
 type LookUp = (name: string) => Promise<readonly { readonly address: string }[]>
 

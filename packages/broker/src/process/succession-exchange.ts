@@ -1,9 +1,14 @@
 /** Exchanges claims of succession with the name servers, for a replica that does not register. */
-import { formatHostPort, parseSuccessions } from '@ringledger/base/internal'
-import { ConnectionPool } from '@ringledger/network/connection-pool'
-import { asJsonObject, parseJsonBody, RequestCode, signed } from '@ringledger/protocol'
-import { SUPERSEDED_NAMESPACE } from '@ringledger/protocol/internal'
-import type { NodeSettings } from '../settings/node-settings.ts'
+import { formatHostPort, parseSuccessions } from '@ringledger/base'
+import { ConnectionPool } from '@ringledger/network'
+import {
+  asJsonObject,
+  parseJsonBody,
+  RequestCode,
+  SUPERSEDED_NAMESPACE,
+  signed,
+} from '@ringledger/protocol'
+import type { NodeSettings } from '@ringledger/settings'
 import type { Fence } from './succession.ts'
 
 const TIMEOUT_MS = 3_000

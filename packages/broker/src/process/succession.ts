@@ -4,14 +4,21 @@
  * has passed it on.
  */
 import { scryptSync, timingSafeEqual } from 'node:crypto'
+import type { Succession } from '@ringledger/base'
 import { type LogSink, logEvent } from '@ringledger/base'
-import type { Succession } from '@ringledger/base/internal'
-import { type Disk, DiskError, type StoreLayout, storeLayout } from '@ringledger/io'
-import { peekIdentity, readFence, type Supersede, saveFence } from '@ringledger/io/internal'
+import {
+  type Disk,
+  DiskError,
+  peekIdentity,
+  readFence,
+  type StoreLayout,
+  type Supersede,
+  saveFence,
+  storeLayout,
+} from '@ringledger/io'
 import type { Credentials } from '@ringledger/protocol'
-import { acceptedCredentials } from '../settings/access-keys.ts'
+import { acceptedCredentials, hasAuthentication, type NodeSettings } from '@ringledger/settings'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
-import { hasAuthentication, type NodeSettings } from '../settings/node-settings.ts'
 
 const PROOF_BYTES = 16
 

@@ -2,8 +2,8 @@
 import { join } from 'node:path'
 import { type LogSink, logEvent } from '@ringledger/base'
 import { rejectPartialRestore, storeLayout, waitForHolder } from '@ringledger/io'
+import { isPlain, type NodeSettings } from '@ringledger/settings'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
-import { isPlain, type NodeSettings } from '../settings/node-settings.ts'
 import type { TellProgress } from '../shared/start-progress.ts'
 
 /**

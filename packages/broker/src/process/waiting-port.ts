@@ -5,17 +5,16 @@
  */
 
 import { LedgerError, type LogSink, logEvent } from '@ringledger/base'
-import { type Connection, RemotingListener } from '@ringledger/network'
-import { RelayWatchers } from '@ringledger/network/internal'
+import { type Connection, RelayWatchers, RemotingListener } from '@ringledger/network'
 import {
+  awaitingReplicas,
   decodeCommand,
   encodeCommand,
   isOneway,
   isResponse,
   RESPONSE_FLAG,
 } from '@ringledger/protocol'
-import { awaitingReplicas } from '@ringledger/protocol/internal'
-import type { NodeSettings } from '../settings/node-settings.ts'
+import type { NodeSettings } from '@ringledger/settings'
 import { ignoresFailure } from '../shared/leader-requests.ts'
 
 export class WaitingPort {

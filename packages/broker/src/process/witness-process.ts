@@ -4,6 +4,7 @@
  */
 
 import type { Worker } from 'node:worker_threads'
+import type { Succession } from '@ringledger/base'
 import {
   type DebugSink,
   isLogged,
@@ -14,14 +15,13 @@ import {
   workerUrl,
   writeNote,
 } from '@ringledger/base'
-import type { Succession } from '@ringledger/base/internal'
-import { allocateLedgerShared } from '@ringledger/engine/memory'
+import { allocateLedgerShared } from '@ringledger/engine/internal'
 import { startIoWorker } from '@ringledger/io'
+import { type NodeSettings, waitingToJoin } from '@ringledger/settings'
 import { mainUtilization } from '../metrics/thread-times.ts'
 import { ledgerSettingsOf } from '../settings/ledger-settings.ts'
 import { withListenAddresses } from '../settings/listen-addresses.ts'
 import { currentLevel } from '../settings/log-level.ts'
-import { type NodeSettings, waitingToJoin } from '../settings/node-settings.ts'
 import { FileBudget } from '../shared/file-budget.ts'
 import { allocatePulses } from '../shared/pulses.ts'
 import type { TellProgress } from '../shared/start-progress.ts'

@@ -1,8 +1,7 @@
 /** Entry of the reader thread. The main thread terminates it: it has nothing to save. */
 
 import { parentPort, workerData } from 'node:worker_threads'
-import { systemClock } from '@ringledger/base'
-import { saveCompileCache } from '@ringledger/base/internal'
+import { saveCompileCache, systemClock } from '@ringledger/base'
 import { NodeDisk } from '@ringledger/io/readers'
 import { startPulse } from '../shared/pulses.ts'
 import type { BrokerShared } from '../shared/wiring.ts'

@@ -6,10 +6,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { FakeClock, seededRandom } from '@ringledger/base'
-import { failOnContained, hasSpaceFor } from '@ringledger/base/internal'
+import { FakeClock, failOnContained, hasSpaceFor, seededRandom } from '@ringledger/base'
 import { NodeDisk, OpenMode, withFile } from '@ringledger/io/readers'
-import { ALL_CAPABILITIES, MemoryBudget } from '@ringledger/network/internal'
+import { ALL_CAPABILITIES, MemoryBudget } from '@ringledger/network'
 import {
   encodeCommand,
   encodeHost,
@@ -20,6 +19,7 @@ import {
   messageSize,
   type RemotingCommand,
 } from '@ringledger/protocol'
+import { hasLightQueues, type NodeSettings } from '@ringledger/settings'
 import { BrokerStore } from '@ringledger/store'
 import { FakeRangeReader } from '@ringledger/store/range-reader-fake'
 import type { RangeRead } from '@ringledger/store/shared'
@@ -30,7 +30,6 @@ import type { LookupRequest } from '@ringledger/tier/history'
 import { Histogram } from 'sharedarraybuffer-ringbuffer'
 import { SEND_TIME_BOUNDS_MS } from '../metrics/bounds.ts'
 import type { SamplePiece } from '../metrics/samples.ts'
-import { hasLightQueues, type NodeSettings } from '../settings/node-settings.ts'
 import { testSettings } from '../settings/settings-fake.ts'
 import type { BrokerGroupChange } from '../shared/broker-group-changes.ts'
 import { allocateClientMemory } from '../shared/client-memory.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { InjectedDefect } from '@ringledger/base/internal'
+import { InjectedDefect } from '@ringledger/base'
 import { encodeCommand, RequestCode } from '@ringledger/protocol'
 import * as fc from 'fast-check'
 import { TestBroker } from './broker-agent-fake.ts'

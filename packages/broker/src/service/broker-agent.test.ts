@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { TestBroker } from './broker-agent-fake.ts'
-import { OFFSETS_FLUSH_MS } from './consuming/groups/offsets.ts'
+import { OFFSETS_FLUSH_MS } from './consuming/groups/offsets/offsets.ts'
 import { popLeader, send } from './consuming/pop/pop-client-fake.ts'
 
 test('a leader serves when it has applied its first entry, and creates the system topics', (t) => {

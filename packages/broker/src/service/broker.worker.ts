@@ -4,9 +4,17 @@
  */
 import { setImmediate } from 'node:timers/promises'
 import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads'
-import { assert, InvariantError, LedgerError, release, systemClock } from '@ringledger/base'
-import { blockForDescriptors, StartMemory, saveCompileCache } from '@ringledger/base/internal'
-import { loadPacker } from '@ringledger/hot-path/internal'
+import {
+  assert,
+  blockForDescriptors,
+  InvariantError,
+  LedgerError,
+  release,
+  StartMemory,
+  saveCompileCache,
+  systemClock,
+} from '@ringledger/base'
+import { loadPacker } from '@ringledger/hot-path'
 import { NodeDisk } from '@ringledger/io/readers'
 import { Doorbell } from 'sharedarraybuffer-ringbuffer'
 import type { BrokerCommand, BrokerWorkerData } from '../shared/wiring.ts'

@@ -7,7 +7,7 @@
 import type { MetricSamples } from '../metrics/samples.ts'
 import type { BrokerService } from './common/context/broker-service.ts'
 import type { Needs } from './consuming/context.ts'
-import { mixedSubscriptions } from './consuming/groups/mixed-subscriptions.ts'
+import { mixedSubscriptions } from './consuming/groups/members/mixed-subscriptions.ts'
 
 const SCAN_MS = 10_000
 /** Every pull may name another light queue, so these must not accumulate for long. */

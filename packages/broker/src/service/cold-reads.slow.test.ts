@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { Share } from '@ringledger/network/internal'
+import { Share } from '@ringledger/network'
 import { type RemotingCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { TestBroker, TestRequest } from './broker-agent-fake.ts'
 import { MAX_WAITING_PER_CONNECTION } from './common/context/after-reads.ts'

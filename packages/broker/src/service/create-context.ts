@@ -1,23 +1,29 @@
 /** Creates the broker thread's tables and assembles the context. */
 
-import { DebugLog, type EventLog, eventLogOf, LedgerError, LogRateLimiter } from '@ringledger/base'
-import { Guard, LIMITS } from '@ringledger/base/internal'
-import type { SendMeters } from '@ringledger/hot-path/internal'
-import { Capability, type MemoryBudget } from '@ringledger/network/internal'
+import {
+  DebugLog,
+  type EventLog,
+  eventLogOf,
+  Guard,
+  LedgerError,
+  LIMITS,
+  LogRateLimiter,
+} from '@ringledger/base'
+import type { SendMeters } from '@ringledger/hot-path'
+import { Capability, type MemoryBudget } from '@ringledger/network'
 import {
   decodeCommand,
   encodeCommand,
   isRetryTopic,
-  requestName,
-  UniqueIds,
-} from '@ringledger/protocol'
-import {
   LANE_PROPERTY,
   ORDER_LEVEL,
   orderLevelOf,
+  requestName,
   SqsAttribute,
   sqsTopicOf,
-} from '@ringledger/protocol/internal'
+  UniqueIds,
+} from '@ringledger/protocol'
+import { hasBackup, isPlain } from '@ringledger/settings'
 import {
   checkFitsSnapshot,
   HISTORY_RETENTION,
@@ -31,13 +37,11 @@ import type { Histogram } from 'sharedarraybuffer-ringbuffer'
 import { maxEntryBytesOf } from '../settings/ledger-settings.ts'
 import { LiveSettings } from '../settings/live-settings.ts'
 import { debugSwitch } from '../settings/log-level.ts'
-import { isPlain } from '../settings/node-settings.ts'
-import { hasBackup } from '../settings/object-store-keys.ts'
+import { addressTail, ownHost } from '../shared/addresses/own-host.ts'
+import { storeHostOf } from '../shared/addresses/store-host.ts'
 import type { CorePort } from '../shared/core-port-api.ts'
 import { RETURNED_FLAG } from '../shared/leader-requests.ts'
-import { addressTail, ownHost } from '../shared/own-host.ts'
 import { type Response, type Ticket, writeResponse } from '../shared/response-frames.ts'
-import { storeHostOf } from '../shared/store-host.ts'
 import { type Access, createAccess } from './access/create-access.ts'
 import { derivationProblem, derivingAttributeOf } from './common/configs/derived-configs.ts'
 import { SubscriptionGroups } from './common/configs/subscription-groups.ts'
@@ -68,14 +72,14 @@ import { ClusterRoutes } from './common/topics/cluster-routes.ts'
 import { Topics } from './common/topics/topics.ts'
 import { Consuming } from './consuming/api.ts'
 import type { ConsumingContext, Needs } from './consuming/context.ts'
-import { Consumers } from './consuming/groups/consumers.ts'
-import { beginsAtFirst } from './consuming/groups/initial-offsets.ts'
 import { QueueLocks } from './consuming/groups/locks.ts'
-import { ConsumerOffsets } from './consuming/groups/offsets.ts'
-import { RebalanceNotifier } from './consuming/groups/rebalance-notifier.ts'
+import { Consumers } from './consuming/groups/members/consumers.ts'
+import { RebalanceNotifier } from './consuming/groups/members/rebalance-notifier.ts'
+import { beginsAtFirst } from './consuming/groups/offsets/initial-offsets.ts'
+import { ConsumerOffsets } from './consuming/groups/offsets/offsets.ts'
 import { LiteClients } from './consuming/lite/lite-clients.ts'
-import { openPopPosition } from './consuming/pop/checkpoint-log.ts'
-import { PopLongPolls } from './consuming/pop/long-polling.ts'
+import { PopLongPolls } from './consuming/pop/delivery/long-polling.ts'
+import { openPopPosition } from './consuming/pop/records/checkpoint-log.ts'
 import { PriorityOrder } from './consuming/pull/priority-order.ts'
 import { PullLongPolls } from './consuming/pull/pull-long-polls.ts'
 import { PullRedirects } from './consuming/pull/pull-redirects.ts'

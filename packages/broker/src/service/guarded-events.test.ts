@@ -1,11 +1,10 @@
 /** An injected exception at each point where the broker thread works for one client. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { InvariantError } from '@ringledger/base'
-import { InjectedDefect } from '@ringledger/base/internal'
+import { InjectedDefect, InvariantError } from '@ringledger/base'
 import { RequestCode as Code, ResponseCode } from '@ringledger/protocol'
 import { TestBroker } from './broker-agent-fake.ts'
-import { CheckpointLog } from './consuming/pop/checkpoint-log.ts'
+import { CheckpointLog } from './consuming/pop/records/checkpoint-log.ts'
 
 const SEND = {
   code: Code.SEND_MESSAGE_V2,

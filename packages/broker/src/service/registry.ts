@@ -3,7 +3,7 @@
  */
 
 import { assert } from '@ringledger/base'
-import { codesWhere } from '@ringledger/protocol/internal'
+import { codesWhere } from '@ringledger/protocol'
 import { ACCESS_HANDLERS } from './access/handlers.ts'
 import { BROKER_ADMIN_HANDLERS } from './admin/requests/handlers.ts'
 import type { BrokerServices } from './broker-services.ts'

@@ -6,6 +6,7 @@
 
 import { LedgerError } from '@ringledger/base'
 import {
+  codesWhere,
   decodeCommand,
   isOneway,
   isResponse,
@@ -14,7 +15,6 @@ import {
   type RemotingCommand,
   ResponseCode,
 } from '@ringledger/protocol'
-import { codesWhere } from '@ringledger/protocol/internal'
 import { CallRecordReader, type OnCall } from '../shared/grpc/call-records.ts'
 import {
   ignoresFailure,

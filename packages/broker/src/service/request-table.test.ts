@@ -1,8 +1,7 @@
 /** Holds the table of requests against what a follower's handlers do. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { RequestCode } from '@ringledger/protocol'
-import { SUPPORTED_REQUESTS } from '@ringledger/protocol/internal'
+import { RequestCode, SUPPORTED_REQUESTS } from '@ringledger/protocol'
 import { shouldForward } from '../shared/leader-requests.ts'
 import { TestBroker } from './broker-agent-fake.ts'
 

@@ -9,11 +9,11 @@ import { test } from 'node:test'
 import {
   MAX_PROPERTIES_BYTES,
   MessageSysFlag,
+  MessageView,
   PropertyName,
   RequestCode,
   SystemTopic,
 } from '@ringledger/protocol'
-import { MessageView } from '@ringledger/protocol/internal'
 import { defaultConsumerGroupConfig, defaultTopicConfig } from '@ringledger/store/state'
 import { TestBroker } from './broker-agent-fake.ts'
 import { encodeStored } from './common/messages/put-message.ts'

@@ -7,9 +7,9 @@ import type { Member } from './common/port/connections.ts'
 import { ID_RESERVATION_MS, Producers } from './common/port/producers.ts'
 import { BrokerStats, SAMPLE_MS, StatName } from './common/stats/stats.ts'
 import { QueueSlots } from './common/topics/queue-slots.ts'
-import { ConsumerGroups } from './consuming/groups/consumer-groups.ts'
 import { LOCK_EXPIRY_MS, QueueLocks } from './consuming/groups/locks.ts'
-import { tagSubscription } from './consuming/groups/subscription.ts'
+import { ConsumerGroups } from './consuming/groups/members/consumer-groups.ts'
+import { tagSubscription } from './consuming/groups/members/subscription.ts'
 
 function member(connectionId: number, lastUpdateMs = 0): Member {
   return {

@@ -1,7 +1,6 @@
 /** Derives the Raft log's settings from the broker's. */
 import { addressesOf, type LedgerSettings } from '@ringledger/engine/settings'
-import { isWitness, type NodeSettings } from '../settings/node-settings.ts'
-import { isLoopback } from './value-checks.ts'
+import { isLoopback, isWitness, type NodeSettings } from '@ringledger/settings'
 
 /** Enough for everything in an entry except the message's body: header, fields and properties. */
 const ENTRY_EXTRA_BYTES = 128 * 1024

@@ -1,6 +1,6 @@
 /** Decides whether a replica that listens on all addresses also listens on those of IPv6. */
-import { listenAddressFor, parseHostPort } from '@ringledger/base/internal'
-import type { NodeSettings } from './node-settings.ts'
+import { listenAddressFor, parseHostPort } from '@ringledger/base'
+import type { NodeSettings } from '@ringledger/settings'
 
 /** A host name in `brokerIP1` must have been resolved. */
 export function withListenAddresses(settings: NodeSettings): NodeSettings {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { brokerSchema } from './broker-keys.ts'
+import { brokerSchema } from '@ringledger/settings'
 
 /** The broker thread, which makes the change. Every other one has a copy of the settings. */
 const ITS_ROOMS = /^(?:service|settings)\//

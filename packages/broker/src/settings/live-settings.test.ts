@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { FakeClock } from '@ringledger/base'
-import { brokerSchema } from './broker-keys.ts'
+import { brokerSchema } from '../../../settings/src/broker-keys.ts'
 import { LiveSettings } from './live-settings.ts'
 import { testSettings } from './settings-fake.ts'
 

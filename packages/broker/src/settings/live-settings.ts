@@ -3,12 +3,11 @@
  * update is atomic.
  */
 import type { Clock, ConfigEntry, ConfigRemark } from '@ringledger/base'
-import { type Change, keepChange, liveKeys, readChange, rejection } from '@ringledger/base/internal'
+import { type Change, keepChange, liveKeys, readChange, rejection } from '@ringledger/base'
 import type { DataVersion } from '@ringledger/protocol'
-import { type BrokerKeys, brokerSchema } from './broker-keys.ts'
-import { findConflicts } from './conflicts.ts'
+import type { NodeSettings } from '@ringledger/settings'
+import { type BrokerKeys, brokerSchema, findConflicts } from '@ringledger/settings'
 import { publishLevel } from './log-level.ts'
-import type { NodeSettings } from './node-settings.ts'
 
 export class LiveSettings {
   readonly #settings: NodeSettings

@@ -3,7 +3,7 @@
  * other thread reads it in place.
  */
 import { LOG_LEVELS, type LogLevel } from '@ringledger/base'
-import type { NodeSettings } from './node-settings.ts'
+import type { NodeSettings } from '@ringledger/settings'
 
 type LevelSettings = Pick<NodeSettings, 'logLevel' | 'sharedLevel'>
 

@@ -1,7 +1,7 @@
 /** Derives the settings of `@ringledger/plain-log` from the broker's. */
 import type { LogPaths, PlainIoConfig } from '@ringledger/plain-log'
+import type { NodeSettings } from '@ringledger/settings'
 import { DISPATCH_NOTE, TABLES_NOTE, TIMERS_NOTE } from '@ringledger/store/shared'
-import type { NodeSettings } from './node-settings.ts'
 
 export function logPathsOf(settings: NodeSettings): LogPaths {
   const tables = [TABLES_NOTE, TIMERS_NOTE].flatMap((name) => [

@@ -1,7 +1,7 @@
 /** Settings for tests: the schema's defaults, on a host with the address 127.0.0.1. */
 import { defaultValues, formatSettings } from '@ringledger/base'
-import { brokerSchema } from './broker-keys.ts'
-import type { NodeSettings } from './node-settings.ts'
+import type { NodeSettings } from '@ringledger/settings'
+import { brokerSchema } from '@ringledger/settings'
 
 export function testSettings(override: Partial<NodeSettings> = {}): NodeSettings {
   const keys = { ...defaultValues(brokerSchema), brokerName: 'broker-a', brokerIP1: '127.0.0.1' }

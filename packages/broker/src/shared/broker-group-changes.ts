@@ -2,7 +2,7 @@
  * Admin requests that add a broker group to the process, remove one or restart one. Only the
  * program that started the process can execute them.
  */
-import type { PeerAddress } from '../settings/peers.ts'
+import type { PeerAddress } from '@ringledger/settings'
 
 /** The replica that received the request restarts in a broker group that supersedes its own. */
 export interface Promotion {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { MemoryBudget, Share } from '@ringledger/network/internal'
+import { MemoryBudget, Share } from '@ringledger/network'
 import { Pieces, Source } from '@ringledger/store/shared'
 import { Doorbell, SpscRing, writeFrame } from 'sharedarraybuffer-ringbuffer'
 import { BrokerPort } from './broker-port.ts'

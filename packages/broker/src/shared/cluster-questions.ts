@@ -2,7 +2,7 @@
  * The broker thread's queries about the rest of the cluster. It has no sockets, so the main thread
  * sends them to name servers and other brokers.
  */
-import type { AbsentBrokers } from '@ringledger/protocol/internal'
+import type { AbsentBrokers } from '@ringledger/protocol'
 
 /** A topic's queues on one broker group. */
 export interface BrokerRoute {

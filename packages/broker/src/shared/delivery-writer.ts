@@ -2,7 +2,7 @@
  * Turns a delivery into its response, in the thread that owns the socket. Invariant: the bytes
  * equal those of `copyMessages` on the broker thread, or nothing is written.
  */
-import { MessagePacker } from '@ringledger/hot-path/internal'
+import { MessagePacker } from '@ringledger/hot-path'
 import type { Outbox } from '@ringledger/network'
 import { FRAME_HEADER_AT, OWN_VERSION, writeDecimal } from '@ringledger/protocol'
 import { DeliveryFrame, type DeliverySources } from './delivery.ts'

@@ -2,10 +2,13 @@
  * Divides the open file limit among the replicas of a process and their clients. Invariant: the
  * connections of all threads and broker groups together leave every replica its reserve.
  */
-import { openFileLimit } from '@ringledger/base'
-import { MAX_CONNECTIONS } from '@ringledger/base/internal'
-import { type FileBudgetShared, isWitness, type NodeSettings } from '../settings/node-settings.ts'
-import { hasBackup } from '../settings/object-store-keys.ts'
+import { MAX_CONNECTIONS, openFileLimit } from '@ringledger/base'
+import {
+  type FileBudgetShared,
+  hasBackup,
+  isWitness,
+  type NodeSettings,
+} from '@ringledger/settings'
 
 /** The main thread, standard streams, and the metrics port. */
 const PROCESS_FILES = 24

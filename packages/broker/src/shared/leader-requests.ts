@@ -6,11 +6,12 @@
 
 import {
   codesOfKind,
+  codesWhere,
   type RemotingCommand,
   RequestCode,
+  SEND_CODES,
   takesFailureForSuccess,
 } from '@ringledger/protocol'
-import { codesWhere, SEND_CODES } from '@ringledger/protocol/internal'
 
 /** The flag bit of a forwarded request. RocketMQ uses bits 0 and 1. */
 export const FORWARDED_FLAG: number = 1 << 8

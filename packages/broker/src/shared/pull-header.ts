@@ -5,8 +5,7 @@
  * is none and the broker thread uses those.
  */
 
-import { FRAME_HEADER_AT, LANGUAGES } from '@ringledger/protocol'
-import { FAILED, PULL_CODES, skipText } from '@ringledger/protocol/internal'
+import { FAILED, FRAME_HEADER_AT, LANGUAGES, PULL_CODES, skipText } from '@ringledger/protocol'
 
 export const INT_MAX = 2_147_483_647
 

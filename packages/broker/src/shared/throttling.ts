@@ -1,5 +1,5 @@
 /** What the core thread and the broker thread have in common when a quota throttles a send. */
-import { type Deadlined, DeadlineHeap } from './deadline-heap.ts'
+import { type Deadlined, DeadlineHeap } from './collections/deadline-heap.ts'
 
 export type SubjectKind = 'topic' | 'consumerGroup' | 'user'
 

@@ -2,14 +2,14 @@
  * The shared memory, settings and control messages of a broker's threads. All of it is plain data,
  * passed in workerData or by postMessage.
  */
-import type { LogNote } from '@ringledger/base'
-import type { Succession } from '@ringledger/base/internal'
+import type { LogNote, Succession } from '@ringledger/base'
 import type { HealthView, LedgerShared, ReplicaView } from '@ringledger/engine/internal'
 import type { StandbyProgress } from '@ringledger/engine/membership-steps'
 import type { Recovered } from '@ringledger/io'
 import type { JournalCommand, JournalNote } from '@ringledger/migration/journal-messages'
 import type { GroupRouting } from '@ringledger/network'
 import type { LegacyLog, PlainIoShared, PlainRecovered } from '@ringledger/plain-log'
+import type { NodeSettings } from '@ringledger/settings'
 import type { WriterShared } from '@ringledger/store/shared'
 import type {
   BackupStatus,
@@ -23,7 +23,6 @@ import type {
 import type { LookupRequest, LookupResult } from '@ringledger/tier/history'
 import type { CountersShared, HistogramShared } from 'sharedarraybuffer-ringbuffer'
 import type { SamplePiece } from '../metrics/samples.ts'
-import type { NodeSettings } from '../settings/node-settings.ts'
 import type { BrokerGroupChange, BrokerGroupChanged } from './broker-group-changes.ts'
 import type { ClusterQuestions, ClusterResponses } from './cluster-questions.ts'
 import type { RepairReport, ReplaceEntry } from './entry-repairs.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { InjectedDefect } from '@ringledger/base/internal'
+import { InjectedDefect } from '@ringledger/base'
 import { encodeCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { Doorbell, SpscRing } from 'sharedarraybuffer-ringbuffer'
 import { BrokerPort } from '../shared/broker-port.ts'

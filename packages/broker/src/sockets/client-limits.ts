@@ -3,8 +3,8 @@
  * file descriptors for the store.
  */
 import type { RemotingListenerOptions } from '@ringledger/network'
-import { Share, type ThreadMemory } from '@ringledger/network/internal'
-import type { NodeSettings } from '../settings/node-settings.ts'
+import { Share, type ThreadMemory } from '@ringledger/network'
+import type { NodeSettings } from '@ringledger/settings'
 import { FileBudget } from '../shared/file-budget.ts'
 
 type ClientLimits = Pick<

@@ -2,14 +2,23 @@
  * The client ports of one thread: the replica's own, and that of the group address. Reroutes their
  * connections when the main thread reports a leader change.
  */
-import { MAX_QUOTA_DELAY_MS } from '@ringledger/hot-path/internal'
-import { GroupPort, RemotingListener, type RemotingListenerOptions } from '@ringledger/network'
-import { awaitCondition, RelayWatchers } from '@ringledger/network/internal'
-import { DRAIN_LIMIT_MS } from '@ringledger/network/timetable'
-import { groupListenPortOf, routesListReplicas } from '../settings/group-address.ts'
-import { followerBrokerId, type NodeSettings } from '../settings/node-settings.ts'
+import { MAX_QUOTA_DELAY_MS } from '@ringledger/hot-path'
+import {
+  awaitCondition,
+  DRAIN_LIMIT_MS,
+  GroupPort,
+  RelayWatchers,
+  RemotingListener,
+  type RemotingListenerOptions,
+} from '@ringledger/network'
+import {
+  followerBrokerId,
+  groupListenPortOf,
+  type NodeSettings,
+  routesListReplicas,
+} from '@ringledger/settings'
+import { openVipPort, vipPortOf } from '../shared/addresses/vip-port.ts'
 import { needsWorkaround } from '../shared/client-workarounds.ts'
-import { openVipPort, vipPortOf } from '../shared/vip-port.ts'
 import type { ClientPortCommand, ForwarderNote } from '../shared/wiring.ts'
 import type { ClientGate } from './client-gate.ts'
 

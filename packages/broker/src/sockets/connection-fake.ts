@@ -1,5 +1,5 @@
 /** A client connection for tests: it records its output, and the test feeds it frames. */
-import { InjectedDefect } from '@ringledger/base/internal'
+import { InjectedDefect } from '@ringledger/base'
 import { decodeCommand, encodeHost, type RemotingCommand } from '@ringledger/protocol'
 import type { ClientConnection } from './client-connection.ts'
 

@@ -3,7 +3,7 @@
  * client takes no more capacity than it leaves free, and may always have one small request in
  * flight; only a few large requests are in flight; all count against the memory budget.
  */
-import type { Reservations } from '@ringledger/network/internal'
+import type { Reservations } from '@ringledger/network'
 
 const MAX_REQUESTS = 4_096
 const SMALL_REQUESTS_BYTES = 16 * 1024 * 1024

@@ -3,7 +3,6 @@
  * broker group. Invariants: every request is marked as forwarded, and names its client's address;
  * it ends within the policy's time. The owner bounds the requests in flight.
  */
-import { RemotingClient, type TlsClientSettings } from '@ringledger/network'
 import {
   LEADER_CONNECT_MS,
   LEADER_POLL_MS,
@@ -11,9 +10,11 @@ import {
   OTHER_GROUP_CONNECT_MS,
   OTHER_GROUP_POLL_MS,
   OTHER_GROUP_RESPONSE_MS,
-} from '@ringledger/network/timetable'
+  RemotingClient,
+  type TlsClientSettings,
+} from '@ringledger/network'
 import type { Credentials, RemotingCommand } from '@ringledger/protocol'
-import { hostIn, vouchFor } from '../shared/forwarded-address.ts'
+import { hostIn, vouchFor } from '../shared/addresses/forwarded-address.ts'
 import { forwardedFlag, isLongPoll, wasForwarded } from '../shared/leader-requests.ts'
 
 export interface LinkPolicy {

@@ -4,7 +4,7 @@
  * all on the same link, so they keep their order.
  */
 
-import { SEND_TIMEOUT_MS } from '@ringledger/network/timetable'
+import { SEND_TIMEOUT_MS } from '@ringledger/network'
 import { isOneway, type RemotingCommand } from '@ringledger/protocol'
 import { isSend } from '../shared/leader-requests.ts'
 import { MAX_SMALL_REQUEST_BYTES } from './forwarding-capacity.ts'

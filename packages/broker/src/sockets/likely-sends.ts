@@ -1,8 +1,7 @@
 /** Recognizes sends by the first bytes of their header, without parsing it. */
 
 import { remotingFrameLength } from '@ringledger/network'
-import { FRAME_HEADER_AT, SerializeType } from '@ringledger/protocol'
-import { SEND_CODES } from '@ringledger/protocol/internal'
+import { FRAME_HEADER_AT, SEND_CODES, SerializeType } from '@ringledger/protocol'
 
 /** The table begins with the oldest and rarest. */
 const CODES: readonly number[] = [...SEND_CODES].reverse()

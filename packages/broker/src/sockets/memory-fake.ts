@@ -1,5 +1,5 @@
 /** A memory budget for tests. */
-import { MemoryBudget, ThreadMemory } from '@ringledger/network/internal'
+import { MemoryBudget, ThreadMemory } from '@ringledger/network'
 import { allocateClientMemory } from '../shared/client-memory.ts'
 
 export function testMemory(sizeBytes?: number): ThreadMemory {

@@ -6,8 +6,8 @@
  * or an error stating that the request may or may not take effect.
  */
 
-import type { Reservations } from '@ringledger/network/internal'
-import { SEND_HOLD_MS } from '@ringledger/network/timetable'
+import type { Reservations } from '@ringledger/network'
+import { SEND_HOLD_MS } from '@ringledger/network'
 import {
   type CommandInit,
   decodeCommand,

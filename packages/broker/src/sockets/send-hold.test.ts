@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FakeClock } from '@ringledger/base'
-import { SEND_HOLD_MS } from '@ringledger/network/timetable'
+import { SEND_HOLD_MS } from '@ringledger/network'
 import { SendHold } from './send-hold.ts'
 
 test('sends wait after a change of role until this node serves, or knows who does', () => {

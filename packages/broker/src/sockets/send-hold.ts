@@ -6,7 +6,7 @@
  */
 
 import type { Clock } from '@ringledger/base'
-import { SEND_HOLD_MS } from '@ringledger/network/timetable'
+import { SEND_HOLD_MS } from '@ringledger/network'
 
 export class SendHold {
   readonly #clock: Clock

@@ -1,8 +1,8 @@
 /** Lets an operator replace the bucket's keys in the configuration file of a running broker. */
 import { readFileSync } from 'node:fs'
-import { parseProperties } from '@ringledger/base/internal'
+import { parseProperties } from '@ringledger/base'
+import type { NodeSettings } from '@ringledger/settings'
 import type { AccessKeys } from '@ringledger/tier'
-import type { NodeSettings } from '../settings/node-settings.ts'
 
 const KEYS = ['objectStoreAccessKey', 'objectStoreSecretKey'] as const
 

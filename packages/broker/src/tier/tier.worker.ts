@@ -1,10 +1,10 @@
 /** Entry of the tier thread. The main thread terminates it, on a leader after a last upload. */
 
 import { parentPort, workerData } from 'node:worker_threads'
-import { blockForDescriptors } from '@ringledger/base/internal'
+import { blockForDescriptors } from '@ringledger/base'
 import { NodeDisk } from '@ringledger/io/readers'
+import { objectStoreOf } from '@ringledger/settings'
 import { openObjectStore, poolWorkers } from '@ringledger/tier'
-import { objectStoreOf } from '../settings/object-store-keys.ts'
 import { startPulse } from '../shared/pulses.ts'
 import { type TierRequest, type TierWorkerData, transferListOf } from '../shared/wiring.ts'
 import { keysInFile } from './current-keys.ts'

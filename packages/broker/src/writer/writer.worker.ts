@@ -1,7 +1,7 @@
 /** Entry of the writer thread. The main thread terminates it after the broker thread has closed. */
 import { setImmediate } from 'node:timers/promises'
 import { parentPort, workerData } from 'node:worker_threads'
-import { blockForDescriptors, saveCompileCache } from '@ringledger/base/internal'
+import { blockForDescriptors, saveCompileCache } from '@ringledger/base'
 import { NodeDisk, Reclaimer } from '@ringledger/io/readers'
 import { Doorbell } from 'sharedarraybuffer-ringbuffer'
 import type { WriterWorkerData } from '../shared/wiring.ts'

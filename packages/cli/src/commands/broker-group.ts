@@ -1,12 +1,12 @@
 /** The lifecycle of one broker group's replica in this process: start, status and shutdown. */
 
-import { sinkOf } from '@ringledger/base'
-import { formatHostPort, residentBytes } from '@ringledger/base/internal'
-import type { ChangeBrokerGroups, NodeSettings, RunningBroker } from '@ringledger/broker'
+import { formatHostPort, residentBytes, sinkOf } from '@ringledger/base'
+import type { ChangeBrokerGroups, RunningBroker } from '@ringledger/broker'
 import type { BrokerConfig } from '@ringledger/config'
 import { withPreferredLeader } from '@ringledger/config'
 import { firstAddress } from '@ringledger/config/environment'
 import { describeTls } from '@ringledger/config/tls'
+import type { NodeSettings } from '@ringledger/settings'
 import type { Logger } from '../log.ts'
 import { AdvertisedHost } from './advertised-host.ts'
 import { restrictDirectory } from './store-permissions.ts'

@@ -4,8 +4,7 @@
  */
 import { resolve } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { LedgerError, logEvent, sinkOf } from '@ringledger/base'
-import { maxOf } from '@ringledger/base/internal'
+import { LedgerError, logEvent, maxOf, sinkOf } from '@ringledger/base'
 import type { BrokerGroupChange, BrokerGroupChanged, RunningBroker } from '@ringledger/broker'
 import type { BrokerConfig } from '@ringledger/config'
 import { loadBrokerGroupConfigs, rejectConflicts, withPreferredLeader } from '@ringledger/config'
@@ -183,7 +182,7 @@ export class BrokerGroups implements Closeable {
     this.#options.log.info({ voters }, line)
     // It can respond only while it runs.
     const [{ promoteStore }] = await Promise.all([
-      import('@ringledger/broker/internal'),
+      import('@ringledger/broker/offline'),
       delay(LAST_RESPONSE_MS),
     ])
     await group.close()

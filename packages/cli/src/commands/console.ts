@@ -8,8 +8,7 @@ import {
   type ServerResponse,
 } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { LedgerError, visible } from '@ringledger/base'
-import { formatHostPort, Guard, listenAddressFor } from '@ringledger/base/internal'
+import { formatHostPort, Guard, LedgerError, listenAddressFor, visible } from '@ringledger/base'
 import { firstAddress } from '@ringledger/config/environment'
 import type { ConsoleSettings } from '@ringledger/console'
 import {
@@ -19,7 +18,7 @@ import {
   tlsFrom,
   UsageError,
 } from '@ringledger/mqadmin'
-import { guardedHttp, limitHttpConnections } from '@ringledger/network/internal'
+import { guardedHttp, limitHttpConnections } from '@ringledger/network'
 import { type Command, InvalidArgumentError } from 'commander'
 import { announce, type Closeable, sayFailure } from './lifecycle.ts'
 import { registerServer } from './process-records.ts'

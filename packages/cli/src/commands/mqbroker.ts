@@ -2,15 +2,16 @@
 
 import {
   allowRelease,
+  growHeapWithBuffers,
+  keepMemorySmall,
   logEvent,
   releaseStartMemory,
   sinkOf,
   steadyHeapGrowth,
 } from '@ringledger/base'
-import { growHeapWithBuffers, keepMemorySmall } from '@ringledger/base/internal'
-import { isWitness } from '@ringledger/broker/settings'
 import type { BrokerConfig } from '@ringledger/config'
 import { loadBrokerGroupConfigs } from '@ringledger/config'
+import { isWitness } from '@ringledger/settings'
 import { Option } from 'commander'
 import { openLog, sayRelease } from '../log.ts'
 import { BrokerGroups } from './broker-groups.ts'

@@ -1,8 +1,7 @@
 /** `mqshutdown broker` and `mqshutdown namesrv`: stop the servers on this host with SIGTERM. */
 import { setTimeout as wait } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { LedgerError, releaseText } from '@ringledger/base'
-import { shellWord } from '@ringledger/base/internal'
+import { LedgerError, releaseText, shellWord } from '@ringledger/base'
 import { Command } from 'commander'
 import { processStart } from '../quick-start/processes.ts'
 import { sayFailure } from './lifecycle.ts'

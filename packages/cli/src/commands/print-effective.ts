@@ -1,5 +1,5 @@
 /** The output of `-p` and `-m`: sorted `key=value` lines that form a valid configuration file. */
-import { formatProperties } from '@ringledger/base/internal'
+import { formatProperties } from '@ringledger/base'
 
 /** Remarks on defaults that differ from RocketMQ's. */
 const DIFFERENT_DEFAULTS: Readonly<Record<string, string>> = {

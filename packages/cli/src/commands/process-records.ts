@@ -7,8 +7,7 @@ import { randomUUID } from 'node:crypto'
 import { existsSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
-import { makeDirectory } from '@ringledger/base'
-import { IS_WINDOWS, isKnownClosed } from '@ringledger/base/internal'
+import { IS_WINDOWS, isKnownClosed, makeDirectory } from '@ringledger/base'
 
 export interface MachineProcess {
   readonly pid: number

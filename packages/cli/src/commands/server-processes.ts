@@ -5,7 +5,7 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync, readlinkSync, realpathSync } from 'node:fs'
 import { basename, resolve } from 'node:path'
-import { IS_LINUX, IS_WINDOWS } from '@ringledger/base/internal'
+import { IS_LINUX, IS_WINDOWS } from '@ringledger/base'
 import { type MachineProcess, recordedProcesses } from './process-records.ts'
 
 /**

@@ -3,10 +3,9 @@
  * Invariant: no web page can make one, whatever name it has resolved to this host.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import type { Guard } from '@ringledger/base/internal'
+import type { Guard } from '@ringledger/base'
 import { type Admin, AdminError, RejectedError } from '@ringledger/mqadmin'
-import { ResponseCode } from '@ringledger/protocol'
-import { STEER_BROKER } from '@ringledger/protocol/internal'
+import { ResponseCode, STEER_BROKER } from '@ringledger/protocol'
 
 const MAX_REQUEST_BYTES = 4_096
 const HOUR_MS = 3_600_000

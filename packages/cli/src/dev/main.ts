@@ -5,8 +5,13 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
-import { allowRelease, LedgerError, releaseText, steadyHeapGrowth } from '@ringledger/base'
-import { keepMemorySmall } from '@ringledger/base/internal'
+import {
+  allowRelease,
+  keepMemorySmall,
+  LedgerError,
+  releaseText,
+  steadyHeapGrowth,
+} from '@ringledger/base'
 import { AdminError } from '@ringledger/mqadmin'
 import { sayFailure } from '../commands/lifecycle.ts'
 import { type Logger, openLog, STDERR } from '../log.ts'

@@ -1,10 +1,5 @@
 /** The command line of `ringledger dev`. */
-import {
-  checkAdvertised,
-  checkBindAddress,
-  type HostPort,
-  parseHostPort,
-} from '@ringledger/base/internal'
+import { checkAdvertised, checkBindAddress, type HostPort, parseHostPort } from '@ringledger/base'
 import { readOverrides } from '@ringledger/config/source'
 import { Command, InvalidArgumentError } from 'commander'
 import { DEFAULT_CONSOLE_PORT, readPort } from '../commands/console.ts'

@@ -6,19 +6,22 @@
 import { randomUUID } from 'node:crypto'
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { LedgerError, logEvent, sinkOf } from '@ringledger/base'
-import { formatHostPort } from '@ringledger/base/internal'
-import { type NodeSettings, type RunningBroker, startBroker } from '@ringledger/broker'
-import { hasAuthentication } from '@ringledger/broker/settings'
+import { formatHostPort, LedgerError, logEvent, sinkOf } from '@ringledger/base'
+import { type RunningBroker, startBroker } from '@ringledger/broker'
 import type { BrokerConfig } from '@ringledger/config'
 import type { ConsoleSettings } from '@ringledger/console'
-import { Admin, findRoute, listedBrokers, RejectedError } from '@ringledger/mqadmin'
-import { updateSubGroup } from '@ringledger/mqadmin/consumer-group-change'
-import { updateTopic } from '@ringledger/mqadmin/topic-change'
+import {
+  Admin,
+  findRoute,
+  listedBrokers,
+  RejectedError,
+  updateSubGroup,
+  updateTopic,
+} from '@ringledger/mqadmin'
 import { runNameServer } from '@ringledger/name-server'
 import { probePort } from '@ringledger/network'
-import { SystemTopic } from '@ringledger/protocol'
-import { STEER_BROKER } from '@ringledger/protocol/internal'
+import { STEER_BROKER, SystemTopic } from '@ringledger/protocol'
+import { hasAuthentication, type NodeSettings } from '@ringledger/settings'
 import { BrokerGroup } from '../commands/broker-group.ts'
 import { serveConsole } from '../commands/console.ts'
 import type { Closeable } from '../commands/lifecycle.ts'

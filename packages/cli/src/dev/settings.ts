@@ -1,10 +1,9 @@
 /** The configuration of the development broker: small, quick to start, and with all features on. */
 import { join } from 'node:path'
-import { LedgerError } from '@ringledger/base'
-import { formatHostPort } from '@ringledger/base/internal'
-import { hasAuthentication } from '@ringledger/broker/settings'
+import { formatHostPort, LedgerError } from '@ringledger/base'
 import { type BrokerConfig, loadBrokerConfig } from '@ringledger/config'
 import { firstAddress, systemEnvironment } from '@ringledger/config/environment'
+import { hasAuthentication } from '@ringledger/settings'
 import type { DevOptions } from './options.ts'
 
 const MIB = 1024 * 1024

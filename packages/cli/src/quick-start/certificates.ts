@@ -5,8 +5,7 @@
 
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type ConfigRemarks, LedgerError } from '@ringledger/base'
-import { formatProperties } from '@ringledger/base/internal'
+import { type ConfigRemarks, formatProperties, LedgerError } from '@ringledger/base'
 import { readClientTls } from '@ringledger/config/tls'
 import { makeSelfSigned, type TlsClientSettings } from '@ringledger/network'
 import type { ClusterLayout } from './layout.ts'

@@ -1,7 +1,7 @@
 /** Queries the name server for the quick-start cluster's brokers, and creates the sample topic. */
 import { LedgerError } from '@ringledger/base'
 import type { RequestInit } from '@ringledger/network'
-import { ConnectionPool } from '@ringledger/network/connection-pool'
+import { ConnectionPool } from '@ringledger/network'
 import {
   type ClusterInfo,
   parseJsonBody,

@@ -1,8 +1,7 @@
 /** The commands of the quick start. Each returns its exit code. */
 import { existsSync } from 'node:fs'
 import { pipeline } from 'node:stream/promises'
-import { LedgerError } from '@ringledger/base'
-import { maxOf, shellExport, shellWord } from '@ringledger/base/internal'
+import { LedgerError, maxOf, shellExport, shellWord } from '@ringledger/base'
 import { bucketPath, hasBucket } from './bucket.ts'
 import { clientOptions } from './certificates.ts'
 import { isComplete, registrations, SAMPLE_TOPIC } from './cluster-view.ts'

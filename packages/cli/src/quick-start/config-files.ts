@@ -5,7 +5,7 @@
 
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { formatProperties, shellWord } from '@ringledger/base/internal'
+import { formatProperties, shellWord } from '@ringledger/base'
 import { bucketSettings } from './bucket.ts'
 import { securitySettings } from './certificates.ts'
 import {

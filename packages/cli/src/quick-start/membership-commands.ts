@@ -2,8 +2,7 @@
  * The `add` and `remove` commands, which change the membership of a running quick-start cluster.
  */
 import { rmSync } from 'node:fs'
-import { LedgerError } from '@ringledger/base'
-import { retryWhileInUse } from '@ringledger/base/internal'
+import { LedgerError, retryWhileInUse } from '@ringledger/base'
 import { mqadminMain } from '../commands/mqadmin.ts'
 import { clientOptions } from './certificates.ts'
 import { storeOf, writeAddedBroker, writeMarker } from './config-files.ts'

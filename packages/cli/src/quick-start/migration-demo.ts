@@ -8,8 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as wait } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { LedgerError } from '@ringledger/base'
-import { formatProperties, shellWord } from '@ringledger/base/internal'
+import { formatProperties, LedgerError, shellWord } from '@ringledger/base'
 import { Admin } from '@ringledger/mqadmin'
 import {
   decodeMessage,

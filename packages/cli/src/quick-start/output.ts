@@ -3,7 +3,7 @@
 import { homedir } from 'node:os'
 import { basename, delimiter, dirname, join, resolve, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { shellWord } from '@ringledger/base/internal'
+import { shellWord } from '@ringledger/base'
 
 const CHECKOUT = new URL('../../../../', import.meta.url)
 

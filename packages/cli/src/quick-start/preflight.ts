@@ -2,8 +2,7 @@
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { LedgerError } from '@ringledger/base'
-import { shellWord } from '@ringledger/base/internal'
+import { LedgerError, shellWord } from '@ringledger/base'
 import {
   type ClusterLayout,
   type ClusterOptions,

@@ -18,7 +18,7 @@ import { dirname } from 'node:path'
 import type { Readable } from 'node:stream'
 import { setTimeout as wait } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { IS_LINUX, IS_WINDOWS } from '@ringledger/base/internal'
+import { IS_LINUX, IS_WINDOWS } from '@ringledger/base'
 import { ProcessRecord, recordPathOf, signalServer } from '../commands/process-records.ts'
 import type { ClusterProcess } from './layout.ts'
 

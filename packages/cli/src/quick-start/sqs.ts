@@ -1,5 +1,5 @@
 /** The quick start's gateway for SQS clients. The cluster also runs without it. */
-import { formatProperties } from '@ringledger/base/internal'
+import { formatProperties } from '@ringledger/base'
 import { isSecure, securitySettings } from './certificates.ts'
 import { writeMissing } from './config-files.ts'
 import { type ClusterLayout, HOST } from './layout.ts'

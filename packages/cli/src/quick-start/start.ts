@@ -1,6 +1,5 @@
 /** Starts a cluster or one of its processes, and waits until it is ready. */
-import { LedgerError } from '@ringledger/base'
-import { shellWord } from '@ringledger/base/internal'
+import { LedgerError, shellWord } from '@ringledger/base'
 import { hasBucket, makeBucket } from './bucket.ts'
 import { clientOptions, isSecure, makeCertificates } from './certificates.ts'
 import {

@@ -1,8 +1,7 @@
 /** Stops, kills and removes a cluster. */
 import { existsSync, readdirSync, rmdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { LedgerError } from '@ringledger/base'
-import { pushAll, retryWhileInUse } from '@ringledger/base/internal'
+import { LedgerError, pushAll, retryWhileInUse } from '@ringledger/base'
 import { BUCKET } from './bucket.ts'
 import { CERTIFICATES } from './certificates.ts'
 import {

@@ -2,18 +2,23 @@
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { eventLogOf, logEvent, openFileLimit, sinkOf } from '@ringledger/base'
-import { Guard } from '@ringledger/base/internal'
+import { eventLogOf, Guard, logEvent, openFileLimit, sinkOf } from '@ringledger/base'
 import { loadRelayConfig } from '@ringledger/config/relay'
 import { readOverrides } from '@ringledger/config/source'
 import { describeTls } from '@ringledger/config/tls'
-import { isPortShared, MemoryPool } from '@ringledger/network/internal'
+import { isPortShared } from '@ringledger/network'
+import type { RelayedGroup } from '@ringledger/relay'
+import {
+  MemoryPool,
+  NameServers,
+  openGroupAddresses,
+  openLocalRelay,
+  serveProbes,
+} from '@ringledger/relay'
 import { Command } from 'commander'
 import { announce, closeOnSignals, sayFailure } from '../commands/lifecycle.ts'
 import { registerServer } from '../commands/process-records.ts'
 import { openLog, sayRelease } from '../log.ts'
-import { NameServers } from './name-servers.ts'
-import { openGroupAddresses, openLocalRelay } from './open-ports.ts'
 import {
   brokerGroupsOf,
   localEndpointOf,
@@ -21,8 +26,6 @@ import {
   type RelayOptions,
   relayCommand,
 } from './options.ts'
-import { serveProbes } from './probes.ts'
-import type { RelayedGroup } from './relayed-group.ts'
 import { replaceRelay } from './replace.ts'
 
 /** For name servers, replicas and probes, and for connections that are being replaced. */

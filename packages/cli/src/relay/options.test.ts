@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { SUPPORTED_REQUESTS } from '@ringledger/protocol/internal'
+import { SUPPORTED_REQUESTS } from '@ringledger/protocol'
 import { Command } from 'commander'
+import { GROUP_METRICS } from '../../../relay/src/probes.ts'
 import { brokerGroupsOf, localEndpointOf, relayCommand } from './options.ts'
-import { GROUP_METRICS } from './probes.ts'
 
 const page = readFileSync(new URL('../../../../docs/reference/relay.md', import.meta.url), 'utf8')
 

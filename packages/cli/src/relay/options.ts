@@ -1,18 +1,11 @@
 /** The command line of `ringledger relay`. */
-import { LedgerError } from '@ringledger/base'
-import { parseHostPort, splitList } from '@ringledger/base/internal'
+import { LedgerError, parseHostPort, splitList } from '@ringledger/base'
+import { type Endpoint, LOCAL_PORT_RANGE } from '@ringledger/relay'
 import { type Command, InvalidArgumentError } from 'commander'
 
 export const RELAY_SUMMARY = "keep remoting clients' connections open through a failover"
 
-/** How far above a local relay's name server port the ports of its broker groups reach. */
-export const LOCAL_PORT_RANGE = 1_000
 const LOCAL_NAME_SERVER: Endpoint = { host: '127.0.0.1', port: 9876 }
-
-export interface Endpoint {
-  readonly host: string
-  readonly port: number
-}
 
 export interface RelayOptions {
   readonly namesrvAddr?: string

@@ -1,6 +1,5 @@
 /** `ringledger sqs`: serves SQS clients until a signal stops it. */
-import { LedgerError, logEvent, sinkOf } from '@ringledger/base'
-import { listenAddressFor } from '@ringledger/base/internal'
+import { LedgerError, listenAddressFor, logEvent, sinkOf } from '@ringledger/base'
 import { firstAddress } from '@ringledger/config/environment'
 import { readOverrides } from '@ringledger/config/source'
 import { loadSqsConfig } from '@ringledger/config/sqs'

@@ -1,7 +1,9 @@
 /** The command line of `ringledger sqs`. */
+
+import type { Endpoint } from '@ringledger/relay'
 import { type Command, InvalidArgumentError } from 'commander'
 import { readPort } from '../commands/console.ts'
-import { type Endpoint, readEndpoint, within } from '../relay/options.ts'
+import { readEndpoint, within } from '../relay/options.ts'
 
 export const SQS_SUMMARY = 'serve queues to clients of the Amazon SQS protocol'
 export const DEFAULT_SQS_PORT = 9324

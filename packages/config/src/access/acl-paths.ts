@@ -3,10 +3,9 @@
  * cannot enforce as written, or that admit nobody.
  */
 import { join, resolve } from 'node:path'
+import { readAclFiles } from '@ringledger/acl'
 import { BadValue, type ConfigRemarks } from '@ringledger/base'
-import type { NodeSettings } from '@ringledger/broker'
-import { readAclFiles } from '@ringledger/broker/acl-files'
-import type { BrokerKeys } from '@ringledger/broker/settings'
+import type { BrokerKeys, NodeSettings } from '@ringledger/settings'
 import type { ConfigEnvironment } from '../environment.ts'
 import { expandPath } from '../paths.ts'
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import type { ConfigRemarks } from '@ringledger/base'
-import { parseProperties } from '@ringledger/base/internal'
+import { parseProperties } from '@ringledger/base'
 import { makeSelfSigned } from '@ringledger/network'
 import { describeTls, readClientTls, readTlsSettings } from './tls-config.ts'
 

@@ -5,8 +5,13 @@
  */
 
 import { readFileSync } from 'node:fs'
-import { type ConfigEntry, type ConfigRemarks, readSettings } from '@ringledger/base'
-import { parseProperties, splitList } from '@ringledger/base/internal'
+import {
+  type ConfigEntry,
+  type ConfigRemarks,
+  parseProperties,
+  readSettings,
+  splitList,
+} from '@ringledger/base'
 import {
   checkPeerTls,
   type PeerTlsSettings,

@@ -8,9 +8,9 @@ import {
   choiceSetting,
   type Setting,
   type SettingValues,
+  splitList,
   textSetting,
 } from '@ringledger/base'
-import { splitList } from '@ringledger/base/internal'
 import { loadBalancers, TLS_MODES, type TlsMode } from '@ringledger/network'
 
 const path = (doc: string) => textSetting({ doc, defaultValue: '' })

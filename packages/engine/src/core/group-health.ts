@@ -2,13 +2,15 @@
  * Exchanges health with the peers and passes it to Raft. Invariants: a report waits for no disk,
  * unlike Raft's replies; replicas without noticeable lag send none.
  */
-import { type Degradation, type DiskLevel, logEvent } from '@ringledger/base'
 import {
+  type Degradation,
+  type DiskLevel,
   describeDegradation,
   isDegradation,
   isDiskLevel,
+  logEvent,
   releasedCause,
-} from '@ringledger/base/internal'
+} from '@ringledger/base'
 import { Role } from '@ringledger/consensus'
 import type { ForeignMessage } from '../shared/foreign-message.ts'
 import type { ReplicaView } from '../shared/membership-steps.ts'

@@ -1,5 +1,5 @@
 /** Measures lag in time. Invariant: memory is bounded, however long the lag lasts. */
-import { maxOf } from '@ringledger/base/internal'
+import { maxOf } from '@ringledger/base'
 
 const MAX_MARKS = 512
 const PEAK_SECONDS = 10

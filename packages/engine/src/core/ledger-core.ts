@@ -5,6 +5,7 @@
  * Invariant: only this object writes the arena.
  */
 
+import type { Succession } from '@ringledger/base'
 import {
   assert,
   type DebugLog,
@@ -13,7 +14,6 @@ import {
   type ReplicaIdentity,
   systemClock,
 } from '@ringledger/base'
-import type { Succession } from '@ringledger/base/internal'
 import {
   type CatchUpReader,
   type ChangeEnded,

@@ -4,8 +4,7 @@
  * - Time is that of this thread's ticks, so a pause of the whole process is not lag.
  * - A slow replica is healthy again only after timely writes, even if it is idle.
  */
-import { type Degradation, DiskLevel } from '@ringledger/base'
-import { describeDegradation, lagLimitMs } from '@ringledger/base/internal'
+import { type Degradation, DiskLevel, describeDegradation, lagLimitMs } from '@ringledger/base'
 import type { IoClient } from '@ringledger/io'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { Lag, PeakLag } from './lag.ts'

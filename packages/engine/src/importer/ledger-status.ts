@@ -1,5 +1,5 @@
 /** Builds a `LedgerStatus` from the state in shared memory. */
-import { ALL_DEGRADATIONS } from '@ringledger/base/internal'
+import { ALL_DEGRADATIONS } from '@ringledger/base'
 import type { LedgerFailure, LedgerPeerStatus, LedgerStatus } from '../shared/ledger.ts'
 import {
   type LedgerStateReader,

@@ -5,7 +5,7 @@
 import { accessSync, constants, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { retryWhileInUse } from '@ringledger/base/internal'
+import { retryWhileInUse } from '@ringledger/base'
 import type { LedgerOptions } from '../shared/ledger.ts'
 
 export const IN_MEMORY = ':memory:'

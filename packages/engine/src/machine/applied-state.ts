@@ -3,7 +3,7 @@
  * the state and the sessions contain exactly the commands up to `index`.
  */
 import { assert, LedgerError } from '@ringledger/base'
-import type { SnapshotFile, SnapshotPoint } from '@ringledger/io/internal'
+import type { SnapshotFile, SnapshotPoint } from '@ringledger/io'
 import { ENTRY_HEADER_BYTES } from '@ringledger/protocol'
 import { unlessAborted } from '../importer/abort-listeners.ts'
 import type { Appended } from '../shared/ledger.ts'

@@ -4,8 +4,7 @@
  * disk has its checkpoint before any other code runs.
  */
 import { setTimeout as pause } from 'node:timers/promises'
-import { LedgerError } from '@ringledger/base'
-import { awaitDescriptor } from '@ringledger/base/internal'
+import { awaitDescriptor, LedgerError } from '@ringledger/base'
 import type { LedgerEntry } from '../shared/ledger.ts'
 import type { AppliedState } from './applied-state.ts'
 import { lacksSpace, SpaceWait } from './no-space.ts'

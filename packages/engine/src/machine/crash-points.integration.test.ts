@@ -8,10 +8,11 @@ import promises from 'node:fs/promises'
 import { syncBuiltinESMExports } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+// biome-ignore lint/correctness/noUnresolvedImports: the linter does not know this module
 import { DatabaseSync } from 'node:sqlite'
 import { after, mock, test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
-import { replaceSnapshot, SNAPSHOT_FILE, writeSnapshot } from '@ringledger/io/internal'
+import { replaceSnapshot, SNAPSHOT_FILE, writeSnapshot } from '@ringledger/io'
 import { Database } from '../../../../examples/sqlite-store.ts'
 import { commandAt, openModel, pointAt } from '../../../../test/support/machine-model.ts'
 

@@ -4,13 +4,8 @@
  * checkpoint must also have the id of this replica's state.
  */
 import { join } from 'node:path'
-import { logContains } from '@ringledger/base/internal'
-import {
-  removeDraft,
-  SNAPSHOT_FILE,
-  SnapshotFile,
-  type SnapshotPoint,
-} from '@ringledger/io/internal'
+import { logContains } from '@ringledger/base'
+import { removeDraft, SNAPSHOT_FILE, SnapshotFile, type SnapshotPoint } from '@ringledger/io'
 import type { LogTail } from '@ringledger/protocol'
 import { type Checkpoint, messageOf, parseCheckpoint } from './applied-state.ts'
 import { readStateId, type StateId, wrongStateId } from './state-id.ts'

@@ -4,7 +4,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises'
 import { LedgerError, logEvent } from '@ringledger/base'
-import { SNAPSHOT_FILE, type SnapshotDraft } from '@ringledger/io/internal'
+import { SNAPSHOT_FILE, type SnapshotDraft } from '@ringledger/io'
 import type { StateLink } from '../importer/state-owner.ts'
 import type { Ledger, LedgerLog } from '../shared/ledger.ts'
 import { messageOf } from './applied-state.ts'

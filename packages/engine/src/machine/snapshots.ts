@@ -4,8 +4,7 @@
  * on this disk; one save or restore runs at a time, and none after `seal`.
  */
 import { join } from 'node:path'
-import { LedgerError, logEvent } from '@ringledger/base'
-import { minOf } from '@ringledger/base/internal'
+import { LedgerError, logEvent, minOf } from '@ringledger/base'
 import {
   replaceSnapshot,
   SNAPSHOT_FILE,
@@ -13,7 +12,7 @@ import {
   SnapshotFile,
   type SnapshotPoint,
   writeSnapshot,
-} from '@ringledger/io/internal'
+} from '@ringledger/io'
 import type { SnapshotSource } from '../importer/snapshot-exchange.ts'
 import type { Ledger, LedgerLog } from '../shared/ledger.ts'
 import { type AppliedState, messageOf, type RestoreOptions } from './applied-state.ts'

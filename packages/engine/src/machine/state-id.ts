@@ -6,7 +6,7 @@
 import { randomBytes } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { replaceFile } from '@ringledger/io/internal'
+import { replaceFile } from '@ringledger/io'
 
 export const STATE_ID_FILE = 'ringledger-state-id'
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
-import { replaceSnapshot, writeSnapshot } from '@ringledger/io/internal'
+import { replaceSnapshot, writeSnapshot } from '@ringledger/io'
 import {
   add,
   flipLastBit,

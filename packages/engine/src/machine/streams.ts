@@ -2,7 +2,7 @@
  * Snapshots are streams, and a buffer is a stream of one chunk. Invariant: a stream gives the event
  * loop a turn after each time slice, however slowly the application computes its chunks.
  */
-import type { SnapshotFile } from '@ringledger/io/internal'
+import type { SnapshotFile } from '@ringledger/io'
 import { unlessAborted } from '../importer/abort-listeners.ts'
 import { kindOf, wrongBody } from '../importer/arguments.ts'
 import type { StateMachine, StreamingStateMachine } from './state-machine.ts'

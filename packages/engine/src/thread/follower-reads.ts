@@ -5,7 +5,7 @@
  * position. While there is no leader, or if a response is lost, the read waits and retries.
  */
 import { randomInt } from 'node:crypto'
-import { pushAll } from '@ringledger/base/internal'
+import { pushAll } from '@ringledger/base'
 import type { ForeignMessage } from '../shared/foreign-message.ts'
 
 interface ReadRequest extends ForeignMessage {

@@ -3,8 +3,14 @@
  * shared state. Invariant: each turn ends in this order: disk results, application requests, new
  * entries to disk and peers, the state that readers see, responses, and the application's doorbell.
  */
-import { DebugLog, type LogEvent, type LogLevel, logEvent, systemClock } from '@ringledger/base'
-import { ALL_DEGRADATIONS } from '@ringledger/base/internal'
+import {
+  ALL_DEGRADATIONS,
+  DebugLog,
+  type LogEvent,
+  type LogLevel,
+  logEvent,
+  systemClock,
+} from '@ringledger/base'
 import { type RaftStatus, Role } from '@ringledger/consensus'
 import { IoClient } from '@ringledger/io'
 import { Turn } from '@ringledger/network'

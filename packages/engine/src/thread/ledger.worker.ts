@@ -3,8 +3,7 @@
  * ledger. A failed start closes the store first, so that the I/O thread exits too.
  */
 import { parentPort, workerData } from 'node:worker_threads'
-import { assert } from '@ringledger/base'
-import { blockForDescriptors } from '@ringledger/base/internal'
+import { assert, blockForDescriptors } from '@ringledger/base'
 import type { LedgerCommand, LedgerNote, LedgerWorkerData } from '../shared/ledger-notes.ts'
 import { closeStore, LedgerThread } from './ledger-thread.ts'
 

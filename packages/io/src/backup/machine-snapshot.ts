@@ -7,8 +7,7 @@ import { close, closeSync, fstatSync, openSync, renameSync } from 'node:fs'
 import { open, rename, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { crc32 } from 'node:zlib'
-import { LedgerError } from '@ringledger/base'
-import { retryWhileInUse, syncDirectory } from '@ringledger/base/internal'
+import { LedgerError, retryWhileInUse, syncDirectory } from '@ringledger/base'
 import {
   PRIVATE_FILE,
   readAsync,

@@ -10,8 +10,7 @@ import {
   statSync,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { LedgerError } from '@ringledger/base'
-import { isWithin } from '@ringledger/base/internal'
+import { isWithin, LedgerError } from '@ringledger/base'
 import type { Disk } from '../disk/disk.ts'
 import type { StoreLayout } from '../files/config.ts'
 import { peekIdentity } from '../files/identity-file.ts'

@@ -24,16 +24,17 @@ import {
   writevSync,
 } from 'node:fs'
 import { dirname } from 'node:path'
-import { LedgerError, makeDirectory } from '@ringledger/base'
 import {
   IS_LINUX,
   IS_WINDOWS,
+  LedgerError,
+  makeDirectory,
   retryWhileInUse,
   SYNC_ONLY_FLAGS,
   SYNCED_WRITE_FLAG,
   UNCACHED_FLAG,
   withDescriptor,
-} from '@ringledger/base/internal'
+} from '@ringledger/base'
 import {
   BLOCK_BYTES,
   type DirectFile,

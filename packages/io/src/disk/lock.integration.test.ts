@@ -9,8 +9,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { Worker } from 'node:worker_threads'
-import { LedgerError } from '@ringledger/base'
-import { IS_LINUX } from '@ringledger/base/internal'
+import { IS_LINUX, LedgerError } from '@ringledger/base'
 import { lockStore, removeLeftLock, waitForHolder } from './lock.ts'
 
 const MODULE = fileURLToPath(new URL('./lock.ts', import.meta.url))

@@ -29,8 +29,13 @@ import {
 import { uptime } from 'node:os'
 import { dirname } from 'node:path'
 import { setTimeout as pauseFor } from 'node:timers/promises'
-import { LedgerError } from '@ringledger/base'
-import { IS_LINUX, isKnownClosed, retryWhileInUse, withDescriptor } from '@ringledger/base/internal'
+import {
+  IS_LINUX,
+  isKnownClosed,
+  LedgerError,
+  retryWhileInUse,
+  withDescriptor,
+} from '@ringledger/base'
 import { hasNoSpaceCode, type StoreLock } from './disk.ts'
 
 /** How often the holder must call `refresh`. */

@@ -3,8 +3,7 @@
  * otherwise does it grant a write lease. Invariant: no lease outlives the question.
  */
 import { constants } from 'node:os'
-import { systemFunction } from '@ringledger/base'
-import { errnoReader } from '@ringledger/base/internal'
+import { errnoReader, systemFunction } from '@ringledger/base'
 
 const F_SETSIG = 10
 const F_SETLEASE = 1024

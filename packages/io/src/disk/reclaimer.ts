@@ -16,7 +16,7 @@ import {
 import { dirname } from 'node:path'
 import { setImmediate, setTimeout } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { PINS_OPEN_FILES } from '@ringledger/base/internal'
+import { PINS_OPEN_FILES } from '@ringledger/base'
 import type { Doorbell } from 'sharedarraybuffer-ringbuffer'
 import { MAX_PENDING_REMOVALS } from './disk.ts'
 import { diskUsage, STAT_BLOCK_BYTES } from './disk-usage.ts'

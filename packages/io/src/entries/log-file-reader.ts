@@ -5,8 +5,7 @@
  */
 
 import { join } from 'node:path'
-import { assert, LedgerError } from '@ringledger/base'
-import { awaitDescriptor, setNewest, withoutBlocking } from '@ringledger/base/internal'
+import { assert, awaitDescriptor, LedgerError, setNewest, withoutBlocking } from '@ringledger/base'
 import {
   anchoredChainCrc,
   type ChainAnchor,

@@ -3,8 +3,7 @@
  * applies only while the store has that group id, so forcing a new Raft group lifts the fence.
  */
 import { join } from 'node:path'
-import { LedgerError } from '@ringledger/base'
-import { parseSuccessions, type Succession } from '@ringledger/base/internal'
+import { LedgerError, parseSuccessions, type Succession } from '@ringledger/base'
 import type { Disk } from '../disk/disk.ts'
 import type { StoreLayout } from './config.ts'
 import { peekIdentity } from './identity-file.ts'

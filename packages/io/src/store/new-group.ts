@@ -2,8 +2,14 @@
  * Operator actions on the identity of a stopped store. Invariant: a crash in any step never
  * increases the store's voting status in its former Raft group.
  */
-import { LedgerError, NO_IDENTITY, type ReplicaIdentity } from '@ringledger/base'
-import { MAX_SUCCESSIONS, type Succession, withEarlierFork } from '@ringledger/base/internal'
+import {
+  LedgerError,
+  MAX_SUCCESSIONS,
+  NO_IDENTITY,
+  type ReplicaIdentity,
+  type Succession,
+  withEarlierFork,
+} from '@ringledger/base'
 import type { Disk } from '../disk/disk.ts'
 import { NodeDisk } from '../disk/disk-node.ts'
 import { type MemberAddress, type StoreConfig, storeLayout } from '../files/config.ts'

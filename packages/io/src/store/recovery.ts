@@ -8,8 +8,7 @@
  * Retained data is synced before it is reported, because a killed process may have left it only in
  * the page cache. Truncated data is durably zeroed, so that it never reappears.
  */
-import { LedgerError, type ReplicaIdentity } from '@ringledger/base'
-import { pushAll } from '@ringledger/base/internal'
+import { LedgerError, pushAll, type ReplicaIdentity } from '@ringledger/base'
 import {
   type ChainEnd,
   EntryScan,

@@ -1,6 +1,6 @@
 /** Entry point of the append thread. It is terminated when the I/O thread has exited. */
 import { workerData } from 'node:worker_threads'
-import { blockForDescriptors } from '@ringledger/base/internal'
+import { blockForDescriptors } from '@ringledger/base'
 import { NodeDisk } from '../disk/disk-node.ts'
 import { AppendAgent } from './append-agent.ts'
 import type { IoWorkerData } from './io-worker-data.ts'

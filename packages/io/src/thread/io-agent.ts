@@ -8,8 +8,13 @@
  * - A full disk is not a failure: the batch stays in the arena and is retried.
  */
 
-import { assert, type Clock, isReplicaIdentity, systemClock } from '@ringledger/base'
-import { parseSuccessions } from '@ringledger/base/internal'
+import {
+  assert,
+  type Clock,
+  isReplicaIdentity,
+  parseSuccessions,
+  systemClock,
+} from '@ringledger/base'
 import type { ChainEnd } from '@ringledger/protocol'
 import {
   Doorbell,

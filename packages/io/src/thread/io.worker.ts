@@ -4,8 +4,7 @@
  * uncaught error terminates the thread and the process.
  */
 import { parentPort, workerData } from 'node:worker_threads'
-import { assert } from '@ringledger/base'
-import { blockForDescriptors, StartMemory, saveCompileCache } from '@ringledger/base/internal'
+import { assert, blockForDescriptors, StartMemory, saveCompileCache } from '@ringledger/base'
 import { Doorbell, LogArena } from 'sharedarraybuffer-ringbuffer'
 import { NodeDisk } from '../disk/disk-node.ts'
 import { Reclaimer } from '../disk/reclaimer.ts'

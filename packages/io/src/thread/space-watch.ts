@@ -3,8 +3,7 @@
  * log takes at most half of what was left when the reserve was exhausted. The owner needs the other
  * half for the files that it must write before a segment may be deleted.
  */
-import { DiskLevel } from '@ringledger/base'
-import { lastReserveBytes, levelOfFullDisk } from '@ringledger/base/internal'
+import { DiskLevel, lastReserveBytes, levelOfFullDisk } from '@ringledger/base'
 import type { LogStore } from '../store/log-store.ts'
 import type { IoPort } from './io-port.ts'
 

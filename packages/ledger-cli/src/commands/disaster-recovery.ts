@@ -1,7 +1,6 @@
 /** `ledger backup`, `restore`, `force-new-group` and `confirm-moved`. */
 import { basename, dirname, resolve } from 'node:path'
-import { LedgerError } from '@ringledger/base'
-import { shellWord } from '@ringledger/base/internal'
+import { LedgerError, shellWord } from '@ringledger/base'
 import {
   type BackupInfo,
   backupLedger,

@@ -1,6 +1,5 @@
 /** `ledger verify`: checks every byte of a stopped store. */
-import { columns, formatTable } from '@ringledger/base'
-import { pushAll } from '@ringledger/base/internal'
+import { columns, formatTable, pushAll } from '@ringledger/base'
 import { findStore, lockStore } from '../store/store-directory.ts'
 import { verifyInParallel } from '../store/verify-parallel.ts'
 import type { StoreReport } from '../store/verify-store.ts'

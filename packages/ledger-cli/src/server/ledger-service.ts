@@ -3,8 +3,7 @@
  * RingLedger's CHANGE_MEMBERS. Unlike in DLedger, a GET is linearizable, and every error response
  * indicates whether the write may still commit.
  */
-import { eventLogOf, LedgerError, type LogSink } from '@ringledger/base'
-import { Guard } from '@ringledger/base/internal'
+import { eventLogOf, Guard, LedgerError, type LogSink } from '@ringledger/base'
 import {
   AppendError,
   type Appended,

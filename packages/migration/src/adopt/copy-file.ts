@@ -1,7 +1,6 @@
 /** Copies one file and verifies the copy: it is synced, read back and compared by digest. */
 import { closeSync, fstatSync, fsyncSync, futimesSync, openSync, readSync } from 'node:fs'
-import { LedgerError } from '@ringledger/base'
-import { onSync, writeFully } from '@ringledger/base/internal'
+import { LedgerError, onSync, writeFully } from '@ringledger/base'
 import type { XXHash } from 'xxhash-wasm'
 import { hex } from '../check/file-scan.ts'
 import type { CopiedFile } from './marker.ts'

@@ -5,8 +5,7 @@
  */
 import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { LedgerError } from '@ringledger/base'
-import { replaceFile, syncDirectory } from '@ringledger/base/internal'
+import { LedgerError, replaceFile, syncDirectory } from '@ringledger/base'
 
 export const ADOPT_MARKER = 'upgrade-adopt.json'
 const VERSION = 1

@@ -9,7 +9,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { LedgerError, logEvent } from '@ringledger/base'
 import type { ForeignMessage } from '@ringledger/engine/internal'
-import { entryCapacityOf } from '@ringledger/engine/memory'
+import { entryCapacityOf } from '@ringledger/engine/internal'
 import { PeerHub, type PeerMessage } from '@ringledger/network'
 import type { TableTexts } from '@ringledger/plain-log'
 import {
@@ -17,7 +17,7 @@ import {
   saveFromPeers,
   TAKEN_OVER_FILE,
   writeTableText,
-} from '@ringledger/plain-log/state'
+} from '@ringledger/plain-log'
 import { recordsOf } from '@ringledger/store/state'
 import type { MigrationBroker, MigrationSettings } from '../settings.ts'
 import { completeCopy, removeIncoming } from './completion.ts'

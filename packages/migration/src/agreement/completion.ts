@@ -20,8 +20,15 @@ import {
   utimesSync,
 } from 'node:fs'
 import { basename, join } from 'node:path'
-import { LedgerError, type LogSink, logEvent } from '@ringledger/base'
-import { onDisk, onSync, syncDirectory, writeFully } from '@ringledger/base/internal'
+import {
+  LedgerError,
+  type LogSink,
+  logEvent,
+  onDisk,
+  onSync,
+  syncDirectory,
+  writeFully,
+} from '@ringledger/base'
 import { directoryFor } from '@ringledger/plain-log'
 import { PLAIN_LOG_BLANK_BYTES, writePlainLogBlank } from '@ringledger/protocol'
 import type { FileReport, StoreReport } from '../check/report.ts'

@@ -4,7 +4,7 @@
 import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { writeFully } from '@ringledger/base/internal'
+import { writeFully } from '@ringledger/base'
 import { plainLogFiles } from '@ringledger/plain-log'
 import { type Difference, firstDifference } from '../check/first-difference.ts'
 import type { MessageNote } from '../check/report.ts'

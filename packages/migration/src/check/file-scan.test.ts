@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import * as fc from 'fast-check'
+// biome-ignore lint/correctness/noUnresolvedImports: its types hide the default export
 import xxhash from 'xxhash-wasm'
 import { type FileScan, hex, scanFile } from './file-scan.ts'
 import { FAKE_SEGMENT_BYTES, layOut, someMessages } from './store-maker-fake.ts'

@@ -3,7 +3,7 @@
  * diverge. Reads both logs in parallel from an offset up to which they are known to be identical.
  */
 import { closeSync, openSync } from 'node:fs'
-import { readFully } from '@ringledger/base/internal'
+import { readFully } from '@ringledger/base'
 import { checkMessage, msgBodyRange, msgPropertiesRange, msgTotalSize } from '@ringledger/protocol'
 import { noteMessage } from './message-tally.ts'
 import type { MessageNote } from './report.ts'

@@ -2,7 +2,7 @@
  * The format and version of a store check's report. Plain data, because reports are exchanged
  * between hosts as JSON.
  */
-import type { StateProblem } from '@ringledger/plain-log/state'
+import type { StateProblem } from '@ringledger/plain-log'
 
 /** To be raised with every change that an older comparison would misread. */
 export const REPORT_VERSION = 1

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { LedgerError } from '@ringledger/base'
-import { isDirectory, names, readQueueEnds } from '@ringledger/plain-log/state'
+import { isDirectory, names, readQueueEnds } from '@ringledger/plain-log'
 import { offsetOfFileName } from '@ringledger/protocol'
 
 export interface LogFile {

@@ -5,7 +5,7 @@
 import { statSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { resolve } from 'node:path'
-import { stateProblems } from '@ringledger/plain-log/state'
+import { stateProblems } from '@ringledger/plain-log'
 import { readConfigTables } from './config-tables.ts'
 import type { FileScan, ScanRequest } from './file-scan.ts'
 import type { ScanTask, TailTask } from './file-scan.worker.ts'

@@ -1,6 +1,6 @@
 /** Computes a digest of each of the last messages in a file. */
 import { closeSync, openSync } from 'node:fs'
-import { readFully } from '@ringledger/base/internal'
+import { readFully } from '@ringledger/base'
 import { msgTotalSize } from '@ringledger/protocol'
 import type { FileReport, Mark } from './report.ts'
 

@@ -13,8 +13,8 @@
  *                            i64 confirmed position, bytes
  */
 import { connect, type Socket } from 'node:net'
+import type { HostPort } from '@ringledger/base'
 import { LedgerError } from '@ringledger/base'
-import type { HostPort } from '@ringledger/base/internal'
 
 /** The master closes the connection after 20 s without a report. */
 const REPORT_MS = 5_000

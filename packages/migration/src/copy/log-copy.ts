@@ -16,8 +16,15 @@ import {
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { LedgerError, makeDirectory } from '@ringledger/base'
-import { onDisk, onSync, readAll, syncDirectory, writeFully } from '@ringledger/base/internal'
+import {
+  LedgerError,
+  makeDirectory,
+  onDisk,
+  onSync,
+  readAll,
+  syncDirectory,
+  writeFully,
+} from '@ringledger/base'
 import { fileEnd, PlainLogReader, plainLogFiles } from '@ringledger/plain-log'
 import {
   checkMessage,

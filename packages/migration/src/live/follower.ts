@@ -3,8 +3,7 @@
  * synced bytes are published for dispatch; an end is confirmed only if the copy was compared with
  * the very process that was fenced.
  */
-import { type EventLog, LedgerError } from '@ringledger/base'
-import { parseReportedAddress } from '@ringledger/base/internal'
+import { type EventLog, LedgerError, parseReportedAddress } from '@ringledger/base'
 import { DLedgerStream } from '../copy/dledger-stream.ts'
 import { HaStream } from '../copy/ha-stream.ts'
 import type { LogCopy } from '../copy/log-copy.ts'

@@ -5,8 +5,7 @@
 
 import { statfsSync } from 'node:fs'
 import { connect } from 'node:net'
-import { makeDirectory } from '@ringledger/base'
-import { parseReportedAddress, pushAll } from '@ringledger/base/internal'
+import { makeDirectory, parseReportedAddress, pushAll } from '@ringledger/base'
 import { RequestCode } from '@ringledger/protocol'
 import { DLedgerClient } from '../copy/dledger-stream.ts'
 import { forcedDeletionNotes } from '../forced-deletion.ts'

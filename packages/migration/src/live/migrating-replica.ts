@@ -4,9 +4,15 @@
  * the sealed tables are applied, the replica neither registers nor serves.
  */
 import type { Worker } from 'node:worker_threads'
-import { type EventLog, eventLogOf, LedgerError, type LogSink } from '@ringledger/base'
-import { formatHostPort, parseReportedAddress } from '@ringledger/base/internal'
-import { type GroupRouting, type RequestInit, RequestRelay } from '@ringledger/network'
+import {
+  type EventLog,
+  eventLogOf,
+  formatHostPort,
+  LedgerError,
+  type LogSink,
+  parseReportedAddress,
+} from '@ringledger/base'
+import type { GroupRouting, RequestInit } from '@ringledger/network'
 import type { LegacyLog } from '@ringledger/plain-log'
 import {
   ACCESS_KEY_FIELD,
@@ -16,6 +22,7 @@ import {
   RequestCode,
   ResponseCode,
 } from '@ringledger/protocol'
+import { RequestRelay } from '@ringledger/relay'
 import { Doorbell, LogArena, type LogArenaShared } from 'sharedarraybuffer-ringbuffer'
 import type { MigrationSettings } from '../settings.ts'
 import type { Confirmation, MigrationPhase, MigrationPlan, MigrationStatus } from './control.ts'

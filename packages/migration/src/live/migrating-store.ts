@@ -5,8 +5,7 @@
  */
 import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { LedgerError, makeDirectory } from '@ringledger/base'
-import { onDisk, replaceFile } from '@ringledger/base/internal'
+import { LedgerError, makeDirectory, onDisk, replaceFile } from '@ringledger/base'
 import { storeLayout } from '@ringledger/io'
 import type { LegacyLog } from '@ringledger/plain-log'
 import { plainLogFiles } from '@ringledger/plain-log'

@@ -5,10 +5,8 @@
  * one that other replicas have migrated, is ever promoted.
  */
 
-import { LedgerError } from '@ringledger/base'
-import { pushAll } from '@ringledger/base/internal'
-import { crc32, RequestCode } from '@ringledger/protocol'
-import { BrokerStatus } from '@ringledger/protocol/internal'
+import { LedgerError, pushAll } from '@ringledger/base'
+import { BrokerStatus, crc32, RequestCode } from '@ringledger/protocol'
 import { type DLedgerPeer, plainEndOf } from '../copy/dledger-stream.ts'
 import type { SourceMode } from './control.ts'
 import type { Attempt, Settings } from './records.ts'

@@ -4,8 +4,9 @@
  */
 
 import { LedgerError } from '@ringledger/base'
-import { withRequestModes } from '@ringledger/plain-log/state'
+import { withRequestModes } from '@ringledger/plain-log'
 import {
+  BrokerStatus,
   isSystemTopic,
   parseJsonBody,
   parseLenientJson,
@@ -13,7 +14,6 @@ import {
   ResponseCode,
   stringifyJson,
 } from '@ringledger/protocol'
-import { BrokerStatus } from '@ringledger/protocol/internal'
 import {
   readAcl,
   readUser,

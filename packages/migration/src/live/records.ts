@@ -4,8 +4,7 @@
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { LedgerError, makeDirectory } from '@ringledger/base'
-import { parseReportedAddress, replaceFile } from '@ringledger/base/internal'
+import { LedgerError, makeDirectory, parseReportedAddress, replaceFile } from '@ringledger/base'
 import { formatChecksummed, isCount, isObject, verifyChecksummed } from '@ringledger/store/state'
 import { MIGRATION_FILE } from '../settings.ts'
 import type { Confirmation, MigrationPlan, SwitchOptions } from './control.ts'

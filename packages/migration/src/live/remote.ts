@@ -1,7 +1,7 @@
 /** The network and the time, as the parts of a live migration see them. A simulation replaces both. */
 import { LedgerError } from '@ringledger/base'
 import type { RequestInit, TlsClientSettings } from '@ringledger/network'
-import { ConnectionPool } from '@ringledger/network/connection-pool'
+import { ConnectionPool } from '@ringledger/network'
 import {
   type Credentials,
   parseJsonBody,

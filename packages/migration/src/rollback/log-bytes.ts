@@ -1,6 +1,6 @@
 /** Reads a log from its equally sized segment files. At most one file is open at a time. */
 import { closeSync, openSync } from 'node:fs'
-import { readFully } from '@ringledger/base/internal'
+import { readFully } from '@ringledger/base'
 import type { ScannedLog } from '@ringledger/protocol'
 import type { LogFile } from '../check/store-files.ts'
 

@@ -13,8 +13,7 @@ import {
   rmSync,
 } from 'node:fs'
 import { join } from 'node:path'
-import { assert } from '@ringledger/base'
-import { onDisk, onSync, syncDirectory, writeFully } from '@ringledger/base/internal'
+import { assert, onDisk, onSync, syncDirectory, writeFully } from '@ringledger/base'
 import {
   fileNameOfOffset,
   offsetOfFileName,

@@ -4,7 +4,7 @@
  */
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { replaceFile } from '@ringledger/base/internal'
+import { replaceFile } from '@ringledger/base'
 import type { ChainEnd } from '@ringledger/protocol'
 import type { RollbackSource } from './rollback-source.ts'
 import type { MovedMessage, RollbackReport } from './rollback-types.ts'

@@ -5,7 +5,7 @@
 
 import { LedgerError } from '@ringledger/base'
 import type { RemotingClient, TlsClientSettings } from '@ringledger/network'
-import { ConnectionPool } from '@ringledger/network/connection-pool'
+import { ConnectionPool } from '@ringledger/network'
 import {
   type CommandInit,
   type Credentials,

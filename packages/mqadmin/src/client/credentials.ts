@@ -7,7 +7,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ConfigRemarks } from '@ringledger/base'
-import { configLines } from '@ringledger/base/internal'
+import { configLines } from '@ringledger/base'
 import { readClientTls } from '@ringledger/config/tls'
 import type { TlsClientSettings } from '@ringledger/network'
 import type { Credentials } from '@ringledger/protocol'

@@ -9,9 +9,9 @@ import {
   columns,
   formatCell,
   formatTable,
+  maxOf,
   type TableStyle,
 } from '@ringledger/base'
-import { maxOf } from '@ringledger/base/internal'
 import { stringifyJson } from '@ringledger/protocol'
 
 export { columns }

@@ -2,64 +2,68 @@
 
 import type { AdminCommand } from '../client/command.ts'
 import { migrate } from '../upgrade/migrate-command.ts'
-import { abandonedTransactions } from './abandoned-transactions.ts'
-import { copyAcl, createAcl, deleteAcl, getAcl, listAcl, updateAcl } from './acl.ts'
-import { addBroker, removeBroker } from './broker-process.ts'
-import { brokerStatus, getBrokerConfig, updateBrokerConfig } from './broker-status.ts'
-import { cleanExpiredCQ, deleteExpiredCommitLog } from './clean-store.ts'
-import { consumerStatus, producer, producerConnection } from './clients.ts'
-import { clusterList } from './cluster-list.ts'
-import { coldReadCommands } from './cold-reads.ts'
-import { consumerConnection, consumerProgress } from './consumer.ts'
-import { resetOffsetByTime, updateSubGroup } from './consumer-group-change.ts'
-import { getConsumerConfig, groupList } from './consumer-group-list.ts'
-import { cloneGroupOffset, setConsumeMode } from './consumer-group-offsets.ts'
-import { deleteSubGroup, skipAccumulatedMessage } from './consumer-group-removal.ts'
-import { resendDeadLetter } from './dead-letters.ts'
-import { deadLetterList, discardDeadLetters, resendDeadLetters } from './dead-letters-bulk.ts'
-import { deleteConsumedCommitLog } from './delete-consumed.ts'
-import { doctor } from './doctor.ts'
-import { drain } from './drain.ts'
-import { electMaster } from './elect-master.ts'
-import { exportConfigs, exportMetadata } from './exports.ts'
-import { forgetBroker } from './forget-broker.ts'
-import { updateSubGroupList, updateTopicList } from './from-file.ts'
-import { giveUpEntry } from './give-up-entry.ts'
-import { importAcl } from './import-acl.ts'
-import { liteCommands } from './lite-topics.ts'
-import { addMember, removeMember, replaceMember } from './members.ts'
-import { queryMsgByTime } from './message-list.ts'
-import { consumeMessage, sendMessage } from './message-move.ts'
-import {
-  messageTimeline,
-  queryMsgById,
-  queryMsgByKey,
-  queryMsgByUniqueKey,
-} from './message-query.ts'
-import { queryMsgTraceById } from './message-trace.ts'
-import { namingMissingBrokerGroups } from './missing-broker-groups.ts'
+import { copyAcl, createAcl, deleteAcl, getAcl, listAcl, updateAcl } from './access/acl.ts'
+import { importAcl } from './access/import-acl.ts'
+import { quotaCommands } from './access/quotas.ts'
+import { copyUser, createUser, deleteUser, getUser, listUser, updateUser } from './access/users.ts'
+import { addBroker, removeBroker } from './cluster/broker-process.ts'
+import { brokerStatus, getBrokerConfig, updateBrokerConfig } from './cluster/broker-status.ts'
+import { clusterList } from './cluster/cluster-list.ts'
+import { doctor } from './cluster/doctor.ts'
+import { drain } from './cluster/drain.ts'
+import { electMaster } from './cluster/elect-master.ts'
+import { exportConfigs, exportMetadata } from './cluster/exports.ts'
+import { forgetBroker } from './cluster/forget-broker.ts'
+import { updateSubGroupList, updateTopicList } from './cluster/from-file.ts'
+import { addMember, removeMember, replaceMember } from './cluster/members.ts'
+import { namingMissingBrokerGroups } from './cluster/missing-broker-groups.ts'
 import {
   deleteKvConfig,
   getNamesrvConfig,
   updateKvConfig,
   updateNamesrvConfig,
   updateOrderConf,
-} from './name-server-settings.ts'
-import { deleteGroupOffset } from './offset-deletion.ts'
-import { addWritePerm, updateTopicPerm, wipeWritePerm } from './permission.ts'
-import { printMsg, printMsgByQueue, queryCq, queryMsgByOffset } from './print-messages.ts'
-import { quotaCommands } from './quotas.ts'
-import { checkMsgSendRT, clusterRT, sendMsgStatus } from './send-latency.ts'
-import { spread } from './spread.ts'
-import { brokerConsumeStats, statsAll } from './statistics.ts'
-import { stuckMessages } from './stuck-messages.ts'
-import { groupSummary, topicSummary } from './summary-lists.ts'
-import { deleteTopic, updateTopic } from './topic-change.ts'
-import { topicList, topicRoute, topicStatus } from './topic-list.ts'
-import { purgeTopic } from './topic-purge.ts'
-import { allocateMQ, cleanUnusedTopic, topicClusterList } from './topic-routes.ts'
-import { unblockKey } from './unblock-key.ts'
-import { copyUser, createUser, deleteUser, getUser, listUser, updateUser } from './users.ts'
+} from './cluster/name-server-settings.ts'
+import { spread } from './cluster/spread.ts'
+import { brokerConsumeStats, statsAll } from './cluster/statistics.ts'
+import { groupSummary, topicSummary } from './cluster/summary-lists.ts'
+import { consumerStatus, producer, producerConnection } from './consumers/clients.ts'
+import { coldReadCommands } from './consumers/cold-reads.ts'
+import { consumerConnection, consumerProgress } from './consumers/consumer.ts'
+import { resetOffsetByTime, updateSubGroup } from './consumers/consumer-group-change.ts'
+import { getConsumerConfig, groupList } from './consumers/consumer-group-list.ts'
+import { cloneGroupOffset, setConsumeMode } from './consumers/consumer-group-offsets.ts'
+import { deleteSubGroup, skipAccumulatedMessage } from './consumers/consumer-group-removal.ts'
+import { liteCommands } from './consumers/lite-topics.ts'
+import { deleteGroupOffset } from './consumers/offset-deletion.ts'
+import { unblockKey } from './consumers/unblock-key.ts'
+import { abandonedTransactions } from './messages/abandoned-transactions.ts'
+import { resendDeadLetter } from './messages/dead-letters.ts'
+import {
+  deadLetterList,
+  discardDeadLetters,
+  resendDeadLetters,
+} from './messages/dead-letters-bulk.ts'
+import { queryMsgByTime } from './messages/message-list.ts'
+import { consumeMessage, sendMessage } from './messages/message-move.ts'
+import {
+  messageTimeline,
+  queryMsgById,
+  queryMsgByKey,
+  queryMsgByUniqueKey,
+} from './messages/message-query.ts'
+import { queryMsgTraceById } from './messages/message-trace.ts'
+import { printMsg, printMsgByQueue, queryCq, queryMsgByOffset } from './messages/print-messages.ts'
+import { checkMsgSendRT, clusterRT, sendMsgStatus } from './messages/send-latency.ts'
+import { stuckMessages } from './messages/stuck-messages.ts'
+import { cleanExpiredCQ, deleteExpiredCommitLog } from './storage/clean-store.ts'
+import { deleteConsumedCommitLog } from './storage/delete-consumed.ts'
+import { giveUpEntry } from './storage/give-up-entry.ts'
+import { addWritePerm, updateTopicPerm, wipeWritePerm } from './topics/permission.ts'
+import { deleteTopic, updateTopic } from './topics/topic-change.ts'
+import { topicList, topicRoute, topicStatus } from './topics/topic-list.ts'
+import { purgeTopic } from './topics/topic-purge.ts'
+import { allocateMQ, cleanUnusedTopic, topicClusterList } from './topics/topic-routes.ts'
 
 /** Each command is called with the options that it declares, already checked by commander. */
 export const commands: readonly AdminCommand[] = [

@@ -4,18 +4,8 @@ import {
   findExpiredMessages,
   findExpiringMessages,
   findStrandedMessages,
-} from './accounting-findings.ts'
-import { findInvalidDenials } from './acl-remedies.ts'
-import { findBackupProblems } from './backup-findings.ts'
-import {
-  findClocksApart,
-  findDifferentAclFiles,
-  findDifferentSettings,
-  findJoiningReplicas,
-  findLaggingReplicas,
-  findOutdatedPeers,
-} from './broker-group-findings.ts'
-import { findExpiringCertificates } from './certificate-findings.ts'
+} from './applications/accounting-findings.ts'
+import { findInvalidDenials } from './applications/acl-remedies.ts'
 import {
   findConsumerLimits,
   findDeadLetters,
@@ -25,57 +15,67 @@ import {
   findMixedSubscriptions,
   findPopLimits,
   findSameClientIds,
-} from './consumer-findings.ts'
-import { findCorruption } from './damage-findings.ts'
-import { findDifferences } from './difference-findings.ts'
+} from './applications/consumer-findings.ts'
+import { findDifferences } from './applications/difference-findings.ts'
+import { findNearLimits } from './applications/limit-findings.ts'
+import { findBlockedKeys, findBlockedReaders, findHotKeys } from './applications/order-findings.ts'
+import { findRejectedSends } from './applications/quota-findings.ts'
+import { findRejectedClients } from './applications/rejected-clients.ts'
+import { findSlowClients } from './applications/slow-client-findings.ts'
+import { findStuckMessages } from './applications/stuck-findings.ts'
+import { findAbandonedTransactions } from './applications/transaction-findings.ts'
+import type { Check } from './facts/facts.ts'
+import { findFailedChecks } from './facts/unchecked.ts'
+import { findBackupProblems } from './servers/backup-findings.ts'
+import {
+  findClocksApart,
+  findDifferentAclFiles,
+  findDifferentSettings,
+  findJoiningReplicas,
+  findLaggingReplicas,
+  findOutdatedPeers,
+} from './servers/broker-group-findings.ts'
+import { findExpiringCertificates } from './servers/certificate-findings.ts'
+import { findCorruption } from './servers/damage-findings.ts'
 import {
   findDeadBrokerGroups,
   findMissingLeaders,
   findMissingReplicas,
   findNoBroker,
-} from './down-findings.ts'
-import { findRepeatedElections } from './election-findings.ts'
-import type { Check } from './facts.ts'
-import { findDeadGroupAddresses } from './group-addresses.ts'
-import { findHistoryProblems } from './history-findings.ts'
-import { findNearLimits } from './limit-findings.ts'
+} from './servers/down-findings.ts'
+import { findRepeatedElections } from './servers/election-findings.ts'
+import { findDeadGroupAddresses } from './servers/group-addresses.ts'
+import { findHistoryProblems } from './servers/history-findings.ts'
 import {
   findOldAddresses,
   findSilentNameServers,
   findUnregisteredBrokers,
   findUnroutedLeaders,
-} from './name-server-findings.ts'
-import { findOldKeys } from './name-server-keys.ts'
-import { findBlockedKeys, findBlockedReaders, findHotKeys } from './order-findings.ts'
-import { findPausedReplicas } from './pause-findings.ts'
-import { findRejectedSends } from './quota-findings.ts'
-import { findRejectedClients } from './rejected-clients.ts'
-import { findRelayGaps } from './relays.ts'
+} from './servers/name-server-findings.ts'
+import { findOldKeys } from './servers/name-server-keys.ts'
+import { findPausedReplicas } from './servers/pause-findings.ts'
+import { findRelayGaps } from './servers/relays.ts'
 import {
   findDegradedReplicas,
   findReservesInUse,
   findStalledReplication,
   findUnreachableReplicas,
-} from './replica-findings.ts'
-import { findSlowClients } from './slow-client-findings.ts'
+} from './servers/replica-findings.ts'
 import {
   findDeadStandbyAddresses,
   findLostPrimarySites,
   findMissingStandbys,
   findSilentPrimaryNameServers,
   findStandbyProblems,
-} from './standby-findings.ts'
-import { findFillingDisks } from './store-findings.ts'
-import { findStuckMessages } from './stuck-findings.ts'
+} from './servers/standby-findings.ts'
+import { findFillingDisks } from './servers/store-findings.ts'
 import {
   findFencedReplicas,
   findMissingSuccessors,
   findSplitBrains,
-} from './succession-findings.ts'
-import { findSupersededReplicas } from './superseded-findings.ts'
-import { findAbandonedTransactions } from './transaction-findings.ts'
-import { findFailedChecks } from './unchecked.ts'
-import { findWitnessProblems } from './witness-findings.ts'
+} from './servers/succession-findings.ts'
+import { findSupersededReplicas } from './servers/superseded-findings.ts'
+import { findWitnessProblems } from './servers/witness-findings.ts'
 
 const AVAILABILITY_CHECKS: readonly Check[] = [
   findSplitBrains,

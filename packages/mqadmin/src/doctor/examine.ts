@@ -20,34 +20,34 @@ import { allTopics, type Broker, compare, readBrokers } from '../queries/queries
 import { queueEntries } from '../queries/queue-keys.ts'
 import { quotaReportsOf, usagesOf } from '../queries/quota-usage.ts'
 import { NOT_LISTED } from '../queries/replica-states.ts'
-import { withoutRemovedReplicas } from './broker-group-findings.ts'
+import { findDifferences } from './applications/difference-findings.ts'
+import { abandonedFacts } from './applications/transaction-findings.ts'
 import {
   accountingFacts,
   type Backlogs,
   backlogsOf,
   consumerGroupFacts,
   type Waiting,
-} from './consumer-lag.ts'
-import { findDifferences } from './difference-findings.ts'
-import type { ClusterFacts, NodeFacts, ReplicaLocation, Scope } from './facts.ts'
-import { certificatesAt, groupAddressesOf, tryGroupAddresses } from './group-addresses.ts'
-import { leads, responds, withReportedLeaders } from './group-state.ts'
-import { Inquiry } from './inquiry.ts'
-import { metadataOf, withUnreportedBacklogs } from './metadata.ts'
-import { findUnregisteredBrokers, nameServersWithout } from './name-server-findings.ts'
-import { oldKeysOf } from './name-server-keys.ts'
-import { relayGapsOf } from './relays.ts'
+} from './facts/consumer-lag.ts'
+import type { ClusterFacts, NodeFacts, ReplicaLocation, Scope } from './facts/facts.ts'
+import { leads, responds, withReportedLeaders } from './facts/group-state.ts'
+import { Inquiry } from './facts/inquiry.ts'
+import { metadataOf, withUnreportedBacklogs } from './facts/metadata.ts'
 import {
   firstSample,
   nodeOf,
   type Sample,
   sampleAgain,
   withLeadersView,
-} from './replica-samples.ts'
-import { separateLineages } from './succession-findings.ts'
-import { withClaims } from './superseded-findings.ts'
-import { abandonedFacts } from './transaction-findings.ts'
-import { reportsOf } from './unchecked.ts'
+} from './facts/replica-samples.ts'
+import { reportsOf } from './facts/unchecked.ts'
+import { withoutRemovedReplicas } from './servers/broker-group-findings.ts'
+import { certificatesAt, groupAddressesOf, tryGroupAddresses } from './servers/group-addresses.ts'
+import { findUnregisteredBrokers, nameServersWithout } from './servers/name-server-findings.ts'
+import { oldKeysOf } from './servers/name-server-keys.ts'
+import { relayGapsOf } from './servers/relays.ts'
+import { separateLineages } from './servers/succession-findings.ts'
+import { withClaims } from './servers/superseded-findings.ts'
 
 /** The interval between the two samples of offsets and backlogs. */
 const SAMPLE_INTERVAL_MS = 2_000

@@ -3,6 +3,15 @@ import { test } from 'node:test'
 import { answered } from '../client/fact.ts'
 import type { Broker } from '../queries/queries.ts'
 import {
+  findConsumerLimits,
+  findDeadLetters,
+  findIdleConsumerGroups,
+  findLaggingConsumerGroups,
+  findPopLimits,
+} from './applications/consumer-findings.ts'
+import type { ClusterFacts, Finding, NodeFacts, Values } from './facts/facts.ts'
+import { reporting, silent } from './facts/facts-fake.ts'
+import {
   findClocksApart,
   findDifferentAclFiles,
   findDifferentSettings,
@@ -10,32 +19,23 @@ import {
   findLaggingReplicas,
   findOutdatedPeers,
   withoutRemovedReplicas,
-} from './broker-group-findings.ts'
-import { findExpiringCertificates } from './certificate-findings.ts'
-import {
-  findConsumerLimits,
-  findDeadLetters,
-  findIdleConsumerGroups,
-  findLaggingConsumerGroups,
-  findPopLimits,
-} from './consumer-findings.ts'
-import { findCorruption } from './damage-findings.ts'
+} from './servers/broker-group-findings.ts'
+import { findExpiringCertificates } from './servers/certificate-findings.ts'
+import { findCorruption } from './servers/damage-findings.ts'
 import {
   findDeadBrokerGroups,
   findMissingLeaders,
   findMissingReplicas,
   findNoBroker,
-} from './down-findings.ts'
-import type { ClusterFacts, Finding, NodeFacts, Values } from './facts.ts'
-import { reporting, silent } from './facts-fake.ts'
+} from './servers/down-findings.ts'
 import {
   findOldAddresses,
   findSilentNameServers,
   findUnregisteredBrokers,
-} from './name-server-findings.ts'
-import { findDegradedReplicas } from './replica-findings.ts'
-import { findFillingDisks } from './store-findings.ts'
-import { findWitnessProblems } from './witness-findings.ts'
+} from './servers/name-server-findings.ts'
+import { findDegradedReplicas } from './servers/replica-findings.ts'
+import { findFillingDisks } from './servers/store-findings.ts'
+import { findWitnessProblems } from './servers/witness-findings.ts'
 
 const MIB = 1024 ** 2
 const PEERS = 'n0-10.0.0.1:40911;n1-10.0.0.2:40911;n2-10.0.0.3:40911'

@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { findDeadLetters, findMixedSubscriptions, findSameClientIds } from './consumer-findings.ts'
-import { reporting, silent } from './facts-fake.ts'
+import {
+  findDeadLetters,
+  findMixedSubscriptions,
+  findSameClientIds,
+} from './applications/consumer-findings.ts'
+import { reporting, silent } from './facts/facts-fake.ts'
 
 test('the finding names the consumer group, the clients and the difference', () => {
   const variants = [

@@ -2,7 +2,7 @@
 import type { Admin } from '../client/admin.ts'
 import { AdminError } from '../client/errors.ts'
 import { examine } from './examine.ts'
-import type { Check, Finding, Scope } from './facts.ts'
+import type { Check, Finding, Scope } from './facts/facts.ts'
 
 /** The facts have one sample, and nothing about consumers. @throws NoNameServerError */
 export async function failedChecks(

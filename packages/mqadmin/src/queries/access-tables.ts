@@ -1,6 +1,7 @@
 /** Reads the users and ACLs of a broker, and copies them to another. */
+
+import { type AclEntry, entryText, resourceProblem } from '@ringledger/acl'
 import { visible } from '@ringledger/base'
-import { type AclEntry, entryText, resourceProblem } from '@ringledger/broker/acl-syntax'
 import { asJsonObject, jsonBody, parseJsonBody, RequestCode } from '@ringledger/protocol'
 import type { Admin } from '../client/admin.ts'
 import { AdminError } from '../client/errors.ts'

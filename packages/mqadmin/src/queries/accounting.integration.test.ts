@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RequestCode as Code, jsonBody, ResponseCode } from '@ringledger/protocol'
 import { captured, FakeCluster } from '../cluster-fake.ts'
-import * as findings from '../doctor/accounting-findings.ts'
+import * as findings from '../doctor/applications/accounting-findings.ts'
 import { accountsAt } from './accounting.ts'
 
 const HOUR_MS = 3_600_000

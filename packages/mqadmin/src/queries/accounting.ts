@@ -4,14 +4,16 @@
  * report none of it.
  */
 
-import { pushAll, shellWord } from '@ringledger/base/internal'
-import { asJsonObject, parseJsonBody, RequestCode } from '@ringledger/protocol'
+import { pushAll, shellWord } from '@ringledger/base'
 import {
+  asJsonObject,
   baselineNameIn,
   MAX_LISTED_TOPICS,
+  parseJsonBody,
+  RequestCode,
   type StrandedMessages,
   unconsumedIn,
-} from '@ringledger/protocol/internal'
+} from '@ringledger/protocol'
 import type { Admin } from '../client/admin.ts'
 import { AdminError, isUnsupported } from '../client/errors.ts'
 import { answerOf, factOrDenial } from '../client/fact.ts'

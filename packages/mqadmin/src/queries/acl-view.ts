@@ -1,7 +1,7 @@
 /** Shows ACLs as brokers have stored them, and says where a Deny denies less than it seems to. */
+
+import { type AclEntry, allowedDespite, entryText, resourceProblem } from '@ringledger/acl'
 import { visible } from '@ringledger/base'
-import { allowedDespite } from '@ringledger/broker/acl-effects'
-import { type AclEntry, entryText, resourceProblem } from '@ringledger/broker/acl-syntax'
 import { columns, type Section } from '../client/view.ts'
 
 export type StoredEntry = AclEntry & { readonly broker: string; readonly subject: string }

@@ -1,8 +1,7 @@
 /** Queries the blocked keys of an ordered consumer group, and words them for all commands. */
-import { shorten, visible } from '@ringledger/base'
-import { shellWord } from '@ringledger/base/internal'
+import { shellWord, shorten, visible } from '@ringledger/base'
+import type { BlockedKey, BlockedKeys, FullWindow } from '@ringledger/protocol'
 import { asJsonObject, parseJsonBody, RequestCode } from '@ringledger/protocol'
-import type { BlockedKey, BlockedKeys, FullWindow } from '@ringledger/protocol/internal'
 import type { Admin } from '../client/admin.ts'
 import { AdminError } from '../client/errors.ts'
 import { amount, durationText, numberText } from '../client/text.ts'

@@ -1,5 +1,13 @@
 /** Queries a consumer group's offsets and connections, and merges them across its brokers. */
 import { visible } from '@ringledger/base'
+import type {
+  BlockedKey,
+  DerivedReport,
+  FullWindow,
+  PrefetchState,
+  StrandedMessages,
+  TopicAccounting,
+} from '@ringledger/protocol'
 import {
   asJsonObject,
   isRetryTopic,
@@ -9,14 +17,6 @@ import {
   RocketMqVersion,
   versionName,
 } from '@ringledger/protocol'
-import type {
-  BlockedKey,
-  DerivedReport,
-  FullWindow,
-  PrefetchState,
-  StrandedMessages,
-  TopicAccounting,
-} from '@ringledger/protocol/internal'
 import type { Admin } from '../client/admin.ts'
 import type { Section } from '../client/view.ts'
 import { type Broker, respondingAddress } from './queries.ts'

@@ -4,7 +4,7 @@
  * messages fail again.
  */
 
-import { pushAll } from '@ringledger/base/internal'
+import { pushAll } from '@ringledger/base'
 import {
   asJsonObject,
   isRetryTopic,

@@ -3,7 +3,7 @@
  * has replicated the log up to its own addition, so until then only its leader knows about it.
  */
 
-import type { BrokerStatus } from '@ringledger/protocol/internal'
+import type { BrokerStatus } from '@ringledger/protocol'
 import type { Admin } from '../client/admin.ts'
 import { answerOf, factOrDenial } from '../client/fact.ts'
 import { progressAt } from './replica-health.ts'

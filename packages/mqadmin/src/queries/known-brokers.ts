@@ -2,7 +2,7 @@
  * Reads the name servers' records of broker groups, including those whose replicas are all down.
  */
 
-import { maxOf } from '@ringledger/base/internal'
+import { maxOf } from '@ringledger/base'
 import {
   asJsonObject,
   KNOWN_BROKERS_NAMESPACE,

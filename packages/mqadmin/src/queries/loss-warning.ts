@@ -3,7 +3,7 @@
  * anything changes. Nobody is asked for confirmation, because scripts run these commands.
  */
 
-import { pushAll } from '@ringledger/base/internal'
+import { pushAll } from '@ringledger/base'
 import { asJsonObject, parseJsonBody, RequestCode } from '@ringledger/protocol'
 import type { Admin } from '../client/admin.ts'
 import type { OptionSpec } from '../client/command.ts'

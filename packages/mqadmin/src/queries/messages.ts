@@ -3,7 +3,7 @@
  * decoded.
  */
 import type { Cell } from '@ringledger/base'
-import { decodeUtf8 } from '@ringledger/base/internal'
+import { decodeUtf8 } from '@ringledger/base'
 import {
   checkMessage,
   decodeMessage,

@@ -4,7 +4,7 @@
  * with a filter ends after a bounded scan, even if it is empty.
  */
 
-import { pushAll } from '@ringledger/base/internal'
+import { pushAll } from '@ringledger/base'
 import { asJsonObject, RequestCode } from '@ringledger/protocol'
 import type { Admin } from '../client/admin.ts'
 import { inParallel } from '../client/parallel.ts'

@@ -3,9 +3,8 @@
  * permissions of RocketMQ 5.
  */
 import { statSync } from 'node:fs'
-import { readAclFiles } from '@ringledger/broker/acl-files'
-import { type AclEntry, keyOf, resourceProblem } from '@ringledger/broker/acl-syntax'
-import type { FileAccount, Permission } from '@ringledger/broker/internal'
+import type { FileAccount, Permission } from '@ringledger/acl'
+import { type AclEntry, keyOf, readAclFiles, resourceProblem } from '@ringledger/acl'
 import { isRetryTopic, SystemTopic } from '@ringledger/protocol'
 import { UsageError } from '../client/errors.ts'
 

@@ -1,6 +1,11 @@
 /** The timer, delayed, half and abandoned messages that leaders count for their topics. */
-import { parseJsonBody, RequestCode } from '@ringledger/protocol'
-import { PENDING_KINDS, type PendingKind, type PendingReport } from '@ringledger/protocol/internal'
+import {
+  PENDING_KINDS,
+  type PendingKind,
+  type PendingReport,
+  parseJsonBody,
+  RequestCode,
+} from '@ringledger/protocol'
 import type { Admin } from '../client/admin.ts'
 import { AdminError, isUnsupported } from '../client/errors.ts'
 import type { Section } from '../client/view.ts'

@@ -1,6 +1,5 @@
 /** Pulls messages from one queue, without joining a consumer group or changing its offsets. */
-import { PullSysFlag, RequestCode, ResponseCode } from '@ringledger/protocol'
-import { READER_GROUP } from '@ringledger/protocol/internal'
+import { PullSysFlag, READER_GROUP, RequestCode, ResponseCode } from '@ringledger/protocol'
 import type { Admin } from '../client/admin.ts'
 import { type MessageFacts, readMessages } from './messages.ts'
 

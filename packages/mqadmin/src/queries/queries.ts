@@ -2,6 +2,8 @@
  * The requests that most commands start with: the brokers of a cluster and the route of a topic.
  * Responses are validated before use.
  */
+
+import type { ReplicaOrigin } from '@ringledger/protocol'
 import {
   asJsonObject,
   isWriteable,
@@ -13,7 +15,6 @@ import {
   retryTopicOf,
   SystemTopic,
 } from '@ringledger/protocol'
-import type { ReplicaOrigin } from '@ringledger/protocol/internal'
 import type { Admin, AdminRequest } from '../client/admin.ts'
 import { brokerOrCluster } from '../client/command.ts'
 import { AdminError } from '../client/errors.ts'

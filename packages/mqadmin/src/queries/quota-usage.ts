@@ -3,9 +3,14 @@
  * Invariant: a replica that does not report is named, so that partial sums never look complete.
  */
 
-import { maxOf } from '@ringledger/base/internal'
-import { parseJsonBody, RequestCode } from '@ringledger/protocol'
-import { QUOTA_OUTCOMES, type QuotaReport, type QuotaUsage } from '@ringledger/protocol/internal'
+import { maxOf } from '@ringledger/base'
+import {
+  parseJsonBody,
+  QUOTA_OUTCOMES,
+  type QuotaReport,
+  type QuotaUsage,
+  RequestCode,
+} from '@ringledger/protocol'
 import type { Admin, AdminRequest } from '../client/admin.ts'
 import { AdminError, isUnsupported, RejectedError } from '../client/errors.ts'
 import { inParallel } from '../client/parallel.ts'

@@ -1,6 +1,7 @@
 /** What the relay at a group address reports. Of several relays, one responds. */
+
+import type { RelayStatus } from '@ringledger/protocol'
 import { parseJsonBody, RequestCode } from '@ringledger/protocol'
-import type { RelayStatus } from '@ringledger/protocol/internal'
 import type { Admin } from '../client/admin.ts'
 import { AdminError } from '../client/errors.ts'
 

@@ -1,10 +1,9 @@
 /** What replicas report about each other's health. A stalled replica cannot report its own. */
 
-import type { Cell } from '@ringledger/base'
-import type { Degradation } from '@ringledger/base/internal'
+import type { Cell, Degradation } from '@ringledger/base'
 import type { ReplicaView } from '@ringledger/engine/membership-steps'
+import type { BrokerStatus } from '@ringledger/protocol'
 import { asJsonObject, parseJsonBody, RequestCode } from '@ringledger/protocol'
-import type { BrokerStatus } from '@ringledger/protocol/internal'
 import type { Admin } from '../client/admin.ts'
 
 /** The causes by `dLegerSelfId`. `runtimes`: those of one broker group's replicas. */

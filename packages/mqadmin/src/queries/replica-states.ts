@@ -3,8 +3,7 @@
  * optionally the missing ones.
  */
 
-import { RequestCode } from '@ringledger/protocol'
-import { BrokerStatus } from '@ringledger/protocol/internal'
+import { BrokerStatus, RequestCode } from '@ringledger/protocol'
 import type { Admin } from '../client/admin.ts'
 import { AdminError, RejectedError } from '../client/errors.ts'
 import { type Joining, joiningReplicas } from './joining-replicas.ts'

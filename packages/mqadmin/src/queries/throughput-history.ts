@@ -2,7 +2,7 @@
  * Sums the throughput that replicas remember. Invariant: a step is left out unless the leader of
  * every broker group at that time has reported it, because the sum would be too low.
  */
-import type { ThroughputSample } from '@ringledger/protocol/internal'
+import type { ThroughputSample } from '@ringledger/protocol'
 
 const STEP_MS = 10_000
 

@@ -2,7 +2,7 @@
  * The settings of a topic on one broker group. RocketMQ's requests replace all of them, so a
  * command reads them first. Invariant: an update keeps what it does not name.
  */
-import { shellWord } from '@ringledger/base/internal'
+import { shellWord } from '@ringledger/base'
 import {
   asJsonObject,
   booleanMember,

@@ -3,8 +3,7 @@
  * a step reads a bounded number of messages and bytes; each offset after the cursor is read or
  * counted as skipped, once.
  */
-import { shorten } from '@ringledger/base'
-import { pushAll } from '@ringledger/base/internal'
+import { pushAll, shorten } from '@ringledger/base'
 import type { Admin } from '../client/admin.ts'
 import { AdminError, RejectedError } from '../client/errors.ts'
 import type { MessageFilter } from './message-filter.ts'

@@ -1,7 +1,7 @@
 /** What a leader reports about its witnesses, which have no port for tools themselves. */
 
 import type { ReplicaView } from '@ringledger/engine/membership-steps'
-import type { BrokerStatus } from '@ringledger/protocol/internal'
+import type { BrokerStatus } from '@ringledger/protocol'
 
 /** As any data replica reports them. */
 export function witnessIdsIn(runtime: BrokerStatus | undefined): readonly string[] {

@@ -1,6 +1,7 @@
 /** Gives a broker group what applications need before it gets their topics. */
-import { hasDefaultSettings } from '@ringledger/broker/requested-configs'
+
 import { isWriteable, RequestCode, ResponseCode } from '@ringledger/protocol'
+import { hasDefaultSettings } from '@ringledger/store/state'
 import type { Admin } from '../client/admin.ts'
 import { AdminError, isTemporary, RejectedError } from '../client/errors.ts'
 import { copyAcls, copyUsers, usersAt } from '../queries/access-tables.ts'

@@ -1,5 +1,5 @@
 /** A topic's history belongs to one broker group: it needs that one's bucket, and cannot move. */
-import { HISTORY_RETENTION } from '@ringledger/protocol/internal'
+import { HISTORY_RETENTION } from '@ringledger/protocol'
 import type { Admin } from '../client/admin.ts'
 import { AdminError } from '../client/errors.ts'
 import { inParallel } from '../client/parallel.ts'

@@ -2,8 +2,7 @@
  * Recognizes the topics whose order depends on their list of queues. Producers choose a queue by
  * hashing a key into that list, so a broker group that joins or leaves moves keys.
  */
-import { asJsonObject, optionalTextMember } from '@ringledger/protocol'
-import { SENDS_PAUSED } from '@ringledger/protocol/internal'
+import { asJsonObject, optionalTextMember, SENDS_PAUSED } from '@ringledger/protocol'
 import type { Admin } from '../client/admin.ts'
 import { type Broker, leaderOf } from '../queries/queries.ts'
 import { statusAt } from '../queries/replica-states.ts'

@@ -1,5 +1,5 @@
 /** Updates and checks what the name servers publish about an ordered topic whose route changes. */
-import { shellWord } from '@ringledger/base/internal'
+import { shellWord } from '@ringledger/base'
 import {
   asJsonObject,
   isWriteable,

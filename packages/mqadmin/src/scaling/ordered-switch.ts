@@ -4,9 +4,8 @@
  * state is in the topics' attributes, and each check repeats all steps, so a run resumes another.
  */
 import { setTimeout as wait } from 'node:timers/promises'
-import { shellWord } from '@ringledger/base/internal'
-import { isWriteable, TopicPerm } from '@ringledger/protocol'
-import { SENDS_PAUSED } from '@ringledger/protocol/internal'
+import { shellWord } from '@ringledger/base'
+import { isWriteable, SENDS_PAUSED, TopicPerm } from '@ringledger/protocol'
 import type { Admin } from '../client/admin.ts'
 import { AdminError, RejectedError } from '../client/errors.ts'
 import type { TextSink } from '../client/view.ts'

@@ -3,7 +3,7 @@ import { type TestContext, test } from 'node:test'
 import { jsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { Admin, nameServersFrom } from '../client/admin.ts'
 import { type BrokerHandler, FakeCluster } from '../cluster-fake.ts'
-import { requireEmpty } from '../commands/drain.ts'
+import { requireEmpty } from '../commands/cluster/drain.ts'
 import { clusterBrokers } from '../queries/queries.ts'
 import { isDone, isReportedDone, type Remaining, remainingAt } from './remaining.ts'
 

@@ -1,6 +1,7 @@
 /** Measures the work that remains on a broker group before it can be stopped without loss. */
 
-import { pushAll, shellWord } from '@ringledger/base/internal'
+import { pushAll, shellWord } from '@ringledger/base'
+import type { FieldReading } from '@ringledger/protocol'
 import {
   asJsonObject,
   groupOfRetryOrDlqTopic,
@@ -13,7 +14,6 @@ import {
   ResponseCode,
   retryTopicOf,
 } from '@ringledger/protocol'
-import type { FieldReading } from '@ringledger/protocol/internal'
 import type { Admin } from '../client/admin.ts'
 import { AdminError, isUnsupported, RejectedError } from '../client/errors.ts'
 import { inParallel } from '../client/parallel.ts'

@@ -1,6 +1,7 @@
 /** Reads the quotas of users, which unlike those of topics and consumer groups are a table. */
+
+import type { QuotaReport } from '@ringledger/protocol'
 import { parseJsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
-import type { QuotaReport } from '@ringledger/protocol/internal'
 import type { Admin } from '../client/admin.ts'
 
 export type Attributes = Readonly<Record<string, string>>

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { parsePeers } from '@ringledger/broker/settings'
 import { jsonBody, RequestCode } from '@ringledger/protocol'
+import { parsePeers } from '@ringledger/settings'
 import { addSite } from './add.ts'
 
 const EAST = { brokerName: 'a', dLegerGroup: 'a', siteName: 'east', peers: parsePeers('n0-east:1') }

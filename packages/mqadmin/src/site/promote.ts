@@ -6,11 +6,11 @@
  * - The first election needs every new voter, so the most complete log wins.
  */
 import { setTimeout as pause } from 'node:timers/promises'
-import { shellWord } from '@ringledger/base/internal'
-import { formatPeers } from '@ringledger/broker/settings'
+import { shellWord } from '@ringledger/base'
 import type { RaftGroupView } from '@ringledger/engine/membership-steps'
 import { memberAt } from '@ringledger/engine/settings'
 import { RequestCode } from '@ringledger/protocol'
+import { formatPeers } from '@ringledger/settings'
 import type { Admin } from '../client/admin.ts'
 import { changeEach, runProcedure } from '../client/change.ts'
 import type { AdminCommand } from '../client/command.ts'
@@ -18,7 +18,7 @@ import { AdminError } from '../client/errors.ts'
 import { type Fact, factOf, factOrDenial } from '../client/fact.ts'
 import { formatZonedTime } from '../client/time.ts'
 import { failedChecks } from '../doctor/preconditions.ts'
-import { findUnfitSite } from '../doctor/standby-findings.ts'
+import { findUnfitSite } from '../doctor/servers/standby-findings.ts'
 import { membershipView } from './membership-view.ts'
 import { announce, type Output, runSteps, stepToPrimary } from './steps.ts'
 import {

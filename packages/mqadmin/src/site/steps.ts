@@ -7,13 +7,13 @@
  * - A standby site's witness is no member: it would only keep entries that nobody needs.
  */
 import { witnessProblem } from '@ringledger/base'
-import { followerBrokerId } from '@ringledger/broker/settings'
 import {
   type MembershipChange,
   NEAR_BYTES,
   type RaftGroupView,
   type ReplicaView,
 } from '@ringledger/engine/membership-steps'
+import { followerBrokerId } from '@ringledger/settings'
 import type { OnDone } from '../client/change.ts'
 import { AdminError } from '../client/errors.ts'
 import { sizeText } from '../client/text.ts'

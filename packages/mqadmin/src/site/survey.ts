@@ -3,8 +3,8 @@
  * servers of a lost site do not delay the survey of a site whose replicas all respond.
  */
 
-import { maxOf } from '@ringledger/base/internal'
-import type { SiteReport } from '@ringledger/broker/internal'
+import { maxOf } from '@ringledger/base'
+import type { SiteReport } from '@ringledger/broker/offline'
 import { asJsonObject, parseJsonBody, RequestCode } from '@ringledger/protocol'
 import type { Admin } from '../client/admin.ts'
 import { type OptionSpec, separated } from '../client/command.ts'

@@ -2,8 +2,9 @@
  * `mqadmin store restore` from a bucket. Invariant: the outcome and every warning are printed
  * before an existing store is changed.
  */
-import type { NodeSettings } from '@ringledger/broker'
-import { type BucketRestorePlan, restoreBrokerFromBucket } from '@ringledger/broker/internal'
+
+import { type BucketRestorePlan, restoreBrokerFromBucket } from '@ringledger/broker/offline'
+import type { NodeSettings } from '@ringledger/settings'
 import { AdminError, UsageError } from '../client/errors.ts'
 import { formatZonedTime, parseTime } from '../client/time.ts'
 import type { AdminIo, Section, View } from '../client/view.ts'

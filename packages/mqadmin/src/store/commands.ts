@@ -1,6 +1,5 @@
 /** `mqadmin store`: disaster recovery on the files of the broker on this host. */
 import { existsSync } from 'node:fs'
-import type { NodeSettings } from '@ringledger/broker'
 import {
   type BackupInfo,
   backupBroker,
@@ -9,10 +8,11 @@ import {
   forceBroker,
   restoreBroker,
   topicsWithHistory,
-} from '@ringledger/broker/internal'
-import { parsePeers } from '@ringledger/broker/settings'
+} from '@ringledger/broker/offline'
 import { loadBrokerGroupConfigs } from '@ringledger/config'
 import { readOverrides } from '@ringledger/config/source'
+import type { NodeSettings } from '@ringledger/settings'
+import { parsePeers } from '@ringledger/settings'
 import { type Command, Option } from 'commander'
 import { AdminError, UsageError } from '../client/errors.ts'
 import { type AdminIo, type Section, show, type View } from '../client/view.ts'

@@ -4,13 +4,14 @@
  * any of them. Invariant: a message does not count as consumed while one has not responded.
  */
 import type {
+  BlockedKey,
   BrokerTimeline,
   GroupOutcome,
   MessageStatus,
   Outcome,
   TimelineEvent,
   UnknownReason,
-} from '@ringledger/broker/internal'
+} from '@ringledger/protocol'
 import {
   asJsonObject,
   groupOfRetryOrDlqTopic,
@@ -22,7 +23,6 @@ import {
   retryTopicOf,
   SystemTopic,
 } from '@ringledger/protocol'
-import type { BlockedKey } from '@ringledger/protocol/internal'
 import type { Admin } from '../client/admin.ts'
 import { AdminError, isUnsupported } from '../client/errors.ts'
 import type { OnBroker } from '../queries/consumer-groups.ts'

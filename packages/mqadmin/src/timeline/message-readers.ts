@@ -1,5 +1,5 @@
 /** Message tracking: a message with its timeline, and RocketMQ's summary for each consumer group. */
-import type { GroupOutcome } from '@ringledger/broker/internal'
+import type { GroupOutcome } from '@ringledger/protocol'
 import { isDlqTopic } from '@ringledger/protocol'
 import type { Admin } from '../client/admin.ts'
 import type { Section } from '../client/view.ts'

@@ -1,6 +1,6 @@
 /** Finds messages by key on every broker group of a topic, also those that have not reached it. */
 
-import { pushAll } from '@ringledger/base/internal'
+import { pushAll } from '@ringledger/base'
 import { RequestCode, ResponseCode, SystemTopic } from '@ringledger/protocol'
 import type { Admin } from '../client/admin.ts'
 import { isUnsupported, RejectedError } from '../client/errors.ts'

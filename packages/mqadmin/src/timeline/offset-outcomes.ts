@@ -2,7 +2,7 @@
  * The status of a message on a broker without timelines. Consumer offsets show only that a message
  * is still waiting: one that they have passed may be in flight, in retry or a dead letter.
  */
-import type { GroupOutcome } from '@ringledger/broker/internal'
+import type { GroupOutcome } from '@ringledger/protocol'
 import type { Admin } from '../client/admin.ts'
 import { consumerGroupConnections, consumerGroupProgress } from '../queries/consumer-groups.ts'
 import type { MessageFacts } from '../queries/messages.ts'

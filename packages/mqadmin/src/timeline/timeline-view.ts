@@ -6,7 +6,7 @@ import type {
   MessageStatus,
   Outcome,
   UnknownReason,
-} from '@ringledger/broker/internal'
+} from '@ringledger/protocol'
 import { formatTime } from '../client/time.ts'
 import { columns, type Section } from '../client/view.ts'
 import { blockageText, unblockCommand } from '../queries/blocked-keys.ts'

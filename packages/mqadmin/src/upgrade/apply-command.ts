@@ -4,18 +4,18 @@
  */
 
 import { constants, copyFileSync, readFileSync, realpathSync, statSync } from 'node:fs'
-import { LedgerError } from '@ringledger/base'
 import {
   bytesOfText,
   decodeUtf8,
+  LedgerError,
   parseProperties,
   replaceFile,
   textOfBytes,
-} from '@ringledger/base/internal'
-import { formatPeers, parsePeers } from '@ringledger/broker/settings'
+} from '@ringledger/base'
 import { readBrokerConfig } from '@ringledger/config'
 import { systemEnvironment } from '@ringledger/config/environment'
 import { forcedDeletionNotes } from '@ringledger/migration'
+import { formatPeers, parsePeers } from '@ringledger/settings'
 import type { Command } from 'commander'
 import { UsageError } from '../client/errors.ts'
 import { type AdminIo, show, type View } from '../client/view.ts'

@@ -4,7 +4,7 @@
  * stay, in their order.
  */
 
-import { parseProperties, pushAll } from '@ringledger/base/internal'
+import { parseProperties, pushAll } from '@ringledger/base'
 import { createTwoFilesPatch, OMIT_HEADERS } from 'diff/lib/patch/create.js'
 
 /** The values of `dLegerGroup`, `dLegerPeers`, `dLegerSelfId` and three optional settings. */

@@ -1,5 +1,5 @@
 /** Formats the result of `upgrade compare` for the stores of a broker group, with the next step. */
-import { pushAll, shellWord } from '@ringledger/base/internal'
+import { pushAll, shellWord } from '@ringledger/base'
 import {
   type Comparison,
   type CopyComparison,

@@ -3,7 +3,7 @@
  * the work and take every decision. The command keeps no state, so repeating it resumes.
  */
 import { setTimeout as wait } from 'node:timers/promises'
-import { maxOf, minOf } from '@ringledger/base/internal'
+import { maxOf, minOf } from '@ringledger/base'
 import type { MigrationPlan, MigrationRequests, MigrationStatus } from '@ringledger/migration'
 import { type AdminCommand, count, separated } from '../client/command.ts'
 import { AdminError, ExitCode } from '../client/errors.ts'

@@ -1,6 +1,6 @@
 /** Joins the replicas' inspections of the old broker group into the plan of `mqadmin migrate`. */
 
-import { minOf } from '@ringledger/base/internal'
+import { minOf } from '@ringledger/base'
 import type { MigrationPlan, MigrationStatus, SourceFacts } from '@ringledger/migration'
 import { ExitCode } from '../client/errors.ts'
 import type { Section, View } from '../client/view.ts'

@@ -5,14 +5,13 @@
 
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { LedgerError } from '@ringledger/base'
-import { parseProperties } from '@ringledger/base/internal'
+import { LedgerError, parseProperties } from '@ringledger/base'
 import {
   type BuilderMark,
   PlainStoreBuilder,
   StoppedQueues,
   topicsWithHistory,
-} from '@ringledger/broker/internal'
+} from '@ringledger/broker/offline'
 import {
   type BuilderRequest,
   RollbackRejected,

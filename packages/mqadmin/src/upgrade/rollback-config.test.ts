@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { parseProperties } from '@ringledger/base/internal'
+import { parseProperties } from '@ringledger/base'
 import { rollbackConfig } from './rollback-config.ts'
 
 function convert(t: TestContext, old: Record<string, string>, saved = {}, topic = '%RETRY%a_b') {

@@ -8,7 +8,7 @@
  * They are listed several times under the real name, so that few sends are forwarded.
  */
 
-import { pushAll } from '@ringledger/base/internal'
+import { pushAll } from '@ringledger/base'
 import {
   type BrokerData,
   isRetryTopic,

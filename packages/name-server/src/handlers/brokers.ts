@@ -3,7 +3,7 @@
  * write permission.
  */
 
-import { parseSuccessions } from '@ringledger/base/internal'
+import { parseSuccessions } from '@ringledger/base'
 import { parseJsonBody, ResponseCode } from '@ringledger/protocol'
 import { readDataVersion, sameDataVersion } from '../data-version.ts'
 import { requireAddress, requireName } from '../fields.ts'

@@ -2,8 +2,7 @@
  * Requests 100, 101, 102, 219, 318 and 319: the KV configuration and the name server's own
  * settings.
  */
-import { LedgerError } from '@ringledger/base'
-import { parseProperties } from '@ringledger/base/internal'
+import { LedgerError, parseProperties } from '@ringledger/base'
 import { ResponseCode, requireExt } from '@ringledger/protocol'
 import { requireName } from '../fields.ts'
 import { jsonBody } from '../route-view.ts'

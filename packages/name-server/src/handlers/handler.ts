@@ -3,8 +3,7 @@
  * client gets code 1.
  */
 
-import type { Clock, EventLog } from '@ringledger/base'
-import type { LimitUsage } from '@ringledger/base/internal'
+import type { Clock, EventLog, LimitUsage } from '@ringledger/base'
 import type { Credentials, RemotingCommand } from '@ringledger/protocol'
 import type { ClientClassifier } from '../failover-alias/client-classifier.ts'
 import type { KnownBrokers } from '../known-brokers.ts'

@@ -3,11 +3,11 @@
  * lists.
  */
 
-import { LedgerError } from '@ringledger/base'
-import { formatLimitUsages } from '@ringledger/base/internal'
+import { formatLimitUsages, LedgerError } from '@ringledger/base'
 import {
   asJsonObject,
   extBool,
+  formatAbsentBrokers,
   objectsMember,
   parseJsonBody,
   ResponseCode,
@@ -15,7 +15,6 @@ import {
   TopicSysFlag,
   textMember,
 } from '@ringledger/protocol'
-import { formatAbsentBrokers } from '@ringledger/protocol/internal'
 import { failoverAliasRoute, routeForClients } from '../failover-alias/alias-routes.ts'
 import { requireName } from '../fields.ts'
 import { ORDER_TOPIC_NAMESPACE } from '../kv.ts'

@@ -4,8 +4,7 @@
  * Invariant on a shared port: while a leader listens, new connections reach no follower.
  */
 import { createServer, isIPv4, type Server, type Socket } from 'node:net'
-import { LedgerError, logEvent } from '@ringledger/base'
-import { IS_LINUX } from '@ringledger/base/internal'
+import { IS_LINUX, LedgerError, logEvent } from '@ringledger/base'
 import { LISTEN_BACKLOG, type ListenAddress, listenOn } from '../listen.ts'
 import type { NetworkLog } from '../log.ts'
 import { listenAsRelay, type PortService } from './relay-port.ts'

@@ -6,8 +6,7 @@
  */
 import { once } from 'node:events'
 import { connect, createServer, type Server } from 'node:net'
-import { LedgerError } from '@ringledger/base'
-import { IS_LINUX } from '@ringledger/base/internal'
+import { IS_LINUX, LedgerError } from '@ringledger/base'
 import { type ListenAddress, listenOn, probePort } from '../listen.ts'
 import type { NetworkLog } from '../log.ts'
 

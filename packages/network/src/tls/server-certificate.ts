@@ -5,8 +5,7 @@
 
 import { unwatchFile, watchFile } from 'node:fs'
 import type { SecureContextOptions } from 'node:tls'
-import { logEvent } from '@ringledger/base'
-import { lacksDescriptor } from '@ringledger/base/internal'
+import { lacksDescriptor, logEvent } from '@ringledger/base'
 import type { NetworkLog } from '../log.ts'
 import { readPemFiles } from './pem-files.ts'
 import { makeSelfSigned } from './self-signed.ts'

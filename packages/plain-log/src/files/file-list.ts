@@ -1,7 +1,7 @@
 /** Finds the files of a plain commit log: each is named by the position of its first byte. */
 import { existsSync, lstatSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { withDescriptor } from '@ringledger/base/internal'
+import { withDescriptor } from '@ringledger/base'
 import { offsetOfFileName } from '@ringledger/protocol'
 import type { PlainLogFile } from '../plain-log.ts'
 

@@ -6,8 +6,7 @@
  * the last message. Idempotent after a crash at any point.
  */
 import { closeSync, fsyncSync, openSync, readSync } from 'node:fs'
-import { LedgerError, logEvent } from '@ringledger/base'
-import { onDisk, onSync, writeFully } from '@ringledger/base/internal'
+import { LedgerError, logEvent, onDisk, onSync, writeFully } from '@ringledger/base'
 import { NodeDisk, type StoreConfig, storeLayout } from '@ringledger/io'
 import { PLAIN_LOG_BLANK_BYTES, writePlainLogBlank } from '@ringledger/protocol'
 import type { PlainLogFile } from '../plain-log.ts'

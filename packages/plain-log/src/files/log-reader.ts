@@ -3,7 +3,7 @@
  * writes. Invariant: nothing at or after the end of the log is read.
  */
 import { closeSync, openSync, readSync } from 'node:fs'
-import { onDisk, withDescriptor } from '@ringledger/base/internal'
+import { onDisk, withDescriptor } from '@ringledger/base'
 import type { PlainLog, PlainLogFile, PlainWalk } from '../plain-log.ts'
 import { fileEnd, plainLogFiles } from './file-list.ts'
 import { MessageWalk } from './message-walk.ts'

@@ -4,8 +4,14 @@
  */
 import { renameSync, rmSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { LedgerError, type LogSink, logEvent, makeDirectory } from '@ringledger/base'
-import { onDisk, syncDirectory } from '@ringledger/base/internal'
+import {
+  LedgerError,
+  type LogSink,
+  logEvent,
+  makeDirectory,
+  onDisk,
+  syncDirectory,
+} from '@ringledger/base'
 import type { PlainLogFile } from '../plain-log.ts'
 import { hasMessage, isUnused } from './file-end.ts'
 

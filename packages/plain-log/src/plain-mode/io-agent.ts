@@ -4,8 +4,7 @@
  * sync terminates the process; a full disk does not.
  */
 
-import { DiskLevel } from '@ringledger/base'
-import { isNoSpace, levelOfFullDisk, maxOf, minOf } from '@ringledger/base/internal'
+import { DiskLevel, isNoSpace, levelOfFullDisk, maxOf, minOf } from '@ringledger/base'
 import type { Disk } from '@ringledger/io'
 import { Doorbell, Histogram, LogArena, type LogArenaShared } from 'sharedarraybuffer-ringbuffer'
 import { PlainFileWriter } from './file-writer.ts'

@@ -4,8 +4,7 @@
  */
 import { join } from 'node:path'
 import { parentPort, workerData } from 'node:worker_threads'
-import { assert, makeDirectory } from '@ringledger/base'
-import { blockForDescriptors } from '@ringledger/base/internal'
+import { assert, blockForDescriptors, makeDirectory } from '@ringledger/base'
 import { NodeDisk } from '@ringledger/io'
 import { Doorbell } from 'sharedarraybuffer-ringbuffer'
 import { isForeign, keepExpiredQueues, takeOverTables } from '../state/foreign-state.ts'

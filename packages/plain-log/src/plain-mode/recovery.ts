@@ -6,8 +6,15 @@
  */
 import { closeSync, fsyncSync, openSync, readSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { LedgerError, logEvent, makeDirectory } from '@ringledger/base'
-import { onDisk, onSync, syncDirectory, writeFully } from '@ringledger/base/internal'
+import {
+  LedgerError,
+  logEvent,
+  makeDirectory,
+  onDisk,
+  onSync,
+  syncDirectory,
+  writeFully,
+} from '@ringledger/base'
 import { fileNameOfOffset } from '@ringledger/protocol'
 import { findMessagesEnd } from '../files/file-end.ts'
 import { fileEnd, plainLogFiles } from '../files/file-list.ts'

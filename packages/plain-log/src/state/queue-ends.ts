@@ -5,8 +5,7 @@
  */
 import { closeSync, existsSync, fstatSync, openSync, readFileSync, readSync } from 'node:fs'
 import { join } from 'node:path'
-import { LedgerError, makeDirectory } from '@ringledger/base'
-import { firstNotBefore, replaceFile } from '@ringledger/base/internal'
+import { firstNotBefore, LedgerError, makeDirectory, replaceFile } from '@ringledger/base'
 import { NodeDisk, readNamedDirectories } from '@ringledger/io/readers'
 import {
   CQ_FILLER_SIZE,

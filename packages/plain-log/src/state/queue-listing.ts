@@ -5,8 +5,7 @@
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { LedgerError, makeDirectory } from '@ringledger/base'
-import { replaceFile } from '@ringledger/base/internal'
+import { LedgerError, makeDirectory, replaceFile } from '@ringledger/base'
 import { readQueueEnds } from './queue-ends.ts'
 
 /** Below `config/`: a JSON list with a `QueueListing` for each old store. */

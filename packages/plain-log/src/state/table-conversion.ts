@@ -4,8 +4,8 @@
  */
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
-import { replaceFile } from '@ringledger/base/internal'
-import { splitTopicGroup, toStoredName } from '@ringledger/protocol/internal'
+import { replaceFile } from '@ringledger/base'
+import { splitTopicGroup, toStoredName } from '@ringledger/protocol'
 import { readConfigFile, type Table, tableOf } from './config-file.ts'
 
 const OFFSETS = 'consumerOffset.json'

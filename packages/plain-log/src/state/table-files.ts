@@ -4,8 +4,7 @@
 
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { makeDirectory } from '@ringledger/base'
-import { replaceFile } from '@ringledger/base/internal'
+import { makeDirectory, replaceFile } from '@ringledger/base'
 import { NodeDisk, replaceText } from '@ringledger/io/readers'
 import { parseLenientJson } from '@ringledger/protocol'
 import type { TableTexts } from '../settings.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { canonicalHost } from '@ringledger/base/internal'
+import { canonicalHost } from '@ringledger/base'
 import * as fc from 'fast-check'
 import { encodeHost, hostAddress, hostPort, hostText } from './host.ts'
 import { offsetMessageId, offsetMessageIdOfHost, parseOffsetMessageId, UniqueIds } from './ids.ts'

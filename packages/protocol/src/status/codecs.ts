@@ -2,14 +2,14 @@
  * The formats of the fields of a broker's status, in which every value travels as a string.
  * Invariant: `decode` returns a value of the declared type, or undefined for a malformed text.
  */
-import { DiskLevel } from '@ringledger/base'
 import {
   DEGRADATIONS,
   type Degradation,
+  DiskLevel,
   formatLimitUsages,
   type LimitUsage,
   parseLimitUsages,
-} from '@ringledger/base/internal'
+} from '@ringledger/base'
 
 const ROLES = ['leader', 'follower', 'candidate'] as const
 const BACKUP_STATES = ['unknown', 'incomplete', 'gap', 'continuous'] as const

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { gzipSync } from 'node:zlib'
-import { Encoding, proto } from '@ringledger/broker/grpc-schema'
+import { Encoding, proto } from '@ringledger/grpc'
 import * as fc from 'fast-check'
 import { readMessage } from '../../../broker/src/shared/grpc/sent-messages.ts'
 import { isXmlText } from '../wire/query.ts'

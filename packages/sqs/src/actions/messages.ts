@@ -5,7 +5,7 @@
 import { isUtf8 } from 'node:buffer'
 import { hash } from 'node:crypto'
 import { gunzipSync } from 'node:zlib'
-import { Encoding, type Proto } from '@ringledger/broker/grpc-schema'
+import { Encoding, type Proto } from '@ringledger/grpc'
 import { PropertyName } from '@ringledger/protocol'
 import { invalid, quoted } from '../wire/errors.ts'
 import { asXmlText, isXmlText } from '../wire/query.ts'

@@ -4,7 +4,7 @@
  * instead, and wakes one receive. Invariant: a receive takes from one broker group at a time.
  */
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Guard } from '@ringledger/base/internal'
+import type { Guard } from '@ringledger/base'
 import { RequestCode } from '@ringledger/protocol'
 import type { BrokerGroup } from '../cluster/broker-group.ts'
 import type { Cluster } from '../cluster/cluster.ts'

@@ -2,9 +2,8 @@
  * The attributes of a queue, as those of its consumer group and topic. Invariant: a value is either
  * stored and in effect, or rejected.
  */
-import { minOf } from '@ringledger/base/internal'
-import { parseRetention } from '@ringledger/broker/requested-configs'
-import { SQS_RANGES, SqsAttribute } from '@ringledger/protocol/internal'
+import { minOf } from '@ringledger/base'
+import { parseRetention, SQS_RANGES, SqsAttribute } from '@ringledger/protocol'
 import type { Cluster } from '../cluster/cluster.ts'
 import { FIFO_SUFFIX, type Part, type Queue, type QueueSettings } from '../cluster/queues.ts'
 import { quoted, SqsError, unavailable } from '../wire/errors.ts'

@@ -3,11 +3,10 @@
  * repeating one completes it; none changes or deletes a topic that another consumer group reads; a
  * queue never gains a broker group for its topic, because that would move the keys of FIFO queues.
  */
-import { shellWord } from '@ringledger/base/internal'
-import { AdminError, type AdminRequest, routesAtEach } from '@ringledger/mqadmin'
-import { deleteRoutes } from '@ringledger/mqadmin/topic-change'
+import { shellWord } from '@ringledger/base'
+import { AdminError, type AdminRequest, deleteRoutes, routesAtEach } from '@ringledger/mqadmin'
 import * as protocol from '@ringledger/protocol'
-import { ORDER_LEVEL, SqsAttribute } from '@ringledger/protocol/internal'
+import { ORDER_LEVEL, SqsAttribute } from '@ringledger/protocol'
 import { FIFO_SUFFIX, isOfQueue, type Queue, queueOf } from '../cluster/queues.ts'
 import { invalid, isError, SqsError, unavailable } from '../wire/errors.ts'
 import type { Requests } from '../wire/requests.ts'

@@ -2,8 +2,9 @@
  * The actions that read queues. The gateway reads as itself, because Celery's producers ask for the
  * counts and have only `Pub`. Invariant: a user sees only queues whose topic it may access.
  */
+
+import type { PendingCount } from '@ringledger/protocol'
 import { asJsonObject, RequestCode } from '@ringledger/protocol'
-import type { PendingCount } from '@ringledger/protocol/internal'
 import type { BrokerGroup } from '../cluster/broker-group.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Queue, QueueSettings } from '../cluster/queues.ts'

@@ -2,8 +2,8 @@
  * DeleteMessage, ChangeMessageVisibility and their batches. A receipt handle is the queue's name
  * and the broker's handle in base64url, so any gateway can serve it.
  */
-import { GrpcCode } from '@ringledger/broker/grpc-status'
-import { SQS_RANGES, SqsAttribute } from '@ringledger/protocol/internal'
+import { GrpcCode } from '@ringledger/grpc'
+import { SQS_RANGES, SqsAttribute } from '@ringledger/protocol'
 import type { BrokerGroup, User } from '../cluster/broker-group.ts'
 import type { Queue } from '../cluster/queues.ts'
 import { invalid, quoted, SqsError, unavailable } from '../wire/errors.ts'

@@ -3,9 +3,9 @@
  * in a FIFO queue, no entry is sent before the earlier ones of its message group are stored.
  */
 import { hash, randomUUID } from 'node:crypto'
-import type { ProtoDraft } from '@ringledger/broker/grpc-schema'
-import { GrpcCode } from '@ringledger/broker/grpc-status'
-import { SQS_RANGES, SqsAttribute } from '@ringledger/protocol/internal'
+import type { ProtoDraft } from '@ringledger/grpc'
+import { GrpcCode } from '@ringledger/grpc'
+import { SQS_RANGES, SqsAttribute } from '@ringledger/protocol'
 import type { User } from '../cluster/broker-group.ts'
 import type { Queue } from '../cluster/queues.ts'
 import { invalid, SqsError } from '../wire/errors.ts'

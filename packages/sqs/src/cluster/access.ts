@@ -3,7 +3,7 @@
  * asks them.
  */
 import { systemClock } from '@ringledger/base'
-import { GrpcCode } from '@ringledger/broker/grpc-status'
+import { GrpcCode } from '@ringledger/grpc'
 import { isError } from '../wire/errors.ts'
 import type { User } from './broker-group.ts'
 import { Cache } from './cache.ts'

@@ -5,10 +5,9 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { ConnectionOptions } from 'node:tls'
 import { type EventLog, LedgerError } from '@ringledger/base'
-import { framed, type Proto, type ProtoDraft, proto } from '@ringledger/broker/grpc-schema'
-import { GrpcCode, statusOf } from '@ringledger/broker/grpc-status'
+import { framed, GrpcCode, type Proto, type ProtoDraft, proto, statusOf } from '@ringledger/grpc'
 import type { AdminRequest, Broker } from '@ringledger/mqadmin'
-import type { ConnectionPool } from '@ringledger/network/connection-pool'
+import type { ConnectionPool } from '@ringledger/network'
 import {
   type Credentials,
   type RemotingCommand,

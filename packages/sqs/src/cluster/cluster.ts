@@ -4,8 +4,8 @@
  */
 import { randomInt } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
+import type { Guard } from '@ringledger/base'
 import { type EventLog, LedgerError } from '@ringledger/base'
-import type { Guard } from '@ringledger/base/internal'
 import {
   Admin,
   AdminError,
@@ -16,8 +16,7 @@ import {
   promptlyKnownBrokers,
 } from '@ringledger/mqadmin'
 import type { TlsClientSettings } from '@ringledger/network'
-import { ConnectionPool } from '@ringledger/network/connection-pool'
-import { keptClientOptions } from '@ringledger/network/internal'
+import { ConnectionPool, keptClientOptions } from '@ringledger/network'
 import {
   asJsonObject,
   type JsonObject,

@@ -6,11 +6,12 @@ import { systemClock } from '@ringledger/base'
 import {
   asJsonObject,
   isReadable,
+  orderLevelOf,
   RequestCode,
   type SubscriptionGroupConfig,
+  sqsTopicOf,
   type TopicConfig,
 } from '@ringledger/protocol'
-import { orderLevelOf, sqsTopicOf } from '@ringledger/protocol/internal'
 import { quoted, SqsError } from '../wire/errors.ts'
 import type { BrokerGroup } from './broker-group.ts'
 import { Cache } from './cache.ts'

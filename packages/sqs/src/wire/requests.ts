@@ -2,7 +2,7 @@
  * The actions and their parameters, for both encodings. Invariant: a request that passes has every
  * required parameter, each of its type and in its range, and no unknown one.
  */
-import { SQS_RANGES, SqsAttribute } from '@ringledger/protocol/internal'
+import { SQS_RANGES, SqsAttribute } from '@ringledger/protocol'
 import { invalid, quoted, SqsError } from './errors.ts'
 
 export interface AttributeValue {

@@ -8,9 +8,7 @@ import type {
   SubscriptionGroupConfig,
   TopicConfig,
 } from '@ringledger/protocol'
-import { HISTORY_RETENTION, SENDS_PAUSED, sqsTopicOf } from '@ringledger/protocol/internal'
-
-import { UNIT_MS } from './delay-levels.ts'
+import { HISTORY_RETENTION, parseRetention, SENDS_PAUSED, sqsTopicOf } from '@ringledger/protocol'
 
 export type { DataVersion, TopicConfig } from '@ringledger/protocol'
 export { HISTORY_RETENTION }
@@ -66,12 +64,6 @@ export function isPaused(config: Pick<TopicConfig, 'attributes'> | undefined): b
 /** The queues that can be read or written. 0 for a topic that does not exist. */
 export function queueCountOf(config: TopicConfig | undefined): number {
   return Math.max(config?.readQueueNums ?? 0, config?.writeQueueNums ?? 0)
-}
-
-/** Parses a `retention.time` such as `12h` to ms; undefined if it is invalid. */
-export function parseRetention(text: string): number | undefined {
-  const [, count, unit = ''] = /^([1-9]\d{0,5})([smhd])$/.exec(text) ?? []
-  return count === undefined ? undefined : Number(count) * (UNIT_MS[unit] ?? 0)
 }
 
 /** The topic's own retention period; undefined: that of the log applies. */

@@ -4,14 +4,10 @@
  * and the progress. It is stored in the prepared transaction offset, which is 0 in other
  * non-transactional messages, cannot be set by clients, and is ignored by consumers.
  */
-import { LedgerError } from '@ringledger/base'
 
-export const UNIT_MS: Readonly<Record<string, number>> = {
-  s: 1_000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-}
+import { LedgerError } from '@ringledger/base'
+import { UNIT_MS } from '@ringledger/protocol'
+
 /** 2^44 queue offsets times 2^9 levels: a mark is an exact number below 2^53. */
 const LEVEL_STEP = 2 ** 44
 export const MAX_LEVELS = 511

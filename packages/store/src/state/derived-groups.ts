@@ -3,15 +3,15 @@
  * group (docs/design/derived-groups.md). Invariant: a lane owns a message if the property names it
  * and the message lies in one of its spans, which follows from the committed log alone.
  */
-import { isRetryTopic } from '@ringledger/protocol'
 import {
   baselineNameIn,
   broadcastsToReaders,
   isReaderName,
+  isRetryTopic,
   LANE_SEPARATOR,
   lanePropertyOf,
   publicNameOf,
-} from '@ringledger/protocol/internal'
+} from '@ringledger/protocol'
 import type { ConsumerGroupConfig } from './configs.ts'
 import { countRowId } from './count-rows.ts'
 import type { OffsetTable, PairOffsets } from './offset-table.ts'

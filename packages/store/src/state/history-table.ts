@@ -6,7 +6,7 @@
  * `tierRelease` has sealed it and a second one has released it.
  */
 
-import { minOf } from '@ringledger/base/internal'
+import { minOf } from '@ringledger/base'
 import {
   type DataVersion,
   historyRetentionMs,

@@ -5,7 +5,7 @@
  */
 
 import { assert } from '@ringledger/base'
-import { isReaderName } from '@ringledger/protocol/internal'
+import { isReaderName } from '@ringledger/protocol'
 import { countRowId, isCountRow, isStaleRow } from './count-rows.ts'
 import { OffsetGaps } from './offset-gaps.ts'
 

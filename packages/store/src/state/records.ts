@@ -8,13 +8,14 @@
 import { LedgerError } from '@ringledger/base'
 import {
   encodeMessage,
+  fromStoredName,
   LIGHT_TOPIC_PREFIX,
   MessageSysFlag,
   messageParts,
   messageSize,
   SystemTopic,
+  toStoredName,
 } from '@ringledger/protocol'
-import { fromStoredName, toStoredName } from '@ringledger/protocol/internal'
 import { ACCESS_KINDS, type AccessRecord, readAccessRecord } from './access-tables.ts'
 import {
   type ConsumerGroupConfig,

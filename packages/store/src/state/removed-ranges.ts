@@ -4,7 +4,7 @@
  * snapshotted and deleted with it, and older replicas carry them along. Invariant: the ranges of a
  * queue are ascending, not empty, and do not touch.
  */
-import { firstNotBefore } from '@ringledger/base/internal'
+import { firstNotBefore } from '@ringledger/base'
 import type { TopicConfig } from './configs.ts'
 
 /** `to` is excluded. */

@@ -5,8 +5,7 @@
  * only new topics, consumer groups and subscriptions, never what existing consumers need.
  */
 
-import { LedgerError } from '@ringledger/base'
-import { LIMITS } from '@ringledger/base/internal'
+import { LedgerError, LIMITS } from '@ringledger/base'
 import {
   groupNameProblem,
   groupOfRetryOrDlqTopic,

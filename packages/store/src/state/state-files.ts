@@ -4,11 +4,10 @@
  * on disk are at least as new as that `appliedPosition`; records from there on may be reapplied.
  */
 import { join } from 'node:path'
+import type { LogPoint } from '@ringledger/base'
 import { type EventLog, LedgerError } from '@ringledger/base'
-import type { LogPoint } from '@ringledger/base/internal'
 import { type Disk, NodeDisk, readText, replaceTextInSteps } from '@ringledger/io/readers'
-import { parseLenientJson } from '@ringledger/protocol'
-import { fromStoredName, toStoredName } from '@ringledger/protocol/internal'
+import { fromStoredName, parseLenientJson, toStoredName } from '@ringledger/protocol'
 import { TABLES_NOTE } from '../constants.ts'
 import { type AccessContent, readAccessFile } from './access-tables.ts'
 import { ChecksummedText, verifyChecksummed } from './checksummed-json.ts'

@@ -1,6 +1,5 @@
 /** The options of a BrokerStore, and the events that it reports. */
-import type { Clock, EventLog, Random } from '@ringledger/base'
-import type { LogTerms } from '@ringledger/base/internal'
+import type { Clock, EventLog, LogTerms, Random } from '@ringledger/base'
 import type { WorkModule } from '@ringledger/hot-path'
 import type { Disk } from '@ringledger/io/readers'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'

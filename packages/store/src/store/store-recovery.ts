@@ -3,8 +3,7 @@
  * position. Invariant: the log is authoritative; data that cannot be proven complete is deleted and
  * rebuilt from it.
  */
-import { type EventLog, LedgerError } from '@ringledger/base'
-import { type LogTerms, logContains } from '@ringledger/base/internal'
+import { type EventLog, LedgerError, type LogTerms, logContains } from '@ringledger/base'
 import type { KeyIndex } from './index/key-index.ts'
 import type { LegacyPart } from './legacy/legacy-store.ts'
 import type { ConsumeQueues } from './queues/consume-queues.ts'

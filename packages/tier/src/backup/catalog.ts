@@ -4,7 +4,7 @@
  * counts only if the log is there without a gap until the start is complete.
  */
 
-import { minOf } from '@ringledger/base/internal'
+import { minOf } from '@ringledger/base'
 import { type LogObject, logKey, type Start, startKey } from './keys.ts'
 
 /** A part of the log without a gap. */

@@ -2,8 +2,7 @@
  * Decides where a restore begins and ends. Invariant: a restore to a time or a position is planned
  * only if the backup is known to reach it without a gap.
  */
-import { LedgerError } from '@ringledger/base'
-import { minOf } from '@ringledger/base/internal'
+import { LedgerError, minOf } from '@ringledger/base'
 import { EntryChain } from '@ringledger/protocol'
 import type { ObjectStore } from '../objects/object-store.ts'
 import { listAll } from '../objects/retries.ts'

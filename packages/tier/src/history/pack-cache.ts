@@ -1,5 +1,5 @@
 /** The two bounds on a reader of packs: on the bytes that it keeps, and on concurrent work. */
-import { LruCache } from '@ringledger/base/internal'
+import { LruCache } from '@ringledger/base'
 
 /** The promise and the objects around the bytes. */
 const PROMISE_BYTES = 256

@@ -4,7 +4,7 @@
  * lost pack is passed only once a later one, or the log, shows that its messages are old.
  */
 
-import { pushAll } from '@ringledger/base/internal'
+import { pushAll } from '@ringledger/base'
 import { ObjectStoreError } from '../objects/object-store.ts'
 import type { Expiry, SpanRun } from './contract.ts'
 import { ENDS, type QueueEnd, SLICES } from './pack-format.ts'

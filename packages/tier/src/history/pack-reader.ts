@@ -3,8 +3,7 @@
  * returned or cached; bytes that fail their check are requested again; every failure is an
  * `ObjectStoreError`.
  */
-import { assert } from '@ringledger/base'
-import { firstNotBefore } from '@ringledger/base/internal'
+import { assert, firstNotBefore } from '@ringledger/base'
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import { type OnFailure, retried } from '../objects/retries.ts'
 import { type PackRun, packKey } from './contract.ts'

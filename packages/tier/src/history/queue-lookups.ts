@@ -4,8 +4,7 @@
  * failures and its guesses change no result.
  */
 
-import { assert } from '@ringledger/base'
-import { setNewest } from '@ringledger/base/internal'
+import { assert, setNewest } from '@ringledger/base'
 import { ObjectStoreError } from '../objects/object-store.ts'
 import type { LookupRequests, LookupResults, SpanRun } from './contract.ts'
 import { storedMsAt } from './pack-messages.ts'

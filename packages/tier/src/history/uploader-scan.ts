@@ -4,8 +4,7 @@
  * between `from` and `to`; only durable, verified entries are read, and none is skipped.
  */
 
-import { LedgerError } from '@ringledger/base'
-import { Guard, minOf } from '@ringledger/base/internal'
+import { Guard, LedgerError, minOf } from '@ringledger/base'
 import {
   bodyLengthAt,
   ENTRY_HEADER_BYTES,

@@ -11,7 +11,7 @@ import { dirname, join, toNamespacedPath } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { SYNC_ONLY_FLAGS } from '@ringledger/base/internal'
+import { SYNC_ONLY_FLAGS } from '@ringledger/base'
 import {
   type ByteRange,
   type ListPage,

@@ -14,7 +14,7 @@ import { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { popRetryTopicsOf } from '../../../../packages/broker/src/service/common/topics/pop-retry-topics.ts'
 import { reviveTopicOf } from '../../../../packages/broker/src/service/consuming/groups/revive-queue.ts'
 import { ledgerSettingsOf } from '../../../../packages/broker/src/settings/ledger-settings.ts'
-import type { NodeSettings } from '../../../../packages/broker/src/settings/node-settings.ts'
+import type { NodeSettings } from '../../../../packages/settings/src/node-settings.ts'
 import { readDataVersion } from '../../../../packages/store/src/state/configs.ts'
 import { encodeStateMessage } from '../../../../packages/store/src/state/records.ts'
 import type {

@@ -4,8 +4,8 @@ import {
   type Proto,
   type ProtoDraft,
   proto,
-} from '../../../../packages/broker/src/shared/grpc/schema.ts'
-import { GrpcCode } from '../../../../packages/broker/src/shared/grpc/status.ts'
+} from '../../../../packages/grpc/src/rocketmq/schema.ts'
+import { GrpcCode } from '../../../../packages/grpc/src/rocketmq/status.ts'
 import { SimGrpcClient } from '../../clients/grpc-client.ts'
 import { ensure } from '../../failure.ts'
 import { pick } from '../settings.ts'

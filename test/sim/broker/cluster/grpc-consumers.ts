@@ -1,7 +1,7 @@
 /** Simple, push and lite consumers that speak gRPC. */
 import { isDeepStrictEqual } from 'node:util'
-import type { Proto } from '../../../../packages/broker/src/shared/grpc/schema.ts'
-import { GrpcCode } from '../../../../packages/broker/src/shared/grpc/status.ts'
+import type { Proto } from '../../../../packages/grpc/src/rocketmq/schema.ts'
+import { GrpcCode } from '../../../../packages/grpc/src/rocketmq/status.ts'
 import { POLL_MS } from '../../clients/client.ts'
 import { ClientType, SimGrpcClient } from '../../clients/grpc-client.ts'
 import { GrpcConsumer } from '../../clients/grpc-consumer.ts'

@@ -1,6 +1,6 @@
 /** A gRPC client whose calls are all wrong. Each must fail, for its own reason or for a fault. */
-import { framed, type ProtoDraft } from '../../../../packages/broker/src/shared/grpc/schema.ts'
-import { GrpcCode } from '../../../../packages/broker/src/shared/grpc/status.ts'
+import { framed, type ProtoDraft } from '../../../../packages/grpc/src/rocketmq/schema.ts'
+import { GrpcCode } from '../../../../packages/grpc/src/rocketmq/status.ts'
 import { SimGrpcClient } from '../../clients/grpc-client.ts'
 import { ensure } from '../../failure.ts'
 import { pick } from '../settings.ts'

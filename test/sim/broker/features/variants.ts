@@ -4,7 +4,7 @@
  * meaning of its seeds, on which the stored seeds of planted bugs depend.
  */
 import { type Random, randomBetween, seededRandom } from '@ringledger/base'
-import type { NodeSettings } from '../../../../packages/broker/src/settings/node-settings.ts'
+import type { NodeSettings } from '../../../../packages/settings/src/node-settings.ts'
 import { drawAge } from '../aged/age.ts'
 import { drawCalm } from '../calm/scenario.ts'
 import { drawGray, LARGE_MESSAGE_BYTES } from '../gray/scenario.ts'

@@ -5,7 +5,7 @@
 import { Admin } from '../../../../packages/mqadmin/src/client/admin.ts'
 import { CHECKS } from '../../../../packages/mqadmin/src/doctor/checks.ts'
 import { examine } from '../../../../packages/mqadmin/src/doctor/examine.ts'
-import type { Finding } from '../../../../packages/mqadmin/src/doctor/facts.ts'
+import type { Finding } from '../../../../packages/mqadmin/src/doctor/facts/facts.ts'
 import { ensure } from '../../failure.ts'
 import type { Cluster } from '../nemesis.ts'
 import { ADMIN, brokerNameOf } from '../settings.ts'

@@ -1,5 +1,5 @@
 /** What the guarantees promise during a lasting fault. Nothing here reads the product's limits. */
-import type { Degradation } from '@ringledger/base/internal'
+import type { Degradation } from '@ringledger/base'
 import type { GrayKind, GrayScenario } from './scenario.ts'
 
 /** A fault of this severity is no reason for a failover or an alert. */

@@ -3,9 +3,10 @@
  * until after the faults. Owns the promises that all other keys finish meanwhile, that whatever
  * frees a key wakes a long poll, and that no lag remains.
  */
+
+import type { BlockedKeys } from '@ringledger/protocol'
 import { formatProperties, RequestCode, ResponseCode } from '@ringledger/protocol'
-import type { BlockedKeys } from '@ringledger/protocol/internal'
-import { GrpcCode } from '../../../../packages/broker/src/shared/grpc/status.ts'
+import { GrpcCode } from '../../../../packages/grpc/src/rocketmq/status.ts'
 import { POLL_MS, type Request, SimClient } from '../../clients/client.ts'
 import { ClientType, SimGrpcClient } from '../../clients/grpc-client.ts'
 import { GrpcConsumer } from '../../clients/grpc-consumer.ts'

@@ -2,16 +2,16 @@
  * A replica of a site. Stands in for the parts of the main thread that stop and start its other
  * threads, around the shipped fence and promotion.
  */
+
+import type { Succession } from '@ringledger/base'
 import { LedgerError } from '@ringledger/base'
-import type { Succession } from '@ringledger/base/internal'
-import { storeLayout } from '@ringledger/io'
-import { isRemovedReplica } from '@ringledger/io/internal'
+import { isRemovedReplica, storeLayout } from '@ringledger/io'
 import { promoteStore } from '../../../../packages/broker/src/process/promotion.ts'
 import { Fence } from '../../../../packages/broker/src/process/succession.ts'
 import { SuccessionExchange } from '../../../../packages/broker/src/process/succession-exchange.ts'
 import { ledgerSettingsOf } from '../../../../packages/broker/src/settings/ledger-settings.ts'
-import type { NodeSettings } from '../../../../packages/broker/src/settings/node-settings.ts'
 import type { Promotion } from '../../../../packages/broker/src/shared/broker-group-changes.ts'
+import type { NodeSettings } from '../../../../packages/settings/src/node-settings.ts'
 import { Ending } from '../../ending.ts'
 import { Thread } from '../event-loop.ts'
 import { SimNode } from '../node.ts'

@@ -4,7 +4,7 @@
  */
 import { ResponseCode } from '@ringledger/protocol'
 import { popRetryTopicsOf } from '../../../../packages/broker/src/service/common/topics/pop-retry-topics.ts'
-import { GrpcCode } from '../../../../packages/broker/src/shared/grpc/status.ts'
+import { GrpcCode } from '../../../../packages/grpc/src/rocketmq/status.ts'
 import type { SimClient } from '../../clients/client.ts'
 import { ClientType, SimGrpcClient } from '../../clients/grpc-client.ts'
 import { GrpcConsumer } from '../../clients/grpc-consumer.ts'

@@ -6,7 +6,7 @@
 
 import { RequestCode } from '@ringledger/protocol'
 import { popRetryTopicsOf } from '../../../../packages/broker/src/service/common/topics/pop-retry-topics.ts'
-import { openPopPosition } from '../../../../packages/broker/src/service/consuming/pop/checkpoint-log.ts'
+import { openPopPosition } from '../../../../packages/broker/src/service/consuming/pop/records/checkpoint-log.ts'
 import { pop } from '../../clients/pop-consumer.ts'
 import { ensure } from '../../failure.ts'
 import { awaitNoProblem } from '../environment.ts'

@@ -4,8 +4,8 @@
  */
 
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
-import { reporting } from '../../../../packages/mqadmin/src/doctor/facts-fake.ts'
-import { findHistoryProblems } from '../../../../packages/mqadmin/src/doctor/history-findings.ts'
+import { reporting } from '../../../../packages/mqadmin/src/doctor/facts/facts-fake.ts'
+import { findHistoryProblems } from '../../../../packages/mqadmin/src/doctor/servers/history-findings.ts'
 import type { SimClient } from '../../clients/client.ts'
 import { ensure } from '../../failure.ts'
 import { pullFields } from '../../requests.ts'

@@ -11,7 +11,7 @@ import {
   ResponseCode,
   type StoredMessage,
 } from '@ringledger/protocol'
-import type { BrokerTimeline } from '../../../../packages/broker/src/service/consuming/timeline/timeline-types.ts'
+import type { BrokerTimeline } from '../../../../packages/protocol/src/admin/timeline.ts'
 import type { Request, SimClient } from '../../clients/client.ts'
 import { ensure } from '../../failure.ts'
 import { messagesIn, pullFields } from '../../requests.ts'

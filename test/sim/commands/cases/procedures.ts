@@ -1,7 +1,6 @@
 /** Commands that move leaders, replicas, sites and traffic. */
 import { readFileSync, writeFileSync } from 'node:fs'
-import { KNOWN_BROKERS_NAMESPACE, RequestCode } from '@ringledger/protocol'
-import { SENDS_PAUSED } from '@ringledger/protocol/internal'
+import { KNOWN_BROKERS_NAMESPACE, RequestCode, SENDS_PAUSED } from '@ringledger/protocol'
 import type { Scenario } from '../../broker/settings.ts'
 import { TOPIC } from '../../remedies/applications.ts'
 import type { Drill } from '../../remedies/drill.ts'

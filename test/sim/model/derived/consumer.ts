@@ -1,8 +1,8 @@
 /** A consumer process of one kind, which stays connected to every leader until it crashes. */
 import { LedgerError } from '@ringledger/base'
 import { type Credentials, RequestCode, ResponseCode } from '@ringledger/protocol'
-import { FilterType, framed } from '../../../../packages/broker/src/shared/grpc/schema.ts'
-import { GrpcCode } from '../../../../packages/broker/src/shared/grpc/status.ts'
+import { FilterType, framed } from '../../../../packages/grpc/src/rocketmq/schema.ts'
+import { GrpcCode } from '../../../../packages/grpc/src/rocketmq/status.ts'
 import { APPLICATION } from '../../broker/settings.ts'
 import type { Ask } from '../../clients/client.ts'
 import { GrpcChannel } from '../../clients/grpc-channel.ts'

@@ -1,5 +1,5 @@
 /** Runs a script about SQS queues. In the end, every message is deleted and nothing is counted. */
-import type { Account } from '../../../../packages/mqadmin/src/queries/accounting.ts'
+import type { Account } from '../../../../packages/mqadmin/src/queries/consumer-groups.ts'
 import { ADMIN, APPLICATION } from '../../broker/settings.ts'
 import { ensure } from '../../failure.ts'
 import { sendRequest } from '../../requests.ts'

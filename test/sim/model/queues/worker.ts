@@ -1,8 +1,8 @@
 /** The calls that the SQS gateway makes for one user. Each result is undefined without a response. */
 import { type Credentials, parseLenientJson, RequestCode } from '@ringledger/protocol'
-import { framed, type ProtoDraft } from '../../../../packages/broker/src/shared/grpc/schema.ts'
-import { GrpcCode } from '../../../../packages/broker/src/shared/grpc/status.ts'
 import { TRANSACTION_ID } from '../../../../packages/broker/src/shared/grpc/transaction-id.ts'
+import { framed, type ProtoDraft } from '../../../../packages/grpc/src/rocketmq/schema.ts'
+import { GrpcCode } from '../../../../packages/grpc/src/rocketmq/status.ts'
 import { Client } from '../../clients/script-client.ts'
 import type { Broker, Cluster } from '../cluster.ts'
 import type { Delivery, Queue } from './queue.ts'

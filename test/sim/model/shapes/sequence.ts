@@ -46,7 +46,7 @@ export function forShapes(scenario: Scenario): Scenario {
     logArenaSizeBytes: 1_024 * 1_024,
   }
   const shipped = {
-    'service/consuming/pop/checkpoint-log.ts MIN_RECORDS_BEHIND': 20_000,
+    'service/consuming/pop/records/checkpoint-log.ts MIN_RECORDS_BEHIND': 20_000,
     // The ring of other seeds has 8 KiB, which a full record of acknowledgements never fits into.
     [RING_RESERVE]: 512 * 1_024,
   }

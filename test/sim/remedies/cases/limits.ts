@@ -1,7 +1,6 @@
 /** Capacity limits that are nearly reached. The cases lower them, so that little fills them. */
 import assert from 'node:assert/strict'
-import { randomBetween, seededRandom } from '@ringledger/base'
-import { LIMITS } from '@ringledger/base/internal'
+import { LIMITS, randomBetween, seededRandom } from '@ringledger/base'
 import { RequestCode } from '@ringledger/protocol'
 import { awaitNoProblem } from '../../broker/environment.ts'
 import { drawLimits, EXPIRY_LIMITS } from '../../broker/limits.ts'

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { ResponseCode } from '@ringledger/protocol'
-import { framed } from '../../../../packages/broker/src/shared/grpc/schema.ts'
-import { GrpcCode } from '../../../../packages/broker/src/shared/grpc/status.ts'
+import { framed } from '../../../../packages/grpc/src/rocketmq/schema.ts'
+import { GrpcCode } from '../../../../packages/grpc/src/rocketmq/status.ts'
 import { APPLICATION } from '../../broker/settings.ts'
 import { GrpcConsumer } from '../../clients/grpc-consumer.ts'
 import { consumerHeartbeat } from '../../clients/push-consumer.ts'

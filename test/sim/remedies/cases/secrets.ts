@@ -1,7 +1,11 @@
 /** The procedures of docs/operate/security.md for secret keys, and a claim without a proof. */
 import assert from 'node:assert/strict'
-import { type Credentials, RequestCode, ResponseCode } from '@ringledger/protocol'
-import { SUPERSEDED_NAMESPACE } from '@ringledger/protocol/internal'
+import {
+  type Credentials,
+  RequestCode,
+  ResponseCode,
+  SUPERSEDED_NAMESPACE,
+} from '@ringledger/protocol'
 import { loadNameServerConfig } from '../../../../packages/config/src/name-server-config.ts'
 import { ADMIN, APPLICATION } from '../../broker/settings.ts'
 import { Client } from '../../clients/script-client.ts'

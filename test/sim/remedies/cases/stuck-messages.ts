@@ -3,8 +3,8 @@
  * the messages. After each step all others have arrived, and exactly those are reported as stuck.
  */
 import assert from 'node:assert/strict'
+import type { StuckMessageReport } from '@ringledger/protocol'
 import { RequestCode, SystemTopic } from '@ringledger/protocol'
-import type { StuckMessageReport } from '@ringledger/protocol/internal'
 import { injectDefect } from '../../../../packages/broker/src/service/common/messages/defect-fake.ts'
 import {
   ackRequest,

@@ -2,22 +2,18 @@
  * Authenticates and authorizes every request before its handler runs. Invariant: it fails closed; a
  * request that cannot be decided is rejected. Rejections are counted and logged with a rate limit.
  */
+
+import type { Need } from '@ringledger/acl'
+import { entriesOf, proposeGrant } from '@ringledger/acl'
 import type { Clock, EventLog } from '@ringledger/base'
+import type { GrantProposal } from '@ringledger/protocol'
 import { type RemotingCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
-import type { GrantProposal } from '@ringledger/protocol/internal'
+import type { AccessSettings } from '@ringledger/settings'
 import { type DerivedGroups, subjectOf, type UserRow } from '@ringledger/store/state'
-import type { AccessSettings } from '../../settings/access-keys.ts'
 import { wasForwarded } from '../../shared/leader-requests.ts'
-import {
-  type Authorizer,
-  inheritedNeed,
-  type Need,
-  type RequestOrigin,
-} from '../common/context/authorize.ts'
+import { type Authorizer, inheritedNeed, type RequestOrigin } from '../common/context/authorize.ts'
 import { type BrokerRequest, type Caller, RequestError } from '../common/context/request.ts'
 import type { Connections } from '../common/port/connections.ts'
-import { proposeGrant } from './acl-effects.ts'
-import { entriesOf } from './acl-syntax.ts'
 import { clientHost } from './client-host.ts'
 import { DeniedClients } from './denied-clients.ts'
 import type { Grants } from './grants.ts'

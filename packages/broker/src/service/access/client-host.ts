@@ -1,7 +1,7 @@
 /** Determines a client's host, also for requests that another replica forwarded. */
 import type { RemotingCommand } from '@ringledger/protocol'
-import type { AccessSettings } from '../../settings/access-keys.ts'
-import { claimedAddress, hostIn, vouchedAddress } from '../../shared/forwarded-address.ts'
+import type { AccessSettings } from '@ringledger/settings'
+import { claimedAddress, hostIn, vouchedAddress } from '../../shared/addresses/forwarded-address.ts'
 import { wasForwarded } from '../../shared/leader-requests.ts'
 import type { Connections } from '../common/port/connections.ts'
 

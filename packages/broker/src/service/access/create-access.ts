@@ -1,15 +1,14 @@
 /** Creates the access gate and its dependencies; undefined if access control is not configured. */
 
+import { invalidDenials } from '@ringledger/acl'
 import { eventLogOf } from '@ringledger/base'
-import { isSystemTopic, PropertyName } from '@ringledger/protocol'
-import { type InvalidDenial, MessageView } from '@ringledger/protocol/internal'
+import { type InvalidDenial, isSystemTopic, MessageView, PropertyName } from '@ringledger/protocol'
 import type { Needs } from '../common/context/context.ts'
 import type { BrokerReport } from '../common/context/report.ts'
 import { unitOf } from '../common/context/store-view.ts'
 import { readKeptMessage } from '../common/messages/read-message.ts'
 import type { Meters } from '../common/quotas/meters.ts'
 import { AccessGate, type RequestGate } from './access-gate.ts'
-import { invalidDenials } from './acl-effects.ts'
 import { AclFileGate } from './files/acl-file-gate.ts'
 import { Grants } from './grants.ts'
 import { Users } from './users.ts'

@@ -4,18 +4,18 @@
  * table is bounded; a permission that was granted since is not reported.
  */
 
+import type { Need } from '@ringledger/acl'
 import type { Clock } from '@ringledger/base'
-import { codesOfKind, isSystemGroup } from '@ringledger/protocol'
 import type {
   AccessProblem,
   ClientRole,
   GrantProposal,
   RejectedClient,
   RejectedConsumer,
-} from '@ringledger/protocol/internal'
+} from '@ringledger/protocol'
+import { codesOfKind, isSystemGroup } from '@ringledger/protocol'
 import { ACTIONS } from '@ringledger/store/state'
 import { isGrpcCall } from '../../shared/leader-requests.ts'
-import type { Need } from '../common/context/authorize.ts'
 import {
   type ClientNames,
   clientRoleOf,

@@ -5,6 +5,8 @@
  * Handlers check the resources that only they can resolve (`context/authorize.ts`). Invariant: a
  * code without a rule requires a super user.
  */
+
+import type { Need } from '@ringledger/acl'
 import {
   RequestCode as Code,
   dlqTopicOf,
@@ -20,12 +22,7 @@ import {
   SystemTopic,
 } from '@ringledger/protocol'
 import type { Action, ResourceType } from '@ringledger/store/state'
-import {
-  consumerGroupNeed,
-  metadataNeed,
-  type Need,
-  topicNeed,
-} from '../common/context/authorize.ts'
+import { consumerGroupNeed, metadataNeed, topicNeed } from '../common/context/authorize.ts'
 import {
   type BrokerRequest,
   bodyObject,

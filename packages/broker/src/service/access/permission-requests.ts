@@ -2,11 +2,7 @@
  * Admin requests for ACLs: create (3006), update (3007), delete (3008), get and list (3009, 3010).
  * As in RocketMQ, a create or update replaces only the entries of the same resources.
  */
-import { jsonBody, parseJsonBody, RequestCode } from '@ringledger/protocol'
-import { type AclRow, isObject, subjectOf, usernameOf } from '@ringledger/store/state'
-import { respondWhenApplied } from '../common/context/change-responses.ts'
-import type { Handler, Needs } from '../common/context/context.ts'
-import { type BrokerRequest, SUCCESS } from '../common/context/request.ts'
+
 import {
   AclSyntaxError,
   entriesOf,
@@ -15,7 +11,12 @@ import {
   parsePolicyType,
   parseResource,
   policiesOf,
-} from './acl-syntax.ts'
+} from '@ringledger/acl'
+import { jsonBody, parseJsonBody, RequestCode } from '@ringledger/protocol'
+import { type AclRow, isObject, subjectOf, usernameOf } from '@ringledger/store/state'
+import { respondWhenApplied } from '../common/context/change-responses.ts'
+import type { Handler, Needs } from '../common/context/context.ts'
+import { type BrokerRequest, SUCCESS } from '../common/context/request.ts'
 import { accessSettingsOf, rejected } from './user-requests.ts'
 
 /** Of one policy. Replicas of 0.4.0 cannot load more. */

@@ -7,8 +7,8 @@
  */
 import { assert } from '@ringledger/base'
 import { RequestCode } from '@ringledger/protocol'
-import { isHeaderSigned } from '../../shared/header-signature.ts'
-import { SigningKey } from '../../shared/signing-key.ts'
+import { isHeaderSigned } from '../../shared/signatures/header-signature.ts'
+import { SigningKey } from '../../shared/signatures/signing-key.ts'
 import type { BrokerRequest, Caller } from '../common/context/request.ts'
 import type { Signer } from './send-grants.ts'
 

@@ -3,8 +3,8 @@
  * threads get a grant for that user, topic and address. Invariant: the number of grants is bounded.
  */
 import { MAX_GRANTS } from '@ringledger/hot-path'
+import type { AccessSettings } from '@ringledger/settings'
 import type { UserRow } from '@ringledger/store/state'
-import type { AccessSettings } from '../../settings/access-keys.ts'
 import { type CorePort, grantKey, hostDigits } from '../../shared/core-port-api.ts'
 import { isSend } from '../../shared/leader-requests.ts'
 import type { Connections } from '../common/port/connections.ts'

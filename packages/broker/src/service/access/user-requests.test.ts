@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Capability } from '@ringledger/network/internal'
+import { Capability } from '@ringledger/network'
 import { type RemotingCommand, signed } from '@ringledger/protocol'
 import { defaultTopicConfig } from '@ringledger/store/state'
-import type { AccessSettings } from '../../settings/access-keys.ts'
+import type { AccessSettings } from '../../../../settings/src/access-keys.ts'
 import { TestBroker } from '../broker-agent-fake.ts'
 
 const ROOT = { accessKey: 'root', secretKey: 'root-secret' }

@@ -12,10 +12,10 @@ import {
   parseJsonBody,
   RequestCode,
   ResponseCode,
+  secretDigestOf,
 } from '@ringledger/protocol'
-import { secretDigestOf } from '@ringledger/protocol/internal'
+import { type AccessSettings, acceptedCredentials } from '@ringledger/settings'
 import { readUser, type UserRow } from '@ringledger/store/state'
-import { type AccessSettings, acceptedCredentials } from '../../settings/access-keys.ts'
 import { respondWhenApplied } from '../common/context/change-responses.ts'
 import type { Handler, Needs } from '../common/context/context.ts'
 import { type BrokerRequest, invalid, RequestError, SUCCESS } from '../common/context/request.ts'

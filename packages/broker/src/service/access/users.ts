@@ -3,14 +3,14 @@
  * users apply only while the user table is empty, and a change takes effect with the next request.
  */
 
+import { Permissions } from '@ringledger/acl'
+import type { AccessSettings } from '@ringledger/settings'
 import {
   type AccessTables,
   type DataVersion,
   subjectOf,
   type UserRow,
 } from '@ringledger/store/state'
-import type { AccessSettings } from '../../settings/access-keys.ts'
-import { Permissions } from './permissions.ts'
 
 export class Users {
   readonly #first: ReadonlyMap<string, UserRow>

@@ -3,22 +3,21 @@
  * gets an error if its message has become visible to other consumers again.
  */
 
-import { MessageWriter } from '@ringledger/grpc'
-import { RequestCode, ResponseCode } from '@ringledger/protocol'
-import { isReaderName, publicNameOf } from '@ringledger/protocol/internal'
-import { needsWorkaround } from '../../shared/client-workarounds.ts'
-import { type AckEntry, ackResponse, readAck, withElement } from '../../shared/grpc/ack-fields.ts'
-import { Hop, RENEWED_MS } from '../../shared/grpc/call-header.ts'
-import { proto } from '../../shared/grpc/schema.ts'
 import {
   GrpcCode,
   GrpcError,
+  MessageWriter,
   namedStatus,
   OK,
+  proto,
   type Status,
   statusOf,
   writeStatus,
-} from '../../shared/grpc/status.ts'
+} from '@ringledger/grpc'
+import { isReaderName, publicNameOf, RequestCode, ResponseCode } from '@ringledger/protocol'
+import { needsWorkaround } from '../../shared/client-workarounds.ts'
+import { type AckEntry, ackResponse, readAck, withElement } from '../../shared/grpc/ack-fields.ts'
+import { Hop, RENEWED_MS } from '../../shared/grpc/call-header.ts'
 import { afterReads } from '../common/context/after-reads.ts'
 import { respondLater } from '../common/context/failures.ts'
 import { physicalOffsetAt } from '../common/messages/queue-reader.ts'

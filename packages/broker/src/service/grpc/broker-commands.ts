@@ -2,11 +2,9 @@
  * Converts the broker's requests to clients into commands on a gRPC client's telemetry stream, and
  * the client's commands back into responses.
  */
-import { MessageWriter } from '@ringledger/grpc'
+import { framed, GrpcCode, MessageWriter, type Proto, type ProtoDraft } from '@ringledger/grpc'
 import { decodeMessage, jsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { DeliveryView } from '../../shared/grpc/delivery-view.ts'
-import { framed, type Proto, type ProtoDraft } from '../../shared/grpc/schema.ts'
-import { GrpcCode } from '../../shared/grpc/status.ts'
 import { decompressed, writeMessage } from '../../shared/grpc/stored-messages.ts'
 import { transactionIdOf } from '../../shared/grpc/transaction-id.ts'
 import {

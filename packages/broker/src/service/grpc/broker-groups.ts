@@ -3,14 +3,13 @@
  * Invariant: all replicas of a cluster sort the broker groups by name, so that a key maps to the
  * same queue wherever a message enters.
  */
-import { shellWord } from '@ringledger/base/internal'
-import type { KeyRoute } from '@ringledger/hot-path/internal'
-import { isWriteable, TopicPerm } from '@ringledger/protocol'
-import { consistentHash } from '@ringledger/protocol/internal'
+import { shellWord } from '@ringledger/base'
+import { GrpcCode, GrpcError } from '@ringledger/grpc'
+import type { KeyRoute } from '@ringledger/hot-path'
+import { consistentHash, isWriteable, TopicPerm } from '@ringledger/protocol'
 import type { TopicConfig } from '@ringledger/store/state'
+import { ownAddress } from '../../shared/addresses/own-host.ts'
 import type { BrokerRoute, TopicRoute } from '../../shared/cluster-questions.ts'
-import { GrpcCode, GrpcError } from '../../shared/grpc/status.ts'
-import { ownAddress } from '../../shared/own-host.ts'
 import type { Needs } from './context.ts'
 import type { GrpcCall } from './grpc-call.ts'
 

@@ -4,10 +4,10 @@
  * leader that has never seen the client.
  */
 
-import { orderLevelOf } from '@ringledger/protocol/internal'
+import type { Proto, ProtoDraft } from '@ringledger/grpc'
+import { orderLevelOf } from '@ringledger/protocol'
 import { defaultConsumerGroupConfig } from '@ringledger/store/state'
 import { needsWorkaround } from '../../shared/client-workarounds.ts'
-import type { Proto, ProtoDraft } from '../../shared/grpc/schema.ts'
 import { boundTopicOf } from '../common/topics/lite-names.ts'
 import { MAX_MESSAGES_PER_POP } from '../consuming/api.ts'
 import type { GrpcCall } from './grpc-call.ts'

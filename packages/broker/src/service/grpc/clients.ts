@@ -5,11 +5,20 @@
  * connection, and several clients share one.
  */
 
-import { LIMITS } from '@ringledger/base/internal'
+import { LIMITS } from '@ringledger/base'
+import {
+  FilterType,
+  framed,
+  GrpcCode,
+  GrpcError,
+  OK,
+  type Proto,
+  proto,
+  type Status,
+  statusOf,
+} from '@ringledger/grpc'
 import { RequestCode } from '@ringledger/protocol'
 import { isPushConsumer } from '../../shared/grpc/call-header.ts'
-import { FilterType, framed, type Proto, proto } from '../../shared/grpc/schema.ts'
-import { GrpcCode, GrpcError, OK, type Status, statusOf } from '../../shared/grpc/status.ts'
 import { consumerGroupNeed, topicNeed } from '../common/context/authorize.ts'
 import { requireServing } from '../common/context/change-responses.ts'
 import { Join } from '../common/context/join.ts'

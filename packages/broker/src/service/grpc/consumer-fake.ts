@@ -1,7 +1,7 @@
 /** A leader with one consumer group in any order, and the calls of its gRPC consumers. */
 import assert from 'node:assert/strict'
+import { proto } from '@ringledger/grpc'
 import { RequestCode } from '@ringledger/protocol'
-import { proto } from '../../shared/grpc/schema.ts'
 import type { TestBroker } from '../broker-agent-fake.ts'
 import * as lite from '../consuming/lite/lite-client-fake.ts'
 import { bodiesOf, sendKeyed } from '../consuming/pop/order/key-client-fake.ts'

@@ -5,8 +5,8 @@
  */
 
 import { isIPv4, isIPv6 } from 'node:net'
-import { canonicalHost, formatHostPort } from '@ringledger/base/internal'
-import type { ProtoDraft } from '../../shared/grpc/schema.ts'
+import { canonicalHost, formatHostPort } from '@ringledger/base'
+import type { ProtoDraft } from '@ringledger/grpc'
 
 const IPV4 = 1
 const IPV6 = 2

@@ -4,23 +4,26 @@
  * remoting handlers. Invariant: a call gets at most one response.
  */
 
-import { groupNameProblem, ResponseCode, topicNameProblem } from '@ringledger/protocol'
-import { routesListReplicas } from '../../settings/group-address.ts'
-import { clientKeyOf, type Forwarding, Hop, holderOf } from '../../shared/grpc/call-header.ts'
-import { framed, type MessageName, type Proto, proto } from '../../shared/grpc/schema.ts'
+import type { Need } from '@ringledger/acl'
 import {
+  framed,
   GrpcCode,
   GrpcError,
+  type MessageName,
   namedStatus,
   OK,
+  type Proto,
+  proto,
   type Status,
   statusOf,
-} from '../../shared/grpc/status.ts'
-import { type Link, unlink } from '../../shared/linked-list.ts'
+} from '@ringledger/grpc'
+import { groupNameProblem, ResponseCode, topicNameProblem } from '@ringledger/protocol'
+import { routesListReplicas } from '@ringledger/settings'
+import { type Link, unlink } from '../../shared/collections/linked-list.ts'
+import { clientKeyOf, type Forwarding, Hop, holderOf } from '../../shared/grpc/call-header.ts'
 import {
   authorize,
   consumerGroupNeed,
-  type Need,
   type RequestOrigin,
   topicNeed,
 } from '../common/context/authorize.ts'

@@ -1,7 +1,7 @@
 /** A gRPC client for a `TestBroker`: encodes calls and decodes responses. */
 import { Fields, MESSAGE_PREFIX_BYTES, MessageWriter } from '@ringledger/grpc'
+import type { NodeSettings } from '@ringledger/settings'
 import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/state'
-import type { NodeSettings } from '../../settings/node-settings.ts'
 import { TestBroker } from '../broker-agent-fake.ts'
 
 type Write = (writer: MessageWriter) => void

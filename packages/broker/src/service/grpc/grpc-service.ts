@@ -4,9 +4,9 @@
  * groups. Invariant: a call has exactly the permissions of the user who signed it.
  */
 
+import { GrpcCode, namedStatus, OK } from '@ringledger/grpc'
 import { RequestCode } from '@ringledger/protocol'
-import { GrpcCode, namedStatus, OK } from '../../shared/grpc/status.ts'
-import { LinkedList } from '../../shared/linked-list.ts'
+import { LinkedList } from '../../shared/collections/linked-list.ts'
 import type { PoppedFrame } from '../../shared/pop/popped-frames.ts'
 import type { BrokerService } from '../common/context/broker-service.ts'
 import type { BrokerRequest, PreparedHandler, Ticket } from '../common/context/request.ts'

@@ -4,8 +4,7 @@
  * on. Invariant: a client gets only handles that were delivered to it, and that it may still use.
  */
 
-import { RequestCode } from '@ringledger/protocol'
-import { publicNameOf } from '@ringledger/protocol/internal'
+import { publicNameOf, RequestCode } from '@ringledger/protocol'
 import type { AdoptedMessage } from '../../shared/grpc/call-header.ts'
 import { afterReads } from '../common/context/after-reads.ts'
 import { authorize, consumerGroupNeed, topicNeed } from '../common/context/authorize.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { proto } from '../../shared/grpc/schema.ts'
-import { GrpcCode } from '../../shared/grpc/status.ts'
+import { proto } from '../../../../grpc/src/rocketmq/schema.ts'
+import { GrpcCode } from '../../../../grpc/src/rocketmq/status.ts'
 import { queueLag } from '../consuming/backlog/consumer-lag.ts'
 import {
   bodiesOf,

@@ -4,7 +4,7 @@
  * of one topic waits for at most its own long polling timeout.
  */
 
-import { minOf } from '@ringledger/base/internal'
+import { minOf } from '@ringledger/base'
 import { isReadable } from '@ringledger/protocol'
 import type { BrokerRoute } from '../../shared/cluster-questions.ts'
 

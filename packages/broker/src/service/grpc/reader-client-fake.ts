@@ -1,7 +1,6 @@
 /** A gRPC consumer of the topic T in the consumer group G, for tests of broadcasting. */
 import { assert } from '@ringledger/base'
-import { type MessageName, proto } from '../../shared/grpc/schema.ts'
-import { GrpcCode } from '../../shared/grpc/status.ts'
+import { GrpcCode, type MessageName, proto } from '@ringledger/grpc'
 import type { TestBroker } from '../broker-agent-fake.ts'
 import { at, type Message, postCall, responseTo } from './grpc-client-fake.ts'
 

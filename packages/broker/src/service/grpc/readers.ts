@@ -2,7 +2,7 @@
  * Maps the calls of a broadcasting consumer group to their client's reader. Invariant: a reader's
  * name stays inside the broker, so renewals and forwarded calls name the consumer group.
  */
-import { broadcastsToReaders } from '@ringledger/protocol/internal'
+import { broadcastsToReaders } from '@ringledger/protocol'
 import { changeError } from '../common/context/failures.ts'
 import { RequestError } from '../common/context/request.ts'
 import { appendFailure } from '../common/messages/put-message.ts'

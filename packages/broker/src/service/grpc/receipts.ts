@@ -3,8 +3,9 @@
  * physical offset, in the format of RocketMQ's proxy. So a client can switch between a proxy and a
  * broker.
  */
+
+import { GrpcCode, GrpcError } from '@ringledger/grpc'
 import { HandleFields } from '../../shared/grpc/ack-fields.ts'
-import { GrpcCode, GrpcError } from '../../shared/grpc/status.ts'
 import { markedTopic, type PoppedMessage, type Receipt, receiptText } from '../consuming/api.ts'
 
 /** The topic may be a retry topic. */

@@ -4,15 +4,27 @@
  */
 
 import {
+  FilterType,
+  GrpcCode,
+  namedStatus,
+  OK,
+  type Proto,
+  type Status,
+  statusOf,
+} from '@ringledger/grpc'
+import {
   isDlqTopic,
   isReadable,
   msgTotalSize,
+  orderLevelOf,
+  publicNameOf,
   RequestCode,
   ResponseCode,
+  sqsTopicOf,
 } from '@ringledger/protocol'
-import { orderLevelOf, publicNameOf, sqsTopicOf } from '@ringledger/protocol/internal'
 import { NO_MEMORY_REMARK } from '../../shared/client-memory.ts'
 import { needsWorkaround } from '../../shared/client-workarounds.ts'
+import { type Link, type LinkedList, unlink } from '../../shared/collections/linked-list.ts'
 import type { ReceivedMessages } from '../../shared/grpc/call-header.ts'
 import { hasCompressed, MAX_PLAIN_BYTES, plainBodiesOf } from '../../shared/grpc/plain-bodies.ts'
 import {
@@ -21,9 +33,6 @@ import {
   handleOf,
   type MessageToEncode,
 } from '../../shared/grpc/receive-response.ts'
-import { FilterType, type Proto } from '../../shared/grpc/schema.ts'
-import { GrpcCode, namedStatus, OK, type Status, statusOf } from '../../shared/grpc/status.ts'
-import { type Link, type LinkedList, unlink } from '../../shared/linked-list.ts'
 import {
   handleStartOf,
   isCopied,

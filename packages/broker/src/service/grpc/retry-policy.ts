@@ -5,10 +5,10 @@
  * configuration, so any leader recognizes it, and it is a usable policy if none does.
  */
 
-import { orderLevelOf, type RetryBackoff, retryBackoffOf } from '@ringledger/protocol/internal'
+import type { ProtoDraft } from '@ringledger/grpc'
+import { orderLevelOf, type RetryBackoff, retryBackoffOf } from '@ringledger/protocol'
 import type { ConsumerGroupConfig } from '@ringledger/store/state'
 import { needsWorkaround } from '../../shared/client-workarounds.ts'
-import type { ProtoDraft } from '../../shared/grpc/schema.ts'
 import { boundTopicOf } from '../common/topics/lite-names.ts'
 import { MAX_INVISIBLE_MS } from '../consuming/api.ts'
 import type { GrpcCall } from './grpc-call.ts'

@@ -3,13 +3,11 @@
  * replicas, leader first, so that a client fails over automatically.
  */
 
-import { isReadable, isWriteable, RequestCode } from '@ringledger/protocol'
-import { orderLevelOf } from '@ringledger/protocol/internal'
+import { framed, GrpcCode, GrpcError, OK, type Proto, type ProtoDraft } from '@ringledger/grpc'
+import { isReadable, isWriteable, orderLevelOf, RequestCode } from '@ringledger/protocol'
 import { needsWorkaround } from '../../shared/client-workarounds.ts'
 import { clientKeyOf } from '../../shared/grpc/call-header.ts'
 import { typesOf } from '../../shared/grpc/message-types.ts'
-import { framed, type Proto, type ProtoDraft } from '../../shared/grpc/schema.ts'
-import { GrpcCode, GrpcError, OK } from '../../shared/grpc/status.ts'
 import { metadataNeed, topicNeed } from '../common/context/authorize.ts'
 import { provideTopic } from '../consuming/api.ts'
 import { type BrokerGroup, withBrokerGroups } from './broker-groups.ts'

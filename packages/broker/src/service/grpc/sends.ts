@@ -1,22 +1,24 @@
 /** SendMessage for the calls that the fast path leaves, RecallMessage and EndTransaction. */
-import { PropertyName, RequestCode, SystemTopic } from '@ringledger/protocol'
-import { consistentHash } from '@ringledger/protocol/internal'
+
+import {
+  commonStatus,
+  framed,
+  GrpcCode,
+  GrpcError,
+  OK,
+  type Proto,
+  type ProtoDraft,
+  type Status,
+  statusOf,
+} from '@ringledger/grpc'
+import { consistentHash, PropertyName, RequestCode, SystemTopic } from '@ringledger/protocol'
 import { isSharedStatic } from '@ringledger/store/state'
 import { MessageType } from '../../shared/grpc/message-types.ts'
-import { framed, type Proto, type ProtoDraft } from '../../shared/grpc/schema.ts'
 import {
   MAX_SENT_MESSAGES,
   readMessage,
   type SentMessage,
 } from '../../shared/grpc/sent-messages.ts'
-import {
-  commonStatus,
-  GrpcCode,
-  GrpcError,
-  OK,
-  type Status,
-  statusOf,
-} from '../../shared/grpc/status.ts'
 import { TRANSACTION_ID, transactionIdOf } from '../../shared/grpc/transaction-id.ts'
 import { sendNeeds } from '../access/api.ts'
 import { topicNeed } from '../common/context/authorize.ts'

@@ -1,8 +1,17 @@
 /** The entries of an AckMessage, their receipt handles and their results, for both threads. */
-import { Fields, MessageWriter, readName } from '@ringledger/grpc'
+import {
+  commonStatus,
+  Fields,
+  GrpcCode,
+  GrpcError,
+  MessageWriter,
+  OK,
+  proto,
+  readName,
+  type Status,
+  writeStatus,
+} from '@ringledger/grpc'
 import { nameIn } from './fields.ts'
-import { proto } from './schema.ts'
-import { commonStatus, GrpcCode, GrpcError, OK, type Status, writeStatus } from './status.ts'
 
 const REQUEST = proto.numbers('AckMessageRequest')
 const ENTRY = proto.numbers('AckMessageEntry')

@@ -1,6 +1,5 @@
 /** Reads and writes a `Resource`, for code that handles protobuf messages field by field. */
-import { type Fields, type MessageWriter, readName } from '@ringledger/grpc'
-import { proto } from './schema.ts'
+import { type Fields, type MessageWriter, proto, readName } from '@ringledger/grpc'
 
 const RESOURCE = proto.numbers('Resource')
 

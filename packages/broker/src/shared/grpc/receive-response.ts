@@ -2,7 +2,7 @@
  * Encodes the response to a ReceiveMessage: in the socket's thread for ordinary messages, and in
  * the broker thread for those that need one of its decisions.
  */
-import { MessageWriter } from '@ringledger/grpc'
+import { MessageWriter, OK, proto, writeStatus } from '@ringledger/grpc'
 import {
   isDlqTopic,
   isRetryTopic,
@@ -12,8 +12,6 @@ import {
 import { addToCount } from '../counts.ts'
 import type { QueueMessages } from '../pop/popped.ts'
 import { DeliveryView } from './delivery-view.ts'
-import { proto } from './schema.ts'
-import { OK, writeStatus } from './status.ts'
 import { writeMessage } from './stored-messages.ts'
 
 const RESPONSE = proto.numbers('ReceiveMessageResponse')

@@ -2,10 +2,10 @@
  * Converts and validates the messages that a gRPC client sends. Invariant: client input cannot
  * inject property separators.
  */
+
+import { Encoding, GrpcCode, GrpcError, type Proto } from '@ringledger/grpc'
 import { MAX_PROPERTIES_BYTES, MessageSysFlag, PropertyName } from '@ringledger/protocol'
 import { MessageType } from './message-types.ts'
-import { Encoding, type Proto } from './schema.ts'
-import { GrpcCode, GrpcError } from './status.ts'
 
 /** Leaves space for the properties that the broker adds. */
 export const MAX_SENT_PROPERTIES_BYTES: number = MAX_PROPERTIES_BYTES - 512

@@ -3,8 +3,8 @@ import { isUtf8 } from 'node:buffer'
 import { test } from 'node:test'
 import { MessageWriter } from '@ringledger/grpc'
 import { encodeMessage, messageParts, messageSize } from '@ringledger/protocol'
+import { proto } from '../../../../grpc/src/rocketmq/schema.ts'
 import { DeliveryView } from './delivery-view.ts'
-import { proto } from './schema.ts'
 import { writeMessage } from './stored-messages.ts'
 
 const TEXTS = [

@@ -3,6 +3,7 @@
 import { hash } from 'node:crypto'
 import { crc32 } from 'node:zlib'
 import type { MessageWriter } from '@ringledger/grpc'
+import { Encoding, proto } from '@ringledger/grpc'
 import {
   ByteRange,
   decompressBody,
@@ -16,7 +17,6 @@ import { addToCount } from '../counts.ts'
 import { type DeliveryView, systemProperty } from './delivery-view.ts'
 import { writeResource } from './fields.ts'
 import { MessageType } from './message-types.ts'
-import { Encoding, proto } from './schema.ts'
 
 const MESSAGE = proto.numbers('Message')
 const PROPERTY = proto.numbers('Property')

@@ -4,8 +4,7 @@
  */
 
 import type { Outbox } from '@ringledger/network'
-import { msgTotalSize, ResponseCode } from '@ringledger/protocol'
-import { publicNameOf } from '@ringledger/protocol/internal'
+import { msgTotalSize, publicNameOf, ResponseCode } from '@ringledger/protocol'
 import { type DeliverySources, writeName } from '../delivery.ts'
 import { threadPacker } from '../delivery-writer.ts'
 import type { ReceivedMessages } from '../grpc/call-header.ts'

@@ -4,10 +4,15 @@
  * would find no difference between them beyond their `PreparedCall`.
  */
 import { readName } from '@ringledger/grpc'
-import { AckHeader, FRAME_HEADER_AT, RequestCode, scanAckHeader } from '@ringledger/protocol'
-import { isText } from '@ringledger/protocol/internal'
-import { isHeaderSigned } from '../header-signature.ts'
-import { SigningKey } from '../signing-key.ts'
+import {
+  AckHeader,
+  FRAME_HEADER_AT,
+  isText,
+  RequestCode,
+  scanAckHeader,
+} from '@ringledger/protocol'
+import { isHeaderSigned } from '../signatures/header-signature.ts'
+import { SigningKey } from '../signatures/signing-key.ts'
 import {
   type ConnectionSigner,
   MAX_PREPARED_REQUEST_BYTES,

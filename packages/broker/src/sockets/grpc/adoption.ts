@@ -4,8 +4,9 @@
  * is full and it receives nothing, and the first receive. Invariant: an established direct
  * connection asks for nothing while its client has no messages.
  */
+
+import { proto } from '@ringledger/grpc'
 import { type CallFields, isPushConsumer, RENEWED_MS } from '../../shared/grpc/call-header.ts'
-import { proto } from '../../shared/grpc/schema.ts'
 import { RENEW_AFTER_MS } from './renewals.ts'
 
 /** The last renewals of the previous connection may follow the first calls on this one. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RemotingListener } from '@ringledger/network'
 import { decodeCommand, encodeCommand, RequestCode, ResponseCode } from '@ringledger/protocol'
-import { vouchedAddress } from '../../shared/forwarded-address.ts'
+import { vouchedAddress } from '../../shared/addresses/forwarded-address.ts'
 import { FORWARDED_FLAG } from '../../shared/leader-requests.ts'
 import { BrokerGroupForwarder } from './broker-group-forwarder.ts'
 

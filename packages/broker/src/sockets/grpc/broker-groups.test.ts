@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RequestCode } from '@ringledger/protocol'
+import { GrpcCode } from '../../../../grpc/src/rocketmq/status.ts'
 import { MessageType } from '../../shared/grpc/message-types.ts'
-import { GrpcCode } from '../../shared/grpc/status.ts'
 import { App, bodiesOf, messagesOf } from './grpc-app-fake.ts'
 import { GrpcCluster } from './grpc-cluster-fake.ts'
 

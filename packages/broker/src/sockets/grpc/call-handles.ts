@@ -2,9 +2,8 @@
  * Extracts receipt handles from the gRPC calls that settle messages, and from receive responses.
  */
 
-import { MESSAGE_PREFIX_BYTES } from '@ringledger/grpc'
+import { MESSAGE_PREFIX_BYTES, proto } from '@ringledger/grpc'
 import { type AckFields, readAck } from '../../shared/grpc/ack-fields.ts'
-import { proto } from '../../shared/grpc/schema.ts'
 import type { DeliveredMessage } from './renewals.ts'
 
 /** Undefined for a malformed AckMessage, which its handler rejects. */

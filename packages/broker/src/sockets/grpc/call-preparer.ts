@@ -4,9 +4,8 @@
  * `PreparedCall`, their signature and their attempt id.
  */
 
-import { Fields } from '@ringledger/grpc'
+import { Fields, proto } from '@ringledger/grpc'
 import { type AckFields, HandleFields } from '../../shared/grpc/ack-fields.ts'
-import { proto } from '../../shared/grpc/schema.ts'
 import { ORDERED_QUEUE_ID } from '../../shared/pop/popped.ts'
 import {
   MAX_PREPARED_REQUEST_BYTES,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RequestCode } from '@ringledger/protocol'
-import { GrpcCode } from '../../shared/grpc/status.ts'
+import { GrpcCode } from '../../../../grpc/src/rocketmq/status.ts'
 import { App } from './grpc-app-fake.ts'
 import { GrpcCluster } from './grpc-cluster-fake.ts'
 

@@ -5,11 +5,11 @@
  */
 
 import { randomUUID } from 'node:crypto'
-import { LIMITS } from '@ringledger/base/internal'
+import { LIMITS } from '@ringledger/base'
 import type { Call } from '@ringledger/grpc'
+import { framed } from '@ringledger/grpc'
 import { type RemotingCommand, RequestCode } from '@ringledger/protocol'
 import type { AdoptedMessage, ReceivedMessages } from '../../shared/grpc/call-header.ts'
-import { framed } from '../../shared/grpc/schema.ts'
 import type { ClientHeaders } from './client-headers.ts'
 import {
   type Delivery,

@@ -1,7 +1,7 @@
 /** Simulates an application that uses a gRPC client on a `GrpcCluster`. */
 import assert from 'node:assert/strict'
-import type { MessageName, Proto, ProtoDraft } from '../../shared/grpc/schema.ts'
-import { GrpcCode } from '../../shared/grpc/status.ts'
+import type { MessageName, Proto, ProtoDraft } from '@ringledger/grpc'
+import { GrpcCode } from '@ringledger/grpc'
 import type { Channel, FakeCall, FakeGroup, GrpcCluster } from './grpc-cluster-fake.ts'
 
 type Headers = Readonly<Record<string, string>>

@@ -4,7 +4,7 @@ import { connect } from 'node:http2'
 import { duplexPair } from 'node:stream'
 import { test } from 'node:test'
 import { gzipSync } from 'node:zlib'
-import { InjectedDefect } from '@ringledger/base/internal'
+import { InjectedDefect } from '@ringledger/base'
 import { Fields, MessageWriter, prefixed } from '@ringledger/grpc'
 import {
   decodeCommand,
@@ -13,8 +13,8 @@ import {
   RequestCode,
   versionName,
 } from '@ringledger/protocol'
+import { proto } from '../../../../grpc/src/rocketmq/schema.ts'
 import { languageOf, versionOf } from '../../shared/grpc/client-release.ts'
-import { proto } from '../../shared/grpc/schema.ts'
 import { FakeConnection } from '../connection-fake.ts'
 import { testMemory } from '../memory-fake.ts'
 import { GrpcClient } from './grpc-client.ts'

@@ -6,15 +6,21 @@
 import assert from 'node:assert/strict'
 import { createHmac } from 'node:crypto'
 import type { TestContext } from 'node:test'
-import { type Call, MESSAGE_PREFIX_BYTES } from '@ringledger/grpc'
+import {
+  type Call,
+  MESSAGE_PREFIX_BYTES,
+  type MessageName,
+  type Proto,
+  type ProtoDraft,
+  proto,
+} from '@ringledger/grpc'
 import type { Connection } from '@ringledger/network'
-import { ThreadMemory } from '@ringledger/network/internal'
+import { ThreadMemory } from '@ringledger/network'
 import { encodeCommand, isResponse, RequestCode, signed } from '@ringledger/protocol'
+import type { NodeSettings } from '@ringledger/settings'
 import { TestBroker } from '../../service/broker-agent-fake.ts'
-import type { NodeSettings } from '../../settings/node-settings.ts'
+import { hostIn, vouchFor } from '../../shared/addresses/forwarded-address.ts'
 import type { TopicRoute } from '../../shared/cluster-questions.ts'
-import { hostIn, vouchFor } from '../../shared/forwarded-address.ts'
-import { type MessageName, type Proto, type ProtoDraft, proto } from '../../shared/grpc/schema.ts'
 import { FORWARDED_FLAG } from '../../shared/leader-requests.ts'
 import { FakeConnection } from '../connection-fake.ts'
 import type { ForwardedCall } from '../forwarding-link.ts'

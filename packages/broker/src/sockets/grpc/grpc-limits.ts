@@ -2,8 +2,8 @@
  * Derives the shared state and the resource limits of a thread's gRPC clients from the settings.
  */
 
-import type { ThreadMemory } from '@ringledger/network/internal'
-import type { NodeSettings } from '../../settings/node-settings.ts'
+import type { ThreadMemory } from '@ringledger/network'
+import type { NodeSettings } from '@ringledger/settings'
 import { BrokerGroupForwarder } from './broker-group-forwarder.ts'
 import { CallPreparer } from './call-preparer.ts'
 import { ClientSessions } from './client-sessions.ts'

@@ -8,8 +8,7 @@ import {
   type PartialMessage,
   type Reservation,
 } from '@ringledger/grpc'
-import type { Connection } from '@ringledger/network'
-import type { Claim, ThreadMemory } from '@ringledger/network/internal'
+import type { Claim, Connection, ThreadMemory } from '@ringledger/network'
 
 /** Of the share of deferred requests. The rest stays free for those of the broker thread. */
 export const GRPC_DEFERRED_RATIO = 0.5

@@ -7,11 +7,12 @@
  */
 
 import { isUtf8 } from 'node:buffer'
-import { Fields } from '@ringledger/grpc'
-import { KEY_HASH_FLAG } from '@ringledger/hot-path/internal'
+import { Encoding, Fields, proto } from '@ringledger/grpc'
+import { KEY_HASH_FLAG } from '@ringledger/hot-path'
 import {
   encodeBinaryCommand,
   FRAME_HEADER_AT,
+  isText,
   javaHashCodeOfUtf8,
   MessageSysFlag,
   PropertyName,
@@ -20,9 +21,7 @@ import {
   writeDecimal,
   writeInt64,
 } from '@ringledger/protocol'
-import { isText } from '@ringledger/protocol/internal'
 import { MessageType } from '../../shared/grpc/message-types.ts'
-import { Encoding, proto } from '../../shared/grpc/schema.ts'
 import { MAX_SENT_MESSAGES, MAX_SENT_PROPERTIES_BYTES } from '../../shared/grpc/sent-messages.ts'
 import { CALL_FIELD, FIELDS_AT, OPAQUE_AT } from './carried-calls.ts'
 import { DECLINED_CALL, NO_CALL, type SendOrder } from './send-order.ts'

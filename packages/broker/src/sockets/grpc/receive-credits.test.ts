@@ -1,8 +1,8 @@
 /** A receive takes messages only if the replica with its connection has the memory for them. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Share } from '@ringledger/network/internal'
-import { GrpcCode } from '../../shared/grpc/status.ts'
+import { Share } from '@ringledger/network'
+import { GrpcCode } from '../../../../grpc/src/rocketmq/status.ts'
 import { App, bodiesOf, messagesOf } from './grpc-app-fake.ts'
 import { GrpcCluster } from './grpc-cluster-fake.ts'
 

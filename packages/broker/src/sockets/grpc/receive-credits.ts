@@ -4,7 +4,7 @@
  * leader pops nothing, and this replica repeats the receive once it has reserved the memory.
  * Invariant: a long poll that waits for messages holds no reservation.
  */
-import { type Claim, GUARANTEED_BYTES, type ThreadMemory } from '@ringledger/network/internal'
+import { type Claim, GUARANTEED_BYTES, type ThreadMemory } from '@ringledger/network'
 import { GRPC_DEFERRED_RATIO } from './partial-messages.ts'
 
 /** A whole batch of messages, at the default settings. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { proto } from '../../shared/grpc/schema.ts'
+import { proto } from '../../../../grpc/src/rocketmq/schema.ts'
 import { Renewals } from './renewals.ts'
 
 /** Seconds and handle of a request for another time. */

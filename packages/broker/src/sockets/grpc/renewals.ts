@@ -5,13 +5,14 @@
  * renewal uses the client's receipt handle, which stays valid, also after a failover; it names the
  * client as the holder, for the next replica to adopt, only once that has read the response.
  */
+
+import { proto } from '@ringledger/grpc'
+import { type Link, LinkedList, unlink } from '../../shared/collections/linked-list.ts'
 import {
   type AdoptedMessage,
   RENEWED_MS,
   type ReceivedMessages,
 } from '../../shared/grpc/call-header.ts'
-import { proto } from '../../shared/grpc/schema.ts'
-import { type Link, LinkedList, unlink } from '../../shared/linked-list.ts'
 import { HandleMap, type InHandleMap } from './handle-map.ts'
 
 /** A message that is not renewed is redelivered 10 s after it was received. */

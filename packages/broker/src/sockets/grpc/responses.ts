@@ -3,11 +3,18 @@
  * served.
  */
 
-import { MESSAGE_PREFIX_BYTES, prefixed } from '@ringledger/grpc'
+import {
+  commonStatus,
+  framed,
+  GrpcCode,
+  MESSAGE_PREFIX_BYTES,
+  namedStatus,
+  prefixed,
+  proto,
+  type Status,
+} from '@ringledger/grpc'
 import { ResponseCode } from '@ringledger/protocol'
 import { needsWorkaround } from '../../shared/client-workarounds.ts'
-import { framed, proto } from '../../shared/grpc/schema.ts'
-import { commonStatus, GrpcCode, namedStatus, type Status } from '../../shared/grpc/status.ts'
 import type { CallResponse } from './broker-group-forwarder.ts'
 
 /** Why a call got no response of its handler. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { MESSAGE_PREFIX_BYTES } from '@ringledger/grpc'
 import * as fc from 'fast-check'
-import { proto } from '../../shared/grpc/schema.ts'
+import { proto } from '../../../../grpc/src/rocketmq/schema.ts'
 import { StoredResponse, sendResponse } from './stored-response.ts'
 
 test('a response of the fast path is converted in place, with its recall handle or transaction id', async () => {

@@ -3,10 +3,16 @@
  * successes with a fixed layout (`hot-path/assembly/encode-responses.ts`); those are parsed in
  * place.
  */
-import { MESSAGE_PREFIX_BYTES, MessageWriter } from '@ringledger/grpc'
+import {
+  framed,
+  MESSAGE_PREFIX_BYTES,
+  MessageWriter,
+  OK,
+  proto,
+  statusOf,
+  writeStatus,
+} from '@ringledger/grpc'
 import { FRAME_HEADER_AT, type RemotingCommand } from '@ringledger/protocol'
-import { framed, proto } from '../../shared/grpc/schema.ts'
-import { OK, statusOf, writeStatus } from '../../shared/grpc/status.ts'
 import { transactionIdOf } from '../../shared/grpc/transaction-id.ts'
 import type { TranslatedSend } from './plain-sends.ts'
 

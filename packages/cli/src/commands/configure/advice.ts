@@ -4,7 +4,7 @@
  */
 import { isIP } from 'node:net'
 import { join } from 'node:path'
-import { formatHostPort, shellWord } from '@ringledger/base/internal'
+import { formatHostPort, shellWord } from '@ringledger/base'
 import { type BrokerGroupPlan, isOnEveryHost } from './broker-group-plan.ts'
 import { CLIENT_FOLDER, RELAY_FOLDER, TLS_FOLDER } from './folder.ts'
 import { DEFAULT_DIRECTORY, nameServersOf, type SiteOptions } from './site-settings.ts'

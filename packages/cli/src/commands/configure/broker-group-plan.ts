@@ -5,7 +5,7 @@
  */
 import { isIP } from 'node:net'
 import { LedgerError } from '@ringledger/base'
-import { isLoopback } from '@ringledger/broker/settings'
+import { isLoopback } from '@ringledger/settings'
 
 export const MAX_GROUPS = 9
 const GROUP_PORT = 10901

@@ -11,7 +11,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { formatProperties, parseProperties } from '@ringledger/base/internal'
+import { formatProperties, parseProperties } from '@ringledger/base'
 import { loadBrokerConfig } from '../../../../config/src/broker-config.ts'
 import { loadBrokerGroupConfigs } from '../../../../config/src/broker-group-configs.ts'
 import { systemEnvironment } from '../../../../config/src/environment.ts'

@@ -7,8 +7,7 @@
 import { randomBytes } from 'node:crypto'
 import { isIPv6 } from 'node:net'
 import { join, resolve } from 'node:path'
-import { LedgerError } from '@ringledger/base'
-import { canonicalHost, formatProperties } from '@ringledger/base/internal'
+import { canonicalHost, formatProperties, LedgerError } from '@ringledger/base'
 import { CONFIG_PATHS_KEY } from '@ringledger/config'
 import { sayFailure } from '../lifecycle.ts'
 import {

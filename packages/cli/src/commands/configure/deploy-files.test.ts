@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { parseProperties } from '@ringledger/base/internal'
+import { parseProperties } from '@ringledger/base'
 import { readBrokerConfig } from '../../../../config/src/broker-config.ts'
 import { systemEnvironment } from '../../../../config/src/environment.ts'
 import { planBrokerGroups } from './broker-group-plan.ts'

@@ -13,8 +13,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
-import { LedgerError } from '@ringledger/base'
-import { parseProperties } from '@ringledger/base/internal'
+import { LedgerError, parseProperties } from '@ringledger/base'
 import { reject } from './broker-group-plan.ts'
 
 /** Where the units of systemd expect the package. */

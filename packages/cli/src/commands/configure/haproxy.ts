@@ -5,7 +5,7 @@
  */
 
 import { isIP, isIPv6 } from 'node:net'
-import { formatHostPort } from '@ringledger/base/internal'
+import { formatHostPort } from '@ringledger/base'
 import { VIP_PORT_DISTANCE } from '@ringledger/config'
 import type { BrokerGroupPlan } from './broker-group-plan.ts'
 import { RELAY_PROBE_PORT } from './relay.ts'

@@ -4,8 +4,8 @@
  */
 
 import { isIP, isIPv6 } from 'node:net'
-import { formatHostPort } from '@ringledger/base/internal'
-import { RELAY_STOP_DELAY_MS } from '@ringledger/network/timetable'
+import { formatHostPort } from '@ringledger/base'
+import { RELAY_STOP_DELAY_MS } from '@ringledger/network'
 import { type BrokerGroupPlan, isOnEveryHost } from './broker-group-plan.ts'
 
 /** Below the replicas' probe ports, since a relay may share their host. */

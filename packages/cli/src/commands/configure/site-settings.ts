@@ -1,8 +1,13 @@
 /** The settings and files that follow from the hosts and the group address of one site. */
 import { isIP } from 'node:net'
-import { LedgerError, witnessProblem } from '@ringledger/base'
-import { canonicalHost, formatHostPort, parseHostPort } from '@ringledger/base/internal'
-import { parsePeers } from '@ringledger/broker/settings'
+import {
+  canonicalHost,
+  formatHostPort,
+  LedgerError,
+  parseHostPort,
+  witnessProblem,
+} from '@ringledger/base'
+import { parsePeers } from '@ringledger/settings'
 import { type BrokerGroupPlan, isOnEveryHost, reject } from './broker-group-plan.ts'
 import { RELAY_FOLDER, TLS_FILE } from './folder.ts'
 import { haproxyConfig, relayHaproxyConfig } from './haproxy.ts'

@@ -3,7 +3,7 @@
  * brokers' own file, so their credentials and certificates are changed in one place.
  */
 import { isIPv6 } from 'node:net'
-import { formatHostPort } from '@ringledger/base/internal'
+import { formatHostPort } from '@ringledger/base'
 import type { BrokerGroupPlan } from './broker-group-plan.ts'
 import { DEFAULT_DIRECTORY } from './site-settings.ts'
 

@@ -11,9 +11,9 @@ import {
   parseHostPort,
   parseReportedAddress,
   splitList,
-} from '@ringledger/base/internal'
-import { parsePeers } from '@ringledger/broker/settings'
+} from '@ringledger/base'
 import { CONFIG_PATHS_KEY } from '@ringledger/config'
+import { parsePeers } from '@ringledger/settings'
 import {
   type BrokerGroupPlan,
   checkGroupName,

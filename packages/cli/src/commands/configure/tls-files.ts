@@ -5,7 +5,7 @@
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { join, resolve, sep } from 'node:path'
-import { formatProperties } from '@ringledger/base/internal'
+import { formatProperties } from '@ringledger/base'
 import { reject } from './broker-group-plan.ts'
 import {
   type Credential,

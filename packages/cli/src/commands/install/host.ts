@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process'
 import { lookup } from 'node:dns/promises'
 import { connect } from 'node:net'
 import { fileURLToPath } from 'node:url'
-import type { HostPort } from '@ringledger/base/internal'
+import type { HostPort } from '@ringledger/base'
 import { type ConfigEnvironment, systemEnvironment } from '@ringledger/config/environment'
 
 /** The one that systemd gives to services. */

@@ -3,8 +3,7 @@
  * configure`. Invariant: repeating it completes an interrupted run, and restarts nothing.
  */
 import { basename, join, resolve } from 'node:path'
-import { LedgerError } from '@ringledger/base'
-import { formatHostPort, type HostPort, splitList } from '@ringledger/base/internal'
+import { formatHostPort, type HostPort, LedgerError, splitList } from '@ringledger/base'
 import { isHere } from '@ringledger/config'
 import { LISTEN_PORT, reject } from '../configure/broker-group-plan.ts'
 import type { Keys } from '../configure/folder.ts'

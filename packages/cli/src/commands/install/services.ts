@@ -1,8 +1,8 @@
 /** Which systemd units the files of `ringledger configure` mean for this host. */
 import { basename } from 'node:path'
-import { parseHostPort, splitList } from '@ringledger/base/internal'
-import { isLoopback, parsePeers } from '@ringledger/broker/settings'
+import { parseHostPort, splitList } from '@ringledger/base'
 import { CONFIG_PATHS_KEY, isHere } from '@ringledger/config'
+import { isLoopback, parsePeers } from '@ringledger/settings'
 import { reject } from '../configure/broker-group-plan.ts'
 import {
   CLIENT_FOLDER,

@@ -5,8 +5,7 @@
 import { X509Certificate } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, join, resolve, sep } from 'node:path'
-import { LedgerError, releaseText } from '@ringledger/base'
-import { releaseAt, shellWord } from '@ringledger/base/internal'
+import { LedgerError, releaseAt, releaseText, shellWord } from '@ringledger/base'
 import { reject } from '../configure/broker-group-plan.ts'
 import {
   CLIENT_FOLDER,

@@ -5,7 +5,7 @@
  */
 
 import type { Clock } from '@ringledger/base'
-import { setNewest, spend } from '@ringledger/base/internal'
+import { setNewest, spend } from '@ringledger/base'
 
 /** RocketMQ's thresholds are bytes per period of this length. */
 export const COLD_PERIOD_MS = 5_000

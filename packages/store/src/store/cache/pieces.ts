@@ -1,5 +1,5 @@
 /** Where entries lie in shared memory, so that another thread can copy them. */
-import { MAX_PACK_ENTRIES_BYTES, MAX_PACKED_MESSAGES } from '@ringledger/hot-path/internal'
+import { MAX_PACK_ENTRIES_BYTES, MAX_PACKED_MESSAGES } from '@ringledger/hot-path'
 
 /** The shared memory in which a piece lies. */
 export const Source = { ARENA: 0, RECENT: 1, CACHE: 2 } as const

@@ -2,8 +2,7 @@
  * Decides when the readers that have got their bytes run again. Owns fairness: a round of the
  * broker thread serves only a few requests with a backlog, so consumers at the tail do not wait.
  */
-import { assert } from '@ringledger/base'
-import { pushAll } from '@ringledger/base/internal'
+import { assert, pushAll } from '@ringledger/base'
 import type { Page } from './page-cache.ts'
 
 const TURNS_PER_ROUND = 4

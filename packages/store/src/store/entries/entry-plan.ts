@@ -13,6 +13,7 @@ import {
   equalBytes,
   innerBatchOffsets,
   innerNumOf,
+  isTombstone,
   javaHashCodeOfUtf8,
   LIGHT_TOPIC_PREFIX,
   MAGIC_BLANK,
@@ -21,7 +22,6 @@ import {
   parseProperties,
   SystemTopic,
 } from '@ringledger/protocol'
-import { isTombstone } from '@ringledger/protocol/internal'
 import { carriedMarkOf } from '../../state/carried-delays.ts'
 import { STATE_TOPIC } from '../../state/records.ts'
 import { isWaitingMark } from '../../state/timer-marks.ts'

@@ -5,7 +5,7 @@
  */
 
 import { join } from 'node:path'
-import { firstNotBefore } from '@ringledger/base/internal'
+import { firstNotBefore } from '@ringledger/base'
 import { type Disk, type DiskFile, OpenMode, withFile } from '@ringledger/io/readers'
 import { type KeyIndexHeader, keyIndexFileBytes } from '@ringledger/protocol'
 import { isIndexFileName } from '../index/index-file-name.ts'

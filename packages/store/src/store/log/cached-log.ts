@@ -3,7 +3,7 @@
  * are on disk. Those change only when corruption is repaired, so a reader that finds wrong bytes
  * calls `discard`.
  */
-import { readAll } from '@ringledger/base/internal'
+import { readAll } from '@ringledger/base'
 import { DiskError } from '@ringledger/io/readers'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import type { SegmentFile } from '../cache/extent-cache.ts'

@@ -5,7 +5,7 @@
  */
 import { systemClock } from '@ringledger/base'
 import type { MessageFilterWork } from '@ringledger/hot-path'
-import { MessagePacker } from '@ringledger/hot-path/internal'
+import { MessagePacker } from '@ringledger/hot-path'
 import { DiskError } from '@ringledger/io/readers'
 import {
   checkMessage,
@@ -16,6 +16,7 @@ import {
   entryChainCrc,
   entryMagic,
   entryPosition,
+  isTombstone,
   MAGIC_NORMAL,
   MESSAGE_MAGIC_V1,
   MESSAGE_MAGIC_V2,
@@ -25,7 +26,6 @@ import {
   msgStoreTimestamp,
   msgTotalSize,
 } from '@ringledger/protocol'
-import { isTombstone } from '@ringledger/protocol/internal'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { type FoundMessages, Pieces, Source } from '../cache/pieces.ts'
 import { Reads } from '../cache/reads.ts'

@@ -5,8 +5,7 @@
  */
 
 import { join, sep } from 'node:path'
-import { LedgerError } from '@ringledger/base'
-import { firstNotBefore } from '@ringledger/base/internal'
+import { firstNotBefore, LedgerError } from '@ringledger/base'
 import {
   type Disk,
   DiskError,

@@ -4,7 +4,7 @@
  */
 
 import { join } from 'node:path'
-import { firstNotBefore } from '@ringledger/base/internal'
+import { firstNotBefore } from '@ringledger/base'
 import {
   type Disk,
   NodeDisk,

@@ -8,8 +8,7 @@
  */
 import { cpSync } from 'node:fs'
 import { join } from 'node:path'
-import { type EventLog, LedgerError } from '@ringledger/base'
-import { SYNC_ONLY_FLAGS } from '@ringledger/base/internal'
+import { type EventLog, LedgerError, SYNC_ONLY_FLAGS } from '@ringledger/base'
 import {
   type Disk,
   DiskError,

@@ -8,7 +8,7 @@
 
 import { join } from 'node:path'
 import type { Clock, EventLog } from '@ringledger/base'
-import { firstNotBefore, type LogTerms, logContains } from '@ringledger/base/internal'
+import { firstNotBefore, type LogTerms, logContains } from '@ringledger/base'
 import { readText } from '@ringledger/io/readers'
 import {
   type ConsumeQueueUnit,

@@ -4,8 +4,7 @@
  * it; after any other error nothing is written, except a checkpoint that distrusts the page cache.
  */
 import { basename, dirname, join } from 'node:path'
-import { LedgerError, openFileLimit } from '@ringledger/base'
-import { IN_USE_CODES } from '@ringledger/base/internal'
+import { IN_USE_CODES, LedgerError, openFileLimit } from '@ringledger/base'
 import {
   type Disk,
   DiskError,

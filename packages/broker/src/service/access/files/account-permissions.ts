@@ -2,9 +2,9 @@
  * Authorizes accounts from RocketMQ 4's ACL files, with the rules and error texts of RocketMQ 4.9.
  * It only translates the needs of `needs.ts` to PUB and SUB, and knows no request code. Pure.
  */
+
+import type { FileAccount, Need, Permission } from '@ringledger/acl'
 import { SystemTopic } from '@ringledger/protocol'
-import type { Need } from '../../common/context/authorize.ts'
-import type { FileAccount, Permission } from './acl-yaml.ts'
 
 /** `any`: one of PUB and SUB. `signature`: every account may do it. */
 type Demand = 'PUB' | 'SUB' | 'any' | 'admin' | 'signature'

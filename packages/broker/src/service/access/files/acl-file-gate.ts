@@ -4,12 +4,20 @@
  * files are reloaded when they change; if they are invalid, the previous rules stay in effect.
  */
 
-import { lacksDescriptor } from '@ringledger/base/internal'
+import type { FileAccount, Need } from '@ringledger/acl'
+import {
+  type AclRules,
+  AddressAllowlist,
+  digestOf,
+  readUsableAclFiles,
+  stampOf,
+} from '@ringledger/acl'
+import { lacksDescriptor } from '@ringledger/base'
+import type { GrantProposal } from '@ringledger/protocol'
 import { ResponseCode } from '@ringledger/protocol'
-import type { GrantProposal } from '@ringledger/protocol/internal'
-import type { AclPaths } from '../../../settings/node-settings.ts'
+import type { AclPaths } from '@ringledger/settings'
 import { wasForwarded } from '../../../shared/leader-requests.ts'
-import { inheritedNeed, type Need, type RequestOrigin } from '../../common/context/authorize.ts'
+import { inheritedNeed, type RequestOrigin } from '../../common/context/authorize.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import { type BrokerRequest, type Caller, RequestError } from '../../common/context/request.ts'
 import {
@@ -26,9 +34,6 @@ import { needsOf } from '../needs.ts'
 import { Rejections } from '../rejections.ts'
 import { accessKeyOf, hasSignatureOf } from '../request-signer.ts'
 import { rejectionOf } from './account-permissions.ts'
-import { type AclRules, digestOf, readUsableAclFiles, stampOf } from './acl-files.ts'
-import type { FileAccount } from './acl-yaml.ts'
-import { AddressAllowlist } from './white-addresses.ts'
 
 interface Dependencies extends AccessGateDependencies {
   readonly places: AclPaths

@@ -7,12 +7,12 @@
  */
 
 import type { RaftGroupView } from '@ringledger/engine/internal'
-import { REMOVED_FORWARDS_MS } from '@ringledger/network/timetable'
+import { REMOVED_FORWARDS_MS } from '@ringledger/network'
 import type { StateRecord } from '@ringledger/store/state'
+import { ownAddress } from '../../../shared/addresses/own-host.ts'
 import type { ClusterResponses } from '../../../shared/cluster-questions.ts'
 import { MEMBERS_CHANGED, type RoleName } from '../../../shared/core-port-api.ts'
 import type { ForwardedKinds } from '../../../shared/leader-requests.ts'
-import { ownAddress } from '../../../shared/own-host.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import type { Needs } from '../../common/context/context.ts'
 import type { BrokerReport } from '../../common/context/report.ts'

@@ -7,9 +7,9 @@
  * after the request's `expiresAtMonotonicMs`, or when its connection is known to be closed.
  */
 import { extLong, RequestCode, ResponseCode } from '@ringledger/protocol'
-import { followerBrokerId } from '../../../settings/node-settings.ts'
+import { followerBrokerId } from '@ringledger/settings'
+import { ownAddress } from '../../../shared/addresses/own-host.ts'
 import type { RoleName } from '../../../shared/core-port-api.ts'
-import { ownAddress } from '../../../shared/own-host.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import {
   type BrokerRequest,

@@ -7,7 +7,7 @@
 import type { MembershipChange } from '@ringledger/consensus'
 import type { RaftGroupView } from '@ringledger/engine/internal'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
-import { checkNodeId } from '../../../settings/value-checks.ts'
+import { checkNodeId } from '@ringledger/settings'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import {
   type BrokerRequest,

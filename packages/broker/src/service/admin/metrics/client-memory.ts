@@ -1,8 +1,8 @@
 /** What the memory budget holds, and for which slow clients, for the metrics and `mqadmin doctor`. */
 
-import type { LimitUsage } from '@ringledger/base/internal'
-import { Share } from '@ringledger/network/internal'
-import type { StatusValues } from '@ringledger/protocol/internal'
+import type { LimitUsage } from '@ringledger/base'
+import { Share } from '@ringledger/network'
+import type { StatusValues } from '@ringledger/protocol'
 import type { MetricSamples } from '../../../metrics/samples.ts'
 import type { Needs } from '../context.ts'
 

@@ -1,7 +1,7 @@
 /** What uses up the capacity limits, and what continues to work when they are reached. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { LIMITS } from '@ringledger/base/internal'
+import { LIMITS } from '@ringledger/base'
 import { pop, popLeader, popRequest, texts } from '../../consuming/pop/pop-client-fake.ts'
 import {
   commit,

@@ -1,6 +1,6 @@
 /** How much of each capacity limit this replica uses, for the metrics and `mqadmin doctor`. */
 
-import { type LimitUsage, usageOf } from '@ringledger/base/internal'
+import { type LimitUsage, usageOf } from '@ringledger/base'
 import { FileBudget } from '../../../shared/file-budget.ts'
 import type { AdminContext } from '../context.ts'
 import { clientMemoryUsage } from './client-memory.ts'

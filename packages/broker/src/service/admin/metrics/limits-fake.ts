@@ -1,6 +1,6 @@
 /** Requests of applications and operators that use up capacity of a `TestBroker`, or free it. */
 import assert from 'node:assert/strict'
-import { type LimitName, parseLimitUsages } from '@ringledger/base/internal'
+import { type LimitName, parseLimitUsages } from '@ringledger/base'
 import { RequestCode as Code, type RemotingCommand } from '@ringledger/protocol'
 import { exposition } from '../../../metrics/exposition.ts'
 import { joinPieces } from '../../../metrics/samples.ts'

@@ -9,8 +9,8 @@ import {
   isSystemGroup,
   isSystemTopic,
   SystemTopic,
+  splitTopicGroup,
 } from '@ringledger/protocol'
-import { splitTopicGroup } from '@ringledger/protocol/internal'
 import type { StateRecord } from '@ringledger/store/state'
 import { MetricSamples, type SamplePiece } from '../../../metrics/samples.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'

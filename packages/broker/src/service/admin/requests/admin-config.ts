@@ -1,7 +1,7 @@
 /**
  * GET_BROKER_CONFIG (26), and UPDATE_BROKER_CONFIG (25) for settings that can change at run time.
  */
-import { parseProperties } from '@ringledger/base/internal'
+import { parseProperties } from '@ringledger/base'
 import { RequestCode, ResponseCode, stringifyJson } from '@ringledger/protocol'
 import { RequestError } from '../../common/context/request.ts'
 import type { Handler } from '../context.ts'

@@ -5,22 +5,26 @@
  * as 0.
  */
 
-import { type DiskLevel, releaseText } from '@ringledger/base'
-import { nodeWithoutSystemFunctions, releasedCause } from '@ringledger/base/internal'
+import {
+  type DiskLevel,
+  nodeWithoutSystemFunctions,
+  releasedCause,
+  releaseText,
+} from '@ringledger/base'
 import { copiesOf } from '@ringledger/engine/membership-steps'
 import { memberAt } from '@ringledger/engine/settings'
 import {
+  BrokerStatus,
   jsonBody,
   OWN_VERSION,
   OWN_VERSION_TEXT,
   RequestCode,
   ResponseCode,
+  type StatusValues,
   SystemTopic,
 } from '@ringledger/protocol'
-import { BrokerStatus, type StatusValues } from '@ringledger/protocol/internal'
+import { formatPeers, isPlain } from '@ringledger/settings'
 import { regrouped, SEND_TIME_BOUNDS_MS } from '../../../metrics/bounds.ts'
-import { isPlain } from '../../../settings/node-settings.ts'
-import { formatPeers } from '../../../settings/peers.ts'
 import { diskUsageOf } from '../../../shared/disk-state.ts'
 import type { Caller } from '../../common/context/request.ts'
 import type { RoleView } from '../../common/context/role.ts'

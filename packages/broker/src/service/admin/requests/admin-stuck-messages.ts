@@ -1,6 +1,7 @@
 /** GIVE_UP_MESSAGES. Invariant: a message is reported as given up only after that has committed. */
+
+import type { StuckMessage, StuckMessageReport } from '@ringledger/protocol'
 import { jsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
-import type { StuckMessage, StuckMessageReport } from '@ringledger/protocol/internal'
 import { requireServing } from '../../common/context/change-responses.ts'
 import { RequestError } from '../../common/context/request.ts'
 import { callback } from '../../common/context/sliced-requests.ts'

@@ -3,7 +3,7 @@
  * offsets (202) and system topics (305).
  */
 
-import { pushAll, shellWord } from '@ringledger/base/internal'
+import { pushAll, shellWord } from '@ringledger/base'
 import {
   extBool,
   extInt,
@@ -17,6 +17,7 @@ import {
   isSharedStatic,
   onlyRemovedRanges,
   queueCountOf,
+  requestedTopicConfig,
   retentionMs,
   STATIC_EPOCH,
   type StateRecord,
@@ -28,7 +29,6 @@ import {
   changedAttributes,
 } from '../../common/configs/admin-topic-attributes.ts'
 import { listInBody } from '../../common/configs/body-list.ts'
-import { requestedTopicConfig } from '../../common/configs/requested-configs.ts'
 import {
   onlyRetryHistory,
   shownAttributes,

@@ -3,6 +3,7 @@
  * letters. Invariant: a list is complete and from one moment, or else an error.
  */
 import { isUtf8 } from 'node:buffer'
+import type { MessageView } from '@ringledger/protocol'
 import {
   DLQ_TOPIC_PREFIX,
   decodeMessage,
@@ -13,7 +14,6 @@ import {
   PropertyName,
   ResponseCode,
 } from '@ringledger/protocol'
-import type { MessageView } from '@ringledger/protocol/internal'
 import type { TopicConfig } from '@ringledger/store/state'
 import { RequestError } from '../../common/context/request.ts'
 import { queuesOf } from '../../common/context/store-view.ts'

@@ -1,7 +1,7 @@
 /** Makes the calls of a development broker on a `TestBroker`. */
 import assert from 'node:assert/strict'
 import type { RemotingCommand } from '@ringledger/protocol'
-import { STEER_BROKER } from '@ringledger/protocol/internal'
+import { STEER_BROKER } from '@ringledger/protocol'
 import type { TestBroker } from '../../broker-agent-fake.ts'
 
 export const DEVELOPMENT = { development: { createsOnDemand: true } } as const

@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { RequestCode, ResponseCode } from '@ringledger/protocol'
-import { STEER_BROKER } from '@ringledger/protocol/internal'
+import { RequestCode, ResponseCode, STEER_BROKER } from '@ringledger/protocol'
 import { defaultTopicConfig } from '@ringledger/store/state'
-import { proto } from '../../../shared/grpc/schema.ts'
-import { GrpcCode } from '../../../shared/grpc/status.ts'
+import { proto } from '../../../../../grpc/src/rocketmq/schema.ts'
+import { GrpcCode } from '../../../../../grpc/src/rocketmq/status.ts'
 import { consumerGroupLag } from '../../consuming/backlog/consumer-lag-fake.ts'
 import {
   bodiesOf,

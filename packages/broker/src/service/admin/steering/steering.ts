@@ -9,9 +9,9 @@ import {
   jsonBody,
   ResponseCode,
   requireExt,
+  STEER_BROKER,
   SystemTopic,
 } from '@ringledger/protocol'
-import { STEER_BROKER } from '@ringledger/protocol/internal'
 import type { AppendResult } from '../../../shared/core-port-api.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import { applied, requireServing } from '../../common/context/change-responses.ts'

@@ -7,16 +7,15 @@ import {
   isDlqTopic,
   isRetryTopic,
   isSystemTopic,
-  topicNameProblem,
-} from '@ringledger/protocol'
-import {
   LANE_PROPERTY,
   MESSAGE_MODEL,
   ORDER_LEVEL,
+  parseRetention,
   SENDS_PAUSED,
   SQS_RANGES,
   SqsAttribute,
-} from '@ringledger/protocol/internal'
+  topicNameProblem,
+} from '@ringledger/protocol'
 import {
   COLD_READ_THRESHOLD,
   type Direction,
@@ -24,7 +23,6 @@ import {
   ISOLATE_SUSPECTS,
   PREFETCH_LIMIT,
   parseRate,
-  parseRetention,
   quotaAttribute,
 } from '@ringledger/store/state'
 import { invalid } from '../context/request.ts'

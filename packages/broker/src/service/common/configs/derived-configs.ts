@@ -11,7 +11,7 @@ import {
   MESSAGE_MODEL,
   ORDER_LEVEL,
   orderLevelOf,
-} from '@ringledger/protocol/internal'
+} from '@ringledger/protocol'
 import { asPermanent, type ConsumerGroupConfig, type LatestTables } from '@ringledger/store/state'
 import { invalid } from '../context/request.ts'
 import type { StateView } from '../context/store-view.ts'

@@ -2,7 +2,7 @@
  * The configuration of a consumer group that is an SQS queue. Invariant: it has no setting that
  * would keep a message of its topic from SQS clients.
  */
-import { orderLevelOf, SqsAttribute, sqsTopicOf } from '@ringledger/protocol/internal'
+import { orderLevelOf, SqsAttribute, sqsTopicOf } from '@ringledger/protocol'
 import {
   type ConsumerGroupConfig,
   defaultConsumerGroupConfig,

@@ -4,20 +4,21 @@
  */
 
 import type { Clock } from '@ringledger/base'
-import { setNewest } from '@ringledger/base/internal'
+import { setNewest } from '@ringledger/base'
 import {
   groupNameProblem,
   isSystemGroup,
   LIGHT_TOPIC_PREFIX,
+  publicNameOf,
   ResponseCode,
+  STORED_AT_SIGN,
 } from '@ringledger/protocol'
-import { publicNameOf, STORED_AT_SIGN } from '@ringledger/protocol/internal'
+import type { NodeSettings } from '@ringledger/settings'
 import {
   type ConsumerGroupConfig,
   type DerivedGroups,
   defaultConsumerGroupConfig,
 } from '@ringledger/store/state'
-import type { NodeSettings } from '../../../settings/node-settings.ts'
 import { RequestError } from '../context/request.ts'
 import type { RoleView } from '../context/role.ts'
 import type { StateChanges } from '../context/state-changes.ts'

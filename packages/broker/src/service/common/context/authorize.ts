@@ -3,19 +3,10 @@
  * message property, a stored message or another client's id. Invariant: the code which resolves
  * such a resource checks it, before it changes or reveals anything.
  */
+import type { Need } from '@ringledger/acl'
 import { groupOfRetryOrDlqTopic, isRetryTopic } from '@ringledger/protocol'
-import type { Action, DerivedGroups, ResourceType } from '@ringledger/store/state'
+import type { Action, DerivedGroups } from '@ringledger/store/state'
 import type { BrokerRequest, Caller, Ticket } from './request.ts'
-
-/** A permission that a request needs. Any one of the actions is sufficient. */
-export interface Need {
-  readonly type: ResourceType
-  /** Empty: all resources of the type, which requires a wildcard permission. */
-  readonly name: string
-  readonly actions: readonly Action[]
-  /** Shows only names, settings, offsets or statistics, which RocketMQ 4 shows to every account. */
-  readonly isMetadata?: true
-}
 
 /** What stays valid of a request after its handler has returned. */
 export type RequestOrigin = Pick<BrokerRequest, 'code' | 'ticket' | 'caller'>

@@ -1,6 +1,12 @@
 /** Whose request it is: a consumer's or a producer's, and of which consumer group and topic. */
-import { codesOfKind, groupNameProblem, RequestCode, topicNameProblem } from '@ringledger/protocol'
-import { type ClientRole, SEND_CODES } from '@ringledger/protocol/internal'
+import {
+  type ClientRole,
+  codesOfKind,
+  groupNameProblem,
+  RequestCode,
+  SEND_CODES,
+  topicNameProblem,
+} from '@ringledger/protocol'
 import type { BrokerRequest, Ticket } from './request.ts'
 
 const CONSUMING = codesOfKind('pull', 'pop', 'assignment')

@@ -4,12 +4,11 @@
  * Invariants: only the broker thread uses the context; nothing here names a class of an area.
  */
 
-import type { Clock, EventLog, Random } from '@ringledger/base'
-import type { Guard, WriteKind } from '@ringledger/base/internal'
-import type { Capability } from '@ringledger/network/internal'
+import type { Clock, EventLog, Guard, Random, WriteKind } from '@ringledger/base'
+import type { Capability } from '@ringledger/network'
 import type { UniqueIds } from '@ringledger/protocol'
+import type { NodeSettings } from '@ringledger/settings'
 import type { LiveSettings } from '../../../settings/live-settings.ts'
-import type { NodeSettings } from '../../../settings/node-settings.ts'
 import type { CorePort } from '../../../shared/core-port-api.ts'
 import type { SubscriptionGroups } from '../configs/subscription-groups.ts'
 import type { HistoryReader } from '../history/history-reader.ts'

@@ -2,12 +2,7 @@
  * Unfinished work, besides the backlog, that prevents removing a broker group. The leader's
  * services count it; followers report none.
  */
-import type {
-  BlockedKey,
-  PrefetchState,
-  ReaderProgress,
-  StatusValues,
-} from '@ringledger/protocol/internal'
+import type { BlockedKey, PrefetchState, ReaderProgress, StatusValues } from '@ringledger/protocol'
 import type { BackupStatus } from '@ringledger/tier'
 import type { AppendResult } from '../../../shared/core-port-api.ts'
 

@@ -4,7 +4,7 @@
  */
 import { addressesOf } from '@ringledger/engine/settings'
 import { ResponseCode } from '@ringledger/protocol'
-import { parsePeers } from '../../../settings/peers.ts'
+import { parsePeers } from '@ringledger/settings'
 import type { Promotion } from '../../../shared/broker-group-changes.ts'
 import type { Needs } from './context.ts'
 import { type BrokerRequest, RequestError } from './request.ts'

@@ -3,7 +3,7 @@
  * because clients compute delivery times from their own, and because heartbeats, locks and
  * retention must not expire. Invariant: a skip shortens only the waits that began before it.
  */
-import { firstNotBefore } from '@ringledger/base/internal'
+import { firstNotBefore } from '@ringledger/base'
 
 /** A message from before a forgotten skip only waits longer. */
 const MAX_SKIPS = 100_000

@@ -4,8 +4,7 @@
  * there a change takes effect in the next duty, and is saved with the tables as in Apache RocketMQ.
  */
 
-import { assert, type Clock, type ErrorCode, LedgerError } from '@ringledger/base'
-import { indivisible } from '@ringledger/base/internal'
+import { assert, type Clock, type ErrorCode, indivisible, LedgerError } from '@ringledger/base'
 import {
   encodeStateMessage,
   isHistoryRecord,

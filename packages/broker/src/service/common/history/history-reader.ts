@@ -4,7 +4,7 @@
  * lookup has succeeded with rows that cover the start of the log; all else throws a RequestError.
  */
 import type { Clock, EventLog } from '@ringledger/base'
-import { LruCache } from '@ringledger/base/internal'
+import { LruCache } from '@ringledger/base'
 import { decodeMessage, type StoredMessage } from '@ringledger/protocol'
 import type { HistoryTopic } from '@ringledger/store/state'
 import { packRunsOf, type SpanRun, spanRunsOf, withoutLost } from '@ringledger/tier/history'

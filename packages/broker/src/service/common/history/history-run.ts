@@ -2,7 +2,7 @@
  * Consecutive messages of one queue, as a lookup has returned them from the bucket. Invariant: a
  * run is never modified, so a reader may keep it after the cache has dropped it.
  */
-import { firstNotBefore } from '@ringledger/base/internal'
+import { firstNotBefore } from '@ringledger/base'
 import {
   ByteRange,
   checkMessage,

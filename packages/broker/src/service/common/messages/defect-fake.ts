@@ -1,6 +1,6 @@
 /** A defect that strikes when the broker writes a stored message again. */
-import { InjectedDefect } from '@ringledger/base/internal'
-import { MessageView } from '@ringledger/protocol/internal'
+import { InjectedDefect } from '@ringledger/base'
+import { MessageView } from '@ringledger/protocol'
 
 /** `isAffected` gets the body and the topic of the copy. The result removes the defect. */
 export function injectDefect(

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeMessage, type RemotingCommand } from '@ringledger/protocol'
 import { defaultTopicConfig } from '@ringledger/store/state'
+import type { NodeSettings } from '../../../../../settings/src/node-settings.ts'
 import {
   type Checkpoint,
   CheckpointFile,
 } from '../../../../../store/src/store/writer/checkpoint-file.ts'
-import type { NodeSettings } from '../../../settings/node-settings.ts'
 import { TestBroker } from '../../broker-agent-fake.ts'
 
 const ON = { enableLmq: true, enableMultiDispatch: true }

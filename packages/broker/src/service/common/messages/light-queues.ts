@@ -6,6 +6,7 @@
  */
 
 import { assert } from '@ringledger/base'
+import type { Properties, ReadonlyProperties } from '@ringledger/protocol'
 import {
   isRetryTopic,
   LIGHT_TOPIC_PREFIX,
@@ -13,9 +14,8 @@ import {
   ResponseCode,
   SystemTopic,
 } from '@ringledger/protocol'
-import type { Properties, ReadonlyProperties } from '@ringledger/protocol/internal'
+import { hasLightQueues, type NodeSettings } from '@ringledger/settings'
 import { LIGHT_MARK, type StateRecord } from '@ringledger/store/state'
-import { hasLightQueues, type NodeSettings } from '../../../settings/node-settings.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import { RequestError } from '../context/request.ts'
 import type { StoreView } from '../context/store-view.ts'

@@ -1,6 +1,7 @@
 /** Recognizes a message by its id, because a restored broker group reuses physical offsets. */
+
+import type { MessageView } from '@ringledger/protocol'
 import { offsetMessageIdOfHost, PropertyName } from '@ringledger/protocol'
-import type { MessageView } from '@ringledger/protocol/internal'
 
 /** An offset message id ends with the physical offset, in hexadecimal. */
 const OFFSET_DIGITS = 16

@@ -2,8 +2,9 @@
  * Apache's broker keeps its pop records as timer messages, so one scan migrates timers and pops.
  * This is what that scan needs of POP.
  */
+
+import type { MessageView } from '@ringledger/protocol'
 import { PropertyName, type StoredMessage } from '@ringledger/protocol'
-import type { MessageView } from '@ringledger/protocol/internal'
 
 /** Its offset in a revive queue is that of the last record that is finished. */
 export const REVIVE_GROUP = 'CID_RMQ_SYS_REVIVE_GROUP'

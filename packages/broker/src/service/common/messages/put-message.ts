@@ -4,8 +4,9 @@
  * message above a size limit.
  */
 
+import type { WriteKind } from '@ringledger/base'
 import { type ErrorCode, LedgerError } from '@ringledger/base'
-import type { WriteKind } from '@ringledger/base/internal'
+import type { MessageCopy, MessageView, Properties, ReadonlyProperties } from '@ringledger/protocol'
 import {
   encodeMessage,
   formatProperties,
@@ -19,12 +20,6 @@ import {
   ResponseCode,
   SystemTopic,
 } from '@ringledger/protocol'
-import type {
-  MessageCopy,
-  MessageView,
-  Properties,
-  ReadonlyProperties,
-} from '@ringledger/protocol/internal'
 import type { AppendResult } from '../../../shared/core-port-api.ts'
 import type { Needs } from '../context/context.ts'
 import { RequestError } from '../context/request.ts'

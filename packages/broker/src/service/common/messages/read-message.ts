@@ -1,5 +1,5 @@
 /** Reads stored messages by physical offset or through a consume queue unit. */
-import { rethrowIfBroken } from '@ringledger/base/internal'
+import { rethrowIfBroken } from '@ringledger/base'
 import {
   ByteRange,
   equalBytes,

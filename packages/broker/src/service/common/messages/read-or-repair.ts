@@ -5,11 +5,11 @@
  */
 
 import type { Clock } from '@ringledger/base'
-import { rethrowIfBroken } from '@ringledger/base/internal'
+import { rethrowIfBroken } from '@ringledger/base'
 import type { ConsumeQueueUnit } from '@ringledger/protocol'
-import { MessageView } from '@ringledger/protocol/internal'
+import { MessageView } from '@ringledger/protocol'
+import { isAlone } from '@ringledger/settings'
 import { orWhenCorrupt, rethrowIfPending } from '@ringledger/store'
-import { isAlone } from '../../../settings/node-settings.ts'
 import type { Needs } from '../context/context.ts'
 import { type QueueView, unitOf } from '../context/store-view.ts'
 import { type Allocate, isOfQueue } from './read-message.ts'

@@ -3,8 +3,8 @@
  * queue in its properties.
  */
 
+import type { MessageView } from '@ringledger/protocol'
 import { isRetryTopic, PropertyName } from '@ringledger/protocol'
-import type { MessageView } from '@ringledger/protocol/internal'
 import { waitingRemovedBelow } from '@ringledger/store/state'
 import type { Needs } from '../context/context.ts'
 

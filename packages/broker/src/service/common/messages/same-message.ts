@@ -5,8 +5,8 @@
  * message in everything that its producer chose, except the queue.
  */
 
+import type { ReadonlyProperties } from '@ringledger/protocol'
 import { PropertyName } from '@ringledger/protocol'
-import type { ReadonlyProperties } from '@ringledger/protocol/internal'
 
 /** Queue, born time and born host are left out: they change between the attempts of one send. */
 export interface MessageContent {

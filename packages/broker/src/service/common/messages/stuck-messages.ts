@@ -6,15 +6,16 @@
  */
 
 import type { Clock, EventLog } from '@ringledger/base'
-import { type Guard, indivisible } from '@ringledger/base/internal'
-import { offsetMessageIdOfHost, ResponseCode } from '@ringledger/protocol'
+import { type Guard, indivisible } from '@ringledger/base'
 import {
   BACKGROUND_WORK,
   type BackgroundWork,
   type MessageView,
+  offsetMessageIdOfHost,
+  ResponseCode,
   type StatusValues,
   type StuckMessage,
-} from '@ringledger/protocol/internal'
+} from '@ringledger/protocol'
 import type { MetricSamples } from '../../../metrics/samples.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import { invalid, RequestError } from '../context/request.ts'

@@ -4,8 +4,8 @@
  */
 import type { Clock } from '@ringledger/base'
 import { type RemotingCommand, ResponseCode } from '@ringledger/protocol'
+import { type Deadlined, DeadlineHeap } from '../../../shared/collections/deadline-heap.ts'
 import type { CorePort } from '../../../shared/core-port-api.ts'
-import { type Deadlined, DeadlineHeap } from '../../../shared/deadline-heap.ts'
 import { requestFrame } from '../../../shared/response-frames.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Connections } from './connections.ts'

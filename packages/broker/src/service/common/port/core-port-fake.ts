@@ -4,8 +4,13 @@
  * the core thread.
  */
 
-import { type Clock, DiskLevel, type ErrorCode } from '@ringledger/base'
-import { hasSpaceFor, type WriteKind } from '@ringledger/base/internal'
+import {
+  type Clock,
+  DiskLevel,
+  type ErrorCode,
+  hasSpaceFor,
+  type WriteKind,
+} from '@ringledger/base'
 import type { MembershipChange } from '@ringledger/consensus'
 import type { RaftGroupView } from '@ringledger/engine/internal'
 import {

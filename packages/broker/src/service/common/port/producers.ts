@@ -6,8 +6,7 @@
  */
 
 import { hash } from 'node:crypto'
-import { assert } from '@ringledger/base'
-import { LIMITS } from '@ringledger/base/internal'
+import { assert, LIMITS } from '@ringledger/base'
 import type { Caller } from '../context/request.ts'
 import type { Member } from './connections.ts'
 

@@ -2,9 +2,9 @@
  * Counts and limits what one topic, consumer group or user sends or receives on this replica. The
  * fast path shares the meters of sends. Invariant: a meter without limits never throttles.
  */
-import { spend } from '@ringledger/base/internal'
-import { type MeterCounts, QUOTA_BURST_MS, type SendMeters } from '@ringledger/hot-path/internal'
-import type { QuotaOutcome } from '@ringledger/protocol/internal'
+import { spend } from '@ringledger/base'
+import { type MeterCounts, QUOTA_BURST_MS, type SendMeters } from '@ringledger/hot-path'
+import type { QuotaOutcome } from '@ringledger/protocol'
 import { type Direction, NO_LIMITS, type QuotaLimits } from '@ringledger/store/state'
 import type { SubjectKind } from '../../../shared/throttling.ts'
 

@@ -3,7 +3,7 @@
  * meter is returned only with the limits of the replicated state; that of a deleted subject is
  * dropped, so their number is bounded.
  */
-import type { SendMeters } from '@ringledger/hot-path/internal'
+import type { SendMeters } from '@ringledger/hot-path'
 import { isRetryTopic } from '@ringledger/protocol'
 import {
   DEFAULT_USER,

@@ -1,6 +1,11 @@
 /** Samples the meters, and reports them to `mqadmin quotas`, `doctor` and the metrics. */
-import { extInt, RequestCode } from '@ringledger/protocol'
-import { QUOTA_OUTCOMES, type QuotaReport, type QuotaUsage } from '@ringledger/protocol/internal'
+import {
+  extInt,
+  QUOTA_OUTCOMES,
+  type QuotaReport,
+  type QuotaUsage,
+  RequestCode,
+} from '@ringledger/protocol'
 import { DEFAULT_USER, NO_LIMITS, quotaLimitsOf } from '@ringledger/store/state'
 import type { MetricSamples } from '../../../metrics/samples.ts'
 import type { BrokerService } from '../context/broker-service.ts'

@@ -4,7 +4,7 @@
  * stops serving, because its message is committed.
  */
 import type { Clock, Random } from '@ringledger/base'
-import { MAX_QUOTA_DELAY_MS, QUOTA_STEP_MS } from '@ringledger/hot-path/internal'
+import { MAX_QUOTA_DELAY_MS, QUOTA_STEP_MS } from '@ringledger/hot-path'
 import { isRetryTopic, ResponseCode } from '@ringledger/protocol'
 import type { StateRecord, TopicConfig } from '@ringledger/store/state'
 import { DelayedResponses, overQuotaRemark } from '../../../shared/throttling.ts'

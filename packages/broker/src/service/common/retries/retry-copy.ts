@@ -4,6 +4,7 @@
  * `packages/broker/testdata/retries` has the resulting bytes.
  */
 
+import type { MessageCopy, MessageView } from '@ringledger/protocol'
 import {
   isDlqTopic,
   isRetryTopic,
@@ -12,7 +13,6 @@ import {
   offsetMessageIdOfHost,
   retryTopicOf,
 } from '@ringledger/protocol'
-import type { MessageCopy, MessageView } from '@ringledger/protocol/internal'
 import { addToCount, countIn } from '../../../shared/counts.ts'
 import type { Needs } from '../context/context.ts'
 import { encodeCopy, tryEncodeCopy } from '../messages/put-message.ts'

@@ -3,9 +3,10 @@
  * log such a failure, and a consumer group without offsets shows no lag. Access control keeps its
  * own rejections, so that a client without a user cannot fill this table.
  */
+
+import { GrpcCode, type Status, statusOf } from '@ringledger/grpc'
+import type { ConsumerLimit, RejectedClient, RejectionCause } from '@ringledger/protocol'
 import { isSystemGroup, ResponseCode } from '@ringledger/protocol'
-import type { ConsumerLimit, RejectedClient, RejectionCause } from '@ringledger/protocol/internal'
-import { GrpcCode, type Status, statusOf } from '../../../shared/grpc/status.ts'
 import { clientRoleOf, validNames } from '../context/client-subject.ts'
 import { RecentRejections } from '../context/recent-rejections.ts'
 import type { Response, Ticket } from '../context/request.ts'

@@ -11,8 +11,8 @@ import {
   RequestCode,
   ResponseCode,
   requestName,
+  SEND_CODES,
 } from '@ringledger/protocol'
-import { SEND_CODES } from '@ringledger/protocol/internal'
 import { bucketOf } from '@ringledger/store/shared'
 import { Histogram } from 'sharedarraybuffer-ringbuffer'
 import {

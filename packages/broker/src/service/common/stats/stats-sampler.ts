@@ -2,8 +2,9 @@
  * Takes the samples from which the statistics of the last minute, hour and day are made, and keeps
  * the throughput of the last hour for the console's charts.
  */
+
+import type { ThroughputSample } from '@ringledger/protocol'
 import { jsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
-import type { ThroughputSample } from '@ringledger/protocol/internal'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { Handler, Needs } from '../context/context.ts'
 import { STEP_ITEMS } from './sample-labels.ts'

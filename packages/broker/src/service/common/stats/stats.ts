@@ -4,8 +4,8 @@
  * count only in the broker's totals), and a counter that is unchanged for a day is dropped.
  */
 
-import { LIMITS, maxOf } from '@ringledger/base/internal'
-import { splitTopicGroup } from '@ringledger/protocol/internal'
+import { LIMITS, maxOf } from '@ringledger/base'
+import { splitTopicGroup } from '@ringledger/protocol'
 import { MESSAGE_SIZE_BOUNDS } from '@ringledger/store/shared'
 import { TRANSACTION_TIME_BOUNDS } from '../../../metrics/bounds.ts'
 import { DayTotals } from './day-totals.ts'

@@ -6,9 +6,8 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import type { Clock } from '@ringledger/base'
-import { LIMITS } from '@ringledger/base/internal'
-import { isWriteable } from '@ringledger/protocol'
-import { type AbsentBrokers, sqsTopicOf } from '@ringledger/protocol/internal'
+import { LIMITS } from '@ringledger/base'
+import { type AbsentBrokers, isWriteable, sqsTopicOf } from '@ringledger/protocol'
 import type { StateRecord } from '@ringledger/store/state'
 import type { ClusterResponses, TopicRoute } from '../../../shared/cluster-questions.ts'
 import type { BrokerService } from '../context/broker-service.ts'

@@ -9,8 +9,8 @@ import {
   TopicPerm,
   topicNameProblem,
 } from '@ringledger/protocol'
+import type { NodeSettings } from '@ringledger/settings'
 import { defaultTopicConfig, type TopicConfig } from '@ringledger/store/state'
-import type { NodeSettings } from '../../../settings/node-settings.ts'
 import type { Needs } from '../context/context.ts'
 import { invalid } from '../context/request.ts'
 

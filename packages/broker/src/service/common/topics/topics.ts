@@ -3,7 +3,7 @@
  * creation on demand. Invariants: a topic is published only after its record is applied here;
  * concurrent requests for the same new topic propose one record.
  */
-import type { KeyRoute } from '@ringledger/hot-path/internal'
+import type { KeyRoute } from '@ringledger/hot-path'
 import {
   isForbiddenToSend,
   isRetryTopic,
@@ -12,6 +12,7 @@ import {
   TopicPerm,
   topicNameProblem,
 } from '@ringledger/protocol'
+import type { NodeSettings } from '@ringledger/settings'
 import { topicPrefixHash } from '@ringledger/store/shared'
 import {
   defaultTopicConfig,
@@ -23,7 +24,6 @@ import {
   type StateRecord,
   type TopicConfig,
 } from '@ringledger/store/state'
-import type { NodeSettings } from '../../../settings/node-settings.ts'
 import type { CorePort } from '../../../shared/core-port-api.ts'
 import type { BrokerService } from '../context/broker-service.ts'
 import type { BrokerReport } from '../context/report.ts'

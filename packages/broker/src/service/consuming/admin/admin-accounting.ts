@@ -1,13 +1,14 @@
 /** GET_MESSAGE_ACCOUNTING: what became of the messages that a consumer group has not consumed. */
 
-import { RequestCode, requireExt } from '@ringledger/protocol'
 import {
   type Expiry,
   isExpiringSoon,
   MAX_LISTED_TOPICS,
+  RequestCode,
+  requireExt,
   type TopicAccounting,
   unconsumedIn,
-} from '@ringledger/protocol/internal'
+} from '@ringledger/protocol'
 import { metadataNeed, topicNeed } from '../../common/context/authorize.ts'
 import { jsonResponse, Lazy } from '../../common/context/sliced-json.ts'
 import { loaded, type Steps } from '../../common/context/sliced-requests.ts'

@@ -6,22 +6,22 @@
 
 import {
   extBool,
+  isReaderName,
   jsonBody,
   RequestCode,
   ResponseCode,
   requireExt,
   type SubscriptionData,
 } from '@ringledger/protocol'
-import { isReaderName } from '@ringledger/protocol/internal'
-import { ownAddress } from '../../../shared/own-host.ts'
+import { ownAddress } from '../../../shared/addresses/own-host.ts'
 import { oncePerClient } from '../../common/context/once-per-client.ts'
 import { RequestError } from '../../common/context/request.ts'
 import { jsonResponse, Lazy } from '../../common/context/sliced-json.ts'
 import type { Member } from '../../common/port/connections.ts'
 import { isDeletedGroup } from '../backlog/deleted-groups.ts'
 import type { AnyHandler, Handler, Needs, SlicedHandler } from '../context.ts'
-import { mixedSubscriptions } from '../groups/mixed-subscriptions.ts'
-import type { Subscription } from '../groups/subscription.ts'
+import { mixedSubscriptions } from '../groups/members/mixed-subscriptions.ts'
+import type { Subscription } from '../groups/members/subscription.ts'
 
 export function subscriptionData(subscription: Subscription): SubscriptionData {
   return {

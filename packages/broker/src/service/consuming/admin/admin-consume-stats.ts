@@ -3,21 +3,22 @@
  * time spans (303), and relative to other consumer groups (308).
  */
 
-import { pushAll } from '@ringledger/base/internal'
+import { pushAll } from '@ringledger/base'
 import {
   extBool,
   jsonBody,
   type MessageQueue,
   type OffsetWrapper,
   objectKeyMap,
+  orderLevelOf,
   RequestCode,
   ResponseCode,
   requireExt,
   retryTopicOf,
+  sqsTopicOf,
 } from '@ringledger/protocol'
-import { orderLevelOf, sqsTopicOf } from '@ringledger/protocol/internal'
 import type { TopicConfig } from '@ringledger/store/state'
-import { ownAddress } from '../../../shared/own-host.ts'
+import { ownAddress } from '../../../shared/addresses/own-host.ts'
 import { messageQueue } from '../../common/context/change-responses.ts'
 import { RequestError } from '../../common/context/request.ts'
 import { jsonResponse, Lazy } from '../../common/context/sliced-json.ts'

@@ -15,7 +15,11 @@ import {
   retryTopicOf,
   type SubscriptionGroupConfig,
 } from '@ringledger/protocol'
-import { asPermanent, type StateRecord } from '@ringledger/store/state'
+import {
+  asPermanent,
+  requestedConsumerGroupConfig,
+  type StateRecord,
+} from '@ringledger/store/state'
 import { pageOf } from '../../common/configs/admin-page.ts'
 import {
   attributeChangeOf,
@@ -23,7 +27,6 @@ import {
   GROUP_RULES,
 } from '../../common/configs/admin-topic-attributes.ts'
 import { listInBody } from '../../common/configs/body-list.ts'
-import { requestedConsumerGroupConfig } from '../../common/configs/requested-configs.ts'
 import { checkSqsQueue } from '../../common/configs/sqs-configs.ts'
 import {
   applied,
@@ -53,8 +56,8 @@ import {
   checkGroupDeletion,
   checkOrderLevel,
   type OrderLevelContext,
-} from '../groups/order-level.ts'
-import { copiedModesIn, requestModesIn } from '../groups/request-mode.ts'
+} from '../groups/members/order-level.ts'
+import { copiedModesIn, requestModesIn } from '../groups/members/request-mode.ts'
 import { hasOtherUser, noteGroupDeletion } from '../groups/retry-owners.ts'
 
 const MAX_GROUPS_PER_REQUEST = 10_000

@@ -7,13 +7,13 @@ import {
   extBool,
   extInt,
   extLong,
+  isReaderName,
   jsonBody,
   objectKeyMap,
   RequestCode,
   ResponseCode,
   requireExt,
 } from '@ringledger/protocol'
-import { isReaderName } from '@ringledger/protocol/internal'
 import { orWhenPending } from '@ringledger/store'
 import {
   confirmLeadership,
@@ -32,7 +32,7 @@ import { mayFilter } from '../backlog/message-accounting.ts'
 import { consumedTopics } from '../backlog/sources.ts'
 import { requireKnownPops } from '../backlog/unconsumed.ts'
 import type { AnyHandler, Handler, Needs, SlicedHandler } from '../context.ts'
-import { broadcastingDoubt, requireOffsetsOnBroker } from '../groups/broadcasting.ts'
+import { broadcastingDoubt, requireOffsetsOnBroker } from '../groups/offsets/broadcasting.ts'
 import {
   dropPassed,
   leftBehind,

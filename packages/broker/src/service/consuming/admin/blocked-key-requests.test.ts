@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Capability } from '@ringledger/network/internal'
+import { Capability } from '@ringledger/network'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
 import { bodiesOf, failOver, keyLeader, popKeys, setLevel } from '../pop/order/key-client-fake.ts'
 import { ack, changeTimeRequest, pop, poppedIn, popRequest } from '../pop/pop-client-fake.ts'

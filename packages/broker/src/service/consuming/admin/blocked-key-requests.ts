@@ -3,20 +3,11 @@
  * message releases its key only after its dead letter has committed.
  */
 
+import type { Need } from '@ringledger/acl'
+import type { BlockedKey, BlockedKeys, BlockingMessage, FullWindow } from '@ringledger/protocol'
 import { extInt, extLong, RequestCode, ResponseCode, requireExt } from '@ringledger/protocol'
-import type {
-  BlockedKey,
-  BlockedKeys,
-  BlockingMessage,
-  FullWindow,
-} from '@ringledger/protocol/internal'
 import type { AppendResult } from '../../../shared/core-port-api.ts'
-import {
-  consumerGroupNeed,
-  metadataNeed,
-  type Need,
-  topicNeed,
-} from '../../common/context/authorize.ts'
+import { consumerGroupNeed, metadataNeed, topicNeed } from '../../common/context/authorize.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import { requireServing } from '../../common/context/change-responses.ts'
 import type { Unnamed } from '../../common/context/open-work.ts'
@@ -33,14 +24,14 @@ import { physicalOffsetAt } from '../../common/messages/queue-reader.ts'
 import { isLiteQueue } from '../../common/topics/lite-names.ts'
 import { poppedTopicOf } from '../../common/topics/pop-retry-topics.ts'
 import type { ConsumingContext, SlicedHandler } from '../context.ts'
-import type { PoppedQueue } from '../pop/checkpoint.ts'
+import type { PoppedQueue } from '../pop/model/checkpoint.ts'
+import { ORDERED_QUEUE_ID } from '../pop/model/receipt.ts'
 import { blockedKeysOf, fullWindowOf, withNames } from '../pop/order/blocked-keys.ts'
 import { KeyWindow } from '../pop/order/key-window.ts'
 import { keyOfName } from '../pop/order/message-key.ts'
 import type { Head, OrderWindow } from '../pop/order/window.ts'
 import type { Windows } from '../pop/order/windows.ts'
 import type { PopService } from '../pop/pop-service.ts'
-import { ORDERED_QUEUE_ID } from '../pop/receipt.ts'
 import { sendBack } from '../pull/send-back.ts'
 
 const DEFAULT_LISTED = 100

@@ -1,12 +1,12 @@
 /** The consumers' part of the runtime statistics. */
 
-import { type LimitUsage, usageOf } from '@ringledger/base/internal'
-import type { IdleConsumer, SameClientId, StatusValues } from '@ringledger/protocol/internal'
+import { type LimitUsage, usageOf } from '@ringledger/base'
+import type { IdleConsumer, SameClientId, StatusValues } from '@ringledger/protocol'
 import { STATIC_EPOCH } from '@ringledger/store/state'
 import type { Steps } from '../../common/context/sliced-requests.ts'
 import type { ConsumingContext, Needs } from '../context.ts'
-import { mixedSubscriptions } from '../groups/mixed-subscriptions.ts'
-import { sameClientIdIn } from '../groups/same-client-ids.ts'
+import { mixedSubscriptions } from '../groups/members/mixed-subscriptions.ts'
+import { sameClientIdIn } from '../groups/members/same-client-ids.ts'
 
 const MAX_MIXED_GROUPS = 200
 const MAX_SAME_IDS = 50

@@ -3,8 +3,8 @@
  * its consumer group reads, and is rejected if the consumers would never read it there.
  */
 
+import type { MessageView } from '@ringledger/protocol'
 import { isRetryTopic, PropertyName, ResponseCode, retryTopicOf } from '@ringledger/protocol'
-import type { MessageView } from '@ringledger/protocol/internal'
 import { messagesWithKey } from '@ringledger/store'
 import { invalid, RequestError } from '../../common/context/request.ts'
 import { encodeRetry } from '../../common/retries/retry-copy.ts'

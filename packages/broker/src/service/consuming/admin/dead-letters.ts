@@ -9,11 +9,11 @@ import {
   extInt,
   extLong,
   jsonBody,
+  MessageView,
   RequestCode,
   ResponseCode,
   requireExt,
 } from '@ringledger/protocol'
-import { MessageView } from '@ringledger/protocol/internal'
 import {
   isCount,
   lengthOf,

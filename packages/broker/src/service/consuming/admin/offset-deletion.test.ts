@@ -1,7 +1,7 @@
 /** What a deletion or a clone of offsets does with retries and open pops. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Capability } from '@ringledger/network/internal'
+import { Capability } from '@ringledger/network'
 import { RequestCode as Code, decodeMessage } from '@ringledger/protocol'
 import { decodeStateRecord, encodeStateMessage } from '@ringledger/store/state'
 import { failOver, keyLeader, popKeys, setLevel } from '../pop/order/key-client-fake.ts'

@@ -4,7 +4,7 @@
  * one that a failover has interrupted.
  */
 
-import { Capability } from '@ringledger/network/internal'
+import { Capability } from '@ringledger/network'
 import {
   extBool,
   groupNameProblem,
@@ -27,7 +27,7 @@ import { accountOf } from '../backlog/message-accounting.ts'
 import { consumedTopics } from '../backlog/sources.ts'
 import { requireKnownPops } from '../backlog/unconsumed.ts'
 import type { AnyHandler, ConsumingContext, SlicedHandler } from '../context.ts'
-import { FOR_OFFSET_DELETION } from '../groups/presence.ts'
+import { FOR_OFFSET_DELETION } from '../groups/members/presence.ts'
 import { ownRetryTopicDeletion } from './admin-consumer-group.ts'
 
 const TOO_OLD =

@@ -1,6 +1,6 @@
 /** QUERY_CONSUME_QUEUE (321): a queue's units, and which of them a consumer group's tags match. */
 
-import { pushAll } from '@ringledger/base/internal'
+import { pushAll } from '@ringledger/base'
 import { extInt, extLong, ResponseCode, requireExt } from '@ringledger/protocol'
 import { RequestError } from '../../common/context/request.ts'
 import { jsonResponse, Lazy } from '../../common/context/sliced-json.ts'

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { seededRandom } from '@ringledger/base'
-import { RequestCode } from '@ringledger/protocol'
-import { BrokerStatus, REGULAR_FIELDS } from '@ringledger/protocol/internal'
+import { BrokerStatus, REGULAR_FIELDS, RequestCode } from '@ringledger/protocol'
 import { grpcLeader, oneMessage, postCall, receiving } from '../../grpc/grpc-client-fake.ts'
 
 const SETTINGS = { autoCreateSubscriptionGroup: false, maxMessageSize: 1_024 }

@@ -1,8 +1,9 @@
 /** The lasting rejections in the broker's status, with the setting that causes each, if one does. */
+
+import type { RejectedClient, RejectionCause } from '@ringledger/protocol'
 import { isReadable, isWriteable } from '@ringledger/protocol'
-import type { RejectedClient, RejectionCause } from '@ringledger/protocol/internal'
 import type { ConsumingContext } from '../context.ts'
-import { BROADCASTING } from '../groups/consumer-groups.ts'
+import { BROADCASTING } from '../groups/members/consumer-groups.ts'
 
 export function lastingRejections(context: ConsumingContext): RejectedClient[] {
   return context.stats.rejectedClients.lasting(context.clock.monotonicMs()).map((rejected) => {

@@ -4,7 +4,7 @@
  * with `Get` on the cluster.
  */
 
-import { pushAll } from '@ringledger/base/internal'
+import { pushAll } from '@ringledger/base'
 import {
   dlqTopicOf,
   extBool,

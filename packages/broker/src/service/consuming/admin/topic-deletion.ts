@@ -23,7 +23,7 @@ import { checkTopicName } from '../../common/topics/system-topics.ts'
 import { carryCounts } from '../backlog/message-accounting.ts'
 import type { ConsumingContext, Needs, SlicedHandler } from '../context.ts'
 import { queuesBelow } from '../groups/lite-queues.ts'
-import { PULL, requestModeOf, withRequestMode } from '../groups/request-mode.ts'
+import { PULL, requestModeOf, withRequestMode } from '../groups/members/request-mode.ts'
 import {
   hasOpenRetries,
   hasOtherUser,

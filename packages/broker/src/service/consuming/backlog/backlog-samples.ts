@@ -1,7 +1,6 @@
 /** The metrics of consumer lag and of the message accounting, in one pass over their sources. */
 
-import { isSystemGroup } from '@ringledger/protocol'
-import { type Expiry, unconsumedIn } from '@ringledger/protocol/internal'
+import { type Expiry, isSystemGroup, unconsumedIn } from '@ringledger/protocol'
 import type { MetricSamples } from '../../../metrics/samples.ts'
 import { isDeletedGroup } from './deleted-groups.ts'
 import { earlierExpiry } from './expiry.ts'

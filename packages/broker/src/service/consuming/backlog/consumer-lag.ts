@@ -4,8 +4,7 @@
  * waits in the schedule topic. Invariant: these functions read no message from the log, except for
  * the bounded step of `refreshLag`.
  */
-import { isRetryTopic } from '@ringledger/protocol'
-import { sqsTopicOf } from '@ringledger/protocol/internal'
+import { isRetryTopic, sqsTopicOf } from '@ringledger/protocol'
 import type { GroupQueue, OpenCheckpoint } from '../../common/context/open-work.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import type { Needs } from '../context.ts'

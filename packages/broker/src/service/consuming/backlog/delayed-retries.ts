@@ -5,8 +5,7 @@
  * when a report first needs it. Invariants: nothing is read while nobody asks for lag; one step
  * takes about a millisecond; memory is bounded.
  */
-import { assert } from '@ringledger/base'
-import { maxOf } from '@ringledger/base/internal'
+import { assert, maxOf } from '@ringledger/base'
 import { decodeMessage, isRetryTopic, PropertyName, SystemTopic } from '@ringledger/protocol'
 import type { ReadWait } from '@ringledger/store'
 import { carriedMarkOf, type StateRecord, waitingRemovedBelow } from '@ringledger/store/state'

@@ -1,5 +1,5 @@
 /** How long retention still keeps a consumer group's unconsumed messages. */
-import type { Expiry } from '@ringledger/protocol/internal'
+import type { Expiry } from '@ringledger/protocol'
 import { historyRetentionMs, retentionMs, type TopicConfig } from '@ringledger/store/state'
 import type { QueueView } from '../../common/context/store-view.ts'
 import type { Needs } from '../context.ts'

@@ -4,7 +4,7 @@ import { RequestCode as Code, parseJsonBody, ResponseCode } from '@ringledger/pr
 import { exposition } from '../../../metrics/exposition.ts'
 import { joinPieces } from '../../../metrics/samples.ts'
 import type { TestBroker } from '../../broker-agent-fake.ts'
-import { STALE_COMMITS_MS } from '../groups/announced-resets.ts'
+import { STALE_COMMITS_MS } from '../groups/offsets/announced-resets.ts'
 import { ack, pop, popLeader } from '../pop/pop-client-fake.ts'
 import { commit, must, produce, subscribe } from '../timeline/timeline-client-fake.ts'
 

@@ -4,8 +4,8 @@
  * Invariant: an unconsumed message that is stored is either waiting or stranded, for one reason.
  */
 
+import type { StrandedReason, TopicAccounting } from '@ringledger/protocol'
 import { isReadable, isRetryTopic, retryTopicOf } from '@ringledger/protocol'
-import type { StrandedReason, TopicAccounting } from '@ringledger/protocol/internal'
 import type { Count } from '@ringledger/store/state'
 import { type QueueView, queuesOf } from '../../common/context/store-view.ts'
 import { boundTopicOf, namesIn } from '../../common/topics/lite-names.ts'

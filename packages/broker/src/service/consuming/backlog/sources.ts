@@ -4,8 +4,7 @@
  * may omit some of its sources, but never adds one.
  */
 
-import { isRetryTopic, RETRY_TOPIC_PREFIX, retryTopicOf } from '@ringledger/protocol'
-import { isReaderName } from '@ringledger/protocol/internal'
+import { isReaderName, isRetryTopic, RETRY_TOPIC_PREFIX, retryTopicOf } from '@ringledger/protocol'
 import { isLightTopic } from '../../common/topics/light-topics.ts'
 import { boundTopicOf, isLiteParent, namesIn } from '../../common/topics/lite-names.ts'
 import { existingPopRetryTopics, poppedTopicOf } from '../../common/topics/pop-retry-topics.ts'

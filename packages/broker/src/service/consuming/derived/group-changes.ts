@@ -3,16 +3,21 @@
  * backlogs. Invariant: no accepted change silently drops a message or sends it to other consumers.
  */
 import { isDeepStrictEqual } from 'node:util'
-import { shellWord } from '@ringledger/base/internal'
-import { isRetryTopic, retryTopicOf } from '@ringledger/protocol'
-import { broadcastsToReaders, LANE_PROPERTY, lanePropertyOf } from '@ringledger/protocol/internal'
+import { shellWord } from '@ringledger/base'
+import {
+  broadcastsToReaders,
+  isRetryTopic,
+  LANE_PROPERTY,
+  lanePropertyOf,
+  retryTopicOf,
+} from '@ringledger/protocol'
 import { type ConsumerGroupConfig, defaultConsumerGroupConfig } from '@ringledger/store/state'
 import { requireOwnConfig } from '../../common/configs/derived-configs.ts'
 import { invalid } from '../../common/context/request.ts'
 import { existingPopRetryTopics } from '../../common/topics/pop-retry-topics.ts'
 import { type LagContext, refreshLag, topicLag } from '../backlog/consumer-lag.ts'
 import type { Needs } from '../context.ts'
-import { FOR_KEY_ORDER } from '../groups/presence.ts'
+import { FOR_KEY_ORDER } from '../groups/members/presence.ts'
 
 export type GroupChangeContext = LagContext & Needs<'consumers' | 'subscriptionGroups'>
 

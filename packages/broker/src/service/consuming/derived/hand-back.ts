@@ -2,8 +2,9 @@
  * Decides what becomes of the messages that a closed lane has left. Invariant: a message that the
  * baseline subscribes to waits in the lane until the baseline has a recipient for it.
  */
+
+import type { MessageView } from '@ringledger/protocol'
 import { PropertyName } from '@ringledger/protocol'
-import type { MessageView } from '@ringledger/protocol/internal'
 import { deadLetterTarget } from '../../common/retries/retry-writer.ts'
 import { poppedTopicOf } from '../../common/topics/pop-retry-topics.ts'
 import {
@@ -12,7 +13,7 @@ import {
   type Recipient,
   recipientOf,
 } from '../groups/lane-recipient.ts'
-import type { Convert } from '../pop/moves.ts'
+import type { Convert } from '../pop/redelivery/moves.ts'
 
 /** `topic`: the one of all messages in the queue; undefined for the lane's pull retry topic. */
 export function handBackOf(

@@ -5,6 +5,7 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import { isReadable, isRetryTopic, retryTopicOf } from '@ringledger/protocol'
+import { isPlain } from '@ringledger/settings'
 import {
   isOpenSpan,
   type LaneChange,
@@ -15,14 +16,13 @@ import {
   type TopicConfig,
 } from '@ringledger/store/state'
 import type { MetricSamples } from '../../../metrics/samples.ts'
-import { isPlain } from '../../../settings/node-settings.ts'
 import { laneConfigOf } from '../../common/configs/derived-configs.ts'
 import type { GroupQueue } from '../../common/context/open-work.ts'
 import { queuesOf } from '../../common/context/store-view.ts'
 import type { TermService } from '../../common/context/term.ts'
 import { existingPopRetryTopics } from '../../common/topics/pop-retry-topics.ts'
 import type { ConsumingContext } from '../context.ts'
-import { derivedStartOf } from '../groups/initial-offsets.ts'
+import { derivedStartOf } from '../groups/offsets/initial-offsets.ts'
 import type { PopService } from '../pop/pop-service.ts'
 import { handBackOf } from './hand-back.ts'
 import { Sweep } from './sweep.ts'

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ALL_CAPABILITIES, Capability } from '@ringledger/network/internal'
-import { RequestCode, ResponseCode } from '@ringledger/protocol'
-import { MessageView } from '@ringledger/protocol/internal'
+import { ALL_CAPABILITIES, Capability } from '@ringledger/network'
+import { MessageView, RequestCode, ResponseCode } from '@ringledger/protocol'
 import {
   decodeStateRecord,
   defaultTopicConfig,

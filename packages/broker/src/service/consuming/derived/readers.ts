@@ -5,14 +5,15 @@
  * consumer group follow the slowest reader that is connected, so every report shows that lag.
  */
 import { hash } from 'node:crypto'
-import { LIMITS } from '@ringledger/base/internal'
-import { isRetryTopic, ResponseCode } from '@ringledger/protocol'
+import { LIMITS } from '@ringledger/base'
 import {
+  isRetryTopic,
   publicNameOf,
   READER_ID_LENGTH,
   type ReaderProgress,
+  ResponseCode,
   readerNameOf,
-} from '@ringledger/protocol/internal'
+} from '@ringledger/protocol'
 import { queueCountOf, type StateRecord, type TopicConfig } from '@ringledger/store/state'
 import type { MetricSamples } from '../../../metrics/samples.ts'
 import type { GroupQueue } from '../../common/context/open-work.ts'
@@ -21,9 +22,9 @@ import type { OnChange } from '../../common/context/state-changes.ts'
 import type { TermService } from '../../common/context/term.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import type { ConsumingContext } from '../context.ts'
-import { requireOffsetCapacity } from '../groups/consumer-offset.ts'
-import type { InitialOffsets } from '../groups/initial-offsets.ts'
-import { POLLING_MS } from '../groups/presence.ts'
+import { POLLING_MS } from '../groups/members/presence.ts'
+import { requireOffsetCapacity } from '../groups/offsets/consumer-offset.ts'
+import type { InitialOffsets } from '../groups/offsets/initial-offsets.ts'
 import { Sweep } from './sweep.ts'
 
 const MAX_READERS = LIMITS.broadcastReaders.capacity

@@ -2,8 +2,9 @@
  * What progress, accounting and timelines say about derived consumer groups. Invariant: an offset
  * that has passed a message which the other side may have owned proves no delivery.
  */
+
+import type { DerivedReport } from '@ringledger/protocol'
 import { isRetryTopic } from '@ringledger/protocol'
-import type { DerivedReport } from '@ringledger/protocol/internal'
 import { isOpenSpan, laneValueOf, spanAt } from '@ringledger/store/state'
 import type { StateView } from '../../common/context/store-view.ts'
 import type { Needs } from '../context.ts'

@@ -11,17 +11,17 @@
 import {
   decodeCommand,
   jsonBody,
+  PULL_CODES,
   PullSysFlag,
   RequestCode,
   ResponseCode,
 } from '@ringledger/protocol'
-import { PULL_CODES } from '@ringledger/protocol/internal'
-import { hostIn } from '../../../shared/forwarded-address.ts'
+import { hostIn } from '../../../shared/addresses/forwarded-address.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import type { HandlerOf } from '../../common/context/context.ts'
 import type { BrokerRequest, Response } from '../../common/context/request.ts'
 import type { Needs } from '../context.ts'
-import { BROADCASTING } from '../groups/consumer-groups.ts'
+import { BROADCASTING } from '../groups/members/consumer-groups.ts'
 import { QUERY_NOT_FOUND } from '../pull/message-query.ts'
 
 /** Java consumers before 5.0 rebalance on every notification, later ones once a second. */

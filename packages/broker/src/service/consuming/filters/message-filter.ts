@@ -2,7 +2,7 @@
  * Compiles and caches the SQL92 filters of subscriptions. Heartbeats and some pulls repeat the same
  * expression, so it is parsed only once.
  */
-import { setNewest } from '@ringledger/base/internal'
+import { setNewest } from '@ringledger/base'
 import { ByteRange, findProperty, msgPropertiesRange, parseProperties } from '@ringledger/protocol'
 import { passes } from './evaluate.ts'
 import type { Expression, Property } from './expression.ts'

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { defaultConsumerGroupConfig, defaultTopicConfig } from '@ringledger/store/state'
 import { TestBroker } from '../../broker-agent-fake.ts'
-import { share } from './assignment.ts'
+import { share } from './members/assignment.ts'
 
 function leader(t: { after(callback: () => void): void }, settings: object = {}): TestBroker {
   const broker = new TestBroker(settings).lead()

@@ -9,7 +9,7 @@ import type { ConsumerGroupConfig, StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import { hasOtherUser } from '../../common/topics/retry-users.ts'
 import type { Needs } from '../context.ts'
-import { retryTopicConfig } from './retry-topics.ts'
+import { retryTopicConfig } from './members/retry-topics.ts'
 
 export const GROUP_EXPIRY_MS = 3_600_000
 const CHECK_MS = 60_000

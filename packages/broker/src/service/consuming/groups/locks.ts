@@ -2,8 +2,7 @@
  * Queue locks of orderly consumers, in the leader's memory; `locks` persists them in the
  * log. Invariant: at most one client of a consumer group holds an unexpired lock on a queue.
  */
-import { assert } from '@ringledger/base'
-import { LIMITS } from '@ringledger/base/internal'
+import { assert, LIMITS } from '@ringledger/base'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 
 export interface LockedQueue {

@@ -2,7 +2,7 @@
  * Knows the topics of SQS queues, and stores each queue's first offsets before anyone receives from
  * it. Reports then count its backlog, and an older release starts at its first message too.
  */
-import { sqsTopicOf } from '@ringledger/protocol/internal'
+import { sqsTopicOf } from '@ringledger/protocol'
 import type { ConsumerGroupConfig, StateRecord } from '@ringledger/store/state'
 import type { TermService } from '../../common/context/term.ts'
 import type { Needs } from '../context.ts'

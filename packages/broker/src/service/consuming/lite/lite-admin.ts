@@ -23,7 +23,7 @@ import {
 } from '../../common/topics/lite-names.ts'
 import type { AnyHandler, Handler, Needs, SlicedHandler } from '../context.ts'
 import { isSubscribedTo, queuesBelow } from '../groups/lite-queues.ts'
-import { checkLiteConsumerGroup } from '../pop/ack-request.ts'
+import { checkLiteConsumerGroup } from '../pop/model/ack-request.ts'
 import { topicMissing } from '../pull/pull-request.ts'
 
 const MAX_RETURNED = 10_000

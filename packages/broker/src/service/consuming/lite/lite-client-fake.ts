@@ -1,7 +1,7 @@
 /** Lite topic clients for tests: the parent topic is `P`, and its consumer group is `G`. */
 import assert from 'node:assert/strict'
 import { decodeMessage } from '@ringledger/protocol'
-import type { NodeSettings } from '../../../settings/node-settings.ts'
+import type { NodeSettings } from '@ringledger/settings'
 import { TestBroker, type TestRequest } from '../../broker-agent-fake.ts'
 
 const ON = { enableLmq: true, enableMultiDispatch: true }

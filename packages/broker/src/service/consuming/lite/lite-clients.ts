@@ -3,13 +3,12 @@
  * a subscribed queue reports its messages; the number of subscriptions is bounded.
  */
 
-import { assert } from '@ringledger/base'
-import { LIMITS } from '@ringledger/base/internal'
+import { assert, LIMITS } from '@ringledger/base'
 import type { StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import type { Needs } from '../../common/context/context.ts'
 import { namesIn } from '../../common/topics/lite-names.ts'
-import { FORGOTTEN_MS } from '../groups/presence.ts'
+import { FORGOTTEN_MS } from '../groups/members/presence.ts'
 import type { WatchedQueue } from '../pull/pull-long-polls.ts'
 import type { LongPolls } from '../scan/long-polls.ts'
 import { LiteLongPolls } from './lite-long-polls.ts'

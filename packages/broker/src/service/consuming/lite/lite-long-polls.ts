@@ -1,5 +1,5 @@
 /** Long polls for lite topics, by the id of the `LiteClient` whose messages they wait for. */
-import type { LinkedList } from '../../../shared/linked-list.ts'
+import type { LinkedList } from '../../../shared/collections/linked-list.ts'
 import { type LongPoll, LongPollKind, type LongPolls, listIn } from '../scan/long-polls.ts'
 
 interface Awaited {

@@ -6,15 +6,15 @@ import { type BrokerRequest, invalid, RequestError } from '../../common/context/
 import { appendFailure } from '../../common/messages/put-message.ts'
 import { isLiteParent } from '../../common/topics/lite-names.ts'
 import type { Needs } from '../context.ts'
-import { checkLiteConsumerGroup } from '../pop/ack-request.ts'
-import type { Pop } from '../pop/pop-delivery.ts'
+import type { Pop } from '../pop/delivery/pop-delivery.ts'
+import { checkLiteConsumerGroup } from '../pop/model/ack-request.ts'
 import {
   checkId,
   checkInvisibleTime,
   checkMaxMessages,
   type PopRequest,
   waitOf,
-} from '../pop/pop-request.ts'
+} from '../pop/model/pop-request.ts'
 import { topicMissing } from '../pull/pull-request.ts'
 
 export interface LitePopParameters

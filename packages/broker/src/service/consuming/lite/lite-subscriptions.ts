@@ -29,8 +29,8 @@ import {
   takesWholeParent,
 } from '../../common/topics/lite-names.ts'
 import type { ConsumingContext, Needs } from '../context.ts'
-import { checkLiteConsumerGroup } from '../pop/ack-request.ts'
-import { checkId } from '../pop/pop-request.ts'
+import { checkLiteConsumerGroup } from '../pop/model/ack-request.ts'
+import { checkId } from '../pop/model/pop-request.ts'
 import { type LiteClient, MAX_CLIENTS, MAX_SUBSCRIPTIONS } from './lite-clients.ts'
 import { checkLiteParent } from './lite-requests.ts'
 

@@ -4,7 +4,7 @@ import { randomBetween, seededRandom } from '@ringledger/base'
 import { defaultTopicConfig } from '@ringledger/store/state'
 import { TestBroker } from '../../broker-agent-fake.ts'
 import { LOCK_EXPIRY_MS, RESTORED_LOCK_EXPIRY_MS } from '../groups/locks.ts'
-import { OFFSETS_FLUSH_MS } from '../groups/offsets.ts'
+import { OFFSETS_FLUSH_MS } from '../groups/offsets/offsets.ts'
 import { reviveTopicOf } from '../groups/revive-queue.ts'
 
 const LOCK = 41

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ResponseCode } from '@ringledger/protocol'
 import { reviveTopicOf } from '../groups/revive-queue.ts'
-import { BATCH_INTERVAL_MS } from './group-commit.ts'
 import {
   ackRequest,
   changeTimeRequest,
@@ -13,6 +12,7 @@ import {
   send,
   texts,
 } from './pop-client-fake.ts'
+import { BATCH_INTERVAL_MS } from './records/group-commit.ts'
 
 const { SUCCESS, SYSTEM_BUSY } = ResponseCode
 

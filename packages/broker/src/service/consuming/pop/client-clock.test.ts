@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { readReceipt } from './model/receipt.ts'
 import { ack, pop, popLeader, poppedIn, popRequest, send, texts } from './pop-client-fake.ts'
-import { readReceipt } from './receipt.ts'
 
 for (const skewMs of [-86_400_000, -300_000, -2_000, 0, 300_000, 30 * 86_400_000]) {
   test(`a consumer whose clock is off by ${skewMs} ms waits, receives and acknowledges`, (t) => {

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { seededRandom } from '@ringledger/base'
 import type { TestBroker } from '../../broker-agent-fake.ts'
-import { BATCH_INTERVAL_MS } from './group-commit.ts'
 import { ackRequest, pop, popLeader, poppedIn, popRequest, send } from './pop-client-fake.ts'
+import { BATCH_INTERVAL_MS } from './records/group-commit.ts'
 
 const MESSAGES = 80
 const STEPS = 300

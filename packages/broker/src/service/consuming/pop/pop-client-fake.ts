@@ -1,9 +1,9 @@
 /** A POP consumer for tests with a `TestBroker`. Builds receipts as the Java client does. */
 import { decodeMessage, type RemotingCommand, type StoredMessage } from '@ringledger/protocol'
+import type { NodeSettings } from '@ringledger/settings'
 import { defaultTopicConfig } from '@ringledger/store/state'
-import type { NodeSettings } from '../../../settings/node-settings.ts'
 import { TestBroker, type TestRequest } from '../../broker-agent-fake.ts'
-import { topicMark } from './receipt.ts'
+import { topicMark } from './model/receipt.ts'
 
 export interface Popped {
   readonly text: string

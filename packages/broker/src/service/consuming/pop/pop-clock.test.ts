@@ -5,7 +5,7 @@ import { defaultTopicConfig } from '@ringledger/store/state'
 import type { TestBroker } from '../../broker-agent-fake.ts'
 import { reviveTopicOf } from '../groups/revive-queue.ts'
 import { changeTime, pop, popLeader, send, texts } from './pop-client-fake.ts'
-import { encodeDone } from './revive-records.ts'
+import { encodeDone } from './records/revive-records.ts'
 
 const HOUR_MS = 3_600_000
 const INVISIBLE_MS = 10_000

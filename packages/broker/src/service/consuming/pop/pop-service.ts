@@ -6,8 +6,7 @@
  * describes failover.
  */
 
-import { RequestCode, ResponseCode } from '@ringledger/protocol'
-import { publicNameOf } from '@ringledger/protocol/internal'
+import { publicNameOf, RequestCode, ResponseCode } from '@ringledger/protocol'
 import { offsetsDeletedBy, type StateRecord } from '@ringledger/store/state'
 import type { MetricSamples } from '../../../metrics/samples.ts'
 import { RENEWED_MS } from '../../../shared/grpc/call-header.ts'
@@ -28,6 +27,15 @@ import { DeferredRequests } from '../../common/messages/deferred-requests.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import type { ConsumingContext, Handler } from '../context.ts'
 import type { OnWritten } from '../groups/revive-queue.ts'
+import { AckRequests, changedResponse, type OnChanged, VOID_RECEIPT } from './acknowledgements.ts'
+import { checkMarks } from './delivery/cursors.ts'
+import { Isolation } from './delivery/isolation.ts'
+import { PeekHandler } from './delivery/peek.ts'
+import { NO_CLIENT, type OnDelivered, type Pop, PopDelivery } from './delivery/pop-delivery.ts'
+import { PoppedMessages } from './delivery/popped-messages.ts'
+import { LimitedPolls, PrefetchLimit } from './delivery/prefetch-limit.ts'
+import { type PopServer, RepeatedPop } from './delivery/repeated-pop.ts'
+import { TopicSource } from './delivery/topic-source.ts'
 import {
   checkPopped,
   inLiteTopic,
@@ -36,27 +44,18 @@ import {
   readPopped,
   readTimeChange,
   type TimeChange,
-} from './ack-request.ts'
-import { AckRequests, changedResponse, type OnChanged, VOID_RECEIPT } from './acknowledgements.ts'
-import { CheckpointLog } from './checkpoint-log.ts'
-import { checkMarks } from './cursors.ts'
-import { EarlyReceipts } from './early-receipts.ts'
-import { Isolation } from './isolation.ts'
+} from './model/ack-request.ts'
+import { clientAheadMsOf, type PopParameters, readPop } from './model/pop-request.ts'
+import { PopResponses } from './model/pop-responses.ts'
 import { blockerOf, measureWindows } from './order/blocked-keys.ts'
 import { OrderedQueues } from './order/ordered-queues.ts'
 import { SingleKey } from './order/window.ts'
-import { PeekHandler } from './peek.ts'
-import { NO_CLIENT, type OnDelivered, type Pop, PopDelivery } from './pop-delivery.ts'
-import type { PopPositions } from './pop-positions.ts'
-import { clientAheadMsOf, type PopParameters, readPop } from './pop-request.ts'
-import { PopResponses } from './pop-responses.ts'
-import { PoppedMessages } from './popped-messages.ts'
-import { LimitedPolls, PrefetchLimit } from './prefetch-limit.ts'
 import { PreparedAcks } from './prepared-acks.ts'
-import { Redelivery } from './redelivery.ts'
-import { type PopServer, RepeatedPop } from './repeated-pop.ts'
-import { RetryMover } from './retry-mover.ts'
-import { TopicSource } from './topic-source.ts'
+import { CheckpointLog } from './records/checkpoint-log.ts'
+import { EarlyReceipts } from './records/early-receipts.ts'
+import type { PopPositions } from './records/pop-positions.ts'
+import { Redelivery } from './redelivery/redelivery.ts'
+import { RetryMover } from './redelivery/retry-mover.ts'
 
 interface LeaderState {
   readonly log: CheckpointLog

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { defaultTopicConfig, encodeStateMessage } from '@ringledger/store/state'
 import { encodeStored } from '../../common/messages/put-message.ts'
-import { OFFSETS_FLUSH_MS } from '../groups/offsets.ts'
+import { OFFSETS_FLUSH_MS } from '../groups/offsets/offsets.ts'
 import { reviveTopicOf } from '../groups/revive-queue.ts'
 import {
   ack,
@@ -16,7 +16,7 @@ import {
   send,
   texts,
 } from './pop-client-fake.ts'
-import { encodeDone } from './revive-records.ts'
+import { encodeDone } from './records/revive-records.ts'
 
 test('popped messages are invisible, and gone once they are acknowledged', (t) => {
   const broker = popLeader(t)

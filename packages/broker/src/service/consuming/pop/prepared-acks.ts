@@ -3,9 +3,9 @@
  * message of a committed checkpoint, and gives the response that `AckRequests` would.
  */
 import type { ErrorCode } from '@ringledger/base'
+import { statusOf } from '@ringledger/grpc'
 import { ResponseCode } from '@ringledger/protocol'
 import { writeAcknowledged } from '../../../shared/grpc/call-records.ts'
-import { statusOf } from '../../../shared/grpc/status.ts'
 import type { PreparedCall } from '../../../shared/pop/prepared-calls.ts'
 import { writeSuccesses } from '../../../shared/response-frames.ts'
 import { failureResponse } from '../../common/context/failures.ts'
@@ -13,11 +13,11 @@ import type { PreparedHandler, Ticket } from '../../common/context/request.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import { appendFailure } from '../../common/messages/put-message.ts'
 import type { Needs } from '../context.ts'
-import type { Checkpoint, PoppedQueue } from './checkpoint.ts'
-import type { CheckpointLog } from './checkpoint-log.ts'
+import type { Checkpoint, PoppedQueue } from './model/checkpoint.ts'
+import { ORDERED_QUEUE_ID } from './model/receipt.ts'
 import type { OrderedQueues } from './order/ordered-queues.ts'
-import type { PopQueue } from './pop-queue.ts'
-import { ORDERED_QUEUE_ID } from './receipt.ts'
+import type { CheckpointLog } from './records/checkpoint-log.ts'
+import type { PopQueue } from './records/pop-queue.ts'
 
 interface AckedQueue extends PoppedQueue {
   readonly stored: QueueView

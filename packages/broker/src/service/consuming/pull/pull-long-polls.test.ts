@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { randomBetween, seededRandom } from '@ringledger/base'
-import { DeadlineHeap } from '../../../shared/deadline-heap.ts'
-import { tagSubscription } from '../groups/subscription.ts'
+import { DeadlineHeap } from '../../../shared/collections/deadline-heap.ts'
+import { tagSubscription } from '../groups/members/subscription.ts'
 import { LongPolls } from '../scan/long-polls.ts'
 import { PullLongPolls, type WatchedQueue } from './pull-long-polls.ts'
 

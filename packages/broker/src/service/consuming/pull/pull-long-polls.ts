@@ -5,10 +5,10 @@
 
 import { assert } from '@ringledger/base'
 import type { StateRecord } from '@ringledger/store/state'
-import type { LinkedList } from '../../../shared/linked-list.ts'
+import type { LinkedList } from '../../../shared/collections/linked-list.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import type { Ticket } from '../../common/context/request.ts'
-import type { Subscription } from '../groups/subscription.ts'
+import type { Subscription } from '../groups/members/subscription.ts'
 import { type LongPoll, LongPollKind, listIn } from '../scan/long-polls.ts'
 
 /** The part of a ConsumeQueue that is used here. */

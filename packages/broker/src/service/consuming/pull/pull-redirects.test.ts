@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RequestCode, ResponseCode } from '@ringledger/protocol'
-import { followerBrokerId } from '../../../settings/node-settings.ts'
+import { followerBrokerId } from '../../../../../settings/src/node-settings.ts'
 import { MEMBERS_CHANGED } from '../../../shared/core-port-api.ts'
 import { popLeader, send } from '../pop/pop-client-fake.ts'
 

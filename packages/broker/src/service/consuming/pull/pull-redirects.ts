@@ -5,7 +5,7 @@
  * Invariant: only consumers that are known to reach the replicas' own addresses are sent there,
  * because a client stays with a suggested replica that it cannot reach.
  */
-import { followerBrokerId } from '../../../settings/node-settings.ts'
+import { followerBrokerId } from '@ringledger/settings'
 import { needsWorkaround } from '../../../shared/client-workarounds.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import type { Needs, PullCall } from '../context.ts'

@@ -1,27 +1,29 @@
 /** Parses and validates the header of PULL_MESSAGE (11) and LITE_PULL_MESSAGE (361). */
 import {
+  broadcastsToReaders,
   extInt,
   extLong,
   isReadable,
+  isToolRead,
+  MESSAGE_MODEL,
   PullSysFlag,
   RequestCode,
   ResponseCode,
   requireExt,
 } from '@ringledger/protocol'
-import { broadcastsToReaders, isToolRead, MESSAGE_MODEL } from '@ringledger/protocol/internal'
 import type { ConsumerGroupConfig, TopicConfig } from '@ringledger/store/state'
 import { INT_MAX, type PullRequest } from '../../../shared/pull-header.ts'
 import { filtersDisabled } from '../../common/context/failures.ts'
 import { type BrokerRequest, invalid, RequestError } from '../../common/context/request.ts'
 import { topicToRead } from '../../common/topics/light-topics.ts'
 import type { ConsumingContext, Needs, PullCall } from '../context.ts'
-import { BROADCASTING } from '../groups/consumer-groups.ts'
+import { BROADCASTING } from '../groups/members/consumer-groups.ts'
 import {
   filterSubscription,
   isTagExpression,
   type Subscription,
   tagSubscription,
-} from '../groups/subscription.ts'
+} from '../groups/members/subscription.ts'
 
 /** A decoded pull. */
 export function readPullRequest({ ext }: Pick<BrokerRequest, 'ext'>): PullRequest {

@@ -6,7 +6,7 @@ import { extInt, extLong, RequestCode, ResponseCode, requireExt } from '@ringled
 import { type BrokerRequest, RequestError, type Response } from '../../common/context/request.ts'
 import type { QueueView } from '../../common/context/store-view.ts'
 import type { Handler, Needs } from '../context.ts'
-import type { Lookup } from '../groups/stale-offsets.ts'
+import type { Lookup } from '../groups/offsets/stale-offsets.ts'
 
 /** @throws RequestError instead of taking a queue for empty that this replica may just not know */
 function queueOf(

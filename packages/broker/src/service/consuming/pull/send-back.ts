@@ -7,14 +7,15 @@ import {
   extInt,
   extLong,
   isWriteable,
+  type MessageCopy,
   MessageSysFlag,
+  MessageView,
   PropertyName,
   ResponseCode,
   RocketMqVersion,
   requireExt,
   retryTopicOf,
 } from '@ringledger/protocol'
-import { type MessageCopy, MessageView } from '@ringledger/protocol/internal'
 import { addToCount } from '../../../shared/counts.ts'
 import { afterReads } from '../../common/context/after-reads.ts'
 import { failureResponse } from '../../common/context/failures.ts'

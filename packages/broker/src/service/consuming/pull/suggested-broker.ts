@@ -4,10 +4,9 @@
  * Invariant: the suggested id leads to a running replica, whichever route the consumer has.
  */
 
-import { LEADERLESS_SUSPEND_MS } from '@ringledger/network/timetable'
+import { LEADERLESS_SUSPEND_MS } from '@ringledger/network'
 import { PullSysFlag } from '@ringledger/protocol'
-import { followerBrokerId, isAlone } from '../../../settings/node-settings.ts'
-import { dataReplicas } from '../../../settings/peers.ts'
+import { dataReplicas, followerBrokerId, isAlone } from '@ringledger/settings'
 import { mayHaveOldRoute } from '../../common/context/role.ts'
 import type { Needs } from '../context.ts'
 import type { CheckedPull } from './pull-request.ts'

@@ -4,7 +4,7 @@
  * search reads a bounded number of units. A topic's history has none, and is not searched.
  */
 
-import { pushAll } from '@ringledger/base/internal'
+import { pushAll } from '@ringledger/base'
 import { tagsCode } from '@ringledger/protocol'
 import { queueCountOf } from '@ringledger/store/state'
 import type { QueueView } from '../../common/context/store-view.ts'

@@ -4,8 +4,7 @@
  * consumer group's flow control, and followed by read-ahead.
  */
 
-import { MAX_FRAME_BYTES, ResponseCode } from '@ringledger/protocol'
-import { publicNameOf } from '@ringledger/protocol/internal'
+import { MAX_FRAME_BYTES, publicNameOf, ResponseCode } from '@ringledger/protocol'
 import { QueueReaders } from '@ringledger/store'
 import type { QueueView } from '../../common/context/store-view.ts'
 import type { KnownMessage } from '../../common/messages/queue-reader.ts'
@@ -13,8 +12,8 @@ import { MAX_JITTER_MS } from '../../common/quotas/quotas.ts'
 import type { Needs } from '../context.ts'
 import { ownedSelector } from '../filters/lane-selector.ts'
 import type { Selector } from '../filters/selector.ts'
+import type { Subscription } from '../groups/members/subscription.ts'
 import { isForeign, isForeignAt, mayBeShared } from '../groups/retry-owners.ts'
-import type { Subscription } from '../groups/subscription.ts'
 import { noteAdmitted } from './after-fetch.ts'
 import { scanHistory } from './history-scan.ts'
 import { type ReadQueue, runFiltered } from './pull-filter.ts'

@@ -4,8 +4,8 @@
  * never if it was dropped; until then its connection lists it.
  */
 import { assert } from '@ringledger/base'
-import { type Deadlined, DeadlineHeap } from '../../../shared/deadline-heap.ts'
-import { type Link, LinkedList, unlink } from '../../../shared/linked-list.ts'
+import { type Deadlined, DeadlineHeap } from '../../../shared/collections/deadline-heap.ts'
+import { type Link, LinkedList, unlink } from '../../../shared/collections/linked-list.ts'
 import type { Ticket } from '../../common/context/request.ts'
 
 /** Gets what the `resume` of a poll throws. */

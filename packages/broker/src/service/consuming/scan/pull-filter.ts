@@ -10,7 +10,7 @@ import type { QueueView } from '../../common/context/store-view.ts'
 import { isBatchOf, isOfQueue, readInto } from '../../common/messages/read-message.ts'
 import type { Needs } from '../context.ts'
 import { isInStretch, type Selector } from '../filters/selector.ts'
-import type { Subscription } from '../groups/subscription.ts'
+import type { Subscription } from '../groups/members/subscription.ts'
 import { type PullLimits, PullScan } from './pull-scan.ts'
 
 /** A pull stops after the step that reaches this number of scanned messages, */

@@ -1,8 +1,8 @@
 /** Lists all popped messages, which only a development broker can afford. */
 import { RENEWED_MS } from '../../../shared/grpc/call-header.ts'
 import type { ConsumingContext } from '../context.ts'
-import type { Checkpoint } from '../pop/checkpoint.ts'
-import { visibleAtMsOf } from '../pop/order/order-state.ts'
+import type { Checkpoint } from '../pop/model/checkpoint.ts'
+import { visibleAtMsOf } from '../pop/model/order-state.ts'
 import type { PopService } from '../pop/pop-service.ts'
 
 /** A popped message without a committed acknowledgement. */

@@ -3,8 +3,7 @@
  * message waits for, and adds those that have not reached their queue, such as open transactions.
  */
 
-import { isRetryTopic, retryTopicOf } from '@ringledger/protocol'
-import { type PendingKind, publicNameOf } from '@ringledger/protocol/internal'
+import { isRetryTopic, type PendingKind, publicNameOf, retryTopicOf } from '@ringledger/protocol'
 import { type QueueView, queuesOf } from '../../common/context/store-view.ts'
 import { nextOffset, readQueueCount, storedLag } from '../backlog/consumer-lag.ts'
 import { accountsOf } from '../backlog/message-accounting.ts'
@@ -15,8 +14,8 @@ import {
   laggingSources,
 } from '../backlog/sources.ts'
 import type { ConsumingContext } from '../context.ts'
-import { FOR_REPORTS } from '../groups/presence.ts'
-import { queueKeyOf } from '../pop/checkpoint.ts'
+import { FOR_REPORTS } from '../groups/members/presence.ts'
+import { queueKeyOf } from '../pop/model/checkpoint.ts'
 import type { PopService } from '../pop/pop-service.ts'
 import { type OpenDelivery, openDeliveries } from './open-deliveries.ts'
 

@@ -4,6 +4,7 @@
  * message is reported as consumed only if each of those is ruled out.
  */
 
+import type { DeliveryStatus, GroupOutcome, Outcome, UnknownReason } from '@ringledger/protocol'
 import { SystemTopic } from '@ringledger/protocol'
 import { isCarried } from '@ringledger/store/state'
 import type { Steps } from '../../common/context/sliced-requests.ts'
@@ -11,14 +12,13 @@ import { isLiteQueue } from '../../common/topics/lite-names.ts'
 import { isRemovedAt } from '../../common/topics/removed-messages.ts'
 import type { Needs } from '../context.ts'
 import { type Ownership, ownershipOf } from '../derived/reports.ts'
-import { BROADCASTING } from '../groups/consumer-groups.ts'
-import type { Subscription } from '../groups/subscription.ts'
+import { BROADCASTING } from '../groups/members/consumer-groups.ts'
+import type { Subscription } from '../groups/members/subscription.ts'
 import { withNames } from '../pop/order/blocked-keys.ts'
 import { messageGroupOf } from '../pop/order/message-key.ts'
 import { type Copy, inLogOrder } from './copies.ts'
 import type { PopHistory, QueuedCopy } from './pop-history.ts'
 import { dueMsOf, type LoggedEvent, unknown } from './production.ts'
-import type { DeliveryStatus, GroupOutcome, Outcome, UnknownReason } from './timeline-types.ts'
 
 /** A copy in a queue from which the consumer group receives messages. */
 export interface Delivery extends QueuedCopy {

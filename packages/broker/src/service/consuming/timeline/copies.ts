@@ -3,6 +3,8 @@
  * retry and dead-letter topics. Invariants: each step does at most one lookup or reads one message;
  * a search that may have missed a copy says why.
  */
+
+import type { UnknownReason } from '@ringledger/protocol'
 import {
   checkMessage,
   decodeMessage,
@@ -19,7 +21,6 @@ import { loaded, type Steps } from '../../common/context/sliced-requests.ts'
 import { type QueueView, queuesOf, unitOf } from '../../common/context/store-view.ts'
 import { readStoredMessage } from '../../common/messages/read-message.ts'
 import type { Needs } from '../context.ts'
-import type { UnknownReason } from './timeline-types.ts'
 
 /** Per topic. */
 const MAX_COPIES = 256

@@ -8,8 +8,8 @@ import { QueueMap } from '../../common/context/queue-map.ts'
 import type { Steps } from '../../common/context/sliced-requests.ts'
 import type { Needs } from '../context.ts'
 import { reviveTopicOf } from '../groups/revive-queue.ts'
-import { type DoneMark, firstRecordOf, type PoppedQueue } from '../pop/checkpoint.ts'
-import { type CheckpointRecord, reviveRecordsOf } from '../pop/revive-records.ts'
+import { type DoneMark, firstRecordOf, type PoppedQueue } from '../pop/model/checkpoint.ts'
+import { type CheckpointRecord, reviveRecordsOf } from '../pop/records/revive-records.ts'
 import { firstAfter, messageAt, step, unitsOf } from './copies.ts'
 
 /** Records that are read after a copy, or after its latest pop. */

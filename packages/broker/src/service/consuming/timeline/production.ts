@@ -3,11 +3,12 @@
  * Invariant: an outcome without a record of its own, such as a rollback, is reported only if the
  * search was complete.
  */
+
+import type { MessageStatus, Outcome, TimelineEvent, UnknownReason } from '@ringledger/protocol'
 import { MessageSysFlag, PropertyName, SystemTopic, transactionType } from '@ringledger/protocol'
 import { doneOffsetOfMark, isCarried, isDeduplicated, isWaitingMark } from '@ringledger/store/state'
 import type { Needs } from '../context.ts'
 import { type Copies, type Copy, isRecall } from './copies.ts'
-import type { MessageStatus, Outcome, TimelineEvent, UnknownReason } from './timeline-types.ts'
 
 export interface LoggedEvent extends TimelineEvent {
   readonly physicalOffset: number

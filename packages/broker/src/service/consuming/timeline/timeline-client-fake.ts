@@ -1,5 +1,6 @@
 /** Producers, pull consumers and timeline requests for tests with a `TestBroker`. */
 import assert from 'node:assert/strict'
+import type { BrokerTimeline } from '@ringledger/protocol'
 import {
   decodeMessage,
   formatProperties,
@@ -11,7 +12,6 @@ import {
 } from '@ringledger/protocol'
 import type { TestBroker } from '../../broker-agent-fake.ts'
 import { readStoredMessage } from '../../common/messages/read-message.ts'
-import type { BrokerTimeline } from './timeline-types.ts'
 
 type Fields = Readonly<Record<string, string | number>>
 /** Offsets are written in batches, and a commit gets its response afterwards. */

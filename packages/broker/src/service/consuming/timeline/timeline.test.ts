@@ -5,7 +5,7 @@ import { Tenants } from '../../access/tenants-fake.ts'
 import { readStoredMessage } from '../../common/messages/read-message.ts'
 import { reviveTopicOf } from '../groups/revive-queue.ts'
 import { ack, pop, popLeader } from '../pop/pop-client-fake.ts'
-import { encodeDone } from '../pop/revive-records.ts'
+import { encodeDone } from '../pop/records/revive-records.ts'
 import { WINDOW_RECORDS } from './pop-history.ts'
 import {
   commit,

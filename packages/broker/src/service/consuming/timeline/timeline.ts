@@ -5,7 +5,8 @@
  * retry or dead letter is written before the tables advance, so none is missed.
  */
 
-import { pushAll } from '@ringledger/base/internal'
+import { pushAll } from '@ringledger/base'
+import type { BrokerTimeline, UnknownReason } from '@ringledger/protocol'
 import {
   dlqTopicOf,
   isRetryTopic,
@@ -20,7 +21,7 @@ import { popRetryTopicsOf } from '../../common/topics/pop-retry-topics.ts'
 import { isRemovedAt } from '../../common/topics/removed-messages.ts'
 import type { Needs } from '../context.ts'
 import { isOwnRetryOf, mayBeShared } from '../groups/retry-owners.ts'
-import { poppedTopicOf } from '../pop/receipt.ts'
+import { poppedTopicOf } from '../pop/model/receipt.ts'
 import {
   type ConsumerGroupFacts,
   type ConsumptionContext,
@@ -45,7 +46,6 @@ import {
 } from './copies.ts'
 import { PopHistoryScan } from './pop-history.ts'
 import { isPending, messageOutcome, productionEvents } from './production.ts'
-import type { BrokerTimeline, UnknownReason } from './timeline-types.ts'
 
 export const MAX_GROUPS = 500
 const MAX_ROUNDS = 4

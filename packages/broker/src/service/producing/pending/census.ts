@@ -4,8 +4,13 @@
  * memory is bounded.
  */
 import { assert, LedgerError } from '@ringledger/base'
-import { PropertyName, SystemTopic } from '@ringledger/protocol'
-import { MessageView, type PendingKind, type PendingReport } from '@ringledger/protocol/internal'
+import {
+  MessageView,
+  type PendingKind,
+  type PendingReport,
+  PropertyName,
+  SystemTopic,
+} from '@ringledger/protocol'
 import { orWhenCorrupt, PENDING, type ReadWait } from '@ringledger/store'
 import { reusedBuffer } from '../../common/messages/read-message.ts'
 import { readQueued } from '../../common/messages/read-or-repair.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { InjectedDefect } from '@ringledger/base/internal'
+import { InjectedDefect } from '@ringledger/base'
 import { parseJsonBody, RequestCode } from '@ringledger/protocol'
 import { defaultTopicConfig } from '@ringledger/store/state'
 import { sendHeader } from '../../access/tenants-fake.ts'

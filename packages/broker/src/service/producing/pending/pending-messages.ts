@@ -3,8 +3,8 @@
  * read until somebody asks; a request gets a count that began after it arrived.
  */
 
+import type { PendingReport } from '@ringledger/protocol'
 import { isSystemTopic, jsonBody, RequestCode, SystemTopic } from '@ringledger/protocol'
-import type { PendingReport } from '@ringledger/protocol/internal'
 import type { StateRecord } from '@ringledger/store/state'
 import type { MetricSamples } from '../../../metrics/samples.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'

@@ -1,6 +1,7 @@
 /** The stored queues in which messages wait for their own topic, and which of their messages do. */
+
+import type { MessageView, PendingKind } from '@ringledger/protocol'
 import { PropertyName, SystemTopic } from '@ringledger/protocol'
-import type { MessageView, PendingKind } from '@ringledger/protocol/internal'
 import { timerDueMs } from '@ringledger/store'
 import { carriedMarkOf, isWaitingMark } from '@ringledger/store/state'
 import { unitOf } from '../../common/context/store-view.ts'

@@ -14,8 +14,8 @@ import {
   PropertyName,
   parseProperties,
 } from '@ringledger/protocol'
+import { hasLightQueues } from '@ringledger/settings'
 import type { TopicConfig } from '@ringledger/store/state'
-import { hasLightQueues } from '../../../settings/node-settings.ts'
 import { failureResponse } from '../../common/context/failures.ts'
 import { appendFailure, illegal } from '../../common/messages/put-message.ts'
 import { sendResponse } from '../../common/messages/send-response.ts'

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { randomBetween, seededRandom } from '@ringledger/base'
 import { decodeMessage, encodeBatch } from '@ringledger/protocol'
 import { BrokerStore } from '@ringledger/store'
-import { countReplicas } from '../../../settings/node-settings.ts'
+import { countReplicas } from '../../../../../settings/src/node-settings.ts'
 import { TestBroker } from '../../broker-agent-fake.ts'
 import { StoredKeys } from '../../common/messages/stored-keys.ts'
 

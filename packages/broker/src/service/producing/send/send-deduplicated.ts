@@ -5,12 +5,12 @@
 import { LedgerError } from '@ringledger/base'
 import {
   countBatchElements,
+  DEDUPLICATION_MS,
   forEachBatchElement,
   PropertyName,
   parseProperties,
   type StoredMessage,
 } from '@ringledger/protocol'
-import { DEDUPLICATION_MS } from '@ringledger/protocol/internal'
 import type { TopicConfig } from '@ringledger/store/state'
 import { failureResponse } from '../../common/context/failures.ts'
 import type { Response, Ticket } from '../../common/context/request.ts'

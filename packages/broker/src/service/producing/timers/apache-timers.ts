@@ -5,7 +5,7 @@
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { withDescriptor } from '@ringledger/base/internal'
+import { withDescriptor } from '@ringledger/base'
 
 const READ_TIME_AT = 0
 const QUEUE_OFFSET_AT = 16

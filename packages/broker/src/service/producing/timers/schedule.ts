@@ -9,10 +9,9 @@
  * (`carried-delays.ts`).
  */
 
-import { assert } from '@ringledger/base'
-import { rethrowIfBroken } from '@ringledger/base/internal'
+import { assert, rethrowIfBroken } from '@ringledger/base'
+import type { MessageView } from '@ringledger/protocol'
 import { msgStoreTimestamp, SystemTopic } from '@ringledger/protocol'
-import type { MessageView } from '@ringledger/protocol/internal'
 import { PENDING, type ReadWait } from '@ringledger/store'
 import { delayMark } from '@ringledger/store/state'
 import type { AppendResult } from '../../../shared/core-port-api.ts'

@@ -1,7 +1,7 @@
 /** Reads a message of the timer topic, and encodes its delivered copy or its tombstone. */
 
+import type { MessageView } from '@ringledger/protocol'
 import { formatProperties, PropertyName, SystemTopic } from '@ringledger/protocol'
-import type { MessageView } from '@ringledger/protocol/internal'
 import { TIMER_STEP_MS } from '@ringledger/store'
 import {
   CARRIED_DELAY,

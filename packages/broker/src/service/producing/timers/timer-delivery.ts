@@ -6,11 +6,11 @@
  */
 
 import { assert } from '@ringledger/base'
+import type { MessageView } from '@ringledger/protocol'
 import { SystemTopic } from '@ringledger/protocol'
-import type { MessageView } from '@ringledger/protocol/internal'
+import { isAlone } from '@ringledger/settings'
 import { PENDING, type ReadWait, timerDueMs } from '@ringledger/store'
 import type { MetricSamples } from '../../../metrics/samples.ts'
-import { isAlone } from '../../../settings/node-settings.ts'
 import type { AppendResult } from '../../../shared/core-port-api.ts'
 import type { TermScope, TermService } from '../../common/context/term.ts'
 import { BatchedWrites } from '../../common/messages/batched-writes.ts'

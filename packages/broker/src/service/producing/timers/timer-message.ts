@@ -3,8 +3,8 @@
  * topic, and the recall handle. Remarks and properties match RocketMQ's.
  */
 
+import type { Properties } from '@ringledger/protocol'
 import { isRetryTopic, PropertyName, ResponseCode, SystemTopic } from '@ringledger/protocol'
-import type { Properties } from '@ringledger/protocol/internal'
 import { TIMER_STEP_MS } from '@ringledger/store'
 import { timerMark } from '@ringledger/store/state'
 import { RequestError } from '../../common/context/request.ts'

@@ -6,18 +6,18 @@
  * earlier leader rewrote before it failed.
  */
 
-import { firstNotBefore } from '@ringledger/base/internal'
+import { firstNotBefore } from '@ringledger/base'
 import {
   type ConsumeQueueUnit,
   decodeMessage,
+  MessageView,
   PropertyName,
   type StoredMessage,
   SystemTopic,
 } from '@ringledger/protocol'
-import { MessageView } from '@ringledger/protocol/internal'
+import { isAlone } from '@ringledger/settings'
 import { messagesWithKey, orWhenCorrupt, PENDING, type ReadWait } from '@ringledger/store'
 import { isCount, timerMark } from '@ringledger/store/state'
-import { isAlone } from '../../../settings/node-settings.ts'
 import { addToCount, countIn } from '../../../shared/counts.ts'
 import { RequestError } from '../../common/context/request.ts'
 import type { TermScope, TermService } from '../../common/context/term.ts'

@@ -6,8 +6,8 @@
  */
 
 import { assert } from '@ringledger/base'
+import type { MessageView } from '@ringledger/protocol'
 import { PropertyName, SystemTopic } from '@ringledger/protocol'
-import type { MessageView } from '@ringledger/protocol/internal'
 import { PENDING, type ReadWait } from '@ringledger/store'
 import { timerMark } from '@ringledger/store/state'
 import { addToCount, countIn } from '../../../shared/counts.ts'

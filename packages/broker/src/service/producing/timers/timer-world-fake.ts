@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
 import { decodeMessage, type RemotingCommand, type StoredMessage } from '@ringledger/protocol'
+import type { NodeSettings } from '@ringledger/settings'
 import { defaultTopicConfig } from '@ringledger/store/state'
-import type { NodeSettings } from '../../../settings/node-settings.ts'
 import { TestBroker } from '../../broker-agent-fake.ts'
 
 export const TIMER_TOPIC = 'rmq_sys_wheel_timer'

@@ -5,8 +5,12 @@
  */
 
 import {
+  type AbandonedPage,
+  type AbandonedTransaction,
   extLong,
   jsonBody,
+  type MessageCopy,
+  MessageView,
   offsetMessageIdOfHost,
   PropertyName,
   parseOffsetMessageId,
@@ -16,12 +20,6 @@ import {
   SystemTopic,
   TopicPerm,
 } from '@ringledger/protocol'
-import {
-  type AbandonedPage,
-  type AbandonedTransaction,
-  type MessageCopy,
-  MessageView,
-} from '@ringledger/protocol/internal'
 import { messagesWithKey } from '@ringledger/store'
 import { defaultTopicConfig, type StateRecord } from '@ringledger/store/state'
 import { confirmed, requireServing } from '../../common/context/change-responses.ts'

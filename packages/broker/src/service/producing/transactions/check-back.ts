@@ -4,8 +4,8 @@
  * transaction is checked, and when it is abandoned.
  */
 
+import type { MessageView } from '@ringledger/protocol'
 import { decodeMessage, PropertyName, ResponseCode, SystemTopic } from '@ringledger/protocol'
-import type { MessageView } from '@ringledger/protocol/internal'
 import { CorruptLogError, PENDING, type ReadWait } from '@ringledger/store'
 import { addToCount, countIn } from '../../../shared/counts.ts'
 import { RequestError } from '../../common/context/request.ts'

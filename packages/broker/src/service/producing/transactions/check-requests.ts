@@ -1,7 +1,7 @@
 /** Selects producers for a check-back, and sends them CHECK_TRANSACTION_STATE (39). */
 
+import type { MessageView } from '@ringledger/protocol'
 import { offsetMessageIdOfHost, PropertyName, RequestCode, SystemTopic } from '@ringledger/protocol'
-import type { MessageView } from '@ringledger/protocol/internal'
 import { countIn } from '../../../shared/counts.ts'
 import { topicNeed } from '../../common/context/authorize.ts'
 import { encodeCopy } from '../../common/messages/put-message.ts'

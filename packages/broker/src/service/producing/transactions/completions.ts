@@ -4,14 +4,13 @@
  * follows the message in one batch, so it never commits without it.
  */
 
-import { assert } from '@ringledger/base'
-import { interrupted, setNewest } from '@ringledger/base/internal'
+import { assert, interrupted, setNewest } from '@ringledger/base'
+import type { MessageCopy, MessageView } from '@ringledger/protocol'
 import { PropertyName, SystemTopic } from '@ringledger/protocol'
-import type { MessageCopy, MessageView } from '@ringledger/protocol/internal'
 import { orWhenCorrupt } from '@ringledger/store'
 import { isDeduplicated } from '@ringledger/store/state'
+import { OffsetMap } from '../../../shared/collections/offset-map.ts'
 import type { AppendResult } from '../../../shared/core-port-api.ts'
-import { OffsetMap } from '../../../shared/offset-map.ts'
 import type { TermScope } from '../../common/context/term.ts'
 import { BatchedWrites } from '../../common/messages/batched-writes.ts'
 import { appendFailure, encodeCopy } from '../../common/messages/put-message.ts'

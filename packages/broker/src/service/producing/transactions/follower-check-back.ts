@@ -4,11 +4,11 @@
  * Invariant: a follower writes nothing.
  */
 
+import type { MessageView } from '@ringledger/protocol'
 import { PropertyName, SystemTopic } from '@ringledger/protocol'
-import type { MessageView } from '@ringledger/protocol/internal'
+import { followerBrokerId } from '@ringledger/settings'
 import { CorruptLogError, PENDING, type ReadWait } from '@ringledger/store'
 import type { StateRecord } from '@ringledger/store/state'
-import { followerBrokerId } from '../../../settings/node-settings.ts'
 import { addToCount, countIn } from '../../../shared/counts.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import { MessageAges } from '../../common/messages/message-ages.ts'

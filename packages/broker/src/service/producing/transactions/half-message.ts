@@ -3,8 +3,14 @@
  * conversion when the transaction ends. Fields and properties match RocketMQ 5.
  */
 
-import { MessageSysFlag, PropertyName, SystemTopic, transactionType } from '@ringledger/protocol'
-import { type MessageCopy, MessageView } from '@ringledger/protocol/internal'
+import {
+  type MessageCopy,
+  MessageSysFlag,
+  MessageView,
+  PropertyName,
+  SystemTopic,
+  transactionType,
+} from '@ringledger/protocol'
 import { messagesWithKey } from '@ringledger/store'
 import { unitOf } from '../../common/context/store-view.ts'
 import type { OutgoingMessage } from '../../common/messages/put-message.ts'

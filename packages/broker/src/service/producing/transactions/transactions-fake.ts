@@ -1,7 +1,7 @@
 /** A producer of transactions and a reader of their topic, on a `TestBroker`. */
 import { decodeMessage, type StoredMessage } from '@ringledger/protocol'
+import type { NodeSettings } from '@ringledger/settings'
 import { defaultTopicConfig } from '@ringledger/store/state'
-import type { NodeSettings } from '../../../settings/node-settings.ts'
 import { TestBroker } from '../../broker-agent-fake.ts'
 
 export const HALF_TOPIC = 'RMQ_SYS_TRANS_HALF_TOPIC'

@@ -9,14 +9,16 @@ import {
   extBool,
   extInt,
   extLong,
+  HeaderScanner,
+  type MessageCopy,
   MessageSysFlag,
+  type MessageView,
   PropertyName,
   RequestCode,
   ResponseCode,
   requireExt,
   SystemTopic,
 } from '@ringledger/protocol'
-import { HeaderScanner, type MessageCopy, type MessageView } from '@ringledger/protocol/internal'
 import type { StateRecord } from '@ringledger/store/state'
 import { afterReads } from '../../common/context/after-reads.ts'
 import { authorize, type RequestOrigin, topicNeed } from '../../common/context/authorize.ts'

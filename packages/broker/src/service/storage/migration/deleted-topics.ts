@@ -3,7 +3,7 @@
  * a deletion, so the queues that are built from that log have them again. Invariant: a queue with a
  * message that was written after the deletion keeps all its messages.
  */
-import type { QueueListing } from '@ringledger/plain-log/readers'
+import type { QueueListing } from '@ringledger/plain-log'
 import { isSystemTopic } from '@ringledger/protocol'
 import { type StateRecord, withQueuesHidden } from '@ringledger/store/state'
 import type { StoreView } from '../../common/context/store-view.ts'

@@ -15,7 +15,7 @@ import {
   QUEUE_LISTINGS_FILE,
   type QueueListing,
   TAKEN_OVER_FILE,
-} from '@ringledger/plain-log/readers'
+} from '@ringledger/plain-log'
 import { ENTRY_HEADER_BYTES, entryChainCrc, SystemTopic } from '@ringledger/protocol'
 import type { LogFiles } from '@ringledger/store'
 import {

@@ -5,11 +5,11 @@
  */
 
 import { LedgerError } from '@ringledger/base'
+import type { StatusValues } from '@ringledger/protocol'
 import { extBool, extLong, jsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
-import type { StatusValues } from '@ringledger/protocol/internal'
+import { hasBackup } from '@ringledger/settings'
 import type { FoundEntry } from '@ringledger/tier'
 import type { MetricSamples } from '../../../metrics/samples.ts'
-import { hasBackup } from '../../../settings/object-store-keys.ts'
 import type { RepairReport, Replacement, UnrepairedEntry } from '../../../shared/entry-repairs.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import type { BrokerReport } from '../../common/context/report.ts'

@@ -3,7 +3,7 @@
  * consumed, and how many unconsumed messages a deletion would take. Each replica deletes its own.
  */
 
-import { firstNotBefore } from '@ringledger/base/internal'
+import { firstNotBefore } from '@ringledger/base'
 import {
   extLong,
   jsonBody,

@@ -6,12 +6,12 @@
 import { join } from 'node:path'
 import { CommittedLogReader, type Disk, damageReporter, NodeDisk } from '@ringledger/io/readers'
 import { MigrationWords } from '@ringledger/migration/journal-messages'
-import { JoinedLog, PlainLogReader } from '@ringledger/plain-log/readers'
+import { JoinedLog, PlainLogReader } from '@ringledger/plain-log'
 import { fileNameOfOffset } from '@ringledger/protocol'
+import { isPlain } from '@ringledger/settings'
 import type { LocateLog, LogFiles } from '@ringledger/store'
 import type { LogArena } from 'sharedarraybuffer-ringbuffer'
 import { ledgerSettingsOf } from '../../../settings/ledger-settings.ts'
-import { isPlain } from '../../../settings/node-settings.ts'
 import type { BrokerWorkerData } from '../../../shared/wiring.ts'
 import {
   LogFileSegments,

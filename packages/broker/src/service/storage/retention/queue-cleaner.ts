@@ -4,7 +4,7 @@
  * crash could bring back the segment that it points to.
  */
 import { MAX_PENDING_REMOVALS } from '@ringledger/io/readers'
-import type { NodeSettings } from '../../../settings/node-settings.ts'
+import type { NodeSettings } from '@ringledger/settings'
 import type { QueueView, StoreView } from '../../common/context/store-view.ts'
 import type { LogSegments } from './log-segments.ts'
 

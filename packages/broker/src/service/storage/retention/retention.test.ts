@@ -6,7 +6,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { MAX_PENDING_REMOVALS } from '@ringledger/io/readers'
 import { ENTRY_HEADER_BYTES, parseJsonBody, RequestCode, ResponseCode } from '@ringledger/protocol'
-import type { NodeSettings } from '../../../settings/node-settings.ts'
+import type { NodeSettings } from '../../../../../settings/src/node-settings.ts'
 import { TestBroker } from '../../broker-agent-fake.ts'
 import { unitOf } from '../../common/context/store-view.ts'
 

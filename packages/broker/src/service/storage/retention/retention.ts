@@ -9,9 +9,9 @@
 
 import type { Clock, EventLog } from '@ringledger/base'
 import { MAX_PENDING_REMOVALS } from '@ringledger/io/readers'
-import type { DeletionObstacle } from '@ringledger/protocol/internal'
+import type { DeletionObstacle } from '@ringledger/protocol'
+import type { NodeSettings } from '@ringledger/settings'
 import type { StateRecord } from '@ringledger/store/state'
-import type { NodeSettings } from '../../../settings/node-settings.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import { entryStoreTime, type StoreView } from '../../common/context/store-view.ts'
 import type { LogSegment, LogSegments } from './log-segments.ts'

@@ -3,7 +3,7 @@
  * one probe is in flight at most, and every request gets its result before its client gives up.
  */
 
-import { hasBackup } from '../../../settings/object-store-keys.ts'
+import { hasBackup } from '@ringledger/settings'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import type { Needs } from '../../common/context/context.ts'
 import type { BrokerReport } from '../../common/context/report.ts'

@@ -3,9 +3,10 @@
  * reaches, and shows its status. Invariants: retention never waits for the bucket; the age is
  * computed here, so it grows also while the tier thread hangs.
  */
+
+import { hasBackup } from '@ringledger/settings'
 import type { BackupStatus } from '@ringledger/tier'
 import type { MetricSamples } from '../../../metrics/samples.ts'
-import { hasBackup } from '../../../settings/object-store-keys.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import type { BackupView } from '../../common/context/open-work.ts'
 import type { BrokerReport } from '../../common/context/report.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { InjectedDefect } from '@ringledger/base/internal'
+import { InjectedDefect } from '@ringledger/base'
 import { decodeMessage, entrySize, parseJsonBody, RequestCode } from '@ringledger/protocol'
 import { defaultConsumerGroupConfig } from '@ringledger/store/state'
 import { BucketPacks, HistoryUploader, inlineWorkers } from '@ringledger/tier'

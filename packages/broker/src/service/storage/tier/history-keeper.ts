@@ -5,6 +5,7 @@
  * packs are released only when no restore can end at a state that needs them.
  */
 
+import { hasBackup } from '@ringledger/settings'
 import type { ReadWait } from '@ringledger/store'
 import type { DataVersion, SealedPacks, StateRecord } from '@ringledger/store/state'
 import type {
@@ -15,7 +16,6 @@ import type {
   UploaderChange,
 } from '@ringledger/tier'
 import type { MetricSamples } from '../../../metrics/samples.ts'
-import { hasBackup } from '../../../settings/object-store-keys.ts'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import type { HistoryView } from '../../common/context/open-work.ts'
 import type { BrokerReport } from '../../common/context/report.ts'

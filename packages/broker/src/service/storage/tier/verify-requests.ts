@@ -4,9 +4,9 @@
  * a lost pack only after an operator has confirmed it, and its topics have recorded their gaps.
  */
 import { extBool, jsonBody, RequestCode, ResponseCode, requireExt } from '@ringledger/protocol'
+import { hasBackup } from '@ringledger/settings'
 import { type HistoryRecord, type HistoryTopic, piecesOf } from '@ringledger/store/state'
 import { type LostPacks, packRunsOf, type Verified, withoutLost } from '@ringledger/tier/history'
-import { hasBackup } from '../../../settings/object-store-keys.ts'
 import { applied, requireServing } from '../../common/context/change-responses.ts'
 import { type BrokerRequest, invalid, RequestError } from '../../common/context/request.ts'
 import type { Steps } from '../../common/context/sliced-requests.ts'

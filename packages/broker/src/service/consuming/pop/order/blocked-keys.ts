@@ -3,22 +3,22 @@
  * Invariant: it changes no window, and only `withNames` reads a message.
  */
 
-import { PropertyName } from '@ringledger/protocol'
 import {
   type BlockedKey,
   type BlockingMessage,
   type FullWindow,
   MessageView,
-} from '@ringledger/protocol/internal'
+  PropertyName,
+} from '@ringledger/protocol'
 import type { MetricSamples } from '../../../../metrics/samples.ts'
 import type { Unnamed } from '../../../common/context/open-work.ts'
 import { loaded, type Steps } from '../../../common/context/sliced-requests.ts'
 import { peekKept } from '../../../common/messages/queue-reader.ts'
 import type { Needs } from '../../context.ts'
-import type { Checkpoint, PoppedQueue } from '../checkpoint.ts'
+import type { Checkpoint, PoppedQueue } from '../model/checkpoint.ts'
+import { deliveryStateOf, lowestIndex, visibleAtMsOf } from '../model/order-state.ts'
 import { KeyWindow } from './key-window.ts'
 import { keyOfName, messageGroupOf } from './message-key.ts'
-import { deliveryStateOf, lowestIndex, visibleAtMsOf } from './order-state.ts'
 import type { OrderWindow } from './window.ts'
 import { MAX_WINDOW_MESSAGES } from './window-budget.ts'
 

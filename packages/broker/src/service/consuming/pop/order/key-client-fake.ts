@@ -1,6 +1,6 @@
 /** A producer and consumers in key order, for tests. A body's first letter is its message group. */
 import { type RemotingCommand, RequestCode } from '@ringledger/protocol'
-import type { NodeSettings } from '../../../../settings/node-settings.ts'
+import type { NodeSettings } from '@ringledger/settings'
 import type { TestBroker } from '../../../broker-agent-fake.ts'
 import { type Popped, pop, popLeader } from '../pop-client-fake.ts'
 

@@ -9,21 +9,21 @@ import { assert } from '@ringledger/base'
 import type { AppendResult } from '../../../../shared/core-port-api.ts'
 import { isLiteQueue } from '../../../common/topics/lite-names.ts'
 import type { OnWritten } from '../../groups/revive-queue.ts'
-import type { TimeChange } from '../ack-request.ts'
-import { Checkpoint, type OrderState, type PoppedQueue } from '../checkpoint.ts'
-import type { CheckpointLog, OrderedRecords } from '../checkpoint-log.ts'
-import type { OpenPopLimit } from '../open-pop-limit.ts'
-import type { OrderRecovery } from '../order-recovery.ts'
-import type { PopRequest } from '../pop-request.ts'
-import type { ScannedQueue } from '../scanned-messages.ts'
-import { KeyWindow, type WindowEntry } from './key-window.ts'
+import type { TimeChange } from '../model/ack-request.ts'
+import { Checkpoint, type OrderState, type PoppedQueue } from '../model/checkpoint.ts'
 import {
   carriedOffsets,
   lowestIndex,
   nextOrderState,
   visibleAtMsOf,
   withCarried,
-} from './order-state.ts'
+} from '../model/order-state.ts'
+import type { PopRequest } from '../model/pop-request.ts'
+import type { ScannedQueue } from '../model/scanned-messages.ts'
+import type { CheckpointLog, OrderedRecords } from '../records/checkpoint-log.ts'
+import type { OpenPopLimit } from '../records/open-pop-limit.ts'
+import type { OrderRecovery } from '../records/order-recovery.ts'
+import { KeyWindow, type WindowEntry } from './key-window.ts'
 import { type Head, type OrderWindow, SingleKey } from './window.ts'
 import { Windows, type WindowsContext } from './windows.ts'
 

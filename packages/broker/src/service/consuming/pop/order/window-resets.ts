@@ -7,8 +7,8 @@
 import { QueueMap } from '../../../common/context/queue-map.ts'
 import { poppedTopicOf } from '../../../common/topics/pop-retry-topics.ts'
 import type { Needs } from '../../context.ts'
-import type { CheckpointLog } from '../checkpoint-log.ts'
-import { isResetBy, type OffsetReset } from '../revive-records.ts'
+import type { CheckpointLog } from '../records/checkpoint-log.ts'
+import { isResetBy, type OffsetReset } from '../records/revive-records.ts'
 
 const RETRY_MS = 500
 

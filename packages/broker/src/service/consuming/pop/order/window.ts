@@ -4,10 +4,10 @@
  * delivery, which starts at its first unfinished message.
  */
 
-import type { Deadlined, DeadlineHeap } from '../../../../shared/deadline-heap.ts'
-import type { Checkpoint, PoppedQueue } from '../checkpoint.ts'
-import type { OpenPopLimit } from '../open-pop-limit.ts'
-import { lowestIndex, repeatsAttempt } from './order-state.ts'
+import type { Deadlined, DeadlineHeap } from '../../../../shared/collections/deadline-heap.ts'
+import type { Checkpoint, PoppedQueue } from '../model/checkpoint.ts'
+import { lowestIndex, repeatsAttempt } from '../model/order-state.ts'
+import type { OpenPopLimit } from '../records/open-pop-limit.ts'
 import type { WindowBudget } from './window-budget.ts'
 
 /** The first unfinished messages of a key, which are delivered together. */

@@ -1,0 +1,40 @@
+/**
+ * Broadcasting consumers keep their offsets themselves. Invariant: a request to move the offsets of
+ * such a consumer group is rejected, because it would reach only one consumer per queue.
+ */
+
+import { broadcastsToReaders, ResponseCode } from '@ringledger/protocol'
+import { RequestError } from '../../../common/context/request.ts'
+import type { Needs } from '../../context.ts'
+
+/** @throws RequestError */
+export function requireOffsetsOnBroker(
+  { consumers, subscriptionGroups }: Needs<'consumers' | 'subscriptionGroups'>,
+  group: string,
+): void {
+  if (broadcastsToReaders(subscriptionGroups.get(group))) {
+    throw new RequestError(
+      ResponseCode.SYSTEM_ERROR,
+      `the consumer group ${group} is broadcasting, so each consumer has its own offsets, which ` +
+        'cannot be moved. A gRPC consumer that restarts continues at the end of the queues',
+    )
+  }
+  if (!consumers.of(group).isBroadcasting) return
+  // With CONSUMER_NOT_ONLINE, RocketMQ's tools would write the offsets themselves.
+  throw new RequestError(
+    ResponseCode.SYSTEM_ERROR,
+    `the consumer group ${group} is broadcasting, so each consumer keeps its own offsets. To ` +
+      'replay or skip messages, stop each consumer, delete its local offsets (Java: ' +
+      '~/.rocketmq_offsets), and start it with consumeFromWhere set to the wanted position',
+  )
+}
+
+/** A remark for the response to a reset, unless the consumer group is known to be clustering. */
+export function broadcastingDoubt(
+  { consumers, offsets }: Needs<'consumers' | 'offsets'>,
+  group: string,
+  topic: string,
+): string | undefined {
+  if (offsets.hasAny(topic, group) || consumers.registered(group) !== undefined) return undefined
+  return `${group} has no connected consumer and had no offsets in ${topic}: if its consumers are broadcasting, they ignore this reset`
+}

@@ -1,0 +1,145 @@
+/** QUERY_CONSUMER_OFFSET (14) and UPDATE_CONSUMER_OFFSET (15). */
+
+import {
+  extBool,
+  extInt,
+  extLong,
+  isRetryTopic,
+  RequestCode,
+  ResponseCode,
+  requireExt,
+} from '@ringledger/protocol'
+import { queueCountOf } from '@ringledger/store/state'
+import { changeError, failureResponse } from '../../../common/context/failures.ts'
+import type { GroupQueue } from '../../../common/context/open-work.ts'
+import { invalid, RequestError, SUCCESS } from '../../../common/context/request.ts'
+import { appendFailure } from '../../../common/messages/put-message.ts'
+import { topicToRead } from '../../../common/topics/light-topics.ts'
+import type { Handler, Needs } from '../../context.ts'
+import { requireOffsetsOnBroker } from './broadcasting.ts'
+import { beginsAtFirst, derivedStartOf } from './initial-offsets.ts'
+
+const FROM_LAST = 'CONSUME_FROM_LAST_OFFSET'
+/** The version number of 4.4.0, the last client that uses the VIP channel by default. */
+const LAST_VIP_VERSION = 293
+
+export const handleQueryOffset: Handler<
+  'clock' | 'consumers' | 'lightQueues' | 'offsets' | 'role' | 'settings' | 'store' | 'topics'
+> = ({ ext, ticket }, context) => {
+  const group = requireExt(ext, 'consumerGroup')
+  const topic = requireExt(ext, 'topic')
+  const queueId = extInt(ext, 'queueId')
+  const known = context.offsets.query(topic, group, queueId)
+  if (known >= 0) return { code: ResponseCode.SUCCESS, ext: { offset: String(known) } }
+  const isThere = queueId < (topicToRead(context, topic)?.readQueueNums ?? 0)
+  if (!context.role.serving && context.store.lacksState) throw mayLackOffsets(topic)
+  const isZeroAllowed = isThere && extBool(ext, 'setZeroIfNotFound', true)
+  const registered = context.consumers.registered(group)
+  const startsAtEnd = registered?.consumeFromWhere === FROM_LAST && !isRetryTopic(topic)
+  // A client that chose for itself could start after the opening of its lane.
+  const ofLane = isThere ? derivedStartOf({ topic, group, queueId }, context) : undefined
+  let first = -1
+  if (ofLane !== undefined) first = ofLane
+  else if (isZeroAllowed && beginsAtFirst(topic, queueId, context)) first = 0
+  else if (isZeroAllowed && startsAtEnd) {
+    first = context.offsets.stale.startOffsetOf(topic, queueId)
+  }
+  if (first < 0) {
+    // After "not found" a consumer starts at the end of the queue, and skips its backlog.
+    if (!context.role.serving) throw mayLackOffsets(topic)
+    return {
+      code: ResponseCode.QUERY_NOT_FOUND,
+      ext: {},
+      remark: 'Not found, maybe this group consumer boot first',
+    }
+  }
+  const isMember = registered?.members.has(ticket.connectionId) ?? false
+  if (isMember && context.role.serving) {
+    context.offsets.update(topic, group, queueId, first, context.clock.monotonicMs())
+  }
+  return { code: ResponseCode.SUCCESS, ext: { offset: String(first) } }
+}
+
+function mayLackOffsets(topic: string): RequestError {
+  return new RequestError(
+    ResponseCode.SERVICE_NOT_AVAILABLE,
+    `this replica is not the leader, and may not have the offsets of ${topic} yet: ask the leader`,
+  )
+}
+
+/** @throws RequestError when the limit on consumer offsets keeps the consumer group out. */
+export function requireOffsetCapacity(
+  { offsets }: Needs<'offsets'>,
+  topic: string,
+  group: string,
+): void {
+  const problem = offsets.limitProblem(topic, group)
+  if (problem !== undefined) throw new RequestError(ResponseCode.SYSTEM_ERROR, problem)
+}
+
+/** The consumers of a stopped lane keep committing the offset that its hand-back has passed. */
+function repeatsHandBack(
+  { topic, group, queueId }: GroupQueue,
+  offset: number,
+  { offsets, store: { state } }: Needs<'offsets' | 'store'>,
+): boolean {
+  if (state.derived.baselineOf(group) === undefined) return false
+  return !state.groups.get(group)?.consumeEnable && offset <= offsets.query(topic, group, queueId)
+}
+
+export const handleUpdateOffset: Handler = ({ ext, ticket, version }, context) => {
+  const group = requireExt(ext, 'consumerGroup')
+  const topic = requireExt(ext, 'topic')
+  const queueId = extInt(ext, 'queueId')
+  const offset = extLong(ext, 'commitOffset')
+  if (!context.role.serving) throw appendFailure('NOT_LEADER')
+  if (context.subscriptionGroups.get(group) === undefined) {
+    throw new RequestError(ResponseCode.SUBSCRIPTION_GROUP_NOT_EXIST, `Group ${group} not exist!`)
+  }
+  const config = topicToRead(context, topic)
+  if (config === undefined) {
+    throw new RequestError(ResponseCode.TOPIC_NOT_EXIST, `Topic ${topic} not exist!`)
+  }
+  if (queueId < 0 || queueId >= queueCountOf(config)) {
+    throw invalid(`queueId ${queueId} does not exist`)
+  }
+  // RocketMQ's tools also reset offsets with this request, and only while no consumer is online.
+  if (context.consumers.registered(group) === undefined) requireOffsetsOnBroker(context, group)
+  requireOffsetCapacity(context, topic, group)
+  if (offset < 0) throw invalid('the offset is negative')
+  if (repeatsHandBack({ topic, group, queueId }, offset, context)) return SUCCESS
+  const nowMs = context.clock.monotonicMs()
+  context.consumers.readModes.notePull(topic, group, queueId, nowMs)
+  const queue = { topic, group, queueId }
+  if (
+    context.offsets.hasPendingReset(topic, group, queueId) ||
+    !context.offsets.announced.admitCommit(queue, offset, ticket.connectionId, nowMs)
+  ) {
+    return { ...SUCCESS, remark: 'Offset has been previously reset' }
+  }
+  const { stale } = context.offsets
+  const correction = stale.correctionOf(queue, offset, ticket, 'commit')
+  const mayUseVip = version <= LAST_VIP_VERSION
+  if (
+    correction >= 0 &&
+    !(mayUseVip && stale.admitsVipCommit(queue, offset, ticket.connectionId))
+  ) {
+    throw invalid(
+      `offset ${offset} may be from before this broker group was restored or crashed: pull ` +
+        `from offset ${correction}, or move the offset with "mqadmin resetOffsetByTime"`,
+    )
+  }
+  if (!context.offsets.update(topic, group, queueId, offset, nowMs)) throw appendFailure('BUSY')
+  if (ticket.oneWay) return undefined
+  context.offsets.sync((failure) => {
+    const response =
+      failure === undefined ? SUCCESS : failureResponse(context, changeError(failure))
+    context.respond(ticket, response)
+  }, nowMs)
+  return undefined
+}
+
+export const CONSUMER_OFFSET_HANDLERS: ReadonlyMap<number, Handler> = new Map<number, Handler>([
+  [RequestCode.QUERY_CONSUMER_OFFSET, handleQueryOffset],
+  [RequestCode.UPDATE_CONSUMER_OFFSET, handleUpdateOffset],
+])

@@ -1,0 +1,103 @@
+/** resendDeadLetter: resends a dead letter to its consumer group through the retry topic. */
+
+import { PropertyName, ResponseCode, retryTopicOf } from '@ringledger/protocol'
+import type { Admin } from '../../client/admin.ts'
+import type { AdminCommand } from '../../client/command.ts'
+import { AdminError, RejectedError } from '../../client/errors.ts'
+import { UnsupportedError } from '../../queries/at-leader.ts'
+import { DeadLetterQueue } from '../../queries/dead-letter-queue.ts'
+import type { MessageFacts } from '../../queries/messages.ts'
+import { leaderOf, writableQueues } from '../../queries/queries.ts'
+import { sendTo } from '../../queries/send.ts'
+import { messageById } from './message-query.ts'
+
+interface Options {
+  readonly group: string
+  readonly msgId: string
+}
+
+const DEAD_LETTERS = '%DLQ%'
+/** Properties that describe earlier deliveries, or the copy in the dead-letter queue. */
+const NOT_KEPT: readonly string[] = [
+  PropertyName.MIN_OFFSET,
+  PropertyName.MAX_OFFSET,
+  PropertyName.DELAY,
+  PropertyName.RECONSUME_TIME,
+  PropertyName.MAX_RECONSUME_TIMES,
+  PropertyName.TRANSACTION_PREPARED,
+  PropertyName.CLUSTER,
+  PropertyName.TRACE_ON,
+  PropertyName.MSG_REGION,
+]
+
+export const resendDeadLetter: AdminCommand<Options> = {
+  name: 'resendDeadLetter',
+  summary: 'Resend one dead letter to its consumer group; also works with Apache RocketMQ.',
+  options: [
+    { flags: '-g, --group <group>', description: 'consumer group name', required: true },
+    {
+      flags: '-i, --msgId <id>',
+      description: 'offset message id of the dead letter',
+      required: true,
+    },
+  ],
+  example: 'resendDeadLetter -g please_rename_unique_group_name -i 7F0000010000…',
+  async run(admin, { group, msgId }, progress) {
+    const letter = await messageById(admin, msgId, `${DEAD_LETTERS}${group}`)
+    if (letter.topic !== `${DEAD_LETTERS}${group}`) {
+      throw new AdminError(
+        `${msgId} is a message of ${letter.topic}, not a dead letter of ${group}`,
+      )
+    }
+    const queue = new DeadLetterQueue(admin, group)
+    const isRemoved = await resendPending(queue, letter)
+    const warnings = queue.checkResend()
+    for (const warning of warnings) progress?.write(`warning: ${warning}\n`)
+    if (!isRemoved) await send(admin, retryTopicOf(group), letter)
+    const rest = isRemoved ? '' : '; the dead-letter queue is unchanged'
+    const text = `resent ${letter.messageId} to the consumer group ${group}${rest}`
+    const json = { group, messageId: letter.messageId, ...(warnings.length > 0 && { warnings }) }
+    return { json, sections: [{ kind: 'text', text }] }
+  },
+}
+
+/** False if the dead letter is not pending, or the broker cannot or may not resend it itself. */
+async function resendPending(queue: DeadLetterQueue, letter: MessageFacts): Promise<boolean> {
+  const { queueId, queueOffset: from, offsetMessageId } = letter
+  try {
+    const { ranges } = await queue.pending()
+    const places = ranges.map(({ broker }) => ({ broker, queueId, from, to: from + 1 }))
+    for await (const { letters } of queue.batches(places)) {
+      if (letters[0]?.offsetMessageId !== offsetMessageId) continue
+      await queue.resend(letters)
+      return true
+    }
+  } catch (error) {
+    const isRejected = error instanceof RejectedError
+    const isModeUnknown = isRejected && error.code === ResponseCode.CONSUMER_NOT_ONLINE
+    const isDenied = isRejected && error.isAccessDenied
+    if (!(error instanceof UnsupportedError || isModeUnknown || isDenied)) throw error
+  }
+  return false
+}
+
+/** Only this consumer group reads its retry topic, so no other one receives a duplicate. */
+async function send(admin: Admin, topic: string, letter: MessageFacts): Promise<void> {
+  const { body, bodyBase64 = '', properties } = letter
+  const [target] = await writableQueues(admin, topic)
+  if (target === undefined) throw new AdminError(`no broker accepts messages for ${topic} now`)
+  const kept = Object.entries(properties).filter(([name]) => !NOT_KEPT.includes(name))
+  const { broker } = target
+  await sendTo(
+    admin,
+    { broker: broker.name, address: leaderOf(broker) },
+    {
+      topic,
+      queueId: 0,
+      bornTimestampMs: letter.bornTimestamp,
+      flag: letter.flag,
+      properties: new Map(kept),
+      body: body === undefined ? Buffer.from(bodyBase64, 'base64') : Buffer.from(body),
+    },
+  )
+}
