@@ -18,7 +18,7 @@ export {
   parseReportedAddress,
   splitList,
 } from './config/addresses.ts'
-export { type ConfigLine, configLines } from './config/config-lines.ts'
+export { configLines, isMisdecoded, NOT_UTF8 } from './config/config-lines.ts'
 export {
   Adjusted,
   BadValue,
@@ -48,6 +48,7 @@ export {
 } from './config/live-change.ts'
 export { meantValue } from './config/meant-value.ts'
 export {
+  asciiProperty,
   formatProperties,
   type PropertiesFile,
   parseProperties,
@@ -133,7 +134,6 @@ export {
   type TableStyle,
   visible,
 } from './table.ts'
-export { bytesOfText, decodeUtf8, decodeUtf16, textOfBytes } from './text-encoding.ts'
 export { witnessProblem } from './witness-rule.ts'
 export {
   allowRelease,

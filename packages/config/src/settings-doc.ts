@@ -32,6 +32,7 @@ override the file. \`npm run docs\` generates this page. The name server has
   and limits are accepted with a warning that names the value used.
 - A duration that looks like seconds instead of milliseconds, such as \`transactionTimeOut=20\`,
   is used as written, with a warning.
+- Keys and values must be UTF-8. A byte order mark and comments in GBK are accepted.
 - Unknown keys, invalid values and contradictory settings prevent the start. All of them are
   reported at once, with file and line.
 - Apache RocketMQ ignores the settings marked *RingLedger only*.

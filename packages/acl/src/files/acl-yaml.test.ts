@@ -72,7 +72,7 @@ test('files mean the same however they were saved', () => {
     ['with a byte order mark', Buffer.from(`\ufeff${FILE}`)],
     ['with CRLF', Buffer.from(FILE.replaceAll('\n', '\r\n'))],
     ['with CR', Buffer.from(FILE.replaceAll('\n', '\r'))],
-    ['as UTF-16', Buffer.from(`\ufeff${FILE}`, 'utf16le')],
+    ['with a comment in GBK', Buffer.from(`# \xd6\xd0\xce\xc4\n${FILE}`, 'latin1')],
     ['with blanks at the ends of lines', Buffer.from(FILE.replaceAll('\n', '  \n'))],
     ['without the last line break', Buffer.from(FILE.trimEnd())],
     ['with a tab before a comment', Buffer.from(FILE.replace('false', 'false\t# no'))],
@@ -124,8 +124,13 @@ test('a problem is reported with its line, and without a secret', () => {
     assert.match(problems[0] ?? '', expected, text)
     assert.doesNotMatch(problems.join('\n'), /Secret/, text)
   }
-  const latin = Buffer.from(`# Z\xfcrich\n${account}`, 'latin1')
-  assert.deepEqual(read(latin).problems, ['acl.yml: the file is not UTF-8; save it as UTF-8'])
+  const advice = 'is not UTF-8; save the file as UTF-8'
+  const latin = Buffer.from(account.replace('Secret', 'Z\xfcrich'), 'latin1')
+  assert.deepEqual(read(latin).problems, [`acl.yml:3: the line ${advice}`])
+  assert.deepEqual(read(latin).accounts, [])
+  for (const text of [account, `\ufeff${account}`]) {
+    assert.deepEqual(read(Buffer.from(text, 'utf16le')).problems, [`acl.yml: the text ${advice}`])
+  }
 })
 
 test('a DENY without effect is reported with its line', () => {

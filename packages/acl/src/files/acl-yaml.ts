@@ -3,7 +3,7 @@
  * misinterpret is reported as an error with its line, never guessed; no message contains a secret.
  */
 import { createRequire } from 'node:module'
-import { decodeUtf8, decodeUtf16 } from '@ringledger/base'
+import { isMisdecoded, NOT_UTF8 } from '@ringledger/base'
 import { groupOfRetryOrDlqTopic, isRetryTopic, LIGHT_TOPIC_PREFIX } from '@ringledger/protocol'
 import { isObject } from '@ringledger/store/state'
 import type { Document, LineCounter } from 'yaml'
@@ -61,10 +61,12 @@ const YES = /^(?:true|yes|on|1)$/i
 const NO = /^(?:false|no|off|0|)$/i
 
 export function parseAclFile(path: string, bytes: Uint8Array): AclFile {
-  const text = decodeUtf16(bytes) ?? decodeUtf8(bytes)
-  if (text !== undefined) return new AclFileReader(path, text.replace(/\r\n?/g, '\n')).read()
-  const problem = `${path}: the file is not UTF-8; save it as UTF-8`
-  return { accounts: [], openTo: [], problems: [problem], warnings: [] }
+  const text = new TextDecoder().decode(bytes)
+  // In UTF-16, YAML would report a syntax error for each line.
+  if (text.includes('\0')) {
+    return { accounts: [], openTo: [], problems: [`${path}: the text ${NOT_UTF8}`], warnings: [] }
+  }
+  return new AclFileReader(path, text.replace(/\r\n?/g, '\n')).read()
 }
 
 class AclFileReader {
@@ -91,6 +93,13 @@ class AclFileReader {
   read(): AclFile {
     const { errors, warnings } = this.#document
     const lines = this.#source.split('\n')
+    this.#yaml.visit(this.#document, {
+      Scalar: (_, { value, range }) => {
+        if (!isMisdecoded(String(value))) return
+        const { line } = this.#lines.linePos(range?.[0] ?? 0)
+        this.#problems.push(`${this.#path}:${line}: the line ${NOT_UTF8}`)
+      },
+    })
     for (const { message, pos } of [...errors, ...warnings]) {
       const { line } = this.#lines.linePos(pos[0])
       const advice = adviceFor(lines[line - 1] ?? '')

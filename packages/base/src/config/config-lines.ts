@@ -1,31 +1,24 @@
-/** Splits a configuration file into lines, whatever its encoding. */
-import { decodeUtf8, decodeUtf16 } from '../text-encoding.ts'
+/** Splits a configuration file into lines, and finds text that was not saved as UTF-8. */
 
 export interface ConfigLine {
   readonly text: string
   /** From 1. */
   readonly number: number
-  /** False when the line is in an unknown code page: only its ASCII characters are certain. */
-  readonly isText: boolean
 }
 
-export function configLines(bytes: Uint8Array): ConfigLine[] {
-  const whole = decodeUtf16(bytes) ?? decodeUtf8(bytes)
-  const lines =
-    whole === undefined
-      ? // Latin-1 preserves every byte, so lines can be decoded separately.
-        splitLines(Buffer.from(bytes).toString('latin1')).map(decodeLine)
-      : splitLines(whole).map((text) => ({ text, isText: true }))
-  return withoutMarkupComments(lines.map((line, index) => ({ ...line, number: index + 1 })))
+export const NOT_UTF8 = 'is not UTF-8; save the file as UTF-8'
+
+/**
+ * Whether text from `TextDecoder` had another encoding. Bytes that are not UTF-8 become U+FFFD, and
+ * UTF-16 has a zero byte beside each ASCII character.
+ */
+export function isMisdecoded(text: string): boolean {
+  return text.includes('\ufffd') || text.includes('\0')
 }
 
-function splitLines(text: string): string[] {
-  return text.split(/\r\n|\n|\r/)
-}
-
-function decodeLine(byteText: string): Omit<ConfigLine, 'number'> {
-  const text = decodeUtf8(Buffer.from(byteText, 'latin1'))
-  return text === undefined ? { text: byteText, isText: false } : { text, isText: true }
+export function configLines(text: string): ConfigLine[] {
+  const lines = text.split(/\r\n|\n|\r/).map((text, index) => ({ text, number: index + 1 }))
+  return withoutMarkupComments(lines)
 }
 
 /**

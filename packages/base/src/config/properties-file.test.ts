@@ -52,7 +52,7 @@ test('what Java would silently misread is a problem', () => {
   const latin1 = parseProperties(Buffer.from('a=1\nname=Z\xfcrich', 'latin1'))
   assert.match(latin1.problems[0]!.message, /not UTF-8/)
   assert.equal(latin1.problems[0]!.line, 2)
-  assert.equal(latin1.entries[1]!.value, 'Zürich')
+  assert.deepEqual(latin1.entries, [{ key: 'a', value: '1', line: 1 }])
 })
 
 test('the encoding of a comment does not matter, that of a setting does', () => {
@@ -71,16 +71,28 @@ test('the encoding of a comment does not matter, that of a setting does', () => 
   assert.equal(name.problems[0]!.line, 2)
 })
 
-test('UTF-16, as the editor of Windows saves it', () => {
-  const text = '\ufeff# 注释\r\nlistenPort=1\r\nbrokerName=b-1\r\n'
-  const little = Buffer.from(text, 'utf16le')
-  for (const bytes of [little, Buffer.from(little).swap16()]) {
-    const { entries, problems, warnings } = parseProperties(bytes)
-    assert.deepEqual([problems, warnings], [[], []])
-    assert.deepEqual(
-      entries.map(({ key, value, line }) => `${line} ${key}=${value}`),
-      ['2 listenPort=1', '3 brokerName=b-1'],
-    )
+test('a setting that is indented in another code page is a problem, and prose is a comment', () => {
+  const read = (text) => parseProperties(Buffer.from(text, 'latin1'))
+  // An ideographic space in GBK, and a no-break space in Latin-1.
+  for (const text of ['\xa1\xa1listenPort=1', '\xa0listenPort: 1', 'listenPort\xa0=1']) {
+    const { entries, problems } = read(text)
+    assert.deepEqual(entries, [])
+    assert.match(problems[0]!.message, /the line is not UTF-8/)
+  }
+  const { entries, problems } = read('\xd6\xd0\xce\xc4 48\n//\xd6\xd0=1\na=1')
+  assert.deepEqual([entries, problems], [[{ key: 'a', value: '1', line: 3 }], []])
+})
+
+test('UTF-16 gets one error, and is neither read nor changed', () => {
+  for (const text of ['# 注释\r\nlistenPort=1\r\nbrokerName=b-1\r\n', 'a=1', '#\n']) {
+    for (const mark of ['\ufeff', '']) {
+      const little = Buffer.from(mark + text, 'utf16le')
+      for (const bytes of [little, Buffer.from(little).swap16()]) {
+        const problems = [{ line: 1, message: 'the text is not UTF-8; save the file as UTF-8' }]
+        assert.deepEqual(parseProperties(bytes), { entries: [], problems, warnings: [] })
+        assert.throws(() => withValues(bytes, new Map([['a', '2']])), /not UTF-8/)
+      }
+    }
   }
 })
 
@@ -196,18 +208,15 @@ test('the line that counts is changed, with all that belongs to it', () => {
   assert.equal(change('open=a\\', { b: '1' }), 'open=a\\\n\nb=1\n')
 })
 
-test('a file keeps its encoding when a value changes', () => {
-  const gbk = Buffer.from([0x23, 0xd6, 0xd0, 0x0a])
-  const text = Buffer.from('a=1\n')
-  const values = new Map([['a', '2']])
-  assert.deepEqual(
-    withValues(Buffer.concat([gbk, text]), values),
-    Buffer.concat([gbk, Buffer.from('a=2\n')]),
-  )
-  const wide = Buffer.from('\ufeff# 中\r\na=1', 'utf16le')
-  const changed = Buffer.from('\ufeff# 中\r\na=2', 'utf16le')
-  assert.deepEqual(withValues(wide, values), changed)
-  assert.deepEqual(withValues(Buffer.from(wide).swap16(), values), Buffer.from(changed).swap16())
+test('a file keeps its byte order mark and the bytes of its comments when a value changes', () => {
+  const changed = (text, value) =>
+    withValues(Buffer.from(text, 'latin1'), new Map([['a', value]])).toString('latin1')
+  const [mark, gbk] = ['\xef\xbb\xbf', '\xd6\xd0\xce\xc4']
+  assert.equal(changed(`#${gbk}\na=1 # ${gbk}\n`, '2'), `#${gbk}\na=2 # ${gbk}\n`)
+  assert.equal(changed(`${mark}a=1 # ${gbk}`, '中'), `${mark}a=\\u4e2d # ${gbk}`)
+  assert.equal(changed(`${mark}a=1;\\\n2\n`, '3'), `${mark}a=3\n`)
+  assert.equal(changed(`#${gbk}\n`, '“😀'), `#${gbk}\na=\\u201c\\ud83d\\ude00\n`)
+  assert.equal(change('\u3000a\u00a0=“丠” # 注释', { a: '2' }), '\u3000a\u00a0=“2” # 注释')
 })
 
 test('whatever the file, the changed values are read back, and all others as before', async () => {
@@ -226,12 +235,14 @@ test('whatever the file, the changed values are read back, and all others as bef
     "'",
     '1',
     '中',
+    '\ufeff',
+    '\u3000',
     'a=1',
     '\nb=1',
     '\\\n',
   ]
   const text = fc.array(fc.constantFrom(...pieces), { maxLength: 25 })
-  const value = fc.constantFrom('', '1', '04;16', 'x y', '"q"', '#', 'a\\b', "'", 'x\nb=2')
+  const value = fc.constantFrom('', '1', '04;16', 'x y', '"q"', '#', 'a\\b', "'", 'x\nb=2', '“中”')
   const read = (bytes) =>
     new Map(parseProperties(bytes).entries.map(({ key, value }) => [key, value]))
   const sorted = (values) => [...values].sort()

@@ -1,15 +1,16 @@
 /**
  * Reads configuration files in Java's `.properties` format, as Apache RocketMQ does: `key=value`,
  * `key: value` or `key value`; comments after `#` or `!`; a trailing `\` continues the line;
- * escapes `\t \n \r \f \uXXXX`, and any other `\x` is `x`. The file may be UTF-8 or UTF-16. Java
- * reads each byte as a character, and needs `\uXXXX` for all others.
+ * escapes `\t \n \r \f \uXXXX`, and any other `\x` is `x`. Keys and values are UTF-8, while
+ * comments may be in a code page such as GBK. Java reads each byte as a character, and needs
+ * `\uXXXX` for all others.
  *
  * Java reads some text differently from its intent, such as quotes or a comment after a value. If
  * the intent is unambiguous, it is used with a warning. Otherwise the line is an error.
  */
 
-import { editableText } from '../text-encoding.ts'
-import { type ConfigLine, configLines } from './config-lines.ts'
+import { LedgerError } from '../errors.ts'
+import { type ConfigLine, configLines, isMisdecoded, NOT_UTF8 } from './config-lines.ts'
 import type { ConfigEntry, ConfigRemark } from './config-schema.ts'
 import { escapeMeant, meantValue } from './meant-value.ts'
 
@@ -27,6 +28,7 @@ type Say = (kind: 'problems' | 'warnings', line: number, message: string) => voi
 const SIMPLE_ESCAPES: Readonly<Record<string, string>> = { t: '\t', n: '\n', r: '\r', f: '\f' }
 /** A value with a line end would be two lines. */
 const CONTROL = /\p{Cc}/gu
+const NOT_PRINTABLE_ASCII = /[^ -~]/g
 /** The first three are whitespace in Java too. The others come with text copied from web pages. */
 const PADDINGS = ' \t\f\u00a0\u3000\u200b\ufeff'
 
@@ -34,7 +36,13 @@ const PADDINGS = ' \t\f\u00a0\u3000\u200b\ufeff'
 export function parseProperties(bytes: Uint8Array): PropertiesFile {
   const file: PropertiesFile = { entries: [], problems: [], warnings: [] }
   const say: Say = (kind, line, message) => file[kind].push({ line, message })
-  for (const line of logicalLines(configLines(bytes), say)) {
+  const text = new TextDecoder().decode(bytes)
+  if (text.includes('\0')) {
+    // In UTF-16 not even comments and line ends can be recognized, so one error covers all lines.
+    say('problems', 1, `the text ${NOT_UTF8}`)
+    return file
+  }
+  for (const line of logicalLines(configLines(text), say)) {
     const entry = readEntry(line, say)
     if (entry !== undefined) file.entries.push(entry)
   }
@@ -57,7 +65,6 @@ function logicalLines(lines: readonly ConfigLine[], say: Say): ConfigLine[] {
     open = {
       number: open?.number ?? line.number,
       text: (open?.text ?? '') + (continues ? stripped.slice(0, -1) : stripped),
-      isText: (open?.isText ?? true) && line.isText,
     }
     if (continues) continue
     result.push(open)
@@ -67,17 +74,19 @@ function logicalLines(lines: readonly ConfigLine[], say: Say): ConfigLine[] {
   return result
 }
 
-function readEntry({ text, number: line, isText }: ConfigLine, say: Say): ConfigEntry | undefined {
+function readEntry({ text, number: line }: ConfigLine, say: Say): ConfigEntry | undefined {
   const [rawKey, rawValue] = splitEntry(text)
-  if (/^(?:\/\/|;|[^\p{ASCII}\uff01-\uff5e“”‘’])/u.test(rawKey)) {
-    say('warnings', line, `read as a comment, which begins with "#": ${isText ? text : '…'}`)
+  // Undecodable bytes before a key may be the indentation of a setting.
+  const isProse =
+    /^[^\p{ASCII}\uff01-\uff5e“”‘’]/u.test(rawKey) && !(isMisdecoded(text) && /[=:]/.test(text))
+  if (isProse || /^(?:\/\/|;)/.test(rawKey)) {
+    say('warnings', line, `read as a comment, which begins with "#": ${text}`)
     return undefined
   }
   const { text: meant, notes } = meantValue(rawValue)
-  if (!isText && /[^\p{ASCII}]/u.test(rawKey + meant)) {
-    const message =
-      'the line is not UTF-8; save the file as UTF-8, or write such characters as \\uXXXX'
-    say('problems', line, message)
+  if (isMisdecoded(rawKey + meant)) {
+    say('problems', line, `the line ${NOT_UTF8}, or write such characters as \\uXXXX`)
+    return undefined
   }
   const key = unescapeText(rawKey, line, say)
   for (const note of notes) say('warnings', line, `${key}: ${note}`)
@@ -131,9 +140,12 @@ function unescapeText(text: string, line: number, say: Say): string {
  * Changes values in a manually maintained file, preserving comments, order, whitespace and encoding
  * byte for byte. For a duplicate key, the last (effective) line is changed. A missing key is
  * appended.
+ * @throws LedgerError BAD_CONFIG if the file is UTF-16
  */
 export function withValues(bytes: Buffer, values: ReadonlyMap<string, string>): Buffer {
-  const { text, toBytes } = editableText(bytes)
+  if (bytes.includes(0)) throw new LedgerError('BAD_CONFIG', 'the configuration file is not UTF-8')
+  // Latin-1 has one character for each byte, so it preserves text in any encoding.
+  const text = bytes.toString('latin1')
   const { entries } = parseProperties(bytes)
   // Every second part is the end of a line.
   const parts = text.split(/(\r\n|\n|\r)/)
@@ -141,30 +153,36 @@ export function withValues(bytes: Buffer, values: ReadonlyMap<string, string>): 
   let added = ''
   for (const [key, value] of values) {
     const entry = entries.findLast((one) => one.key === key)
-    if (entry === undefined) added += formatProperties([[key, value]]).replace('\n', newline)
+    if (entry === undefined) added += asciiProperty(key, value) + newline
     else if (entry.value !== value) replaceValue(parts, (entry.line - 1) * 2, key, value)
   }
   const kept = parts.join('')
-  if (added === '' || kept === '') return toBytes(kept + added)
+  if (added === '' || kept === '') return Buffer.from(kept + added, 'latin1')
   const last = kept.replace(/(?:\r\n|\n|\r)$/, '')
   // After a backslash the next line would belong to the last one.
   const missing = (last === kept ? 1 : 0) + (isContinued(last) ? 1 : 0)
-  return toBytes(kept + newline.repeat(missing) + added)
+  return Buffer.from(kept + newline.repeat(missing) + added, 'latin1')
 }
 
 /** `at`: where the line of the entry is in `parts`. */
 function replaceValue(parts: string[], at: number, key: string, value: string): void {
   let end = at
   while (isContinued(parts[end]!) && end + 2 < parts.length) end += 2
-  const line = parts[at]!
+  const raw = parts[at]!
+  const line = Buffer.from(raw, 'latin1').toString()
   const start = skipPaddings(line, 0)
   const [, rawValue] = splitEntry(line.slice(start))
   const { text: old } = meantValue(rawValue)
   const from = line.length - rawValue.length + rawValue.indexOf(old)
-  const edited = line.slice(0, from) + value + line.slice(from + old.length)
-  const read = readEntry({ text: edited.slice(start), number: 1, isText: true }, () => {})
-  const isClear = end === at && value.search(CONTROL) < 0 && read?.value === value
-  parts[at] = isClear ? edited : formatProperties([[key, value]]).slice(0, -1)
+  const to = from + old.length
+  const written = value.replace(NOT_PRINTABLE_ASCII, escapeCodeUnit)
+  const edited = line.slice(start, from) + written + line.slice(to)
+  const isClear = end === at && readEntry({ text: edited, number: 1 }, () => {})?.value === value
+  // The line is UTF-8 up to the end of its value. A comment after it may not be.
+  const offsetOf = (index: number): number => Buffer.byteLength(line.slice(0, index))
+  parts[at] = isClear
+    ? raw.slice(0, offsetOf(from)) + written + raw.slice(offsetOf(to))
+    : raw.slice(0, offsetOf(start)) + asciiProperty(key, value)
   parts.fill('', at + 1, end + 1)
 }
 
@@ -178,14 +196,22 @@ function isContinued(line: string): boolean {
 /** Formats a file that reads back as these entries, here and in Java. */
 export function formatProperties(entries: Iterable<readonly [string, string]>): string {
   let text = ''
-  for (const [key, value] of entries) {
-    const pair = `${escapeText(key, /[\\=:#!;/ ]/g)}=${escapeMeant(escapeText(value, /\\/g))}`
-    text += `${pair.replace(CONTROL, escapeControl)}\n`
-  }
+  for (const [key, value] of entries) text += `${formatEntry(key, value, CONTROL)}\n`
   return text
 }
 
-function escapeControl(char: string): string {
+/** One line without its end, which means the same in a file of any code page. */
+export function asciiProperty(key: string, value: string): string {
+  return formatEntry(key, value, NOT_PRINTABLE_ASCII)
+}
+
+/** Characters that match `coded` are written as `\uXXXX`. */
+function formatEntry(key: string, value: string, coded: RegExp): string {
+  const keyText = escapeText(key, /[\\=:#!;/ ]/g).replace(coded, escapeCodeUnit)
+  return `${keyText}=${escapeMeant(escapeText(value, /\\/g).replace(coded, escapeCodeUnit))}`
+}
+
+function escapeCodeUnit(char: string): string {
   return `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`
 }
 

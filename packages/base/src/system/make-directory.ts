@@ -1,6 +1,6 @@
 /**
- * Creates a directory and its parents. The recursive mode of Node.js loops forever, blocking the
- * thread, if a directory was deleted but is still mounted or open.
+ * Creates a directory and its parents. If a directory was deleted but is still mounted or open, the
+ * recursive mode of Node.js 26.1 loops forever and blocks the thread. Node.js 26.15 does not.
  */
 import { mkdirSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'

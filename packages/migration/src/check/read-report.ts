@@ -3,7 +3,7 @@
  * uses.
  */
 import { readFileSync } from 'node:fs'
-import { LedgerError } from '@ringledger/base'
+import { isMisdecoded, LedgerError, NOT_UTF8 } from '@ringledger/base'
 import { fileNameOfOffset } from '@ringledger/protocol'
 import { isCount, isObject } from '@ringledger/store/state'
 import { REPORT_VERSION, type StoreReport } from './report.ts'
@@ -14,11 +14,12 @@ const MAX_REPORT_BYTES = 512 * 1024 * 1024
 export function readReport(path: string): StoreReport {
   const bytes = readFileSync(path)
   if (bytes.length > MAX_REPORT_BYTES) throw notAReport(path, 'the file is too large')
+  const text = new TextDecoder().decode(bytes)
   let parsed: unknown
   try {
-    parsed = JSON.parse(bytes.toString('utf8'))
+    parsed = JSON.parse(text)
   } catch {
-    throw notAReport(path, 'the file is not valid JSON')
+    throw notAReport(path, isMisdecoded(text) ? `it ${NOT_UTF8}` : 'the file is not valid JSON')
   }
   return parseReport(parsed, path)
 }

@@ -6,7 +6,14 @@
 import { readFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
-import { makeDirectory, onDisk, replaceFile, shellWord } from '@ringledger/base'
+import {
+  isMisdecoded,
+  makeDirectory,
+  NOT_UTF8,
+  onDisk,
+  replaceFile,
+  shellWord,
+} from '@ringledger/base'
 import { asJsonObject } from '@ringledger/protocol'
 import type { Command } from 'commander'
 import { nameServersFrom } from './admin.ts'
@@ -37,11 +44,12 @@ function load(environment: Environment): Contexts {
   const path = fileOf(environment)
   let text: string
   try {
-    text = readFileSync(path, 'utf8')
+    text = new TextDecoder().decode(readFileSync(path))
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return { contexts: {} }
     throw new UsageError(`cannot read ${path}: ${(error as Error).message}`)
   }
+  if (isMisdecoded(text)) throw new UsageError(`${path} ${NOT_UTF8}`)
   try {
     const { current, contexts } = asJsonObject(JSON.parse(text), 'the file')
     const known = asJsonObject(contexts, 'contexts') as Contexts['contexts']

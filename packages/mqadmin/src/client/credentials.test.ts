@@ -13,7 +13,17 @@ test('credentials come from a file, the environment, or the tools.yml of RocketM
   writeFileSync(tools, '# of the cluster\n\naccessKey: rocketmq2  # super\nsecretKey: "12 34#5"\n')
   const fromFile = { accessKey: 'rocketmq2', secretKey: '12 34#5' }
   assert.deepEqual(credentialsFrom(tools, {}), fromFile)
-  writeFileSync(tools, '\ufeffaccessKey: rocketmq2\rsecretKey: "12 34#5"\r', 'utf16le')
+  const text = 'accessKey: rocketmq2\rsecretKey: "12 34#5"\r'
+  for (const [other, encoding] of [
+    [text, 'utf16le'],
+    [`\ufeff${text}`, 'utf16le'],
+    [text.replace('34', 'ü'), 'latin1'],
+  ]) {
+    writeFileSync(tools, other, encoding)
+    assert.throws(() => credentialsFrom(tools, {}), /tools.yml is not UTF-8/)
+  }
+  // A byte order mark, and a comment in GBK.
+  writeFileSync(tools, `\xef\xbb\xbf${text}# \xd6\xd0`, 'latin1')
   const inEnvironment = { ROCKETMQ_ACCESS_KEY: 'a', ROCKETMQ_SECRET_KEY: 's', ROCKETMQ_HOME: home }
   assert.deepEqual(credentialsFrom(undefined, { ROCKETMQ_HOME: home }), fromFile)
   assert.deepEqual(credentialsFrom(tools, inEnvironment), fromFile)

@@ -7,7 +7,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ConfigRemarks } from '@ringledger/base'
-import { configLines } from '@ringledger/base'
+import { configLines, isMisdecoded, NOT_UTF8 } from '@ringledger/base'
 import { readClientTls } from '@ringledger/config/tls'
 import type { TlsClientSettings } from '@ringledger/network'
 import type { Credentials } from '@ringledger/protocol'
@@ -40,13 +40,19 @@ function readToolsFile(path: string): Credentials {
     throw new UsageError(`cannot read ${path}: ${(error as NodeJS.ErrnoException).code}`)
   }
   const keys = new Map<string, string>()
-  for (const { text } of configLines(bytes)) {
+  const source = new TextDecoder().decode(bytes)
+  for (const { text } of configLines(source)) {
     const [, name, ...values] = LINE.exec(text) ?? []
     if (name !== undefined) keys.set(name, values.find((value) => value !== undefined) ?? '')
   }
   const accessKey = keys.get('accessKey')
   const secretKey = keys.get('secretKey')
-  if (accessKey && secretKey) return { accessKey, secretKey }
+  const isComplete = accessKey && secretKey
+  // Comments may be in another code page.
+  if (isMisdecoded(isComplete ? accessKey + secretKey : source)) {
+    throw new UsageError(`${path} ${NOT_UTF8}`)
+  }
+  if (isComplete) return { accessKey, secretKey }
   throw new UsageError(`${path} needs two lines, "accessKey: …" and "secretKey: …"`)
 }
 

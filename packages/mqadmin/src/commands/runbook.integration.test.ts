@@ -84,12 +84,22 @@ test('topics and groups from files go to the brokers as they stand there', async
   const topics = [{ topicName: 'A', perm: 6 }, { topicName: 'B' }]
   const text = JSON.stringify(topics, null, 2)
   const run = (name: string) => cluster.run(name, '-c', 'RaftCluster', '-f', path)
-  for (const bytes of [text, `\ufeff${text}`, Buffer.from(`\ufeff${text}`, 'utf16le')]) {
+  for (const bytes of [text, `\ufeff${text}`]) {
     writeFileSync(path, bytes)
     assert.equal((await run('updateTopicList')).code, 0)
     const { body } = broker.requests.at(-1) ?? assert.fail('nothing was asked')
     assert.deepEqual(JSON.parse(String(body)), { topicConfigList: topics })
   }
+  for (const [other, encoding] of [
+    [text, 'utf16le'],
+    [`\ufeff${text}`, 'utf16le'],
+    [text.replace('A', 'Ä'), 'latin1'],
+  ]) {
+    writeFileSync(path, other, encoding)
+    const { code, err } = await run('updateTopicList')
+    assert.deepEqual([code, err], [64, `mqadmin: ${path} is not UTF-8; save the file as UTF-8\n`])
+  }
+  writeFileSync(path, text)
   const wrong = await run('updateSubGroupList')
   assert.deepEqual([wrong.code, wrong.err], [64, `mqadmin: ${path}: entry 1 has no groupName\n`])
   writeFileSync(path, '[{"groupName":"G"}]')

@@ -2,8 +2,9 @@
  * Turns stored messages into text for an operator. Bytes from a broker are checked before they are
  * decoded.
  */
+
+import { isUtf8 } from 'node:buffer'
 import type { Cell } from '@ringledger/base'
-import { decodeUtf8 } from '@ringledger/base'
 import {
   checkMessage,
   decodeMessage,
@@ -65,7 +66,7 @@ export function factsOf(message: StoredMessage): MessageFacts {
   const offsetMessageId = offsetMessageIdOfHost(message.storeHost, message.physicalOffset)
   const { properties } = message
   const body = readableBody(message)
-  const text = body === undefined ? undefined : decodeUtf8(body)
+  const text = body !== undefined && isUtf8(body) ? body.toString() : undefined
   return {
     messageId: properties.get(PropertyName.UNIQ_KEY) ?? offsetMessageId,
     offsetMessageId,

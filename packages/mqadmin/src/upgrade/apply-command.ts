@@ -4,14 +4,7 @@
  */
 
 import { constants, copyFileSync, readFileSync, realpathSync, statSync } from 'node:fs'
-import {
-  bytesOfText,
-  decodeUtf8,
-  LedgerError,
-  parseProperties,
-  replaceFile,
-  textOfBytes,
-} from '@ringledger/base'
+import { LedgerError, parseProperties, replaceFile } from '@ringledger/base'
 import { readBrokerConfig } from '@ringledger/config'
 import { systemEnvironment } from '@ringledger/config/environment'
 import { forcedDeletionNotes } from '@ringledger/migration'
@@ -97,11 +90,10 @@ function apply(
   const keys = groupKeys(options)
   try {
     const file = realpathSync(path)
-    // One character per byte: comments in an old code page stay as they are.
-    const before = textOfBytes(readFileSync(file))
+    const before = readFileSync(file)
     const after = withBrokerGroup(before, keys)
     const warnings = check(path, before, after)
-    const diff = unifiedDiff(readable(before), readable(after), path, `${path} (new)`)
+    const diff = unifiedDiff(before.toString(), after.toString(), path, `${path} (new)`)
     if (options.write !== true || diff === '') return { path, diff, warnings, written: false }
     return { path, diff, warnings, written: true, backup: replace(file, after) }
   } catch (error) {
@@ -133,10 +125,10 @@ function groupKeys({
  * Checks the new configuration. Returns warnings, with line numbers of the file as it is now.
  * @throws LedgerError BAD_CONFIG with every reason why a broker could not start with it
  */
-function check(path: string, before: string, after: string): readonly string[] {
-  const old = parseProperties(bytesOfText(before))
+function check(path: string, before: Buffer, after: Buffer): readonly string[] {
+  const old = parseProperties(before)
   const lineOf = new Map(old.entries.map(({ key, line }) => [key, line]))
-  const entries = parseProperties(bytesOfText(after)).entries.map((entry) => {
+  const entries = parseProperties(after).entries.map((entry) => {
     return { ...entry, line: lineOf.get(entry.key) ?? 0 }
   })
   const { settings, warnings } = readBrokerConfig({ ...old, path, entries }, systemEnvironment())
@@ -158,15 +150,11 @@ function check(path: string, before: string, after: string): readonly string[] {
 }
 
 /** Replaces the file, atomically and on disk. Returns where the old one is kept. */
-function replace(file: string, text: string): string {
+function replace(file: string, bytes: Buffer): string {
   const backup = `${file}.bak-${new Date().toISOString().replace(/\D/g, '').slice(0, 17)}`
   copyFileSync(file, backup, constants.COPYFILE_EXCL)
-  replaceFile(file, bytesOfText(text), statSync(file).mode)
+  replaceFile(file, bytes, statSync(file).mode)
   return backup
-}
-
-function readable(byteText: string): string {
-  return decodeUtf8(bytesOfText(byteText)) ?? byteText
 }
 
 function appliedView(applied: Applied): View {

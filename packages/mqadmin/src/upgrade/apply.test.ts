@@ -31,6 +31,8 @@ flushDiskType=SYNC_FLUSH
 const KEYS = { group: 'broker-a', peers: PEERS, self: 'n0' }
 let count = 0
 
+const edited = (text) => withBrokerGroup(Buffer.from(text), KEYS).toString()
+
 function file(text: string | Buffer): string {
   const path = join(directory, `broker-${++count}.conf`)
   writeFileSync(path, text)
@@ -128,10 +130,7 @@ test('settings with which a broker cannot start are rejected by name, and nothin
 })
 
 test('a broker in controller mode becomes a member without a controller', () => {
-  const text = withBrokerGroup(
-    'a=1\nenableControllerMode=true\ncontrollerAddr=10.0.0.9:9878\n',
-    KEYS,
-  )
+  const text = edited('a=1\nenableControllerMode=true\ncontrollerAddr=10.0.0.9:9878\n')
   assert.deepEqual(text.split('\n').slice(0, 4), [
     'a=1',
     '',
@@ -157,13 +156,13 @@ test('invalid members cause exit code 64 and the reason', async () => {
 test('an existing key is changed where it is, also when it is given twice or over two lines', () => {
   const text =
     'dLegerSelfId=n7\r\n# x\r\ndLegerPeers=n7-a:1;\\\r\n  n8-b:2\r\ndLegerSelfId = n8\r\n'
-  const changed = withBrokerGroup(text, KEYS)
+  const changed = edited(text)
   assert.deepEqual(changed.split('\r\n').slice(0, 3), [
     '# x',
     `dLegerPeers=${PEERS}`,
     'dLegerSelfId=n0',
   ])
-  assert.equal(withBrokerGroup(changed, KEYS), changed)
+  assert.equal(edited(changed), changed)
 })
 
 test('applying a difference to the first text gives the second', async () => {
@@ -196,6 +195,20 @@ function patched(before: readonly string[], diff: string): string[] {
   }
   return [...result, ...before.slice(at)]
 }
+
+test('a byte order mark stays, also when the first line is removed or changed', () => {
+  assert.match(edited('\ufeffbrokerId=0\na=1\n'), /^\ufeffa=1\n/)
+  assert.match(edited('\ufeffdLegerSelfId=n7\n'), /^\ufeffdLegerSelfId=n0\n/)
+})
+
+test('a file in UTF-16 is rejected, and not changed', async () => {
+  const bytes = Buffer.from(`\ufeff${MASTER}`, 'utf16le')
+  const path = file(bytes)
+  const { code, out, err } = await apply(path, ...GROUP, '--write')
+  assert.notEqual(code, 0)
+  assert.match(out + err, /:1: the text is not UTF-8/)
+  assert.deepEqual(readFileSync(path), bytes)
+})
 
 test('a comment in another encoding is kept byte for byte', async () => {
   const path = file(Buffer.concat([GBK, Buffer.from(MASTER)]))

@@ -4,7 +4,7 @@
  * stay, in their order.
  */
 
-import { parseProperties, pushAll } from '@ringledger/base'
+import { asciiProperty, parseProperties, pushAll } from '@ringledger/base'
 import { createTwoFilesPatch, OMIT_HEADERS } from 'diff/lib/patch/create.js'
 
 /** The values of `dLegerGroup`, `dLegerPeers`, `dLegerSelfId` and three optional settings. */
@@ -49,9 +49,10 @@ const REMOVED: ReadonlySet<string> = new Set([
   'storePathBrokerIdentity',
 ])
 const TITLE = '# Replica of a DLedger broker group (mqadmin upgrade apply)'
+const BYTE_ORDER_MARK = '\xef\xbb\xbf'
 
-/** Returns the new text of the file. */
-export function withBrokerGroup(text: string, keys: BrokerGroupKeys): string {
+/** Returns the new content of the file. */
+export function withBrokerGroup(bytes: Buffer, keys: BrokerGroupKeys): Buffer {
   const wanted = new Map([
     ['enableDLegerCommitLog', 'true'],
     ['dLegerGroup', keys.group],
@@ -61,9 +62,12 @@ export function withBrokerGroup(text: string, keys: BrokerGroupKeys): string {
   if (keys.preferredLeader !== undefined) wanted.set('preferredLeaderId', keys.preferredLeader)
   if (keys.witness !== undefined) wanted.set('dLegerWitnesses', keys.witness)
   if (keys.keepUnexpired === true) wanted.set('cleanFileForciblyEnable', 'false')
+  // Latin-1 has one character for each byte, so it preserves comments in any encoding.
+  const text = bytes.toString('latin1')
+  const mark = text.startsWith(BYTE_ORDER_MARK) ? BYTE_ORDER_MARK : ''
   const newline = text.includes('\r\n') ? '\r\n' : '\n'
-  const lines = text.split(/\r\n|\n|\r/)
-  const { entries } = parseProperties(Buffer.from(text))
+  const lines = text.slice(mark.length).split(/\r\n|\n|\r/)
+  const { entries } = parseProperties(bytes)
   const lastOf = new Map(entries.map((entry) => [entry.key, entry]))
   const replaced = new Map<number, string | undefined>()
   for (const entry of entries) {
@@ -74,13 +78,13 @@ export function withBrokerGroup(text: string, keys: BrokerGroupKeys): string {
     // If a key is given twice, the last one counts, as in Java.
     const isLast = lastOf.get(entry.key) === entry
     if (value === undefined || !isLast) continue
-    replaced.set(from, entry.value === value ? lines[from] : `${entry.key}=${value}`)
+    replaced.set(from, entry.value === value ? lines[from] : asciiProperty(entry.key, value))
   }
   const kept = lines.flatMap((line, at) => (replaced.has(at) ? (replaced.get(at) ?? []) : line))
   while (kept.at(-1) === '') kept.pop()
   const added = [...wanted].filter(([key]) => !lastOf.has(key))
-  if (added.length > 0) pushAll(kept, ['', TITLE, ...added.map((pair) => pair.join('='))])
-  return `${kept.join(newline)}${newline}`
+  if (added.length > 0) pushAll(kept, ['', TITLE, ...added.map((pair) => asciiProperty(...pair))])
+  return Buffer.from(mark + kept.join(newline) + newline, 'latin1')
 }
 
 /** The last line of a value: a line that ends in an odd number of backslashes is continued. */

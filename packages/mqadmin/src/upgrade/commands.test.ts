@@ -92,6 +92,15 @@ test('a rollback of a store that is not a group member exits with 3 and the reas
   )
 })
 
+test('a report or a configuration in UTF-16 is rejected with that reason', async () => {
+  const store = emptyStore('utf-16')
+  const path = join(directory, 'utf-16.txt')
+  writeFileSync(path, '\ufeff{}', 'utf16le')
+  assert.match((await run('compare', store, path)).err, /is not UTF-8/)
+  const { err } = await run('rollback', store, '--to', join(directory, 'wide'), '--config', path)
+  assert.match(err, /utf-16.txt:1: the text is not UTF-8/)
+})
+
 test('a rollback leaves a history behind only on request', async () => {
   const store = emptyStore('with-history')
   const T = { topicName: 'T', attributes: { 'tiered.retention.time': '90d' } }

@@ -5,7 +5,7 @@
 
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { LedgerError, parseProperties } from '@ringledger/base'
+import { type ConfigEntry, LedgerError, parseProperties } from '@ringledger/base'
 import {
   type BuilderMark,
   PlainStoreBuilder,
@@ -108,7 +108,7 @@ async function run(
     const sizes = fileSizes(store, options.config)
     rejectTimers(store, options)
     rejectHistory(store, options)
-    const { entries } = parseProperties(options.config ? readFileSync(options.config) : Buffer.of())
+    const entries = options.config ? entriesOf(options.config) : []
     const old = Object.fromEntries(entries.map(({ key, value }) => [key, value]))
     const saved = readMigrationFile(store)?.sealed?.saved ?? {}
     const report = await rollbackStore({
@@ -184,8 +184,16 @@ function fileSizes(store: string, config: string | undefined): FileSizes {
   }
 }
 
+/** @throws LedgerError BAD_CONFIG: with a misread file, the new store would get wrong file sizes. */
+function entriesOf(path: string): ConfigEntry[] {
+  const { entries, problems } = parseProperties(readFileSync(path))
+  if (problems.length === 0) return entries
+  const reasons = problems.map(({ line, message }) => `${path}:${line}: ${message}`)
+  throw new LedgerError('BAD_CONFIG', reasons.join('\n'))
+}
+
 function sizesOfConfig(path: string): FileSizes {
-  const { entries } = parseProperties(readFileSync(path))
+  const entries = entriesOf(path)
   const value = (key: string, usual: number): number => {
     const text = entries.findLast((entry) => entry.key === key)?.value
     if (text === undefined) return usual

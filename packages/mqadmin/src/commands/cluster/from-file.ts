@@ -4,7 +4,7 @@
  */
 
 import { readFileSync } from 'node:fs'
-import { decodeUtf8, decodeUtf16, pushAll } from '@ringledger/base'
+import { isMisdecoded, NOT_UTF8, pushAll } from '@ringledger/base'
 import {
   asJsonObject,
   type JsonObject,
@@ -196,8 +196,8 @@ function entriesIn(path: string, nameField: string): Record<string, unknown>[] {
   } catch (error) {
     throw new UsageError(`cannot read ${path}: ${(error as Error).message}`)
   }
-  const text = decodeUtf16(bytes) ?? decodeUtf8(bytes)
-  if (text === undefined) throw new UsageError(`${path} is not UTF-8 text`)
+  const text = new TextDecoder().decode(bytes)
+  if (isMisdecoded(text)) throw new UsageError(`${path} ${NOT_UTF8}`)
   try {
     const list = parseLenientJson(text)
     if (!Array.isArray(list) || list.length === 0) throw new Error('expected a non-empty list')
