@@ -31,4 +31,5 @@ export {
 } from './node-settings.ts'
 export { hasBackup, objectStoreOf, parseBucketUrl } from './object-store-keys.ts'
 export { dataReplicas, formatPeers, type PeerAddress, parsePeers, withWitnesses } from './peers.ts'
+export { keepsUnconsumed } from './retention-keys.ts'
 export { checkNodeId, isLoopback } from './value-checks.ts'

@@ -5,6 +5,11 @@ import { checkHours } from './value-checks.ts'
 /** Java's `Integer.MAX_VALUE`: RocketMQ must be able to read the value. */
 const MAX_INT = 2_147_483_647
 
+/** Whether retention spares unconsumed messages, pending dead letters and open transactions. */
+export function keepsUnconsumed(settings: { readonly cleanFileForciblyEnable: boolean }): boolean {
+  return !settings.cleanFileForciblyEnable
+}
+
 export class RetentionSchema {
   readonly fileReservedTime: Setting<number> = integerSetting({
     doc: 'Retention period: a log segment expires this long after its last write (the modification time of its file). The newest segments are never deleted.',

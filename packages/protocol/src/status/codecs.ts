@@ -21,13 +21,32 @@ const DELETION_OBSTACLES = [
   'timers',
   'history',
   'snapshot',
+  'unconsumed',
   'unexpired',
   'lastSegment',
+] as const
+const HOLDER_KINDS = [
+  'consumerGroup',
+  'deadLetters',
+  'abandonedTransactions',
+  'openTransactions',
 ] as const
 
 export type ConsumerLimit = (typeof CONSUMER_LIMITS)[number]
 /** Why retention deletes nothing although the disk is filling up; empty if that is not so. */
 export type DeletionObstacle = (typeof DELETION_OBSTACLES)[number]
+
+/** Whose unfinished messages keep expired segments of the log. */
+export interface RetentionHolder {
+  readonly kind: (typeof HOLDER_KINDS)[number]
+  /** Empty for transactions. */
+  readonly group: string
+  readonly topic: string
+  /** The size of the expired segments from its oldest message on. */
+  readonly keptBytes: number
+  /** The command line that gives its messages up. Empty if no command does. */
+  readonly command: string
+}
 
 export interface SameClientId {
   readonly group: string
@@ -151,6 +170,7 @@ export interface CodecValues {
   diskLevel: DiskLevel
   backupState: (typeof BACKUP_STATES)[number]
   deletionObstacle: DeletionObstacle
+  retentionHolders: readonly RetentionHolder[]
   delayProgress: readonly [deliveredOffset: number, maxOffset: number]
   limitUsages: readonly LimitUsage[]
   limitHits: readonly (readonly [group: string, limit: ConsumerLimit])[]
@@ -302,6 +322,13 @@ export const CODECS: { readonly [Name in keyof CodecValues]: Codec<CodecValues[N
   diskLevel: oneOf(Object.values(DiskLevel)),
   backupState: oneOf(BACKUP_STATES),
   deletionObstacle: oneOf(DELETION_OBSTACLES),
+  retentionHolders: objects<RetentionHolder>({
+    kind: (value) => HOLDER_KINDS.some((kind) => kind === value),
+    group: isText,
+    topic: isText,
+    keptBytes: Number.isFinite,
+    command: isText,
+  }),
   delayProgress: pair(COUNT, ',', COUNT),
   limitUsages: {
     encode: formatLimitUsages,

@@ -132,6 +132,12 @@ export const CONDITIONAL_FIELDS = {
   /** For a request with `withSlowFailovers`: the kinds of clients, such as `Go`. */
   slowFailoverClients: 'names',
 
+  // On a leader that keeps expired segments.
+  /** The first few, oldest first. */
+  retentionHolders: 'retentionHolders',
+  /** Until sends are rejected, at the log's recent growth. Absent if the log does not grow. */
+  diskFullInMs: 'count',
+
   /** With `pauseConsumption`. */
   consumptionPaused: 'flag',
   /** With RocketMQ 4's ACL files. */

@@ -3,10 +3,13 @@
 import type { Retention } from './retention/retention.ts'
 import type { BucketProbe } from './tier/bucket-probe.ts'
 
+export type { Holder, Mover, OnHold } from './retention/holds.ts'
+export type { BlockedSegments } from './retention/retention.ts'
+
 export interface StorageApi {
   readonly retention: Pick<
     Retention,
-    'obstacle' | 'takeBlocked' | 'takeGiveUpPosition' | 'usedRatios'
+    'addMover' | 'blocked' | 'obstacle' | 'takeGiveUpPosition' | 'usedRatios'
   >
   readonly bucketProbe: Pick<BucketProbe, 'check'>
 }

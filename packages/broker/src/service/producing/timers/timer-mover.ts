@@ -15,7 +15,8 @@ import type { PerTerm, TermScope, TermService } from '../../common/context/term.
 import { encodeCopy } from '../../common/messages/put-message.ts'
 import { type Missing, prefetchQueued } from '../../common/messages/read-or-repair.ts'
 import { isDiscarded } from '../../common/messages/real-queue.ts'
-import type { Needs, ProducingContext } from '../context.ts'
+import type { BlockedSegments } from '../../storage/api.ts'
+import type { Needs } from '../context.ts'
 import type { DelaySchedule } from './schedule.ts'
 import { readTimer, timerTombstoneMessage, timerTombstoneOf } from './timer-copy.ts'
 
@@ -30,11 +31,9 @@ const MOVED_PER_DUTY = 64
 /** After a fruitless search, the next one waits this many times the search's duration. */
 const PAUSE_FACTOR = 20
 
-type Blocked = NonNullable<ReturnType<ProducingContext['retention']['takeBlocked']>>
-
 /** Sums the pending messages in the segments that retention wants to delete. */
 interface Search {
-  readonly blocked: Blocked
+  readonly blocked: BlockedSegments
   readonly startedMs: number
   at: number
   /** The delay level that is being counted, before the timers, and the next offset in it. */
@@ -72,6 +71,8 @@ export class TimerMover implements TermService {
   readonly nextMs: number = Number.POSITIVE_INFINITY
   readonly #context: TimerMoverContext
   readonly #schedule: PerTerm<DelaySchedule>
+  /** The request of the last round of retention. */
+  #seen: BlockedSegments | undefined
   #search: Search | undefined
   #searchAtMs = 0
   #moving: Move | undefined
@@ -111,7 +112,9 @@ export class TimerMover implements TermService {
 
   #beginSearch(nowMs: number): Search | undefined {
     const { retention, store } = this.#context
-    const blocked = retention.takeBlocked()
+    const { blocked } = retention
+    if (blocked === this.#seen) return undefined
+    this.#seen = blocked
     if (blocked === undefined || nowMs < this.#searchAtMs) return undefined
     const { endPositions } = blocked
     const oldestPosition = store.reads.blocking('retention', () =>

@@ -14,6 +14,7 @@ import type { NodeSettings } from '@ringledger/settings'
 import type { StateRecord } from '@ringledger/store/state'
 import type { BrokerService } from '../../common/context/broker-service.ts'
 import { entryStoreTime, type StoreView } from '../../common/context/store-view.ts'
+import type { Mover } from './holds.ts'
 import type { LogSegment, LogSegments } from './log-segments.ts'
 import { QueueCleaner } from './queue-cleaner.ts'
 
@@ -60,6 +61,7 @@ export class Retention implements BrokerService {
   /** The last round wanted to delete the log below this position, but it was not packed yet. */
   awaitedPackPosition = 0
   readonly #dependencies: RetentionDependencies
+  readonly #movers: Mover[] = []
   readonly #cleaner: QueueCleaner
   #nextRoundMs: number
   #manualRounds = 0
@@ -155,11 +157,17 @@ export class Retention implements BrokerService {
     this.#cleaner.begin(this.#dependencies.clock.monotonicMs())
   }
 
-  /** For the leader, which moves timer and delayed messages out of them. Once for each round. */
-  takeBlocked(): BlockedSegments | undefined {
-    const blocked = this.#blocked
-    this.#blocked = undefined
-    return blocked
+  /** For the leader, which moves pending messages out of them. Each round makes a new object. */
+  get blocked(): BlockedSegments | undefined {
+    return this.#blocked
+  }
+
+  get movers(): readonly Mover[] {
+    return this.#movers
+  }
+
+  addMover(mover: Mover): void {
+    this.#movers.push(mover)
   }
 
   /** The leader must abandon open transactions below this position; 0: none. Once per round. */
