@@ -25,8 +25,8 @@ async function nameServer(t) {
 }
 
 /** The veto after `changes` changes: one for each name server, and one for a limited wait. */
-function vetoAfter(changes: number, nameServers, foundingWaitMs = -1): Promise<string> {
-  const settings = testSettings({ brokerName: 'Tested', nameServers, foundingWaitMs })
+function vetoAfter(changes: number, nameServers, override = {}): Promise<string> {
+  const settings = testSettings({ brokerName: 'Tested', nameServers, ...override })
   let left = changes
   return new Promise((resolve) => {
     const check = new BrokerNameCheck(settings, (veto) => {
@@ -60,7 +60,7 @@ test('a silent name server is awaited for foundingWaitMs, but not by a restored 
   await stopped.server.close()
   const nameServers = [running.address, stopped.address]
   assert.match(await vetoAfter(2, nameServers), new RegExp(`name servers ${stopped.address} to`))
-  assert.equal(await vetoAfter(3, nameServers, 0), '')
+  assert.equal(await vetoAfter(3, nameServers, { foundingWaitMs: 0 }), '')
   const restored = new BrokerNameCheck(testSettings({ nameServers }), assert.fail)
   restored.start(4_096)
   assert.equal(restored.veto, '')

@@ -112,11 +112,24 @@ describe('one copy lacks the end, one server is empty', () => {
   })
 })
 
+describe('one replica of three is unavailable', () => {
+  const cluster = useCluster({
+    nodes: 3,
+    settings: { ...sample.settings, oldCommitLogWithout: 'n2' },
+    later: ['n2'],
+    prepare: (_id, store) => unpackStore(sample.name, store),
+  })
+
+  test('oldCommitLogWithout is enough for the others to start', async () => {
+    await atNode(cluster(), await cluster().leader(), (reader) => reader.assertHolds(sample))
+  })
+})
+
 describe('one copy of three differs', () => {
   const corrupt = sample.messages[200]!
   const cluster = useCluster({
     nodes: 3,
-    settings: sample.settings,
+    settings: { ...sample.settings, foundingWaitMs: '1000' },
     mayEnd: ['n2'],
     prepare: (id, store) => {
       unpackStore(sample.name, store)
@@ -129,7 +142,7 @@ describe('one copy of three differs', () => {
     },
   })
 
-  test('it does not join, and reports the first message that differs; the others continue', async () => {
+  test('it does not join, and reports the first message that differs; with foundingWaitMs the others continue', async () => {
     const { topic, queueId, queueOffset } = corrupt
     const words = `starting with this message: topic ${topic}, queue ${queueId}, offset ${queueOffset},`
     assert.ok(cluster().logOf('n2').includes(words), cluster().logOf('n2'))

@@ -208,10 +208,10 @@ class GroupSchema {
       'Replicas with empty stores bootstrap a broker group at once if all of dLegerPeers run. ' +
       'If only a majority does, they wait this long for the others, which may have the log of ' +
       'an existing broker group, and likewise for a name server that does not respond. ' +
-      '-1: they always wait for all, so that lost disks can never ' +
-      'lead to a second broker group; configure writes this value. RingLedger only.',
+      '-1: they always wait for all. With any other value, lost disks can ' +
+      'lead to a second broker group. RingLedger only.',
     unit: 'ms',
-    defaultValue: 7000,
+    defaultValue: -1,
     min: -1,
     max: 86_400_000,
   })
@@ -274,7 +274,7 @@ class StoreSchema {
     defaultValue: '',
   })
   readonly oldCommitLogWithout: Setting<string> = textSetting({
-    doc: 'Replicas, n1;n2, for whose old commit log the first start does not wait. Messages that only they have are then missing. Default: wait for all replicas. RingLedger only.',
+    doc: 'Replicas, n1;n2, for whose old commit log the first start does not wait. Messages that only they have are then missing. It also limits the wait of foundingWaitMs=-1 for replicas to 7 s, so remove it afterwards. Default: wait for all replicas. RingLedger only.',
     defaultValue: '',
     check: checkIdList,
   })

@@ -416,7 +416,6 @@ export function nodeSettingsOf(scenario: Scenario, node: number): NodeSettings {
     brokerIP1: addressOf(scenario, node),
     peers: known.map((at) => peerOf(scenario, at)),
     joinsGroup,
-    foundingWaitMs: -1,
     nameServers: nameServersOf(scenario),
     storePathRootDir: '/store',
     storePathDLedgerCommitLog: `/store/${node >= scenario.nodes ? 'witness' : 'dledger'}-${id}/data`,

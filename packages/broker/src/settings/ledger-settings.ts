@@ -12,6 +12,8 @@ const QUIET_HEARTBEAT_MS = 100
  * has would fail. Few clients repeat an acknowledgement, which may wait 20 ms for its round.
  */
 const TRANSFER_GRACE_MS = 25
+/** Longer than a restart of a replica usually takes. */
+const WAIT_FOR_EXCUSED_MS = 7_000
 
 /**
  * A single replica may be configured with a loopback address, which replicas that join later could
@@ -21,6 +23,12 @@ function membersOf({ peers, brokerIP1 }: NodeSettings): NodeSettings['peers'] {
   const [only] = peers
   if (only === undefined || peers.length > 1 || !isLoopback(only.host)) return peers
   return [{ ...only, host: brokerIP1 }]
+}
+
+/** With `oldCommitLogWithout`, the operator has decided to start without some replicas. */
+function foundingWaitMsOf({ foundingWaitMs, oldCommitLogWithoutIds }: NodeSettings): number {
+  if (foundingWaitMs >= 0) return foundingWaitMs
+  return oldCommitLogWithoutIds.length > 0 ? WAIT_FOR_EXCUSED_MS : Number.POSITIVE_INFINITY
 }
 
 export function maxEntryBytesOf({ maxMessageSize }: NodeSettings): number {
@@ -33,8 +41,7 @@ export function ledgerSettingsOf(settings: NodeSettings): LedgerSettings {
     selfId: settings.dLegerSelfId,
     members: membersOf(settings),
     ...(settings.joinsGroup ? { joins: true } : {}),
-    foundingWaitMs:
-      settings.foundingWaitMs < 0 ? Number.POSITIVE_INFINITY : settings.foundingWaitMs,
+    foundingWaitMs: foundingWaitMsOf(settings),
     bindAddress: settings.bindAddress,
     ...(settings.tls?.peers !== undefined && { tls: settings.tls.peers }),
     preferredLeaderIds: settings.preferredLeaderIds,

@@ -6,10 +6,10 @@ import { createServer } from 'node:net'
 import { type TestContext, test } from 'node:test'
 import { readIdentity } from '@ringledger/io'
 import type { Ledger, LedgerOptions } from '../shared/ledger.ts'
+import { settingsOf } from './ledger-options.ts'
 import { admitted, Servers, textsOf } from './servers-fake.ts'
 
 const IDS = ['n0', 'n1', 'n2']
-const NEVER = Number.POSITIVE_INFINITY
 
 /** Servers for three replicas. `start` opens some of them on the directories `<disk>-<id>`. */
 async function threeServers(t: TestContext, ports = 3) {
@@ -19,7 +19,7 @@ async function threeServers(t: TestContext, ports = 3) {
     Promise.all(
       ids.map((id) => {
         const directory = servers.directory(`${disk}-${id}`)
-        return servers.start(id, { members, directory, foundingWaitMs: NEVER, ...options })
+        return servers.start(id, { members, directory, ...options })
       }),
     )
   const stop = (ids: readonly string[]) => Promise.all(ids.map((id) => servers.stop(id)))
@@ -68,13 +68,27 @@ test('two empty disks found no group beside the replica that has the log', async
   await stop(IDS)
   const lost = ['n1', 'n2']
   await start(['n0'], 'disk')
-  await start(lost, 'empty', { foundingWaitMs: undefined })
+  await start(lost, 'empty')
   await assertBlocked(servers, IDS, storesLost(...lost))
 
   await stop(lost)
   await start(lost, 'disk')
   await replicate(servers, 'resumed')
   await assertAllHold(servers, ['kept', 'resumed'])
+})
+
+test('by default, a first start waits without a limit, and a warning says for whom', async (t) => {
+  const { servers, start } = await threeServers(t)
+  assert.equal(settingsOf({ directory: 'any' }).foundingWaitMs, Number.POSITIVE_INFINITY)
+  const warned = Promise.withResolvers()
+  const listen = ({ message }) => /waiting for n2 to start/.test(message) && warned.resolve()
+  process.on('warning', listen)
+  t.after(() => process.off('warning', listen))
+  await start(['n0', 'n1'], 'disk', { log: undefined })
+  await warned.promise
+  await start(['n2'], 'disk')
+  await replicate(servers, 'first')
+  await assertAllHold(servers, ['first'])
 })
 
 test('two empty disks wait for the replica that is down, and leave its log alone', async (t) => {

@@ -106,9 +106,12 @@ interface Program {
   readonly owner: StateOwner | undefined
 }
 
-/** Without a `log`, a full disk or corruption would stall the application silently. */
-export function warnOfErrors(level: string, line: string): void {
-  if (level !== 'error') return
+/**
+ * Without a `log`, a full disk, corruption or a replica that a first start waits for would stall
+ * the application silently.
+ */
+export const warnOfErrors: LedgerLog = (level, line, event) => {
+  if (level !== 'error' && event?.code !== 'raft.election_blocked') return
   process.emitWarning(line, { type: 'RingLedgerWarning', code: 'RINGLEDGER_ERROR' })
 }
 

@@ -93,8 +93,7 @@ export interface LedgerOptions {
   /**
    * Replicas with empty directories bootstrap a Raft group immediately if all of them run. If only
    * a majority runs, it waits this long for the others, which may have the log of an existing Raft
-   * group. Default 7,000. Use `Infinity` in production, so that lost disks can never create a
-   * second Raft group.
+   * group. Default `Infinity`. With a finite value, lost disks can create a second Raft group.
    */
   readonly foundingWaitMs?: number
   /** The local address on which to listen for peers. Default: this replica's `host`. */
@@ -139,7 +138,8 @@ export interface LedgerOptions {
   readonly durability?: 'sync' | 'memory'
   /**
    * Receives log lines for operators: elections, recovery, corruption, connections. By default,
-   * errors such as a full disk are emitted as process warnings, and other lines are dropped.
+   * errors such as a full disk, and the reason why no leader can be elected, are emitted as process
+   * warnings, and other lines are dropped.
    */
   readonly log?: LedgerLog
   /** Turns on rate-limited debug output of Raft, and receives it. */

@@ -16,8 +16,8 @@ export function joiningOnlyIfNew(settings: LedgerSettings, recovered: Recovered)
   return settings.joins === true && isMember ? { ...settings, joins: false } : settings
 }
 
-/** Longer than a restart of the replica that has the log usually takes. */
-export const DEFAULT_FOUNDING_WAIT_MS = 7_000
+/** The replica that has the log can be down for any time. */
+export const DEFAULT_FOUNDING_WAIT_MS: number = Number.POSITIVE_INFINITY
 
 export function addressesOf(members: readonly GroupMember[]): MemberAddress[] {
   return members.map(({ id, host, port, witness }) => ({
